@@ -148,7 +148,7 @@ func TestWaitingAcquireIsGrantedInTurn(t *testing.T) {
 		waiter.send(request("LOCK.ACQUIRE job PX 5000 WAIT 60000") + request("PING"))
 		eventually(t, "the waiter stands in the queue", func() bool { return d.node.Status().Waiters == i+1 })
 	}
-	eventually(t, "both clients count as blocked", func() bool { return d.server.Stats().Blocked == 2 })
+	eventually(t, "both are blocked", func() bool { return d.server.Stats().Blocked == 2 })
 	holder.want(fmt.Sprintf("LOCK.RELEASE job %d", field(t, first, "token")), "+OK")
 	second := waiters[0].next()
 	if field(t, second, "token") <= field(t, first, "token") {
