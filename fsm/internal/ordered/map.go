@@ -92,12 +92,28 @@ func (m *Map[K, V]) Set(key K, value V) (old V, replaced bool) {
 		}
 		child, isLast := m.own(&n.children[at]), last && at == n.count
 		if child.count == maxKeys {
-			n.split(at, m.cut(child, key, isLast), m.owner)
+			if !m.spill(n, at) {
+				n.split(at, m.cut(child, key, isLast), m.owner)
+			}
 			continue // the key that moved up may be the one, or lie on either side
 		}
 		n, last = child, isLast
 		depth++
 	}
+}
+
+// spill makes room in a full child by moving keys to its left neighbour, if that has enough. Nodes
+// that are only ever split stay a third empty.
+func (m *Map[K, V]) spill(n *node[K, V], at int) bool {
+	const worthwhile = 4 // free places
+	if at == 0 || n.children[at-1].count > maxKeys-worthwhile {
+		return false
+	}
+	left := m.own(&n.children[at-1])
+	for range (maxKeys - left.count) / 2 {
+		left.takeFromRight(n, at-1, n.children[at])
+	}
+	return true
 }
 
 // cut says where a full node is divided to make room for a key: in its middle, or near its end when
@@ -120,8 +136,24 @@ func (m *Map[K, V]) own(place **node[K, V]) *node[K, V] {
 
 // Delete takes a key out, and answers the value it had.
 func (m *Map[K, V]) Delete(key K) (old V, removed bool) {
-	if _, there := m.Get(key); !there {
-		return old, false // so that nothing is copied for nothing
+	var way [maxDepth]int
+	depth := 0
+	for n := m.root; ; depth++ { // nothing is copied before the key was found
+		if n == nil {
+			return old, false
+		}
+		at, found := m.search(n, key)
+		way[depth] = at
+		if found {
+			if n.children == nil && (n.count > minKeys || depth == 0 && n.count > 1) {
+				return m.deleteAt(way[:depth+1]), true
+			}
+			break
+		}
+		if n.children == nil {
+			return old, false
+		}
+		n = n.children[at]
 	}
 	_, old = m.deleteBelow(&m.root, key, whereKey)
 	if m.root.count == 0 {
@@ -133,6 +165,20 @@ func (m *Map[K, V]) Delete(key K) (old V, removed bool) {
 	}
 	m.length--
 	return old, true
+}
+
+// deleteAt takes a key out of a leaf that has one to spare. way has the place in each node from the
+// root on.
+func (m *Map[K, V]) deleteAt(way []int) (old V) {
+	n := m.own(&m.root)
+	n.total--
+	for _, at := range way[:len(way)-1] {
+		n = m.own(&n.children[at])
+		n.total--
+	}
+	_, old = n.removeAt(way[len(way)-1])
+	m.length--
+	return old
 }
 
 // where says which key of a node is meant.
