@@ -23,6 +23,7 @@ func benchmarkEntries(b *testing.B, before int, make func(round, i int) command.
 	}
 	apply([]command.Command{{Op: command.SessionOpen{TTLMilliseconds: 86_400_000, Node: true}}})
 	apply([]command.Command{{Op: command.RaiseVersion{Version: NewestVersion}}})
+	apply([]command.Command{{Op: command.SessionOpen{TTLMilliseconds: 86_400_000}}})
 	session, number := command.SessionID{Index: 1}, uint64(0)
 	for i := range before {
 		apply([]command.Command{{Op: command.Set{Name: name(fmt.Sprint("other", i)), Value: []byte("x"), Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 80_000_000}}}})
@@ -88,11 +89,30 @@ func BenchmarkNativeAcquireAndRelease(b *testing.B) {
 	var taken uint64
 	benchmarkEntries(b, 10_000, func(round, i int) command.Op {
 		if round%2 == 0 {
-			taken = uint64(round) + 10_003
+			taken = uint64(round) + 10_004
 			return command.HoldAcquire{Names: []string{fmt.Sprint("lock:", i)}, TTLMilliseconds: 30_000}
 		}
 		hold := command.HoldRef{Waiter: command.WaiterID{Index: taken, Offset: uint32(i)}}
 		return command.HoldRelease{Name: fmt.Sprint("lock:", i), Hold: hold}
+	})
+}
+
+// BenchmarkClient does the same as the Go client: in a session, under numbers of its own.
+func BenchmarkClient(b *testing.B) {
+	by := command.Credentials{Session: command.SessionID{Index: 3}}
+	var number, taken uint64
+	benchmarkEntries(b, 10_000, func(round, i int) command.Op {
+		number++
+		request := command.Numbered{By: by, Number: number, LowWater: max(number, 512) - 512}
+		name, owner := fmt.Sprint("lock:", i), fmt.Sprintf("%026d", i)
+		if round%2 == 0 {
+			taken = uint64(round) + 10_004
+			request.Op = command.HoldAcquire{Names: []string{name}, By: by, Owner: owner}
+			return request
+		}
+		hold := command.HoldRef{Waiter: command.WaiterID{Index: taken, Offset: uint32(i)}}
+		request.Op = command.HoldRelease{Name: name, Hold: hold, By: by, Owner: owner}
+		return request
 	})
 }
 

@@ -113,16 +113,25 @@ func (e *effects) publish() {
 // tellOwnership has the events of a name whose owner has changed. Native holds told of themselves when they began and ended, so of them only this is left: that
 // a name has none any more, and that a Redis value ended before them.
 func (e *effects) tellOwnership(change *ownershipChange, now nameRecord) {
-	ended := Event{Type: EventEnded, Name: change.name.name(), Token: change.before.token, Holder: change.before.holder(), Reason: change.reason,
-		Actor: change.actor, Why: change.why}
+	ended := func() Event {
+		return Event{
+			Type:   EventEnded,
+			Name:   change.name.name(),
+			Token:  change.before.token,
+			Holder: change.before.holder(),
+			Reason: change.reason,
+			Actor:  change.actor,
+			Why:    change.why,
+		}
+	}
 	switch {
 	case change.before.holding == holdingHolds && now.holding == holdingNone:
 		e.event(Event{Type: EventVacant, Name: change.name.name()})
 	case change.before.holding == holdingHolds || change.before.token == 0:
 	case now.holding == holdingHolds:
-		e.m.entry.events = slices.Insert(e.m.entry.events, e.events, ended)
+		e.m.entry.events = slices.Insert(e.m.entry.events, e.events, ended())
 	default:
-		e.event(ended)
+		e.event(ended())
 	}
 	if now.token != 0 && now.holding != holdingHolds {
 		e.event(Event{Type: EventBegan, Name: change.name.name(), Token: now.token, Holder: now.holder()})

@@ -11,7 +11,8 @@ type goneWaiters struct {
 }
 
 func (g *goneWaiters) notice(events []Event) {
-	for _, event := range events {
+	for i := range events {
+		event := &events[i]
 		if event.Type != EventWaiterGone {
 			continue
 		}

@@ -123,10 +123,25 @@ func ownDeadline(ttlEnd, until command.Instant) command.Instant {
 	return min(ttlEnd, until)
 }
 
+// keyedNames are the names of one acquire with their keys.
+type keyedNames struct {
+	names []string
+	keys  []nameKey
+}
+
+// keysOf is the keys of an acquire, for a command that runs: it asks for them again and again.
+func (e *effects) keysOf(a *acquireRecord) []nameKey {
+	last := e.keyed.names
+	if len(last) == 0 || len(last) != len(a.names) || &last[0] != &a.names[0] {
+		e.keyed = keyedNames{a.names, a.keys()}
+	}
+	return e.keyed.keys
+}
+
 // grant makes an acquire a holder of all its names. It has no place in their queues any more, and fits on each of them.
 func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 	s := e.m.state
-	keys := a.keys()
+	keys := e.keysOf(&a)
 	a.stage, a.token, a.count, a.since = stageHeld, s.token(), 1, s.now
 	if lock := s.lock(keys[0]); a.mode == command.Shared && lock.live > 0 {
 		a.token = lock.token // readers of one phase share the token of its first grant
@@ -191,7 +206,7 @@ func (e *effects) own(id command.WaiterID, a acquireRecord) {
 		return
 	}
 	s := e.m.state
-	for _, key := range a.keys() {
+	for _, key := range e.keysOf(&a) {
 		s.belongings.put(belongingKey{session: a.session, name: key, id: id}, none{})
 		if a.named() {
 			s.owners.put(ownerKey{a.session, a.owner, key, id}, none{})
@@ -206,7 +221,7 @@ func (e *effects) disown(id command.WaiterID, a acquireRecord) {
 		return
 	}
 	s := e.m.state
-	for _, key := range a.keys() {
+	for _, key := range e.keysOf(&a) {
 		s.belongings.remove(belongingKey{session: a.session, name: key, id: id})
 		s.owners.remove(ownerKey{a.session, a.owner, key, id})
 	}
@@ -242,7 +257,7 @@ func (e *effects) vacate(id command.WaiterID, a acquireRecord) {
 	}
 	s.acquires.remove(id)
 	e.moved += len(a.names)
-	for _, key := range a.keys() {
+	for _, key := range e.keysOf(&a) {
 		lock := s.lock(key)
 		lock.stand(&a, -1)
 		if a.stage == stageHeld {

@@ -17,7 +17,7 @@ func (e *effects) acquireHold(op command.HoldAcquire) command.Reply {
 		e.meet(name)
 	}
 	a := claim(op, s.now)
-	keys := a.keys()
+	keys := e.keysOf(&a)
 	if reply, answered := e.acquireAgain(op, keys); answered {
 		return reply
 	}

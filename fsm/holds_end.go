@@ -65,7 +65,7 @@ func (a acquireRecord) keptUntil(end ending) (until command.Instant, delayed boo
 // endHold ends a hold on all its names. What it leaves behind is a ghost, when the names are to stay reserved, and a loss, when a live session did not ask for it.
 func (e *effects) endHold(id command.WaiterID, a acquireRecord, end ending) {
 	s := e.m.state
-	keys := a.keys()
+	keys := e.keysOf(&a)
 	e.disown(id, a)
 	e.keepHistory(keys, id, a, end)
 	e.tell(keys, Event{Type: EventEnded, Token: a.token, Holder: a.holder(id), Reason: end.reason, Waiter: id, Session: a.session, Actor: end.actor, Why: end.why}.of(a))

@@ -7,7 +7,7 @@ func (e *effects) enqueue(id command.WaiterID, a acquireRecord, waiter waiterRec
 	s := e.m.state
 	a.stage = stageWaiting
 	s.acquires.put(id, a)
-	for _, key := range a.keys() {
+	for _, key := range e.keysOf(&a) {
 		record, _ := s.names.get(key)
 		e.addWaiter(key, record, waiter)
 		if a.mode == command.Semaphore {
@@ -19,13 +19,19 @@ func (e *effects) enqueue(id command.WaiterID, a acquireRecord, waiter waiterRec
 			s.owners.put(ownerKey{a.session, a.owner, key, id}, none{})
 		}
 	}
-	e.tell(a.keys(), Event{Type: EventQueued, Waiter: id, Session: a.session, Deadline: waiter.deadline}.of(a))
+	queued := Event{
+		Type:     EventQueued,
+		Waiter:   id,
+		Session:  a.session,
+		Deadline: waiter.deadline,
+	}
+	e.tell(e.keysOf(&a), queued.of(a))
 }
 
 // leaveQueues takes an acquire out of all its queues.
 func (e *effects) leaveQueues(id command.WaiterID, a acquireRecord) {
 	s := e.m.state
-	for _, key := range a.keys() {
+	for _, key := range e.keysOf(&a) {
 		k := waiterKey{key, id}
 		waiter, ok := s.waiters.get(k)
 		if !ok {
@@ -50,7 +56,7 @@ func (e *effects) leaveQueues(id command.WaiterID, a acquireRecord) {
 // dropClaim ends a wait that gets nothing, and says why. Who stood behind it may fit now.
 func (e *effects) dropClaim(id command.WaiterID, a acquireRecord, reason string) {
 	s := e.m.state
-	keys := a.keys()
+	keys := e.keysOf(&a)
 	e.leaveQueues(id, a)
 	e.tell(keys, Event{Type: EventWaiterGone, Waiter: id, Reason: reason, Session: a.session}.of(a))
 	for _, key := range keys {

@@ -11,7 +11,16 @@ func (e *effects) lose(id command.WaiterID, a acquireRecord, end ending) bool {
 	s.losses.put(lossKey{a.session, id}, lossRecord{
 		name: a.names[0], token: a.token, owner: a.owner, mode: a.modeName(), reason: end.reason, actor: end.actor, why: end.why, at: end.at,
 	})
-	e.tell(a.keys(), Event{Type: EventLost, Token: a.token, Waiter: id, Session: a.session, Reason: end.reason, Actor: end.actor, Why: end.why, Deadline: end.until}.of(a))
+	e.tell(e.keysOf(&a), Event{
+		Type:     EventLost,
+		Token:    a.token,
+		Waiter:   id,
+		Session:  a.session,
+		Reason:   end.reason,
+		Actor:    end.actor,
+		Why:      end.why,
+		Deadline: end.until,
+	}.of(a))
 	return true
 }
 
@@ -34,7 +43,7 @@ func (e *effects) acknowledge(session command.SessionID, id command.WaiterID) {
 		return
 	}
 	e.putDeadline(id, a, a.reserved)
-	for _, key := range a.keys() {
+	for _, key := range e.keysOf(&a) {
 		e.restate(key, s.lock(key))
 	}
 }
@@ -107,6 +116,7 @@ func (e *effects) renewSession(op command.SessionRenew) command.Reply {
 		e.acknowledge(op.By.Session, id)
 	}
 	losses, count := e.m.state.lossesOf(op.By.Session, command.MaxLossesAnswered)
-	reply.Elements = append(reply.Elements, text("losses"), command.Array(losses...), text("losses_total"), command.Integer(int64(count)))
+	reply.Elements = append(reply.Elements,
+		sessionFields[4], command.Array(losses...), sessionFields[5], command.Integer(int64(count)))
 	return reply
 }

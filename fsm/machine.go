@@ -52,14 +52,25 @@ type entryContext struct {
 	events  []Event
 	fatal   error   // an op of a format that this build does not know
 	crowded nameKey // the name that was last found with too many ended holds for one entry
+
+	reusable bool // whoever got the events is done with them
 }
+
+// maxReusedEvents bounds the memory that stays after a large entry, to about 2 MiB.
+const maxReusedEvents = 8192
 
 // reset starts another entry. The maps keep their memory; the events of the last entry belong to whoever got them.
 func (c *entryContext) reset() {
 	clear(c.granted)
 	clear(c.members)
 	clear(c.blocked)
-	c.events, c.fatal = make([]Event, 0, len(c.events)), nil
+	if c.reusable && cap(c.events) <= maxReusedEvents {
+		clear(c.events)
+		c.events = c.events[:0]
+	} else {
+		c.events = make([]Event, 0, len(c.events))
+	}
+	c.reusable, c.fatal = false, nil
 	c.crowded = nameKey{}
 }
 
@@ -125,6 +136,7 @@ func (m *Machine) Apply(index, term uint64, data []byte) Applied {
 		applied.Events = m.entry.events
 		m.gone.notice(applied.Events)
 	} else {
+		m.entry.events = nil // those of the entry before may still be in use
 		for i := range applied.Replies {
 			applied.Replies[i] = command.Again()
 		}
@@ -135,6 +147,11 @@ func (m *Machine) Apply(index, term uint64, data []byte) Applied {
 	m.hashes.add(index, s.chain)
 	return applied
 }
+
+// ReuseEvents lets the next entry overwrite the list of events that Apply returned last, which
+// saves much of the memory that a command allocates. Copies of single events stay valid. Only the
+// goroutine that calls Apply may call it.
+func (m *Machine) ReuseEvents() { m.entry.reusable = true }
 
 // run carries out a whole entry. It returns an error only when this machine turns out to differ from its leader's.
 func (m *Machine) run(entry command.Entry, replies []command.Reply) error {

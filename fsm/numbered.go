@@ -15,7 +15,7 @@ func (e *effects) runNumbered(op command.Numbered) command.Reply {
 	}
 	if op.LowWater > session.lowWater {
 		session = s.forget(op.By.Session, session, op.LowWater)
-		s.sessions.put(op.By.Session, session)
+		s.sessions.amend(op.By.Session, session)
 	}
 	if op.Number <= session.lowWater {
 		return command.Errorf(command.CodeStaleRequest, "request %d of session %s was acknowledged by its client before (low-water mark %d); it was not run again", op.Number, op.By.Session, session.lowWater)

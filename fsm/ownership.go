@@ -52,7 +52,7 @@ func (e *effects) count(id command.SessionID, holds, waiters int) {
 	}
 	session.holds += uint32(holds)
 	session.waiters += uint32(waiters)
-	s.sessions.put(id, session)
+	s.sessions.amend(id, session)
 }
 
 // setString gives a name a Redis value. It is a grant, with a new token, when the name comes into being or its value becomes a different one; the same

@@ -53,16 +53,15 @@ func (m *Machine) remember(c command.Command, e *effects, reply command.Reply) {
 
 // resultOf is what is remembered of the command's reply: of an acquire, which it was.
 func (e *effects) resultOf(reply command.Reply) resultRecord {
-	record := resultRecord{cost: replyCost(reply)}
 	if e.acquired != "" && !reply.IsError() {
-		record.lock, record.waiter = e.acquired, e.acquires
-		if e.briefly {
-			record.cost = 64 + uint32(len(e.acquired))
+		record := resultRecord{lock: e.acquired, waiter: e.acquires, cost: 64 + uint32(len(e.acquired))}
+		if !e.briefly {
+			record.cost = replyCost(reply)
 		}
-	} else {
-		record.reply = encodedReply(reply, e.m.state.rememberedError())
+		return record
 	}
-	return record
+	encoded := encodedReply(reply, e.m.state.rememberedError())
+	return resultRecord{reply: encoded, cost: replyCost(reply)}
 }
 
 // keepResult puts a result among those of its session, unless the command ended it.

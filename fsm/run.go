@@ -15,6 +15,7 @@ type effects struct {
 	inScript bool
 	events   int // of the entry, before this command
 	changes  ownershipChanges
+	keyed    keyedNames
 	freed    []nameKey        // names whose next waiter is to be granted when the command is done
 	acquires command.WaiterID // the grant or place that an acquire was answered with
 	acquired string           // the name that it is of

@@ -87,13 +87,18 @@ func (s *state) authenticate(id command.SessionID, secretHash [32]byte) (session
 	return session, nil
 }
 
+// sessionFields are the names of what a renewal tells. Other answers leave the last two out.
+var sessionFields = texts([]string{
+	"session", "ttl_ms", "now_ms", "deadline_ms", "losses", "losses_total",
+}).Elements
+
 // sessionReply tells a client until when its session lives, in replicated time.
 func (s *state) sessionReply(id command.SessionID, session sessionRecord) command.Reply {
-	reply := command.Map(
-		text("session"), text(id.String()),
-		text("ttl_ms"), command.Integer(session.ttl),
-		text("now_ms"), command.Integer(int64(s.now)),
-		text("deadline_ms"), command.Integer(int64(session.deadline)),
+	reply := fields(sessionFields,
+		text(id.String()),
+		command.Integer(session.ttl),
+		command.Integer(int64(s.now)),
+		command.Integer(int64(session.deadline)),
 	)
 	if silence, agreed := s.earlyEnds.get(id); agreed {
 		reply.Elements = append(reply.Elements, text("early_ms"), command.Integer(silence))

@@ -19,13 +19,20 @@ type table[K, V any] struct {
 	undos   []change[K, V]
 	fresh   []freshRow[K, V]
 	amended row[V] // what amend has overwritten last
+	read    decodedRow[K, V]
+}
+
+// decodedRow is where the rows of a snapshot are decoded, so that each needs no memory for that.
+type decodedRow[K, V any] struct {
+	key   K
+	value V
 }
 
 // row is what lies under a key. Only what concerns the sum of hashes changes after it was made.
 type row[V any] struct {
 	value  V
 	hash   uint64
-	size   uint32 // bytes that the hash covers, when it is known
+	size   uint32 // bytes that the hash covers; before it is known, the journal's point
 	summed bool   // hash is known, and part of the sum while the row is in the table
 	fresh  bool   // the row is in the table's list of fresh ones
 	gone   bool   // the row was taken out before its hash was asked for
@@ -77,7 +84,7 @@ func (t *table[K, V]) has(key K) bool {
 
 // put gives a key a value, and answers the one it had.
 func (t *table[K, V]) put(key K, value V) (old V, replaced bool) {
-	c := change[K, V]{key: key, new: &row[V]{value: value}}
+	c := change[K, V]{key: key, new: &row[V]{value: value, size: t.journal.point}}
 	c.old, _ = t.tree.Set(key, c.new)
 	t.note(c)
 	if c.old == nil {
@@ -86,14 +93,17 @@ func (t *table[K, V]) put(key K, value V) (old V, replaced bool) {
 	return c.old.value, true
 }
 
-// amend is put for a value that is there already and often changes again within one entry: then it is overwritten where it lies.
+// amend is put for a value that is there already and often changes again within one entry: then it
+// is overwritten where it lies.
 func (t *table[K, V]) amend(key K, value V) {
 	r, there := t.tree.Get(key)
-	if !there || !r.fresh || t.journal.recording {
+	if !there || !r.fresh || t.journal.recording && r.size != t.journal.point {
 		t.put(key, value)
 		return
 	}
-	// Nobody else knows the row: a snapshot is taken between entries, and what was done before recording began is not undone.
+	// Nobody else knows the row: a snapshot is taken between entries. What was done before recording
+	// began is not undone, and a row that was made since the last point is undone as a whole.
+	t.journal.written++
 	t.amended = *r
 	r.value = value
 	if t.watch != nil {
@@ -254,9 +264,9 @@ func (t *table[K, V]) copyForSnapshot() frozenTable {
 
 // readRow adds a row from a snapshot. Rows come in strictly rising order, so that a snapshot has one spelling and no row twice.
 func (t *table[K, V]) readRow(c *canonical.Coder) bool {
-	var key K
-	var value V
-	t.code(c, &key, &value)
+	t.read = decodedRow[K, V]{}
+	t.code(c, &t.read.key, &t.read.value)
+	key, value := t.read.key, t.read.value
 	if c.Failed || len(c.Bytes) > 0 {
 		return false
 	}

@@ -63,15 +63,15 @@ func (l *EventLog) Add(index uint64, at command.Instant, events []fsm.Event) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, event := range events {
-		if event.Type != fsm.EventChanged {
-			l.push(Event{Position: command.Position{Index: index, Offset: uint32(i)}, At: at, Event: event})
+	for i := range events {
+		if events[i].Type != fsm.EventChanged {
+			l.push(&Event{command.Position{Index: index, Offset: uint32(i)}, at, events[i]})
 		}
 	}
 	l.wake()
 }
 
-func (l *EventLog) push(event Event) {
+func (l *EventLog) push(event *Event) {
 	last := len(l.chunks) - 1
 	if last < 0 || len(l.chunks[last]) == eventsPerChunk || l.texts[last] >= bytesPerChunk {
 		l.forget()
@@ -81,7 +81,7 @@ func (l *EventLog) push(event Event) {
 		last = len(l.chunks) - 1
 	}
 	size := textBytes(&event.Event)
-	l.chunks[last] = append(l.chunks[last], event)
+	l.chunks[last] = append(l.chunks[last], *event)
 	l.texts[last] += size
 	l.events, l.bytes = l.events+1, l.bytes+size
 }

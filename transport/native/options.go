@@ -62,6 +62,9 @@ func (o *options) values(name string, count int, take func(values [][]byte)) boo
 		}
 		o.left = o.left[1+count:]
 	}
+	if o.seen == nil {
+		o.seen = make([]string, 0, 8)
+	}
 	o.seen = append(o.seen, name)
 	return true
 }

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"math"
+	"slices"
 	"strconv"
 )
 
@@ -136,7 +137,12 @@ func AppendVerbatim[T string | []byte](to []byte, protocol Protocol, format stri
 
 // AppendRequest appends a request: an array of bulk strings.
 func AppendRequest[T string | []byte](to []byte, arguments ...T) []byte {
-	to = appendCount(to, '*', len(arguments))
+	const framing = 8 // of an argument with fewer than 1,000 bytes
+	size := framing
+	for _, argument := range arguments {
+		size += len(argument) + framing
+	}
+	to = appendCount(slices.Grow(to, size), '*', len(arguments))
 	for _, argument := range arguments {
 		to = AppendBulk(to, argument)
 	}
