@@ -7,13 +7,14 @@ import (
 	"runtime/metrics"
 )
 
-// A node that holds few locks has a small heap and makes garbage fast, so by Go's rule (collect when the heap has doubled) it would collect ten times a
-// second. Memory up to roomyHeap is spent before it is collected instead; a heap that is larger than that by itself is collected by Go's rule.
+// By Go's rule a heap is collected when it has doubled. A node that holds few locks would collect
+// ten times a second, and one with a million would need twice their memory. Here a heap grows by
+// heapRoom bytes, or by a third when that is more.
 const (
-	roomyHeap      = 48 << 20
-	fewestPercent  = 100
+	heapRoom       = 64 << 20
+	fewestPercent  = 33
 	mostPercent    = 1600
-	percentageStep = 10 // a smaller change is not worth stopping the process for
+	percentageStep = 2 // a smaller change is not worth stopping the process for
 )
 
 // collectLess makes the garbage collector follow that rule for the life of the process, unless GOGC says something else. GOMEMLIMIT counts as ever.
@@ -39,8 +40,7 @@ func collectorPercent(live uint64) int {
 	if live == 0 {
 		return mostPercent
 	}
-	room := max(int64(roomyHeap)-int64(live), 0)
-	return min(max(int(room*100/int64(live)), fewestPercent), mostPercent)
+	return min(max(int(heapRoom*100/live), fewestPercent), mostPercent)
 }
 
 // afterEachCollection calls a function on the goroutine of finalizers, one call at a time.

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-func TestCollectorLetsSmallHeapsGrowAndLargeOnesDouble(t *testing.T) {
+func TestCollectorLetsSmallHeapsGrowMoreThanLargeOnes(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
 		live uint64
 		want int
-	}{{0, mostPercent}, {1 * mib, mostPercent}, {12 * mib, 300}, {24 * mib, 100}, {48 * mib, 100}, {4 << 30, 100}} {
+	}{{0, mostPercent}, {1 * mib, mostPercent}, {16 * mib, 400}, {128 * mib, 50}, {4 << 30, 33}} {
 		if got := collectorPercent(c.live); got != c.want {
 			t.Errorf("%d MiB in use: %d percent, want %d", c.live/mib, got, c.want)
 		}
