@@ -61,6 +61,7 @@ type RaftTransport struct {
 	config    RaftConfig
 	screened  chan raft.RPC
 	backlog   []raft.RPC // of the goroutine that screens
+	commits   commits
 	closed    chan struct{}
 	once      sync.Once
 	screening sync.WaitGroup
@@ -195,6 +196,7 @@ func (t *RaftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddres
 	if err == nil && response.Success {
 		has := request.PrevLogEntry + uint64(len(request.Entries))
 		t.config.Answered(NodeID(id), request.Term, min(has, request.LeaderCommitIndex))
+		t.appended(id, target, request)
 	}
 	return errors.Join(err, t.judgeTerm(NodeID(id), response.Term))
 }

@@ -1,0 +1,59 @@
+package peer_test
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+func TestAFollowerIsToldOfACommitOnceItHasTheEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		// notice is a request's term, the index and term that it compares, and its commit index.
+		type notice [4]uint64
+		notices := make(chan notice, 10)
+		from, _, a, b := pairOfTransports(t, func(rpc raft.RPC) {
+			r := rpc.Command.(*raft.AppendEntriesRequest)
+			if len(r.Entries) == 0 {
+				notices <- notice{r.Term, r.PrevLogEntry, r.PrevLogTerm, r.LeaderCommitIndex}
+			}
+			rpc.Respond(&raft.AppendEntriesResponse{Term: r.Term, Success: true}, nil)
+		})
+		send := func(index, term, commit uint64) {
+			err := from.AppendEntries(raft.ServerID(b.identity.NodeID),
+				raft.ServerAddress(b.identity.Address), &raft.AppendEntriesRequest{
+					RPCHeader: header(from, a), Term: term, PrevLogEntry: index - 1,
+					Entries: []*raft.Log{{Index: index, Term: term}}, LeaderCommitIndex: commit,
+				}, &raft.AppendEntriesResponse{})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, step := range []struct {
+			what string
+			do   func()
+			want []notice
+		}{
+			{"a node that has not led", func() { from.TellCommitted(4, 7) }, nil},
+			{"the follower lacks it", func() { send(5, 7, 4); from.TellCommitted(6, 7) }, nil},
+			{"it gets it", func() { send(6, 7, 5) }, []notice{{7, 6, 7, 6}}},
+			{"it has more", func() { send(7, 7, 6); send(8, 7, 6); from.TellCommitted(7, 7) },
+				[]notice{{7, 7, 7, 7}}},
+			{"Raft has told it", func() { send(9, 7, 8); from.TellCommitted(8, 7) }, nil},
+			{"an entry of another leader", func() { from.TellCommitted(9, 8) }, nil},
+			{"it had that index in an older term", func() { send(8, 9, 7); from.TellCommitted(9, 9) }, nil},
+		} {
+			step.do()
+			time.Sleep(100 * time.Millisecond)
+			var got []notice
+			for len(notices) > 0 {
+				got = append(got, <-notices)
+			}
+			if !slices.Equal(got, step.want) {
+				t.Errorf("%s: notices %v, want %v", step.what, got, step.want)
+			}
+		}
+	})
+}
