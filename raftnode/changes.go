@@ -30,23 +30,21 @@ func (n *Node) Setting(key string) string { return n.machine.Setting(key) }
 
 // ran tells the events of an entry. It must be called before anybody learns that the entry was run:
 // who reads afterwards then knows that what is told later is newer.
-func (c *changes) ran(events []fsm.Event) {
-	if len(events) > 0 {
-		c.pass(events)
-	}
-}
+// It reports whether they were told.
+func (c *changes) ran(events []fsm.Event) bool { return len(events) > 0 && c.pass(events) }
 
 // replaced tells that the state is another one.
 func (c *changes) replaced() { c.pass(nil) }
 
-func (c *changes) pass(events []fsm.Event) {
+func (c *changes) pass(events []fsm.Event) bool {
 	tell := c.tell.Load()
 	if tell == nil {
-		return
+		return false
 	}
 	session := command.SessionID{}
 	if opened := c.session.Load(); opened != nil {
 		session = *opened
 	}
 	(*tell)(session, events)
+	return true
 }

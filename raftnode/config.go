@@ -151,9 +151,6 @@ func (c Config) withDefaults() Config {
 	if c.OpenStores == nil {
 		c.OpenStores = store.Open
 	}
-	if c.OnApplied == nil {
-		c.OnApplied = func(uint64, uint64, []byte, fsm.Applied) {}
-	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}

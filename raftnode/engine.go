@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// commitParts is how often, per RaftTimeout, a leader with nothing else to send tells its followers what is committed: 20 ms by default. It is what a waiter on a
-// follower waits longer than one on the leader.
+// commitParts is how often, per RaftTimeout, a leader with nothing else to send tells its followers
+// what is committed: 20 ms by default. An entry that ends a wait is told at once.
 const commitParts = 15
 
 // How often, at least, Raft looks whether a snapshot is due: with the default threshold, and with the smallest.
@@ -51,7 +51,7 @@ func (n *Node) startRaft() error {
 	var machine raft.BatchingFSM = &replica{
 		machine: n.machine, progress: n.progress, waits: n.waits, events: n.events,
 		activity: n.activity, changes: &n.changes, metrics: n.metrics,
-		configured: n.configured, told: n.config.OnApplied,
+		configured: n.configured, told: n.config.OnApplied, awaited: n.transport.TellCommitted,
 		fatal: n.fatal, restored: func() { n.quiet.begin(n.machine.QuietUntil()) },
 	}
 	if n.config.AroundMachine != nil {

@@ -12,6 +12,7 @@ import (
 type footprint struct {
 	writes     []command.Name // names that may get an owner, or lose one
 	overwrites bool           // it replaces or deletes what stands there, whoever owns it
+	unsure     bool           // it is a script: few of them overwrite, and only running it tells
 	alone      bool           // which names it touches cannot be told, so it shares an entry with nobody
 	endsHolds  bool           // it ends a session, and with it holds on names nobody can list
 	weight     int            // about how long the machine is busy with it, in plain commands
@@ -19,11 +20,22 @@ type footprint struct {
 
 // replaces reports whether the command overwrites one of the names that an entry has written.
 func (f *footprint) replaces(written map[command.Name]struct{}) bool {
-	return f.overwrites && slices.ContainsFunc(f.writes, func(name command.Name) bool {
-		_, already := written[name]
-		return already
+	return f.overwrites && f.writesAny(written)
+}
+
+func (f *footprint) writesAny(names map[command.Name]struct{}) bool {
+	return slices.ContainsFunc(f.writes, func(name command.Name) bool {
+		_, among := names[name]
+		return among
 	})
 }
+
+// distrust takes a script for one that overwrites. The proposer does so once the machine has
+// answered it "again": a crowd of scripts that each grant would else be run in every entry.
+func (f *footprint) distrust() { f.overwrites = f.overwrites || f.unsure }
+
+// maxUnsure is how many scripts on one name a job may have. At worst each needs an entry.
+const maxUnsure = 16
 
 // sharing is how many of the first ops may share an entry by the names that they write.
 func sharing(ops []command.Op) int {
@@ -33,6 +45,9 @@ func sharing(ops []command.Op) int {
 	written := make(map[command.Name]struct{}, len(ops))
 	for i, op := range ops {
 		one := ownersOf(op)
+		if i >= maxUnsure {
+			one.distrust()
+		}
 		if i > 0 && (one.alone || one.replaces(written)) {
 			return i
 		}
@@ -69,7 +84,7 @@ func bearable(ops []command.Op) []command.Op {
 const scriptWeight = 4
 
 // holdWeight is the weight of taking or giving back a native hold, which has rows in many tables.
-const holdWeight = 5
+const holdWeight = 3
 
 // footprintOf looks at one op.
 func footprintOf(op command.Op) footprint {
@@ -164,7 +179,7 @@ func scriptFootprint(op command.Script) footprint {
 	if op.ReadsOnly {
 		return footprint{}
 	}
-	f := footprint{overwrites: true, alone: len(op.Keys) == 0}
+	f := footprint{unsure: true, alone: len(op.Keys) == 0}
 	for _, key := range op.Keys {
 		f.writes = append(f.writes, command.Name{Database: op.Database, Key: string(key)})
 	}
@@ -185,6 +200,7 @@ func transactionFootprint(op command.Transaction) footprint {
 		sum.writes = append(sum.writes, f.writes...)
 		sum.overwrites = sum.overwrites ||
 			f.overwrites && slices.ContainsFunc(f.writes, unwatched)
+		sum.unsure = sum.unsure || f.unsure
 		sum.alone = sum.alone || f.alone
 	}
 	return sum

@@ -57,8 +57,10 @@ func (p *pace) weight() int {
 	return int(min(max(float64(busy)/p.each, leastEntryWeight), maxEntryWeight))
 }
 
-// run is what an entry did, and how long the machine of this node was busy with it.
+// run is what an entry did, and how long the machine of this node was busy with it. It has
+// no events.
 type run struct {
 	fsm.Applied
-	took time.Duration
+	took   time.Duration
+	handed string // see handedOver
 }

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,7 +54,9 @@ func TestS07_ProposerOpensANewEntryWhereANameWouldGetTwoOwners(t *testing.T) {
 		{"the rest of a lane waits with its overwrite", []*parcel{laneParcel(1, setAbsent("k"), setOp("k"), setAbsent("x"))}, []int{1}},
 		{"a multi-key overwrite waits for any of its keys", []*parcel{laneParcel(1, setOp("b")), laneParcel(2, command.Delete{Names: longKeys})}, []int{1, 0}},
 		{"databases are apart", []*parcel{laneParcel(1, setOp("k")), laneParcel(2, command.Set{Name: command.Name{Database: 1, Key: "k"}})}, []int{1, 1}},
-		{"a script with keys waits as an overwrite", []*parcel{laneParcel(1, setAbsent("k")), laneParcel(2, command.Script{Keys: [][]byte{[]byte("k")}})}, []int{1, 0}},
+		{"a script with keys shares", []*parcel{
+			laneParcel(1, setAbsent("k")), laneParcel(2, command.Script{Keys: [][]byte{[]byte("k")}}),
+		}, []int{1, 1}},
 		{"a script without keys shares with nobody", []*parcel{laneParcel(1, setAbsent("k")), laneParcel(2, command.Script{})}, []int{1, 0}},
 		{"nobody joins a script without keys", []*parcel{laneParcel(1, command.Script{}), laneParcel(2, setAbsent("k"))}, []int{1, 0}},
 		{"a script that only reads shares", []*parcel{laneParcel(1, setAbsent("k")), laneParcel(2, command.Script{ReadsOnly: true})}, []int{1, 1}},
@@ -136,5 +139,22 @@ func TestEntriesKeepTheirLimits(t *testing.T) {
 	}
 	if size := len(command.AppendEntry(nil, command.Entry{Term: 1 << 60, Now: 1 << 60, Commands: commands})); size > command.MaxEntryBytes || len(commands) != 3 {
 		t.Errorf("an entry of %d commands has %d bytes", len(commands), size)
+	}
+}
+
+// Lone commands go first, and an overwrite does not follow a write of its name. So clients that
+// poll a name could keep a pipeline that deletes it out of every entry.
+func TestPollersDoNotStarveAPipelineThatOverwritesTheirName(t *testing.T) {
+	pipeline := laneParcel(1, deleteOp("k"))
+	pipeline.weight = lightWeight + 1
+	poller, other := laneParcel(2, setAbsent("k")), laneParcel(3, setAbsent("other"))
+	p := newPacker(nil, 0, 0)
+	p.offerAll([]*parcel{pipeline, poller, other})
+	var lanes []uint64
+	for _, s := range p.chosen() {
+		lanes = append(lanes, s.parcel.lane.lane)
+	}
+	if want := []uint64{3, 1, 2}; !slices.Equal(lanes, want) {
+		t.Errorf("the entry has the lanes %v, want %v", lanes, want)
 	}
 }

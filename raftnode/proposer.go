@@ -55,6 +55,7 @@ type proposer struct {
 	opening         []command.Op // sealed at the head of the first entry
 	flights         []*flight
 	crowd           crowd
+	handOver        handOver
 	pace            pace
 	lastStamp       time.Duration
 	lastTick        time.Duration
@@ -75,6 +76,7 @@ type flight struct {
 	abandoned bool // its fate was declared unknown
 	err       error
 	applied   fsm.Applied
+	handed    string        // see handedOver
 	weight    int           // of the slots
 	light     bool          // it has only light parcels
 	took      time.Duration // that the machine was busy with it
@@ -175,7 +177,7 @@ func (p *proposer) awaitFutures(flights <-chan *flight) {
 		if f.err = outcomeOf(f.future, p.raftEnded); f.err == nil {
 			switch response := f.future.Response().(type) {
 			case run:
-				f.applied, f.took = response.Applied, response.took
+				f.applied, f.took, f.handed = response.Applied, response.took, response.handed
 			case error:
 				f.err = response
 			}

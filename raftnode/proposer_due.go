@@ -56,7 +56,11 @@ func (p *proposer) enoughWaits() (enough bool, patience time.Duration) {
 	}
 	waiting := p.queued - underWay
 	if waiting > 0 && len(p.flights) == 0 {
-		patience = p.crowd.patience(p.clock.monotonic(), waiting)
+		now := p.clock.monotonic()
+		patience = p.crowd.patience(now, waiting)
+		if len(p.urgent) == 0 {
+			patience = max(patience, p.handOver.patience(now, p.waiting))
+		}
 	}
 	return waiting > 0 && waiting >= underWay && patience == 0, patience
 }

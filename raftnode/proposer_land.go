@@ -26,6 +26,7 @@ func (p *proposer) land(f *flight) {
 		took := p.clock.monotonic() - f.sealedAt
 		p.metrics.EntryCommitted(took)
 		p.pace.committed(max(took-f.took, 0))
+		p.handOver.landed(f.handed, f.sealedAt+took, took)
 		p.pace.applied(f.weight, f.took)
 		p.metrics.Again.Add(f.deal())
 	case definitelyNotProposed(f.err):
@@ -71,6 +72,7 @@ func (f *flight) deal() (again int) {
 			s.parcel.replies = append(s.parcel.replies, replies[i])
 			continue
 		}
+		s.parcel.prints[s.index].distrust()
 		again++
 	}
 	return again

@@ -23,8 +23,10 @@ type replica struct {
 	metrics  *metrics.Metrics
 	// configured is told each committed configuration. It must not block.
 	configured func(raft.Configuration)
-	// told is Config.OnApplied.
+	// told is Config.OnApplied, and may be nil.
 	told func(index, term uint64, entry []byte, applied fsm.Applied)
+	// awaited is told of an entry for which clients of other nodes may wait. It must not block.
+	awaited func(index, term uint64)
 	// restored is called after the machine has taken over a snapshot.
 	restored func()
 	// fatal is told why this machine must not go on.
@@ -67,15 +69,25 @@ func (r *replica) run(log *raft.Log) any {
 		return errHalted
 	}
 	took := time.Since(start)
-	r.changes.ran(applied.Events)
+	if endsWaits(applied.Events) {
+		r.awaited(log.Index, log.Term)
+	}
+	shared := r.changes.ran(applied.Events)
 	r.metrics.Applied(len(applied.Replies), time.Since(start))
-	r.told(log.Index, log.Term, log.Data, applied)
+	if r.told != nil {
+		r.told(log.Index, log.Term, log.Data, applied)
+		shared = true
+	}
 	r.progress.publish(applied.Index, applied.Now)
 	r.waits.notice(applied.Events)
 	r.events.Add(applied.Index, applied.Now, applied.Events)
 	r.activity.Add(applied.Now, len(applied.Replies), applied.Events)
 	r.metrics.Locks.Add(applied.Now, applied.Events)
-	return run{applied, took}
+	handed := handedOver(applied.Events)
+	if applied.Events = nil; !shared {
+		r.machine.ReuseEvents()
+	}
+	return run{applied, took, handed}
 }
 
 // Snapshot implements raft.FSM. It only takes a reference to the state; Persist writes it while Apply goes on.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/lua"
 )
 
 // proposeTogether submits parcels while an entry is under way, so that they fill the next ones, and
@@ -135,5 +136,44 @@ func TestRacingTransactionsShareAnEntry(t *testing.T) {
 	}
 	if won != 1 || len(entries) > 5 {
 		t.Errorf("%d of %d transactions were carried out, in %d entries", won, clients, len(entries))
+	}
+}
+
+// Scripts on one name share entries. Those that each make a new owner cannot, and are run in vain
+// once at most.
+func TestScriptsOnOneName(t *testing.T) {
+	const clients = 100
+	for source, want := range map[string]struct{ owners, leastEntries, mostEntries int }{
+		`return redis.call('set', KEYS[1], ARGV[1], 'NX')`: {1, 1, 5},
+		`return redis.call('set', KEYS[1], ARGV[1])`:       {clients, clients, 2 * clients},
+	} {
+		program, err := lua.Compile([]byte(source))
+		if err != nil {
+			t.Fatal(err)
+		}
+		gate := make(chan struct{})
+		b := newBench(t, 5, gate)
+		results, entries := proposeTogether(b, gate, func() (came []<-chan result) {
+			for lane := range clients {
+				came = append(came, b.propose(uint64(lane+2), false, command.Script{
+					Program: program.Encode(), Keys: [][]byte{[]byte("k")},
+					Arguments: [][]byte{fmt.Append(nil, lane)},
+				}))
+			}
+			return came
+		})
+		owners, runs := 0, 0
+		for _, r := range results {
+			if string(r.replies[0].Text) == "OK" {
+				owners++
+			}
+		}
+		for _, entry := range entries {
+			runs += len(entry.Commands)
+		}
+		if owners != want.owners || len(entries) < want.leastEntries ||
+			len(entries) > want.mostEntries || runs > 3*clients {
+			t.Errorf("%s: %d owners, %d commands in %d entries", source, owners, runs, len(entries))
+		}
 	}
 }

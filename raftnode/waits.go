@@ -18,7 +18,8 @@ func newWaits() *waits { return &waits{waiting: make(map[command.WaiterID][]chan
 
 // notice wakes the waiters that the events speak of. It never blocks.
 func (w *waits) notice(events []fsm.Event) {
-	for _, event := range events {
+	for i := range events {
+		event := &events[i]
 		if event.Type == fsm.EventWaiterGranted || event.Type == fsm.EventWaiterGone {
 			w.mu.Lock()
 			for _, wake := range w.waiting[event.Waiter] {
@@ -27,6 +28,17 @@ func (w *waits) notice(events []fsm.Event) {
 			w.mu.Unlock()
 		}
 	}
+}
+
+// endsWaits reports whether an entry did what a client may be blocked for.
+func endsWaits(events []fsm.Event) bool {
+	for i := range events {
+		switch events[i].Type {
+		case fsm.EventWaiterGranted, fsm.EventLost, fsm.EventPublished, fsm.EventFilled:
+			return true
+		}
+	}
+	return false
 }
 
 // recheckAll wakes everybody: a restored snapshot may hold what no event told.
