@@ -57,11 +57,18 @@ func (l *living) leave(one watched) {
 // maxBlink bounds how late the end of a session may be noticed after the machine was suspended, since timers do not count suspended time.
 const maxBlink = 250 * time.Millisecond
 
-// watchClock looks at every deadline now and then, as long as there is one. It is what notices that the machine was suspended; all else is noticed by the timers.
+// watchClock looks at every deadline when the client's clock has left that of the timers behind, as
+// it does while the machine is suspended. All else is noticed by the timers.
 func (c *Client) watchClock() {
+	const unnoticed = time.Millisecond // the two clocks are not read at one moment
+	var looked time.Time
+	var then time.Duration
 	for wait(c.ctx, maxBlink) == nil {
-		for _, one := range c.living.all() {
-			one.look()
+		if looked.IsZero() || (c.clock.now()-then-time.Since(looked)).Abs() > unnoticed {
+			then, looked = c.clock.now(), time.Now()
+			for _, one := range c.living.all() {
+				one.look()
+			}
 		}
 		if c.living.rest() {
 			return
