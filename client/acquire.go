@@ -31,7 +31,8 @@ func newAcquisition(options lockOptions, names []string, command ...string) *acq
 
 // words are the whole request.
 func (a *acquisition) words(s *Session, request *numbered, more ...string) []string {
-	words := append([]string{}, a.command...)
+	const usual = 12 // words behind the command
+	words := append(make([]string, 0, len(a.command)+usual), a.command...)
 	words = append(words, "SESSION", s.id, s.secret, "OWNER", a.owner)
 	words = append(words, a.options.words()...)
 	words = append(words, request.options()...)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -145,6 +146,7 @@ func (c *connection) write() {
 	for {
 		select {
 		case first := <-c.calls:
+			runtime.Gosched() // callers that were answered together ask again together
 			buffer = c.gather(buffer[:0], first)
 		case <-c.broken:
 			return

@@ -71,8 +71,13 @@ func (e *endpoints) open(ctx context.Context, endpoint string, pushed func(*conn
 		opened.serving.Wait()
 		return nil, fmt.Errorf("greeting %s: %w", endpoint, err)
 	}
+	// Callers share the connection and rely on no order among them. A refusal only costs speed.
+	opened.calls <- &call{request: concurrentCallers, answer: make(chan wire.Value, 1)}
 	return opened, nil
 }
+
+// concurrentCallers lets the node read on while it commits acquires and releases.
+var concurrentCallers = wire.AppendRequest(nil, "CLIENT", "CAPA", "CONCURRENT")
 
 func (e *endpoints) dial(ctx context.Context, endpoint string) (net.Conn, error) {
 	dial := e.options.Dialer

@@ -75,6 +75,7 @@ func (c *connection) add(s slot) {
 
 // carryOut has the node run the batch's ops and appends all answers to the output. Afterwards the batch is empty.
 func (c *connection) carryOut() {
+	c.landAll()
 	if len(c.batch.slots) == 0 {
 		return
 	}

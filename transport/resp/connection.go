@@ -49,6 +49,7 @@ type connection struct {
 	bounds   *command.Confined // of its scripts; nil: none
 	quota    quota
 	batch    batch
+	overlap  overlap
 	queue    *transaction // between MULTI and EXEC
 	planning *plan        // while EXEC parses what was queued
 	watches  watches
@@ -155,7 +156,7 @@ func (c *connection) serve() {
 	c.lane = c.server.config.Node.OpenLane()
 	for {
 		broken := c.takeRequests()
-		c.carryOut()
+		c.advance()
 		c.quota.endTickets()
 		if c.dropped || c.flush() != nil {
 			return
@@ -164,10 +165,8 @@ func (c *connection) serve() {
 			linger(c.net)
 			return
 		}
-		if c.closing || c.server.stopping.Err() != nil {
-			return
-		}
-		if !c.hangup.tookBytes() && c.fill() != nil {
+		if c.closing || c.server.stopping.Err() != nil || !c.hangup.tookBytes() && c.fill() != nil {
+			c.landAll()
 			return
 		}
 	}
@@ -263,7 +262,7 @@ func (c *connection) fill() error {
 	switch {
 	case !c.requests.Partial():
 		c.partialSince = time.Time{}
-		if idle := c.server.config.IdleTimeout; idle > 0 {
+		if idle := c.server.config.IdleTimeout; idle > 0 && len(c.overlap.flights) == 0 {
 			deadline = now.Add(idle)
 		}
 	case c.partialSince.IsZero():
@@ -278,7 +277,15 @@ func (c *connection) fill() error {
 	if c.server.stopping.Err() != nil {
 		return ErrServerClosed // Shutdown may have set its wake-up before the deadline above replaced it
 	}
-	return c.requests.Fill()
+	if c.overlap.landed() {
+		return nil // likewise
+	}
+	err := c.requests.Fill()
+	if c.overlap.allowed && errors.Is(err, os.ErrDeadlineExceeded) &&
+		(deadline.IsZero() || time.Now().Before(deadline)) {
+		return nil // it was woken
+	}
+	return err
 }
 
 func (c *connection) flush() error {
