@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 
 	"github.com/bsm/redislock"
 	"github.com/redis/go-redis/v9"
@@ -11,34 +12,63 @@ import (
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
-// nodes starts three coordd processes, and returns the addresses for clients.
+// nodes are three coordd processes, the same for all systems of a workplace, and the addresses for
+// clients. The leader's comes first.
 func nodes(
 	ctx context.Context, p *plan, place *workplace,
 ) (*cluster.Cluster, []string, error) {
+	if place.coordd == nil {
+		servers, err := found(ctx, p, place, login{})
+		if err != nil {
+			return nil, nil, err
+		}
+		place.coordd = servers
+	}
+	if p.proxy {
+		return place.coordd, []string{place.coordd.Address}, nil
+	}
+	addresses, err := leaderFirst(ctx, place.coordd)
+	return place.coordd, addresses, err
+}
+
+// login is a users file, and the password of its user default. The zero value has no users.
+type login struct{ file, password string }
+
+// found starts a new cluster of three processes.
+func found(ctx context.Context, p *plan, place *workplace, users login) (*cluster.Cluster, error) {
 	if p.coordd == "" {
 		var err error
 		if p.coordd, err = localcluster.Build(ctx, place.folder); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
 	folder, err := place.subfolder()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	servers, err := cluster.StartCoordd(ctx, place.group, localcluster.Plan{
+	layout := localcluster.Plan{
 		Binary: p.coordd, Folder: folder, Nodes: 3, Flags: []string{"--log-store", p.logStore},
-	})
+	}
+	if users.file != "" {
+		layout.Flags = append(layout.Flags, "--users-file", users.file)
+		layout.User, layout.Password = "default", users.password
+	}
+	return cluster.StartCoordd(ctx, place.group, layout)
+}
+
+// leaderFirst lists the addresses for clients, so that it is no chance where a lone client is.
+func leaderFirst(ctx context.Context, servers *cluster.Cluster) ([]string, error) {
+	leader, _, err := servers.Leader(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if p.proxy {
-		return servers, []string{servers.Address}, nil
-	}
-	var addresses []string
+	addresses := []string{leader.RedisAddr}
 	for _, node := range servers.Nodes {
-		addresses = append(addresses, node.RedisAddr)
+		if node != leader {
+			addresses = append(addresses, node.RedisAddr)
+		}
 	}
-	return servers, addresses, nil
+	return addresses, nil
 }
 
 // startCoordd measures a Redis client on coordd.
@@ -71,31 +101,38 @@ func connect(address string, p *plan) *redis.Client {
 	return redis.NewClient(&redis.Options{Addr: address, PoolSize: p.mostClients()})
 }
 
-// startNative measures coordd's own client, with one session for each node.
-func startNative(ctx context.Context, p *plan, place *workplace) (system, error) {
-	servers, addresses, err := nodes(ctx, p, place)
-	if err != nil {
-		return nil, err
-	}
-	var sessions []*client.Session
-	for i := range addresses {
-		conn, err := client.Dial(ctx, client.Options{
-			Endpoints: append(append([]string(nil), addresses[i:]...), addresses[:i]...),
-		})
+// dial connects coordd's own client to one of the addresses. It goes on with the others.
+func dial(ctx context.Context, addresses []string, at int) (*client.Client, error) {
+	at %= len(addresses)
+	return client.Dial(ctx, client.Options{Endpoints: slices.Concat(addresses[at:], addresses[:at])})
+}
+
+// nativeAt measures coordd's own client, with a connection and a session at each of these nodes.
+// Node 0 leads.
+func nativeAt(at ...int) func(context.Context, *plan, *workplace) (system, error) {
+	return func(ctx context.Context, p *plan, place *workplace) (system, error) {
+		servers, addresses, err := nodes(ctx, p, place)
 		if err != nil {
 			return nil, err
 		}
-		session, err := conn.OpenSession(ctx, client.SessionOptions{TTL: lockTTL})
-		if err != nil {
-			return nil, err
+		var sessions []*client.Session
+		for _, node := range at {
+			conn, err := dial(ctx, addresses, node)
+			if err != nil {
+				return nil, err
+			}
+			session, err := conn.OpenSession(ctx, client.SessionOptions{TTL: lockTTL})
+			if err != nil {
+				return nil, err
+			}
+			sessions = append(sessions, session)
 		}
-		sessions = append(sessions, session)
+		return served(servers.Nodes, func(ctx context.Context, client int, lock string) error {
+			held, err := sessions[client%len(sessions)].Lock(ctx, lock)
+			if err != nil {
+				return err
+			}
+			return held.Release(ctx)
+		}), nil
 	}
-	return served(servers.Nodes, func(ctx context.Context, client int, lock string) error {
-		held, err := sessions[client%len(sessions)].Lock(ctx, lock)
-		if err != nil {
-			return err
-		}
-		return held.Release(ctx)
-	}), nil
 }

@@ -46,6 +46,15 @@ func startEtcd(ctx context.Context, _ *plan, place *workplace) (system, error) {
 			return nil, fmt.Errorf("etcd does not get ready: %w", err)
 		}
 	}
+	for i, endpoint := range endpoints { // a lone client is at the leader, as with coordd
+		status, err := clients[i].Status(ctx, endpoint)
+		if err != nil {
+			return nil, err
+		}
+		if status.Leader == status.Header.MemberId {
+			clients[0], clients[i] = clients[i], clients[0]
+		}
+	}
 	var mu sync.Mutex
 	sessions := map[int]*concurrency.Session{}
 	sessionOf := func(client int) (*concurrency.Session, error) {

@@ -29,6 +29,12 @@ type plan struct {
 	coordd   string
 	json     string
 	docs     string
+
+	cases      []benchCase // measured instead of the table
+	locks      int
+	sessions   int
+	sessionTTL time.Duration
+	soak       time.Duration
 }
 
 // mostClients is the size of the largest crowd.
@@ -64,6 +70,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if len(plan.cases) > 0 {
+		return runCases(ctx, plan, work, out)
+	}
 	group := process.NewGroup(work)
 	table, err := measure(ctx, plan, &workplace{group: group, folder: work, out: out})
 	group.Close(3 * time.Second)
@@ -97,6 +106,7 @@ func parse(args []string) (*plan, error) {
 	set.StringVar(&p.json, "json", "", "also write every measurement to this file as JSON")
 	set.StringVar(&p.docs, "docs", "",
 		"also write the table and a plot into the documentation below this folder")
+	p.addCaseFlags(set)
 	set.Usage = func() {
 		fmt.Fprint(set.Output(), "bench measures acquire and release cycles on coordd, and on etcd, "+
 			"Redis, Redlock and raft beside it.\n\nUsage: go run -C bench . [flags]\n\n")

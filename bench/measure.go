@@ -105,6 +105,9 @@ func (r *results) write(out io.Writer, path string) error {
 		}
 	}
 	table.Flush()
+	for _, ratio := range r.ratios() {
+		_, _ = fmt.Fprintln(out, ratio)
+	}
 	for name, reason := range r.Skipped {
 		fmt.Fprintf(out, "%s: %s\n", name, reason)
 	}

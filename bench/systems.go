@@ -12,6 +12,7 @@ import (
 
 	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/test/compat/cluster"
 )
 
 // workplace is where systems run.
@@ -19,6 +20,7 @@ type workplace struct {
 	group  *process.Group
 	folder string
 	out    io.Writer
+	coordd *cluster.Cluster // nil until it is needed
 }
 
 // subfolder is a new one, for a system that shares its names of folders with another.
@@ -62,7 +64,8 @@ type entry struct {
 }
 
 var entries = []entry{
-	{"native", "coordd, Go client", false, startNative},
+	{"native", "coordd, Go client", false, nativeAt(0, 1, 2, 1)},
+	{"native-one", "coordd, one session at a follower", false, nativeAt(1)},
 	{"coordd", "coordd, `bsm/redislock`", false, startCoordd},
 	{"etcd", "etcd, `concurrency.Mutex`", false, startEtcd},
 	{"redis", "one Redis, `bsm/redislock`", false, startRedis},

@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/test/compat/cluster"
+)
+
+// benchCase is a measurement that is no row of the table. It has servers of its own.
+type benchCase struct {
+	name string
+	run  func(context.Context, *plan, *workplace) error
+}
+
+var benchCases = []benchCase{
+	{"crowd", besideRedis(redsyncCrowd)},
+	{"late", besideRedis(lateTries)},
+	{"pipeline", besideRedis(pipelines)},
+	{"quota", besideQuota},
+	{"million", manyLocks(redisLock)},
+	{"million-native", manyLocks(nativeLock)},
+	{"sessions", manySessions},
+}
+
+func (p *plan) addCaseFlags(set *flag.FlagSet) {
+	var names []string
+	for _, one := range benchCases {
+		names = append(names, one.name)
+	}
+	known := strings.Join(names, ", ")
+	set.Func("cases", "measure these instead of the table, separated by commas: "+known,
+		func(list string) error {
+			for name := range strings.SplitSeq(list, ",") {
+				at := slices.Index(names, name)
+				if at < 0 {
+					return fmt.Errorf("there is no case %q; there are %s", name, known)
+				}
+				p.cases = append(p.cases, benchCases[at])
+			}
+			return nil
+		})
+	set.IntVar(&p.locks, "locks", 1_000_000, "how many locks the million cases hold")
+	set.IntVar(&p.sessions, "sessions", 100_000, "how many sessions the case sessions opens")
+	set.DurationVar(&p.sessionTTL, "session-ttl", lockTTL, "the TTL of those sessions")
+	set.DurationVar(&p.soak, "soak", 5*time.Minute, "how long those sessions are renewed")
+}
+
+// runCases measures one case after the other. The folder stays after a failure.
+func runCases(ctx context.Context, p *plan, folder string, out io.Writer) error {
+	if p.locks < 1 || p.sessions < 1 || p.soak <= 0 {
+		return errors.Join(errors.New("--locks, --sessions and --soak must be above zero"),
+			os.Remove(folder))
+	}
+	for _, one := range p.cases {
+		own, err := os.MkdirTemp(folder, one.name+"-")
+		if err != nil {
+			return err
+		}
+		place := &workplace{group: process.NewGroup(own), folder: own, out: out}
+		place.say("\n%s", one.name)
+		err = one.run(ctx, p, place)
+		place.group.Close(3 * time.Second)
+		if err != nil {
+			return fmt.Errorf("%s: %w (data and logs are in %s)", one.name, err, own)
+		}
+	}
+	return os.RemoveAll(folder)
+}
+
+// say prints a line.
+func (p *workplace) say(format string, arguments ...any) {
+	_, _ = fmt.Fprintf(p.out, format+"\n", arguments...)
+}
+
+// besideRedis measures coordd and one redis-server in turns.
+func besideRedis(
+	measure func(ctx context.Context, p *plan, addresses []string) (string, error),
+) func(context.Context, *plan, *workplace) error {
+	return func(ctx context.Context, p *plan, place *workplace) error {
+		_, ours, err := nodes(ctx, p, place)
+		if err != nil {
+			return err
+		}
+		names, addresses := []string{"coordd"}, [][]string{ours}
+		if missing := needsRedis(); missing != nil {
+			place.say("redis: %v", missing)
+		} else {
+			server, err := cluster.StartRedis(ctx, place.group, place.folder, "redis", everySecond...)
+			if err != nil {
+				return err
+			}
+			names, addresses = append(names, "redis"), append(addresses, []string{server.Address})
+		}
+		for round := range p.rounds {
+			for i, name := range names {
+				result, err := measure(ctx, p, addresses[i])
+				if err != nil {
+					return fmt.Errorf("%s: %w", name, err)
+				}
+				place.say("round %d: %-7s %s", round+1, name, result)
+			}
+		}
+		return nil
+	}
+}
+
+// pause waits, or returns why the context has ended.
+func pause(ctx context.Context, span time.Duration) error {
+	select {
+	case <-time.After(span):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// faultless is load for cycles of which none may fail.
+func faultless(ctx context.Context, p *plan, clients int, run cycle) (*sample, error) {
+	measured, err := load(ctx, crowd{Clients: clients}, p.warmUp, p.cell, run)
+	if err == nil && measured.Errors > 0 {
+		err = fmt.Errorf("%d cycles failed, the first: %s", measured.Errors, measured.FirstError)
+	}
+	return measured, err
+}
