@@ -73,7 +73,7 @@ func fill(ctx context.Context, p *plan, address string, take func(name string) [
 // besideEmpty measures the cycles of the full cluster and of a new one in turns. It compares their
 // sums: a median would leave out the rounds in which a large heap is collected.
 func besideEmpty(ctx context.Context, p *plan, place *workplace, onFull cycle) error {
-	empty, err := found(ctx, p, place, login{})
+	empty, err := found(ctx, p, place)
 	if err != nil {
 		return err
 	}

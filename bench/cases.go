@@ -25,7 +25,6 @@ var benchCases = []benchCase{
 	{"crowd", besideRedis(redsyncCrowd)},
 	{"late", besideRedis(lateTries)},
 	{"pipeline", besideRedis(pipelines)},
-	{"quota", besideQuota},
 	{"million", manyLocks(redisLock)},
 	{"million-native", manyLocks(nativeLock)},
 	{"sessions", manySessions},

@@ -18,7 +18,7 @@ func nodes(
 	ctx context.Context, p *plan, place *workplace,
 ) (*cluster.Cluster, []string, error) {
 	if place.coordd == nil {
-		servers, err := found(ctx, p, place, login{})
+		servers, err := found(ctx, p, place)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -31,11 +31,8 @@ func nodes(
 	return place.coordd, addresses, err
 }
 
-// login is a users file, and the password of its user default. The zero value has no users.
-type login struct{ file, password string }
-
 // found starts a new cluster of three processes.
-func found(ctx context.Context, p *plan, place *workplace, users login) (*cluster.Cluster, error) {
+func found(ctx context.Context, p *plan, place *workplace) (*cluster.Cluster, error) {
 	if p.coordd == "" {
 		var err error
 		if p.coordd, err = localcluster.Build(ctx, place.folder); err != nil {
@@ -46,14 +43,9 @@ func found(ctx context.Context, p *plan, place *workplace, users login) (*cluste
 	if err != nil {
 		return nil, err
 	}
-	layout := localcluster.Plan{
+	return cluster.StartCoordd(ctx, place.group, localcluster.Plan{
 		Binary: p.coordd, Folder: folder, Nodes: 3, Flags: []string{"--log-store", p.logStore},
-	}
-	if users.file != "" {
-		layout.Flags = append(layout.Flags, "--users-file", users.file)
-		layout.User, layout.Password = "default", users.password
-	}
-	return cluster.StartCoordd(ctx, place.group, layout)
+	})
 }
 
 // leaderFirst lists the addresses for clients, so that it is no chance where a lone client is.

@@ -38,8 +38,6 @@ type Plan struct {
 	Nodes  int
 	// Votes has each node be a server of its own at one more port, for clients that vote.
 	Votes bool
-	// User and Password are who asks the nodes how they stand, when Flags give them users.
-	User, Password string
 }
 
 // Cluster is a cluster of processes.
@@ -94,7 +92,6 @@ func (c *Cluster) prepare(gossip string, flags ...string) (*Node, error) {
 	}
 	n := &Node{
 		Name: id, RedisAddr: place.Redis, HTTPAddr: place.HTTP, DataDir: place.DataDir, Group: c.group,
-		user: c.plan.User, password: c.plan.Password,
 	}
 	if c.plan.Votes {
 		n.VoteAddr = addresses[3]

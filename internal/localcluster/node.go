@@ -32,8 +32,6 @@ type Node struct {
 
 	// Process is the present process or the last one; nil before the first start.
 	Process *process.Process
-
-	user, password string
 }
 
 const (
@@ -84,9 +82,7 @@ func (n *Node) Stop() { n.Process.Stop(stopPatience) }
 func (n *Node) Status(ctx context.Context) (Status, error) {
 	ask := n.Asked
 	if ask == nil {
-		ask = func(ctx context.Context, n *Node) (Status, error) {
-			return Ask(ctx, n.HTTPAddr, n.user, n.password)
-		}
+		ask = func(ctx context.Context, n *Node) (Status, error) { return Ask(ctx, n.HTTPAddr, "", "") }
 	}
 	status, err := ask(ctx, n)
 	if err != nil {
@@ -97,7 +93,7 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 
 // Metrics is the text of the node's /metrics.
 func (n *Node) Metrics(ctx context.Context) (string, error) {
-	body, err := get(ctx, n.HTTPAddr, "/metrics", n.user, n.password)
+	body, err := get(ctx, n.HTTPAddr, "/metrics", "", "")
 	return string(body), err
 }
 
