@@ -1,5 +1,10 @@
 package foreign
 
+import (
+	"slices"
+	"strings"
+)
+
 var goClients = []Client{
 	guarded("redsync-goredis", Go, "redsync", "on go-redis", "github.com/go-redsync/redsync/v4"),
 	guarded("redsync-redigo", Go, "redsync", "on redigo", "github.com/go-redsync/redsync/v4"),
@@ -14,7 +19,7 @@ var goClients = []Client{
 	resends("goredis", Go, "go-redis", "github.com/redis/go-redis/v9"),
 }
 
-var javaClients = []Client{
+var redissonClients = []Client{
 	structured("redisson-lock", Java, "Redisson", "RLock", "redisson"),
 	structured("redisson-fair", Java, "Redisson", "fair", "redisson"),
 	structured("redisson-read-write", Java, "Redisson", "read-write", "redisson"),
@@ -26,8 +31,9 @@ var javaClients = []Client{
 	fragile(structured("redisson-latch", Java, "Redisson", "latch", "redisson")),
 	topology("cluster-redisson", Java, "Redisson", "cluster", "redisson"),
 	topology("sentinel-redisson", Java, "Redisson", "Sentinel", "redisson"),
-	olderRedisson("lock", "RLock"), olderRedisson("fair", "fair"),
-	olderRedisson("read-write", "read-write"), olderRedisson("permit", "expirable permits"),
+}
+
+var javaClients = slices.Concat(redissonClients, olderRedisson(), []Client{
 	guarded("jedis", Java, "Jedis", "SET NX", "jedis"),
 	topology("cluster-jedis", Java, "Jedis", "cluster", "jedis"),
 	topology("sentinel-jedis", Java, "Jedis", "Sentinel", "jedis"),
@@ -42,7 +48,7 @@ var javaClients = []Client{
 	topology("sentinel-spring", Java, "Spring Integration", "Sentinel",
 		"spring-integration-redis"),
 	unguarded("shedlock", Java, "ShedLock", "", "shedlock-provider-redis-spring"),
-}
+})
 
 var pythonClients = []Client{
 	guarded("redis-py-lock", Python, "redis-py", "Lock", "redis"),
@@ -112,10 +118,13 @@ func structured(name string, language Language, library, what, from string) Clie
 }
 
 // olderRedisson is for programs that still use Redisson 3.
-func olderRedisson(name, what string) Client {
-	client := structured(redisson3+"-"+name, Java, "Redisson", what, redisson3)
-	client.runs = "redisson-" + name
-	return client
+func olderRedisson() (older []Client) {
+	for _, client := range redissonClients {
+		client.runs, client.Package = client.Name, redisson3
+		client.Name = strings.Replace(client.Name, "redisson", redisson3, 1)
+		older = append(older, client)
+	}
+	return older
 }
 
 func topology(name string, language Language, library, what, from string) Client {
