@@ -58,6 +58,7 @@ func runServe(ctx context.Context, around *surroundings, arguments []string) err
 	}
 	again := func() (*serveFlags, error) { return readServeFlags(around, arguments) }
 	reloads := newReloader(flags, again, p.access, node, logger)
+	node.redis.SetUserStore(usersStore{reloads})
 	go reloads.run(ctx, hangups)
 	report := &serveReport{around, flags.asJSON}
 	report.listening(p, node)

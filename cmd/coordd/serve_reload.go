@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -69,6 +70,7 @@ type reloadable interface {
 
 // reloader reads users, certificates and gossip keys again, wherever they stand.
 type reloader struct {
+	mu       sync.Mutex                  // one reload or edit at a time
 	flags    *serveFlags                 // those that are in force
 	read     func() (*serveFlags, error) // the flags as they are now
 	inForce  *accessInForce
@@ -95,17 +97,20 @@ func newReloader(
 func (r *reloader) run(ctx context.Context, hangups <-chan os.Signal) {
 	ticker := time.NewTicker(reloadInterval)
 	defer ticker.Stop()
-	for {
+	for asked := false; ; {
+		r.mu.Lock()
+		if asked || !slices.EqualFunc(r.seen, r.look(), sameContent) {
+			_ = r.reload() // it is logged
+		}
 		r.expiries.look(r.flags.certificates())
+		r.mu.Unlock()
 		select {
 		case <-ctx.Done():
 			return
 		case <-hangups:
-			r.reload()
+			asked = true
 		case <-ticker.C:
-			if !slices.EqualFunc(r.seen, r.look(), sameContent) {
-				r.reload()
-			}
+			asked = false
 		}
 	}
 }
@@ -134,7 +139,8 @@ func sameContent(a, b os.FileInfo) bool {
 }
 
 // reload puts the files in force, all of them or, when one is at fault, none.
-func (r *reloader) reload() {
+// It logs its error too. mu is held.
+func (r *reloader) reload() error {
 	r.seen = r.look() // before they are read, so that a later change is noticed
 	flags, next, err := r.prepare()
 	if err == nil {
@@ -146,13 +152,16 @@ func (r *reloader) reload() {
 	if err != nil {
 		r.logger.Error("users, certificates and keys stay as they were, because a file is at fault",
 			"error", err)
-		return
+		return err
 	}
 	r.inForce.current.Store(&next)
 	r.flags = flags
 	r.seen = r.look() // the settings may name other files now
 	r.logger.Info("users, certificates and keys were read again", "users", len(next.users))
+	return nil
 }
+
+var errNoUserLeft = errors.New("no user is left, which would let everyone in")
 
 // prepare reads everything and finds what cannot be put in force.
 func (r *reloader) prepare() (flags *serveFlags, next access, err error) {
@@ -165,7 +174,7 @@ func (r *reloader) prepare() (flags *serveFlags, next access, err error) {
 	now := r.inForce.now()
 	switch {
 	case len(next.users) == 0 && len(now.users) > 0:
-		err = errors.New("no user is left, which would let everyone in")
+		err = errNoUserLeft
 	case (next.redisTLS == nil) != (now.redisTLS == nil):
 		err = errors.New("TLS begins and ends when a node starts")
 	}

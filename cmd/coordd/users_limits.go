@@ -40,10 +40,15 @@ var quotas = map[string]func(quota *resp.Quota) *int{
 	"requests":    func(quota *resp.Quota) *int { return &quota.Requests },
 }
 
+// allChannels stands for WHAT without a value: the empty prefix cannot be written.
+const allChannels = "allchannels"
+
 // parseLimit reads what follows the word limit. Its error says what it should have been.
 func parseLimit(text string) (userLimit, error) {
 	words := strings.Fields(text)
 	switch {
+	case len(words) == 2 && words[1] == allChannels:
+		return userLimit{words[0], "channels", []string{""}}, nil
 	case len(words) >= 3 && limiting[words[1]] != nil:
 		return userLimit{words[0], words[1], words[2:]}, nil
 	case len(words) >= 2 && quotas[words[1]] != nil:

@@ -175,15 +175,14 @@ func TestTheACLCommandsTellRights(t *testing.T) {
 		t.Errorf("the names are told as %s", got)
 	}
 	for line, want := range map[string]string{
-		"ACL DRYRUN few GET a:1":       "+OK",
-		"ACL DRYRUN few GET b:1":       `"User few has no permissions to access the 'b:1' key"`,
-		"ACL DRYRUN few PUBLISH b:1 x": `"User few has no permissions to access the 'b:1' channel"`,
-		"ACL DRYRUN few ACL LIST":      `"User few has no permissions to run the 'acl|list' command"`,
-		"ACL DRYRUN few NOSUCH":        "-ERR Command 'NOSUCH' not found",
-		"ACL DRYRUN few GET":           "-ERR wrong number of arguments for 'get' command",
-		"ACL DRYRUN all GET a":         "-" + string(native.NotOperator("acl|dryrun").Text),
-		"ACL SETUSER few on": "-ERR users are set by --users-file, --user and --operator, " +
-			"and read again on SIGHUP",
+		"ACL DRYRUN few GET a:1":         "+OK",
+		"ACL DRYRUN few GET b:1":         `"User few has no permissions to access the 'b:1' key"`,
+		"ACL DRYRUN few PUBLISH b:1 x":   `"User few has no permissions to access the 'b:1' channel"`,
+		"ACL DRYRUN few ACL LIST":        `"User few has no permissions to run the 'acl|list' command"`,
+		"ACL DRYRUN few NOSUCH":          "-ERR Command 'NOSUCH' not found",
+		"ACL DRYRUN few GET":             "-ERR wrong number of arguments for 'get' command",
+		"ACL DRYRUN all GET a":           "-" + string(native.NotOperator("acl|dryrun").Text),
+		"ACL SETUSER few on":             "-" + string(native.NotOperator("acl|setuser").Text),
 		"LOCK.ACQUIRE b:1 PX 1000":       noKey,
 		"LOCK.MACQUIRE 2 a:1 b:1 PX 900": noKey,
 	} {

@@ -23,14 +23,12 @@ func aclRows() []*row {
 		r.forOperators = true
 		return r
 	}
-	refused := func(name string, arity int) *row {
-		const why = "users are set by --users-file, --user and --operator, and read again on SIGHUP"
-		return sub(name, arity, "", "Refused: "+why+".", func(c *connection, _ [][]byte) {
-			c.reply(errorf(why))
-		})
+	changing := func(r *row) *row {
+		r.inMulti = refusedInMulti
+		return forOperators(r)
 	}
 	return []*row{container(
-		"acl", group, categories, "Shows users and what they may do.",
+		"acl", group, categories, "Shows and changes users and what they may do.",
 		sub("cat", -2, "[category]", "Lists the categories of commands, or the commands of one.",
 			(*connection).aclCategories),
 		sub("dryrun", -4, "name command [argument ...]",
@@ -56,7 +54,14 @@ func aclRows() []*row {
 		sub("whoami", 2, "", "Answers the connection's user.", func(c *connection, _ [][]byte) {
 			c.reply(bulk(c.user.Name))
 		}),
-		refused("deluser", -3), refused("load", 2), refused("save", 2), refused("setuser", -3),
+		changing(sub("deluser", -3, "name [name ...]", "Removes users of this node; for operators.",
+			changesUsers(aclDeleteUser))),
+		changing(sub("load", 2, "", "Reads the users file of this node again; for operators.",
+			changesUsers(aclLoad))),
+		changing(sub("save", 2, "", "Answers OK, since changes are saved at once; for operators.",
+			changesUsers(aclSave))),
+		changing(sub("setuser", -3, "name [rule ...]",
+			"Makes or changes a user of this node; for operators.", changesUsers(aclSetUser))),
 	)}
 }
 

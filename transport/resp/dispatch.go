@@ -54,7 +54,7 @@ func (c *connection) handle(argv [][]byte) {
 		c.reject(errorf("Command not allowed inside a transaction"))
 	default:
 		if r.forOperators && !native.ForOperators(strings.ToUpper(r.name)) { // those tell it themselves
-			c.server.native.Audit(c.caller(), r.fullName(), argv[1:])
+			c.server.native.Audit(c.caller(), r.fullName(), r.withoutSecrets(argv)[1:])
 		}
 		r.act(c, argv)
 	}

@@ -12,6 +12,8 @@ func (r *row) withoutSecrets(argv [][]byte) [][]byte {
 	switch {
 	case r.name == "auth":
 		hides = func(i int) bool { return i > 0 }
+	case r.name == "setuser":
+		hides = func(i int) bool { return i > 2 && mayBeSecret(argv[i]) }
 	case r.name == "hello":
 		hides = func(i int) bool { return i > 1 && (is(argv[i-1], "auth") || is(argv[i-2], "auth")) }
 	case r.name == "session.renew" || r.name == "session.close":

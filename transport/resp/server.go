@@ -45,6 +45,7 @@ type Server struct {
 	largeRequests, largeBatches places
 	longAnswers                 *longAnswers
 
+	userStore    atomic.Pointer[UserStore]
 	lastClientID atomic.Int64
 	counters     counters
 	connections  sync.WaitGroup
