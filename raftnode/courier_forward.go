@@ -55,7 +55,7 @@ func (f *forwarding) exchange(on leg, leader peer.Target, frame []byte) error {
 	if !on.whole.Load() {
 		frame[0] |= byte(takesParts)
 		answer, err := caller.ForwardInParts(on.ctx, leader, frame, f.take)
-		if err != nil || len(answer) > 0 {
+		if err != nil || !refusedByOlder(answer, len(f.batch)) {
 			f.take(answer)
 			return err
 		}

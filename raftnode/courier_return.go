@@ -47,6 +47,9 @@ func (c *courier) back(j *job, r result) {
 	if j.state != jobSent {
 		return
 	}
+	if !r.fits(len(j.ops) - len(j.replies)) {
+		r = result{fate: fateUnknown} // a client must not get replies that were misread
+	}
 	c.underWay--
 	if !c.small(j) {
 		c.largeBytes -= j.bytes

@@ -24,3 +24,11 @@ type result struct {
 	replies []command.Reply
 	fate    fate
 }
+
+// fits reports whether the result can belong to an attempt with so many ops.
+func (r result) fits(ops int) bool {
+	if r.fate == fateDone {
+		return len(r.replies) == ops
+	}
+	return r.fate > fateDone && r.fate <= fateTooLarge && len(r.replies) <= ops
+}

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"bytes"
 	"encoding/binary"
 	"sync"
 	"time"
@@ -10,8 +11,20 @@ import (
 
 // takesParts is set in the class of a frame whose sender takes the answer in parts, so that no job
 // waits for the others. A leader of an older release does not know such classes: it does nothing
-// and answers with nothing.
+// and says so (refusedByOlder).
 const takesParts frameClass = 0x40
+
+// refusedByOlder recognises what an older release answers to a frame that asks for parts: nothing
+// while it leads, and otherwise a whole answer in which no job was proposed. That is too short to
+// be a part, which takes at least three bytes for each job.
+func refusedByOlder(answer []byte, jobs int) bool {
+	if len(answer) == 0 {
+		return true
+	}
+	count, results, err := takeCount(answer)
+	return err == nil && count == jobs && len(results) == jobs*leastResult &&
+		bytes.Equal(results, bytes.Repeat([]byte{byte(fateNotProposed), 0}, jobs))
+}
 
 // partPause is how long the results of some jobs wait for those of others, to travel with them.
 const partPause = time.Millisecond

@@ -50,14 +50,20 @@ func (l leaderLink) ForwardInParts(
 	}
 }
 
-// forwardTwo sends two small jobs in one frame.
-func forwardTwo(t *testing.T, older bool) (jobs []*job, atLeader *gathering) {
-	link := leaderLink{older, make(chan *gathering, 1)}
+// courierTo is a courier of commands with an open session.
+func courierTo(link forwarder) *courier {
 	c := &courier{
 		class: classCommands, numbers: newNumbering(), sizes: answerSizes{}, metrics: metrics.New(),
 		kick: make(chan struct{}, 1), caller: link,
 	}
 	c.numbers.open(someSession)
+	return c
+}
+
+// forwardTwo sends two small jobs in one frame.
+func forwardTwo(t *testing.T, older bool) (jobs []*job, atLeader *gathering) {
+	link := leaderLink{older, make(chan *gathering, 1)}
+	c := courierTo(link)
 	for lane := range uint64(2) {
 		jobs = append(jobs, newJob(lane+1, []command.Op{setOp("hot")}, 100))
 		if err := c.enqueue(jobs[lane]); err != nil {
@@ -179,4 +185,64 @@ func TestPartsKeepTheLimitsOfAFrame(t *testing.T) {
 		}
 	})
 	decodePart(answer, 2, func(i int, _ result) { t.Errorf("job %d of 2 was told", i) })
+}
+
+// fixedAnswer is a node that answers every frame with the same bytes.
+type fixedAnswer []byte
+
+func (a fixedAnswer) ForwardInParts(
+	context.Context, peer.Target, []byte, func([]byte),
+) ([]byte, error) {
+	return a, nil
+}
+
+// forwardOnce sends so many jobs of so many ops in one frame, and returns them after the answer.
+func forwardOnce(t *testing.T, jobs, ops int, answer fixedAnswer) []*job {
+	t.Helper()
+	c := courierTo(answer)
+	for lane := range jobs {
+		j := newJob(uint64(lane+1), slices.Repeat([]command.Op{setOp("hot")}, ops), 100)
+		if err := c.enqueue(j); err != nil {
+			t.Fatal(err)
+		}
+	}
+	batch, lowWater := c.take(true)
+	if len(batch) != jobs {
+		t.Fatalf("the frame has %d jobs of %d", len(batch), jobs)
+	}
+	on := newLeg(t.Context())
+	defer on.cancel()
+	c.sendThere(on, peer.Target{NodeID: "leader"}, slices.Clone(batch), lowWater)
+	return batch
+}
+
+// Read as a part, this refusal would give the third job two replies that nobody sent.
+func TestAnOlderNodeThatNoLongerLeadsHasDoneNothing(t *testing.T) {
+	for jobs := 1; jobs <= 20; jobs++ {
+		refusal := append([]byte{byte(jobs)}, slices.Repeat([]byte{2, 0}, jobs)...)
+		for _, ops := range []int{2, 1} {
+			for i, j := range forwardOnce(t, jobs, ops, refusal) {
+				if j.state != jobWaiting || j.maybeProposed || len(j.replies) > 0 {
+					t.Errorf("job %d of %d: state %d, maybe proposed %v, replies %v",
+						i, jobs, j.state, j.maybeProposed, j.replies)
+				}
+			}
+		}
+	}
+}
+
+func TestAResultThatDoesNotFitItsJobCountsAsUnknown(t *testing.T) {
+	ok := command.OK()
+	for name, r := range map[string]result{
+		"too many replies": {fate: fateDone, replies: []command.Reply{ok, ok, ok}},
+		"too few replies":  {fate: fateDone, replies: []command.Reply{ok}},
+		"no fate":          {replies: []command.Reply{ok, ok}},
+		"a later fate":     {fate: 99},
+	} {
+		j := forwardOnce(t, 1, 2, appendResult([]byte{1, 0}, r, peer.MaxFrameSize, true))[0]
+		if j.state != jobWaiting || !j.maybeProposed || len(j.replies) > 0 {
+			t.Errorf("%s: state %d, maybe proposed %v, replies %v",
+				name, j.state, j.maybeProposed, j.replies)
+		}
+	}
 }
