@@ -151,7 +151,11 @@ func (m *Machine) Apply(index, term uint64, data []byte) Applied {
 // ReuseEvents lets the next entry overwrite the list of events that Apply returned last, which
 // saves much of the memory that a command allocates. Copies of single events stay valid. Only the
 // goroutine that calls Apply may call it.
-func (m *Machine) ReuseEvents() { m.entry.reusable = true }
+func (m *Machine) ReuseEvents() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.entry.reusable = true
+}
 
 // run carries out a whole entry. It returns an error only when this machine turns out to differ from its leader's.
 func (m *Machine) run(entry command.Entry, replies []command.Reply) error {
