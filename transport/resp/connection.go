@@ -75,6 +75,8 @@ type connection struct {
 	lastCommand  atomic.Pointer[row]
 	queuedForAll atomic.Int64 // commands queued in MULTI; -1 outside
 	requestBytes atomic.Int64 // of the buffer for requests
+
+	masterName atomic.Pointer[string] // what it asked SENTINEL for; other goroutines read it
 }
 
 // about is what a client says of itself; mu guards it, since CLIENT LIST of any connection reads it.

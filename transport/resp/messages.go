@@ -26,6 +26,8 @@ type messages struct {
 	patterns map[string]map[*connection]bool
 	end      context.CancelFunc // of the goroutine that reads them, while somebody listens
 
+	endSwitches context.CancelFunc // of the goroutine that announces new leaders
+
 	ofKeys    int  // channels and patterns that may be those of keyspace events
 	hearsKeys bool // such events are made
 }
@@ -50,6 +52,7 @@ func (m *messages) change(change func()) {
 		m.patterns = map[string]map[*connection]bool{}
 	}
 	change()
+	m.followLeader()
 	wanted := len(m.channels)+len(m.patterns) > 0
 	switch {
 	case wanted && m.end == nil:

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -36,21 +37,18 @@ func sentinelRows() []*row {
 		"sentinel", group, categories, "Shows every node as a Sentinel too, to clients that use one.",
 		sub("ckquorum", 3, anyName, "Tells whether the cluster can elect a leader.",
 			(*connection).checkQuorum),
-		sub("get-master-addr-by-name", 3, anyName, "Answers host and port of this node.",
-			func(c *connection, _ [][]byte) {
-				self := c.places()[0]
-				c.reply(command.Array(bulk(self.host), bulk(strconv.Itoa(self.port))))
-			}),
-		sub("master", 3, anyName, "Tells about this node.", func(c *connection, argv [][]byte) {
+		sub("get-master-addr-by-name", 3, anyName, "Answers host and port of the leader.",
+			(*connection).masterAddress),
+		sub("master", 3, anyName, "Tells about the leader.", func(c *connection, argv [][]byte) {
 			c.reply(c.sentinelMaster(string(argv[2])))
 		}),
-		sub("masters", 2, "", "Tells about this node, by the names that clients may look for.",
+		sub("masters", 2, "", "Tells about the leader, by the names that clients may look for.",
 			(*connection).sentinelMasters),
 		sub("myid", 2, "", "Answers this node's id.", func(c *connection, _ [][]byte) {
 			c.reply(bulk(c.places()[0].id))
 		}),
-		sub("replicas", 3, anyName, "Tells about the other nodes.", (*connection).sentinelReplicas),
-		sub("slaves", 3, anyName, "Tells about the other nodes.", (*connection).sentinelReplicas),
+		sub("replicas", 3, anyName, "Tells about the followers.", (*connection).sentinelReplicas),
+		sub("slaves", 3, anyName, "Tells about the followers.", (*connection).sentinelReplicas),
 		sub("sentinels", 3, anyName, "Tells about the other nodes, as Sentinels.",
 			(*connection).otherSentinels),
 		refused("failover", 3), refused("monitor", 6), refused("remove", 3), refused("reset", 3),
@@ -62,10 +60,25 @@ func sentinelRows() []*row {
 // that they are given but look for it in the list of all.
 const defaultMaster = "mymaster"
 
+// masterNames are the names for clients that have not said theirs.
+func masterNames(status transport.Status) []string {
+	if status.ClusterName == "" || status.ClusterName == defaultMaster {
+		return []string{defaultMaster}
+	}
+	return []string{defaultMaster, status.ClusterName}
+}
+
+func (c *connection) masterAddress(argv [][]byte) {
+	if name := string(argv[2]); len(name) <= command.MaxNameBytes {
+		c.masterName.Store(&name)
+	}
+	master := c.shard()[0]
+	c.reply(command.Array(bulk(master.host), bulk(strconv.Itoa(master.port))))
+}
+
 func (c *connection) sentinelMasters([][]byte) {
-	masters := []command.Reply{c.sentinelMaster(defaultMaster)}
-	name := c.server.config.Node.Status().ClusterName
-	if name != "" && name != defaultMaster {
+	var masters []command.Reply
+	for _, name := range masterNames(c.server.config.Node.Status()) {
 		masters = append(masters, c.sentinelMaster(name))
 	}
 	c.reply(command.Array(masters...))
@@ -86,7 +99,7 @@ func (p place) instance(name, flags string, more ...string) command.Reply {
 }
 
 func (c *connection) sentinelMaster(name string) command.Reply {
-	places := c.places()
+	places := c.shard()
 	others := strconv.Itoa(len(places) - 1)
 	return places[0].instance(name, "master",
 		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0",
@@ -98,7 +111,7 @@ func (c *connection) sentinelMaster(name string) command.Reply {
 
 func (c *connection) sentinelReplicas([][]byte) {
 	offset := strconv.FormatUint(c.server.config.Node.Status().CommitIndex, 10)
-	places := c.places()
+	places := c.shard()
 	var replicas []command.Reply
 	for _, node := range places[1:] {
 		replicas = append(replicas, node.instance(node.address(), "slave",

@@ -57,8 +57,8 @@ func (c *connection) places() []place {
 	return all
 }
 
-// shard are the places with the leader first, so that all nodes answer the same: valkey-glide and
-// Lettuce ask several and compare. While no leader is known, this node is the first.
+// shard are the places with the leader first, so that all nodes answer the same: valkey-glide,
+// Lettuce and Redisson ask several and compare. While no leader is known, this node is the first.
 func (c *connection) shard() []place {
 	all := c.places()
 	if at := slices.IndexFunc(all, func(p place) bool { return p.leader }); at > 0 {

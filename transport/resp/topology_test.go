@@ -3,6 +3,7 @@ package resp
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/coordd/coordd/transport"
@@ -71,7 +72,7 @@ func TestClusterClientsAreLedToTheLeader(t *testing.T) {
 		!strings.Contains(nodes, " 10.0.0.2:7379@0 master - ") {
 		t.Errorf("CLUSTER NODES answers %s", nodes)
 	}
-	client.want("SENTINEL GET-MASTER-ADDR-BY-NAME any", `["10.0.0.1" "7379"]`)
+	client.want("SENTINEL GET-MASTER-ADDR-BY-NAME any", `["10.0.0.2" "7379"]`)
 }
 
 // Without an advertised address, clients are told the one that they have reached.
@@ -87,7 +88,7 @@ func TestPlacesWithoutAdvertisedAddress(t *testing.T) {
 func TestSlotsOfNames(t *testing.T) {
 	client := openDoor(t, nil).dial()
 	for name, slot := range map[string]int{
-		"foo": 12182, "123456789": 12739, "{user1000}.following": 3443, "{user1000}.followers": 3443,
+		"foo": 12182, "123456789": 12739, "{user1000}.firstOfThree": 3443, "{user1000}.followers": 3443,
 		"foo{}{bar}": 8363, "foo{{bar}}zap": 4015, "foo{bar}{zap}": 5061, "{": 4092,
 	} {
 		client.want("CLUSTER KEYSLOT "+name, fmt.Sprintf(":%d", slot))
@@ -128,5 +129,52 @@ func TestClientsThatTryEverythingFindAPlainServer(t *testing.T) {
 		client.wantPrefix("CLUSTER INFO", "-ERR This instance has cluster support disabled")
 		client.want("RESET", "+RESET")
 		client.wantPrefix("SENTINEL MASTERS", `[["name" "mymaster"`)
+	}
+}
+
+// firstOfThree is a node whose leader the test sets; 0 is none.
+type firstOfThree struct {
+	*transporttest.Node
+	leader *atomic.Int32
+}
+
+func (n firstOfThree) Status() transport.Status {
+	status, leader := n.Node.Status(), n.leader.Load()
+	status.Members = nil
+	for i := int32(1); i <= 3; i++ {
+		status.Members = append(status.Members, transport.Member{
+			NodeID: fmt.Sprint(i), Self: i == 1, Leader: i == leader, Gossip: "alive",
+			RedisAddress: fmt.Sprintf("10.0.0.%d:7379", i),
+		})
+	}
+	return status
+}
+
+func TestSentinelsNameTheLeaderAndAnnounceTheNext(t *testing.T) {
+	var leader atomic.Int32
+	leader.Store(2)
+	door := openDoor(t, func(config *Config) {
+		config.Node = firstOfThree{config.Node.(*transporttest.Node), &leader}
+	})
+	named, unnamed := door.dial(), door.dial()
+	named.want("SENTINEL get-master-addr-by-name orders", `["10.0.0.2" "7379"]`)
+	named.wantPrefix("SENTINEL MASTER orders", `["name" "orders" "ip" "10.0.0.2" `)
+	named.wantPrefix("SENTINEL REPLICAS orders", `[["name" "10.0.0.1:7379" `)
+	for _, listener := range []*guest{named, unnamed} {
+		listener.do("SUBSCRIBE +switch-master")
+		listener.do("PING")
+	}
+	leader.Store(0)
+	door.dial().want("SENTINEL get-master-addr-by-name other", `["10.0.0.1" "7379"]`)
+	leader.Store(3)
+	for listener, names := range map[*guest][]string{
+		named: {"orders"}, unnamed: {"mymaster", "test"},
+	} {
+		for _, name := range names {
+			want := `["message" "+switch-master" "` + name + ` 10.0.0.2 7379 10.0.0.3 7379"]`
+			if got := show(listener.next()); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
 	}
 }
