@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client/clienttest"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // listen serves each connection, until the test is over.
@@ -53,14 +53,19 @@ func says(t *testing.T, info string) string {
 	t.Helper()
 	return listen(t, func(connection net.Conn) {
 		defer connection.Close()
-		request := make([]byte, 1024)
-		for _, answer := range []string{"+OK\r\n", fmt.Sprintf("$%d\r\n%s\r\n", len(info), info)} {
-			if _, err := connection.Read(request); err != nil {
+		// A request is an array, as a reply can be.
+		requests := wire.NewReplies(connection, wire.ReplyLimits{})
+		for {
+			request, err := requests.Read()
+			if err != nil {
 				return
 			}
-			_, _ = io.WriteString(connection, answer)
+			answer := wire.AppendStatus(nil, "OK")
+			if string(request.Elements[0].Text) == "INFO" {
+				answer = wire.AppendBulk(nil, info)
+			}
+			_, _ = connection.Write(answer)
 		}
-		_, _ = connection.Read(request) // until the client has gone
 	})
 }
 
