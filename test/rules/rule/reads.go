@@ -11,7 +11,7 @@ var readRules = []Rule{
 		"fsm", "TestS15_ReadsWaitForDeadlinesThatAreNotCommitted",
 		in("fsm", "view.passed",
 			`if deadline > v.s.now && deadline <= clock {`,
-			`if deadline > v.s.now && deadline < v.s.now {`)),
+			`if deadline > v.s.now && deadline < min(clock, v.s.now) {`)),
 	red("S15", "round", "A read that has to wait is not answered before.",
 		"raftnode", "TestS15_AReadBeyondADeadlineWaitsUntilItIsCommitted",
 		in("raftnode", "reads.answer",

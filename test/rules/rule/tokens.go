@@ -48,7 +48,7 @@ m.entry.block(from)`, `e.takeBack()`)),
 		"raftnode", "TestS07_AgainIsProposedAnewUntilEveryGrantHasItsOwnToken",
 		in("raftnode", "flight.deal",
 			`if replies[i].Type != command.ReplyAgain && s.index == len(s.parcel.replies) {`,
-			`if s.index == len(s.parcel.replies) {`)),
+			`if command.ReplyAgain > 0 && s.index == len(s.parcel.replies) {`)),
 	red("S7", "own-token", once+", also where the proposer lets them share the entry.",
 		"raftnode", "TestS07_AgainIsProposedAnewUntilEveryGrantHasItsOwnToken",
 		in("fsm", "entryContext.hasGranted", `_, already := c.granted[key]
