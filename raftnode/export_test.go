@@ -65,3 +65,15 @@ func (n *Node) TrimLog(most, trailing int64) (entries uint64, err error) {
 	last, errLast := n.stores.Log.LastIndex()
 	return last - first + 1, errors.Join(err, errFirst, errLast)
 }
+
+// BelieveRemoved lets the node refuse another one as removed, as after an entry that only it has.
+func (n *Node) BelieveRemoved(other string) {
+	members := peer.Members{Addresses: map[peer.NodeID]string{}}
+	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
+		if string(server.ID) != other {
+			members.Addresses[peer.NodeID(server.ID)] = string(server.Address)
+		}
+	}
+	n.roster.Set(members)
+	n.port.Recheck()
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -72,6 +74,20 @@ func TestS16_AReadRoundNeedsAMajorityOfTheVoters(t *testing.T) {
 				t.Errorf("the round holds: %v", got)
 			}
 		})
+	}
+}
+
+func TestS16_HalfOfTheVotersIsNoMajority(t *testing.T) {
+	for voters := 2; voters <= 6; voters++ {
+		terms := fakeTerms{}
+		for agreed := 1; agreed <= voters; agreed++ {
+			ballot := &fakeBallot{others: voters - 1, term: 5}
+			r := newTestReads(ballot, maps.Clone(terms), fsm.New(), &progress{}, &manualTime{})
+			if got := r.round(t.Context()); got != (2*agreed > voters) {
+				t.Errorf("with %d of %d voters the round holds: %v", agreed, voters, got)
+			}
+			terms[peer.NodeID(strconv.Itoa(agreed))] = 5
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package raftnode_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coordd/coordd/raftnode/clustertest"
@@ -22,4 +23,25 @@ func TestWordsOfRemovalsThatWereRolledBackDoNotAddUp(t *testing.T) {
 			t.Fatalf("a member ends: %v", err)
 		}
 	})
+}
+
+func TestS25_ANodeStopsOnlyWhenMostOthersCallItRemoved(t *testing.T) {
+	for witnesses, stops := range map[int]bool{1: false, 2: true} {
+		inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
+			victim := c.Follower()
+			node := c.Node(victim)
+			var witness string
+			for i := range witnesses {
+				other := c.Node((victim + 1 + i) % c.Size())
+				other.BelieveRemoved(node.Status().NodeID)
+				witness = other.Status().NodeID
+			}
+			synctest.Wait()
+			node.RefusedAsRemoved(witness)
+			time.Sleep(time.Second)
+			if err := node.Err(); (err != nil) != stops {
+				t.Errorf("after the word of %d of 2 others, the node's error is %v", witnesses, err)
+			}
+		})
+	}
 }
