@@ -4,6 +4,7 @@ COMMANDS := clients shipped mixed restart pause failover batching growth upgrade
 
 # Who works while leaders are killed: as many at a time as two processors bear.
 GROUPS := redisson-lock,redisson-fair,redisson-read-write,redisson-fenced,redisson-spin,redisson-multi,redisson-permit \
+	redisson-semaphore,redisson-latch,redisson-3-semaphore,redisson-3-latch \
 	redisson-3 jedis,lettuce,spring,shedlock cluster sentinel lost,voting \
 	redsync,redislock,rueidislock,valkeylock,goredis,phpredis,symfony-lock,redis-rb,rslock \
 	redis-py-lock,python-redis-lock,redbeat,pottery,idiom,redlock,redis-semaphore

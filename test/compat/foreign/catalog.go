@@ -57,7 +57,7 @@ type Client struct {
 	// libraries cannot share their names, and the log does not tell their holders.
 	Structured bool
 	// Fragile is true where a lost connection may cost a lock that has no time to live, or end the
-	// client's process. No server is killed beside it.
+	// client's process. Servers are killed beside it only when it is asked for by its full name.
 	Fragile bool
 	// runs is the name by which its program knows the client, if that is another.
 	runs string
@@ -107,7 +107,8 @@ func SelectLasting(list string) ([]Client, error) {
 	selected, err := Select(list)
 	return slices.DeleteFunc(slices.Clone(selected), func(client Client) bool {
 		brief := client.Topology || client.Language == Java || client.Reach != OneAddress
-		return client.Fragile || list == "" && brief
+		named := slices.Contains(strings.Split(list, ","), client.Name)
+		return client.Fragile && !named || list == "" && brief
 	}), err
 }
 

@@ -46,15 +46,19 @@ final class RedissonSemaphores {
     };
   }
 
-  /** Who sets the latch has it, and the other waits until it is counted down. */
+  /** Who sets the latch has it, and others try again when it is counted down. */
   static Library latch(String[] servers, int owner) {
     RedissonClient client = connect(servers);
     return (name, ttlMs, waitMs) -> {
       RCountDownLatch latch = client.getCountDownLatch(name);
-      if (owner % 2 == 1) {
-        return latch.trySetCount(1) ? new Unowned(name, latch::countDown) : null;
+      long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMs);
+      while (!latch.trySetCount(1)) {
+        long leftMs = TimeUnit.NANOSECONDS.toMillis(end - System.nanoTime());
+        if (leftMs <= 0 || !latch.await(leftMs, TimeUnit.MILLISECONDS)) {
+          return null;
+        }
       }
-      return latch.await(waitMs, TimeUnit.MILLISECONDS) ? new Unowned(name, () -> {}) : null;
+      return new Unowned(name, latch::countDown);
     };
   }
 
