@@ -64,7 +64,8 @@ function page(cluster, seconds, feed) {
 function numbers(status) {
   /** @type {[string, number, string][]} */
   const all = [['Names taken', status.names, '#/locks'],
-    ['Waiting', status.waiters, '#/locks?queued'], ['Sessions', status.sessions, '#/sessions']];
+    ['Waiting', status.waiters, '#/locks?queued'],
+    ['Sessions of clients and nodes', status.sessions, '#/sessions']];
   return el('ul', { class: 'numbers', 'data-key': 'numbers' }, all.map(([what, n, href]) =>
     el('li', {}, el('a', { href }, el('strong', {}, count(n)), ' ', el('span', {}, what)))));
 }

@@ -135,7 +135,7 @@ function page(info, colours) {
         cells: [
           [swatch(colours.all.get(worker.worker) ?? ''), ' ',
             el('a', { href: `#/sessions/${worker.session}` }, plain(worker.worker)),
-            worker.zone && el('small', {}, ` ${plain(worker.zone)}`)],
+            worker.zone && el('small', {}, ` zone ${plain(worker.zone)}`)],
           count(worker.owned), count(worker.target), worker.draining ? count(worker.draining) : '–',
           state(worker), duration(Math.max(0, now() - worker.since_ms)),
         ],
