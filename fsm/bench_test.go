@@ -47,6 +47,7 @@ func benchmarkEntries(b *testing.B, before int, make func(round, i int) command.
 		data := command.AppendEntry(nil, command.Entry{Term: 1, Now: now, Commands: commands})
 		b.StartTimer()
 		applied := m.Apply(index, 1, data)
+		m.ReuseEvents() // as a node does
 		if applied.Replies[0].IsError() || applied.Replies[0].Type == command.ReplyAgain {
 			b.Fatalf("%s", shown(applied.Replies[0]))
 		}

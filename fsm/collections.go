@@ -161,7 +161,7 @@ func (s *state) clear(id uint64, most int) (removed int) {
 		func(k scoreKey) bool { return k.collection == id }, most-removed)
 }
 
-func removeFrom[K, V any](t *table[K, V], from K, belongs func(K) bool, most int) int {
+func removeFrom[K comparable, V any](t *table[K, V], from K, belongs func(K) bool, most int) int {
 	if t.len() == 0 || most <= 0 {
 		return 0
 	}

@@ -84,7 +84,7 @@ func (s *state) inheritElements(old *state, of *parts) {
 	})
 }
 
-func copyRows[K, V any](to, from *table[K, V]) {
+func copyRows[K comparable, V any](to, from *table[K, V]) {
 	from.all(func(key K, value V) bool {
 		to.put(key, value)
 		return true

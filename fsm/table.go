@@ -9,7 +9,7 @@ import (
 
 // table is one ordered map of the state. Its tree is copy-on-write and its rows are never changed in place, so a snapshot copies it in constant time. Every
 // change goes through put and remove, which feed the sum of hashes and the undo list: no part of the state can change unseen.
-type table[K, V any] struct {
+type table[K comparable, V any] struct {
 	id      byte
 	journal *journal
 	tree    *ordered.Map[K, *row[V]]
@@ -20,6 +20,14 @@ type table[K, V any] struct {
 	fresh   []freshRow[K, V]
 	amended row[V] // what amend has overwritten last
 	read    decodedRow[K, V]
+	recent  recentRow[K, V]
+}
+
+// recentRow is the key that a command asked for or changed last. It does so many times in a row.
+type recentRow[K, V any] struct {
+	key   K
+	row   *row[V] // nil: the table has none
+	known bool
 }
 
 // decodedRow is where the rows of a snapshot are decoded, so that each needs no memory for that.
@@ -65,22 +73,36 @@ type frozenTable struct {
 	each func(yield func(encoded []byte) bool)
 }
 
-func newTable[K, V any](j *journal, id byte, compare func(a, b K) int, code func(*canonical.Coder, *K, *V)) *table[K, V] {
+func newTable[K comparable, V any](
+	j *journal, id byte, compare func(a, b K) int, code func(*canonical.Coder, *K, *V),
+) *table[K, V] {
 	tree := ordered.NewMap[K, *row[V]](compare)
 	return &table[K, V]{id: id, journal: j, tree: tree, code: code, hashed: code}
 }
 
+// find is the row of a key, or nil.
+func (t *table[K, V]) find(key K) *row[V] {
+	if t.tree.Len() == 0 {
+		return nil
+	}
+	if t.recent.known && t.recent.key == key {
+		return t.recent.row
+	}
+	r, _ := t.tree.Get(key)
+	if t.journal.recording { // outside a command, many goroutines may read at once
+		t.recent = recentRow[K, V]{key, r, true}
+	}
+	return r
+}
+
 func (t *table[K, V]) get(key K) (value V, found bool) {
-	if r, found := t.tree.Get(key); found {
+	if r := t.find(key); r != nil {
 		return r.value, true
 	}
 	return value, false
 }
 
-func (t *table[K, V]) has(key K) bool {
-	_, found := t.tree.Get(key)
-	return found
-}
+func (t *table[K, V]) has(key K) bool { return t.find(key) != nil }
 
 // put gives a key a value, and answers the one it had.
 func (t *table[K, V]) put(key K, value V) (old V, replaced bool) {
@@ -96,8 +118,8 @@ func (t *table[K, V]) put(key K, value V) (old V, replaced bool) {
 // amend is put for a value that is there already and often changes again within one entry: then it
 // is overwritten where it lies.
 func (t *table[K, V]) amend(key K, value V) {
-	r, there := t.tree.Get(key)
-	if !there || !r.fresh || t.journal.recording && r.size != t.journal.point {
+	r := t.find(key)
+	if r == nil || !r.fresh || t.journal.recording && r.size != t.journal.point {
 		t.put(key, value)
 		return
 	}
@@ -129,6 +151,7 @@ func (t *table[K, V]) note(c change[K, V]) {
 
 // follow keeps the sum of hashes, and what is counted beside the table, true to a change. Rows that come and go within an entry are never hashed.
 func (t *table[K, V]) follow(c change[K, V]) {
+	t.recent = recentRow[K, V]{c.key, c.new, true}
 	if old := c.old; old != nil && old.summed {
 		t.journal.sum -= old.hash
 		t.journal.bytes -= int64(old.size)
@@ -244,7 +267,9 @@ func (t *table[K, V]) tableID() byte { return t.id }
 
 // share gives an empty table the rows that another of its kind has now, in constant time. It is for
 // reading only.
-func (t *table[K, V]) share(from anyTable) { t.tree = from.(*table[K, V]).tree.Copy() }
+func (t *table[K, V]) share(from anyTable) {
+	t.tree, t.recent = from.(*table[K, V]).tree.Copy(), recentRow[K, V]{}
+}
 
 func (t *table[K, V]) copyForSnapshot() frozenTable {
 	tree := t.tree.Copy()
