@@ -42,18 +42,17 @@ func (g *growth) start(ctx context.Context, s *setup) error {
 	s.printf("\nµs a step, up to %d together, on %d and %d members or names:\n%-48s %15s %15s %7s\n",
 		g.pipelined, g.size, g.size*g.times, "", "redis-server", "coordd", "factor")
 	count := tally{}
-steps:
+	var conns [2]*resp.Conn
+	for which, address := range []string{redis.Address, servers.Address} {
+		if conns[which], err = resp.Dial(ctx, address); err != nil {
+			return err
+		}
+		defer func() { _ = conns[which].Close() }()
+	}
 	for i, command := range growingCommands {
-		var costs [2][2]time.Duration
-		for which, address := range []string{redis.Address, servers.Address} {
-			for larger, size := range []int{g.size, g.size * g.times} {
-				key := fmt.Sprintf("growth:%d:%d:", i, larger)
-				if costs[which][larger], err = g.cost(ctx, address, command, key, size); err != nil {
-					s.printf("%-48s FAILED with %d members: %v\n", command.step, size, err)
-					count.add(false)
-					continue steps
-				}
-			}
+		costs, err := g.costs(conns, command, fmt.Sprintf("growth:%d:", i))
+		if err != nil {
+			return fmt.Errorf("%s: %w", command.step, err)
 		}
 		factor := grown(costs[1]) / grown(costs[0])
 		s.printf("%-48s %7.1f %7.1f %7.1f %7.1f %7.1f\n", command.step, micros(costs[0][0]),
@@ -67,31 +66,36 @@ func grown(costs [2]time.Duration) float64 { return float64(costs[1]) / float64(
 
 func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 
-// cost fills a collection and gives the median time of one step.
-func (g *growth) cost(
-	ctx context.Context, address string, command growing, key string, size int,
-) (time.Duration, error) {
-	conn, err := resp.Dial(ctx, address)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = conn.Close() }()
-	if _, err := together(conn, command.fill, key, size, size); err != nil {
-		return 0, err
+// costs gives the median time of one step, by server and size. All four take turns in each round,
+// so that a slow moment of the machine does not look like growth.
+func (g *growth) costs(
+	conns [2]*resp.Conn, command growing, prefix string,
+) (costs [2][2]time.Duration, err error) {
+	sizes := [2]int{g.size, g.size * g.times}
+	send := func(turn int, step string, count int) (took time.Duration) {
+		if size := sizes[turn%2]; err == nil {
+			took, err = together(conns[turn/2], step, fmt.Sprint(prefix, size, ":"), size, count)
+		}
+		return took / time.Duration(count)
 	}
 	steps := g.pipelined
 	if command.few {
 		steps = max(1, steps/500)
 	}
-	took := make([]time.Duration, g.rounds)
-	for round := range took {
-		if took[round], err = together(conn, command.step, key, size, steps); err != nil {
-			return 0, err
+	var took [4][]time.Duration
+	for turn := range took {
+		send(turn, command.fill, sizes[turn%2])
+	}
+	for range g.rounds {
+		for turn := range took {
+			took[turn] = append(took[turn], send(turn, command.step, steps))
 		}
 	}
-	// Otherwise later steps would pay for the garbage collection of all earlier collections.
-	_, err = together(conn, "DEL @ @to", key, size, 1)
-	return median(took) / time.Duration(steps), err
+	for turn := range took {
+		costs[turn/2][turn%2] = median(took[turn])
+		send(turn, "DEL @ @to", 1) // later steps shall not pay for its garbage collection
+	}
+	return costs, err
 }
 
 // together sends commands on members spread over the whole collection, and waits for all answers.
