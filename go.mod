@@ -26,6 +26,7 @@ require (
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/hashicorp/go-metrics v0.7.0
+	github.com/prometheus/client_model v0.6.3
 )
 
 require (
@@ -48,7 +49,6 @@ require (
 	github.com/miekg/dns v1.1.73 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
 	github.com/pmezard/go-difflib v1.0.0 // indirect
-	github.com/prometheus/client_model v0.6.3 // indirect
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect

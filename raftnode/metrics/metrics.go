@@ -108,7 +108,7 @@ var rows = []row{
 	newRow("coordd_resent_total", "Requests sent again under their own number after a failure.", func(m *Metrics) *counter { return &m.Resent }),
 	newRow("coordd_leader_changes_total", "New leaders this node has seen.", func(m *Metrics) *counter { return &m.LeaderChanges }),
 	newRow("coordd_clock_surplus_dropped_ms_total",
-		"Old name of coordd_clock_surplus_dropped_seconds_total, in milliseconds.",
+		"Deprecated: use coordd_clock_surplus_dropped_seconds_total. The same, in milliseconds.",
 		func(m *Metrics) *counter { return &m.SurplusDroppedMs }),
 	newRow("coordd_busy_total", "Requests refused because too much was under way.", func(m *Metrics) *counter { return &m.Busy }),
 	newRow("coordd_unknown_outcomes_total", "Requests whose fate could not be told to their client.", func(m *Metrics) *counter { return &m.UnknownOutcomes }),

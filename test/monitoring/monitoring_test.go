@@ -118,20 +118,30 @@ func found(t *testing.T) *world {
 const knownProblem = "coordd_clock_surplus_dropped_ms_total metric names should not contain " +
 	"abbreviated units"
 
-// checkMetrics has promtool read what a node tells.
+// checkMetrics has promtool read what the shipped configuration scrapes, and what older ones do.
 func checkMetrics(t *testing.T, address string) {
 	t.Helper()
-	response, err := http.Get(fmt.Sprintf("http://%s/metrics", address))
+	if said, err := lintMetrics(t, address, "?deprecated=false"); err != nil || said != "" {
+		t.Errorf("promtool refuses the metrics: %v\n%s", err, said)
+	}
+	if said, _ := lintMetrics(t, address, ""); said != knownProblem {
+		t.Errorf("promtool says of the deprecated metrics:\n%s", said)
+	}
+}
+
+func lintMetrics(t *testing.T, address, query string) (string, error) {
+	t.Helper()
+	response, err := http.Get(fmt.Sprintf("http://%s/metrics%s", address, query))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != http.StatusOK {
+	if err != nil || !strings.Contains(string(text), "coordd_has_leader") {
 		t.Fatalf("the metrics are answered with %s, %v", response.Status, err)
 	}
-	said := check(t, strings.NewReader(string(text)), "promtool", "check", "metrics")
-	if said = strings.TrimSpace(said); said != knownProblem {
-		t.Errorf("promtool says of the metrics, beside the problem that is known:\n%s", said)
-	}
+	promtool := exec.Command("promtool", "check", "metrics")
+	promtool.Stdin = strings.NewReader(string(text))
+	said, err := promtool.CombinedOutput()
+	return strings.TrimSpace(string(said)), err
 }

@@ -48,7 +48,10 @@ func startPrometheus(
 		fired: map[string]bool{}, answers: map[query]bool{}}
 	p.write("alerts.yml", minutes.ReplaceAllString(read(t, deployed, "alerts.yml"), "${1}${2}s"))
 	p.configure(targets, more)
-	check(t, nil, "promtool", "check", "config", filepath.Join(p.folder, "prometheus.yml"))
+	promtool := exec.Command("promtool", "check", "config", filepath.Join(p.folder, "prometheus.yml"))
+	if said, err := promtool.CombinedOutput(); err != nil {
+		t.Fatalf("promtool refuses the configuration or its rules: %v\n%s", err, said)
+	}
 	_, err = group.Start(process.Spec{Name: "prometheus", Path: "prometheus", Args: []string{
 		"--config.file=" + filepath.Join(p.folder, "prometheus.yml"), "--web.enable-lifecycle",
 		"--storage.tsdb.path=" + filepath.Join(p.folder, "data"), "--web.listen-address=" + address}})
@@ -165,18 +168,4 @@ func (p *prometheus) fires(name string) {
 		p.look()
 	}
 	p.t.Logf("%s has fired, %s after its cause", name, time.Since(begun).Round(time.Second))
-}
-
-// check runs promtool on a text.
-func check(t *testing.T, input *strings.Reader, arguments ...string) (output string) {
-	t.Helper()
-	command := exec.Command(arguments[0], arguments[1:]...)
-	if input != nil {
-		command.Stdin = input
-	}
-	text, err := command.CombinedOutput()
-	if err != nil && input == nil {
-		t.Fatalf("%v: %v\n%s", arguments, err, text)
-	}
-	return string(text)
 }

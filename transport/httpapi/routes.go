@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/httpapi/console"
@@ -166,15 +164,6 @@ func notReadyReason(status transport.Status) string {
 		return status.ReadyReason
 	}
 	return fmt.Sprintf("this node is %s and cannot serve yet", status.Role)
-}
-
-func (d *door) metrics() http.Handler {
-	return promhttp.HandlerFor(d.config.Metrics, promhttp.HandlerOpts{
-		ErrorLog:            slog.NewLogLogger(d.logger.Handler(), slog.LevelWarn),
-		ErrorHandling:       promhttp.ContinueOnError,
-		MaxRequestsInFlight: maxScrapesInFlight,
-		Timeout:             scrapeTimeout,
-	})
 }
 
 func (d *door) status() http.Handler {

@@ -1,0 +1,30 @@
+package httpapi
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+func TestAScrapeCanLeaveOutDeprecatedMetrics(t *testing.T) {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(
+		prometheus.NewGauge(prometheus.GaugeOpts{Name: "old", Help: "Deprecated: use new."}),
+		prometheus.NewGauge(prometheus.GaugeOpts{Name: "new", Help: "A number."}),
+	)
+	handler := NewHandler(Config{Node: readyNode(), Metrics: registry})
+	for query, old := range map[string]bool{
+		"": true, "?deprecated=true": true, "?deprecated=false": false,
+	} {
+		body := get(t, handler, http.MethodGet, "/metrics"+query, nil).Body.String()
+		if strings.Contains(body, "\nold 0") != old || !strings.Contains(body, "\nnew 0") {
+			t.Errorf("/metrics%s answers:\n%s", query, body)
+		}
+	}
+	answer := get(t, handler, http.MethodGet, "/metrics?deprecated=never", nil)
+	if answer.Code != http.StatusBadRequest {
+		t.Errorf("a bad value is answered with %d", answer.Code)
+	}
+}
