@@ -3,118 +3,147 @@ package fsm
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/coordd/coordd/fsm/command"
 )
 
 const perEntry = 256
 
-// benchmarkEntries applies entries of 256 commands that make returns for each round, with numbered requests as a node sends them, and reports time per command.
-func benchmarkEntries(b *testing.B, before int, make func(round, i int) command.Op) {
-	m := New()
-	index, now := uint64(0), command.Instant(1000)
-	apply := func(commands []command.Command) {
-		index++
-		now++
-		applied := m.Apply(index, 1, command.AppendEntry(nil, command.Entry{Term: 1, Now: now, Commands: commands}))
-		if applied.Replies[0].IsError() || applied.Replies[0].Type == command.ReplyAgain {
-			b.Fatalf("%s", shown(applied.Replies[0]))
+// workload makes the command for a place of an entry. The entry before had the index last.
+type workload func(round, i int, last uint64) command.Op
+
+// benchLog gives entries of 256 commands to a machine with 10,000 other keys, as a node does: with
+// numbered requests.
+type benchLog struct {
+	m             *Machine
+	index, number uint64
+	round         int
+}
+
+func newBenchLog() *benchLog {
+	l := &benchLog{m: New()}
+	ops := []command.Op{
+		command.SessionOpen{TTLMilliseconds: 86_400_000, Node: true},
+		command.RaiseVersion{Version: NewestVersion},
+		command.SessionOpen{TTLMilliseconds: 86_400_000},
+	}
+	for i := range 10_000 {
+		ops = append(ops, setNX(fmt.Sprint("other", i), "x", 80_000_000))
+	}
+	for _, op := range ops {
+		data := l.seal([]command.Command{{Op: op}})
+		l.m.Apply(l.index, 1, data)
+	}
+	return l
+}
+
+func (l *benchLog) seal(commands []command.Command) []byte {
+	l.index++
+	now := command.Instant(1000 + l.index)
+	return command.AppendEntry(nil, command.Entry{Term: 1, Now: now, Commands: commands})
+}
+
+// next applies an entry, and tells how long it kept the machine.
+func (l *benchLog) next(b *testing.B, load workload) (Draft, time.Duration) {
+	commands := make([]command.Command, perEntry)
+	for i := range commands {
+		l.number++
+		commands[i] = command.Command{
+			Lane: uint64(i + 1), Op: load(l.round, i, l.index),
+			Request: command.Request{
+				Session: command.SessionID{Index: 1}, Number: l.number, LowWater: max(l.number, 512) - 512,
+			},
 		}
 	}
-	apply([]command.Command{{Op: command.SessionOpen{TTLMilliseconds: 86_400_000, Node: true}}})
-	apply([]command.Command{{Op: command.RaiseVersion{Version: NewestVersion}}})
-	apply([]command.Command{{Op: command.SessionOpen{TTLMilliseconds: 86_400_000}}})
-	session, number := command.SessionID{Index: 1}, uint64(0)
-	for i := range before {
-		apply([]command.Command{{Op: command.Set{Name: name(fmt.Sprint("other", i)), Value: []byte("x"), Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 80_000_000}}}})
+	l.round++
+	data, start := l.seal(commands), time.Now()
+	draft := l.m.ApplyDraft(l.index, 1, data)
+	l.m.ReuseEvents()
+	took := time.Since(start)
+	if last := draft.Replies[perEntry-1]; last.IsError() || last.Type == command.ReplyAgain {
+		b.Fatal(shown(last))
 	}
-	b.ReportAllocs()
-	round := 0
-	for b.Loop() {
-		b.StopTimer()
-		commands := []command.Command{}
-		for i := range perEntry {
-			number++
-			request := command.Request{Session: session, Number: number}
-			if number > 512 {
-				request.LowWater = number - 512
-			}
-			commands = append(commands, command.Command{Lane: uint64(i + 1), Request: request, Op: make(round, i)})
+	return draft, took
+}
+
+const benchValue = "0123456789abcdef"
+
+func benchName(i int) string { return fmt.Sprint("lock:", i) }
+
+// takeAndGiveBack is a Redis client: SET NX PX in one entry, and a release in the next.
+func takeAndGiveBack(release func(key string) command.Op) workload {
+	return func(round, i int, _ uint64) command.Op {
+		if round%2 == 0 {
+			return setNX(benchName(i), benchValue, 30_000)
 		}
-		round++
-		index++
-		now++
-		data := command.AppendEntry(nil, command.Entry{Term: 1, Now: now, Commands: commands})
-		b.StartTimer()
-		applied := m.Apply(index, 1, data)
-		m.ReuseEvents() // as a node does
-		if applied.Replies[0].IsError() || applied.Replies[0].Type == command.ReplyAgain {
-			b.Fatalf("%s", shown(applied.Replies[0]))
-		}
+		return release(benchName(i))
 	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/perEntry, "ns/command")
 }
 
-func take(i int) command.Op {
-	return command.Set{Name: name(fmt.Sprint("lock:", i)), Value: []byte("0123456789abcdef"), Condition: command.IfAbsent, Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 30_000}}
+func deleteIfEqual(key string) command.Op {
+	return command.DeleteIf{Name: name(key), Condition: command.IfEqual, Operand: []byte(benchValue)}
 }
 
-// BenchmarkTakeAndGiveBack is the work of a lock client: SET NX PX in one entry, compare-and-delete in the next.
-func BenchmarkTakeAndGiveBack(b *testing.B) {
-	benchmarkEntries(b, 10_000, func(round, i int) command.Op {
-		if round%2 == 0 {
-			return take(i)
-		}
-		return command.DeleteIf{Name: name(fmt.Sprint("lock:", i)), Condition: command.IfEqual, Operand: []byte("0123456789abcdef")}
-	})
+// acquireAndRelease takes native locks with a TTL, and gives them back.
+func acquireAndRelease(round, i int, last uint64) command.Op {
+	if round%2 == 0 {
+		return command.HoldAcquire{Names: []string{benchName(i)}, TTLMilliseconds: 30_000}
+	}
+	hold := command.HoldRef{Waiter: command.WaiterID{Index: last, Offset: uint32(i)}}
+	return command.HoldRelease{Name: benchName(i), Hold: hold}
 }
 
-// BenchmarkGiveBackByScript does the second half by the script that clients send.
-func BenchmarkGiveBackByScript(b *testing.B) {
-	program := compareAndDelete(b)
-	benchmarkEntries(b, 10_000, func(round, i int) command.Op {
-		if round%2 == 0 {
-			return take(i)
-		}
-		return command.Script{Program: program, Keys: [][]byte{[]byte(fmt.Sprint("lock:", i))}, Arguments: [][]byte{[]byte("0123456789abcdef")}}
-	})
-}
-
-// BenchmarkPolling is a storm of SET NX on one held name.
-func BenchmarkPolling(b *testing.B) {
-	benchmarkEntries(b, 10_000, func(int, int) command.Op { return take(0) })
-}
-
-// BenchmarkNativeAcquireAndRelease takes locks without a session and gives them back.
-func BenchmarkNativeAcquireAndRelease(b *testing.B) {
-	var taken uint64
-	benchmarkEntries(b, 10_000, func(round, i int) command.Op {
-		if round%2 == 0 {
-			taken = uint64(round) + 10_004
-			return command.HoldAcquire{Names: []string{fmt.Sprint("lock:", i)}, TTLMilliseconds: 30_000}
-		}
-		hold := command.HoldRef{Waiter: command.WaiterID{Index: taken, Offset: uint32(i)}}
-		return command.HoldRelease{Name: fmt.Sprint("lock:", i), Hold: hold}
-	})
-}
-
-// BenchmarkClient does the same as the Go client: in a session, under numbers of its own.
-func BenchmarkClient(b *testing.B) {
+// asGoClient does the same in a session, under numbers of its own.
+func asGoClient(round, i int, last uint64) command.Op {
 	by := command.Credentials{Session: command.SessionID{Index: 3}}
-	var number, taken uint64
-	benchmarkEntries(b, 10_000, func(round, i int) command.Op {
-		number++
-		request := command.Numbered{By: by, Number: number, LowWater: max(number, 512) - 512}
-		name, owner := fmt.Sprint("lock:", i), fmt.Sprintf("%026d", i)
-		if round%2 == 0 {
-			taken = uint64(round) + 10_004
-			request.Op = command.HoldAcquire{Names: []string{name}, By: by, Owner: owner}
-			return request
+	number, owner := uint64(round*perEntry+i+1), fmt.Sprintf("%026d", i)
+	request := command.Numbered{By: by, Number: number, LowWater: max(number, 512) - 512}
+	request.Op = command.HoldAcquire{Names: []string{benchName(i)}, By: by, Owner: owner}
+	if round%2 == 1 {
+		hold := command.HoldRef{Waiter: command.WaiterID{Index: last, Offset: uint32(i)}}
+		request.Op = command.HoldRelease{Name: benchName(i), Hold: hold, By: by, Owner: owner}
+	}
+	return request
+}
+
+// BenchmarkLockCost tells how long a command keeps the machine, and how many times that of SET NX
+// and compare-and-delete, with which it takes turns. "finished" adds what only a leader does, on
+// another goroutine: it writes the replies.
+func BenchmarkLockCost(b *testing.B) {
+	program := compareAndDelete(b)
+	byScript := takeAndGiveBack(func(key string) command.Op {
+		return command.Script{
+			Program: program, Keys: [][]byte{[]byte(key)}, Arguments: [][]byte{[]byte(benchValue)},
 		}
-		hold := command.HoldRef{Waiter: command.WaiterID{Index: taken, Offset: uint32(i)}}
-		request.Op = command.HoldRelease{Name: name, Hold: hold, By: by, Owner: owner}
-		return request
 	})
+	polling := func(int, int, uint64) command.Op { return setNX("held", benchValue, 30_000) }
+	b.Run("polling", func(b *testing.B) { compareCost(b, polling, false) })
+	b.Run("script", func(b *testing.B) { compareCost(b, byScript, false) })
+	b.Run("native", func(b *testing.B) { compareCost(b, acquireAndRelease, false) })
+	b.Run("finished", func(b *testing.B) { compareCost(b, acquireAndRelease, true) })
+	b.Run("client", func(b *testing.B) { compareCost(b, asGoClient, false) })
+}
+
+func compareCost(b *testing.B, load workload, finish bool) {
+	const turn = 100 // entries: enough for each side to collect its own garbage
+	loads := [2]workload{load, takeAndGiveBack(deleteIfEqual)}
+	logs := [2]*benchLog{newBenchLog(), newBenchLog()}
+	var sums [2]time.Duration
+	for b.Loop() {
+		for i := range 2 * turn {
+			side := i / turn
+			draft, took := logs[side].next(b, loads[side])
+			if start := time.Now(); finish {
+				draft.Finish()
+				took += time.Since(start)
+			}
+			sums[side] += took
+		}
+	}
+	b.ReportMetric(float64(sums[0])/float64(b.N*turn*perEntry), "ns/command")
+	b.ReportMetric(float64(sums[0])/float64(sums[1]), "times")
+	b.ReportMetric(0, "ns/op") // it includes the preparation
 }
 
 // BenchmarkSnapshot freezes a state with 100,000 names.

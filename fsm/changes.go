@@ -126,7 +126,7 @@ func (e *effects) tellOwnership(change *ownershipChange, now nameRecord) {
 	}
 	switch {
 	case change.before.holding == holdingHolds && now.holding == holdingNone:
-		e.event(Event{Type: EventVacant, Name: change.name.name()})
+		e.newEvent(EventVacant, change.name.name())
 	case change.before.holding == holdingHolds || change.before.token == 0:
 	case now.holding == holdingHolds:
 		e.m.entry.events = slices.Insert(e.m.entry.events, e.events, ended())
@@ -140,8 +140,18 @@ func (e *effects) tellOwnership(change *ownershipChange, now nameRecord) {
 
 func (e *effects) event(event Event) { e.m.entry.events = append(e.m.entry.events, event) }
 
+// newEvent adds an event that its caller fills in, since events are too large to be passed around.
+// The pointer is good until the next event.
+func (e *effects) newEvent(what EventType, name command.Name) *Event {
+	entry := &e.m.entry
+	entry.events = append(entry.events, make([]Event, 1)...)
+	v := &entry.events[len(entry.events)-1]
+	v.Type, v.Name = what, name
+	return v
+}
+
 // changed tells that a name shows something else than before, for a reason of its own.
-func (e *effects) changed(name command.Name) { e.event(Event{Type: EventChanged, Name: name}) }
+func (e *effects) changed(name command.Name) { e.newEvent(EventChanged, name) }
 
 // wrote is changed for a Redis value; with a reason the value is gone. What has expired was ended
 // by nobody, whoever finds out.
@@ -150,5 +160,5 @@ func (e *effects) wrote(name command.Name, reason string) {
 	if reason != ReasonExpired {
 		cause.Op, cause.Node, cause.Lane = e.op, e.request.Session, e.lane
 	}
-	e.event(Event{Type: EventChanged, Name: name, Cause: cause})
+	e.newEvent(EventChanged, name).Cause = cause
 }

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/ordered"
@@ -14,16 +13,10 @@ type counts struct {
 	names       [command.MaxDatabases]int
 	expiry      [command.MaxDatabases]expiryCount
 	sessionTTLs *ordered.Map[int64, int] // TTL in ms -> live sessions that have it
-	pasts       map[nameKey][]uint64     // ages of the rows of history that a name has, in order
-	pastAges    *ordered.Map[uint64, nameKey]
 }
 
 func newCounts() counts {
-	return counts{
-		sessionTTLs: ordered.NewMap[int64, int](cmp.Compare[int64]),
-		pasts:       map[nameKey][]uint64{},
-		pastAges:    ordered.NewMap[uint64, nameKey](cmp.Compare[uint64]),
-	}
+	return counts{sessionTTLs: ordered.NewMap[int64, int](cmp.Compare[int64])}
 }
 
 func (n *counts) name(key nameKey, before, after *row[nameRecord]) {
@@ -66,23 +59,4 @@ func (n *counts) sessionTTL(ttl int64, change int) {
 		return
 	}
 	n.sessionTTLs.Set(ttl, sessions)
-}
-
-func (n *counts) past(key historyKey, before, after *row[pastRecord]) {
-	switch {
-	case before == nil:
-		n.pastAges.Set(key.age, key.name)
-		ages := n.pasts[key.name]
-		at, _ := slices.BinarySearch(ages, key.age) // the end, unless something is taken back
-		n.pasts[key.name] = slices.Insert(ages, at, key.age)
-	case after == nil:
-		n.pastAges.Delete(key.age)
-		ages := n.pasts[key.name]
-		if len(ages) == 1 {
-			delete(n.pasts, key.name)
-			return
-		}
-		at, _ := slices.BinarySearch(ages, key.age)
-		n.pasts[key.name] = slices.Delete(ages, at, at+1)
-	}
 }

@@ -31,7 +31,7 @@ func (e *effects) forceUnlock(op command.ForceUnlock) command.Reply {
 		case !ok || a.token > progress.token: // it came after an unlock that takes several entries
 			continue
 		case a.stage == stageGhost && op.Now:
-			e.vacate(id, a)
+			e.vacate(id, &a)
 		case a.stage == stageHeld:
 			e.endHold(id, a, s.forcedEnding(a, op))
 		default:

@@ -11,11 +11,21 @@ import "github.com/coordd/coordd/fsm/command"
 
 // lock is the count of what stands on a name.
 func (s *state) lock(key nameKey) lockRecord {
-	if lock, counted := s.locks.get(key); counted {
-		return lock
+	if counted := s.locks.find(key); counted != nil {
+		return counted.value
 	}
-	record, _ := s.names.get(key)
-	return record.lone()
+	return s.nameAt(key).lone()
+}
+
+// noName is the record of a name that has no row.
+var noName nameRecord
+
+// nameAt is the record of a name where it lies, which saves a copy. It must not be changed.
+func (s *state) nameAt(key nameKey) *nameRecord {
+	if r := s.names.find(key); r != nil {
+		return &r.value
+	}
+	return &noName
 }
 
 // lone is the count of a name whose row says all that there is.
@@ -91,7 +101,7 @@ func (s *state) eachPlace(key nameKey, from command.WaiterID, yield func(command
 
 // standsOn reports whether an acquire is a hold or ghost of a name.
 func (s *state) standsOn(key nameKey, id command.WaiterID) bool {
-	record, _ := s.names.get(key)
+	record := s.nameAt(key)
 	return record.holding == holdingHolds && record.waiter == id || s.holders.has(waiterKey{key, id})
 }
 
@@ -127,13 +137,18 @@ func ownDeadline(ttlEnd, until command.Instant) command.Instant {
 type keyedNames struct {
 	names []string
 	keys  []nameKey
+	room  []nameKey // has the keys of all acquires that the command has asked for
 }
 
 // keysOf is the keys of an acquire, for a command that runs: it asks for them again and again.
 func (e *effects) keysOf(a *acquireRecord) []nameKey {
 	last := e.keyed.names
 	if len(last) == 0 || len(last) != len(a.names) || &last[0] != &a.names[0] {
-		e.keyed = keyedNames{a.names, a.keys()}
+		room := e.keyed.room
+		for _, name := range a.names {
+			room = append(room, keyOf(command.Name{Key: name}))
+		}
+		e.keyed = keyedNames{a.names, room[len(e.keyed.room):len(room):len(room)], room}
 	}
 	return e.keyed.keys
 }
@@ -160,9 +175,20 @@ func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 	for _, key := range keys {
 		e.standOn(key, id, &a)
 	}
-	e.own(id, a)
+	e.own(id, &a)
 	e.moved += len(keys)
-	e.tell(keys, Event{Type: EventBegan, Token: a.token, Holder: a.holder(id), Waiter: id, Session: a.session}.of(a))
+	e.tellHold(EventBegan, id, &a, &ending{})
+}
+
+// tellHold has an event of the beginning or the end of a hold, for each of its names.
+func (e *effects) tellHold(what EventType, id command.WaiterID, a *acquireRecord, end *ending) {
+	holder, mode := a.holder(id), a.modeName()
+	for _, name := range a.names {
+		v := e.newEvent(what, command.Name{Key: name})
+		v.Token, v.Holder, v.Waiter, v.Session = a.token, holder, id, a.session
+		v.Mode, v.Owner, v.Metadata = mode, a.owner, a.metadata
+		v.Reason, v.Actor, v.Why = end.reason, end.actor, end.why
+	}
 }
 
 // tell has an event for each of these names.
@@ -178,12 +204,12 @@ func (e *effects) standOn(key nameKey, id command.WaiterID, a *acquireRecord) {
 	s := e.m.state
 	s.hints.arrive(key, id)
 	lock := s.lock(key)
-	record, _ := s.names.get(key)
+	record := s.nameAt(key)
 	switch {
 	case lock.live == 0:
-		e.granted(key, record)
+		e.granted(key, *record)
 	case a.mode == command.Semaphore:
-		e.joined(key, record)
+		e.joined(key, *record)
 	}
 	lock.stand(a, 1)
 	lock.live++
@@ -201,12 +227,12 @@ func (e *effects) standOn(key nameKey, id command.WaiterID, a *acquireRecord) {
 }
 
 // own lists a hold among what its session must give back, and its owner's acquires.
-func (e *effects) own(id command.WaiterID, a acquireRecord) {
+func (e *effects) own(id command.WaiterID, a *acquireRecord) {
 	if a.session.IsZero() {
 		return
 	}
 	s := e.m.state
-	for _, key := range e.keysOf(&a) {
+	for _, key := range e.keysOf(a) {
 		s.belongings.put(belongingKey{session: a.session, name: key, id: id}, none{})
 		if a.named() {
 			s.owners.put(ownerKey{a.session, a.owner, key, id}, none{})
@@ -216,12 +242,12 @@ func (e *effects) own(id command.WaiterID, a acquireRecord) {
 }
 
 // disown is the opposite of own.
-func (e *effects) disown(id command.WaiterID, a acquireRecord) {
+func (e *effects) disown(id command.WaiterID, a *acquireRecord) {
 	if a.session.IsZero() {
 		return
 	}
 	s := e.m.state
-	for _, key := range e.keysOf(&a) {
+	for _, key := range e.keysOf(a) {
 		s.belongings.remove(belongingKey{session: a.session, name: key, id: id})
 		s.owners.remove(ownerKey{a.session, a.owner, key, id})
 	}
@@ -249,17 +275,17 @@ func (e *effects) putDeadline(id command.WaiterID, a acquireRecord, deadline com
 }
 
 // vacate takes an acquire off its names: a hold, or a ghost.
-func (e *effects) vacate(id command.WaiterID, a acquireRecord) {
+func (e *effects) vacate(id command.WaiterID, a *acquireRecord) {
 	s := e.m.state
 	s.hints.move(id, 0)
 	if a.deadline != 0 {
-		s.deadlines.remove(holdDeadline(id, a))
+		s.deadlines.remove(holdDeadline(id, *a))
 	}
 	s.acquires.remove(id)
 	e.moved += len(a.names)
-	for _, key := range e.keysOf(&a) {
+	for _, key := range e.keysOf(a) {
 		lock := s.lock(key)
-		lock.stand(&a, -1)
+		lock.stand(a, -1)
 		if a.stage == stageHeld {
 			lock.live--
 		}
@@ -274,7 +300,7 @@ func (e *effects) vacate(id command.WaiterID, a acquireRecord) {
 // goes.
 func (e *effects) restate(key nameKey, lock lockRecord) {
 	s := e.m.state
-	old, _ := s.names.get(key)
+	old := s.nameAt(key)
 	var record nameRecord
 	switch {
 	case lock.live > 0:
@@ -284,7 +310,7 @@ func (e *effects) restate(key nameKey, lock lockRecord) {
 	case lock.occupied():
 		record.deadline = s.reservedUntil(key)
 	case old.queued == 0:
-		e.changes.of(key, old)
+		e.changes.of(key, *old)
 		e.vanish(key)
 		return
 	}
@@ -299,9 +325,9 @@ func holderRecord(id command.WaiterID, a *acquireRecord) nameRecord {
 }
 
 // show changes what a name's row says of its holder.
-func (e *effects) show(key nameKey, old, record nameRecord) {
+func (e *effects) show(key nameKey, old *nameRecord, record nameRecord) {
 	s := e.m.state
-	e.changes.of(key, old)
+	e.changes.of(key, *old)
 	record.queued = old.queued
 	record.revision = s.nextRevision()
 	if record.holding == holdingNone {

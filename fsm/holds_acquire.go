@@ -18,17 +18,19 @@ func (e *effects) acquireHold(op command.HoldAcquire) command.Reply {
 	}
 	a := claim(op, s.now)
 	keys := e.keysOf(&a)
-	if reply, answered := e.acquireAgain(op, keys); answered {
-		return reply
+	if a.named() {
+		if reply, answered := e.acquireAgain(op, keys); answered {
+			return reply
+		}
 	}
-	if problem := s.checkLimit(a, keys); problem != nil {
+	if problem := s.checkLimit(&a, keys); problem != nil {
 		return *problem
 	}
 	e.acquires, e.acquired, e.briefly = e.position, op.Names[0], true
-	blocked, free := s.blockedOn(a, keys)
+	blocked, free := s.blockedOn(&a, keys)
 	if free {
 		e.grant(e.position, a)
-		return s.acquired(op.Names[0], e.position)
+		return e.answerGrant(op.Names[0])
 	}
 	if op.WaitMilliseconds == 0 {
 		return s.heldByOthers(blocked)
@@ -59,11 +61,10 @@ func claim(op command.HoldAcquire, now command.Instant) acquireRecord {
 }
 
 // blockedOn is the first name that cannot be had now, because of who stands there or because somebody waits already. Nobody overtakes a queue.
-func (s *state) blockedOn(a acquireRecord, keys []nameKey) (blocked nameKey, free bool) {
+func (s *state) blockedOn(a *acquireRecord, keys []nameKey) (blocked nameKey, free bool) {
 	for _, key := range keys {
-		record, _ := s.names.get(key)
-		lock := s.lock(key)
-		if record.queued > 0 || record.isRedis() || !lock.fits(&a) {
+		record, lock := s.nameAt(key), s.lock(key)
+		if record.queued > 0 || record.isRedis() || !lock.fits(a) {
 			return key, false
 		}
 	}
@@ -118,9 +119,12 @@ func (r acquireRecord) sameAs(op command.HoldAcquire) bool {
 }
 
 // checkLimit refuses a number of permits that differs from everybody else's.
-func (s *state) checkLimit(a acquireRecord, keys []nameKey) *command.Reply {
+func (s *state) checkLimit(a *acquireRecord, keys []nameKey) *command.Reply {
+	if a.mode != command.Semaphore {
+		return nil
+	}
 	lock := s.lock(keys[0])
-	if a.mode != command.Semaphore || lock.limit == 0 || lock.limit == a.limit {
+	if lock.limit == 0 || lock.limit == a.limit {
 		return nil
 	}
 	problem := s.conflict(keys[0], "it has %d permits in all, and %d were asked for", lock.limit, a.limit)

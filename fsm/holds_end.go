@@ -47,7 +47,7 @@ func (s *state) sessionEnd(id command.SessionID) (end ending, deadline command.I
 }
 
 // keptUntil is until when the names of a hold stay reserved after its end, for lock-delay and floor.
-func (a acquireRecord) keptUntil(end ending) (until command.Instant, delayed bool) {
+func (a *acquireRecord) keptUntil(end ending) (until command.Instant, delayed bool) {
 	if end.now {
 		return 0, false
 	}
@@ -66,9 +66,9 @@ func (a acquireRecord) keptUntil(end ending) (until command.Instant, delayed boo
 func (e *effects) endHold(id command.WaiterID, a acquireRecord, end ending) {
 	s := e.m.state
 	keys := e.keysOf(&a)
-	e.disown(id, a)
-	e.keepHistory(keys, id, a, end)
-	e.tell(keys, Event{Type: EventEnded, Token: a.token, Holder: a.holder(id), Reason: end.reason, Waiter: id, Session: a.session, Actor: end.actor, Why: end.why}.of(a))
+	e.disown(id, &a)
+	e.keepHistory(keys, id, &a, &end)
+	e.tellHold(EventEnded, id, &a, &end)
 	reserved, delayed := a.keptUntil(end)
 	if e.lose(id, a, end) && end.until > s.now && !end.now {
 		a.unheeded, a.unheeding = true, end.until
@@ -78,7 +78,7 @@ func (e *effects) endHold(id command.WaiterID, a acquireRecord, end ending) {
 		kept = max(kept, end.until) // nobody can acknowledge for a holder without a session
 	}
 	if kept <= s.now {
-		e.vacate(id, a)
+		e.vacate(id, &a)
 		return
 	}
 	for _, key := range keys {
@@ -183,7 +183,7 @@ func (e *effects) endOverdue(id command.WaiterID, a acquireRecord) {
 	switch {
 	case !ended:
 	case a.stage == stageGhost:
-		e.vacate(id, a)
+		e.vacate(id, &a)
 	default:
 		e.endHold(id, a, end)
 	}

@@ -85,7 +85,7 @@ func (r acquireRecord) keys() []nameKey {
 }
 
 // modeName is the mode as answers show it.
-func (r acquireRecord) modeName() string {
+func (r *acquireRecord) modeName() string {
 	if len(r.names) > 1 {
 		return "multi"
 	}
@@ -93,11 +93,11 @@ func (r acquireRecord) modeName() string {
 }
 
 // named reports whether the acquire has an owner that can be told from others: only then is asking again the same as having asked.
-func (r acquireRecord) named() bool { return !r.session.IsZero() && r.owner != "" }
+func (r *acquireRecord) named() bool { return !r.session.IsZero() && r.owner != "" }
 
 // holder is how the owner is named to people.
-func (r acquireRecord) holder(id command.WaiterID) string {
-	return nameRecord{holding: holdingHolds, session: r.session, owner: r.owner, waiter: id}.holder()
+func (r *acquireRecord) holder(id command.WaiterID) string {
+	return nativeHolder(id, r.session, r.owner)
 }
 
 // lockRecord counts what stands on a name: holds and ghosts by mode, and claims of permits. It is there while it says anything.
@@ -274,7 +274,7 @@ type holdTables struct {
 	holders     *table[waiterKey, none] // holds and ghosts of a name, by age
 	owners      *table[ownerKey, none]
 	losses      *table[lossKey, lossRecord]
-	history     *table[historyKey, pastRecord]
+	history     *historyTable
 	historyAges *table[uint64, nameKey]
 	ends        *table[command.SessionID, endRecord]
 	forcing     *table[nameKey, forcingRecord] // force-unlocks that take several entries
@@ -296,10 +296,7 @@ func newHoldTables(j *journal) holdTables {
 			codeLossKey(c, k)
 			codeLossRecord(c, v)
 		}),
-		history: newTable(j, 18, compareHistory, func(c *canonical.Coder, k *historyKey, v *pastRecord) {
-			codeHistoryKey(c, k)
-			codePastRecord(c, v)
-		}),
+		history: newHistoryTable(j),
 		historyAges: newTable(j, 19, cmp.Compare[uint64], func(c *canonical.Coder, k *uint64, v *nameKey) {
 			c.Uint(k)
 			codeNameKey(c, v)

@@ -2,35 +2,10 @@ package fsm
 
 import (
 	"fmt"
+	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
 )
-
-// grantFields are the names of what a grant tells. All grants share them, since they are many.
-var grantFields = texts([]string{
-	"token", "remaining_ms", "now_ms", "deadline_ms", "waiter", "mode", "name", "names", "count",
-	"until_ms", "waited_ms", "permits", "limit",
-}).Elements
-
-// grantOf tells a holder all that it must know, in replicated time.
-func (s *state) grantOf(id command.WaiterID, a acquireRecord) command.Reply {
-	_, deadline, _ := s.endOf(a)
-	return fields(grantFields,
-		command.Integer(int64(a.token)),
-		command.Integer(max(1, int64(deadline-s.now))),
-		command.Integer(int64(s.now)),
-		command.Integer(int64(deadline)),
-		text(id.String()),
-		text(a.modeName()),
-		text(a.names[0]),
-		texts(a.names),
-		command.Integer(int64(a.count)),
-		command.Integer(int64(a.until)),
-		command.Integer(int64(a.since-a.asked)),
-		command.Integer(max(1, int64(a.permits))),
-		command.Integer(int64(a.limit)),
-	)
-}
 
 // fields is a map of names and their values.
 func fields(names []command.Reply, values ...command.Reply) command.Reply {
@@ -90,7 +65,7 @@ func (s *state) outcomeOf(name string, id command.WaiterID) (reply command.Reply
 	return command.Reply{}, false
 }
 
-func (r acquireRecord) has(name string) bool {
+func (r *acquireRecord) has(name string) bool {
 	for _, one := range r.names {
 		if one == name {
 			return true
@@ -164,6 +139,12 @@ func (r lockRecord) modeName() string {
 		return command.Exclusive.String()
 	}
 	return ""
+}
+
+// appendID spells an id as its String does, without memory of its own.
+func appendID(to []byte, id command.Position) []byte {
+	to = append(strconv.AppendUint(to, id.Index, 10), '-')
+	return strconv.AppendUint(to, uint64(id.Offset), 10)
 }
 
 // idText writes an id, and nothing for none.

@@ -2,8 +2,6 @@ package fsm
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
 )
@@ -185,13 +183,7 @@ func (c *consistency) acquires(s *state) {
 	for key := range owners {
 		c.expect(s.owners.has(key), "no owner %+v", key)
 	}
-	past, ages, rows := s.history.len(), s.counts.pastAges.Len(), s.historyAges.len()
-	c.expect(past == ages && (s.means(4) || past == rows),
-		"%d past holders, and %d ages in %d rows", past, ages, rows)
-	s.historyAges.all(func(age uint64, name nameKey) bool {
-		c.expect(s.history.has(historyKey{name, age}), "the past holder of age %d is forgotten", age)
-		return true
-	})
+	c.checkHistory(s)
 	s.losses.all(func(key lossKey, _ lossRecord) bool {
 		c.expect(s.sessions.has(key.session), "a loss of session %s, which is not there", key.session)
 		return true
@@ -229,13 +221,6 @@ func (c *consistency) sessions(s *state) {
 	for key := range c.belongings {
 		c.expect(s.sessions.has(key.session), "a belonging of session %s, which is not there", key.session)
 	}
-	past := map[nameKey][]uint64{}
-	s.history.all(func(key historyKey, _ pastRecord) bool {
-		past[key.name] = append(past[key.name], key.age)
-		return true
-	})
-	c.expect(maps.EqualFunc(past, s.counts.pasts, slices.Equal), "ages of past holders: %v, not %v",
-		s.counts.pasts, past)
 	c.expect(s.counts.sessionTTLs.Len() == len(ttls), "%d session TTLs counted, %d there", s.counts.sessionTTLs.Len(), len(ttls))
 	for ttl, sessions := range ttls {
 		counted, _ := s.counts.sessionTTLs.Get(ttl)

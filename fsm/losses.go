@@ -39,7 +39,7 @@ func (e *effects) acknowledge(session command.SessionID, id command.WaiterID) {
 	}
 	a.unheeded, a.unheeding = false, 0
 	if a.reserved <= s.now {
-		e.vacate(id, a)
+		e.vacate(id, &a)
 		return
 	}
 	e.putDeadline(id, a, a.reserved)

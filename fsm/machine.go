@@ -3,6 +3,7 @@ package fsm
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -50,6 +51,7 @@ type entryContext struct {
 	// blocked has the lanes with a command that was answered "again": their later commands are too.
 	blocked map[lane]none
 	events  []Event
+	grants  []grant // whose replies are not written yet
 	fatal   error   // an op of a format that this build does not know
 	crowded nameKey // the name that was last found with too many ended holds for one entry
 
@@ -64,6 +66,8 @@ func (c *entryContext) reset() {
 	clear(c.granted)
 	clear(c.members)
 	clear(c.blocked)
+	clear(c.grants)
+	c.grants = c.grants[:0]
 	if c.reusable && cap(c.events) <= maxReusedEvents {
 		clear(c.events)
 		c.events = c.events[:0]
@@ -119,21 +123,27 @@ type lane struct {
 
 // Apply runs the entry that Raft committed at this index in this term. Its outcome depends on nothing but the state and its arguments.
 func (m *Machine) Apply(index, term uint64, data []byte) Applied {
+	return m.ApplyDraft(index, term, data).Finish()
+}
+
+// ApplyDraft is Apply for a caller that may not need the replies, or not at once.
+func (m *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.frozen = nil
 	entry, err := command.DecodeEntry(data)
 	var unknown *command.UnknownFormatError
 	if errors.As(err, &unknown) {
-		return Applied{Index: index, Now: m.state.now, Fatal: fmt.Errorf("log index %d: %w", index, err)}
+		fatal := fmt.Errorf("log index %d: %w", index, err)
+		return Draft{Applied: Applied{Index: index, Now: m.state.now, Fatal: fatal}}
 	}
 	s := m.state
 	s.index, s.term = index, term
-	applied := Applied{Index: index, TermMatched: err == nil && entry.Term == term}
+	applied := Draft{Applied: Applied{Index: index, TermMatched: err == nil && entry.Term == term}}
 	applied.Replies = make([]command.Reply, len(entry.Commands))
 	if applied.TermMatched {
 		applied.Fatal = m.run(entry, applied.Replies)
-		applied.Events = m.entry.events
+		applied.Events, applied.grants = m.entry.events, slices.Clone(m.entry.grants)
 		m.gone.notice(applied.Events)
 	} else {
 		m.entry.events = nil // those of the entry before may still be in use

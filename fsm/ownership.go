@@ -13,12 +13,20 @@ func (r nameRecord) holder() string {
 		return string(r.value)
 	case r.isCollection():
 		return "a " + command.Collection(r.holding).String()
-	case r.session.IsZero():
-		return "lock " + r.waiter.String()
-	case r.owner == "":
-		return "session " + r.session.String()
 	}
-	return "session " + r.session.String() + " owner " + r.owner
+	return nativeHolder(r.waiter, r.session, r.owner)
+}
+
+func nativeHolder(id command.WaiterID, session command.SessionID, owner string) string {
+	words := make([]byte, 0, 96)
+	if session.IsZero() {
+		return string(appendID(append(words, "lock "...), id))
+	}
+	words = appendID(append(words, "session "...), session)
+	if owner != "" {
+		words = append(append(words, " owner "...), owner...)
+	}
+	return string(words)
 }
 
 // store writes the record of a Redis value and moves its deadline along.

@@ -29,15 +29,18 @@ type effects struct {
 	goesOn   bool        // what it did stays, and it is to run again for the rest
 	members  []memberKey // of collections, which got a new owner
 	ops      uint64      // that the command has run, those in transactions and scripts included
+
+	inTransaction bool
 }
 
 // begin starts a command.
 func (m *Machine) begin(position command.Position, request command.Request) *effects {
 	e := &m.effects
 	e.m, e.position, e.request, e.inScript, e.events = m, position, request, false, len(m.entry.events)
-	e.lane, e.op = 0, nil
+	e.lane, e.op, e.inTransaction = 0, nil, false
 	e.freed, e.acquires, e.acquired, e.briefly = e.freed[:0], command.WaiterID{}, "", false
 	e.changes.reset()
+	e.keyed = keyedNames{room: e.keyed.room[:0]}
 	e.work, e.refusal = work{}, nil
 	e.members, e.ops = e.members[:0], 0
 	e.crowded, e.goesOn, e.moved, e.judged = false, false, 0, judgement{}

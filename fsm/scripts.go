@@ -15,6 +15,7 @@ import (
 // runTransaction runs ops as one. An error of one does not stop the others, as in Redis; a watched name that has changed stops all.
 func (e *effects) runTransaction(op command.Transaction) command.Reply {
 	s := e.m.state
+	e.inTransaction = true
 	for _, watch := range op.Watches {
 		key := keyOf(underlying(watch.Name))
 		e.touch(key)

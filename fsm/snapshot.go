@@ -158,6 +158,7 @@ func (s *state) readSnapshot(r io.Reader) error {
 	case s.sum != rowSum:
 		return errors.New("its rows do not add up to what its header says: the build that wrote it means something else by them")
 	}
+	s.history.sortByAge()
 	return nil
 }
 

@@ -104,7 +104,6 @@ func newState() *state {
 	s.collectionTables = newCollectionTables(j)
 	s.names.watch = s.counts.name
 	s.sessions.watch = s.counts.session
-	s.history.watch = s.counts.past
 	return s
 }
 

@@ -134,6 +134,9 @@ func (t *table[K, V]) amend(key K, value V) {
 }
 
 func (t *table[K, V]) remove(key K) {
+	if t.tree.Len() == 0 {
+		return
+	}
 	if old, removed := t.tree.Delete(key); removed {
 		t.note(change[K, V]{key: key, old: old})
 	}

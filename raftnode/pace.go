@@ -60,7 +60,7 @@ func (p *pace) weight() int {
 // run is what an entry did, and how long the machine of this node was busy with it. It has
 // no events.
 type run struct {
-	fsm.Applied
+	fsm.Draft
 	took   time.Duration
 	handed string // see handedOver
 }

@@ -177,7 +177,7 @@ func (p *proposer) awaitFutures(flights <-chan *flight) {
 		if f.err = outcomeOf(f.future, p.raftEnded); f.err == nil {
 			switch response := f.future.Response().(type) {
 			case run:
-				f.applied, f.took, f.handed = response.Applied, response.took, response.handed
+				f.applied, f.took, f.handed = response.Finish(), response.took, response.handed
 			case error:
 				f.err = response
 			}

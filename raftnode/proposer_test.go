@@ -63,9 +63,9 @@ func (l *oneNodeLog) Apply(data []byte, _ time.Duration) raft.ApplyFuture {
 			case <-l.over:
 			}
 		}
-		applied := l.machine.Apply(future.index, l.committerTerm, data)
+		applied := l.machine.ApplyDraft(future.index, l.committerTerm, data)
 		l.progress.publish(applied.Index, applied.Now)
-		future.response = run{Applied: applied}
+		future.response = run{Draft: applied}
 		close(future.done)
 	}()
 	return future

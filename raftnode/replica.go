@@ -62,7 +62,7 @@ func (r *replica) ApplyBatch(logs []*raft.Log) []any {
 // run gives one entry to the machine and tells everybody who waits for it.
 func (r *replica) run(log *raft.Log) any {
 	start := time.Now()
-	applied := r.machine.Apply(log.Index, log.Term, log.Data)
+	applied := r.machine.ApplyDraft(log.Index, log.Term, log.Data)
 	if applied.Fatal != nil {
 		r.halted = applied.Fatal
 		r.fatal(applied.Fatal)
@@ -75,7 +75,8 @@ func (r *replica) run(log *raft.Log) any {
 	shared := r.changes.ran(applied.Events)
 	r.metrics.Applied(len(applied.Replies), time.Since(start))
 	if r.told != nil {
-		r.told(log.Index, log.Term, log.Data, applied)
+		r.told(log.Index, log.Term, log.Data, applied.Finish())
+		applied = fsm.Draft{Applied: applied.Applied} // the replies are shared now
 		shared = true
 	}
 	r.progress.publish(applied.Index, applied.Now)

@@ -1,0 +1,70 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+// checkHistory compares the rows by age with those by name.
+func (c *consistency) checkHistory(s *state) {
+	t, byName, rows, aged := s.history, map[nameKey][]*pastRow{}, 0, 0
+	for r := t.ends.newer; r != &t.ends; r = r.newer {
+		c.expect(r.older.newer == r && r.older.key.age < r.key.age, "%v is out of order", r.key)
+		byName[r.key.name] = append(byName[r.key.name], r)
+		rows++
+		if name, found := s.historyAges.get(r.key.age); found && name == r.key.name {
+			aged++
+		}
+	}
+	c.expect(rows == t.rows && aged == s.historyAges.len() && (s.means(4) || aged == rows),
+		"%d past holders, counted as %d; %d have one of %d ages", rows, t.rows, aged, s.historyAges.len())
+	c.expect(len(byName) == t.byName.Len(), "%d names have a past, not %d", t.byName.Len(), len(byName))
+	for name, list := range byName {
+		c.expect(slices.Equal(list, t.of(name)), "%q has other past holders by name", name.key)
+	}
+}
+
+func addPast(s *state, name string) (dropped *pastRow) {
+	key := historyKey{keyOf(command.Name{Key: name}), s.nextRevision()}
+	return s.history.add(&pastRow{key: key})
+}
+
+// A full history drops its oldest row: after a command that was taken back, and after a restore
+// from a snapshot that was written while the history changed.
+func TestAFullHistoryDropsItsOldestRow(t *testing.T) {
+	m, restored := New(), New()
+	s := m.state
+	for i := range command.MaxHistory {
+		addPast(s, fmt.Sprint(i%40_000))
+	}
+	snapshot, sum := m.Snapshot(), s.sum
+	s.begin()
+	for range 3 * command.MaxHistoryPerLock {
+		addPast(s, "0")
+	}
+	if s.rollBack(); s.sum != sum {
+		t.Error("what was taken back has changed the hash")
+	}
+	goOn := func(s *state) {
+		for i := range uint64(50_000) {
+			if dropped := addPast(s, fmt.Sprint(i)); dropped.key.age != i+1 {
+				t.Fatalf("the row of age %d went before that of %d", dropped.key.age, i+1)
+			}
+		}
+	}
+	goOn(s)
+	var file bytes.Buffer
+	if _, err := snapshot.WriteTo(&file); err != nil {
+		t.Fatal(err)
+	}
+	if err := restored.Restore(&file); err != nil {
+		t.Fatal(err)
+	}
+	if goOn(restored.state); restored.state.sum != s.sum {
+		t.Error("the restored machine has another hash")
+	}
+}
