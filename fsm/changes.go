@@ -28,7 +28,7 @@ func (c *ownershipChanges) of(key nameKey, record nameRecord) *ownershipChange {
 	if place, found := c.find(key); found {
 		return &c.list[place]
 	}
-	c.list = append(c.list, ownershipChange{name: key, before: record})
+	c.list = append(roomy(c.list), ownershipChange{name: key, before: record})
 	const short = 8
 	switch {
 	case c.places != nil:
@@ -138,13 +138,21 @@ func (e *effects) tellOwnership(change *ownershipChange, now nameRecord) {
 	}
 }
 
-func (e *effects) event(event Event) { e.m.entry.events = append(e.m.entry.events, event) }
+func (e *effects) event(event Event) { e.m.entry.events = append(roomy(e.m.entry.events), event) }
+
+// roomy doubles a full list. By itself, append would copy a long one five times over.
+func roomy[T any](list []T) []T {
+	if len(list) < cap(list) {
+		return list
+	}
+	return append(make([]T, 0, max(4, 2*len(list))), list...)
+}
 
 // newEvent adds an event that its caller fills in, since events are too large to be passed around.
 // The pointer is good until the next event.
 func (e *effects) newEvent(what EventType, name command.Name) *Event {
 	entry := &e.m.entry
-	entry.events = append(entry.events, make([]Event, 1)...)
+	entry.events = append(roomy(entry.events), make([]Event, 1)...)
 	v := &entry.events[len(entry.events)-1]
 	v.Type, v.Name = what, name
 	return v

@@ -22,7 +22,7 @@ func (c *consistency) checkHistory(s *state) {
 	}
 	c.expect(rows == t.rows && aged == s.historyAges.len() && (s.means(4) || aged == rows),
 		"%d past holders, counted as %d; %d have one of %d ages", rows, t.rows, aged, s.historyAges.len())
-	c.expect(len(byName) == t.byName.Len(), "%d names have a past, not %d", t.byName.Len(), len(byName))
+	c.expect(len(byName) == t.byName.Len(), "%d names are listed, not %d", t.byName.Len(), len(byName))
 	for name, list := range byName {
 		c.expect(slices.Equal(list, t.of(name)), "%q has other past holders by name", name.key)
 	}

@@ -316,7 +316,7 @@ func (e *effects) makeRoom(record *nameRecord, position int64) *command.Reply {
 		moved = append(moved, item)
 		return len(moved) <= command.MaxRowsPerCommand
 	})
-	if problem := e.spend(len(moved)); problem != nil {
+	if problem := e.spend(s.weighed(len(moved), rowsPerMoved)); problem != nil {
 		return problem
 	}
 	for i, item := range moved {

@@ -39,6 +39,7 @@ type Applied struct {
 	TermMatched bool            // false: the entry was sealed in another term than Raft gave it, and nothing of it was run
 	Replies     []command.Reply // one for each command; ReplyAgain means: not run, propose it anew under the same request id
 	Events      []Event
+	Long        []int // places of the commands that did the work of 64 plain ones, or more
 	Fatal       error // the node must stop, with this sentence: going on would make its state another one
 }
 
@@ -49,11 +50,13 @@ type entryContext struct {
 	granted map[nameKey]none
 	members map[memberKey]none
 	// blocked has the lanes with a command that was answered "again": their later commands are too.
-	blocked map[lane]none
-	events  []Event
-	grants  []grant // whose replies are not written yet
-	fatal   error   // an op of a format that this build does not know
-	crowded nameKey // the name that was last found with too many ended holds for one entry
+	blocked  map[lane]none
+	events   []Event
+	long     []int   // see Applied.Long
+	longWork int     // of those commands, in rows
+	grants   []grant // whose replies are not written yet
+	fatal    error   // an op of a format that this build does not know
+	crowded  nameKey // the name that was last found with too many ended holds for one entry
 
 	reusable bool // whoever got the events is done with them
 }
@@ -75,7 +78,7 @@ func (c *entryContext) reset() {
 		c.events = make([]Event, 0, len(c.events))
 	}
 	c.reusable, c.fatal = false, nil
-	c.crowded = nameKey{}
+	c.crowded, c.long, c.longWork = nameKey{}, nil, 0
 }
 
 // grant notes that a name got an owner.
@@ -144,6 +147,7 @@ func (m *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	if applied.TermMatched {
 		applied.Fatal = m.run(entry, applied.Replies)
 		applied.Events, applied.grants = m.entry.events, slices.Clone(m.entry.grants)
+		applied.Long = m.entry.long
 		m.gone.notice(applied.Events)
 	} else {
 		m.entry.events = nil // those of the entry before may still be in use

@@ -63,6 +63,7 @@ func (p *pool) retarget(members []ring.Member) {
 func (p *pool) advance() {
 	s := p.e.m.state
 	target := p.target()
+	p.e.work.steps += target.Partitions()
 	crew := p.crew(target)
 	owned, underway := make([]int, len(crew.ids)), make([]int, len(crew.ids))
 	var waiting, owners []int // partitions that are to be asked back, and the numbers of their owners

@@ -67,7 +67,7 @@ func (e *effects) view() *view {
 // runCommand answers one command of the entry: from memory, by refusing it, or by running it.
 func (m *Machine) runCommand(c command.Command, place uint32) command.Reply {
 	from := lane{c.Request.Session, c.Lane}
-	if m.entry.isBlocked(from) {
+	if m.entry.isBlocked(from) || m.hasDoneEnough(c) {
 		return command.Again()
 	}
 	if reply, answered := m.admit(c); answered {
@@ -78,6 +78,7 @@ func (m *Machine) runCommand(c command.Command, place uint32) command.Reply {
 	m.state.begin()
 	reply := m.execute(e, c.Op)
 	e.settle()
+	e.countWork()
 	if e.grantsTwice() || e.crowded {
 		e.takeBack()
 		m.entry.block(from)

@@ -55,7 +55,11 @@ type scriptCaller struct {
 
 	run    func(command.Op) command.Reply
 	within *command.Confined // nil: it may do everything
+	work   *work
 }
+
+// Spent implements script.Metered.
+func (c *scriptCaller) Spent(steps int) { c.work.steps += steps }
 
 // Call implements script.Caller.
 func (c *scriptCaller) Call(argv [][]byte) command.Reply {
@@ -104,6 +108,7 @@ func (e *effects) runWithin(op command.Script, within *command.Confined) command
 			},
 			e.callsWithin(within),
 			within,
+			&e.work,
 		},
 		budget,
 	)
@@ -139,7 +144,19 @@ func (v *view) runWithin(op command.Script, within *command.Confined) command.Re
 		}
 		return v.read(called)
 	}
-	return script.Run(program, op.Keys, op.Arguments, &scriptCaller{may, call, within}, budget)
+	caller := &scriptCaller{may, call, within, &spent}
+	if v.live != nil && !v.frozen { // Apply waits, so a long script starts again on a copy
+		short, before := budget, v.bytes
+		short.Steps = scriptRows * stepsPerRow
+		reply, refused := script.RunWhole(program, op.Keys, op.Arguments, caller, short)
+		if !refused || !v.visit(briefRows+1) {
+			return reply
+		}
+		spent, v.bytes = work{}, before
+	}
+	reply := script.Run(program, op.Keys, op.Arguments, caller, budget)
+	v.visit(spent.steps / stepsPerRow)
+	return reply
 }
 
 func badProgram(err error) command.Reply {

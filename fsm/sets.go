@@ -37,7 +37,7 @@ func (e *effects) setPop(op command.SetPop) command.Reply {
 	}
 	s := e.m.state
 	count := min(op.Count, int64(record.parts.size))
-	if problem := e.spend(int(count)); problem != nil {
+	if problem := e.spend(s.weighed(int(count), rowsPerPopped)); problem != nil {
 		return *problem
 	}
 	record = e.beginCollection(key, record, command.MemberSet)
@@ -182,6 +182,9 @@ func (e *effects) replace(
 	fill func(*nameRecord),
 ) command.Reply {
 	key, old, problem := e.openUnlocked(name)
+	if problem == nil && e.m.state.means(6) {
+		problem = e.spend(size * rowsPerStored)
+	}
 	switch {
 	case problem != nil:
 		return *problem

@@ -3,6 +3,8 @@ package fsm
 import (
 	"math"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/coordd/coordd/fsm/command"
 )
 
@@ -277,6 +279,22 @@ func (e *effects) takeScored(
 	return taken
 }
 
+// cutScored removes so many members of a sorted set, from a rank on.
+func (s *state) cutScored(from *parts, first, count int) {
+	keys := make([]scoreKey, 0, count)
+	s.eachScored(*from, first, count, false, func(member string, score float64) bool {
+		keys = append(keys, scoreKey{from.id, score, member})
+		return true
+	})
+	s.scores.expect(count)
+	s.members.expect(count)
+	for _, key := range keys {
+		s.scores.remove(key)
+		s.members.remove(memberKey{from.id, xxhash.Sum64String(key.member), key.member})
+	}
+	from.size -= uint32(len(keys))
+}
+
 func (e *effects) sortedCut(op command.SortedCut) command.Reply {
 	key, record, problem := e.openCollection(op.Name, command.SortedSet)
 	switch {
@@ -293,11 +311,11 @@ func (e *effects) sortedCut(op command.SortedCut) command.Reply {
 		e.end(key, record, ReasonDeleted)
 		return command.Integer(int64(count))
 	}
-	if problem := e.spend(count); problem != nil {
+	if problem := e.spend(e.m.state.weighed(count, rowsPerCut)); problem != nil {
 		return *problem
 	}
 	record = e.beginCollection(key, record, command.SortedSet)
-	e.takeScored(&record, first, count, false)
+	e.m.state.cutScored(record.parts, first, count)
 	e.keepCollection(key, record)
 	return command.Integer(int64(count))
 }
@@ -341,7 +359,7 @@ func (e *effects) sortedPop(op command.SortedPop) command.Reply {
 		}
 		size := int(record.parts.size)
 		count := int(min(op.Count, int64(size)))
-		if problem := e.spend(count); problem != nil {
+		if problem := e.spend(e.m.state.weighed(count, rowsPerPopped)); problem != nil {
 			return *problem
 		}
 		if count == 0 {

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/coordd/coordd/fsm/internal/canonical"
@@ -142,13 +144,19 @@ func (t *table[K, V]) remove(key K) {
 	}
 }
 
+// expect makes room at once for what takes back so many changes.
+func (t *table[K, V]) expect(changes int) {
+	t.undos = slices.Grow(t.undos, changes)
+	t.journal.steps = slices.Grow(t.journal.steps, changes)
+}
+
 // note tells everybody who follows the table about a change that was made.
 func (t *table[K, V]) note(c change[K, V]) {
 	t.follow(c)
 	t.journal.written++
 	if t.journal.recording {
-		t.undos = append(t.undos, c)
-		t.journal.steps = append(t.journal.steps, t)
+		t.undos = append(roomy(t.undos), c)
+		t.journal.steps = append(roomy(t.journal.steps), undoer(t))
 	}
 }
 
@@ -182,7 +190,7 @@ func (t *table[K, V]) refresh(key K, r *row[V]) {
 		t.journal.unsummed = append(t.journal.unsummed, t)
 	}
 	r.fresh = true
-	t.fresh = append(t.fresh, freshRow[K, V]{key, r})
+	t.fresh = append(roomy(t.fresh), freshRow[K, V]{key, r})
 }
 
 // addFresh implements summer.

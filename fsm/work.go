@@ -5,7 +5,52 @@ import "github.com/coordd/coordd/fsm/command"
 // work is what one command may still do. The machine runs one command at a time, so what a script
 // or a transaction asks for must be bounded as a whole, in rows and not in calls. What would go
 // beyond is refused before it begins.
-type work struct{ rows int }
+type work struct {
+	rows int
+	// steps is what has a limit of its own: the steps of scripts, and partitions that were looked at.
+	steps int
+}
+
+// What counts as several rows. These numbers are part of machine version 6.
+const (
+	rowsPerName     = 8 // that a command changes
+	rowsPerOp       = 4 // of a script or transaction
+	rowsPerStored   = 7 // member that a command copies to another key
+	rowsPerPopped   = 5 // member that is taken out of a set or sorted set, and answered
+	rowsPerCut      = 4 // member that is only taken out
+	rowsPerMoved    = 2 // item that moves within its list
+	rowsPerScore    = 2 // member that is read with its score
+	rowsPerCombined = 3 // member of a combination of sorted sets that is answered
+	stepsPerRow     = 8
+
+	longCommand = 64 * rowsPerName
+	// longEntry is the work of long commands after which an entry runs no other request.
+	longEntry = command.MaxRowsPerCommand / 2
+)
+
+// weighed is the rows that so many elements count for.
+func (s *state) weighed(elements, rowsPerElement int) int {
+	if s.means(6) {
+		return elements * rowsPerElement
+	}
+	return elements
+}
+
+// countWork notes a command that was long, whether or not it stands.
+func (e *effects) countWork() {
+	rows := min(e.work.rows, command.MaxRowsPerCommand) + e.work.steps/stepsPerRow +
+		len(e.changes.list)*rowsPerName + int(e.ops)*rowsPerOp
+	if entry := &e.m.entry; rows >= longCommand {
+		entry.long, entry.longWork = append(entry.long, int(e.position.Offset)), entry.longWork+rows
+	}
+}
+
+// hasDoneEnough reports that a command must wait for another entry. A leader cannot tell how long a
+// script runs, and may put hundreds into one entry. Keepalives and housekeeping have no request
+// number, and always run.
+func (m *Machine) hasDoneEnough(c command.Command) bool {
+	return m.entry.longWork >= longEntry && !c.Request.IsZero() && m.state.means(6)
+}
 
 // charge takes the rows that a read will visit, and refuses the read that goes beyond, and all that
 // follow it.
@@ -32,6 +77,10 @@ func (e *effects) spend(rows int) *command.Reply {
 		e.work.rows += rows
 	}
 	problem := e.work.exceeded()
+	if problem != nil && e.m.state.means(6) {
+		*problem = command.Errorf(command.CodeLimit, "this would visit or change too many elements "+
+			"for one command, script or transaction; it was not done: take fewer at a time")
+	}
 	if problem != nil && e.inScript {
 		e.refusal = problem
 	}
@@ -44,6 +93,13 @@ func (e *effects) spendOn(names []command.Name) *command.Reply {
 		e.touch(keyOf(name))
 	}
 	return e.spend(e.m.state.sizeOfAll(names))
+}
+
+// Rows is about how many rows a Redis command that only reads would visit now.
+func (m *Machine) Rows(op command.Op) int {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.state.rowsOf(op)
 }
 
 // rowsOf is how many rows a read visits. What looks at the names that it lists alone is bounded by
@@ -75,13 +131,16 @@ func (s *state) rowsOf(op command.Op) int {
 	case command.SetCombine:
 		return 1 + s.sizeOfAll(op.Names)
 	case command.SortedCombine:
-		return 1 + s.sizeOfAll(op.Names)
+		return 1 + s.weighed(s.sizeOfAll(op.Names), rowsPerCombined)
 	case command.SortedRange:
 		record, _ := s.names.get(keyOf(op.Name))
 		if record.holding != holdingSortedSet || op.Counted {
 			return 1
 		}
 		_, count := s.resolve(*record.parts, op.Span)
+		if op.Scores {
+			count = s.weighed(count, rowsPerScore)
+		}
 		return 1 + count
 	case command.MemberScan:
 		return s.wanted(op.Count, s.sizeOf(op.Name))

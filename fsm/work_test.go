@@ -64,3 +64,75 @@ func TestAskingForMoreThanThereIsCostsNothing(t *testing.T) {
 		}
 	}
 }
+
+// atVersion is a log with this machine version.
+func atVersion(t *testing.T, version uint32) *testLog {
+	l := newTestLog(t)
+	l.must(command.RaiseVersion{Version: version})
+	return l
+}
+
+// A command is refused whole from one element above its limit on. Older logs keep their meaning.
+func TestChangesOfManyElementsHaveLimits(t *testing.T) {
+	for _, c := range []struct {
+		add, line string
+		most      int
+	}{
+		{"ZADD", "ZREMRANGEBYRANK from 1 %d", 5000},
+		{"ZADD", "ZRANGESTORE to from 1 %d", 2500},
+		{"ZADD", "ZPOPMIN from %d", 4000},
+		{"SADD", "SPOP from %d", 4000},
+	} {
+		for _, version := range []uint32{5, 6} {
+			l := atVersion(t, version)
+			beyond := onCollection(c.add, c.most+2, fmt.Sprintf(c.line, c.most+1))(l)
+			before := l.m.state.sum
+			refused := l.do(beyond)[0].Code == command.CodeLimit
+			if refused != (version == 6) || refused != (l.m.state.sum == before) {
+				t.Errorf("%s, version %d: refused is %t", c.line, version, refused)
+			}
+			l.must(l.redisOp(fmt.Sprintf(c.line, c.most)))
+		}
+	}
+}
+
+// An entry of many long scripts runs one, and its keepalive.
+func TestAnEntryRunsNoRequestAfterLongCommands(t *testing.T) {
+	endless := luaScript(t, "redis.call('incr', KEYS[1]) while true do end", []string{"k"})
+	for version, want := range map[uint32]int{5: 5, 6: 1} {
+		l := atVersion(t, version)
+		by := l.credentials(60_000)
+		entry := command.Entry{Term: 1, Now: l.now}
+		for i := range uint64(5) {
+			entry.Commands = append(entry.Commands, command.Command{
+				Op: endless, Lane: i + 1, Request: command.Request{Session: by.Session, Number: i + 1},
+			})
+		}
+		keepalive := command.SessionKeepAlive{Session: by.Session, SecretHash: by.Secret}
+		entry.Commands = append(entry.Commands, command.Command{Op: keepalive})
+		applied := l.m.Apply(l.index+1, 1, command.AppendEntry(nil, entry))
+		if len(applied.Long) != want {
+			t.Errorf("version %d: the long commands are %v", version, applied.Long)
+		}
+		for i, reply := range applied.Replies {
+			if (reply.Type == command.ReplyAgain) != (i >= want && i < 5) {
+				t.Errorf("version %d: command %d is answered with %s", version, i, shown(reply))
+			}
+		}
+	}
+}
+
+func TestALongScriptThatReadsDoesNotKeepApplyWaiting(t *testing.T) {
+	l := raised(t)
+	for _, rounds := range []int64{10, 5000} {
+		op := luaScript(t, "local n=0 for i=1,ARGV[1] do n=n+1 end return n", nil, fmt.Sprint(rounds))
+		op.ReadsOnly = true
+		query := &Query{Ops: []command.Op{op}}
+		if long := l.m.Answer(query, l.now, Manner{Brief: true}).Long; long != (rounds > 10) {
+			t.Errorf("%d rounds: long is %t", rounds, long)
+		}
+		if reply := l.m.Answer(query, l.now, Manner{}).Replies[0]; reply.Integer != rounds {
+			t.Errorf("%d rounds are answered with %s", rounds, shown(reply))
+		}
+	}
+}

@@ -1,12 +1,15 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/redissyntax"
 )
 
 // worstCases are single commands that have the most to do, on a state that is filled up to the
@@ -86,6 +89,55 @@ var worstCases = []struct {
 		return command.Expire{}
 	}},
 	{"MSET of 1,024 keys", func(*testLog) command.Op { return command.MultiSet{Pairs: pairs(1024)} }},
+	{"transaction of 1,024 SET", func(*testLog) command.Op {
+		var all command.Transaction
+		for _, key := range manyNames(command.MaxOpsPerTransaction) {
+			all.Ops = append(all.Ops, setNX(key, "v", 1000))
+		}
+		return all
+	}},
+	{"transaction of MSET, 20,000 keys", func(*testLog) command.Op {
+		var all command.Transaction
+		for some := range slices.Chunk(pairs(20_000), 1000) {
+			all.Ops = append(all.Ops, command.MultiSet{Pairs: some})
+		}
+		return all
+	}},
+	{"script that repeats MSET", func(l *testLog) command.Op {
+		return luaScript(l.t, "for i=1,2000 do ARGV[2]=i redis.call('MSET', unpack(ARGV)) end", nil,
+			manyNames(1024)...)
+	}},
+	{"SUNIONSTORE of 2,500", onCollection("SADD", 2500, "SUNIONSTORE to from")},
+	{"ZUNIONSTORE of 2,500", onCollection("ZADD", 2500, "ZUNIONSTORE to 1 from")},
+	{"ZUNION of 6,666", onCollection("ZADD", 6666, "ZUNION 1 from WITHSCORES")},
+	{"ZRANGE of 9,999", onCollection("ZADD", 9999, "ZRANGE from 0 -1 WITHSCORES")},
+	{"ZREMRANGEBYRANK of 5,000", onCollection("ZADD", 30_000, "ZREMRANGEBYRANK from 1 5000")},
+	{"ZPOPMIN of 4,000", onCollection("ZADD", 30_000, "ZPOPMIN from 4000")},
+	{"LTRIM of 20,000", onCollection("RPUSH", 30_000, "LTRIM from 20000 -1")},
+	{"LINSERT before 9,999", onCollection("RPUSH", 9999, "LINSERT from BEFORE 0 new")},
+}
+
+// redisOp is the op of a Redis command.
+func (l *testLog) redisOp(line string) command.Op {
+	l.t.Helper()
+	op, reply, ok := redissyntax.Scripting{Version: NewestVersion}.Parse(bytes.Fields([]byte(line)))
+	if !ok {
+		l.t.Fatalf("%s: %s", line, shown(reply))
+	}
+	return op
+}
+
+// onCollection fills the key "from" with so many elements, for a Redis command.
+func onCollection(add string, size int, line string) func(*testLog) command.Op {
+	return func(l *testLog) command.Op {
+		l.fill(size, func(i int) command.Op {
+			if add == "ZADD" {
+				return l.redisOp(fmt.Sprint("ZADD from ", i, i))
+			}
+			return l.redisOp(fmt.Sprint(add, " from ", i))
+		})
+		return l.redisOp(line)
+	}
 }
 
 // largestPool has workers join a pool of the most partitions. They get theirs after a second.
@@ -114,8 +166,11 @@ func BenchmarkWorstCases(b *testing.B) {
 				data := command.AppendEntry(nil, entry)
 				before := l.m.state.written
 				start := time.Now()
-				l.m.Apply(l.index+1, 1, data)
+				reply := l.m.Apply(l.index+1, 1, data).Replies[0]
 				fastest = min(fastest, time.Since(start))
+				if reply.Code == command.CodeLimit {
+					b.Fatalf("it is beyond a limit: %s", reply.Text)
+				}
 				rows = l.m.state.written - before
 			}
 			b.ReportMetric(float64(fastest.Microseconds())/1000, "ms/Apply")

@@ -29,6 +29,9 @@ func RunWhole(
 	r.slots = slices.Grow(r.slots[:0], int(program.Slots))[:program.Slots]
 	r.inputs(keys, arguments)
 	defer func() {
+		if metered, is := caller.(Metered); is {
+			metered.Spent(budget.Steps - max(r.budget.Steps, 0))
+		}
 		switch cause := recover().(type) {
 		case nil:
 		case *stopped:
@@ -42,6 +45,11 @@ func RunWhole(
 		return command.Nil(), false
 	}
 	return r.reply(result.values[0], 0), false
+}
+
+// Metered is a Caller that is told at the end of a run how many steps of the budget it took.
+type Metered interface {
+	Spent(steps int)
 }
 
 // runners keeps the memory of runs that are over.

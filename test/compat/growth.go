@@ -55,6 +55,9 @@ func (g *growth) start(ctx context.Context, s *setup) error {
 			return fmt.Errorf("%s: %w", command.step, err)
 		}
 		factor := grown(costs[1]) / grown(costs[0])
+		if command.largest > 0 {
+			command.step += fmt.Sprintf(" (up to %d)", command.largest)
+		}
 		s.printf("%-48s %7.1f %7.1f %7.1f %7.1f %7.1f\n", command.step, micros(costs[0][0]),
 			micros(costs[0][1]), micros(costs[1][0]), micros(costs[1][1]), factor)
 		count.add(factor <= g.atMost)
@@ -72,6 +75,9 @@ func (g *growth) costs(
 	conns [2]*resp.Conn, command growing, prefix string,
 ) (costs [2][2]time.Duration, err error) {
 	sizes := [2]int{g.size, g.size * g.times}
+	if command.largest > 0 && sizes[1] > command.largest {
+		sizes = [2]int{max(1, command.largest/g.times), command.largest}
+	}
 	send := func(turn int, step string, count int) (took time.Duration) {
 		if size := sizes[turn%2]; err == nil {
 			took, err = together(conns[turn/2], step, fmt.Sprint(prefix, size, ":"), size, count)

@@ -7,15 +7,25 @@ import "slices"
 type growing struct {
 	fill, step string
 	few        bool // few steps are sent together, since they walk, shrink or wait for the collection
+	largest    int  // size that coordd admits; 0: any
 }
 
 func many(fill string, steps ...string) []growing { return stepsOn(fill, steps, false) }
 
 func few(fill string, steps ...string) []growing { return stepsOn(fill, steps, true) }
 
+// copying is few for steps that copy the whole collection, which has a limit.
+func copying(fill string, steps ...string) []growing {
+	all := few(fill, steps...)
+	for i := range all {
+		all[i].largest = 2000
+	}
+	return all
+}
+
 func stepsOn(fill string, steps []string, few bool) (all []growing) {
 	for _, step := range steps {
-		all = append(all, growing{fill, step, few})
+		all = append(all, growing{fill: fill, step: step, few: few})
 	}
 	return all
 }
@@ -41,7 +51,8 @@ var growingCommands = slices.Concat(
 		"SADD @ #", "SREM @ #; SADD @ #", "SISMEMBER @ #", "SMISMEMBER @ # 1", "SCARD @",
 		"SSCAN @ 0", "SRANDMEMBER @", "SMOVE @ @to #; SMOVE @to @ #"),
 	few("SADD @ #",
-		"SPOP @", "SMEMBERS @", "SINTER @ @", "SUNION @ @no", "SDIFF @ @no", "SINTERCARD 2 @ @",
+		"SPOP @", "SMEMBERS @", "SINTER @ @", "SUNION @ @no", "SDIFF @ @no", "SINTERCARD 2 @ @"),
+	copying("SADD @ #",
 		"SINTERSTORE @to @ @", "SUNIONSTORE @to @ @no", "SDIFFSTORE @to @ @no"),
 	many("ZADD @ # #",
 		"ZADD @ 7 #", "ZINCRBY @ 1 #", "ZSCORE @ #", "ZMSCORE @ # 1", "ZCARD @", "ZSCAN @ 0",
@@ -52,7 +63,8 @@ var growingCommands = slices.Concat(
 		"ZREM @ #; ZADD @ # #", "ZREMRANGEBYRANK @ # #; ZADD @ # #",
 		"ZREMRANGEBYSCORE @ # #; ZADD @ # #", "ZPOPMIN @", "ZPOPMAX @", "ZMPOP 1 @ MIN",
 		"BZPOPMIN @ 1", "BZPOPMAX @ 1", "BZMPOP 1 1 @ MIN", "ZRANGESTORE @to @ 0 9",
-		"ZUNION 2 @ @no", "ZINTER 2 @ @", "ZDIFF 2 @ @no", "ZINTERCARD 2 @ @",
+		"ZUNION 2 @ @no", "ZINTER 2 @ @", "ZDIFF 2 @ @no", "ZINTERCARD 2 @ @"),
+	copying("ZADD @ # #",
 		"ZUNIONSTORE @to 2 @ @no", "ZINTERSTORE @to 2 @ @", "ZDIFFSTORE @to 2 @ @no"),
 	many("ZADD @ 0 #",
 		"ZLEXCOUNT @ - [#", "ZRANGEBYLEX @ [# + LIMIT 0 1", "ZREVRANGEBYLEX @ [# - LIMIT 0 1",
