@@ -72,7 +72,7 @@ func (a *answering) answer(s *slot, failure error) {
 	} else {
 		c.observe(s, 0)
 	}
-	appendAnswer := func(to []byte, flow flow) []byte { return c.appendCoded(to, s, flow) }
+	appendAnswer := func(to []byte, flow flow) []byte { return c.appendInTurns(to, s, flow) }
 	if !s.muted && c.output.Stream(appendAnswer) != nil {
 		a.drop()
 		return

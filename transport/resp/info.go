@@ -93,15 +93,14 @@ func clientsInfo(s *Server) []string {
 }
 
 func memoryInfo(s *Server) []string {
-	var memory runtime.MemStats
-	runtime.ReadMemStats(&memory)
+	memory := readMemoryUse()
 	return []string{
-		fmt.Sprintf("used_memory:%d", memory.HeapAlloc),
-		fmt.Sprintf("used_memory_human:%.2fM", float64(memory.HeapAlloc)/(1<<20)),
-		fmt.Sprintf("used_memory_rss:%d", memory.Sys),
-		fmt.Sprintf("used_memory_peak:%d", memory.HeapSys),
+		fmt.Sprintf("used_memory:%d", memory.objects),
+		fmt.Sprintf("used_memory_human:%.2fM", float64(memory.objects)/(1<<20)),
+		fmt.Sprintf("used_memory_rss:%d", memory.total),
+		fmt.Sprintf("used_memory_peak:%d", memory.heap),
 		fmt.Sprintf("mem_fragmentation_ratio:%.2f",
-			float64(memory.Sys)/float64(max(memory.HeapAlloc, 1))),
+			float64(memory.total)/float64(max(memory.objects, 1))),
 		fmt.Sprintf("maxmemory:%d", s.config.MaxStateBytes),
 		"maxmemory_policy:noeviction",
 	}

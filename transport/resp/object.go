@@ -2,7 +2,6 @@ package resp
 
 import (
 	"math/rand/v2"
-	"runtime"
 	"strconv"
 	"time"
 
@@ -144,8 +143,7 @@ func memoryOfKey(c *connection, reply command.Reply) answer {
 }
 
 func (c *connection) memoryStats([][]byte) {
-	var memory runtime.MemStats
-	runtime.ReadMemStats(&memory)
+	memory := readMemoryUse()
 	names := 0
 	for _, database := range c.server.keyspaces() {
 		names += database.Names
@@ -155,12 +153,12 @@ func (c *connection) memoryStats([][]byte) {
 		name  string
 		value int64
 	}{
-		{"peak.allocated", int64(memory.HeapSys)},
-		{"total.allocated", int64(memory.HeapAlloc)},
+		{"peak.allocated", int64(memory.heap)},
+		{"total.allocated", int64(memory.objects)},
 		{"clients.normal", stats.RequestBytes + stats.OutputBytes},
 		{"keys.count", int64(names)},
-		{"keys.bytes-per-key", int64(memory.HeapAlloc) / int64(max(names, 1))},
-		{"allocator.resident", int64(memory.Sys)},
+		{"keys.bytes-per-key", int64(memory.objects) / int64(max(names, 1))},
+		{"allocator.resident", int64(memory.total)},
 	}
 	var pairs []command.Reply
 	for _, field := range fields {

@@ -44,6 +44,7 @@ type Server struct {
 
 	largeRequests, largeBatches places
 	longAnswers                 *longAnswers
+	turns                       places
 
 	userStore    atomic.Pointer[UserStore]
 	lastClientID atomic.Int64
@@ -113,6 +114,7 @@ func NewServer(config Config) (*Server, error) {
 	s.commandStats = make([]commandStat, len(allRows))
 	s.before.Store(&Stats{})
 	s.largeRequests, s.longAnswers = newPlaces(largeRequests), newLongAnswers()
+	s.turns = newTurns()
 	s.largeBatches = newPlaces(maxLargeBatches)
 	return s, nil
 }
