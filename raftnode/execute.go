@@ -51,6 +51,23 @@ func (n *Node) stream(
 	ops []command.Op,
 	deliver func([]command.Reply),
 ) error {
+	for len(ops) > 0 {
+		count := n.together(ops)
+		if err := n.streamAlike(ctx, lane, ops[:count], deliver); err != nil {
+			return err
+		}
+		ops = ops[count:]
+	}
+	return nil
+}
+
+// streamAlike gives ops to one courier.
+func (n *Node) streamAlike(
+	ctx context.Context,
+	lane uint64,
+	ops []command.Op,
+	deliver func([]command.Reply),
+) error {
 	courier := n.commandCourier
 	switch {
 	case all(ops, command.Op.ReadOnly):

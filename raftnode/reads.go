@@ -43,6 +43,10 @@ const (
 	maxLongReads = 2
 )
 
+// longReads leaves half of the processors to others. While all are busy, Go looks at the network
+// only every 10 ms.
+func longReads() int { return min(max(runtime.GOMAXPROCS(0)/2, 1), maxLongReads) }
+
 // reads answers linearizable reads for one term, in rounds: whatever waits when a round begins is answered by it, and the next one begins when it has ended.
 // One goroutine, run, drives the rounds; submit may be called from any goroutine.
 type reads struct {

@@ -148,10 +148,8 @@ func (n *Node) newReads(r *reign) *reads {
 	return &reads{
 		term: r.term, ballot: n, ask: n.port, clock: r.clock, machine: n.machine, progress: n.progress, metrics: n.metrics, patience: n.config.RaftTimeout,
 		nudge: func() { nudge(r.proposer.kick) }, lost: func() { r.end(); n.leadership.look() },
-		long: make(
-			chan struct{},
-			maxLongReads,
-		), kick: make(chan struct{}, 1), stopped: make(chan struct{}),
+		long: make(chan struct{}, longReads()), kick: make(chan struct{}, 1),
+		stopped: make(chan struct{}),
 	}
 }
 

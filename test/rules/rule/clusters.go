@@ -24,7 +24,7 @@ var clusterBugs = []ClusterBug{
 	{"deposed-acknowledges",
 		"a node acknowledges renewals by itself, also when it leads no more, and lets them go " +
 			"through the log later",
-		slices.Concat(in("raftnode", "Node.stream",
+		slices.Concat(in("raftnode", "Node.streamAlike",
 			`courier = n.urgentCourier`,
 			`go func() {
 	_, _ = n.urgentCourier.carry(context.WithoutCancel(ctx), newJob(lane, ops,
@@ -135,7 +135,7 @@ s.results, rowSum = newState().results, s.sum`))},
 	{"new-number-on-retry", "a request whose fate is not known is sent again under a new number",
 		without("S17/same-number")},
 	{"local-reads", "a node answers reads from its own state, without asking the leader",
-		slices.Concat(in("raftnode", "Node.stream",
+		slices.Concat(in("raftnode", "Node.streamAlike",
 			`courier = n.readCourier`,
 			`replies, _ := n.machine.Read(n.machine.Now(), ops)
 deliver(replies)
