@@ -371,7 +371,8 @@ func (c *courier) take(remote bool) (batch []*job, lowWater uint64) {
 		ops, bytes = ops+len(j.ops), bytes+j.bytes
 		j.state, j.sent = jobSent, now
 		if !c.small(j) {
-			c.largeBytes += j.bytes
+			j.load = c.load(j)
+			c.largeBytes += j.load
 		}
 		batch = append(batch, j)
 	}

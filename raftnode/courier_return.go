@@ -52,7 +52,7 @@ func (c *courier) back(j *job, r result) {
 	}
 	c.underWay--
 	if !c.small(j) {
-		c.largeBytes -= j.bytes
+		c.largeBytes -= j.load
 	}
 	if len(c.waiting) > 0 {
 		nudge(c.kick) // there is room

@@ -86,6 +86,9 @@ const scriptWeight = 4
 // holdWeight is the weight of taking or giving back a native hold, which has rows in many tables.
 const holdWeight = 3
 
+// poolWeight is the weight of a change of workers, which looks at each partition of a usual pool.
+const poolWeight = 32
+
 // footprintOf looks at one op.
 func footprintOf(op command.Op) footprint {
 	f := ownersOf(op)
@@ -114,6 +117,8 @@ func weightOf(op command.Op) int {
 		return holdWeight * len(op.Names)
 	case command.HoldRelease:
 		return holdWeight
+	case command.PoolJoin, command.PoolLeave:
+		return poolWeight
 	case command.SessionClose, command.SessionKill, command.SessionEndEarly:
 		return endWeight(command.ExpireSlice) // until weighEnds knows better
 	}

@@ -23,6 +23,7 @@ const (
 
 // job is one Execute on its way to the leader and back. Everything in it belongs to its courier's mutex, except done.
 type job struct {
+	load  int // while it is at the leader, unless it is small
 	lane  uint64
 	ops   []command.Op
 	bytes int // of the ops, encoded, at most
@@ -46,6 +47,21 @@ type job struct {
 
 func newJob(lane uint64, ops []command.Op, bytes int) *job {
 	return &job{lane: lane, ops: ops, bytes: bytes, done: make(chan struct{})}
+}
+
+// load is what a job takes of maxLargeBytes. Few bytes may keep the machine long, so the commands
+// of two full entries take it all.
+func (c *courier) load(j *job) int {
+	if c.class != classCommands {
+		return j.bytes
+	}
+	weight := 0
+	for _, op := range j.ops {
+		if endedBy(op).IsZero() {
+			weight += weightOf(op)
+		}
+	}
+	return max(j.bytes, weight*(maxLargeBytes/(2*maxEntryWeight)))
 }
 
 // commands are the ops that still want a reply, as they go to the leader.

@@ -57,6 +57,8 @@ type proposer struct {
 	crowd           crowd
 	handOver        handOver
 	pace            pace
+	backoff         backoff
+	resumeAt        time.Duration // monotonic: when bulk work that was left out may go on, or 0
 	lastStamp       time.Duration
 	lastTick        time.Duration
 	refused         bool          // Raft refused the last entry because of a leadership transfer
@@ -79,6 +81,7 @@ type flight struct {
 	handed    string        // see handedOver
 	weight    int           // of the slots
 	light     bool          // it has only light parcels
+	bulk      bool          // it has bulk work
 	took      time.Duration // that the machine was busy with it
 }
 
@@ -133,8 +136,10 @@ func (p *proposer) collect() {
 	p.mailbox.urgent, p.mailbox.normal = p.mailbox.urgent[:0], p.mailbox.normal[:0]
 	p.queued = p.mailbox.normalCommands + p.mailbox.urgentCommands
 	p.mailbox.mu.Unlock()
+	now := p.clock.monotonic()
 	for _, one := range p.waiting[known:] {
 		one.weighEnds(p.machine)
+		p.backoff.arrived(one, now)
 	}
 	p.metrics.SetQueued(p.queued)
 }

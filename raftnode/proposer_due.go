@@ -5,6 +5,7 @@ import "time"
 // sealWhatIsDue seals as many entries as there is reason and room for, and says when housekeeping
 // wants to be asked again.
 func (p *proposer) sealWhatIsDue(waiter chan<- *flight) time.Duration {
+	p.resumeAt = 0
 	for {
 		errand, wait := p.duties().due()
 		light, _ := p.underWay()
@@ -55,8 +56,8 @@ func (p *proposer) enoughWaits() (enough bool, patience time.Duration) {
 		underWay += len(f.slots)
 	}
 	waiting := p.queued - underWay
-	if waiting > 0 && len(p.flights) == 0 {
-		now := p.clock.monotonic()
+	now := p.clock.monotonic()
+	if waiting > 0 && len(p.flights) == 0 && !p.backoff.active(now, p.waiting) {
 		patience = p.crowd.patience(now, waiting)
 		if len(p.urgent) == 0 {
 			patience = max(patience, p.handOver.patience(now, p.waiting))
@@ -116,6 +117,9 @@ func (p *proposer) nextWake(housekeeping time.Duration) time.Duration {
 	}
 	if pause := p.pausedUntil - p.clock.monotonic(); pause > 0 {
 		wake = min(wake, pause)
+	}
+	if p.resumeAt != 0 {
+		wake = min(wake, p.resumeAt-p.clock.monotonic())
 	}
 	for _, f := range p.flights {
 		wake = min(wake, max(f.sealedAt+flightDeadline-p.clock.monotonic(), time.Millisecond))

@@ -29,6 +29,7 @@ func (p *proposer) land(f *flight) {
 		p.handOver.landed(f.handed, f.sealedAt+took, took)
 		p.pace.applied(f.weight, f.took)
 		p.metrics.Again.Add(f.deal())
+		p.backoff.landed(f, f.sealedAt+took, p.pace.commit)
 	case definitelyNotProposed(f.err):
 		p.finishAll(touched, fateNotProposed)
 		return

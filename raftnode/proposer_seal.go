@@ -11,7 +11,8 @@ import (
 func (p *proposer) seal(errand errand, onlyLight bool, waiter chan<- *flight) bool {
 	head, tail := p.housekeeping(errand)
 	packer := newPacker(p.busyLanes(), encodedSize(head)+encodedSize(tail), len(head)+len(tail))
-	packer.most = p.pace.weight()
+	bulk := p.bulkWeight()
+	packer.most, packer.bulk = p.pace.weight(), bulk
 	_, others := p.underWay()
 	packer.onlyLight = onlyLight || others >= 2*p.maxFlights
 	packer.offerUrgent(p.urgent, len(p.waiting) > 0)
@@ -41,6 +42,10 @@ func (p *proposer) seal(errand errand, onlyLight bool, waiter chan<- *flight) bo
 	for _, s := range slots {
 		f.weight += s.parcel.prints[s.index].weight
 		f.light = f.light && s.parcel.light()
+		f.bulk = f.bulk || s.parcel.bulk()
+	}
+	if f.bulk && bulk != unlimited {
+		p.metrics.BulkSlowed.Add(1)
 	}
 	f.future = p.log.Apply(data, flightDeadline)
 	p.flights = append(p.flights, f)

@@ -69,7 +69,8 @@ func (r *replica) run(log *raft.Log) any {
 		return errHalted
 	}
 	took := time.Since(start)
-	if endsWaits(applied.Events) {
+	// Followers would else begin a long entry with the next one, for which somebody waits.
+	if endsWaits(applied.Events) || len(applied.Long) > 0 {
 		r.awaited(log.Index, log.Term)
 	}
 	shared := r.changes.ran(applied.Events)

@@ -1,0 +1,95 @@
+package raftnode
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+// backoffRig is a proposer whose entries and time a test moves by hand.
+type backoffRig struct {
+	proposer
+	time manualTime
+}
+
+func newBackoffRig() *backoffRig {
+	r := &backoffRig{time: manualTime{at: time.Hour}}
+	r.clock = newLeaderClock(r.time.now, func() command.Instant { return 0 })
+	r.waiting = []*parcel{r.arrive(1, slices.Repeat([]command.Op{setAbsent("k")}, 1000)...)}
+	return r
+}
+
+func (r *backoffRig) arrive(lane uint64, ops ...command.Op) *parcel {
+	one := laneParcel(lane, ops...)
+	r.backoff.arrived(one, r.time.now())
+	return one
+}
+
+// apply lets the first command of a parcel come back after some time, 1 ms of it in the machine.
+func (r *backoffRig) apply(one *parcel, after time.Duration, long ...int) {
+	r.time.advance(after)
+	f := &flight{slots: []slot{{one, 0}}, weight: one.prints[0].weight, took: time.Millisecond}
+	f.applied.Long = long
+	r.backoff.landed(f, r.time.now(), time.Millisecond)
+}
+
+func (r *backoffRig) lone(lane uint64, count int, takes time.Duration) {
+	for range count {
+		r.apply(r.arrive(lane, setAbsent("lone")), takes)
+	}
+}
+
+func TestBulkWorkPausesWhileLoneCommandsAreSlow(t *testing.T) {
+	r := newBackoffRig()
+	r.lone(2, 20, 2*slowAtLeast)
+	r.apply(r.waiting[0], 0)
+	lone := r.arrive(2, setAbsent("lone"))
+	packs := func() []slot {
+		p := newPacker(nil, 0, 0)
+		p.bulk = r.bulkWeight()
+		p.offerAll([]*parcel{r.waiting[0], lone})
+		return p.chosen()
+	}
+	if chosen := packs(); len(chosen) != 1 || chosen[0].parcel != lone {
+		t.Fatalf("an entry in the pause has %d commands", len(chosen))
+	}
+	pause := r.nextWake(0)
+	if pause.Round(time.Millisecond) != pipelineBackoff*time.Millisecond {
+		t.Errorf("the proposer sleeps for %s", pause)
+	}
+	if r.time.advance(pause); len(packs()) != 1+leastEntryWeight {
+		t.Errorf("an entry after the pause has %d commands", len(packs()))
+	}
+}
+
+func TestBulkWorkIsNotSlowedWithoutNeed(t *testing.T) {
+	const slow = 2 * slowAtLeast
+	for name, play := range map[string]func(*backoffRig){
+		"lone commands are fast":   func(r *backoffRig) { r.lone(2, 20, time.Millisecond) },
+		"they are its own":         func(r *backoffRig) { r.lone(1, 20, slow) },
+		"they have become fast":    func(r *backoffRig) { r.lone(2, 4, slow); r.lone(2, 200, 0) },
+		"they have stopped coming": func(r *backoffRig) { r.lone(2, 4, slow); r.time.advance(loneFor) },
+		"it has waited too long":   func(r *backoffRig) { r.lone(2, int(bulkPatience/slow), slow) },
+	} {
+		r := newBackoffRig()
+		if play(r); r.bulkWeight() != unlimited {
+			t.Errorf("bulk work is slowed although %s", name)
+		}
+	}
+}
+
+func TestALaneIsKnownByItsLongCommands(t *testing.T) {
+	r := newBackoffRig()
+	r.apply(r.arrive(2, command.Script{}), 0, 0)
+	if !r.arrive(2, command.Script{}).bulk() {
+		t.Error("the next script counts as short")
+	}
+	if r.arrive(2, setAbsent("k")).bulk() || r.arrive(3, command.Script{}).bulk() {
+		t.Error("another kind of command, or another lane, pays for it")
+	}
+	if r.time.advance(2 * bulkFor); r.arrive(2, command.Script{}).bulk() {
+		t.Error("it is never forgotten")
+	}
+}
