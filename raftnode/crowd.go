@@ -6,9 +6,10 @@ import "time"
 // them leaves most behind, and entries cost far more than commands: so above a crowd of crowdAbove, the proposer waits for a moment until most are back. A
 // moment is never longer than what the last entry took. Below that load nothing waits.
 const (
-	crowdAbove = 12 // commands
+	crowdAbove = 3 // commands
 	crowdMost  = 5 * time.Millisecond
-	crowdKeeps = 8 // entries after which a crowd that went away is forgotten for the most part
+	crowdEach  = 300 * time.Microsecond // for each of its commands: a small crowd gains little
+	crowdKeeps = 8                      // entries after which a crowd is mostly forgotten
 )
 
 // crowd knows how many commands clients lately had under way at once. The proposer's goroutine uses it.
@@ -30,5 +31,6 @@ func (c *crowd) patience(now time.Duration, waiting int) time.Duration {
 	if c.size < crowdAbove || float64(waiting) >= c.size*most {
 		return 0
 	}
-	return max(c.since+min(c.took, crowdMost)-now, 0)
+	longest := min(time.Duration(c.size*float64(crowdEach)), crowdMost)
+	return max(c.since+min(c.took, longest)-now, 0)
 }
