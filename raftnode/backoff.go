@@ -29,9 +29,9 @@ const (
 	loneFor = 100 * time.Millisecond
 	// bulkFor is how long a lane counts as one with bulk work, at least.
 	bulkFor = time.Second
-	// bulkPatience is how long bulk work may wait before it gets no pauses: far less than a courier
-	// waits for it.
-	bulkPatience = time.Second
+	// bulkPatience is how long bulk work may wait before it is not slowed any more: less than a
+	// courier waits for it. Pauses shrink on the way there, so that it does not all come at once.
+	bulkPatience = 2 * time.Second
 	// byteTime is about what a byte of an entry costs a node outside the machine.
 	byteTime = 4 * time.Nanosecond
 )
@@ -39,6 +39,7 @@ const (
 // backoff decides when bulk work waits for the sake of lone commands. Its times are monotonic. The
 // proposer's goroutine uses it.
 type backoff struct {
+	off    bool          // Config.NoBulkBackoff
 	factor float64       // of the pause; below 1 there is none
 	loneAt time.Duration // when a lone command came last
 	until  time.Duration // end of the pause
@@ -110,13 +111,14 @@ func (b *backoff) landed(f *flight, now, commit time.Duration) {
 			b.note(laneWork{one.lane, kindOf(one.commands[f.slots[at].index].Op)}, now)
 		}
 	}
-	change, weight, bytes := 0.0, 0, 0
+	change, weight, bytes, waited := 0.0, 0, 0, time.Duration(0)
 	for _, s := range f.slots {
 		switch one := s.parcel; {
 		case one.unheard:
 			b.factor = 0 // its node may have no room for lone commands until it is done
 		case one.bulk():
 			weight, bytes = weight+one.prints[s.index].weight, bytes+len(one.encoded[s.index])
+			waited = max(waited, now-one.arrivedAt)
 		case !one.lone:
 		case len(b.seen) > 0 && now-one.arrivedAt > max(slowCommits*commit, slowAtLeast):
 			change = backoffUp
@@ -134,13 +136,14 @@ func (b *backoff) landed(f *flight, now, commit time.Duration) {
 		factor = min(factor, pipelineBackoff)
 	}
 	took += time.Duration(bytes) * byteTime
-	b.until = now + min(time.Duration(factor*float64(took)), mostPause)
+	left := min(max(2*(1-float64(waited)/float64(bulkPatience)), 0), 1)
+	b.until = now + time.Duration(left*min(factor*float64(took), float64(mostPause)))
 }
 
 // active reports whether bulk work gets small entries and pauses. waiting is in the order of
 // arrival.
 func (b *backoff) active(now time.Duration, waiting []*parcel) bool {
-	if b.factor < 1 || now-b.loneAt > loneFor {
+	if b.off || b.factor < 1 || now-b.loneAt > loneFor {
 		return false
 	}
 	oldest := slices.IndexFunc(waiting, (*parcel).bulk)
@@ -159,5 +162,5 @@ func (p *proposer) bulkWeight() int {
 		p.resumeAt = p.backoff.until
 		return 0
 	}
-	return leastEntryWeight
+	return max(leastEntryWeight, p.pace.weight()/2)
 }

@@ -17,6 +17,7 @@ type backoffRig struct {
 func newBackoffRig() *backoffRig {
 	r := &backoffRig{time: manualTime{at: time.Hour}}
 	r.clock = newLeaderClock(r.time.now, func() command.Instant { return 0 })
+	r.pace.applied(leastEntryWeight, leastApplyTime)
 	r.waiting = []*parcel{r.arrive(1, slices.Repeat([]command.Op{setAbsent("k")}, 1000)...)}
 	return r
 }
@@ -68,10 +69,14 @@ func TestBulkWorkIsNotSlowedWithoutNeed(t *testing.T) {
 	const slow = 2 * slowAtLeast
 	for name, play := range map[string]func(*backoffRig){
 		"lone commands are fast":   func(r *backoffRig) { r.lone(2, 20, time.Millisecond) },
+		"it is switched off":       func(r *backoffRig) { r.backoff.off = true; r.lone(2, 20, slow) },
 		"they are its own":         func(r *backoffRig) { r.lone(1, 20, slow) },
 		"they have become fast":    func(r *backoffRig) { r.lone(2, 4, slow); r.lone(2, 200, 0) },
 		"they have stopped coming": func(r *backoffRig) { r.lone(2, 4, slow); r.time.advance(loneFor) },
-		"it has waited too long":   func(r *backoffRig) { r.lone(2, int(bulkPatience/slow), slow) },
+		"it has waited too long": func(r *backoffRig) {
+			r.lone(2, 20, slow)
+			r.waiting[0].arrivedAt -= bulkPatience
+		},
 	} {
 		r := newBackoffRig()
 		if play(r); r.bulkWeight() != unlimited {

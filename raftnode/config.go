@@ -62,6 +62,9 @@ type Config struct {
 	RaftTimeout time.Duration
 	// EntriesInFlight is how many log entries a leader keeps unfinished at once, 1 to 8. 0 means 2.
 	EntriesInFlight int
+	// NoBulkBackoff lets pipelines and long commands run at full speed while this node leads, also
+	// when that makes single commands slow.
+	NoBulkBackoff bool
 	// SnapshotThreshold is how many log entries make a snapshot worth taking. 0 means 8192.
 	SnapshotThreshold uint64
 	// TrailingLogs is how many entries stay in the log after a snapshot, for followers that lag. 0 means 8192.

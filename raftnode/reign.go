@@ -130,6 +130,7 @@ func (n *Node) passBarrier(ctx context.Context, term uint64) error {
 func (n *Node) newProposer(r *reign) *proposer {
 	p := &proposer{
 		term: r.term, log: n.raft, clock: r.clock, machine: n.machine, unix: r.unix, metrics: n.metrics,
+		backoff:    backoff{off: n.config.NoBulkBackoff},
 		maxFlights: n.config.EntriesInFlight, patience: n.timeouts.refusal, fatal: n.fatal,
 		lost:      func() { r.end(); n.leadership.look() },
 		raftEnded: n.raftEnded, stalled: n.stores.Stalled,

@@ -41,6 +41,7 @@ type serveFlags struct {
 	logStore                         options.Choice
 	electionTimeout                  options.Duration
 	snapshotEntries, trailingEntries options.Number
+	noBulkBackoff                    bool
 	machineVersion                   options.Number
 	logs                             logFlags
 	asJSON                           bool
@@ -126,6 +127,8 @@ func (f *serveFlags) declareEngine(set *options.Set) {
 	set.Var(&f.trailingEntries, "trailing-entries", "log entries kept after a snapshot; 0 means 8192")
 	set.Uint64Var(&f.maxStateBytes, "max-state-bytes", 0, "bytes of state, as a snapshot has them, "+
 		"from which on this node refuses what adds to it; 0 means any number")
+	set.BoolVar(&f.noBulkBackoff, "no-bulk-backoff", false,
+		"never slow pipelines and long commands down for the sake of single commands")
 	f.machineVersion = options.Number{AtMost: int(fsm.NewestVersion)}
 	set.Var(&f.machineVersion, "machine-version",
 		"newest machine version that this node agrees to; 0 means all that it knows")

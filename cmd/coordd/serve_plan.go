@@ -139,6 +139,7 @@ func (f *serveFlags) nodeConfig(redis, http string) (raftnode.Config, error) {
 	}
 	config.RedisAdvertise, config.HTTPAdvertise = either(f.advertiseRedisAddr.Value, redis), either(f.advertiseHTTPAddr.Value, http)
 	config.LogStore, config.RaftTimeout = store.Kind(f.logStore.Value), f.electionTimeout.Value
+	config.NoBulkBackoff = f.noBulkBackoff
 	config.MachineVersion = uint32(f.machineVersion.Value)
 	config.SnapshotThreshold, config.TrailingLogs = uint64(f.snapshotEntries.Value), uint64(f.trailingEntries.Value)
 	config.SnapshotInterval = 0 // it follows from the threshold
