@@ -219,3 +219,18 @@ func (m *Machine) Belongings(id command.SessionID) int {
 	}
 	return min(all, command.ExpireSlice)
 }
+
+// WaitingNodeSessions lists the sessions of nodes that have this name, and waits in some queue. It
+// walks all sessions, and holds nobody up.
+func (m *Machine) WaitingNodeSessions(clientName string) (ids []command.SessionID) {
+	m.mu.Lock() // copying a tree marks it as shared, which is a change
+	sessions := m.state.sessions.tree.Copy()
+	m.mu.Unlock()
+	sessions.Scan(func(id command.SessionID, r *row[sessionRecord]) bool {
+		if r.value.node && r.value.clientName == clientName && r.value.waiters > 0 {
+			ids = append(ids, id)
+		}
+		return true
+	})
+	return ids
+}

@@ -38,13 +38,31 @@ func (s *nodeSession) run(ctx context.Context) {
 		s.node.changes.session.Store(&session)
 		s.commands.opened(session)
 		s.node.caughtUp(ctx, session.Index)
+		s.node.tasks.Go(func() { s.closeFormer(ctx, session) })
 		s.keep(ctx, session)
+	}
+}
+
+func (s *nodeSession) name() string { return "node " + string(s.node.self().NodeID) }
+
+// closeFormer ends the sessions of this node's earlier processes in which clients still wait. Their
+// connections are gone, and each would get its lock and keep it for a whole TTL.
+func (s *nodeSession) closeFormer(ctx context.Context, present command.SessionID) {
+	if s.node.progress.waitIndex(ctx, present.Index) != nil {
+		return
+	}
+	for _, former := range s.node.machine.WaitingNodeSessions(s.name()) {
+		if former.Compare(present) < 0 {
+			_, _ = s.send(ctx, command.SessionClose{Session: former}) // or else it ends by its TTL
+		}
 	}
 }
 
 // open opens a session through the log. One that was opened by an attempt whose answer was lost ends by its TTL.
 func (s *nodeSession) open(ctx context.Context) (command.SessionID, error) {
-	reply, err := s.send(ctx, command.SessionOpen{TTLMilliseconds: s.ttl.Milliseconds(), ClientName: "node " + string(s.node.self().NodeID), Node: true})
+	reply, err := s.send(ctx, command.SessionOpen{
+		TTLMilliseconds: s.ttl.Milliseconds(), ClientName: s.name(), Node: true,
+	})
 	if err != nil {
 		return command.SessionID{}, err
 	}
