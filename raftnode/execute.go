@@ -100,7 +100,10 @@ func (n *Node) carryNext(
 	long bool,
 ) ([]command.Reply, error) {
 	if courier == n.readCourier && n.near(ops, long) {
-		return n.readHere(ctx, lane, ops)
+		// A node that is behind, as after its start, asks the leader after all.
+		if replies, err := n.readHere(ctx, lane, ops); !errors.Is(err, errBehind) || ctx.Err() != nil {
+			return replies, err
+		}
 	}
 	count, bytes := courier.piece(ops)
 	if count == 0 {

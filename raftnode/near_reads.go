@@ -56,7 +56,7 @@ func (n *Node) readHere(
 	defer cancel()
 	defer context.AfterFunc(n.running, cancel)()
 	if n.progress.waitIndex(ctx, index) != nil {
-		return nil, errBehind()
+		return nil, errBehind
 	}
 	// The leader's clock goes on meanwhile. What is left of a lease must not be told too large.
 	now := func() command.Instant {
@@ -70,17 +70,15 @@ func (n *Node) readHere(
 			return outcome.Replies, nil
 		}
 		if n.progress.waitInstant(ctx, outcome.Wait) != nil {
-			return nil, errBehind()
+			return nil, errBehind
 		}
 	}
 }
 
-func errBehind() *transport.Error {
-	return transport.Errorf(
-		command.CodeBusy,
-		"this node is behind its leader; nothing was read; retry after a pause, or at another node",
-	)
-}
+var errBehind = transport.Errorf(
+	command.CodeBusy,
+	"this node is behind its leader; nothing was read; retry after a pause, or at another node",
+)
 
 // momentOf takes from a list how far the leader's state went, and its clock.
 func momentOf(list command.Reply) (index uint64, clock command.Instant, ok bool) {
