@@ -41,10 +41,11 @@ func pools(r *traffic.Run) {
 				joined.Add(1)
 				c.Do(s.with("POOL.ASSIGNMENT", "load", worker)...)
 			}
-			if c.Failed() { // the session lives on, and has the worker's id
-				c = r.Connect(client)
-			}
 			c.Do("SESSION.CLOSE", s.id, s.secret)
+			for c.Failed() && r.Going() { // the session may live on, and has the worker's id
+				c = r.Connect(client).Expect("NOSESSION")
+				c.Do("SESSION.CLOSE", s.id, s.secret)
+			}
 		}
 	})
 	r.Fact("workers joined %d times, and the table was read %d times", joined.Load(), read.Load())
