@@ -380,6 +380,7 @@ func (e *effects) listTrim(op command.ListTrim) command.Reply {
 		return *problem
 	}
 	record = e.beginCollection(key, record, command.List)
+	e.m.state.items.expect(size - count)
 	e.takeItems(&record, command.Head, first)
 	e.takeItems(&record, command.Tail, size-count-first)
 	e.keepCollection(key, record)

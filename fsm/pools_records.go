@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"encoding/binary"
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -38,7 +39,7 @@ func newPoolTables(j *journal) poolTables {
 		partitions: newTable(j, 27, compareChunks, func(c *canonical.Coder, k *chunkKey, v *chunkRecord) {
 			c.Text(&k.pool)
 			c.Uint32(&k.chunk)
-			canonical.List(c, &v.parts, codePartRecord)
+			codePartRecords(c, &v.parts)
 		}),
 		memberships: newTable(j, 28, compareMemberships, func(c *canonical.Coder, k *membershipKey, _ *none) {
 			codePosition(c, &k.session)
@@ -174,6 +175,21 @@ type partRecord struct {
 	token    command.Token
 	draining command.Instant // since when the owner is asked to hand over; 0: it is not
 	changed  uint64          // the pool's version at its last change
+}
+
+// codePartRecords writes what codePartRecord reads, in one loop: a rebalance hashes 65,536 of them.
+func codePartRecords(c *canonical.Coder, parts *[]partRecord) {
+	if !c.Writing {
+		canonical.List(c, parts, codePartRecord)
+		return
+	}
+	to := binary.AppendUvarint(c.Bytes, uint64(len(*parts)))
+	for _, r := range *parts {
+		to = append(binary.AppendUvarint(to, uint64(len(r.owner))), r.owner...)
+		to = binary.AppendUvarint(to, uint64(r.token))
+		to = binary.AppendUvarint(binary.AppendVarint(to, int64(r.draining)), r.changed)
+	}
+	c.Bytes = to
 }
 
 func codePartRecord(c *canonical.Coder, r *partRecord) {

@@ -18,17 +18,15 @@ func parseNumber(text string) (float64, bool) {
 	if len(body) > 0 && (body[0] == '+' || body[0] == '-') {
 		sign, body = body[:1], body[1:]
 	}
-	switch lowered := strings.ToLower(body); {
-	case lowered == "inf" || lowered == "infinity":
-	case strings.HasPrefix(lowered, "0x"):
-		if !strings.Contains(lowered, "p") {
+	// ParseFloat refuses all else that Lua refuses, so a long text is not walked for that.
+	switch {
+	case body == "" || body[0] == '+' || body[0] == '-' || strings.Contains(body, "_") ||
+		strings.EqualFold(body, "nan"):
+		return 0, false
+	case len(body) > 1 && strings.EqualFold(body[:2], "0x"):
+		if !strings.Contains(body, "p") && !strings.Contains(body, "P") {
 			body += "p0"
 		}
-		if strings.Trim(lowered, "0123456789abcdefxp.+-") != "" {
-			return 0, false
-		}
-	case body == "" || strings.Trim(lowered, "0123456789.e+-") != "" || body[0] == '+' || body[0] == '-':
-		return 0, false
 	}
 	number, err := strconv.ParseFloat(sign+body, 64)
 	if err != nil && !isRange(err) {
