@@ -147,6 +147,7 @@ func (j *Judge) instruct(now int64, c *Command) {
 		w.session, w.weight, w.grace = c.Session, c.Weight, c.Grace
 	case poolLeave:
 		p.worker(c.Worker).state = leaving
+		p.away, p.kept = "", nil // if it only restarts, an event has its place kept anew
 		p.stir(now, c.Worker)
 	}
 }

@@ -101,3 +101,17 @@ func TestAWorkerWhoseSessionIsOverIsAReason(t *testing.T) {
 	judged(t, "it is over", plays(600), "")
 	judged(t, "it lives", plays(9000), "partition 0 has had no owner")
 }
+
+func TestNothingIsKeptForAWorkerThatCameBackAndLeaves(t *testing.T) {
+	j := &Judge{pools: map[string]*pool{}}
+	p := j.pool("p")
+	p.away, p.kept = "b", map[int]bool{2: true}
+	j.staff(p, 1, Event{Worker: "b", Reason: "joined"})
+	if !p.kept[2] {
+		t.Error("its partition may go to another when it comes back")
+	}
+	j.instruct(2, &Command{Kind: poolLeave, Pool: "p", Worker: "b"})
+	if p.kept[2] {
+		t.Error("it may not hand its partition over when it leaves")
+	}
+}
