@@ -19,7 +19,10 @@ const program = process.env.COORDD ?? 'coordd';
  * @param {(line: any) => boolean} ready
  */
 export async function start(words, ready) {
-  const child = spawn(program, [...words, '--json'], { stdio: ['ignore', 'pipe', 'ignore'] });
+  const child = spawn(program, [...words, '--json'], { stdio: ['ignore', 'pipe', 'pipe'] });
+  let logEnd = '';
+  child.stderr.on('data', (text) => { logEnd = (logEnd + text).slice(-2000); });
+  const logClosed = once(child.stderr, 'close');
   /** @type {any[]} */
   const said = [];
   for await (const line of createInterface({ input: child.stdout })) {
@@ -28,7 +31,8 @@ export async function start(words, ready) {
       return { said, child, stop: () => end(child, 'SIGTERM'), kill: () => end(child, 'SIGKILL') };
     }
   }
-  throw new Error(`${program} ${words.join(' ')} ended before it was ready`);
+  await logClosed;
+  throw new Error(`${program} ${words.join(' ')} ended before it was ready:\n${logEnd}`);
 }
 
 /**

@@ -1,5 +1,6 @@
 // Nodes in processes of their own, which a test can kill and start again.
 
+import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -8,14 +9,33 @@ import { start } from './coordd.js';
 
 /** @typedef {Awaited<ReturnType<typeof startServers>>[number]} Server */
 
-/** A free port of loopback. */
+// Systems give outgoing connections ports above this range, so none of them takes a node's port
+// before the node binds it, or while the node is down.
+const lowestPort = 20000;
+const highestPort = 31999;
+/** The ports are tried in order, so that no two nodes get the same one. */
+let nextPort = lowestPort + Math.floor(Math.random() * (highestPort - lowestPort) / 2);
+
+/**
+ * Reports whether a socket could be bound, and closes it.
+ * @param {import('node:net').Server | import('node:dgram').Socket} socket
+ */
+async function binds(socket) {
+  const bound = await once(socket, 'listening').then(() => true, () => false);
+  await new Promise((resolve) => socket.close(() => resolve(undefined)));
+  return bound;
+}
+
+/** An address of loopback that is free for TCP and UDP, and was not given before. */
 async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
-  server.close();
-  await once(server, 'close');
-  return `127.0.0.1:${port}`;
+  while (nextPort <= highestPort) {
+    const port = nextPort++;
+    if (await binds(createServer().listen(port, '127.0.0.1')) &&
+      await binds(createSocket('udp4').bind(port, '127.0.0.1'))) {
+      return `127.0.0.1:${port}`;
+    }
+  }
+  throw new Error(`found no free port up to ${highestPort} on 127.0.0.1`);
 }
 
 /**
