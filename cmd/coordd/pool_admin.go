@@ -135,6 +135,10 @@ func (r *poolRequest) drain(ctx context.Context, words []string) error {
 	if err != nil {
 		return err
 	}
+	if view.Partitions > 0 {
+		fmt.Fprintf(r.around.stderr, "coordd: waiting until %s has handed over %s\n",
+			printable(view.Worker), counted(view.Partitions, "partition"))
+	}
 	patience, cancel := context.WithTimeout(ctx, r.timeout.Value)
 	defer cancel()
 	owns, err := r.awaitEmpty(patience, view.Pool, view.Worker)
