@@ -141,6 +141,8 @@ func (c *Command) remembered(answered map[string]bool) (before bool) {
 		return false // they run each time, since their answers speak of now
 	case c.Reply.Error == "LIMIT", c.Reply.Error == "NOSESSION":
 		return false // perhaps nothing was kept of it
+	case c.Reply.Error == "STALE":
+		return false // a node may have given it up, and its client sends it through another
 	}
 	for _, request := range c.Requests {
 		before = before || answered[request]

@@ -188,11 +188,15 @@ func TestALineMayNotStandStill(t *testing.T) {
 	const wrong = "first in line"
 	held := begin().grants(asks("a", "x")).queues(asks("b", "x"), 9000)
 	granted := event(committed.Began, id(2), "exclusive", "x")
+	first, again := asks("b", "y", "x"), asks("b", "y", "x")
+	first.Requests, again.Requests = []string{"n1/7", "s/1"}, []string{"n2/4", "s/1"}
 	for _, c := range []struct {
 		what string
 		log  *story
 		want string
 	}{
+		{"several, which a node had given up", begin().grants(asks("a", "x")).
+			refuses(first, "STALE").queues(again, 9000).nothing().nothing(), ""},
 		{"held", held.copy().nothing().nothing(), ""},
 		{"granted with the end", held.copy().entry(nil, append(event(committed.Ended, id(1),
 			"exclusive", "x"), granted...)...).nothing(), ""},
