@@ -20,12 +20,18 @@ type ownershipChange struct {
 // ownershipChanges holds one change for each name that a command touched, in the order in which it did.
 type ownershipChanges struct {
 	list   []ownershipChange
-	places map[nameKey]int // in list; nil while the list is short enough to be walked
+	places map[nameKey]int   // in list; nil while the list is short enough to be walked
+	saved  int               // so many of list are older than the last savepoint
+	former []ownershipChange // what those were before they changed again, oldest first
+	spare  map[nameKey]int   // empty, for places
 }
 
 // of finds the change of a name, or begins it with the record that the name has now. The pointer is good until the next call.
 func (c *ownershipChanges) of(key nameKey, record nameRecord) *ownershipChange {
 	if place, found := c.find(key); found {
+		if place < c.saved {
+			c.former = append(c.former, c.list[place])
+		}
 		return &c.list[place]
 	}
 	c.list = append(roomy(c.list), ownershipChange{name: key, before: record})
@@ -34,7 +40,9 @@ func (c *ownershipChanges) of(key nameKey, record nameRecord) *ownershipChange {
 	case c.places != nil:
 		c.places[key] = len(c.list) - 1
 	case len(c.list) > short:
-		c.places = make(map[nameKey]int)
+		if c.places, c.spare = c.spare, nil; c.places == nil {
+			c.places = make(map[nameKey]int)
+		}
 		for i := range c.list {
 			c.places[c.list[i].name] = i
 		}
@@ -57,12 +65,43 @@ func (c *ownershipChanges) find(key nameKey) (place int, found bool) {
 
 // reset forgets everything and keeps the memory.
 func (c *ownershipChanges) reset() {
+	if c.places != nil {
+		for i := range c.list { // clear would cost as much as the largest command so far
+			delete(c.places, c.list[i].name)
+		}
+		c.spare = c.places
+	}
 	clear(c.list)
-	c.list, c.places = c.list[:0], nil
+	clear(c.former)
+	*c = ownershipChanges{list: c.list[:0], former: c.former[:0], spare: c.spare}
+}
+
+// changesMark is a moment that changes can be taken back to.
+type changesMark struct{ list, former int }
+
+func (c *ownershipChanges) mark() changesMark {
+	c.saved = len(c.list)
+	return changesMark{len(c.list), len(c.former)}
+}
+
+func (c *ownershipChanges) backTo(mark changesMark) {
+	for _, change := range slices.Backward(c.former[mark.former:]) {
+		place, _ := c.find(change.name)
+		c.list[place] = change
+	}
+	for i := mark.list; i < len(c.list); i++ {
+		delete(c.places, c.list[i].name)
+	}
+	clear(c.list[mark.list:])
+	clear(c.former[mark.former:])
+	c.list, c.former, c.saved = c.list[:mark.list], c.former[:mark.former], mark.list
 }
 
 // granted notes that the name gets a new owner, and what stands there until then.
-func (e *effects) granted(key nameKey, record nameRecord) { e.changes.of(key, record).granted = true }
+func (e *effects) granted(key nameKey, record nameRecord) {
+	e.m.state.meter.count(effortOfGrant)
+	e.changes.of(key, record).granted = true
+}
 
 // joined notes that a permit was granted beside others: the next ownership of the name must not begin in this entry.
 func (e *effects) joined(key nameKey, record nameRecord) { e.changes.of(key, record).joined = true }
@@ -118,7 +157,7 @@ func (e *effects) tellOwnership(change *ownershipChange, now nameRecord) {
 			Type:   EventEnded,
 			Name:   change.name.name(),
 			Token:  change.before.token,
-			Holder: change.before.holder(),
+			Holder: e.formerHolder(change.before),
 			Reason: change.reason,
 			Actor:  change.actor,
 			Why:    change.why,
@@ -138,7 +177,43 @@ func (e *effects) tellOwnership(change *ownershipChange, now nameRecord) {
 	}
 }
 
+// Once the events of an entry have copied mostToldBytes of values that ended, the others tell only
+// how a value began. A few bytes of DEL could otherwise have 64 MiB copied.
+const (
+	mostToldBytes  = 4 << 20
+	leastToldBytes = 1 << 10
+)
+
+func (e *effects) formerHolder(record nameRecord) string {
+	entry := &e.m.entry
+	if entry.told += len(record.value); entry.told > mostToldBytes && e.m.state.means(7) {
+		record.value = record.value[:min(len(record.value), leastToldBytes)]
+	}
+	return record.holder()
+}
+
 func (e *effects) event(event Event) { e.m.entry.events = append(roomy(e.m.entry.events), event) }
+
+// expect makes room at once for the changes of a long transaction.
+func (e *effects) expect(ops []command.Op) {
+	names := 0
+	for _, op := range ops {
+		switch op := op.(type) {
+		case command.MultiSet:
+			names += len(op.Pairs)
+		case command.Set, command.Script:
+			names++
+		}
+	}
+	if names = min(names, int(mostEffort/(effortOfGrant+effortOfWrite))); names < 64 {
+		return
+	}
+	e.m.entry.events = slices.Grow(e.m.entry.events, 2*names)
+	e.m.state.names.expect(names)
+	if c := &e.changes; len(c.list) == 0 {
+		c.list, c.places = slices.Grow(c.list, names), make(map[nameKey]int, names)
+	}
+}
 
 // roomy doubles a full list. By itself, append would copy a long one five times over.
 func roomy[T any](list []T) []T {

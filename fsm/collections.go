@@ -139,14 +139,15 @@ func (t *collectionTables) list() []anyTable {
 // smallCollection is how many elements go in the very command that ends their collection.
 const smallCollection = 16
 
-// abandon lets go of the elements of a collection that has ended: at once when they are few, and
-// otherwise over the next Expire commands.
+// abandon lets go of the elements of a collection that has ended: at once when they are few and the
+// command is not long, and otherwise over the next Expire commands.
 func (s *state) abandon(record nameRecord) {
 	switch {
 	case record.parts == nil || record.parts.size == 0:
-	case record.parts.size > smallCollection:
+	case record.parts.size > smallCollection, s.meter.on && s.meter.spent > mostEffort/8:
 		s.remains.put(record.parts.id, none{})
 	default:
+		s.meter.count(effort(record.parts.size) * effortOfItem)
 		s.clear(record.parts.id, smallCollection)
 	}
 }

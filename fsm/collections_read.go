@@ -35,6 +35,7 @@ func (v *view) readMembers(op command.Members) command.Reply {
 	}
 	replies := make([]command.Reply, len(op.Members))
 	for i, member := range op.Members {
+		v.exert(effortOfLookup)
 		record, there := v.s.members.get(memberKeyOf(found.id, member))
 		switch {
 		case op.Form == command.MemberExists:
@@ -79,7 +80,7 @@ func (v *view) listMembers(op command.MemberList) command.Reply {
 	}
 	v.eachMember(memberKey{collection: found.id}, func(key memberKey, record memberRecord) bool {
 		if op.Part != command.MemberValues {
-			add(text(key.member))
+			add(v.copied(key.member))
 		}
 		if op.Part != command.MemberNames {
 			add(valueOf(op.Type, record))
@@ -118,10 +119,10 @@ func (v *view) scanMembers(op command.MemberScan) command.Reply {
 			return false
 		}
 		visited, last = visited+1, cursor
-		if op.Match != "" && !globMatch(op.Match, key.member) {
+		if op.Match != "" && !v.matches(op.Match, key.member) {
 			return true
 		}
-		replies = append(replies, text(key.member))
+		replies = append(replies, v.copied(key.member))
 		if !op.Bare && op.Type != command.MemberSet {
 			value := valueOf(op.Type, record)
 			value.Type = command.ReplyBulk // Redis answers a text here, in RESP3 too
@@ -144,7 +145,7 @@ func (v *view) randomMembers(op command.MemberRandom) command.Reply {
 			return command.Nil()
 		}
 		key, _, _ := v.s.members.at(first + dice.below(int(found.size)))
-		return text(key.member)
+		return v.copied(key.member)
 	}
 	var replies []command.Reply
 	for _, place := range dice.choose(int(found.size), op.Count) {
@@ -152,7 +153,7 @@ func (v *view) randomMembers(op command.MemberRandom) command.Reply {
 			break
 		}
 		key, record, _ := v.s.members.at(first + place)
-		replies = append(replies, text(key.member))
+		replies = append(replies, v.copied(key.member))
 		if op.Pairs {
 			replies = append(replies, valueOf(op.Type, record))
 		}

@@ -77,6 +77,7 @@ func (e *effects) filled(key nameKey, count int64) {
 func (e *effects) putMember(record *nameRecord, member, value []byte) (added bool) {
 	s := e.m.state
 	key := memberKeyOf(record.parts.id, member)
+	s.meter.count(effortOfWrite + effortOfBytes(len(member)+len(value)))
 	old, there := s.members.get(key)
 	if there && bytes.Equal(old.value, value) {
 		return false
@@ -91,6 +92,7 @@ func (e *effects) putMember(record *nameRecord, member, value []byte) (added boo
 
 // alterMember changes the value of a member that keeps its token.
 func (e *effects) alterMember(key memberKey, member memberRecord, value []byte) {
+	e.m.state.meter.count(effortOfWrite + effortOfBytes(len(key.member)))
 	e.m.state.members.put(key, memberRecord{value, member.token})
 }
 
@@ -98,6 +100,7 @@ func (e *effects) alterMember(key memberKey, member memberRecord, value []byte) 
 func (e *effects) removeMember(record *nameRecord, member []byte) (old memberRecord, removed bool) {
 	s := e.m.state
 	key := memberKeyOf(record.parts.id, member)
+	s.meter.count(effortOfRemoval + effortOfBytes(len(member)))
 	if old, removed = s.members.get(key); removed {
 		s.members.remove(key)
 		record.parts.size--

@@ -7,7 +7,8 @@ import "github.com/coordd/coordd/fsm/command"
 func (e *effects) expire() command.Reply {
 	s := e.m.state
 	allowance := command.ExpireSlice
-	for allowance > 0 {
+	e.dropped = e.m.entry.swept
+	for allowance > 0 && !e.hasEndedEnough() {
 		due, _, ok := s.deadlines.first()
 		if !ok || due.at > s.now {
 			break
@@ -31,7 +32,7 @@ func (e *effects) expire() command.Reply {
 			e.touchPool(due.name.key)
 		}
 	}
-	for allowance > 0 {
+	for allowance > 0 && !e.hasEndedEnough() {
 		id, _, ok := s.dying.first()
 		if !ok {
 			break
@@ -40,6 +41,21 @@ func (e *effects) expire() command.Reply {
 	}
 	allowance = s.clearRemains(allowance)
 	return command.Integer(int64(command.ExpireSlice - allowance))
+}
+
+// AwaitsExpiry reports that an Expire command may hand something over: somebody waits for a lock,
+// or there is a pool.
+func (m *Machine) AwaitsExpiry() bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.state.waiters.len() > 0 || m.state.pools.len() > 0
+}
+
+// hasEndedEnough reports that the rest is left to later entries, whatever the allowance says: one
+// wait may have a thousand names, and one pool 65,536 partitions.
+func (e *effects) hasEndedEnough() bool {
+	return e.m.state.means(7) &&
+		(e.dropped >= command.ExpireSlice || e.work.steps >= command.MaxPoolPartitions/4)
 }
 
 // maxClockOffset is some 280,000 years, so that sums with it do not overflow.

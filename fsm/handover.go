@@ -8,6 +8,9 @@ import "github.com/coordd/coordd/fsm/command"
 // too long.
 func (e *effects) advance(key nameKey) {
 	s := e.m.state
+	if e.crowded && s.means(7) {
+		return // the command is taken back
+	}
 	e.postpone(key, false)
 	for {
 		if record, ok := s.names.get(key); !ok || record.isRedis() {
@@ -31,6 +34,9 @@ func (e *effects) advance(key nameKey) {
 		}
 		e.leaveQueues(id, a)
 		e.grant(id, a)
+		if s.means(7) {
+			e.moved++ // leaving the queue costs as much as the hold
+		}
 		e.event(Event{
 			Type:    EventWaiterGranted,
 			Name:    key.name(),
@@ -47,7 +53,7 @@ func (e *effects) tokenOf(id command.WaiterID) command.Token {
 }
 
 // nextWaiter drops the waiters that time has ended and finds the first that is left. The name
-// vanishes when none is.
+// vanishes when none is. When very many have ended, it finds none, and the next entry goes on.
 func (e *effects) nextWaiter(key nameKey) (a acquireRecord, id command.WaiterID, found bool) {
 	s := e.m.state
 	for {
@@ -56,6 +62,10 @@ func (e *effects) nextWaiter(key nameKey) (a acquireRecord, id command.WaiterID,
 		switch {
 		case !found:
 			return acquireRecord{}, command.WaiterID{}, false
+		case e.dropped >= command.ExpireSlice && s.means(7) && s.hasEnded(waiter):
+			e.unswept = true
+			e.postpone(key, true)
+			return acquireRecord{}, command.WaiterID{}, false
 		case !waiter.bound.IsZero() && !s.alive(waiter.bound):
 			e.dropClaim(k.id, a, ReasonSessionEnded)
 		case waiter.deadline <= s.now:
@@ -63,6 +73,25 @@ func (e *effects) nextWaiter(key nameKey) (a acquireRecord, id command.WaiterID,
 		default:
 			return a, k.id, true
 		}
+	}
+}
+
+func (s *state) hasEnded(waiter waiterRecord) bool {
+	return waiter.deadline <= s.now || !waiter.bound.IsZero() && !s.alive(waiter.bound)
+}
+
+// catchUp is advance before a command looks at the name. The command must not see waits that have
+// ended, so it runs in a later entry when they are too many.
+func (e *effects) catchUp(key nameKey) {
+	s, entry := e.m.state, &e.m.entry
+	sweeping := entry.swept >= command.ExpireSlice && s.pending.has(key)
+	if s.means(7) && (e.crowded || entry.crowded == key || sweeping) {
+		e.crowded = true
+		return
+	}
+	e.unswept = false
+	if e.advance(key); e.unswept {
+		e.crowded, entry.crowded = true, key
 	}
 }
 
@@ -138,5 +167,6 @@ func (m *Machine) grantPending() {
 	if m.state.means(2) {
 		e.settle() // a wait that ended here may have kept other names from who is next
 	}
+	m.entry.swept = e.dropped
 	e.publish()
 }

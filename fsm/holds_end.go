@@ -127,7 +127,7 @@ func (e *effects) touchHolds(key nameKey) {
 		return
 	}
 	e.reap(key)
-	e.advance(key)
+	e.catchUp(key)
 }
 
 // The end of a hold writes some ten rows, that of a key three. So Expire counts it as more ends.

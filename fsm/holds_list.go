@@ -33,7 +33,7 @@ func (v *view) lockList(op command.LockList) command.Reply {
 		}
 		looked++
 		cursor = key.key
-		if op.Match != "" && !globMatch(op.Match, key.key) {
+		if op.Match != "" && !v.matches(op.Match, key.key) {
 			return true
 		}
 		record := v.judge(key, *stored)
@@ -89,7 +89,8 @@ func (v *view) sessionList(op command.SessionList) command.Reply {
 		}
 		looked++
 		cursor = id
-		if !session.ended(v.s.now) && (op.Nodes || !session.node) && (op.Match == "" || globMatch(op.Match, session.clientName)) {
+		if !session.ended(v.s.now) && (op.Nodes || !session.node) &&
+			(op.Match == "" || v.matches(op.Match, session.clientName)) {
 			rows = append(rows, command.Map(v.sessionFields(id, session)...))
 		}
 		return true

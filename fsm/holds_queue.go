@@ -57,6 +57,7 @@ func (e *effects) leaveQueues(id command.WaiterID, a acquireRecord) {
 func (e *effects) dropClaim(id command.WaiterID, a acquireRecord, reason string) {
 	s := e.m.state
 	keys := e.keysOf(&a)
+	e.dropped += len(keys)
 	e.leaveQueues(id, a)
 	e.tell(keys, Event{Type: EventWaiterGone, Waiter: id, Reason: reason, Session: a.session}.of(a))
 	for _, key := range keys {

@@ -46,7 +46,11 @@ func (v *view) scan(op command.Scan) command.Reply {
 		return command.Array(text("0"), command.Array()) // none of ours
 	}
 	from := nameKey{database: op.Database, hash: op.Cursor << cursorShift}
-	v.eachName(from, func(key nameKey, record *nameRecord) bool {
+	walk := v.eachName
+	if op.Match != "" && limit >= namesAhead {
+		walk = v.eachNameToMatch
+	}
+	walk(from, func(key nameKey, record *nameRecord) bool {
 		// Names of one cursor are never split over two calls, or the second would be lost.
 		cursor := key.hash >> cursorShift
 		if (visited >= limit || bytes > maxScanBytes) && cursor != last {
@@ -54,10 +58,10 @@ func (v *view) scan(op command.Scan) command.Reply {
 			return false
 		}
 		visited, last = visited+1, cursor
-		matches := (op.Match == "" || globMatch(op.Match, key.key)) &&
+		matches := (op.Match == "" || v.matches(op.Match, key.key)) &&
 			(op.OfType == "" || op.OfType == record.typeName())
 		if matches && v.visible(key, *record) {
-			names = append(names, text(key.key))
+			names = append(names, v.copied(key.key))
 			bytes += len(key.key)
 		}
 		return true
@@ -71,9 +75,9 @@ func (v *view) keys(op command.Keys) command.Reply {
 	}
 	var names []command.Reply
 	fits := true
-	v.eachName(nameKey{database: op.Database}, func(key nameKey, record *nameRecord) bool {
-		if globMatch(op.Match, key.key) && v.visible(key, *record) {
-			names = append(names, text(key.key))
+	v.eachNameToMatch(nameKey{database: op.Database}, func(key nameKey, record *nameRecord) bool {
+		if v.matches(op.Match, key.key) && v.visible(key, *record) {
+			names = append(names, v.copied(key.key))
 			fits = v.adds(&names[len(names)-1])
 		}
 		return fits && len(names) <= maxKeysReply
@@ -92,6 +96,36 @@ func (v *view) eachName(from nameKey, yield func(nameKey, *nameRecord) bool) {
 	v.s.names.lazilyFrom(from, func(key nameKey, record *nameRecord) bool {
 		return key.database == from.database && v.visit(1) && yield(key, record)
 	})
+}
+
+// namesAhead is how many names eachNameToMatch fetches together.
+const namesAhead = 64
+
+// eachNameToMatch is eachName for those who read the text of every name. The texts lie all over
+// memory. A processor fetches many at once only when little else lies between the reads.
+func (v *view) eachNameToMatch(from nameKey, yield func(nameKey, *nameRecord) bool) {
+	var keys [namesAhead]nameKey
+	var records [namesAhead]*nameRecord
+	count, more := 0, true
+	flush := func() {
+		for i := range keys[:count] {
+			if text := keys[i].key; text != "" {
+				v.fetched |= text[0]
+			}
+		}
+		for i := 0; i < count && more; i++ {
+			more = keys[i].database == from.database && v.visit(1) && yield(keys[i], records[i])
+		}
+		count = 0
+	}
+	v.s.names.lazilyFrom(from, func(key nameKey, record *nameRecord) bool {
+		keys[count], records[count] = key, record
+		if count++; count == namesAhead {
+			flush()
+		}
+		return more
+	})
+	flush()
 }
 
 // size answers the count that is kept, less the names that have ended and still have a row. Those
@@ -152,25 +186,32 @@ func (v *view) eachOver(yield func(nameKey)) {
 // globMatch is Redis' pattern: * ? [a-c] [^a] and \ before a literal. It goes back only to the last star, so a hostile pattern costs at most length
 // times length.
 func globMatch(pattern, text string) bool {
+	matches, _ := globSteps(pattern, text)
+	return matches
+}
+
+// globSteps is globMatch, and how many bytes of the pattern it has looked at.
+func globSteps(pattern, text string) (matches bool, steps int) {
 	if len(pattern)*len(text) > command.MaxPatternBytes*command.MaxShortNameBytes {
-		return matchLong(pattern, text)
+		return matchLong(pattern, text), 256*len(pattern) + 8*len(text)
 	}
 	p, t := 0, 0
 	starAt, starText := -1, 0
-	for t < len(text) {
+	for ; t < len(text); steps++ {
 		if p < len(pattern) && pattern[p] == '*' {
 			starAt, starText = p, t
 			p++
 			continue
 		}
 		if p < len(pattern) {
-			if size, ok := matchOne(pattern[p:], text[t]); ok {
+			size, ok := matchOne(pattern[p:], text[t])
+			if steps += size - 1; ok {
 				p, t = p+size, t+1
 				continue
 			}
 		}
 		if starAt < 0 {
-			return false
+			return false, steps
 		}
 		starText++
 		p, t = starAt+1, starText
@@ -178,7 +219,7 @@ func globMatch(pattern, text string) bool {
 	for p < len(pattern) && pattern[p] == '*' {
 		p++
 	}
-	return p == len(pattern)
+	return p == len(pattern), steps + p
 }
 
 // matchOne matches one character against the first element of a pattern and answers the element's length.

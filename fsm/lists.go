@@ -63,6 +63,7 @@ func (e *effects) pushItem(record *nameRecord, item []byte, end command.End) {
 		p.next++
 	}
 	p.size++
+	e.m.state.meter.count(2*effortOfItem + effortOfBytes(len(item)))
 	e.m.state.items.put(key, bytes.Clone(item))
 }
 
@@ -88,6 +89,7 @@ func (e *effects) takeItems(record *nameRecord, end command.End, count int) []co
 }
 
 func (e *effects) removeItems(record *nameRecord, keys []itemKey) {
+	e.m.state.meter.count(effort(len(keys)) * effortOfItem)
 	for _, key := range keys {
 		e.m.state.items.remove(key)
 	}
@@ -223,7 +225,7 @@ func (v *view) listPosition(op command.ListPosition) command.Reply {
 	var places []command.Reply
 	skip, place, step := op.Rank-1, int64(0), int64(1)
 	look := func(_ itemKey, item []byte) bool {
-		if within == 0 || !v.visit(1) {
+		if within == 0 || !v.visit(1) || !v.exert(effortOfEqual(item, op.Value)) {
 			return false
 		}
 		within--
@@ -281,6 +283,7 @@ func (e *effects) listInsert(op command.ListInsert) command.Reply {
 	pivot, at := itemKey{}, -1
 	visited := 0
 	s.eachItem(record.parts, 0, int(record.parts.size), func(key itemKey, item []byte) bool {
+		s.meter.count(effortOfVisit + effortOfEqual(item, op.Pivot))
 		if visited++; bytes.Equal(item, op.Pivot) {
 			pivot, at = key, visited-1
 		}
@@ -320,6 +323,7 @@ func (e *effects) makeRoom(record *nameRecord, position int64) *command.Reply {
 		return problem
 	}
 	for i, item := range moved {
+		s.meter.count(2*effortOfItem + effortOfBytes(len(item)))
 		s.items.put(itemKey{p.id, position + int64(i) + 1}, item)
 	}
 	p.next = max(p.next, position+int64(len(moved))+1)
@@ -344,6 +348,7 @@ func (e *effects) listRemove(op command.ListRemove) command.Reply {
 		if key.collection != p.id {
 			return false
 		}
+		s.meter.count(effortOfEqual(item, op.Value))
 		if bytes.Equal(item, op.Value) {
 			keys = append(keys, key)
 		}
@@ -381,8 +386,14 @@ func (e *effects) listTrim(op command.ListTrim) command.Reply {
 	}
 	record = e.beginCollection(key, record, command.List)
 	e.m.state.items.expect(size - count)
-	e.takeItems(&record, command.Head, first)
-	e.takeItems(&record, command.Tail, size-count-first)
+	keys := make([]itemKey, 0, size-count)
+	cut := func(key itemKey, _ []byte) bool {
+		keys = append(keys, key)
+		return true
+	}
+	e.m.state.eachItem(record.parts, 0, first, cut)
+	e.m.state.eachItem(record.parts, first+count, size-count-first, cut)
+	e.removeItems(&record, keys)
 	e.keepCollection(key, record)
 	return command.OK()
 }

@@ -54,8 +54,10 @@ type entryContext struct {
 	events   []Event
 	long     []int   // see Applied.Long
 	longWork int     // of those commands, in rows
+	told     int     // bytes of the values that have ended
 	grants   []grant // whose replies are not written yet
 	fatal    error   // an op of a format that this build does not know
+	swept    int     // places in queues that were given up before its first command
 	crowded  nameKey // the name that was last found with too many ended holds for one entry
 
 	reusable bool // whoever got the events is done with them
@@ -78,7 +80,7 @@ func (c *entryContext) reset() {
 		c.events = make([]Event, 0, len(c.events))
 	}
 	c.reusable, c.fatal = false, nil
-	c.crowded, c.long, c.longWork = nameKey{}, nil, 0
+	c.crowded, c.long, c.longWork, c.told, c.swept = nameKey{}, nil, 0, 0, 0
 }
 
 // grant notes that a name got an owner.

@@ -32,6 +32,7 @@ func nativeHolder(id command.WaiterID, session command.SessionID, owner string) 
 // store writes the record of a Redis value and moves its deadline along.
 func (e *effects) store(key nameKey, record nameRecord) {
 	s := e.m.state
+	s.meter.count(effortOfWrite + effortOfBytes(len(key.key)+len(record.value)))
 	if old, existed := s.names.put(key, record); existed {
 		if old.deadline == record.deadline && old.isRedis() {
 			return // as with most changes of a counter or a collection
@@ -39,6 +40,7 @@ func (e *effects) store(key nameKey, record nameRecord) {
 		e.unlink(key, old)
 	}
 	if record.deadline != 0 {
+		s.meter.count(effortOfWrite)
 		s.deadlines.put(deadlineKey{at: record.deadline, class: deadlineName, name: key}, none{})
 	}
 }
@@ -91,6 +93,7 @@ func (e *effects) alterString(key nameKey, record nameRecord) {
 // end takes the holder off a name, whose record this is. Whoever waits is served when the name is next looked at, or when the command is done.
 func (e *effects) end(key nameKey, record nameRecord, reason string) {
 	s := e.m.state
+	s.meter.count(effortOfEnd)
 	e.ends(key, record, reason)
 	e.unlink(key, record)
 	s.abandon(record)
@@ -132,7 +135,7 @@ func (e *effects) touch(key nameKey) nameRecord {
 		e.end(key, record, ReasonExpired)
 	}
 	if record.queued > 0 {
-		e.advance(key)
+		e.catchUp(key)
 	}
 	record, _ = s.names.get(key)
 	return record

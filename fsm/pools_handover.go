@@ -68,6 +68,7 @@ func (p *pool) advance() {
 	owned, underway := make([]int, len(crew.ids)), make([]int, len(crew.ids))
 	var waiting, owners []int // partitions that are to be asked back, and the numbers of their owners
 	late := false
+	ids := idsBySlot(target)
 	for partition := range target.Partitions() {
 		part := p.part(partition)
 		slot := target.OwnerOf(partition)
@@ -80,9 +81,9 @@ func (p *pool) advance() {
 				late = true // it had an owner in this entry, perhaps in a pool of this name that is gone, and two would share a token
 				continue
 			}
-			p.setPart(partition, partRecord{owner: target.Member(slot).ID, token: s.token()})
+			p.setPart(partition, partRecord{owner: ids[slot], token: s.token()})
 			owned[crew.bySlot[slot]]++
-		case slot != ring.None && part.owner == target.Member(slot).ID:
+		case slot != ring.None && part.owner == ids[slot]:
 			owned[crew.bySlot[slot]]++
 			if part.draining != 0 { // it need not be handed over after all
 				part.draining = 0
@@ -133,6 +134,15 @@ func (p *pool) waitForNextEntry(late bool) {
 	}
 }
 
+// idsBySlot lists the members of a target, for a walk over its partitions.
+func idsBySlot(target *ring.Table) (ids []string) {
+	for slot, member := range target.Members() {
+		ids = append(ids, make([]string, slot-len(ids)+1)...)
+		ids[slot] = member.ID
+	}
+	return ids
+}
+
 // crew numbers the workers of a pool.
 type crew struct {
 	ids    []string
@@ -166,23 +176,25 @@ func (p *pool) free(workers ...string) (partitions int) {
 	}
 	// Nearly all partitions are with their targets. A look at the map for each would take the longest.
 	target := p.target()
-	var slots []bool
-	for slot, member := range target.Members() {
-		_, is := gone[member.ID]
-		slots = append(slots, make([]bool, slot-len(slots)+1)...)
-		slots[slot] = is
+	ids := idsBySlot(target)
+	slots := make([]bool, len(ids))
+	for slot, id := range ids {
+		_, slots[slot] = gone[id]
 	}
-	for partition := range int(p.record.partitions) {
-		part := p.part(partition)
-		slot, takes := target.OwnerOf(partition), false
-		if slot != ring.None && part.owner == target.Member(slot).ID {
-			takes = slots[slot]
-		} else {
-			_, takes = gone[part.owner]
-		}
-		if takes {
-			p.setPart(partition, partRecord{token: part.token})
-			partitions++
+	for chunk := range p.chunks {
+		parts := p.chunk(chunk)
+		for i := range parts {
+			part, partition := &parts[i], chunk*chunkPartitions+i
+			slot, takes := target.OwnerOf(partition), false
+			if slot != ring.None && part.owner == ids[slot] {
+				takes = slots[slot]
+			} else if part.owner != "" {
+				_, takes = gone[part.owner]
+			}
+			if takes {
+				p.setPart(partition, partRecord{token: part.token})
+				partitions++
+			}
 		}
 	}
 	return partitions
@@ -228,7 +240,9 @@ func (m *Machine) grantPools() {
 		return true
 	})
 	for _, name := range names {
-		e.touchPool(name)
+		if e.touchPool(name); e.hasEndedEnough() {
+			break
+		}
 	}
 	e.publish()
 }

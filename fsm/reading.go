@@ -101,6 +101,7 @@ func (m *Machine) attempt(q *Query, clock command.Instant, how Manner, whole boo
 // be brief is not: then nothing that it answers counts.
 func (v *view) visit(rows int) bool {
 	if v.live == nil {
+		v.s.meter.count(effort(rows) * effortOfVisit)
 		return true // in the log, where nothing may be let go
 	}
 	v.rows -= rows

@@ -25,6 +25,8 @@ type effects struct {
 	refusal  *command.Reply // of what a script must not do: nothing of the script is to stay
 	crowded  bool           // a name that it met has more ended holds than one entry gives back
 	moved    int            // names on which holds began or ended
+	dropped  int            // places in queues that were given up
+	unswept  bool           // a queue that it met begins with more ended waits than it may drop
 	judged   judgement
 	goesOn   bool        // what it did stays, and it is to run again for the rest
 	members  []memberKey // of collections, which got a new owner
@@ -42,7 +44,7 @@ func (m *Machine) begin(position command.Position, request command.Request) *eff
 	e.changes.reset()
 	e.keyed = keyedNames{room: e.keyed.room[:0]}
 	e.work, e.refusal = work{}, nil
-	e.members, e.ops = e.members[:0], 0
+	e.members, e.ops, e.dropped, e.unswept = e.members[:0], 0, 0, false
 	e.crowded, e.goesOn, e.moved, e.judged = false, false, 0, judgement{}
 	return e
 }
@@ -76,7 +78,13 @@ func (m *Machine) runCommand(c command.Command, place uint32) command.Reply {
 	e := m.begin(command.Position{Index: m.state.index, Offset: place}, c.Request)
 	e.lane = c.Lane
 	m.state.begin()
-	reply := m.execute(e, c.Op)
+	reply, done := m.executeMetered(e, c.Op)
+	if !done {
+		e.countWork()
+		e.takeBack()
+		m.remember(c, e, reply)
+		return reply
+	}
 	e.settle()
 	e.countWork()
 	if e.grantsTwice() || e.crowded {
@@ -110,6 +118,7 @@ func (e *effects) settle() {
 // execute dispatches one op. Ops that only read go to the same code that serves reads outside the log.
 func (m *Machine) execute(e *effects, op command.Op) command.Reply {
 	e.ops++
+	m.state.meter.count(effortOfOp)
 	if problem := e.m.state.beyondLimits(op); problem != nil {
 		return *problem
 	}

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"slices"
-
 	"github.com/coordd/coordd/fsm/command"
 )
 
@@ -12,7 +10,7 @@ type savepoint struct {
 	revision uint64
 	events   int
 	freed    int
-	changes  []ownershipChange
+	changes  changesMark
 	acquires command.WaiterID
 	acquired string
 	briefly  bool
@@ -24,7 +22,7 @@ func (e *effects) savepoint() savepoint {
 	s.point++
 	return savepoint{
 		steps: len(s.steps), revision: s.revision, events: len(e.m.entry.events), freed: len(e.freed),
-		changes: slices.Clone(e.changes.list), acquires: e.acquires, acquired: e.acquired,
+		changes: e.changes.mark(), acquires: e.acquires, acquired: e.acquired,
 		briefly: e.briefly, members: len(e.members),
 	}
 }
@@ -36,8 +34,5 @@ func (e *effects) takeBackTo(p savepoint) {
 	e.m.entry.events, e.freed = e.m.entry.events[:p.events], e.freed[:p.freed]
 	e.acquires, e.acquired, e.briefly = p.acquires, p.acquired, p.briefly
 	e.members = e.members[:p.members]
-	e.changes.reset()
-	for _, change := range p.changes {
-		*e.changes.of(change.name, change.before) = change
-	}
+	e.changes.backTo(p.changes)
 }

@@ -23,6 +23,7 @@ func (e *effects) runTransaction(op command.Transaction) command.Reply {
 			return command.NilArray()
 		}
 	}
+	e.expect(op.Ops)
 	replies := make([]command.Reply, len(op.Ops))
 	for i, op := range op.Ops {
 		replies[i] = e.m.execute(e, op)
@@ -40,6 +41,9 @@ func (v *view) readTransaction(op command.Transaction) command.Reply {
 	replies := make([]command.Reply, len(op.Ops))
 	var spent work
 	for i, op := range op.Ops {
+		if v.long {
+			break // it is read again, on a copy
+		}
 		if problem := spent.charge(v.s, op); problem != nil {
 			replies[i] = *problem
 			continue
@@ -56,13 +60,20 @@ type scriptCaller struct {
 	run    func(command.Op) command.Reply
 	within *command.Confined // nil: it may do everything
 	work   *work
+	meter  *meter
 }
 
 // Spent implements script.Metered.
-func (c *scriptCaller) Spent(steps int) { c.work.steps += steps }
+func (c *scriptCaller) Spent(steps int) {
+	c.work.steps += steps
+	c.meter.count(effort(steps) * effortOfStep)
+}
 
 // Call implements script.Caller.
 func (c *scriptCaller) Call(argv [][]byte) command.Reply {
+	for _, argument := range argv {
+		c.meter.count(effortOfStep + effortOfBytes(len(argument)))
+	}
 	if c.within != nil && !mayCall(c.within, argv[0]) {
 		return forbidden("run this command")
 	}
@@ -94,6 +105,7 @@ func (e *effects) runWithin(op command.Script, within *command.Confined) command
 	}
 	defer func(outside bool) { e.inScript = outside }(e.inScript)
 	e.inScript = true
+	e.m.state.meter.count(effortOfScript)
 	budget, before := script.DefaultBudget, savepoint{}
 	if e.m.state.means(2) {
 		budget, before = script.WholeBudget, e.savepoint()
@@ -109,6 +121,7 @@ func (e *effects) runWithin(op command.Script, within *command.Confined) command
 			e.callsWithin(within),
 			within,
 			&e.work,
+			&e.m.state.meter,
 		},
 		budget,
 	)
@@ -142,9 +155,13 @@ func (v *view) runWithin(op command.Script, within *command.Confined) command.Re
 		if problem := spent.charge(v.s, called); problem != nil {
 			return *problem
 		}
+		v.exert(effortOfOp)
 		return v.read(called)
 	}
-	caller := &scriptCaller{may, call, within, &spent}
+	caller := &scriptCaller{may, call, within, &spent, &meter{}}
+	if v.live == nil {
+		caller.meter = &v.s.meter
+	}
 	if v.live != nil && !v.frozen { // Apply waits, so a long script starts again on a copy
 		short, before := budget, v.bytes
 		short.Steps = scriptRows * stepsPerRow

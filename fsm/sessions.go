@@ -153,6 +153,9 @@ func (e *effects) giveBack(id command.SessionID, allowance int) int {
 		if !ok {
 			break
 		}
+		if e.hasEndedEnough() {
+			return 0
+		}
 		a, _ := s.acquires.get(belonging.id)
 		if belonging.waiting {
 			e.dropClaim(belonging.id, a, ReasonSessionEnded)
@@ -166,6 +169,9 @@ func (e *effects) giveBack(id command.SessionID, allowance int) int {
 		membership, ok := s.firstMembership(id)
 		if !ok {
 			break
+		}
+		if e.hasEndedEnough() {
+			return 0
 		}
 		e.touchPool(membership.pool) // which finds that the session has ended
 	}

@@ -46,6 +46,7 @@ func (e *effects) setPop(op command.SetPop) command.Reply {
 	members := make([]command.Reply, 0, count)
 	for _, place := range dice.choose(int(record.parts.size), count) {
 		member, _, _ := s.members.at(first + place)
+		s.meter.count(effortOfLookup + effortOfBytes(len(member.member)))
 		members = append(members, text(member.member))
 	}
 	for _, member := range members {
@@ -133,6 +134,7 @@ func (v *view) combine(
 func (v *view) belongs(key memberKey, others []parts, how command.Combination) bool {
 	for _, other := range others {
 		key.collection = other.id
+		v.exert(effortOfLookup + effortOfBytes(len(key.member)))
 		if v.s.members.has(key) != (how == command.Intersection) {
 			return false
 		}
@@ -150,8 +152,8 @@ func (v *view) setCombine(op command.SetCombine) command.Reply {
 	}
 	replies := make([]command.Reply, len(members))
 	for i, member := range members {
-		replies[i] = text(member)
-		if !v.adds(&replies[i]) {
+		replies[i] = v.copied(member)
+		if !v.adds(&replies[i]) || v.long {
 			return answerTooLarge()
 		}
 	}

@@ -66,7 +66,7 @@ func (v *view) combineScores(op command.SortedCombine) ([]scored, *command.Reply
 	}
 	if !op.Counted {
 		slices.SortFunc(members, func(a, b scored) int {
-			return cmp.Or(cmp.Compare(a.score, b.score), cmp.Compare(a.member, b.member))
+			return compareScores(scoreKey{0, a.score, a.member}, scoreKey{0, b.score, b.member})
 		})
 	}
 	return members, nil
@@ -76,6 +76,7 @@ func (v *view) uniteScores(all []source, how command.Aggregate) (members []score
 	places := map[string]int{}
 	for _, from := range all {
 		v.eachMember(memberKey{collection: from.id}, func(key memberKey, record memberRecord) bool {
+			v.exert(effortOfCombining(key.member))
 			score := numeric(from.score(record))
 			if place, there := places[key.member]; there {
 				members[place].score = aggregate(how, members[place].score, score)
@@ -95,6 +96,7 @@ func (v *view) sift(all []source, op command.SortedCombine) (members []scored) {
 		score := numeric(all[0].score(record))
 		for _, other := range all[1:] {
 			key.collection = other.id
+			v.exert(effortOfLookup + effortOfBytes(len(key.member)))
 			record, there := v.s.members.get(key)
 			if there != (op.How == command.Intersection) {
 				return true
@@ -103,10 +105,16 @@ func (v *view) sift(all []source, op command.SortedCombine) (members []scored) {
 				score = aggregate(op.Aggregate, score, other.score(record))
 			}
 		}
+		v.exert(effortOfCombining(key.member))
 		members = append(members, scored{key.member, score})
 		return op.Limit == 0 || int64(len(members)) < op.Limit
 	})
 	return members
+}
+
+// effortOfCombining is what it takes to sort a member into a combination, and to answer it.
+func effortOfCombining(member string) effort {
+	return 2*effortOfLookup + 2*effortOfBytes(len(member))
 }
 
 // numeric is a score, and 0 for what is no number: infinity times 0, or less infinity.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"math"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -14,6 +15,7 @@ import (
 func (e *effects) putScore(record *nameRecord, member []byte, score float64) (added, changed bool) {
 	s := e.m.state
 	key := memberKeyOf(record.parts.id, member)
+	s.meter.count(effortOfWrite + effortOfBytes(len(member)))
 	old, there := s.members.get(key)
 	switch {
 	case there && scoreOf(old) == score:
@@ -197,6 +199,7 @@ func (s *state) eachScored(
 			return false
 		}
 		count--
+		s.meter.count(effortOfBytes(len(key.member)))
 		return yield(key.member, key.score)
 	}
 	base := s.scores.rank(lowestScore(of.id))
@@ -218,10 +221,13 @@ func (v *view) sortedRange(op command.SortedRange) command.Reply {
 	if op.Counted {
 		return command.Integer(int64(count))
 	}
-	var replies []command.Reply
-	fits := true
+	room := min(count, command.MaxRowsPerCommand)
+	if op.Scores {
+		room *= 2
+	}
+	replies, fits := slices.Grow([]command.Reply(nil), max(room, 0)), true
 	v.s.eachScored(found, first, count, op.Span.Reverse, func(member string, score float64) bool {
-		replies = append(replies, text(member))
+		replies = append(replies, v.copied(member))
 		fits = v.adds(&replies[len(replies)-1])
 		if op.Scores {
 			replies = append(replies, command.Double(spellScore(score)))
@@ -281,6 +287,7 @@ func (e *effects) takeScored(
 
 // cutScored removes so many members of a sorted set, from a rank on.
 func (s *state) cutScored(from *parts, first, count int) {
+	s.meter.count(effort(count) * effortOfRemoval)
 	keys := make([]scoreKey, 0, count)
 	s.eachScored(*from, first, count, false, func(member string, score float64) bool {
 		keys = append(keys, scoreKey{from.id, score, member})

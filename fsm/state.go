@@ -20,6 +20,7 @@ const deletionBuckets = 1024
 // state is all that the machine knows: scalars and tables. Everything in it comes from the log, so equal logs make equal states.
 type state struct {
 	journal
+	meter meter
 
 	index       uint64          // last entry applied
 	term        uint64          // of that entry
@@ -102,6 +103,7 @@ func newState() *state {
 	s.versions = newVersionTable(s)
 	s.poolTables = newPoolTables(j)
 	s.collectionTables = newCollectionTables(j)
+	s.narrowSearches()
 	s.names.watch = s.counts.name
 	s.sessions.watch = s.counts.session
 	return s

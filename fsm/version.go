@@ -15,7 +15,7 @@ const (
 	// OldestVersion is the version of a log that was never raised.
 	OldestVersion uint32 = 1
 	// NewestVersion is the last version that this build knows.
-	NewestVersion uint32 = 6
+	NewestVersion uint32 = 7
 )
 
 // Version is the version of the applied state.

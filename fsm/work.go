@@ -40,6 +40,7 @@ func (s *state) weighed(elements, rowsPerElement int) int {
 func (e *effects) countWork() {
 	rows := min(e.work.rows, command.MaxRowsPerCommand) + e.work.steps/stepsPerRow +
 		len(e.changes.list)*rowsPerName + int(e.ops)*rowsPerOp
+	rows = max(rows, int(e.m.state.meter.spent/effortOfRow))
 	if entry := &e.m.entry; rows >= longCommand {
 		entry.long, entry.longWork = append(entry.long, int(e.position.Offset)), entry.longWork+rows
 	}

@@ -89,6 +89,8 @@ func formatNumber(number float64, digits int) string {
 		return "inf"
 	case math.IsInf(number, -1):
 		return "-inf"
+	case digits >= 14 && number != 0 && math.Abs(number) < 1e14 && number == math.Trunc(number):
+		return strconv.FormatInt(int64(number), 10) // the same text, five times sooner
 	}
 	return strconv.FormatFloat(number, 'g', digits, 64)
 }

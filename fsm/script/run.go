@@ -27,11 +27,9 @@ func RunWhole(
 	defer r.rest()
 	r.program, r.caller, r.budget, r.limit, r.replyBytes = program, caller, budget, budget, budget.Bytes
 	r.slots = slices.Grow(r.slots[:0], int(program.Slots))[:program.Slots]
+	r.toldAt = budget.Steps
 	r.inputs(keys, arguments)
 	defer func() {
-		if metered, is := caller.(Metered); is {
-			metered.Spent(budget.Steps - max(r.budget.Steps, 0))
-		}
 		switch cause := recover().(type) {
 		case nil:
 		case *stopped:
@@ -39,6 +37,7 @@ func RunWhole(
 		default:
 			panic(cause)
 		}
+		r.tellSteps()
 	}()
 	result := r.block(program.Main)
 	if result.flow != flowReturn || len(result.values) == 0 {
@@ -47,9 +46,21 @@ func RunWhole(
 	return r.reply(result.values[0], 0), false
 }
 
-// Metered is a Caller that is told at the end of a run how many steps of the budget it took.
+// Metered is a Caller that is told how many more steps of the budget a run has taken: now and then,
+// and at its end.
 type Metered interface {
 	Spent(steps int)
+}
+
+// tellEvery is after how many steps a Metered caller is told.
+const tellEvery = 2048
+
+func (r *runner) tellSteps() {
+	steps := r.toldAt - max(r.budget.Steps, 0)
+	r.toldAt -= steps
+	if metered, is := r.caller.(Metered); is {
+		metered.Spent(steps)
+	}
 }
 
 // runners keeps the memory of runs that are over.
@@ -57,6 +68,8 @@ var runners = sync.Pool{New: func() any { return new(runner) }}
 
 // runner is one run.
 type runner struct {
+	toldAt int // budget.Steps when the caller was told last
+
 	program    *Program
 	caller     Caller
 	budget     Budget // what is left
@@ -146,7 +159,10 @@ type outcome struct {
 
 // step takes steps from the budget.
 func (r *runner) step(count int) {
-	if r.budget.Steps -= count; r.budget.Steps < 0 {
+	if r.budget.Steps -= count; r.budget.Steps < r.toldAt-tellEvery {
+		r.tellSteps()
+	}
+	if r.budget.Steps < 0 {
 		r.stop("steps")
 	}
 }

@@ -3,7 +3,8 @@ package ordered
 // Map is a sorted map. One goroutine may change it, or many may read it. Copies are independent: one may be read while the other changes.
 type Map[K, V any] struct {
 	compare func(a, b K) int
-	root    *node[K, V] // nil when empty
+	lower   func(keys []K, key K) int // see Narrow; may be nil
+	root    *node[K, V]               // nil when empty
 	length  int
 	owner   *owner
 }
@@ -15,6 +16,10 @@ type owner struct{ _ byte }
 func NewMap[K, V any](compare func(a, b K) int) *Map[K, V] {
 	return &Map[K, V]{compare: compare, owner: &owner{}}
 }
+
+// Narrow makes searches faster. lower gets sorted keys and tells how many of them at least are
+// lower than a key. compare decides among the rest.
+func (m *Map[K, V]) Narrow(lower func(keys []K, key K) int) { m.lower = lower }
 
 // Copy makes a second map with the same content, in constant time. It counts as a change of the map.
 func (m *Map[K, V]) Copy() *Map[K, V] {
@@ -47,8 +52,12 @@ func (m *Map[K, V]) Get(key K) (value V, found bool) {
 // search finds the place of a key in a node: where it is, or before which key it belongs.
 func (m *Map[K, V]) search(n *node[K, V], key K) (at int, found bool) {
 	low, high := 0, n.count
-	for low < high {
-		middle := int(uint(low+high) / 2)
+	middle := high / 2
+	if m.lower != nil {
+		low = m.lower(n.keys[:high], key)
+		middle = low // nearly always the place
+	}
+	for ; low < high; middle = int(uint(low+high) / 2) {
 		switch order := m.compare(key, n.keys[middle]); {
 		case order == 0:
 			return middle, true

@@ -148,6 +148,12 @@ func TestMapEqualsItsModel(t *testing.T) {
 		span := rapid.SampledFrom([]int{8, 200, 5000}).Draw(t, "span")
 		key := rapid.IntRange(0, span)
 		maps := []pair{{NewMap[int, int](cmp.Compare[int]), model{}}}
+		if miss := rapid.IntRange(-1, 5).Draw(t, "lower keys that are missed"); miss >= 0 {
+			maps[0].real.Narrow(func(keys []int, key int) int {
+				lower, _ := slices.BinarySearch(keys, key)
+				return max(lower-miss, 0)
+			})
+		}
 		for range rapid.IntRange(1, 40).Draw(t, "rounds") {
 			which := rapid.IntRange(0, len(maps)-1).Draw(t, "map")
 			one := maps[which]

@@ -92,7 +92,7 @@ owner := crew.number[part.owner]`)),
 	red("I5", "entry", "A partition's token is the log index of its grant, not its worker's epoch.",
 		"fsm", "TestPoolsWhateverHappens",
 		in("fsm", "pool.advance",
-			`p.setPart(partition, partRecord{owner: target.Member(slot).ID, token: s.token()})`,
+			`p.setPart(partition, partRecord{owner: ids[slot], token: s.token()})`,
 			`owner, _ := p.worker(target.Member(slot).ID)
 p.setPart(partition, partRecord{owner: target.Member(slot).ID,
 	token: command.Token(owner.epoch.Index)})`)),

@@ -1,0 +1,138 @@
+package fsm
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+// Nodes of different builds must stop a command at the same point, so the effort of each worst case
+// is pinned. What is stopped leaves nothing, and what is left to later entries ends in small steps.
+func TestWorstCasesDoBoundedWork(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills states up to the limits")
+	}
+	var efforts strings.Builder
+	for _, c := range worstCases {
+		l := atVersion(t, 7)
+		op, s := c.prepare(l), l.m.state
+		apply := func(op command.Op) command.Reply {
+			before := s.written
+			l.index++
+			entry := command.Entry{Term: 1, Now: l.now, Commands: []command.Command{{Op: op}}}
+			reply := l.m.Apply(l.index, 1, command.AppendEntry(nil, entry)).Replies[0]
+			if rows := s.written - before; rows > command.MaxRowsPerCommand/2 && s.meter.spent == 0 {
+				t.Errorf("%s: one entry wrote %d rows", c.name, rows)
+			}
+			return reply
+		}
+		sum := s.sum
+		reply := apply(op)
+		refused := reply.Code == command.CodeLimit
+		if refused != (s.meter.spent > mostEffort) || refused && s.sum != sum {
+			t.Errorf("%s: %s after an effort of %d", c.name, shown(reply), s.meter.spent)
+		}
+		if s.meter.spent > 0 {
+			fmt.Fprintf(&efforts, "%s: %d\n", c.name, s.meter.spent)
+		}
+		for entries := 0; l.m.HasWork() || reply.Type == command.ReplyAgain; entries++ {
+			if reply.Type == command.ReplyAgain {
+				reply = apply(op)
+			}
+			if apply(command.Expire{}); entries > 500 {
+				t.Fatalf("%s: there is still work", c.name)
+			}
+		}
+	}
+	const pinned = "testdata/efforts.txt"
+	if *rewriteGolden && !released["v9"] {
+		if err := os.WriteFile(pinned, []byte(efforts.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := string(readFile(t, ".", pinned)); efforts.String() != want {
+		t.Error(firstDifference(efforts.String(), want))
+	}
+}
+
+func TestOlderLogsKeepTheirLargeTransactions(t *testing.T) {
+	for version, want := range map[uint32]int{6: 3000, 7: 0} {
+		l := atVersion(t, version)
+		l.do(msets(3000)(l))
+		if names := l.m.state.names.len(); names != want {
+			t.Errorf("version %d: %d keys", version, names)
+		}
+	}
+}
+
+func TestAScriptCannotCatchTheEndOfItsEffort(t *testing.T) {
+	l := raised(t)
+	script := endless("redis.pcall('SET',i,KEYS[1]) if i == 200 then return 1 end")(l)
+	applied := l.seal(command.Command{Op: command.Transaction{Ops: []command.Op{
+		setNX("before", "v", 1000), script, setNX("after", "v", 1000),
+	}}})
+	if reply := applied.Replies[0]; reply.Code != command.CodeLimit ||
+		l.m.state.names.len()+len(applied.Events) > 0 {
+		t.Errorf("%s, with %d keys and %d events",
+			shown(reply), l.m.state.names.len(), len(applied.Events))
+	}
+}
+
+func TestALiveWaiterGetsItsLockBehindThousandsThatHaveEnded(t *testing.T) {
+	l := raised(t)
+	name := manyNames(1)
+	op := command.HoldAcquire{Names: name, TTLMilliseconds: 60_000, WaitMilliseconds: 60_000}
+	l.fill(2000, func(int) command.Op { return op })
+	op.WaitMilliseconds = 600_000
+	l.must(op)
+	live := command.HoldOutcome{Name: name[0], Waiter: command.WaiterID{Index: l.index}}
+	l.now += 60_000
+	for range 6 {
+		applied := l.seal(command.Command{Op: setNX(name[0], "v", 9)},
+			command.Command{Op: command.Expire{}})
+		if reply := applied.Replies[0]; reply.Type == command.ReplyStatus {
+			t.Fatal("SET NX has passed the queue")
+		}
+		if err := checkInvariants(l.m); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if outcome := holdClass(l.m.readOne(live)); outcome != "granted x1" {
+		t.Error(outcome)
+	}
+}
+
+func TestSlowPatternsAndLargeMembersAreReadOnACopy(t *testing.T) {
+	l := raised(t)
+	long := strings.Repeat("a", 500)
+	l.must(setNX(long, "v", 9000), setNX(long+"a", "v", 9000))
+	l.must(l.redisOp("SADD from " + strings.Repeat("v", 64_000)))
+	for _, line := range []string{"KEYS *" + long[:250] + "b", "SRANDMEMBER from -100"} {
+		query := &Query{Ops: []command.Op{l.redisOp(line)}}
+		if !l.m.Answer(query, l.now, Manner{Brief: true}).Long {
+			t.Errorf("%.20s keeps Apply waiting", line)
+		}
+	}
+}
+
+// The script's deletion is taken back, so the reason is that of the command behind it.
+func TestARefusedScriptLeavesTheEventsOfItsTransaction(t *testing.T) {
+	l := raised(t)
+	l.must(setNX("old", "v", 9000))
+	refused := luaScript(t, "redis.call('DEL','old','new') while true do end", nil)
+	applied := l.seal(command.Command{Op: command.Transaction{Ops: []command.Op{
+		setNX("new", "v", 9000), refused, l.redisOp("SET old w"),
+	}}})
+	var told []string
+	for _, event := range applied.Events {
+		if event.Type != EventChanged {
+			told = append(told, event.Name.Key+":"+event.Reason)
+		}
+	}
+	if got := strings.Join(told, " "); got != "new: old:"+ReasonOverwritten+" old:" {
+		t.Error(got)
+	}
+}

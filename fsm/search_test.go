@@ -1,0 +1,64 @@
+package fsm
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+// skipsOnlyLowerKeys tries a function of search.go on nodes of random keys.
+func skipsOnlyLowerKeys[K any](
+	t *testing.T, lower func([]K, K) int, compare func(a, b K) int, draw func() K,
+) {
+	t.Helper()
+	skipped := 0
+	for size := range 3000 {
+		keys, key := make([]K, size%32), draw()
+		for i := range keys {
+			keys[i] = draw()
+		}
+		slices.SortFunc(keys, compare)
+		got := lower(keys, key)
+		if most, _ := slices.BinarySearchFunc(keys, key, compare); got > most {
+			t.Fatalf("%d keys count as lower than %v, and %d are: %v", got, key, most, keys)
+		}
+		skipped += got
+	}
+	if skipped < 3000 {
+		t.Errorf("only %d keys of type %T were skipped", skipped, draw())
+	}
+}
+
+// Each field has three values, so that keys differ late, and different names share a hash.
+func TestANarrowedSearchSkipsOnlyLowerKeys(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	n := func() uint64 { return random.Uint64N(3) }
+	word := func() string { return []string{"", "a", "b"}[n()] }
+	name := func() nameKey { return nameKey{uint8(n()), n(), word()} }
+	id := func() command.Position { return command.Position{Index: n(), Offset: uint32(n())} }
+	skipsOnlyLowerKeys(t, lowerNames, compareNames, name)
+	skipsOnlyLowerKeys(t, lowerPositions, command.Position.Compare, id)
+	skipsOnlyLowerKeys(t, lowerWaiters, compareWaiters,
+		func() waiterKey { return waiterKey{name(), id()} })
+	skipsOnlyLowerKeys(t, lowerResults, compareResults,
+		func() resultKey { return resultKey{id(), n()} })
+	skipsOnlyLowerKeys(t, lowerBelongings, compareBelongings,
+		func() belongingKey { return belongingKey{id(), n() == 0, name(), id()} })
+	skipsOnlyLowerKeys(t, lowerOwners, compareOwners,
+		func() ownerKey { return ownerKey{id(), word(), name(), id()} })
+	skipsOnlyLowerKeys(t, lowerDeadlines, compareDeadlines, func() deadlineKey {
+		return deadlineKey{command.Instant(n()) - 1, deadlineClass(n()), name(), id()}
+	})
+	skipsOnlyLowerKeys(t, lowerMembers, compareMembers,
+		func() memberKey { return memberKey{n(), n(), word()} })
+	skipsOnlyLowerKeys(t, lowerItems, compareItems,
+		func() itemKey { return itemKey{n(), int64(n()) - 1} })
+	scores := []float64{math.NaN(), math.Inf(-1), math.Copysign(0, -1), 0, 1}
+	skipsOnlyLowerKeys(t, lowerScores, compareScores,
+		func() scoreKey { return scoreKey{n(), scores[random.IntN(len(scores))], word()} })
+	skipsOnlyLowerKeys(t, lowerBuckets, cmp.Compare[uint32], func() uint32 { return uint32(n()) })
+}
