@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -34,6 +35,7 @@ type connection struct {
 	retired  atomic.Bool
 	leaving  chan struct{} // closed when the connection is retired: whoever waits for a push here moves to the next one
 	places   places
+	timers   sync.Pool // *time.Timer, stopped
 }
 
 // The states of a call. The writer and the caller race for it when the caller gives up: whoever changes it first decides whether the request goes out.
@@ -46,6 +48,7 @@ const (
 // call is one request on its way.
 type call struct {
 	request []byte
+	timeout time.Duration // 0: only the context ends the wait
 	state   atomic.Int32
 	answer  chan wire.Value  // room for one, so that an answer nobody waits for any more is dropped
 	arrived func(wire.Value) // if set, the reader calls it with the answer before it reads on
@@ -69,14 +72,43 @@ func openConnection(endpoint string, socket net.Conn, pushed func(*connection, w
 
 // do sends a request and waits for its answer. When there is none, sent tells whether the request may have reached the node.
 func (c *connection) do(ctx context.Context, request []byte) (answer wire.Value, sent bool, err error) {
-	return c.carry(ctx, &call{request: request, answer: make(chan wire.Value, 1)})
+	return c.doWithin(ctx, 0, request)
+}
+
+// doWithin is do with a timeout. A context for that would cost more than the rest of the request.
+func (c *connection) doWithin(
+	ctx context.Context, timeout time.Duration, request []byte,
+) (answer wire.Value, sent bool, err error) {
+	return c.carry(ctx, &call{request: request, timeout: timeout, answer: make(chan wire.Value, 1)})
+}
+
+func (c *connection) startTimer(timeout time.Duration) *time.Timer {
+	timer, kept := c.timers.Get().(*time.Timer)
+	if !kept {
+		return time.NewTimer(timeout)
+	}
+	timer.Reset(timeout)
+	return timer
+}
+
+func (c *connection) keepTimer(timer *time.Timer) {
+	timer.Stop()
+	c.timers.Put(timer)
 }
 
 func (c *connection) carry(ctx context.Context, waiting *call) (answer wire.Value, sent bool, err error) {
 	c.callers.Add(1)
 	defer c.leave()
+	var late <-chan time.Time
+	if waiting.timeout != 0 {
+		timer := c.startTimer(waiting.timeout)
+		defer c.keepTimer(timer)
+		late = timer.C
+	}
 	select {
 	case c.calls <- waiting:
+	case <-late:
+		return wire.Value{}, false, context.DeadlineExceeded
 	case <-c.broken:
 		return wire.Value{}, false, c.failure()
 	case <-ctx.Done():
@@ -85,6 +117,8 @@ func (c *connection) carry(ctx context.Context, waiting *call) (answer wire.Valu
 	select {
 	case answer := <-waiting.answer:
 		return answer, true, nil
+	case <-late:
+		err = context.DeadlineExceeded
 	case <-c.broken:
 		err = c.failure()
 	case <-ctx.Done():

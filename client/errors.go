@@ -234,18 +234,18 @@ func Definite(err error) bool {
 
 // serverError turns an error answer into an error of this package; nil for any other answer.
 func serverError(value wire.Value) error {
-	var answered wire.ReplyError
-	if !errors.As(value.Err(), &answered) {
+	if value.Type != wire.Error {
 		return nil
 	}
+	answered := wire.ReplyError(value.Text)
 	sentence, details := sentenceOf(string(answered))
 	return &ServerError{Code: answered.Code(), Text: sentence, details: details}
 }
 
 // hasCode reports whether an error is the cluster's answer with that code word.
 func hasCode(err error, code string) bool {
-	var server *ServerError
-	return errors.As(err, &server) && server.Code == code
+	server, is := errors.AsType[*ServerError](err)
+	return is && server.Code == code
 }
 
 // codeOf is the code word of the cluster's answer; empty when the error is none.

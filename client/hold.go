@@ -61,7 +61,9 @@ func (s *Session) adopt(a *acquisition, granted grant) (*Held, error) {
 	if ended := s.err(); ended != nil {
 		return nil, ended
 	}
-	defer s.look()
+	if granted.untilMs != 0 {
+		defer s.look() // its max hold may be the next thing to end
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if loss := s.holds.strangers[granted.waiter]; loss != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -31,14 +32,19 @@ type place struct {
 }
 
 // ask sends a request that may be answered with a place in a queue. The place is nil unless it was.
-func (c *connection) ask(ctx context.Context, request []byte) (answer wire.Value, taken *place, sent bool, err error) {
+func (c *connection) ask(
+	ctx context.Context, timeout time.Duration, request []byte,
+) (answer wire.Value, taken *place, sent bool, err error) {
 	asked := &place{on: c, outcome: make(chan wire.Value, 1)}
 	c.places.begin()
 	settled := false // changed by the reader, before the answer is handed over
-	answer, sent, err = c.carry(ctx, &call{request: request, answer: make(chan wire.Value, 1), arrived: func(answer wire.Value) {
-		c.places.settle(asked, answer)
-		settled = true
-	}})
+	answer, sent, err = c.carry(ctx, &call{
+		request: request, timeout: timeout, answer: make(chan wire.Value, 1),
+		arrived: func(answer wire.Value) {
+			c.places.settle(asked, answer)
+			settled = true
+		},
+	})
 	switch {
 	case !sent:
 		c.places.end()

@@ -31,7 +31,7 @@ func (c *Client) request(ctx context.Context, how patience, arguments ...string)
 	request := wire.AppendRequest(nil, arguments...)
 	answer, unsure, err = c.persist(ctx, how, func() (wire.Value, bool, error) {
 		answer, _, sent, err := c.attempt(ctx, func(ctx context.Context, to *connection) (wire.Value, *place, bool, error) {
-			answer, sent, err := to.do(ctx, request)
+			answer, sent, err := to.doWithin(ctx, c.options.AttemptTimeout, request)
 			return answer, nil, sent, err
 		})
 		return answer, sent, err
@@ -44,7 +44,7 @@ func (c *Client) ask(ctx context.Context, how patience, arguments ...string) (an
 	request := wire.AppendRequest(nil, arguments...)
 	answer, unsure, err = c.persist(ctx, how, func() (answer wire.Value, sent bool, err error) {
 		answer, taken, sent, err = c.attempt(ctx, func(ctx context.Context, to *connection) (wire.Value, *place, bool, error) {
-			return to.ask(ctx, request)
+			return to.ask(ctx, c.options.AttemptTimeout, request)
 		})
 		return answer, sent, err
 	})
@@ -54,8 +54,8 @@ func (c *Client) ask(ctx context.Context, how patience, arguments ...string) (an
 // withoutCommand explains the refusal of a command that every node of a coordd cluster knows. A
 // plain Redis server greets a client as a node does, and is found out here.
 func (c *Client) withoutCommand(command string, err error) error {
-	var refused *ServerError
-	if !strings.Contains(command, ".") || !errors.As(err, &refused) ||
+	refused, is := errors.AsType[*ServerError](err)
+	if !is || !strings.Contains(command, ".") ||
 		!strings.HasPrefix(refused.Text, "ERR unknown command") {
 		return err
 	}
@@ -102,9 +102,7 @@ func (c *Client) attempt(ctx context.Context, send func(context.Context, *connec
 	if err != nil {
 		return wire.Value{}, nil, false, err
 	}
-	limited, cancel := context.WithTimeout(ctx, c.options.AttemptTimeout)
-	defer cancel()
-	answer, taken, sent, err = send(limited, established)
+	answer, taken, sent, err = send(ctx, established)
 	silent := err != nil && ctx.Err() == nil
 	if silent || answer.Type == wire.Error && outcomeOf(wire.ReplyError(answer.Text)).again {
 		c.leave(established)

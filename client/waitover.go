@@ -67,8 +67,8 @@ func (n *holderNews) stop() {
 // within puts what is known of the holder into the error of a wait that is over, by the context or
 // on the cluster. Every other error stays as it is.
 func (n *holderNews) within(name string, err error) error {
-	var over *waitError
-	if !errors.As(err, &over) {
+	over, is := errors.AsType[*waitError](err)
+	if !is {
 		if !hasCode(err, "TIMEOUT") {
 			return err
 		}
