@@ -20,11 +20,16 @@ const (
 	// It is steady when one in 50 is slow.
 	backoffUp   = 0.5
 	backoffDown = backoffUp / 50
+	// It grows faster when a lone command has met a long one that took two commits, and longAtLeast:
+	// then the cause is known, and the followers have yet to run it.
+	backoffLeap = mostBackoff / 8.0
+	longAtLeast = 2 * time.Millisecond
 	// The longest pause, in times that the work took: after a part of a pipeline, and after a long
-	// command, which cannot be cut into parts. mostPause bounds both.
+	// command, which cannot be cut into parts. Only long commands wait for the latter.
 	pipelineBackoff = 6
-	mostBackoff     = 20
+	mostBackoff     = 100
 	mostPause       = 250 * time.Millisecond
+	mostLongPause   = 750 * time.Millisecond
 	// loneFor is how long after a lone command another one is expected.
 	loneFor = 100 * time.Millisecond
 	// bulkFor is how long a lane counts as one with bulk work, at least.
@@ -32,6 +37,13 @@ const (
 	// bulkPatience is how long bulk work may wait before it is not slowed any more: less than a
 	// courier waits for it. Pauses shrink on the way there, so that it does not all come at once.
 	bulkPatience = 2 * time.Second
+	// A node has no numbers for lone commands while maxNumberedCommands lie above its oldest job
+	// that is not done. So from numbersRunOut on, bulk work is not slowed.
+	numbersRunOut = maxNumberedCommands * 15 / 16
+	// Expiry that takes entry after entry pauses too, for expiryBackoff times what an entry took,
+	// until it is expiryPatience behind. What has ended counts as gone meanwhile.
+	expiryBackoff  = 10
+	expiryPatience = 5 * time.Second
 	// byteTime is about what a byte of an entry costs a node outside the machine.
 	byteTime = 4 * time.Nanosecond
 )
@@ -39,10 +51,12 @@ const (
 // backoff decides when bulk work waits for the sake of lone commands. Its times are monotonic. The
 // proposer's goroutine uses it.
 type backoff struct {
-	off    bool          // Config.NoBulkBackoff
-	factor float64       // of the pause; below 1 there is none
-	loneAt time.Duration // when a lone command came last
-	until  time.Duration // end of the pause
+	off         bool          // Config.NoBulkBackoff
+	factor      float64       // of the pause; below 1 there is none
+	loneAt      time.Duration // when a lone command came last
+	until       time.Duration // end of the pause
+	longUntil   time.Duration // likewise, for long commands
+	expiryUntil time.Duration // likewise, for expiry
 	// seen has when a lane had bulk work last, and a long command of some kind.
 	seen    map[laneWork]time.Duration
 	sweptAt time.Duration
@@ -89,6 +103,9 @@ func (b *backoff) arrived(one *parcel, now time.Duration) {
 		b.note(laneWork{lane: one.lane}, now)
 	case !known && one.light() && one.lane.ordered():
 		one.lone, b.loneAt = true, now
+		if first := one.commands[0].Request; first.Number > first.LowWater+numbersRunOut {
+			b.factor = 0
+		}
 	}
 }
 
@@ -111,6 +128,12 @@ func (b *backoff) landed(f *flight, now, commit time.Duration) {
 			b.note(laneWork{one.lane, kindOf(one.commands[f.slots[at].index].Op)}, now)
 		}
 	}
+	if f.again() {
+		b.expiryUntil = 0
+	} else if f.expiring && !b.off && now-b.loneAt <= loneFor &&
+		f.applied.Replies[len(f.applied.Replies)-1].Integer >= command.ExpireSlice {
+		b.expiryUntil = now + expiryBackoff*min(f.took, mostApplyTime)
+	}
 	change, weight, bytes, waited := 0.0, 0, 0, time.Duration(0)
 	for _, s := range f.slots {
 		switch one := s.parcel; {
@@ -126,24 +149,40 @@ func (b *backoff) landed(f *flight, now, commit time.Duration) {
 			change = -backoffDown
 		}
 	}
+	if len(f.applied.Long) > 0 && f.took > max(2*commit, longAtLeast) && b.loneAt >= f.sealedAt {
+		change = backoffLeap
+	}
+	if len(b.seen) == 0 {
+		b.factor = min(b.factor, pipelineBackoff) // the next bulk work may be harmless
+	}
 	b.factor = min(max(b.factor+change, 0), mostBackoff)
 	if weight == 0 {
 		return
 	}
-	took, factor := f.took, b.factor
+	took := f.took
 	if len(f.applied.Long) == 0 {
 		took = took * time.Duration(weight) / time.Duration(f.weight)
-		factor = min(factor, pipelineBackoff)
 	}
 	took += time.Duration(bytes) * byteTime
-	left := min(max(2*(1-float64(waited)/float64(bulkPatience)), 0), 1)
-	b.until = now + time.Duration(left*min(factor*float64(took), float64(mostPause)))
+	pause := func(factor float64, most, patience time.Duration) time.Duration {
+		left := min(max(2*(1-float64(waited)/float64(patience)), 0), 1)
+		return time.Duration(left * min(factor*float64(took), float64(most)))
+	}
+	b.until = now + pause(min(b.factor, pipelineBackoff), mostPause, bulkPatience)
+	if len(f.applied.Long) > 0 {
+		b.longUntil = now + pause(b.factor, mostLongPause, 2*mostLongPause)
+	}
+}
+
+// needed reports whether lone commands come, and were slow.
+func (b *backoff) needed(now time.Duration) bool {
+	return !b.off && b.factor >= 1 && now-b.loneAt <= loneFor
 }
 
 // active reports whether bulk work gets small entries and pauses. waiting is in the order of
 // arrival.
 func (b *backoff) active(now time.Duration, waiting []*parcel) bool {
-	if b.off || b.factor < 1 || now-b.loneAt > loneFor {
+	if !b.needed(now) {
 		return false
 	}
 	oldest := slices.IndexFunc(waiting, (*parcel).bulk)
@@ -154,6 +193,8 @@ func (b *backoff) active(now time.Duration, waiting []*parcel) bool {
 func (p *proposer) bulkWeight() int {
 	now := p.clock.monotonic()
 	switch {
+	case p.backoff.needed(now) && slices.ContainsFunc(p.flights, (*flight).long):
+		return 0 // however long the others have waited: the machine would do them no sooner
 	case !p.backoff.active(now, p.waiting):
 		return unlimited
 	case slices.ContainsFunc(p.flights, func(f *flight) bool { return f.bulk }):
@@ -163,4 +204,36 @@ func (p *proposer) bulkWeight() int {
 		return 0
 	}
 	return max(leastEntryWeight, p.pace.weight()/2)
+}
+
+// longWaits reports whether long commands stay out of an entry that may hold so much bulk work.
+func (p *proposer) longWaits(bulk int) bool {
+	waits := bulk != 0 && bulk != unlimited && p.clock.monotonic() < p.backoff.longUntil
+	if waits {
+		p.resumeAt = p.backoff.longUntil
+	}
+	return waits
+}
+
+// expiryPause is how long the next slice of a mass expiry waits. It does not while a hand-over may
+// be among the rest.
+func (b *backoff) expiryPause(now time.Duration, d duties, awaited func() bool) time.Duration {
+	behind := time.Duration(d.now-d.deadline) * time.Millisecond
+	if now >= b.expiryUntil || !d.hasDeadline || behind < 0 || behind > expiryPatience ||
+		awaited() {
+		return 0
+	}
+	return b.expiryUntil - now
+}
+
+// long reports that the entry has bulk work that keeps the machine long.
+func (f *flight) long() bool {
+	return f.bulk && slices.ContainsFunc(f.slots, func(s slot) bool { return s.parcel.long })
+}
+
+// again reports that a command of the entry must run again. It may wait for the expiry of readers.
+func (f *flight) again() bool {
+	return slices.ContainsFunc(f.applied.Replies, func(reply command.Reply) bool {
+		return reply.Type == command.ReplyAgain
+	})
 }

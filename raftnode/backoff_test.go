@@ -73,6 +73,12 @@ func TestBulkWorkIsNotSlowedWithoutNeed(t *testing.T) {
 		"they are its own":         func(r *backoffRig) { r.lone(1, 20, slow) },
 		"they have become fast":    func(r *backoffRig) { r.lone(2, 4, slow); r.lone(2, 200, 0) },
 		"they have stopped coming": func(r *backoffRig) { r.lone(2, 4, slow); r.time.advance(loneFor) },
+		"it keeps the numbers that they need": func(r *backoffRig) {
+			r.lone(2, 20, slow)
+			last := laneParcel(2, setAbsent("lone"))
+			last.commands[0].Request.Number = maxNumberedCommands - 1
+			r.backoff.arrived(last, r.time.now())
+		},
 		"it has waited too long": func(r *backoffRig) {
 			r.lone(2, 20, slow)
 			r.waiting[0].arrivedAt -= bulkPatience
@@ -96,5 +102,69 @@ func TestALaneIsKnownByItsLongCommands(t *testing.T) {
 	}
 	if r.time.advance(2 * bulkFor); r.arrive(2, command.Script{}).bulk() {
 		t.Error("it is never forgotten")
+	}
+}
+
+func TestOnlyLongCommandsWaitForTheLongPause(t *testing.T) {
+	r := newBackoffRig()
+	for range 8 {
+		long := r.arrive(3, command.Script{})
+		f := &flight{slots: []slot{{long, 0}}, sealedAt: r.time.now(), took: 10 * time.Millisecond}
+		f.applied.Long = []int{0}
+		r.arrive(2, setAbsent("lone"))
+		r.backoff.landed(f, r.time.now(), time.Millisecond)
+	}
+	long := r.arrive(3, command.Script{Keys: [][]byte{{'s'}}})
+	for _, want := range []*parcel{r.waiting[0], long} {
+		r.time.advance(mostLongPause / 2)
+		r.arrive(2, setAbsent("lone"))
+		p := newPacker(nil, 0, 0)
+		p.bulk = r.bulkWeight()
+		p.noLong = r.longWaits(p.bulk)
+		if p.offerAll([]*parcel{long, r.waiting[0]}); p.len() == 0 || p.chosen()[0].parcel != want {
+			t.Errorf("the entry does not begin with lane %d", want.lane.lane)
+		}
+	}
+}
+
+func TestMassExpiryPausesOnlyWhereNobodyWaitsForIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		lone, ended, behindMs, waiters int
+		want                           time.Duration
+	}{
+		"beside lone commands": {1, command.ExpireSlice, 10, 0, expiryBackoff * time.Millisecond},
+		"without them":         {0, command.ExpireSlice, 10, 0, 0},
+		"few keys":             {1, 100, 10, 0, 0},
+		"far behind":           {1, command.ExpireSlice, 11_000, 0, 0},
+		"somebody waits":       {1, command.ExpireSlice, 10, 1, 0},
+	} {
+		r := newBackoffRig()
+		r.lone(2, c.lone, 0)
+		f := &flight{expiring: true, took: time.Millisecond}
+		f.applied.Replies = []command.Reply{command.Integer(int64(c.ended))}
+		r.backoff.landed(f, r.time.now(), time.Millisecond)
+		d := duties{now: command.Instant(c.behindMs), hasDeadline: true}
+		awaited := func() bool { return c.waiters > 0 }
+		if got := r.backoff.expiryPause(r.time.now(), d, awaited); got != c.want {
+			t.Errorf("%s: it pauses for %s", name, got)
+		}
+	}
+}
+
+// A lone command would else wait for several of them, just when the machine is slowest.
+func TestLongCommandsGoOneAtATimeHoweverLongTheyHaveWaited(t *testing.T) {
+	r := newBackoffRig()
+	r.lone(2, 20, 2*slowAtLeast)
+	r.waiting[0].arrivedAt -= bulkPatience
+	r.waiting[0].long = true
+	if r.bulkWeight() == 0 {
+		t.Error("the first one does not go")
+	}
+	r.flights = []*flight{{slots: []slot{{r.waiting[0], 0}}, bulk: true}}
+	if r.bulkWeight() != 0 {
+		t.Error("a second one goes beside it")
+	}
+	if r.time.advance(2 * loneFor); r.bulkWeight() != unlimited {
+		t.Error("they are held back without lone commands")
 	}
 }

@@ -63,7 +63,7 @@ type Config struct {
 	// EntriesInFlight is how many log entries a leader keeps unfinished at once, 1 to 8. 0 means 2.
 	EntriesInFlight int
 	// NoBulkBackoff lets pipelines and long commands run at full speed while this node leads, also
-	// when that makes single commands slow.
+	// when that makes single commands slow. It also tells the losers of a WATCH race at once.
 	NoBulkBackoff bool
 	// SnapshotThreshold is how many log entries make a snapshot worth taking. 0 means 8192.
 	SnapshotThreshold uint64

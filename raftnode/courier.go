@@ -21,7 +21,8 @@ const (
 	// smallJobOps is the size of jobs that pass larger ones, have frames of their own and a quarter of
 	// the numbers and frames to themselves.
 	smallJobOps = 8
-	// maxPassed is how often a job may be passed before all others wait for it.
+	// maxPassed is how often a job may be passed before all others wait for it. That counts only
+	// while no large job is under way: else it waits for those, which the leader may be slowing.
 	maxPassed = 512
 	// maxFrames is how many frames a courier keeps under way to a remote leader. What arrives
 	// meanwhile shares the next one. Slow ones do not count (slowFrame).
@@ -71,6 +72,7 @@ type courier struct {
 	largeBytes  int // at the leader, of jobs that are not small
 	pausedUntil time.Time
 	ended       time.Time // when a job was answered last
+	largeSent   time.Time // when a large job was sent last, not counting repetitions
 	closed      bool
 	kick        chan struct{}
 }
@@ -145,7 +147,10 @@ func (c *courier) itsTurnComes(j *job) bool {
 	if j.state == jobSent && c.class == classReads {
 		return time.Since(j.sent) > c.hold/2 // it walks many names: an attempt that fails is over by then
 	}
-	return j.state == jobWaiting && !j.maybeProposed && route.known() && time.Since(c.ended) < c.hold/2
+	// The leader may keep all large jobs of this node for bulkPatience, and then has to run them.
+	moves := time.Since(c.ended) < c.hold/2 ||
+		!c.small(j) && c.largeBytes > 0 && time.Since(c.largeSent) < bulkPatience+c.hold
+	return j.state == jobWaiting && !j.maybeProposed && route.known() && moves
 }
 
 // takeTimer gives a timer that runs for so long. One that was stopped leaves nothing in its channel, so it serves again.
@@ -354,7 +359,8 @@ func (c *courier) take(remote bool) (batch []*job, lowWater uint64) {
 		if !crowded || c.small(j) {
 			verdict = c.number(j)
 		}
-		if verdict == noNumbers || verdict == noRoom && j.passed >= maxPassed {
+		onlySmall := c.largeBytes == 0
+		if verdict == noNumbers || verdict == noRoom && j.passed >= maxPassed && onlySmall {
 			kept = append(kept, c.waiting[i:]...)
 			break
 		}
@@ -365,10 +371,15 @@ func (c *courier) take(remote bool) (batch []*job, lowWater uint64) {
 			continue
 		}
 		for _, passed := range left {
-			passed.passed++
+			if onlySmall {
+				passed.passed++
+			}
 		}
 		left = left[:0]
 		ops, bytes = ops+len(j.ops), bytes+j.bytes
+		if !c.small(j) && j.sent.IsZero() {
+			c.largeSent = now
+		}
 		j.state, j.sent = jobSent, now
 		if !c.small(j) {
 			j.load = c.load(j)

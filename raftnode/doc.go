@@ -21,6 +21,7 @@
 //	proposer.run                 owns every list of the proposer; one more waits for Raft's futures in their order
 //	reads.run                    drives the rounds
 //	standEarly                   owns this node's part in early elections
+//	watchGoneNodes               one per reign; ends the waits that came through a dead node
 //
 // # Locks
 //

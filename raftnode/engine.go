@@ -46,7 +46,8 @@ func (n *Node) startRaft() error {
 	n.transport = peer.NewRaftTransport(n.port, peer.RaftConfig{
 		CurrentTerm: n.currentTermOr(storedTerm), Committed: n.committed, Covered: n.covered,
 		Recalled: n.recalled, Answered: n.pasts.note,
-		Silent: n.stores.Stalled, Heard: n.heard, Logger: n.hclog("raft-transport"),
+		Silent: n.stores.Stalled, Stored: n.stores.AwaitEntry, Heard: n.heard,
+		Logger: n.hclog("raft-transport"),
 	})
 	var machine raft.BatchingFSM = &replica{
 		machine: n.machine, progress: n.progress, waits: n.waits, events: n.events,
@@ -61,9 +62,12 @@ func (n *Node) startRaft() error {
 		return err
 	}
 	n.stores.SetLeads(func() bool { return n.raft.State() == raft.Leader })
+	n.stores.WriteInBackground(n.leadsOthers)
 	n.stores.OnWrite(n.metrics.LogWritten)
 	n.raft.RegisterObserver(raft.NewObserver(n.leadership.observed, false, func(o *raft.Observation) bool {
-		switch o.Data.(type) {
+		switch data := o.Data.(type) {
+		case raft.RequestVoteRequest:
+			n.askedForVote(data)
 		case raft.LeaderObservation, raft.RaftState:
 			return true
 		}
@@ -146,6 +150,15 @@ func (n *Node) covered() (index, term uint64) {
 func (n *Node) leads(term uint64) (commitIndex uint64, ok bool) {
 	commitIndex = n.raft.CommitIndex()
 	return commitIndex, n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
+}
+
+// leadsOthers reports that this node leads, and commits nothing without another voter.
+func (n *Node) leadsOthers() bool {
+	if n.raft.State() != raft.Leader {
+		return false
+	}
+	_, others := n.voters()
+	return len(others) > 0
 }
 
 // voters implements ballot. The newest configuration counts, committed or not: its majorities and those of the one before always meet.

@@ -117,6 +117,12 @@ func (n *Node) carryNext(
 	if errors.Is(err, errTooFar) {
 		return n.readHere(ctx, lane, ops[:count])
 	}
+	// Alone, since a reply before it may grant a lock whose time runs.
+	if len(ops) == 1 && len(replies) == 1 && !n.config.NoBulkBackoff {
+		if name, lost := lostRace(ops[0], replies[0]); lost {
+			pause(ctx, n.races.lost(name, n.config.Clock.Monotonic()))
+		}
+	}
 	return replies, err
 }
 
@@ -130,13 +136,28 @@ func (c *courier) piece(ops []command.Op) (count, bytes int) {
 		}
 		return piece(ops)
 	}
+	// A job may end after a few ops. Looking at maxJobOps of them for each would cost far more.
+	for window := smallJobOps; ; window *= 8 {
+		count, bytes = c.writesPiece(ops[:min(window, len(ops))])
+		if count < window || window >= maxJobOps {
+			return count, bytes
+		}
+	}
+}
+
+// writesPiece is piece for ops that go through the log. It looks at all of them.
+func (c *courier) writesPiece(ops []command.Op) (count, bytes int) {
 	count, bytes = piece(ops)
+	measured := count
 	if at := slices.IndexFunc(ops[:count], tooLarge); at >= 0 {
 		count = at
 	}
 	if c.class == classCommands && count > 1 {
 		// A job that needs many entries would wait longer than a command may wait for its turn.
 		count = sharing(bearable(ops[:c.answerable(ops[:count])]))
+	}
+	if count < measured {
+		bytes = bytesOf(ops[:count])
 	}
 	return count, bytes
 }

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -146,6 +147,34 @@ func TestLargeJobsWaitAtTheirNode(t *testing.T) {
 	}
 }
 
+// A leader that slows bulk work down may answer none of a node's jobs for two seconds. Those that
+// wait behind them are not refused for that, but they are when nothing moves for much longer.
+func TestLargeJobsAreNotRefusedWhileTheLeaderSlowsOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &courier{
+			class: classCommands, numbers: newNumbering(), sizes: answerSizes{}, metrics: metrics.New(),
+			kick: make(chan struct{}, 1), hold: DefaultConfig().patience(),
+			leaders: &leadership{current: route{reign: &reign{}}},
+		}
+		c.numbers.open(someSession)
+		large := slices.Repeat([]command.Op{largeSet("k")}, 2)
+		var last *job
+		for range 100 {
+			last = newJob(1, large, bytesOf(large))
+			if err := c.enqueue(last); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.take(false)
+		if time.Sleep(c.hold); !c.itsTurnComes(last) {
+			t.Error("it is refused while those before it are at the leader")
+		}
+		if time.Sleep(c.hold); c.itsTurnComes(last) {
+			t.Error("it waits for ever")
+		}
+	})
+}
+
 // The courier of a node lets small jobs pass while large ones wait for numbers, but not for ever.
 func TestSmallJobsPassLargeOnesAtTheirNode(t *testing.T) {
 	for _, remote := range []bool{false, true} {
@@ -162,6 +191,9 @@ func TestSmallJobsPassLargeOnesAtTheirNode(t *testing.T) {
 			if err := c.enqueue(newJob(1, large, bytesOf(large))); err != nil {
 				t.Fatal(err)
 			}
+		}
+		for batch, _ := c.take(remote); len(batch) > 0; batch, _ = c.take(remote) {
+			c.frames, c.largeFrames, c.largeBytes = 0, 0, 0 // they are done, but keep their numbers
 		}
 		passed := 0
 		for ; passed < 2*maxPassed; passed++ {
@@ -313,5 +345,51 @@ func TestAJobIsBoundedByItsWeight(t *testing.T) {
 		if count, _ := c.piece(ops); count != one.want {
 			t.Errorf("%T: a job of %d, want %d", one.op, count, one.want)
 		}
+	}
+}
+
+// The leader slows large jobs for the sake of small ones. If small ones waited for the next large
+// one meanwhile, they would wait for as long as the leader slows them.
+func TestSmallJobsDoNotWaitForLargeOnesThatWaitForEachOther(t *testing.T) {
+	c := &courier{
+		class: classCommands, numbers: newNumbering(), sizes: answerSizes{}, metrics: metrics.New(),
+		kick: make(chan struct{}, 1),
+	}
+	c.numbers.open(someSession)
+	large := slices.Repeat([]command.Op{setOp("k")}, maxJobOps)
+	for range 20 {
+		if err := c.enqueue(newJob(1, large, bytesOf(large))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for c.underWay < maxNumberedCommands*3/4/maxJobOps {
+		if batch, _ := c.take(false); len(batch) == 0 {
+			t.Fatalf("only %d large jobs were sent", c.underWay)
+		}
+	}
+	for passed := range maxPassed * 3 / 2 {
+		lone := newJob(2, large[:1], opBytes(large[0]))
+		if err := c.enqueue(lone); err != nil {
+			t.Fatal(err)
+		}
+		if c.take(false); lone.state != jobSent {
+			t.Fatalf("after %d small jobs the next one waits for a large one", passed)
+		}
+		c.back(lone, result{replies: make([]command.Reply, 1), fate: fateDone})
+	}
+}
+
+// A pipeline that overwrites its own keys is cut into many short jobs. Each was found by measuring
+// 512 ops, and counted with the bytes of them all.
+func TestAShortJobCostsNoMoreInALongPipeline(t *testing.T) {
+	ops := slices.Repeat([]command.Op{setOp("a"), get("a")}, maxJobOps)
+	c := &courier{class: classCommands, sizes: answerSizes{}}
+	if count, bytes := c.piece(ops); count != 2 || bytes != bytesOf(ops[:2]) {
+		t.Errorf("the job has %d ops and %d bytes, want 2 and %d", count, bytes, bytesOf(ops[:2]))
+	}
+	long := testing.AllocsPerRun(100, func() { c.piece(ops) })
+	short := testing.AllocsPerRun(100, func() { c.piece(ops[:smallJobOps]) })
+	if long > 2*short {
+		t.Errorf("%.0f allocations in a long pipeline, %.0f in a short one", long, short)
 	}
 }

@@ -16,6 +16,8 @@ type footprint struct {
 	alone      bool           // which names it touches cannot be told, so it shares an entry with nobody
 	endsHolds  bool           // it ends a session, and with it holds on names nobody can list
 	weight     int            // about how long the machine is busy with it, in plain commands
+
+	set map[command.Name]struct{} // see nameSet
 }
 
 // replaces reports whether the command overwrites one of the names that an entry has written.
@@ -28,6 +30,17 @@ func (f *footprint) writesAny(names map[command.Name]struct{}) bool {
 		_, among := names[name]
 		return among
 	})
+}
+
+// nameSet has the names that it writes. It is made once: a command may wait for many entries.
+func (f *footprint) nameSet() map[command.Name]struct{} {
+	if f.set == nil {
+		f.set = make(map[command.Name]struct{}, len(f.writes))
+		for _, name := range f.writes {
+			f.set[name] = struct{}{}
+		}
+	}
+	return f.set
 }
 
 // distrust takes a script for one that overwrites. The proposer does so once the machine has

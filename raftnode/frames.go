@@ -212,7 +212,7 @@ func serveFrame(reign *reign, frame []byte, part, respond func(answer []byte)) {
 		case job.refusal.IsError():
 			done(job.refuse())
 		case class == classReads:
-			requests = append(requests, readRequest{ops: opsOf(job.commands), done: done})
+			requests = append(requests, readRequest{ops: opsOf(job.commands), done: done, far: true})
 		default:
 			parcels = append(
 				parcels,

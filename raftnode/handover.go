@@ -15,11 +15,15 @@ type handOver struct {
 	name  string        // that the last entry gave to an exclusive waiter; empty: none
 	until time.Duration // monotonic
 	rest  int           // entries after which nothing waits
+	hits  int           // hand-overs in a row
 }
 
 // handOverRest is for how many entries nothing waits after a release has not come in time. Holders
 // may work for long, or the release may lie behind the acquire on one connection.
 const handOverRest = 16
+
+// handOverHabit is after how many hand-overs in a row one late release counts as chance.
+const handOverHabit = 3
 
 // landed notes what an entry handed over, and how long it took. The grant's way to its client and
 // the release's way back take about two such times.
@@ -27,6 +31,9 @@ func (h *handOver) landed(name string, now, took time.Duration) {
 	h.name, h.until = name, now+min(3*took, crowdMost)
 	if h.rest > 0 {
 		h.name, h.rest = "", h.rest-1
+	}
+	if h.hits++; h.name == "" {
+		h.hits = 0
 	}
 }
 
@@ -42,17 +49,22 @@ func handedOver(events []fsm.Event) string {
 
 // patience is how long the parcels may still wait: not at all when one does more than to queue.
 func (h *handOver) patience(now time.Duration, waiting []*parcel) time.Duration {
-	if h.name == "" || slices.ContainsFunc(waiting, h.hurries) {
+	if !h.onlyQueue(waiting) {
 		return 0
 	}
-	if now >= h.until {
+	if now >= h.until && h.hits < handOverHabit {
 		h.rest = handOverRest
 	}
 	return max(h.until-now, 0)
 }
 
+// onlyQueue reports that all parcels that are not under way can only join the lock's queue.
+func (h *handOver) onlyQueue(waiting []*parcel) bool {
+	return h.name != "" && !slices.ContainsFunc(waiting, h.hurries)
+}
+
 func (h *handOver) hurries(one *parcel) bool {
-	return slices.ContainsFunc(one.commands, func(c command.Command) bool {
+	return !one.inFlight && slices.ContainsFunc(one.commands, func(c command.Command) bool {
 		numbered, _ := c.Op.(command.Numbered)
 		acquire, _ := numbered.Op.(command.HoldAcquire)
 		return acquire.WaitMilliseconds == 0 || acquire.Reentrant ||

@@ -42,3 +42,20 @@ func TestOnlyWhoMustQueueWaitsForTheNextRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestOneLateReleaseDoesNotEndSharedHandOvers(t *testing.T) {
+	acquire := command.HoldAcquire{Names: []string{"job"}, WaitMilliseconds: 1000}
+	waiting := []*parcel{laneParcel(1, command.Numbered{Op: acquire})}
+	var h handOver
+	for range handOverHabit {
+		h.landed("job", 0, time.Millisecond)
+	}
+	for late, goesOn := range []bool{true, false} {
+		h.patience(time.Second, waiting)
+		h.landed("", 0, time.Millisecond) // the acquire, alone
+		h.landed("job", 0, time.Millisecond)
+		if waits := h.patience(0, waiting) > 0; waits != goesOn {
+			t.Errorf("after %d late releases, waiting is %t", late+1, waits)
+		}
+	}
+}

@@ -56,6 +56,7 @@ type Node struct {
 	activity   *transport.Activity
 	leadership *leadership
 	suspicion  *suspicion
+	races      races
 
 	raft      *raft.Raft // once started is closed
 	transport *peer.RaftTransport

@@ -60,6 +60,9 @@ func (n *numbering) assign(count, bytes int) (first uint64, verdict admission) {
 		return 0, noNumbers
 	}
 	inUse := n.next - 1 - n.lowWater
+	if count > smallJobOps && inUse+uint64(count) > maxNumberedCommands*3/4 {
+		return 0, noRoom
+	}
 	if inUse+uint64(count) > maxNumberedCommands {
 		return 0, noNumbers
 	}
@@ -68,8 +71,7 @@ func (n *numbering) assign(count, bytes int) (first uint64, verdict admission) {
 		most += maxRememberedBytes / 2
 	}
 	taken := n.bytes + n.expected
-	if taken > 0 && taken+bytes > most ||
-		count > smallJobOps && inUse+uint64(count) > maxNumberedCommands*3/4 {
+	if taken > 0 && taken+bytes > most {
 		return 0, noRoom
 	}
 	first = n.next

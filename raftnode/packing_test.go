@@ -158,3 +158,18 @@ func TestPollersDoNotStarveAPipelineThatOverwritesTheirName(t *testing.T) {
 		t.Errorf("the entry has the lanes %v, want %v", lanes, want)
 	}
 }
+
+func TestNoneOfManyNamesIsOverwrittenInTheirEntry(t *testing.T) {
+	many := func(prefix string) command.Op {
+		var op command.MultiSet
+		for i := range 2 * manyNames {
+			op.Pairs = append(op.Pairs, command.Pair{Name: keyed(fmt.Sprint(prefix, i))})
+		}
+		return op
+	}
+	taken, _ := packed(laneParcel(1, many("a")), laneParcel(2, many("b")), laneParcel(3, setOp("a7")),
+		laneParcel(4, setOp("b7")), laneParcel(5, setOp("c7")))
+	if want := []int{1, 1, 0, 0, 1}; !slices.Equal(taken, want) {
+		t.Errorf("taken %v, want %v", taken, want)
+	}
+}

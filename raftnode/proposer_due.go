@@ -7,7 +7,13 @@ import "time"
 func (p *proposer) sealWhatIsDue(waiter chan<- *flight) time.Duration {
 	p.resumeAt = 0
 	for {
-		errand, wait := p.duties().due()
+		duties := p.duties()
+		pause := p.backoff.expiryPause(p.clock.monotonic(), duties, p.machine.AwaitsExpiry)
+		duties.expiring = duties.expiring || pause > 0
+		errand, wait := duties.due()
+		if pause > 0 {
+			wait = pause
+		}
 		light, _ := p.underWay()
 		if p.closing || light >= p.maxFlights || p.clock.monotonic() < p.pausedUntil {
 			return wait
@@ -56,6 +62,9 @@ func (p *proposer) enoughWaits() (enough bool, patience time.Duration) {
 		underWay += len(f.slots)
 	}
 	waiting := p.queued - underWay
+	if len(p.flights) > 0 && len(p.urgent) == 0 && p.handOver.onlyQueue(p.waiting) {
+		return false, 0 // the release has overtaken them, so they share the entry of the next one
+	}
 	now := p.clock.monotonic()
 	if waiting > 0 && len(p.flights) == 0 && !p.backoff.active(now, p.waiting) {
 		patience = p.crowd.patience(now, waiting)

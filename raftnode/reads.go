@@ -19,6 +19,15 @@ const maxQueuedReads = 65536
 type readRequest struct {
 	ops  []command.Op
 	done func(result)
+	far  bool // it comes from another node
+}
+
+// bytes is the size of replies after which the rest of the ops is asked for again.
+func (request readRequest) bytes() int {
+	if request.far {
+		return maxFarReadBytes
+	}
+	return maxReadBytes
 }
 
 // ballot is what a read round needs of Raft.
@@ -38,6 +47,9 @@ const (
 	// maxReadBytes is the size of replies after which the rest of a request's ops waits until the
 	// client has taken them.
 	maxReadBytes = 1 << 20
+	// maxFarReadBytes is the same for a request from another node, which then reads the rest from its
+	// own state. What the leader answers is copied several times on its way.
+	maxFarReadBytes = 64 << 10
 	// maxLongReads is how many reads that walk many names run at once. Those that look at a few rows
 	// never wait for them.
 	maxLongReads = 2
@@ -251,7 +263,8 @@ func (r *reads) majoritySaysTerm(ctx context.Context) bool {
 func (r *reads) answer(ctx context.Context, requests []readRequest, answering *sync.WaitGroup) {
 	for _, request := range requests {
 		query := &fsm.Query{Ops: request.ops}
-		outcome := r.machine.Answer(query, r.clock.now(), fsm.Manner{Brief: true, Bytes: maxReadBytes})
+		how := fsm.Manner{Brief: true, Bytes: request.bytes()}
+		outcome := r.machine.Answer(query, r.clock.now(), how)
 		if outcome.Wait == 0 && !outcome.Long {
 			request.answer(outcome)
 			continue
@@ -277,7 +290,7 @@ func (r *reads) answerLater(
 	outcome fsm.Outcome,
 ) {
 	for outcome.Wait != 0 || outcome.Long {
-		how := fsm.Manner{Brief: !outcome.Long, Bytes: maxReadBytes, Yield: runtime.Gosched}
+		how := fsm.Manner{Brief: !outcome.Long, Bytes: request.bytes(), Yield: runtime.Gosched}
 		if outcome.Wait != 0 {
 			r.nudge()
 			if r.progress.waitInstant(ctx, outcome.Wait) != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -224,5 +225,22 @@ func TestShortReadsPassLongOnes(t *testing.T) {
 	if got := <-long; got.fate != fateDone ||
 		len(got.replies[0].Elements) != command.MaxCommandsPerEntry {
 		t.Fatalf("KEYS answers %d names, fate %d", len(got.replies[0].Elements), got.fate)
+	}
+}
+
+// The leader copies what it answers to another node several times. That node reads the rest itself.
+func TestAnotherNodeGetsOnlyTheBeginningOfLargeAnswers(t *testing.T) {
+	machine := fsm.New()
+	set := command.Set{Name: keyed("k"), Value: make([]byte, command.MaxValueBytes)}
+	head := command.AppendEntryHead(nil, 5, 0, 1)
+	machine.Apply(1, 5, command.AppendCommand(head, command.Command{Op: set}))
+	r := newTestReads(&fakeBallot{term: 5}, fakeTerms{}, machine, &progress{}, &manualTime{})
+	for far, want := range map[bool]int{false: maxReadBytes / command.MaxValueBytes, true: 1} {
+		got := 0
+		r.answer(t.Context(), []readRequest{{ops: slices.Repeat([]command.Op{get("k")}, 100), far: far,
+			done: func(r result) { got = len(r.replies) }}}, nil)
+		if got != want {
+			t.Errorf("far is %t: %d answers at once, want %d", far, got, want)
+		}
 	}
 }

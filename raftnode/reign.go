@@ -56,6 +56,7 @@ func (n *Node) startReign(ctx context.Context, term uint64) (*reign, error) {
 		r.end()
 		return nil, err
 	}
+	n.reigns.Go(func() { n.watchGoneNodes(ended, r) })
 	return r, nil
 }
 

@@ -75,6 +75,7 @@ func (r *replica) run(log *raft.Log) any {
 	}
 	shared := r.changes.ran(applied.Events)
 	r.metrics.Applied(len(applied.Replies), time.Since(start))
+	r.metrics.LongCommands.Add(len(applied.Long))
 	if r.told != nil {
 		r.told(log.Index, log.Term, log.Data, applied.Finish())
 		applied = fsm.Draft{Applied: applied.Applied} // the replies are shared now

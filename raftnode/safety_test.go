@@ -347,6 +347,31 @@ func TestS14_ACrashedLeaderIsReplacedAtOnce(t *testing.T) {
 	})
 }
 
+// The system closes the port of a dead process with many clients well after its connections.
+func TestS14_ACrashedLeaderWhosePortClosesLateIsReplacedAtOnce(t *testing.T) {
+	const late = 50 * time.Millisecond
+	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
+		leader := c.AwaitLeader(-1)
+		address := c.Config(leader).PeerAddress
+		host, _, _ := net.SplitHostPort(address)
+		start := time.Now()
+		c.Network.Crash(host)
+		port, err := c.Network.Host(host).Listen(address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(late)
+		if err := port.Close(); err != nil {
+			t.Fatal(err)
+		}
+		c.Kill(leader)
+		c.Do(c.AwaitLeader(leader), set("k", "v"))
+		if took := time.Since(start); took > late+200*time.Millisecond {
+			t.Fatalf("it took %s", took)
+		}
+	})
+}
+
 // refusing is a network on which some addresses refuse connections, as behind a firewall that answers with resets.
 type refusing struct {
 	peer.Network

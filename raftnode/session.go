@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/peer"
 )
 
 // nodeSession keeps this node's session with the cluster: opened through the log at start, kept alive, opened anew when it is gone. The cluster remembers the
@@ -43,7 +44,9 @@ func (s *nodeSession) run(ctx context.Context) {
 	}
 }
 
-func (s *nodeSession) name() string { return "node " + string(s.node.self().NodeID) }
+func (s *nodeSession) name() string { return sessionName(s.node.self().NodeID) }
+
+func sessionName(node peer.NodeID) string { return "node " + string(node) }
 
 // closeFormer ends the sessions of this node's earlier processes in which clients still wait. Their
 // connections are gone, and each would get its lock and keep it for a whole TTL.

@@ -19,6 +19,7 @@ const (
 	refusedDials      = 2
 	rankStagger       = 25 * time.Millisecond
 	voteAsking        = 20 * time.Millisecond // between two rounds of asking the voters
+	firstRedial       = 10 * time.Millisecond // after a dial that was not refused; it doubles
 	earlyPause        = time.Second
 	earlyPauseMost    = time.Minute
 	earlyForgivenness = time.Minute
@@ -38,6 +39,7 @@ type suspicion struct {
 	ended   map[peer.NodeID]time.Time // when a connection with the node ended last
 	lost    loss                      // the leader whose connection ended and whose dials were refused
 	wake    chan struct{}
+	behind  chan candidacy
 	lastAt  time.Time // of the last early election; only standEarly uses this and the next
 	pausing time.Duration
 	stood   uint64 // the term in which this node stood last
@@ -45,7 +47,9 @@ type suspicion struct {
 
 func newSuspicion(window time.Duration) *suspicion {
 	return &suspicion{
-		window: window, ended: make(map[peer.NodeID]time.Time), wake: make(chan struct{}, 1)}
+		window: window, ended: make(map[peer.NodeID]time.Time), wake: make(chan struct{}, 1),
+		behind: make(chan candidacy, 1),
+	}
 }
 
 // connectionEnded notes the end of a connection. It never blocks.
@@ -100,6 +104,8 @@ func (n *Node) standEarly(ctx context.Context) {
 		select {
 		case <-n.suspicion.wake:
 			n.suspect(ctx)
+		case rival := <-n.suspicion.behind:
+			n.standInstead(ctx, rival)
 		case <-ctx.Done():
 			return
 		}
@@ -109,7 +115,7 @@ func (n *Node) standEarly(ctx context.Context) {
 // suspect goes from a connection that ended to an election, or stops where the rule says so.
 func (n *Node) suspect(ctx context.Context) {
 	lost, target, ok := n.followed()
-	if !ok || !n.suspicion.justEnded(lost.leader) || !n.dialsRefused(ctx, target) {
+	if !ok || !n.suspicion.justEnded(lost.leader) || !n.portCloses(ctx, lost, target) {
 		return
 	}
 	n.suspicion.setLost(lost)
@@ -135,6 +141,49 @@ func (n *Node) suspect(ctx context.Context) {
 	}
 }
 
+// candidacy is an early election of a node that has a shorter log than this one.
+type candidacy struct {
+	term  uint64
+	node  peer.NodeID
+	asked time.Time // for this node's vote
+}
+
+// askedForVote is called by Raft before it decides about a vote. It never blocks.
+func (n *Node) askedForVote(request raft.RequestVoteRequest) {
+	if !request.LeadershipTransfer || request.LastLogIndex >= n.raft.LastIndex() {
+		return
+	}
+	select {
+	case n.suspicion.behind <- candidacy{request.Term, peer.NodeID(request.ID), time.Now()}:
+	default:
+	}
+}
+
+// standInstead follows a candidate that lacks the dead leader's last entries, and so has not won.
+// All would otherwise wait for an election timeout. Each candidate in such a row has a longer log
+// than the one before, so the row ends.
+func (n *Node) standInstead(ctx context.Context, rival candidacy) {
+	rank, ok := n.rank(rival.node)
+	if !ok {
+		return
+	}
+	pause(ctx, time.Duration(1+rank)*max(rankStagger, n.config.RaftTimeout/12)) // others may elect it
+	for n.raft.CurrentTerm() < rival.term && time.Since(rival.asked) < n.timeouts.early &&
+		ctx.Err() == nil {
+		pause(ctx, voteAsking) // Raft still writes the term to its disk
+	}
+	// Raft notes a contact when it hears a leader, and when it grants a vote.
+	if !n.stillLost(loss{term: rival.term}) || !n.raft.LastContact().Before(rival.asked) {
+		return
+	}
+	n.metrics.EarlyElections.Add(1)
+	n.log.Info("a candidate lacks entries; this node stands for election instead",
+		"candidate", string(rival.node), "term", rival.term)
+	if err := n.transport.StandNow(ctx); err != nil {
+		n.log.Warn("the early election could not be started", "error", err)
+	}
+}
+
 // followed is the leader that this node follows, in which term, and where it is.
 func (n *Node) followed() (loss, peer.Target, bool) {
 	address, id := n.raft.LeaderWithID()
@@ -145,6 +194,20 @@ func (n *Node) followed() (loss, peer.Target, bool) {
 // stillLost reports whether this node is still a follower in the term whose leader it lost.
 func (n *Node) stillLost(lost loss) bool {
 	return n.raft.State() == raft.Follower && n.raft.CurrentTerm() == lost.term
+}
+
+// portCloses reports whether the leader refuses dials, now or soon. The system closes the files of
+// a dead process one by one; with many clients its port is open long after its connections ended.
+func (n *Node) portCloses(ctx context.Context, lost loss, target peer.Target) bool {
+	begun := time.Now()
+	for wait := firstRedial; !n.dialsRefused(ctx, target); wait *= 2 {
+		pause(ctx, wait)
+		heard := n.raft.LastContact().Sub(begun) > n.timeouts.dialCheck // not what was still on its way
+		if heard || time.Since(begun) > n.timeouts.early || !n.stillLost(lost) || ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
 }
 
 func (n *Node) dialsRefused(ctx context.Context, target peer.Target) bool {

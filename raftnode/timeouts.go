@@ -54,6 +54,9 @@ type timeouts struct {
 	// orphaned is how long there must be no leader before members are dialled at addresses that no
 	// leader has confirmed: longer than an election.
 	orphaned time.Duration
+	// gone is how long a member may be silent before its clients lose their places in queues: far
+	// longer than an election or a pause of its process.
+	gone time.Duration
 	// stall is how long a write to the log may take before a leader lets another lead.
 	stall time.Duration
 	// disk is how long it may take before the process ends: far longer than another node needs to
@@ -72,6 +75,7 @@ func (c Config) timeouts() timeouts {
 		transfer:  transfer,
 		refusal:   max(flightDeadline, 3*transfer),
 		orphaned:  max(time.Second, 4*election),
+		gone:      max(5*time.Second, 16*election),
 		stall:     election,
 		disk:      max(store.FollowerWriteLimit, 8*election),
 	}

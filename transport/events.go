@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
@@ -40,7 +41,7 @@ const (
 // EventLog keeps the last events of a log, in order, for followers. All methods may be called from any goroutine.
 //
 // The machine adds while it runs an entry, so nothing may hold it up: events lie in chunks that
-// never change once they are written, and a reader holds the lock only to learn which chunks there
+// do not change while anybody reads, and a reader holds the lock only to learn which chunks there
 // are.
 type EventLog struct {
 	mu      sync.Mutex
@@ -51,6 +52,7 @@ type EventLog struct {
 	floor   command.Position
 	waited  bool          // somebody has taken changed to wait for it
 	changed chan struct{} // closed when events were added
+	readers atomic.Int64  // that are between look and the end of their page
 }
 
 // NewEventLog makes an empty log that has missed nothing.
@@ -74,8 +76,13 @@ func (l *EventLog) Add(index uint64, at command.Instant, events []fsm.Event) {
 func (l *EventLog) push(event *Event) {
 	last := len(l.chunks) - 1
 	if last < 0 || len(l.chunks[last]) == eventsPerChunk || l.texts[last] >= bytesPerChunk {
-		l.forget()
-		chunk := make([]Event, 0, eventsPerChunk)
+		chunk := l.forget()
+		if chunk == nil || l.readers.Load() > 0 {
+			chunk = make([]Event, 0, eventsPerChunk)
+		} else {
+			clear(chunk) // or its texts would stay in memory, uncounted
+			chunk = chunk[:0]
+		}
 		l.chunks = append(slices.Clip(l.chunks), chunk) // clipped, so it copies
 		l.texts = append(l.texts, 0)
 		last = len(l.chunks) - 1
@@ -86,14 +93,16 @@ func (l *EventLog) push(event *Event) {
 	l.events, l.bytes = l.events+1, l.bytes+size
 }
 
-// forget drops the oldest chunks that are not needed to keep as much as a log should.
-func (l *EventLog) forget() {
+// forget drops the oldest chunks that are not needed to keep as much as a log should. It
+// returns one of them, or nil.
+func (l *EventLog) forget() (oldest []Event) {
 	for len(l.chunks) > 0 && (l.events-len(l.chunks[0]) >= MaxEvents || l.bytes > MaxEventBytes) {
-		oldest := l.chunks[0]
+		oldest = l.chunks[0]
 		l.floor = oldest[len(oldest)-1].Position
 		l.events, l.bytes = l.events-len(oldest), l.bytes-l.texts[0]
 		l.chunks, l.texts = l.chunks[1:], l.texts[1:]
 	}
+	return oldest
 }
 
 // textBytes counts the texts of an event that have no small limit.
@@ -127,6 +136,7 @@ func (l *EventLog) Read(ctx context.Context, after command.Position, most int, w
 			return EventPage{}, err
 		}
 		page := known.page(after, most, wanted)
+		l.readers.Add(-1)
 		if len(page.Events) > 0 || !wait {
 			return page, nil
 		}
@@ -150,6 +160,7 @@ func (l *EventLog) look(after command.Position, wait bool) (knownEvents, <-chan 
 		return knownEvents{}, nil, &Error{Code: command.CodeTooOld, Text: text}
 	}
 	l.waited = l.waited || wait
+	l.readers.Add(1)
 	if len(l.chunks) == 0 {
 		return knownEvents{}, l.changed, nil
 	}
@@ -157,7 +168,8 @@ func (l *EventLog) look(after command.Position, wait bool) (knownEvents, <-chan 
 	return knownEvents{l.chunks[:last], l.chunks[last]}, l.changed, nil
 }
 
-// knownEvents are those that a log had when it was asked. They never change.
+// knownEvents are those that a log had when it was asked. They do not change while it counts
+// their reader.
 type knownEvents struct {
 	full [][]Event
 	last []Event

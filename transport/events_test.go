@@ -59,3 +59,39 @@ func TestEventLogBoundsItsTexts(t *testing.T) {
 		t.Errorf("more than %d bytes of texts are kept: %v", MaxEventBytes, err)
 	}
 }
+
+// The memory of forgotten events is used again, but not while a reader may still look at them.
+func TestEventsDoNotChangeUnderAReader(t *testing.T) {
+	l, index := NewEventLog(), uint64(0)
+	fill := func() {
+		for range MaxEvents + 2*eventsPerChunk {
+			index++
+			l.Add(index, 0, []fsm.Event{{Type: fsm.EventLost}})
+		}
+	}
+	fill()
+	after, overtaken := command.Position{Index: index - 100}, false
+	page, err := l.Read(t.Context(), after, 100, func(*fsm.Event) bool {
+		if !overtaken {
+			overtaken = true
+			fill()
+		}
+		return true
+	}, false)
+	if err != nil || len(page.Events) != 100 {
+		t.Fatalf("%d events: %v", len(page.Events), err)
+	}
+	for i, event := range page.Events {
+		if event.Position.Index != after.Index+uint64(i)+1 {
+			t.Fatalf("event %d is that of %s", i, event.Position)
+		}
+	}
+	oldest := &l.chunks[0][0]
+	for range 2 * eventsPerChunk {
+		index++
+		l.Add(index, 0, []fsm.Event{{Type: fsm.EventLost}})
+	}
+	if oldest.Position.Index < index-2*eventsPerChunk {
+		t.Error("without a reader, the oldest chunk is not used again")
+	}
+}

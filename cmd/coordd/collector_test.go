@@ -13,8 +13,19 @@ func TestCollectorLetsSmallHeapsGrowMoreThanLargeOnes(t *testing.T) {
 		live uint64
 		want int
 	}{{0, mostPercent}, {1 * mib, mostPercent}, {16 * mib, 400}, {128 * mib, 50}, {4 << 30, 33}} {
-		if got := collectorPercent(c.live); got != c.want {
+		if got := collectorPercent(c.live, 0); got != c.want {
 			t.Errorf("%d MiB in use: %d percent, want %d", c.live/mib, got, c.want)
+		}
+	}
+}
+
+func TestCollectorLeavesMoreRoomBesideLongCommands(t *testing.T) {
+	for _, c := range []struct {
+		live, long uint64
+		want       int
+	}{{128 << 20, 1, 50}, {128 << 20, bulkCommands, 300}, {4 << 30, bulkCommands, 33}} {
+		if got := collectorPercent(c.live, c.long); got != c.want {
+			t.Errorf("%+v: %d percent", c, got)
 		}
 	}
 }

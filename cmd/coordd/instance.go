@@ -83,6 +83,7 @@ func start(p plan) (*instance, error) {
 		p.close()
 		return nil, openFailure(p.node, err)
 	}
+	collectedNode.Store(i.node.Metrics())
 	if err := i.openDoors(p); err != nil {
 		p.close()
 		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
@@ -99,7 +100,7 @@ func (i *instance) openDoors(p plan) error {
 	i.redis, err = resp.NewServer(resp.Config{
 		Node: i.node, Admin: i.node, Users: p.access.now().users, TLS: p.access.redisTLS(),
 		Version: build.Version, SameOwner: p.sameOwner, MaxStateBytes: p.maxStateBytes,
-		Logger: p.logger,
+		Logger: p.logger, NoBulkBackoff: p.node.NoBulkBackoff,
 	})
 	if err != nil {
 		return err

@@ -128,7 +128,7 @@ func (f *serveFlags) declareEngine(set *options.Set) {
 	set.Uint64Var(&f.maxStateBytes, "max-state-bytes", 0, "bytes of state, as a snapshot has them, "+
 		"from which on this node refuses what adds to it; 0 means any number")
 	set.BoolVar(&f.noBulkBackoff, "no-bulk-backoff", false,
-		"never slow pipelines and long commands down for the sake of single commands")
+		"never slow pipelines, long commands, crowds or WATCH races down for single commands")
 	f.machineVersion = options.Number{AtMost: int(fsm.NewestVersion)}
 	set.Var(&f.machineVersion, "machine-version",
 		"newest machine version that this node agrees to; 0 means all that it knows")

@@ -160,6 +160,7 @@ func settings(
 	s.SuspicionMult, s.SuspicionMaxTimeoutMult = suspicionMult, suspicionMaxMult
 	s.GossipInterval, s.PushPullInterval, s.TCPTimeout = gossipInterval, pushPullInterval, tcpTimeout
 	s.DeadNodeReclaimTime = reclaimAfter
+	s.EnableCompression = false // it allocates 64 KiB for each packet, and saves next to nothing
 	s.Delegate, s.Events, s.Conflict = table, table, table
 	s.Logger = config.Logger.StandardLogger(&hclog.StandardLoggerOptions{InferLevels: true})
 	return s, named, nil

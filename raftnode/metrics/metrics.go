@@ -21,6 +21,7 @@ type Metrics struct {
 	SurplusDroppedMs counter // ms of leader time that were dropped because nothing had committed
 	Busy             counter // requests refused because too much was under way
 	BulkSlowed       counter // entries of bulk work that had to wait
+	LongCommands     counter // commands that kept this node's machine long
 	UnknownOutcomes  counter // requests whose fate could not be told
 	Stalls           counter // writes for which this leader let another lead
 	EarlyElections   counter // elections this node stood for because its leader's process had visibly died
@@ -114,6 +115,8 @@ var rows = []row{
 	newRow("coordd_bulk_slowed_total",
 		"Entries of pipelines or long commands that were slowed for the sake of lone commands.",
 		func(m *Metrics) *counter { return &m.BulkSlowed }),
+	newRow("coordd_long_commands_total", "Commands that kept this node's machine long.",
+		func(m *Metrics) *counter { return &m.LongCommands }),
 	newRow("coordd_busy_total", "Requests refused because too much was under way.", func(m *Metrics) *counter { return &m.Busy }),
 	newRow("coordd_unknown_outcomes_total", "Requests whose fate could not be told to their client.", func(m *Metrics) *counter { return &m.UnknownOutcomes }),
 	newRow("coordd_leader_stalls_total",

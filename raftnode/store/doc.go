@@ -6,7 +6,8 @@
 // the other and a crash between the two would let it vote again, unchecked. The watchdog tells
 // when storing entries stalls, so that a leader can let another lead, and calls OnFatal when that
 // takes far too long or fails, or when an entry is read whose checksum does not fit. Bolt files
-// are looked at, page by page, before they are opened.
+// are looked at, page by page, before they are opened. A leader may write entries in the
+// background: see Stores.WriteInBackground.
 //
 // OpenReadOnly looks at a stopped or copied directory without changing it. Memory keeps in memory what a disk would keep, for tests of
 // whole clusters, and forgets at a crash what was not yet synced.

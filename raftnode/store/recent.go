@@ -26,10 +26,7 @@ type recentLog struct {
 }
 
 // IsMonotonic implements raft.MonotonicLogStore as the store below does.
-func (r *recentLog) IsMonotonic() bool {
-	store, ok := r.LogStore.(raft.MonotonicLogStore)
-	return ok && store.IsMonotonic()
-}
+func (r *recentLog) IsMonotonic() bool { return isMonotonic(r.LogStore) }
 
 // GetLog implements raft.LogStore.
 func (r *recentLog) GetLog(index uint64, log *raft.Log) error {

@@ -65,11 +65,12 @@ type Stores struct {
 	Stable    raft.StableStore
 	Snapshots raft.SnapshotStore
 
-	parts    []part
-	noted    *notedSnapshots
-	weighed  *weighedLog
-	watchdog *watchdog
-	closers  []io.Closer
+	parts      []part
+	noted      *notedSnapshots
+	weighed    *weighedLog
+	background *backgroundLog
+	watchdog   *watchdog
+	closers    []io.Closer
 }
 
 // Open opens or creates the stores in a directory.
@@ -147,15 +148,17 @@ func assemble(
 		return nil, errors.Join(err, closeAll(closers))
 	}
 	weighed := &weighedLog{LogStore: gapless}
+	background := &backgroundLog{LogStore: weighed}
 	return &Stores{
-		Log:       &recentLog{LogStore: weighed},
-		Stable:    &voteKeeper{StableStore: stable},
-		Snapshots: noted,
-		parts:     parts,
-		noted:     noted,
-		weighed:   weighed,
-		watchdog:  watchdog,
-		closers:   closers,
+		Log:        &recentLog{LogStore: background},
+		Stable:     &voteKeeper{StableStore: settledStable{stable, background}},
+		background: background,
+		Snapshots:  noted,
+		parts:      parts,
+		noted:      noted,
+		weighed:    weighed,
+		watchdog:   watchdog,
+		closers:    closers,
 	}, nil
 }
 
@@ -281,6 +284,14 @@ func openSnapshots(options Options) (raft.SnapshotStore, error) {
 // SetLeads says how to learn whether this node leads. A node that does not may wait for its disk for FollowerWriteLimit. It may be called at any time.
 func (s *Stores) SetLeads(leads func() bool) { s.watchdog.setLeads(leads) }
 
+// WriteInBackground lets Log.StoreLogs return before the disk has the entries, whenever allowed
+// says so. That is safe on a leader that is no majority alone, if Raft's transport calls AwaitEntry
+// before it lets any answer pass that acknowledges entries. It may be called at any time.
+func (s *Stores) WriteInBackground(allowed func() bool) { s.background.allowed.Store(&allowed) }
+
+// AwaitEntry returns when the disk has the log up to an index, or with the error of the write.
+func (s *Stores) AwaitEntry(index uint64) error { return s.background.await(index) }
+
 // SetWriteLimit sets how long one StoreLogs of a leader may take before OnFatal is called. It may
 // be called at any time and holds for the writes that begin after it. DefaultWriteLimit holds
 // until then.
@@ -336,7 +347,10 @@ func termIn(stable raft.StableStore) (uint64, error) {
 }
 
 // Close closes the stores. Raft must have been shut down.
-func (s *Stores) Close() error { return closeAll(s.closers) }
+func (s *Stores) Close() error {
+	_ = s.background.settle() // the watchdog has told of a failure
+	return closeAll(s.closers)
+}
 
 func closeAll(closers []io.Closer) error {
 	var failures []error

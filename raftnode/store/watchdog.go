@@ -52,7 +52,7 @@ func (w *watchdog) fatal(err error) {
 // setLeads says how to learn whether this node leads. Until then it counts as a leader.
 func (w *watchdog) setLeads(leads func() bool) { w.leads.Store(&leads) }
 
-// follows reports whether this node is known not to lead. That cannot change while a write hangs: Raft's main loop is what waits for it.
+// follows reports whether this node is known not to lead.
 func (w *watchdog) follows() bool {
 	leads := w.leads.Load()
 	return leads != nil && !(*leads)()

@@ -31,10 +31,7 @@ type mark struct {
 }
 
 // IsMonotonic implements raft.MonotonicLogStore as the store below does.
-func (w *weighedLog) IsMonotonic() bool {
-	store, ok := w.LogStore.(raft.MonotonicLogStore)
-	return ok && store.IsMonotonic()
-}
+func (w *weighedLog) IsMonotonic() bool { return isMonotonic(w.LogStore) }
 
 // StoreLog implements raft.LogStore.
 func (w *weighedLog) StoreLog(log *raft.Log) error { return w.StoreLogs([]*raft.Log{log}) }

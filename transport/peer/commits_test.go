@@ -1,6 +1,7 @@
 package peer_test
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -56,4 +57,29 @@ func TestAFollowerIsToldOfACommitOnceItHasTheEntry(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAnEntryIsNotAcknowledgedWhileEitherDiskLacksIt(t *testing.T) {
+	upToFive := func(index uint64) error {
+		if index > 5 {
+			return errors.New("the disk is full")
+		}
+		return nil
+	}
+	agree := func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil) }
+	for side, disks := range [][2]func(uint64) error{{upToFive, nil}, {nil, upToFive}} {
+		synctest.Test(t, func(t *testing.T) {
+			from, _, a, b := pairWithDisks(t, agree, disks[0], disks[1])
+			for index := uint64(5); index <= 6; index++ {
+				err := from.AppendEntries(raft.ServerID(b.identity.NodeID),
+					raft.ServerAddress(b.identity.Address), &raft.AppendEntriesRequest{
+						RPCHeader: header(from, a), Term: 5, PrevLogEntry: index - 1,
+						Entries: []*raft.Log{{Index: index, Term: 5}},
+					}, &raft.AppendEntriesResponse{})
+				if (err == nil) != (index == 5) {
+					t.Errorf("side %d, entry %d: the error is %v", side, index, err)
+				}
+			}
+		})
+	}
 }

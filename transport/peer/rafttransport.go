@@ -39,6 +39,9 @@ type RaftConfig struct {
 	// Silent, while it answers true, keeps this node from being heard as a leader: one whose disk
 	// hangs would go on sending heartbeats, and cannot step down. nil means never.
 	Silent func() bool
+	// Stored returns when this node's disk has its log up to an index, or with the reason why it never
+	// will. Acknowledgements of entries wait for it, in both directions. nil: the disk has them all.
+	Stored func(index uint64) error
 	// Recalled is closed when Raft may speak to other nodes. Until then their requests wait, and it
 	// can ask for no votes. nil means at once.
 	Recalled <-chan struct{}
@@ -80,6 +83,9 @@ func NewRaftTransport(port *Port, config RaftConfig) *RaftTransport {
 	}
 	if config.Answered == nil {
 		config.Answered = func(NodeID, uint64, uint64) {}
+	}
+	if config.Stored == nil {
+		config.Stored = func(uint64) error { return nil }
 	}
 	if config.Recalled == nil {
 		atOnce := make(chan struct{})
@@ -195,6 +201,10 @@ func (t *RaftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddres
 	err := t.NetworkTransport.AppendEntries(id, meant(id, target), request, response)
 	if err == nil && response.Success {
 		has := request.PrevLogEntry + uint64(len(request.Entries))
+		// Raft counts the leader too, whose own write may be under way.
+		if err := t.config.Stored(has); err != nil {
+			return fmt.Errorf("this leader could not store what it has sent: %w", err)
+		}
 		t.config.Answered(NodeID(id), request.Term, min(has, request.LeaderCommitIndex))
 		t.appended(id, target, request)
 	}

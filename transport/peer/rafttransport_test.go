@@ -203,10 +203,21 @@ func TestRaftRunsOverThePortAndPreVoteStaysOn(t *testing.T) {
 // pairOfTransports connects two transports without Raft; the second one's requests are answered by answer.
 func pairOfTransports(t *testing.T, answer func(raft.RPC)) (from, to *peer.RaftTransport, a, b *testNode) {
 	t.Helper()
+	return pairWithDisks(t, answer, nil, nil)
+}
+
+// pairWithDisks is pairOfTransports with RaftConfig.Stored of both.
+func pairWithDisks(
+	t *testing.T, answer func(raft.RPC), ofSender, ofReceiver func(uint64) error,
+) (from, to *peer.RaftTransport, a, b *testNode) {
+	t.Helper()
 	network := memnet.New()
 	a, b = startNode(t, network, "a"), startNode(t, network, "b")
 	config := peer.RaftConfig{CurrentTerm: func() uint64 { return 5 }, Committed: func() uint64 { return 100 }}
-	from, to = peer.NewRaftTransport(a.port, config), peer.NewRaftTransport(b.port, config)
+	config.Stored = ofSender
+	from = peer.NewRaftTransport(a.port, config)
+	config.Stored = ofReceiver
+	to = peer.NewRaftTransport(b.port, config)
 	done := make(chan struct{})
 	go func() {
 		for {

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -93,7 +94,7 @@ func (t *RaftTransport) pass(rpc raft.RPC) bool {
 	for {
 		select {
 		case response := <-answered:
-			rpc.Respond(response.Response, response.Error)
+			rpc.Respond(response.Response, cmp.Or(response.Error, t.lacks(rpc, response)))
 			return true
 		case later := <-t.NetworkTransport.Consumer():
 			t.receive(later)
@@ -101,6 +102,16 @@ func (t *RaftTransport) pass(rpc raft.RPC) bool {
 			return false
 		}
 	}
+}
+
+// lacks is an error when Raft acknowledges entries that this node, as leader, has failed to store.
+func (t *RaftTransport) lacks(rpc raft.RPC, response raft.RPCResponse) error {
+	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
+	reply, _ := response.Response.(*raft.AppendEntriesResponse)
+	if ok && reply != nil && reply.Success {
+		return t.config.Stored(request.PrevLogEntry + uint64(len(request.Entries)))
+	}
+	return nil
 }
 
 // hasAlready is the answer to a snapshot of which this node has everything: one that comes twice, or one that is left over from an attempt that its leader gave up, still readable from

@@ -1,8 +1,6 @@
 package resp
 
 import (
-	"time"
-
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/native"
@@ -87,8 +85,12 @@ func (c *connection) carryOut() {
 		c.largeBatch = true
 		defer c.leaveBatches()
 	}
+	if len(ops) > 0 {
+		c.arrive()
+	}
+	single := c.batch.isSingleWrite()
 	c.batch = batch{}
-	answers := answering{c: c, slots: slots, since: time.Now()}
+	answers := c.answering(slots)
 	var failure error
 	switch {
 	case len(ops) == 1 && hope != nil: // several must keep their order, so they are carried out as they came
@@ -96,7 +98,11 @@ func (c *connection) carryOut() {
 	case len(ops) > 0:
 		failure = c.stream(ops, answers.deliver)
 	}
+	c.depart()
 	answers.finish(failure)
+	if single && failure == nil {
+		c.server.gate.Observe(answers.took)
+	}
 	if c.tracker != nil {
 		c.server.tracking.settle(c.tracker)
 	}

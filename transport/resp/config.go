@@ -29,6 +29,10 @@ type Config struct {
 	// such a name succeeds again while the name still has its value, if that has at least 16 bytes.
 	SameOwner []string
 
+	// NoBulkBackoff lets crowds of connections and long runs of answers go at full speed, also while
+	// single commands are slow.
+	NoBulkBackoff bool
+
 	MaxClients int // connections; default 10,000
 	// MaxStateBytes is how many bytes the state may have, as a snapshot counts them, before commands
 	// that add to it are refused; 0 for any number.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/resp/admission"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -57,6 +58,10 @@ type connection struct {
 	channels subscriptions
 	tracker  *tracker // nil without CLIENT TRACKING ON; others look with tracking.mu held
 	probing  probing
+
+	atWork  bool             // it has passed the gate, and not rested since
+	delayed bool             // it had to wait there with the requests at hand
+	place   *admission.Place // at the gate; nil without one
 
 	backup *io.PipeReader // the backup that is under way
 
@@ -254,7 +259,7 @@ func (c *connection) takeRequests() (broken bool) {
 
 // fill waits for more bytes, within the time that an idle connection or a half-sent request has.
 func (c *connection) fill() error {
-	c.quota.waited = false
+	c.quota.waited, c.delayed = false, false
 	if err := c.makeRoom(); err != nil {
 		return err
 	}
@@ -283,6 +288,7 @@ func (c *connection) fill() error {
 		return nil // likewise
 	}
 	err := c.requests.Fill()
+	c.atWork = c.atWork && time.Since(now) < restTime
 	if c.overlap.allowed && errors.Is(err, os.ErrDeadlineExceeded) &&
 		(deadline.IsZero() || time.Now().Before(deadline)) {
 		return nil // it was woken

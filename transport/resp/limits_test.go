@@ -107,6 +107,8 @@ func TestMetricsTellTheMemoryInUse(t *testing.T) {
 	client := d.dial()
 	client.do("HELLO 3")
 	client.do("EVENTS.SUBSCRIBE $")
+	// An event from before the feed began is told from the node's log, and takes no memory here.
+	eventually(t, "the feed has begun", func() bool { return d.server.Stats().Subscribers == 1 })
 	acquireMany(d.dial(), "job", 1)
 	nextEvent(client)
 	families, err := registry.Gather()

@@ -28,19 +28,28 @@ func newLongAnswers() *longAnswers {
 
 // take waits for a place. It is false when the client or the server gives up first.
 func (l *longAnswers) take(c *connection) bool {
+	taken := make(chan struct{})
+	go l.watch(taken) // a waiter that looked by itself would lose its place in the queue each time
+	defer close(taken)
+	if !l.places.take(c.ctx) {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.holders[c] = struct{}{}
+	return true
+}
+
+// watch ends connections that do not read, until a wait is over.
+func (l *longAnswers) watch(over <-chan struct{}) {
 	look := time.NewTicker(unreadLook)
 	defer look.Stop()
 	for {
 		select {
-		case l.places <- struct{}{}:
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.holders[c] = struct{}{}
-			return true
 		case <-look.C:
 			l.endUnread()
-		case <-c.ctx.Done():
-			return false
+		case <-over:
+			return
 		}
 	}
 }

@@ -56,3 +56,25 @@ func TestClientsThatDoNotReadKeepOthersFromKeysForAMomentOnly(t *testing.T) {
 		reader.conn.Close()
 	})
 }
+
+func TestClientsGetALongAnswerInTheOrderInWhichTheyAsked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answers, holder := newLongAnswers(), &connection{ctx: t.Context(), sink: &deadlineWriter{}}
+		for range maxLongAnswers {
+			answers.take(holder)
+		}
+		served := make(chan int, 2)
+		for client := range 2 {
+			go func() {
+				if answers.take(&connection{ctx: t.Context(), sink: &deadlineWriter{}}) {
+					served <- client
+				}
+			}()
+			time.Sleep(unreadLook * 2 / 3)
+		}
+		answers.leave(holder)
+		if first := <-served; first != 0 {
+			t.Errorf("client %d was served first", first)
+		}
+	})
+}

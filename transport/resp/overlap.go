@@ -2,7 +2,6 @@ package resp
 
 import (
 	"slices"
-	"time"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
@@ -84,7 +83,7 @@ func (c *connection) launch() {
 		b.slots[i].request = requests[from:]
 	}
 	f := &flight{
-		answers: answering{c: c, slots: b.slots, since: time.Now()},
+		answers: c.answering(b.slots),
 		bytes:   b.bytes, done: make(chan struct{}), failure: errNotBack,
 	}
 	c.overlap.flights = append(c.overlap.flights, f)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/resp/admission"
 )
 
 // Server serves the Redis door on any number of listeners.
@@ -45,6 +47,7 @@ type Server struct {
 	largeRequests, largeBatches places
 	longAnswers                 *longAnswers
 	turns                       places
+	gate                        *admission.Gate // nil with Config.NoBulkBackoff
 
 	userStore    atomic.Pointer[UserStore]
 	lastClientID atomic.Int64
@@ -68,6 +71,8 @@ type Stats struct {
 	ConnectionsReceived int64
 	ConnectionsRejected int64 // because MaxClients was reached
 	ConnectionsUnread   int64 // closed because their clients did not read what they were sent
+	ConnectionsDelayed  int64 // times that one had to wait as one of a crowd
+	PipelinePauses      int64 // between answers, while single commands were slow
 	Commands            int64 // requests, refused ones included
 	WrongPasswords      int64 // at every door that shares the users
 	RefusedFull         int64 // likewise: commands refused because of MaxStateBytes
@@ -115,6 +120,9 @@ func NewServer(config Config) (*Server, error) {
 	s.before.Store(&Stats{})
 	s.largeRequests, s.longAnswers = newPlaces(largeRequests), newLongAnswers()
 	s.turns = newTurns()
+	if !config.NoBulkBackoff {
+		s.gate = admission.NewGate(runtime.GOMAXPROCS(0))
+	}
 	s.largeBatches = newPlaces(maxLargeBatches)
 	return s, nil
 }
@@ -262,6 +270,8 @@ func (s *Server) Stats() Stats {
 		ConnectionsReceived: s.counters.received.Load(),
 		ConnectionsRejected: s.counters.rejected.Load(),
 		ConnectionsUnread:   s.counters.unread.Load(),
+		ConnectionsDelayed:  s.gate.Waited(),
+		PipelinePauses:      s.gate.Paced(),
 		Commands:            s.counters.commands.Load(),
 		WrongPasswords:      s.native.WrongPasswords(),
 		RefusedFull:         s.native.FullRefusals(),

@@ -32,8 +32,8 @@ instant := p.machine.Now()`)),
 	red("S14", "at-once", "A leader whose process has visibly died is not waited for.",
 		"raftnode", "TestS14_ACrashedLeaderIsReplacedAtOnce",
 		in("raftnode", "Node.suspect",
-			`if !ok || !n.suspicion.justEnded(lost.leader) || !n.dialsRefused(ctx, target) {`,
-			`if !ok || !n.suspicion.justEnded(lost.leader) || !n.dialsRefused(ctx, target) ||
+			`if !ok || !n.suspicion.justEnded(lost.leader) || !n.portCloses(ctx, lost, target) {`,
+			`if !ok || !n.suspicion.justEnded(lost.leader) || !n.portCloses(ctx, lost, target) ||
 	rankStagger > 0 {`)),
 	red("S14", "majority", "A follower stands early only when a majority lost the leader in the same way, and nobody hears it.",
 		"raftnode", "TestS14_TwoNodesThatCannotReachEachOtherDoNotDeposeEachOther",

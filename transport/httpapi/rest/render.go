@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"strconv"
+	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
 )
@@ -27,16 +28,15 @@ func appendProperty(to []byte, value command.Reply, p *property) []byte {
 	if p == nil {
 		return appendPlain(to, value, nil)
 	}
-	n := numberOf(value)
 	switch p.is {
 	case aToken:
-		return appendText(to, strconv.FormatInt(n, 10))
+		return append(strconv.AppendInt(append(to, '"'), numberOf(value), 10), '"')
 	case aFlag:
-		return strconv.AppendBool(to, n != 0)
+		return strconv.AppendBool(to, numberOf(value) != 0)
 	case aCursor:
 		return appendText(to, base64.RawURLEncoding.EncodeToString(value.Text))
 	case aWord:
-		if n >= 0 && n < int64(len(p.words)) {
+		if n := numberOf(value); n >= 0 && n < int64(len(p.words)) {
 			return appendText(to, p.words[n])
 		}
 	case rowsOrNull:
@@ -101,9 +101,23 @@ func appendPlain(to []byte, value command.Reply, s *shape) []byte {
 
 // appendText writes a JSON string. Bytes that are not UTF-8 become U+FFFD, since JSON cannot hold them.
 func appendText(to []byte, s string) []byte {
-	quoted, err := json.Marshal(s)
-	if err != nil { // strings never fail
+	if needsNoEscape(s) {
+		return append(append(append(to, '"'), s...), '"')
+	}
+	quoted, err := json.Marshal(strings.Clone(s)) // or every caller's text would go to the heap
+	if err != nil {                               // strings never fail
 		return append(to, `""`...)
 	}
 	return append(to, quoted...)
+}
+
+// needsNoEscape reports whether package json would write a text as it is. Nearly all are such.
+func needsNoEscape(s string) bool {
+	for i := range len(s) {
+		switch c := s[i]; {
+		case c < ' ', c > '~', c == '"', c == '\\', c == '<', c == '>', c == '&':
+			return false
+		}
+	}
+	return true
 }

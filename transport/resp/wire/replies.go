@@ -39,7 +39,14 @@ type Replies struct {
 	// What the reply under way may still use.
 	bytesLeft    int
 	elementsLeft int
+	room         []byte // for its short strings, so that the fields of a map are one allocation
 }
+
+// A string of up to shortBytes shares sharedBytes of memory with others of its reply.
+const (
+	shortBytes  = 64
+	sharedBytes = 256
+)
 
 // NewReplies reads from source.
 func NewReplies(source io.Reader, limits ReplyLimits) *Replies {
@@ -57,6 +64,7 @@ func (r *Replies) Read() (Value, error) {
 	}
 	r.bytesLeft = r.limits.TotalBytes
 	r.elementsLeft = r.limits.Elements
+	r.room = nil
 	value, err := r.value(0)
 	if errors.Is(err, io.EOF) {
 		err = io.ErrUnexpectedEOF
@@ -193,7 +201,7 @@ func (r *Replies) blob(text []byte, t Type) (Value, error) {
 		return Value{Type: Nil}, nil
 	}
 	r.bytesLeft -= n
-	content := make([]byte, 0, min(n+2, 64<<10))
+	content := r.roomFor(min(n+2, 64<<10))
 	for len(content) < n+2 {
 		from := len(content)
 		content = append(content, make([]byte, min(n+2-from, 64<<10))...)
@@ -205,6 +213,19 @@ func (r *Replies) blob(text []byte, t Type) (Value, error) {
 		return Value{}, protocolErrorf("expected CRLF after a bulk of %d bytes", n)
 	}
 	return Value{Type: t, Text: content[:n:n]}, nil
+}
+
+// roomFor is an empty slice with room for so many bytes.
+func (r *Replies) roomFor(size int) []byte {
+	if size > shortBytes || r.elementsLeft == r.limits.Elements {
+		return make([]byte, 0, size)
+	}
+	if len(r.room) < size {
+		r.room = make([]byte, sharedBytes)
+	}
+	room := r.room[:0:size]
+	r.room = r.room[size:]
+	return room
 }
 
 func (r *Replies) verbatim(text []byte) (Value, error) {
