@@ -15,7 +15,8 @@
 //	p99, usual, ratio   how long the clients beside waited for an answer, and right before the load
 //	gap                 how long one of them was without a success
 //	control             p99 of a small server that syncs a file, under the load: what this machine
-//	                    and its disk delay every program. It excuses nothing; it says where to look
+//	                    and its disk delay every program. With --judge-p99=false, a leader that steps
+//	                    down while the control stands still has a cause. It excuses nothing else
 //	refused, missing    answers of the load that were errors, or never came
 //	wrong               answers that cannot be right: a count that is off, two owners of a lock
 //	leaders             changes of the leader without a cause
@@ -24,6 +25,11 @@
 //
 // With --kill-leader the leader gets SIGKILL in the middle of the load and is started again. The
 // gap around that is judged by itself, against the failover time that docs/performance.md names.
+//
+// With --apart the clients beside use a second cluster, which has no load. What still delays them
+// is the machine's processors and disk, and no queue of a node.
+//
+// With --keep, the folder of each load has waits.tsv: every wait of the clients beside.
 //
 // # To add a load
 //

@@ -17,6 +17,7 @@ type generator struct {
 	process *process.Process
 	orders  *os.File
 	ready   chan struct{}
+	heard   chan struct{}
 	report  chan *traffic.Report
 }
 
@@ -36,6 +37,7 @@ func startGenerator(group *process.Group, plan traffic.Plan) (*generator, error)
 	}
 	defer input.Close()
 	g := &generator{orders: orders, ready: make(chan struct{}), report: make(chan *traffic.Report, 1)}
+	g.heard = make(chan struct{}, 1)
 	g.process, err = group.Start(process.Spec{Name: "load", Path: program,
 		Args: []string{generatorHelper, string(argument)}, Stdin: input, Stdout: process.Lines(g.take)})
 	if err != nil {
@@ -53,6 +55,9 @@ func (g *generator) take(line []byte) {
 	if message.Ready {
 		close(g.ready)
 	}
+	if message.Heard {
+		g.heard <- struct{}{}
+	}
 	if message.Report != nil {
 		g.report <- message.Report
 	}
@@ -60,6 +65,17 @@ func (g *generator) take(line []byte) {
 
 // tell gives the process an order. One that has gone is noticed when its report stays away.
 func (g *generator) tell(order string) { _, _ = fmt.Fprintln(g.orders, order) }
+
+// announceKill returns when the load knows that a node is killed. A busy load would else see
+// connections end before it has read why.
+func (g *generator) announceKill(ctx context.Context, node int) {
+	g.tell(fmt.Sprint(traffic.Killed, " ", node))
+	select {
+	case <-g.heard:
+	case <-g.process.Exited():
+	case <-ctx.Done():
+	}
+}
 
 // prepared waits until the load is ready to begin.
 func (g *generator) prepared(ctx context.Context) error {

@@ -25,6 +25,7 @@ type options struct {
 	duration   time.Duration
 	killLeader bool
 	keep       bool
+	apart      bool
 	judgeP99   bool
 	binary     string
 	nodes      int
@@ -83,7 +84,10 @@ func parse(arguments []string, out io.Writer) (options, error) {
 		"kill the leader in the middle of each load, and start it again")
 	flags.IntVar(&o.nodes, "nodes", 3,
 		"how many nodes the cluster has, 1 to 5; they share this machine")
-	flags.BoolVar(&o.keep, "keep", false, "keep the data and the logs of the nodes")
+	flags.BoolVar(&o.apart, "apart", false,
+		"give the clients beside a cluster of their own, to see what sharing the machine costs them")
+	flags.BoolVar(&o.keep, "keep", false,
+		"keep the data and the logs of the nodes, and every wait of the clients beside")
 	flags.BoolVar(&o.judgeP99, "judge-p99", true,
 		"judge the waits of the clients beside a load; =false where others use the machine too: "+
 			"then only a stall of seconds counts")

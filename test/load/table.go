@@ -68,6 +68,9 @@ func (t *table) explain(o outcome) {
 	for _, text := range o.Unjudged {
 		note("not judged: %s", text)
 	}
+	if o.Stalled > 0 {
+		note("the leader changed %d times when this machine's disk stood still", o.Stalled)
+	}
 	if o.Failover > 0 {
 		note("the killed leader held a client up for %s", ms(o.Failover))
 	}
@@ -78,6 +81,9 @@ func (t *table) explain(o outcome) {
 	}
 	if len(o.Broken) > 0 && o.ControlSlower > judge.SlowerAtMost {
 		note("this machine was busy: the control's p99 was %.1f times its usual one", o.ControlSlower)
+	}
+	if o.ControlGap >= judge.DiskStall {
+		note("this machine stood still: the control waited %s for one write", ms(o.ControlGap))
 	}
 	if len(o.warnings) > 0 {
 		note("logged: %s", judge.Reasons(o.warnings))

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -47,6 +46,7 @@ type outcome struct {
 type trial struct {
 	options
 	load    loads.Load
+	serving []traffic.Node // the clients beside
 	group   *process.Group
 	nodes   *nodes
 	clients []*beside.Client
@@ -72,9 +72,22 @@ func try(ctx context.Context, o options, l loads.Load) (result outcome, err erro
 		return outcome{}, err
 	}
 	t := &trial{options: o, load: l, group: group, nodes: watchNodes(cluster)}
+	if o.apart {
+		own := filepath.Join(folder, "apart")
+		if err := os.Mkdir(own, 0o755); err != nil {
+			return outcome{}, err
+		}
+		others := process.NewGroup(own)
+		defer others.Close(time.Second)
+		plan := localcluster.Plan{Binary: o.binary, Folder: own, Nodes: o.nodes}
+		if cluster, err = localcluster.Found(ctx, others, plan); err != nil {
+			return outcome{}, err
+		}
+	}
+	t.serving = watchNodes(cluster).plan()
 	switch {
 	case !o.judgeP99:
-		t.m.GapAtMost = judge.LongestStall
+		t.m.GapAtMost, t.m.Shared = judge.LongestStall, true
 	case l.Worst():
 		t.m.SlowerAtMost = judge.WorstSlowerAtMost
 	default:
@@ -113,13 +126,16 @@ func (t *trial) run(ctx context.Context) (outcome, error) {
 	if err := g.prepared(preparing); err != nil {
 		return outcome{}, err
 	}
-	if err := t.startBeside(watching, &watchers, plan.Nodes); err != nil {
+	if err := t.startBeside(watching, &watchers, t.serving); err != nil {
 		return outcome{}, err
 	}
 	if err := t.measure(ctx, g); err != nil {
 		return outcome{}, err
 	}
-	return t.outcome(), nil
+	if t.keep {
+		err = t.writeSamples()
+	}
+	return t.outcome(), err
 }
 
 // startBeside starts the clients beside the load, and the control.
@@ -205,7 +221,7 @@ func (t *trial) replaceLeader(ctx context.Context, g *generator, leader int) err
 	if now, _, err := t.nodes.leader(ctx); err == nil {
 		leader = now
 	}
-	g.tell(fmt.Sprint(traffic.Killed, " ", leader))
+	g.announceKill(ctx, leader)
 	t.m.KilledNode, t.m.KilledAt = leader, time.Now()
 	t.nodes.kill(leader)
 	if err := pause(ctx, awayFor); err != nil {

@@ -12,6 +12,9 @@ const (
 	LongestGap = 500 * time.Millisecond
 	// LongestStall is the same where others use the machine too, whose disk may then stand still.
 	LongestStall = 3 * time.Second
+	// DiskStall is how long the control waits, at least, when a leader's write hangs for an election
+	// timeout of 300 ms: the control may begin its write later, and end it first.
+	DiskStall = 200 * time.Millisecond
 	// Failover is how long a killed leader may hold a client up: docs/performance.md has the longest
 	// pause after a kill, 878 ms, and this is that, rounded up.
 	Failover = time.Second

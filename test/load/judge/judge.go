@@ -25,6 +25,9 @@ type Measured struct {
 	SlowerAtMost float64
 	// GapAtMost is how long they may be without a success; 0 means LongestGap.
 	GapAtMost time.Duration
+	// Shared says that others use the machine too. Then a disk that stands still is no fault of the
+	// load, and a cause for a leader to step down.
+	Shared bool
 	// Usual has what the clients beside saw right before the load, and During what they saw from its
 	// beginning to a moment after its end; a slice for each client.
 	Usual, During [][]beside.Sample
@@ -58,10 +61,12 @@ type Verdict struct {
 	Failover      time.Duration // the longest gap around a kill
 	ControlP99    time.Duration
 	ControlSlower float64
+	ControlGap    time.Duration // the control's longest wait
 	Refused       int
 	Missing       int
 	Wrong         int
 	Changes       int // of the leader, without a cause
+	Stalled       int // changes of the leader that the disk of a shared machine has caused
 	Troubles      map[string]int
 	// Broken names each bar that was not kept. Unjudged says what could not be found out; a load with
 	// such a line has not passed either.
@@ -99,14 +104,26 @@ func (v *Verdict) judgeNodes(m Measured) {
 			pardoned = true // the one that the kill has caused
 			continue
 		}
+		if m.Shared && stoodStill(m.Control, term.At) {
+			v.Stalled++
+			continue
+		}
 		v.Changes++
 	}
 	if v.Changes > 0 {
 		v.broken("the leader changed %d times without a cause", v.Changes)
 	}
-	if m.TermsUnexplained > 0 && m.KilledAt.IsZero() {
+	if m.TermsUnexplained > 0 && m.KilledAt.IsZero() && v.Stalled == 0 {
 		v.broken("%d elections without a cause found no leader", m.TermsUnexplained)
 	}
+}
+
+// stoodStill reports whether the control waited for its disk as long as makes a leader step down,
+// within a failover before a moment.
+func stoodStill(control []beside.Sample, at time.Time) bool {
+	return slices.ContainsFunc(control, func(s beside.Sample) bool {
+		return s.Took >= DiskStall && s.At.Before(at) && at.Before(s.At.Add(s.Took+Failover))
+	})
 }
 
 func (v *Verdict) judgeMemory(m Measured) {
@@ -176,6 +193,9 @@ func (v *Verdict) judgeWaits(m Measured) {
 			round(v.UsualP99))
 	}
 	v.ControlP99 = P99(took([][]beside.Sample{m.Control}, time.Time{}))
+	for _, s := range m.Control {
+		v.ControlGap = max(v.ControlGap, s.Took)
+	}
 	if usual := P99(took([][]beside.Sample{m.ControlUsual}, time.Time{})); usual > 0 {
 		v.ControlSlower = float64(v.ControlP99) / float64(usual)
 	}

@@ -198,3 +198,28 @@ func TestAGapWhereOthersUseTheMachine(t *testing.T) {
 		}
 	}
 }
+
+// A leader steps down when its disk hangs. That is excused only where others use the disk too, and
+// only when the control stood still at that time.
+func TestALeaderWhoseDiskStoodStill(t *testing.T) {
+	changed := start.Add(3 * time.Second)
+	for name, c := range map[string]struct {
+		shared       bool
+		before, took time.Duration
+		excused      bool
+	}{
+		"on a shared machine":     {true, 400 * time.Millisecond, 286 * time.Millisecond, true},
+		"on a machine of its own": {false, 400 * time.Millisecond, 286 * time.Millisecond, false},
+		"a short stall":           {true, 400 * time.Millisecond, judge.DiskStall - 1, false},
+		"a stall long before":     {true, 2 * time.Second, 286 * time.Millisecond, false},
+		"a stall afterwards":      {true, -time.Millisecond, 286 * time.Millisecond, false},
+	} {
+		m := good()
+		m.Shared, m.TermsUnexplained = c.shared, 1
+		m.Leaders = []judge.Term{{Node: "n2", Number: 4, At: changed}}
+		m.Control = []beside.Sample{{At: changed.Add(-c.before), Took: c.took}}
+		if v := judge.Judge(m); len(v.Broken) == 0 != c.excused || v.Stalled > 0 != c.excused {
+			t.Errorf("%s: %d changes are excused, and broken is %q", name, v.Stalled, v.Broken)
+		}
+	}
+}

@@ -76,6 +76,22 @@ func calm(r *traffic.Run) func() bool {
 	return func() bool { return r.Killed() == before }
 }
 
+// persist sends a pipeline of commands that may be repeated until each was carried out, through the
+// next node when one fails. It returns the connection that it used last.
+func persist(r *traffic.Run, c *traffic.Conn, n int, command func(i int) []string) *traffic.Conn {
+	const attempts = 20
+	for range attempts {
+		done := 0
+		if c.Pipeline(n, command, func(int, wire.Value) { done++ }); done == n {
+			return c
+		}
+		c.Close()
+		c = r.Connect(c.Node + 1).Wait(time.Minute)
+	}
+	r.Unjudged(fmt.Sprintf("a pipeline was not carried out in %d attempts", attempts))
+	return c
+}
+
 // isOK notes every answer that is not OK.
 func isOK(r *traffic.Run) func(int, wire.Value) {
 	return func(i int, answer wire.Value) {

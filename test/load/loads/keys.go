@@ -103,15 +103,14 @@ func expireTogether(r *traffic.Run) {
 // expireAtOnce is one round; the first begins the load when the keys are written.
 func expireAtOnce(r *traffic.Run, round int) {
 	const clients, each = 10, 10_000
-	undisturbed := calm(r)
 	write := func(command func(name string) []string) {
 		r.Each(clients, func(client int) {
 			c := r.Connect(client).Wait(time.Minute)
-			defer c.Close()
+			defer func() { c.Close() }()
 			for batch := 0; batch < each; batch += 100 {
-				c.Pipeline(100, func(i int) []string {
+				c = persist(r, c, 100, func(i int) []string {
 					return command(fmt.Sprintf("end:%d:%d:%d", round, client, batch+i))
-				}, nil)
+				})
 			}
 		})
 	}
@@ -141,13 +140,13 @@ func expireAtOnce(r *traffic.Run, round int) {
 		}
 		return
 	}
-	if n := size(c); n >= 0 && n < clients*each && undisturbed() {
+	if n := size(c); n >= 0 && n < clients*each && time.Now().Before(end) {
 		r.Wrong("%s before their end %d of %d keys are there", time.Until(end), n, clients*each)
 	}
 	r.Sleep(time.Until(end))
 	const soon = 3 * time.Second
 	// Besides them only the locks of the clients beside the load exist.
-	if !r.Until(soon, func() bool { n := left(); return n >= 0 && n < 10 }) && undisturbed() {
+	if !r.Until(soon, func() bool { n := left(); return n >= 0 && n < 10 }) {
 		r.Wrong("%s after their end %d keys are there", soon, left())
 	}
 	if round == 0 {

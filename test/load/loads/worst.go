@@ -21,6 +21,14 @@ var worst = []Load{
 	{"worst-numbers", "a script that reads numbers of 60 KB until it is stopped", worstNumbers},
 	{"worst-table", "a script that rearranges a table until it is stopped", worstTable},
 	{"worst-pool", "a worker joins and leaves a pool of 65,536 partitions", worstPool},
+	{"worst-exec", "a transaction writes 2,000 keys", worstTransaction(2)},
+	{"worst-refused", "a transaction of 10,000 keys is refused", worstTransaction(10)},
+	{"worst-writes", "a script that writes keys until it is stopped", worstWrites},
+	{"worst-pattern", "a script that matches a slow pattern until it is stopped", worstPattern},
+	{"worst-store", "ZUNIONSTORE of 2,500 members", worstStore},
+	{"worst-trim", "LTRIM of 20,000 items, which are pushed again", worstTrim},
+	{"worst-force", "10,000 readers are forced off a lock, and take it again", worstForce},
+	{"worst-expiry", "100,000 keys expire in the same moment, five times", worstExpiry},
 }
 
 // Worst reports whether a load is one of the worst cases, whose clients beside may be slowed less.

@@ -6,6 +6,7 @@
 //
 //	generator: {"ready":true}      everything is prepared
 //	parent:    go                  the load begins
-//	parent:    killed 2            the parent has killed the node with that index
+//	parent:    killed 2            the parent is about to kill the node with that index
+//	generator: {"heard":true}      it may
 //	generator: {"report":{…}}      the load is over
 package traffic

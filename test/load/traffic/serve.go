@@ -9,6 +9,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -16,6 +17,7 @@ import (
 // Message is a line that the process of a load writes.
 type Message struct {
 	Ready  bool    `json:"ready,omitempty"`
+	Heard  bool    `json:"heard,omitempty"` // that a node is killed
 	Report *Report `json:"report,omitempty"`
 }
 
@@ -37,18 +39,23 @@ func Serve(
 	defer cancel()
 	r := &Run{Plan: plan, ctx: ctx, tally: newTally(), killed: make([]atomic.Bool, len(plan.Nodes))}
 	begin := make(chan struct{})
+	var writing sync.Mutex
+	say := func(m Message) error {
+		writing.Lock()
+		defer writing.Unlock()
+		return json.NewEncoder(messages).Encode(m)
+	}
 	go func() {
 		defer cancel() // without its parent a load has nothing to do
-		r.follow(orders, begin)
+		r.follow(orders, begin, say)
 	}()
-	output := json.NewEncoder(messages)
 	began := false
 	r.begin = func() error {
 		if began {
 			return errors.New("it began before")
 		}
 		began = true
-		if err := output.Encode(Message{Ready: true}); err != nil {
+		if err := say(Message{Ready: true}); err != nil {
 			return err
 		}
 		select {
@@ -63,11 +70,11 @@ func Serve(
 		return fmt.Errorf("the load %s has ended without a beginning", plan.Load)
 	}
 	report := r.tally.snapshot()
-	return output.Encode(Message{Report: &report})
+	return say(Message{Report: &report})
 }
 
 // follow does what the parent says, until that is gone.
-func (r *Run) follow(orders io.Reader, begin chan<- struct{}) {
+func (r *Run) follow(orders io.Reader, begin chan<- struct{}, say func(Message) error) {
 	for lines := bufio.NewScanner(orders); lines.Scan(); {
 		order, argument, _ := strings.Cut(lines.Text(), " ")
 		switch order {
@@ -77,6 +84,9 @@ func (r *Run) follow(orders io.Reader, begin chan<- struct{}) {
 			if node, err := strconv.Atoi(argument); err == nil && node >= 0 && node < len(r.killed) {
 				r.last.Store(time.Now().UnixNano())
 				r.killed[node].Store(true)
+			}
+			if say(Message{Heard: true}) != nil {
+				return
 			}
 		}
 	}

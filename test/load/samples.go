@@ -1,0 +1,27 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/coordd/coordd/test/load/beside"
+)
+
+// writeSamples keeps every wait of the clients beside and of the control, so that a slow one can be
+// looked up in the logs of the nodes.
+func (t *trial) writeSamples() error {
+	table := bytes.NewBufferString("client\tsent\tms\ttrouble\n")
+	add := func(client string, samples []beside.Sample) {
+		for _, s := range samples {
+			fmt.Fprintf(table, "%s\t%s\t%.1f\t%s\n", client, s.At.Format("15:04:05.000"),
+				s.Took.Seconds()*1000, s.Trouble)
+		}
+	}
+	for i, samples := range t.m.During {
+		add(t.serving[i].ID, samples)
+	}
+	add("control", t.m.Control)
+	return os.WriteFile(filepath.Join(t.folder, t.load.Name, "waits.tsv"), table.Bytes(), 0o600)
+}
