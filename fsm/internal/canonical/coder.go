@@ -18,12 +18,11 @@ func (c *Coder) Fail() { c.Failed, c.Bytes = true, nil }
 // Uint codes an unsigned number.
 func (c *Coder) Uint(v *uint64) {
 	if c.Writing {
-		// As binary.AppendUvarint, but in place: appending to c.Bytes itself stores no pointer.
-		u := *v
-		for ; u >= 0x80; u >>= 7 {
-			c.Bytes = append(c.Bytes, byte(u)|0x80)
-		}
-		c.Bytes = append(c.Bytes, byte(u))
+		c.writeUint(*v)
+		return
+	}
+	if rest := c.Bytes; len(rest) > 0 && rest[0] < 0x80 { // as most fields are
+		*v, c.Bytes = uint64(rest[0]), c.Bytes[1:]
 		return
 	}
 	*v = 0
@@ -36,23 +35,34 @@ func (c *Coder) Uint(v *uint64) {
 	*v, c.Bytes = value, c.Bytes[size:]
 }
 
+// writeUint is binary.AppendUvarint in place: appending to c.Bytes itself stores no pointer. It is
+// small enough to be inlined, so that a field takes one call.
+func (c *Coder) writeUint(u uint64) {
+	for ; u >= 0x80; u >>= 7 {
+		c.Bytes = append(c.Bytes, byte(u)|0x80)
+	}
+	c.Bytes = append(c.Bytes, byte(u))
+}
+
 // Int codes a signed number.
 func (c *Coder) Int(v *int64) {
-	u := uint64(*v)<<1 ^ uint64(*v>>63)
-	c.Uint(&u)
 	if c.Writing {
+		c.writeUint(uint64(*v)<<1 ^ uint64(*v>>63))
 		return
 	}
+	var u uint64
+	c.Uint(&u)
 	*v = int64(u>>1) ^ -int64(u&1)
 }
 
 // Uint32 codes a number below 2^32.
 func (c *Coder) Uint32(v *uint32) {
-	u := uint64(*v)
-	c.Uint(&u)
 	if c.Writing {
+		c.writeUint(uint64(*v))
 		return
 	}
+	var u uint64
+	c.Uint(&u)
 	if u > 1<<32-1 {
 		c.Fail()
 		u = 0
@@ -89,9 +99,9 @@ func (c *Coder) Bool(v *bool) {
 // Data codes a byte string. What is read shares memory with the input, unless that is lent.
 func (c *Coder) Data(v *[]byte) {
 	if c.Writing {
-		size := uint64(len(*v))
-		c.Uint(&size)
-		c.Bytes = append(c.Bytes, *v...)
+		if c.writeUint(uint64(len(*v))); len(*v) > 0 {
+			c.Bytes = append(c.Bytes, *v...)
+		}
 		return
 	}
 	*v = c.take()
@@ -121,9 +131,9 @@ func (c *Coder) take() []byte {
 // Text codes a string.
 func (c *Coder) Text(v *string) {
 	if c.Writing {
-		size := uint64(len(*v))
-		c.Uint(&size)
-		c.Bytes = append(c.Bytes, *v...)
+		if c.writeUint(uint64(len(*v))); len(*v) > 0 {
+			c.Bytes = append(c.Bytes, *v...)
+		}
 		return
 	}
 	*v = string(c.take())
