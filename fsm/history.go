@@ -16,13 +16,14 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 		session, _ := s.sessions.get(a.session)
 		client = session.clientName
 	}
+	past := s.history.pack(&pastRecord{
+		id: id, token: a.token, mode: a.modeName(), permits: a.permits, session: a.session,
+		owner: a.owner, client: client, metadata: a.metadata, asked: a.asked, since: a.since,
+		ended: end.at, reason: end.reason, actor: end.actor, why: end.why,
+	})
 	for _, key := range keys {
 		age := s.nextRevision()
-		dropped := s.history.add(&pastRow{key: historyKey{key, age}, pastRecord: pastRecord{
-			id: id, token: a.token, mode: a.modeName(), permits: a.permits, session: a.session,
-			owner: a.owner, client: client, metadata: a.metadata, asked: a.asked, since: a.since,
-			ended: end.at, reason: end.reason, actor: end.actor, why: end.why,
-		}})
+		dropped := s.history.add(&pastRow{key: historyKey{key, age}, packedPast: past})
 		if dropped != nil {
 			s.historyAges.remove(dropped.key.age) // of before machine version 4
 		}
@@ -36,7 +37,7 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 func (s *state) pastHold(key nameKey, hold command.HoldRef) (past pastRecord, found bool) {
 	for _, r := range slices.Backward(s.history.of(key)) {
 		if r.id == hold.Waiter || hold.Waiter.IsZero() && r.token == hold.Token {
-			return r.pastRecord, true
+			return r.unpack(), true
 		}
 	}
 	return past, false
@@ -50,7 +51,7 @@ func (v *view) lockHistory(op command.LockHistory) command.Reply {
 	list := v.s.history.of(keyOf(command.Name{Key: op.Name}))
 	var rows []command.Reply
 	for i := len(list) - 1; i >= 0 && int64(len(rows)) < max(1, op.Count); i-- {
-		rows = append(rows, list[i].reply())
+		rows = append(rows, list[i].unpack().reply())
 	}
 	return command.Array(rows...)
 }

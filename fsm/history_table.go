@@ -30,7 +30,28 @@ type pastRow struct {
 	hash         uint64
 	size         int64 // bytes that the hash covers
 	key          historyKey
-	pastRecord
+	packedPast
+}
+
+// packedPast is a pastRecord as a snapshot has it. Most are never read again, and in this form they
+// take half the memory and give the garbage collector less to follow.
+type packedPast struct {
+	id    command.WaiterID
+	token command.Token
+	coded string
+}
+
+// pack makes what the rows of all names of a hold share.
+func (t *historyTable) pack(r *pastRecord) packedPast {
+	c := &t.journal.coder
+	*c = canonical.Coder{Writing: true, Bytes: c.Bytes[:0]}
+	codePastRecord(c, r)
+	return packedPast{r.id, r.token, string(c.Bytes)}
+}
+
+func (p *packedPast) unpack() (r pastRecord) {
+	codePastRecord(&canonical.Coder{Bytes: []byte(p.coded)}, &r)
+	return r
 }
 
 // historyChange is what is needed to take back a change of one name.
@@ -58,7 +79,11 @@ func (t *historyTable) of(name nameKey) []*pastRow {
 // add takes a row that is newer than all others. It returns the row that had to go for it, if any:
 // the oldest of a name that has the most, or else the oldest of a full table.
 func (t *historyTable) add(r *pastRow) (dropped *pastRow) {
-	c := historyChange{name: r.key.name, before: t.of(r.key.name), added: r}
+	c := historyChange{name: r.key.name, added: r}
+	place := t.byName.Edit(c.name)
+	if place != nil {
+		c.before = *place
+	}
 	list := c.before
 	if len(list) >= command.MaxHistoryPerLock {
 		c.dropped, list = list[0], list[1:]
@@ -67,16 +92,23 @@ func (t *historyTable) add(r *pastRow) (dropped *pastRow) {
 		list = append(make([]*pastRow, 0, len(list)+len(list)/4+1), list...)
 	}
 	t.measure(r)
-	t.change(c, append(list, r))
+	t.change(c)
+	if place != nil {
+		*place = append(list, r)
+	} else {
+		t.list(c.name, append(list, r))
+	}
 	if t.rows > command.MaxHistory {
 		oldest := t.ends.newer
 		c = historyChange{name: oldest.key.name, before: t.of(oldest.key.name), dropped: oldest}
-		t.change(c, slices.Clone(c.before[1:]))
+		t.change(c)
+		t.list(c.name, slices.Clone(c.before[1:]))
 	}
 	return c.dropped
 }
 
-func (t *historyTable) change(c historyChange, after []*pastRow) {
+// change links and unlinks the rows by age. Its caller changes the name's list.
+func (t *historyTable) change(c historyChange) {
 	if c.dropped != nil {
 		c.behind = c.dropped.older
 		t.unlink(c.dropped)
@@ -84,7 +116,6 @@ func (t *historyTable) change(c historyChange, after []*pastRow) {
 	if c.added != nil {
 		t.link(c.added, t.ends.older)
 	}
-	t.list(c.name, after)
 	if t.journal.recording {
 		t.undos = append(t.undos, c)
 		t.journal.steps = append(t.journal.steps, t)
@@ -121,13 +152,13 @@ func (t *historyTable) unlink(r *pastRow) {
 func (t *historyTable) measure(r *pastRow) {
 	c := &t.journal.coder
 	*c = canonical.Coder{Writing: true, Bytes: append(c.Bytes[:0], historyTableID)}
-	r.code(c)
+	r.write(c)
 	r.hash, r.size = xxhash.Sum64(c.Bytes), int64(len(c.Bytes))
 }
 
-func (r *pastRow) code(c *canonical.Coder) {
+func (r *pastRow) write(c *canonical.Coder) {
 	codeHistoryKey(c, &r.key)
-	codePastRecord(c, &r.pastRecord)
+	c.Bytes = append(c.Bytes, r.coded...)
 }
 
 // undo implements undoer.
@@ -164,7 +195,7 @@ func (t *historyTable) copyForSnapshot() frozenTable {
 		tree.Scan(func(_ nameKey, list []*pastRow) bool {
 			for _, r := range list {
 				c = canonical.Coder{Writing: true, Bytes: c.Bytes[:0]}
-				if r.code(&c); !yield(c.Bytes) {
+				if r.write(&c); !yield(c.Bytes) {
 					return false
 				}
 			}
@@ -176,10 +207,14 @@ func (t *historyTable) copyForSnapshot() frozenTable {
 // readRow adds a row from a snapshot. These come by name, so sortByAge must follow the last one.
 func (t *historyTable) readRow(c *canonical.Coder) bool {
 	r := new(pastRow)
-	r.code(c)
+	var record pastRecord
+	codeHistoryKey(c, &r.key)
+	coded := c.Bytes
+	codePastRecord(c, &record)
 	if c.Failed || len(c.Bytes) > 0 || t.rows > 0 && compareHistory(t.ends.older.key, r.key) >= 0 {
 		return false
 	}
+	r.packedPast = packedPast{record.id, record.token, string(coded)}
 	t.measure(r)
 	t.link(r, t.ends.older)
 	t.list(r.key.name, append(t.of(r.key.name), r))

@@ -30,7 +30,7 @@ func (c *consistency) checkHistory(s *state) {
 
 func addPast(s *state, name string) (dropped *pastRow) {
 	key := historyKey{keyOf(command.Name{Key: name}), s.nextRevision()}
-	return s.history.add(&pastRow{key: key})
+	return s.history.add(&pastRow{key: key, packedPast: s.history.pack(&pastRecord{})})
 }
 
 // A full history drops its oldest row: after a command that was taken back, and after a restore
