@@ -13,7 +13,8 @@ func (e *effects) forceUnlock(op command.ForceUnlock) command.Reply {
 		return *problem
 	}
 	s := e.m.state
-	key, record := e.meet(op.Name)
+	key := keyOf(command.Name{Key: op.Name})
+	record := e.touch(key)
 	progress := s.forcingOf(key, e.request)
 	if record.isRedis() && progress.ended == 0 {
 		if !op.Waiter.IsZero() {

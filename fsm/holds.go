@@ -170,7 +170,7 @@ func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 	}
 	s.acquires.put(id, a)
 	if a.deadline != 0 {
-		s.deadlines.put(holdDeadline(id, a), none{})
+		s.deadlines.put(holdDeadline(id, keys[0], a.deadline), none{})
 	}
 	for _, key := range keys {
 		e.standOn(key, id, &a)
@@ -254,21 +254,21 @@ func (e *effects) disown(id command.WaiterID, a *acquireRecord) {
 	e.count(a.session, -len(a.names), 0)
 }
 
-// holdDeadline is the row by which a hold or ghost ends by itself.
-func holdDeadline(id command.WaiterID, a acquireRecord) deadlineKey {
-	return deadlineKey{at: a.deadline, class: deadlineHold, name: keyOf(command.Name{Key: a.names[0]}), id: id}
+// holdDeadline is the row by which a hold or ghost ends by itself, under the first of its names.
+func holdDeadline(id command.WaiterID, first nameKey, at command.Instant) deadlineKey {
+	return deadlineKey{at: at, class: deadlineHold, name: first, id: id}
 }
 
 // putDeadline moves the deadline of an acquire and writes it.
 func (e *effects) putDeadline(id command.WaiterID, a acquireRecord, deadline command.Instant) acquireRecord {
-	s := e.m.state
+	s, first := e.m.state, keyOf(command.Name{Key: a.names[0]})
 	s.hints.move(id, deadline)
 	if a.deadline != 0 {
-		s.deadlines.remove(holdDeadline(id, a))
+		s.deadlines.remove(holdDeadline(id, first, a.deadline))
 	}
 	a.deadline = deadline
 	if a.deadline != 0 {
-		s.deadlines.put(holdDeadline(id, a), none{})
+		s.deadlines.put(holdDeadline(id, first, a.deadline), none{})
 	}
 	s.acquires.put(id, a)
 	return a
@@ -276,14 +276,14 @@ func (e *effects) putDeadline(id command.WaiterID, a acquireRecord, deadline com
 
 // vacate takes an acquire off its names: a hold, or a ghost.
 func (e *effects) vacate(id command.WaiterID, a *acquireRecord) {
-	s := e.m.state
+	s, keys := e.m.state, e.keysOf(a)
 	s.hints.move(id, 0)
 	if a.deadline != 0 {
-		s.deadlines.remove(holdDeadline(id, *a))
+		s.deadlines.remove(holdDeadline(id, keys[0], a.deadline))
 	}
 	s.acquires.remove(id)
 	e.moved += len(a.names)
-	for _, key := range e.keysOf(a) {
+	for _, key := range keys {
 		lock := s.lock(key)
 		lock.stand(a, -1)
 		if a.stage == stageHeld {

@@ -9,22 +9,26 @@ import (
 // find is the hold of a name that a reference means. A token alone is enough where it belongs to one hold; otherwise the owner tells which.
 func (s *state) find(key nameKey, hold command.HoldRef, session command.SessionID, owner string) (id command.WaiterID, a acquireRecord, problem *command.Reply) {
 	matches := 0
-	consider := func(holder command.WaiterID, record acquireRecord) bool {
+	consider := func(holder command.WaiterID) bool {
+		found := s.acquires.find(holder)
+		if found == nil {
+			return true
+		}
+		record := &found.value
 		byID := !hold.Waiter.IsZero()
 		switch {
 		case record.stage != stageHeld || byID && holder != hold.Waiter || !byID && record.token != hold.Token:
 		case record.session != session || owner != "" && record.owner != owner:
 		default:
-			id, a = holder, record
+			id, a = holder, *record
 			matches++
 		}
 		return matches < 2
 	}
 	if hold.Waiter.IsZero() {
-		s.eachHolder(key, consider)
+		s.eachPlace(key, command.WaiterID{}, consider)
 	} else if s.standsOn(key, hold.Waiter) {
-		record, _ := s.acquires.get(hold.Waiter)
-		consider(hold.Waiter, record)
+		consider(hold.Waiter)
 	}
 	switch matches {
 	case 0:
@@ -62,7 +66,7 @@ func (e *effects) ofHolder(name string, hold command.HoldRef, by command.Credent
 		return key, id, a, problem
 	}
 	s := e.m.state
-	key, _ = e.meet(name)
+	key = e.meet(name)
 	if id, a, problem = s.find(key, hold, by.Session, owner); problem != nil {
 		return key, id, a, problem
 	}
@@ -75,7 +79,7 @@ func (e *effects) ofHolder(name string, hold command.HoldRef, by command.Credent
 // renewHold extends a hold without a session, not beyond its maximum.
 func (e *effects) renewHold(op command.HoldRenew) command.Reply {
 	s := e.m.state
-	key, _ := e.meet(op.Name)
+	key := e.meet(op.Name)
 	if id, a, found := s.holdOf(key, op.Hold); found && !a.session.IsZero() {
 		return command.Errorf(command.CodeGeneric, "%s is held by %s, whose keepalive renews it", quote(op.Name), a.holder(id))
 	}

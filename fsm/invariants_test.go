@@ -118,7 +118,7 @@ func (c *consistency) acquires(s *state) {
 	locks, holders, owners := map[nameKey]lockRecord{}, map[waiterKey]none{}, map[ownerKey]none{}
 	s.acquires.all(func(id command.WaiterID, a acquireRecord) bool {
 		if a.stage != stageWaiting && a.deadline != 0 {
-			c.deadlines[holdDeadline(id, a)] = none{}
+			c.deadlines[holdDeadline(id, a.keys()[0], a.deadline)] = none{}
 		}
 		for _, key := range a.keys() {
 			lock := locks[key]

@@ -142,7 +142,12 @@ func (e *effects) touch(key nameKey) nameRecord {
 }
 
 // meet is touch for a native command.
-func (e *effects) meet(name string) (nameKey, nameRecord) {
+func (e *effects) meet(name string) nameKey {
 	key := keyOf(command.Name{Key: name})
-	return key, e.touch(key)
+	if record := e.m.state.nameAt(key); record.holding == holdingHolds {
+		e.touchHolds(key) // all that touch would do, without its copies of the row
+	} else if record != &noName {
+		e.touch(key)
+	}
+	return key
 }
