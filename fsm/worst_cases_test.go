@@ -337,6 +337,7 @@ func BenchmarkWorstCases(b *testing.B) {
 			slices.Sort(took)
 			b.ReportMetric(took[0].Seconds()*1000, "ms/Apply")
 			b.ReportMetric(took[len(took)/2].Seconds()*1000, "ms-median")
+			b.ReportMetric(took[len(took)-1].Seconds()*1000, "ms-slowest")
 			b.ReportMetric(float64(rows), "rows")
 			b.ReportMetric(float64(spent), "effort")
 			b.ReportMetric(0, "ns/op") // it includes the preparation
