@@ -304,9 +304,9 @@ func TestAJobNeedsOneEntryForItsNames(t *testing.T) {
 	}
 }
 
-// Large jobs that wait for room are not passed by looks at the queue, only by other jobs. A node
-// that looked often had its small jobs wait for the large ones.
-func TestOnlyJobsPassOthers(t *testing.T) {
+// courierWithLargeJobs has more large jobs in its queue than it can send. It gives the ops of one.
+func courierWithLargeJobs(t *testing.T) (*courier, []command.Op) {
+	t.Helper()
 	c := &courier{
 		class: classCommands, numbers: newNumbering(), sizes: answerSizes{}, metrics: metrics.New(),
 		kick: make(chan struct{}, 1),
@@ -318,6 +318,13 @@ func TestOnlyJobsPassOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	return c, large
+}
+
+// Large jobs that wait for room are not passed by looks at the queue, only by other jobs. A node
+// that looked often had its small jobs wait for the large ones.
+func TestOnlyJobsPassOthers(t *testing.T) {
+	c, large := courierWithLargeJobs(t)
 	for range 10 * maxPassed {
 		c.take(false)
 	}
@@ -351,17 +358,7 @@ func TestAJobIsBoundedByItsWeight(t *testing.T) {
 // The leader slows large jobs for the sake of small ones. If small ones waited for the next large
 // one meanwhile, they would wait for as long as the leader slows them.
 func TestSmallJobsDoNotWaitForLargeOnesThatWaitForEachOther(t *testing.T) {
-	c := &courier{
-		class: classCommands, numbers: newNumbering(), sizes: answerSizes{}, metrics: metrics.New(),
-		kick: make(chan struct{}, 1),
-	}
-	c.numbers.open(someSession)
-	large := slices.Repeat([]command.Op{setOp("k")}, maxJobOps)
-	for range 20 {
-		if err := c.enqueue(newJob(1, large, bytesOf(large))); err != nil {
-			t.Fatal(err)
-		}
-	}
+	c, large := courierWithLargeJobs(t)
 	for c.underWay < maxNumberedCommands*3/4/maxJobOps {
 		if batch, _ := c.take(false); len(batch) == 0 {
 			t.Fatalf("only %d large jobs were sent", c.underWay)
