@@ -3,6 +3,8 @@ package peer
 import (
 	"context"
 	"net"
+
+	"github.com/coordd/coordd/transport/socket"
 )
 
 // Network opens listeners and connections. The zero choice is TCP; tests plug package memnet.
@@ -33,7 +35,7 @@ func (TCP) Dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, err
 	}
 	limitUnacked(conn)
-	return conn, nil
+	return socket.Direct(conn), nil
 }
 
 // tunedListener applies the connection settings to what it accepts.
@@ -49,5 +51,5 @@ func (l tunedListener) Accept() (net.Conn, error) {
 		_ = tcp.SetKeepAliveConfig(keepAlive)
 		limitUnacked(tcp)
 	}
-	return conn, nil
+	return socket.Direct(conn), nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp/admission"
+	"github.com/coordd/coordd/transport/socket"
 )
 
 // Server serves the Redis door on any number of listeners.
@@ -146,7 +147,7 @@ func (s *Server) serve(listener net.Listener, endpoint string) error {
 		accepted, err := listener.Accept()
 		if err == nil {
 			pause = 0
-			s.accept(accepted, endpoint)
+			s.accept(socket.Direct(accepted), endpoint)
 			continue
 		}
 		if s.stopping.Err() != nil {
