@@ -73,7 +73,7 @@ func (p *Port) Identify(ctx context.Context, address string) (Identity, error) {
 // Twin reports whether another process answers at address under this node's own id, as one does
 // that runs on a copy of its data directory. One that shows this node's own address is this node.
 func (p *Port) Twin(ctx context.Context, address string) bool {
-	conn, remote, err := p.dial(ctx, Target{Address: address}, PurposeBootstrap)
+	conn, remote, err := p.dial(ctx, Target{Address: address}, PurposeBootstrap, false)
 	if err == nil {
 		_ = conn.Close()
 		return false

@@ -17,6 +17,9 @@ type trackedConn struct {
 	raw net.Conn
 	// net.Conn is raw until TLS replaces it, before anything else reads or writes.
 	net.Conn
+	// framed is set by the handshake. Of a dialled connection it says that the other node takes Raft's
+	// requests in frames, and of an accepted one that they come so.
+	framed bool
 
 	mu      sync.Mutex
 	closed  bool

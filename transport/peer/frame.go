@@ -41,6 +41,11 @@ const (
 	methodLostLeader method = 3
 	methodIdentify   method = 4
 	methodBootstrap  method = 5
+	// The requests of Raft, on its own connections.
+	methodAppend   method = 6
+	methodVote     method = 7
+	methodPreVote  method = 8
+	methodTakeOver method = 9
 )
 
 // frame is one decoded frame.

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"net"
 )
 
 // The handshake is three messages: the dialler's hello, the acceptor's welcome, the dialler's confirmation. Each is
@@ -27,10 +26,20 @@ type hello struct {
 type verdict struct {
 	refusal *Refusal
 	from    Identity
+	// framed offers, in a welcome, to take Raft's requests in frames. In a confirmation it says that
+	// they come so.
+	framed bool
 }
 
-// greet runs the dialler's part of the handshake and returns who answered.
-func greet(conn net.Conn, self Identity, target Target, purpose Purpose, authorizer Authorizer) (Identity, error) {
+// framedWord stands for verdict.framed where a refusal has its reason. Older releases ignore it.
+const framedWord = "frames"
+
+// greet runs the dialler's part of the handshake and returns who answered. framed takes the offer
+// of frames, if there is one.
+func (p *Port) greet(
+	conn *trackedConn, target Target, purpose Purpose, framed bool,
+) (Identity, error) {
+	self, authorizer := p.config.Identity(), p.config.Authorizer
 	if err := writeMessage(conn, encodeHello(hello{purpose: purpose, meant: target.NodeID, from: self})); err != nil {
 		return Identity{}, err
 	}
@@ -47,7 +56,9 @@ func greet(conn net.Conn, self Identity, target Target, purpose Purpose, authori
 		return welcome.from, welcome.refusal
 	}
 	refusal := judgeAnswer(self, welcome.from, target, purpose, authorizer)
-	if err := writeMessage(conn, encodeVerdict(verdict{refusal: refusal, from: self})); err != nil && refusal == nil {
+	conn.framed = welcome.framed && !p.unframed.Load()
+	confirmation := verdict{refusal: refusal, from: self, framed: framed && conn.framed}
+	if err := writeMessage(conn, encodeVerdict(confirmation)); err != nil && refusal == nil {
 		return Identity{}, err
 	}
 	if refusal != nil {
@@ -57,7 +68,8 @@ func greet(conn net.Conn, self Identity, target Target, purpose Purpose, authori
 }
 
 // welcome runs the acceptor's part of the handshake and returns who dialled, and for what.
-func welcome(conn net.Conn, self Identity, authorizer Authorizer) (Identity, Purpose, error) {
+func (p *Port) welcome(conn *trackedConn) (Identity, Purpose, error) {
+	self, authorizer := p.config.Identity(), p.config.Authorizer
 	body, err := readMessage(conn)
 	var refusal *Refusal
 	if errors.As(err, &refusal) {
@@ -70,7 +82,9 @@ func welcome(conn net.Conn, self Identity, authorizer Authorizer) (Identity, Pur
 	if refusal == nil {
 		refusal = judgeHello(self, greeting, authorizer)
 	}
-	if err := writeMessage(conn, encodeVerdict(verdict{refusal: refusal, from: self})); err != nil {
+	offer := greeting.purpose == PurposeRaft && !p.unframed.Load()
+	welcome := verdict{refusal: refusal, from: self, framed: offer}
+	if err := writeMessage(conn, encodeVerdict(welcome)); err != nil {
 		return greeting.from, greeting.purpose, err
 	}
 	if refusal != nil {
@@ -88,6 +102,7 @@ func welcome(conn net.Conn, self Identity, authorizer Authorizer) (Identity, Pur
 		confirmation.refusal.ByPeer = true
 		return greeting.from, greeting.purpose, confirmation.refusal
 	}
+	conn.framed = offer && confirmation.framed
 	return greeting.from, greeting.purpose, nil
 }
 
@@ -197,6 +212,9 @@ func decodeHello(body []byte) (hello, *Refusal) {
 }
 
 func encodeVerdict(v verdict) []byte {
+	if v.refusal == nil && v.framed {
+		return appendText(appendIdentity([]byte{0}, v.from), framedWord)
+	}
 	if v.refusal == nil {
 		return appendText(appendIdentity([]byte{0}, v.from), "")
 	}
@@ -216,6 +234,7 @@ func decodeVerdict(body []byte) (verdict, error) {
 	if code != 0 {
 		v.refusal = &Refusal{Code: code, Reason: reason}
 	}
+	v.framed = code == 0 && reason == framedWord
 	return v, nil
 }
 

@@ -24,6 +24,17 @@ func (f fastHeartbeats) SetHeartbeatHandler(handler func(raft.RPC)) {
 	f.NetworkTransport.SetHeartbeatHandler(handler)
 }
 
+// withoutFrames has the library read all requests, as between two releases.
+func withoutFrames(n *controlled) raft.Transport {
+	n.port.PlayUnframed(true)
+	return n.transport
+}
+
+func withFastHeartbeats(n *controlled) raft.Transport {
+	withoutFrames(n)
+	return fastHeartbeats{n.transport}
+}
+
 // controlled is a Raft whose main loop can be held at the moment at which it begins to lead: the library waits there until its notice is taken.
 type controlled struct {
 	*raftNode
@@ -108,11 +119,7 @@ func await(t *testing.T, what string, holds func() bool) {
 // raft#695. A has an entry that nobody else has, and is elected; before its main loop has begun to lead, B is elected in the next term. When a heartbeat of B may raise
 // A's term meanwhile, A goes on to write the first entry of "its" term with the term of B. Its log then has, under one index and term, another entry than B's, which
 // no later leader can tell apart: A's machine runs an entry that was never committed, and never runs one that was.
-func heartbeatRace(t *testing.T, guarded bool) (diverged string) {
-	var unguarded func(*controlled) raft.Transport
-	if !guarded {
-		unguarded = func(n *controlled) raft.Transport { return fastHeartbeats{n.transport} }
-	}
+func heartbeatRace(t *testing.T, unguarded func(*controlled) raft.Transport) (diverged string) {
 	network := memnet.New()
 	hosts := []string{"a", "b", "c"}
 	disks := map[string]*disk{"a": newDisk(), "b": newDisk(), "c": newDisk()}
@@ -173,7 +180,7 @@ func TestTheHeartbeatRaceOfRaftIsReal(t *testing.T) {
 	const attempts = 10
 	for range attempts {
 		var diverged string
-		synctest.Test(t, func(t *testing.T) { diverged = heartbeatRace(t, false) })
+		synctest.Test(t, func(t *testing.T) { diverged = heartbeatRace(t, withFastHeartbeats) })
 		if diverged != "" {
 			t.Log(diverged)
 			return
@@ -183,11 +190,13 @@ func TestTheHeartbeatRaceOfRaftIsReal(t *testing.T) {
 }
 
 func TestHeartbeatsThatTakeTheWayOfAllRequestsDoNotLetLogsDiverge(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		if diverged := heartbeatRace(t, true); diverged != "" {
-			t.Fatal(diverged)
-		}
-	})
+	for _, transport := range []func(*controlled) raft.Transport{nil, withoutFrames} {
+		synctest.Test(t, func(t *testing.T) {
+			if diverged := heartbeatRace(t, transport); diverged != "" {
+				t.Fatal(diverged)
+			}
+		})
+	}
 }
 
 // raft#612. With requests in flight behind one that a follower refuses, a pipeline can wait for itself for ever: heartbeats go on, and the follower gets nothing any more.

@@ -194,7 +194,7 @@ func (l *link) abandon(c *call, cause error) ([]byte, error) {
 // run connects, carries calls, and connects again while calls wait. It returns when none do.
 func (l *link) run() {
 	for {
-		conn, _, err := l.port.dial(l.port.ctx, l.key.target, l.key.purpose)
+		conn, _, err := l.port.dial(l.port.ctx, l.key.target, l.key.purpose, false)
 		if err != nil {
 			l.failQueue(err)
 		} else {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -56,6 +57,8 @@ type Port struct {
 	running  sync.WaitGroup
 	// handshakes holds a value for each accepted connection before the end of its handshake.
 	handshakes chan struct{}
+	// unframed lets tests play a release that has no frames for Raft.
+	unframed atomic.Bool
 
 	mu      sync.Mutex
 	closed  bool
@@ -191,7 +194,7 @@ func (p *Port) receive(raw net.Conn) (*trackedConn, Identity, Purpose, error) {
 	var remote Identity
 	var purpose Purpose
 	if err = p.security.accept(p.ctx, conn); err == nil {
-		remote, purpose, err = welcome(conn, p.config.Identity(), p.config.Authorizer)
+		remote, purpose, err = p.welcome(conn)
 	}
 	if err == nil {
 		err = conn.SetDeadline(time.Time{})
@@ -208,8 +211,11 @@ func (p *Port) receive(raw net.Conn) (*trackedConn, Identity, Purpose, error) {
 	return conn, remote, purpose, nil
 }
 
-// dial connects to a target for a purpose and runs the handshake.
-func (p *Port) dial(ctx context.Context, target Target, purpose Purpose) (*trackedConn, Identity, error) {
+// dial connects to a target for a purpose and runs the handshake. framed asks to send Raft's
+// requests in frames.
+func (p *Port) dial(
+	ctx context.Context, target Target, purpose Purpose, framed bool,
+) (*trackedConn, Identity, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeouts.Dial)
 	defer cancel()
 	stop := context.AfterFunc(p.ctx, cancel)
@@ -232,7 +238,7 @@ func (p *Port) dial(ctx context.Context, target Target, purpose Purpose) (*track
 	_ = conn.SetDeadline(deadline)
 	var remote Identity
 	if err = p.security.dial(ctx, conn); err == nil {
-		remote, err = greet(conn, p.config.Identity(), target, purpose, p.config.Authorizer)
+		remote, err = p.greet(conn, target, purpose, framed)
 	}
 	if err == nil {
 		err = conn.SetDeadline(time.Time{})

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"context"
 	"net"
 	"sync"
 	"time"
@@ -12,19 +11,28 @@ import (
 // raftBacklog is how many accepted Raft connections may wait for the transport to take them.
 const raftBacklog = 16
 
-// raftStreams is the raft.StreamLayer of a port. Closing it ends the port's Raft connections and nothing else.
+// raftStreams has the Raft connections of a port: those with frames, and as a raft.StreamLayer
+// those of the library. Closing it ends them and nothing else.
 type raftStreams struct {
 	port     *Port
 	accepted chan *trackedConn
 	closed   chan struct{}
 	once     sync.Once
+	handle   func(raft.RPC) raft.RPCResponse // answers a request that came in a frame
+
+	mu       sync.Mutex
+	idle     map[Target][]*raftConn
+	unframed map[NodeID]bool // nodes of older releases
 }
 
 var _ raft.StreamLayer = (*raftStreams)(nil)
 
 // raftLayer makes the port's stream layer; a later one takes the place of an earlier one.
-func (p *Port) raftLayer() *raftStreams {
-	streams := &raftStreams{port: p, accepted: make(chan *trackedConn, raftBacklog), closed: make(chan struct{})}
+func (p *Port) raftLayer(handle func(raft.RPC) raft.RPCResponse) *raftStreams {
+	streams := &raftStreams{
+		port: p, accepted: make(chan *trackedConn, raftBacklog), closed: make(chan struct{}),
+		handle: handle, idle: map[Target][]*raftConn{}, unframed: map[NodeID]bool{},
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.raft = streams
@@ -38,6 +46,10 @@ func (p *Port) offerRaft(conn *trackedConn) {
 	p.mu.Unlock()
 	if streams == nil {
 		_ = conn.Close()
+		return
+	}
+	if conn.framed {
+		streams.serve(conn)
 		return
 	}
 	select {
@@ -68,18 +80,20 @@ func (s *raftStreams) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	if err != nil {
 		return nil, err
 	}
-	select {
-	case <-s.closed:
-		return nil, net.ErrClosed
-	default:
-	}
-	ctx, cancel := context.WithTimeout(s.port.ctx, timeout)
-	defer cancel()
-	conn, _, err := s.port.dial(ctx, target, PurposeRaft)
+	conn, err := s.open(target, timeout, false)
 	if err != nil {
 		return nil, err
 	}
 	return &patientConn{Conn: conn}, nil
+}
+
+func (s *raftStreams) ended() bool {
+	select {
+	case <-s.closed:
+		return true
+	default:
+		return false
+	}
 }
 
 // patientConn gives what is written more time than its deadline, by its size. Raft gives the same

@@ -54,16 +54,21 @@ type RaftConfig struct {
 	Logger hclog.Logger
 }
 
-// RaftTransport is the raft.Transport over a Port. It is raft's own network transport with five changes: addresses carry the id of the
-// node that is meant; heartbeats take the same way as all other requests, because raft's fast path for them changes term and state
-// beside its main loop, from which logs can diverge; senders and terms are screened; what a snapshot covers is taken out of requests; and the
-// local Raft can be told to stand.
+// RaftTransport is the raft.Transport over a Port. It is raft's own network transport with these
+// changes:
+//   - Requests travel in frames. Snapshots, and requests to older releases, are the library's.
+//   - Addresses carry the id of the node that is meant.
+//   - Heartbeats take the same way as all other requests. Raft's fast path for them changes term
+//     and state beside its main loop, from which logs can diverge.
+//   - Senders and terms are screened, and what a snapshot covers is taken out of requests.
+//   - The local Raft can be told to stand.
 type RaftTransport struct {
 	*raft.NetworkTransport
 	port      *Port
+	streams   *raftStreams
 	config    RaftConfig
 	screened  chan raft.RPC
-	backlog   []raft.RPC // of the goroutine that screens
+	turn      chan struct{} // full while a request is screened, or with Raft
 	commits   commits
 	closed    chan struct{}
 	once      sync.Once
@@ -93,19 +98,21 @@ func NewRaftTransport(port *Port, config RaftConfig) *RaftTransport {
 		config.Recalled = atOnce
 	}
 	t := &RaftTransport{
-		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream:          port.raftLayer(),
-			MaxPool:         raftPool,
-			MaxRPCsInFlight: raftRequestsInFlight,
-			Timeout:         port.timeouts.Request,
-			Logger:          config.Logger,
-		}),
 		port:     port,
 		config:   config,
 		screened: make(chan raft.RPC),
+		turn:     make(chan struct{}, 1),
 		closed:   make(chan struct{}),
 	}
-	t.screening.Go(t.screen)
+	t.streams = port.raftLayer(t.screen)
+	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:          t.streams,
+		MaxPool:         raftPool,
+		MaxRPCsInFlight: raftRequestsInFlight,
+		Timeout:         port.timeouts.Request,
+		Logger:          config.Logger,
+	})
+	t.screening.Go(t.screenUnframed)
 	return t
 }
 
@@ -117,8 +124,11 @@ func (t *RaftTransport) Consumer() <-chan raft.RPC { return t.screened }
 
 // Close ends the transport and its connections. The port stays open.
 func (t *RaftTransport) Close() error {
-	t.once.Do(func() { close(t.closed) })
 	err := t.NetworkTransport.Close()
+	t.once.Do(func() {
+		close(t.closed)
+		t.turn <- struct{}{} // for good: no request is looked at from here on
+	})
 	t.screening.Wait()
 	return err
 }
@@ -198,7 +208,8 @@ func (t *RaftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddres
 	}
 	// Raft sees what is left of the request, and sends the rest next.
 	request.Entries = within(request.Entries, maxAppendBytes)
-	err := t.NetworkTransport.AppendEntries(id, meant(id, target), request, response)
+	err := askRaft(t.streams, methodAppend, t.NetworkTransport.AppendEntries,
+		id, target, request, response)
 	if err == nil && response.Success {
 		has := request.PrevLogEntry + uint64(len(request.Entries))
 		// Raft counts the leader too, whose own write may be under way.
@@ -227,7 +238,8 @@ func (t *RaftTransport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	if err := t.maySpeak(); err != nil {
 		return err
 	}
-	err := t.NetworkTransport.RequestVote(id, meant(id, target), request, response)
+	err := askRaft(t.streams, methodVote, t.NetworkTransport.RequestVote,
+		id, target, request, response)
 	if err == nil && response.Granted {
 		t.config.Answered(NodeID(id), request.Term, 0)
 	}
@@ -239,7 +251,8 @@ func (t *RaftTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddre
 	if err := t.maySpeak(); err != nil {
 		return err
 	}
-	err := t.NetworkTransport.RequestPreVote(id, meant(id, target), request, response)
+	err := askRaft(t.streams, methodPreVote, t.NetworkTransport.RequestPreVote,
+		id, target, request, response)
 	return errors.Join(err, t.judgeTerm(NodeID(id), response.Term))
 }
 
@@ -258,7 +271,8 @@ func (t *RaftTransport) TimeoutNow(
 	late := &raft.TimeoutNowResponse{} // it may still be written to when this has returned
 	answered := make(chan error, 1)
 	go func() {
-		answered <- t.NetworkTransport.TimeoutNow(id, meant(id, target), request, late)
+		answered <- askRaft(t.streams, methodTakeOver, t.NetworkTransport.TimeoutNow,
+			id, target, request, late)
 	}()
 	timer := time.NewTimer(t.port.timeouts.TakeOver)
 	defer timer.Stop()

@@ -10,60 +10,54 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// screen passes requests on to Raft and answers those itself that must not reach it. It judges each one by what Raft has made of those before, so it waits for Raft's answers: whether a
-// request is covered by a snapshot, or a snapshot by the log, cannot be told while Raft is still at work. Raft's main loop takes one request at a time in any case.
-func (t *RaftTransport) screen() {
+// screen passes a request on to Raft, or answers it if it must not reach Raft. It judges a request
+// by what Raft has made of those before, so they take turns: whether a request is covered by a
+// snapshot, or a snapshot by the log, cannot be told while Raft is still at work. Raft's main loop
+// takes one request at a time in any case.
+func (t *RaftTransport) screen(rpc raft.RPC) raft.RPCResponse {
 	select {
 	case <-t.config.Recalled:
 	case <-t.closed:
-		return
+		return answerClosed
 	}
-	for {
-		rpc, ok := t.next()
-		if !ok {
-			return
-		}
-		if err := t.judge(rpc); err != nil {
-			t.config.Logger.Warn("a Raft request was refused", "reason", err)
-			t.screening.Go(func() { answer(rpc, nil, err) })
-			continue
-		}
-		switch request := rpc.Command.(type) {
-		case *raft.AppendEntriesRequest:
-			if t.config.Covered != nil {
-				shorten(request, t.config.Covered)
-			}
-		case *raft.InstallSnapshotRequest:
-			if response := t.hasAlready(request); response != nil {
-				t.screening.Go(func() { answer(rpc, response, nil) })
-				continue
-			}
-		}
-		if !t.pass(rpc) {
-			return
-		}
-	}
-}
-
-// next is the oldest request that was not screened yet; ok is false when the transport was closed.
-func (t *RaftTransport) next() (rpc raft.RPC, ok bool) {
-	if len(t.backlog) > 0 {
-		rpc, t.backlog = t.backlog[0], t.backlog[1:]
-		return rpc, true
-	}
-	select {
-	case rpc := <-t.NetworkTransport.Consumer():
-		t.hear(rpc)
-		return rpc, true
-	case <-t.closed:
-		return raft.RPC{}, false
-	}
-}
-
-// receive keeps a request for later. Each connection has one under way, so there are few.
-func (t *RaftTransport) receive(rpc raft.RPC) {
 	t.hear(rpc)
-	t.backlog = append(t.backlog, rpc)
+	select {
+	case t.turn <- struct{}{}:
+	case <-t.closed:
+		return answerClosed
+	}
+	defer func() { <-t.turn }()
+	if err := t.judge(rpc); err != nil {
+		t.config.Logger.Warn("a Raft request was refused", "reason", err)
+		return raft.RPCResponse{Error: err}
+	}
+	switch request := rpc.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		if t.config.Covered != nil {
+			shorten(request, t.config.Covered)
+		}
+	case *raft.InstallSnapshotRequest:
+		if response := t.hasAlready(request); response != nil {
+			return raft.RPCResponse{Response: response}
+		}
+	}
+	return t.pass(rpc)
+}
+
+// answerClosed is the answer of a transport that was closed.
+var answerClosed = raft.RPCResponse{Error: raft.ErrTransportShutdown}
+
+// screenUnframed screens what the library has read, until the transport is closed. Each connection
+// has one request under way, so there are few.
+func (t *RaftTransport) screenUnframed() {
+	for {
+		select {
+		case rpc := <-t.NetworkTransport.Consumer():
+			t.screening.Go(func() { t.answer(rpc, t.screen(rpc)) })
+		case <-t.closed:
+			return
+		}
+	}
 }
 
 // hear tells of the leader of a newer term that has sent a request. Raft may be long in looking at
@@ -78,29 +72,20 @@ func (t *RaftTransport) hear(rpc raft.RPC) {
 	}
 }
 
-// pass gives a request to Raft and its answer to whoever asked. It reports false when the transport was closed.
-func (t *RaftTransport) pass(rpc raft.RPC) bool {
+// pass gives a request to Raft, and waits for the answer.
+func (t *RaftTransport) pass(rpc raft.RPC) raft.RPCResponse {
 	answered := make(chan raft.RPCResponse, 1)
-	for given := false; !given; {
-		select {
-		case t.screened <- raft.RPC{Command: rpc.Command, Reader: rpc.Reader, RespChan: answered}:
-			given = true
-		case later := <-t.NetworkTransport.Consumer():
-			t.receive(later)
-		case <-t.closed:
-			return false
-		}
+	select {
+	case t.screened <- raft.RPC{Command: rpc.Command, Reader: rpc.Reader, RespChan: answered}:
+	case <-t.closed:
+		return answerClosed
 	}
-	for {
-		select {
-		case response := <-answered:
-			rpc.Respond(response.Response, cmp.Or(response.Error, t.lacks(rpc, response)))
-			return true
-		case later := <-t.NetworkTransport.Consumer():
-			t.receive(later)
-		case <-t.closed:
-			return false
-		}
+	select {
+	case response := <-answered:
+		response.Error = cmp.Or(response.Error, t.lacks(rpc, response))
+		return response
+	case <-t.closed:
+		return answerClosed
 	}
 }
 
@@ -126,12 +111,16 @@ func (t *RaftTransport) hasAlready(request *raft.InstallSnapshotRequest) *raft.I
 	return &raft.InstallSnapshotResponse{Term: current, Success: true}
 }
 
-// answer answers a request that does not reach Raft. A snapshot must be read to its end first, or its bytes would be taken for the next request.
-func answer(rpc raft.RPC, response any, err error) {
+// answer hands an answer to the library. A snapshot must be read to its end first, or its bytes
+// would be taken for the next request. When the transport was closed, Raft may still be reading.
+func (t *RaftTransport) answer(rpc raft.RPC, response raft.RPCResponse) {
+	if t.streams.ended() {
+		return
+	}
 	if rpc.Reader != nil {
 		_, _ = io.Copy(io.Discard, rpc.Reader)
 	}
-	rpc.Respond(response, err)
+	rpc.Respond(response.Response, response.Error)
 }
 
 // judge says whether a request may reach Raft.

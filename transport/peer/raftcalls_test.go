@@ -1,0 +1,93 @@
+package peer_test
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+func answerAll(rpc raft.RPC) {
+	switch rpc.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		rpc.Respond(&raft.AppendEntriesResponse{Term: 5, Success: true}, nil)
+	case *raft.RequestVoteRequest:
+		rpc.Respond(&raft.RequestVoteResponse{Term: 5, Granted: true}, nil)
+	case *raft.RequestPreVoteRequest:
+		rpc.Respond(&raft.RequestPreVoteResponse{Term: 5, Granted: true}, nil)
+	default:
+		rpc.Respond(&raft.TimeoutNowResponse{}, nil)
+	}
+}
+
+func serverOf(n *testNode) (raft.ServerID, raft.ServerAddress) {
+	return raft.ServerID(n.identity.NodeID), raft.ServerAddress(n.identity.Address)
+}
+
+// Either node is replaced by an older release, and by a newer one again.
+func TestRaftRequestsFollowTheReleasesOfBothNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, to, a, b := pairOfTransports(t, answerAll)
+		var byLibrary atomic.Bool
+		to.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
+			byLibrary.Store(true)
+			answerAll(rpc)
+		})
+		id, address := serverOf(b)
+		h := header(from, a)
+		heartbeat := func() error {
+			request := &raft.AppendEntriesRequest{RPCHeader: h, Term: 5}
+			return from.AppendEntries(id, address, request, &raft.AppendEntriesResponse{})
+		}
+		for _, older := range []*testNode{nil, b, nil, a, nil} {
+			a.port.PlayUnframed(older == a)
+			b.port.PlayUnframed(older == b)
+			b.port.DropConnections()
+			for range 3 {
+				_ = heartbeat() // each connection from before fails once
+			}
+			byLibrary.Store(false)
+			var vote raft.RequestVoteResponse
+			var preVote raft.RequestPreVoteResponse
+			err := errors.Join(
+				heartbeat(),
+				from.RequestVote(id, address, &raft.RequestVoteRequest{RPCHeader: h, Term: 5}, &vote),
+				from.RequestPreVote(id, address,
+					&raft.RequestPreVoteRequest{RPCHeader: h, Term: 5}, &preVote),
+				from.TimeoutNow(id, address,
+					&raft.TimeoutNowRequest{RPCHeader: h}, &raft.TimeoutNowResponse{}),
+			)
+			if err != nil || !vote.Granted || !preVote.Granted || byLibrary.Load() != (older != nil) {
+				t.Fatalf("with an older node: %t, read by the library: %t, votes %t and %t: %v",
+					older != nil, byLibrary.Load(), vote.Granted, preVote.Granted, err)
+			}
+		}
+	})
+}
+
+// The late answer would count as the acknowledgement of other entries.
+func TestALateAnswerOfRaftIsNotTakenForTheNextOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, _, a, b := pairOfTransports(t, func(rpc raft.RPC) {
+			request, _ := rpc.Command.(*raft.AppendEntriesRequest)
+			if request.PrevLogEntry == 1 {
+				time.Sleep(2 * time.Second)
+			}
+			rpc.Respond(&raft.AppendEntriesResponse{Term: 5, LastLog: request.PrevLogEntry}, nil)
+		})
+		id, address := serverOf(b)
+		var response raft.AppendEntriesResponse
+		request := &raft.AppendEntriesRequest{RPCHeader: header(from, a), Term: 5, PrevLogEntry: 1}
+		if err := from.AppendEntries(id, address, request, &response); err == nil {
+			t.Fatal("a request had no time limit")
+		}
+		request.PrevLogEntry = 2
+		if err := from.AppendEntries(id, address, request, &response); err != nil ||
+			response.LastLog != 2 {
+			t.Fatalf("the second request was answered with %+v, %v", response, err)
+		}
+	})
+}
