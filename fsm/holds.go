@@ -168,7 +168,7 @@ func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 	if a.session.IsZero() {
 		a.deadline = ownDeadline(s.now.Add(a.ttl), a.until)
 	}
-	s.acquires.put(id, a)
+	s.acquires.putLast(id, a)
 	if a.deadline != 0 {
 		s.deadlines.put(holdDeadline(id, keys[0], a.deadline), none{})
 	}

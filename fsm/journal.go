@@ -16,6 +16,7 @@ type journal struct {
 	sum       uint64 // of the hashes of all rows, modulo 2^64; true after settleSum
 	bytes     int64  // of all rows, likewise
 	unsummed  []summer
+	applying  bool // an entry runs, so nobody else reads
 	recording bool
 	steps     []undoer // the tables that changed, in order, one for each change
 	point     uint32   // counts the moments that the state may be taken back to

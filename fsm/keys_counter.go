@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -27,24 +28,26 @@ func (e *effects) increment(op command.Increment) command.Reply {
 	if op.Delta > 0 && sum < present || op.Delta < 0 && sum > present {
 		return command.Errorf(command.CodeGeneric, "increment or decrement would overflow")
 	}
-	e.putCounter(key, record, strconv.FormatInt(sum, 10))
+	var spelled [20]byte
+	e.putCounter(key, record, strconv.AppendInt(spelled[:0], sum, 10))
 	return command.Integer(sum)
 }
 
 // putCounter writes the new value: a grant on an absent name, a change in place on a present one.
-func (e *effects) putCounter(key nameKey, record nameRecord, value string) {
+func (e *effects) putCounter(key nameKey, record nameRecord, value []byte) {
 	if record.holding != holdingString {
-		e.setString(key, record, []byte(value), 0)
+		e.setString(key, record, value, 0)
 		return
 	}
-	record.value = []byte(value)
+	record.value = bytes.Clone(value)
 	e.alterString(key, record)
 }
 
 // strictInteger reads an integer in the only spelling Redis takes: no sign but a minus, no leading zeros, no spaces.
 func strictInteger(text string) (int64, bool) {
 	n, err := strconv.ParseInt(text, 10, 64)
-	return n, err == nil && strconv.FormatInt(n, 10) == text
+	var spelled [20]byte
+	return n, err == nil && string(strconv.AppendInt(spelled[:0], n, 10)) == text
 }
 
 // incrementBy adds a floating-point number, with the bits that Redis computes on x86-64.
@@ -70,6 +73,6 @@ func (e *effects) incrementBy(op command.IncrementBy) command.Reply {
 		return command.Errorf(command.CodeGeneric, "increment would produce NaN or Infinity")
 	}
 	value := longdouble.Format(sum)
-	e.putCounter(key, record, value)
+	e.putCounter(key, record, []byte(value))
 	return text(value)
 }

@@ -176,6 +176,8 @@ func (m *Machine) ReuseEvents() {
 // run carries out a whole entry. It returns an error only when this machine turns out to differ from its leader's.
 func (m *Machine) run(entry command.Entry, replies []command.Reply) error {
 	s := m.state
+	s.applying = true
+	defer func() { s.applying = false }()
 	s.now = max(s.now, entry.Now)
 	m.entry.reset()
 	m.grantPending()

@@ -23,6 +23,13 @@ type table[K comparable, V any] struct {
 	amended row[V] // what amend has overwritten last
 	read    decodedRow[K, V]
 	recent  recentRow[K, V]
+	sought  soughtKey[K]
+}
+
+// soughtKey is the key that was last searched for in the tree. Most changes follow such a search.
+type soughtKey[K any] struct {
+	key   K
+	place ordered.Place
 }
 
 // recentRow is the key that a command asked for or changed last. It does so many times in a row.
@@ -90,12 +97,25 @@ func (t *table[K, V]) find(key K) *row[V] {
 	if t.recent.known && t.recent.key == key {
 		return t.recent.row
 	}
-	r, _ := t.tree.Get(key)
-	if t.journal.recording { // outside a command, many goroutines may read at once
-		t.recent = recentRow[K, V]{key, r, true}
+	if !t.journal.applying { // many goroutines may read at once
+		r, _ := t.tree.Get(key)
+		return r
 	}
+	r, _ := t.tree.Find(key, &t.sought.place)
+	t.sought.key, t.recent = key, recentRow[K, V]{key, r, true}
 	return r
 }
+
+// placeOf is what is known of the place of a key that is about to change.
+func (t *table[K, V]) placeOf(key K) *ordered.Place {
+	if t.sought.key != key {
+		return &nowhere
+	}
+	return &t.sought.place
+}
+
+// nowhere is always stale.
+var nowhere ordered.Place
 
 func (t *table[K, V]) get(key K) (value V, found bool) {
 	if r := t.find(key); r != nil {
@@ -109,12 +129,19 @@ func (t *table[K, V]) has(key K) bool { return t.find(key) != nil }
 // put gives a key a value, and answers the one it had.
 func (t *table[K, V]) put(key K, value V) (old V, replaced bool) {
 	c := change[K, V]{key: key, new: &row[V]{value: value, size: t.journal.point}}
-	c.old, _ = t.tree.Set(key, c.new)
+	c.old, _ = t.tree.SetAt(t.placeOf(key), key, c.new)
 	t.note(c)
 	if c.old == nil {
 		return old, false
 	}
 	return c.old.value, true
+}
+
+// putLast is put for a key that is above all others, as a rule.
+func (t *table[K, V]) putLast(key K, value V) {
+	t.sought.key = key
+	t.tree.FindEnd(key, &t.sought.place)
+	t.put(key, value)
 }
 
 // amend is put for a value that is there already and often changes again within one entry: then it
@@ -139,7 +166,7 @@ func (t *table[K, V]) remove(key K) {
 	if t.tree.Len() == 0 {
 		return
 	}
-	if old, removed := t.tree.Delete(key); removed {
+	if old, removed := t.tree.DeleteAt(t.placeOf(key), key); removed {
 		t.note(change[K, V]{key: key, old: old})
 	}
 }
@@ -280,6 +307,7 @@ func (t *table[K, V]) tableID() byte { return t.id }
 // reading only.
 func (t *table[K, V]) share(from anyTable) {
 	t.tree, t.recent = from.(*table[K, V]).tree.Copy(), recentRow[K, V]{}
+	t.sought = soughtKey[K]{}
 }
 
 func (t *table[K, V]) copyForSnapshot() frozenTable {

@@ -132,7 +132,7 @@ func readFrame(data []byte) (frame commandFrame, rest []byte, err error) {
 		return commandFrame{}, nil, ErrMalformed
 	}
 	frame.kind = Kind(kind)
-	row, known := rows[frame.kind]
+	row, known := rowOf(frame.kind)
 	if !known {
 		return commandFrame{}, c.Bytes, &UnknownFormatError{fmt.Sprintf("a command of kind %d", kind)}
 	}
@@ -174,7 +174,7 @@ func DecodeOp(data []byte) (op Op, rest []byte, err error) {
 // Kinds lists every kind that this build knows, in rising order.
 func Kinds() (kinds []Kind) {
 	for kind := range Kind(math.MaxUint16) {
-		if _, known := rows[kind]; known {
+		if _, known := rowOf(kind); known {
 			kinds = append(kinds, kind)
 		}
 	}
@@ -194,7 +194,7 @@ func (c *coder) inner(op *Op, allowed func(Kind) bool) {
 	}
 	var kind uint64
 	c.Uint(&kind)
-	row, known := rows[Kind(kind)]
+	row, known := rowOf(Kind(kind))
 	switch {
 	case c.Failed:
 	case kind > 1<<16-1 || !known:

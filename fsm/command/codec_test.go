@@ -60,7 +60,7 @@ func TestEveryKindSurvivesTheLog(t *testing.T) {
 		seen[op.Kind()] = true
 		entry.Commands = append(entry.Commands, Command{Request: Request{Position{812, 1}, uint64(i + 1), 7}, Lane: 5, Op: op})
 	}
-	for kind := range rows {
+	for _, kind := range Kinds() {
 		if !seen[kind] {
 			t.Errorf("kind %d has no sample", kind)
 		}

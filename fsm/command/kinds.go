@@ -13,9 +13,21 @@ type row struct {
 	codec codec
 	names func(Op) (names []Name, ok bool)
 	claim func(Op) Claim
+	since uint32 // the machine version, of a kind that came after the first
 }
 
-var rows = map[Kind]row{}
+// rows has each row at the number of its kind. Every command is looked up several times.
+var rows []row
+
+var noRow row
+
+// rowOf finds the row of a kind; that of an unknown kind is empty.
+func rowOf(kind Kind) (r *row, known bool) {
+	if int(kind) >= len(rows) {
+		return &noRow, false
+	}
+	return &rows[kind], rows[kind].word != ""
+}
 
 // describe adds a kind. The word is what "coordd inspect" calls it, and never changes.
 func describe[T Op, P fields[T]](
@@ -24,9 +36,10 @@ func describe[T Op, P fields[T]](
 	claim func(T) Claim,
 ) {
 	var zero T
-	if _, twice := rows[zero.Kind()]; twice {
+	if _, twice := rowOf(zero.Kind()); twice {
 		panic("two commands have the kind of " + word)
 	}
+	rows = append(rows, make([]row, max(0, int(zero.Kind())+1-len(rows)))...)
 	rows[zero.Kind()] = row{
 		word:  word,
 		codec: codecOf[T, P](),
@@ -37,13 +50,16 @@ func describe[T Op, P fields[T]](
 
 // Word is what the kind is called in the JSON of "coordd inspect"; empty when this build does not
 // know it.
-func (k Kind) Word() string { return rows[k].word }
+func (k Kind) Word() string {
+	row, _ := rowOf(k)
+	return row.word
+}
 
 // NamesOf lists the names that an op reads or writes, in the order in which it states them; ok is
 // false when they cannot be listed without running it (a script) or are all names of a database
 // (SCAN and its like).
 func NamesOf(op Op) (names []Name, ok bool) {
-	if row, known := rows[op.Kind()]; known {
+	if row, known := rowOf(op.Kind()); known {
 		if _, malformed := op.(Malformed); !malformed {
 			return row.names(op)
 		}
@@ -65,7 +81,7 @@ const (
 
 // ClaimOf tells what an op may do to owners.
 func ClaimOf(op Op) Claim {
-	if row, known := rows[op.Kind()]; known {
+	if row, known := rowOf(op.Kind()); known {
 		if _, malformed := op.(Malformed); !malformed {
 			return row.claim(op)
 		}

@@ -21,7 +21,11 @@ func TestScriptsOfALaterFormatNeedVersion4(t *testing.T) {
 // secret is called nothing.
 func TestEveryKindAndFieldIsDescribed(t *testing.T) {
 	words := map[string]Kind{}
-	for kind, row := range rows {
+	for at, row := range rows {
+		if row.names == nil {
+			continue // no kind has this number
+		}
+		kind := Kind(at)
 		if other, taken := words[row.word]; row.word == "" || taken {
 			t.Errorf("kinds %d and %d are both called %q", kind, other, row.word)
 		}

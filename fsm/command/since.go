@@ -10,16 +10,14 @@ func introduce[T Op, P fields[T]](
 ) {
 	describe[T, P](word, names, claim)
 	var zero T
-	since[zero.Kind()] = version
+	rows[zero.Kind()].since = version
 }
-
-// since has the machine version of each kind that came after the first.
-var since = map[Kind]uint32{}
 
 // SinceOf is the machine version that an op needs: the highest of those that it is made of. 1 is
 // that of the first release.
 func SinceOf(op Op) uint32 {
-	version := max(1, since[op.Kind()])
+	row, _ := rowOf(op.Kind())
+	version := max(1, row.since)
 	if script, is := op.(Script); is && len(script.Program) > 0 && script.Program[0] > 1 {
 		version = 4 // its format is read from then on
 	}

@@ -7,6 +7,7 @@ type Map[K, V any] struct {
 	root    *node[K, V]               // nil when empty
 	length  int
 	owner   *owner
+	shape   uint64 // grows whenever keys may have moved; never 0
 }
 
 // owner marks the nodes that one map may change in place. A node with another mark is shared and copied first.
@@ -14,7 +15,7 @@ type owner struct{ _ byte }
 
 // NewMap makes an empty map in the order of compare, which is negative, zero or positive.
 func NewMap[K, V any](compare func(a, b K) int) *Map[K, V] {
-	return &Map[K, V]{compare: compare, owner: &owner{}}
+	return &Map[K, V]{compare: compare, owner: &owner{}, shape: 1}
 }
 
 // Narrow makes searches faster. lower gets sorted keys and tells how many of them at least are
@@ -90,6 +91,7 @@ func (m *Map[K, V]) search(n *node[K, V], key K) (at int, found bool) {
 
 // Set gives a key a value, and answers the one it had.
 func (m *Map[K, V]) Set(key K, value V) (old V, replaced bool) {
+	m.shape++
 	if m.root == nil {
 		m.root = newLeaf[K, V](m.owner)
 	}
@@ -137,9 +139,7 @@ func (m *Map[K, V]) spill(n *node[K, V], at int) bool {
 		return false
 	}
 	left := m.own(&n.children[at-1])
-	for range (maxKeys - left.count) / 2 {
-		left.takeFromRight(n, at-1, n.children[at])
-	}
+	left.takeFromRight(n, at-1, n.children[at], (maxKeys-left.count)/2)
 	return true
 }
 
@@ -163,25 +163,16 @@ func (m *Map[K, V]) own(place **node[K, V]) *node[K, V] {
 
 // Delete takes a key out, and answers the value it had.
 func (m *Map[K, V]) Delete(key K) (old V, removed bool) {
-	var way [maxDepth]int
-	depth := 0
-	for n := m.root; ; depth++ { // nothing is copied before the key was found
-		if n == nil {
-			return old, false
-		}
-		at, found := m.search(n, key)
-		way[depth] = at
-		if found {
-			if n.children == nil && (n.count > minKeys || depth == 0 && n.count > 1) {
-				return m.deleteAt(way[:depth+1]), true
-			}
-			break
-		}
-		if n.children == nil {
-			return old, false
-		}
-		n = n.children[at]
+	var place Place
+	if _, found := m.Find(key, &place); !found { // nothing is copied before the key was found
+		return old, false
 	}
+	return m.DeleteAt(&place, key)
+}
+
+// deleteAndMend takes a key that is there out of a node that has none to spare.
+func (m *Map[K, V]) deleteAndMend(key K) (old V) {
+	m.shape++
 	_, old = m.deleteBelow(&m.root, key, whereKey)
 	if m.root.count == 0 {
 		if m.root.children == nil {
@@ -190,20 +181,6 @@ func (m *Map[K, V]) Delete(key K) (old V, removed bool) {
 			m.root = m.root.children[0]
 		}
 	}
-	m.length--
-	return old, true
-}
-
-// deleteAt takes a key out of a leaf that has one to spare. way has the place in each node from the
-// root on.
-func (m *Map[K, V]) deleteAt(way []int) (old V) {
-	n := m.own(&m.root)
-	n.total--
-	for _, at := range way[:len(way)-1] {
-		n = m.own(&n.children[at])
-		n.total--
-	}
-	_, old = n.removeAt(way[len(way)-1])
 	m.length--
 	return old
 }
@@ -245,13 +222,15 @@ func (m *Map[K, V]) deleteBelow(place **node[K, V], key K, which where) (K, V) {
 	return gone, value
 }
 
-// feed gives a child a key more: from a neighbour that has one to spare, or by joining it with one.
+// feed gives a child more keys: from a neighbour that has one to spare, or by joining it with one.
 func (m *Map[K, V]) feed(n *node[K, V], at int) {
 	switch {
 	case at > 0 && n.children[at-1].count > minKeys:
 		m.own(&n.children[at]).takeFromLeft(n, at, m.own(&n.children[at-1]))
 	case at < n.count && n.children[at+1].count > minKeys:
-		m.own(&n.children[at]).takeFromRight(n, at, m.own(&n.children[at+1]))
+		// All that it can spare: keys that leave in rising order will need the others next.
+		right := m.own(&n.children[at+1])
+		m.own(&n.children[at]).takeFromRight(n, at, right, right.count-minKeys)
 	default:
 		if at == n.count {
 			at--

@@ -42,6 +42,33 @@ func (p pair) copy() pair {
 	return pair{p.real.Copy(), twin}
 }
 
+// placeOf is no place, a fresh one, or one that a change or a copy has followed.
+func (p pair) placeOf(t failer, key int) *Place {
+	place := &Place{}
+	turn := (key*key + len(p.model)) % 7
+	if turn == 0 {
+		return place
+	}
+	want, there := p.model[key]
+	if value, found := p.real.Find(key, place); value != want || found != there {
+		t.Fatalf("Find(%d) answered %d, %v; want %d, %v", key, value, found, want, there)
+	}
+	switch turn {
+	case 1:
+		p.real.Set(key-1, 2)
+		p.model[key-1] = 2
+	case 2:
+		p.real.Delete(key - 1)
+		delete(p.model, key-1)
+	case 3:
+		p.real.Copy()
+	case 4:
+		*place = Place{}
+		p.real.FindEnd(key, place)
+	}
+	return place
+}
+
 func (p pair) set(t failer, key, value int) {
 	want, wasThere := p.model[key]
 	if value%2 == 1 { // every other change goes through Edit, where the key is there
@@ -54,7 +81,8 @@ func (p pair) set(t failer, key, value int) {
 			return
 		}
 	}
-	if old, replaced := p.real.Set(key, value); old != want || replaced != wasThere {
+	old, replaced := p.real.SetAt(p.placeOf(t, key), key, value)
+	if old != want || replaced != wasThere {
 		t.Fatalf("Set(%d) answered %d, %v; want %d, %v", key, old, replaced, want, wasThere)
 	}
 	p.model[key] = value
@@ -62,7 +90,7 @@ func (p pair) set(t failer, key, value int) {
 
 func (p pair) delete(t failer, key int) {
 	want, wasThere := p.model[key]
-	if old, removed := p.real.Delete(key); old != want || removed != wasThere {
+	if old, removed := p.real.DeleteAt(p.placeOf(t, key), key); old != want || removed != wasThere {
 		t.Fatalf("Delete(%d) answered %d, %v; want %d, %v", key, old, removed, want, wasThere)
 	}
 	delete(p.model, key)

@@ -115,17 +115,20 @@ func (n *node[K, V]) takeFromLeft(above *node[K, V], at int, left *node[K, V]) {
 	n.recount()
 }
 
-// takeFromRight moves the first key of the right neighbour up, and the one that stood between down.
-func (n *node[K, V]) takeFromRight(above *node[K, V], at int, right *node[K, V]) {
+// takeFromRight takes so many keys: the one that stood between, and the first of the right
+// neighbour, whose next one moves up.
+func (n *node[K, V]) takeFromRight(above *node[K, V], at int, right *node[K, V], count int) {
 	n.keys[n.count], n.values[n.count] = above.keys[at], above.values[at]
-	above.keys[at], above.values[at] = right.keys[0], right.values[0]
+	copy(n.keys[n.count+1:], right.keys[:count-1])
+	copy(n.values[n.count+1:], right.values[:count-1])
+	above.keys[at], above.values[at] = right.keys[count-1], right.values[count-1]
 	if n.children != nil {
-		n.children[n.count+1] = right.children[0]
-		copy(right.children[:right.count], right.children[1:right.count+1])
-		right.children[right.count] = nil
+		copy(n.children[n.count+1:], right.children[:count])
+		clear(right.children[copy(right.children[:], right.children[count:right.count+1]):])
 	}
-	n.count++
-	right.close(0)
+	clear(right.keys[copy(right.keys[:], right.keys[count:right.count]):right.count])
+	clear(right.values[copy(right.values[:], right.values[count:right.count]):right.count])
+	n.count, right.count = n.count+count, right.count-count
 	right.recount()
 	n.recount()
 }
