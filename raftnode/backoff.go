@@ -54,6 +54,7 @@ type backoff struct {
 	off         bool          // Config.NoBulkBackoff
 	factor      float64       // of the pause; below 1 there is none
 	loneAt      time.Duration // when a lone command came last
+	hurriedAt   time.Duration // likewise, or a batch of the Go client
 	until       time.Duration // end of the pause
 	longUntil   time.Duration // likewise, for long commands
 	expiryUntil time.Duration // likewise, for expiry
@@ -102,10 +103,12 @@ func (b *backoff) arrived(one *parcel, now time.Duration) {
 	case one.bulk():
 		b.note(laneWork{lane: one.lane}, now)
 	case !known && one.light() && one.lane.ordered():
-		one.lone, b.loneAt = true, now
+		one.lone, b.loneAt, b.hurriedAt = true, now, now
 		if first := one.commands[0].Request; first.Number > first.LowWater+numbersRunOut {
 			b.factor = 0
 		}
+	case !one.light():
+		b.hurriedAt = now
 	}
 }
 

@@ -149,8 +149,10 @@ func (c *courier) piece(ops []command.Op) (count, bytes int) {
 func (c *courier) writesPiece(ops []command.Op) (count, bytes int) {
 	count, bytes = piece(ops)
 	measured := count
-	if at := slices.IndexFunc(ops[:count], tooLarge); at >= 0 {
-		count = at
+	if bytes > maxCommandBytes { // or none of them can be too large
+		if at := slices.IndexFunc(ops[:count], tooLarge); at >= 0 {
+			count = at
+		}
 	}
 	if c.class == classCommands && count > 1 {
 		// A job that needs many entries would wait longer than a command may wait for its turn.

@@ -25,6 +25,30 @@ func (f *footprint) replaces(written map[command.Name]struct{}) bool {
 	return f.overwrites && f.writesAny(written)
 }
 
+// writtenNames are those of the commands in an entry. Most entries have no command that overwrites,
+// so the set is made only when one asks.
+type writtenNames struct {
+	set    map[command.Name]struct{}
+	newest []command.Name // not in the set yet
+}
+
+func (w *writtenNames) add(f *footprint) { w.newest = append(w.newest, f.writes...) }
+
+// replacedBy reports whether a command overwrites one of them.
+func (w *writtenNames) replacedBy(f *footprint) bool {
+	if !f.overwrites {
+		return false
+	}
+	if w.set == nil {
+		w.set = make(map[command.Name]struct{}, cap(w.newest))
+	}
+	for _, name := range w.newest {
+		w.set[name] = struct{}{}
+	}
+	w.newest = w.newest[:0]
+	return f.writesAny(w.set)
+}
+
 func (f *footprint) writesAny(names map[command.Name]struct{}) bool {
 	return slices.ContainsFunc(f.writes, func(name command.Name) bool {
 		_, among := names[name]
@@ -55,21 +79,19 @@ func sharing(ops []command.Op) int {
 	if len(ops) == 1 {
 		return 1
 	}
-	written := make(map[command.Name]struct{}, len(ops))
+	written := writtenNames{newest: make([]command.Name, 0, len(ops))}
 	for i, op := range ops {
 		one := ownersOf(op)
 		if i >= maxUnsure {
 			one.distrust()
 		}
-		if i > 0 && (one.alone || one.replaces(written)) {
+		if i > 0 && (one.alone || written.replacedBy(&one)) {
 			return i
 		}
 		if one.alone {
 			return 1
 		}
-		for _, name := range one.writes {
-			written[name] = struct{}{}
-		}
+		written.add(&one)
 	}
 	return len(ops)
 }

@@ -12,6 +12,10 @@ const (
 	// for the disks.
 	leastApplyTime = 2 * time.Millisecond
 	mostApplyTime  = 10 * time.Millisecond
+	// When nothing but bulk work has come for unhurriedAfter, an entry may take unhurriedApplyTime.
+	// Pipelines then pay for fewer commits.
+	unhurriedAfter     = time.Second
+	unhurriedApplyTime = 6 * time.Millisecond
 	// leastEntryWeight is let into an entry however slow the machine is. Smaller ones would cost
 	// more than they do.
 	leastEntryWeight = 256
@@ -49,11 +53,22 @@ func (p *pace) applied(weight int, took time.Duration) {
 }
 
 // weight is how much the next entry may hold.
-func (p *pace) weight() int {
+func (p *pace) weight() int { return p.weightFor(leastApplyTime) }
+
+// entryWeight is pace.weight, and more while no client waits for single commands.
+func (p *proposer) entryWeight() int {
+	if p.clock.monotonic()-p.backoff.hurriedAt > unhurriedAfter {
+		return p.pace.weightFor(unhurriedApplyTime)
+	}
+	return p.pace.weight()
+}
+
+// weightFor is how much keeps the machine busy for a commit, and for at least so long.
+func (p *pace) weightFor(least time.Duration) int {
 	if p.each == 0 {
 		return maxEntryWeight
 	}
-	busy := min(max(p.commit, leastApplyTime), mostApplyTime)
+	busy := min(max(p.commit, least), mostApplyTime)
 	return int(min(max(float64(busy)/p.each, leastEntryWeight), maxEntryWeight))
 }
 

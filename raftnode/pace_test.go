@@ -1,8 +1,11 @@
 package raftnode
 
 import (
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/coordd/coordd/fsm/command"
 )
 
 // Others wait while the machine is busy with an entry, so an entry is as short as the disks allow.
@@ -38,5 +41,25 @@ func TestACommitThatWaitedDoesNotMakeEntriesLong(t *testing.T) {
 	}
 	if got := p.weight(); got != 1000 {
 		t.Errorf("an entry may weigh %d, not 1000", got)
+	}
+}
+
+func TestEntriesAreLongerWhileOnlyPipelinesCome(t *testing.T) {
+	batch := slices.Repeat([]command.Op{command.Numbered{Op: setAbsent("k")}}, 100)
+	for name, single := range map[string][]command.Op{
+		"a lone command": {setAbsent("lone")}, "a batch of the Go client": batch,
+	} {
+		r := newBackoffRig()
+		short, long := r.pace.weight(), r.pace.weightFor(unhurriedApplyTime)
+		if got := r.entryWeight(); got != long || long <= short {
+			t.Fatalf("beside a pipeline alone an entry may weigh %d; %d is short", got, short)
+		}
+		r.arrive(2, single...)
+		if r.time.advance(unhurriedAfter); r.entryWeight() != short {
+			t.Errorf("after %s an entry may weigh %d, not %d", name, r.entryWeight(), short)
+		}
+		if r.time.advance(time.Millisecond); r.entryWeight() != long {
+			t.Errorf("long after %s an entry may weigh %d, not %d", name, r.entryWeight(), long)
+		}
 	}
 }

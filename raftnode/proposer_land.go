@@ -1,6 +1,8 @@
 package raftnode
 
 import (
+	"slices"
+
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 )
@@ -70,7 +72,7 @@ func (f *flight) deal() (again int) {
 			continue
 		}
 		if replies[i].Type != command.ReplyAgain && s.index == len(s.parcel.replies) {
-			s.parcel.replies = append(s.parcel.replies, replies[i])
+			s.parcel.replies = append(slices.Grow(s.parcel.replies, s.parcel.left()), replies[i])
 			continue
 		}
 		s.parcel.prints[s.index].distrust()

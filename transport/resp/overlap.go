@@ -18,12 +18,14 @@ type overlap struct {
 	allowed bool
 	flights []*flight // oldest first
 	bytes   int       // of those
+	spare   []slot    // empty: the memory of the flight that was answered last
 }
 
 // flight is a batch that another goroutine has the node run. All else about it is still done by the
 // goroutine that serves the connection.
 type flight struct {
 	answers answering
+	slots   []slot // all that it began with
 	bytes   int
 	failure error
 	done    chan struct{} // closed when the replies and the failure are there
@@ -75,7 +77,7 @@ func (c *connection) advance() {
 // launch makes a flight of the batch.
 func (c *connection) launch() {
 	b, node := c.batch, c.server.config.Node
-	c.batch = batch{}
+	c.batch, c.overlap.spare = batch{slots: c.overlap.spare}, nil
 	requests := make([]byte, 0, b.bytes) // for the slow log: the next read overwrites the buffer
 	for i := range b.slots {
 		from := len(requests)
@@ -83,8 +85,8 @@ func (c *connection) launch() {
 		b.slots[i].request = requests[from:]
 	}
 	f := &flight{
-		answers: c.answering(b.slots),
-		bytes:   b.bytes, done: make(chan struct{}), failure: errNotBack,
+		answers: c.answering(b.slots), slots: b.slots,
+		bytes: b.bytes, done: make(chan struct{}), failure: errNotBack,
 	}
 	c.overlap.flights = append(c.overlap.flights, f)
 	c.overlap.bytes += f.bytes
@@ -131,7 +133,10 @@ func (c *connection) land() {
 		_ = c.flush()
 		_ = c.net.Close()
 		c.dropped, c.batch, c.overlap = true, batch{}, overlap{}
+		return
 	}
+	clear(f.slots)
+	o.spare = f.slots[:0]
 }
 
 // landAll answers all flights.
