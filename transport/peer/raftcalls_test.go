@@ -91,3 +91,21 @@ func TestALateAnswerOfRaftIsNotTakenForTheNextOne(t *testing.T) {
 		}
 	})
 }
+
+func TestAPortClosesWhileRaftDoesNotAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, _, a, b := pairOfTransports(t, func(raft.RPC) {})
+		id, address := serverOf(b)
+		request := &raft.AppendEntriesRequest{RPCHeader: header(from, a), Term: 5}
+		if from.AppendEntries(id, address, request, &raft.AppendEntriesResponse{}) == nil {
+			t.Fatal("a request was answered that Raft has not answered")
+		}
+		closed := make(chan error, 1)
+		go func() { closed <- b.port.Close() }()
+		select {
+		case <-closed:
+		case <-time.After(time.Minute):
+			t.Fatal("the port waits for Raft")
+		}
+	})
+}

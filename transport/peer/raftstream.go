@@ -49,7 +49,7 @@ func (p *Port) offerRaft(conn *trackedConn) {
 		return
 	}
 	if conn.framed {
-		streams.serve(conn)
+		go streams.serve(conn) // it may wait for Raft, and the port must not
 		return
 	}
 	select {

@@ -69,6 +69,7 @@ type RaftTransport struct {
 	config    RaftConfig
 	screened  chan raft.RPC
 	turn      chan struct{} // full while a request is screened, or with Raft
+	hearing   sync.Mutex    // Heard is told of one leader at a time
 	commits   commits
 	closed    chan struct{}
 	once      sync.Once

@@ -68,6 +68,8 @@ func (t *RaftTransport) hear(rpc raft.RPC) {
 		return
 	}
 	if leader, err := parseTarget(string(request.Addr)); err == nil {
+		t.hearing.Lock()
+		defer t.hearing.Unlock()
 		t.config.Heard(leader, request.Term)
 	}
 }
