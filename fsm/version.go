@@ -15,8 +15,11 @@ const (
 	// OldestVersion is the version of a log that was never raised.
 	OldestVersion uint32 = 1
 	// NewestVersion is the last version that this build knows.
-	NewestVersion uint32 = 7
+	NewestVersion uint32 = 8
 )
+
+// versionCapacity is the version whose limits are sized by what lock libraries send.
+const versionCapacity uint32 = 8
 
 // Version is the version of the applied state.
 func (m *Machine) Version() uint32 {
