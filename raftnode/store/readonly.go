@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
 )
@@ -92,7 +91,7 @@ func (r *Reader) openSegments() error {
 	if err := os.CopyFS(r.scratch, os.DirFS(source)); err != nil {
 		return fmt.Errorf("cannot copy the log for reading: %w", err)
 	}
-	log, err := openSegments(r.scratch, hclog.NewNullLogger())
+	log, err := openSegments(r.scratch, segmentOptions{salvage: true})
 	var damaged *DamagedFileError
 	if errors.As(err, &damaged) {
 		damaged.Path = filepath.Join(source, strings.TrimPrefix(damaged.Path, r.scratch))

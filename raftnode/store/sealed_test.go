@@ -4,7 +4,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -28,7 +27,7 @@ func spoil(
 	if err := errors.Join(stores.Log.StoreLog(entry), stores.Close()); err != nil {
 		t.Fatal(err)
 	}
-	raw, _, closers, err := openLog(dir, kind, hclog.NewNullLogger())
+	raw, _, closers, err := openLog(Options{Dir: dir}, kind)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
@@ -33,8 +32,7 @@ func TestEntriesDoNotWaitForFilesToBeDeleted(t *testing.T) {
 	const last = 40
 	folder := t.TempDir()
 	slow := &slowToDelete{VFS: fs.New(), begun: make(chan struct{}), may: make(chan struct{})}
-	log, err := openSegmentsOn(newSegmentDisk(slow, hclog.NewNullLogger()), folder,
-		hclog.NewNullLogger())
+	log, err := openSegments(folder, segmentOptions{disk: slow})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +67,7 @@ func TestEntriesDoNotWaitForFilesToBeDeleted(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if log, err = openSegments(folder, hclog.NewNullLogger()); err != nil {
+	if log, err = openSegments(folder, segmentOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	for len(segmentFiles(t, folder)) > 2 {

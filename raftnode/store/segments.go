@@ -1,8 +1,10 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
@@ -11,6 +13,7 @@ import (
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
+	"github.com/hashicorp/raft-wal/types"
 )
 
 // segmentBytes is the size of a segment file. Its room is taken when it begins, so that the disk
@@ -24,26 +27,36 @@ type segmentStore struct {
 	disk *segmentDisk
 }
 
-// openSegments opens segment files. The library describes them in a bolt file of its own.
-func openSegments(folder string, logger hclog.Logger) (*segmentStore, error) {
-	return openSegmentsOn(newSegmentDisk(fs.New(), logger), folder, logger)
+// segmentOptions says how to open segment files. The zero value has the defaults.
+type segmentOptions struct {
+	logger hclog.Logger
+	// salvage accepts a log that has lost its newest segment, so that the rest can be read.
+	salvage bool
+	// Tests replace the file system and the size of a segment in bytes.
+	disk types.VFS
+	size int
 }
 
-func openSegmentsOn(
-	disk *segmentDisk,
-	folder string,
-	logger hclog.Logger,
-) (*segmentStore, error) {
+// openSegments opens segment files. The library describes them in a bolt file of its own.
+func openSegments(folder string, options segmentOptions) (*segmentStore, error) {
+	if options.logger == nil {
+		options.logger = hclog.NewNullLogger()
+	}
+	if options.disk == nil {
+		options.disk = fs.New()
+	}
 	if err := checkBolt(filepath.Join(folder, metadb.FileName)); err != nil {
 		return nil, err
 	}
 	meta := &metadb.BoltMetaDB{}
+	disk := newSegmentDisk(notingDisk{options.disk, meta}, options.logger)
 	var log *wal.WAL
 	err := soundly(folder, func() (err error) {
-		if err := checkTail(folder, meta); err != nil {
+		if err := repairTail(folder, meta, options); err != nil {
 			return err
 		}
-		log, err = wal.Open(folder, wal.WithLogger(logger), wal.WithSegmentSize(segmentBytes),
+		log, err = wal.Open(folder, wal.WithLogger(options.logger),
+			wal.WithSegmentSize(cmp.Or(options.size, segmentBytes)),
 			wal.WithSegmentFiler(segment.NewFiler(folder, disk)), wal.WithMetaStore(meta))
 		return err
 	})
@@ -81,6 +94,10 @@ func (s *segmentStore) StoreLogs(logs []*raft.Log) error {
 // what is there is none.
 func (s *segmentStore) GetLog(index uint64, log *raft.Log) error {
 	err := s.WAL.GetLog(index, log)
+	// A truncation can close a segment under a reader. The next attempt sees the log without it.
+	for errors.Is(err, os.ErrClosed) {
+		err = s.WAL.GetLog(index, log)
+	}
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, wal.ErrClosed) {
 		return err
 	}

@@ -57,6 +57,8 @@ type Options struct {
 	Logger hclog.Logger
 	// sync waits until the disk has the names in a directory; tests replace it.
 	sync func(directory string) error
+	// segmentBytes is the size of a segment file; tests make it small.
+	segmentBytes int
 }
 
 // Stores is what raft.NewRaft needs.
@@ -103,7 +105,7 @@ func Open(options Options) (*Stores, error) {
 		options.Logger.Info("the log keeps the kind that it began with", "directory", options.Dir,
 			"kind", kind)
 	}
-	log, stable, closers, err := openLog(options.Dir, kind, options.Logger)
+	log, stable, closers, err := openLog(options, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +187,8 @@ func settleKind(dir string, wanted Kind) (Kind, error) {
 }
 
 // openLog opens the bare log and stable stores.
-func openLog(dir string, kind Kind, logger hclog.Logger) (raft.LogStore, raft.StableStore, []io.Closer, error) {
+func openLog(options Options, kind Kind) (raft.LogStore, raft.StableStore, []io.Closer, error) {
+	dir := options.Dir
 	if kind == Bolt {
 		bolt, err := openBolt(filepath.Join(dir, boltFile), false)
 		if err != nil {
@@ -201,7 +204,8 @@ func openLog(dir string, kind Kind, logger hclog.Logger) (raft.LogStore, raft.St
 	if err := os.MkdirAll(segments, 0o700); err != nil {
 		return nil, nil, nil, errors.Join(err, stable.Close())
 	}
-	log, err := openSegments(segments, logger)
+	log, err := openSegments(segments,
+		segmentOptions{logger: options.Logger, size: options.segmentBytes})
 	if err != nil {
 		return nil, nil, nil, errors.Join(fmt.Errorf("cannot open the log in %s: %w", segments, err), stable.Close())
 	}

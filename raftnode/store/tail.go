@@ -2,15 +2,10 @@ package store
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
-	"os"
-	"path/filepath"
 
 	"github.com/hashicorp/raft-wal/segment"
-	"github.com/hashicorp/raft-wal/types"
 )
 
 // A segment file is a header and frames: the entries of one write, and then a commit with their
@@ -22,47 +17,79 @@ const (
 	frameHeader   = 8
 )
 
-// checkTail looks at the segment that entries are added to. The library takes whatever is no frame
-// for the end of the log: a write that a crash has torn. But Raft writes again only when the disk
-// has the last write, so a whole write behind such a place tells of damage, and of entries that
-// this node has acknowledged.
-func checkTail(folder string, meta types.MetaStore) error {
-	state, err := meta.Load(folder)
-	if err != nil || len(state.Segments) == 0 {
-		return err
+// tail describes the content of the segment that entries are appended to.
+type tail struct {
+	// The last complete write lies between these offsets. Both are 0 if there is none.
+	lastWrite, end int
+	// entries counts the entries before end.
+	entries uint64
+	// indexStart is the offset of the index that seals the segment, or 0 if it is not sealed.
+	indexStart uint64
+}
+
+// scanTail finds the end of the complete writes in a segment. The library takes whatever is not a
+// frame for a write that a crash has torn. But a write begins only when the one before it is
+// durable, so a bad write that is followed by another means that acknowledged entries are damaged.
+func scanTail(content []byte) (tail, error) {
+	var last, previous tail
+	for at := segmentHeader; ; at = last.end {
+		end := writeEnd(content, at)
+		if end == 0 {
+			break
+		}
+		previous, last = last, tail{lastWrite: last.end, end: end, entries: last.entries}
+		for ; at < end-frameHeader; at = frameEnd(content, at) {
+			if content[at] == segment.FrameIndex {
+				last.indexStart = uint64(at + frameHeader)
+			} else {
+				last.entries++
+			}
+		}
 	}
-	last := state.Segments[len(state.Segments)-1]
-	if !last.SealTime.IsZero() {
-		return nil
+	if end := max(last.end, segmentHeader); laterWrite(content, end) > 0 {
+		return tail{}, damagedAt(end)
 	}
-	path := filepath.Join(folder, segment.FileName(last))
-	content, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil // a crash came before it was made
+	followed := last.end < len(content) && content[last.end] == segment.FrameEntry
+	if !last.intact(content) && !followed {
+		last = previous
 	}
-	if err != nil {
-		return fmt.Errorf("cannot read the end of the log: %w", err)
+	if !last.intact(content) {
+		return tail{}, damagedAt(last.lastWrite)
 	}
-	end := segmentHeader
-	for next := end; next > 0; next = writeEnd(content, next) {
-		end = next
-	}
-	if lost := laterWrite(content, end); lost > 0 {
-		return &DamagedFileError{path, fmt.Sprintf(
-			"what lies at byte %d is not what was written, and there are entries behind it", end)}
-	}
-	return nil
+	return last, nil
+}
+
+func damagedAt(offset int) error {
+	return fmt.Errorf(
+		"what lies at byte %d is not what was written, and there are entries behind it", offset)
+}
+
+// intact reports whether the last write matches its checksum.
+func (t tail) intact(content []byte) bool {
+	return t.end == 0 || checksumMatches(content[t.lastWrite:t.end])
+}
+
+// checksumMatches checks a write against the commit frame at its end.
+func checksumMatches(write []byte) bool {
+	commit := len(write) - frameHeader
+	return crc32.Checksum(write[:commit], castagnoli) == binary.LittleEndian.Uint32(write[commit+4:])
+}
+
+// frameEnd is the offset behind the entry or index frame that begins at an offset.
+func frameEnd(content []byte, at int) int {
+	length := int64(binary.LittleEndian.Uint32(content[at+4:]))
+	end := int64(at) + frameHeader + (length+frameHeader-1)/frameHeader*frameHeader
+	return int(min(end, int64(len(content))))
 }
 
 // writeEnd is where the write that begins at a place ends, 0 when none does.
 func writeEnd(content []byte, from int) int {
 	for at := from; at+frameHeader <= len(content); {
-		kind, length := content[at], int(binary.LittleEndian.Uint32(content[at+4:]))
-		switch kind {
+		switch content[at] {
 		case segment.FrameCommit:
 			return at + frameHeader
 		case segment.FrameEntry, segment.FrameIndex:
-			at += frameHeader + (length+frameHeader-1)/frameHeader*frameHeader
+			at = frameEnd(content, at)
 		default:
 			return 0
 		}
@@ -81,8 +108,7 @@ func laterWrite(content []byte, behind int) int {
 		if end == 0 || end == begin+frameHeader {
 			continue
 		}
-		sum := binary.LittleEndian.Uint32(content[end-4:])
-		if crc32.Checksum(content[begin:end-frameHeader], castagnoli) == sum {
+		if checksumMatches(content[begin:end]) {
 			return begin
 		}
 	}
