@@ -21,11 +21,14 @@ func TestPagesShowWhatHappens(t *testing.T) {
 		fewer int // commands than there must be
 	}{
 		{"README.md", 4}, {"docs/cli.md", 18}, {"docs/http.md", 20}, {"docs/redis.md", 5},
-		{"docs/protocol/README.md", 30}, {"docs/protocol/pools.md", 8}, {"docs/operations.md", 9},
+		{"docs/protocol/README.md", 30}, {"docs/protocol/pools.md", 8},
+		{"docs/operations/deploy.md", 4}, {"docs/operations/secure.md", 2},
+		{"docs/operations/monitor.md", 2}, {"docs/operations/members.md", 3},
+		{"docs/operations/backup.md", 4}, {"docs/operations/troubleshoot.md", 2},
 	} {
 		t.Run(one.page, func(t *testing.T) {
 			t.Parallel()
-			needsCurl := one.page == "docs/http.md" || one.page == "docs/operations.md"
+			needsCurl := one.page == "docs/http.md" || strings.HasPrefix(one.page, "docs/operations/")
 			if _, err := exec.LookPath("curl"); err != nil && needsCurl {
 				t.Skip("curl is not installed")
 			}

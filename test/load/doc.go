@@ -21,7 +21,7 @@
 //	wrong               answers that cannot be right: a count that is off, two owners of a lock
 //	leaders             changes of the leader without a cause
 //	MiB                 the most memory that each node had, without mapped files; its bar is the
-//	                    ceiling that docs/operations.md names
+//	                    ceiling that docs/operations/deploy.md names
 //
 // With --kill-leader the leader gets SIGKILL in the middle of the load and is started again. The
 // gap around that is judged by itself, against the failover time that docs/performance.md names.

@@ -18,6 +18,6 @@ const (
 	// Failover is how long a killed leader may hold a client up: docs/performance.md has the longest
 	// pause after a kill, 878 ms, and this is that, rounded up.
 	Failover = time.Second
-	// MemoryMiB is the most memory that a node may have, as docs/operations.md names it.
+	// MemoryMiB is the most memory that a node may have, as docs/operations/deploy.md says.
 	MemoryMiB = 2048
 )
