@@ -148,7 +148,11 @@ func (s *state) abandon(record nameRecord) {
 		s.remains.put(record.parts.id, none{})
 	default:
 		s.meter.count(effort(record.parts.size) * effortOfItem)
-		s.clear(record.parts.id, smallCollection)
+		rows := smallCollection // too few for a sorted set; see leaked_rows.go
+		if s.means(versionCapacity) {
+			rows = 2 * smallCollection // a member of a sorted set has two rows
+		}
+		s.clear(record.parts.id, rows)
 	}
 }
 
@@ -186,6 +190,11 @@ func (s *state) clearRemains(allowance int) int {
 		id, _, found := s.remains.first()
 		if !found {
 			break
+		}
+		if id >= sweepCursor {
+			s.sweepNext(id)
+			allowance--
+			continue
 		}
 		removed := s.clear(id, allowance)
 		if removed < allowance {

@@ -63,6 +63,9 @@ func (e *effects) raiseVersion(op command.RaiseVersion) command.Reply {
 		if op.Version >= 4 && !s.means(4) {
 			s.markDeletions()
 		}
+		if op.Version >= versionCapacity && !s.means(versionCapacity) {
+			s.beginSweep()
+		}
 		s.versions.put(op.Version, s.index)
 	}
 	return command.OK()
