@@ -213,7 +213,8 @@ func (n *Node) knownMembers() (known bootstrap.Configuration) {
 }
 
 // configured is told each committed configuration, by the goroutine that feeds the machine. A node that was in one and is in none any more was removed.
-func (n *Node) configured(configuration raft.Configuration) {
+func (n *Node) configured(index uint64, configuration raft.Configuration) {
+	n.configurationIndex.Store(index)
 	n.leadership.look()
 	id := raft.ServerID(n.self().NodeID)
 	if contains(configuration, id) {

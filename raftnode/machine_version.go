@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,8 +56,21 @@ func (w *versionWatch) reason() heldBack {
 // agreedVersion is the newest machine version that this node agrees to.
 func (n *Node) agreedVersion() uint32 { return n.config.MachineVersion }
 
+// machineVersionAnswer holds the version that this node agrees to, and then the newest one that its
+// build can run. Older builds send and read only the first.
 func (n *Node) machineVersionAnswer() []byte {
-	return binary.AppendUvarint(nil, uint64(n.agreedVersion()))
+	answer := binary.AppendUvarint(nil, uint64(n.agreedVersion()))
+	return binary.AppendUvarint(answer, uint64(fsm.NewestVersion))
+}
+
+// buildVersionOf is the newest version that the sender of a machineVersionAnswer is known to run.
+func buildVersionOf(answer []byte) uint64 {
+	agreed, width := binary.Uvarint(answer)
+	if width <= 0 {
+		return uint64(fsm.OldestVersion)
+	}
+	build, _ := binary.Uvarint(answer[width:])
+	return max(agreed, build)
 }
 
 // watchVersions asks the members until the machine has the newest version that this build knows.
@@ -73,11 +87,12 @@ func (n *Node) watchVersions(ctx context.Context) {
 		}
 		interval = min(2*interval, versionInterval)
 		timer.Reset(interval)
-		version, held := n.commonVersion(ctx)
+		asked := n.raft.GetConfiguration().Configuration().Servers
+		version, held := n.commonVersion(ctx, asked)
 		n.versions.set(held)
 		route, _ := n.leadership.route()
 		if route.reign != nil && version > n.machine.Version() {
-			n.raiseVersion(ctx, route.reign, version)
+			n.raiseVersion(ctx, route.reign, version, asked)
 		}
 	}
 	n.versions.set(heldBack{})
@@ -86,10 +101,11 @@ func (n *Node) watchVersions(ctx context.Context) {
 
 // commonVersion is the newest version that all members agree to. When that is not the newest of
 // this build, it says why.
-func (n *Node) commonVersion(ctx context.Context) (version uint32, held heldBack) {
+func (n *Node) commonVersion(
+	ctx context.Context, servers []raft.Server,
+) (version uint32, held heldBack) {
 	ctx, cancel := context.WithTimeout(ctx, n.config.RaftTimeout)
 	defer cancel()
-	servers := n.raft.GetConfiguration().Configuration().Servers
 	reasons := make([]heldBack, len(servers))
 	versions := make([]uint32, len(servers))
 	var asking sync.WaitGroup
@@ -138,7 +154,16 @@ func heldBackByChoice(id raft.ServerID, version uint32) heldBack {
 }
 
 // raiseVersion commits the step, and waits for its outcome: a step that failed is asked for again.
-func (n *Node) raiseVersion(ctx context.Context, r *reign, version uint32) {
+// It does nothing if the members have changed since they were asked.
+func (n *Node) raiseVersion(ctx context.Context, r *reign, version uint32, asked []raft.Server) {
+	unlock, err := n.lockMembers(ctx)
+	if err != nil {
+		return
+	}
+	defer unlock()
+	if !slices.Equal(asked, n.raft.GetConfiguration().Configuration().Servers) {
+		return
+	}
 	done := make(chan result, 1)
 	raise := command.Command{Op: command.RaiseVersion{Version: version}}
 	r.proposer.submit([]*parcel{newParcel([]command.Command{raise}, true, func(outcome result) {

@@ -208,35 +208,79 @@ func (n *Node) checkVacant(address raft.ServerAddress) error {
 
 // addHere adds a node as a non-voter, which risks nothing, and makes it a voter once it has caught up.
 func (n *Node) addHere(ctx context.Context, request adminRequest) error {
-	id, address := raft.ServerID(request.NodeID), raft.ServerAddress(request.Address)
+	target := peer.Target{NodeID: peer.NodeID(request.NodeID), Address: request.Address}
 	server, known := n.find(request.NodeID)
 	switch {
-	case known && server.Address != address:
+	case known && string(server.Address) != target.Address:
 		return transport.Errorf(command.CodeGeneric,
 			"node %s is a member at %s already; if it is reached at %s now, move it there",
-			id, server.Address, address)
+			server.ID, server.Address, target.Address)
 	case known && server.Suffrage == raft.Voter && !request.Voter:
-		return transport.Errorf(command.CodeGeneric, "node %s is a voter; remove it to take its vote away", id)
+		return transport.Errorf(command.CodeGeneric,
+			"node %s is a voter; remove it to take its vote away", server.ID)
 	case !known:
-		if err := n.checkVacant(address); err != nil {
+		if err := n.addNonvoter(ctx, target); err != nil {
 			return err
 		}
-		// It must have joined before it is a member: afterwards its id would not be new any more, and it could not.
-		if err := n.awaitAnswer(ctx, targetOf(raft.Server{ID: id, Address: address})); err != nil {
-			return err
-		}
-		if err := n.changed(n.raft.AddNonvoter(id, address, 0, configurationTimeout)); err != nil {
-			return err
-		}
-		n.refreshRoster()
 	}
 	if !request.Voter || server.Suffrage == raft.Voter && known {
 		return nil
 	}
-	if err := n.awaitCaughtUp(ctx, targetOf(raft.Server{ID: id, Address: address})); err != nil {
+	if err := n.awaitCaughtUp(ctx, target); err != nil {
 		return err
 	}
-	return n.changed(n.raft.AddVoter(id, address, 0, configurationTimeout))
+	return n.promote(ctx, target)
+}
+
+// addNonvoter adds a node that is not a member yet.
+func (n *Node) addNonvoter(ctx context.Context, target peer.Target) error {
+	id, address := raft.ServerID(target.NodeID), raft.ServerAddress(target.Address)
+	if err := n.checkVacant(address); err != nil {
+		return err
+	}
+	// The node must have joined first: once it is a member, its ID is refused as already used.
+	if err := n.awaitAnswer(ctx, target); err != nil {
+		return err
+	}
+	return n.changeMembers(ctx, func(previous uint64) error {
+		if _, known := n.find(string(id)); known {
+			return nil // a concurrent request has added it
+		}
+		if err := n.checkVacant(address); err != nil {
+			return err
+		}
+		if err := n.checkBuild(ctx, target); err != nil {
+			return err
+		}
+		return n.changed(n.raft.AddNonvoter(id, address, previous, configurationTimeout))
+	})
+}
+
+// promote makes a non-voter a voter. Raft's AddVoter would also add a node that has been removed
+// while it was catching up.
+func (n *Node) promote(ctx context.Context, target peer.Target) error {
+	return n.changeMembers(ctx, func(previous uint64) error {
+		server, known := n.find(string(target.NodeID))
+		if !known {
+			return errRemovedMeanwhile(target)
+		}
+		if server.Suffrage == raft.Voter {
+			return nil
+		}
+		if err := n.checkBuild(ctx, targetOf(server)); err != nil {
+			return err
+		}
+		change := fmt.Sprintf("making node %s a voter", server.ID)
+		if err := n.checkQuorum(ctx, change, append(n.votersExcept(""), targetOf(server))); err != nil {
+			return err
+		}
+		return n.changed(n.raft.AddVoter(server.ID, server.Address, previous, configurationTimeout))
+	})
+}
+
+func errRemovedMeanwhile(target peer.Target) error {
+	return transport.Errorf(command.CodeGeneric, "node %s was removed while it was catching up; "+
+		"to add it again, start it with an empty data directory", target.NodeID)
 }
 
 // awaitAnswer waits until the node answers as one of this cluster.
@@ -252,15 +296,21 @@ func (n *Node) awaitAnswer(ctx context.Context, target peer.Target) error {
 	}
 }
 
-// awaitCaughtUp waits until the node has nearly all of the log.
+// awaitCaughtUp waits until the node has applied all that the leader had applied at the call, and
+// nearly all that came later. Stored entries do not count: a node may fail when it applies them.
 func (n *Node) awaitCaughtUp(ctx context.Context, target peer.Target) error {
+	needed := n.machine.AppliedIndex()
 	for {
+		if _, known := n.find(string(target.NodeID)); !known {
+			return errRemovedMeanwhile(target)
+		}
 		var text string
-		behind, err := n.lagOf(ctx, target)
+		position, err := n.positionOf(ctx, target)
+		behind := subtract(n.machine.AppliedIndex(), position.applied)
 		switch {
 		case err != nil:
 			text = err.Error()
-		case behind <= catchUpLag:
+		case position.applied >= needed && behind <= catchUpLag:
 			return nil
 		default:
 			text = fmt.Sprintf("it lags %d entries behind", behind)
@@ -273,27 +323,30 @@ func (n *Node) awaitCaughtUp(ctx context.Context, target peer.Target) error {
 
 // removeHere takes a node out of the configuration. A leader that is to go hands leadership over first.
 func (n *Node) removeHere(ctx context.Context, nodeID string) error {
-	server, known := n.find(nodeID)
-	voters, _ := n.voters()
-	switch {
-	case !known:
-		return transport.Errorf(command.CodeGeneric,
-			"no member has the id %s; nothing was removed", nodeID)
-	case server.Suffrage == raft.Voter && voters == 1:
-		return transport.Errorf(command.CodeGeneric, "node %s is the only voter; a cluster cannot do without one", nodeID)
-	case nodeID == string(n.self().NodeID):
+	return n.changeMembers(ctx, func(previous uint64) error {
+		server, known := n.find(nodeID)
+		remaining := n.votersExcept(nodeID)
+		switch {
+		case !known:
+			return transport.Errorf(command.CodeGeneric,
+				"no member has the id %s; nothing was removed", nodeID)
+		case len(remaining) == 0:
+			return transport.Errorf(command.CodeGeneric,
+				"node %s is the only voter; a cluster cannot do without one", nodeID)
+		case server.Suffrage == raft.Voter:
+			if err := n.checkQuorum(ctx, "removing node "+nodeID, remaining); err != nil {
+				return err
+			}
+		}
+		if nodeID != string(n.self().NodeID) {
+			return n.changed(n.raft.RemoveServer(server.ID, previous, configurationTimeout))
+		}
 		if err := n.transferHere(ctx, ""); err != nil {
 			return err
 		}
-		return transport.Errorf(command.CodeNoLeader, "node %s has handed leadership over before it is removed; ask again", nodeID)
-	}
-	n.changing.Lock()
-	defer n.changing.Unlock()
-	if err := n.changed(n.raft.RemoveServer(server.ID, 0, configurationTimeout)); err != nil {
-		return err
-	}
-	n.refreshRoster()
-	return nil
+		return transport.Errorf(command.CodeNoLeader,
+			"node %s has handed leadership over before it is removed; ask again", nodeID)
+	})
 }
 
 // changed waits for a configuration change.
@@ -312,7 +365,7 @@ func (n *Node) changed(future raft.IndexFuture) error {
 	switch {
 	case err == nil:
 		return nil
-	case definitelyNotProposed(err):
+	case definitelyNotProposed(err), isStaleConfiguration(err):
 		return transport.Errorf(command.CodeNoLeader, "the configuration was not changed: %v; retry", err)
 	}
 	return transport.Errorf(command.CodeUnknownOutcome, "the configuration change was proposed and its fate is not known (%v); look at the members", err)

@@ -121,7 +121,7 @@ func (n *Node) askToMove(ctx context.Context) {
 // readdressMembers lets the leader give members that have moved their new address.
 func (n *Node) readdressMembers(ctx context.Context) {
 	if own, _ := n.find(string(n.self().NodeID)); n.wantsMove(own) {
-		n.logMove(own, n.reachedAt(), n.readdress(string(own.ID), n.reachedAt()))
+		n.logMove(own, n.reachedAt(), n.readdress(ctx, string(own.ID), n.reachedAt()))
 	}
 	for id, address := range n.roster.Elsewhere() {
 		server, known := n.find(string(id))
@@ -133,7 +133,7 @@ func (n *Node) readdressMembers(ctx context.Context) {
 			continue // it has changed since
 		}
 		if err == nil {
-			err = n.readdress(string(id), address)
+			err = n.readdress(ctx, string(id), address)
 		}
 		n.logMove(server, address, err)
 	}
@@ -251,7 +251,7 @@ func (n *Node) moveHere(ctx context.Context, nodeID, address string) error {
 		if address != n.reachedAt() {
 			return errCalledElse(nodeID, n.reachedAt(), address)
 		}
-		return n.readdress(nodeID, address)
+		return n.readdress(ctx, nodeID, address)
 	}
 	shown, err := n.checkMoved(ctx, targetOf(server), address)
 	switch {
@@ -260,7 +260,7 @@ func (n *Node) moveHere(ctx context.Context, nodeID, address string) error {
 	case shown != address && shown != string(server.Address): // it shows the latter until it is moved
 		return errCalledElse(nodeID, shown, address)
 	}
-	if err := n.readdress(nodeID, address); err != nil {
+	if err := n.readdress(ctx, nodeID, address); err != nil {
 		return err
 	}
 	return n.awaitShown(ctx, nodeID, address)
@@ -295,26 +295,24 @@ func errCalledElse(nodeID, shown, address string) error {
 
 // readdress changes the address of a member in the configuration, as leader. Another member may
 // still stand at the new one, when two have swapped theirs.
-func (n *Node) readdress(nodeID, address string) error {
-	n.changing.Lock()
-	defer n.changing.Unlock()
-	server, known := n.find(nodeID)
-	if !known {
-		return errors.New("it is no member any more")
-	}
-	if n.checkVacant(raft.ServerAddress(address)) != nil {
-		address = peer.Respell(address)
-	}
-	if string(server.Address) == address {
-		return errors.New("another member stands at that address and has not moved away yet")
-	}
-	change := n.raft.AddVoter
-	if server.Suffrage != raft.Voter {
-		change = n.raft.AddNonvoter
-	}
-	err := n.changed(change(server.ID, raft.ServerAddress(address), 0, configurationTimeout))
-	n.refreshRoster()
-	return err
+func (n *Node) readdress(ctx context.Context, nodeID, address string) error {
+	return n.changeMembers(ctx, func(previous uint64) error {
+		server, known := n.find(nodeID)
+		if !known {
+			return errors.New("it is no member any more")
+		}
+		if n.checkVacant(raft.ServerAddress(address)) != nil {
+			address = peer.Respell(address)
+		}
+		if string(server.Address) == address {
+			return errors.New("another member stands at that address and has not moved away yet")
+		}
+		change := n.raft.AddVoter
+		if server.Suffrage != raft.Voter {
+			change = n.raft.AddNonvoter
+		}
+		return n.changed(change(server.ID, raft.ServerAddress(address), previous, configurationTimeout))
+	})
 }
 
 var _ transport.Mover = (*Node)(nil)

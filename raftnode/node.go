@@ -45,9 +45,11 @@ type Node struct {
 	refusals    refusalLog
 	reached     atomic.Pointer[string] // where others are to dial the peer port
 	address     atomic.Pointer[string] // what it shows them: see showAddress
-	changing    sync.Mutex             // held while a member is removed or readdressed
+	changing    chan struct{}          // see lockMembers
 	unmoved     failedPeers            // members that show another address and are not believed
 	nameless    failedPeers            // names of peers that do not resolve
+
+	configurationIndex atomic.Uint64 // log index of the last applied configuration entry
 
 	machine    *fsm.Machine
 	progress   *progress
@@ -132,6 +134,7 @@ func newNode(config Config) *Node {
 	n.address.Store(&address)
 	n.joins.Store(config.BootstrapExpect == 0)
 	n.running, n.cancel = context.WithCancel(context.Background())
+	n.changing = make(chan struct{}, 1)
 	n.recalled = make(chan struct{})
 	n.openRaft = sync.OnceFunc(func() { close(n.recalled) })
 	n.leadership = newLeadership(n)

@@ -22,7 +22,7 @@ type replica struct {
 	changes  *changes
 	metrics  *metrics.Metrics
 	// configured is told each committed configuration. It must not block.
-	configured func(raft.Configuration)
+	configured func(index uint64, configuration raft.Configuration)
 	// told is Config.OnApplied, and may be nil.
 	told func(index, term uint64, entry []byte, applied fsm.Applied)
 	// awaited is told of an entry for which clients of other nodes may wait. It must not block.
@@ -50,7 +50,7 @@ func (r *replica) ApplyBatch(logs []*raft.Log) []any {
 		case r.halted != nil:
 			responses[i] = errHalted
 		case log.Type == raft.LogConfiguration:
-			r.configured(raft.DecodeConfiguration(log.Data))
+			r.configured(log.Index, raft.DecodeConfiguration(log.Data))
 			r.progress.publish(log.Index, 0)
 		case log.Type == raft.LogCommand:
 			responses[i] = r.run(log)
