@@ -46,7 +46,8 @@ func (n *Node) startRaft() error {
 	n.transport = peer.NewRaftTransport(n.port, peer.RaftConfig{
 		CurrentTerm: n.currentTermOr(storedTerm), Committed: n.committed, Covered: n.covered,
 		Recalled: n.recalled, Answered: n.pasts.note,
-		Silent: n.stores.Stalled, Stored: n.stores.AwaitEntry, Heard: n.heard,
+		EntryTerm: n.entryTerm, Replicates: n.replicates,
+		Silent: n.mustYield, Stored: n.stores.AwaitEntry, Heard: n.heard,
 		Logger: n.hclog("raft-transport"),
 	})
 	var machine raft.BatchingFSM = &replica{
@@ -152,6 +153,22 @@ func (n *Node) leads(term uint64) (commitIndex uint64, ok bool) {
 	return commitIndex, n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
 }
 
+// entryTerm returns the term of an entry in this node's log, or 0 if the log does not have it.
+func (n *Node) entryTerm(index uint64) uint64 {
+	var entry raft.Log
+	if n.stores.Log.GetLog(index, &entry) != nil {
+		return 0
+	}
+	return entry.Term
+}
+
+// replicates reports whether this node leads in the term and the follower is a member.
+func (n *Node) replicates(follower peer.NodeID, term uint64) bool {
+	engine := n.engine()
+	return engine != nil && engine.State() == raft.Leader && engine.CurrentTerm() == term &&
+		contains(engine.GetConfiguration().Configuration(), raft.ServerID(follower))
+}
+
 // leadsOthers reports that this node leads, and commits nothing without another voter.
 func (n *Node) leadsOthers() bool {
 	if n.raft.State() != raft.Leader {
@@ -190,6 +207,7 @@ func (n *Node) refreshRoster() {
 		members.Addresses[peer.NodeID(server.ID)] = string(server.Address)
 	}
 	n.roster.Set(members)
+	n.pasts.retain(members.Addresses)
 	n.showAddress(servers)
 	if n.membersSeen.Swap(int64(len(servers))) > int64(len(servers)) {
 		n.port.Recheck() // a member was removed: its open connections end, and it is told why when it dials again

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -18,15 +19,15 @@ const classPast frameClass = 7
 // pastInterval is how often voters are asked that have not answered yet.
 const pastInterval = time.Second
 
-// pasts remember what other nodes have bound themselves to in their answers to this one: the term
-// in which they were, and the committed entries that they had. A data directory put back whole from
-// an older copy, as with a machine's snapshot, looks right to its own node; only others can tell.
+// pasts records the highest term and committed index that each member has shown to this node. A data
+// directory that was restored whole from an older copy, such as a machine snapshot, looks consistent
+// to its own node, so only the other members can detect it.
 type pasts struct {
 	mu     sync.Mutex
 	byNode map[peer.NodeID]store.Mark
 }
 
-// note keeps what an answer shows.
+// note records what a request or a response shows of a member.
 func (p *pasts) note(id peer.NodeID, term, commit uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -37,19 +38,45 @@ func (p *pasts) note(id peer.NodeID, term, commit uint64) {
 	p.byNode[id] = store.Mark{Term: max(known.Term, term), Commit: max(known.Commit, commit)}
 }
 
-// answer tells a node of its past.
-func (p *pasts) answer(id peer.NodeID) []byte {
+func (p *pasts) of(id peer.NodeID) store.Mark {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	known := p.byNode[id]
-	return binary.AppendUvarint(binary.AppendUvarint(nil, known.Term), known.Commit)
+	return p.byNode[id]
 }
 
-// pastOf reads an answer. It is zero when the other node knows nothing.
-func pastOf(answer []byte) (known store.Mark) {
-	var width int
-	if known.Term, width = binary.Uvarint(answer); width > 0 {
-		known.Commit, _ = binary.Uvarint(answer[width:])
+// retain forgets the nodes that are not among the members.
+func (p *pasts) retain(members map[peer.NodeID]string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.byNode, func(id peer.NodeID, _ store.Mark) bool {
+		_, member := members[id]
+		return !member
+	})
+}
+
+// past is what one member knows of another. Unknown values are 0.
+type past struct {
+	term, commit uint64
+	commitTerm   uint64 // of the entry at commit; older builds do not send it
+}
+
+// pastAnswer tells a member what this node knows of it.
+func (n *Node) pastAnswer(id peer.NodeID) (answer []byte) {
+	known := n.pasts.of(id)
+	for _, value := range []uint64{known.Term, known.Commit, n.entryTerm(known.Commit)} {
+		answer = binary.AppendUvarint(answer, value)
+	}
+	return answer
+}
+
+// pastOf reads an answer.
+func pastOf(answer []byte) (known past) {
+	for _, field := range []*uint64{&known.term, &known.commit, &known.commitTerm} {
+		value, width := binary.Uvarint(answer)
+		if width <= 0 {
+			break
+		}
+		*field, answer = value, answer[width:]
 	}
 	return known
 }
@@ -81,7 +108,7 @@ func (n *Node) askPast(ctx context.Context, asked map[peer.NodeID]bool) error {
 	defer cancel()
 	type told struct {
 		by    peer.NodeID
-		known store.Mark
+		known past
 		err   error
 	}
 	_, others := n.voters()
@@ -102,12 +129,27 @@ func (n *Node) askPast(ctx context.Context, asked map[peer.NodeID]bool) error {
 			continue
 		}
 		asked[answer.by] = true
-		term, last := n.raft.CurrentTerm(), n.raft.LastIndex()
-		if term < answer.known.Term || last < answer.known.Commit {
-			return &store.ForgottenError{Part: n.config.DataDir, Sign: fmt.Sprintf(
-				"is an older copy: it ends in term %d with entry %d, and node %s has seen this node in "+
-					"term %d with entry %d", term, last, answer.by, answer.known.Term, answer.known.Commit)}
+		if err := n.checkPast(answer.by, answer.known); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// checkPast returns a *store.ForgottenError if this node lacks what another has seen it have.
+func (n *Node) checkPast(witness peer.NodeID, known past) error {
+	term, last := n.raft.CurrentTerm(), n.raft.LastIndex()
+	if term < known.term || last < known.commit {
+		return &store.ForgottenError{Part: n.config.DataDir, Sign: fmt.Sprintf(
+			"is an older copy: it ends in term %d with entry %d, and node %s has seen this node in "+
+				"term %d with entry %d", term, last, witness, known.term, known.commit)}
+	}
+	// A witness that responds late may find a log that has grown again, with other entries.
+	own := n.entryTerm(known.commit)
+	if own != 0 && known.commitTerm != 0 && own != known.commitTerm {
+		return &store.ForgottenError{Part: n.config.DataDir, Sign: fmt.Sprintf(
+			"was an older copy: its entry %d is of term %d, and node %s has seen this node with a "+
+				"committed one of term %d", known.commit, own, witness, known.commitTerm)}
 	}
 	return nil
 }

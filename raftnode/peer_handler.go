@@ -46,7 +46,7 @@ func (h *peerHandler) ForwardInParts(
 	case classDoor:
 		respond(h.node.answerDoor(payload[1:]))
 	case classPast:
-		respond(h.node.pasts.answer(from))
+		respond(h.node.pastAnswer(from))
 	default:
 		route, _ := h.node.leadership.route()
 		if frameClass(payload[0]) == classCommands && h.node.checkQuiet() != nil {

@@ -134,7 +134,7 @@ func (n *Node) newProposer(r *reign) *proposer {
 		backoff:    backoff{off: n.config.NoBulkBackoff},
 		maxFlights: n.config.EntriesInFlight, patience: n.timeouts.refusal, fatal: n.fatal,
 		lost:      func() { r.end(); n.leadership.look() },
-		raftEnded: n.raftEnded, stalled: n.stores.Stalled,
+		raftEnded: n.raftEnded, stalled: n.mustYield,
 		kick: make(chan struct{}, 1), landed: make(chan *flight, maxEntriesInFlight),
 		stop: make(chan struct{}), stopped: make(chan struct{}),
 	}

@@ -21,14 +21,19 @@ func (n *Node) guardDisk() {
 // stallChanged is told when a write to the log begins to hang, and when it has ended.
 func (n *Node) stallChanged() {
 	n.leadership.look()
-	engine := n.engine()
-	if engine == nil || engine.State() != raft.Leader || !n.stores.Stalled() {
+	if !n.mustYield() {
 		return
 	}
 	n.log.Warn("a write to this leader's disk hangs, so another node is asked to lead",
 		"since", n.timeouts.stall)
 	n.metrics.Stalls.Add(1)
 	go n.askToTakeOver(n.running)
+}
+
+// mustYield reports that this node leads with a stalled disk and another voter could take over. The
+// only voter of a cluster waits for its disk instead.
+func (n *Node) mustYield() bool {
+	return n.stores.Stalled() && n.engine() != nil && n.leadsOthers()
 }
 
 // askToTakeOver lets a voter with all of the log stand for election at once. Without an answer the
@@ -104,5 +109,5 @@ func (n *Node) leaderNow() peer.Target {
 
 // mayLead reports whether this node leads as far as it knows, and can.
 func (n *Node) mayLead() bool {
-	return n.raft.State() == raft.Leader && !n.stores.Stalled() && n.newerLeader() == nil
+	return n.raft.State() == raft.Leader && !n.mustYield() && n.newerLeader() == nil
 }

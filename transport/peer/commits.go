@@ -57,9 +57,8 @@ func (t *RaftTransport) appended(
 		f = &follower{}
 		c.followers[id] = f
 	}
-	has := request.PrevLogEntry + uint64(len(request.Entries))
-	f.address, f.has = address, max(f.has, has)
-	f.told = max(f.told, min(has, request.LeaderCommitIndex))
+	f.address, f.has = address, max(f.has, lastCompared(request))
+	f.told = max(f.told, request.LeaderCommitIndex)
 	t.tell(id, f)
 }
 
@@ -77,7 +76,7 @@ func (t *RaftTransport) tell(id raft.ServerID, f *follower) {
 	}
 	go func() {
 		notice.RPCHeader = t.Header()
-		_ = t.AppendEntries(id, address, notice, &raft.AppendEntriesResponse{})
+		_ = t.sendAppend(id, address, notice, &raft.AppendEntriesResponse{})
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if f.telling = false; c.followers[id] == f {

@@ -70,14 +70,15 @@ func TestAnEntryIsNotAcknowledgedWhileEitherDiskLacksIt(t *testing.T) {
 	for side, disks := range [][2]func(uint64) error{{upToFive, nil}, {nil, upToFive}} {
 		synctest.Test(t, func(t *testing.T) {
 			from, _, a, b := pairWithDisks(t, agree, disks[0], disks[1])
-			for index := uint64(5); index <= 6; index++ {
+			for _, span := range [][2]uint64{{5, 5}, {6, 6}, {3, 5}, {3, 6}} {
+				first, last := span[0], span[1]
 				err := from.AppendEntries(raft.ServerID(b.identity.NodeID),
 					raft.ServerAddress(b.identity.Address), &raft.AppendEntriesRequest{
-						RPCHeader: header(from, a), Term: 5, PrevLogEntry: index - 1,
-						Entries: []*raft.Log{{Index: index, Term: 5}},
+						RPCHeader: header(from, a), Term: 5, PrevLogEntry: first - 1,
+						Entries: logOf(5, first, last),
 					}, &raft.AppendEntriesResponse{})
-				if (err == nil) != (index == 5) {
-					t.Errorf("side %d, entry %d: the error is %v", side, index, err)
+				if (err == nil) != (last == 5) {
+					t.Errorf("side %d, entries %d to %d: the error is %v", side, first, last, err)
 				}
 			}
 		})

@@ -8,8 +8,8 @@ import "github.com/hashicorp/raft"
 // looks for it in the log, where it need not be, and refuses; and a leader that must overwrite what comes after it has nothing to offer but the same snapshot again. Neither would ever go on. But
 // what a snapshot covers is committed, so every leader whose term Raft accepts has it: there is nothing to compare.
 //
-// The request may begin before the snapshot's last entry only if it has that entry, or ends before it. A request of which nothing is left must not commit more than the snapshot covers, since
-// Raft would take all that its log has for what the leader has.
+// The request may begin before the snapshot's last entry only if it has that entry, or ends before it.
+// Its commit index must have been limited already, since the result does not show what it compared.
 func shorten(request *raft.AppendEntriesRequest, covered func() (index, term uint64)) {
 	if request.PrevLogEntry == 0 {
 		return // a heartbeat, or entries from the first on
@@ -23,9 +23,6 @@ func shorten(request *raft.AppendEntriesRequest, covered func() (index, term uin
 		return // Raft refuses it
 	}
 	request.PrevLogEntry, request.PrevLogTerm, request.Entries = 0, 0, rest
-	if len(rest) == 0 {
-		request.LeaderCommitIndex = min(request.LeaderCommitIndex, index)
-	}
 }
 
 // behind gives the entries of a request that come after an index, and whether what it says of the entry there, if anything, is that it has this term.

@@ -75,6 +75,13 @@ func startFollower(t *testing.T, log ...*raft.Log) *follower {
 	}
 	transport := peer.NewRaftTransport(f.self.port, peer.RaftConfig{
 		CurrentTerm: func() uint64 { return 1 }, Committed: committed, Covered: func() (uint64, uint64) { return f.stores.NewestSnapshot() },
+		EntryTerm: func(index uint64) uint64 {
+			var entry raft.Log
+			if f.stores.Log.GetLog(index, &entry) != nil {
+				return 0
+			}
+			return entry.Term
+		},
 	})
 	if f.raft, err = raft.NewRaft(config, f.machine, f.stores.Log, f.stores.Stable, f.stores.Snapshots, transport); err != nil {
 		t.Fatal(err)

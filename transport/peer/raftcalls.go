@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -63,48 +64,56 @@ func askRaft[Request, Response any](
 	return err
 }
 
+// call sends a request. An idle connection may have ended with the other node's process, so a request
+// that fails on one is sent again on the next. Raft's requests may safely arrive twice.
 func (s *raftStreams) call(to Target, asks method, request, response any) error {
-	c, err := s.take(to)
-	if err != nil {
-		return err
+	for {
+		c, reused, err := s.take(to)
+		if err != nil {
+			return err
+		}
+		answer, err := c.exchange(asks, request, s.port.timeouts.Request)
+		if err != nil && reused && !errors.Is(err, os.ErrDeadlineExceeded) {
+			_ = c.conn.Close()
+			continue
+		}
+		if err == nil && answer.kind == frameAnswer {
+			err = decodeRaft(answer.payload, response)
+		}
+		if err != nil {
+			_ = c.conn.Close()
+			return err
+		}
+		s.keep(to, c)
+		if answer.kind == frameError {
+			return errors.New(string(answer.payload))
+		}
+		return nil
 	}
-	answer, err := c.exchange(asks, request, s.port.timeouts.Request)
-	if err == nil && answer.kind == frameAnswer {
-		err = decodeRaft(answer.payload, response)
-	}
-	if err != nil {
-		_ = c.conn.Close()
-		return err
-	}
-	s.keep(to, c)
-	if answer.kind == frameError {
-		return errors.New(string(answer.payload))
-	}
-	return nil
 }
 
 // take gives an idle connection, or a new one.
-func (s *raftStreams) take(to Target) (*raftConn, error) {
+func (s *raftStreams) take(to Target) (c *raftConn, reused bool, err error) {
 	s.mu.Lock()
 	unframed, idle := s.unframed[to.NodeID], s.idle[to]
 	if !unframed && len(idle) > 0 {
 		defer s.mu.Unlock()
 		s.idle[to] = idle[:len(idle)-1]
-		return idle[len(idle)-1], nil
+		return idle[len(idle)-1], true, nil
 	}
 	s.mu.Unlock()
 	if unframed {
-		return nil, errUnframed
+		return nil, false, errUnframed
 	}
 	conn, err := s.open(to, s.port.timeouts.Request, true)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if !conn.framed {
 		_ = conn.Close()
-		return nil, errUnframed
+		return nil, false, errUnframed
 	}
-	return newRaftConn(conn), nil
+	return newRaftConn(conn), false, nil
 }
 
 // keep puts a connection by for the next request.

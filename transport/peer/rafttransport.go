@@ -45,8 +45,14 @@ type RaftConfig struct {
 	// Recalled is closed when Raft may speak to other nodes. Until then their requests wait, and it
 	// can ask for no votes. nil means at once.
 	Recalled <-chan struct{}
-	// Answered is told what a node has bound itself to by an answer to this one: a term in which it
-	// is, and a committed entry that it has, 0 for none. nil: not told.
+	// EntryTerm returns the term of the entry at a log index, or 0 if this node's log does not have
+	// it. If it is nil, requests are not compared with committed entries.
+	EntryTerm func(index uint64) uint64
+	// Replicates reports whether this node still leads in the term and the follower is still a member.
+	// If it is nil, failed requests return at once, and Raft's own backoff applies.
+	Replicates func(follower NodeID, term uint64) bool
+	// Answered is called with what a successful exchange, in either direction, shows of another node:
+	// a term that it has stored, and a committed entry that it has, 0 for none. It may be nil.
 	Answered func(id NodeID, term, commit uint64)
 	// Heard is told of the leader of a newer term than Raft's, before Raft hears of it. nil: not told.
 	Heard func(leader Target, term uint64)
@@ -61,6 +67,8 @@ type RaftConfig struct {
 //   - Heartbeats take the same way as all other requests. Raft's fast path for them changes term
 //     and state beside its main loop, from which logs can diverge.
 //   - Senders and terms are screened, and what a snapshot covers is taken out of requests.
+//   - A request commits only what it compares, and never overwrites a committed entry.
+//   - Replication to an unreachable follower waits for it instead of backing off.
 //   - The local Raft can be told to stand.
 type RaftTransport struct {
 	*raft.NetworkTransport
@@ -74,6 +82,9 @@ type RaftTransport struct {
 	closed    chan struct{}
 	once      sync.Once
 	screening sync.WaitGroup
+	outages   outages
+
+	divergedTerm uint64 // the leader of this term lacks a committed entry; guarded by turn
 }
 
 var (
@@ -89,6 +100,12 @@ func NewRaftTransport(port *Port, config RaftConfig) *RaftTransport {
 	}
 	if config.Answered == nil {
 		config.Answered = func(NodeID, uint64, uint64) {}
+	}
+	if config.Committed == nil {
+		config.Committed = func() uint64 { return 0 }
+	}
+	if config.EntryTerm == nil {
+		config.EntryTerm = func(uint64) uint64 { return 0 }
 	}
 	if config.Stored == nil {
 		config.Stored = func(uint64) error { return nil }
@@ -189,9 +206,6 @@ func (t *RaftTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress)
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// errSilent is what Raft is told instead of an answer.
-var errSilent = errors.New("this leader's disk hangs, so it is silent and lets another lead")
-
 // maySpeak refuses to ask for votes before Recalled is closed.
 func (t *RaftTransport) maySpeak() error {
 	select {
@@ -200,38 +214,6 @@ func (t *RaftTransport) maySpeak() error {
 	default:
 		return errors.New("this node does not know yet whether it has forgotten a vote")
 	}
-}
-
-// AppendEntries sends entries or a heartbeat.
-func (t *RaftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
-	if t.config.Silent != nil && t.config.Silent() {
-		return errSilent
-	}
-	// Raft sees what is left of the request, and sends the rest next.
-	request.Entries = within(request.Entries, maxAppendBytes)
-	err := askRaft(t.streams, methodAppend, t.NetworkTransport.AppendEntries,
-		id, target, request, response)
-	if err == nil && response.Success {
-		has := request.PrevLogEntry + uint64(len(request.Entries))
-		// Raft counts the leader too, whose own write may be under way.
-		if err := t.config.Stored(has); err != nil {
-			return fmt.Errorf("this leader could not store what it has sent: %w", err)
-		}
-		t.config.Answered(NodeID(id), request.Term, min(has, request.LeaderCommitIndex))
-		t.appended(id, target, request)
-	}
-	return errors.Join(err, t.judgeTerm(NodeID(id), response.Term))
-}
-
-// within is the first entries that have so many bytes together, but at least one.
-func within(entries []*raft.Log, most int) []*raft.Log {
-	bytes := 0
-	for i, entry := range entries {
-		if bytes += len(entry.Data); bytes > most && i > 0 {
-			return entries[:i]
-		}
-	}
-	return entries
 }
 
 // RequestVote asks for a vote.
@@ -257,9 +239,12 @@ func (t *RaftTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddre
 	return errors.Join(err, t.judgeTerm(NodeID(id), response.Term))
 }
 
-// InstallSnapshot sends a snapshot.
+// InstallSnapshot sends a snapshot. After a failure it waits as AppendEntries does.
 func (t *RaftTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, request *raft.InstallSnapshotRequest, response *raft.InstallSnapshotResponse, data io.Reader) error {
 	err := t.NetworkTransport.InstallSnapshot(id, meant(id, target), request, response, data)
+	if err != nil {
+		t.awaitFollower(id, request.Term)
+	}
 	return errors.Join(err, t.judgeTerm(NodeID(id), response.Term))
 }
 

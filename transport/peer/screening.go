@@ -33,6 +33,10 @@ func (t *RaftTransport) screen(rpc raft.RPC) raft.RPCResponse {
 	}
 	switch request := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
+		if err := t.checkHistory(request); err != nil {
+			return raft.RPCResponse{Error: err}
+		}
+		limitCommit(request)
 		if t.config.Covered != nil {
 			shorten(request, t.config.Covered)
 		}
@@ -41,7 +45,24 @@ func (t *RaftTransport) screen(rpc raft.RPC) raft.RPCResponse {
 			return raft.RPCResponse{Response: response}
 		}
 	}
-	return t.pass(rpc)
+	response := t.pass(rpc)
+	t.noteSender(rpc, response)
+	return response
+}
+
+// noteSender reports what an accepted request shows of its sender, so that a leader or a candidate
+// is recognized later if it returns with an older data directory.
+func (t *RaftTransport) noteSender(rpc raft.RPC, response raft.RPCResponse) {
+	switch request := rpc.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		if reply, _ := response.Response.(*raft.AppendEntriesResponse); reply != nil && reply.Success {
+			t.config.Answered(NodeID(request.ID), request.Term, request.LeaderCommitIndex)
+		}
+	case *raft.RequestVoteRequest:
+		if reply, _ := response.Response.(*raft.RequestVoteResponse); reply != nil && reply.Granted {
+			t.config.Answered(NodeID(request.ID), request.Term, 0)
+		}
+	}
 }
 
 // answerClosed is the answer of a transport that was closed.
@@ -96,7 +117,7 @@ func (t *RaftTransport) lacks(rpc raft.RPC, response raft.RPCResponse) error {
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	reply, _ := response.Response.(*raft.AppendEntriesResponse)
 	if ok && reply != nil && reply.Success {
-		return t.config.Stored(request.PrevLogEntry + uint64(len(request.Entries)))
+		return t.config.Stored(lastCompared(request))
 	}
 	return nil
 }
@@ -106,7 +127,12 @@ func (t *RaftTransport) lacks(rpc raft.RPC, response raft.RPCResponse) error {
 // the log, and so this node could vote with a majority of members that are none any more. A leader of an older term gets its refusal from Raft.
 func (t *RaftTransport) hasAlready(request *raft.InstallSnapshotRequest) *raft.InstallSnapshotResponse {
 	current, committed := t.config.CurrentTerm(), t.config.Committed()
-	if request.Term < current || request.LastLogIndex > committed {
+	if request.Term < current {
+		return nil
+	}
+	// Raft paper, Figure 13, rule 6: a log that has the snapshot's last entry is kept, committed or not.
+	term := t.config.EntryTerm(request.LastLogIndex)
+	if request.LastLogIndex > committed && (term == 0 || term != request.LastLogTerm) {
 		return nil
 	}
 	t.config.Logger.Info("a snapshot is not installed, since this node has everything in it", "snapshot", request.LastLogIndex, "committed", committed)

@@ -30,6 +30,9 @@ const (
 	// After a failed dial a link waits before the next one; calls fail at once meanwhile.
 	firstRedialPause = 10 * time.Millisecond
 	longestPause     = 250 * time.Millisecond
+	// replicationRecheck is how often replication that waits for a follower checks whether it is still
+	// needed. Raft's shutdown waits for it.
+	replicationRecheck = 50 * time.Millisecond
 	// reloadInterval is how often the files of certificates are looked at, at most.
 	reloadInterval = 5 * time.Second
 )

@@ -55,8 +55,9 @@ func (r Rule) Packages() (folders []string) {
 	return folders
 }
 
-var allRules = slices.Concat(memberRules, clockRules, tokenRules, sessionRules, readRules,
-	requestRules, lockRules, namespaceRules, clientRules, guardRules, poolRules, placementRules)
+var allRules = slices.Concat(memberRules, replicationRules, clockRules, tokenRules, sessionRules,
+	readRules, requestRules, lockRules, namespaceRules, clientRules, guardRules, poolRules,
+	placementRules)
 
 // All are the rules, by what they are about.
 func All() []Rule { return slices.Clone(allRules) }

@@ -26,6 +26,7 @@ type route struct{ from, to string }
 type Network struct {
 	mu          sync.Mutex
 	cut         map[route]bool
+	rejected    map[route]bool
 	link        map[route]Link
 	listeners   map[string]*listener
 	connections map[*connection]uint64 // and which of the network's connections it is, by age
@@ -51,6 +52,7 @@ type Link struct {
 func New() *Network {
 	return &Network{
 		cut:         make(map[route]bool),
+		rejected:    make(map[route]bool),
 		link:        make(map[route]Link),
 		listeners:   make(map[string]*listener),
 		connections: make(map[*connection]uint64),
@@ -75,6 +77,21 @@ func (n *Network) Cut(from, to string) {
 // Heal lets through again what from sends to to, held bytes first.
 func (n *Network) Heal(from, to string) {
 	n.update(func() { delete(n.cut, route{from, to}) })
+}
+
+// Reject resets the connections between two hosts and makes dials between them fail at once with
+// EHOSTUNREACH, as a missing route or a rejecting firewall does. Accept undoes it.
+func (n *Network) Reject(a, b string) {
+	n.update(func() { n.rejected[route{a, b}], n.rejected[route{b, a}] = true, true })
+	n.Drop(a, b)
+}
+
+// Accept lets dials between two hosts succeed again after Reject.
+func (n *Network) Accept(a, b string) {
+	n.update(func() {
+		delete(n.rejected, route{a, b})
+		delete(n.rejected, route{b, a})
+	})
 }
 
 // Isolate cuts both directions between a host and each of the others.
@@ -252,6 +269,10 @@ func (h host) Dial(ctx context.Context, address string) (net.Conn, error) {
 func (n *Network) awaitLink(ctx context.Context, there, back route) (time.Duration, error) {
 	for {
 		n.mu.Lock()
+		if n.rejected[there] {
+			n.mu.Unlock()
+			return 0, syscall.EHOSTUNREACH
+		}
 		if !n.cut[there] && !n.cut[back] {
 			roundTrip := n.takesLocked(there) + n.takesLocked(back)
 			n.mu.Unlock()
@@ -274,6 +295,9 @@ func (h host) connect(there route, address string) (net.Conn, error) {
 	defer n.mu.Unlock()
 	if h.overLocked() {
 		return nil, opError("dial", address, net.ErrClosed)
+	}
+	if n.rejected[there] {
+		return nil, opError("dial", address, syscall.EHOSTUNREACH)
 	}
 	l := n.listeners[address]
 	if l == nil {

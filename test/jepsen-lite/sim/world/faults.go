@@ -47,6 +47,7 @@ var faults = []fault{
 	{"nobody hears the leader", 6, "one-way-out", func(m *troublemaker) (func(), time.Duration) { return m.split([]int{m.leader()}, outward), m.long() }},
 	{"the leader hears nobody", 6, "one-way-in", func(m *troublemaker) (func(), time.Duration) { return m.split([]int{m.leader()}, inward), m.long() }},
 	{"nobody hears a node", 6, "one-way-out", func(m *troublemaker) (func(), time.Duration) { return m.split([]int{m.any()}, outward), m.long() }},
+	{"a firewall rejects the leader", 3, "", (*troublemaker).rejectLeader},
 	{"two halves", 4, "halves", func(m *troublemaker) (func(), time.Duration) {
 		return m.split(m.some(m.world.setup.nodes/2), both), m.long()
 	}},
@@ -215,6 +216,19 @@ func all(heals []func()) func() {
 			heal()
 		}
 	}
+}
+
+// rejectLeader isolates the leader so that dials fail at once instead of timing out.
+func (m *troublemaker) rejectLeader() (func(), time.Duration) {
+	leader, network := m.leader(), m.world.cluster.Network
+	var heals []func()
+	for place := range m.world.setup.nodes {
+		if place != leader {
+			network.Reject(host(leader), host(place))
+			heals = append(heals, func() { network.Accept(host(leader), host(place)) })
+		}
+	}
+	return all(heals), m.long()
 }
 
 // bridge leaves one node that reaches both halves of the others, which do not reach each other.
