@@ -44,6 +44,7 @@ func Dial(ctx context.Context, options Options) (*Client, error) {
 		living:    newLiving(),
 		dialing:   make(chan struct{}, 1),
 	}
+	c.endpoints.pin.observer = c.observer
 	c.dialing <- struct{}{}
 	c.ctx, c.end = context.WithCancelCause(context.Background())
 	if _, err := c.connection(ctx); err != nil {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -17,6 +18,7 @@ import (
 // endpoints opens connections, each time at the endpoint whose turn it is.
 type endpoints struct {
 	options Options
+	pin     clusterPin
 	mu      sync.Mutex
 	next    int // into options.Endpoints
 }
@@ -36,25 +38,47 @@ func (e *endpoints) current() string {
 	return e.options.Endpoints[e.next]
 }
 
-// connect tries each endpoint once, beginning with the one whose turn it is.
+// connect tries each endpoint once, beginning with the one whose turn it is, and skips nodes of
+// other clusters. Only if every endpoint answers for another cluster does the client move there: an
+// endpoint that is silent may still belong to the client's own.
 func (e *endpoints) connect(ctx context.Context, pushed func(*connection, wire.Value) error) (*connection, error) {
+	established, others, err := e.tryEach(ctx, false, pushed)
+	if others == len(e.options.Endpoints) {
+		established, _, err = e.tryEach(ctx, true, pushed)
+	}
+	return established, err
+}
+
+// tryEach is one round of connect. others counts the endpoints that belong to another cluster.
+func (e *endpoints) tryEach(
+	ctx context.Context, unrelated bool, pushed func(*connection, wire.Value) error,
+) (established *connection, others int, err error) {
 	var failures []error
+	foreign := make(map[string]bool)
 	for range e.options.Endpoints {
 		endpoint := e.current()
-		established, err := e.open(ctx, endpoint, pushed)
+		established, err := e.open(ctx, endpoint, unrelated, pushed)
 		if err == nil {
-			return established, nil
+			return established, 0, nil
 		}
+		foreign[endpoint] = errors.Is(err, errOtherCluster)
 		failures = append(failures, err)
 		e.pass(endpoint)
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	return nil, errors.Join(failures...)
+	for _, endpoint := range e.options.Endpoints {
+		if foreign[endpoint] {
+			others++
+		}
+	}
+	return nil, others, errors.Join(failures...)
 }
 
-func (e *endpoints) open(ctx context.Context, endpoint string, pushed func(*connection, wire.Value) error) (*connection, error) {
+func (e *endpoints) open(
+	ctx context.Context, endpoint string, unrelated bool, pushed func(*connection, wire.Value) error,
+) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.options.DialTimeout)
 	defer cancel()
 	socket, err := e.dial(ctx, endpoint)
@@ -62,11 +86,7 @@ func (e *endpoints) open(ctx context.Context, endpoint string, pushed func(*conn
 		return nil, fmt.Errorf("connecting to %s: %w", endpoint, err)
 	}
 	opened := openConnection(endpoint, socket, pushed)
-	answer, _, err := opened.do(ctx, e.greeting())
-	if err == nil {
-		err = serverError(answer)
-	}
-	if err != nil {
+	if err := e.greet(ctx, opened, unrelated); err != nil {
 		opened.close(err)
 		opened.serving.Wait()
 		return nil, fmt.Errorf("greeting %s: %w", endpoint, err)
@@ -74,6 +94,22 @@ func (e *endpoints) open(ctx context.Context, endpoint string, pushed func(*conn
 	// Callers share the connection and rely on no order among them. A refusal only costs speed.
 	opened.calls <- &call{request: concurrentCallers, answer: make(chan wire.Value, 1)}
 	return opened, nil
+}
+
+// greet authenticates and checks the node's cluster, in one round trip.
+func (e *endpoints) greet(ctx context.Context, opened *connection, unrelated bool) error {
+	hello := &call{request: e.greeting(), answer: make(chan wire.Value, 1)}
+	opened.calls <- hello
+	info, _, err := opened.do(ctx, askClusterID)
+	select {
+	case answer := <-hello.answer: // answers come in order, so it is here unless err is set
+		err = cmp.Or(serverError(answer), err)
+	default:
+	}
+	if err != nil {
+		return err
+	}
+	return e.pin.admit(parseClusterIdentity(info), unrelated)
 }
 
 // concurrentCallers lets the node read on while it commits acquires and releases.

@@ -206,6 +206,9 @@ func (f *fakeCluster) serve(c *fakeConn) {
 func (f *fakeCluster) handle(c *fakeConn, words []string) (open bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if words[0] == "INFO" { // part of the greeting
+		return c.mute || c.say(wire.AppendBulk(nil, "cluster_id:fake\r\n"))
+	}
 	fate := answered
 	if f.fate != nil {
 		fate = f.fate(c.endpoint, words)

@@ -23,6 +23,10 @@ type Hooks struct {
 
 	// Reconnected is called when the client has gone on to another connection, and when it could not.
 	Reconnected func(event ReconnectEvent)
+
+	// ClusterChanged is called with the two cluster IDs when the client moves to another cluster,
+	// as it does after a restore. Sessions and locks of the former cluster do not exist there.
+	ClusterChanged func(from, to string)
 }
 
 // AcquireEvent is an acquire that has ended.

@@ -3,12 +3,20 @@ package fsm
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
 )
 
 // quietSetting is the setting with the instant until which a founded cluster grants nothing.
 const quietSetting = command.ReservedPrefix + "quiet-until"
+
+// predecessorsSetting is the setting with the IDs of the clusters that this one has replaced,
+// newest first and separated by spaces. It keeps maxPredecessors of them.
+const (
+	predecessorsSetting = command.ReservedPrefix + "predecessors"
+	maxPredecessors     = 16
+)
 
 // Successor makes the machine with which a new cluster goes on after this one is gone: its log
 // begins after the given index, and so do its tokens.
@@ -51,6 +59,10 @@ func (m *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
 		s.settings.put(quietSetting, strconv.FormatInt(int64(s.now.Add(quiet)), 10))
 	} else {
 		s.settings.remove(quietSetting)
+	}
+	if old.clusterID != "" {
+		ids := append([]string{old.clusterID}, old.predecessors()...)
+		s.settings.put(predecessorsSetting, strings.Join(ids[:min(len(ids), maxPredecessors)], " "))
 	}
 	next.entry.reset()
 	s.extendChain()
@@ -115,6 +127,19 @@ func (m *Machine) QuietUntil() command.Instant {
 	until, _ := m.state.settings.get(quietSetting)
 	instant, _ := strconv.ParseInt(until, 10, 64)
 	return command.Instant(instant)
+}
+
+// Predecessors lists the IDs of the clusters that this one was restored or recovered from, directly
+// or through others. The newest comes first, and at most 16 are kept.
+func (m *Machine) Predecessors() []string {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.state.predecessors()
+}
+
+func (s *state) predecessors() []string {
+	ids, _ := s.settings.get(predecessorsSetting)
+	return strings.Fields(ids)
 }
 
 // LongestLease is how long, in milliseconds, a client may believe in a native hold of this state

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coordd/coordd/raftnode/bootstrap"
@@ -14,6 +17,10 @@ import (
 
 // discoverInterval is how often a node without a cluster looks whether it has found one.
 const discoverInterval = 250 * time.Millisecond
+
+// silentListWait is how long a node that would found a cluster alone waits for listed nodes that do
+// not answer. The wait has an end because a first node may list nodes that are started later.
+const silentListWait = 10 * time.Second
 
 // startGossip joins the gossip, when the node is configured for it. Nobody has to answer: others may start later.
 func (n *Node) startGossip() (err error) {
@@ -55,16 +62,22 @@ func (n *Node) prepareFounding() error {
 	config := bootstrap.Config{
 		Self: n.self(), Expect: n.config.BootstrapExpect, Notes: n.dir, Caller: n.port, Configuration: n.knownMembers, Logger: n.hclog("bootstrap"),
 	}
+	listed := func() []bootstrap.Sighting { return nil }
 	switch {
 	case n.gossip != nil:
-		config.Discover, config.Changed = n.discoverGossip, n.gossip.Changed()
-		n.lookAround = func() { _, _ = n.gossip.Join(n.config.Join) }
+		listed, config.Changed = n.discoverGossip, n.gossip.Changed()
+		n.lookAround = n.joinListed
 	case n.clusterID() == "":
 		static := bootstrap.NewStatic(n.port, n.self().Address, n.config.Join)
-		config.Discover, config.Changed = static.Seen, static.Changed()
-		n.lookAround = static.AwaitFirst
+		listed, config.Changed = static.Seen, static.Changed()
+		n.lookAround = func() bool {
+			static.AwaitFirst()
+			return static.AllAnswered()
+		}
 		n.tasks.Go(func() { n.runStatic(static) })
 	}
+	config.Discover = func() []bootstrap.Sighting { return append(listed(), n.met.list()...) }
+	n.discover = config.Discover
 	if n.seeded {
 		config.Expect, config.Discover = 1, foundedOnly(config.Discover)
 	}
@@ -112,14 +125,48 @@ func (n *Node) findCluster(ctx context.Context) (err error) {
 	return err
 }
 
-// foundCluster founds the cluster with others. A node that would found it alone first asks the
-// others of its list: it may have founded the cluster before, and lost its disk.
+// foundCluster founds the cluster with others. A node that would found it alone may have founded it
+// before and lost its disk, so it first waits for word of that cluster.
 func (n *Node) foundCluster(ctx context.Context) error {
 	if n.config.BootstrapExpect == 1 {
-		n.lookAround()
+		n.listenForCluster(ctx, silentListWait)
 	}
 	_, err := n.founding.Load().Run(ctx)
 	return err
+}
+
+// listenForCluster returns when a node of an existing cluster is seen, or when there has been time
+// to hear of one. While a node in the list to join does not answer, that time is at least forList.
+func (n *Node) listenForCluster(ctx context.Context, forList time.Duration) {
+	forDials := n.timeouts.orphaned // members dial an absent one at least once in each election
+	if _, port, _ := net.SplitHostPort(n.config.PeerAddress); port == "0" {
+		forDials = 0 // no cluster knows a port that was chosen just now
+	}
+	founded := foundedOnly(n.discover)
+	for start := time.Now(); ctx.Err() == nil; pause(ctx, discoverInterval) {
+		wait := forDials
+		if allAnswered := n.lookAround(); !allAnswered {
+			wait = max(wait, forList)
+		}
+		if len(founded()) > 0 || time.Since(start) >= wait {
+			return
+		}
+	}
+}
+
+// joinListed contacts the gossip addresses in the list to join, and reports whether all answered.
+func (n *Node) joinListed() bool {
+	var silent atomic.Bool
+	var calls sync.WaitGroup
+	for _, address := range n.config.Join {
+		calls.Go(func() {
+			if _, err := n.gossip.Join([]string{address}); err != nil {
+				silent.Store(true)
+			}
+		})
+	}
+	calls.Wait()
+	return !silent.Load()
 }
 
 // followPlace finds out which member this node would replace, until it is a member itself.

@@ -37,7 +37,9 @@ type Node struct {
 	port        *peer.Port
 	gossip      *gossip.Gossip // nil without gossip
 	founding    atomic.Pointer[bootstrap.Founding]
-	lookAround  func()                 // returns when the nodes to join were asked once
+	lookAround  func() bool // asks the nodes to join, and reports whether all answered
+	discover    func() []bootstrap.Sighting
+	met         *handshakeSightings
 	joins       atomic.Bool            // it joins a cluster instead of founding one
 	replaces    atomic.Pointer[string] // the member that has this node's address; nil: not known
 	membersSeen atomic.Int64           // servers in the configuration when the peer port was last told
@@ -134,6 +136,7 @@ func newNode(config Config) *Node {
 	n.address.Store(&address)
 	n.joins.Store(config.BootstrapExpect == 0)
 	n.running, n.cancel = context.WithCancel(context.Background())
+	n.met = newHandshakeSightings(n.timeouts.gone)
 	n.changing = make(chan struct{}, 1)
 	n.recalled = make(chan struct{})
 	n.openRaft = sync.OnceFunc(func() { close(n.recalled) })
@@ -188,6 +191,9 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return err
 	}
+	if reason := n.dir.Identity().Retired; reason != "" {
+		return fmt.Errorf("data directory %s: %w", n.config.DataDir, errRetired(reason))
+	}
 	if n.seeded = n.clusterID() == "" && n.dir.HasSeed(); n.seeded {
 		n.joins.Store(false)
 	}
@@ -204,8 +210,8 @@ func (n *Node) open() (err error) {
 	n.guardDisk()
 	n.port, err = peer.Listen(peer.Config{
 		Identity: n.identity, ListenAddress: n.config.PeerAddress, Network: n.config.Network,
-		Locate: n.roster.Locate,
-		TLS:    n.config.TLS, ElectionTimeout: n.config.RaftTimeout,
+		Locate: n.roster.Locate, OtherCluster: n.metOtherCluster,
+		TLS: n.config.TLS, ElectionTimeout: n.config.RaftTimeout,
 		Authorizer: n.roster, Handler: &peerHandler{n}, Observer: &peerObserver{n}, Logger: n.hclog("peer"),
 	})
 	if err != nil {
@@ -254,6 +260,7 @@ func (n *Node) live() {
 	n.tasks.Go(func() { n.learnPast(n.running) })
 	n.tasks.Go(func() { n.followMoves(n.running) })
 	n.tasks.Go(func() { n.followPlace(n.running) })
+	n.tasks.Go(func() { n.watchOtherClusters(n.running) })
 	if !n.config.DisableEarlyElection {
 		n.tasks.Go(func() { n.standEarly(n.running) })
 	}

@@ -105,6 +105,9 @@ func (o *peerObserver) HandshakeRefused(remote peer.Target, _ peer.Purpose, _ bo
 	if refusal.ByPeer && refusal.Code == peer.RefusedRemoved {
 		go o.node.toldRemoved()
 	}
+	if refusal.ByPeer && refusal.Code == peer.RefusedReplaced {
+		o.node.retire(refusal.Reason)
+	}
 	if o.node.refusals.news(remote.NodeID, refusal.Code) {
 		o.node.log.Warn("a peer connection was refused", "peer", remote.String(), "reason", refusal.Error())
 	}

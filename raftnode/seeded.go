@@ -44,7 +44,7 @@ func (n *Node) firstState() (*fsm.Machine, error) {
 // foundFromSeed founds a cluster of this node alone, unless nodes of another one with its name run.
 // Others join it, with empty directories.
 func (n *Node) foundFromSeed(ctx context.Context) error {
-	n.lookAround()
+	n.listenForCluster(ctx, 0) // the listed nodes are expected to be gone
 	_, err := n.founding.Load().Run(ctx)
 	if _, exists := errors.AsType[*bootstrap.ExistsError](err); exists {
 		return fmt.Errorf("this node was to found a cluster with a restored state, but nodes of another "+

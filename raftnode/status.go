@@ -22,7 +22,7 @@ func (n *Node) Status() transport.Status {
 		StartedAt: n.startedAt, Version: n.config.Version, DataDirectory: n.config.DataDir, Gossip: n.gossipers(), Workers: n.gossipWorkers(),
 	}
 	status.MachineVersion, status.VersionHeldBack = n.machine.Version(), n.versions.reason().why
-	status.StateBytes = n.machine.StateBytes()
+	status.StateBytes, status.Predecessors = n.machine.StateBytes(), n.machine.Predecessors()
 	status.Sessions, status.Locks, status.Names, status.Waiters = n.machine.Counts()
 	if engine := n.engine(); engine != nil {
 		n.addRaft(&status, engine)

@@ -170,6 +170,8 @@ type Status struct {
 	MachineVersion uint32 `json:"machine_version,omitempty"`
 	// VersionHeldBack says which member keeps it from rising, and why; empty when none does.
 	VersionHeldBack string `json:"machine_version_held_back,omitempty"`
+	// Predecessors are the IDs of the clusters that this one was restored or recovered from.
+	Predecessors []string `json:"predecessors,omitempty"`
 	// Notices are sentences about clients that cannot work as they are set up. The Redis port adds
 	// them to COORDD.STATUS.
 	Notices []string `json:"notices,omitempty"`

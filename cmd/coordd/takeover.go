@@ -60,7 +60,7 @@ func newTakeover(command options.Command) *takeover {
 	t.grantAfter = options.Duration{AtMost: 7 * 24 * time.Hour}
 	t.set.StringVar(&t.dataDir, "data-dir", "", "empty directory for the first node; required")
 	t.set.Uint64Var(&t.tokenFloor, "token-floor", 0, "largest token that any guard has seen; new "+
-		"ones begin a million above it. Without it they begin with the Unix time in microseconds")
+		"ones begin a million above it. Without it they begin with a number taken from the clock")
 	t.set.Var(&t.grantAfter, "grant-after", "how long the new cluster grants nothing: the longest "+
 		"TTL of the former clients, or 0s if all are stopped. Without it, the longest session TTL "+
 		"and at least a minute")
@@ -103,6 +103,7 @@ func (t *takeover) prepare(around *surroundings, former *fsm.Machine) error {
 	fmt.Fprintf(around.stdout, "  names    %d\n", plan.Names)
 	fmt.Fprintf(around.stdout, "  tokens   above %d\n", plan.LastToken)
 	_, err = fmt.Fprintf(around.stdout, "  grants   %s after the start\n", plan.Quiet)
+	defer warnAboutTokens(around.stderr, t.tokenFloor, plan.LastToken)
 	key, left := former.LongestValue()
 	if left > plan.Quiet.Milliseconds() && !t.set.Given("grant-after") {
 		fmt.Fprintf(around.stdout, "           key %q lasts %s longer; if such keys are locks, others "+

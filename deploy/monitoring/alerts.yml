@@ -9,6 +9,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader: nothing is granted"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddnoleader
+      - alert: CoorddTwoClusters
+        expr: >-
+          count by (job, cluster_name) (count by (job, cluster_name, cluster_id)
+          (coordd_cluster_info)) > 1
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }} has nodes of several clusters: locks may be granted twice"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddtwoclusters
       - alert: CoorddNodeDown
         expr: up{job=~"coordd.*"} == 0
         for: 2m

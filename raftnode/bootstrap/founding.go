@@ -72,6 +72,8 @@ type Founding struct {
 	// promising makes looking at the view and promising one step.
 	promising sync.Mutex
 	lastWord  string
+	// joiners holds the IDs of nodes that said that they found no cluster.
+	joiners sync.Map
 }
 
 // New makes it. Nothing is sent before Run; Handle answers from the start.
@@ -142,6 +144,7 @@ func (f *Founding) Run(ctx context.Context) (Outcome, error) {
 // step carries out one decision. It gives the outcome when there is one, a reason to refuse when there is one, and an error when this
 // node's own disk fails.
 func (f *Founding) step(ctx context.Context) (outcome *Outcome, refusal string, err error) {
+	f.learnJoiners(ctx)
 	view := f.view()
 	decision := Decide(view)
 	switch decision.Action {
@@ -183,7 +186,7 @@ func (f *Founding) view() View {
 		Self:   datadir.Member{NodeID: string(f.config.Self.NodeID), Address: f.config.Self.Address},
 		Expect: f.config.Expect,
 		Notes:  f.config.Notes.Identity(),
-		Seen:   f.config.Discover(),
+		Seen:   f.withoutJoiners(f.config.Discover()),
 	}
 }
 
@@ -287,7 +290,7 @@ func (f *Founding) Handle(_ context.Context, from peer.Identity, payload []byte)
 	var said answer
 	switch m.Question {
 	case askCluster:
-		said.Yes = true
+		said.Yes, said.Joins = true, f.config.Expect == 0
 	case askJoin:
 		said = f.answerJoin(string(from.NodeID))
 	case askAgree:

@@ -43,6 +43,8 @@ type answer struct {
 	// ClusterID and Promise are what the answering node's data directory remembers.
 	ClusterID string           `json:"cluster_id,omitempty"`
 	Promise   *datadir.Promise `json:"promise,omitempty"`
+	// Joins answers askCluster: the node was not started to found a cluster.
+	Joins bool `json:"joins,omitempty"`
 	// Known and Voters answer askJoin: whether the id is taken, and whom to ask beside this node.
 	Known  bool             `json:"known,omitempty"`
 	Voters []datadir.Member `json:"voters,omitempty"`

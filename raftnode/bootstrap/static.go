@@ -34,6 +34,8 @@ type Static struct {
 	mu    sync.Mutex
 	seen  map[string]Sighting
 	until map[string]time.Time
+	// answered holds the addresses at which a peer port has answered, if only with a refusal.
+	answered sync.Map
 }
 
 // NewStatic makes it. own is this node's peer address; it is not asked when it stands in the list.
@@ -51,6 +53,14 @@ func NewStatic(identifier Identifier, own string, addresses []string) *Static {
 
 // AwaitFirst waits until every address was asked once, while Run runs.
 func (s *Static) AwaitFirst() { s.asked.Wait() }
+
+// AllAnswered reports whether a peer port has answered at every address.
+func (s *Static) AllAnswered() bool {
+	return !slices.ContainsFunc(s.addresses, func(address string) bool {
+		_, answered := s.answered.Load(address)
+		return !answered
+	})
+}
 
 // Run asks until ctx ends.
 func (s *Static) Run(ctx context.Context) {
@@ -70,6 +80,9 @@ func (s *Static) watch(ctx context.Context, address string) {
 		cancel()
 		if err == nil {
 			s.note(address, identity)
+		}
+		if _, refused := peer.AsRefusal(err); err == nil || refused {
+			s.answered.Store(address, true)
 		}
 		first()
 		select {

@@ -49,6 +49,8 @@ type Identity struct {
 	// Raft tells how far Raft's stores had come when they were last looked at. It is nil until Raft
 	// first runs on them.
 	Raft *RaftMark `json:"raft,omitempty"`
+	// Retired says why no node may run on this directory again; it is empty for a usable one.
+	Retired string `json:"retired,omitempty"`
 	// Starts counts how often the directory was opened.
 	Starts uint64 `json:"starts"`
 }

@@ -26,8 +26,8 @@ const (
 // Options says how a cluster takes over.
 type Options struct {
 	// TokenFloor is the largest token that is known to have been granted. 0 means that it is not
-	// known: the tokens then begin with the Unix time in microseconds, which lies above those of any
-	// cluster that wrote fewer than a million log entries a second.
+	// known: the tokens then follow from the clock, and lie above those of any cluster that wrote
+	// fewer than 100,000 log entries a second on average.
 	TokenFloor uint64
 	// Quiet is for how long, from the start of the new cluster, nothing is granted. Negative means
 	// the longest lease in the state, and at least a minute.
@@ -83,7 +83,7 @@ func lastToken(former *fsm.Machine, options Options) (uint64, error) {
 			"which the first token follows, or give a token floor",
 			options.Now.UTC().Format(time.RFC3339), then.UTC().Format(time.RFC3339))
 	}
-	return uint64(options.Now.UnixMicro()), nil
+	return clockToken(former, then, options.Now), nil
 }
 
 // Above is the state of a cluster that begins with nothing but tokens above a floor.

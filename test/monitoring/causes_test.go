@@ -116,6 +116,24 @@ func (w *world) startGuarded() {
 	}
 }
 
+// startSecondCluster founds a cluster with the name of the first, and returns its HTTP address.
+func (w *world) startSecondCluster() string {
+	w.t.Helper()
+	address, err := freeport.Address()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	_, err = w.group.Start(process.Spec{Name: "second", Path: w.binary, Args: []string{"serve",
+		"--data-dir", filepath.Join(w.t.TempDir(), "data"),
+		"--cluster-name", localcluster.ClusterName,
+		"--bootstrap-expect", "1", "--gossip-addr", "off", "--peer-addr", "127.0.0.1:0",
+		"--redis-addr", "127.0.0.1:0", "--http-addr", address}})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return address
+}
+
 // guardedJob is how Prometheus is told to look at that node.
 func (w *world) guardedJob() string {
 	return `

@@ -88,6 +88,9 @@ func TestAlertsAndDashboard(t *testing.T) {
 	p.fires("CoorddOneNodeFromStanding")
 	w.cluster.Nodes[1].Kill()
 	p.fires("CoorddNoLeader")
+	p.configure(append(targets, w.startSecondCluster()), w.guardedJob())
+	p.reload()
+	p.fires("CoorddTwoClusters")
 
 	for _, name := range alerts(t) {
 		if !p.fired[name] {

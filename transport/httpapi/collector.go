@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"strings"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
@@ -64,6 +66,10 @@ func boolean(yes bool) float64 {
 
 var buildDescription = prometheus.NewDesc("coordd_build_info", "Always 1; the labels say what was built.", []string{"version", "go_version"}, nil)
 
+var clusterDescription = prometheus.NewDesc("coordd_cluster_info",
+	"Always 1; the labels identify the node's cluster. Absent until the node has one.",
+	[]string{"cluster_name", "cluster_id"}, nil)
+
 // statusCollector turns a node's status into metrics.
 type statusCollector struct {
 	node  StatusSource
@@ -73,6 +79,7 @@ type statusCollector struct {
 // Describe implements prometheus.Collector.
 func (c *statusCollector) Describe(descriptions chan<- *prometheus.Desc) {
 	descriptions <- buildDescription
+	descriptions <- clusterDescription
 	for _, g := range statusGauges {
 		descriptions <- g.description
 	}
@@ -82,6 +89,10 @@ func (c *statusCollector) Describe(descriptions chan<- *prometheus.Desc) {
 func (c *statusCollector) Collect(metrics chan<- prometheus.Metric) {
 	metrics <- prometheus.MustNewConstMetric(buildDescription, prometheus.GaugeValue, 1, c.build.Version, c.build.GoVersion)
 	status := c.node.Status()
+	if status.ClusterID != "" {
+		metrics <- prometheus.MustNewConstMetric(clusterDescription, prometheus.GaugeValue, 1,
+			strings.ToValidUTF8(status.ClusterName, "?"), status.ClusterID)
+	}
 	for _, g := range statusGauges {
 		metrics <- prometheus.MustNewConstMetric(g.description, prometheus.GaugeValue, g.read(status))
 	}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -51,11 +52,12 @@ func (p *Port) greet(
 	if err != nil {
 		return Identity{}, err
 	}
+	replaced := p.meet(self, welcome.from)
 	if welcome.refusal != nil {
 		welcome.refusal.ByPeer = true
 		return welcome.from, welcome.refusal
 	}
-	refusal := judgeAnswer(self, welcome.from, target, purpose, authorizer)
+	refusal := cmp.Or(replaced, judgeAnswer(self, welcome.from, target, purpose, authorizer))
 	conn.framed = welcome.framed && !p.unframed.Load()
 	confirmation := verdict{refusal: refusal, from: self, framed: framed && conn.framed}
 	if err := writeMessage(conn, encodeVerdict(confirmation)); err != nil && refusal == nil {
@@ -80,7 +82,7 @@ func (p *Port) welcome(conn *trackedConn) (Identity, Purpose, error) {
 	}
 	greeting, refusal := decodeHello(body)
 	if refusal == nil {
-		refusal = judgeHello(self, greeting, authorizer)
+		refusal = cmp.Or(p.meet(self, greeting.from), judgeHello(self, greeting, authorizer))
 	}
 	offer := greeting.purpose == PurposeRaft && !p.unframed.Load()
 	welcome := verdict{refusal: refusal, from: self, framed: offer}

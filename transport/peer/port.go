@@ -39,6 +39,9 @@ type Config struct {
 	// Authorizer and Handler are required.
 	Authorizer Authorizer
 	Handler    Handler
+	// OtherCluster is called in each handshake with a node that has this cluster's name and another
+	// cluster ID. If it returns true, the node is refused with RefusedReplaced. It may be nil.
+	OtherCluster func(remote Identity) (replaced bool)
 	// Observer may be nil.
 	Observer Observer
 	// Logger may be nil.

@@ -30,6 +30,9 @@ const (
 	RefusedRemoved RefusalCode = 9
 	// RefusedBusy: the other side holds as many connections as it allows.
 	RefusedBusy RefusalCode = 10
+	// RefusedReplaced means that the refusing cluster was restored or recovered from the cluster of
+	// the refused node, which must stop.
+	RefusedReplaced RefusalCode = 11
 )
 
 // Refusal is a handshake that one side ended. It is an error, and Authorizers return it to choose the code.

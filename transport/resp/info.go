@@ -165,5 +165,6 @@ func coorddInfo(s *Server) []string {
 		fmt.Sprintf("locks:%d", status.Locks),
 		fmt.Sprintf("names:%d", status.Names),
 		fmt.Sprintf("waiters:%d", status.Waiters),
+		"predecessors:" + strings.Join(status.Predecessors, ","),
 	}
 }

@@ -1,0 +1,12 @@
+package datadir
+
+// SetRetired records why the node must never run on this directory again. The first reason stays.
+func (d *Dir) SetRetired(reason string) error {
+	if d.Identity().Retired != "" {
+		return nil
+	}
+	return d.change(func(identity *Identity) error {
+		identity.Retired = reason
+		return nil
+	})
+}

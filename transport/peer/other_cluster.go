@@ -1,0 +1,15 @@
+package peer
+
+// meet reports a node of another cluster with this cluster's name to Config.OtherCluster. The
+// result is the refusal for a node whose cluster this one has replaced, and nil for any other node.
+func (p *Port) meet(self, remote Identity) *Refusal {
+	if p.config.OtherCluster == nil || remote.ClusterName != self.ClusterName ||
+		remote.ClusterID == "" || remote.ClusterID == self.ClusterID {
+		return nil
+	}
+	if replaced := p.config.OtherCluster(remote); !replaced {
+		return nil
+	}
+	return refuse(RefusedReplaced, "cluster %s was replaced by cluster %s, which was restored or "+
+		"recovered from it and runs at %s", remote.ClusterID, self.ClusterID, self.Address)
+}
