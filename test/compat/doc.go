@@ -9,7 +9,8 @@
 //
 //	clients       every client takes, contends for, extends, releases and loses a lock
 //	shipped       the lock tests that libraries bring along pass
-//	kill-leader   the same clients while the leader is killed every few seconds;
+//	scale         libraries keep and release their locks with many holders or waiters
+//	kill-leader   the clients while the leader is killed every few seconds;
 //	              the committed log decides whether two held one lock
 //	mixed         Redis clients and coordd's own on the same names meanwhile
 //	restart       all three nodes are killed under load; nothing acknowledged is missing

@@ -21,7 +21,8 @@ type command struct {
 var commands = []command{
 	{"clients", "every client takes, contends for, extends, releases and loses a lock", clientsCommand},
 	{"shipped", "the lock tests that libraries bring along pass", shippedCommand},
-	{"kill-leader", "the same clients while the leader is killed every few seconds", killLeaderCommand},
+	{"scale", "libraries keep and release their locks with many holders or waiters", scaleCommand},
+	{"kill-leader", "the clients while the leader is killed every few seconds", killLeaderCommand},
 	{"mixed", "Redis clients and native ones on the same names while the leader is killed", mixedCommand},
 	{"restart", "all nodes are killed under load; nothing acknowledged may be missing", restartCommand},
 	{"upgrade", "the released build is replaced by this one, and back, node by node", upgradeCommand},

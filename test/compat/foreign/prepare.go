@@ -123,13 +123,32 @@ func (w *Workshop) prepareJava(ctx context.Context) error {
 			return &Missing{Java, tool + " is not installed (Debian: apt-get install default-jdk maven)"}
 		}
 	}
-	err := Run(ctx, w.folder(Java), "mvn", "-q", "-B", "compile",
-		"dependency:copy-dependencies", "-DoutputDirectory=target/lib")
+	folder := w.folder(Java)
+	mark := filepath.Join(folder, "target", "prepared-"+unlisted[redisson3])
+	err := Once(filepath.Join(folder, "pom.xml"), mark, func() error {
+		if err := os.RemoveAll(filepath.Dir(mark)); err != nil {
+			return err
+		}
+		err := Run(ctx, folder, "mvn", "-q", "-B", "dependency:copy-dependencies",
+			"-DoutputDirectory=target/lib")
+		if err != nil {
+			return err
+		}
+		return Run(ctx, folder, "mvn", "-q", "-B", "dependency:copy-dependencies",
+			"-DoutputDirectory=target/"+redisson3, "-Dredisson.version="+unlisted[redisson3])
+	})
 	if err != nil {
 		return err
 	}
-	return Run(ctx, w.folder(Java), "mvn", "-q", "-B", "dependency:copy-dependencies",
-		"-DoutputDirectory=target/"+redisson3, "-Dredisson.version="+unlisted[redisson3])
+	sources, err := filepath.Glob(filepath.Join(folder, "src", "main", "java", "*.java"))
+	if err != nil {
+		return err
+	}
+	// Maven takes several times as long to start as javac takes to compile.
+	return Run(ctx, folder, "javac", append([]string{
+		"-J-XX:TieredStopAtLevel=1", "-proc:none", "-encoding", "UTF-8", "-cp", "target/lib/*",
+		"-d", "target/classes",
+	}, sources...)...)
 }
 
 // prepareRust needs a cargo that knows the library's edition, which that of Debian 12 does not.

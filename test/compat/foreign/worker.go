@@ -76,15 +76,7 @@ func (w *Workshop) interpreter(client Client) []string {
 	case Node:
 		return []string{"node", "worker.mjs"}
 	case Java:
-		libraries := "lib"
-		if client.Package == redisson3 {
-			libraries = redisson3
-		}
-		// What is compiled once is good enough for a program that ends soon.
-		return []string{
-			"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp",
-			"target/classes:target/" + libraries + "/*", "Worker",
-		}
+		return append(java(client.Package == redisson3), "Worker")
 	case PHP:
 		return []string{"php", "worker.php"}
 	case Ruby:
@@ -93,6 +85,19 @@ func (w *Workshop) interpreter(client Client) []string {
 		return []string{"target/debug/compat-worker"}
 	default:
 		return nil
+	}
+}
+
+// java is the command that runs a class, with Redisson 3 or with the newest libraries.
+func java(older bool) []string {
+	libraries := "lib"
+	if older {
+		libraries = redisson3
+	}
+	// What is compiled once is good enough for a program that ends soon.
+	return []string{
+		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp",
+		"target/classes:target/" + libraries + "/*",
 	}
 }
 

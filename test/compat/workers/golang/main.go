@@ -27,7 +27,7 @@ func main() {
 	flag.StringVar(&o.client, "client", "", "which client to run")
 	flag.StringVar(&o.address, "address", "",
 		"the address to give to it; some take several, separated by commas")
-	flag.StringVar(&o.mode, "mode", "scenario", "scenario or campaign")
+	flag.StringVar(&o.mode, "mode", "scenario", "scenario, campaign or scale")
 	names := flag.String("names", "", "the names of the locks, separated by commas")
 	flag.DurationVar(&o.duration, "duration", 10*time.Second, "how long a campaign goes on")
 	flag.DurationVar(&o.ttl, "ttl", 3*time.Second,
@@ -43,6 +43,9 @@ func main() {
 }
 
 func (o order) run() error {
+	if o.mode == "scale" {
+		return runScale(flag.Args())
+	}
 	open := func() (lockClient, error) { return newClient(o.client, o.address) }
 	if len(o.program) > 0 {
 		programs := &programs{arguments: o.program}

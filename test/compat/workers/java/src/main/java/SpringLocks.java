@@ -32,7 +32,7 @@ record SpringLocks(RedisLockRegistry registry) implements Library {
     };
   }
 
-  private static RedisConnectionFactory connect(Server server, String address) {
+  static RedisConnectionFactory connect(Server server, String address) {
     String host = address.substring(0, address.lastIndexOf(':'));
     int port = Integer.parseInt(address.substring(host.length() + 1));
     LettuceConnectionFactory connections = switch (server) {

@@ -1,0 +1,173 @@
+package foreign
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/internal/process"
+)
+
+// Suite is one program that runs libraries with many holders or waiters.
+type Suite struct {
+	Name     string
+	Language Language
+	Cases    []Case
+}
+
+// Case is one way in which a library has many holders or waiters.
+type Case struct {
+	Name string
+	// Most is the largest size that the library reaches on redis-server; 0 means any size.
+	Most int
+	// Quadratic is true where each release visits all holders or waiters.
+	Quadratic bool
+}
+
+// luaStack is about how many values a script can unpack in redis-server, whose limit is 8,000.
+const luaStack = 7900
+
+var redissonCases = []Case{
+	{Name: "locks"}, {Name: "multi-lock"}, {Name: "read-locks"}, {Name: "read-lock", Quadratic: true},
+	{Name: "permits"}, {Name: "expired-permits", Most: luaStack}, {Name: "semaphore"},
+	{Name: "latch"}, {Name: "fair-dead-waiters"}, {Name: "fair-waiters", Quadratic: true},
+}
+
+// Suites lists every library that has a watchdog, a queue at the server, or shared holders.
+var Suites = []Suite{
+	{"redisson", Java, redissonCases},
+	{redisson3, Java, redissonCases},
+	{"spring", Java, []Case{{Name: "spring-locks"}}},
+	{"rueidislock", Go, []Case{{Name: "rueidislock"}}},
+	{"valkeylock", Go, []Case{{Name: "valkeylock"}}},
+	{"redis-semaphore", Node, []Case{
+		{Name: "mutexes"}, {Name: "semaphore"}, {Name: "multi-semaphore", Most: luaStack / 2},
+	}},
+	{"redlock-5", Node, []Case{{Name: "redlock-locks"}, {Name: "redlock-resources"}}},
+	{"python-redis-lock", Python, []Case{{Name: "locks"}}},
+	// Starting the waiters would keep the interpreter from the renewals above.
+	{"python-redis-lock-queue", Python, []Case{{Name: "waiters"}}},
+	// Each new reader exchanges messages with all others, within the library's own timeout.
+	{"portalocker", Python, []Case{{Name: "readers", Most: 10}}},
+	{"symfony-lock", PHP, []Case{{Name: "readers"}}},
+}
+
+// SelectSuites returns the suites that are listed, separated by commas. An entry is SUITE or
+// SUITE/CASE. The empty list selects all.
+func SelectSuites(list string) ([]Suite, error) {
+	if list == "" {
+		return Suites, nil
+	}
+	var selected []Suite
+	for entry := range strings.SplitSeq(list, ",") {
+		name, only, one := strings.Cut(entry, "/")
+		var suite Suite
+		if i := slices.IndexFunc(Suites, func(s Suite) bool { return s.Name == name }); i >= 0 {
+			suite = Suites[i]
+		}
+		suite.Cases = slices.DeleteFunc(slices.Clone(suite.Cases), func(c Case) bool {
+			return one && c.Name != only
+		})
+		if len(suite.Cases) == 0 {
+			return nil, fmt.Errorf("there is no case %q; there are %s", entry, caseNames())
+		}
+		selected = append(selected, suite)
+	}
+	return selected, nil
+}
+
+func caseNames() string {
+	var all []string
+	for _, suite := range Suites {
+		for _, each := range suite.Cases {
+			all = append(all, suite.Name+"/"+each.Name)
+		}
+	}
+	return strings.Join(all, ", ")
+}
+
+// Program is the running program of a suite. Its arguments are the servers' addresses, separated
+// by commas, and the lease in milliseconds. It reads orders and writes answers, a line each, whose
+// words are separated by tabs:
+//
+//	acquire CASE NAME SIZE   starts SIZE holders or waiters; their locks' names begin with NAME
+//	contend CASE             another client tries each lock once, and releases what it gets
+//	release CASE TURNS       releases all holders, and lets all waiters take their turns
+//
+// The answer is "error MESSAGE", or a count: of holders and waiters that were started, of locks
+// that the other client got, or of holders and waiters that were done. A quadratic case
+// releases only the first TURNS, and deletes the rest.
+type Program struct {
+	child   *process.Process
+	orders  *os.File
+	answers *os.File
+	lines   *bufio.Reader
+}
+
+// StartSuite starts the program of a suite. The first address is that of the load balancer, and
+// the others are those of the servers.
+func (w *Workshop) StartSuite(
+	group *process.Group, suite Suite, addresses []string, lease time.Duration,
+) (*Program, error) {
+	words := map[Language][]string{
+		Go:     {w.goWorker(), "--mode", "scale"},
+		Java:   append(java(suite.Name == redisson3), "Scale"),
+		Node:   {"node", "scale.mjs"},
+		Python: {w.python(), "scale.py"},
+		PHP:    {"php", "scale.php"},
+	}[suite.Language]
+	words = append(words, strings.Join(addresses, ","), strconv.FormatInt(lease.Milliseconds(), 10))
+	input, orders, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer input.Close()
+	answers, output, err := os.Pipe()
+	if err != nil {
+		return nil, errors.Join(err, orders.Close())
+	}
+	defer output.Close()
+	child, err := group.Start(process.Spec{
+		Name: "scale-" + suite.Name, Path: words[0], Args: words[1:], Dir: w.folder(suite.Language),
+		Stdin: input, Stdout: output,
+	})
+	if err != nil {
+		return nil, errors.Join(err, orders.Close(), answers.Close())
+	}
+	return &Program{child, orders, answers, bufio.NewReader(answers)}, nil
+}
+
+// Order gives an order and returns the count that answers it. When ctx ends first, the program is
+// killed, because its answer could be taken for that of the next order.
+func (p *Program) Order(ctx context.Context, words ...string) (int, error) {
+	defer context.AfterFunc(ctx, p.child.Kill)()
+	_, err := fmt.Fprintln(p.orders, strings.Join(words, "\t"))
+	var line string
+	if err == nil {
+		line, err = p.lines.ReadString('\n')
+	}
+	if ctx.Err() != nil {
+		return 0, context.Cause(ctx)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("the program has ended (%w):\n%s", err, p.child.LogTail(8))
+	}
+	line = strings.TrimSpace(line)
+	if message, failed := strings.CutPrefix(line, "error\t"); failed {
+		return 0, fmt.Errorf("%.300s", message)
+	}
+	return strconv.Atoi(line)
+}
+
+// Close ends the program.
+func (p *Program) Close() {
+	p.child.Kill()
+	p.orders.Close()
+	p.answers.Close()
+}
