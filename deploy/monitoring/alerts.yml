@@ -72,6 +72,12 @@ groups:
         annotations:
           summary: "{{ $labels.job }} refuses requests or connections, since it has too many"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddworkrefused
+      - alert: CoorddLeaseRequestRefused
+        expr: sum by (job, limit) (increase(coordd_lease_refusals_total[5m])) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }} refuses requests for held locks ({{ $labels.limit }} limit)"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddleaserequestrefused
       - alert: CoorddOutcomesUnknown
         expr: sum by (job) (increase(coordd_unknown_outcomes_total[5m])) > 10
         labels: {severity: ticket}

@@ -177,6 +177,21 @@ func (w *world) tryPasswords() {
 	}
 }
 
+// refuseRenewal renews a lock with a value that is too long.
+func (w *world) refuseRenewal() {
+	w.t.Helper()
+	c, err := dial(w.cluster.Nodes[0].RedisAddr)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer c.socket.Close()
+	answer, err := c.do("SET long:1 me PX 60000",
+		"SET long:1 "+strings.Repeat("x", 900_000)+" XX PX 60000")
+	if err != nil || !strings.HasPrefix(string(answer.Text), "LIMIT") {
+		w.t.Fatalf("the renewal is answered with %q, %v", answer.Text, err)
+	}
+}
+
 // fill writes until the state is full.
 func (w *world) fill() {
 	w.t.Helper()

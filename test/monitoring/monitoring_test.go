@@ -55,6 +55,8 @@ func TestAlertsAndDashboard(t *testing.T) {
 
 	w.tryPasswords()
 	p.fires("CoorddWrongPasswords")
+	w.refuseRenewal()
+	p.fires("CoorddLeaseRequestRefused")
 	w.fill()
 	p.fires("CoorddStateNearlyFull")
 	w.changeLeaders()

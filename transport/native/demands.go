@@ -53,6 +53,7 @@ func (s *Service) Enter(
 	if refusal != nil {
 		place.End()
 		told := s.RefuseQuota(who.Account, *refusal)
+		s.reportNative(who, argv, told)
 		return who, nil, &told
 	}
 	return who, func() { who.Ticket.End(); place.End() }, nil

@@ -32,6 +32,7 @@ type Service struct {
 	ledger   *ledger
 	hearing  hearing
 
+	leaseRefusals leaseRefusals
 	overQuota     atomic.Int64
 	overQuotaTold atomic.Int64 // Unix time in s
 
@@ -109,6 +110,14 @@ func (c Caller) actor() string {
 //
 // The answer is an error with CodeUnknownOutcome when the command may have run or may run yet.
 func (s *Service) Do(ctx context.Context, who Caller, argv [][]byte) command.Reply {
+	reply := s.do(ctx, who, argv)
+	if reply.IsError() {
+		s.reportNative(who, argv, reply)
+	}
+	return reply
+}
+
+func (s *Service) do(ctx context.Context, who Caller, argv [][]byte) command.Reply {
 	if !s.enter() {
 		return Refusal(errStopping())
 	}

@@ -76,6 +76,9 @@ func (a *answering) answer(s *slot, failure error) {
 		a.ended = true
 		return
 	}
+	if s.answer.reply.IsError() || s.transaction != nil {
+		c.reportRefusal(s, a.results(s))
+	}
 	if s.op >= 0 {
 		c.observe(s, a.took)
 	} else {
@@ -91,6 +94,14 @@ func (a *answering) answer(s *slot, failure error) {
 		s.after()
 	}
 	a.slots = a.slots[1:]
+}
+
+// results are the elements of the node's reply for a slot, before a finisher changed them.
+func (a *answering) results(s *slot) []command.Reply {
+	if at := s.op - a.first; s.op >= 0 && at < len(a.replies) {
+		return a.replies[at].Elements
+	}
+	return nil
 }
 
 func (a *answering) drop() {

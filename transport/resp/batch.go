@@ -27,6 +27,9 @@ type slot struct {
 	request  []byte // as it came, while the batch lasts
 	protocol wire.Protocol
 	muted    bool // CLIENT REPLY OFF or SKIP
+
+	database    uint8        // that was selected for the request
+	transaction *transaction // that the request is part of, or ends; may be nil
 }
 
 // answer is a reply of the machine's kind, or bytes that are ready.
@@ -67,6 +70,7 @@ func (c *connection) runUnanswered(op command.Op, argumentBytes int, finish fini
 func (c *connection) add(s slot) {
 	s.protocol = c.protocol
 	s.row, s.request = c.current, c.requests.Last()
+	s.database, s.transaction = c.database, c.enclosing
 	s.muted = c.mute.muted()
 	c.batch.slots = append(c.batch.slots, s)
 }

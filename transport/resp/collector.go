@@ -82,6 +82,7 @@ func (c *collector) Describe(descriptions chan<- *prometheus.Desc) {
 	for _, n := range numbers {
 		descriptions <- n.description
 	}
+	descriptions <- leaseRefusals
 	descriptions <- quotaUsed
 	descriptions <- quotaLimit
 }
@@ -91,6 +92,10 @@ func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 	stats := c.server.Stats()
 	for _, n := range numbers {
 		metrics <- prometheus.MustNewConstMetric(n.description, n.kind, float64(n.read(&stats)))
+	}
+	for limit, total := range c.server.native.LeaseRefusals() {
+		metrics <- prometheus.MustNewConstMetric(leaseRefusals, prometheus.CounterValue,
+			float64(total), limit)
 	}
 	gauge := func(of *prometheus.Desc, value int, used native.Used) {
 		metrics <- prometheus.MustNewConstMetric(of, prometheus.GaugeValue, float64(value), used.User,

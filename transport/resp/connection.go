@@ -59,6 +59,8 @@ type connection struct {
 	tracker  *tracker // nil without CLIENT TRACKING ON; others look with tracking.mu held
 	probing  probing
 
+	enclosing *transaction // queue as it was when the request at hand began
+
 	atWork  bool             // it has passed the gate, and not rested since
 	delayed bool             // it had to wait there with the requests at hand
 	place   *admission.Place // at the gate; nil without one
@@ -242,12 +244,15 @@ func (c *connection) takeRequests() (broken bool) {
 			return false
 		}
 		if err != nil {
+			c.reportOversized(err)
 			c.reply(errorf("%s", err))
 			return true
 		}
 		c.server.counters.commands.Add(1)
 		c.partialSince = time.Time{} // what is left of the buffer is another request
+		c.enclosing = c.queue
 		c.handle(argv)
+		c.enclosing = nil
 		if c.batch.full() {
 			c.carryOut()
 			c.quota.endTickets()

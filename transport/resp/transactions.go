@@ -26,6 +26,9 @@ func transactionRows() []*row {
 
 // transaction is what was queued since MULTI.
 type transaction struct {
+	// limited is the reply to a command that a limit kept out, if there is one.
+	limited command.Reply
+
 	commands []queuedCommand
 	bytes    int
 	broken   bool // a command was refused, so EXEC will refuse the whole
