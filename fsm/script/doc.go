@@ -1,4 +1,5 @@
 // Package script holds the compiled form of a Redis script and runs it inside the replicated machine.
+// It is an implementation detail of coordd, and is public only for compatibility.
 //
 // A door parses an EVAL once and compiles it to a [Program] (package transport/resp/lua does that). The program's bytes travel in the log with KEYS and
 // ARGV, and every machine runs it with [Run]: a small evaluator of exactly that part of Lua 5.1 which lock scripts use. There are no closures, metatables,

@@ -1,5 +1,6 @@
 // Package native runs the native commands: SESSION.*, LOCK.*, SEMAPHORE.*, ELECTION.*, FENCE.CHECK,
 // POOL.* and EVENTS.*. The Redis door and the HTTP door of a node share one [Service].
+// It is an implementation detail of coordd, and is public only for compatibility.
 //
 // [Service.Read] checks the arguments of a command and the rights of its caller, and makes a
 // [Call]: an op for the node, or something to wait for. A door that gathers the ops of a pipeline

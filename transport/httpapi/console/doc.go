@@ -1,5 +1,6 @@
 // Package console is a page for people who run a cluster: its nodes, locks, sessions, pools, events
 // and rates, and what operators may do about them.
+// It is an implementation detail of coordd, and is public only for compatibility.
 //
 // The files in assets are served as they are, without a build step: HTML, CSS and JavaScript
 // modules. They ask the public HTTP API alone, so the page can do nothing that a program could not.

@@ -1,0 +1,43 @@
+package main
+
+// releases are the commits whose exported names must stay.
+var releases = []string{"18a9a77", "50b6563"}
+
+const (
+	raisedLimit   = "it is a limit, and all that was accepted still is"
+	usedByPointer = "its constructor returns a pointer, and pointers can still be compared"
+)
+
+// project is the policy of coordd.
+var project = policy{
+	supported: []string{
+		"client", "client/clienttest", "client/guard", "client/guard/dynamoguard",
+		"client/guard/httpguard", "client/guard/s3guard", "client/guard/sqlguard", "client/poolhttp",
+		"client/workergossip", "embedded", "ring",
+		// A program that embeds a node without package embedded puts these together.
+		"raftnode", "transport", "transport/httpapi", "transport/resp",
+	},
+	details: []string{
+		"fsm", "fsm/command", "fsm/redissyntax", "fsm/script",
+		"raftnode/bootstrap", "raftnode/clustertest", "raftnode/datadir", "raftnode/gossip",
+		"raftnode/metrics", "raftnode/recovery", "raftnode/store",
+		"transport/httpapi/console", "transport/httpapi/rest", "transport/native", "transport/peer",
+		"transport/peer/memnet", "transport/resp/admission", "transport/resp/lua",
+		"transport/resp/wire", "transport/socket", "transport/transporttest",
+	},
+	rising: map[string]string{
+		"fsm.NewestVersion": "each build names the newest machine version that it knows",
+
+		"client.MaxNames":             raisedLimit,
+		"fsm/command.MaxNameBytes":    raisedLimit,
+		"fsm/command.MaxNamesPerLock": raisedLimit,
+	},
+	// All of these were released in 50b6563.
+	accepted: map[string]string{
+		"client/guard/sqlguard.UnknownError: changed from UnknownError to " +
+			"github.com/coordd/coordd/client/guard.UnknownError": "it is an alias of the same struct",
+		"raftnode.DefaultLeaderHold: value changed from 2500000000 to 900000000": "it is a default",
+		"raftnode/metrics.Metrics: old is comparable, new is not":                usedByPointer,
+		"transport/resp/wire.Replies: old is comparable, new is not":             usedByPointer,
+	},
+}
