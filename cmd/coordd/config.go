@@ -53,6 +53,7 @@ func runConfig(_ context.Context, around *surroundings, arguments []string) erro
 	if err != nil {
 		return err
 	}
+	flags.warn(logger)
 	newExpiries(logger).look(flags.certificates())
 	fmt.Fprintf(around.stdout, "the settings are right: cluster %s, data in %s, %d users\n",
 		config.ClusterName, config.DataDir, len(who.users))

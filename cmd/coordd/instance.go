@@ -171,6 +171,22 @@ func (i *instance) Status() transport.Status {
 	return status
 }
 
+// drain reports the instance as not ready and keeps serving for the delay, so that load balancers
+// stop sending connections before the ports close. It returns early if the instance fails.
+func (i *instance) drain(delay time.Duration) error {
+	i.stopping.Store(true)
+	if delay == 0 {
+		return nil
+	}
+	i.logger.Info("this node reports that it is not ready, and stops after the delay", "delay", delay)
+	select {
+	case <-time.After(delay):
+		return nil
+	case err := <-i.failed:
+		return err
+	}
+}
+
 // stopTimeout bounds a graceful stop. What has not finished by then is cut off; committed state is safe either way.
 const stopTimeout = 10 * time.Second
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 )
@@ -62,7 +63,7 @@ func runServe(ctx context.Context, around *surroundings, arguments []string) err
 	go reloads.run(ctx, hangups)
 	report := &serveReport{around, flags.asJSON}
 	report.listening(p, node)
-	return live(ctx, node, report)
+	return live(ctx, node, report, flags.shutdownDelay.Value)
 }
 
 // complete takes what the config file says, and checks all settings together.
@@ -72,6 +73,7 @@ func (f *serveFlags) complete(set *options.Set) error {
 			return err
 		}
 	}
+	f.warnings = set.Warnings
 	return f.check()
 }
 
@@ -94,6 +96,7 @@ func (f *serveFlags) plan(logger *slog.Logger) (plan, error) {
 	if err := f.checkExposure(access); err != nil {
 		return plan{}, err
 	}
+	f.warn(logger)
 	if f.usersFile != "" && len(access.users) == 0 {
 		logger.Warn("the users file names no user, so clients need no password", "file", f.usersFile)
 	}
@@ -137,12 +140,13 @@ func (f *serveFlags) plan(logger *slog.Logger) (plan, error) {
 
 // live waits for readiness, then for the end: a signal, which stops the node gracefully, or a failure, after which nothing of it can be trusted
 // to finish, so the process just ends.
-func live(ctx context.Context, node *instance, report *serveReport) error {
+func live(ctx context.Context, node *instance, report *serveReport, delay time.Duration) error {
 	err := node.waitReady(ctx, report.waiting)
 	if err == nil {
 		report.ready(node)
 		select {
 		case <-ctx.Done():
+			err = node.drain(delay)
 		case err = <-node.failed:
 		}
 	}

@@ -16,7 +16,8 @@ const off = "off"
 
 // serveFlags are all settings of `coordd serve`, as the three places they come from filled them.
 type serveFlags struct {
-	config string
+	config   string
+	warnings []string // about the config file
 
 	clusterName, nodeID string
 	dataDir             string
@@ -27,7 +28,8 @@ type serveFlags struct {
 	redisAddr, httpAddr, peerAddr, gossipAddr                                     options.Text
 	advertiseRedisAddr, advertiseHTTPAddr, advertisePeerAddr, advertiseGossipAddr options.Text
 
-	redlockAddr options.Text
+	redlockAddr   options.Text
+	shutdownDelay options.Duration
 
 	users, operators                options.List
 	usersFile                       string
@@ -86,6 +88,9 @@ func (f *serveFlags) declareAddresses(set *options.Set) {
 	listen(&f.gossipAddr, "gossip-addr", "127.0.0.1:7680", "where nodes find each other (TCP and UDP), or off", checkAddressOrOff)
 	listen(&f.redlockAddr, "redlock-endpoints", off,
 		"where Redlock clients connect that vote among the nodes, or off", checkAddressOrOff)
+	f.shutdownDelay = options.Duration{AtMost: time.Hour}
+	set.Var(&f.shutdownDelay, "shutdown-delay", "how long a stopping node reports that it is not "+
+		"ready before it closes its ports, so that load balancers can notice")
 	listen(&f.advertiseRedisAddr, "advertise-redis-addr", "", "what others are told instead of --redis-addr", options.CheckAddress)
 	listen(&f.advertiseHTTPAddr, "advertise-http-addr", "", "what others are told instead of --http-addr", options.CheckAddress)
 	listen(&f.advertisePeerAddr, "advertise-peer-addr", "",

@@ -156,6 +156,7 @@ func (r *reloader) reload() error {
 	}
 	r.inForce.current.Store(&next)
 	r.flags = flags
+	flags.warn(r.logger)
 	r.seen = r.look() // the settings may name other files now
 	r.logger.Info("users, certificates and keys were read again", "users", len(next.users))
 	return nil

@@ -46,6 +46,12 @@ const allChannels = "allchannels"
 // parseLimit reads what follows the word limit. Its error says what it should have been.
 func parseLimit(text string) (userLimit, error) {
 	words := strings.Fields(text)
+	// A lone # begins a comment, except as the first value, where ACL SETUSER may have written it.
+	if len(words) > 3 {
+		if comment := slices.Index(words[3:], "#"); comment >= 0 {
+			words = words[:3+comment]
+		}
+	}
 	switch {
 	case len(words) == 2 && words[1] == allChannels:
 		return userLimit{words[0], "channels", []string{""}}, nil

@@ -122,8 +122,13 @@ func linesOfUser(user resp.User) (lines []string, err error) {
 		lines = append(lines, fmt.Sprintf("hashed %s %s:%x", role, user.Name, hash))
 	}
 	limit := func(what string, values ...string) {
-		if len(values) > 0 {
-			lines = append(lines, "limit "+user.Name+" "+what+" "+strings.Join(values, " "))
+		for len(values) > 0 {
+			end := 1 // a value that could be read as a comment begins a new line
+			for end < len(values) && !strings.HasPrefix(values[end], "#") {
+				end++
+			}
+			lines = append(lines, "limit "+user.Name+" "+what+" "+strings.Join(values[:end], " "))
+			values = values[end:]
 		}
 	}
 	limit("names", user.Names...)

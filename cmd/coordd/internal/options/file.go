@@ -41,7 +41,7 @@ func (s *Set) ApplyFile(path string) error {
 			err = CheckPrivate(path, info)
 		}
 		if err != nil {
-			return Configf("%s is a secret: %v", name, err)
+			s.Warnings = append(s.Warnings, fmt.Sprintf("%s is a secret: %v", name, err))
 		}
 	}
 	return nil

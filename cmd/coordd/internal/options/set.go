@@ -31,6 +31,8 @@ type Set struct {
 	Environment bool
 	// StopAtOperand ends the flags at the first word that is not one, for commands whose words may look like flags.
 	StopAtOperand bool
+	// Warnings lists the problems that ApplyFile found and that do not prevent a start.
+	Warnings []string
 
 	variables  map[string]string // flag name -> environment variable, where it is not the usual one
 	commanded  map[string]bool   // flags that the command line set
