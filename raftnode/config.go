@@ -74,8 +74,9 @@ type Config struct {
 	SnapshotInterval time.Duration
 
 	// LeaderHold is how long a request is held while there is no leader, before it is refused with
-	// CodeNoLeader. 0 means 900 ms: most elections are over by then, and clients that wait for an
-	// answer for a second still get one. After 2.5 s without a leader, requests are refused at once.
+	// CodeNoLeader. 0 and DefaultLeaderHold mean three times RaftTimeout and at least 900 ms: most
+	// elections are over by then, and by default a client with a timeout of one second gets an answer.
+	// After 2.5 s without a leader, or LeaderHold if that is longer, requests are refused at once.
 	LeaderHold time.Duration
 	// OutcomeHold is how long a request that may have been proposed is asked about again, under its own number, before the answer is CodeUnknownOutcome. 0 means 10 s.
 	OutcomeHold time.Duration
@@ -141,7 +142,9 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.SnapshotThreshold, defaultSnapshotEntries)
 	setDefault(&c.TrailingLogs, defaultSnapshotEntries)
 	setDefault(&c.SnapshotInterval, snapshotPause(c.SnapshotThreshold))
-	setDefault(&c.LeaderHold, DefaultLeaderHold)
+	if c.LeaderHold == 0 || c.LeaderHold == DefaultLeaderHold { // RaftTimeout may have changed since
+		c.LeaderHold = max(DefaultLeaderHold, 3*c.RaftTimeout)
+	}
 	setDefault(&c.OutcomeHold, DefaultOutcomeHold)
 	setDefault(&c.NodeSessionTTL, DefaultNodeSessionTTL)
 	setDefault(&c.MachineVersion, fsm.NewestVersion)

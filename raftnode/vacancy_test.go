@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport"
 )
@@ -36,5 +37,18 @@ func TestWithoutALeaderTheAnswerFitsClientsPatience(t *testing.T) {
 		c.Rejoin(lonely)
 		c.AwaitReady(lonely)
 		c.Do(lonely, set("job", "v"))
+	})
+}
+
+func TestRequestIsHeldThroughASlowElection(t *testing.T) {
+	options := clustertest.Options{Founded: true, Configure: func(_ int, config *raftnode.Config) {
+		config.RaftTimeout = time.Second
+	}}
+	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+		c.Stop()
+		for i := range c.Size() {
+			c.Restart(i)
+		}
+		c.Do(0, set("job", "v"))
 	})
 }
