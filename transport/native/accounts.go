@@ -1,11 +1,11 @@
 package native
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"maps"
 	"slices"
-	"sync/atomic"
 )
 
 // User is somebody who may call.
@@ -29,12 +29,37 @@ type Account struct {
 
 	rights Rights
 	hashes [][sha256.Size]byte
-	gone   atomic.Bool
 	usage  *usage // nil where there are no users
+
+	// valid ends when the user is removed or its rights change. Accounts that SetUsers replaces
+	// without such a change share it with their successors.
+	valid  context.Context
+	revoke context.CancelFunc
 }
 
 // Gone reports that SetUsers has taken the name or its rights away.
-func (a *Account) Gone() bool { return a.gone.Load() }
+func (a *Account) Gone() bool { return a != nil && a.valid != nil && a.valid.Err() != nil }
+
+// Context returns a context that also ends when the account is Gone. The caller must call cancel.
+func (a *Account) Context(parent context.Context) (ctx context.Context, cancel context.CancelFunc) {
+	ctx, end := context.WithCancel(parent)
+	if a == nil || a.valid == nil {
+		return ctx, end
+	}
+	stop := context.AfterFunc(a.valid, end)
+	return ctx, func() { stop(); end() }
+}
+
+// succeed takes over the validity of the account before it, which may be nil, if their rights are
+// the same.
+func (a *Account) succeed(before *Account) {
+	if before != nil && a.Operator == before.Operator && a.Reader == before.Reader &&
+		a.rights.equal(before.rights) {
+		a.valid, a.revoke = before.valid, before.revoke
+		return
+	}
+	a.valid, a.revoke = context.WithCancel(context.Background())
+}
 
 // DefaultUser is who gives a password alone, and everybody where there are no users.
 const DefaultUser = "default"
@@ -48,15 +73,20 @@ type accounts struct {
 // newAccounts makes accounts that take over what their users have from those before; nil for none.
 func newAccounts(users []User, ledger *ledger, before *accounts) *accounts {
 	a := &accounts{byName: map[string]*Account{}}
+	if before == nil {
+		before = &accounts{}
+	}
 	if len(users) == 0 {
 		a.anyone = &Account{Name: DefaultUser, Operator: true, rights: Rights{}.withDefaults()}
+		a.anyone.succeed(before.anyone)
 	}
 	for _, user := range users {
 		made := &Account{
 			Name: user.Name, Operator: user.Operator, Reader: user.Reader,
 			rights: user.withDefaults(), usage: &usage{name: user.Name, ledger: ledger},
 		}
-		if before != nil && before.byName[user.Name] != nil {
+		made.succeed(before.byName[user.Name])
+		if before.byName[user.Name] != nil {
 			made.usage = before.byName[user.Name].usage
 		}
 		made.hashes = append(made.hashes, user.Hashes...)
@@ -154,14 +184,12 @@ func (s *Service) setQuotas(users []User, a *accounts) {
 func (a *accounts) without(next *accounts) map[string]bool {
 	gone := map[string]bool{}
 	if a.open() && !next.open() {
-		a.anyone.gone.Store(true)
+		a.anyone.revoke()
 		gone[a.anyone.Name] = true
 	}
 	for name, before := range a.byName {
-		after := next.byName[name]
-		if after == nil || after.Operator != before.Operator || after.Reader != before.Reader ||
-			!after.rights.equal(before.rights) {
-			before.gone.Store(true)
+		if after := next.byName[name]; after == nil || after.valid != before.valid {
+			before.revoke()
 			gone[name] = true
 		}
 	}

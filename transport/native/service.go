@@ -128,7 +128,14 @@ func (s *Service) do(ctx context.Context, who Caller, argv [][]byte) command.Rep
 	}
 	lane := s.node.OpenLane()
 	if call.Wait != nil {
-		return s.Await(ctx, lane, call.Wait, request{ctx})
+		ctx, cancel := who.Account.Context(ctx)
+		defer cancel()
+		reply := s.Await(ctx, lane, call.Wait, request{ctx})
+		if who.Account.Gone() {
+			return command.Errorf(command.CodeUnknownOutcome,
+				"the request ended because its user was removed or its permissions changed")
+		}
+		return reply
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -93,8 +93,13 @@ func (d direct) follow(
 	if stream.begin(f.After.String()) != nil {
 		return nil
 	}
+	ctx, cancel := d.caller.Account.Context(ctx)
+	defer cancel()
 	var text []byte
 	after, gone := d.feed.Follow(ctx, f.After, &f.Filter, func(next func([]byte) []byte) error {
+		if d.caller.Account.Gone() { // ctx ends a moment later
+			return context.Canceled
+		}
 		text = next(text[:0])
 		return stream.write(text)
 	})

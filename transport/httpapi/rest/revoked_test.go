@@ -1,0 +1,55 @@
+package rest
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/coordd/coordd/transport/resp"
+)
+
+func TestStreamsAndWaitsEndWithTheirUsersPermissions(t *testing.T) {
+	ops := resp.User{Name: "ops", Passwords: []string{"o"}, Operator: true}
+	app := resp.User{Name: "app", Passwords: []string{"a"}}
+	narrowed := app
+	narrowed.Names = []string{"other:"}
+	for name, users := range map[string][]resp.User{"removed": {ops}, "narrowed": {ops, narrowed}} {
+		t.Run(name, func(t *testing.T) {
+			s := open(t, func(config *resp.Config) { config.Users = []resp.User{ops, app} })
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			asOps, asApp := s.as("ops", "o"), s.as("app", "a")
+			queued := func(want int64) {
+				eventually(t, fmt.Sprint(want, " waiters"), func() bool {
+					return s.do("GET", "/v1/locks/job", "", asOps...).number("queued") == want
+				})
+			}
+			s.want(200, "POST", "/v1/locks/job/acquire", `{"ttl_ms":60000}`, asOps...)
+			waiting := s.later(ctx, "/v1/locks/job/acquire", `{"ttl_ms":1000,"wait_ms":60000}`, asApp...)
+			queued(1)
+			stream := s.listen(ctx, "/v1/events?name=payroll", asApp...)
+
+			// A reload that changes nothing ends nothing, and must not hide the next one.
+			if err := s.door.SetUsers([]resp.User{ops, app}); err != nil {
+				t.Fatal(err)
+			}
+			grant := s.want(200, "POST", "/v1/locks/payroll/acquire", `{"ttl_ms":60000}`, asOps...)
+			stream.event()
+
+			if err := s.door.SetUsers(users); err != nil {
+				t.Fatal(err)
+			}
+			release := fmt.Sprintf(`{"hold":%q}`, grant.text("token"))
+			s.want(200, "POST", "/v1/locks/payroll/release", release, asOps...)
+			for m, more := stream.next(); more; m, more = stream.next() {
+				if m.data != "" {
+					t.Errorf("the stream continues with %s", m.data)
+				}
+			}
+			if answer := <-waiting; answer.status == 200 || ctx.Err() != nil {
+				t.Fatalf("the wait ended with status %d (%v)", answer.status, ctx.Err())
+			}
+			queued(0)
+		})
+	}
+}
