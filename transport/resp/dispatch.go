@@ -14,6 +14,9 @@ func (c *connection) handle(argv [][]byte) {
 	r, refusal := find(argv)
 	c.current = r
 	if r == nil {
+		if c.closeIfHTTP(argv[0]) {
+			return
+		}
 		c.refuse(argv[0], refusal)
 		return
 	}

@@ -50,6 +50,7 @@ type Server struct {
 	turns                       places
 	gate                        *admission.Gate // nil with Config.NoBulkBackoff
 
+	httpLogged   atomic.Int64 // Unix time in s of the last log line about an HTTP request
 	userStore    atomic.Pointer[UserStore]
 	lastClientID atomic.Int64
 	counters     counters
