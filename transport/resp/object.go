@@ -29,16 +29,9 @@ func objectRows() []*row {
 		r.firstKey, r.lastKey, r.keyStep = 2, 2, 1
 		return r
 	}
-	usage := ofKey("usage", -3, "key [SAMPLES count]", "Answers about how many bytes a name takes.",
-		memoryOfKey)
-	checked := usage.handle
-	usage.handle = func(c *connection, argv [][]byte) {
-		if len(argv) > 3 && (len(argv) != 5 || !is(argv[3], "samples")) {
-			c.reply(errorf("syntax error"))
-			return
-		}
-		checked(c, argv)
-	}
+	usage := sub("usage", -3, "key [SAMPLES count]", "Answers about how many bytes a name takes.",
+		(*connection).memoryUsage)
+	usage.firstKey, usage.lastKey, usage.keyStep = 2, 2, 1
 	const untracked = "coordd does not note when names are read"
 	refused := func(*connection, command.Reply) answer { return answer{reply: errorf(untracked)} }
 	return []*row{
@@ -126,19 +119,6 @@ func encodingOfKey(c *connection, reply command.Reply) answer {
 			encoding = "raw"
 		}
 		return answer{reply: bulk(encoding)}
-	})(c, reply)
-}
-
-// rowBytes is about what the state keeps for a name of usual length, beside its value.
-const rowBytes = 480
-
-func memoryOfKey(c *connection, reply command.Reply) answer {
-	return unlessAbsent(func(_ *connection, reply command.Reply) answer {
-		value := reply.Elements[1]
-		if value.IsError() {
-			return answer{reply: value}
-		}
-		return answer{reply: command.Integer(int64(rowBytes + len(value.Text)))}
 	})(c, reply)
 }
 
