@@ -128,7 +128,7 @@ func commandsOf(rules []string) ([]string, error) {
 				found = true
 			}
 		}
-		if !found {
+		if !found && !slices.Contains(absentFromCoordd, what) {
 			return nil, fmt.Errorf("there is no command and no category %q; ACL CAT lists them", rule)
 		}
 	}
