@@ -49,7 +49,7 @@ func (v *view) readMembers(op command.Members) command.Reply {
 	if !op.Many && len(replies) == 1 {
 		return replies[0]
 	}
-	return command.Array(replies...)
+	return v.array(replies)
 }
 
 // valueOf is what is answered as a member's value, or score.
@@ -58,6 +58,14 @@ func valueOf(of command.Collection, record memberRecord) command.Reply {
 		return command.Double(spellScore(scoreOf(record)))
 	}
 	return command.Bulk(record.value)
+}
+
+// addsMember is adds for a member, and perhaps its value.
+func (v *view) addsMember(key memberKey, record memberRecord, withValue bool) bool {
+	if withValue {
+		return v.addsBytes(len(key.member) + len(record.value))
+	}
+	return v.addsBytes(len(key.member))
 }
 
 // eachMember walks the members of a collection from a key on, until yield answers false.
@@ -111,6 +119,7 @@ func (v *view) scanMembers(op command.MemberScan) command.Reply {
 	var replies []command.Reply
 	var next, last uint64
 	var visited int64
+	fits := true
 	from := memberKey{collection: found.id, hash: op.Cursor << cursorShift}
 	v.eachMember(from, func(key memberKey, record memberRecord) bool {
 		cursor := key.hash >> cursorShift
@@ -128,8 +137,12 @@ func (v *view) scanMembers(op command.MemberScan) command.Reply {
 			value.Type = command.ReplyBulk // Redis answers a text here, in RESP3 too
 			replies = append(replies, value)
 		}
-		return true
+		fits = v.addsMember(key, record, !op.Bare)
+		return fits
 	})
+	if !fits {
+		return answerTooLarge()
+	}
 	return command.Array(text(strconv.FormatUint(next, 10)), command.Array(replies...))
 }
 
@@ -156,6 +169,9 @@ func (v *view) randomMembers(op command.MemberRandom) command.Reply {
 		replies = append(replies, v.copied(key.member))
 		if op.Pairs {
 			replies = append(replies, valueOf(op.Type, record))
+		}
+		if !v.addsMember(key, record, op.Pairs) {
+			return answerTooLarge()
 		}
 	}
 	if op.Pairs {

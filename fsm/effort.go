@@ -9,7 +9,7 @@ type effort int64
 
 // These numbers, and the places that count them, are part of machine version 7.
 const (
-	mostEffort effort = 8_000_000
+	mostEffort effort = 8_000_000 // the budget of version 7; later ones have effortBudget
 
 	effortOfOp       effort = 500 // of a script or transaction
 	effortOfScript   effort = 1000
@@ -41,11 +41,12 @@ func effortOfEqual(a, b []byte) effort {
 // meter counts the effort of the running command. It is off for native commands and housekeeping,
 // which have limits of their own and must not be refused, and whenever reads may run.
 type meter struct {
-	on    bool
-	spent effort
+	on     bool
+	spent  effort
+	budget effort
 }
 
-// exhausted is the panic that ends a command. It does not leave executeMetered.
+// exhausted is the panic that ends a command. meter.run recovers it.
 type exhausted struct{}
 
 // count adds effort, and does not return when that is too much.
@@ -53,51 +54,71 @@ func (m *meter) count(more effort) {
 	if !m.on {
 		return
 	}
-	if m.spent += more; m.spent > mostEffort {
+	if m.spent += more; m.spent > m.budget {
 		panic(exhausted{})
 	}
 }
 
+// run counts the effort of an op. When the budget ends first, done is false and the reply says so.
+func (m *meter) run(budget effort, op func() command.Reply) (reply command.Reply, done bool) {
+	*m = meter{on: true, budget: budget}
+	defer func() {
+		m.on = false
+		switch cause := recover().(type) {
+		case nil:
+		case exhausted:
+			reply = command.Errorf(command.CodeLimit, "this is too much work for one command, script "+
+				"or transaction; the limit is an effort of %d; nothing was done", budget)
+		default:
+			panic(cause)
+		}
+	}()
+	return op(), true
+}
+
 // metered reports whether the limits of an op's arguments leave its effort open.
-func metered(op command.Op) bool {
+func (s *state) metered(op command.Op) bool {
 	switch op.(type) {
 	case command.Transaction, command.Script, command.Delete, command.MultiSet, command.Scan,
 		command.Keys:
-		return true
+		return s.means(7)
+	case command.MultiGet, command.Exists, command.Revisions:
+		return s.means(versionCapacity)
 	case command.Set, command.Numbered, command.HoldAcquire, command.HoldRelease:
 		return false // the most frequent ones
 	}
+	// Version 3 brought collections, and version 4 the scripts of confined users. Every kind from
+	// version 8 on is metered unless it is listed above.
 	since := command.SinceOf(op)
-	return since == 3 || since == 4 // collections, and the scripts of confined users
+	return s.means(7) && (since == 3 || since == 4 || since >= versionCapacity)
 }
 
 // executeMetered is execute. When it is not done, the caller takes back what it has changed.
 func (m *Machine) executeMetered(e *effects, op command.Op) (reply command.Reply, done bool) {
 	s := m.state
-	if s.meter = (meter{on: s.means(7) && metered(op)}); !s.meter.on {
+	if !s.metered(op) {
+		s.meter = meter{}
 		return m.execute(e, op), true
 	}
-	defer func() {
-		s.meter.on = false
-		switch cause := recover().(type) {
-		case nil:
-		case exhausted:
-			reply = command.Errorf(command.CodeLimit, "this is too much work for one command, script "+
-				"or transaction; nothing was done: take fewer keys, elements or bytes at a time")
-		default:
-			panic(cause)
-		}
-	}()
-	return m.execute(e, op), true
+	budget := mostEffort
+	if s.means(versionCapacity) {
+		budget = effortBudget
+	}
+	return s.meter.run(budget, func() command.Reply { return m.execute(e, op) })
+}
+
+// meter is that of the running command in the log, and the view's own outside of it.
+func (v *view) meter() *meter {
+	if v.live == nil {
+		return &v.s.meter
+	}
+	return &v.own
 }
 
 // exert is visit for effort. It is false when a read that was to be brief is not.
 func (v *view) exert(more effort) bool {
-	if v.live == nil {
-		v.s.meter.count(more)
-		return true
-	}
-	return more < effortOfRow || v.visit(int(more/effortOfRow))
+	v.meter().count(more)
+	return v.live == nil || more < effortOfRow || v.pass(int(more/effortOfRow))
 }
 
 // matches is globMatch within a read. Its time may be that of a thousand rows.

@@ -70,7 +70,7 @@ func TestOlderLogsKeepTheirLargeTransactions(t *testing.T) {
 
 func TestAScriptCannotCatchTheEndOfItsEffort(t *testing.T) {
 	l := raised(t)
-	script := endless("redis.pcall('SET',i,KEYS[1]) if i == 200 then return 1 end")(l)
+	script := endless("redis.pcall('SET',i,KEYS[1]) if i == 2000 then return 1 end")(l)
 	applied := l.seal(command.Command{Op: command.Transaction{Ops: []command.Op{
 		setNX("before", "v", 1000), script, setNX("after", "v", 1000),
 	}}})
@@ -122,7 +122,7 @@ func TestSlowPatternsAndLargeMembersAreReadOnACopy(t *testing.T) {
 func TestARefusedScriptLeavesTheEventsOfItsTransaction(t *testing.T) {
 	l := raised(t)
 	l.must(setNX("old", "v", 9000))
-	refused := luaScript(t, "redis.call('DEL','old','new') while true do end", nil)
+	refused := luaScript(t, "redis.call('DEL','old','new') return string.rep('x', 1e9)", nil)
 	applied := l.seal(command.Command{Op: command.Transaction{Ops: []command.Op{
 		setNX("new", "v", 9000), refused, l.redisOp("SET old w"),
 	}}})

@@ -89,8 +89,8 @@ func (e *effects) hashIncrementBy(op command.HashIncrementBy) command.Reply {
 	if problem != nil {
 		return *problem
 	}
-	present, presentOK := longdouble.Parse(spelled)
-	delta, deltaOK := longdouble.Parse(op.Delta)
+	present, presentOK := e.m.state.parseFloat(spelled)
+	delta, deltaOK := e.m.state.parseFloat(op.Delta)
 	if !presentOK || !deltaOK {
 		return command.Errorf(command.CodeGeneric, "hash value is not a float")
 	}

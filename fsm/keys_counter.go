@@ -63,8 +63,8 @@ func (e *effects) incrementBy(op command.IncrementBy) command.Reply {
 	if record.holding == holdingString {
 		spelled = string(record.value)
 	}
-	present, presentOK := longdouble.Parse(spelled)
-	delta, deltaOK := longdouble.Parse(op.Delta)
+	present, presentOK := e.m.state.parseFloat(spelled)
+	delta, deltaOK := e.m.state.parseFloat(op.Delta)
 	if !presentOK || !deltaOK {
 		return command.Errorf(command.CodeGeneric, "value is not a valid float")
 	}

@@ -91,7 +91,7 @@ func (v *view) multiGet(op command.MultiGet) command.Reply {
 			values[i] = command.Nil()
 		}
 	}
-	return command.Array(values...)
+	return v.array(values)
 }
 
 func (v *view) getRefused(op command.GetRefused) command.Reply {

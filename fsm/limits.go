@@ -12,7 +12,7 @@ func (s *state) beyondLimits(op command.Op) *command.Reply {
 	case command.IncrementBy:
 		return s.nameTooLong(op.Name)
 	case command.MultiSet:
-		if problem := tooMany("names in one command", len(op.Pairs), command.MaxNamesPerCommand); problem != nil {
+		if problem := tooMany("names in one command", len(op.Pairs), s.maxElements()); problem != nil {
 			return problem
 		}
 		for _, pair := range op.Pairs {
@@ -21,11 +21,11 @@ func (s *state) beyondLimits(op command.Op) *command.Reply {
 			}
 		}
 	case command.Delete:
-		return tooMany("names in one command", len(op.Names), command.MaxNamesPerCommand)
+		return tooMany("names in one command", len(op.Names), s.maxElements())
 	case command.Transaction:
 		return firstProblem(
-			tooMany("commands in one transaction", len(op.Ops), command.MaxOpsPerTransaction),
-			tooMany("watched names", len(op.Watches), command.MaxNamesPerCommand))
+			tooMany("commands in one transaction", len(op.Ops), s.maxElements()),
+			tooMany("watched names", len(op.Watches), s.maxElements()))
 	case command.MemberRandom:
 		return tooMany("members in one answer", int(-op.Count), command.MaxScanCount)
 	case command.Confined:
@@ -33,7 +33,7 @@ func (s *state) beyondLimits(op command.Op) *command.Reply {
 		return firstProblem(s.beyondLimits(op.Op),
 			tooMany("rights of one user", texts, command.MaxNamesPerCommand))
 	case command.Script:
-		return tooMany("keys and arguments of a script", len(op.Keys)+len(op.Arguments), command.MaxScriptArguments)
+		return tooMany("keys and arguments of a script", len(op.Keys)+len(op.Arguments), s.maxElements())
 	}
 	if command.SinceOf(op) >= 3 {
 		return s.elementProblem(op)
@@ -44,7 +44,7 @@ func (s *state) beyondLimits(op command.Op) *command.Reply {
 // elementProblem is beyondLimits for the elements of collections.
 func (s *state) elementProblem(op command.Op) *command.Reply {
 	names, _ := command.NamesOf(op)
-	problem := tooMany("names in one command", len(names), command.MaxNamesPerCommand+1)
+	problem := tooMany("names in one command", len(names), s.maxElements()+1)
 	if problem != nil {
 		return problem
 	}
@@ -58,7 +58,7 @@ func (s *state) elementProblem(op command.Op) *command.Reply {
 		problem := command.Errorf(command.CodeMalformed, "a command cannot take %d elements", count)
 		return &problem
 	}
-	problem = tooMany("elements in one command", len(elements), 2*command.MaxNamesPerCommand)
+	problem = tooMany("elements in one command", len(elements), 2*s.maxElements())
 	for i := 0; i < len(elements) && problem == nil; i++ {
 		problem = valueTooLong(elements[i])
 	}

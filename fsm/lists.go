@@ -287,7 +287,7 @@ func (e *effects) listInsert(op command.ListInsert) command.Reply {
 		if visited++; bytes.Equal(item, op.Pivot) {
 			pivot, at = key, visited-1
 		}
-		return at < 0 && visited <= command.MaxRowsPerCommand
+		return at < 0 && visited <= s.maxRows()
 	})
 	if problem := firstProblem(e.spend(visited), roomFor(record, 1)); problem != nil {
 		return *problem
@@ -317,7 +317,7 @@ func (e *effects) makeRoom(record *nameRecord, position int64) *command.Reply {
 			return false
 		}
 		moved = append(moved, item)
-		return len(moved) <= command.MaxRowsPerCommand
+		return len(moved) <= s.maxRows()
 	})
 	if problem := e.spend(s.weighed(len(moved), rowsPerMoved)); problem != nil {
 		return problem
@@ -339,8 +339,12 @@ func (e *effects) listRemove(op command.ListRemove) command.Reply {
 		return command.Integer(0)
 	}
 	s, p := e.m.state, record.parts
-	if problem := e.spend(int(p.size)); problem != nil {
-		return *problem
+	// From version 8 on only the items that are visited count, so that removing one item after the
+	// other from an end is linear.
+	if !s.means(versionCapacity) {
+		if problem := e.spend(int(p.size)); problem != nil {
+			return *problem
+		}
 	}
 	most := max(op.Count, -op.Count)
 	var keys []itemKey
@@ -349,6 +353,7 @@ func (e *effects) listRemove(op command.ListRemove) command.Reply {
 			return false
 		}
 		s.meter.count(effortOfEqual(item, op.Value))
+		s.countExtra(effortOfVisit)
 		if bytes.Equal(item, op.Value) {
 			keys = append(keys, key)
 		}

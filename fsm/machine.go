@@ -68,6 +68,9 @@ const maxReusedEvents = 8192
 
 // reset starts another entry. The maps keep their memory; the events of the last entry belong to whoever got them.
 func (c *entryContext) reset() {
+	if len(c.granted)+len(c.members) > maxReusedEvents {
+		c.granted, c.members = nil, nil // clearing them would slow every later entry
+	}
 	clear(c.granted)
 	clear(c.members)
 	clear(c.blocked)

@@ -85,7 +85,7 @@ func (m *Machine) attempt(q *Query, clock command.Instant, how Manner, whole boo
 	bytes := 0
 	for _, op := range q.Ops {
 		v.bytes = 0
-		reply := v.read(op)
+		reply := v.readMetered(op)
 		if v.idle() {
 			break
 		}
@@ -100,10 +100,12 @@ func (m *Machine) attempt(q *Query, clock command.Instant, how Manner, whole boo
 // visit announces that a read looks at so many rows more. It is false when an attempt that was to
 // be brief is not: then nothing that it answers counts.
 func (v *view) visit(rows int) bool {
-	if v.live == nil {
-		v.s.meter.count(effort(rows) * effortOfVisit)
-		return true // in the log, where nothing may be let go
-	}
+	v.meter().count(effort(rows) * effortOfVisit)
+	return v.live == nil || v.pass(rows) // in the log nothing may be let go
+}
+
+// pass is visit outside the log, where a long read must not keep Apply waiting.
+func (v *view) pass(rows int) bool {
 	v.rows -= rows
 	v.looked += rows
 	switch {
@@ -136,14 +138,30 @@ func (v *view) idle() bool { return v.long || v.wait != 0 && !v.whole }
 // adds counts the memory that a reply takes. It is false when the reply grows too large.
 func (v *view) adds(reply *command.Reply) bool {
 	const fixed = 64
-	v.bytes += fixed + len(reply.Text)
-	return v.live == nil || v.bytes <= maxReplyBytes
+	return v.addsBytes(fixed + len(reply.Text))
+}
+
+// addsBytes is adds for a number of bytes. In the log of older machine versions replies have no
+// limit.
+func (v *view) addsBytes(bytes int) bool {
+	v.bytes += bytes
+	return v.bytes <= maxReplyBytes || v.live == nil && !v.s.means(versionCapacity)
+}
+
+// array is an array of values that the state holds, if the reply has room for them.
+func (v *view) array(values []command.Reply) command.Reply {
+	for i := range values {
+		if !v.addsBytes(len(values[i].Text)) {
+			return answerTooLarge()
+		}
+	}
+	return command.Array(values...)
 }
 
 func answerTooLarge() command.Reply {
 	return command.Errorf(
 		command.CodeLimit,
-		"the answer would take more than %d MiB; ask for less at a time",
+		"the answer would take more than %d MiB, the limit of a reply; ask for less at a time",
 		maxReplyBytes>>20,
 	)
 }

@@ -182,10 +182,13 @@ func clipErrors(reply command.Reply, most int) command.Reply {
 	return reply
 }
 
+// replyFixedCost is what a reply, and each element of one, counts beside its text.
+const replyFixedCost = 32
+
 // replyCost is what a remembered reply counts against its session's limit. Error texts count a fixed size, because they may differ between builds and
 // a limit must not.
 func replyCost(reply command.Reply) uint32 {
-	const fixed = 32
+	const fixed = replyFixedCost
 	switch reply.Type {
 	case command.ReplyError:
 		return fixed + maxRememberedError

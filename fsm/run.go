@@ -92,7 +92,7 @@ func (m *Machine) runCommand(c command.Command, place uint32) command.Reply {
 		m.entry.block(from)
 		return command.Again()
 	}
-	if problem := replyTooLong(c.Op, reply); problem != nil {
+	if problem := m.state.writeReplyTooLong(c.Op, reply); problem != nil {
 		e.takeBack()
 		m.remember(c, e, *problem)
 		return *problem

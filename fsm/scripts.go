@@ -73,6 +73,9 @@ func (c *scriptCaller) Spent(steps int) {
 func (c *scriptCaller) Call(argv [][]byte) command.Reply {
 	for _, argument := range argv {
 		c.meter.count(effortOfStep + effortOfBytes(len(argument)))
+		if c.Version >= versionCapacity {
+			c.meter.count(effortOfArgument + effort(len(argument))*effortOfArgumentByte)
+		}
 	}
 	if c.within != nil && !mayCall(c.within, argv[0]) {
 		return forbidden("run this command")
@@ -106,9 +109,9 @@ func (e *effects) runWithin(op command.Script, within *command.Confined) command
 	defer func(outside bool) { e.inScript = outside }(e.inScript)
 	e.inScript = true
 	e.m.state.meter.count(effortOfScript)
-	budget, before := script.DefaultBudget, savepoint{}
-	if e.m.state.means(2) {
-		budget, before = script.WholeBudget, e.savepoint()
+	budget, before := e.m.state.scriptBudget(), savepoint{}
+	if budget.Whole {
+		before = e.savepoint()
 	}
 	reply, refused := script.RunWhole(
 		program,
@@ -145,10 +148,7 @@ func (v *view) runWithin(op command.Script, within *command.Confined) command.Re
 	moment := v.moment
 	defer func() { v.moment = moment }()
 	v.moment = "read"
-	budget := script.DefaultBudget
-	if v.s.means(2) {
-		budget = script.WholeBudget
-	}
+	budget := v.s.scriptBudget()
 	var spent work
 	may := redissyntax.Scripting{Version: v.s.version, Database: op.Database, ReadOnly: true}
 	call := func(called command.Op) command.Reply {
@@ -158,10 +158,7 @@ func (v *view) runWithin(op command.Script, within *command.Confined) command.Re
 		v.exert(effortOfOp)
 		return v.read(called)
 	}
-	caller := &scriptCaller{may, call, within, &spent, &meter{}}
-	if v.live == nil {
-		caller.meter = &v.s.meter
-	}
+	caller := &scriptCaller{may, call, within, &spent, v.meter()}
 	if v.live != nil && !v.frozen { // Apply waits, so a long script starts again on a copy
 		short, before := budget, v.bytes
 		short.Steps = scriptRows * stepsPerRow
@@ -172,7 +169,11 @@ func (v *view) runWithin(op command.Script, within *command.Confined) command.Re
 		spent, v.bytes = work{}, before
 	}
 	reply := script.Run(program, op.Keys, op.Arguments, caller, budget)
-	v.visit(spent.steps / stepsPerRow)
+	if v.live != nil {
+		v.pass(spent.steps / stepsPerRow)
+	} else if !v.s.means(versionCapacity) {
+		v.visit(spent.steps / stepsPerRow) // version 7 counts these steps twice
+	}
 	return reply
 }
 

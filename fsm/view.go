@@ -25,6 +25,7 @@ type view struct {
 	rows    int             // that may still be looked at before something is done about it
 	looked  int             // rows that were looked at
 	bytes   int             // of the replies to the running op, about
+	own     meter           // see view.meter
 	manner  Manner
 	whole   bool // the ops are read to the end, whether or not they will have to be read again
 	long    bool // the attempt was to be brief, and is not

@@ -59,7 +59,7 @@ func TestOnlyRedisErrorsLeaveHalfAScript(t *testing.T) {
 		"an error that is caught":     {adds + "redis.pcall(ARGV[1], 'c', 'x'); return 1", "XADD", 1},
 	} {
 		t.Run(what, func(t *testing.T) {
-			l := raised(t)
+			l := atVersion(t, 7) // TestRunawayScriptLeavesNoTrace has the later budget
 			script := luaScript(t, c.source, []string{"k"}, c.argument)
 			set := func(key string) command.Op { return command.Set{Name: name(key), Value: []byte("v")} }
 			for i := range 100 {

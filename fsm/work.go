@@ -4,7 +4,7 @@ import "github.com/coordd/coordd/fsm/command"
 
 // work is what one command may still do. The machine runs one command at a time, so what a script
 // or a transaction asks for must be bounded as a whole, in rows and not in calls. What would go
-// beyond is refused before it begins.
+// beyond is refused before it begins. From machine version 8 on, effort is the only budget.
 type work struct {
 	rows int
 	// steps is what has a limit of its own: the steps of scripts, and partitions that were looked at.
@@ -56,6 +56,9 @@ func (m *Machine) hasDoneEnough(c command.Command) bool {
 // charge takes the rows that a read will visit, and refuses the read that goes beyond, and all that
 // follow it.
 func (w *work) charge(s *state, op command.Op) *command.Reply {
+	if s.means(versionCapacity) {
+		return nil // the read counts the effort of the rows that it does visit
+	}
 	if w.rows <= command.MaxRowsPerCommand {
 		w.rows += s.rowsOf(op)
 	}
@@ -74,6 +77,10 @@ func (w *work) exceeded() *command.Reply {
 // spend takes the rows that a write is about to visit beside those that it names, and refuses the
 // write that goes beyond. Nothing of a script that asks for it stays.
 func (e *effects) spend(rows int) *command.Reply {
+	if s := e.m.state; s.means(versionCapacity) {
+		s.meter.count(effort(rows) * effortOfVisit)
+		return nil
+	}
 	if e.work.rows <= command.MaxRowsPerCommand {
 		e.work.rows += rows
 	}

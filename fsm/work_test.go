@@ -8,9 +8,9 @@ import (
 )
 
 // A transaction may ask how many keys there are, however many that is, also while some have ended.
-// It is refused when it asks again and again while a crowd of them waits to be taken away.
+// In version 7 it is refused when it asks again and again while many wait to be taken away.
 func TestATransactionMayCountManyKeys(t *testing.T) {
-	l := raised(t)
+	l := atVersion(t, 7)
 	write := func(database uint8, expiry command.Expiry) {
 		for batch := range command.MaxRowsPerCommand/1000 + 1 {
 			ops := make([]command.Op, 1000)

@@ -23,6 +23,12 @@ func errUnknown() *transport.Error {
 	return transport.Errorf(command.CodeUnknownOutcome, "the command was proposed and its fate is not known; it may have taken effect, or may yet")
 }
 
+func errEntryTooLarge() *transport.Error {
+	return transport.Errorf(command.CodeLimit,
+		"the request is too large: the limit is %d KiB, and %d KiB before machine version %d; "+
+			"nothing was done", maxCommandBytes>>10, command.MaxEntryBytes>>10, largeRequestsVersion)
+}
+
 // sendHere gives a batch to the reign of this node.
 func (c *courier) sendHere(reign *reign, batch []*job, lowWater uint64) {
 	if c.class == classReads {
@@ -68,14 +74,7 @@ func (c *courier) back(j *job, r result) {
 	case r.fate == fateTooLarge && c.class == classReads:
 		c.end(j, errTooFar)
 	case r.fate == fateTooLarge:
-		c.end(
-			j,
-			transport.Errorf(
-				command.CodeLimit,
-				"the request is too large: a log entry holds %d KiB; nothing was done",
-				command.MaxEntryBytes>>10,
-			),
-		)
+		c.end(j, errEntryTooLarge())
 	case r.fate == fateBusy && !j.maybeProposed && !j.abandoned:
 		c.metrics.Busy.Add(1)
 		c.end(j, transport.Errorf(command.CodeBusy, "too much is under way at the leader; nothing was proposed; retry after a pause"))

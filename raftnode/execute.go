@@ -109,7 +109,7 @@ func (n *Node) carryNext(
 	if count == 0 {
 		return nil, transport.Errorf(
 			command.CodeLimit,
-			"the command has more than %d KiB, which is more than a log entry holds; nothing was done",
+			"the command has more than %d KiB, the limit of a request; nothing was done",
 			maxCommandBytes>>10,
 		)
 	}

@@ -110,20 +110,20 @@ var growing = map[string]struct {
 		return command.HoldAcquire{Names: []string{strings.Repeat("k", n)}, TTLMilliseconds: 5000}
 	}},
 	"pairs": {
-		command.MaxNamesPerCommand,
+		command.MaxElementsPerRequest,
 		func(n int) command.Op { return command.MultiSet{Pairs: make([]command.Pair, n)} },
 	},
 	"deletions": {
-		command.MaxNamesPerCommand,
+		command.MaxElementsPerRequest,
 		func(n int) command.Op { return command.Delete{Names: make([]command.Name, n)} },
 	},
 	"transaction": {
-		command.MaxOpsPerTransaction,
+		command.MaxElementsPerRequest,
 		func(n int) command.Op {
 			return command.Transaction{Ops: slices.Repeat([]command.Op{setOp("k")}, n)}
 		},
 	},
-	"watched names": {command.MaxNamesPerCommand, func(n int) command.Op {
+	"watched names": {command.MaxElementsPerRequest, func(n int) command.Op {
 		return command.Transaction{Watches: make([]command.Watch, n), Ops: []command.Op{setOp("k")}}
 	}},
 	"client name": {command.MaxClientNameBytes, func(n int) command.Op {

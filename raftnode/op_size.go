@@ -3,8 +3,12 @@ package raftnode
 import "github.com/coordd/coordd/fsm/command"
 
 const (
-	// maxCommandBytes is the largest command that fits into an entry of its own, beside the head of the entry and its own request.
-	maxCommandBytes = command.MaxEntryBytes - 512
+	// maxCommandBytes is the largest command of any machine version, without its request.
+	maxCommandBytes = command.MaxRequestBytes
+	// maxPlainBytes is the largest command that fits into an entry of MaxEntryBytes, beside the head
+	// of the entry and its own request. Larger ones need largeRequestsVersion.
+	maxPlainBytes        = command.MaxEntryBytes - 512
+	largeRequestsVersion = 8
 	// opOverhead covers the fixed fields of an op and its request.
 	opOverhead = 96
 )
@@ -110,6 +114,8 @@ func piece(ops []command.Op) (count, bytes int) {
 }
 
 // tooLarge reports whether an op does not fit into a log entry. Only what may be large is measured exactly.
-func tooLarge(op command.Op) bool {
-	return opBytes(op) > maxCommandBytes && len(command.AppendOp(nil, op)) > maxCommandBytes
+func tooLarge(op command.Op) bool { return exceeds(op, maxCommandBytes) }
+
+func exceeds(op command.Op, bytes int) bool {
+	return opBytes(op) > bytes && len(command.AppendOp(nil, op)) > bytes
 }

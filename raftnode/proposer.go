@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
@@ -43,6 +44,8 @@ type proposer struct {
 	lost       func()        // called when Raft says that this node does not lead any more
 	raftEnded  chan struct{} // see outcomeOf
 	stalled    func() bool   // reports that this node's disk hangs; nil: never
+
+	largeRequests atomic.Bool // the machine has largeRequestsVersion; see takesLargeRequests
 
 	mailbox mailbox
 	kick    chan struct{}
@@ -102,7 +105,7 @@ func (p *proposer) submit(parcels []*parcel) {
 		switch {
 		case p.mailbox.closed:
 			ended = append(ended, one)
-		case !(command.EntrySize{Commands: 1, Bytes: entryFrameBytes + one.largest()}).Fits():
+		case !p.hasRoomFor(one.largest()):
 			tooLarge = append(tooLarge, one)
 		case one.urgent && p.mailbox.urgentCommands < maxQueuedKeepalives:
 			p.mailbox.urgent = append(p.mailbox.urgent, one)

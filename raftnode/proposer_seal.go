@@ -13,6 +13,7 @@ func (p *proposer) seal(errand errand, onlyLight bool, waiter chan<- *flight) bo
 	packer := newPacker(p.busyLanes(), encodedSize(head)+encodedSize(tail), len(head)+len(tail))
 	bulk := p.bulkWeight()
 	packer.most, packer.bulk, packer.noLong = p.entryWeight(), bulk, p.longWaits(bulk)
+	packer.takesLarge = p.takesLargeRequests()
 	_, others := p.underWay()
 	packer.onlyLight = onlyLight || others >= 2*p.maxFlights
 	packer.offerUrgent(p.urgent, len(p.waiting) > 0)
@@ -65,7 +66,7 @@ func (p *proposer) encode(
 ) ([]byte, []slot) {
 	for {
 		data := p.encodeAll(head, slots, tail, instant, monotonic)
-		if len(slots) == 0 || command.CheckEntry(data) == nil {
+		if len(slots) == 0 || isReadable(data, slots) {
 			return data, slots
 		}
 		if len(slots) == 1 {

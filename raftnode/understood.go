@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -22,6 +23,9 @@ func (n *Node) streamUnderstood(
 	ops []command.Op,
 	deliver func([]command.Reply),
 ) error {
+	if n.machine.Version() < largeRequestsVersion && slices.ContainsFunc(ops, isLargeRequest) {
+		n.awaitVersion(ctx, largeRequestsVersion) // if it does not come, the old limits refuse them
+	}
 	for len(ops) > 0 {
 		known := n.understood(ops)
 		if known == 0 {
@@ -38,6 +42,22 @@ func (n *Node) streamUnderstood(
 		ops = ops[known:]
 	}
 	return nil
+}
+
+// isLargeRequest reports whether an op may be beyond the sizes of machine versions before
+// largeRequestsVersion.
+func isLargeRequest(op command.Op) bool {
+	switch op := op.(type) {
+	case command.Confined:
+		return isLargeRequest(op.Op)
+	case command.Script:
+		if len(op.Keys)+len(op.Arguments) > command.MaxScriptArguments {
+			return true
+		}
+	case command.Numbered, command.HoldAcquire:
+		return false
+	}
+	return !op.ReadOnly() && (weightOf(op) > command.MaxNamesPerCommand || exceeds(op, maxPlainBytes))
 }
 
 // understood is how many of the first ops the machine's version has.

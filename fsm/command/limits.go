@@ -62,3 +62,15 @@ const (
 	FencePrefix          = "coordd:fence:"    // GET coordd:fence:NAME answers NAME's token
 	FenceIfPrefix        = "coordd:fence-if:" // GET coordd:fence-if:<bytes of NAME>:NAME:VALUE answers it only while NAME holds VALUE
 )
+
+// Limits of Redis requests from machine version 8 on. Both leave room for a lock library that
+// renews 10,000 holds in one script call.
+const (
+	// MaxElementsPerRequest bounds the keys, fields, members or items of one command, the commands
+	// and the watched keys of a transaction, and the keys and arguments of a script. It takes the
+	// place of MaxNamesPerCommand, MaxOpsPerTransaction and MaxScriptArguments.
+	MaxElementsPerRequest = 100_000
+	// MaxRequestBytes bounds one encoded command, script call or transaction. An entry may hold one
+	// such command in addition to MaxEntryBytes of others.
+	MaxRequestBytes = 4 << 20
+)

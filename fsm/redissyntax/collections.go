@@ -9,21 +9,21 @@ import (
 
 // What the commands of hashes, sets and sorted sets have in common.
 
-type parser = func(database uint8, argv [][]byte) (command.Op, error)
+type parser = func(at scope, argv [][]byte) (command.Op, error)
 
 // checkCount checks how many members, fields or items one command names.
-func checkCount(what string, count int) error {
-	if count > command.MaxNamesPerCommand {
+func (at scope) checkCount(what string, count int) error {
+	if count > at.maxElements {
 		return errLimit("%d %s in one command are too many; the limit is %d",
-			count, what, command.MaxNamesPerCommand)
+			count, what, at.maxElements)
 	}
 	return nil
 }
 
 // elements checks members or items: each against the limit of a value. The list is a copy, since
 // the one of the arguments is used again for the next request.
-func elements(what string, texts [][]byte) ([][]byte, error) {
-	if err := checkCount(what, len(texts)); err != nil {
+func (at scope) elements(what string, texts [][]byte) ([][]byte, error) {
+	if err := at.checkCount(what, len(texts)); err != nil {
 		return nil, err
 	}
 	for _, text := range texts {
@@ -35,8 +35,8 @@ func elements(what string, texts [][]byte) ([][]byte, error) {
 }
 
 func parseSize(of command.Collection) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		key, err := name(database, argv[1])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		key, err := name(at, argv[1])
 		return command.CollectionSize{Name: key, Type: of}, err
 	}
 }
@@ -51,31 +51,31 @@ func parseMembers(of command.Collection, form command.MemberForm) parser {
 }
 
 func membersParser(op command.Members) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
 		op := op
 		var err error
-		if op.Name, err = name(database, argv[1]); err != nil {
+		if op.Name, err = name(at, argv[1]); err != nil {
 			return nil, err
 		}
-		op.Members, err = elements("members", argv[2:])
+		op.Members, err = at.elements("members", argv[2:])
 		return op, err
 	}
 }
 
 func parseMemberRemove(of command.Collection) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		key, err := name(database, argv[1])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		key, err := name(at, argv[1])
 		if err != nil {
 			return nil, err
 		}
-		members, err := elements("members", argv[2:])
+		members, err := at.elements("members", argv[2:])
 		return command.MemberRemove{Name: key, Type: of, Members: members}, err
 	}
 }
 
 func parseMemberList(of command.Collection, part command.MemberPart) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		key, err := name(database, argv[1])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		key, err := name(at, argv[1])
 		return command.MemberList{Name: key, Type: of, Part: part}, err
 	}
 }
@@ -83,8 +83,8 @@ func parseMemberList(of command.Collection, part command.MemberPart) parser {
 // parseMemberScan reads HSCAN key cursor [MATCH pattern] [COUNT n] [NOVALUES], and the same of
 // other types, which have no NOVALUES.
 func parseMemberScan(of command.Collection) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		key, err := name(database, argv[1])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		key, err := name(at, argv[1])
 		if err != nil {
 			return nil, err
 		}
@@ -115,8 +115,8 @@ func parseMemberScan(of command.Collection) parser {
 
 // parseMemberRandom reads HRANDFIELD key [count [WITHVALUES]], and the same of other types.
 func parseMemberRandom(of command.Collection, pairs string) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		key, err := name(database, argv[1])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		key, err := name(at, argv[1])
 		if err != nil {
 			return nil, err
 		}

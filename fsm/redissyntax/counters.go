@@ -8,19 +8,19 @@ import (
 )
 
 // parseIncrement makes the parser of INCR or DECR.
-func parseIncrement(delta int64) func(uint8, [][]byte) (command.Op, error) {
-	return func(database uint8, argv [][]byte) (command.Op, error) { return increment(database, argv[1], delta) }
+func parseIncrement(delta int64) func(scope, [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) { return increment(at, argv[1], delta) }
 }
 
-func parseIncrementBy(database uint8, argv [][]byte) (command.Op, error) {
+func parseIncrementBy(at scope, argv [][]byte) (command.Op, error) {
 	delta, err := parseInteger(argv[2])
 	if err != nil {
 		return nil, err
 	}
-	return increment(database, argv[1], delta)
+	return increment(at, argv[1], delta)
 }
 
-func parseDecrementBy(database uint8, argv [][]byte) (command.Op, error) {
+func parseDecrementBy(at scope, argv [][]byte) (command.Op, error) {
 	delta, err := parseInteger(argv[2])
 	if err != nil {
 		return nil, err
@@ -28,22 +28,22 @@ func parseDecrementBy(database uint8, argv [][]byte) (command.Op, error) {
 	if delta == math.MinInt64 { // it has no positive counterpart
 		return nil, problemf("decrement would overflow")
 	}
-	return increment(database, argv[1], -delta)
+	return increment(at, argv[1], -delta)
 }
 
-func increment(database uint8, key []byte, delta int64) (command.Op, error) {
-	checked, err := name(database, key)
+func increment(at scope, key []byte, delta int64) (command.Op, error) {
+	checked, err := name(at, key)
 	if err != nil {
 		return nil, err
 	}
 	return command.Increment{Name: checked, Delta: delta}, nil
 }
 
-func parseIncrementByFloat(database uint8, argv [][]byte) (command.Op, error) {
+func parseIncrementByFloat(at scope, argv [][]byte) (command.Op, error) {
 	if _, ok := longdouble.Parse(string(argv[2])); !ok {
 		return nil, errNotFloat
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}

@@ -103,8 +103,8 @@ func (o *expiryOptions) expiry(commandName string, otherwise command.ExpiryMode)
 }
 
 // parseExpireKey makes the parser of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT. Zero and negative times are allowed: they delete.
-func parseExpireKey(commandName string, in unit, absolute bool) func(uint8, [][]byte) (command.Op, error) {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
+func parseExpireKey(commandName string, in unit, absolute bool) func(scope, [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
 		conditions, err := expireConditions(argv[3:])
 		if err != nil {
 			return nil, err
@@ -117,7 +117,7 @@ func parseExpireKey(commandName string, in unit, absolute bool) func(uint8, [][]
 		if err != nil {
 			return nil, err
 		}
-		key, err := name(database, argv[1])
+		key, err := name(at, argv[1])
 		if err != nil {
 			return nil, err
 		}

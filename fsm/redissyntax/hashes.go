@@ -45,7 +45,7 @@ func parseHashSet(name string) parser {
 	if name == "hmset" {
 		reply = command.HashReplyStatus
 	}
-	return func(database uint8, argv [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
 		if len(argv)%2 != 0 {
 			return nil, errArity(name)
 		}
@@ -53,23 +53,23 @@ func parseHashSet(name string) parser {
 		for i := 2; i < len(argv); i += 2 {
 			op.Fields = append(op.Fields, command.FieldValue{Field: argv[i], Value: argv[i+1]})
 		}
-		return finishHashSet(database, argv[1], op)
+		return finishHashSet(at, argv[1], op)
 	}
 }
 
-func parseHashSetNX(database uint8, argv [][]byte) (command.Op, error) {
+func parseHashSetNX(at scope, argv [][]byte) (command.Op, error) {
 	pair := command.FieldValue{Field: argv[2], Value: argv[3]}
-	return finishHashSet(database, argv[1],
+	return finishHashSet(at, argv[1],
 		command.HashSet{Fields: []command.FieldValue{pair}, IfAbsent: true})
 }
 
 // finishHashSet adds the name and checks the limits.
-func finishHashSet(database uint8, key []byte, op command.HashSet) (command.Op, error) {
+func finishHashSet(at scope, key []byte, op command.HashSet) (command.Op, error) {
 	var err error
-	if op.Name, err = name(database, key); err != nil {
+	if op.Name, err = name(at, key); err != nil {
 		return nil, err
 	}
-	if err = checkCount("fields", len(op.Fields)); err != nil {
+	if err = at.checkCount("fields", len(op.Fields)); err != nil {
 		return nil, err
 	}
 	for _, pair := range op.Fields {
@@ -82,26 +82,26 @@ func finishHashSet(database uint8, key []byte, op command.HashSet) (command.Op, 
 	return op, nil
 }
 
-func parseHashIncrement(database uint8, argv [][]byte) (command.Op, error) {
+func parseHashIncrement(at scope, argv [][]byte) (command.Op, error) {
 	delta, err := parseInteger(argv[3])
 	if err != nil {
 		return nil, err
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}
 	return command.HashIncrement{Name: key, Field: argv[2], Delta: delta}, checkValue(argv[2])
 }
 
-func parseHashIncrementByFloat(database uint8, argv [][]byte) (command.Op, error) {
+func parseHashIncrementByFloat(at scope, argv [][]byte) (command.Op, error) {
 	if _, ok := longdouble.Parse(string(argv[3])); !ok {
 		return nil, errNotFloat
 	}
 	if delta, err := strconv.ParseFloat(string(argv[3]), 64); err == nil && math.IsInf(delta, 0) {
 		return nil, problemf("value is NaN or Infinity")
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}

@@ -2,8 +2,8 @@ package redissyntax
 
 import "github.com/coordd/coordd/fsm/command"
 
-func parseDelete(database uint8, argv [][]byte) (command.Op, error) {
-	keys, err := names(database, argv[1:])
+func parseDelete(at scope, argv [][]byte) (command.Op, error) {
+	keys, err := names(at, argv[1:])
 	if err != nil {
 		return nil, err
 	}
@@ -11,28 +11,28 @@ func parseDelete(database uint8, argv [][]byte) (command.Op, error) {
 }
 
 // parseDeleteIf reads DELEX key [IFEQ value | IFNE value]. Conditions on digests, which later Redis versions know, are not supported.
-func parseDeleteIf(database uint8, argv [][]byte) (command.Op, error) {
+func parseDeleteIf(at scope, argv [][]byte) (command.Op, error) {
 	switch len(argv) {
 	case 2:
-		return deleteIf(database, argv[1], command.Always, nil)
+		return deleteIf(at, argv[1], command.Always, nil)
 	case 4:
 		switch lower(argv[2]) {
 		case "ifeq":
-			return deleteIf(database, argv[1], command.IfEqual, argv[3])
+			return deleteIf(at, argv[1], command.IfEqual, argv[3])
 		case "ifne":
-			return deleteIf(database, argv[1], command.IfNotEqual, argv[3])
+			return deleteIf(at, argv[1], command.IfNotEqual, argv[3])
 		}
 		return nil, errSyntax
 	}
 	return nil, errArity("delex")
 }
 
-func parseDeleteIfEqual(database uint8, argv [][]byte) (command.Op, error) {
-	return deleteIf(database, argv[1], command.IfEqual, argv[2])
+func parseDeleteIfEqual(at scope, argv [][]byte) (command.Op, error) {
+	return deleteIf(at, argv[1], command.IfEqual, argv[2])
 }
 
-func deleteIf(database uint8, key []byte, condition command.Condition, operand []byte) (command.Op, error) {
-	checked, err := name(database, key)
+func deleteIf(at scope, key []byte, condition command.Condition, operand []byte) (command.Op, error) {
+	checked, err := name(at, key)
 	if err != nil {
 		return nil, err
 	}
@@ -42,16 +42,16 @@ func deleteIf(database uint8, key []byte, condition command.Condition, operand [
 	return command.DeleteIf{Name: checked, Condition: condition, Operand: operand}, nil
 }
 
-func parseExists(database uint8, argv [][]byte) (command.Op, error) {
-	keys, err := names(database, argv[1:])
+func parseExists(at scope, argv [][]byte) (command.Op, error) {
+	keys, err := names(at, argv[1:])
 	if err != nil {
 		return nil, err
 	}
 	return command.Exists{Names: keys}, nil
 }
 
-func parseType(database uint8, argv [][]byte) (command.Op, error) {
-	key, err := name(database, argv[1])
+func parseType(at scope, argv [][]byte) (command.Op, error) {
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}
@@ -59,9 +59,9 @@ func parseType(database uint8, argv [][]byte) (command.Op, error) {
 }
 
 // parseTimeToLive makes the parser of TTL, PTTL, EXPIRETIME or PEXPIRETIME.
-func parseTimeToLive(form command.TimeToLiveForm) func(uint8, [][]byte) (command.Op, error) {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		key, err := name(database, argv[1])
+func parseTimeToLive(form command.TimeToLiveForm) func(scope, [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		key, err := name(at, argv[1])
 		if err != nil {
 			return nil, err
 		}
@@ -69,8 +69,8 @@ func parseTimeToLive(form command.TimeToLiveForm) func(uint8, [][]byte) (command
 	}
 }
 
-func parsePersist(database uint8, argv [][]byte) (command.Op, error) {
-	key, err := name(database, argv[1])
+func parsePersist(at scope, argv [][]byte) (command.Op, error) {
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}
@@ -80,12 +80,12 @@ func parsePersist(database uint8, argv [][]byte) (command.Op, error) {
 const defaultScanCount = 10
 
 // parseScan reads SCAN cursor [MATCH pattern] [COUNT n] [TYPE name].
-func parseScan(database uint8, argv [][]byte) (command.Op, error) {
+func parseScan(at scope, argv [][]byte) (command.Op, error) {
 	cursor, err := parseCursor(argv[1])
 	if err != nil {
 		return nil, err
 	}
-	op := command.Scan{Database: database, Cursor: cursor, Count: defaultScanCount}
+	op := command.Scan{Database: at.database, Cursor: cursor, Count: defaultScanCount}
 	for i := 2; i < len(argv); i += 2 {
 		if i+1 == len(argv) {
 			return nil, errSyntax
@@ -120,25 +120,25 @@ func takeScanOption(op *command.Scan, option string, value []byte) error {
 	return nil
 }
 
-func parseKeys(database uint8, argv [][]byte) (command.Op, error) {
+func parseKeys(at scope, argv [][]byte) (command.Op, error) {
 	if err := checkPattern(argv[1]); err != nil {
 		return nil, err
 	}
-	return command.Keys{Database: database, Match: string(argv[1])}, nil
+	return command.Keys{Database: at.database, Match: string(argv[1])}, nil
 }
 
-func parseDatabaseSize(database uint8, _ [][]byte) (command.Op, error) {
-	return command.DatabaseSize{Database: database}, nil
+func parseDatabaseSize(at scope, _ [][]byte) (command.Op, error) {
+	return command.DatabaseSize{Database: at.database}, nil
 }
 
-func parseTime(uint8, [][]byte) (command.Op, error) { return command.Time{}, nil }
+func parseTime(scope, [][]byte) (command.Op, error) { return command.Time{}, nil }
 
 // parseFence reads FENCE key [value].
-func parseFence(database uint8, argv [][]byte) (command.Op, error) {
+func parseFence(at scope, argv [][]byte) (command.Op, error) {
 	if len(argv) > 3 {
 		return nil, errArity("fence")
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}

@@ -6,12 +6,18 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
+// scope is what a parser needs beside the arguments.
+type scope struct {
+	database    uint8
+	maxElements int // keys, fields, members or items of one command
+}
+
 // name checks a key against the limit and gives it its database.
-func name(database uint8, key []byte) (command.Name, error) {
+func name(at scope, key []byte) (command.Name, error) {
 	if len(key) > command.MaxNameBytes {
 		return command.Name{}, errLimit("a key of %d bytes is too long; the limit is %d", len(key), command.MaxNameBytes)
 	}
-	return command.Name{Database: database, Key: string(key)}, nil
+	return command.Name{Database: at.database, Key: string(key)}, nil
 }
 
 // checkShort refuses names that were too long before machine version 4.
@@ -41,14 +47,14 @@ func checkShort(op command.Op) *problem {
 }
 
 // names checks several keys.
-func names(database uint8, keys [][]byte) ([]command.Name, error) {
-	if len(keys) > command.MaxNamesPerCommand {
-		return nil, errLimit("%d keys in one command are too many; the limit is %d", len(keys), command.MaxNamesPerCommand)
+func names(at scope, keys [][]byte) ([]command.Name, error) {
+	if err := at.checkCount("keys", len(keys)); err != nil {
+		return nil, err
 	}
 	out := make([]command.Name, len(keys))
 	for i, key := range keys {
 		var err error
-		if out[i], err = name(database, key); err != nil {
+		if out[i], err = name(at, key); err != nil {
 			return nil, err
 		}
 	}
@@ -57,7 +63,7 @@ func names(database uint8, keys [][]byte) ([]command.Name, error) {
 
 // ParseNames checks keys that a door has found among the arguments of a command.
 func ParseNames(database uint8, keys [][]byte) ([]command.Name, command.Reply, bool) {
-	checked, err := names(database, keys)
+	checked, err := names(scope{database, command.MaxElementsPerRequest}, keys)
 	if refused, is := errors.AsType[*problem](err); is {
 		return nil, refused.reply, false
 	}

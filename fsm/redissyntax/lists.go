@@ -52,22 +52,22 @@ func parseAmount(text []byte) (int64, error) {
 }
 
 func parsePush(end command.End, ifPresent bool) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		key, err := name(database, argv[1])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		key, err := name(at, argv[1])
 		if err != nil {
 			return nil, err
 		}
-		items, err := elements("items", argv[2:])
+		items, err := at.elements("items", argv[2:])
 		return command.ListPush{Name: key, Items: items, End: end, IfPresent: ifPresent}, err
 	}
 }
 
 func parsePop(word string, end command.End) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
 		if len(argv) > 3 {
 			return nil, errArity(word)
 		}
-		key, err := name(database, argv[1])
+		key, err := name(at, argv[1])
 		op := command.ListPop{Names: []command.Name{key}, End: end, Count: 1}
 		if err == nil && len(argv) == 3 {
 			op.Reply = command.PopMany
@@ -78,8 +78,8 @@ func parsePop(word string, end command.End) parser {
 }
 
 // parseMultiPop reads LMPOP numkeys key [key ...] LEFT | RIGHT [COUNT n].
-func parseMultiPop(database uint8, argv [][]byte) (command.Op, error) {
-	keys, right, count, err := parsePopFrom(database, argv[1:], "left", "right")
+func parseMultiPop(at scope, argv [][]byte) (command.Op, error) {
+	keys, right, count, err := parsePopFrom(at, argv[1:], "left", "right")
 	if err != nil {
 		return nil, err
 	}
@@ -92,11 +92,11 @@ func parseMultiPop(database uint8, argv [][]byte) (command.Op, error) {
 
 // parsePopFrom reads numkeys key [key ...] FIRST | LAST [COUNT n], with the words for the two ends.
 func parsePopFrom(
-	database uint8,
+	at scope,
 	argv [][]byte,
 	first, last string,
 ) (keys []command.Name, isLast bool, count int64, err error) {
-	keys, rest, err := countedNames(database, argv)
+	keys, rest, err := countedNames(at, argv)
 	switch {
 	case err != nil:
 		return nil, false, 0, err
@@ -123,7 +123,7 @@ func parsePopFrom(
 
 // countedNames reads a number of keys, the keys, and leaves the rest.
 func countedNames(
-	database uint8,
+	at scope,
 	argv [][]byte,
 ) (keys []command.Name, rest [][]byte, err error) {
 	count, err := parseInteger(argv[0])
@@ -133,7 +133,7 @@ func countedNames(
 	case count > int64(len(argv)-1):
 		return nil, nil, errSyntax
 	}
-	keys, err = names(database, argv[1:1+count])
+	keys, err = names(at, argv[1:1+count])
 	return keys, argv[1+count:], err
 }
 
@@ -147,7 +147,7 @@ func parseEnd(word []byte) (command.End, error) {
 	return 0, errSyntax
 }
 
-func parseMove(database uint8, argv [][]byte) (command.Op, error) {
+func parseMove(at scope, argv [][]byte) (command.Op, error) {
 	from, err := parseEnd(argv[3])
 	if err != nil {
 		return nil, err
@@ -156,33 +156,33 @@ func parseMove(database uint8, argv [][]byte) (command.Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	return move(database, argv, from, to)
+	return move(at, argv, from, to)
 }
 
-func parseTailToHead(database uint8, argv [][]byte) (command.Op, error) {
-	return move(database, argv, command.Tail, command.Head)
+func parseTailToHead(at scope, argv [][]byte) (command.Op, error) {
+	return move(at, argv, command.Tail, command.Head)
 }
 
-func move(database uint8, argv [][]byte, from, to command.End) (command.Op, error) {
-	keys, err := names(database, argv[1:3])
+func move(at scope, argv [][]byte, from, to command.End) (command.Op, error) {
+	keys, err := names(at, argv[1:3])
 	if err != nil {
 		return nil, err
 	}
 	return command.ListMove{From: keys[0], To: keys[1], FromEnd: from, ToEnd: to}, nil
 }
 
-func parseIndex(database uint8, argv [][]byte) (command.Op, error) {
+func parseIndex(at scope, argv [][]byte) (command.Op, error) {
 	index, err := parseInteger(argv[2])
 	if err != nil {
 		return nil, err
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	return command.ListRange{Name: key, Start: index, One: true}, err
 }
 
 // parsePlaces reads a key and two places.
 func parsePlaces(
-	database uint8,
+	at scope,
 	argv [][]byte,
 ) (key command.Name, start, end int64, err error) {
 	if start, err = parseInteger(argv[2]); err != nil {
@@ -191,22 +191,22 @@ func parsePlaces(
 	if end, err = parseInteger(argv[3]); err != nil {
 		return key, 0, 0, err
 	}
-	key, err = name(database, argv[1])
+	key, err = name(at, argv[1])
 	return key, start, end, err
 }
 
-func parseItems(database uint8, argv [][]byte) (command.Op, error) {
-	key, start, end, err := parsePlaces(database, argv)
+func parseItems(at scope, argv [][]byte) (command.Op, error) {
+	key, start, end, err := parsePlaces(at, argv)
 	return command.ListRange{Name: key, Start: start, End: end}, err
 }
 
-func parseTrim(database uint8, argv [][]byte) (command.Op, error) {
-	key, start, end, err := parsePlaces(database, argv)
+func parseTrim(at scope, argv [][]byte) (command.Op, error) {
+	key, start, end, err := parsePlaces(at, argv)
 	return command.ListTrim{Name: key, Start: start, End: end}, err
 }
 
 // parsePosition reads LPOS key value [RANK n] [COUNT n] [MAXLEN n].
-func parsePosition(database uint8, argv [][]byte) (command.Op, error) {
+func parsePosition(at scope, argv [][]byte) (command.Op, error) {
 	op := command.ListPosition{Value: argv[2], Rank: 1}
 	for i := 3; i < len(argv); i += 2 {
 		if i+1 == len(argv) {
@@ -217,7 +217,7 @@ func parsePosition(database uint8, argv [][]byte) (command.Op, error) {
 		}
 	}
 	var err error
-	if op.Name, err = name(database, argv[1]); err != nil {
+	if op.Name, err = name(at, argv[1]); err != nil {
 		return nil, err
 	}
 	return op, checkValue(op.Value)
@@ -254,19 +254,19 @@ func errNegative(option string) error {
 	return problemf("%s can't be negative", strings.ToUpper(option))
 }
 
-func parseListSet(database uint8, argv [][]byte) (command.Op, error) {
+func parseListSet(at scope, argv [][]byte) (command.Op, error) {
 	index, err := parseInteger(argv[2])
 	if err != nil {
 		return nil, err
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}
 	return command.ListSet{Name: key, Index: index, Value: argv[3]}, checkValue(argv[3])
 }
 
-func parseInsert(database uint8, argv [][]byte) (command.Op, error) {
+func parseInsert(at scope, argv [][]byte) (command.Op, error) {
 	op := command.ListInsert{Pivot: argv[3], Value: argv[4]}
 	switch lower(argv[2]) {
 	case "after":
@@ -276,19 +276,19 @@ func parseInsert(database uint8, argv [][]byte) (command.Op, error) {
 		return nil, errSyntax
 	}
 	var err error
-	if op.Name, err = name(database, argv[1]); err != nil {
+	if op.Name, err = name(at, argv[1]); err != nil {
 		return nil, err
 	}
-	_, err = elements("items", argv[3:])
+	_, err = at.elements("items", argv[3:])
 	return op, err
 }
 
-func parseListRemove(database uint8, argv [][]byte) (command.Op, error) {
+func parseListRemove(at scope, argv [][]byte) (command.Op, error) {
 	count, err := parseInteger(argv[2])
 	if err != nil {
 		return nil, err
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ var messageTable = []Command{
 }
 
 func parsePublish(shard bool) parser {
-	return func(_ uint8, argv [][]byte) (command.Op, error) {
+	return func(_ scope, argv [][]byte) (command.Op, error) {
 		if len(argv[1]) > command.MaxNameBytes {
 			return nil, errLimit("a channel name of %d bytes is too long; the limit is %d",
 				len(argv[1]), command.MaxNameBytes)

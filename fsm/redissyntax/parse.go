@@ -22,7 +22,7 @@ func (c *Command) Parse(database uint8, argv [][]byte) (op command.Op, reply com
 	if !c.fits(len(argv)) {
 		return nil, WrongArity(c.Name), false
 	}
-	op, refusal := c.read(database, argv)
+	op, refusal := c.read(scope{database, command.MaxElementsPerRequest}, argv)
 	if refusal != nil {
 		return nil, refusal.reply, false
 	}
@@ -30,8 +30,8 @@ func (c *Command) Parse(database uint8, argv [][]byte) (op command.Op, reply com
 }
 
 // read is Parse for the right number of arguments.
-func (c *Command) read(database uint8, argv [][]byte) (command.Op, *problem) {
-	op, err := c.parse(database, argv)
+func (c *Command) read(at scope, argv [][]byte) (command.Op, *problem) {
+	op, err := c.parse(at, argv)
 	if err == nil {
 		return op, nil
 	}
@@ -75,7 +75,11 @@ func (s Scripting) Parse(argv [][]byte) (op command.Op, reply command.Reply, ok 
 		earlier.parse = parse
 		row = &earlier
 	}
-	op, refusal := row.read(s.Database, argv)
+	at := scope{s.Database, command.MaxElementsPerRequest}
+	if s.Version < 8 {
+		at.maxElements = command.MaxNamesPerCommand
+	}
+	op, refusal := row.read(at, argv)
 	if s.Version < 4 {
 		if refusal == nil {
 			refusal = checkShort(op)

@@ -36,17 +36,17 @@ var setTable = []Command{
 		parseCombineStore(command.Difference)},
 }
 
-func parseSetAdd(database uint8, argv [][]byte) (command.Op, error) {
-	key, err := name(database, argv[1])
+func parseSetAdd(at scope, argv [][]byte) (command.Op, error) {
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}
-	members, err := elements("members", argv[2:])
+	members, err := at.elements("members", argv[2:])
 	return command.SetAdd{Name: key, Members: members}, err
 }
 
-func parseSetPop(database uint8, argv [][]byte) (command.Op, error) {
-	key, err := name(database, argv[1])
+func parseSetPop(at scope, argv [][]byte) (command.Op, error) {
+	key, err := name(at, argv[1])
 	op := command.SetPop{Name: key, Count: 1, Many: len(argv) > 2}
 	switch {
 	case err != nil:
@@ -59,8 +59,8 @@ func parseSetPop(database uint8, argv [][]byte) (command.Op, error) {
 	return op, err
 }
 
-func parseSetMove(database uint8, argv [][]byte) (command.Op, error) {
-	keys, err := names(database, argv[1:3])
+func parseSetMove(at scope, argv [][]byte) (command.Op, error) {
+	keys, err := names(at, argv[1:3])
 	if err != nil {
 		return nil, err
 	}
@@ -68,15 +68,15 @@ func parseSetMove(database uint8, argv [][]byte) (command.Op, error) {
 }
 
 func parseCombine(how command.Combination) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		keys, err := names(database, argv[1:])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		keys, err := names(at, argv[1:])
 		return command.SetCombine{Names: keys, How: how}, err
 	}
 }
 
 func parseCombineStore(how command.Combination) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		keys, err := names(database, argv[1:])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		keys, err := names(at, argv[1:])
 		if err != nil {
 			return nil, err
 		}
@@ -85,11 +85,11 @@ func parseCombineStore(how command.Combination) parser {
 }
 
 // parseIntersectionSize reads SINTERCARD numkeys key [key ...] [LIMIT n].
-func parseIntersectionSize(database uint8, argv [][]byte) (command.Op, error) {
+func parseIntersectionSize(at scope, argv [][]byte) (command.Op, error) {
 	if count, err := parseInteger(argv[1]); err == nil && count > int64(len(argv)-2) {
 		return nil, problemf("Number of keys can't be greater than number of args")
 	}
-	keys, rest, err := countedNames(database, argv[1:])
+	keys, rest, err := countedNames(at, argv[1:])
 	op := command.SetCombine{Names: keys, Counted: true}
 	switch {
 	case err != nil:

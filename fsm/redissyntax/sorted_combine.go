@@ -25,7 +25,7 @@ var combineTable = []Command{
 
 // sourceNames reads the number of sorted sets and their names, and leaves the rest.
 func sourceNames(
-	word string, database uint8, argv [][]byte,
+	word string, at scope, argv [][]byte,
 ) (keys []command.Name, rest [][]byte, err error) {
 	count, err := parseInteger(argv[0])
 	switch {
@@ -34,12 +34,12 @@ func sourceNames(
 	case count < 1:
 		return nil, nil, problemf("at least 1 input key is needed for '%s' command", word)
 	}
-	return countedNames(database, argv)
+	return countedNames(at, argv)
 }
 
 func parseSortedCombine(word string, how command.Combination) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		keys, rest, err := sourceNames(word, database, argv[1:])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		keys, rest, err := sourceNames(word, at, argv[1:])
 		if err != nil {
 			return nil, err
 		}
@@ -87,8 +87,8 @@ func takeAggregation(op *command.SortedCombine, rest [][]byte) ([][]byte, error)
 }
 
 func parseSortedCombineStore(word string, how command.Combination) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		keys, rest, err := sourceNames(word, database, argv[2:])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		keys, rest, err := sourceNames(word, at, argv[2:])
 		if err != nil {
 			return nil, err
 		}
@@ -98,7 +98,7 @@ func parseSortedCombineStore(word string, how command.Combination) parser {
 				return nil, err
 			}
 		}
-		to, err := name(database, argv[1])
+		to, err := name(at, argv[1])
 		return command.SortedCombineStore{
 			To: to, Names: op.Names, How: how, Weights: op.Weights, Aggregate: op.Aggregate,
 		}, err
@@ -106,8 +106,8 @@ func parseSortedCombineStore(word string, how command.Combination) parser {
 }
 
 // parseSortedIntersectionSize reads ZINTERCARD numkeys key [key ...] [LIMIT n].
-func parseSortedIntersectionSize(database uint8, argv [][]byte) (command.Op, error) {
-	keys, rest, err := sourceNames("zintercard", database, argv[1:])
+func parseSortedIntersectionSize(at scope, argv [][]byte) (command.Op, error) {
+	keys, rest, err := sourceNames("zintercard", at, argv[1:])
 	if err != nil {
 		return nil, err
 	}

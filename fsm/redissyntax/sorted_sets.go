@@ -109,12 +109,12 @@ func parseDouble(text []byte) (command.Score, error) {
 }
 
 // parseSortedAdd reads ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...].
-func parseSortedAdd(database uint8, argv [][]byte) (command.Op, error) {
+func parseSortedAdd(at scope, argv [][]byte) (command.Op, error) {
 	op := command.SortedAdd{}
-	at, nx, xx, gt, lt, changed, increases := 2, false, false, false, false, false, false
+	next, nx, xx, gt, lt, changed, increases := 2, false, false, false, false, false, false
 options:
-	for ; at < len(argv); at++ {
-		switch lower(argv[at]) {
+	for ; next < len(argv); next++ {
+		switch lower(argv[next]) {
 		case "nx":
 			nx, op.Condition = true, command.IfAbsent
 		case "xx":
@@ -131,7 +131,7 @@ options:
 			break options
 		}
 	}
-	pairs := argv[at:]
+	pairs := argv[next:]
 	switch {
 	case len(pairs) == 0 || len(pairs)%2 != 0:
 		return nil, errSyntax
@@ -146,21 +146,21 @@ options:
 	case changed:
 		op.Reply = command.SortedReplyChanged
 	}
-	return finishSortedAdd(database, argv[1], op, pairs)
+	return finishSortedAdd(at, argv[1], op, pairs)
 }
 
-func parseScoreBy(database uint8, argv [][]byte) (command.Op, error) {
+func parseScoreBy(at scope, argv [][]byte) (command.Op, error) {
 	op := command.SortedAdd{Reply: command.SortedReplyScore}
-	return finishSortedAdd(database, argv[1], op, argv[2:])
+	return finishSortedAdd(at, argv[1], op, argv[2:])
 }
 
 func finishSortedAdd(
-	database uint8,
+	at scope,
 	key []byte,
 	op command.SortedAdd,
 	pairs [][]byte,
 ) (command.Op, error) {
-	if err := checkCount("members", len(pairs)/2); err != nil {
+	if err := at.checkCount("members", len(pairs)/2); err != nil {
 		return nil, err
 	}
 	op.Members = make([]command.ScoredMember, len(pairs)/2)
@@ -175,16 +175,16 @@ func finishSortedAdd(
 		op.Members[i] = command.ScoredMember{Score: score, Member: pairs[2*i+1]}
 	}
 	var err error
-	op.Name, err = name(database, key)
+	op.Name, err = name(at, key)
 	return op, err
 }
 
 func parseRank(word string, reverse bool) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
 		if len(argv) > 4 || len(argv) == 4 && lower(argv[3]) != "withscore" {
 			return nil, errArity(word)
 		}
-		key, err := name(database, argv[1])
+		key, err := name(at, argv[1])
 		if err != nil {
 			return nil, err
 		}
@@ -261,23 +261,23 @@ func parseSpan(
 }
 
 func parseSpanCount(by command.SortedBy, ends edges) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
 		span, err := parseSpan(by, false, ends, argv[2:])
 		if err != nil {
 			return nil, err
 		}
-		key, err := name(database, argv[1])
+		key, err := name(at, argv[1])
 		return command.SortedRange{Name: key, Span: span, Counted: true}, err
 	}
 }
 
 func parseCut(by command.SortedBy, ends edges) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
 		span, err := parseSpan(by, false, ends, argv[2:])
 		if err != nil {
 			return nil, err
 		}
-		key, err := name(database, argv[1])
+		key, err := name(at, argv[1])
 		return command.SortedCut{Name: key, Span: span}, err
 	}
 }
@@ -338,22 +338,22 @@ func (o *rangeOptions) span(ends [][]byte) (command.Span, error) {
 
 // parseRange reads ZRANGE key min max [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES].
 func parseRange(ends edges) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		return rangeWith(rangeOptions{ends: ends}, false, database, argv)
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		return rangeWith(rangeOptions{ends: ends}, false, at, argv)
 	}
 }
 
 func parseOldRange(by command.SortedBy, reverse bool, ends edges) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
 		options := rangeOptions{by: by, reverse: reverse, ends: ends}
-		return rangeWith(options, true, database, argv)
+		return rangeWith(options, true, at, argv)
 	}
 }
 
 func rangeWith(
 	options rangeOptions,
 	old bool,
-	database uint8,
+	at scope,
 	argv [][]byte,
 ) (command.Op, error) {
 	if err := options.take(argv[4:], old); err != nil {
@@ -363,17 +363,17 @@ func rangeWith(
 	if err != nil {
 		return nil, err
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	return command.SortedRange{Name: key, Span: span, Scores: options.scores}, err
 }
 
 func parseRangeStore(ends edges) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		return storeRange(rangeOptions{ends: ends}, database, argv)
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		return storeRange(rangeOptions{ends: ends}, at, argv)
 	}
 }
 
-func storeRange(options rangeOptions, database uint8, argv [][]byte) (command.Op, error) {
+func storeRange(options rangeOptions, at scope, argv [][]byte) (command.Op, error) {
 	if err := options.take(argv[5:], false); err != nil {
 		return nil, err
 	}
@@ -384,7 +384,7 @@ func storeRange(options rangeOptions, database uint8, argv [][]byte) (command.Op
 	if err != nil {
 		return nil, err
 	}
-	keys, err := names(database, argv[1:3])
+	keys, err := names(at, argv[1:3])
 	if err != nil {
 		return nil, err
 	}
@@ -392,8 +392,8 @@ func storeRange(options rangeOptions, database uint8, argv [][]byte) (command.Op
 }
 
 func parseSortedPop(highest bool) parser {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
-		key, err := name(database, argv[1])
+	return func(at scope, argv [][]byte) (command.Op, error) {
+		key, err := name(at, argv[1])
 		op := command.SortedPop{Names: []command.Name{key}, Max: highest, Count: 1}
 		switch {
 		case err != nil:
@@ -409,8 +409,8 @@ func parseSortedPop(highest bool) parser {
 }
 
 // parseSortedMultiPop reads ZMPOP numkeys key [key ...] MIN | MAX [COUNT n].
-func parseSortedMultiPop(database uint8, argv [][]byte) (command.Op, error) {
-	keys, highest, count, err := parsePopFrom(database, argv[1:], "min", "max")
+func parseSortedMultiPop(at scope, argv [][]byte) (command.Op, error) {
+	keys, highest, count, err := parsePopFrom(at, argv[1:], "min", "max")
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // parseSet reads SET key value [NX | XX | IFEQ value | IFNE value] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL].
-func parseSet(database uint8, argv [][]byte) (command.Op, error) {
+func parseSet(at scope, argv [][]byte) (command.Op, error) {
 	op := command.Set{Value: argv[2]}
 	var expiry expiryOptions
 	for i := 3; i < len(argv); {
@@ -26,7 +26,7 @@ func parseSet(database uint8, argv [][]byte) (command.Op, error) {
 	if op.Expiry, err = expiry.expiry("set", command.ExpiryClear); err != nil {
 		return nil, err
 	}
-	return finishSet(database, argv[1], op)
+	return finishSet(at, argv[1], op)
 }
 
 // takeSetOption reads one option of SET that is not about expiry and returns how many arguments it used.
@@ -58,9 +58,9 @@ func takeSetOption(op *command.Set, argv [][]byte, i int) (int, error) {
 }
 
 // finishSet adds the name and checks the limits.
-func finishSet(database uint8, key []byte, op command.Set) (command.Op, error) {
+func finishSet(at scope, key []byte, op command.Set) (command.Op, error) {
 	var err error
-	if op.Name, err = name(database, key); err != nil {
+	if op.Name, err = name(at, key); err != nil {
 		return nil, err
 	}
 	if err = checkValue(op.Value); err != nil {
@@ -72,39 +72,39 @@ func finishSet(database uint8, key []byte, op command.Set) (command.Op, error) {
 	return op, nil
 }
 
-func parseSetNX(database uint8, argv [][]byte) (command.Op, error) {
-	return finishSet(database, argv[1], command.Set{Value: argv[2], Condition: command.IfAbsent, Reply: command.SetReplyInteger})
+func parseSetNX(at scope, argv [][]byte) (command.Op, error) {
+	return finishSet(at, argv[1], command.Set{Value: argv[2], Condition: command.IfAbsent, Reply: command.SetReplyInteger})
 }
 
-func parseGetSet(database uint8, argv [][]byte) (command.Op, error) {
-	return finishSet(database, argv[1], command.Set{Value: argv[2], Reply: command.SetReplyOld})
+func parseGetSet(at scope, argv [][]byte) (command.Op, error) {
+	return finishSet(at, argv[1], command.Set{Value: argv[2], Reply: command.SetReplyOld})
 }
 
-func parseSetEX(database uint8, argv [][]byte) (command.Op, error) {
-	return setWithExpiry(database, argv, unitSeconds, "setex")
+func parseSetEX(at scope, argv [][]byte) (command.Op, error) {
+	return setWithExpiry(at, argv, unitSeconds, "setex")
 }
 
-func parsePSetEX(database uint8, argv [][]byte) (command.Op, error) {
-	return setWithExpiry(database, argv, unitMilliseconds, "psetex")
+func parsePSetEX(at scope, argv [][]byte) (command.Op, error) {
+	return setWithExpiry(at, argv, unitMilliseconds, "psetex")
 }
 
-func setWithExpiry(database uint8, argv [][]byte, in unit, commandName string) (command.Op, error) {
+func setWithExpiry(at scope, argv [][]byte, in unit, commandName string) (command.Op, error) {
 	expiry, err := positiveExpiry(argv[2], in, false, commandName)
 	if err != nil {
 		return nil, err
 	}
-	return finishSet(database, argv[1], command.Set{Value: argv[3], Expiry: expiry})
+	return finishSet(at, argv[1], command.Set{Value: argv[3], Expiry: expiry})
 }
 
-func parseGet(database uint8, argv [][]byte) (command.Op, error) {
+func parseGet(at scope, argv [][]byte) (command.Op, error) {
 	// The virtual names that answer tokens carry another name, and with it a value, so they have a limit of their own.
 	const maxVirtual = command.MaxNameBytes + command.MaxValueBytes +
 		len(command.FenceIfPrefix) + len("4096:")
 	key := argv[1]
 	if len(key) > command.MaxNameBytes && len(key) <= maxVirtual && isVirtual(key) {
-		return command.Get{Name: command.Name{Database: database, Key: string(key)}}, nil
+		return command.Get{Name: command.Name{Database: at.database, Key: string(key)}}, nil
 	}
-	checked, err := name(database, key)
+	checked, err := name(at, key)
 	if err != nil {
 		return nil, err
 	}
@@ -119,15 +119,15 @@ func hasPrefix(key []byte, prefix string) bool {
 	return len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix
 }
 
-func parseGetDelete(database uint8, argv [][]byte) (command.Op, error) {
-	key, err := name(database, argv[1])
+func parseGetDelete(at scope, argv [][]byte) (command.Op, error) {
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}
 	return command.GetDelete{Name: key}, nil
 }
 
-func parseGetExpire(database uint8, argv [][]byte) (command.Op, error) {
+func parseGetExpire(at scope, argv [][]byte) (command.Op, error) {
 	var options expiryOptions
 	for i := 2; i < len(argv); {
 		used, err := options.take(argv, i, "persist")
@@ -139,7 +139,7 @@ func parseGetExpire(database uint8, argv [][]byte) (command.Op, error) {
 		}
 		i += used
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func parseGetExpire(database uint8, argv [][]byte) (command.Op, error) {
 	return command.GetExpire{Name: key, Expiry: expiry}, nil
 }
 
-func parseGetRange(database uint8, argv [][]byte) (command.Op, error) {
+func parseGetRange(at scope, argv [][]byte) (command.Op, error) {
 	start, err := parseInteger(argv[2])
 	if err != nil {
 		return nil, err
@@ -159,23 +159,23 @@ func parseGetRange(database uint8, argv [][]byte) (command.Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := name(database, argv[1])
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}
 	return command.GetRange{Name: key, Start: start, End: end}, nil
 }
 
-func parseLength(database uint8, argv [][]byte) (command.Op, error) {
-	key, err := name(database, argv[1])
+func parseLength(at scope, argv [][]byte) (command.Op, error) {
+	key, err := name(at, argv[1])
 	if err != nil {
 		return nil, err
 	}
 	return command.Length{Name: key}, nil
 }
 
-func parseMultiGet(database uint8, argv [][]byte) (command.Op, error) {
-	keys, err := names(database, argv[1:])
+func parseMultiGet(at scope, argv [][]byte) (command.Op, error) {
+	keys, err := names(at, argv[1:])
 	if err != nil {
 		return nil, err
 	}
@@ -183,18 +183,18 @@ func parseMultiGet(database uint8, argv [][]byte) (command.Op, error) {
 }
 
 // parseMultiSet makes the parser of MSET or MSETNX.
-func parseMultiSet(commandName string, ifAbsent bool) func(uint8, [][]byte) (command.Op, error) {
-	return func(database uint8, argv [][]byte) (command.Op, error) {
+func parseMultiSet(commandName string, ifAbsent bool) func(scope, [][]byte) (command.Op, error) {
+	return func(at scope, argv [][]byte) (command.Op, error) {
 		arguments := argv[1:]
 		if len(arguments)%2 != 0 {
 			return nil, errArity(commandName)
 		}
-		if count := len(arguments) / 2; count > command.MaxNamesPerCommand {
-			return nil, errLimit("%d keys in one command are too many; the limit is %d", count, command.MaxNamesPerCommand)
+		if err := at.checkCount("keys", len(arguments)/2); err != nil {
+			return nil, err
 		}
 		op := command.MultiSet{Pairs: make([]command.Pair, len(arguments)/2), IfAbsent: ifAbsent}
 		for i := range op.Pairs {
-			key, err := name(database, arguments[2*i])
+			key, err := name(at, arguments[2*i])
 			if err != nil {
 				return nil, err
 			}

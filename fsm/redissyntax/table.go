@@ -114,7 +114,7 @@ type Command struct {
 	Step     int // distance from key to key
 	Summary  string
 
-	parse func(database uint8, argv [][]byte) (command.Op, error)
+	parse func(at scope, argv [][]byte) (command.Op, error)
 }
 
 // Keys returns the arguments that are keys. It gives nil for too few arguments.

@@ -89,6 +89,7 @@ func (r *runner) index(e *Expression) value {
 		r.stepLong(key)
 		return object.table.get(key)
 	case kindString:
+		r.weighScan(key.text)
 		if id, found := builtinsByName["string."+key.text]; found && key.kind == kindString {
 			return value{kind: kindFunction, number: float64(id)}
 		}
@@ -112,6 +113,7 @@ func (r *runner) logical(e *Expression) value {
 func (r *runner) construct(e *Expression) value {
 	t := &table{}
 	var keyed []field
+	r.weigh(stepsPerTable)
 	r.take(tableBytes + entryBytes*len(e.Operands)/2)
 	for i := 0; i < len(e.Operands); i += 2 {
 		key, item := &e.Operands[i], &e.Operands[i+1]
@@ -119,6 +121,8 @@ func (r *runner) construct(e *Expression) value {
 		case key.Op != Positional:
 			k := r.value(key)
 			r.checkKey(e.Line, k)
+			r.weigh(stepsPerItem)
+			r.weighScan(k.text)
 			keyed = append(keyed, field{k, r.value(item)})
 		case i+2 == len(e.Operands) && item.Op.IsCall():
 			r.step(1)
@@ -136,6 +140,7 @@ func (r *runner) construct(e *Expression) value {
 		}
 	}
 	t.lay(r, e, positional, keyed)
+	r.weighProbes(t)
 	return tableOf(t)
 }
 
@@ -163,7 +168,7 @@ func (t *table) lay(r *runner, e *Expression, positional int, keyed []field) {
 func (r *runner) call(e *Expression) []value {
 	switch e.Op {
 	case CallBuiltin:
-		return builtins[e.Place].run(r, e.Line, r.values(e.Operands))
+		return r.callBuiltin(Builtin(e.Place), e.Line, r.values(e.Operands))
 	case CallFunction:
 		return r.callFunction(&r.program.Functions[e.Place], e.Operands)
 	case CallMethod:
@@ -174,7 +179,7 @@ func (r *runner) call(e *Expression) []value {
 	if callee.kind != kindFunction {
 		r.raise(e.Line, "attempt to call "+r.describe(&e.Operands[0], callee))
 	}
-	return builtins[Builtin(callee.number)].run(r, e.Line, arguments)
+	return r.callBuiltin(Builtin(callee.number), e.Line, arguments)
 }
 
 // callFunction runs a local function. Its variables have slots of their own, and nothing recurses, so there is nothing to save.
@@ -213,5 +218,5 @@ func (r *runner) callMethod(e *Expression) []value {
 	if method.kind != kindFunction {
 		r.raise(e.Line, "attempt to call method '"+e.Text+"' (a "+method.kind.String()+" value)")
 	}
-	return builtins[Builtin(method.number)].run(r, e.Line, arguments)
+	return r.callBuiltin(Builtin(method.number), e.Line, arguments)
 }

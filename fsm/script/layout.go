@@ -10,10 +10,11 @@ import (
 // it, and users who test their scripts with Redis rely on what they saw there. The steps are those
 // of Lua's ltable.c, because the order of writes decides.
 type layout struct {
-	array int
-	nodes []node // none, or a power of two
-	free  int    // nodes from here on were given to keys whose own place was taken
-	moved int    // the work of rearranging that the script has not paid for yet
+	array  int
+	nodes  []node // none, or a power of two
+	free   int    // nodes from here on were given to keys whose own place was taken
+	moved  int    // the work of rearranging that the script has not paid for yet
+	probed int    // nodes of chains that were visited, and not paid for yet
 }
 
 // node has one key, or none. The value of the key may be nil: then the place may be taken.
@@ -107,6 +108,7 @@ func (l *layout) has(key value, hash uint32) bool {
 		return false
 	}
 	for i := l.home(key, hash) + 1; i > 0; i = l.nodes[i-1].next {
+		l.probed++
 		if n := &l.nodes[i-1]; n.used && n.hash == hash && n.key.equals(key) {
 			return true
 		}
@@ -144,6 +146,7 @@ func (t *table) insert(key value, hash uint32) bool {
 	if other := l.home(at.key, at.hash); other != home { // who is there gives way
 		for l.nodes[other].next != home+1 {
 			other = l.nodes[other].next - 1
+			l.probed++
 		}
 		l.nodes[other].next = free + 1
 		l.nodes[free] = *at

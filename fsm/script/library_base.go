@@ -39,7 +39,7 @@ func (r *runner) optionalNumber(line uint32, function string, arguments []value,
 
 func (r *runner) textArgument(line uint32, function string, arguments []value, position int) string {
 	if position < len(arguments) {
-		if text, ok := arguments[position].toText(); ok {
+		if text, ok := r.toText(arguments[position]); ok {
 			return text
 		}
 	}
@@ -74,6 +74,7 @@ func toNumberBuiltin(r *runner, line uint32, arguments []value) []value {
 		return r.one(value{})
 	}
 	text := r.textArgument(line, "tonumber", arguments, 0)
+	r.weighScan(text)
 	if base < 2 || base > 36 {
 		r.badArgument(line, "tonumber", 1, "base out of range")
 	}
@@ -97,6 +98,7 @@ func toNumberBuiltin(r *runner, line uint32, arguments []value) []value {
 // toStringBuiltin writes tables and functions without the address that Lua shows, because addresses differ from machine to machine.
 func toStringBuiltin(r *runner, line uint32, arguments []value) []value {
 	v := r.anyArgument(line, "tostring", arguments)
+	r.weigh(stepsPerConversion)
 	return r.one(stringOf(printed(v)))
 }
 
@@ -134,6 +136,7 @@ func unpackBuiltin(r *runner, line uint32, arguments []value) []value {
 	}
 	count := int(to - from + 1)
 	r.take(entryBytes * count)
+	r.weigh(count)
 	values := make([]value, count)
 	for i := range values {
 		values[i] = t.get(numberOf(float64(from + int64(i))))

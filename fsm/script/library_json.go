@@ -57,12 +57,14 @@ func (w *jsonWriter) number(v value) {
 	if math.IsInf(v.number, 0) || math.IsNaN(v.number) {
 		w.fail(v, "must not be NaN or Inf")
 	}
+	w.weigh(stepsPerConversion)
 	w.write(formatNumber(v.number, 14))
 }
 
 func (w *jsonWriter) string(text string) {
 	w.take(len(text) + 2)
 	w.step(len(text) / 64)
+	w.weigh(len(text) / 2)
 	w.text.WriteByte('"')
 	for i := 0; i < len(text); i++ {
 		if escaped := jsonEscape(text[i]); escaped != "" {

@@ -14,6 +14,7 @@ func jsonDecode(r *runner, line uint32, arguments []value) []value {
 	if len(text) >= 2 && (text[0] == 0 || text[1] == 0) {
 		r.raise(line, "JSON parser does not support UTF-16 or UTF-32")
 	}
+	r.weigh(len(text) / 2)
 	p := jsonReader{runner: r, line: line, text: text}
 	decoded := p.value(p.next())
 	if token := p.next(); token.is != jsonEnd {
@@ -246,6 +247,8 @@ func (p *jsonReader) hex4(ahead int) (uint64, bool) {
 }
 
 func (p *jsonReader) value(token jsonToken) value {
+	p.weigh(stepsPerConversion)
+	p.weighDigits(token.value.number)
 	switch token.is {
 	case jsonString, jsonNumber, jsonBoolean, jsonNull:
 		return token.value
@@ -272,6 +275,7 @@ func (p *jsonReader) nested(fill func(*table)) value {
 // emptyTable makes a table as "{}" does.
 func (r *runner) emptyTable() *table {
 	r.take(tableBytes)
+	r.weigh(stepsPerTable)
 	return r.dense(&table{})
 }
 

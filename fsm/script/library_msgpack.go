@@ -169,8 +169,21 @@ func (r *runner) unpackSome(line uint32, text string, limit, offset int64) []val
 // unpacker reads values from the front of a text.
 type unpacker struct {
 	*runner
-	line uint32
-	text string
+	line  uint32
+	text  string
+	depth int // of the tables that are being read
+}
+
+// maxUnpackDepth keeps nested tables from overflowing the stack. Redis fails at about this depth,
+// and the memory budget of machine versions before 8 ends earlier.
+const maxUnpackDepth = 8000
+
+// enter begins a nested table.
+func (u *unpacker) enter() *table {
+	if u.depth++; u.depth > maxUnpackDepth {
+		u.raise(u.line, "stack overflow (in function mp_decode_to_lua_array)")
+	}
+	return u.emptyTable()
 }
 
 func (u *unpacker) bytes(count uint64) string {
@@ -189,7 +202,7 @@ func (u *unpacker) number(size int) uint64 {
 	return binary.BigEndian.Uint64(big[:])
 }
 
-// value reads one value. The memory that its tables take bounds how deep they nest.
+// value reads one value.
 func (u *unpacker) value() value {
 	u.step(1)
 	switch kind := u.bytes(1)[0]; {
@@ -233,15 +246,16 @@ func (u *unpacker) string(length uint64) value {
 }
 
 func (u *unpacker) list(length uint64) value {
-	t := u.emptyTable()
+	t := u.enter()
 	for i := range length {
 		u.put(t, int(i)+1, u.value())
 	}
+	u.depth--
 	return tableOf(t)
 }
 
 func (u *unpacker) pairs(length uint64) value {
-	t := u.emptyTable()
+	t := u.enter()
 	for range length {
 		key := u.value()
 		v := u.value()
@@ -251,7 +265,9 @@ func (u *unpacker) pairs(length uint64) value {
 		case key.number != key.number:
 			u.raiseReply(u.line, []byte("ERR table index is NaN"))
 		}
+		u.weighScan(key.text)
 		u.write(t, key, v)
 	}
+	u.depth--
 	return tableOf(t)
 }

@@ -115,6 +115,7 @@ func redisSHA1Hex(r *runner, line uint32, arguments []value) []value {
 	}
 	text, _ := arguments[0].toText()
 	r.step(len(text) / 64)
+	r.weigh(2*stepsPerConversion + len(text)/16)
 	r.take(2 * sha1.Size)
 	sum := sha1.Sum([]byte(text))
 	return r.one(stringOf(hex.EncodeToString(sum[:])))

@@ -41,6 +41,7 @@ func stringUpper(r *runner, line uint32, arguments []value) []value {
 // mapBytes adds shift to the bytes from low to high; only ASCII letters have a case.
 func (r *runner) mapBytes(text string, low, high byte, shift int) []value {
 	r.take(len(text))
+	r.weighScan(text)
 	changed := []byte(text)
 	for i, b := range changed {
 		if low <= b && b <= high {
@@ -53,6 +54,7 @@ func (r *runner) mapBytes(text string, low, high byte, shift int) []value {
 func stringReverse(r *runner, line uint32, arguments []value) []value {
 	text := r.textArgument(line, "reverse", arguments, 0)
 	r.take(len(text))
+	r.weighScan(text)
 	reversed := make([]byte, len(text))
 	for i := range len(text) {
 		reversed[len(text)-1-i] = text[i]
@@ -90,6 +92,7 @@ func stringFormat(r *runner, line uint32, arguments []value) []value {
 		if verb != '%' || r.limit.Whole && specification != "" {
 			used++
 		}
+		r.weigh(stepsPerConversion)
 		formatted := r.formatOne(line, specification, verb, arguments, used)
 		r.take(len(formatted))
 		out = append(out, formatted...)
@@ -115,6 +118,8 @@ func (r *runner) formatAsC(
 	number := r.numberArgument(line, "format", arguments, position)
 	switch verb {
 	case 'f':
+		r.weighDigits(number)
+		r.weigh(4 * stepsPerConversion)
 		return c.float(number)
 	case 'x', 'X':
 		return c.hexadecimal(uint64(toInteger(number)), verb)

@@ -76,7 +76,7 @@ func tableConcat(r *runner, line uint32, arguments []value) []value {
 	var joined strings.Builder
 	for i := from; i <= to; i++ {
 		r.step(1)
-		part, ok := t.get(numberOf(float64(i))).toText()
+		part, ok := r.toText(t.get(numberOf(float64(i))))
 		if !ok {
 			kind := t.get(numberOf(float64(i))).kind.String()
 			r.raise(line, "invalid value ("+kind+") at index "+strconv.FormatInt(i, 10)+" in table for 'concat'")

@@ -3,7 +3,7 @@ package script
 // Every loop takes a step per round, so that an empty one ends too.
 
 func (r *runner) while(s *Statement) outcome {
-	for r.value(&s.Expressions[0]).truthy() {
+	for r.condition(&s.Expressions[0]) {
 		r.step(1)
 		if result := r.block(s.Blocks[0]); result.flow == flowReturn {
 			return result
@@ -22,7 +22,7 @@ func (r *runner) repeat(s *Statement) outcome {
 		} else if result.flow == flowBreak {
 			return outcome{}
 		}
-		if r.value(&s.Expressions[0]).truthy() {
+		if r.condition(&s.Expressions[0]) {
 			return outcome{}
 		}
 	}
@@ -73,6 +73,7 @@ func (r *runner) tableFor(s *Statement) outcome {
 	t := r.loopTable(s, "pairs")
 	pairs := t.pairs()
 	r.take(entryBytes * len(pairs))
+	r.weigh(len(t.list) + len(t.fields))
 	for _, pair := range pairs {
 		current := t.get(pair.key)
 		if current.kind == kindNil {

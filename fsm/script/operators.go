@@ -98,6 +98,7 @@ func (r *runner) compare(e *Expression) value {
 
 // concat evaluates all operands and then joins them from the right, so the last pair that does not fit is the one named.
 func (r *runner) concat(e *Expression) value {
+	r.weigh(len(e.Operands))
 	operands := make([]value, len(e.Operands))
 	for i := range e.Operands {
 		operands[i] = r.value(&e.Operands[i])
@@ -105,7 +106,7 @@ func (r *runner) concat(e *Expression) value {
 	parts := make([]string, len(operands))
 	size := 0
 	for i := len(operands) - 1; i >= 0; i-- {
-		part, ok := operands[i].toText()
+		part, ok := r.toText(operands[i])
 		if !ok {
 			r.raise(e.Line, "attempt to concatenate "+r.describe(&e.Operands[i], operands[i]))
 		}

@@ -151,11 +151,16 @@ type Budget struct {
 	// Whole says that a run that is refused leaves nothing behind, and that steps are charged for
 	// texts that are read as numbers or as keys of tables, by their length.
 	Whole bool
+
+	// Weighted also charges steps for memory and for library functions whose time depends on their
+	// arguments, so that the steps alone bound the time of a run. A run beyond the budget fails with
+	// a LIMIT error.
+	Weighted bool
 }
 
 // DefaultBudget is the budget of every machine. It is part of the replicated contract: another one would give other replies.
 var DefaultBudget = Budget{Steps: 20_000, Calls: 256, Bytes: 256 << 10, Depth: 32}
 
-// WholeBudget is the budget from machine version 2 on. It admits a lock over 1,000 names, with a
+// WholeBudget is the budget of machine versions 2 to 7. It admits a lock over 1,000 names, with a
 // command to look at each and one to write it.
 var WholeBudget = Budget{Steps: 100_000, Calls: 2048, Bytes: 256 << 10, Depth: 32, Whole: true}

@@ -10,6 +10,7 @@ import (
 // nil, a table with the field err or ok is an error or a status.
 func (r *runner) reply(v value, depth int) command.Reply {
 	r.takeReply(16)
+	r.weigh(stepsPerTable)
 	switch v.kind {
 	case kindString:
 		r.takeReply(len(v.text))
@@ -115,6 +116,7 @@ func (r *runner) fromReply(reply command.Reply) value {
 
 func (r *runner) fieldTable(name string, text []byte) value {
 	r.take(tableBytes + entryBytes + len(text))
+	r.weigh(stepsPerTable)
 	t := &table{}
 	t.fields = append(t.firstField[:0], field{stringOf(name), stringOf(string(text))})
 	t.exact = r.limit.Whole // the layout of a single field is made when another one comes

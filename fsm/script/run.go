@@ -91,7 +91,8 @@ func (r *runner) rest() {
 	clear(r.room)
 	clear(r.argv)
 	*r = runner{slots: r.slots[:0], room: r.room[:0], argv: r.argv[:0], argument: r.argument[:0]}
-	if cap(r.room) <= maxRoomKept && cap(r.argument) <= maxArgumentKept {
+	if cap(r.room) <= maxRoomKept && cap(r.argv) <= maxRoomKept &&
+		cap(r.argument) <= maxArgumentKept {
 		runners.Put(r)
 	}
 }
@@ -103,7 +104,8 @@ const (
 	maxArgumentKept = 16 << 10
 )
 
-// list gives out an empty list with room for so many values. Its memory is good until the run ends.
+// list gives out an empty list with room for so many values. Its memory is good until the
+// statement ends.
 func (r *runner) list(size int) []value {
 	used := len(r.room)
 	if used+size > cap(r.room) {
@@ -111,6 +113,23 @@ func (r *runner) list(size int) []value {
 	}
 	r.room = r.room[:used+size]
 	return r.room[used : used : used+size]
+}
+
+// release reuses the lists that were given out since the room had this length. Without it a loop
+// would need memory for every round.
+func (r *runner) release(mark int) {
+	if mark < len(r.room) {
+		clear(r.room[mark:])
+		r.room = r.room[:mark]
+	}
+}
+
+// condition evaluates the condition of a loop.
+func (r *runner) condition(e *Expression) bool {
+	mark := len(r.room)
+	holds := r.value(e).truthy()
+	r.release(mark)
+	return holds
 }
 
 // one is a list of one value.
@@ -183,7 +202,9 @@ func (r *runner) stepLong(v value) {
 func (r *runner) toNumber(v value) (float64, bool) {
 	r.stepLong(v)
 	if r.limit.Whole && v.kind == kindString {
-		return parseAsC(v.text)
+		number, ok := parseAsC(v.text)
+		r.weighDigits(number)
+		return number, ok
 	}
 	return v.toNumber()
 }
@@ -193,6 +214,7 @@ func (r *runner) take(count int) {
 	if r.budget.Bytes -= count; r.budget.Bytes < 0 {
 		r.stop("bytes of memory")
 	}
+	r.weigh(count / bytesPerStep)
 }
 
 // What a table and an entry of one count for.
@@ -210,8 +232,12 @@ func (r *runner) stop(resource string) {
 	if r.limit.Whole {
 		left = "nothing of it was done"
 	}
-	text := fmt.Sprintf("ERR the script needs more than the %d %s that a script may use; %s",
-		limits[resource], resource, left)
+	code := command.CodeGeneric
+	if r.limit.Weighted {
+		code = command.CodeLimit
+	}
+	text := fmt.Sprintf("%s the script needs more than the %d %s that a script may use; %s",
+		code.Prefix(), limits[resource], resource, left)
 	panic(&stopped{r.failure([]byte(text), 0), true})
 }
 
@@ -241,10 +267,12 @@ func (r *runner) failure(text []byte, line uint32) command.Reply {
 
 // block runs statements until one of them ends it.
 func (r *runner) block(statements []Statement) outcome {
+	mark := len(r.room)
 	for i := range statements {
 		if result := r.statement(&statements[i]); result.flow != flowNext {
 			return result
 		}
+		r.release(mark)
 	}
 	return outcome{}
 }
@@ -297,6 +325,7 @@ type target struct {
 
 // assign evaluates everything first and assigns from right to left, as Lua does.
 func (r *runner) assign(targets, expressions []Expression) {
+	r.weigh(len(targets))
 	evaluated := make([]target, len(targets))
 	for i := range targets {
 		if t := &targets[i]; t.Op == Index {
@@ -331,9 +360,12 @@ func (r *runner) setIndex(t *Expression, to target, v value) {
 
 // write sets a field, and takes the memory and the steps that this needs.
 func (r *runner) write(t *table, key, v value) {
+	fields := len(t.fields)
 	if t.set(key, v) {
 		r.take(entryBytes)
+		r.weigh(stepsPerItem + stepsPerField*(len(t.fields)-fields))
 	}
+	r.weighProbes(t)
 	if t.layout.moved > 0 {
 		r.step(2 * t.layout.moved)
 		t.layout.moved = 0

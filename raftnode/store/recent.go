@@ -8,7 +8,7 @@ import (
 )
 
 // What is kept of the log in memory: enough for followers that are a moment behind. Entries are up
-// to 256 KiB large, so their bytes count too.
+// to 4 MiB large, so their bytes count too.
 const (
 	recentEntries = 1024
 	recentBytes   = 16 << 20

@@ -88,6 +88,8 @@ func try(ctx context.Context, o options, l loads.Load) (result outcome, err erro
 	switch {
 	case !o.judgeP99:
 		t.m.GapAtMost, t.m.Shared = judge.LongestStall, true
+	case l.UsesBudget():
+		t.m.GapAtMost = judge.LongestGap + judge.BudgetTime // each request beside may wait for one
 	case l.Worst():
 		t.m.SlowerAtMost = judge.WorstSlowerAtMost
 	default:

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -37,7 +38,8 @@ type Config struct {
 	// MaxStateBytes is how many bytes the state may have, as a snapshot counts them, before commands
 	// that add to it are refused; 0 for any number.
 	MaxStateBytes int64
-	Requests      wire.RequestLimits // what one request may hold
+	// Requests is what one request may hold; default 200,016 arguments and 4 MiB.
+	Requests wire.RequestLimits
 	// OutputBytes may wait to be written to one connection before it is closed as one that does not read; default 16 MiB.
 	OutputBytes int
 	ScriptBytes int // source text that the script cache of this node keeps; default 16 MiB
@@ -83,6 +85,12 @@ func (c Config) withDefaults() Config {
 	}
 	if c.MaxClients <= 0 {
 		c.MaxClients = 10_000
+	}
+	if c.Requests.Arguments <= 0 {
+		c.Requests.Arguments = maxRequestArguments
+	}
+	if c.Requests.RequestBytes <= 0 {
+		c.Requests.RequestBytes = command.MaxRequestBytes
 	}
 	if c.ScriptBytes <= 0 {
 		c.ScriptBytes = 16 << 20

@@ -71,6 +71,7 @@ type connection struct {
 	carriesKeepalives bool // SESSION.RENEW was sent here, so nothing may hold this connection up
 	partialSince      time.Time
 	largeRequest      bool // it has one of the server's places for those
+	hugeRequest       bool // likewise
 	largeBatch        bool // likewise, of those for batches
 	closing           bool // answer what is in the batch, then close
 	dropped           bool // close without answering: a command's fate is unknown, or nobody listens

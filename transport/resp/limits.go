@@ -16,9 +16,19 @@ const (
 	maxBatchBytes = 128 << 10
 
 	// A request that needs a larger buffer than ownRequestBytes, which holds any SET, waits for one
-	// of largeRequests places before the rest of it is read. Its buffer has 2 MiB at most.
-	ownRequestBytes = 128 << 10
-	largeRequests   = 128
+	// of largeRequests places before the rest of it is read. One that needs more than
+	// largeRequestBytes also waits for one of hugeRequests places. Its buffer has 8 MiB at most.
+	ownRequestBytes   = 128 << 10
+	largeRequests     = 128
+	largeRequestBytes = 2 << 20
+	hugeRequests      = 16
+
+	// maxRequestArguments admits a command with the most pairs, and its options.
+	maxRequestArguments = 2*command.MaxElementsPerRequest + 16
+
+	// What an open transaction holds beyond ownQueueBytes counts against a limit of the node.
+	ownQueueBytes       = 256 << 10
+	maxSharedQueueBytes = 128 << 20
 
 	// Batches of more than smallBatchBytes are carried out so many at a time: each is in memory
 	// several times, here and at the leader.
@@ -58,28 +68,61 @@ var errNoRoom = errors.New("too many large requests are under way")
 func (c *connection) makeRoom() error {
 	needed := c.requests.Settle()
 	c.requestBytes.Store(int64(needed))
-	switch large := needed > ownRequestBytes; {
-	case large == c.largeRequest:
-		return nil
-	case !large:
-		c.leaveRoom()
+	large, huge := needed > ownRequestBytes, needed > largeRequestBytes
+	if large == c.largeRequest && huge == c.hugeRequest {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(c.server.stopping, c.server.config.RequestTimeout)
 	defer cancel()
-	if !c.server.largeRequests.take(ctx) {
+	if !c.server.largeRequests.hold(ctx, &c.largeRequest, large) ||
+		!c.server.hugeRequests.hold(ctx, &c.hugeRequest, huge) {
 		return errNoRoom
 	}
-	c.largeRequest = true
-	c.partialSince = time.Now() // the client could not send meanwhile
+	if large {
+		c.partialSince = time.Now() // the client could not send meanwhile
+	}
 	return nil
 }
 
-// leaveRoom gives the place of a large request back, if the connection has one.
+// hold takes or leaves a place, so that held becomes wanted. It is false when ctx ends first.
+func (p places) hold(ctx context.Context, held *bool, wanted bool) bool {
+	switch {
+	case *held && !wanted:
+		p.leave()
+	case !*held && wanted && !p.take(ctx):
+		return false
+	}
+	*held = wanted
+	return true
+}
+
+// leaveRoom gives back what the connection has of the node's memory for requests.
 func (c *connection) leaveRoom() {
-	if c.largeRequest {
-		c.largeRequest = false
-		c.server.largeRequests.leave()
+	c.server.largeRequests.hold(c.ctx, &c.largeRequest, false)
+	c.server.hugeRequests.hold(c.ctx, &c.hugeRequest, false)
+	c.releaseQueue()
+}
+
+// reserveForQueue reports whether the open transaction may grow to so many bytes. It does not wait,
+// since a client may leave its transaction open for ever.
+func (c *connection) reserveForQueue(bytes int) bool {
+	more := bytes - ownQueueBytes - c.queue.shared
+	if more <= 0 {
+		return true
+	}
+	if c.server.sharedQueueBytes.Add(int64(more)) > maxSharedQueueBytes {
+		c.server.sharedQueueBytes.Add(int64(-more))
+		return false
+	}
+	c.queue.shared += more
+	return true
+}
+
+// releaseQueue gives back what reserveForQueue has taken.
+func (c *connection) releaseQueue() {
+	if c.queue != nil && c.queue.shared > 0 {
+		c.server.sharedQueueBytes.Add(int64(-c.queue.shared))
+		c.queue.shared = 0
 	}
 }
 

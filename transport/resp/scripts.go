@@ -51,8 +51,10 @@ func splitKeys(argv [][]byte) (keys, arguments [][]byte, refusal command.Reply, 
 		return nil, nil, errorf("Number of keys can't be greater than number of args"), false
 	case count < 0:
 		return nil, nil, errorf("Number of keys can't be negative"), false
-	case len(rest) > command.MaxScriptArguments:
-		return nil, nil, command.Errorf(command.CodeLimit, "%d keys and arguments are too many for a script; the limit is %d", len(rest), command.MaxScriptArguments), false
+	case len(rest) > command.MaxElementsPerRequest:
+		return nil, nil, command.Errorf(command.CodeLimit,
+			"%d keys and arguments are too many for a script; the limit is %d",
+			len(rest), command.MaxElementsPerRequest), false
 	}
 	return rest[:count], rest[count:], refusal, true
 }

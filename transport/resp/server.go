@@ -46,6 +46,8 @@ type Server struct {
 	ownedKnown   atomic.Bool // see knowsOwned
 
 	largeRequests, largeBatches places
+	hugeRequests                places
+	sharedQueueBytes            atomic.Int64 // see maxSharedQueueBytes
 	longAnswers                 *longAnswers
 	turns                       places
 	gate                        *admission.Gate // nil with Config.NoBulkBackoff
@@ -120,6 +122,7 @@ func NewServer(config Config) (*Server, error) {
 	}
 	s.commandStats = make([]commandStat, len(allRows))
 	s.before.Store(&Stats{})
+	s.hugeRequests = newPlaces(hugeRequests)
 	s.largeRequests, s.longAnswers = newPlaces(largeRequests), newLongAnswers()
 	s.turns = newTurns()
 	if !config.NoBulkBackoff {

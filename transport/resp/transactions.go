@@ -31,6 +31,7 @@ type transaction struct {
 
 	commands []queuedCommand
 	bytes    int
+	shared   int  // bytes taken of maxSharedQueueBytes
 	broken   bool // a command was refused, so EXEC will refuse the whole
 }
 
@@ -42,8 +43,10 @@ type queuedCommand struct {
 // watches are the revisions that WATCH read.
 type watches struct {
 	entries []command.Watch
-	pending int  // WATCH commands of this batch whose revisions are not read yet
-	broken  bool // a WATCH failed, so EXEC cannot promise anything and does nothing
+	names   map[command.Name]bool // of the entries
+	bytes   int                   // of those names
+	pending int                   // WATCH commands of this batch whose revisions are not read yet
+	broken  bool                  // a WATCH failed, so EXEC cannot promise anything and does nothing
 }
 
 func (c *connection) multi([][]byte) {
@@ -61,11 +64,17 @@ func (c *connection) enqueue(r *row, argv [][]byte) {
 	q := c.queue
 	size := sizeOf(argv)
 	switch {
-	case len(q.commands) >= command.MaxOpsPerTransaction:
-		c.reject(command.Errorf(command.CodeLimit, "a transaction holds at most %d commands; send several", command.MaxOpsPerTransaction))
+	case len(q.commands) >= command.MaxElementsPerRequest:
+		c.reject(command.Errorf(command.CodeLimit,
+			"a transaction holds at most %d commands; send several", command.MaxElementsPerRequest))
 		return
-	case q.bytes+size > command.MaxEntryBytes:
-		c.reject(command.Errorf(command.CodeLimit, "a transaction holds at most %d bytes; send several", command.MaxEntryBytes))
+	case q.bytes+size > command.MaxRequestBytes:
+		c.reject(command.Errorf(command.CodeLimit,
+			"a transaction holds at most %d bytes; send several", command.MaxRequestBytes))
+		return
+	case !c.reserveForQueue(q.bytes + size):
+		c.reject(command.Errorf(command.CodeLimit, "the open transactions of this node hold %d bytes "+
+			"together, which is the limit; retry later", maxSharedQueueBytes))
 		return
 	}
 	copied := make([][]byte, len(argv))
@@ -79,6 +88,7 @@ func (c *connection) enqueue(r *row, argv [][]byte) {
 }
 
 func (c *connection) endTransaction() {
+	c.releaseQueue()
 	c.queue = nil
 	c.queuedForAll.Store(-1)
 }
@@ -114,8 +124,11 @@ func (c *connection) watch(argv [][]byte) {
 		}
 		names = append(names, command.Name{Database: c.database, Key: string(key)})
 	}
-	if watched := len(c.watches.entries) + len(names); watched > command.MaxNamesPerCommand {
-		c.reply(command.Errorf(command.CodeLimit, "%d watched names are too many; the limit is %d", watched, command.MaxNamesPerCommand))
+	watched, size := len(c.watches.entries)+len(names), c.watches.bytes+bytesOfNames(names)
+	if watched > command.MaxElementsPerRequest || size > command.MaxRequestBytes {
+		c.reply(command.Errorf(command.CodeLimit,
+			"%d watched names of %d bytes are too many; the limit is %d names and %d bytes",
+			watched, size, command.MaxElementsPerRequest, command.MaxRequestBytes))
 		return
 	}
 	c.watches.pending++
@@ -134,21 +147,23 @@ func (w *watches) take(names []command.Name, reply command.Reply) command.Reply 
 		}
 		return errorf("the node answered WATCH with something that are no revisions; EXEC will do nothing")
 	}
+	if w.names == nil {
+		w.names = make(map[command.Name]bool, len(names))
+	}
 	for i, name := range names {
-		if !w.has(name) {
+		if !w.names[name] {
+			w.names[name], w.bytes = true, w.bytes+len(name.Key)
 			w.entries = append(w.entries, command.Watch{Name: name, Revision: uint64(reply.Elements[i].Integer)})
 		}
 	}
 	return command.OK()
 }
 
-func (w *watches) has(name command.Name) bool {
-	for _, entry := range w.entries {
-		if entry.Name == name {
-			return true
-		}
+func bytesOfNames(names []command.Name) (bytes int) {
+	for _, name := range names {
+		bytes += len(name.Key)
 	}
-	return false
+	return bytes
 }
 
 func (c *connection) unwatch([][]byte) {

@@ -168,22 +168,24 @@ func TestWatchGetMultiExpireExec(t *testing.T) {
 func TestTransactionsAreBounded(t *testing.T) {
 	client := openDoor(t, nil).dial()
 	client.want("MULTI", "+OK")
-	for range command.MaxOpsPerTransaction {
-		client.send(request("PING"))
-	}
-	for range command.MaxOpsPerTransaction {
-		if got := show(client.next()); got != "+QUEUED" {
-			t.Fatal(got)
+	const together = 1000
+	for range command.MaxElementsPerRequest / together {
+		client.send(strings.Repeat(request("PING"), together))
+		for range together {
+			if got := show(client.next()); got != "+QUEUED" {
+				t.Fatal(got)
+			}
 		}
 	}
-	client.want("PING", "-LIMIT a transaction holds at most 1024 commands; send several")
+	client.want("PING", "-LIMIT a transaction holds at most 100000 commands; send several")
 	client.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 
 	client.want("MULTI", "+OK")
 	value := strings.Repeat("v", command.MaxValueBytes)
-	for i := range command.MaxEntryBytes / command.MaxValueBytes {
+	for i := range command.MaxRequestBytes / command.MaxValueBytes {
 		reply := show(client.doArguments("SET", fmt.Sprint("k", i), value))
-		if i < 3 && reply != "+QUEUED" || i == 3 && !strings.HasPrefix(reply, "-LIMIT a transaction holds at most 262144 bytes") {
+		refused := strings.HasPrefix(reply, "-LIMIT a transaction holds at most 4194304 bytes")
+		if i < 63 && reply != "+QUEUED" || i == 63 && !refused {
 			t.Fatalf("value %d: %s", i, reply)
 		}
 	}

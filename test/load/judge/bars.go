@@ -12,6 +12,8 @@ const (
 	LongestGap = 500 * time.Millisecond
 	// LongestStall is the same where others use the machine too, whose disk may then stand still.
 	LongestStall = 3 * time.Second
+	// BudgetTime is about how long a request runs before the work budget stops it.
+	BudgetTime = 500 * time.Millisecond
 	// DiskStall is how long the control waits, at least, when a leader's write hangs for an election
 	// timeout of 300 ms: the control may begin its write later, and end it first.
 	DiskStall = 200 * time.Millisecond

@@ -22,7 +22,7 @@ var worst = []Load{
 	{"worst-table", "a script that rearranges a table until it is stopped", worstTable},
 	{"worst-pool", "a worker joins and leaves a pool of 65,536 partitions", worstPool},
 	{"worst-exec", "a transaction writes 2,000 keys", worstTransaction(2)},
-	{"worst-refused", "a transaction of 10,000 keys is refused", worstTransaction(10)},
+	{"worst-refused", "a transaction of 100,000 keys is refused", worstTransaction(100)},
 	{"worst-writes", "a script that writes keys until it is stopped", worstWrites},
 	{"worst-pattern", "a script that matches a slow pattern until it is stopped", worstPattern},
 	{"worst-store", "ZUNIONSTORE of 2,500 members", worstStore},
@@ -33,6 +33,13 @@ var worst = []Load{
 
 // Worst reports whether a load is one of the worst cases, whose clients beside may be slowed less.
 func (l Load) Worst() bool { return strings.HasPrefix(l.Name, "worst-") }
+
+// UsesBudget reports whether a load repeats a request that runs until the work budget stops it.
+func (l Load) UsesBudget() bool {
+	return slices.Contains([]string{
+		"worst-numbers", "worst-table", "worst-refused", "worst-writes", "worst-pattern",
+	}, l.Name)
+}
 
 // again repeats one client's command until the load is over. An answer that is not right, or an
 // error whose first word is none of these, is noted. Once the leader was killed, a command may find

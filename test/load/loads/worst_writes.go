@@ -17,7 +17,7 @@ func twice(first, count int, command ...string) []string {
 	return command
 }
 
-// worstTransaction repeats a transaction of so many MSET with a thousand keys. More than two are
+// worstTransaction repeats a transaction of so many MSET with a thousand keys. More than 80 are
 // too much work.
 func worstTransaction(msets int) func(*traffic.Run) {
 	return func(r *traffic.Run) {
@@ -37,7 +37,7 @@ func worstTransaction(msets int) func(*traffic.Run) {
 			}
 			answer, ok := c.Do("EXEC")
 			refused := answer.Type == wire.Error && strings.Contains(string(answer.Text), "too much work")
-			if ok && (refused != (msets > 2) || !refused && len(answer.Elements) != msets) {
+			if ok && (refused != (msets > 80) || !refused && len(answer.Elements) != msets) {
 				r.Wrong("EXEC of %d MSET was answered with %s", msets, traffic.Show(answer))
 			}
 		}
@@ -55,7 +55,8 @@ func worstPattern(r *traffic.Run) {
 	set := func(i int) []string { return []string{"SET", long + strconv.Itoa(i), "v"} }
 	c.Pipeline(300, set, isOK(r))
 	c.Close()
-	stopped(r, "redis.call('DEL','k') redis.call('KEYS',ARGV[1])", "*"+long[:250]+"b")
+	stopped(r, "redis.call('DEL','k') while true do redis.call('KEYS',ARGV[1]) end",
+		"*"+long[:250]+"b")
 }
 
 func worstStore(r *traffic.Run) {

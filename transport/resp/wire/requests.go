@@ -98,6 +98,9 @@ func (r *Requests) Fill() error {
 // have when Fill has made room in it. It never makes it larger.
 func (r *Requests) Settle() int {
 	r.last = nil
+	if r.remaining == 0 && cap(r.spans)+cap(r.arguments) > 2*DefaultArguments {
+		r.spans, r.arguments = nil, nil // an idle connection must not keep megabytes
+	}
 	if r.start == r.end {
 		r.start, r.end = 0, 0
 		if len(r.buffer) > pipelineBuffer {

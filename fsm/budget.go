@@ -1,0 +1,135 @@
+package fsm
+
+import (
+	"math"
+	"math/big"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/longdouble"
+	"github.com/coordd/coordd/fsm/script"
+)
+
+// From machine version 8 on, a Redis command, script or transaction has one budget of work. The
+// other limits bound sizes. These numbers are part of that version.
+const (
+	// effortBudget is several times what Redisson needs for 10,000 holders or waiters. It stops an
+	// endless script after about half a second.
+	effortBudget effort = 250_000_000
+
+	// effortOfArgument is added for each argument of a script's call, which may be a key to look up.
+	effortOfArgument effort = 150
+	// effortOfArgumentByte is high because the state may keep the byte. It bounds what one script
+	// can add to the state.
+	effortOfArgumentByte effort = 4
+	effortOfFloat        effort = 8000 // that INCRBYFLOAT or HINCRBYFLOAT parses
+	effortOfFloatDigit   effort = 150  // of its text, and of the binary digits before the point
+
+	// maxScriptMemory bounds what one script allocates for strings and tables. Nothing is freed while
+	// it runs.
+	maxScriptMemory = 32 << 20
+	// maxWriteReplyBytes bounds the reply to a request that writes. The reply is remembered for a
+	// retry, and must fit into one frame between nodes.
+	maxWriteReplyBytes = 4 << 20
+)
+
+// scriptBudget is what the interpreter enforces by itself. From version 8 on, the meter stops a
+// script long before it has used these steps or calls.
+func (s *state) scriptBudget() script.Budget {
+	switch {
+	case s.means(versionCapacity):
+		return script.Budget{
+			Steps: math.MaxInt32, Calls: math.MaxInt32, Bytes: maxScriptMemory,
+			Depth: script.WholeBudget.Depth, Whole: true, Weighted: true,
+		}
+	case s.means(2):
+		return script.WholeBudget
+	}
+	return script.DefaultBudget
+}
+
+// maxElements is how many keys or elements a command may have, how many commands or watched keys a
+// transaction, and how many arguments a script. The three limits of older versions are equal.
+func (s *state) maxElements() int {
+	if s.means(versionCapacity) {
+		return command.MaxElementsPerRequest
+	}
+	return command.MaxNamesPerCommand
+}
+
+// maxRows is after how many rows a write may stop looking, since it will be refused.
+func (s *state) maxRows() int {
+	if s.means(versionCapacity) {
+		return command.MaxElements
+	}
+	return command.MaxRowsPerCommand
+}
+
+// countExtra counts effort that version 7 leaves out.
+func (s *state) countExtra(more effort) {
+	if s.means(versionCapacity) {
+		s.meter.count(more)
+	}
+}
+
+// parseFloat is longdouble.Parse with the effort of parsing the number and formatting a sum of its
+// size.
+func (s *state) parseFloat(text string) (*big.Float, bool) {
+	number, ok := longdouble.Parse(text)
+	digits := longdouble.MaxTextBytes
+	if ok {
+		exponent := number.MantExp(nil)
+		digits = len(text) + max(exponent, -exponent)
+	}
+	s.countExtra(effortOfFloat + effort(digits)*effortOfFloatDigit)
+	return number, ok
+}
+
+// readMetered is read outside the log. The ops whose work is not bounded by the size of what they
+// read have the same budget as in the log.
+func (v *view) readMetered(op command.Op) command.Reply {
+	if !v.s.means(versionCapacity) || !repeatsReads(op) {
+		return v.read(op)
+	}
+	reply, _ := v.own.run(effortBudget, func() command.Reply { return v.read(op) })
+	return reply
+}
+
+func repeatsReads(op command.Op) bool {
+	switch op := op.(type) {
+	case command.Transaction, command.Script, command.Confined:
+		return true
+	case command.SetCombine: // it looks each member up in every set
+		return len(op.Names) > command.MaxNamesPerCommand
+	case command.SortedCombine:
+		return len(op.Names) > command.MaxNamesPerCommand
+	}
+	return false
+}
+
+// writeReplyTooLong is replyTooLong for the state's version.
+func (s *state) writeReplyTooLong(op command.Op, reply command.Reply) *command.Reply {
+	if !s.means(versionCapacity) {
+		return replyTooLong(op, reply)
+	}
+	size := replySize(&reply)
+	if size <= maxWriteReplyBytes || !memorable(op) {
+		return nil
+	}
+	problem := command.Errorf(command.CodeLimit, "the answer would take %d bytes, and the limit for "+
+		"a request that writes is %d; nothing was done: read in a command of its own",
+		size, maxWriteReplyBytes)
+	return &problem
+}
+
+// replySize is replyCost without overflow, and with the full length of long errors, which a script
+// can make as long as it likes.
+func replySize(reply *command.Reply) int64 {
+	size := int64(replyFixedCost + len(reply.Text))
+	if reply.IsError() {
+		size = max(size, replyFixedCost+maxRememberedError)
+	}
+	for i := range reply.Elements {
+		size += replySize(&reply.Elements[i])
+	}
+	return size
+}

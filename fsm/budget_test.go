@@ -1,0 +1,175 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+func TestBudgetAdmits10000HoldersOrWaiters(t *testing.T) {
+	for _, c := range libraryCases {
+		t.Run(c.name, func(t *testing.T) {
+			var spent []effort
+			for _, n := range []int{1000, 10_000} {
+				l := atVersion(t, versionCapacity)
+				if reply := l.do(c.prepare(l, n))[0]; reply.Integer != int64(n) {
+					t.Fatalf("%d: %s", n, shown(reply))
+				}
+				spent = append(spent, l.m.state.meter.spent)
+			}
+			if spent[1] > 11*spent[0] || spent[1] > effortBudget/2 {
+				t.Errorf("the effort is %d for 1,000 and %d for 10,000", spent[0], spent[1])
+			}
+			l := atVersion(t, 7)
+			if reply := l.do(c.prepare(l, 2000))[0]; !reply.IsError() {
+				t.Errorf("version 7 answers %s", shown(reply))
+			}
+		})
+	}
+}
+
+func TestElementLimitsFollowTheVersion(t *testing.T) {
+	count := luaScript(t, "return #ARGV", nil)
+	for what, op := range map[string]func(n int) command.Op{
+		"keys":     func(n int) command.Op { return command.Delete{Names: make([]command.Name, n)} },
+		"watches":  func(n int) command.Op { return command.Transaction{Watches: watches(n), Ops: repeated(1)} },
+		"commands": func(n int) command.Op { return command.Transaction{Ops: repeated(n)} },
+		"arguments": func(n int) command.Op {
+			count.Arguments = make([][]byte, n)
+			return count
+		},
+	} {
+		for version, limit := range map[uint32]int{7: 1024, versionCapacity: 100_000} {
+			for _, n := range []int{limit, limit + 1} {
+				reply := atVersion(t, version).do(op(n))[0]
+				named := strings.Contains(shown(reply), fmt.Sprint("the limit is ", limit))
+				if reply.IsError() != (n > limit) || reply.IsError() != named {
+					t.Errorf("version %d, %d %s: %.200s", version, n, what, shown(reply))
+				}
+			}
+		}
+	}
+}
+
+// A script can store the text of an error, so older versions must keep it.
+func TestScriptCallsKeepTheElementLimitOfTheirVersion(t *testing.T) {
+	for _, call := range []string{"'DEL'", "'SADD', 's'", "'RPUSH', 'l'", "'MGET'"} {
+		op := luaScript(t, "local t = {} for i = 1, 1025 do t[i] = i end "+
+			"local r = redis.pcall("+call+", unpack(t)) return type(r) == 'table' and r.err", nil)
+		old, now := atVersion(t, 7).do(op)[0], atVersion(t, versionCapacity).do(op)[0]
+		if !strings.HasSuffix(string(old.Text), "in one command are too many; the limit is 1024") ||
+			!now.IsNil() {
+			t.Errorf("%s: version 7 answers %s, version 8 %s", call, shown(old), shown(now))
+		}
+	}
+}
+
+// The first release limited a transaction only by its 1,024 commands and 256 KiB.
+func TestLargestTransactionsOfTheFirstReleaseRun(t *testing.T) {
+	for name, prepare := range map[string]func(*testLog) command.Op{
+		"MSET": msets(30_000),
+		"MGET": func(l *testLog) command.Op {
+			all := transactionOf(40, func(int) command.Op { return l.redisOp("MGET" + counting(1000, " %d")) })
+			return all
+		},
+		"scripts": func(l *testLog) command.Op {
+			source := "for i = 1, 20 do redis.call('SET', KEYS[1] .. i, i, 'PX', 9000) end"
+			return transactionOf(1024, func(i int) command.Op {
+				return luaScript(t, source, []string{fmt.Sprint(i, ":")})
+			})
+		},
+	} {
+		l := raised(t)
+		reply := l.do(prepare(l))[0]
+		if len(reply.Elements) == 0 || slices.ContainsFunc(reply.Elements, command.Reply.IsError) {
+			t.Errorf("%s: %.200s", name, shown(reply))
+		}
+	}
+}
+
+func TestRunawayScriptLeavesNoTrace(t *testing.T) {
+	for name, limit := range map[string]string{
+		"SET of 64 KB": "the limit is an effort of 250000000",
+		"LREM":         "the limit is an effort of 250000000",
+		"upper":        "33554432 bytes of memory",
+	} {
+		l := raised(t)
+		sum := l.m.state.sum
+		op := runaway(l, "if i == 1 then redis.call('SET', 'first', 1) end "+runawayScripts[name])
+		applied := l.seal(command.Command{Op: op})
+		reply := applied.Replies[0]
+		if reply.Code != command.CodeLimit || !strings.Contains(shown(reply), limit) ||
+			l.m.state.sum != sum || len(applied.Events) > 0 {
+			t.Errorf("%s: %s, with %d events", name, shown(reply), len(applied.Events))
+		}
+	}
+}
+
+func TestReadsOutsideTheLogHaveTheBudget(t *testing.T) {
+	l := raised(t)
+	reads := luaScript(t, "for i = 1, ARGV[1] do redis.call('EXISTS', KEYS[1]) end return 1",
+		[]string{strings.Repeat("k", 4000)}, "5000")
+	reads.ReadsOnly = true
+	if reply := l.m.readOne(reads); reply.Integer != 1 {
+		t.Errorf("5,000 calls: %s", shown(reply))
+	}
+	three := command.Transaction{Ops: []command.Op{reads, reads, reads}}
+	endless := reads
+	endless.Arguments = [][]byte{[]byte("1e15")}
+	for _, op := range []command.Op{three, endless} {
+		if reply := l.m.readOne(op); !strings.Contains(shown(reply), "too much work") {
+			t.Errorf("%T: %s", op, shown(reply))
+		}
+	}
+	l.must(setNX("k", "v", 1000)) // the lock of the machine was released
+}
+
+func TestEveryReplyObeysTheReplyLimit(t *testing.T) {
+	l := raised(t)
+	large := strings.Repeat("v", 64_000)
+	for _, line := range []string{"SADD set ", "ZADD sorted 1 ", "HSET hash f ", "SET k "} {
+		l.must(l.redisOp(line + large))
+	}
+	l.fill(1100, func(i int) command.Op {
+		op := l.redisOp(fmt.Sprint("HSET wide ", i, " v")).(command.HashSet)
+		op.Fields[0].Value = []byte(large)
+		return op
+	})
+	for _, line := range []string{
+		"SRANDMEMBER set -3000", "ZRANDMEMBER sorted -3000", "HRANDFIELD hash -3000 WITHVALUES",
+		"MGET" + strings.Repeat(" k", 3000), "HMGET hash" + strings.Repeat(" f", 3000),
+		"HSCAN wide 0 COUNT 2000",
+	} {
+		op := l.redisOp(line)
+		for where, reply := range map[string]command.Reply{"read": l.m.readOne(op), "log": l.do(op)[0]} {
+			if reply.Code != command.CodeLimit || !strings.Contains(shown(reply), "64 MiB") {
+				t.Errorf("%.30s, in the %s: %d elements, %q", line, where, len(reply.Elements), reply.Text)
+			}
+		}
+	}
+}
+
+func TestWriteWithTooLongReplyIsRefused(t *testing.T) {
+	for source, refused := range map[string]bool{
+		"return string.rep('x', 4e6)":                              false,
+		"return string.rep('x', 5e6)":                              true,
+		"error(string.rep('x', 5e6))":                              true,
+		"local t = {} for i = 1, 50000 do t[i] = 'x' end return t": false,
+	} {
+		l := raised(t)
+		reply := l.do(luaScript(t, "redis.call('SET', 'k', 1) "+source, nil))[0]
+		if (reply.Code == command.CodeLimit) != refused || (l.m.state.names.len() == 0) != refused {
+			t.Errorf("%s: %.100s, with %d keys", source, reply.Text, l.m.state.names.len())
+		}
+	}
+}
+
+func TestDeeplyNestedMessagePackIsAnError(t *testing.T) {
+	op := luaScript(t, `return cmsgpack.unpack(string.rep('\145', 1e6))`, nil)
+	if reply := raised(t).do(op)[0]; !strings.Contains(shown(reply), "stack overflow") {
+		t.Error(shown(reply))
+	}
+}
