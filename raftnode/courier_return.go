@@ -78,6 +78,8 @@ func (c *courier) back(j *job, r result) {
 	case r.fate == fateBusy && !j.maybeProposed && !j.abandoned:
 		c.metrics.Busy.Add(1)
 		c.end(j, transport.Errorf(command.CodeBusy, "too much is under way at the leader; nothing was proposed; retry after a pause"))
+	case len(r.replies) > 0 && r.fate == fateDeferred && !j.maybeProposed:
+		c.end(j, nil) // the rest becomes a new job
 	case len(r.replies) > 0 && c.class == classReads:
 		c.end(j, nil) // the rest is read when these have been taken
 	case len(r.replies) > 0:

@@ -17,6 +17,9 @@ const (
 	// fateTooLarge: a command does not fit into a log entry, or the reply to one op not into a frame
 	// between nodes. Nothing was changed: only reads answer so much.
 	fateTooLarge fate = 5
+	// fateDeferred: as fateNotProposed, because the last command with a reply was slow. It is sent
+	// only from largeRequestsVersion on.
+	fateDeferred fate = 6
 )
 
 // result is how an attempt ended: the replies of the first ops, and the fate of the rest.
@@ -30,5 +33,5 @@ func (r result) fits(ops int) bool {
 	if r.fate == fateDone {
 		return len(r.replies) == ops
 	}
-	return r.fate > fateDone && r.fate <= fateTooLarge && len(r.replies) <= ops
+	return r.fate > fateDone && r.fate <= fateDeferred && len(r.replies) <= ops
 }

@@ -61,6 +61,7 @@ type proposer struct {
 	handOver        handOver
 	pace            pace
 	backoff         backoff
+	slow            slowCommands
 	resumeAt        time.Duration // monotonic: when bulk work that was left out may go on, or 0
 	lastStamp       time.Duration
 	lastTick        time.Duration
@@ -142,6 +143,7 @@ func (p *proposer) collect() {
 	now := p.clock.monotonic()
 	for _, one := range p.waiting[known:] {
 		one.weighEnds(p.machine)
+		p.slow.arrived(one, now)
 		p.backoff.arrived(one, now)
 	}
 	p.metrics.SetQueued(p.queued)

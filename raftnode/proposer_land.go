@@ -32,6 +32,9 @@ func (p *proposer) land(f *flight) {
 		p.pace.applied(f.weight, f.took)
 		p.metrics.Again.Add(f.deal())
 		p.backoff.landed(f, f.sealedAt+took, p.pace.commit)
+		if cause := p.slow.landed(f, f.sealedAt+took, p.waiting); cause != nil {
+			p.deferRest(cause)
+		}
 	case definitelyNotProposed(f.err):
 		p.finishAll(touched, fateNotProposed)
 		return
@@ -86,6 +89,7 @@ func (f *flight) deal() (again int) {
 func (p *proposer) finishComplete(touched []*parcel) {
 	for _, one := range touched {
 		switch {
+		case one.finished: // see deferRest
 		case one.left() == 0:
 			p.forget(one)
 			one.done(result{replies: one.replies, fate: fateDone})

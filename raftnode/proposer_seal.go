@@ -13,7 +13,7 @@ func (p *proposer) seal(errand errand, onlyLight bool, waiter chan<- *flight) bo
 	packer := newPacker(p.busyLanes(), encodedSize(head)+encodedSize(tail), len(head)+len(tail))
 	bulk := p.bulkWeight()
 	packer.most, packer.bulk, packer.noLong = p.entryWeight(), bulk, p.longWaits(bulk)
-	packer.takesLarge = p.takesLargeRequests()
+	packer.takesLarge, packer.noSlow = p.takesLargeRequests(), p.slowWaits()
 	_, others := p.underWay()
 	packer.onlyLight = onlyLight || others >= 2*p.maxFlights
 	packer.offerUrgent(p.urgent, len(p.waiting) > 0)
