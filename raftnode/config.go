@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -24,6 +25,12 @@ type Config struct {
 	NodeID string
 	// DataDir holds everything the node must remember. It is required, and belongs to one node at a time.
 	DataDir string
+	// Zone names the failure domain of this node, such as an availability zone: at most 63 letters,
+	// digits, dots, dashes or underscores. It is only reported in Status, and may be empty.
+	Zone string
+	// AutoReplace lets this node, while it leads, replace a member when an empty node of the cluster
+	// answers at that member's peer address.
+	AutoReplace bool
 	// Version is the build, for Status. It may be empty.
 	Version string
 
@@ -178,6 +185,8 @@ func (c Config) Validate() error {
 		check(c.DataDir != "", "DataDir is empty: name a directory that belongs to this node alone"),
 		check(len(c.ClusterName) <= peer.MaxClusterNameLength, "ClusterName has %d bytes; at most %d are allowed", len(c.ClusterName), peer.MaxClusterNameLength),
 		check(len(c.NodeID) <= peer.MaxNodeIDLength, "NodeID has %d bytes; at most %d are allowed", len(c.NodeID), peer.MaxNodeIDLength),
+		check(zoneForm.MatchString(c.Zone),
+			"Zone %q must have at most 63 letters, digits, dots, dashes or underscores", c.Zone),
 		checkAddress("PeerAddress", c.PeerAddress, true),
 		checkAddress("PeerAdvertise", c.PeerAdvertise, false),
 		checkAddress("GossipAddress", c.GossipAddress, false),
@@ -197,6 +206,8 @@ func (c Config) Validate() error {
 		check(c.NodeSessionTTL >= minNodeSessionTTL, "NodeSessionTTL is %s; below %s a slow election would cost the clients of this node their connections", c.NodeSessionTTL, minNodeSessionTTL),
 	)
 }
+
+var zoneForm = regexp.MustCompile(`^[A-Za-z0-9._-]{0,63}$`)
 
 // check makes an error of a sentence unless the condition holds.
 func check(holds bool, format string, arguments ...any) error {

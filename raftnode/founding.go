@@ -53,7 +53,7 @@ func (n *Node) gossipMeta() gossip.Meta {
 	return gossip.Meta{
 		PeerAddress: n.reachedAt(), RedisAddress: n.config.RedisAdvertise,
 		HTTPAddress: n.config.HTTPAdvertise, ClusterName: n.config.ClusterName,
-		ClusterID: n.clusterID(),
+		ClusterID: n.clusterID(), Host: n.host, Zone: n.config.Zone,
 	}
 }
 
@@ -68,7 +68,7 @@ func (n *Node) prepareFounding() error {
 		listed, config.Changed = n.discoverGossip, n.gossip.Changed()
 		n.lookAround = n.joinListed
 	case n.clusterID() == "":
-		static := bootstrap.NewStatic(n.port, n.self().Address, n.config.Join)
+		static := bootstrap.NewStatic(n.listed, n.self().Address, n.config.Join)
 		listed, config.Changed = static.Seen, static.Changed()
 		n.lookAround = func() bool {
 			static.AwaitFirst()
@@ -188,8 +188,12 @@ func (n *Node) awaitsAddition() bool {
 func (n *Node) toAdd() string {
 	id, address := n.self().NodeID, n.self().Address
 	if old := n.replaces.Load(); old != nil && *old != "" {
-		return fmt.Sprintf("this node has an empty data directory and waits to replace member %s: "+
-			"coordd members remove %s, then coordd members add %s %s", *old, *old, id, address)
+		how := fmt.Sprintf("coordd members remove %s, then coordd members add %s %s", *old, id, address)
+		if n.config.AutoReplace {
+			how = "a leader with --auto-replace does that by itself; otherwise run " + how
+		}
+		return fmt.Sprintf("this node has an empty data directory and waits to replace member %s: %s",
+			*old, how)
 	}
 	return fmt.Sprintf("this node waits to be added: on any node of the cluster, add member %s at %s",
 		id, address)

@@ -217,17 +217,7 @@ func (n *Node) sightings(ctx context.Context) (seen []peer.Target) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.timeouts.clocks)
 	defer cancel()
-	answers := make(chan peer.Target, len(n.config.Join))
-	for _, address := range n.config.Join {
-		go func() {
-			identity, _ := n.port.Identify(ctx, address)
-			answers <- peer.Target{NodeID: identity.NodeID, Address: identity.Address}
-		}()
-	}
-	for range n.config.Join {
-		seen = append(seen, <-answers)
-	}
-	return seen
+	return append(seen, n.listed.identifyAll(ctx, n.config.Join)...)
 }
 
 // MoveMember implements transport.Mover.
@@ -302,6 +292,9 @@ func (n *Node) readdress(ctx context.Context, nodeID, address string) error {
 			return errors.New("it is no member any more")
 		}
 		if n.checkVacant(raft.ServerAddress(address)) != nil {
+			if string(server.Address) == interimAddress(raft.ServerAddress(address)) {
+				return errors.New("the member that it replaces has not been removed yet")
+			}
 			address = peer.Respell(address)
 		}
 		if string(server.Address) == address {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,7 @@ type Node struct {
 	log       *slog.Logger
 	metrics   *metrics.Metrics
 	startedAt time.Time
+	host      string // the machine's host name, empty if it is not known
 
 	dir         *datadir.Dir
 	stores      *store.Stores
@@ -40,6 +42,7 @@ type Node struct {
 	lookAround  func() bool // asks the nodes to join, and reports whether all answered
 	discover    func() []bootstrap.Sighting
 	met         *handshakeSightings
+	listed      *listedPeers
 	joins       atomic.Bool            // it joins a cluster instead of founding one
 	replaces    atomic.Pointer[string] // the member that has this node's address; nil: not known
 	membersSeen atomic.Int64           // servers in the configuration when the peer port was last told
@@ -137,6 +140,7 @@ func newNode(config Config) *Node {
 	n.joins.Store(config.BootstrapExpect == 0)
 	n.running, n.cancel = context.WithCancel(context.Background())
 	n.met = newHandshakeSightings(n.timeouts.gone)
+	n.host, _ = os.Hostname() // it is only reported
 	n.changing = make(chan struct{}, 1)
 	n.recalled = make(chan struct{})
 	n.openRaft = sync.OnceFunc(func() { close(n.recalled) })
@@ -217,6 +221,7 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return err
 	}
+	n.listed = newListedPeers(n.port, n.config.Network)
 	if n.config.PeerAdvertise == "" {
 		reached := advertised(n.config.PeerAddress, n.port.Addr().String())
 		n.reached.Store(&reached)
@@ -261,6 +266,9 @@ func (n *Node) live() {
 	n.tasks.Go(func() { n.followMoves(n.running) })
 	n.tasks.Go(func() { n.followPlace(n.running) })
 	n.tasks.Go(func() { n.watchOtherClusters(n.running) })
+	if n.config.AutoReplace {
+		n.tasks.Go(func() { n.replaceMembers(n.running) })
+	}
 	if !n.config.DisableEarlyElection {
 		n.tasks.Go(func() { n.standEarly(n.running) })
 	}

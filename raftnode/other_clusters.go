@@ -118,9 +118,7 @@ func (n *Node) contactOtherClusters(ctx context.Context) {
 	if n.gossip != nil {
 		sightings = append(sightings, n.discoverGossip()...)
 	} else {
-		for _, address := range n.listedNonMembers() {
-			calls.Go(func() { _, _ = n.port.Identify(ctx, address) }) // the handshake fills n.met
-		}
+		calls.Go(func() { n.listed.identifyAll(ctx, n.listedNonMembers()) }) // handshakes fill n.met
 	}
 	asked := make(map[bootstrap.Sighting]bool)
 	for _, seen := range sightings {

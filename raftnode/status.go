@@ -21,6 +21,7 @@ func (n *Node) Status() transport.Status {
 		AppliedIndex: index, NowMs: int64(instant), StateHash: fmt.Sprintf("%016x", hash),
 		StartedAt: n.startedAt, Version: n.config.Version, DataDirectory: n.config.DataDir, Gossip: n.gossipers(), Workers: n.gossipWorkers(),
 	}
+	status.Host, status.Zone = n.host, n.config.Zone
 	status.MachineVersion, status.VersionHeldBack = n.machine.Version(), n.versions.reason().why
 	status.StateBytes, status.Predecessors = n.machine.StateBytes(), n.machine.Predecessors()
 	status.Sessions, status.Locks, status.Names, status.Waiters = n.machine.Counts()
@@ -52,9 +53,11 @@ func (n *Node) addRaft(status *transport.Status, engine *raft.Raft) {
 		}
 		if seen, ok := gossiped[member.NodeID]; ok {
 			member.Gossip, member.RedisAddress, member.HTTPAddress = seen.Gossip, seen.RedisAddress, seen.HTTPAddress
+			member.Host, member.Zone = seen.Host, seen.Zone
 		}
 		if member.Self {
 			member.RedisAddress, member.HTTPAddress = n.config.RedisAdvertise, n.config.HTTPAdvertise
+			member.Host, member.Zone = n.host, n.config.Zone
 		}
 		status.Members = append(status.Members, member)
 	}
@@ -67,7 +70,10 @@ func (n *Node) gossiped() map[string]transport.Member {
 		return seen
 	}
 	for _, member := range n.gossip.Members() {
-		seen[member.NodeID] = transport.Member{Gossip: string(member.State), RedisAddress: member.Meta.RedisAddress, HTTPAddress: member.Meta.HTTPAddress}
+		seen[member.NodeID] = transport.Member{
+			Gossip: string(member.State), Host: member.Meta.Host, Zone: member.Meta.Zone,
+			RedisAddress: member.Meta.RedisAddress, HTTPAddress: member.Meta.HTTPAddress,
+		}
 	}
 	return seen
 }
@@ -81,6 +87,7 @@ func (n *Node) gossipers() (all []transport.Gossiper) {
 		all = append(all, transport.Gossiper{
 			NodeID: member.NodeID, State: string(member.State), Since: member.Since, GossipAddress: member.GossipAddress, PeerAddress: member.Meta.PeerAddress,
 			RedisAddress: member.Meta.RedisAddress, HTTPAddress: member.Meta.HTTPAddress, ClusterID: member.Meta.ClusterID,
+			Host: member.Meta.Host, Zone: member.Meta.Zone,
 		})
 	}
 	return all

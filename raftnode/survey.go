@@ -66,6 +66,8 @@ func (n *Node) healthOf(ctx context.Context, member transport.Member) transport.
 		health.Status = new(transport.Status)
 		if err := json.Unmarshal(answer, health.Status); err != nil {
 			health.Status, health.Problem = nil, "its answer is not a status: "+err.Error()
+		} else {
+			health.Host, health.Zone = health.Status.Host, health.Status.Zone
 		}
 	}
 	return health

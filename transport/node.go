@@ -113,6 +113,9 @@ type Member struct {
 	HTTPAddress  string `json:"http_address,omitempty"`
 	// Gossip is alive, suspect, dead, left or unknown, as gossip sees it.
 	Gossip string `json:"gossip"`
+	// Host and Zone say where the node runs; they are empty when they are not known.
+	Host string `json:"host,omitempty"`
+	Zone string `json:"zone,omitempty"`
 }
 
 // Gossiper is a node as gossip shows it to one other, a member of the cluster or not. It is a hint: whoever has the gossip key can say anything here.
@@ -127,6 +130,8 @@ type Gossiper struct {
 	RedisAddress  string    `json:"redis_address,omitempty"`
 	HTTPAddress   string    `json:"http_address,omitempty"`
 	ClusterID     string    `json:"cluster_id,omitempty"`
+	Host          string    `json:"host,omitempty"`
+	Zone          string    `json:"zone,omitempty"`
 }
 
 // GossipWorker is a worker of a pool as gossip shows it to one node. It is a hint, as a Gossiper is, and no node.
@@ -170,6 +175,9 @@ type Status struct {
 	MachineVersion uint32 `json:"machine_version,omitempty"`
 	// VersionHeldBack says which member keeps it from rising, and why; empty when none does.
 	VersionHeldBack string `json:"machine_version_held_back,omitempty"`
+	// Host is the host name of the node's machine, and Zone the failure domain that it was given.
+	Host string `json:"host,omitempty"`
+	Zone string `json:"zone,omitempty"`
 	// Predecessors are the IDs of the clusters that this one was restored or recovered from.
 	Predecessors []string `json:"predecessors,omitempty"`
 	// Notices are sentences about clients that cannot work as they are set up. The Redis port adds

@@ -32,6 +32,7 @@ func (s Status) Own() Health {
 			health.Member = member
 		}
 	}
+	health.Host, health.Zone = s.Host, s.Zone
 	s.Members, s.Gossip, s.Workers = nil, nil, nil
 	health.Status = &s
 	return health

@@ -19,6 +19,7 @@ var membersCommand = options.Command{
 	},
 	Details: `Members are the servers of the committed configuration, as the endpoint that answers first knows it. A node added becomes a voter
 once it has caught up. To replace a node in place, remove the old one first, then add the new one: two members cannot share an address.
+A change is refused if it would leave no working majority, and so is a node whose build is too old.
 
 A member that returns with its data directory and another address is found there by itself. move
 changes the address at once; the member must answer there.
@@ -130,7 +131,8 @@ func memberTable(around *surroundings, members []transport.Member) string {
 	if len(members) == 0 {
 		return "this node belongs to no cluster yet\n"
 	}
-	t := table.New(paints(around), "NODE", "ROLE", "VOTER", "PEER", "REDIS", "HTTP", "GOSSIP", "ASKED")
+	t := table.New(paints(around), "NODE", "ROLE", "VOTER", "PEER", "REDIS", "HTTP", "GOSSIP", "ASKED",
+		"HOST", "ZONE")
 	for _, m := range members {
 		role, voter, self := table.Plain("follower"), table.Plain("no"), table.Plain("")
 		if m.Leader {
@@ -142,7 +144,8 @@ func memberTable(around *surroundings, members []transport.Member) string {
 		if m.Self {
 			self = table.Plain("here")
 		}
-		t.Row(table.Plain(m.NodeID), role, voter, table.Plain(m.PeerAddress), table.Plain(m.RedisAddress), table.Plain(m.HTTPAddress), gossipCell(m.Gossip), self)
+		t.Row(table.Plain(m.NodeID), role, voter, table.Plain(m.PeerAddress), table.Plain(m.RedisAddress), table.Plain(m.HTTPAddress), gossipCell(m.Gossip), self,
+			table.Plain(printable(m.Host)), table.Plain(printable(m.Zone)))
 	}
 	return t.String()
 }

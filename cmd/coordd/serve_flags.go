@@ -24,6 +24,8 @@ type serveFlags struct {
 	bootstrapExpect     options.Number
 	tokenFloor          uint64
 	join                options.List
+	zone                string
+	autoReplace         bool
 
 	redisAddr, httpAddr, peerAddr, gossipAddr                                     options.Text
 	advertiseRedisAddr, advertiseHTTPAddr, advertisePeerAddr, advertiseGossipAddr options.Text
@@ -71,6 +73,10 @@ func (f *serveFlags) declareCluster(set *options.Set) {
 	set.StringVar(&f.nodeID, "node-id", "", "name of this node, for an empty data directory; a random one is made when it is not given")
 	set.StringVar(&f.dataDir, "data-dir", "", "directory for everything this node must remember; required, and for this node alone")
 	set.Var(&f.join, "join", "nodes to contact at start: their gossip addresses, or with --gossip-addr off their peer addresses")
+	set.StringVar(&f.zone, "zone", "", "failure domain of this node, such as its availability "+
+		"zone; coordd status warns when the quorum depends on one")
+	set.BoolVar(&f.autoReplace, "auto-replace", false, "replace a member when an empty node comes "+
+		"up at its peer address; give it to every node")
 	set.Uint64Var(&f.tokenFloor, "token-floor", 0, "largest token that guards have seen from a "+
 		"cluster before this one; a new cluster begins a million above it. Give it to every "+
 		"founding node")

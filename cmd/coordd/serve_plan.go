@@ -132,7 +132,7 @@ func (f *serveFlags) nodeConfig(redis, http string) (raftnode.Config, error) {
 	config := raftnode.DefaultConfig()
 	config.ClusterName, config.NodeID, config.DataDir, config.Version = f.clusterName, f.nodeID, f.dataDir, readBuild().Version
 	config.Join, config.BootstrapExpect = f.join.Values, f.bootstrapExpect.Value
-	config.TokenFloor = f.tokenFloor
+	config.TokenFloor, config.Zone, config.AutoReplace = f.tokenFloor, f.zone, f.autoReplace
 	config.PeerAddress, config.PeerAdvertise = f.peerAddr.Value, f.advertisePeerAddr.Value
 	if f.gossipAddr.Value != off {
 		config.GossipAddress, config.GossipAdvertise = f.gossipAddr.Value, f.advertiseGossipAddr.Value

@@ -17,9 +17,16 @@ var statusCommand = options.Command{
 	Name:    "status",
 	Summary: "show what every node says of itself",
 	Usage:   []string{"[flags]"},
-	Details: `Asks every endpoint, not just the first, and shows those that do not answer. It fails only when none does.`,
+	Details: `Asks every endpoint, not just the first, and shows those that do not answer. It fails only when none does.
+
+One endpoint is enough to see every member: it asks the others. Members that are down or not ready
+are named below the table of endpoints. The table of all members goes to the standard error.
+
+With --check the exit code is 0 if all members and endpoints are ready, 1 if the cluster serves but
+something is wrong, and 69 if it does not serve.`,
 	Examples: []options.Example{
 		{Line: "coordd status", Says: "a table"},
+		{Line: "coordd status --check", Says: "a health check for scripts"},
 		{Line: "coordd status --json", Says: "everything a node tells, for programs"},
 	},
 }
@@ -32,6 +39,8 @@ type nodeAnswer struct {
 	Endpoint string            `json:"endpoint"`
 	Error    string            `json:"error,omitempty"`
 	Status   *transport.Status `json:"status,omitempty"`
+	// Health is set for the one endpoint through which all members were asked.
+	Health []memberHealth `json:"health,omitempty"`
 
 	err error
 }
@@ -42,6 +51,8 @@ func runStatus(ctx context.Context, around *surroundings, arguments []string) er
 	where.declare(set)
 	asJSON := set.Bool("json", false, "write one JSON array, an object for each endpoint")
 	set.Variable("json", "")
+	check := set.Bool("check", false, "fail unless all members and endpoints are ready")
+	set.WithoutVariables("check")
 	operands, done, err := parse(around, set, arguments)
 	if done || err != nil {
 		return err
@@ -53,15 +64,34 @@ func runStatus(ctx context.Context, around *surroundings, arguments []string) er
 	if err != nil {
 		return err
 	}
+	members := surveyMembers(ctx, &where, answers)
 	if *asJSON {
 		err = writeIndented(around, answers)
 	} else {
-		_, err = fmt.Fprint(around.stdout, statusTable(around, answers))
+		err = printStatus(around, answers, members)
 	}
 	if err != nil {
 		return err
 	}
-	return unreachableUnlessOne(answers)
+	if err := unreachableUnlessOne(answers); err != nil || !*check {
+		return err
+	}
+	return checkHealth(answers, members)
+}
+
+// printStatus writes the table of members to stderr, because scripts take each row of stdout for an
+// endpoint that they named.
+func printStatus(around *surroundings, answers []nodeAnswer, members []memberHealth) error {
+	text := statusTable(around, answers, clusterProblems(answers, members))
+	if _, err := fmt.Fprint(around.stdout, text); err != nil || len(members) == 0 {
+		return err
+	}
+	text = "\n" + healthTable(around, members)
+	for _, warning := range zoneWarnings(members) {
+		text += warning + "\n"
+	}
+	_, err := fmt.Fprint(around.stderr, text)
+	return err
 }
 
 // askAll asks every endpoint at once and answers in their order.
@@ -122,7 +152,7 @@ func unreachableUnlessOne(answers []nodeAnswer) error {
 	return failWith(exitUnreachable, fmt.Errorf("none of the %d endpoints told its status; say where the cluster is with --endpoints or COORDD_ENDPOINTS", len(answers)))
 }
 
-func statusTable(around *surroundings, answers []nodeAnswer) string {
+func statusTable(around *surroundings, answers []nodeAnswer, problems []string) string {
 	t := table.New(paints(around), "ENDPOINT", "NODE", "ROLE", "READY", "TERM", "COMMIT", "APPLIED", "NAMES", "LOCKS", "SESSIONS", "WAITERS", "UPTIME")
 	var notes []string
 	for _, answer := range answers {
@@ -142,7 +172,7 @@ func statusTable(around *surroundings, answers []nodeAnswer) string {
 		}
 	}
 	text := t.String()
-	for _, note := range notes {
+	for _, note := range append(notes, problems...) {
 		text += note + "\n"
 	}
 	return clusterLine(answers) + text + versionLine(answers)

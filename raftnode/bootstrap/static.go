@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -76,14 +77,20 @@ func (s *Static) watch(ctx context.Context, address string) {
 	first := sync.OnceFunc(s.asked.Done)
 	for {
 		asked, cancel := context.WithTimeout(ctx, lookLimit)
-		identity, err := s.identifier.Identify(asked, address)
+		var asking sync.WaitGroup
+		for _, one := range s.expand(asked, address) {
+			asking.Go(func() {
+				identity, err := s.identifier.Identify(asked, one)
+				if err == nil {
+					s.note(one, identity)
+				}
+				if _, refused := peer.AsRefusal(err); err == nil || refused {
+					s.answered.Store(address, true)
+				}
+			})
+		}
+		asking.Wait()
 		cancel()
-		if err == nil {
-			s.note(address, identity)
-		}
-		if _, refused := peer.AsRefusal(err); err == nil || refused {
-			s.answered.Store(address, true)
-		}
 		first()
 		select {
 		case <-ctx.Done():
@@ -91,6 +98,16 @@ func (s *Static) watch(ctx context.Context, address string) {
 		case <-time.After(lookInterval):
 		}
 	}
+}
+
+// expand lists the addresses behind one entry of the list, if the Identifier can tell them.
+func (s *Static) expand(ctx context.Context, entry string) []string {
+	if resolver, ok := s.identifier.(interface {
+		Addresses(ctx context.Context, entry string) []string
+	}); ok {
+		return resolver.Addresses(ctx, entry)
+	}
+	return []string{entry}
 }
 
 // note keeps what an address answered.
@@ -115,7 +132,7 @@ func (s *Static) Seen() []Sighting {
 	defer s.mu.Unlock()
 	now := time.Now()
 	var seen []Sighting
-	for _, address := range s.addresses {
+	for _, address := range slices.Sorted(maps.Keys(s.seen)) {
 		if now.Before(s.until[address]) {
 			seen = append(seen, s.seen[address])
 		}

@@ -57,7 +57,7 @@ type Config struct {
 	// Logger may be nil.
 	Logger hclog.Logger
 
-	lookup func(host string) (net.IP, error) // net's when nil; tests have names of their own
+	lookup func(host string) ([]net.IP, error) // net's when nil; tests have names of their own
 }
 
 // Gossip is a running member. Its methods may be called from many goroutines.
@@ -193,9 +193,11 @@ func (g *Gossip) missing() []string {
 	}
 	var missing []string
 	for _, address := range append(dead, g.seeds...) {
-		host, port, err := g.names.resolve(address)
-		if err == nil && !alive[net.JoinHostPort(host, strconv.Itoa(port))] {
-			missing = append(missing, address)
+		ips, port, _ := g.names.resolveAll(address) // resolveAll logs a name that does not resolve
+		for _, ip := range ips {
+			if one := net.JoinHostPort(ip.String(), strconv.Itoa(port)); !alive[one] {
+				missing = append(missing, one)
+			}
 		}
 	}
 	return missing

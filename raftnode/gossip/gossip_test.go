@@ -268,13 +268,13 @@ func TestANameThatResolvesLater(t *testing.T) {
 	pod := start(t, "pod", func(c *Config) {
 		c.Seeds, c.ListenAddress = []string{seed.Address()}, address
 		c.AdvertiseAddress = "pod.example:" + port
-		c.lookup = func(host string) (net.IP, error) {
+		c.lookup = func(host string) ([]net.IP, error) {
 			if ip := net.ParseIP(host); ip != nil {
-				return ip, nil
+				return []net.IP{ip}, nil
 			}
 			select {
 			case <-resolves:
-				return net.IPv4(127, 0, 0, 2), nil
+				return []net.IP{net.IPv4(127, 0, 0, 2)}, nil
 			default:
 				return nil, &net.DNSError{Err: "no such host", Name: host}
 			}

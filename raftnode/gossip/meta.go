@@ -20,6 +20,8 @@ type Meta struct {
 	ClusterName  string
 	// ClusterID is empty while the node belongs to no cluster.
 	ClusterID string
+	// Host and Zone say where the node runs. They are left out if they do not fit.
+	Host, Zone string
 }
 
 // fields gives the texts of a Meta in the order in which they travel.
@@ -28,7 +30,14 @@ func (m *Meta) fields() []*string {
 }
 
 // encode gives the bytes that travel.
-func (m Meta) encode() ([]byte, error) { return encodeFields(metaVersion, m.fields()) }
+func (m Meta) encode() ([]byte, error) {
+	if m.Host != "" || m.Zone != "" {
+		if encoded, err := encodeFields(metaVersion, append(m.fields(), &m.Host, &m.Zone)); err == nil {
+			return encoded, nil
+		}
+	}
+	return encodeFields(metaVersion, m.fields())
+}
 
 // encodeFields writes texts behind a version.
 func encodeFields(version byte, fields []*string) ([]byte, error) {
@@ -48,6 +57,10 @@ func encodeFields(version byte, fields []*string) ([]byte, error) {
 
 // decodeMeta reads what another node tells. What follows the known fields is left for later versions.
 func decodeMeta(encoded []byte) (meta Meta, err error) {
+	if decodeFields(metaVersion, encoded, append(meta.fields(), &meta.Host, &meta.Zone)) == nil {
+		return meta, nil
+	}
+	meta = Meta{}
 	if err := decodeFields(metaVersion, encoded, meta.fields()); err != nil {
 		return Meta{}, err
 	}

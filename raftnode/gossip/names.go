@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -23,43 +24,43 @@ const (
 // names turns host names into addresses, and logs those that do not resolve. Such a name may belong
 // to a machine that starts later.
 type names struct {
-	lookup func(host string) (net.IP, error)
+	lookup func(host string) ([]net.IP, error)
 	logger hclog.Logger
 	told   sync.Map // when a name was last logged
 }
 
 // resolve splits host:port and gives the host as an IP, which is what memberlist wants.
+// Of several addresses it prefers IPv4.
 func (n *names) resolve(address string) (host string, port int, err error) {
-	host, text, err := net.SplitHostPort(address)
-	if err != nil {
-		return "", 0, err
-	}
-	if port, err = strconv.Atoi(text); err != nil || port < 0 || port > 65535 {
-		return "", 0, fmt.Errorf("%q is not a port", text)
-	}
-	if host == "" {
-		return "0.0.0.0", port, nil
-	}
-	lookup := n.lookup
-	if lookup == nil {
-		lookup = lookupIP
-	}
-	ip, err := lookup(host)
-	if _, unknown := errors.AsType[*net.DNSError](err); unknown {
-		n.log(host, err)
-	}
+	ips, port, err := n.resolveAll(address)
 	if err != nil {
 		return "", port, err
 	}
-	return ip.String(), port, nil
+	first := max(0, slices.IndexFunc(ips, func(ip net.IP) bool { return ip.To4() != nil }))
+	return ips[first].String(), port, nil
 }
 
-func lookupIP(host string) (net.IP, error) {
-	address, err := net.ResolveIPAddr("ip", host)
+// resolveAll splits host:port and gives every address of the host, at least one.
+func (n *names) resolveAll(address string) (ips []net.IP, port int, err error) {
+	host, text, err := net.SplitHostPort(address)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	return address.IP, nil
+	if port, err = strconv.Atoi(text); err != nil || port < 0 || port > 65535 {
+		return nil, 0, fmt.Errorf("%q is not a port", text)
+	}
+	if host == "" {
+		return []net.IP{net.IPv4zero}, port, nil
+	}
+	lookup := n.lookup
+	if lookup == nil {
+		lookup = net.LookupIP
+	}
+	ips, err = lookup(host)
+	if _, unknown := errors.AsType[*net.DNSError](err); unknown {
+		n.log(host, err)
+	}
+	return ips, port, err
 }
 
 func (n *names) log(host string, err error) {

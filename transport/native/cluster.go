@@ -66,6 +66,8 @@ func healthReply(health transport.Health) command.Reply {
 		text("last_index"), number(status.LastIndex),
 		text("uptime_ms"), command.Integer(uptime.Milliseconds()),
 		text("version"), text(status.Version),
+		text("host"), text(health.Host),
+		text("zone"), text(health.Zone),
 	)
 }
 

@@ -65,6 +65,8 @@ var (
 		{name: "last_index", is: aNumber, about: "highest index in its log"},
 		{name: "uptime_ms", is: aNumber, about: "milliseconds since it started"},
 		{name: "version", about: "of its program"},
+		{name: "host", about: "host name of its machine, empty when it is not known"},
+		{name: "zone", about: "its failure domain, empty when it is not known"},
 	}}
 	nodesShape = &shape{"NodeList", "The members of the cluster.", []property{
 		{name: "nodes", is: objects, of: nodeShape, about: "in the order of the configuration"},

@@ -24,6 +24,8 @@ import { repeat } from './repeat.js';
  * @property {number} applied_index
  * @property {number} uptime_ms
  * @property {string} version
+ * @property {string} host
+ * @property {string} zone
  */
 
 const interval = 2000;

@@ -85,7 +85,8 @@ function rates(seconds) {
 /** @param {Cluster} cluster */
 function nodes(cluster) {
   const newest = Math.max(...cluster.nodes.map((node) => node.commit_index));
-  const columns = ['Node', 'Role', 'State', 'Behind', 'Answers in', 'Up for', 'Version', ''];
+  const columns = ['Node', 'Role', 'State', 'Behind', 'Answers in', 'Up for', 'Version', 'Host',
+    ''];
   return table('Nodes', columns, cluster.nodes.map((node) => ({
     key: node.node_id,
     class: node.answers ? (node.ready ? '' : 'warn') : 'bad',
@@ -97,6 +98,7 @@ function nodes(cluster) {
       node.self ? 'this node' : node.answers ? `${(node.round_trip_us / 1000).toFixed(1)} ms` : '–',
       node.answers ? duration(node.uptime_ms) : '–',
       node.answers ? plain(node.version) : '–',
+      plain([node.host, node.zone].filter(Boolean).join(', ') || '–'),
       cluster.operator && node.answers && node.voter && !node.leader &&
         el('button', { type: 'button', 'data-act': 'lead', 'data-id': node.node_id },
           'Make leader'),

@@ -1,0 +1,139 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/coordd/coordd/transport/peer"
+	"github.com/hashicorp/raft"
+)
+
+// With Config.AutoReplace, the leader replaces a member when an empty node of this cluster answers
+// at the member's peer address. It adds and promotes the new node before it removes the old member,
+// so the configuration always shows what is left to do, and another leader can finish the work.
+// Each step has the preconditions of the operator's command.
+
+// replaceInterval is how often the leader looks for members to replace.
+const replaceInterval = time.Second
+
+// replacement is a member and the node that answers at its address.
+type replacement struct {
+	old  raft.Server
+	node peer.Target
+}
+
+// interimAddress is the address under which the new node is added. Raft allows no address twice, so
+// it is another spelling of the old member's; it also differs from the spelling that a member gets
+// when two members swap their addresses.
+func interimAddress(address raft.ServerAddress) string {
+	return peer.Respell(peer.Respell(string(address)))
+}
+
+// replaceMembers replaces one member at a time while this node leads, until ctx ends.
+func (n *Node) replaceMembers(ctx context.Context) {
+	var failures failedPeers
+	var since map[replacement]time.Time
+	for pause(ctx, replaceInterval); ctx.Err() == nil; pause(ctx, replaceInterval) {
+		found := n.findReplacements(ctx)
+		before := since
+		since = make(map[replacement]time.Time, len(found))
+		for _, r := range found {
+			if since[r] = before[r]; since[r].IsZero() {
+				since[r] = time.Now()
+			}
+			// A member that has only moved to another address gets time to show itself there.
+			if time.Since(since[r]) < n.timeouts.gone {
+				continue
+			}
+			if err := n.replace(ctx, r); err != nil && ctx.Err() == nil {
+				if _, due := failures.note(string(r.old.ID), time.Now()); due {
+					n.log.Warn("a member cannot be replaced yet",
+						"member", string(r.old.ID), "by", r.node.String(), "error", err)
+				}
+			}
+		}
+	}
+}
+
+// findReplacements lists the members at whose address another node of this cluster answers. It is
+// empty unless this node leads.
+func (n *Node) findReplacements(ctx context.Context) (found []replacement) {
+	if route, _ := n.leadership.route(); route.reign == nil {
+		return nil
+	}
+	gossiped := n.gossiped()
+	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
+		if server.ID == raft.ServerID(n.self().NodeID) || gossiped[string(server.ID)].Gossip == "alive" {
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, n.timeouts.clocks)
+		there, err := n.port.Identify(limited, string(server.Address))
+		cancel()
+		if err != nil || there.NodeID == peer.NodeID(server.ID) || there.ClusterID != n.clusterID() {
+			continue
+		}
+		// Unless the node advertises the member's address, it only happens to be reached there.
+		if there.Address != n.roster.Locate(targetOf(server)) {
+			continue
+		}
+		member, known := n.find(string(there.NodeID))
+		if !known || string(member.Address) == interimAddress(server.Address) {
+			found = append(found, replacement{server, peer.Target{
+				NodeID: there.NodeID, Address: there.Address,
+			}})
+		}
+	}
+	return found
+}
+
+// replace runs the steps of one replacement that have not been done yet.
+func (n *Node) replace(ctx context.Context, r replacement) error {
+	ctx, cancel := context.WithTimeout(ctx, adminPatience)
+	defer cancel()
+	if current, _ := n.find(string(r.old.ID)); current != r.old {
+		return nil // it was removed or has moved since it was found
+	}
+	audit := n.log.With("part", "audit", "member", string(r.old.ID),
+		"by", string(r.node.NodeID), "address", r.node.Address)
+	interim := peer.Target{NodeID: r.node.NodeID, Address: interimAddress(r.old.Address)}
+	if _, known := n.find(string(r.node.NodeID)); !known {
+		if err := n.addReplacement(ctx, interim); err != nil {
+			return err
+		}
+		audit.Info("automatic replacement of a member has begun")
+	}
+	if r.old.Suffrage == raft.Voter {
+		if err := n.awaitCaughtUp(ctx, interim); err != nil {
+			return err
+		}
+		if err := n.promote(ctx, interim); err != nil {
+			return err
+		}
+	}
+	if err := n.removeHere(ctx, string(r.old.ID)); err != nil {
+		return err
+	}
+	audit.Info("a member was replaced automatically")
+	return n.readdress(ctx, string(r.node.NodeID), r.node.Address)
+}
+
+// addReplacement adds an empty node as a non-voter. It first removes an earlier replacement that
+// was lost before its work was done.
+func (n *Node) addReplacement(ctx context.Context, interim peer.Target) error {
+	position, err := n.positionOf(ctx, interim)
+	if err != nil {
+		return err
+	}
+	if position.stored > 0 {
+		return errors.New("the node is not a member, but its data directory is not empty")
+	}
+	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
+		if string(server.Address) == interim.Address {
+			if err := n.removeHere(ctx, string(server.ID)); err != nil {
+				return err
+			}
+		}
+	}
+	return n.addNonvoter(ctx, interim)
+}

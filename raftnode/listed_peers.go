@@ -1,0 +1,75 @@
+package raftnode
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// listedPeers contacts the peer addresses in the list to join, for nodes without gossip.
+type listedPeers struct {
+	port *peer.Port
+	// lookup resolves a host name. It is nil on a network that has its own names.
+	lookup func(ctx context.Context, host string) ([]string, error)
+	// own holds the addresses at which this node has reached itself.
+	own sync.Map
+}
+
+func newListedPeers(port *peer.Port, network peer.Network) *listedPeers {
+	listed := &listedPeers{port: port}
+	if _, tcp := network.(peer.TCP); tcp {
+		listed.lookup = net.DefaultResolver.LookupHost
+	}
+	return listed
+}
+
+// Identify implements bootstrap.Identifier.
+func (l *listedPeers) Identify(ctx context.Context, address string) (peer.Identity, error) {
+	identity, err := l.port.Identify(ctx, address)
+	if refusal, ok := peer.AsRefusal(err); ok && refusal.Code == peer.RefusedDuplicateID {
+		l.own.Store(address, true)
+	}
+	return identity, err
+}
+
+// Addresses lists where to dial for one entry of the list: each address of a name that has several,
+// except this node's own.
+func (l *listedPeers) Addresses(ctx context.Context, entry string) []string {
+	addresses := []string{entry}
+	if host, port, err := net.SplitHostPort(entry); err == nil && l.lookup != nil {
+		if ips, _ := l.lookup(ctx, host); len(ips) > 1 { // the dial reports a failed lookup
+			addresses = nil
+			for _, ip := range ips {
+				addresses = append(addresses, net.JoinHostPort(ip, port))
+			}
+		}
+	}
+	return slices.DeleteFunc(addresses, func(address string) bool {
+		_, own := l.own.Load(address)
+		return own
+	})
+}
+
+// identifyAll asks every address of the entries at once, and lists the nodes that answered.
+func (l *listedPeers) identifyAll(ctx context.Context, entries []string) (nodes []peer.Target) {
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for _, entry := range entries {
+		calls.Go(func() {
+			for _, address := range l.Addresses(ctx, entry) {
+				calls.Go(func() {
+					if identity, err := l.Identify(ctx, address); err == nil {
+						mu.Lock()
+						defer mu.Unlock()
+						nodes = append(nodes, peer.Target{NodeID: identity.NodeID, Address: identity.Address})
+					}
+				})
+			}
+		})
+	}
+	calls.Wait()
+	return nodes
+}
