@@ -48,6 +48,7 @@ func soundly(path string, read func() error) (err error) {
 type boltStore struct {
 	*raftboltdb.BoltStore
 	path string
+	step uint64 // deleteStep, except in tests
 }
 
 // FirstIndex gives the first index of the log, 0 when it is empty.
@@ -107,8 +108,8 @@ func (b *boltStore) DeleteRange(first, last uint64) error {
 		return err
 	}
 	if first <= lowest {
-		for first = max(first, lowest); first <= last; first += deleteStep {
-			if err := b.BoltStore.DeleteRange(first, min(last, first+deleteStep-1)); err != nil {
+		for first = max(first, lowest); first <= last; first += b.step {
+			if err := b.BoltStore.DeleteRange(first, min(last, first+b.step-1)); err != nil {
 				return err
 			}
 		}
@@ -116,8 +117,8 @@ func (b *boltStore) DeleteRange(first, last uint64) error {
 	}
 	for last >= first {
 		from := first
-		if last-first >= deleteStep {
-			from = last - deleteStep + 1
+		if last-first >= b.step {
+			from = last - b.step + 1
 		}
 		if err := b.BoltStore.DeleteRange(from, last); err != nil {
 			return err

@@ -152,7 +152,7 @@ func (r *Reader) Snapshots() ([]raft.SnapshotMeta, error) {
 	}
 	var metas []raft.SnapshotMeta
 	for _, entry := range entries {
-		if !entry.IsDir() || strings.HasSuffix(entry.Name(), ".tmp") {
+		if !isCompleteSnapshot(filepath.Join(r.dir, snapshotDir), entry) {
 			continue
 		}
 		file, err := r.snapshotFile(entry.Name())

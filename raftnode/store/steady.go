@@ -35,7 +35,11 @@ func (s *steadySnapshots) Create(
 	}
 	// The library gives the directory this name until the snapshot is complete.
 	path := filepath.Join(s.dir, snapshotDir, sink.ID()+".tmp", "state.bin")
-	state, err := os.OpenFile(path, os.O_WRONLY, 0)
+	// The library syncs both files of a snapshot, but not the directory that names them.
+	var state *os.File
+	if err = syncDirectory(filepath.Dir(path)); err == nil {
+		state, err = os.OpenFile(path, os.O_WRONLY, 0)
+	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot write a snapshot: %w", err), sink.Cancel())
 	}

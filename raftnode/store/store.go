@@ -220,10 +220,13 @@ func openBolt(path string, readOnly bool) (*boltStore, error) {
 	if err := checkBolt(path); err != nil {
 		return nil, err
 	}
+	if err := createBolt(path); err != nil {
+		return nil, err
+	}
 	return openUnchecked(path, false)
 }
 
-// checkBolt looks at a database that may not have been made yet.
+// checkBolt checks a database, if it exists, and makes its last transaction durable.
 func checkBolt(path string) error {
 	if info, err := os.Stat(path); err != nil || info.Size() == 0 {
 		return nil
@@ -232,7 +235,7 @@ func checkBolt(path string) error {
 	if err != nil {
 		return err
 	}
-	return checked.Close()
+	return errors.Join(rewriteMetaPages(path), checked.Close())
 }
 
 // openChecked opens a database for reading only, and looks at its pages while nobody can write to it.
@@ -264,7 +267,7 @@ func openUnchecked(path string, readOnly bool) (*boltStore, error) {
 	})
 	switch {
 	case err == nil:
-		return &boltStore{bolt, path}, nil
+		return &boltStore{bolt, path, deleteStep}, nil
 	case errors.Is(err, bbolt.ErrTimeout):
 		return nil, fmt.Errorf("%s is in use by another process; stop it, or look at a copy", path)
 	case IsDamage(err):
@@ -277,6 +280,10 @@ func openUnchecked(path string, readOnly bool) (*boltStore, error) {
 func openSnapshots(options Options) (raft.SnapshotStore, error) {
 	if err := os.MkdirAll(filepath.Join(options.Dir, snapshotDir), 0o700); err != nil {
 		return nil, fmt.Errorf("cannot make the snapshot directory: %w", err)
+	}
+	err := repairSnapshots(filepath.Join(options.Dir, snapshotDir), options.SnapshotsKept)
+	if err != nil {
+		return nil, fmt.Errorf("cannot clean up the snapshots in %s: %w", options.Dir, err)
 	}
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger(options.Dir, options.SnapshotsKept, options.Logger)
 	if err != nil {

@@ -34,6 +34,7 @@ func repairTail(folder string, meta types.MetaStore, options segmentOptions) err
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("cannot read the end of the log: %w", err)
 	}
+	content = trimUnused(content)
 	found, err := scanTail(content)
 	if err != nil {
 		return &DamagedFileError{path, err}
@@ -66,6 +67,16 @@ func repairTail(folder string, meta types.MetaStore, options segmentOptions) err
 	return nil
 }
 
+// trimUnused cuts off the zeros at the end of a segment, at the boundary of a frame.
+func trimUnused(content []byte) []byte {
+	used := content
+	for zeros := make([]byte, 4096); bytes.HasSuffix(used, zeros); {
+		used = used[:len(used)-len(zeros)]
+	}
+	end := len(bytes.TrimRight(used, "\x00"))
+	return content[:min((end+frameHeader-1)/frameHeader*frameHeader, len(content))]
+}
+
 // rewriteTail writes the last complete write again, zeroes what follows it, and syncs the file.
 //
 // The last write may be in the page cache only, and Raft acknowledges entries that it already has
@@ -73,13 +84,12 @@ func repairTail(folder string, meta types.MetaStore, options segmentOptions) err
 // clean. The remains of a torn write must go because the library would take an index frame among
 // them for a seal, and because a shorter write would leave some of them behind its own end.
 func rewriteTail(disk types.VFS, path string, content []byte, found tail) error {
-	used := found.end + len(bytes.TrimRight(content[found.end:], "\x00"))
-	clear(content[found.end:used])
+	clear(content[found.end:])
 	file, err := disk.OpenWriter(filepath.Split(path))
 	if err != nil {
 		return err
 	}
-	if _, err = file.WriteAt(content[found.lastWrite:used], int64(found.lastWrite)); err == nil {
+	if _, err = file.WriteAt(content[found.lastWrite:], int64(found.lastWrite)); err == nil {
 		err = file.Sync()
 	}
 	return errors.Join(err, file.Close())

@@ -28,7 +28,7 @@ var Cases = []Case{
 	{"S18", "A Redis key gets a new owner without a new token, or the reverse."},
 	{"S19", "A guard refuses a live holder of a permit, by the token of another."},
 	{"S20", "A token in a row does not protect a decision that rests on other rows."},
-	{"S21", "A crash between two writes leaves a vote that was never given."},
+	{"S21", "A crash between two writes leaves a vote that was never given, or an unusable log."},
 	{"S22", "Two clusters are founded under one name."},
 	{"S23", "A grant that no client waits for is held for ever."},
 	{"S24", "A dead waiter gets a lock, or a newcomer overtakes the queue."},

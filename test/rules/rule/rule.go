@@ -57,7 +57,7 @@ func (r Rule) Packages() (folders []string) {
 
 var allRules = slices.Concat(memberRules, replicationRules, clockRules, tokenRules, sessionRules,
 	readRules, requestRules, lockRules, namespaceRules, clientRules, guardRules, poolRules,
-	placementRules)
+	placementRules, crashRules)
 
 // All are the rules, by what they are about.
 func All() []Rule { return slices.Clone(allRules) }
