@@ -25,6 +25,7 @@ var commands = []command{
 	{"kill-leader", "the clients while the leader is killed every few seconds", killLeaderCommand},
 	{"mixed", "Redis clients and native ones on the same names while the leader is killed", mixedCommand},
 	{"restart", "all nodes are killed under load; nothing acknowledged may be missing", restartCommand},
+	{"kill-all", "all nodes are killed 200 times during large writes", killAllCommand},
 	{"upgrade", "the released build is replaced by this one, and back, node by node", upgradeCommand},
 	{"pause", "all nodes are stopped for three times the leases' TTL; no lease may end early", pauseCommand},
 	{"failover", "how long clients pause when the leader dies", failoverCommand},
