@@ -27,6 +27,7 @@ type Machine struct {
 	gone     goneWaiters
 	programs programs
 	tables   wholeTables
+	running  int // place of the newest command of the entry, from 1; see InterruptedAt
 }
 
 // New makes a machine with an empty state, before the first entry of a log.
@@ -138,7 +139,7 @@ func (m *Machine) Apply(index, term uint64, data []byte) Applied {
 func (m *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.frozen = nil
+	m.frozen, m.running = nil, 0
 	entry, err := command.DecodeEntry(data)
 	var unknown *command.UnknownFormatError
 	if errors.As(err, &unknown) {
@@ -186,6 +187,7 @@ func (m *Machine) run(entry command.Entry, replies []command.Reply) error {
 	m.grantPending()
 	m.grantPools()
 	for i, c := range entry.Commands {
+		m.running = i + 1
 		if tick, ok := c.Op.(command.Tick); ok {
 			if err := m.hashes.check(tick, s.index); err != nil {
 				return err

@@ -52,7 +52,7 @@ func (n *Node) startRaft() error {
 	})
 	var machine raft.BatchingFSM = &replica{
 		machine: n.machine, progress: n.progress, waits: n.waits, events: n.events,
-		activity: n.activity, changes: &n.changes, metrics: n.metrics,
+		activity: n.activity, changes: &n.changes, metrics: n.metrics, log: n.log,
 		configured: n.configured, told: n.config.OnApplied, awaited: n.transport.TellCommitted,
 		fatal: n.fatal, restored: func() { n.quiet.begin(n.machine.QuietUntil()) },
 	}

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/raftnode/metrics"
+	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/coordd/coordd/transport"
 	"github.com/hashicorp/raft"
 )
@@ -21,6 +23,7 @@ type replica struct {
 	activity *transport.Activity
 	changes  *changes
 	metrics  *metrics.Metrics
+	log      *slog.Logger
 	// configured is told each committed configuration. It must not block.
 	configured func(index uint64, configuration raft.Configuration)
 	// told is Config.OnApplied, and may be nil.
@@ -62,8 +65,9 @@ func (r *replica) ApplyBatch(logs []*raft.Log) []any {
 // run gives one entry to the machine and tells everybody who waits for it.
 func (r *replica) run(log *raft.Log) any {
 	start := time.Now()
-	applied := r.machine.ApplyDraft(log.Index, log.Term, log.Data)
+	applied := recovery.Apply(r.machine, log)
 	if applied.Fatal != nil {
+		r.logPanic(applied.Fatal)
 		r.halted = applied.Fatal
 		r.fatal(applied.Fatal)
 		return errHalted
@@ -91,6 +95,17 @@ func (r *replica) run(log *raft.Log) any {
 		r.machine.ReuseEvents()
 	}
 	return run{applied, took, handed}
+}
+
+// logPanic logs what an operator needs to get past an entry at which the machine panics.
+func (r *replica) logPanic(err error) {
+	if failure, ok := errors.AsType[*recovery.PanicError](err); ok {
+		r.log.Error("the state machine panicked", "index", failure.Index, "command", failure.Command,
+			"keys", failure.Keys, "panic", fmt.Sprint(failure.Cause),
+			"remedy", fmt.Sprintf("start a build that fixes this bug, or found a new cluster with "+
+				"coordd recover DIR --data-dir NEW --until %d", failure.Index-1),
+			"stack", failure.Stack)
+	}
 }
 
 // Snapshot implements raft.FSM. It only takes a reference to the state; Persist writes it while Apply goes on.

@@ -14,10 +14,11 @@ import (
 var inspectCommand = options.Command{
 	Name:    "inspect",
 	Summary: "show what a stopped node's log and snapshots hold",
-	Usage:   []string{"log DIR [--json]", "snapshot DIR [--json]"},
+	Usage:   []string{"log DIR [--json] [--no-apply]", "snapshot DIR [--json]"},
 	Details: `DIR is the data directory of a stopped node, or a copy. Nothing in it is changed.
 log shows every entry with its commands, their replies, and which ownerships began and ended. snapshot shows the state of the newest snapshot.
-Values are shown; session secrets are not in the log, and their hashes are not shown.` +
+Values are shown; session secrets are not in the log, and their hashes are not shown.
+If an entry cannot be applied, log shows it and all later ones without replies, and exits with 1.` +
 		inspectJSON,
 	Examples: []options.Example{
 		{Line: "coordd inspect log ./data/n1", Says: "for people"},
@@ -34,7 +35,9 @@ With --json, log writes an object for each entry:
   now_ms             cluster time after the entry
   committed          true or "unknown". A log does not say how far it is committed, so its
                      last entries are usually unknown, and a new leader may remove them
-  replayed           false before the oldest snapshot: replies and events are unknown
+  replayed           false before the oldest snapshot, with --no-apply, and from an
+                     apply_error on: replies and events are unknown
+  apply_error        why the entry could not be applied
   term_matched       false: the entry was written in another term than Raft gave it, and
                      nothing ran
   commands, events   in the order in which they ran
@@ -60,6 +63,8 @@ database, value, token and remaining_ms (null without expiry).`
 func runInspect(ctx context.Context, around *surroundings, arguments []string) error {
 	set := options.New(inspectCommand)
 	asJSON := set.Bool("json", false, "write a JSON object a line")
+	noApply := set.Bool("no-apply", false, "log: only decode the entries; show no replies or events")
+	set.WithoutVariables("no-apply")
 	operands, done, err := parse(around, set, arguments)
 	if done || err != nil {
 		return err
@@ -74,10 +79,14 @@ func runInspect(ctx context.Context, around *surroundings, arguments []string) e
 	if len(operands) != 2 {
 		return options.Usagef("inspect %s takes one directory: coordd inspect %s DIR", operands[0], operands[0])
 	}
+	if *noApply && operands[0] != "log" {
+		return options.Usagef("--no-apply is for inspect log only")
+	}
 	directory, err := inspect.Open(operands[1])
 	if err != nil {
 		return failWith(exitCannotMake, err)
 	}
+	directory.NoApply = *noApply
 	out := bufio.NewWriterSize(around.stdout, 64<<10)
 	err = show(ctx, out, directory, *asJSON)
 	return errors.Join(err, out.Flush(), directory.Close())

@@ -44,6 +44,8 @@ highest log index, which this command tells.` + takeoverDetails,
 			Says: "then start the node"},
 		{Line: "coordd recover old --data-dir new --token-floor 7773",
 			Says: "tokens a million above 7773"},
+		{Line: "coordd recover old --data-dir new --until 4710",
+			Says: "the state before entry 4711, at which the nodes stop"},
 	},
 }
 
@@ -137,15 +139,33 @@ func runRestore(_ context.Context, around *surroundings, arguments []string) err
 
 func runRecover(_ context.Context, around *surroundings, arguments []string) error {
 	t := newTakeover(recoverCommand)
+	var until uint64
+	t.set.Uint64Var(&until, "until", 0, "last log index to apply; later entries are dropped, "+
+		"even if they were acknowledged. Without it, the whole log")
+	t.set.WithoutVariables("until")
 	path, done, err := t.source(around, arguments, "which directory survived")
 	if done || err != nil {
 		return err
 	}
-	survivor, err := recovery.ReadNode(path)
+	var survivor recovery.Survivor
+	switch {
+	case !t.set.Given("until"):
+		survivor, err = recovery.ReadNode(path)
+	case until == 0:
+		return options.Usagef("--until must be a log index, which is at least 1")
+	default:
+		survivor, err = recovery.ReadNodeUntil(path, until)
+	}
 	if err != nil {
 		return failWith(exitCannotMake, err)
 	}
 	fmt.Fprintf(around.stdout, "%s ends in term %d with log index %d\n",
 		path, survivor.Term, survivor.Index)
+	if until > 0 && until < survivor.Index {
+		fmt.Fprintf(around.stdout, "entries %d to %d are dropped\n", until+1, survivor.Index)
+		if t.tokenFloor > 0 { // the dropped entries may have granted tokens
+			t.tokenFloor = max(t.tokenFloor, survivor.Index)
+		}
+	}
 	return t.prepare(around, survivor.State)
 }

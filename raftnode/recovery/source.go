@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 
 	"github.com/coordd/coordd/fsm"
@@ -31,54 +32,106 @@ type Survivor struct {
 
 // ReadNode reads the data directory of a stopped node, or a copy, and changes nothing. Entries that
 // may not have been committed count: some client may have been told of them.
-func ReadNode(dir string) (survivor Survivor, err error) {
+func ReadNode(dir string) (survivor Survivor, err error) { return readNode(dir, wholeLog) }
+
+// ReadNodeUntil is ReadNode, but applies no entry after the given index, which is the way past an
+// entry that cannot be applied. Index and Term still describe the end of the log. It fails if the
+// log ends before that index, or if the entries that lead to it have been compacted.
+func ReadNodeUntil(dir string, until uint64) (Survivor, error) {
+	survivor, err := readNode(dir, until)
+	if err == nil && until > survivor.Index {
+		err = fmt.Errorf("%s ends with log entry %d, before entry %d", dir, survivor.Index, until)
+	}
+	return survivor, err
+}
+
+const wholeLog = math.MaxUint64
+
+func readNode(dir string, until uint64) (survivor Survivor, err error) {
 	stores, err := store.OpenReadOnly(filepath.Join(dir, datadir.RaftDirName))
 	if err != nil {
 		return survivor, fmt.Errorf("%w (if a node runs there, stop it first)", err)
 	}
 	defer func() { err = errors.Join(err, stores.Close()) }()
-	survivor.State = fsm.New()
-	if err := survivor.readSnapshot(stores); err != nil {
+	snapshots, err := stores.Snapshots()
+	if err != nil {
 		return survivor, err
 	}
 	first, last, err := stores.Bounds()
 	if err != nil {
 		return survivor, err
 	}
-	if last > survivor.Index && first > survivor.Index+1 {
-		return survivor, fmt.Errorf("%s: the log begins with entry %d, and the newest snapshot ends "+
-			"with %d: entries are missing", dir, first, survivor.Index)
+	if len(snapshots) > 0 {
+		survivor.Index, survivor.Term = snapshots[0].Index, snapshots[0].Term
 	}
-	for index := survivor.Index + 1; index <= last; index++ {
-		entry, err := stores.Entry(index)
+	newest := survivor.Index
+	if last > newest {
+		entry, err := stores.Entry(last)
 		if err != nil {
-			return survivor, fmt.Errorf("log entry %d cannot be read: %w", index, err)
+			return survivor, fmt.Errorf("log entry %d cannot be read: %w", last, err)
 		}
 		survivor.Index, survivor.Term = entry.Index, entry.Term
-		if entry.Type != raft.LogCommand {
-			continue
-		}
-		if applied := survivor.State.Apply(index, entry.Term, entry.Data); applied.Fatal != nil {
-			return survivor, applied.Fatal
-		}
 	}
 	if survivor.Index == 0 {
 		return survivor, fmt.Errorf("%s: this node has not been part of a cluster", dir)
 	}
-	return survivor, nil
+	until = min(until, survivor.Index)
+
+	survivor.State = fsm.New()
+	begin, err := restoreSnapshot(survivor.State, stores, snapshots, until)
+	switch {
+	case err != nil || begin == until:
+		return survivor, err
+	case until < newest && !leadsToSnapshot(stores, begin, snapshots[0]):
+		return survivor, fmt.Errorf("%s: the entries up to %d have been compacted; the newest "+
+			"snapshot ends with entry %d", dir, until, newest)
+	case first > begin+1:
+		return survivor, fmt.Errorf("%s: the log begins with entry %d, and the newest snapshot ends "+
+			"with %d: entries are missing", dir, first, begin)
+	}
+	return survivor, replay(survivor.State, stores, begin+1, until)
 }
 
-// readSnapshot begins with the newest snapshot.
-func (s *Survivor) readSnapshot(stores *store.Reader) (err error) {
-	snapshots, err := stores.Snapshots()
-	if err != nil || len(snapshots) == 0 {
-		return err
+// restoreSnapshot restores the newest snapshot that ends at or before an index, and returns where
+// it ends, or 0 if there is none.
+func restoreSnapshot(
+	machine *fsm.Machine, stores *store.Reader, snapshots []raft.SnapshotMeta, until uint64,
+) (end uint64, err error) {
+	for _, meta := range snapshots {
+		if meta.Index > until {
+			continue
+		}
+		_, source, err := stores.OpenSnapshot(meta.ID)
+		if err != nil {
+			return 0, err
+		}
+		return meta.Index, errors.Join(machine.Restore(source), source.Close())
 	}
-	meta, source, err := stores.OpenSnapshot(snapshots[0].ID)
-	if err != nil {
-		return err
+	return 0, nil
+}
+
+// leadsToSnapshot reports whether the log has the entries from behind an index to a snapshot. A
+// crash can leave entries of another history below a snapshot that came from the leader.
+func leadsToSnapshot(stores *store.Reader, begin uint64, snapshot raft.SnapshotMeta) bool {
+	if _, err := stores.Entry(begin + 1); err != nil {
+		return false
 	}
-	defer func() { err = errors.Join(err, source.Close()) }()
-	s.Index, s.Term = meta.Index, meta.Term
-	return s.State.Restore(source)
+	entry, err := stores.Entry(snapshot.Index)
+	return err == nil && entry.Term == snapshot.Term
+}
+
+func replay(machine *fsm.Machine, stores *store.Reader, first, last uint64) error {
+	for index := first; index <= last; index++ {
+		entry, err := stores.Entry(index)
+		if err != nil {
+			return fmt.Errorf("log entry %d cannot be read: %w", index, err)
+		}
+		if entry.Type != raft.LogCommand {
+			continue
+		}
+		if err := Apply(machine, entry).Fatal; err != nil {
+			return fmt.Errorf("%w; --until %d recovers the state before that entry", err, index-1)
+		}
+	}
+	return nil
 }

@@ -18,6 +18,9 @@ const raftDir = "raft"
 
 // Directory is the data of a stopped node, opened for reading.
 type Directory struct {
+	// NoApply makes Replay decode the entries without running them or reading a snapshot.
+	NoApply bool
+
 	reader    *store.Reader
 	snapshots []raft.SnapshotMeta // newest first
 }

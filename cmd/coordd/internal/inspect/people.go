@@ -38,8 +38,13 @@ func remarks(record Record) string {
 	if !record.TermMatched {
 		remarks += "  (sealed in another term: nothing was run)"
 	}
-	if !record.Replayed {
+	switch {
+	case record.ApplyError != "":
+		remarks += "  (cannot be applied: " + record.ApplyError + ")"
+	case record.beforeSnapshot:
 		remarks += "  (before the snapshot: not replayed)"
+	case !record.Replayed:
+		remarks += "  (not replayed)"
 	}
 	if record.Error != "" {
 		remarks += "  (" + record.Error + ")"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/recovery"
 )
 
 // Record is one log entry as inspect tells it. Its JSON form is specified in docs/operations.md.
@@ -20,7 +21,7 @@ type Record struct {
 	NowMs command.Instant `json:"now_ms"`
 	// Committed is true, or the word "unknown": a log does not say how far it was committed, only what later entries rest on.
 	Committed any `json:"committed"`
-	// Replayed says that the machine ran the entry; otherwise it lies before the snapshot that the replay began with, and replies and events are not known.
+	// Replayed says that the machine ran the entry; otherwise replies and events are not known.
 	Replayed bool `json:"replayed"`
 	// TermMatched is false for an entry that was sealed in another term than Raft gave it: nothing of it was run, by any node.
 	TermMatched bool        `json:"term_matched"`
@@ -29,6 +30,10 @@ type Record struct {
 	Pools       []Fields    `json:"pools,omitempty"`   // partitions of pools that have another owner, token or state after the entry
 	Servers     []ServerRow `json:"servers,omitempty"` // of a configuration
 	Error       string      `json:"error,omitempty"`   // the entry's bytes are malformed
+	// ApplyError says why the machine could not run the entry. No later one is run.
+	ApplyError string `json:"apply_error,omitempty"`
+
+	beforeSnapshot bool
 }
 
 // ServerRow is a server of a configuration.
@@ -42,7 +47,8 @@ type ServerRow struct {
 const unknown = "unknown"
 
 // Replay gives every entry of the log to yield, in order. It runs them through a machine that starts empty when the log is whole, and with the newest
-// snapshot when its beginning was compacted away.
+// snapshot when its beginning was compacted away. If the machine fails at an entry, that one and
+// the rest are only decoded, and the failure is returned at the end.
 func (d *Directory) Replay(yield func(Record) error) error {
 	first, last, err := d.reader.Bounds()
 	if err != nil {
@@ -52,7 +58,7 @@ func (d *Directory) Replay(yield func(Record) error) error {
 		return nil
 	}
 	machine, begin := fsm.New(), uint64(0)
-	if first > 1 {
+	if first > 1 && !d.NoApply {
 		if machine, err = d.RestoreNewest(); err != nil {
 			return fmt.Errorf("the log begins at index %d, so what came before must be in a snapshot: %w", first, err)
 		}
@@ -64,15 +70,20 @@ func (d *Directory) Replay(yield func(Record) error) error {
 	if err != nil {
 		return err
 	}
+	var failure error
 	for index := first; index <= last; index++ {
 		entry, err := d.reader.Entry(index)
 		if err != nil {
-			return fmt.Errorf("entry %d cannot be read: %w", index, err)
+			return errors.Join(failure, fmt.Errorf("entry %d cannot be read: %w", index, err))
 		}
-		record, err := tell(machine, pools, entry, index > begin)
+		record, err := tell(machine, pools, entry, index > begin && !d.NoApply && failure == nil)
 		if err != nil {
-			return err
+			return errors.Join(failure, err)
 		}
+		if record.ApplyError != "" {
+			failure = fmt.Errorf("entry %d cannot be replayed: %s", index, record.ApplyError)
+		}
+		record.beforeSnapshot = index <= begin
 		record.Committed = unknown
 		if index <= committed {
 			record.Committed = true
@@ -81,7 +92,7 @@ func (d *Directory) Replay(yield func(Record) error) error {
 			return err
 		}
 	}
-	return nil
+	return failure
 }
 
 // committedUpTo is the highest index that is certainly committed. A snapshot holds committed entries only; and a leader puts the hash of a state
@@ -149,15 +160,16 @@ func tellCommands(record *Record, machine *fsm.Machine, pools *poolChanges, entr
 		}
 		record.Commands = append(record.Commands, fields)
 	}
+	record.NowMs, record.TermMatched = decoded.Now, decoded.Term == entry.Term
 	if !ahead {
-		record.NowMs = decoded.Now
-		record.TermMatched = decoded.Term == entry.Term
 		return nil
 	}
-	applied := machine.Apply(entry.Index, entry.Term, entry.Data)
-	if applied.Fatal != nil {
-		return fmt.Errorf("entry %d cannot be replayed: %w", entry.Index, applied.Fatal)
+	draft := recovery.Apply(machine, entry)
+	if draft.Fatal != nil {
+		record.ApplyError = draft.Fatal.Error()
+		return nil
 	}
+	applied := draft.Finish()
 	record.Replayed, record.NowMs, record.TermMatched = true, applied.Now, applied.TermMatched
 	for i := range min(len(applied.Replies), len(record.Commands)) {
 		record.Commands[i] = append(record.Commands[i], Field{"reply", ReplyValue(applied.Replies[i])})

@@ -1,0 +1,24 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+func TestInterruptedAtNamesCommandThatPanicked(t *testing.T) {
+	m := New()
+	m.state.names = nil
+	entry := command.AppendEntry(nil, command.Entry{Term: 1, Commands: []command.Command{
+		{Op: command.Tick{}},
+		{Op: command.Set{Name: command.Name{Key: "job"}, Value: []byte("me")}},
+		{Op: command.Tick{}},
+	}})
+	defer func() {
+		cause := recover()
+		if place, ok := m.InterruptedAt(); cause == nil || place != 1 || !ok {
+			t.Errorf("after panic %v, InterruptedAt() = %d, %v; want 1, true", cause, place, ok)
+		}
+	}()
+	m.Apply(1, 1, entry)
+}
