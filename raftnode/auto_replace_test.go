@@ -45,7 +45,8 @@ func awaitAllVoters(t *testing.T, c *clustertest.Cluster) {
 }
 
 func TestAutoReplaceEachNodeInTurn(t *testing.T) {
-	inBubble(t, clustertest.Options{Configure: autoReplace}, func(t *testing.T, c *clustertest.Cluster) {
+	options := clustertest.Options{Configure: autoReplace}
+	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
 		c.Do(0, lease("job", "A", time.Hour))
 		fence := command.Fence{Name: command.Name{Key: "job"}}
 		token := c.Do(0, fence)[0].Integer
@@ -100,7 +101,7 @@ func TestNoAutoReplace(t *testing.T) {
 // loss of the new node's disk.
 func TestAutoReplaceResumes(t *testing.T) {
 	for name, interrupt := range map[string]func(*testing.T, *clustertest.Cluster){
-		"new leader": func(t *testing.T, c *clustertest.Cluster) {
+		"new leader": func(_ *testing.T, c *clustertest.Cluster) {
 			leader := c.AwaitLeader(-1)
 			c.Kill(leader)
 			c.Restart(leader)

@@ -144,7 +144,8 @@ func memberTable(around *surroundings, members []transport.Member) string {
 		if m.Self {
 			self = table.Plain("here")
 		}
-		t.Row(table.Plain(m.NodeID), role, voter, table.Plain(m.PeerAddress), table.Plain(m.RedisAddress), table.Plain(m.HTTPAddress), gossipCell(m.Gossip), self,
+		t.Row(table.Plain(m.NodeID), role, voter, table.Plain(m.PeerAddress),
+			table.Plain(m.RedisAddress), table.Plain(m.HTTPAddress), gossipCell(m.Gossip), self,
 			table.Plain(printable(m.Host)), table.Plain(printable(m.Zone)))
 	}
 	return t.String()

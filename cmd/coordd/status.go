@@ -17,7 +17,8 @@ var statusCommand = options.Command{
 	Name:    "status",
 	Summary: "show what every node says of itself",
 	Usage:   []string{"[flags]"},
-	Details: `Asks every endpoint, not just the first, and shows those that do not answer. It fails only when none does.
+	Details: `Asks every endpoint, not just the first, and shows those that do not answer.
+Without --check, it fails only when none does.
 
 One endpoint is enough to see every member: it asks the others. Members that are down or not ready
 are named below the table of endpoints. The table of all members goes to the standard error.

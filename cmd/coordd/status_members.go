@@ -69,7 +69,9 @@ func askNodes(ctx context.Context, where *reach, address string) []wire.Value {
 
 // mergeHealth judges each member by the rows of COORDD.NODES. For a member that these say nothing
 // about, it uses the member's own answer, or else gossip.
-func mergeHealth(members []transport.Member, rows []wire.Value, answers []nodeAnswer) []memberHealth {
+func mergeHealth(
+	members []transport.Member, rows []wire.Value, answers []nodeAnswer,
+) []memberHealth {
 	all := make([]memberHealth, len(members))
 	for i, member := range members {
 		health := memberHealth{Member: member, State: memberUnknown, Reason: "it cannot be asked"}
