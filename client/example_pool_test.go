@@ -37,9 +37,6 @@ func ExamplePool_Join() {
 		fmt.Println(err)
 		return
 	}
-	for len(worker.Owned()) < 256 { // a program does not wait: it is told
-		time.Sleep(time.Millisecond)
-	}
 	err = worker.Do(ctx, "order-77", func(ctx context.Context, token uint64) error {
 		return writeReport(ctx, token) // no other worker writes for this key now
 	})
@@ -60,9 +57,6 @@ func ExampleRouter_Do() {
 	must(err)
 	worker, err := pool.Join(ctx, client.WorkerConfig{ID: "orders-0", Address: "10.0.0.1:80"}, nil)
 	must(err)
-	for len(worker.Owned()) < 256 {
-		time.Sleep(time.Millisecond)
-	}
 
 	router, err := pool.Router(ctx)
 	if err != nil {

@@ -34,7 +34,8 @@ func (e *NotOwnerError) Error() string {
 	case e.Asked != "":
 		return fmt.Sprintf("the request is for pool %q as made by %s; worker %q is in the one made by %s", e.Pool, e.Asked, e.Worker, e.Incarnation)
 	case e.Owner == "":
-		return fmt.Sprintf("worker %q does not own partition %d of pool %q; nobody is known to", e.Worker, e.Partition, e.Pool)
+		return fmt.Sprintf("worker %q does not own partition %d of pool %q, which has no known owner",
+			e.Worker, e.Partition, e.Pool)
 	case e.Owner == e.Worker:
 		return fmt.Sprintf("worker %q does not serve partition %d of pool %q at this moment", e.Worker, e.Partition, e.Pool)
 	}

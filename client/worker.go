@@ -65,6 +65,7 @@ type Worker struct {
 	done    chan struct{}
 	wake    chan struct{} // room for one
 	serving sync.WaitGroup
+	joined  time.Time // when Join succeeded
 
 	mu         sync.Mutex
 	session    *Session
@@ -78,6 +79,7 @@ type Worker struct {
 	giveUp     context.CancelCauseFunc // of joining again, while that is tried
 	keep       time.Duration           // of parting, for a restart
 	leaving    bool                    // the cluster has been told; only the worker's goroutine looks at it
+	prepared   chan struct{}           // see pending; nil while no call waits
 	err        error                   // set before done is closed
 }
 
@@ -103,6 +105,7 @@ func (p *Pool) Join(ctx context.Context, config WorkerConfig, handler PoolHandle
 	var err error
 	if w.router, err = p.router(ctx, w.hear); err == nil {
 		err = w.enroll(ctx, config.Takeover)
+		w.joined = time.Now()
 		if err != nil {
 			w.router.Close()
 		}
@@ -291,11 +294,18 @@ func (w *Worker) Owned() map[int]uint64 {
 	return owned
 }
 
-// Do runs work for a key, if the worker serves it, and otherwise returns a [*NotOwnerError] at once. The work's context ends before anybody else can own the key's partition. A partition is not handed over
-// before all its work has returned. Work whose partition was lost meanwhile has an error that is joined with a [*LostError].
+// Do runs work for a key if the worker serves it, and otherwise returns a [*NotOwnerError].
+//
+// [Pool.Join] returns before the first partitions are assigned. During the first ten seconds after
+// it, Do therefore waits, until ctx ends, for a partition that has no owner yet or for which
+// OnAssigned is still running. In every other case it returns the error immediately.
+//
+// The work's context ends before another worker can own the key's partition. A partition is not
+// handed over until all its work has returned. If the partition was lost during the work, the
+// error includes a [*LostError].
 func (w *Worker) Do(ctx context.Context, key string, work func(ctx context.Context, token uint64) error) error {
 	partition := w.Partition(key)
-	h, err := w.enter(partition)
+	h, err := w.enterWhenAssigned(ctx, partition)
 	if err != nil {
 		return err
 	}

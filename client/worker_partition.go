@@ -39,6 +39,7 @@ func (w *Worker) assign(partition int, token uint64) {
 		w.handler.OnAssigned(h.ctx, partition, token)
 		w.mu.Lock()
 		h.phase = phaseServing
+		w.signalPrepared()
 		if h.revoked {
 			w.beginEnd(h)
 		}

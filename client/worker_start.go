@@ -1,0 +1,64 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// workerStartTimeout is how long after Join a call of Do may wait for a partition's first owner.
+// It covers the longest debounce of a pool with default settings, which is five seconds.
+const workerStartTimeout = 10 * time.Second
+
+// enterWhenAssigned is enter, but waits while the worker is starting and may still get the
+// partition. Join returns before the cluster has assigned anything.
+func (w *Worker) enterWhenAssigned(ctx context.Context, partition int) (*heldPartition, error) {
+	for {
+		left := workerStartTimeout - time.Since(w.joined)
+		if left <= 0 {
+			return w.enter(partition)
+		}
+		// Both channels are taken before the state is read, so that no change is missed.
+		routed := w.router.change()
+		prepared, pending := w.pending(partition)
+		h, err := w.enter(partition)
+		if err == nil || !pending {
+			return h, err
+		}
+		select {
+		case <-routed:
+		case <-prepared:
+		case <-time.After(left):
+		case <-w.ctx.Done():
+			return nil, err
+		case <-ctx.Done():
+			return nil, errors.Join(err, context.Cause(ctx))
+		}
+	}
+}
+
+// pending reports whether this worker may be about to serve a partition. The channel is closed when
+// the next call of OnAssigned has returned.
+func (w *Worker) pending(partition int) (prepared <-chan struct{}, pending bool) {
+	owner := w.router.At(partition).Owner.ID
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.prepared == nil {
+		w.prepared = make(chan struct{})
+	}
+	if w.parting != partingNot || w.session.err() != nil {
+		return w.prepared, false
+	}
+	if h := w.held[partition]; h != nil {
+		return w.prepared, h.phase == phasePreparing && !h.revoked
+	}
+	return w.prepared, w.released[partition] == 0 && (owner == "" || owner == w.config.ID)
+}
+
+// signalPrepared wakes the calls that wait in enterWhenAssigned. It is called with mu held.
+func (w *Worker) signalPrepared() {
+	if w.prepared != nil {
+		close(w.prepared)
+		w.prepared = nil
+	}
+}
