@@ -14,8 +14,13 @@ func TestTheDocumentationsCodeRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	workers, err := os.ReadFile(filepath.Join("..", "docs", "workers.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	page = append(page, workers...)
 	var sources [][]string
-	for _, pattern := range []string{"example_*_test.go", "example_test.go", filepath.Join("clienttest", "*_test.go")} {
+	for _, pattern := range []string{"docs_code_test.go", "workergossip/example_test.go"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -34,6 +39,9 @@ func TestTheDocumentationsCodeRuns(t *testing.T) {
 	}
 	for _, block := range blocks {
 		code, _, _ := strings.Cut(block, "```")
+		if strings.HasPrefix(code, "package main") {
+			continue // test/guard/recipes runs complete programs
+		}
 		lines := trimmedLines(code)
 		if !slices.ContainsFunc(sources, func(source []string) bool { return containsLines(source, lines) }) {
 			t.Errorf("no example or test contains\n%s", code)

@@ -1,0 +1,162 @@
+//nolint:errcheck,revive // the code is exactly what the pages print
+package client_test
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/client/clienttest"
+)
+
+// This file contains the code of docs/client.md and docs/workers.md. docs_run_test.go runs it.
+
+func run(ctx context.Context, endpoints []string, work func(*client.Session) error) error {
+	cluster, err := client.Dial(ctx, client.Options{Endpoints: endpoints})
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	session, err := cluster.OpenSession(ctx, client.SessionOptions{Name: "reporter"})
+	if err != nil {
+		return err
+	}
+	return errors.Join(work(session), session.Close(ctx))
+}
+
+func dialTLS(ctx context.Context, endpoints []string, caFile string) (*client.Client, error) {
+	ca, err := os.ReadFile(caFile)
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(ca) {
+		return nil, fmt.Errorf("%s contains no certificate", caFile)
+	}
+	return client.Dial(ctx, client.Options{
+		Endpoints: endpoints,
+		Username:  os.Getenv("COORDD_USER"),
+		Password:  os.Getenv("COORDD_PASSWORD"),
+		TLS:       &tls.Config{RootCAs: roots},
+	})
+}
+
+func report(ctx context.Context, session *client.Session) error {
+	return session.Do(ctx, "nightly-report", func(ctx context.Context, token uint64) error {
+		return writeReport(ctx, token)
+	}, client.MaxHold(time.Hour))
+}
+
+func reportWithLock(ctx context.Context, session *client.Session) error {
+	held, err := session.Lock(ctx, "nightly-report")
+	if err != nil {
+		return err
+	}
+	err = writeReport(held.Context(), held.Token())
+	return errors.Join(err, held.Release(ctx))
+}
+
+func reportUnlessRunning(ctx context.Context, session *client.Session) error {
+	held, err := session.TryLock(ctx, "nightly-report")
+	if taken, ok := errors.AsType[*client.HeldError](err); ok {
+		fmt.Println("skipped:", taken)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	err = writeReport(held.Context(), held.Token())
+	return errors.Join(err, held.Release(ctx))
+}
+
+func withUploadPermit(ctx context.Context, session *client.Session, upload func() error) error {
+	permit, err := session.Semaphore("uploads", 3).Acquire(ctx, 1)
+	if err != nil {
+		return err
+	}
+	return errors.Join(upload(), permit.Release(ctx))
+}
+
+func lockAccounts(ctx context.Context, session *client.Session) (*client.Held, error) {
+	return session.MultiLock([]string{"account:1", "account:2"}).Lock(ctx)
+}
+
+func takeLease(ctx context.Context, cluster *client.Client) (*client.Lease, error) {
+	return cluster.TryLease(ctx, "moderator", 20*time.Second)
+}
+
+func lead(ctx context.Context, cluster *client.Client, session *client.Session) error {
+	election := cluster.Election("scheduler")
+	leadership, err := election.Campaign(ctx, session, "10.0.0.1:80", client.Owner("node-1"))
+	if err != nil {
+		return err
+	}
+	err = writeReport(leadership.Context(), leadership.Token())
+	return errors.Join(err, leadership.Resign(ctx))
+}
+
+func awaitLeader(ctx context.Context, cluster *client.Client) (address string, err error) {
+	for leader, err := range cluster.Election("scheduler").Observe(ctx) {
+		if err != nil || !leader.Vacant() {
+			return leader.Value, err
+		}
+	}
+	return "", ctx.Err()
+}
+
+func resume(ctx context.Context, cluster *client.Client, file string) (*client.Session, error) {
+	options := client.SessionOptions{TTL: 20 * time.Second}
+	session, locks, err := cluster.ResumeSession(ctx, file, options)
+	for _, held := range locks {
+		fmt.Println("still holding", held.Name())
+	}
+	return session, err
+}
+
+func printEvents(ctx context.Context, cluster *client.Client, name string) error {
+	for event, err := range cluster.Watch(ctx, client.WatchOptions{Names: []string{name}}) {
+		if err != nil {
+			return err
+		}
+		fmt.Println(event.Name, event.Type)
+	}
+	return nil
+}
+
+func TestWorkStopsWhenSessionExpires(t *testing.T) {
+	cluster := clienttest.Start(t)
+	session := cluster.Session()
+	held, err := session.Lock(t.Context(), "nightly-report")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster.ExpireSession(session)
+	<-held.Context().Done()
+	if err := writeReport(held.Context(), held.Token()); !errors.Is(err, client.ErrLost) {
+		t.Errorf("writeReport returned %v, want ErrLost", err)
+	}
+}
+
+type handler struct{}
+
+func (handler) OnAssigned(ctx context.Context, partition int, token uint64) {
+	// Load the partition's state. Do serves its keys after this returns.
+}
+
+func (handler) OnRevoked(ctx context.Context, partition int, token uint64) {
+	// Flush the partition's state. The partition moves after this returns.
+}
+
+func forward(ctx context.Context, router *client.Router, key string,
+	send func(ctx context.Context, address, incarnation, key string) error,
+) error {
+	return router.Do(ctx, key, func(ctx context.Context, to client.Route) error {
+		return send(ctx, to.Owner.Address, to.Incarnation, key)
+	})
+}

@@ -1,0 +1,116 @@
+package client_test
+
+import (
+	"context"
+	"encoding/pem"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/client/clienttest"
+	"github.com/coordd/coordd/raftnode/clustertest"
+	"github.com/coordd/coordd/transport/resp"
+)
+
+func TestDocsConnect(t *testing.T) {
+	endpoint, stop := startExampleNode()
+	defer stop()
+	must(run(t.Context(), []string{endpoint}, func(session *client.Session) error {
+		return report(t.Context(), session)
+	}))
+}
+
+func TestDocsConnectWithTLS(t *testing.T) {
+	web := httptest.NewTLSServer(nil) // only for its certificate, which is valid for 127.0.0.1
+	web.Close()
+	caFile := filepath.Join(t.TempDir(), "ca.pem")
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw})
+	must(os.WriteFile(caFile, ca, 0o600))
+	node := clustertest.Start(t, clustertest.Options{Nodes: 1}).Node(0)
+	server, err := resp.NewServer(resp.Config{
+		Node: node, Admin: node, Logger: slog.New(slog.DiscardHandler), TLS: web.TLS,
+		Users: []resp.User{{Name: "app", Passwords: []string{"secret"}}},
+	})
+	must(err)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(err)
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(listener) }()
+	defer func() {
+		must(server.Shutdown(context.Background()))
+		<-served
+	}()
+
+	t.Setenv("COORDD_USER", "app")
+	t.Setenv("COORDD_PASSWORD", "secret")
+	cluster, err := dialTLS(t.Context(), []string{listener.Addr().String()}, caFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	must(cluster.Close())
+}
+
+func TestDocsLocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, nodes := t.Context(), clienttest.Start(t)
+		cluster, session := nodes.Client(), nodes.Session()
+		watching, stopWatching := context.WithCancel(ctx)
+		watched := make(chan error)
+		go func() { watched <- printEvents(watching, cluster, "moderator") }()
+
+		must(report(ctx, session))
+		must(reportWithLock(ctx, session))
+		must(reportUnlessRunning(ctx, session))
+		_, err := nodes.Session().TryLock(ctx, "nightly-report")
+		must(err)
+		must(reportUnlessRunning(ctx, session))
+		if past, err := cluster.History(ctx, "nightly-report", 10); err != nil || len(past) != 3 {
+			t.Errorf("the lock had %d holders before the current one, want 3: %v", len(past), err)
+		}
+		must(withUploadPermit(ctx, session, func() error { return nil }))
+		_, err = lockAccounts(ctx, session)
+		must(err)
+		lease, err := takeLease(ctx, cluster)
+		must(err)
+		must(lease.Release(ctx))
+		_, err = resume(ctx, cluster, filepath.Join(t.TempDir(), "session"))
+		must(err)
+
+		must(lead(ctx, cluster, session))
+		_, err = cluster.Election("scheduler").Campaign(ctx, session, "10.0.0.2:80")
+		must(err)
+		if address, err := awaitLeader(ctx, cluster); address != "10.0.0.2:80" {
+			t.Errorf("awaitLeader returned %q, %v", address, err)
+		}
+		stopWatching()
+		if err := <-watched; !errors.Is(err, context.Canceled) {
+			t.Errorf("printEvents returned %v", err)
+		}
+	})
+}
+
+func TestDocsRouter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, pool := t.Context(), clienttest.Start(t).Client().Pool("views")
+		_, err := pool.Create(ctx, client.PoolSettings{Partitions: 4})
+		must(err)
+		worker, err := pool.Join(ctx, client.WorkerConfig{ID: "a", Address: "a:80"}, handler{})
+		must(err)
+		var sentTo string
+		must(forward(ctx, worker.Router(), "home",
+			func(ctx context.Context, address, incarnation, key string) error {
+				sentTo = address
+				return worker.DoFor(ctx, incarnation, key, writeReport)
+			}))
+		if sentTo != "a:80" {
+			t.Errorf("the request went to %q", sentTo)
+		}
+		must(worker.Leave(ctx))
+	})
+}

@@ -1,0 +1,47 @@
+package workergossip_test
+
+import (
+	"context"
+	"encoding/base64"
+	"log"
+	"os"
+	"time"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/client/workergossip"
+)
+
+// A worker that takes part in gossip is replaced sooner when it crashes.
+func ExampleJoin() {
+	ctx := context.Background()
+	cluster, err := client.Dial(ctx, client.Options{Endpoints: []string{"10.0.0.1:7379"}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	key, err := base64.StdEncoding.DecodeString(os.Getenv("COORDD_GOSSIP_KEY"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	gossip, err := workergossip.Join(workergossip.Config{
+		ClusterName: "prod",
+		Nodes:       []string{"10.0.0.1:7680", "10.0.0.2:7680", "10.0.0.3:7680"},
+		Key:         key,
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	worker, err := cluster.Pool("views").Join(ctx, client.WorkerConfig{
+		ID:      "worker-0",
+		Gossip:  gossip,
+		Session: client.SessionOptions{TTL: 10 * time.Second, EarlyEnd: 3 * time.Second},
+	}, nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := worker.Leave(ctx); err != nil {
+		log.Print(err)
+	}
+	if err := gossip.Leave(time.Second); err != nil {
+		log.Print(err)
+	}
+}

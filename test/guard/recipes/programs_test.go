@@ -1,0 +1,110 @@
+package recipes
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/coordd/coordd/internal/pages"
+	databases "github.com/coordd/coordd/test/guard/servers"
+)
+
+// readSection returns a section of a page in docs, which must have commands.
+func readSection(t *testing.T, page, heading string) *pages.Section {
+	t.Helper()
+	sections, err := pages.ReadSections(filepath.Join("..", "..", "..", "docs", page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	section := sections[heading]
+	if section == nil || len(section.Commands) == 0 {
+		t.Fatalf("%s has no commands under %q", page, heading)
+	}
+	return section
+}
+
+// runSection saves the files of a section in an empty directory and runs its commands there. Only
+// the port of coordd differs from the page. Call openPostgres first.
+func runSection(t *testing.T, section *pages.Section) pages.Shell {
+	t.Helper()
+	server, err := postgres()
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := filepath.Abs(filepath.Join("..", "..", ".."))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, port, err := net.SplitHostPort(coorddAt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	shell := pages.Shell{Dir: t.TempDir(), Env: append(os.Environ(),
+		"COORDD_SOURCE="+source,
+		"DATABASE_URL="+databases.PostgreSQLAt(server.Address),
+		"JDBC_URL=jdbc:postgresql://"+server.Address+"/postgres?user=guard",
+	)}
+	for name, text := range section.Files {
+		text = strings.ReplaceAll(text, "7379", port)
+		if err := os.WriteFile(filepath.Join(shell.Dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	wrong, err := shell.Type(t.Context(), section.Commands)
+	if err != nil || len(wrong) > 0 {
+		t.Fatal(err, wrong)
+	}
+	return shell
+}
+
+// Each program writes with its token, releases the lock, and is refused after a newer token.
+func TestGettingStartedPrograms(t *testing.T) {
+	const page = "getting-started.md"
+	db := openPostgres(t, "DROP TABLE IF EXISTS wallets")
+	runSection(t, readSection(t, page, "Setup"))
+	for heading, tool := range map[string][2]string{
+		"Go": {"go", "golang"}, "Python": {"python3", "python3-venv"},
+		"Java": {"mvn", "maven"}, "Node.js": {"npm", "npm"},
+	} {
+		t.Run(heading, func(t *testing.T) {
+			installed(t, tool[0], tool[1])
+			openPostgres(t, "UPDATE wallets SET balance = 100, fence = 0")
+			section := readSection(t, page, heading)
+			shell := runSection(t, section)
+			if number(t, db, "SELECT count(*) FROM wallets WHERE balance = 90 AND fence > 0") != 1 {
+				t.Error("the program did not write the balance and its token")
+			}
+
+			openPostgres(t, "UPDATE wallets SET fence = fence + 1000000")
+			last := section.Commands[len(section.Commands)-1]
+			wrong, err := shell.Type(t.Context(), []pages.Command{last})
+			if err != nil || len(wrong) != 1 || !strings.Contains(wrong[0].Error(), "write refused") {
+				t.Errorf("after a newer token: %v, %v", wrong, err)
+			}
+			if balance := number(t, db, "SELECT balance FROM wallets"); balance != 90 {
+				t.Errorf("the balance is %d after a refused write, want 90", balance)
+			}
+			_, session := newSession(t)
+			if _, err := session.TryLock(t.Context(), "wallet:1"); err != nil {
+				t.Errorf("the program did not release its lock: %v", err)
+			}
+			if err := session.Close(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestWorkerProgram(t *testing.T) {
+	db := openPostgres(t, "DROP TABLE IF EXISTS views")
+	runSection(t, readSection(t, "workers.md", "A complete worker"))
+	if count := number(t, db, "SELECT count FROM views WHERE page = 'home'"); count != 2 {
+		t.Errorf("home has %d views, want 2", count)
+	}
+	const fences = "SELECT count(*) FROM coordd_fence WHERE name LIKE 'views/%' AND token > 0"
+	if count := number(t, db, fences); count != 2 {
+		t.Errorf("%d partitions have stored a token, want 2", count)
+	}
+}
