@@ -162,7 +162,8 @@ func TestMovingFromEtcd(t *testing.T) {
 			session, err := concurrency.NewSession(db, concurrency.WithTTL(10))
 			must(err)
 			mutex := concurrency.NewMutex(session, "/locks/report")
-			must(mutex.Lock(ctx))
+			err = mutex.Lock(ctx)
+			must(err)
 			return func() { must(errors.Join(mutex.Unlock(ctx), session.Close())) }
 		})
 	})
@@ -198,7 +199,8 @@ func TestMovingFromZooKeeper(t *testing.T) {
 		}
 		excludes(t, func(context.Context) func() {
 			lock := zk.NewLock(conn, "/report", zk.WorldACL(zk.PermAll))
-			must(lock.Lock())
+			err := lock.Lock()
+			must(err)
 			return func() { must(lock.Unlock()) }
 		})
 	})
