@@ -1,14 +1,32 @@
-# Three nodes with users and certificates, on three machines of a Kubernetes cluster. First make
-# what is secret, with a line "user app:PASSWORD" or "operator ops:PASSWORD" for each in users:
+# Generated from deploy/helm/coordd by deploy/kubernetes/generate. Change the chart, not this file.
 #
-#   coordd cert coordd --also coordd.default.svc --also coordd-0.coordd-nodes.default.svc \
-#     --also coordd-1.coordd-nodes.default.svc --also coordd-2.coordd-nodes.default.svc
-#   head -c 32 /dev/urandom | base64 >gossip-key
-#   kubectl create secret generic coordd --from-file certs/coordd --from-file users \
-#     --from-file gossip-key
-#
-# In another namespace than default, use its name there. Clients connect to coordd:7379 with TLS,
-# and trust certs/ca.pem.
+# Three nodes with TLS and users. Before you apply it, replace the image with your own and create
+# the Secret "coordd", as docs/install.md describes. Clients connect to coordd:7379 with TLS.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: coordd}
+spec:
+  podSelector: {matchLabels: {app: coordd}}
+  policyTypes: [Ingress]
+  ingress:
+    # The nodes may use every port.
+    - from:
+        - podSelector: {matchLabels: {app: coordd}}
+    # Clients and Prometheus.
+    - ports: [{port: 7379}, {port: 7480}]
+    # Workers that take part in gossip.
+    - ports: [{port: 7680}, {port: 7680, protocol: UDP}]
+      from:
+        - podSelector: {}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: coordd}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app: coordd}}
+---
+# Clients connect here, and reach only ready nodes.
 apiVersion: v1
 kind: Service
 metadata: {name: coordd, labels: {app: coordd}}
@@ -18,10 +36,10 @@ spec:
     - {name: redis, port: 7379}
     - {name: http, port: 7480}
 ---
-# The names of the nodes. They find each other before they are ready.
+# This Service gives each node a name. Nodes must find each other before they are ready.
 apiVersion: v1
 kind: Service
-metadata: {name: coordd-nodes, labels: {app: coordd}}
+metadata: {name: coordd-nodes, labels: {app: coordd, service: nodes}}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -33,26 +51,21 @@ spec:
     - {name: gossip, port: 7680}
     - {name: gossip-udp, port: 7680, protocol: UDP}
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: coordd}
-spec:
-  maxUnavailable: 1
-  selector: {matchLabels: {app: coordd}}
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: coordd, labels: {app: coordd}}
 spec:
   serviceName: coordd-nodes
   replicas: 3
-  podManagementPolicy: Parallel # the cluster is founded when all three are there
+  podManagementPolicy: Parallel # no node is ready until all have started
+  minReadySeconds: 10
   selector: {matchLabels: {app: coordd}}
   template:
     metadata: {labels: {app: coordd}}
     spec:
-      terminationGracePeriodSeconds: 20
+      terminationGracePeriodSeconds: 25
       automountServiceAccountToken: false
+      enableServiceLinks: false # their COORDD_ variables would look like settings
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -64,9 +77,14 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: {matchLabels: {app: coordd}}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {matchLabels: {app: coordd}}
       containers:
         - name: coordd
-          image: coordd # from your registry, see deploy/container
+          image: "coordd"
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
@@ -74,11 +92,10 @@ spec:
               valueFrom: {secretKeyRef: {name: coordd, key: gossip-key}}
           args:
             - serve
-            # Below the mount: that belongs to the system, and a node wants a folder of its own.
+            # A subdirectory, because the node must own its data directory.
             - --data-dir=/var/lib/coordd/data
             - --bootstrap-expect=3
-            - "--join=coordd-0.coordd-nodes:7680,\
-              coordd-1.coordd-nodes:7680,coordd-2.coordd-nodes:7680"
+            - --join=coordd-0.coordd-nodes:7680,coordd-1.coordd-nodes:7680,coordd-2.coordd-nodes:7680
             - --redis-addr=0.0.0.0:7379
             - --http-addr=0.0.0.0:7480
             - --peer-addr=0.0.0.0:7580
@@ -99,17 +116,26 @@ spec:
             - {name: peer, containerPort: 7580}
             - {name: gossip, containerPort: 7680}
             - {name: gossip-udp, containerPort: 7680, protocol: UDP}
+          # A node may take ten minutes to load its state before the liveness probe applies.
+          startupProbe:
+            httpGet: {path: /livez, port: http, scheme: HTTPS}
+            periodSeconds: 2
+            failureThreshold: 300
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
-            initialDelaySeconds: 10
+            timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: HTTPS}
             periodSeconds: 2
+            timeoutSeconds: 2
             failureThreshold: 2
+          # The node keeps serving while its address is removed from the Service.
+          lifecycle:
+            preStop: {sleep: {seconds: 5}}
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
-            limits: {memory: 2Gi}
+            requests: {cpu: "500m", memory: "2Gi"}
+            limits: {memory: "2Gi"}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -124,4 +150,4 @@ spec:
     - metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
-        resources: {requests: {storage: 10Gi}}
+        resources: {requests: {storage: "10Gi"}}

@@ -4,5 +4,6 @@
 //
 //	go test -C test/install ./...
 //
-// It needs Linux and root, or user namespaces for the manifests alone.
+// It needs Linux and root, or user namespaces for the manifests alone. The tests of the chart need
+// helm.
 package install

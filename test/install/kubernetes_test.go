@@ -9,8 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
+	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
 	"sigs.k8s.io/yaml"
 )
@@ -20,17 +23,25 @@ type manifest struct {
 	nodes    *apps.StatefulSet
 	services map[string]*core.Service
 	budget   *policy.PodDisruptionBudget
+	network  *networking.NetworkPolicy
+	backup   *batch.CronJob
+	monitor  *monitoring.ServiceMonitor
 }
 
-// readManifest decodes it with the types of the API, which must know every field.
 func readManifest(t *testing.T) manifest {
 	t.Helper()
 	text, err := os.ReadFile("../../deploy/kubernetes/coordd.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
+	return decodeManifest(t, string(text))
+}
+
+// decodeManifest uses the types of the API, which must know every field.
+func decodeManifest(t *testing.T, text string) manifest {
+	t.Helper()
 	m := manifest{services: map[string]*core.Service{}}
-	for _, document := range strings.Split(string(text), "\n---\n") {
+	for _, document := range strings.Split(text, "\n---\n") {
 		var kind struct{ APIVersion, Kind string }
 		if err := yaml.Unmarshal([]byte(document), &kind); err != nil {
 			t.Fatal(err)
@@ -46,6 +57,15 @@ func readManifest(t *testing.T) manifest {
 		case "apps/v1 StatefulSet":
 			m.nodes = new(apps.StatefulSet)
 			object = m.nodes
+		case "networking.k8s.io/v1 NetworkPolicy":
+			m.network = new(networking.NetworkPolicy)
+			object = m.network
+		case "batch/v1 CronJob":
+			m.backup = new(batch.CronJob)
+			object = m.backup
+		case "monitoring.coreos.com/v1 ServiceMonitor":
+			m.monitor = new(monitoring.ServiceMonitor)
+			object = m.monitor
 		default:
 			t.Fatalf("this test does not know %+v", kind)
 		}
@@ -152,16 +172,18 @@ func TestPodsFindEachOtherWithOtherAddresses(t *testing.T) {
 		p.ready(name, "https")
 	}
 	p.restartAll(names, "https", trust, []string{"AUTH app secret"}, p.start)
+	p.checkBackupJob(names[0])
 }
 
-// makeSecrets does what the manifest says at its head.
+// makeSecrets does what docs/install.md says.
 func (p *pods) makeSecrets() *x509.CertPool {
 	p.t.Helper()
 	folder := p.t.TempDir()
 	run(p.t, exec.Command(p.binary, "cert", "--dir", folder, "coordd", "--also", "coordd.default.svc"))
 	run(p.t, exec.Command("cp", "-r", filepath.Join(folder, "coordd")+"/.", p.secrets))
-	users := filepath.Join(p.secrets, "users")
-	if err := os.WriteFile(users, []byte("user app:secret\n"), 0o600); err != nil {
+	run(p.t, exec.Command("cp", filepath.Join(folder, "ca.pem"), p.secrets))
+	users := []byte("user app:secret\noperator ops:secret\n")
+	if err := os.WriteFile(filepath.Join(p.secrets, "users"), users, 0o600); err != nil {
 		p.t.Fatal(err)
 	}
 	authority, err := os.ReadFile(filepath.Join(folder, "ca.pem"))

@@ -1,0 +1,7 @@
+{{- $name := include "coordd.name" . -}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: {{ $name }}}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app: {{ $name }}}}

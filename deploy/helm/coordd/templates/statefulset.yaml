@@ -1,0 +1,120 @@
+{{- $name := include "coordd.name" . -}}
+{{- $join := list -}}
+{{- range until (int .Values.replicas) -}}
+{{- $join = append $join (printf "%s-%d.%s-nodes:7680" $name . $name) -}}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: {{ $name }}, labels: {app: {{ $name }}}}
+spec:
+  serviceName: {{ $name }}-nodes
+  replicas: {{ .Values.replicas }}
+  podManagementPolicy: Parallel # no node is ready until all have started
+  minReadySeconds: 10
+  selector: {matchLabels: {app: {{ $name }}}}
+  template:
+    metadata: {labels: {app: {{ $name }}}}
+    spec:
+      terminationGracePeriodSeconds: {{ add .Values.drainSeconds 20 }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false # their COORDD_ variables would look like settings
+      securityContext:
+        {{- include "coordd.podSecurity" . | nindent 8 }}
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets: {{ toJson . }}
+      {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{ toJson . }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{ toJson . }}
+      {{- end }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: {matchLabels: {app: {{ $name }}}}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: {{ .Values.zoneSpread }}
+          labelSelector: {matchLabels: {app: {{ $name }}}}
+      containers:
+        - name: coordd
+          image: {{ quote .Values.image }}
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - name: COORDD_GOSSIP_KEY
+              valueFrom: {secretKeyRef: {name: {{ include "coordd.secretName" . }}, key: gossip-key}}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          args:
+            - serve
+            # A subdirectory, because the node must own its data directory.
+            - --data-dir=/var/lib/coordd/data
+            - --bootstrap-expect={{ .Values.replicas }}
+            - --join={{ join "," $join }}
+            - --redis-addr=0.0.0.0:7379
+            - --http-addr=0.0.0.0:7480
+            - --peer-addr=0.0.0.0:7580
+            - --gossip-addr=0.0.0.0:7680
+            - --advertise-redis-addr=$(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc:7379
+            - --advertise-http-addr=$(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc:7480
+            - --advertise-peer-addr=$(POD_NAME).{{ $name }}-nodes:7580
+            - --advertise-gossip-addr=$(POD_NAME).{{ $name }}-nodes:7680
+            - --users-file=/etc/coordd/users
+            - --tls-cert=/etc/coordd/server.pem
+            - --tls-key=/etc/coordd/server.key
+            - --peer-tls-cert=/etc/coordd/node.pem
+            - --peer-tls-key=/etc/coordd/node.key
+            - --peer-tls-ca=/etc/coordd/nodes-ca.pem
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          ports:
+            - {name: redis, containerPort: 7379}
+            - {name: http, containerPort: 7480}
+            - {name: peer, containerPort: 7580}
+            - {name: gossip, containerPort: 7680}
+            - {name: gossip-udp, containerPort: 7680, protocol: UDP}
+          # A node may take ten minutes to load its state before the liveness probe applies.
+          startupProbe:
+            httpGet: {path: /livez, port: http, scheme: HTTPS}
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: {path: /livez, port: http, scheme: HTTPS}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          # The node keeps serving while its address is removed from the Service.
+          lifecycle:
+            preStop: {sleep: {seconds: {{ .Values.drainSeconds }}}}
+          resources:
+            requests: {cpu: {{ quote .Values.cpu }}, memory: {{ quote .Values.memory }}}
+            limits: {memory: {{ quote .Values.memory }}}
+          securityContext:
+            {{- include "coordd.containerSecurity" . | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/coordd}
+            - {name: secrets, mountPath: /etc/coordd, readOnly: true}
+      volumes:
+        - name: secrets
+          secret: {secretName: {{ include "coordd.secretName" . }}, defaultMode: 0400}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources: {requests: {storage: {{ quote .Values.storage.size }}}}

@@ -1,0 +1,63 @@
+# docs/install.md explains how to create the image and the Secret.
+
+# The image, with its registry and tag.
+image: coordd
+imagePullSecrets: []
+
+# The number of nodes: 1, 3, 5 or 7. Raising it later starts nodes that wait to be added.
+replicas: 3
+
+# The Secret with the certificates, the users file and the gossip key. The default is the name of
+# the StatefulSet.
+secretName: ""
+
+# Further flags of "coordd serve", such as --election-timeout=1s, and further variables.
+extraArgs: []
+extraEnv: []
+
+cpu: 500m # the request; there is no limit, because throttling delays heartbeats
+memory: 2Gi # both the request and the limit, so that memory pressure evicts other pods first
+
+storage:
+  size: 10Gi
+  className: "" # empty for the default class
+
+# ScheduleAnyway prefers one node in each zone. DoNotSchedule requires it, and needs machines that
+# have the label topology.kubernetes.io/zone.
+zoneSpread: ScheduleAnyway
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+# How long a terminating pod keeps serving while Services and load balancers stop routing to it.
+drainSeconds: 5
+
+networkPolicy:
+  enabled: true
+  # Who may connect to the Redis and HTTP ports, as NetworkPolicy peers. Empty admits every source.
+  # A list must include Prometheus.
+  clients: []
+  # Who may use the gossip port, apart from the nodes. The default is the pods of this namespace.
+  workers:
+    - podSelector: {}
+
+# Needs the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  labels: {}
+  interval: 15s
+  # A Secret with the keys "username" and "password" of a reader.
+  credentialsSecret: coordd-metrics
+
+# A CronJob writes a backup to /backup, and then runs the upload container.
+backup:
+  enabled: false
+  schedule: "17 3 * * *"
+  # A Secret with the keys "username" and "password" of an operator.
+  credentialsSecret: coordd-backup
+  # A ServiceAccount that may write to your storage.
+  serviceAccountName: ""
+  upload:
+    image: "" # for example amazon/aws-cli
+    command: [] # for example [aws, s3, cp, --recursive, /backup, "s3://BUCKET/coordd/"]
+    env: []
