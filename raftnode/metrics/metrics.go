@@ -33,7 +33,16 @@ type Metrics struct {
 	commit prometheus.Histogram
 	entry  prometheus.Histogram
 	write  prometheus.Histogram
+
+	slowCommits, slowWrites counter
 }
+
+// The thresholds of the alerts CoorddSlowCommits and CoorddSlowDisk. Counters of what exceeds them
+// serve collectors that drop histograms, such as the CloudWatch agent.
+const (
+	slowCommit = 250 * time.Millisecond
+	slowWrite  = 100 * time.Millisecond
+)
 
 // counter is a number that only grows.
 type counter struct{ value atomic.Uint64 }
@@ -81,10 +90,20 @@ func (m *Metrics) EntrySealed(commands int) {
 }
 
 // EntryCommitted measures one from seal to result.
-func (m *Metrics) EntryCommitted(took time.Duration) { m.commit.Observe(took.Seconds()) }
+func (m *Metrics) EntryCommitted(took time.Duration) {
+	m.commit.Observe(took.Seconds())
+	if took > slowCommit {
+		m.slowCommits.Add(1)
+	}
+}
 
 // LogWritten measures a write to the log.
-func (m *Metrics) LogWritten(took time.Duration) { m.write.Observe(took.Seconds()) }
+func (m *Metrics) LogWritten(took time.Duration) {
+	m.write.Observe(took.Seconds())
+	if took > slowWrite {
+		m.slowWrites.Add(1)
+	}
+}
 
 // SetQueued tells how many commands wait at the proposer.
 func (m *Metrics) SetQueued(commands int) { m.queued.Store(int64(commands)) }
@@ -115,6 +134,10 @@ var rows = []row{
 	newRow("coordd_bulk_slowed_total",
 		"Entries of pipelines or long commands that were slowed for the sake of lone commands.",
 		func(m *Metrics) *counter { return &m.BulkSlowed }),
+	newRow("coordd_slow_commits_total", "Log entries that took this leader over 250 ms to commit.",
+		func(m *Metrics) *counter { return &m.slowCommits }),
+	newRow("coordd_slow_log_writes_total", "Writes to this node's log that took over 100 ms.",
+		func(m *Metrics) *counter { return &m.slowWrites }),
 	newRow("coordd_long_commands_total", "Commands that kept this node's machine long.",
 		func(m *Metrics) *counter { return &m.LongCommands }),
 	newRow("coordd_busy_total", "Requests refused because too much was under way.", func(m *Metrics) *counter { return &m.Busy }),
