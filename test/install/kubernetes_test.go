@@ -145,7 +145,13 @@ func (p *pods) arguments(pod string) []string {
 
 func (p *pods) start(pod string) {
 	key := "COORDD_GOSSIP_KEY=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
-	p.hosts.start(pod, p.binary, p.arguments(pod), []string{key})
+	environment := []string{key, "COORDD_ZONE="}
+	for _, variable := range p.container.Env {
+		if variable.ValueFrom == nil {
+			environment = append(environment, variable.Name+"="+variable.Value)
+		}
+	}
+	p.hosts.start(pod, p.binary, p.arguments(pod), environment)
 }
 
 // Three pods found a cluster. Each may come back with another address, and nothing is lost.
@@ -173,6 +179,17 @@ func TestPodsFindEachOtherWithOtherAddresses(t *testing.T) {
 	}
 	p.restartAll(names, "https", trust, []string{"AUTH app secret"}, p.start)
 	p.checkBackupJob(names[0])
+
+	// A pod that has lost its volume becomes a member again without an operator.
+	p.running[names[2]].Kill()
+	if err := os.RemoveAll(filepath.Join(p.folder, names[2])); err != nil {
+		t.Fatal(err)
+	}
+	p.start(names[2])
+	p.ready(names[2], "https")
+	if holder := p.ask(names[2], trust, "AUTH app secret", "GET job"); holder != "me" {
+		t.Errorf("the replacement sees the holder %q", holder)
+	}
 }
 
 // makeSecrets does what docs/install.md says.

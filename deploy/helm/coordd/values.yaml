@@ -7,6 +7,9 @@ imagePullSecrets: []
 # The number of nodes: 1, 3, 5 or 7. Raising it later starts nodes that wait to be added.
 replicas: 3
 
+# A pod that has lost its volume replaces its old member without an operator.
+autoReplace: true
+
 # The Secret with the certificates, the users file and the gossip key. The default is the name of
 # the StatefulSet.
 secretName: ""

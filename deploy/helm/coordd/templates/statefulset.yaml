@@ -50,6 +50,10 @@ spec:
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - name: COORDD_GOSSIP_KEY
               valueFrom: {secretKeyRef: {name: {{ include "coordd.secretName" . }}, key: gossip-key}}
+            # --auto-replace and --zone are variables, so that older builds ignore them in a rollback.
+            - {name: COORDD_AUTO_REPLACE, value: "{{ .Values.autoReplace }}"}
+            - name: COORDD_ZONE # empty unless Kubernetes copies this label from the machine
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
