@@ -30,7 +30,14 @@ func checkLinks(tree *Tree) ([]Finding, error) {
 		if path.Ext(file.Path) != ".md" {
 			continue
 		}
+		inCode := false // where a call of a generic function looks like a link
 		for number, line := range bytes.Split(file.Source, []byte("\n")) {
+			if bytes.HasPrefix(line, []byte("```")) {
+				inCode = !inCode
+			}
+			if inCode {
+				continue
+			}
 			for _, match := range markdownLink.FindAllSubmatch(line, -1) {
 				target, fragment, _ := strings.Cut(string(match[1]), "#")
 				if strings.Contains(target, ":") {
