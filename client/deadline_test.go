@@ -17,14 +17,17 @@ func TestTheDocumentationsFiguresAreThoseOfTheArithmetic(t *testing.T) {
 	interval, _ := session.renewing()
 	for page, figures := range map[string][]string{
 		"guarantees.md": {
-			fmt.Sprintf("that is %.2f s after the last answered keepalive *was sent*", lives.Seconds()),
-			fmt.Sprintf("a holder survives about %.1f s without reaching a majority",
+			fmt.Sprintf("is %.2f s after the last answered keepalive *was sent*", lives.Seconds()),
+			fmt.Sprintf("keeps its lock for about %.1f s without reaching a majority",
 				(lives - interval).Seconds()),
 			fmt.Sprintf("%d ms by default", DefaultMargin/time.Millisecond),
 			fmt.Sprintf("| ρ | largest difference between the rates of the two clocks; %g is generous |",
 				DefaultRateTolerance),
 		},
-		"client.md": {fmt.Sprintf("with a TTL of %d s a lock is lost %.1f s after the last keepalive that got through", DefaultSessionTTL/time.Second, lives.Seconds())},
+		"client.md": {
+			fmt.Sprintf("its TTL, which is %d s by default", DefaultSessionTTL/time.Second),
+			fmt.Sprintf("as lost %.1f s after it sent the last keepalive", lives.Seconds()),
+		},
 	} {
 		text, err := os.ReadFile(filepath.Join("..", "docs", page))
 		if err != nil {
