@@ -49,8 +49,9 @@ func (p *Port) track(raw net.Conn) (*trackedConn, error) {
 // established marks the end of the handshake; from now on an end by the other side is reported.
 func (c *trackedConn) established(remote Identity, purpose Purpose, inbound bool) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.known, c.remote, c.purpose, c.inbound = true, remote, purpose, inbound
+	c.mu.Unlock()
+	c.closeIfRefused() // a Recheck during the handshake has skipped this connection
 }
 
 // Read reads, and notices when the other side is gone.
@@ -117,10 +118,15 @@ func (p *Port) Recheck() {
 	}
 	p.mu.Unlock()
 	for _, conn := range conns {
-		if err := conn.recheck(); err != nil {
-			p.logger.Warn("a peer connection is closed", "peer", conn.remote.NodeID, "purpose", conn.purpose, "reason", err)
-			_ = conn.Close()
-		}
+		conn.closeIfRefused()
+	}
+}
+
+func (c *trackedConn) closeIfRefused() {
+	if err := c.recheck(); err != nil {
+		c.port.logger.Warn("a peer connection is closed",
+			"peer", c.remote.NodeID, "purpose", c.purpose, "reason", err)
+		_ = c.Close()
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/coordd/coordd/transport/peer/memnet"
@@ -99,6 +100,26 @@ func TestS25_ARemovedNodeIsToldSo(t *testing.T) {
 			t.Fatalf("a node that was added again: %v", err)
 		}
 	})
+}
+
+func TestS25_NodeRemovedDuringItsHandshakeIsRefused(t *testing.T) {
+	for step := range 6 { // one for each message of the dial, the handshake and the call
+		removal := time.Duration(10*step+5) * time.Millisecond
+		synctest.Test(t, func(t *testing.T) {
+			network := memnet.New()
+			network.SetDelay("a", "b", 10*time.Millisecond)
+			network.SetDelay("b", "a", 10*time.Millisecond)
+			a, b := startNode(t, network, "a"), startNode(t, network, "b")
+			a.roster.Set(peer.Members{Addresses: members(a, b)})
+			go func() { _, _ = b.port.Term(t.Context(), a.target()) }()
+			time.Sleep(removal)
+			a.roster.Set(peer.Members{Addresses: members(a)})
+			a.port.Recheck()
+			time.Sleep(time.Second)
+			_, err := b.port.Term(t.Context(), a.target())
+			wantRefusal(t, err, peer.RefusedRemoved, true)
+		})
+	}
 }
 
 func TestLeaderRefusesUnknownNodesAndAFollowerRefusesThemVotes(t *testing.T) {
