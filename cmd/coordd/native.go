@@ -80,7 +80,7 @@ func withAdvice(refused *client.ServerError, err error) error {
 }
 
 // maxNameBytes is the longest name of a lock.
-const maxNameBytes = 512
+const maxNameBytes = command.MaxNameBytes
 
 // checkLockNames refuses what the cluster would refuse, before anything is asked of it.
 func checkLockNames(names ...string) error {
