@@ -218,19 +218,6 @@ func all(heals []func()) func() {
 	}
 }
 
-// rejectLeader isolates the leader so that dials fail at once instead of timing out.
-func (m *troublemaker) rejectLeader() (func(), time.Duration) {
-	leader, network := m.leader(), m.world.cluster.Network
-	var heals []func()
-	for place := range m.world.setup.nodes {
-		if place != leader {
-			network.Reject(host(leader), host(place))
-			heals = append(heals, func() { network.Accept(host(leader), host(place)) })
-		}
-	}
-	return all(heals), m.long()
-}
-
 // bridge leaves one node that reaches both halves of the others, which do not reach each other.
 func (m *troublemaker) bridge() (func(), time.Duration) {
 	places := m.some(m.world.setup.nodes)

@@ -1,0 +1,16 @@
+package world
+
+import "time"
+
+// rejectLeader isolates the leader so that dials fail at once instead of timing out.
+func (m *troublemaker) rejectLeader() (func(), time.Duration) {
+	leader, network := m.leader(), m.world.cluster.Network
+	var heals []func()
+	for place := range m.world.setup.nodes {
+		if place != leader {
+			network.Reject(host(leader), host(place))
+			heals = append(heals, func() { network.Accept(host(leader), host(place)) })
+		}
+	}
+	return all(heals), m.long()
+}
