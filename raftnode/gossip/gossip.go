@@ -54,6 +54,9 @@ type Config struct {
 	// address that member says it can be reached; empty when it says nothing. It is told again
 	// whenever that is heard again, on a goroutine of its own, one at a time. May be nil.
 	OnConflict func(err error, peerAddress string)
+	// MaxConnections is how many incoming TCP connections may be open; further ones are closed. 0
+	// means 128.
+	MaxConnections int
 	// Logger may be nil.
 	Logger hclog.Logger
 
@@ -83,6 +86,7 @@ func Start(config Config) (*Gossip, error) {
 	if config.Logger == nil {
 		config.Logger = hclog.NewNullLogger()
 	}
+	config.MaxConnections = cmp.Or(max(config.MaxConnections, 0), defaultMaxConnections)
 	table := &table{
 		self:       config.NodeID,
 		logger:     config.Logger,
@@ -103,11 +107,12 @@ func Start(config Config) (*Gossip, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := memberlist.Create(settings)
+	list, err := create(*settings, config.MaxConnections)
 	defer close(table.listening)
 	if err != nil {
 		return nil, fmt.Errorf("gossip cannot listen on %s: %w", config.ListenAddress, err)
 	}
+	settings.BindPort = cmp.Or(settings.BindPort, int(list.LocalNode().Port)) // for awaitName
 	ctx, cancel := context.WithCancel(context.Background())
 	g := &Gossip{
 		seeds: config.Seeds, table: table, keys: settings.Keyring, names: names, cancel: cancel,
@@ -116,7 +121,7 @@ func Start(config Config) (*Gossip, error) {
 	table.answers = g.answers
 	g.running.Go(func() { g.keepJoining(ctx) })
 	if !named {
-		g.running.Go(func() { g.awaitName(ctx, config.AdvertiseAddress, *settings) })
+		g.running.Go(func() { g.awaitName(ctx, config, *settings) })
 	}
 	if !table.worker { // a worker asks when it wants to know
 		g.running.Go(func() { g.keepPinging(ctx) })

@@ -88,10 +88,10 @@ func ownAddress(bound string) string {
 
 // awaitName waits until the advertised name resolves. If that is another address than others were
 // told, this member leaves, and comes back under the right one: memberlist cannot change it.
-func (g *Gossip) awaitName(ctx context.Context, advertised string, settings memberlist.Config) {
+func (g *Gossip) awaitName(ctx context.Context, config Config, settings memberlist.Config) {
 	left := false
 	for ; ctx.Err() == nil; rest(ctx, nameInterval) {
-		host, port, err := g.names.resolve(advertised)
+		host, port, err := g.names.resolve(config.AdvertiseAddress)
 		if err != nil {
 			continue
 		}
@@ -106,7 +106,7 @@ func (g *Gossip) awaitName(ctx context.Context, advertised string, settings memb
 			left = true
 		}
 		settings.AdvertiseAddr, settings.AdvertisePort = host, port
-		list, err := memberlist.Create(&settings)
+		list, err := create(settings, config.MaxConnections)
 		if err == nil {
 			g.current.Store(list)
 			return

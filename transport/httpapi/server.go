@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -63,6 +64,8 @@ type Config struct {
 	//
 	// Deprecated: give Native, which needs no connections.
 	Dial func(ctx context.Context, client net.Addr) (net.Conn, error)
+	// MaxConnections is how many connections may be open; further ones wait. 0 means 512.
+	MaxConnections int
 	// TLS, when set, makes the port speak HTTPS only.
 	TLS    *tls.Config
 	Logger *slog.Logger // nil: silent
@@ -80,12 +83,16 @@ type Server struct {
 	http *http.Server
 	api  *rest.API // nil: no locks at this door
 	tls  *tls.Config
+
+	maxConnections int
 }
 
 // NewServer makes a server that does not listen yet.
 func NewServer(config Config) *Server {
 	handler, api := newHandler(config)
 	return &Server{
+		maxConnections: cmp.Or(max(config.MaxConnections, 0), maxConnections),
+
 		tls: config.TLS,
 		api: api,
 		http: &http.Server{
@@ -102,7 +109,7 @@ func NewServer(config Config) *Server {
 
 // Serve answers on the listener, and closes it, until Shutdown is called; it then returns nil. Any other return is a failure of the listener.
 func (s *Server) Serve(listener net.Listener) error {
-	limited := limitConnections(listener, maxConnections)
+	limited := limitConnections(listener, s.maxConnections)
 	if s.tls != nil {
 		limited = tls.NewListener(limited, s.tls)
 	}

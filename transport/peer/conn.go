@@ -37,9 +37,10 @@ func (p *Port) track(raw net.Conn) (*trackedConn, error) {
 	if p.closed {
 		return nil, ErrClosed
 	}
-	if len(p.conns) >= maxConnections {
-		p.logger.Warn("the peer port holds as many connections as it may; one was closed", "limit", maxConnections, "address", raw.RemoteAddr())
-		return nil, refuse(RefusedBusy, "the port holds %d connections", maxConnections)
+	if limit := p.config.MaxConnections; len(p.conns) >= limit {
+		p.logger.Warn("the peer port holds as many connections as it may; one was closed",
+			"limit", limit, "address", raw.RemoteAddr())
+		return nil, refuse(RefusedBusy, "the port holds %d connections", limit)
 	}
 	conn := &trackedConn{port: p, raw: raw, Conn: raw, done: make(chan struct{})}
 	p.conns[conn] = struct{}{}

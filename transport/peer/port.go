@@ -14,7 +14,7 @@ import (
 
 // Limits of one port.
 const (
-	// maxConnections is how many connections a port holds, in both directions together.
+	// maxConnections is the default of Config.MaxConnections.
 	maxConnections = 512
 	// maxHandshakes is how many accepted connections may be before the end of their handshake at one time.
 	maxHandshakes = 64
@@ -36,6 +36,8 @@ type Config struct {
 	TLS *TLS
 	// ElectionTimeout is the cluster's, from which the port's time-outs follow; 0 means 300 ms.
 	ElectionTimeout time.Duration
+	// MaxConnections is how many connections the port holds in both directions; 0 means 512.
+	MaxConnections int
 	// Authorizer and Handler are required.
 	Authorizer Authorizer
 	Handler    Handler
@@ -82,6 +84,9 @@ func Listen(config Config) (*Port, error) {
 	if config.Network == nil {
 		config.Network = TCP{}
 	}
+	if config.MaxConnections <= 0 {
+		config.MaxConnections = maxConnections
+	}
 	if config.Locate == nil {
 		config.Locate = func(target Target) string { return target.Address }
 	}
@@ -108,7 +113,7 @@ func Listen(config Config) (*Port, error) {
 		security:   security,
 		ctx:        ctx,
 		cancel:     cancel,
-		handshakes: make(chan struct{}, maxHandshakes),
+		handshakes: make(chan struct{}, min(maxHandshakes, (config.MaxConnections+1)/2)),
 		conns:      make(map[*trackedConn]struct{}),
 		inbound:    make(map[NodeID]int),
 		links:      make(map[linkKey]*link),

@@ -1,0 +1,102 @@
+package gossip
+
+import (
+	"net"
+	"sync"
+
+	"github.com/hashicorp/memberlist"
+)
+
+// defaultMaxConnections is as many as memberlist serves push/pull requests at once.
+const defaultMaxConnections = 128
+
+// create is memberlist.Create with a limit of incoming TCP connections. memberlist's own transport
+// accepts any number, and each takes a file descriptor until it times out.
+func create(settings memberlist.Config, maxConnections int) (*memberlist.Memberlist, error) {
+	config := &memberlist.NetTransportConfig{
+		BindAddrs: []string{settings.BindAddr}, BindPort: settings.BindPort, Logger: settings.Logger,
+	}
+	inner, err := memberlist.NewNetTransport(config)
+	// A free TCP port may be taken for UDP.
+	for tries := 1; err != nil && settings.BindPort == 0 && tries < 10; tries++ {
+		inner, err = memberlist.NewNetTransport(config)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if settings.BindPort == 0 {
+		settings.BindPort = inner.GetAutoBindPort()
+		settings.AdvertisePort = settings.BindPort
+	}
+	limited := &limitedTransport{
+		NetTransport: inner, streams: make(chan net.Conn),
+		places: make(chan struct{}, maxConnections), closing: make(chan struct{}),
+		closed: make(chan struct{}),
+	}
+	go limited.admit()
+	settings.Transport = limited
+	list, err := memberlist.Create(&settings)
+	if err != nil {
+		_ = limited.Shutdown()
+	}
+	return list, err
+}
+
+// limitedTransport closes incoming connections while too many are open.
+type limitedTransport struct {
+	*memberlist.NetTransport
+
+	streams         chan net.Conn
+	places          chan struct{}
+	closing, closed chan struct{}
+	shutdown        sync.Once
+}
+
+// StreamCh implements memberlist.Transport.
+func (t *limitedTransport) StreamCh() <-chan net.Conn { return t.streams }
+
+// Shutdown implements memberlist.Transport.
+func (t *limitedTransport) Shutdown() (err error) {
+	t.shutdown.Do(func() {
+		close(t.closing)
+		err = t.NetTransport.Shutdown() // it waits until admit has taken the last connection
+		close(t.closed)
+	})
+	return err
+}
+
+func (t *limitedTransport) admit() {
+	for {
+		select {
+		case conn := <-t.NetTransport.StreamCh():
+			t.offer(conn)
+		case <-t.closed:
+			return
+		}
+	}
+}
+
+func (t *limitedTransport) offer(conn net.Conn) {
+	select {
+	case t.places <- struct{}{}:
+	default:
+		_ = conn.Close()
+		return
+	}
+	select {
+	case t.streams <- &countedConn{conn, sync.OnceFunc(func() { <-t.places })}:
+	case <-t.closing:
+		_ = conn.Close()
+	}
+}
+
+// countedConn gives its place back when it is closed.
+type countedConn struct {
+	net.Conn
+	leave func()
+}
+
+func (c *countedConn) Close() error {
+	defer c.leave()
+	return c.Conn.Close()
+}
