@@ -233,7 +233,9 @@ func goldenOps(t *testing.T) []command.Op {
 	return append(ops, owned, again, goldenRecords(), command.Confined{
 		Op: script, Names: []string{"other:"}, Channels: []string{""}, Commands: []string{"get", "del"},
 	}, command.Confined{Op: script, Names: []string{"golden:"}, AnyCommand: true, Full: true},
-		goldenRange())
+		goldenRange(),
+		command.Restricted{Op: setNX("golden:refused", "v", 9000), Full: true, Overfull: true},
+		command.Restricted{Op: command.Delete{Names: []command.Name{owned.Name}}, ReleasesOnly: true})
 }
 
 // goldenRange is a script whose range of scores has an end that machine version 5 takes for 0.

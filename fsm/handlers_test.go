@@ -17,6 +17,7 @@ func TestEveryKindHasAHandler(t *testing.T) {
 			if !writes || !reads {
 				t.Errorf("%s lacks a handler: writes %t, reads %t", op.Kind().Word(), writes, reads)
 			}
+		case command.Restricted: // executeRestricted unwraps it
 		default:
 			if reads != op.ReadOnly() || writes == op.ReadOnly() {
 				t.Errorf("%s is read-only: %t; its handler writes %t, reads %t",

@@ -21,6 +21,7 @@ type historyTable struct {
 	byName *ordered.Map[nameKey, []*pastRow]
 	ends   pastRow // closes the ring of all rows: newer is the oldest one, and older the newest
 	rows   int
+	bytes  int64 // its part of the journal's
 	undos  []historyChange
 }
 
@@ -134,6 +135,7 @@ func (t *historyTable) link(r, behind *pastRow) {
 	r.older, r.newer = behind, behind.newer
 	r.older.newer, r.newer.older = r, r
 	t.rows++
+	t.bytes += r.size
 	t.journal.sum += r.hash
 	t.journal.bytes += r.size
 	t.journal.written++
@@ -143,6 +145,7 @@ func (t *historyTable) unlink(r *pastRow) {
 	r.older.newer, r.newer.older = r.newer, r.older
 	r.older, r.newer = nil, nil // or a list that still has the row would keep all later ones
 	t.rows--
+	t.bytes -= r.size
 	t.journal.sum -= r.hash
 	t.journal.bytes -= r.size
 	t.journal.written++

@@ -15,6 +15,7 @@ import (
 type journal struct {
 	sum       uint64 // of the hashes of all rows, modulo 2^64; true after settleSum
 	bytes     int64  // of all rows, likewise
+	overhead  int64  // memory of all rows beside their bytes; see rowOverhead
 	unsummed  []summer
 	applying  bool // an entry runs, so nobody else reads
 	recording bool

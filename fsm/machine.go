@@ -24,6 +24,7 @@ type Machine struct {
 
 	// Not state: nothing that Apply does depends on them.
 	bytes    atomic.Int64 // of the state after the last entry
+	memory   publishedUsage
 	gone     goneWaiters
 	programs programs
 	tables   wholeTables
@@ -60,6 +61,7 @@ type entryContext struct {
 	fatal    error   // an op of a format that this build does not know
 	swept    int     // places in queues that were given up before its first command
 	crowded  nameKey // the name that was last found with too many ended holds for one entry
+	memory   Usage   // of the state before the entry
 
 	reusable bool // whoever got the events is done with them
 }
@@ -164,6 +166,7 @@ func (m *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	applied.Now = s.now
 	s.extendChain()
 	m.bytes.Store(s.bytes)
+	m.memory.store(s.memoryUsage())
 	m.hashes.add(index, s.chain)
 	return applied
 }
@@ -184,6 +187,7 @@ func (m *Machine) run(entry command.Entry, replies []command.Reply) error {
 	defer func() { s.applying = false }()
 	s.now = max(s.now, entry.Now)
 	m.entry.reset()
+	m.entry.memory = s.memoryUsage()
 	m.grantPending()
 	m.grantPools()
 	for i, c := range entry.Commands {

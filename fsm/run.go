@@ -78,7 +78,7 @@ func (m *Machine) runCommand(c command.Command, place uint32) command.Reply {
 	e := m.begin(command.Position{Index: m.state.index, Offset: place}, c.Request)
 	e.lane = c.Lane
 	m.state.begin()
-	reply, done := m.executeMetered(e, c.Op)
+	reply, done := m.executeRestricted(e, c.Op)
 	if !done {
 		e.countWork()
 		e.takeBack()

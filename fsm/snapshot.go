@@ -123,6 +123,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	defer m.mu.Unlock()
 	m.state = restored
 	m.bytes.Store(restored.bytes)
+	m.memory.store(restored.memoryUsage())
 	m.hashes = hashHistory{}
 	m.hashes.add(restored.index, restored.chain)
 	return nil

@@ -13,6 +13,7 @@ import (
 // change goes through put and remove, which feed the sum of hashes and the undo list: no part of the state can change unseen.
 type table[K comparable, V any] struct {
 	id      byte
+	cost    int64 // see rowOverhead
 	journal *journal
 	tree    *ordered.Map[K, *row[V]]
 	code    func(*canonical.Coder, *K, *V)     // fields of a row
@@ -86,7 +87,7 @@ func newTable[K comparable, V any](
 	j *journal, id byte, compare func(a, b K) int, code func(*canonical.Coder, *K, *V),
 ) *table[K, V] {
 	tree := ordered.NewMap[K, *row[V]](compare)
-	return &table[K, V]{id: id, journal: j, tree: tree, code: code, hashed: code}
+	return &table[K, V]{id: id, cost: overheadOf(id), journal: j, tree: tree, code: code, hashed: code}
 }
 
 // find is the row of a key, or nil.
@@ -190,6 +191,12 @@ func (t *table[K, V]) note(c change[K, V]) {
 // follow keeps the sum of hashes, and what is counted beside the table, true to a change. Rows that come and go within an entry are never hashed.
 func (t *table[K, V]) follow(c change[K, V]) {
 	t.recent = recentRow[K, V]{c.key, c.new, true}
+	if c.old == nil {
+		t.journal.overhead += t.cost
+	}
+	if c.new == nil {
+		t.journal.overhead -= t.cost
+	}
 	if old := c.old; old != nil && old.summed {
 		t.journal.sum -= old.hash
 		t.journal.bytes -= int64(old.size)

@@ -19,6 +19,8 @@ type answerSort struct {
 func sortOf(op command.Op) answerSort {
 	sort := answerSort{kind: op.Kind()}
 	switch op := op.(type) {
+	case command.Restricted:
+		return sortOf(op.Op)
 	case command.Confined:
 		return sortOf(op.Op)
 	case command.Script:

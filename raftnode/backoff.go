@@ -83,6 +83,9 @@ func kindOf(op command.Op) command.Kind {
 	if numbered, is := op.(command.Numbered); is {
 		return numbered.Op.Kind()
 	}
+	if restricted, is := op.(command.Restricted); is {
+		return restricted.Op.Kind()
+	}
 	return op.Kind()
 }
 

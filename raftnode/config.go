@@ -93,6 +93,13 @@ type Config struct {
 	// version, for ever, once every member agrees; until then any member can go back to an older
 	// build. 0 means the newest that this build knows.
 	MachineVersion uint32
+	// MaxStateMemory is how many bytes of heap the state may take before requests that add to it are
+	// refused with CodeOutOfMemory. The smallest limit of all members counts. The process needs about
+	// 2.5 times as much, for snapshots and garbage. 0 means that this node sets no limit.
+	MaxStateMemory int64
+	// MaxPeerConnections bounds the connections of the peer port in both directions; 0 means 512.
+	// MaxGossipConnections bounds the incoming TCP connections of the gossip port; 0 means 128.
+	MaxPeerConnections, MaxGossipConnections int
 	// DisableEarlyElection leaves elections to timeouts alone, even when a leader's process has visibly died.
 	DisableEarlyElection bool
 

@@ -142,6 +142,8 @@ func weightOf(op command.Op) int {
 		return weight
 	case command.Numbered:
 		return weightOf(op.Op)
+	case command.Restricted:
+		return weightOf(op.Op)
 	case command.Confined:
 		return weightOf(op.Op)
 	case command.MultiSet:
@@ -195,6 +197,8 @@ func endedBy(op command.Op) command.SessionID {
 func ownersOf(op command.Op) footprint {
 	switch op := op.(type) {
 	case command.Numbered:
+		return ownersOf(op.Op)
+	case command.Restricted:
 		return ownersOf(op.Op)
 	case command.Confined:
 		return ownersOf(op.Op)

@@ -32,6 +32,7 @@ func (n *Node) startGossip() (err error) {
 		Seeds: n.config.Join, SecretKey: n.config.GossipKey,
 		AcceptedKeys: n.config.GossipKeysAccepted,
 		OnConflict:   n.contested, Logger: n.hclog("gossip"),
+		MaxConnections: n.config.MaxGossipConnections,
 	})
 	if err != nil {
 		return err

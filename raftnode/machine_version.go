@@ -97,6 +97,7 @@ func (n *Node) watchVersions(ctx context.Context) {
 	}
 	n.versions.set(heldBack{})
 	n.versions.newest.Store(true)
+	n.updateMemoryLimit(ctx) // a new cluster should not wait for watchMemory
 }
 
 // commonVersion is the newest version that all members agree to. When that is not the newest of

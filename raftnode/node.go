@@ -215,7 +215,8 @@ func (n *Node) open() (err error) {
 	n.port, err = peer.Listen(peer.Config{
 		Identity: n.identity, ListenAddress: n.config.PeerAddress, Network: n.config.Network,
 		Locate: n.roster.Locate, OtherCluster: n.metOtherCluster,
-		TLS: n.config.TLS, ElectionTimeout: n.config.RaftTimeout,
+		MaxConnections: n.config.MaxPeerConnections,
+		TLS:            n.config.TLS, ElectionTimeout: n.config.RaftTimeout,
 		Authorizer: n.roster, Handler: &peerHandler{n}, Observer: &peerObserver{n}, Logger: n.hclog("peer"),
 	})
 	if err != nil {
@@ -262,6 +263,7 @@ func (n *Node) live() {
 	n.tasks.Go(func() { n.keepMark(n.running) })
 	n.tasks.Go(func() { n.keepLogShort(n.running) })
 	n.tasks.Go(func() { n.watchVersions(n.running) })
+	n.tasks.Go(func() { n.watchMemory(n.running) })
 	n.tasks.Go(func() { n.learnPast(n.running) })
 	n.tasks.Go(func() { n.followMoves(n.running) })
 	n.tasks.Go(func() { n.followPlace(n.running) })

@@ -36,6 +36,8 @@ func opBytes(op command.Op) int {
 			}
 		}
 		return size
+	case command.Restricted:
+		return opOverhead + opBytes(op.Op)
 	case command.Confined:
 		return opOverhead + op.Bytes() + opBytes(op.Op)
 	case command.ScriptLoad:

@@ -41,6 +41,8 @@ func (h *peerHandler) ForwardInParts(
 		respond(h.node.lastIndexAnswer())
 	case classMachineVersion:
 		respond(h.node.machineVersionAnswer())
+	case classMemoryLimit:
+		respond(h.node.memoryLimitAnswer())
 	case classStatus:
 		respond(h.node.statusAnswer())
 	case classDoor:

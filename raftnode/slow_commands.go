@@ -53,6 +53,8 @@ func signatureOf(op command.Op) uint64 {
 	switch op := op.(type) {
 	case command.Script:
 		return xxhash.Sum64(op.Program)
+	case command.Restricted:
+		return signatureOf(op.Op)
 	case command.Confined:
 		return signatureOf(op.Op)
 	case command.Transaction:

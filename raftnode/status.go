@@ -24,6 +24,9 @@ func (n *Node) Status() transport.Status {
 	status.Host, status.Zone = n.host, n.config.Zone
 	status.MachineVersion, status.VersionHeldBack = n.machine.Version(), n.versions.reason().why
 	status.StateBytes, status.Predecessors = n.machine.StateBytes(), n.machine.Predecessors()
+	memory := n.StateMemory()
+	status.StateMemory, status.MaxStateMemory = memory.Used, memory.Limit
+	status.Notices = memoryNotices(memory)
 	status.Sessions, status.Locks, status.Names, status.Waiters = n.machine.Counts()
 	if engine := n.engine(); engine != nil {
 		n.addRaft(&status, engine)

@@ -66,6 +66,12 @@ type Sized interface {
 	StateBytes() int64
 }
 
+// MemoryLimited is a Node that limits the memory of its state.
+type MemoryLimited interface {
+	// StateMemory is an estimate of the state's heap memory and the limit in force. It never blocks.
+	StateMemory() fsm.Usage
+}
+
 // Backer is a Node that gives its whole state away.
 type Backer interface {
 	// Backup is the state as it is at one log index, with everything that was acknowledged before the
@@ -180,8 +186,12 @@ type Status struct {
 	Zone string `json:"zone,omitempty"`
 	// Predecessors are the IDs of the clusters that this one was restored or recovered from.
 	Predecessors []string `json:"predecessors,omitempty"`
-	// Notices are sentences about clients that cannot work as they are set up. The Redis port adds
-	// them to COORDD.STATUS.
+	// StateMemory estimates the bytes of heap that the state takes.
+	StateMemory int64 `json:"state_memory_bytes,omitempty"`
+	// MaxStateMemory is the limit of StateMemory, which is that of the smallest member; 0 for none.
+	MaxStateMemory int64 `json:"max_state_memory_bytes,omitempty"`
+	// Notices are warnings, as sentences: that the state is near its memory limit and, in
+	// COORDD.STATUS, that clients cannot work as they are set up.
 	Notices []string `json:"notices,omitempty"`
 	// Gossip is what gossip shows to this node, itself included; empty without gossip.
 	Gossip []Gossiper `json:"gossip,omitempty"`

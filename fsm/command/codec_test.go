@@ -30,6 +30,7 @@ func samples() []Op {
 			Script{[]byte("program"), 3, [][]byte{[]byte("k")}, nil, true},
 			[]string{"a:", "b:"}, []string{"c:"}, []string{"get", "set"}, true, true,
 		},
+		Restricted{Transaction{nil, []Op{Get{name}}}, true, true, true},
 		ScriptLoad{[]byte("return 1")}, ScriptSource{"abc"}, ScriptExists{[]string{"abc", "def"}}, ScriptFlush{},
 	}...)
 	list = append(list, collectionSamples(name)...)

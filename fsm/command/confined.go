@@ -10,7 +10,7 @@ type Confined struct {
 	Commands   []string `told:"commands"`
 	AnyCommand bool     `told:"any_command"`
 	// Full refuses calls that add names or elements before the script has changed anything: the state
-	// has as many bytes as it may have.
+	// has as many bytes as it may have. From machine version 8 on, nodes use Restricted instead.
 	Full bool `told:"full"`
 }
 

@@ -97,6 +97,7 @@ const (
 	KindScriptExists Kind = 132
 	KindScriptFlush  Kind = 133
 	KindConfined     Kind = 134
+	KindRestricted   Kind = 135
 )
 
 // Op is one typed command. The implementations are the structs of this package, used by value.

@@ -18,22 +18,39 @@ type fullness struct {
 // Otherwise each release would let one in.
 const takesAgain = 20
 
-// Full reports whether the state has as many bytes as it may have.
+// Full reports whether the state has reached MaxStateBytes or the node's memory limit.
 func (s *Service) Full() bool {
-	node, tells := s.node.(transport.Sized)
-	if s.MaxStateBytes <= 0 || !tells {
-		return false
+	size, memory := s.sizes()
+	full := s.fullness.full.Load()
+	reached := func(usage fsm.Usage) bool {
+		if full {
+			usage.Limit -= usage.Limit / takesAgain
+		}
+		return usage.Full()
 	}
-	full, limit := s.fullness.full.Load(), s.MaxStateBytes
-	if full {
-		limit -= limit / takesAgain
-	}
-	now := node.StateBytes() >= limit
+	now := reached(size) || reached(memory)
 	if now != full && s.fullness.full.CompareAndSwap(full, now) {
 		s.logger.Warn("the state has reached its limit, or is below it again", "full", now,
-			"bytes", node.StateBytes(), "limit", s.MaxStateBytes)
+			"bytes", size.Used, "limit", size.Limit, "memory", memory.Used, "memory_limit", memory.Limit)
 	}
 	return now
+}
+
+// Overfull reports whether the state is far above one of the limits of Full.
+func (s *Service) Overfull() bool {
+	size, memory := s.sizes()
+	return size.Overfull() || memory.Overfull()
+}
+
+// sizes are those of the state in a snapshot and in memory, as far as the node reports them.
+func (s *Service) sizes() (size, memory fsm.Usage) {
+	if node, reports := s.node.(transport.Sized); reports {
+		size = fsm.Usage{Used: node.StateBytes(), Limit: s.MaxStateBytes}
+	}
+	if node, reports := s.node.(transport.MemoryLimited); reports {
+		memory = node.StateMemory()
+	}
+	return size, memory
 }
 
 // RefuseFull is the answer to a command that would make a full state grow.

@@ -161,6 +161,16 @@ func (l *ledger) owns(name command.Name, u *usage) {
 	}
 }
 
+// Holds reports whether a Redis key counts towards the account's quota of locks at this node.
+func (a *Account) Holds(name command.Name) bool {
+	if !a.HasQuota() {
+		return false
+	}
+	a.usage.ledger.mu.Lock()
+	defer a.usage.ledger.mu.Unlock()
+	return a.usage.ledger.names[name] == a.usage
+}
+
 // ran takes in the events of an entry. The goroutine that runs the log calls it; without events the
 // state is another one.
 func (l *ledger) ran(node command.SessionID, events []fsm.Event) {

@@ -176,7 +176,7 @@ var everything = command.Confined{Names: []string{""}, Channels: []string{""}, A
 // confined keeps a script within the rights of the connection's user, and a full state from growing
 // by it.
 func (c *connection) confined(script command.Script) command.Op {
-	full := !script.ReadsOnly && c.onlyShrinks()
+	full := !script.ReadsOnly && c.onlyShrinks() && !c.server.judgesEffects()
 	if c.bounds == nil && (!full || c.server.config.Node.Status().MachineVersion < confines) {
 		return script
 	}

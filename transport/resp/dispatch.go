@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"bytes"
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -45,7 +44,7 @@ func (c *connection) handle(argv [][]byte) {
 		c.reject(native.OnlyReads(r.fullName()))
 	case forbidden != nil:
 		c.reject(*forbidden)
-	case c.grows(r) && c.server.native.Full():
+	case c.refusedAsFull(r):
 		c.refuse(argv[0], c.server.native.RefuseFull())
 	case c.atQuota(r, argv):
 		c.refuse(argv[0], c.server.native.RefuseQuota(c.user, *c.quota.refusal))
@@ -80,6 +79,9 @@ func (r *row) act(c *connection, argv [][]byte) {
 	if c.tracker != nil {
 		c.keeps(r, op, argv)
 	}
+	if r.changes && c.runRestricted(op, sizeOf(argv), nil) {
+		return
+	}
 	if r.name == "set" && c.runWatched(op, argv) {
 		return
 	}
@@ -95,8 +97,7 @@ func (c *connection) refuse(name []byte, refusal command.Reply) {
 	c.settleWatches()
 	c.endTransaction()
 	c.watches = watches{}
-	reason := bytes.TrimPrefix(refusal.Text, []byte("ERR "))
-	c.reply(command.Errorf(command.CodeExecAbort, "Transaction discarded because of: %s", reason))
+	c.reply(execAborted(refusal))
 }
 
 // reject refuses a request as such; a transaction that it was meant for cannot be executed any more.

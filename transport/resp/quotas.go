@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"strings"
 
@@ -15,13 +16,8 @@ type quota struct {
 	tickets []*native.Ticket // of this batch
 	refusal *command.Reply   // of the request at hand, or of what a script in it would take
 	waited  bool             // a request of those that were read together has waited for its turn
-}
 
-// goesOn are the commands of Redis that go on whatever their user has, beside those that need no
-// user. They take nothing new.
-var goesOn = map[string]bool{
-	"del": true, "unlink": true, "getdel": true, "expire": true, "pexpire": true, "expireat": true,
-	"pexpireat": true, "exec": true, "discard": true,
+	releasesOnly bool // the request at hand is beyond the quota of requests
 }
 
 // demand is what a request may add to what its user has.
@@ -29,7 +25,9 @@ func (r *row) demand(argv [][]byte) native.Demand {
 	if name := strings.ToUpper(r.name); native.Known(name) {
 		return native.DemandOf(name, argv)
 	}
-	if goesOn[r.fullName()] {
+	// Redis flags every write that can add something; the others only remove or set an expiry.
+	if r.writesKeys() && !r.grows && r.scripts() == 0 || r.name == "multi" || r.name == "exec" ||
+		r.name == "discard" {
 		return native.Demand{}
 	}
 	demand := native.Demand{Requests: 1}
@@ -64,32 +62,58 @@ func (r *row) scripts() int {
 	return 0
 }
 
-// atQuota reports whether a request is refused because the connection's user has enough; the
-// refusal says of what. A script is not: it may give a lock back, so the machine judges it.
+// atQuota reports whether a request is refused because the connection's user has used a quota. A
+// write is not refused here, since it may release or renew a lock. It is left with c.quota.refusal
+// set, and the machine judges its effect.
 func (c *connection) atQuota(r *row, argv [][]byte) bool {
-	c.quota.ticket, c.quota.refusal = nil, nil
+	c.quota.ticket, c.quota.refusal, c.quota.releasesOnly = nil, nil, false
 	if c.user == nil || !c.user.HasQuota() || r.withoutAuth {
 		return false
 	}
-	demand, scripts := r.demand(argv), 0
-	switch {
-	case c.queue != nil && r.inMulti == queuedInMulti:
-		demand = native.Demand{Requests: 1} // the rest is EXEC's
-	case c.queue != nil && r.name == "exec":
+	if c.queue != nil && r.inMulti == queuedInMulti {
+		return c.atQuotaInMulti()
+	}
+	demand, scripts, writes := r.demand(argv), r.scripts(), r.writesKeys()
+	var overRate *command.Reply
+	if c.queue != nil && r.name == "exec" {
+		overRate = c.queue.overRate
 		for _, each := range c.queue.commands {
 			demand.Locks += each.row.demand(each.argv).Locks
 			scripts += each.row.scripts()
+			writes = writes || each.row.writesKeys()
 		}
-	default:
-		scripts = r.scripts()
 	}
 	mayTake := c.admit(native.Demand{Locks: scripts}, false)
-	if refusal := c.admit(demand, true); refusal != nil {
-		c.quota.refusal = refusal
-		return scripts == 0 || demand.Locks > 0
+	if !writes || !c.server.judgesEffects() {
+		if refusal := cmp.Or(overRate, c.admit(demand, true)); refusal != nil {
+			c.quota.refusal = refusal
+			return scripts == 0 || demand.Locks > 0
+		}
+		c.quota.refusal = mayTake
+		return false
 	}
-	c.quota.refusal = mayTake
+	overRate = cmp.Or(overRate, c.admit(native.Demand{Requests: demand.Requests}, true))
+	if overRate != nil {
+		// A script may release by any change, as that of a semaphore does by raising a counter.
+		c.quota.refusal, c.quota.releasesOnly = overRate, scripts == 0
+		return false
+	}
+	// The holder of a key must not wait for a free place to renew it.
+	waits := demand.Locks > 0 && (r.firstKey == 0 ||
+		!c.user.Holds(command.Name{Database: c.database, Key: string(argv[r.firstKey])}))
+	c.quota.refusal = cmp.Or(c.admit(native.Demand{Locks: demand.Locks}, waits), mayTake)
 	return false
+}
+
+// atQuotaInMulti counts a queued command as a request. Everything else is decided at EXEC.
+func (c *connection) atQuotaInMulti() bool {
+	refusal := c.admit(native.Demand{Requests: 1}, true)
+	if refusal != nil && c.server.judgesEffects() {
+		c.queue.overRate = cmp.Or(c.queue.overRate, refusal)
+		return false
+	}
+	c.quota.refusal = refusal
+	return refusal != nil
 }
 
 // admit lets a request in, or refuses it. When it may wait, what came before it is answered first.

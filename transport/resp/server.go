@@ -45,6 +45,8 @@ type Server struct {
 	voting       voting
 	ownedKnown   atomic.Bool // see knowsOwned
 
+	restrictedKnown atomic.Bool // see judgesEffects
+
 	largeRequests, largeBatches places
 	hugeRequests                places
 	sharedQueueBytes            atomic.Int64 // see maxSharedQueueBytes
@@ -55,6 +57,7 @@ type Server struct {
 	httpLogged   atomic.Int64 // Unix time in s of the last log line about an HTTP request
 	userStore    atomic.Pointer[UserStore]
 	lastClientID atomic.Int64
+	turningAway  atomic.Int32
 	counters     counters
 	connections  sync.WaitGroup
 
@@ -79,7 +82,7 @@ type Stats struct {
 	PipelinePauses      int64 // between answers, while single commands were slow
 	Commands            int64 // requests, refused ones included
 	WrongPasswords      int64 // at every door that shares the users
-	RefusedFull         int64 // likewise: commands refused because of MaxStateBytes
+	RefusedFull         int64 // likewise: commands refused because the state was full
 	MaxStateBytes       int64
 	OverQuota           int64 // requests refused at every door because their users had enough
 
@@ -200,7 +203,7 @@ func (s *Server) accept(accepted net.Conn, endpoint string) {
 		accepted.Close()
 	case !admitted:
 		s.counters.rejected.Add(1)
-		go turnAway(accepted)
+		s.reject(accepted)
 	default:
 		s.start(c)
 	}
@@ -216,13 +219,35 @@ func (s *Server) start(c *connection) {
 	}()
 }
 
+// maxTurningAway bounds the descriptors that clients beyond MaxClients take.
+const maxTurningAway = 16
+
+// reject turns a client away. During a flood it does not wait for the client to read the reason.
+func (s *Server) reject(accepted net.Conn) {
+	if s.turningAway.Add(1) <= maxTurningAway {
+		go func() {
+			defer s.turningAway.Add(-1)
+			turnAway(accepted)
+		}()
+		return
+	}
+	s.turningAway.Add(-1)
+	// Writing to a new socket does not block, but a TLS handshake would.
+	if s.config.TLS == nil {
+		_, _ = accepted.Write([]byte(tooManyClients))
+	}
+	_ = accepted.Close()
+}
+
+const tooManyClients = "-ERR max number of clients reached\r\n"
+
 // turnAway tells a client that there are too many, in Redis' words, without waiting long for it to listen.
 func turnAway(accepted net.Conn) {
 	defer accepted.Close()
 	if accepted.SetDeadline(time.Now().Add(time.Second)) != nil {
 		return
 	}
-	if _, err := accepted.Write([]byte("-ERR max number of clients reached\r\n")); err == nil {
+	if _, err := accepted.Write([]byte(tooManyClients)); err == nil {
 		linger(accepted)
 	}
 }

@@ -33,6 +33,8 @@ type transaction struct {
 	bytes    int
 	shared   int  // bytes taken of maxSharedQueueBytes
 	broken   bool // a command was refused, so EXEC will refuse the whole
+	// overRate is the refusal of the first command that was beyond the quota of requests.
+	overRate *command.Reply
 }
 
 type queuedCommand struct {
@@ -198,8 +200,10 @@ func (c *connection) exec([][]byte) {
 		c.add(slot{answer: finished, op: -1})
 		return
 	}
-	c.run(command.Transaction{Watches: watched.entries, Ops: p.ops}, queued.bytes,
-		c.quota.tells(p.finish))
+	op := command.Transaction{Watches: watched.entries, Ops: p.ops}
+	if !c.runRestricted(op, queued.bytes, p.finish) {
+		c.run(op, queued.bytes, c.quota.tells(p.finish))
+	}
 	if p.touchesConnection {
 		c.batch.slots[len(c.batch.slots)-1].usesLane = true
 	}

@@ -1,0 +1,30 @@
+package command
+
+// Restricted runs a Redis write, script or transaction for a client that is at a limit. The machine
+// runs Op and then judges its net effect. If Op has added keys or elements, it is undone and
+// answered with CodeOutOfMemory. An Op that releases something may leave a few small notes, as the
+// unlock scripts of lock libraries do. It needs machine version 8.
+type Restricted struct {
+	Op Op `told:"command"`
+	// Full also refuses an Op that makes existing values much longer.
+	Full bool `told:"full"`
+	// Overfull is for a state far above its limit: a release may add only what it removes.
+	Overfull bool `told:"overfull"`
+	// ReleasesOnly also refuses an Op that changes something and neither releases nor renews.
+	ReleasesOnly bool `told:"releases_only"`
+}
+
+// Kind implements Op.
+func (Restricted) Kind() Kind { return KindRestricted }
+
+// ReadOnly implements Op.
+func (Restricted) ReadOnly() bool { return false }
+
+func (o *Restricted) code(c *coder) {
+	c.inner(&o.Op, func(kind Kind) bool { return kind == KindTransaction || Nestable(kind) })
+	c.Bool(&o.Full)
+	c.Bool(&o.Overfull)
+	c.Bool(&o.ReleasesOnly)
+}
+
+func init() { introduce(8, "restricted", anywhere[Restricted], dependsOnParts) }

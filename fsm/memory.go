@@ -1,0 +1,62 @@
+package fsm
+
+import (
+	"strconv"
+	"sync/atomic"
+)
+
+// MemoryLimitSetting is the key of the replicated setting that limits the state's memory, in bytes
+// and in decimal. It takes effect from machine version 8 on.
+const MemoryLimitSetting = "max-state-memory"
+
+// Usage is a size of the state and its limit, in bytes. A Limit of 0 means no limit.
+type Usage struct{ Used, Limit int64 }
+
+// Full reports whether the state has reached the limit.
+func (u Usage) Full() bool { return u.Limit > 0 && u.Used >= u.Limit }
+
+// Overfull reports whether the state has also used up the margin above the limit that is kept for
+// what releases leave behind. The margin is an eighth of the limit, and at least 16 MiB.
+func (u Usage) Overfull() bool { return u.Limit > 0 && u.Used-u.Limit >= max(u.Limit/8, 16<<20) }
+
+// rowOverhead is the memory of one row beside its texts, by table ID: the row itself, and its key
+// and pointer in a tree that is two thirds full, on a 64-bit machine. These numbers decide which
+// requests are refused, so they are part of machine version 8 and not taken from unsafe.Sizeof.
+var rowOverhead = [...]int64{
+	1: 188, 2: 164, 3: 180, 4: 128, 5: 136, 6: 124, 7: 76, 8: 52, 9: 50, 10: 68, 11: 84, 12: 56,
+	13: 124, 14: 244, 15: 100, 16: 148, 17: 188, 19: 72, 20: 116, 21: 68, 22: 50, 23: 140,
+	24: 148, 25: 68, 26: 172, 27: 96 + 40*chunkPartitions, 28: 100, 29: 80, 30: 52,
+	32: 108, 33: 104, 34: 76, 35: 40,
+}
+
+// overheadOf is rowOverhead for any table.
+func overheadOf(table byte) int64 {
+	if int(table) < len(rowOverhead) {
+		return rowOverhead[table]
+	}
+	return 0
+}
+
+// memoryUsage is valid between entries. The allocator rounds texts up, by an eighth at most for
+// most sizes. The history of past holders is left out: it has a limit of its own, and clients could
+// not delete it to get out of a full state.
+func (s *state) memoryUsage() Usage {
+	texts := s.bytes - s.history.bytes
+	usage := Usage{Used: s.overhead + texts + texts/8}
+	if text, set := s.settings.get(MemoryLimitSetting); set && s.means(versionCapacity) {
+		usage.Limit, _ = strconv.ParseInt(text, 10, 64)
+	}
+	return usage
+}
+
+// publishedUsage is a Usage that is read without the machine's lock.
+type publishedUsage struct{ used, limit atomic.Int64 }
+
+func (p *publishedUsage) store(usage Usage) {
+	p.used.Store(usage.Used)
+	p.limit.Store(usage.Limit)
+}
+
+// Memory estimates the heap memory that the applied state takes, and returns it with the replicated
+// limit. The estimate is the same on every node. It never blocks.
+func (m *Machine) Memory() Usage { return Usage{m.memory.used.Load(), m.memory.limit.Load()} }

@@ -1,0 +1,153 @@
+package fsm
+
+import (
+	"strconv"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+// allowance is how much a restricted request may add. The numbers are part of machine version 8.
+type allowance struct {
+	bytes           int // for any request: a counter gains a digit, a renewal stores a longer time
+	releaseElements int // for a release: a wake-up for a waiter, or a record that it was done
+	releaseBytes    int
+}
+
+var (
+	fullAllowance     = allowance{bytes: 256, releaseElements: 4, releaseBytes: 16 << 10}
+	overfullAllowance = allowance{bytes: 16, releaseBytes: 256}
+)
+
+// restrictionOf unwraps an op and adds the restriction that the memory limit puts on it.
+// Native commands say by their kind whether they add to the state, so the nodes refuse those.
+func (m *Machine) restrictionOf(op command.Op) (rule command.Restricted, restricted bool) {
+	if rule, restricted = op.(command.Restricted); !restricted {
+		rule.Op = op
+	}
+	if level := m.entry.memory; level.Full() {
+		if kind := rule.Op.Kind(); kind == command.KindTransaction || command.Nestable(kind) {
+			rule.Full, rule.Overfull, restricted = true, rule.Overfull || level.Overfull(), true
+		}
+	}
+	return rule, restricted
+}
+
+// executeRestricted is executeMetered followed by the check of the op's net effect.
+func (m *Machine) executeRestricted(e *effects, op command.Op) (reply command.Reply, done bool) {
+	rule, restricted := m.restrictionOf(op)
+	reply, done = m.executeMetered(e, rule.Op)
+	if done && restricted && !m.state.netEffect().obeys(rule) {
+		return OutOfMemory(), false
+	}
+	return reply, done
+}
+
+// netEffect is what the running command has done to Redis values.
+type netEffect struct {
+	elements int  // strings, and elements of collections
+	bytes    int  // of keys, members and values
+	changed  bool // by the command, not by expiry
+	released bool // it removed a key or an element, or lowered a counter
+	renewed  bool // it moved the deadline of a value that kept its owner, or the score of a member
+}
+
+func (n netEffect) obeys(rule command.Restricted) bool {
+	allowed := fullAllowance
+	if rule.Overfull {
+		allowed = overfullAllowance
+	}
+	elements, bytes := 0, allowed.bytes
+	if n.released {
+		elements, bytes = allowed.releaseElements, allowed.releaseBytes
+	}
+	if rule.ReleasesOnly && n.changed && !n.released && !n.renewed {
+		return false
+	}
+	return n.elements <= elements && (!rule.Full || n.bytes <= bytes)
+}
+
+// netEffect adds up the changes that the journal keeps for undoing the running command.
+func (s *state) netEffect() (n netEffect) {
+	for _, c := range s.names.undos {
+		s.addNameChange(&n, c)
+	}
+	for _, c := range s.members.undos {
+		if c.old != nil {
+			n.bytes -= len(c.key.member) + len(c.old.value.value)
+		}
+		if c.new != nil {
+			n.bytes += len(c.key.member) + len(c.new.value.value)
+		}
+		if c.old != nil && c.new != nil {
+			if s.scores.has(scoreKeyOf(c.key, c.new.value)) {
+				n.renewed = true
+			} else if isLower(c.new.value.value, c.old.value.value) {
+				n.released = true
+			}
+		}
+	}
+	for _, c := range s.items.undos {
+		if c.old != nil {
+			n.bytes -= len(c.old.value)
+		}
+		if c.new != nil {
+			n.bytes += len(c.new.value)
+		}
+	}
+	return n
+}
+
+// addNameChange counts elements by the sizes in the names' records, because the rows of a large
+// collection outlive the command that deletes it.
+func (s *state) addNameChange(n *netEffect, c change[nameKey, nameRecord]) {
+	var before, after nameRecord
+	if c.old != nil && c.old.value.isRedis() {
+		before = c.old.value
+		n.bytes -= len(c.key.key) + len(before.value)
+	}
+	if c.new != nil && c.new.value.isRedis() {
+		after = c.new.value
+		n.bytes += len(c.key.key) + len(after.value)
+	}
+	added := elementsOf(after) - elementsOf(before)
+	n.elements += added
+	if _, expired := s.lifeOf(before); expired || !before.isRedis() && !after.isRedis() {
+		return
+	}
+	n.changed = true
+	n.released = n.released || added < 0 || isLower(after.value, before.value)
+	n.renewed = n.renewed ||
+		after.token == before.token && after.deadline != 0 && after.deadline != before.deadline
+}
+
+func elementsOf(record nameRecord) int {
+	switch {
+	case record.isCollection():
+		return int(record.parts.size)
+	case record.isRedis():
+		return 1
+	}
+	return 0
+}
+
+// scoreKeyOf is the row of scores that a member has if it belongs to a sorted set.
+func scoreKeyOf(key memberKey, record memberRecord) scoreKey {
+	if len(record.value) != len(scoreValue(0)) {
+		return scoreKey{}
+	}
+	return scoreKey{key.collection, scoreOf(record), key.member}
+}
+
+// isLower reports whether both values are integers and the first is the smaller one.
+func isLower(a, b []byte) bool {
+	const longest = len("-9223372036854775808")
+	if len(a) == 0 || len(b) == 0 || len(a) > longest || len(b) > longest {
+		return false
+	}
+	first, err := strconv.ParseInt(string(a), 10, 64)
+	if err != nil {
+		return false
+	}
+	second, err := strconv.ParseInt(string(b), 10, 64)
+	return err == nil && first < second
+}
