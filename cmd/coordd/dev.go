@@ -34,6 +34,7 @@ type devFlags struct {
 	redisPort, httpPort, peerPort, gossipPort options.Number
 	dataDir                                   string
 	logStore                                  options.Choice
+	maxStateMemory                            options.Text
 	asJSON                                    bool
 	logs                                      logFlags
 }
@@ -58,6 +59,7 @@ func declareDev(set *options.Set) *devFlags {
 	set.Var(&f.offset, "port-offset", "added to all ports, for a second cluster beside the first")
 	set.StringVar(&f.dataDir, "data-dir", "", "keep the data there instead of in a temporary folder")
 	set.Var(&f.logStore, "log-store", "how Raft's log is stored")
+	declareMaxStateMemory(set, &f.maxStateMemory)
 	set.BoolVar(&f.asJSON, "json", false, "write the endpoints as one JSON object to stdout as soon as the cluster is ready, and the logs as JSON to stderr")
 	f.logs.declare(set, "error")
 	return f

@@ -95,6 +95,7 @@ func startDev(flags *devFlags, plans []plan, folder string, logs io.Writer) (*de
 		p.node.ClusterName, p.node.NodeID, p.node.DataDir, p.node.Version = "dev", name, filepath.Join(folder, name), readBuild().Version
 		p.node.Join, p.node.BootstrapExpect, p.node.LogStore = gossip, len(plans), store.Kind(flags.logStore.Value)
 		p.node.RedisAdvertise, p.node.HTTPAdvertise = p.redis.Addr().String(), p.http.Addr().String()
+		p.limitResources(flags.maxStateMemory.Value, len(plans))
 		node, err := start(p)
 		if err != nil {
 			closePlans(plans[i+1:])

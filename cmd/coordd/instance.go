@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/resources"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/httpapi"
@@ -31,6 +32,7 @@ type plan struct {
 	sameOwner    []string // prefixes of names; see resp.Config
 	// maxStateBytes is from where on the doors refuse what makes the state grow; 0 for nowhere.
 	maxStateBytes int64
+	connections   resources.Connections
 	logger        *slog.Logger
 }
 
@@ -100,7 +102,7 @@ func (i *instance) openDoors(p plan) error {
 	i.redis, err = resp.NewServer(resp.Config{
 		Node: i.node, Admin: i.node, Users: p.access.now().users, TLS: p.access.redisTLS(),
 		Version: build.Version, SameOwner: p.sameOwner, MaxStateBytes: p.maxStateBytes,
-		Logger: p.logger, NoBulkBackoff: p.node.NoBulkBackoff,
+		Logger: p.logger, NoBulkBackoff: p.node.NoBulkBackoff, MaxClients: p.connections.Redis,
 	})
 	if err != nil {
 		return err
@@ -121,6 +123,7 @@ func (i *instance) openDoors(p plan) error {
 	i.http = httpapi.NewServer(httpapi.Config{
 		Node: i, Metrics: registry, Build: build, Authorize: i.admits(p.access),
 		Native: i.redis.Native(), TLS: p.access.httpTLS(), Logger: p.logger,
+		MaxConnections: p.connections.HTTP,
 	})
 	i.serve("http", func() error { return i.http.Serve(p.http) })
 	return nil

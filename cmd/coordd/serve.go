@@ -53,6 +53,7 @@ func runServe(ctx context.Context, around *surroundings, arguments []string) err
 	if err != nil {
 		return err
 	}
+	p.limitResources(flags.maxStateMemory.Value, 1)
 	node, err := start(p)
 	if err != nil {
 		return err

@@ -40,6 +40,7 @@ type serveFlags struct {
 	gossipKeys                      gossipKeys
 	insecure                        bool
 	sameOwner                       options.List
+	maxStateMemory                  options.Text
 	maxStateBytes                   uint64
 
 	logStore                         options.Choice
@@ -138,6 +139,7 @@ func (f *serveFlags) declareEngine(set *options.Set) {
 	set.Var(&f.trailingEntries, "trailing-entries", "log entries kept after a snapshot; 0 means 8192")
 	set.Uint64Var(&f.maxStateBytes, "max-state-bytes", 0, "bytes of state, as a snapshot has them, "+
 		"from which on this node refuses what adds to it; 0 means any number")
+	declareMaxStateMemory(set, &f.maxStateMemory)
 	set.BoolVar(&f.noBulkBackoff, "no-bulk-backoff", false,
 		"never slow pipelines, long commands, crowds or WATCH races down for single commands")
 	f.machineVersion = options.Number{AtMost: int(fsm.NewestVersion)}

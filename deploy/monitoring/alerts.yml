@@ -90,6 +90,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} will soon refuse new locks: the state is nearly full"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddstatenearlyfull
+      - alert: CoorddStateMemoryNearlyFull
+        expr: >-
+          max by (job) (coordd_state_memory_bytes / (coordd_max_state_memory_bytes > 0)) > 0.8
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }} will soon refuse new locks: the state is near its memory limit"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddstatememorynearlyfull
       - alert: CoorddWrongPasswords
         expr: sum by (job) (increase(coordd_wrong_passwords_total[5m])) > 10
         labels: {severity: ticket}

@@ -110,7 +110,7 @@ func (w *world) startGuarded() {
 		"--data-dir", filepath.Join(folder, "data"), "--bootstrap-expect", "1", "--gossip-addr", "off",
 		"--peer-addr", "127.0.0.1:0", "--redis-addr", addresses[0], "--http-addr", w.guarded,
 		"--tls-cert", filepath.Join(node, "server.pem"), "--tls-key", filepath.Join(node, "server.key"),
-		"--user", "metrics:secret", "--max-state-bytes", "200000"}})
+		"--user", "metrics:secret", "--max-state-bytes", "200000", "--max-state-memory", "1MiB"}})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -202,6 +202,11 @@ func (w *world) fill() {
 	}
 	defer func() { _ = socket.Close() }()
 	c := &client{socket, wire.NewReplies(socket, wire.ReplyLimits{})}
+	for range 7 { // short items take much memory and few bytes, so both limits come close
+		if _, err := c.do("AUTH metrics secret", "RPUSH list"+strings.Repeat(" x", 1000)); err != nil {
+			w.t.Fatal(err)
+		}
+	}
 	for i := range 100 {
 		key := "SET key:" + strconv.Itoa(i) + " " + strings.Repeat("x", 10_000)
 		answer, err := c.do("AUTH metrics secret", key)

@@ -59,6 +59,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 	p.fires("CoorddLeaseRequestRefused")
 	w.fill()
 	p.fires("CoorddStateNearlyFull")
+	p.fires("CoorddStateMemoryNearlyFull")
 	w.changeLeaders()
 	p.fires("CoorddLeaderChangesOften")
 	w.stutter(func() bool {

@@ -1,0 +1,5 @@
+//go:build !linux && !darwin && !windows
+
+package resources
+
+func systemMemory() []Memory { return nil }
