@@ -90,6 +90,10 @@ var rooms = []room{
 		only,
 		"it puts loads on coordd from outside, through the program and its ports alone",
 	},
+	{
+		"test/memory", []string{"transport/resp/wire", "internal/localcluster", "internal/process"}, only,
+		"it fills coordd from outside, through the program and its ports alone",
+	},
 	{"test/rules", []string{"test/rules", "internal/plant"}, only,
 		"it changes sources and runs tests, through the go command alone"},
 	{"internal", []string{"internal"}, nil,

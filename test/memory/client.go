@@ -1,0 +1,83 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// timeout bounds each request and each wait for a condition.
+const timeout = 2 * time.Minute
+
+// once sends one request over a connection of its own.
+func once(address string, request []string) (wire.Value, error) {
+	socket, err := net.DialTimeout("tcp", address, timeout)
+	if err != nil {
+		return wire.Value{}, err
+	}
+	defer func() { _ = socket.Close() }()
+	if err := socket.SetDeadline(time.Now().Add(timeout)); err != nil {
+		return wire.Value{}, err
+	}
+	if _, err := socket.Write(wire.AppendRequest(nil, request...)); err != nil {
+		return wire.Value{}, err
+	}
+	return wire.NewReplies(socket, wire.ReplyLimits{}).Read()
+}
+
+func hasCode(reply wire.Value, code string) bool {
+	return reply.Err() != nil && strings.HasPrefix(string(reply.Text), code+" ")
+}
+
+// do repeats a request until it succeeds or is refused with OOM. Elections are not what is tested.
+func (t *trial) do(request ...string) (reply wire.Value, err error) {
+	var last error
+	err = t.await("a reply to "+request[0], func() bool {
+		t.requests++
+		node := t.cluster.Nodes[t.requests%len(t.cluster.Nodes)]
+		if reply, last = once(node.RedisAddr, request); last == nil && !hasCode(reply, "OOM") {
+			last = reply.Err()
+		}
+		return last == nil
+	})
+	if err != nil {
+		return reply, fmt.Errorf("%w; the last error: %v", err, last)
+	}
+	return reply, nil
+}
+
+// must is do for requests that may not be refused.
+func (t *trial) must(requests ...[]string) error {
+	for _, request := range requests {
+		reply, err := t.do(request...)
+		if err != nil {
+			return err
+		}
+		if reply.Err() != nil {
+			return fmt.Errorf("%s is refused: %w", request[0], reply.Err())
+		}
+	}
+	return nil
+}
+
+// await waits for a condition, and fails as soon as a node has died by itself.
+func (t *trial) await(what string, holds func() bool) error {
+	for deadline := time.Now().Add(timeout); ; time.Sleep(10 * time.Millisecond) {
+		for _, node := range t.cluster.Nodes {
+			if node != t.stopped && !node.Running() {
+				return fmt.Errorf("%s has died: %s", node.Name, fatalLine(node.Process.LogPath))
+			}
+		}
+		switch {
+		case holds():
+			return nil
+		case t.ctx.Err() != nil:
+			return t.ctx.Err()
+		case time.Now().After(deadline):
+			return fmt.Errorf("timeout while waiting for %s", what)
+		}
+	}
+}
