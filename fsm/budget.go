@@ -24,9 +24,9 @@ const (
 	effortOfFloat        effort = 8000 // that INCRBYFLOAT or HINCRBYFLOAT parses
 	effortOfFloatDigit   effort = 150  // of its text, and of the binary digits before the point
 
-	// maxScriptMemory bounds what one script allocates for strings and tables. Nothing is freed while
-	// it runs.
-	maxScriptMemory = 32 << 20
+	// maxScriptMemoryBytes bounds what one script allocates for strings and tables. Nothing is
+	// freed while it runs.
+	maxScriptMemoryBytes = 32 << 20
 	// maxWriteReplyBytes bounds the reply to a request that writes. The reply is remembered for a
 	// retry, and must fit into one frame between nodes.
 	maxWriteReplyBytes = 4 << 20
@@ -38,7 +38,7 @@ func (s *state) scriptBudget() script.Budget {
 	switch {
 	case s.means(versionCapacity):
 		return script.Budget{
-			Steps: math.MaxInt32, Calls: math.MaxInt32, Bytes: maxScriptMemory,
+			Steps: math.MaxInt32, Calls: math.MaxInt32, Bytes: maxScriptMemoryBytes,
 			Depth: script.WholeBudget.Depth, Whole: true, Weighted: true,
 		}
 	case s.means(2):

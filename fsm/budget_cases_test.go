@@ -152,8 +152,10 @@ var runawayScripts = map[string]string{
 	"short floats":     "redis.call('INCRBYFLOAT', i, '1e-4000')",
 }
 
-func runaway(l *testLog, statement string) command.Script {
-	source := "local t = {} for i = 1, 1e15 do " + statement + " end"
+func runaway(l *testLog, statement string) command.Script { return loop(l, 1e9, statement) }
+
+func loop(l *testLog, rounds int, statement string) command.Script {
+	source := fmt.Sprint("local t = {} for i = 1, ", rounds, " do ", statement, " end")
 	numbers := strings.Fields(counting(1000, " %d"))
 	return luaScript(l.t, source, []string{strings.Repeat("v", 64_000)}, numbers...)
 }

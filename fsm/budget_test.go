@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -31,11 +33,40 @@ func TestBudgetAdmits10000HoldersOrWaiters(t *testing.T) {
 	}
 }
 
+// Nodes of different builds must stop a request at the same point.
+func TestEffortsOfVersion8ArePinned(t *testing.T) {
+	var efforts strings.Builder
+	note := func(name string, prepare func(*testLog) command.Op) {
+		l := atVersion(t, 8)
+		if reply := l.do(prepare(l))[0]; reply.IsError() {
+			t.Errorf("%s: %s", name, shown(reply))
+		}
+		fmt.Fprintf(&efforts, "%s: %d\n", name, l.m.state.meter.spent)
+	}
+	for _, c := range slices.Concat(libraryCases, sizeCases) {
+		note(c.name, func(l *testLog) command.Op { return c.prepare(l, 100) })
+	}
+	for _, name := range slices.Sorted(maps.Keys(runawayScripts)) {
+		note("loop of "+name, func(l *testLog) command.Op { return loop(l, 10, runawayScripts[name]) })
+	}
+	const pinned = "testdata/efforts8.txt"
+	if *rewriteGolden && !released["v10"] {
+		if err := os.WriteFile(pinned, []byte(efforts.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := string(readFile(t, ".", pinned)); efforts.String() != want {
+		t.Error(firstDifference(efforts.String(), want))
+	}
+}
+
 func TestElementLimitsFollowTheVersion(t *testing.T) {
 	count := luaScript(t, "return #ARGV", nil)
 	for what, op := range map[string]func(n int) command.Op{
-		"keys":     func(n int) command.Op { return command.Delete{Names: make([]command.Name, n)} },
-		"watches":  func(n int) command.Op { return command.Transaction{Watches: watches(n), Ops: repeated(1)} },
+		"keys": func(n int) command.Op { return command.Delete{Names: make([]command.Name, n)} },
+		"watches": func(n int) command.Op {
+			return command.Transaction{Watches: watches(n), Ops: repeated(1)}
+		},
 		"commands": func(n int) command.Op { return command.Transaction{Ops: repeated(n)} },
 		"arguments": func(n int) command.Op {
 			count.Arguments = make([][]byte, n)
@@ -72,8 +103,8 @@ func TestLargestTransactionsOfTheFirstReleaseRun(t *testing.T) {
 	for name, prepare := range map[string]func(*testLog) command.Op{
 		"MSET": msets(30_000),
 		"MGET": func(l *testLog) command.Op {
-			all := transactionOf(40, func(int) command.Op { return l.redisOp("MGET" + counting(1000, " %d")) })
-			return all
+			read := l.redisOp("MGET" + counting(1000, " %d"))
+			return transactionOf(40, func(int) command.Op { return read })
 		},
 		"scripts": func(l *testLog) command.Op {
 			source := "for i = 1, 20 do redis.call('SET', KEYS[1] .. i, i, 'PX', 9000) end"
@@ -144,7 +175,8 @@ func TestEveryReplyObeysTheReplyLimit(t *testing.T) {
 		"HSCAN wide 0 COUNT 2000",
 	} {
 		op := l.redisOp(line)
-		for where, reply := range map[string]command.Reply{"read": l.m.readOne(op), "log": l.do(op)[0]} {
+		replies := map[string]command.Reply{"read": l.m.readOne(op), "log": l.do(op)[0]}
+		for where, reply := range replies {
 			if reply.Code != command.CodeLimit || !strings.Contains(shown(reply), "64 MiB") {
 				t.Errorf("%.30s, in the %s: %d elements, %q", line, where, len(reply.Elements), reply.Text)
 			}

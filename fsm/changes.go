@@ -194,18 +194,21 @@ func (e *effects) formerHolder(record nameRecord) string {
 
 func (e *effects) event(event Event) { e.m.entry.events = append(roomy(e.m.entry.events), event) }
 
-// expect makes room at once for the changes of a long transaction.
-func (e *effects) expect(ops []command.Op) {
+// expect makes room at once for the changes of a long command or transaction.
+func (e *effects) expect(ops ...command.Op) {
 	names := 0
 	for _, op := range ops {
 		switch op := op.(type) {
 		case command.MultiSet:
 			names += len(op.Pairs)
+		case command.Delete:
+			names += min(len(op.Names), e.m.state.names.len())
 		case command.Set, command.Script:
 			names++
 		}
 	}
-	if names = min(names, int(mostEffort/(effortOfGrant+effortOfWrite))); names < 64 {
+	most := max(mostEffort, e.m.state.meter.budget) / effortOfEnd
+	if names = min(names, int(most), command.MaxElementsPerRequest); names < 64 {
 		return
 	}
 	e.m.entry.events = slices.Grow(e.m.entry.events, 2*names)

@@ -104,7 +104,13 @@ func (m *Machine) executeMetered(e *effects, op command.Op) (reply command.Reply
 	if s.means(versionCapacity) {
 		budget = effortBudget
 	}
-	return s.meter.run(budget, func() command.Reply { return m.execute(e, op) })
+	return s.meter.run(budget, func() command.Reply {
+		switch op.(type) {
+		case command.MultiSet, command.Delete:
+			e.expect(op)
+		}
+		return m.execute(e, op)
+	})
 }
 
 // meter is that of the running command in the log, and the view's own outside of it.

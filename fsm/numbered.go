@@ -57,7 +57,9 @@ func (s *state) windowFull(
 	if r.remembered < command.MaxRememberedResults && r.bytes < most {
 		return nil
 	}
-	problem := command.Errorf(command.CodeLimit, "session %s has %d results (%d bytes) that its client has not acknowledged; the request was not run: move the low-water mark", id, r.remembered, r.bytes)
+	problem := command.Errorf(command.CodeLimit, "session %s has %d results (%d bytes) that its "+
+		"client has not acknowledged; the limit is %d results or %d bytes; the request was not run: "+
+		"move the low-water mark", id, r.remembered, r.bytes, command.MaxRememberedResults, most)
 	return &problem
 }
 

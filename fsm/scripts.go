@@ -23,7 +23,7 @@ func (e *effects) runTransaction(op command.Transaction) command.Reply {
 			return command.NilArray()
 		}
 	}
-	e.expect(op.Ops)
+	e.expect(op.Ops...)
 	replies := make([]command.Reply, len(op.Ops))
 	for i, op := range op.Ops {
 		replies[i] = e.m.execute(e, op)

@@ -312,7 +312,7 @@ func (l *testLog) largestPool(workers int) {
 }
 
 // BenchmarkWorstCases tells how long one command keeps the machine, and how many rows it writes.
-// One with more than mostEffort was stopped and taken back. ms/Apply is the fastest run, since
+// One that has used up its budget was stopped and undone. ms/Apply is the fastest run, since
 // other work on the machine only adds time.
 func BenchmarkWorstCases(b *testing.B) {
 	// A node collects garbage when its heap has grown by 64 MiB. A test would every 4 MiB.

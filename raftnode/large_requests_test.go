@@ -2,14 +2,18 @@ package raftnode_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
+	"github.com/coordd/coordd/transport/resp/lua"
 )
 
 // largeTransaction has about so many bytes, and counts its runs in the key "runs".
@@ -72,6 +76,51 @@ func TestNoLargeEntryBeforeVersion8(t *testing.T) {
 		}
 		if runs := c.Do(leader, get("runs"))[0]; !runs.IsNil() {
 			t.Errorf("it ran %s times", runs.Text)
+		}
+	})
+}
+
+// Eight clients pipeline scripts of 400 ms, and another one renews a lock with a TTL of 2 s.
+func TestSlowScriptsCauseNoElectionAndNoExpiry(t *testing.T) {
+	program, err := lua.Compile([]byte("for i = 1, 150000 do end return redis.call('INCR', KEYS[1])"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	script := command.Script{Program: program.Encode(), Keys: [][]byte{[]byte("runs")}}
+	renew := command.ExpireKey{
+		Name:   command.Name{Key: "lock"},
+		Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 2000},
+	}
+	options := clustertest.Options{Configure: func(_ int, config *raftnode.Config) {
+		config.AroundMachine = raftnode.SlowMachine
+	}}
+	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+		leader, follower := c.AwaitLeader(-1), c.Follower()
+		time.Sleep(time.Second) // the machine version is raised
+		term := c.Node(leader).Status().Term
+		c.Do(follower, lease("lock", "me", 2*time.Second))
+		var clients sync.WaitGroup
+		for client := range 8 {
+			node := c.Node([]int{leader, follower}[client%2])
+			clients.Go(func() {
+				ops := slices.Repeat([]command.Op{script}, 3)
+				replies, err := node.Execute(context.Background(), node.OpenLane(), ops)
+				if len(replies) != len(ops) || slices.ContainsFunc(replies, command.Reply.IsError) {
+					t.Errorf("client %d has %d replies: %v", client, len(replies), err)
+				}
+			})
+		}
+		for round := range 30 {
+			time.Sleep(600 * time.Millisecond)
+			if reply := c.Do(follower, renew)[0]; reply.Integer != 1 {
+				t.Errorf("the lock has expired before renewal %d", round)
+				break
+			}
+		}
+		clients.Wait()
+		runs := c.Do(leader, get("runs"))[0]
+		if now := c.Node(leader).Status().Term; now != term || string(runs.Text) != "24" {
+			t.Errorf("%s scripts ran, and the term went from %d to %d", runs.Text, term, now)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/peer"
 )
 
 // Some answers are too large to come from the leader, or would come for each of many clients. A
@@ -18,7 +19,8 @@ import (
 // errTooFar ends a read whose answer does not fit into a frame between nodes.
 var errTooFar = transport.Errorf(
 	command.CodeLimit,
-	"the answer is too large to come from another node; read at the leader, or less at a time",
+	"the answer is too large to come from another node; the limit is %d MiB; read at the leader, "+
+		"or less at a time", peer.MaxFrameSize>>20,
 )
 
 // near reports whether reads should be answered by this node although another one leads: when the

@@ -189,3 +189,22 @@ func TestLightCommandsDoNotKeepALargeOneOut(t *testing.T) {
 		t.Errorf("the entry has %d commands", len(chosen))
 	}
 }
+
+// slowMachine makes every entry with a long command take slowScriptTime in a synctest bubble.
+type slowMachine struct{ raft.BatchingFSM }
+
+// SlowMachine is for Config.AroundMachine.
+func SlowMachine(machine raft.BatchingFSM) raft.BatchingFSM { return slowMachine{machine} }
+
+func (m slowMachine) ApplyBatch(logs []*raft.Log) (responses []any) {
+	for i := range logs {
+		response := m.BatchingFSM.ApplyBatch(logs[i : i+1])[0]
+		if r, is := response.(run); is && len(r.Long) > 0 {
+			time.Sleep(slowScriptTime)
+			r.took = slowScriptTime
+			response = r
+		}
+		responses = append(responses, response)
+	}
+	return responses
+}

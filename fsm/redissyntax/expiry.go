@@ -103,7 +103,7 @@ func (o *expiryOptions) expiry(commandName string, otherwise command.ExpiryMode)
 }
 
 // parseExpireKey makes the parser of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT. Zero and negative times are allowed: they delete.
-func parseExpireKey(commandName string, in unit, absolute bool) func(scope, [][]byte) (command.Op, error) {
+func parseExpireKey(commandName string, in unit, absolute bool) parser {
 	return func(at scope, argv [][]byte) (command.Op, error) {
 		conditions, err := expireConditions(argv[3:])
 		if err != nil {

@@ -31,7 +31,9 @@ func parseDeleteIfEqual(at scope, argv [][]byte) (command.Op, error) {
 	return deleteIf(at, argv[1], command.IfEqual, argv[2])
 }
 
-func deleteIf(at scope, key []byte, condition command.Condition, operand []byte) (command.Op, error) {
+func deleteIf(
+	at scope, key []byte, condition command.Condition, operand []byte,
+) (command.Op, error) {
 	checked, err := name(at, key)
 	if err != nil {
 		return nil, err

@@ -73,7 +73,8 @@ func finishSet(at scope, key []byte, op command.Set) (command.Op, error) {
 }
 
 func parseSetNX(at scope, argv [][]byte) (command.Op, error) {
-	return finishSet(at, argv[1], command.Set{Value: argv[2], Condition: command.IfAbsent, Reply: command.SetReplyInteger})
+	return finishSet(at, argv[1],
+		command.Set{Value: argv[2], Condition: command.IfAbsent, Reply: command.SetReplyInteger})
 }
 
 func parseGetSet(at scope, argv [][]byte) (command.Op, error) {

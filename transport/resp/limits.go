@@ -27,7 +27,8 @@ const (
 	maxRequestArguments = 2*command.MaxElementsPerRequest + 16
 
 	// What an open transaction holds beyond ownQueueBytes counts against a limit of the node.
-	ownQueueBytes       = 256 << 10
+	ownQueueBytes       = 320 << 10
+	queuedCommandBytes  = 64 // beside its arguments
 	maxSharedQueueBytes = 128 << 20
 
 	// Batches of more than smallBatchBytes are carried out so many at a time: each is in memory

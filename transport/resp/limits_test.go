@@ -2,6 +2,7 @@ package resp
 
 import (
 	"context"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -131,4 +132,63 @@ func TestMetricsTellTheMemoryInUse(t *testing.T) {
 			t.Errorf("%s is %v, want %v or more", name, got[name], least)
 		}
 	}
+}
+
+func TestLargestRequestsAreAccepted(t *testing.T) {
+	d := openDoor(t, nil)
+	raise := []command.Op{command.RaiseVersion{Version: 8}}
+	if _, err := d.node.Execute(t.Context(), d.node.OpenLane(), raise); err != nil {
+		t.Fatal(err)
+	}
+	client := d.dial()
+	arguments := strings.Repeat(" "+strings.Repeat("a", 30), command.MaxElementsPerRequest)
+	client.want("EVAL return(#ARGV) 0"+arguments, ":100000")
+	client.wantPrefix("EVAL return(#ARGV) 0 one"+arguments, "-LIMIT 100001 keys and arguments")
+	client.want("MSET"+strings.Repeat(" k v", command.MaxElementsPerRequest), "+OK")
+	eventually(t, "the places are free", func() bool {
+		return d.server.largeRequests.taken()+d.server.hugeRequests.taken() == 0
+	})
+}
+
+func TestLargeTransactionsShareALimit(t *testing.T) {
+	d := openDoor(t, nil)
+	const others = maxSharedQueueBytes - 100_000
+	d.server.sharedQueueBytes.Store(others)
+	queue := func(client *guest, values int) (last string) {
+		client.want("MULTI", "+OK")
+		for range values {
+			last = show(client.doArguments("SET", "k", strings.Repeat("v", 50_000)))
+		}
+		return last
+	}
+	first, second := d.dial(), d.dial()
+	if got := queue(first, 8); got != "+QUEUED" {
+		t.Fatal(got)
+	}
+	if got := queue(second, 8); !strings.HasPrefix(got, "-LIMIT the open transactions") {
+		t.Fatal(got)
+	}
+	second.conn.Close()
+	first.wantPrefix("EXEC", "[")
+	eventually(t, "the memory is given back", func() bool {
+		return d.server.sharedQueueBytes.Load() == others
+	})
+}
+
+func TestConnectionSubscribesTo10000Channels(t *testing.T) {
+	client := openDoor(t, nil).dial()
+	for first := 0; first < 10_000; first += 500 {
+		line := "SUBSCRIBE"
+		for i := range 500 {
+			line += " " + strconv.Itoa(first+i)
+		}
+		client.send(request(line))
+		for range 500 {
+			if got := show(client.next()); !strings.Contains(got, "subscribe") || got[0] == '-' {
+				t.Fatal(got)
+			}
+		}
+	}
+	client.wantPrefix("SUBSCRIBE"+strings.Repeat(" c", 7000),
+		"-LIMIT a connection subscribes to at most 16384 channels")
 }

@@ -31,8 +31,24 @@ func subscriptionRows() []*row {
 	return rows
 }
 
-// maxSubscriptions bounds the channels and patterns of one connection.
-const maxSubscriptions = 1024
+// These bound the channels of each kind on one connection. Each waiter of a Redisson fair lock has a
+// channel of its own.
+const (
+	maxSubscriptions     = 16_384
+	maxSubscriptionBytes = 4 << 20 // of their names
+)
+
+// hasRoomForChannels reports whether a connection may add more to those that it has.
+func hasRoomForChannels(channels []string, more [][]byte) bool {
+	size := 0
+	for _, channel := range channels {
+		size += len(channel)
+	}
+	for _, channel := range more {
+		size += len(channel)
+	}
+	return len(channels)+len(more) <= maxSubscriptions && size <= maxSubscriptionBytes
+}
 
 // subscriptions are the channels a connection listens to, in order of subscription.
 type subscriptions struct{ channels, patterns, shard []string }
@@ -81,8 +97,10 @@ func (c *connection) listen(list *[]string, name string) {
 func subscriber(kind string, of func(*subscriptions) *[]string) func(*connection, [][]byte) {
 	return func(c *connection, argv [][]byte) {
 		list := of(&c.channels)
-		if len(*list)+len(argv)-1 > maxSubscriptions {
-			c.reply(command.Errorf(command.CodeLimit, "a connection subscribes to at most %d channels", maxSubscriptions))
+		if !hasRoomForChannels(*list, argv[1:]) {
+			c.reply(command.Errorf(command.CodeLimit,
+				"a connection subscribes to at most %d channels, with %d bytes of names",
+				maxSubscriptions, maxSubscriptionBytes))
 			return
 		}
 		for _, argument := range argv[1:] {

@@ -74,7 +74,7 @@ func (c *connection) enqueue(r *row, argv [][]byte) {
 		c.reject(command.Errorf(command.CodeLimit,
 			"a transaction holds at most %d bytes; send several", command.MaxRequestBytes))
 		return
-	case !c.reserveForQueue(q.bytes + size):
+	case !c.reserveForQueue(q.bytes + size + len(q.commands)*queuedCommandBytes):
 		c.reject(command.Errorf(command.CodeLimit, "the open transactions of this node hold %d bytes "+
 			"together, which is the limit; retry later", maxSharedQueueBytes))
 		return
@@ -184,6 +184,11 @@ func (c *connection) exec([][]byte) {
 		return
 	}
 	queued, watched := c.queue, c.watches
+	if shared := queued.shared; shared > 0 { // the memory is in use until the transaction has run
+		queued.shared = 0
+		defer c.server.sharedQueueBytes.Add(int64(-shared))
+		defer c.carryOut()
+	}
 	c.endTransaction()
 	c.watches = watches{}
 	switch {
