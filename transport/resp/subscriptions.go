@@ -31,8 +31,8 @@ func subscriptionRows() []*row {
 	return rows
 }
 
-// These bound the channels of each kind on one connection. Each waiter of a Redisson fair lock has a
-// channel of its own.
+// These bound the channels of each kind on one connection. Each waiter of a Redisson fair lock
+// has a channel of its own.
 const (
 	maxSubscriptions     = 16_384
 	maxSubscriptionBytes = 4 << 20 // of their names
