@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,7 +27,7 @@ var released = map[string]bool{
 }
 
 // current is the newest set of files: it has every kind and every table.
-const current = "v9"
+const current = "v10"
 
 var rewriteGolden = flag.Bool("rewrite-golden", false, "write the golden files of the format that is not released yet")
 
@@ -221,7 +222,7 @@ func goldenOps(t *testing.T) []command.Op {
 	}
 	ops = append(ops, goldenEarlyOps()...)
 	ops = append(ops, goldenPoolOps(session)...)
-	ops = append(ops, command.RaiseVersion{Version: NewestVersion})
+	ops = append(ops, goldenCapacityOps()...)
 	ops = append(ops, goldenHoldOps(session)...)
 	ops = append(ops, goldenCollectionOps()...)
 	owned := command.SetOwned{
@@ -236,6 +237,24 @@ func goldenOps(t *testing.T) []command.Op {
 		goldenRange(),
 		command.Restricted{Op: setNX("golden:refused", "v", 9000), Full: true, Overfull: true},
 		command.Restricted{Op: command.Delete{Names: []command.Name{owned.Name}}, ReleasesOnly: true})
+}
+
+// goldenCapacityOps raises the version to the newest, and has what version 8 changes: leaked rows
+// are swept, commands may be larger, and a state above the memory limit does not grow.
+func goldenCapacityOps() []command.Op {
+	leaky := command.Delete{Names: []command.Name{name("golden:leaky")}}
+	large := command.Exists{
+		Names: slices.Repeat([]command.Name{name("x")}, command.MaxNamesPerCommand+1),
+	}
+	return []command.Op{
+		command.RaiseVersion{Version: versionCapacity - 1},
+		sortedSetOf("golden:leaky", 12), leaky, large,
+		command.RaiseVersion{Version: NewestVersion}, command.Expire{},
+		sortedSetOf("golden:leaky", 12), large,
+		command.Setting{Key: MemoryLimitSetting, Value: "1"},
+		setNX("golden:full", "v", 9000), leaky,
+		command.Setting{Key: MemoryLimitSetting, Value: "1000000000"},
+	}
 }
 
 // goldenRange is a script whose range of scores has an end that machine version 5 takes for 0.
