@@ -147,7 +147,6 @@ func live(ctx context.Context, node *instance, report *serveReport, delay time.D
 		report.ready(node)
 		select {
 		case <-ctx.Done():
-			err = node.drain(delay)
 		case err = <-node.failed:
 		}
 	}
@@ -155,6 +154,9 @@ func live(ctx context.Context, node *instance, report *serveReport, delay time.D
 		return err
 	}
 	report.stopping()
+	if err := node.drain(delay); err != nil {
+		return err
+	}
 	graceful, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	if err := node.stop(graceful); err != nil {
