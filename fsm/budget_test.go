@@ -106,7 +106,7 @@ func TestLargestTransactionsOfTheFirstReleaseRun(t *testing.T) {
 			read := l.redisOp("MGET" + counting(1000, " %d"))
 			return transactionOf(40, func(int) command.Op { return read })
 		},
-		"scripts": func(l *testLog) command.Op {
+		"scripts": func(*testLog) command.Op {
 			source := "for i = 1, 20 do redis.call('SET', KEYS[1] .. i, i, 'PX', 9000) end"
 			return transactionOf(1024, func(i int) command.Op {
 				return luaScript(t, source, []string{fmt.Sprint(i, ":")})

@@ -19,9 +19,9 @@ const classPast frameClass = 7
 // pastInterval is how often voters are asked that have not answered yet.
 const pastInterval = time.Second
 
-// pasts records the highest term and committed index that each member has shown to this node. A data
-// directory that was restored whole from an older copy, such as a machine snapshot, looks consistent
-// to its own node, so only the other members can detect it.
+// pasts records the highest term and committed index that each member has shown to this node. A
+// data directory that was restored whole from an older copy, such as a machine snapshot, looks
+// consistent to its own node, so only the other members can detect it.
 type pasts struct {
 	mu     sync.Mutex
 	byNode map[peer.NodeID]store.Mark

@@ -44,7 +44,7 @@ func TestRequestIsHeldThroughASlowElection(t *testing.T) {
 	options := clustertest.Options{Founded: true, Configure: func(_ int, config *raftnode.Config) {
 		config.RaftTimeout = time.Second
 	}}
-	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+	inBubble(t, options, func(_ *testing.T, c *clustertest.Cluster) {
 		c.Stop()
 		for i := range c.Size() {
 			c.Restart(i)

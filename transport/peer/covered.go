@@ -8,8 +8,9 @@ import "github.com/hashicorp/raft"
 // looks for it in the log, where it need not be, and refuses; and a leader that must overwrite what comes after it has nothing to offer but the same snapshot again. Neither would ever go on. But
 // what a snapshot covers is committed, so every leader whose term Raft accepts has it: there is nothing to compare.
 //
-// The request may begin before the snapshot's last entry only if it has that entry, or ends before it.
-// Its commit index must have been limited already, since the result does not show what it compared.
+// The request may begin before the snapshot's last entry only if it has that entry, or ends
+// before it. Its commit index must have been limited already, since the result does not show what
+// it compared.
 func shorten(request *raft.AppendEntriesRequest, covered func() (index, term uint64)) {
 	if request.PrevLogEntry == 0 {
 		return // a heartbeat, or entries from the first on

@@ -39,8 +39,8 @@ func (o *outages) end(id raft.ServerID) {
 // awaitFollower blocks until the follower responds to a heartbeat, or Raft stops replicating to it.
 //
 // hashicorp/raft doubles its pause after each failed replication request, up to 10 s, and a
-// successful heartbeat does not interrupt that pause. Waiting here makes a whole outage count as one
-// failure. Heartbeats run on another goroutine, at least twice per election timeout.
+// successful heartbeat does not interrupt that pause. Waiting here makes a whole outage count as
+// one failure. Heartbeats run on another goroutine, at least twice per election timeout.
 func (t *RaftTransport) awaitFollower(id raft.ServerID, term uint64) {
 	if t.config.Replicates == nil {
 		return

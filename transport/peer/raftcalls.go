@@ -64,8 +64,8 @@ func askRaft[Request, Response any](
 	return err
 }
 
-// call sends a request. An idle connection may have ended with the other node's process, so a request
-// that fails on one is sent again on the next. Raft's requests may safely arrive twice.
+// call sends a request. An idle connection may have ended with the other node's process, so a
+// request that fails on one is sent again on the next. Raft's requests may safely arrive twice.
 func (s *raftStreams) call(to Target, asks method, request, response any) error {
 	for {
 		c, reused, err := s.take(to)

@@ -130,7 +130,7 @@ func (t *RaftTransport) hasAlready(request *raft.InstallSnapshotRequest) *raft.I
 	if request.Term < current {
 		return nil
 	}
-	// Raft paper, Figure 13, rule 6: a log that has the snapshot's last entry is kept, committed or not.
+	// Raft paper, Figure 13, rule 6: a log that has the snapshot's last entry is kept.
 	term := t.config.EntryTerm(request.LastLogIndex)
 	if request.LastLogIndex > committed && (term == 0 || term != request.LastLogTerm) {
 		return nil
