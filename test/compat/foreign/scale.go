@@ -24,7 +24,7 @@ type Suite struct {
 // Case is one way in which a library has many holders or waiters.
 type Case struct {
 	Name string
-	// Most is the largest size that the library reaches on redis-server; 0 means any size.
+	// Most is the largest size that the library reaches with any server; 0 means any size.
 	Most int
 	// Quadratic is true where each release visits all holders or waiters.
 	Quadratic bool
@@ -32,6 +32,10 @@ type Case struct {
 
 // luaStack is about how many values a script can unpack in redis-server, whose limit is 8,000.
 const luaStack = 7900
+
+// pythonThreads bounds the cases that need a thread for each holder or waiter. With 10,000 of them,
+// contention for the interpreter lock stalls the whole machine.
+const pythonThreads = 1000
 
 var redissonCases = []Case{
 	{Name: "locks"}, {Name: "multi-lock"}, {Name: "read-locks"}, {Name: "read-lock", Quadratic: true},
@@ -50,9 +54,9 @@ var Suites = []Suite{
 		{Name: "mutexes"}, {Name: "semaphore"}, {Name: "multi-semaphore", Most: luaStack / 2},
 	}},
 	{"redlock-5", Node, []Case{{Name: "redlock-locks"}, {Name: "redlock-resources"}}},
-	{"python-redis-lock", Python, []Case{{Name: "locks"}}},
+	{"python-redis-lock", Python, []Case{{Name: "locks", Most: pythonThreads}}},
 	// Starting the waiters would keep the interpreter from the renewals above.
-	{"python-redis-lock-queue", Python, []Case{{Name: "waiters"}}},
+	{"python-redis-lock-queue", Python, []Case{{Name: "waiters", Most: pythonThreads}}},
 	// Each new reader exchanges messages with all others, within the library's own timeout.
 	{"portalocker", Python, []Case{{Name: "readers", Most: 10}}},
 	{"symfony-lock", PHP, []Case{{Name: "readers"}}},
