@@ -14,6 +14,7 @@
 //	              the committed log decides whether two held one lock
 //	mixed         Redis clients and coordd's own on the same names meanwhile
 //	restart       all three nodes are killed under load; nothing acknowledged is missing
+//	kill-all      all nodes are killed 200 times during large writes
 //	upgrade       nodes of the first release are replaced one by one, and back, under load
 //	pause         all nodes are stopped for longer than every lease; none ends early
 //	failover      how long clients pause when the leader dies
