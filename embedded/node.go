@@ -36,7 +36,7 @@ func Open(config raftnode.Config, redisAddress string) (*Node, error) {
 		return nil, errors.Join(err, listener.Close())
 	}
 	if n.door, err = resp.NewServer(resp.Config{Node: n.Node, Admin: n.Node,
-		Logger: config.Logger, NoBulkBackoff: config.NoBulkBackoff}); err != nil {
+		Logger: config.Logger}); err != nil {
 		atOnce, cancel := context.WithCancel(context.Background())
 		cancel()
 		return nil, errors.Join(err, listener.Close(), n.Node.Stop(atOnce))

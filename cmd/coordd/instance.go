@@ -102,7 +102,7 @@ func (i *instance) openDoors(p plan) error {
 	i.redis, err = resp.NewServer(resp.Config{
 		Node: i.node, Admin: i.node, Users: p.access.now().users, TLS: p.access.redisTLS(),
 		Version: build.Version, SameOwner: p.sameOwner, MaxStateBytes: p.maxStateBytes,
-		Logger: p.logger, NoBulkBackoff: p.node.NoBulkBackoff, MaxClients: p.connections.Redis,
+		Logger: p.logger, MaxClients: p.connections.Redis,
 	})
 	if err != nil {
 		return err

@@ -16,7 +16,6 @@ import (
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/httpapi/rest"
 	"github.com/coordd/coordd/transport/native"
-	"github.com/coordd/coordd/transport/socket"
 )
 
 // The limits of the public port. They are generous for probes and scrapers, and small enough that a crowd of slow or silent clients cannot take
@@ -153,7 +152,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		<-l.places
 		return nil, err
 	}
-	return &limitedConnection{Conn: socket.Direct(connection), leave: func() { <-l.places }}, nil
+	return &limitedConnection{Conn: connection, leave: func() { <-l.places }}, nil
 }
 
 func (l *limitedListener) Close() error {

@@ -3,8 +3,6 @@ package peer
 import (
 	"context"
 	"net"
-
-	"github.com/coordd/coordd/transport/socket"
 )
 
 // Network opens listeners and connections. The zero choice is TCP; tests plug package memnet.
@@ -35,7 +33,7 @@ func (TCP) Dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, err
 	}
 	limitUnacked(conn)
-	return socket.Direct(conn), nil
+	return conn, nil
 }
 
 // tunedListener applies the connection settings to what it accepts.
@@ -51,5 +49,5 @@ func (l tunedListener) Accept() (net.Conn, error) {
 		_ = tcp.SetKeepAliveConfig(keepAlive)
 		limitUnacked(tcp)
 	}
-	return socket.Direct(conn), nil
+	return conn, nil
 }

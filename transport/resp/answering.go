@@ -20,13 +20,11 @@ type answering struct {
 	// went on after clients have taken answers.
 	took  time.Duration
 	since time.Time
-	paced int64 // bytes that the connection had written when it last could have paused
-	parts int   // how often answers were sent while others had to come
 }
 
 // answering begins to answer a batch.
 func (c *connection) answering(slots []slot) answering {
-	return answering{c: c, slots: slots, since: time.Now(), paced: c.sink.written.Load()}
+	return answering{c: c, slots: slots, since: time.Now()}
 }
 
 // deliver takes the next replies and sends what they answer. When they do not come at once, the
@@ -55,9 +53,7 @@ func (a *answering) deliver(replies []command.Reply) {
 		a.c.leaveBatches() // its client may take long to read
 		if a.c.output.Flush() != nil {
 			a.drop()
-			return
 		}
-		a.pacePart()
 	}
 }
 
@@ -84,7 +80,6 @@ func (a *answering) answer(s *slot, failure error) {
 	} else {
 		c.observe(s, 0)
 	}
-	a.pace()
 	appendAnswer := func(to []byte, flow flow) []byte { return c.appendInTurns(to, s, flow) }
 	if !s.muted && c.output.Stream(appendAnswer) != nil {
 		a.drop()

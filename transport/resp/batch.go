@@ -89,10 +89,6 @@ func (c *connection) carryOut() {
 		c.largeBatch = true
 		defer c.leaveBatches()
 	}
-	if len(ops) > 0 {
-		c.arrive()
-	}
-	single := c.batch.isSingleWrite()
 	c.batch = batch{}
 	answers := c.answering(slots)
 	var failure error
@@ -102,11 +98,7 @@ func (c *connection) carryOut() {
 	case len(ops) > 0:
 		failure = c.stream(ops, answers.deliver)
 	}
-	c.depart()
 	answers.finish(failure)
-	if single && failure == nil {
-		c.server.gate.Observe(answers.took)
-	}
 	if c.tracker != nil {
 		c.server.tracking.settle(c.tracker)
 	}

@@ -30,8 +30,7 @@ type Config struct {
 	// such a name succeeds again while the name still has its value, if that has at least 16 bytes.
 	SameOwner []string
 
-	// NoBulkBackoff lets crowds of connections and long runs of answers go at full speed, also while
-	// single commands are slow.
+	// Deprecated: NoBulkBackoff has no effect.
 	NoBulkBackoff bool
 
 	MaxClients int // connections; default 10,000

@@ -14,7 +14,6 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/native"
-	"github.com/coordd/coordd/transport/resp/admission"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -60,10 +59,6 @@ type connection struct {
 	probing  probing
 
 	enclosing *transaction // queue as it was when the request at hand began
-
-	atWork  bool             // it has passed the gate, and not rested since
-	delayed bool             // it had to wait there with the requests at hand
-	place   *admission.Place // at the gate; nil without one
 
 	backup *io.PipeReader // the backup that is under way
 
@@ -265,7 +260,7 @@ func (c *connection) takeRequests() (broken bool) {
 
 // fill waits for more bytes, within the time that an idle connection or a half-sent request has.
 func (c *connection) fill() error {
-	c.quota.waited, c.delayed = false, false
+	c.quota.waited = false
 	if err := c.makeRoom(); err != nil {
 		return err
 	}
@@ -294,7 +289,6 @@ func (c *connection) fill() error {
 		return nil // likewise
 	}
 	err := c.requests.Fill()
-	c.atWork = c.atWork && time.Since(now) < restTime
 	if c.overlap.allowed && errors.Is(err, os.ErrDeadlineExceeded) &&
 		(deadline.IsZero() || time.Now().Before(deadline)) {
 		return nil // it was woken

@@ -14,7 +14,6 @@ type deadlineWriter struct {
 	timeout time.Duration
 	until   time.Time
 	begun   atomic.Int64 // when the write under way began, as Unix time in ns; 0 without one
-	written atomic.Int64 // bytes
 }
 
 func (w *deadlineWriter) Write(p []byte) (int, error) {
@@ -27,7 +26,6 @@ func (w *deadlineWriter) Write(p []byte) (int, error) {
 			return 0, err
 		}
 	}
-	w.written.Add(int64(len(p)))
 	return w.Conn.Write(p)
 }
 

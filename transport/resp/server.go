@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"runtime"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -14,8 +13,6 @@ import (
 
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/native"
-	"github.com/coordd/coordd/transport/resp/admission"
-	"github.com/coordd/coordd/transport/socket"
 )
 
 // Server serves the Redis door on any number of listeners.
@@ -52,7 +49,6 @@ type Server struct {
 	sharedQueueBytes            atomic.Int64 // see maxSharedQueueBytes
 	longAnswers                 *longAnswers
 	turns                       places
-	gate                        *admission.Gate // nil with Config.NoBulkBackoff
 
 	httpLogged   atomic.Int64 // Unix time in s of the last log line about an HTTP request
 	userStore    atomic.Pointer[UserStore]
@@ -78,8 +74,8 @@ type Stats struct {
 	ConnectionsReceived int64
 	ConnectionsRejected int64 // because MaxClients was reached
 	ConnectionsUnread   int64 // closed because their clients did not read what they were sent
-	ConnectionsDelayed  int64 // times that one had to wait as one of a crowd
-	PipelinePauses      int64 // between answers, while single commands were slow
+	ConnectionsDelayed  int64 // Deprecated: Always 0.
+	PipelinePauses      int64 // Deprecated: Always 0.
 	Commands            int64 // requests, refused ones included
 	WrongPasswords      int64 // at every door that shares the users
 	RefusedFull         int64 // likewise: commands refused because the state was full
@@ -128,9 +124,6 @@ func NewServer(config Config) (*Server, error) {
 	s.hugeRequests = newPlaces(hugeRequests)
 	s.largeRequests, s.longAnswers = newPlaces(largeRequests), newLongAnswers()
 	s.turns = newTurns()
-	if !config.NoBulkBackoff {
-		s.gate = admission.NewGate(runtime.GOMAXPROCS(0))
-	}
 	s.largeBatches = newPlaces(maxLargeBatches)
 	return s, nil
 }
@@ -154,7 +147,7 @@ func (s *Server) serve(listener net.Listener, endpoint string) error {
 		accepted, err := listener.Accept()
 		if err == nil {
 			pause = 0
-			s.accept(socket.Direct(accepted), endpoint)
+			s.accept(accepted, endpoint)
 			continue
 		}
 		if s.stopping.Err() != nil {
@@ -300,8 +293,6 @@ func (s *Server) Stats() Stats {
 		ConnectionsReceived: s.counters.received.Load(),
 		ConnectionsRejected: s.counters.rejected.Load(),
 		ConnectionsUnread:   s.counters.unread.Load(),
-		ConnectionsDelayed:  s.gate.Waited(),
-		PipelinePauses:      s.gate.Paced(),
 		Commands:            s.counters.commands.Load(),
 		WrongPasswords:      s.native.WrongPasswords(),
 		RefusedFull:         s.native.FullRefusals(),

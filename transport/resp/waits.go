@@ -12,13 +12,6 @@ func (c *connection) waitFor(w native.Wait) {
 	if c.dropped || c.closing {
 		return
 	}
-	c.arrive()
-	defer c.depart()
-	if c.delayed && w.Option() != "" && peerGone(c.net) {
-		_ = c.flush()    // a client that has only ended its side still reads
-		c.dropped = true // its wait would be withdrawn at once, or end with a lock for nobody
-		return
-	}
 	reply := c.server.native.Await(c.ctx, c.lane, w, listening{c})
 	switch {
 	case c.dropped:
@@ -35,7 +28,6 @@ type listening struct{ c *connection }
 
 // Listen implements native.Client.
 func (l listening) Listen() error {
-	l.c.depart()
 	if err := l.c.flush(); err != nil {
 		return err
 	}
@@ -45,12 +37,7 @@ func (l listening) Listen() error {
 
 // Gone implements native.Client. The client may have hung up before the watch has seen it.
 func (l listening) Gone() bool {
-	hungUp := l.c.hangup.stop()
-	if hungUp { // its wait is withdrawn next, maybe with thousands of others
-		l.c.atWork = false
-		l.c.arrive()
-	}
-	gone := hungUp || peerGone(l.c.net)
+	gone := l.c.hangup.stop() || peerGone(l.c.net)
 	l.c.dropped = l.c.dropped || gone
 	return gone
 }

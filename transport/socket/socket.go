@@ -1,0 +1,6 @@
+package socket
+
+import "net"
+
+// Direct returns conn.
+func Direct(conn net.Conn) net.Conn { return conn }
