@@ -120,7 +120,7 @@ func (r *renewers) renewed(session command.SessionID, c *connection) {
 	if !r.following {
 		r.following = true
 		r.server.connections.Add(1) // this connection is counted, so nobody has waited for zero yet
-		go r.follow()
+		go r.follow(native.Now(r.server.config.Node.Status().AppliedIndex))
 	}
 }
 
@@ -138,10 +138,10 @@ func (r *renewers) forget(c *connection) {
 // lossesPage is how many losses are read at once.
 const lossesPage = 256
 
-// follow pushes losses until the server stops.
-func (r *renewers) follow() {
+// follow pushes the losses after a position until the server stops. The caller chooses the position
+// before it answers the renewal, so a loss that occurs before this goroutine runs is not skipped.
+func (r *renewers) follow(now command.Position) {
 	defer r.server.connections.Done()
-	now := native.Now(r.server.config.Node.Status().AppliedIndex)
 	lost := func(event *fsm.Event) bool { return event.Type == fsm.EventLost || event.Type == fsm.EventSessionEnded }
 	for r.server.stopping.Err() == nil {
 		page, err := r.server.config.Node.Events(r.server.stopping, now, lossesPage, lost, true)
