@@ -41,8 +41,8 @@ func (c *coder) texts(v *[][]byte) {
 	list(c, v, func(c *coder, text *[]byte) { c.Data(text) })
 }
 
-// textBytes is what texts take in an entry, at most.
-func textBytes(texts [][]byte) (bytes int) {
+// textBytes returns an upper bound of the encoded size of texts.
+func textBytes[T string | []byte](texts []T) (bytes int) {
 	const length = 5
 	for _, text := range texts {
 		bytes += length + len(text)
@@ -210,10 +210,10 @@ func (o *MemberRandom) code(c *coder) {
 }
 
 func init() {
-	introduce(3, "collection_size", one(func(o CollectionSize) Name { return o.Name }), keeps)
-	introduce(3, "members", one(func(o Members) Name { return o.Name }), keeps)
-	introduce(3, "member_remove", one(func(o MemberRemove) Name { return o.Name }), takes)
-	introduce(3, "member_list", one(func(o MemberList) Name { return o.Name }), keeps)
-	introduce(3, "member_scan", one(func(o MemberScan) Name { return o.Name }), keeps)
-	introduce(3, "member_random", one(func(o MemberRandom) Name { return o.Name }), keeps)
+	introduce(3, "collection_size", one(func(o CollectionSize) Name { return o.Name }), keeps, point)
+	introduce(3, "members", one(func(o Members) Name { return o.Name }), keeps, point)
+	introduce(3, "member_remove", one(func(o MemberRemove) Name { return o.Name }), takes, point)
+	introduce(3, "member_list", one(func(o MemberList) Name { return o.Name }), keeps, rangeRead)
+	introduce(3, "member_scan", one(func(o MemberScan) Name { return o.Name }), keeps, point)
+	introduce(3, "member_random", one(func(o MemberRandom) Name { return o.Name }), keeps, point)
 }

@@ -39,4 +39,8 @@ func (o *Confined) code(c *coder) {
 	c.Bool(&o.Full)
 }
 
-func init() { introduce(4, "confined", anywhere[Confined], dependsOnParts) }
+func init() {
+	introduce(4, "confined", anywhere[Confined], dependsOnParts, confinedProfile)
+}
+
+func confinedProfile(o Confined, p Profile) Profile { return p.wrapping(o.Op) }

@@ -84,7 +84,8 @@ func (o HashIncrementBy) Bytes() int { return len(o.Field) + len(o.Delta) }
 func (o *HashIncrementBy) code(c *coder) { c.name(&o.Name); c.Data(&o.Field); c.Text(&o.Delta) }
 
 func init() {
-	introduce(3, "hash_set", one(func(o HashSet) Name { return o.Name }), takes)
-	introduce(3, "hash_increment", one(func(o HashIncrement) Name { return o.Name }), takes)
-	introduce(3, "hash_increment_by", one(func(o HashIncrementBy) Name { return o.Name }), takes)
+	introduce(3, "hash_set", one(func(o HashSet) Name { return o.Name }), takes, point)
+	introduce(3, "hash_increment", one(func(o HashIncrement) Name { return o.Name }), takes, point)
+	introduce(3, "hash_increment_by", one(func(o HashIncrementBy) Name { return o.Name }), takes,
+		point)
 }

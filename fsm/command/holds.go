@@ -4,10 +4,6 @@ package command
 // came after the exclusive locks of kinds 32-35, which stay readable for ever and work on the same
 // names.
 
-// The ops of native holds: locks, permits and leaderships, and the sessions that own them. They
-// came after the exclusive locks of kinds 32-35, which stay readable for ever and work on the same
-// names.
-
 // The kinds of native holds and of what operators do to them.
 const (
 	KindNumbered     Kind = 19
@@ -315,21 +311,26 @@ func (o *ForceUnlock) code(c *coder) {
 }
 
 func init() {
-	describe("numbered", func(o Numbered) ([]Name, bool) { return NamesOf(o.Op) }, dependsOnParts)
-	describe("hold_acquire", several(func(o HoldAcquire) []Name { return lockNames(o.Names) }), takes)
-	describe("hold_renew", lock(func(o HoldRenew) string { return o.Name }), keeps)
-	describe("hold_release", lock(func(o HoldRelease) string { return o.Name }), takes)
-	describe("hold_cancel", lock(func(o HoldCancel) string { return o.Name }), takes)
-	describe("hold_describe", lock(func(o HoldDescribe) string { return o.Name }), keeps)
+	describe("numbered", func(o Numbered) nameList { return namesOf(o.Op) }, dependsOnParts,
+		numberedProfile)
+	describe("hold_acquire", several(func(o HoldAcquire) []Name { return lockNames(o.Names) }), takes,
+		acquireProfile)
+	describe("hold_renew", lock(func(o HoldRenew) string { return o.Name }), keeps, point)
+	describe("hold_release", lock(func(o HoldRelease) string { return o.Name }), takes, releaseProfile)
+	describe("hold_cancel", lock(func(o HoldCancel) string { return o.Name }), takes,
+		native(func(o HoldCancel) int { return len(o.Owner) }))
+	describe("hold_describe", lock(func(o HoldDescribe) string { return o.Name }), keeps,
+		native(func(o HoldDescribe) int { return len(o.Owner) + len(o.Metadata) }))
 	describe("hold_check", several(func(o HoldCheck) []Name {
 		names := make([]Name, len(o.Checks))
 		for i, check := range o.Checks {
 			names[i].Key = check.Name
 		}
 		return names
-	}), keeps)
-	describe("hold_outcome", lock(func(o HoldOutcome) string { return o.Name }), keeps)
-	describe("force_unlock", lock(func(o ForceUnlock) string { return o.Name }), takes)
+	}), keeps, payload(func(o HoldCheck) int { return 24 * len(o.Checks) }))
+	describe("hold_outcome", lock(func(o HoldOutcome) string { return o.Name }), keeps, point)
+	describe("force_unlock", lock(func(o ForceUnlock) string { return o.Name }), takes,
+		payload(func(o ForceUnlock) int { return len(o.Reason) + len(o.Actor) }))
 }
 
 func lockNames(locks []string) []Name {
@@ -338,4 +339,22 @@ func lockNames(locks []string) []Name {
 		names[i].Key = lock
 	}
 	return names
+}
+
+func numberedProfile(o Numbered, p Profile) Profile {
+	p = p.wrapping(o.Op)
+	p.Reply = ReplyShape{Kind: KindNumbered}
+	if acquire, is := o.Op.(HoldAcquire); is {
+		p.Queues = acquire.WaitMilliseconds != 0 && !acquire.Reentrant
+	}
+	return p
+}
+
+func acquireProfile(o HoldAcquire, p Profile) Profile {
+	p.Oversized = false // MaxNamesPerLock applies, which the limits of Redis requests do not change
+	return p.plusNative(len(o.Owner) + len(o.Metadata)).costing(holdCost * len(o.Names))
+}
+
+func releaseProfile(o HoldRelease, p Profile) Profile {
+	return p.plusNative(len(o.Owner)).costing(holdCost)
 }

@@ -94,10 +94,12 @@ func (RaiseVersion) ReadOnly() bool { return false }
 func (o *RaiseVersion) code(c *coder) { c.Uint32(&o.Version) }
 
 func init() {
-	describe[Tick]("tick", nowhere, keeps)
-	describe[Expire]("expire", nowhere, keeps)
-	describe[ClockOffset]("clock_offset", nowhere, keeps)
-	describe[Identity]("identity", nowhere, keeps)
-	describe[Setting]("setting", nowhere, keeps)
-	describe[RaiseVersion]("raise_version", nowhere, keeps)
+	describe[Tick]("tick", nowhere, keeps, point)
+	describe[Expire]("expire", nowhere, keeps, point)
+	describe[ClockOffset]("clock_offset", nowhere, keeps, point)
+	describe("identity", nowhere, keeps,
+		payload(func(o Identity) int { return len(o.ClusterID) + len(o.ClusterName) }))
+	describe("setting", nowhere, keeps,
+		payload(func(o Setting) int { return len(o.Key) + len(o.Value) }))
+	describe[RaiseVersion]("raise_version", nowhere, keeps, point)
 }

@@ -209,19 +209,26 @@ func (Revisions) ReadOnly() bool { return true }
 func (o *Revisions) code(c *coder) { c.names(&o.Names) }
 
 func init() {
-	describe("delete", several(func(o Delete) []Name { return o.Names }), replaces)
-	describe("delete_if", one(func(o DeleteIf) Name { return o.Name }), func(o DeleteIf) Claim {
-		return replacesUnless(o.Condition == IfEqual)
+	describe("delete", several(func(o Delete) []Name { return o.Names }), replaces, point)
+	describe("delete_if", one(func(o DeleteIf) Name { return o.Name }), deleteIfClaim,
+		payload(func(o DeleteIf) int { return len(o.Operand) }))
+	describe("exists", several(func(o Exists) []Name { return o.Names }), keeps, point)
+	describe("type", one(func(o Type) Name { return o.Name }), keeps, point)
+	describe("expire_key", one(func(o ExpireKey) Name { return o.Name }), keeps,
+		payload(func(o ExpireKey) int { return len(o.Conditions) }))
+	describe("time_to_live", one(func(o TimeToLive) Name { return o.Name }), keeps, point)
+	describe("persist", one(func(o Persist) Name { return o.Name }), keeps, point)
+	describe("scan", anywhere, keeps, func(o Scan, p Profile) Profile {
+		return p.plus(len(o.Match) + len(o.OfType)).scanIf(o.Count > MaxListCount)
 	})
-	describe("exists", several(func(o Exists) []Name { return o.Names }), keeps)
-	describe("type", one(func(o Type) Name { return o.Name }), keeps)
-	describe("expire_key", one(func(o ExpireKey) Name { return o.Name }), keeps)
-	describe("time_to_live", one(func(o TimeToLive) Name { return o.Name }), keeps)
-	describe("persist", one(func(o Persist) Name { return o.Name }), keeps)
-	describe[Scan]("scan", anywhere, keeps)
-	describe[Keys]("keys", anywhere, keeps)
-	describe[DatabaseSize]("database_size", anywhere, keeps)
-	describe[Time]("time", nowhere, keeps)
-	describe("fence", one(func(o Fence) Name { return o.Name }), keeps)
-	describe("revisions", several(func(o Revisions) []Name { return o.Names }), keeps)
+	describe("keys", anywhere, keeps, func(o Keys, p Profile) Profile {
+		return p.plus(len(o.Match)).in(ClassScan)
+	})
+	describe[DatabaseSize]("database_size", anywhere, keeps, point)
+	describe[Time]("time", nowhere, keeps, point)
+	describe("fence", one(func(o Fence) Name { return o.Name }), keeps,
+		payload(func(o Fence) int { return len(o.Value) }))
+	describe("revisions", several(func(o Revisions) []Name { return o.Names }), keeps, point)
 }
+
+func deleteIfClaim(o DeleteIf) Claim { return replacesUnless(o.Condition == IfEqual) }

@@ -2,26 +2,26 @@ package command
 
 import "sync"
 
-// What there is to know of a kind beside its fields stands in one table, with a row for each: what
-// it is called, which names it concerns, and whether it may change their owners. A row without one
-// of these does not compile, and a kind without a row is refused by every decoder. What the machine
-// does with it stands in a table of package fsm.
+// Every kind is registered with describe or introduce. All properties are required arguments, so a
+// registration that omits one does not compile, and decoders reject a kind that is not registered.
+// The handlers are registered in package fsm.
 
-// row is what there is to know of a kind.
+// row holds the properties of one kind.
 type row struct {
-	word  string
-	codec codec
-	names func(Op) (names []Name, ok bool)
-	claim func(Op) Claim
-	since uint32 // the machine version, of a kind that came after the first
+	word    string
+	codec   codec
+	names   func(Op) nameList
+	claim   func(Op) Claim
+	profile func(Op) Profile
+	since   uint32 // machine version that introduced the kind; 0 for the first version
 }
 
-// rows has each row at the number of its kind. Every command is looked up several times.
+// rows is indexed by kind. It is a slice because every command is looked up several times.
 var rows []row
 
 var noRow row
 
-// rowOf finds the row of a kind; that of an unknown kind is empty.
+// rowOf returns the row of a kind, or an empty row if the kind is unknown.
 func rowOf(kind Kind) (r *row, known bool) {
 	if int(kind) >= len(rows) {
 		return &noRow, false
@@ -29,62 +29,73 @@ func rowOf(kind Kind) (r *row, known bool) {
 	return &rows[kind], rows[kind].word != ""
 }
 
-// describe adds a kind. The word is what "coordd inspect" calls it, and never changes.
+// rowFor returns the row whose functions accept op, or nil if op is malformed or unknown.
+func rowFor(op Op) *row {
+	row, known := rowOf(op.Kind())
+	if _, malformed := op.(Malformed); malformed || !known {
+		return nil
+	}
+	return row
+}
+
+// describe registers a kind. word is its name in "coordd inspect" and must never change.
 func describe[T Op, P fields[T]](
 	word string,
-	names func(T) (names []Name, ok bool),
+	names func(T) nameList,
 	claim func(T) Claim,
+	profile profiler[T],
 ) {
 	var zero T
 	if _, twice := rowOf(zero.Kind()); twice {
-		panic("two commands have the kind of " + word)
+		panic("the kind of " + word + " is registered twice")
 	}
 	rows = append(rows, make([]row, max(0, int(zero.Kind())+1-len(rows)))...)
 	rows[zero.Kind()] = row{
-		word:  word,
-		codec: codecOf[T, P](),
-		names: func(op Op) ([]Name, bool) { return names(op.(T)) },
-		claim: func(op Op) Claim { return claim(op.(T)) },
+		word:    word,
+		codec:   codecOf[T, P](),
+		names:   func(op Op) nameList { return names(op.(T)) },
+		claim:   func(op Op) Claim { return claim(op.(T)) },
+		profile: profileFunc(names, claim, profile),
 	}
 }
 
-// Word is what the kind is called in the JSON of "coordd inspect"; empty when this build does not
-// know it.
+// Word returns the kind's name in the JSON output of "coordd inspect", or "" if this build does not
+// know the kind.
 func (k Kind) Word() string {
 	row, _ := rowOf(k)
 	return row.word
 }
 
-// NamesOf lists the names that an op reads or writes, in the order in which it states them; ok is
-// false when they cannot be listed without running it (a script) or are all names of a database
-// (SCAN and its like).
+// NamesOf returns the names that op reads or writes, in argument order. ok is false if they are
+// unknown until op runs (scripts) or if op covers a whole database (SCAN, KEYS, DBSIZE).
 func NamesOf(op Op) (names []Name, ok bool) {
-	if row, known := rowOf(op.Kind()); known {
-		if _, malformed := op.(Malformed); !malformed {
-			return row.names(op)
-		}
-	}
-	return nil, true
+	list := namesOf(op)
+	return list.slice(), !list.unlisted
 }
 
-// Claim is what an op may do to the owners of its names.
+func namesOf(op Op) nameList {
+	if row := rowFor(op); row != nil {
+		return row.names(op)
+	}
+	return nameList{}
+}
+
+// Claim describes how an op can change the owners of its names.
 type Claim uint8
 
 // The claims.
 const (
-	Keeps          Claim = iota // it leaves them
-	Takes                       // a free name may get one, or the asker's own hold ends
-	Replaces                    // it overwrites or deletes whoever stands there
-	EndsHolds                   // it ends a session, and with it holds on names that it does not list
-	DependsOnParts              // it has other ops in it, or is a script
+	Keeps          Claim = iota // owners do not change
+	Takes                       // a free name may get an owner, or the caller's own hold may end
+	Replaces                    // the names are overwritten or deleted, regardless of their owners
+	EndsHolds                   // a session ends, and with it holds on names that are not listed
+	DependsOnParts              // the op is a script or contains other ops
 )
 
-// ClaimOf tells what an op may do to owners.
+// ClaimOf returns how op can change the owners of its names.
 func ClaimOf(op Op) Claim {
-	if row, known := rowOf(op.Kind()); known {
-		if _, malformed := op.(Malformed); !malformed {
-			return row.claim(op)
-		}
+	if row := rowFor(op); row != nil {
+		return row.claim(op)
 	}
 	return Keeps
 }
@@ -102,48 +113,65 @@ func replacesUnless(conditional bool) Claim {
 	return Replaces
 }
 
-// The names of ops: none, those of a whole database, one, several, or that of a native lock.
-
-func nowhere[T Op](T) ([]Name, bool) { return nil, true }
-
-func anywhere[T Op](T) ([]Name, bool) { return nil, false }
-
-func one[T Op](name func(T) Name) func(T) ([]Name, bool) {
-	return func(op T) ([]Name, bool) { return []Name{name(op)}, true }
+// nameList holds the names of an op. A single name is stored inline, which saves an allocation.
+type nameList struct {
+	single   bool
+	name     Name   // if single
+	names    []Name // otherwise
+	unlisted bool   // the names cannot be listed
 }
 
-func several[T Op](names func(T) []Name) func(T) ([]Name, bool) {
-	return func(op T) ([]Name, bool) { return names(op), true }
+func (l nameList) slice() []Name {
+	if l.single {
+		return []Name{l.name}
+	}
+	return l.names
 }
 
-func lock[T Op](name func(T) string) func(T) ([]Name, bool) {
-	return func(op T) ([]Name, bool) { return []Name{{Key: name(op)}}, true }
+// nowhere is for ops without names.
+func nowhere[T Op](T) nameList { return nameList{} }
+
+// anywhere is for ops whose names cannot be listed.
+func anywhere[T Op](T) nameList { return nameList{unlisted: true} }
+
+// one is for ops on one key.
+func one[T Op](name func(T) Name) func(T) nameList {
+	return func(op T) nameList { return nameList{single: true, name: name(op)} }
 }
 
-// fields is implemented by a pointer to each op. Its method lists the fields in the order in which
-// they lie in the log. That never changes for a released op: a new field is a new kind.
+// several is for ops on any number of keys.
+func several[T Op](names func(T) []Name) func(T) nameList {
+	return func(op T) nameList { return nameList{names: names(op)} }
+}
+
+// lock is for ops on one native lock.
+func lock[T Op](name func(T) string) func(T) nameList {
+	return func(op T) nameList { return nameList{single: true, name: Name{Key: name(op)}} }
+}
+
+// fields is implemented by a pointer to each op. code lists the fields in their order in the log.
+// That order never changes for a released op: a new field requires a new kind.
 type fields[T any] interface {
 	*T
 	code(*coder)
 }
 
-// codec writes and reads the fields of one kind.
+// codec encodes and decodes the fields of one kind.
 type codec struct {
 	write func(*coder, Op)
 	read  func(*coder) Op
 }
 
 func codecOf[T Op, P fields[T]]() codec {
-	// A value whose fields are coded must lie in memory that is shared with the coder; this is where
-	// it does.
+	// A pointer that is passed to code escapes. Pooling the values avoids an allocation per call.
 	spare := &sync.Pool{New: func() any { return new(T) }}
 	use := func(c *coder, before T) (after T) {
 		value := spare.Get().(*T)
 		*value = before
 		P(value).code(c)
 		after = *value
-		var nothing T
-		*value = nothing
+		var zero T
+		*value = zero
 		spare.Put(value)
 		return after
 	}

@@ -220,13 +220,14 @@ func (ListTrim) ReadOnly() bool { return false }
 func (o *ListTrim) code(c *coder) { c.name(&o.Name); c.Int(&o.Start); c.Int(&o.End) }
 
 func init() {
-	introduce(3, "list_push", one(func(o ListPush) Name { return o.Name }), takes)
-	introduce(3, "list_pop", several(func(o ListPop) []Name { return o.Names }), takes)
-	introduce(3, "list_move", several(func(o ListMove) []Name { return []Name{o.From, o.To} }), takes)
-	introduce(3, "list_range", one(func(o ListRange) Name { return o.Name }), keeps)
-	introduce(3, "list_position", one(func(o ListPosition) Name { return o.Name }), keeps)
-	introduce(3, "list_set", one(func(o ListSet) Name { return o.Name }), keeps)
-	introduce(3, "list_insert", one(func(o ListInsert) Name { return o.Name }), keeps)
-	introduce(3, "list_remove", one(func(o ListRemove) Name { return o.Name }), takes)
-	introduce(3, "list_trim", one(func(o ListTrim) Name { return o.Name }), takes)
+	introduce(3, "list_push", one(func(o ListPush) Name { return o.Name }), takes, point)
+	introduce(3, "list_pop", several(func(o ListPop) []Name { return o.Names }), takes, point)
+	introduce(3, "list_move", several(func(o ListMove) []Name { return []Name{o.From, o.To} }), takes,
+		point)
+	introduce(3, "list_range", one(func(o ListRange) Name { return o.Name }), keeps, rangeRead)
+	introduce(3, "list_position", one(func(o ListPosition) Name { return o.Name }), keeps, rangeRead)
+	introduce(3, "list_set", one(func(o ListSet) Name { return o.Name }), keeps, point)
+	introduce(3, "list_insert", one(func(o ListInsert) Name { return o.Name }), keeps, point)
+	introduce(3, "list_remove", one(func(o ListRemove) Name { return o.Name }), takes, point)
+	introduce(3, "list_trim", one(func(o ListTrim) Name { return o.Name }), takes, point)
 }

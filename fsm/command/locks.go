@@ -88,8 +88,10 @@ func (LockCancel) ReadOnly() bool { return false }
 func (o *LockCancel) code(c *coder) { c.Text(&o.Name); c.position(&o.Waiter) }
 
 func init() {
-	describe("lock_acquire", lock(func(o LockAcquire) string { return o.Name }), takes)
-	describe("lock_renew", lock(func(o LockRenew) string { return o.Name }), keeps)
-	describe("lock_release", lock(func(o LockRelease) string { return o.Name }), takes)
-	describe("lock_cancel", lock(func(o LockCancel) string { return o.Name }), takes)
+	describe("lock_acquire", lock(func(o LockAcquire) string { return o.Name }), takes,
+		native(func(o LockAcquire) int { return len(o.Owner) }))
+	describe("lock_renew", lock(func(o LockRenew) string { return o.Name }), keeps, point)
+	describe("lock_release", lock(func(o LockRelease) string { return o.Name }), takes,
+		native(func(LockRelease) int { return 0 }))
+	describe("lock_cancel", lock(func(o LockCancel) string { return o.Name }), takes, point)
 }

@@ -19,4 +19,6 @@ func (o Publish) Bytes() int { return len(o.Channel) + len(o.Message) }
 
 func (o *Publish) code(c *coder) { c.Text(&o.Channel); c.Data(&o.Message); c.Bool(&o.Shard) }
 
-func init() { introduce[Publish](3, "publish", nowhere, keeps) }
+func init() {
+	introduce[Publish](3, "publish", nowhere, keeps, point)
+}

@@ -355,17 +355,42 @@ func PoolOf(op Op) (pool string, ok bool) {
 }
 
 func init() {
-	describe[PoolCreate]("pool_create", nowhere, keeps)
-	describe[PoolAlter]("pool_alter", nowhere, keeps)
-	describe[PoolDelete]("pool_delete", nowhere, keeps)
-	describe[PoolJoin]("pool_join", nowhere, keeps)
-	describe[PoolLeave]("pool_leave", nowhere, keeps)
-	describe[PoolAcknowledge]("pool_acknowledge", nowhere, keeps)
-	describe[PoolEvict]("pool_evict", nowhere, keeps)
-	describe[PoolPin]("pool_pin", nowhere, keeps)
-	describe[PoolList]("pool_list", nowhere, keeps)
-	describe[PoolInfo]("pool_info", nowhere, keeps)
-	describe[PoolTable]("pool_table", nowhere, keeps)
-	describe[PoolAssignment]("pool_assignment", nowhere, keeps)
-	describe[PoolExplain]("pool_explain", nowhere, keeps)
+	describe("pool_create", nowhere, keeps, native(func(o PoolCreate) int { return len(o.Pool) }))
+	describe("pool_alter", nowhere, keeps, native(func(o PoolAlter) int { return len(o.Pool) }))
+	describe("pool_delete", nowhere, keeps, native(func(o PoolDelete) int { return len(o.Pool) }))
+	describe("pool_join", nowhere, keeps, func(o PoolJoin, p Profile) Profile {
+		return p.plusNative(o.Member.bytes() + len(o.Zone) + len(o.Address)).costing(membershipCost)
+	})
+	describe("pool_leave", nowhere, keeps, func(o PoolLeave, p Profile) Profile {
+		return p.plusNative(o.Member.bytes()).costing(membershipCost)
+	})
+	describe("pool_acknowledge", nowhere, keeps, native(func(o PoolAcknowledge) int {
+		return o.Member.bytes() + 15*len(o.Releases) // up to 5 bytes of partition and 10 of token
+	}))
+	describe("pool_evict", nowhere, keeps, native(func(o PoolEvict) int {
+		return len(o.Pool) + len(o.Worker) + len(o.Reason) + len(o.Actor)
+	}))
+	describe("pool_pin", nowhere, keeps,
+		native(func(o PoolPin) int { return len(o.Pool) + len(o.Worker) }))
+	describe("pool_list", nowhere, keeps, func(_ PoolList, p Profile) Profile {
+		return p.in(ClassListing)
+	})
+	describe("pool_info", nowhere, keeps, func(o PoolInfo, p Profile) Profile {
+		return p.plus(len(o.Pool)).in(ClassListing)
+	})
+	describe[PoolTable]("pool_table", nowhere, keeps, poolTableProfile)
+	describe("pool_assignment", nowhere, keeps, func(o PoolAssignment, p Profile) Profile {
+		return p.plusNative(o.Member.bytes()).in(ClassListing)
+	})
+	describe("pool_explain", nowhere, keeps,
+		native(func(o PoolExplain) int { return len(o.Pool) + len(o.Key) }))
+}
+
+func (m PoolMember) bytes() int { return len(m.Pool) + len(m.Worker) }
+
+func poolTableProfile(o PoolTable, p Profile) Profile {
+	if o.Since == 0 {
+		return p.plus(len(o.Pool)).in(ClassTable)
+	}
+	return p.plus(len(o.Pool)).in(ClassListing)
 }

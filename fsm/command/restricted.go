@@ -27,4 +27,12 @@ func (o *Restricted) code(c *coder) {
 	c.Bool(&o.ReleasesOnly)
 }
 
-func init() { introduce(8, "restricted", anywhere[Restricted], dependsOnParts) }
+func init() {
+	introduce(8, "restricted", anywhere[Restricted], dependsOnParts, restrictedProfile)
+}
+
+func restrictedProfile(o Restricted, p Profile) Profile {
+	p = p.wrapping(o.Op)
+	p.Oversized = p.Cost > MaxNamesPerCommand
+	return p
+}

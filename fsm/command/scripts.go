@@ -1,5 +1,10 @@
 package command
 
+import (
+	"slices"
+	"strings"
+)
+
 // Watch is a name and the revision it had when it was watched.
 type Watch struct {
 	Name     Name   `told:"name"`
@@ -110,24 +115,78 @@ func (ScriptFlush) ReadOnly() bool { return false }
 func (o *ScriptFlush) code(*coder) {}
 
 func init() {
-	describe("transaction", namesOfTransaction, dependsOnParts)
-	describe[Script]("script", anywhere, dependsOnParts)
-	describe[ScriptLoad]("script_load", nowhere, keeps)
-	describe[ScriptSource]("script_source", nowhere, keeps)
-	describe[ScriptExists]("script_exists", nowhere, keeps)
-	describe[ScriptFlush]("script_flush", nowhere, keeps)
+	describe("transaction", namesOfTransaction, dependsOnParts, transactionProfile)
+	describe[Script]("script", anywhere, dependsOnParts, scriptProfile)
+	describe("script_load", nowhere, keeps, payload(func(o ScriptLoad) int { return len(o.Source) }))
+	describe("script_source", nowhere, keeps, payload(func(o ScriptSource) int { return len(o.SHA1) }))
+	describe("script_exists", nowhere, keeps,
+		payload(func(o ScriptExists) int { return textBytes(o.SHA1s) }))
+	describe[ScriptFlush]("script_flush", nowhere, keeps, point)
 }
 
-func namesOfTransaction(transaction Transaction) (names []Name, ok bool) {
+func namesOfTransaction(transaction Transaction) nameList {
+	var names []Name
 	for _, watch := range transaction.Watches {
 		names = append(names, watch.Name)
 	}
 	for _, op := range transaction.Ops {
 		more, ok := NamesOf(op)
 		if !ok {
-			return nil, false
+			return nameList{unlisted: true}
 		}
 		names = append(names, more...)
 	}
-	return names, true
+	return nameList{names: names}
+}
+
+// transactionProfile sums the profiles of the ops. A watched name does not count as overwritten: if
+// another command in the entry writes it, the transaction is discarded.
+func transactionProfile(o Transaction, p Profile) Profile {
+	const watchOverheadBytes = 20
+	watched := make(map[Name]bool, len(o.Watches))
+	for _, watch := range o.Watches {
+		watched[watch.Name] = true
+		p.Bytes += watchOverheadBytes + len(watch.Name.Key)
+	}
+	unwatched := func(name Name) bool { return !watched[name] }
+	for _, op := range o.Ops {
+		inner := ProfileOf(op)
+		p.Bytes += inner.Bytes
+		p.Cost += inner.Cost
+		p.Writes = append(p.Writes, inner.Writes...)
+		p.Overwrites = p.Overwrites || inner.Overwrites && slices.ContainsFunc(inner.Writes, unwatched)
+		p.MayOverwrite = p.MayOverwrite || inner.MayOverwrite
+		p.UnlistedWrites = p.UnlistedWrites || inner.UnlistedWrites
+		p = p.scanIf(inner.Class == ClassScan)
+	}
+	p.Oversized = p.Cost > MaxNamesPerCommand && !o.ReadOnly()
+	p.Reply.Size, p.Reply.HasValues = len(o.Ops), true
+	return p
+}
+
+// scriptProfile trusts the script's declared keys.
+func scriptProfile(o Script, p Profile) Profile {
+	p.Bytes += len(o.Program) + textBytes(o.Keys) + textBytes(o.Arguments)
+	p.Cost = scriptCost
+	p.Oversized = len(o.Keys)+len(o.Arguments) > MaxScriptArguments
+	p.Reply.Size, p.Reply.HasValues = len(o.Program), true
+	if !o.ReadsOnly {
+		p.Writes, p.MayOverwrite, p.UnlistedWrites = declaredNames(o), true, len(o.Keys) == 0
+	}
+	return p
+}
+
+// declaredNames returns the script's keys as names. They share one allocation.
+func declaredNames(o Script) []Name {
+	if len(o.Keys) == 0 {
+		return nil
+	}
+	var all strings.Builder
+	all.Grow(textBytes(o.Keys))
+	names := make([]Name, len(o.Keys))
+	for i, key := range o.Keys {
+		all.Write(key)
+		names[i] = Name{Database: o.Database, Key: all.String()[all.Len()-len(key):]}
+	}
+	return names
 }

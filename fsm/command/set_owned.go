@@ -27,5 +27,10 @@ func (o *SetOwned) code(c *coder) {
 }
 
 func init() {
-	introduce(4, "set_owned", one(func(o SetOwned) Name { return o.Name }), takes)
+	introduce(4, "set_owned", one(func(o SetOwned) Name { return o.Name }), takes, setOwnedProfile)
+}
+
+func setOwnedProfile(o SetOwned, p Profile) Profile {
+	p.Reply.HasValues = o.Reply == SetReplyOld
+	return p
 }

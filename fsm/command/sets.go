@@ -109,11 +109,13 @@ func (o *SetStore) code(c *coder) {
 }
 
 func init() {
-	introduce(3, "set_add", one(func(o SetAdd) Name { return o.Name }), takes)
-	introduce(3, "set_pop", one(func(o SetPop) Name { return o.Name }), takes)
-	introduce(3, "set_move", several(func(o SetMove) []Name { return []Name{o.From, o.To} }), takes)
-	introduce(3, "set_combine", several(func(o SetCombine) []Name { return o.Names }), keeps)
+	introduce(3, "set_add", one(func(o SetAdd) Name { return o.Name }), takes, point)
+	introduce(3, "set_pop", one(func(o SetPop) Name { return o.Name }), takes, point)
+	introduce(3, "set_move", several(func(o SetMove) []Name { return []Name{o.From, o.To} }), takes,
+		point)
+	introduce(3, "set_combine", several(func(o SetCombine) []Name { return o.Names }), keeps,
+		rangeRead)
 	introduce(3, "set_store", several(func(o SetStore) []Name {
 		return append([]Name{o.To}, o.Names...)
-	}), replaces)
+	}), replaces, point)
 }

@@ -5,10 +5,11 @@ package command
 func introduce[T Op, P fields[T]](
 	version uint32,
 	word string,
-	names func(T) (names []Name, ok bool),
+	names func(T) nameList,
 	claim func(T) Claim,
+	profile profiler[T],
 ) {
-	describe[T, P](word, names, claim)
+	describe[T, P](word, names, claim, profile)
 	var zero T
 	rows[zero.Kind()].since = version
 }

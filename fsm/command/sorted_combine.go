@@ -71,8 +71,9 @@ func (o *SortedCombineStore) code(c *coder) {
 }
 
 func init() {
-	introduce(4, "sorted_combine", several(func(o SortedCombine) []Name { return o.Names }), keeps)
+	introduce(4, "sorted_combine", several(func(o SortedCombine) []Name { return o.Names }), keeps,
+		rangeRead)
 	introduce(4, "sorted_combine_store", several(func(o SortedCombineStore) []Name {
 		return append([]Name{o.To}, o.Names...)
-	}), replaces)
+	}), replaces, point)
 }

@@ -220,12 +220,12 @@ func (o *SortedPop) code(c *coder) {
 }
 
 func init() {
-	introduce(3, "sorted_add", one(func(o SortedAdd) Name { return o.Name }), takes)
-	introduce(3, "sorted_range", one(func(o SortedRange) Name { return o.Name }), keeps)
-	introduce(3, "sorted_rank", one(func(o SortedRank) Name { return o.Name }), keeps)
-	introduce(3, "sorted_cut", one(func(o SortedCut) Name { return o.Name }), takes)
+	introduce(3, "sorted_add", one(func(o SortedAdd) Name { return o.Name }), takes, point)
+	introduce(3, "sorted_range", one(func(o SortedRange) Name { return o.Name }), keeps, rangeRead)
+	introduce(3, "sorted_rank", one(func(o SortedRank) Name { return o.Name }), keeps, point)
+	introduce(3, "sorted_cut", one(func(o SortedCut) Name { return o.Name }), takes, point)
 	introduce(3, "sorted_store", several(func(o SortedStore) []Name {
 		return []Name{o.To, o.From}
-	}), replaces)
-	introduce(3, "sorted_pop", several(func(o SortedPop) []Name { return o.Names }), takes)
+	}), replaces, point)
+	introduce(3, "sorted_pop", several(func(o SortedPop) []Name { return o.Names }), takes, point)
 }

@@ -220,21 +220,19 @@ func (IncrementBy) ReadOnly() bool { return false }
 func (o *IncrementBy) code(c *coder) { c.name(&o.Name); c.Text(&o.Delta) }
 
 func init() {
-	describe("set", one(func(o Set) Name { return o.Name }), func(o Set) Claim {
-		return replacesUnless(o.Condition == IfAbsent || o.Condition == IfEqual)
-	})
-	describe("get", one(func(o Get) Name { return o.Name }), keeps)
-	describe("get_delete", one(func(o GetDelete) Name { return o.Name }), replaces)
-	describe("get_expire", one(func(o GetExpire) Name { return o.Name }), keeps)
-	describe("get_refused", one(func(o GetRefused) Name { return o.Name }), keeps)
-	describe("get_range", one(func(o GetRange) Name { return o.Name }), keeps)
-	describe("length", one(func(o Length) Name { return o.Name }), keeps)
-	describe("multi_get", several(func(o MultiGet) []Name { return o.Names }), keeps)
-	describe("multi_set", several(namesOfPairs), func(o MultiSet) Claim {
-		return replacesUnless(o.IfAbsent)
-	})
-	describe("increment", one(func(o Increment) Name { return o.Name }), takes)
-	describe("increment_by", one(func(o IncrementBy) Name { return o.Name }), takes)
+	describe("set", one(func(o Set) Name { return o.Name }), setClaim, setProfile)
+	describe("get", one(func(o Get) Name { return o.Name }), keeps, point)
+	describe("get_delete", one(func(o GetDelete) Name { return o.Name }), replaces, returnsValue)
+	describe("get_expire", one(func(o GetExpire) Name { return o.Name }), keeps, returnsValue)
+	describe("get_refused", one(func(o GetRefused) Name { return o.Name }), keeps,
+		payload(func(o GetRefused) int { return len(o.Text) }))
+	describe("get_range", one(func(o GetRange) Name { return o.Name }), keeps, point)
+	describe("length", one(func(o Length) Name { return o.Name }), keeps, point)
+	describe("multi_get", several(func(o MultiGet) []Name { return o.Names }), keeps, point)
+	describe("multi_set", several(namesOfPairs), multiSetClaim, multiSetProfile)
+	describe("increment", one(func(o Increment) Name { return o.Name }), takes, point)
+	describe("increment_by", one(func(o IncrementBy) Name { return o.Name }), takes,
+		payload(func(o IncrementBy) int { return len(o.Delta) }))
 }
 
 func namesOfPairs(o MultiSet) []Name {
@@ -243,4 +241,24 @@ func namesOfPairs(o MultiSet) []Name {
 		names[i] = pair.Name
 	}
 	return names
+}
+
+func setClaim(o Set) Claim {
+	return replacesUnless(o.Condition == IfAbsent || o.Condition == IfEqual)
+}
+
+func setProfile(o Set, p Profile) Profile {
+	p.Reply.HasValues = o.Reply == SetReplyOld
+	return p.plus(len(o.Value) + len(o.Operand))
+}
+
+func multiSetClaim(o MultiSet) Claim { return replacesUnless(o.IfAbsent) }
+
+func multiSetProfile(o MultiSet, p Profile) Profile {
+	for _, pair := range o.Pairs {
+		p.Bytes += len(pair.Value)
+	}
+	p.Cost = 1 + len(o.Pairs)
+	p.Oversized = p.Cost > MaxNamesPerCommand
+	return p
 }
