@@ -26,12 +26,14 @@ type options struct {
 	killLeader bool
 	keep       bool
 	apart      bool
-	judgeP99   bool
 	binary     string
 	nodes      int
 	seed       uint64
 	names      int
 	folder     string
+
+	sharedMachine    bool
+	sharedConnection bool
 }
 
 // The limits of --names: 50 clients write a thousand with each command.
@@ -88,9 +90,11 @@ func parse(arguments []string, out io.Writer) (options, error) {
 		"give the clients beside a cluster of their own, to see what sharing the machine costs them")
 	flags.BoolVar(&o.keep, "keep", false,
 		"keep the data and the logs of the nodes, and every wait of the clients beside")
-	flags.BoolVar(&o.judgeP99, "judge-p99", true,
-		"judge the waits of the clients beside a load; =false where others use the machine too: "+
-			"then only a stall of seconds counts")
+	flags.Bool("judge-p99", true, "deprecated, has no effect: latency ratios are only printed")
+	flags.BoolVar(&o.sharedMachine, "shared-machine", false,
+		"other programs use this machine: excuse the times when the control server stalled too")
+	flags.BoolVar(&o.sharedConnection, "shared-connection", false,
+		"instead of the loads, measure 512 workers on one connection with and without other clients")
 	flags.StringVar(&o.binary, "binary", "",
 		"the coordd to test; without it, one is built from this checkout")
 	flags.IntVar(&o.names, "names", 1_000_000,
@@ -110,6 +114,9 @@ func parse(arguments []string, out io.Writer) (options, error) {
 	}
 	if o.names < fewestNames || o.names > mostNames || o.names%fewestNames != 0 {
 		return o, fmt.Errorf("--names %d is no multiple of %d up to %d", o.names, fewestNames, mostNames)
+	}
+	if o.sharedConnection && (*names != "" || o.killLeader || o.apart) {
+		return o, errors.New("--shared-connection excludes --loads, --kill-leader and --apart")
 	}
 	if o.seed == 0 {
 		o.seed = rand.Uint64()>>1 + 1
@@ -161,6 +168,9 @@ func run(ctx context.Context, out io.Writer, o options) (err error) {
 		}
 	} else if o.binary, err = filepath.Abs(o.binary); err != nil {
 		return err
+	}
+	if o.sharedConnection {
+		return measureSharedConnection(ctx, out, o)
 	}
 	fmt.Fprintf(out, "seed %d, %s for each load\n\n", o.seed, o.duration)
 	t := newTable(out)

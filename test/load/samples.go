@@ -22,6 +22,9 @@ func (t *trial) writeSamples() error {
 	for i, samples := range t.m.During {
 		add(t.serving[i].ID, samples)
 	}
+	for i, samples := range t.m.Keepalives {
+		add(t.serving[i].ID+"-keepalive", samples)
+	}
 	add("control", t.m.Control)
 	return os.WriteFile(filepath.Join(t.folder, t.load.Name, "waits.tsv"), table.Bytes(), 0o600)
 }

@@ -79,8 +79,8 @@ func (t *table) explain(o outcome) {
 			note("%s", fact)
 		}
 	}
-	if len(o.Broken) > 0 && o.ControlSlower > judge.SlowerAtMost {
-		note("this machine was busy: the control's p99 was %.1f times its usual one", o.ControlSlower)
+	if len(o.Broken) > 0 && o.ControlSlower > 0 {
+		note("the control server's p99 was %.1f times its baseline", o.ControlSlower)
 	}
 	if o.ControlGap >= judge.DiskStall {
 		note("this machine stood still: the control waited %s for one write", ms(o.ControlGap))

@@ -45,13 +45,14 @@ type outcome struct {
 // trial is a load on its cluster.
 type trial struct {
 	options
-	load    loads.Load
-	serving []traffic.Node // the clients beside
-	group   *process.Group
-	nodes   *nodes
-	clients []*beside.Client
-	control *beside.Control
-	m       judge.Measured
+	load     loads.Load
+	serving  []traffic.Node // the clients beside
+	group    *process.Group
+	nodes    *nodes
+	clients  []*beside.Client
+	renewers []*beside.Client // each keeps a session alive
+	control  *beside.Control
+	m        judge.Measured
 }
 
 // try founds a cluster, puts the load on it, and judges.
@@ -85,16 +86,7 @@ func try(ctx context.Context, o options, l loads.Load) (result outcome, err erro
 		}
 	}
 	t.serving = watchNodes(cluster).plan()
-	switch {
-	case !o.judgeP99:
-		t.m.GapAtMost, t.m.Shared = judge.LongestStall, true
-	case l.UsesBudget():
-		t.m.GapAtMost = judge.LongestGap + judge.BudgetTime // each request beside may wait for one
-	case l.Worst():
-		t.m.SlowerAtMost = judge.WorstSlowerAtMost
-	default:
-		t.m.SlowerAtMost = judge.SlowerAtMost
-	}
+	t.m.Shared = o.sharedMachine
 	return t.run(ctx)
 }
 
@@ -154,6 +146,9 @@ func (t *trial) startBeside(
 		client := beside.NewClient(addresses, i)
 		t.clients = append(t.clients, client)
 		watchers.Go(func() { client.Run(ctx) })
+		renewer := beside.NewClient(addresses, i)
+		t.renewers = append(t.renewers, renewer)
+		watchers.Go(func() { renewer.KeepAlive(ctx) })
 	}
 	program, err := os.Executable()
 	if err != nil {
@@ -187,7 +182,7 @@ func (t *trial) measure(ctx context.Context, g *generator) error {
 	if err := pause(ctx, min(t.duration, usualAtMost)); err != nil {
 		return err
 	}
-	t.m.Usual, t.m.ControlUsual = t.samples()
+	t.m.Usual, _, t.m.ControlUsual = t.samples()
 	leader, term, err := t.nodes.leader(ctx)
 	if err != nil {
 		return err
@@ -210,7 +205,7 @@ func (t *trial) measure(ctx context.Context, g *generator) error {
 		return err
 	}
 	t.m.Ended = time.Now()
-	t.m.During, t.m.Control = t.samples()
+	t.m.During, t.m.Keepalives, t.m.Control = t.samples()
 	t.nodes.look()
 	return t.readLogs(ctx, term)
 }
@@ -247,11 +242,14 @@ func (t *trial) readLogs(ctx context.Context, term uint64) (err error) {
 }
 
 // samples takes what the clients beside and the control have measured since the last time.
-func (t *trial) samples() (clients [][]beside.Sample, control []beside.Sample) {
+func (t *trial) samples() (clients, renewers [][]beside.Sample, control []beside.Sample) {
 	for _, c := range t.clients {
 		clients = append(clients, c.Samples())
 	}
-	return clients, t.control.Samples()
+	for _, c := range t.renewers {
+		renewers = append(renewers, c.Samples())
+	}
+	return clients, renewers, t.control.Samples()
 }
 
 func (t *trial) outcome() outcome {

@@ -83,20 +83,26 @@ func (c *Client) Samples() []Sample {
 	return taken
 }
 
-// ask sends a command and notes how its answer came.
-func (c *Client) ask(right string, arguments ...string) bool {
+// ask sends a command and reports whether its reply was want.
+func (c *Client) ask(want string, arguments ...string) bool {
+	return c.do(func(reply wire.Value) bool { return text(reply) == want }, arguments...)
+}
+
+// do sends a command, records a sample and reports whether the command succeeded. valid is called
+// for replies that are not errors, and for NOSESSION, which no failover excuses.
+func (c *Client) do(valid func(wire.Value) bool, arguments ...string) bool {
 	s := Sample{At: time.Now()}
-	answer, err := c.exchange(arguments)
+	reply, err := c.exchange(arguments)
 	s.Took = time.Since(s.At)
 	switch {
 	case err != nil:
 		s.Trouble = traffic.Reason(err)
 		c.disconnect()
 		c.node = (c.node + 1) % len(c.addresses)
-	case answer.Type == wire.Error:
-		s.Trouble = string(answer.Text)
-	case text(answer) != right:
-		s.Trouble, s.Wrong = fmt.Sprintf("%s answered %q", arguments[0], text(answer)), true
+	case reply.Type == wire.Error && traffic.Code(reply) != "NOSESSION":
+		s.Trouble = string(reply.Text)
+	case !valid(reply):
+		s.Trouble, s.Wrong = fmt.Sprintf("%s returned %q", arguments[0], text(reply)), true
 	}
 	c.mu.Lock()
 	c.samples = append(c.samples, s)

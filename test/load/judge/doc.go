@@ -1,3 +1,3 @@
-// Package judge decides whether a cluster has borne a load: it compares what was measured with the
-// bars in bars.go and names each that is broken. It starts nothing and measures nothing itself.
+// Package judge decides whether a cluster passed a load. It compares the measurements with the
+// limits in limits.go and reports each violation. It runs and measures nothing itself.
 package judge

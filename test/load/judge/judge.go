@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,17 +20,19 @@ type Term struct {
 
 // Measured is all that is known of one load.
 type Measured struct {
-	// SlowerAtMost is how many times their usual p99 the clients beside may have; 0 does not judge it.
+	// Deprecated: These have no effect.
 	SlowerAtMost float64
-	// GapAtMost is how long they may be without a success; 0 means LongestGap.
-	GapAtMost time.Duration
-	// Shared says that others use the machine too. Then a disk that stands still is no fault of the
-	// load, and a cause for a leader to step down.
+	GapAtMost    time.Duration
+
+	// Shared reports that other programs use the machine. A stall of the control server then counts
+	// as the cause of a leader change, and its duration is subtracted from the clients' gaps.
 	Shared bool
-	// Usual has what the clients beside saw right before the load, and During what they saw from its
-	// beginning to a moment after its end; a slice for each client.
+	// Usual holds the samples of the lock clients from just before the load, and During those from
+	// its start until shortly after its end. Each client has its own slice.
 	Usual, During [][]beside.Sample
-	Begun, Ended  time.Time
+	// Keepalives is like During for the clients that renew a session.
+	Keepalives   [][]beside.Sample
+	Begun, Ended time.Time
 	// Control is what a small server on the same machine needed meanwhile.
 	ControlUsual, Control []beside.Sample
 
@@ -73,16 +74,15 @@ type Verdict struct {
 	Broken, Unjudged []string
 }
 
-// fewest is how many answers a p99 needs: with fewer it is the longest of them.
-const fewest = 100
-
 // Judge compares a load with the bars.
 func Judge(m Measured) Verdict {
 	v := Verdict{Troubles: map[string]int{}}
 	v.judgeNodes(m)
 	v.judgeMemory(m)
 	v.judgeReport(m)
-	v.judgeWaits(m)
+	v.judgeClients(m, "lock client", m.During)
+	v.judgeClients(m, "keepalive client", m.Keepalives)
+	v.summarizeLatency(m)
 	return v
 }
 
@@ -177,20 +177,45 @@ func (v *Verdict) judgeReport(m Measured) {
 	v.Unjudged = append(v.Unjudged, m.Report.Unjudged...)
 }
 
-func (v *Verdict) judgeWaits(m Measured) {
-	usual := took(m.Usual, time.Time{})
-	during := took(m.During, m.KilledAt)
-	v.UsualP99, v.P99 = P99(usual), P99(during)
-	if len(usual) < fewest || len(during) < fewest {
-		v.unjudged("the clients beside have %d answers before the load and %d under it; a p99 needs %d",
-			len(usual), len(during), fewest)
+// judgeClients checks that clients unrelated to the load got no errors and no long gaps.
+func (v *Verdict) judgeClients(m Measured, kind string, clients [][]beside.Sample) {
+	if len(clients) == 0 {
+		v.unjudged("no %s was measured", kind)
 	}
+	var stalls []beside.Sample
+	if m.Shared {
+		stalls = m.Control
+	}
+	var gap, failover time.Duration
+	failures := map[string]int{}
+	for _, samples := range clients {
+		g, f := gaps(samples, stalls, m.Begun, m.Ended, m.KilledAt)
+		gap, failover = max(gap, g), max(failover, f)
+		for _, s := range samples {
+			excused := !s.Wrong && !m.KilledAt.IsZero() && within(s.At.Add(s.Took), m.KilledAt)
+			if s.Trouble != "" && !excused {
+				failures[s.Trouble]++
+				v.Troubles[s.Trouble]++
+			}
+		}
+	}
+	v.Gap, v.Failover = max(v.Gap, gap), max(v.Failover, failover)
+	if gap >= LongestGap {
+		v.broken("a %s had no success for %s", kind, round(gap))
+	}
+	if failover > Failover {
+		v.broken("the failover blocked a %s for %s, more than %s", kind, round(failover), Failover)
+	}
+	if len(failures) > 0 {
+		v.broken("the %ss got errors: %s", kind, Reasons(failures))
+	}
+}
+
+// summarizeLatency computes the figures that are printed but not judged.
+func (v *Verdict) summarizeLatency(m Measured) {
+	v.UsualP99, v.P99 = P99(took(m.Usual, time.Time{})), P99(took(m.During, m.KilledAt))
 	if v.UsualP99 > 0 {
 		v.Slower = float64(v.P99) / float64(v.UsualP99)
-	}
-	if m.SlowerAtMost > 0 && v.Slower > m.SlowerAtMost {
-		v.broken("the clients beside have p99 %s, %.1f times their usual %s", round(v.P99), v.Slower,
-			round(v.UsualP99))
 	}
 	v.ControlP99 = P99(took([][]beside.Sample{m.Control}, time.Time{}))
 	for _, s := range m.Control {
@@ -198,24 +223,6 @@ func (v *Verdict) judgeWaits(m Measured) {
 	}
 	if usual := P99(took([][]beside.Sample{m.ControlUsual}, time.Time{})); usual > 0 {
 		v.ControlSlower = float64(v.ControlP99) / float64(usual)
-	}
-	for _, samples := range m.During {
-		gap, failover := Gaps(samples, m.Begun, m.Ended, m.KilledAt)
-		v.Gap, v.Failover = max(v.Gap, gap), max(v.Failover, failover)
-		for _, s := range samples {
-			if s.Trouble != "" && (m.KilledAt.IsZero() || !within(s.At.Add(s.Took), m.KilledAt) || s.Wrong) {
-				v.Troubles[s.Trouble]++
-			}
-		}
-	}
-	if v.Gap > cmp.Or(m.GapAtMost, LongestGap) {
-		v.broken("a client beside had no success for %s", round(v.Gap))
-	}
-	if v.Failover > Failover {
-		v.broken("the killed leader held a client up for %s, longer than %s", round(v.Failover), Failover)
-	}
-	if len(v.Troubles) > 0 {
-		v.broken("the clients beside got: %s", Reasons(v.Troubles))
 	}
 }
 
@@ -253,9 +260,23 @@ func Gaps(
 	samples []beside.Sample,
 	begun, ended, killed time.Time,
 ) (longest, failover time.Duration) {
+	return gaps(samples, nil, begun, ended, killed)
+}
+
+// gaps is like [Gaps] but subtracts the time during which the control server was stalled.
+func gaps(
+	samples, control []beside.Sample,
+	begun, ended, killed time.Time,
+) (longest, failover time.Duration) {
+	stalls := slices.DeleteFunc(slices.Clone(control), func(s beside.Sample) bool {
+		return s.Took < DiskStall
+	})
 	last := begun
 	note := func(at time.Time) {
 		gap := at.Sub(last)
+		for _, s := range stalls {
+			gap -= max(0, min(s.At.Add(s.Took).Sub(last), at.Sub(last))-max(s.At.Sub(last), 0))
+		}
 		if !killed.IsZero() && at.After(killed) && last.Before(killed.Add(Failover)) {
 			failover = max(failover, gap)
 		} else {

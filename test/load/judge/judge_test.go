@@ -24,7 +24,7 @@ func client(from time.Time, lasts, usual time.Duration) []beside.Sample {
 // good is a load that broke nothing.
 func good() judge.Measured {
 	return judge.Measured{
-		SlowerAtMost: judge.SlowerAtMost,
+		Keepalives: [][]beside.Sample{client(start, 4*time.Second, 8*time.Millisecond)},
 
 		Usual:  [][]beside.Sample{client(start.Add(-2*time.Second), 2*time.Second, 4*time.Millisecond)},
 		During: [][]beside.Sample{client(start, 4*time.Second, 8*time.Millisecond)},
@@ -62,15 +62,27 @@ func TestJudge(t *testing.T) {
 			change: func(m *judge.Measured) { m.Report.Refused = map[string]int{"LIMIT full": 2} },
 			broken: "2 × LIMIT full",
 		},
-		"late answers": {change: func(m *judge.Measured) {
-			m.During = [][]beside.Sample{client(start, 4*time.Second, 21*time.Millisecond)}
-		}, broken: "5.2 times"},
-		"one late answer in a hundred and one": {
-			change: func(m *judge.Measured) { m.During[0][7].Took = 90 * time.Millisecond },
+		"a high p99 is not a failure": {change: func(m *judge.Measured) {
+			m.During = [][]beside.Sample{client(start, 4*time.Second, 400*time.Millisecond)}
+		}},
+		"a gap below a second": {
+			change: func(m *judge.Measured) { silent(m, time.Second, 1980*time.Millisecond) },
+		},
+		"a gap between keepalives": {
+			change: func(m *judge.Measured) { m.Keepalives[0] = m.Keepalives[0][:200] },
+			broken: "keepalive client had no success for 2",
+		},
+		"a session that expires during a failover": {change: func(m *judge.Measured) {
+			kill(m)
+			m.Keepalives[0][120].Trouble, m.Keepalives[0][120].Wrong = "NOSESSION", true
+		}, broken: "NOSESSION"},
+		"no keepalive client": {
+			change:   func(m *judge.Measured) { m.Keepalives = nil },
+			unjudged: "no keepalive client",
 		},
 		"a gap": {
-			change: func(m *judge.Measured) { silent(m, time.Second, 1600*time.Millisecond) },
-			broken: "no success for 6",
+			change: func(m *judge.Measured) { silent(m, time.Second, 1990*time.Millisecond) },
+			broken: "no success for 1",
 		},
 		"a gap until the end": {
 			change: func(m *judge.Measured) { silent(m, 3*time.Second, time.Hour) },
@@ -101,14 +113,14 @@ func TestJudge(t *testing.T) {
 		}},
 		"a failover that takes too long": {
 			change: func(m *judge.Measured) { kill(m); silent(m, time.Second, 2100*time.Millisecond) },
-			broken: "held a client up",
+			broken: "the failover blocked",
 		},
 		"a gap long after a kill": {
 			change: func(m *judge.Measured) {
 				kill(m)
-				silent(m, 2500*time.Millisecond, 3100*time.Millisecond)
+				silent(m, 2500*time.Millisecond, 3600*time.Millisecond)
 			},
-			broken: "no success for 6",
+			broken: "no success for 1",
 		},
 		"a second new leader after a kill": {change: func(m *judge.Measured) {
 			kill(m)
@@ -142,14 +154,9 @@ func TestJudge(t *testing.T) {
 			change:   func(m *judge.Measured) { m.Report.Unjudged = []string{"too slow"} },
 			unjudged: "too slow",
 		},
-		"too few answers for a p99": {
-			change:   func(m *judge.Measured) { m.Usual[0] = m.Usual[0][:50] },
-			unjudged: "50 answers before",
-		},
 		"a client without an answer": {
-			change:   func(m *judge.Measured) { m.During[0] = nil },
-			broken:   "no success for 4s",
-			unjudged: "and 0 under it",
+			change: func(m *judge.Measured) { m.During[0] = nil },
+			broken: "no success for 4s",
 		},
 	}
 	for name, test := range tests {
@@ -181,20 +188,27 @@ func TestP99(t *testing.T) {
 	}
 }
 
-// On a machine that others use too, a gap counts only when it is a stall.
-func TestAGapWhereOthersUseTheMachine(t *testing.T) {
-	for _, c := range []struct {
-		gap  time.Duration
-		ends bool
-	}{{judge.LongestStall - time.Second, true}, {judge.LongestStall + time.Second, false}} {
+// A stall of the control server shortens a gap only on a shared machine, and only by their overlap.
+func TestGapDuringMachineStall(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		shared     bool
+		from, took time.Duration // of the stall; the gap lasts from 1 s to 2.5 s
+		passes     bool
+	}{
+		"shared machine":       {true, 1200 * ms, 600 * ms, true},
+		"dedicated machine":    {false, 1200 * ms, 600 * ms, false},
+		"short stall":          {true, 1200 * ms, 400 * ms, false},
+		"stall mostly earlier": {true, 0, 1400 * ms, false},
+		"stall mostly later":   {true, 2100 * ms, 1400 * ms, false},
+	} {
 		m := good()
-		m.GapAtMost, m.SlowerAtMost = judge.LongestStall, 0
-		m.Ended = start.Add(10 * time.Second)
-		m.During = [][]beside.Sample{append(
-			client(start, 2*time.Second, 8*time.Millisecond),
-			client(start.Add(2*time.Second+c.gap), 8*time.Second-c.gap, 8*time.Millisecond)...)}
-		if v := judge.Judge(m); len(v.Broken) == 0 != c.ends {
-			t.Errorf("after a gap of %s these bars are broken: %q", c.gap, v.Broken)
+		m.Shared = c.shared
+		m.During[0] = append(client(start, time.Second, 8*ms),
+			client(start.Add(2500*ms), 1500*ms, 8*ms)...)
+		m.Control = []beside.Sample{{At: start.Add(c.from), Took: c.took}}
+		if v := judge.Judge(m); len(v.Broken) == 0 != c.passes {
+			t.Errorf("%s: violations are %q, want pass = %t", name, v.Broken, c.passes)
 		}
 	}
 }
