@@ -6,6 +6,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/longdouble"
+	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/fsm/script"
 )
 
@@ -36,12 +37,12 @@ const (
 // script long before it has used these steps or calls.
 func (s *state) scriptBudget() script.Budget {
 	switch {
-	case s.means(versionCapacity):
+	case s.atLeast(versions.Capacity):
 		return script.Budget{
 			Steps: math.MaxInt32, Calls: math.MaxInt32, Bytes: maxScriptMemoryBytes,
 			Depth: script.WholeBudget.Depth, Whole: true, Weighted: true,
 		}
-	case s.means(2):
+	case s.atLeast(versions.BoundedWork):
 		return script.WholeBudget
 	}
 	return script.DefaultBudget
@@ -50,7 +51,7 @@ func (s *state) scriptBudget() script.Budget {
 // maxElements is how many keys or elements a command may have, how many commands or watched keys a
 // transaction, and how many arguments a script. The three limits of older versions are equal.
 func (s *state) maxElements() int {
-	if s.means(versionCapacity) {
+	if s.atLeast(versions.Capacity) {
 		return command.MaxElementsPerRequest
 	}
 	return command.MaxNamesPerCommand
@@ -58,7 +59,7 @@ func (s *state) maxElements() int {
 
 // maxRows is after how many rows a write may stop looking, since it will be refused.
 func (s *state) maxRows() int {
-	if s.means(versionCapacity) {
+	if s.atLeast(versions.Capacity) {
 		return command.MaxElements
 	}
 	return command.MaxRowsPerCommand
@@ -66,7 +67,7 @@ func (s *state) maxRows() int {
 
 // countExtra counts effort that version 7 leaves out.
 func (s *state) countExtra(more effort) {
-	if s.means(versionCapacity) {
+	if s.atLeast(versions.Capacity) {
 		s.meter.count(more)
 	}
 }
@@ -87,28 +88,17 @@ func (s *state) parseFloat(text string) (*big.Float, bool) {
 // readMetered is read outside the log. The ops whose work is not bounded by the size of what they
 // read have the same budget as in the log.
 func (v *view) readMetered(op command.Op) command.Reply {
-	if !v.s.means(versionCapacity) || !repeatsReads(op) {
+	if unbounded := handlerOf(op).unbounded; unbounded == nil || !unbounded(op) ||
+		!v.s.atLeast(versions.Capacity) {
 		return v.read(op)
 	}
 	reply, _ := v.own.run(effortBudget, func() command.Reply { return v.read(op) })
 	return reply
 }
 
-func repeatsReads(op command.Op) bool {
-	switch op := op.(type) {
-	case command.Transaction, command.Script, command.Confined:
-		return true
-	case command.SetCombine: // it looks each member up in every set
-		return len(op.Names) > command.MaxNamesPerCommand
-	case command.SortedCombine:
-		return len(op.Names) > command.MaxNamesPerCommand
-	}
-	return false
-}
-
 // writeReplyTooLong is replyTooLong for the state's version.
 func (s *state) writeReplyTooLong(op command.Op, reply command.Reply) *command.Reply {
-	if !s.means(versionCapacity) {
+	if !s.atLeast(versions.Capacity) {
 		return replyTooLong(op, reply)
 	}
 	size := replySize(&reply)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 func TestBudgetAdmits10000HoldersOrWaiters(t *testing.T) {
@@ -16,7 +17,7 @@ func TestBudgetAdmits10000HoldersOrWaiters(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			var spent []effort
 			for _, n := range []int{1000, 10_000} {
-				l := atVersion(t, versionCapacity)
+				l := atVersion(t, versions.Capacity)
 				if reply := l.do(c.prepare(l, n))[0]; reply.Integer != int64(n) {
 					t.Fatalf("%d: %s", n, shown(reply))
 				}
@@ -73,7 +74,7 @@ func TestElementLimitsFollowTheVersion(t *testing.T) {
 			return count
 		},
 	} {
-		for version, limit := range map[uint32]int{7: 1024, versionCapacity: 100_000} {
+		for version, limit := range map[uint32]int{7: 1024, versions.Capacity: 100_000} {
 			for _, n := range []int{limit, limit + 1} {
 				reply := atVersion(t, version).do(op(n))[0]
 				named := strings.Contains(shown(reply), fmt.Sprint("the limit is ", limit))
@@ -90,7 +91,7 @@ func TestScriptCallsKeepTheElementLimitOfTheirVersion(t *testing.T) {
 	for _, call := range []string{"'DEL'", "'SADD', 's'", "'RPUSH', 'l'", "'MGET'"} {
 		op := luaScript(t, "local t = {} for i = 1, 1025 do t[i] = i end "+
 			"local r = redis.pcall("+call+", unpack(t)) return type(r) == 'table' and r.err", nil)
-		old, now := atVersion(t, 7).do(op)[0], atVersion(t, versionCapacity).do(op)[0]
+		old, now := atVersion(t, 7).do(op)[0], atVersion(t, versions.Capacity).do(op)[0]
 		if !strings.HasSuffix(string(old.Text), "in one command are too many; the limit is 1024") ||
 			!now.IsNil() {
 			t.Errorf("%s: version 7 answers %s, version 8 %s", call, shown(old), shown(now))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // ownershipChange remembers who owned a name before the command touched it.
@@ -186,7 +187,8 @@ const (
 
 func (e *effects) formerHolder(record nameRecord) string {
 	entry := &e.m.entry
-	if entry.told += len(record.value); entry.told > mostToldBytes && e.m.state.means(7) {
+	entry.told += len(record.value)
+	if entry.told > mostToldBytes && e.m.state.atLeast(versions.Metering) {
 		record.value = record.value[:min(len(record.value), leastToldBytes)]
 	}
 	return record.holder()

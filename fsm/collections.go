@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // A hash, list, set or sorted set is a name whose record says how many elements it has. Each
@@ -149,7 +150,7 @@ func (s *state) abandon(record nameRecord) {
 	default:
 		s.meter.count(effort(record.parts.size) * effortOfItem)
 		rows := smallCollection // too few for a sorted set; see leaked_rows.go
-		if s.means(versionCapacity) {
+		if s.atLeast(versions.Capacity) {
 			rows = 2 * smallCollection // a member of a sorted set has two rows
 		}
 		s.clear(record.parts.id, rows)

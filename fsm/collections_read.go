@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // collection looks a name up for a read of its elements. A name that a native lock holds, or that
@@ -178,4 +179,17 @@ func (v *view) randomMembers(op command.MemberRandom) command.Reply {
 		return command.Pairs(replies...)
 	}
 	return command.Array(replies...)
+}
+
+func (s *state) memberListRows(op command.MemberList) int { return 1 + s.sizeOf(op.Name) }
+
+func (s *state) memberScanRows(op command.MemberScan) int {
+	return s.wanted(op.Count, s.sizeOf(op.Name))
+}
+
+func (s *state) memberRandomRows(op command.MemberRandom) int {
+	if op.Count > 0 && s.atLeast(versions.CompactLocks) {
+		return int(min(op.Count, int64(1+s.sizeOf(op.Name)))) // each member at most once
+	}
+	return int(max(1, op.Count, -op.Count))
 }

@@ -4,6 +4,7 @@ import (
 	"sort"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // Deadlocks: owners that wait for each other in a circle would wait until somebody's time is over. The acquire that would close the circle is the youngest of
@@ -106,7 +107,7 @@ func (s *state) cycle(id command.WaiterID, a acquireRecord) []tie {
 	if !a.named() || !s.involved(a) {
 		return nil // nobody can be waiting for it
 	}
-	if s.means(2) && !s.awaited(a) {
+	if s.atLeast(versions.BoundedWork) && !s.awaited(a) {
 		return nil
 	}
 	look := &search{
@@ -161,7 +162,7 @@ func (l *search) meet(id command.WaiterID, a *acquireRecord) *contender {
 	if known := l.byParty[p]; known != nil {
 		return known
 	}
-	if !l.s.means(2) && len(l.contenders) >= command.MaxDeadlockSearch {
+	if !l.s.atLeast(versions.BoundedWork) && len(l.contenders) >= command.MaxDeadlockSearch {
 		l.tooMany = true
 		return nil
 	}
@@ -214,7 +215,8 @@ func (l *search) follow(w *want) {
 		w.places = append(w.places, place{line: on, before: before})
 		l.steps += before
 	}
-	if !l.s.means(2) { // which counted a place again for each that waits behind it
+	// The first version counts a queue position again for each waiter behind it.
+	if !l.s.atLeast(versions.BoundedWork) {
 		l.tooMany = l.steps > 16*command.MaxDeadlockSearch
 	}
 }
@@ -251,7 +253,7 @@ func (l *search) readWaiters(on *line, until command.WaiterID) {
 // stand adds a holder or waiter to a line.
 func (l *search) stand(on *line, id command.WaiterID, a *acquireRecord, waits bool) {
 	by := l.meet(id, a)
-	if l.places++; l.s.means(2) && l.places > command.MaxDeadlockPlaces {
+	if l.places++; l.s.atLeast(versions.BoundedWork) && l.places > command.MaxDeadlockPlaces {
 		l.tooMany = true
 	}
 	if l.tooMany {

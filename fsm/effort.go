@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // effort is what a Redis command costs, in about a nanosecond each. work refuses what can be told
 // before a command begins. Effort is counted while it runs: over all parts of a script or
@@ -76,21 +79,10 @@ func (m *meter) run(budget effort, op func() command.Reply) (reply command.Reply
 	return op(), true
 }
 
-// metered reports whether the limits of an op's arguments leave its effort open.
+// metered reports whether the effort of op is counted in the log.
 func (s *state) metered(op command.Op) bool {
-	switch op.(type) {
-	case command.Transaction, command.Script, command.Delete, command.MultiSet, command.Scan,
-		command.Keys:
-		return s.means(7)
-	case command.MultiGet, command.Exists, command.Revisions:
-		return s.means(versionCapacity)
-	case command.Set, command.Numbered, command.HoldAcquire, command.HoldRelease:
-		return false // the most frequent ones
-	}
-	// Version 3 brought collections, and version 4 the scripts of confined users. Every kind from
-	// version 8 on is metered unless it is listed above.
-	since := command.SinceOf(op)
-	return s.means(7) && (since == 3 || since == 4 || since >= versionCapacity)
+	from := handlerOf(op).meteredFrom
+	return from != 0 && s.atLeast(from)
 }
 
 // executeMetered is execute. When it is not done, the caller takes back what it has changed.
@@ -101,7 +93,7 @@ func (m *Machine) executeMetered(e *effects, op command.Op) (reply command.Reply
 		return m.execute(e, op), true
 	}
 	budget := mostEffort
-	if s.means(versionCapacity) {
+	if s.atLeast(versions.Capacity) {
 		budget = effortBudget
 	}
 	return s.meter.run(budget, func() command.Reply {

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // expire ends what is due at the entry's instant and goes on giving back what dead sessions held, in slices. It judges by the deadlines in the state:
 // whatever was renewed since the leader proposed it is not due.
@@ -54,7 +57,7 @@ func (m *Machine) AwaitsExpiry() bool {
 // hasEndedEnough reports that the rest is left to later entries, whatever the allowance says: one
 // wait may have a thousand names, and one pool 65,536 partitions.
 func (e *effects) hasEndedEnough() bool {
-	return e.m.state.means(7) &&
+	return e.m.state.atLeast(versions.Metering) &&
 		(e.dropped >= command.ExpireSlice || e.work.steps >= command.MaxPoolPartitions/4)
 }
 

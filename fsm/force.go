@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // forceUnlock ends holds at an operator's wish. Unless it is to be at once, the next grant waits for the holders' acknowledgement or for the deadlines that
@@ -75,7 +76,7 @@ func (s *state) forcible(
 		switch {
 		case id == last || !op.Waiter.IsZero() && op.Waiter != id:
 			return true
-		case len(ids) == holdSlice && s.means(2):
+		case len(ids) == holdSlice && s.atLeast(versions.BoundedWork):
 			more = true
 			return false
 		}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/fsm/script"
 )
 
@@ -247,7 +248,7 @@ func goldenCapacityOps() []command.Op {
 		Names: slices.Repeat([]command.Name{name("x")}, command.MaxNamesPerCommand+1),
 	}
 	return []command.Op{
-		command.RaiseVersion{Version: versionCapacity - 1},
+		command.RaiseVersion{Version: versions.Metering},
 		sortedSetOf("golden:leaky", 12), leaky, large,
 		command.RaiseVersion{Version: NewestVersion}, command.Expire{},
 		sortedSetOf("golden:leaky", 12), large,

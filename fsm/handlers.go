@@ -1,71 +1,70 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
-
-// What the machine does with each kind of command. The table of package command has the rest.
-var (
-	writers = map[command.Kind]func(*effects, command.Op) command.Reply{}
-	readers = map[command.Kind]func(*view, command.Op) command.Reply{}
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// writes has a function carry out the commands of a kind that may change something.
-func writes[T command.Op](run func(*effects, T) command.Reply) {
-	var zero T
-	writers[zero.Kind()] = func(e *effects, op command.Op) command.Reply { return run(e, op.(T)) }
-}
-
-// reads has a function answer the commands of a kind that change nothing.
-func reads[T command.Op](answer func(*view, T) command.Reply) {
-	var zero T
-	readers[zero.Kind()] = func(v *view, op command.Op) command.Reply { return answer(v, op.(T)) }
-}
+// This file registers the handler of every kind of command. handler.go explains the options.
 
 func init() {
-	housekeeping()
-	sessionsAndHolds()
-	pools()
-	collections()
+	registerHousekeeping()
+	registerKeys()
+	registerScripts()
+	registerSessionsAndHolds()
+	registerCollections()
+	registerPools()
+}
 
+func registerKeys() {
 	writes((*effects).set)
 	writes((*effects).setOwned)
 	writes((*effects).getDelete)
 	writes((*effects).getExpire)
-	writes((*effects).multiSet)
+	writes((*effects).multiSet).meterFrom(versions.Metering)
 	writes((*effects).increment)
 	writes((*effects).incrementBy)
-	writes((*effects).deleteAll)
+	writes((*effects).deleteAll).meterFrom(versions.Metering)
 	writes((*effects).deleteIf)
 	writes((*effects).expireKey)
 	writes((*effects).persist)
 
-	reads(func(v *view, op command.Get) command.Reply { return v.value(op.Name) })
-	reads((*view).multiGet)
-	reads((*view).getRefused)
-	reads((*view).valueRange)
-	reads((*view).length)
-	reads((*view).exists)
-	reads((*view).typeOf)
-	reads((*view).timeToLive)
-	reads((*view).scan)
-	reads((*view).keys)
-	reads((*view).size)
-	reads(func(v *view, _ command.Time) command.Reply { return v.time() })
-	reads((*view).fence)
-	reads((*view).revisions)
-
-	writes((*effects).runTransaction)
-	reads((*view).readTransaction)
-	writes((*effects).runScript)
-	reads((*view).runScript)
-	writes((*effects).runConfined)
-	reads((*view).runConfined)
-	writes(func(e *effects, op command.ScriptLoad) command.Reply { return e.m.state.loadScript(op) })
-	writes(func(e *effects, _ command.ScriptFlush) command.Reply { return e.m.state.flushScripts() })
-	reads(func(v *view, op command.ScriptSource) command.Reply { return v.s.scriptSource(op) })
-	reads(func(v *view, op command.ScriptExists) command.Reply { return v.s.scriptsExist(op) })
+	reads(func(v *view, op command.Get) command.Reply { return v.value(op.Name) }, oneRow)
+	reads((*view).multiGet, func(_ *state, op command.MultiGet) int { return len(op.Names) }).
+		upfront(func(_ *view, op command.MultiGet) int { return len(op.Names) }).
+		meterFrom(versions.Capacity)
+	reads((*view).getRefused, oneRow)
+	reads((*view).valueRange, oneRow)
+	reads((*view).length, oneRow)
+	reads((*view).exists, func(_ *state, op command.Exists) int { return len(op.Names) }).
+		upfront(func(_ *view, op command.Exists) int { return len(op.Names) }).
+		meterFrom(versions.Capacity)
+	reads((*view).typeOf, oneRow)
+	reads((*view).timeToLive, oneRow)
+	reads((*view).scan, (*state).scanRows).meterFrom(versions.Metering)
+	reads((*view).keys, (*state).keysRows).meterFrom(versions.Metering)
+	reads((*view).size, (*state).databaseSizeRows)
+	reads(func(v *view, _ command.Time) command.Reply { return v.time() }, oneRow)
+	reads((*view).fence, oneRow)
+	reads((*view).revisions, oneRow).
+		upfront(func(_ *view, op command.Revisions) int { return len(op.Names) }).
+		meterFrom(versions.Capacity)
 }
 
-func housekeeping() {
+func registerScripts() {
+	writes((*effects).runTransaction).meterFrom(versions.Metering)
+	reads((*view).readTransaction, oneRow).unboundedIf(always)
+	writes((*effects).runScript).meterFrom(versions.Metering)
+	reads((*view).runScript, oneRow).upfrontFixed(scriptRows).unboundedIf(always)
+	writes((*effects).runConfined)
+	reads((*view).runConfined, oneRow).upfrontFixed(scriptRows).unboundedIf(always)
+	writes(func(e *effects, op command.ScriptLoad) command.Reply { return e.m.state.loadScript(op) })
+	writes(func(e *effects, _ command.ScriptFlush) command.Reply { return e.m.state.flushScripts() })
+	reads(func(v *view, op command.ScriptSource) command.Reply { return v.s.scriptSource(op) }, oneRow)
+	reads(func(v *view, op command.ScriptExists) command.Reply { return v.s.scriptsExist(op) }, oneRow)
+}
+
+func registerHousekeeping() {
 	writes(func(*effects, command.Tick) command.Reply { return command.OK() })
 	writes(func(e *effects, _ command.Expire) command.Reply { return e.expire() })
 	writes(func(e *effects, op command.ClockOffset) command.Reply {
@@ -76,7 +75,7 @@ func housekeeping() {
 	writes((*effects).raiseVersion)
 }
 
-func sessionsAndHolds() {
+func registerSessionsAndHolds() {
 	writes((*effects).openSession)
 	writes((*effects).openSessionEarly)
 	writes((*effects).keepAlive)
@@ -84,8 +83,8 @@ func sessionsAndHolds() {
 	writes((*effects).closeSession)
 	writes((*effects).killSession)
 	writes((*effects).endEarly)
-	reads((*view).sessionList)
-	reads((*view).sessionInfo)
+	reads((*view).sessionList, oneRow)
+	reads((*view).sessionInfo, oneRow).upfrontFixed(briefRows + 1) // it searches a queue per wait
 
 	writes((*effects).acquire)
 	writes((*effects).renew)
@@ -100,23 +99,25 @@ func sessionsAndHolds() {
 	writes((*effects).describe)
 	writes((*effects).forceUnlock)
 	writes((*effects).transfer)
-	reads((*view).check)
-	reads((*view).outcome)
-	reads((*view).lockInfo)
-	reads((*view).lockList)
-	reads((*view).lockHistory)
-	reads((*view).leader)
+	reads((*view).check, oneRow).
+		upfront(func(_ *view, op command.HoldCheck) int { return len(op.Checks) })
+	reads((*view).outcome, oneRow)
+	reads((*view).lockInfo, oneRow).upfrontFixed(2 * command.MaxListed)
+	reads((*view).lockList, oneRow)
+	reads((*view).lockHistory, oneRow).upfrontFixed(2 * command.MaxListed)
+	reads((*view).leader, oneRow)
 }
 
-func collections() {
+func registerCollections() {
 	writes((*effects).publishMessage)
 
-	reads((*view).collectionSize)
-	reads((*view).readMembers)
+	reads((*view).collectionSize, oneRow)
+	reads((*view).readMembers, func(_ *state, op command.Members) int { return len(op.Members) }).
+		upfront(func(_ *view, op command.Members) int { return len(op.Members) })
 	writes((*effects).memberRemove)
-	reads((*view).listMembers)
-	reads((*view).scanMembers)
-	reads((*view).randomMembers)
+	reads((*view).listMembers, (*state).memberListRows)
+	reads((*view).scanMembers, (*state).memberScanRows)
+	reads((*view).randomMembers, (*state).memberRandomRows)
 	writes((*effects).hashSet)
 	writes((*effects).hashIncrement)
 	writes((*effects).hashIncrementBy)
@@ -124,8 +125,8 @@ func collections() {
 	writes((*effects).listPush)
 	writes((*effects).listPop)
 	writes((*effects).listMove)
-	reads((*view).listRange)
-	reads((*view).listPosition)
+	reads((*view).listRange, (*state).listRangeRows)
+	reads((*view).listPosition, (*state).listPositionRows)
 	writes((*effects).listSet)
 	writes((*effects).listInsert)
 	writes((*effects).listRemove)
@@ -134,20 +135,24 @@ func collections() {
 	writes((*effects).setAdd)
 	writes((*effects).setPop)
 	writes((*effects).setMove)
-	reads((*view).setCombine)
+	reads((*view).setCombine, (*state).setCombineRows).
+		unboundedIf(func(op command.SetCombine) bool { return hasManyInputs(op.Names) })
 	writes((*effects).setStore)
 
 	writes((*effects).sortedAdd)
-	reads((*view).sortedRange)
-	reads((*view).sortedRank)
+	reads((*view).sortedRange, (*state).sortedRangeRows)
+	reads((*view).sortedRank, oneRow)
 	writes((*effects).sortedCut)
 	writes((*effects).sortedStore)
 	writes((*effects).sortedPop)
-	reads((*view).sortedCombine)
+	reads((*view).sortedCombine, (*state).sortedCombineRows).
+		unboundedIf(func(op command.SortedCombine) bool { return hasManyInputs(op.Names) })
 	writes((*effects).sortedCombineStore)
 }
 
-func pools() {
+func registerPools() {
+	const poolRows = briefRows/2 + 1 // these reads iterate over one pool or one session's partitions
+
 	writes((*effects).createPool)
 	writes((*effects).alterPool)
 	writes((*effects).deletePool)
@@ -156,9 +161,14 @@ func pools() {
 	writes((*effects).acknowledgePartitions)
 	writes((*effects).evict)
 	writes((*effects).pin)
-	reads(func(v *view, _ command.PoolList) command.Reply { return v.listPools() })
-	reads((*view).poolInfo)
-	reads((*view).poolTable)
-	reads((*view).assignment)
-	reads((*view).explainKey)
+	reads(func(v *view, _ command.PoolList) command.Reply { return v.listPools() }, oneRow).
+		upfrontFixed(poolRows)
+	reads((*view).poolInfo, oneRow).upfrontFixed(poolRows)
+	reads((*view).poolTable, oneRow).upfront((*view).tableRows)
+	reads((*view).assignment, oneRow).upfrontFixed(poolRows)
+	reads((*view).explainKey, oneRow).upfrontFixed(poolRows)
 }
+
+// hasManyInputs reports whether a combination has more input sets than versions before Capacity
+// allow. Each member is looked up in every input, so the work is not bounded by their total size.
+func hasManyInputs(names []command.Name) bool { return len(names) > command.MaxNamesPerCommand }

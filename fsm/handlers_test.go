@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // A kind of command has one function that carries it out, or that answers it; transactions and
 // scripts, which may do either, have both.
 func TestEveryKindHasAHandler(t *testing.T) {
 	for _, op := range goldenOps(t) {
-		_, writes := writers[op.Kind()]
-		_, reads := readers[op.Kind()]
+		writes, reads := handlerOf(op).write != nil, handlerOf(op).read != nil
 		switch op.(type) {
 		case command.Transaction, command.Script, command.Confined:
 			if !writes || !reads {
@@ -23,6 +23,26 @@ func TestEveryKindHasAHandler(t *testing.T) {
 				t.Errorf("%s is read-only: %t; its handler writes %t, reads %t",
 					op.Kind().Word(), op.ReadOnly(), writes, reads)
 			}
+		}
+	}
+}
+
+// Which kinds are metered decides outcomes in the log, so it is fixed for released versions.
+func TestMeteredKinds(t *testing.T) {
+	firstVersion := map[command.Kind]uint32{
+		command.KindTransaction: versions.Metering, command.KindScript: versions.Metering,
+		command.KindDelete: versions.Metering, command.KindMultiSet: versions.Metering,
+		command.KindScan: versions.Metering, command.KindKeys: versions.Metering,
+		command.KindMultiGet: versions.Capacity, command.KindExists: versions.Capacity,
+		command.KindRevisions: versions.Capacity,
+	}
+	for _, op := range goldenOps(t) {
+		want := firstVersion[op.Kind()]
+		if command.SinceOf(op) > versions.Initial && op.Kind() != command.KindRestricted {
+			want = versions.Metering
+		}
+		if got := handlerOf(op).meteredFrom; got != want {
+			t.Errorf("%s is metered from version %d, want %d", op.Kind().Word(), got, want)
 		}
 	}
 }

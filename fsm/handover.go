@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // advance grants a name to those at the head of its queue, as many as stand there beside each
 // other. A grant that would be the second beginning of an ownership in this entry stays pending
@@ -8,7 +11,7 @@ import "github.com/coordd/coordd/fsm/command"
 // too long.
 func (e *effects) advance(key nameKey) {
 	s := e.m.state
-	if e.crowded && s.means(7) {
+	if e.crowded && s.atLeast(versions.Metering) {
 		return // the command is taken back
 	}
 	e.postpone(key, false)
@@ -20,7 +23,8 @@ func (e *effects) advance(key nameKey) {
 		if !found {
 			return
 		}
-		if s.means(2) && e.moved > 0 && e.moved+len(a.names) > command.MaxNamesPerLock {
+		if s.atLeast(versions.BoundedWork) && e.moved > 0 &&
+			e.moved+len(a.names) > command.MaxNamesPerLock {
 			e.postpone(key, true)
 			return
 		}
@@ -34,7 +38,7 @@ func (e *effects) advance(key nameKey) {
 		}
 		e.leaveQueues(id, a)
 		e.grant(id, a)
-		if s.means(7) {
+		if s.atLeast(versions.Metering) {
 			e.moved++ // leaving the queue costs as much as the hold
 		}
 		e.event(Event{
@@ -62,7 +66,7 @@ func (e *effects) nextWaiter(key nameKey) (a acquireRecord, id command.WaiterID,
 		switch {
 		case !found:
 			return acquireRecord{}, command.WaiterID{}, false
-		case e.dropped >= command.ExpireSlice && s.means(7) && s.hasEnded(waiter):
+		case e.dropped >= command.ExpireSlice && s.atLeast(versions.Metering) && s.hasEnded(waiter):
 			e.unswept = true
 			e.postpone(key, true)
 			return acquireRecord{}, command.WaiterID{}, false
@@ -85,7 +89,7 @@ func (s *state) hasEnded(waiter waiterRecord) bool {
 func (e *effects) catchUp(key nameKey) {
 	s, entry := e.m.state, &e.m.entry
 	sweeping := entry.swept >= command.ExpireSlice && s.pending.has(key)
-	if s.means(7) && (e.crowded || entry.crowded == key || sweeping) {
+	if s.atLeast(versions.Metering) && (e.crowded || entry.crowded == key || sweeping) {
 		e.crowded = true
 		return
 	}
@@ -164,7 +168,7 @@ func (m *Machine) grantPending() {
 	for _, key := range keys {
 		e.advance(key)
 	}
-	if m.state.means(2) {
+	if m.state.atLeast(versions.BoundedWork) {
 		e.settle() // a wait that ended here may have kept other names from who is next
 	}
 	m.entry.swept = e.dropped

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 func textOf(token command.Token) string { return strconv.FormatUint(uint64(token), 10) }
@@ -27,7 +28,7 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 		if dropped != nil {
 			s.historyAges.remove(dropped.key.age) // of before machine version 4
 		}
-		if !s.means(4) {
+		if !s.atLeast(versions.CompactLocks) {
 			s.historyAges.put(age, key)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // checkHistory compares the rows by age with those by name.
@@ -20,7 +21,8 @@ func (c *consistency) checkHistory(s *state) {
 			aged++
 		}
 	}
-	c.expect(rows == t.rows && aged == s.historyAges.len() && (s.means(4) || aged == rows),
+	c.expect(rows == t.rows && aged == s.historyAges.len() &&
+		(s.atLeast(versions.CompactLocks) || aged == rows),
 		"%d past holders, counted as %d; %d have one of %d ages", rows, t.rows, aged, s.historyAges.len())
 	c.expect(len(byName) == t.byName.Len(), "%d names are listed, not %d", t.byName.Len(), len(byName))
 	for name, list := range byName {

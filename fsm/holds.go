@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // How native holds stand in the state. An acquire has one row from its place in the queue to the end of what its hold leaves behind. A name that somebody
 // holds has a row that shows its first holder; one whose last holder has gone while its place is kept is held by nobody, until a deadline. Every change of
@@ -46,7 +49,7 @@ func (s *state) putLock(key nameKey, lock lockRecord) {
 	if lock.used == 0 && lock.claims == 0 {
 		lock.limit = 0
 	}
-	if lock.idle() || lock.isLone() && s.means(4) {
+	if lock.idle() || lock.isLone() && s.atLeast(versions.CompactLocks) {
 		s.locks.remove(key)
 		return
 	}
@@ -218,7 +221,7 @@ func (e *effects) standOn(key nameKey, id command.WaiterID, a *acquireRecord) {
 		lock.limit = a.limit
 	}
 	s.putLock(key, lock)
-	if lock.isLone() && s.means(4) {
+	if lock.isLone() && s.atLeast(versions.CompactLocks) {
 		e.show(key, record, holderRecord(id, a))
 		return
 	}

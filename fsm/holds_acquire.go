@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // acquireHold takes a hold, or a place in the queues of its names.
@@ -172,7 +173,7 @@ func (s *state) checkNames(op command.HoldAcquire) *command.Reply {
 	}
 	var problem command.Reply
 	most := 64
-	if s.means(2) {
+	if s.atLeast(versions.BoundedWork) {
 		most = command.MaxNamesPerLock
 	}
 	switch {

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // ending is how and why a hold ends.
 type ending struct {
@@ -138,7 +141,7 @@ const (
 
 // endCost is what the end of a hold by its deadline takes of an allowance.
 func (s *state) endCost(a acquireRecord) int {
-	if s.means(2) {
+	if s.atLeast(versions.BoundedWork) {
 		return holdCost * len(a.names)
 	}
 	return 1
@@ -146,7 +149,7 @@ func (s *state) endCost(a acquireRecord) int {
 
 // costOf is what the end of a hold takes of an allowance, for each of its names.
 func (s *state) costOf() int {
-	if s.means(2) {
+	if s.atLeast(versions.BoundedWork) {
 		return holdCost
 	}
 	return 1
@@ -165,9 +168,9 @@ func (e *effects) reap(key nameKey) {
 		if _, _, ended := s.endOf(a); ended {
 			over = append(over, id)
 		}
-		return len(over) <= holdSlice || !s.means(2)
+		return len(over) <= holdSlice || !s.atLeast(versions.BoundedWork)
 	})
-	if len(over) > holdSlice && s.means(2) {
+	if len(over) > holdSlice && s.atLeast(versions.BoundedWork) {
 		e.crowded, e.m.entry.crowded = true, key
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // checkInvariants says what in a machine's tables contradicts the rest. It derives every index anew from the rows that matter, and takes its time.
@@ -171,7 +172,8 @@ func (c *consistency) acquires(s *state) {
 	})
 	for key := range holders {
 		record, _ := s.names.get(key.name)
-		lone := s.means(4) && record.holding == holdingHolds && record.waiter == key.id
+		lone := s.atLeast(versions.CompactLocks) && record.holding == holdingHolds &&
+			record.waiter == key.id
 		c.expect(s.holders.has(key) || lone, "no holder %+v", key)
 	}
 	s.holders.all(func(key waiterKey, _ none) bool {

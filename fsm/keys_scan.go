@@ -261,3 +261,16 @@ func matchClass(pattern string, c byte) (size int, ok bool) {
 	}
 	return min(i+1, len(pattern)), found != negated
 }
+
+func (s *state) keysRows(op command.Keys) int {
+	return s.counts.names[op.Database%command.MaxDatabases]
+}
+
+func (s *state) scanRows(op command.Scan) int {
+	return s.wanted(op.Count, s.counts.names[op.Database%command.MaxDatabases])
+}
+
+// databaseSizeRows is capped so that a single DBSIZE is never refused.
+func (s *state) databaseSizeRows(command.DatabaseSize) int {
+	return 1 + s.overdue(command.MaxRowsPerCommand/2)
+}

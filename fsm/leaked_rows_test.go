@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 func sortedSetOf(key string, size int) command.Op {
@@ -19,7 +20,7 @@ func sortedSetOf(key string, size int) command.Op {
 
 func TestVersion8SweepsLeakedRows(t *testing.T) {
 	l := newTestLog(t)
-	l.must(command.RaiseVersion{Version: versionCapacity - 1})
+	l.must(command.RaiseVersion{Version: versions.Metering})
 	const sets = 2 * command.ExpireSlice
 	live := 0
 	for i := range sets {
@@ -34,7 +35,7 @@ func TestVersion8SweepsLeakedRows(t *testing.T) {
 	if l.m.state.scores.len() <= live || l.m.HasWork() {
 		t.Fatal("version 7 must keep leaking, or its logs replay to another state")
 	}
-	l.must(command.RaiseVersion{Version: versionCapacity})
+	l.must(command.RaiseVersion{Version: versions.Capacity})
 	for entries := 0; l.m.HasWork(); entries++ {
 		if entries > sets {
 			t.Fatal("the sweep does not end")

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // beyondLimits refuses a Redis write whose names or values are longer than the state may hold. Doors say so earlier; the log may come from any of them.
 func (s *state) beyondLimits(op command.Op) *command.Reply {
@@ -35,7 +38,7 @@ func (s *state) beyondLimits(op command.Op) *command.Reply {
 	case command.Script:
 		return tooMany("keys and arguments of a script", len(op.Keys)+len(op.Arguments), s.maxElements())
 	}
-	if command.SinceOf(op) >= 3 {
+	if command.SinceOf(op) >= versions.Collections {
 		return s.elementProblem(op)
 	}
 	return nil
@@ -86,7 +89,7 @@ func (s *state) nameTooLong(name command.Name) *command.Reply {
 
 // maxNameBytes is how long a name may be.
 func (s *state) maxNameBytes() int {
-	if s.means(4) {
+	if s.atLeast(versions.CompactLocks) {
 		return command.MaxNameBytes
 	}
 	return command.MaxShortNameBytes

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // The items of a list lie in the order of their positions. An item that is taken out of the middle
@@ -341,7 +342,7 @@ func (e *effects) listRemove(op command.ListRemove) command.Reply {
 	s, p := e.m.state, record.parts
 	// From version 8 on only the items that are visited count, so that removing one item after the
 	// other from an end is linear.
-	if !s.means(versionCapacity) {
+	if !s.atLeast(versions.Capacity) {
 		if problem := e.spend(int(p.size)); problem != nil {
 			return *problem
 		}
@@ -402,3 +403,13 @@ func (e *effects) listTrim(op command.ListTrim) command.Reply {
 	e.keepCollection(key, record)
 	return command.OK()
 }
+
+func (s *state) listRangeRows(op command.ListRange) int {
+	if op.One {
+		return 1
+	}
+	_, count := rangeOf(op.Start, op.End, s.sizeOf(op.Name))
+	return 1 + count
+}
+
+func (s *state) listPositionRows(op command.ListPosition) int { return 1 + s.sizeOf(op.Name) }

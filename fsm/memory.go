@@ -3,6 +3,8 @@ package fsm
 import (
 	"strconv"
 	"sync/atomic"
+
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // MemoryLimitSetting is the key of the replicated setting that limits the state's memory, in bytes
@@ -43,7 +45,7 @@ func overheadOf(table byte) int64 {
 func (s *state) memoryUsage() Usage {
 	texts := s.bytes - s.history.bytes
 	usage := Usage{Used: s.overhead + texts + texts/8}
-	if text, set := s.settings.get(MemoryLimitSetting); set && s.means(versionCapacity) {
+	if text, set := s.settings.get(MemoryLimitSetting); set && s.atLeast(versions.Capacity) {
 		usage.Limit, _ = strconv.ParseInt(text, 10, 64)
 	}
 	return usage

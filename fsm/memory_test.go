@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 func liveHeap() int64 {
@@ -55,12 +56,12 @@ func TestEveryTableHasRowOverhead(t *testing.T) {
 func TestMemoryLimitRefusesGrowth(t *testing.T) {
 	const limit = 100_000
 	l := newTestLog(t)
-	l.must(command.RaiseVersion{Version: versionCapacity - 1})
+	l.must(command.RaiseVersion{Version: versions.Metering})
 	l.must(command.Setting{Key: MemoryLimitSetting, Value: fmt.Sprint(limit)})
 	if usage := l.m.Memory(); usage.Limit != 0 {
 		t.Errorf("version 7 has a limit: %+v", usage)
 	}
-	l.must(command.RaiseVersion{Version: versionCapacity}, setNX("lock", "me", 9000))
+	l.must(command.RaiseVersion{Version: versions.Capacity}, setNX("lock", "me", 9000))
 	push := command.ListPush{Name: name("list"), Items: [][]byte{make([]byte, 1000)}}
 	for range 200 {
 		l.do(push)

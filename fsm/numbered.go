@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // runNumbered runs an op of a session under a number of that session: from memory when it ran before, not at all when it came too late (safety case S17). What it
 // changes in the session is taken back with the op, should that have to be proposed again.
@@ -46,7 +49,7 @@ func (s *state) windowFull(
 	number uint64,
 ) *command.Reply {
 	most := uint32(command.MaxRememberedBytes)
-	if s.means(2) {
+	if s.atLeast(versions.BoundedWork) {
 		if number == r.lowWater+1 {
 			return nil
 		}
@@ -75,7 +78,7 @@ func (e *effects) forswear(op command.HoldCancel) *command.Reply {
 	key := resultKey{op.By.Session, op.Number}
 	if old, found := s.results.get(key); found && old.lock == "" {
 		return nil // it was answered for good
-	} else if !found && s.means(2) {
+	} else if !found && s.atLeast(versions.BoundedWork) {
 		if problem := s.windowFull(op.By.Session, session, op.Number); problem != nil {
 			return problem
 		}

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 const (
@@ -145,7 +146,7 @@ func (v *view) adds(reply *command.Reply) bool {
 // limit.
 func (v *view) addsBytes(bytes int) bool {
 	v.bytes += bytes
-	return v.bytes <= maxReplyBytes || v.live == nil && !v.s.means(versionCapacity)
+	return v.bytes <= maxReplyBytes || v.live == nil && !v.s.atLeast(versions.Capacity)
 }
 
 // array is an array of values that the state holds, if the reply has room for them.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // admit answers a command that must not be run: one whose session has ended, one that was answered before, or one that came too late.
@@ -160,7 +161,7 @@ const maxRememberedError = 200
 const maxRememberedDetails = 1000
 
 func (s *state) rememberedError() int {
-	if s.means(2) {
+	if s.atLeast(versions.BoundedWork) {
 		return maxRememberedDetails
 	}
 	return maxRememberedError

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // effects is what one command does beside changing the state. It is kept apart until the command stands, because a command that would give a name a
@@ -129,7 +130,7 @@ func (m *Machine) execute(e *effects, op command.Op) command.Reply {
 		case command.Confined:
 			return e.runConfined(op)
 		}
-		if e.m.state.means(2) {
+		if e.m.state.atLeast(versions.BoundedWork) {
 			if problem := e.work.charge(e.m.state, op); problem != nil {
 				if e.inScript {
 					e.refusal = problem
@@ -144,7 +145,7 @@ func (m *Machine) execute(e *effects, op command.Op) command.Reply {
 		return command.Errorf(command.CodeMalformed,
 			"the bytes of a command of kind %d do not decode; nothing was done", malformed.Of)
 	}
-	if write := writers[op.Kind()]; write != nil {
+	if write := handlerOf(op).write; write != nil {
 		e.op = op
 		return write(e, op)
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/fsm/redissyntax"
 	"github.com/coordd/coordd/fsm/script"
 )
@@ -73,7 +74,7 @@ func (c *scriptCaller) Spent(steps int) {
 func (c *scriptCaller) Call(argv [][]byte) command.Reply {
 	for _, argument := range argv {
 		c.meter.count(effortOfStep + effortOfBytes(len(argument)))
-		if c.Version >= versionCapacity {
+		if c.Version >= versions.Capacity {
 			c.meter.count(effortOfArgument + effort(len(argument))*effortOfArgumentByte)
 		}
 	}
@@ -171,7 +172,7 @@ func (v *view) runWithin(op command.Script, within *command.Confined) command.Re
 	reply := script.Run(program, op.Keys, op.Arguments, caller, budget)
 	if v.live != nil {
 		v.pass(spent.steps / stepsPerRow)
-	} else if !v.s.means(versionCapacity) {
+	} else if !v.s.atLeast(versions.Capacity) {
 		v.visit(spent.steps / stepsPerRow) // version 7 counts these steps twice
 	}
 	return reply

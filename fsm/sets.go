@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 func (e *effects) setAdd(op command.SetAdd) command.Reply {
@@ -184,7 +185,7 @@ func (e *effects) replace(
 	fill func(*nameRecord),
 ) command.Reply {
 	key, old, problem := e.openUnlocked(name)
-	if problem == nil && e.m.state.means(6) {
+	if problem == nil && e.m.state.atLeast(versions.WeightedRows) {
 		problem = e.spend(size * rowsPerStored)
 	}
 	switch {
@@ -206,3 +207,5 @@ func (e *effects) replace(
 	e.keepCollection(key, record)
 	return command.Integer(int64(record.parts.size))
 }
+
+func (s *state) setCombineRows(op command.SetCombine) int { return 1 + s.sizeOfAll(op.Names) }

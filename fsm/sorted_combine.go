@@ -179,3 +179,7 @@ func (e *effects) sortedCombineStore(op command.SortedCombineStore) command.Repl
 	}
 	return reply
 }
+
+func (s *state) sortedCombineRows(op command.SortedCombine) int {
+	return 1 + s.weighed(s.sizeOfAll(op.Names), rowsPerCombined)
+}

@@ -403,3 +403,15 @@ func poppedScores(shape command.PopReply, name command.Name, taken []command.Rep
 	}
 	return command.Array(taken...)
 }
+
+func (s *state) sortedRangeRows(op command.SortedRange) int {
+	record, _ := s.names.get(keyOf(op.Name))
+	if record.holding != holdingSortedSet || op.Counted {
+		return 1
+	}
+	_, count := s.resolve(*record.parts, op.Span)
+	if op.Scores {
+		count = s.weighed(count, rowsPerScore)
+	}
+	return 1 + count
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 type none struct{}
@@ -147,7 +148,7 @@ func (s *state) token() command.Token { return command.Token(s.tokenBase + s.ind
 // every database, so that a deletion in one looked like a change in another.
 func (s *state) deletionBucket(key nameKey) uint32 {
 	place := key.hash
-	if s.means(4) {
+	if s.atLeast(versions.CompactLocks) {
 		place += uint64(key.database) * (deletionBuckets / command.MaxDatabases)
 	}
 	return uint32(place % deletionBuckets)

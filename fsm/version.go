@@ -6,20 +6,17 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// The machine versions: what the commands of the log mean. A rule that changes an outcome asks
-// state.means for the version that brought it, so that older entries keep their meaning. DESIGN.md
-// says what each version changed.
+// The range of machine versions. A machine version fixes what the commands in the log mean.
+// DESIGN.md lists what each version changed.
 const (
 	// OldestVersion is the version of a log that was never raised.
-	OldestVersion uint32 = 1
+	OldestVersion = versions.Initial
 	// NewestVersion is the last version that this build knows.
-	NewestVersion uint32 = 8
+	NewestVersion = versions.Newest
 )
-
-// versionCapacity is the version whose limits are sized by what lock libraries send.
-const versionCapacity uint32 = 8
 
 // Version is the version of the applied state.
 func (m *Machine) Version() uint32 {
@@ -28,13 +25,13 @@ func (m *Machine) Version() uint32 {
 	return m.state.version
 }
 
-// means reports whether the state has this version or a later one.
-func (s *state) means(version uint32) bool { return s.version >= version }
+// atLeast reports whether the state has this version or a later one.
+func (s *state) atLeast(version uint32) bool { return s.version >= version }
 
 // newVersionTable remembers the log index at which each version was raised. Builds of before the
 // first raise refuse a snapshot that has this table.
 func newVersionTable(s *state) *table[uint32, uint64] {
-	versions := newTable(
+	raises := newTable(
 		&s.journal,
 		22,
 		cmp.Compare[uint32],
@@ -43,13 +40,13 @@ func newVersionTable(s *state) *table[uint32, uint64] {
 			c.Uint(index)
 		},
 	)
-	versions.watch = func(_ uint32, _, _ *row[uint64]) {
+	raises.watch = func(_ uint32, _, _ *row[uint64]) {
 		s.version = OldestVersion
-		if newest, _, found := versions.tree.Max(); found {
+		if newest, _, found := raises.tree.Max(); found {
 			s.version = newest
 		}
 	}
-	return versions
+	return raises
 }
 
 // raiseVersion changes what the later commands of the log mean.
@@ -60,10 +57,10 @@ func (e *effects) raiseVersion(op command.RaiseVersion) command.Reply {
 		return command.OK()
 	}
 	if op.Version > s.version {
-		if op.Version >= 4 && !s.means(4) {
+		if op.Version >= versions.CompactLocks && !s.atLeast(versions.CompactLocks) {
 			s.markDeletions()
 		}
-		if op.Version >= versionCapacity && !s.means(versionCapacity) {
+		if op.Version >= versions.Capacity && !s.atLeast(versions.Capacity) {
 			s.beginSweep()
 		}
 		s.versions.put(op.Version, s.index)

@@ -117,36 +117,16 @@ func (v *view) read(op command.Op) command.Reply {
 	return reply
 }
 
-// rowsOf is how many rows the answer to an op looks at, at least. What walks names announces more
-// on its way.
+// rowsOf returns the rows to count before op is read. A read that iterates counts more as it goes.
 func (v *view) rowsOf(op command.Op) int {
-	switch op := op.(type) {
-	case command.MultiGet:
-		return len(op.Names)
-	case command.Exists:
-		return len(op.Names)
-	case command.Revisions:
-		return len(op.Names)
-	case command.Members:
-		return len(op.Members)
-	case command.HoldCheck:
-		return len(op.Checks)
-	case command.Script, command.Confined:
-		return scriptRows
-	case command.LockInfo, command.LockHistory:
-		return 2 * command.MaxListed
-	case command.SessionInfo:
-		return briefRows + 1 // it looks for the place of each of its waits
-	case command.PoolTable:
-		return v.tableRows(op)
-	case command.PoolList, command.PoolInfo, command.PoolAssignment, command.PoolExplain:
-		return briefRows/2 + 1 // they walk what belongs to one session or pool
+	if upfront := handlerOf(op).upfrontRows; upfront != nil {
+		return upfront(v, op)
 	}
 	return 1
 }
 
 func (v *view) answer(op command.Op) command.Reply {
-	if read := readers[op.Kind()]; read != nil {
+	if read := handlerOf(op).read; read != nil {
 		return read(v, op)
 	}
 	return command.Errorf(command.CodeGeneric, "a command of kind %d cannot be read outside the log",

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // work is what one command may still do. The machine runs one command at a time, so what a script
 // or a transaction asks for must be bounded as a whole, in rows and not in calls. What would go
@@ -30,7 +33,7 @@ const (
 
 // weighed is the rows that so many elements count for.
 func (s *state) weighed(elements, rowsPerElement int) int {
-	if s.means(6) {
+	if s.atLeast(versions.WeightedRows) {
 		return elements * rowsPerElement
 	}
 	return elements
@@ -50,13 +53,14 @@ func (e *effects) countWork() {
 // script runs, and may put hundreds into one entry. Keepalives and housekeeping have no request
 // number, and always run.
 func (m *Machine) hasDoneEnough(c command.Command) bool {
-	return m.entry.longWork >= longEntry && !c.Request.IsZero() && m.state.means(6)
+	return m.entry.longWork >= longEntry && !c.Request.IsZero() &&
+		m.state.atLeast(versions.WeightedRows)
 }
 
 // charge takes the rows that a read will visit, and refuses the read that goes beyond, and all that
 // follow it.
 func (w *work) charge(s *state, op command.Op) *command.Reply {
-	if s.means(versionCapacity) {
+	if s.atLeast(versions.Capacity) {
 		return nil // the read counts the effort of the rows that it does visit
 	}
 	if w.rows <= command.MaxRowsPerCommand {
@@ -77,7 +81,7 @@ func (w *work) exceeded() *command.Reply {
 // spend takes the rows that a write is about to visit beside those that it names, and refuses the
 // write that goes beyond. Nothing of a script that asks for it stays.
 func (e *effects) spend(rows int) *command.Reply {
-	if s := e.m.state; s.means(versionCapacity) {
+	if s := e.m.state; s.atLeast(versions.Capacity) {
 		s.meter.count(effort(rows) * effortOfVisit)
 		return nil
 	}
@@ -85,7 +89,7 @@ func (e *effects) spend(rows int) *command.Reply {
 		e.work.rows += rows
 	}
 	problem := e.work.exceeded()
-	if problem != nil && e.m.state.means(6) {
+	if problem != nil && e.m.state.atLeast(versions.WeightedRows) {
 		*problem = command.Errorf(command.CodeLimit, "this would visit or change too many elements "+
 			"for one command, script or transaction; it was not done: take fewer at a time")
 	}
@@ -110,53 +114,10 @@ func (m *Machine) Rows(op command.Op) int {
 	return m.state.rowsOf(op)
 }
 
-// rowsOf is how many rows a read visits. What looks at the names that it lists alone is bounded by
-// the limit of names in one command.
+// rowsOf estimates the rows that a read visits.
 func (s *state) rowsOf(op command.Op) int {
-	switch op := op.(type) {
-	case command.Keys:
-		return s.counts.names[op.Database%command.MaxDatabases]
-	case command.DatabaseSize:
-		return 1 + s.overdue(command.MaxRowsPerCommand/2) // so that one is never refused by itself
-	case command.Scan:
-		return s.wanted(op.Count, s.counts.names[op.Database%command.MaxDatabases])
-	case command.MultiGet:
-		return len(op.Names)
-	case command.Exists:
-		return len(op.Names)
-	case command.Members:
-		return len(op.Members)
-	case command.MemberList:
-		return 1 + s.sizeOf(op.Name)
-	case command.ListRange:
-		if op.One {
-			return 1
-		}
-		_, count := rangeOf(op.Start, op.End, s.sizeOf(op.Name))
-		return 1 + count
-	case command.ListPosition:
-		return 1 + s.sizeOf(op.Name)
-	case command.SetCombine:
-		return 1 + s.sizeOfAll(op.Names)
-	case command.SortedCombine:
-		return 1 + s.weighed(s.sizeOfAll(op.Names), rowsPerCombined)
-	case command.SortedRange:
-		record, _ := s.names.get(keyOf(op.Name))
-		if record.holding != holdingSortedSet || op.Counted {
-			return 1
-		}
-		_, count := s.resolve(*record.parts, op.Span)
-		if op.Scores {
-			count = s.weighed(count, rowsPerScore)
-		}
-		return 1 + count
-	case command.MemberScan:
-		return s.wanted(op.Count, s.sizeOf(op.Name))
-	case command.MemberRandom:
-		if op.Count > 0 && s.means(4) {
-			return int(min(op.Count, int64(1+s.sizeOf(op.Name)))) // each member once
-		}
-		return int(max(1, op.Count, -op.Count))
+	if estimate := handlerOf(op).estimateRows; estimate != nil {
+		return estimate(s, op)
 	}
 	return 1
 }
@@ -165,7 +126,7 @@ func (s *state) rowsOf(op command.Op) int {
 // 4 it was as many as the page may have.
 func (s *state) wanted(count int64, there int) int {
 	page := int(min(max(1, count), command.MaxScanCount))
-	if s.means(4) {
+	if s.atLeast(versions.CompactLocks) {
 		return min(page, 1+there)
 	}
 	return page

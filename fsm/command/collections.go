@@ -1,5 +1,7 @@
 package command
 
+import "github.com/coordd/coordd/fsm/internal/versions"
+
 // Redis' collections: hashes, sets and sorted sets have members, each with a value or without;
 // lists have items. What is asked of all of them in the same way stands here, and what concerns one
 // type in a file of its own.
@@ -93,6 +95,8 @@ func (Members) ReadOnly() bool { return true }
 // Bytes implements Sized.
 func (o Members) Bytes() int { return textBytes(o.Members) }
 
+func (o Members) elements() ([][]byte, int64) { return o.Members, 0 }
+
 func (o *Members) code(c *coder) {
 	c.name(&o.Name)
 	c.collection(&o.Type)
@@ -117,6 +121,12 @@ func (MemberRemove) ReadOnly() bool { return false }
 
 // Bytes implements Sized.
 func (o MemberRemove) Bytes() int { return textBytes(o.Members) }
+
+func (o MemberRemove) elements() ([][]byte, int64) { return o.Members, 0 }
+
+func (o MemberRemove) event() string {
+	return map[Collection]string{Hash: "hhdel", MemberSet: "ssrem", SortedSet: "zzrem"}[o.Type]
+}
 
 func (o *MemberRemove) code(c *coder) {
 	c.name(&o.Name)
@@ -200,6 +210,11 @@ func (MemberRandom) Kind() Kind { return KindMemberRandom }
 // ReadOnly implements Op.
 func (MemberRandom) ReadOnly() bool { return true }
 
+func (o MemberRandom) withSeed(seed uint64) Op {
+	o.Seed = seed
+	return o
+}
+
 func (o *MemberRandom) code(c *coder) {
 	c.name(&o.Name)
 	c.collection(&o.Type)
@@ -210,10 +225,16 @@ func (o *MemberRandom) code(c *coder) {
 }
 
 func init() {
-	introduce(3, "collection_size", one(func(o CollectionSize) Name { return o.Name }), keeps, point)
-	introduce(3, "members", one(func(o Members) Name { return o.Name }), keeps, point)
-	introduce(3, "member_remove", one(func(o MemberRemove) Name { return o.Name }), takes, point)
-	introduce(3, "member_list", one(func(o MemberList) Name { return o.Name }), keeps, rangeRead)
-	introduce(3, "member_scan", one(func(o MemberScan) Name { return o.Name }), keeps, point)
-	introduce(3, "member_random", one(func(o MemberRandom) Name { return o.Name }), keeps, point)
+	introduce(versions.Collections, "collection_size",
+		one(func(o CollectionSize) Name { return o.Name }), keeps, point, noEvents)
+	introduce(versions.Collections, "members", one(func(o Members) Name { return o.Name }), keeps,
+		point, noEvents)
+	introduce(versions.Collections, "member_remove", one(func(o MemberRemove) Name { return o.Name }),
+		takes, point, elementEventBy(MemberRemove.event))
+	introduce(versions.Collections, "member_list", one(func(o MemberList) Name { return o.Name }),
+		keeps, rangeRead, noEvents)
+	introduce(versions.Collections, "member_scan", one(func(o MemberScan) Name { return o.Name }),
+		keeps, point, noEvents)
+	introduce(versions.Collections, "member_random", one(func(o MemberRandom) Name { return o.Name }),
+		keeps, point, noEvents)
 }

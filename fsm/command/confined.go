@@ -1,5 +1,7 @@
 package command
 
+import "github.com/coordd/coordd/fsm/internal/versions"
+
 // Confined runs a script for somebody who may not do everything. A call that is not allowed is
 // answered with an error, as in Redis, and the script goes on if it wants to.
 type Confined struct {
@@ -40,7 +42,8 @@ func (o *Confined) code(c *coder) {
 }
 
 func init() {
-	introduce(4, "confined", anywhere[Confined], dependsOnParts, confinedProfile)
+	introduce(versions.CompactLocks, "confined", anywhere[Confined], dependsOnParts, confinedProfile,
+		noEvents)
 }
 
 func confinedProfile(o Confined, p Profile) Profile { return p.wrapping(o.Op) }

@@ -1,5 +1,7 @@
 package command
 
+import "github.com/coordd/coordd/fsm/internal/versions"
+
 // FieldValue is one field of a hash with its value.
 type FieldValue struct {
 	Field []byte `told:"field"`
@@ -37,6 +39,13 @@ func (o HashSet) Bytes() (bytes int) {
 	return bytes
 }
 
+func (o HashSet) elements() (elements [][]byte, _ int64) {
+	for _, pair := range o.Fields {
+		elements = append(elements, pair.Field, pair.Value)
+	}
+	return elements, 0
+}
+
 func (o *HashSet) code(c *coder) {
 	c.name(&o.Name)
 	list(c, &o.Fields, func(c *coder, pair *FieldValue) {
@@ -63,6 +72,8 @@ func (HashIncrement) ReadOnly() bool { return false }
 // Bytes implements Sized.
 func (o HashIncrement) Bytes() int { return len(o.Field) }
 
+func (o HashIncrement) elements() ([][]byte, int64) { return [][]byte{o.Field}, 0 }
+
 func (o *HashIncrement) code(c *coder) { c.name(&o.Name); c.Data(&o.Field); c.Int(&o.Delta) }
 
 // HashIncrementBy adds a floating-point number, given as text, to a field (HINCRBYFLOAT).
@@ -81,11 +92,15 @@ func (HashIncrementBy) ReadOnly() bool { return false }
 // Bytes implements Sized.
 func (o HashIncrementBy) Bytes() int { return len(o.Field) + len(o.Delta) }
 
+func (o HashIncrementBy) elements() ([][]byte, int64) { return [][]byte{o.Field}, 0 }
+
 func (o *HashIncrementBy) code(c *coder) { c.name(&o.Name); c.Data(&o.Field); c.Text(&o.Delta) }
 
 func init() {
-	introduce(3, "hash_set", one(func(o HashSet) Name { return o.Name }), takes, point)
-	introduce(3, "hash_increment", one(func(o HashIncrement) Name { return o.Name }), takes, point)
-	introduce(3, "hash_increment_by", one(func(o HashIncrementBy) Name { return o.Name }), takes,
-		point)
+	introduce(versions.Collections, "hash_set", one(func(o HashSet) Name { return o.Name }), takes,
+		point, elementEvent("hhset"))
+	introduce(versions.Collections, "hash_increment",
+		one(func(o HashIncrement) Name { return o.Name }), takes, point, elementEvent("hhincrby"))
+	introduce(versions.Collections, "hash_increment_by",
+		one(func(o HashIncrementBy) Name { return o.Name }), takes, point, elementEvent("hhincrbyfloat"))
 }

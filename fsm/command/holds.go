@@ -312,25 +312,27 @@ func (o *ForceUnlock) code(c *coder) {
 
 func init() {
 	describe("numbered", func(o Numbered) nameList { return namesOf(o.Op) }, dependsOnParts,
-		numberedProfile)
+		numberedProfile, noEvents)
 	describe("hold_acquire", several(func(o HoldAcquire) []Name { return lockNames(o.Names) }), takes,
-		acquireProfile)
-	describe("hold_renew", lock(func(o HoldRenew) string { return o.Name }), keeps, point)
-	describe("hold_release", lock(func(o HoldRelease) string { return o.Name }), takes, releaseProfile)
+		acquireProfile, noEvents)
+	describe("hold_renew", lock(func(o HoldRenew) string { return o.Name }), keeps, point, noEvents)
+	describe("hold_release", lock(func(o HoldRelease) string { return o.Name }), takes, releaseProfile,
+		noEvents)
 	describe("hold_cancel", lock(func(o HoldCancel) string { return o.Name }), takes,
-		native(func(o HoldCancel) int { return len(o.Owner) }))
+		native(func(o HoldCancel) int { return len(o.Owner) }), noEvents)
 	describe("hold_describe", lock(func(o HoldDescribe) string { return o.Name }), keeps,
-		native(func(o HoldDescribe) int { return len(o.Owner) + len(o.Metadata) }))
+		native(func(o HoldDescribe) int { return len(o.Owner) + len(o.Metadata) }), noEvents)
 	describe("hold_check", several(func(o HoldCheck) []Name {
 		names := make([]Name, len(o.Checks))
 		for i, check := range o.Checks {
 			names[i].Key = check.Name
 		}
 		return names
-	}), keeps, payload(func(o HoldCheck) int { return 24 * len(o.Checks) }))
-	describe("hold_outcome", lock(func(o HoldOutcome) string { return o.Name }), keeps, point)
+	}), keeps, payload(func(o HoldCheck) int { return 24 * len(o.Checks) }), noEvents)
+	describe("hold_outcome", lock(func(o HoldOutcome) string { return o.Name }), keeps, point,
+		noEvents)
 	describe("force_unlock", lock(func(o ForceUnlock) string { return o.Name }), takes,
-		payload(func(o ForceUnlock) int { return len(o.Reason) + len(o.Actor) }))
+		payload(func(o ForceUnlock) int { return len(o.Reason) + len(o.Actor) }), noEvents)
 }
 
 func lockNames(locks []string) []Name {

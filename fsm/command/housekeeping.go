@@ -94,12 +94,12 @@ func (RaiseVersion) ReadOnly() bool { return false }
 func (o *RaiseVersion) code(c *coder) { c.Uint32(&o.Version) }
 
 func init() {
-	describe[Tick]("tick", nowhere, keeps, point)
-	describe[Expire]("expire", nowhere, keeps, point)
-	describe[ClockOffset]("clock_offset", nowhere, keeps, point)
+	describe[Tick]("tick", nowhere, keeps, point, noEvents)
+	describe[Expire]("expire", nowhere, keeps, point, noEvents)
+	describe[ClockOffset]("clock_offset", nowhere, keeps, point, noEvents)
 	describe("identity", nowhere, keeps,
-		payload(func(o Identity) int { return len(o.ClusterID) + len(o.ClusterName) }))
+		payload(func(o Identity) int { return len(o.ClusterID) + len(o.ClusterName) }), noEvents)
 	describe("setting", nowhere, keeps,
-		payload(func(o Setting) int { return len(o.Key) + len(o.Value) }))
-	describe[RaiseVersion]("raise_version", nowhere, keeps, point)
+		payload(func(o Setting) int { return len(o.Key) + len(o.Value) }), noEvents)
+	describe[RaiseVersion]("raise_version", nowhere, keeps, point, noEvents)
 }

@@ -93,12 +93,14 @@ func (ElectionLeader) ReadOnly() bool { return true }
 func (o *ElectionLeader) code(c *coder) { c.Text(&o.Name) }
 
 func init() {
-	describe("lock_info", lock(func(o LockInfo) string { return o.Name }), keeps, point)
+	describe("lock_info", lock(func(o LockInfo) string { return o.Name }), keeps, point, noEvents)
 	describe("lock_list", anywhere, keeps, func(o LockList, p Profile) Profile {
 		return p.plus(len(o.Cursor) + len(o.Match)).in(ClassScan)
-	})
-	describe("lock_history", lock(func(o LockHistory) string { return o.Name }), keeps, point)
+	}, noEvents)
+	describe("lock_history", lock(func(o LockHistory) string { return o.Name }), keeps, point,
+		noEvents)
 	describe("election_transfer", lock(func(o ElectionTransfer) string { return o.Name }), takes,
-		native(func(o ElectionTransfer) int { return len(o.Owner) + len(o.Candidate) }))
-	describe("election_leader", lock(func(o ElectionLeader) string { return o.Name }), keeps, point)
+		native(func(o ElectionTransfer) int { return len(o.Owner) + len(o.Candidate) }), noEvents)
+	describe("election_leader", lock(func(o ElectionLeader) string { return o.Name }), keeps, point,
+		noEvents)
 }

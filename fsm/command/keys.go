@@ -209,26 +209,27 @@ func (Revisions) ReadOnly() bool { return true }
 func (o *Revisions) code(c *coder) { c.names(&o.Names) }
 
 func init() {
-	describe("delete", several(func(o Delete) []Name { return o.Names }), replaces, point)
+	describe("delete", several(func(o Delete) []Name { return o.Names }), replaces, point, noEvents)
 	describe("delete_if", one(func(o DeleteIf) Name { return o.Name }), deleteIfClaim,
-		payload(func(o DeleteIf) int { return len(o.Operand) }))
-	describe("exists", several(func(o Exists) []Name { return o.Names }), keeps, point)
-	describe("type", one(func(o Type) Name { return o.Name }), keeps, point)
+		payload(func(o DeleteIf) int { return len(o.Operand) }), noEvents)
+	describe("exists", several(func(o Exists) []Name { return o.Names }), keeps, point, noEvents)
+	describe("type", one(func(o Type) Name { return o.Name }), keeps, point, noEvents)
 	describe("expire_key", one(func(o ExpireKey) Name { return o.Name }), keeps,
-		payload(func(o ExpireKey) int { return len(o.Conditions) }))
-	describe("time_to_live", one(func(o TimeToLive) Name { return o.Name }), keeps, point)
-	describe("persist", one(func(o Persist) Name { return o.Name }), keeps, point)
+		payload(func(o ExpireKey) int { return len(o.Conditions) }), keyEvent(eventExpire))
+	describe("time_to_live", one(func(o TimeToLive) Name { return o.Name }), keeps, point, noEvents)
+	describe("persist", one(func(o Persist) Name { return o.Name }), keeps, point,
+		keyEvent(eventPersist))
 	describe("scan", anywhere, keeps, func(o Scan, p Profile) Profile {
 		return p.plus(len(o.Match) + len(o.OfType)).scanIf(o.Count > MaxListCount)
-	})
+	}, noEvents)
 	describe("keys", anywhere, keeps, func(o Keys, p Profile) Profile {
 		return p.plus(len(o.Match)).in(ClassScan)
-	})
-	describe[DatabaseSize]("database_size", anywhere, keeps, point)
-	describe[Time]("time", nowhere, keeps, point)
+	}, noEvents)
+	describe[DatabaseSize]("database_size", anywhere, keeps, point, noEvents)
+	describe[Time]("time", nowhere, keeps, point, noEvents)
 	describe("fence", one(func(o Fence) Name { return o.Name }), keeps,
-		payload(func(o Fence) int { return len(o.Value) }))
-	describe("revisions", several(func(o Revisions) []Name { return o.Names }), keeps, point)
+		payload(func(o Fence) int { return len(o.Value) }), noEvents)
+	describe("revisions", several(func(o Revisions) []Name { return o.Names }), keeps, point, noEvents)
 }
 
 func deleteIfClaim(o DeleteIf) Claim { return replacesUnless(o.Condition == IfEqual) }

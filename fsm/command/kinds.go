@@ -13,6 +13,7 @@ type row struct {
 	names   func(Op) nameList
 	claim   func(Op) Claim
 	profile func(Op) Profile
+	events  eventsFunc
 	since   uint32 // machine version that introduced the kind; 0 for the first version
 }
 
@@ -44,6 +45,7 @@ func describe[T Op, P fields[T]](
 	names func(T) nameList,
 	claim func(T) Claim,
 	profile profiler[T],
+	events eventsFunc,
 ) {
 	var zero T
 	if _, twice := rowOf(zero.Kind()); twice {
@@ -56,6 +58,7 @@ func describe[T Op, P fields[T]](
 		names:   func(op Op) nameList { return names(op.(T)) },
 		claim:   func(op Op) Claim { return claim(op.(T)) },
 		profile: profileFunc(names, claim, profile),
+		events:  events,
 	}
 }
 

@@ -1,5 +1,7 @@
 package command
 
+import "github.com/coordd/coordd/fsm/internal/versions"
+
 // End is an end of a list.
 type End uint8
 
@@ -10,6 +12,10 @@ const (
 )
 
 func (c *coder) end(v *End) { c.Byte((*byte)(v), byte(Tail)) }
+
+func (e End) pushEvent() string { return [...]string{Head: "llpush", Tail: "lrpush"}[e] }
+
+func (e End) popEvent() string { return [...]string{Head: "llpop", Tail: "lrpop"}[e] }
 
 // ListPush adds items to an end, one after the other, and answers the length (LPUSH, RPUSH); with
 // IfPresent only to a list that exists (LPUSHX, RPUSHX).
@@ -28,6 +34,8 @@ func (ListPush) ReadOnly() bool { return false }
 
 // Bytes implements Sized.
 func (o ListPush) Bytes() int { return textBytes(o.Items) }
+
+func (o ListPush) elements() ([][]byte, int64) { return o.Items, 0 }
 
 func (o *ListPush) code(c *coder) {
 	c.name(&o.Name)
@@ -60,6 +68,8 @@ func (ListPop) Kind() Kind { return KindListPop }
 
 // ReadOnly implements Op.
 func (ListPop) ReadOnly() bool { return false }
+
+func (o ListPop) elements() ([][]byte, int64) { return nil, o.Count }
 
 func (o *ListPop) code(c *coder) {
 	c.names(&o.Names)
@@ -133,6 +143,10 @@ func (ListPosition) ReadOnly() bool { return true }
 // Bytes implements Sized.
 func (o ListPosition) Bytes() int { return len(o.Value) }
 
+func (o ListPosition) elements() ([][]byte, int64) {
+	return [][]byte{o.Value}, min(o.Count, o.Within)
+}
+
 func (o *ListPosition) code(c *coder) {
 	c.name(&o.Name)
 	c.Data(&o.Value)
@@ -158,6 +172,8 @@ func (ListSet) ReadOnly() bool { return false }
 // Bytes implements Sized.
 func (o ListSet) Bytes() int { return len(o.Value) }
 
+func (o ListSet) elements() ([][]byte, int64) { return [][]byte{o.Value}, 0 }
+
 func (o *ListSet) code(c *coder) { c.name(&o.Name); c.Int(&o.Index); c.Data(&o.Value) }
 
 // ListInsert puts a value beside the first item that equals Pivot, and answers the length, 0
@@ -177,6 +193,8 @@ func (ListInsert) ReadOnly() bool { return false }
 
 // Bytes implements Sized.
 func (o ListInsert) Bytes() int { return len(o.Pivot) + len(o.Value) }
+
+func (o ListInsert) elements() ([][]byte, int64) { return [][]byte{o.Pivot, o.Value}, 0 }
 
 func (o *ListInsert) code(c *coder) {
 	c.name(&o.Name)
@@ -202,6 +220,8 @@ func (ListRemove) ReadOnly() bool { return false }
 // Bytes implements Sized.
 func (o ListRemove) Bytes() int { return len(o.Value) }
 
+func (o ListRemove) elements() ([][]byte, int64) { return [][]byte{o.Value}, 0 }
+
 func (o *ListRemove) code(c *coder) { c.name(&o.Name); c.Int(&o.Count); c.Data(&o.Value) }
 
 // ListTrim keeps the items from Start to End alone (LTRIM).
@@ -220,14 +240,33 @@ func (ListTrim) ReadOnly() bool { return false }
 func (o *ListTrim) code(c *coder) { c.name(&o.Name); c.Int(&o.Start); c.Int(&o.End) }
 
 func init() {
-	introduce(3, "list_push", one(func(o ListPush) Name { return o.Name }), takes, point)
-	introduce(3, "list_pop", several(func(o ListPop) []Name { return o.Names }), takes, point)
-	introduce(3, "list_move", several(func(o ListMove) []Name { return []Name{o.From, o.To} }), takes,
-		point)
-	introduce(3, "list_range", one(func(o ListRange) Name { return o.Name }), keeps, rangeRead)
-	introduce(3, "list_position", one(func(o ListPosition) Name { return o.Name }), keeps, rangeRead)
-	introduce(3, "list_set", one(func(o ListSet) Name { return o.Name }), keeps, point)
-	introduce(3, "list_insert", one(func(o ListInsert) Name { return o.Name }), keeps, point)
-	introduce(3, "list_remove", one(func(o ListRemove) Name { return o.Name }), takes, point)
-	introduce(3, "list_trim", one(func(o ListTrim) Name { return o.Name }), takes, point)
+	introduce(versions.Collections, "list_push", one(func(o ListPush) Name { return o.Name }), takes,
+		point, elementEventBy(func(o ListPush) string { return o.End.pushEvent() }))
+	introduce(versions.Collections, "list_pop", several(func(o ListPop) []Name { return o.Names }),
+		takes, point, elementEventBy(func(o ListPop) string { return o.End.popEvent() }))
+	introduce(versions.Collections, "list_move",
+		several(func(o ListMove) []Name { return []Name{o.From, o.To} }), takes, point, listMoveEvents)
+	introduce(versions.Collections, "list_range", one(func(o ListRange) Name { return o.Name }), keeps,
+		rangeRead, noEvents)
+	introduce(versions.Collections, "list_position", one(func(o ListPosition) Name { return o.Name }),
+		keeps, rangeRead, noEvents)
+	introduce(versions.Collections, "list_set", one(func(o ListSet) Name { return o.Name }), keeps,
+		point, elementEvent("llset"))
+	introduce(versions.Collections, "list_insert", one(func(o ListInsert) Name { return o.Name }),
+		keeps, point, elementEvent("llinsert"))
+	introduce(versions.Collections, "list_remove", one(func(o ListRemove) Name { return o.Name }),
+		takes, point, elementEvent("llrem"))
+	introduce(versions.Collections, "list_trim", one(func(o ListTrim) Name { return o.Name }), takes,
+		point, elementEvent("lltrim"))
+}
+
+func listMoveEvents(op Op, name Name, removed bool) string {
+	switch o := op.(ListMove); {
+	case o.From == o.To && !removed:
+		return o.ToEnd.pushEvent() + " " + o.FromEnd.popEvent()
+	case name == o.From || removed:
+		return elementEvents(o.FromEnd.popEvent(), removed)
+	default:
+		return o.ToEnd.pushEvent()
+	}
 }

@@ -89,9 +89,9 @@ func (o *LockCancel) code(c *coder) { c.Text(&o.Name); c.position(&o.Waiter) }
 
 func init() {
 	describe("lock_acquire", lock(func(o LockAcquire) string { return o.Name }), takes,
-		native(func(o LockAcquire) int { return len(o.Owner) }))
-	describe("lock_renew", lock(func(o LockRenew) string { return o.Name }), keeps, point)
+		native(func(o LockAcquire) int { return len(o.Owner) }), noEvents)
+	describe("lock_renew", lock(func(o LockRenew) string { return o.Name }), keeps, point, noEvents)
 	describe("lock_release", lock(func(o LockRelease) string { return o.Name }), takes,
-		native(func(LockRelease) int { return 0 }))
-	describe("lock_cancel", lock(func(o LockCancel) string { return o.Name }), takes, point)
+		native(func(LockRelease) int { return 0 }), noEvents)
+	describe("lock_cancel", lock(func(o LockCancel) string { return o.Name }), takes, point, noEvents)
 }

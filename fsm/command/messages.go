@@ -1,5 +1,7 @@
 package command
 
+import "github.com/coordd/coordd/fsm/internal/versions"
+
 // Publish sends a message to whoever has subscribed to a channel, at any node, when the entry is
 // applied (PUBLISH, SPUBLISH). It answers 0: the machine knows no subscribers.
 type Publish struct {
@@ -17,8 +19,10 @@ func (Publish) ReadOnly() bool { return false }
 // Bytes implements Sized.
 func (o Publish) Bytes() int { return len(o.Channel) + len(o.Message) }
 
+func (o Publish) elements() ([][]byte, int64) { return [][]byte{o.Message}, 0 }
+
 func (o *Publish) code(c *coder) { c.Text(&o.Channel); c.Data(&o.Message); c.Bool(&o.Shard) }
 
 func init() {
-	introduce[Publish](3, "publish", nowhere, keeps, point)
+	introduce[Publish](versions.Collections, "publish", nowhere, keeps, point, noEvents)
 }

@@ -355,35 +355,38 @@ func PoolOf(op Op) (pool string, ok bool) {
 }
 
 func init() {
-	describe("pool_create", nowhere, keeps, native(func(o PoolCreate) int { return len(o.Pool) }))
-	describe("pool_alter", nowhere, keeps, native(func(o PoolAlter) int { return len(o.Pool) }))
-	describe("pool_delete", nowhere, keeps, native(func(o PoolDelete) int { return len(o.Pool) }))
+	describe("pool_create", nowhere, keeps, native(func(o PoolCreate) int { return len(o.Pool) }),
+		noEvents)
+	describe("pool_alter", nowhere, keeps, native(func(o PoolAlter) int { return len(o.Pool) }),
+		noEvents)
+	describe("pool_delete", nowhere, keeps, native(func(o PoolDelete) int { return len(o.Pool) }),
+		noEvents)
 	describe("pool_join", nowhere, keeps, func(o PoolJoin, p Profile) Profile {
 		return p.plusNative(o.Member.bytes() + len(o.Zone) + len(o.Address)).costing(membershipCost)
-	})
+	}, noEvents)
 	describe("pool_leave", nowhere, keeps, func(o PoolLeave, p Profile) Profile {
 		return p.plusNative(o.Member.bytes()).costing(membershipCost)
-	})
+	}, noEvents)
 	describe("pool_acknowledge", nowhere, keeps, native(func(o PoolAcknowledge) int {
 		return o.Member.bytes() + 15*len(o.Releases) // up to 5 bytes of partition and 10 of token
-	}))
+	}), noEvents)
 	describe("pool_evict", nowhere, keeps, native(func(o PoolEvict) int {
 		return len(o.Pool) + len(o.Worker) + len(o.Reason) + len(o.Actor)
-	}))
+	}), noEvents)
 	describe("pool_pin", nowhere, keeps,
-		native(func(o PoolPin) int { return len(o.Pool) + len(o.Worker) }))
+		native(func(o PoolPin) int { return len(o.Pool) + len(o.Worker) }), noEvents)
 	describe("pool_list", nowhere, keeps, func(_ PoolList, p Profile) Profile {
 		return p.in(ClassListing)
-	})
+	}, noEvents)
 	describe("pool_info", nowhere, keeps, func(o PoolInfo, p Profile) Profile {
 		return p.plus(len(o.Pool)).in(ClassListing)
-	})
-	describe[PoolTable]("pool_table", nowhere, keeps, poolTableProfile)
+	}, noEvents)
+	describe[PoolTable]("pool_table", nowhere, keeps, poolTableProfile, noEvents)
 	describe("pool_assignment", nowhere, keeps, func(o PoolAssignment, p Profile) Profile {
 		return p.plusNative(o.Member.bytes()).in(ClassListing)
-	})
+	}, noEvents)
 	describe("pool_explain", nowhere, keeps,
-		native(func(o PoolExplain) int { return len(o.Pool) + len(o.Key) }))
+		native(func(o PoolExplain) int { return len(o.Pool) + len(o.Key) }), noEvents)
 }
 
 func (m PoolMember) bytes() int { return len(m.Pool) + len(m.Worker) }

@@ -1,5 +1,7 @@
 package command
 
+import "github.com/coordd/coordd/fsm/internal/versions"
+
 // Restricted runs a Redis write, script or transaction for a client that is at a limit. The machine
 // runs Op and then judges its net effect. If Op has added keys or elements, it is undone and
 // answered with CodeOutOfMemory. An Op that releases something may leave a few small notes, as the
@@ -28,7 +30,8 @@ func (o *Restricted) code(c *coder) {
 }
 
 func init() {
-	introduce(8, "restricted", anywhere[Restricted], dependsOnParts, restrictedProfile)
+	introduce(versions.Capacity, "restricted", anywhere[Restricted], dependsOnParts, restrictedProfile,
+		noEvents)
 }
 
 func restrictedProfile(o Restricted, p Profile) Profile {

@@ -115,13 +115,15 @@ func (ScriptFlush) ReadOnly() bool { return false }
 func (o *ScriptFlush) code(*coder) {}
 
 func init() {
-	describe("transaction", namesOfTransaction, dependsOnParts, transactionProfile)
-	describe[Script]("script", anywhere, dependsOnParts, scriptProfile)
-	describe("script_load", nowhere, keeps, payload(func(o ScriptLoad) int { return len(o.Source) }))
-	describe("script_source", nowhere, keeps, payload(func(o ScriptSource) int { return len(o.SHA1) }))
+	describe("transaction", namesOfTransaction, dependsOnParts, transactionProfile, noEvents)
+	describe[Script]("script", anywhere, dependsOnParts, scriptProfile, noEvents)
+	describe("script_load", nowhere, keeps, payload(func(o ScriptLoad) int { return len(o.Source) }),
+		noEvents)
+	describe("script_source", nowhere, keeps, payload(func(o ScriptSource) int { return len(o.SHA1) }),
+		noEvents)
 	describe("script_exists", nowhere, keeps,
-		payload(func(o ScriptExists) int { return textBytes(o.SHA1s) }))
-	describe[ScriptFlush]("script_flush", nowhere, keeps, point)
+		payload(func(o ScriptExists) int { return textBytes(o.SHA1s) }), noEvents)
+	describe[ScriptFlush]("script_flush", nowhere, keeps, point, noEvents)
 }
 
 func namesOfTransaction(transaction Transaction) nameList {

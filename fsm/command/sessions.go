@@ -187,28 +187,28 @@ func (o *SessionInfo) code(c *coder) { c.position(&o.Session) }
 
 func init() {
 	describe("session_open", nowhere, keeps,
-		native(func(o SessionOpen) int { return len(o.ClientName) + len(o.Metadata) }))
+		native(func(o SessionOpen) int { return len(o.ClientName) + len(o.Metadata) }), noEvents)
 	describe("session_keepalive", nowhere, keeps, func(_ SessionKeepAlive, p Profile) Profile {
 		return p.plusNative(0).in(ClassKeepalive)
-	})
+	}, noEvents)
 	describe("session_close", nowhere, endsHolds, func(o SessionClose, p Profile) Profile {
 		return p.plusNative(0).ending(o.Session)
-	})
+	}, noEvents)
 	describe("session_open_early", nowhere, keeps,
-		native(func(o SessionOpenEarly) int { return len(o.ClientName) + len(o.Metadata) }))
+		native(func(o SessionOpenEarly) int { return len(o.ClientName) + len(o.Metadata) }), noEvents)
 	describe("session_end_early", nowhere, endsHolds, func(o SessionEndEarly, p Profile) Profile {
 		return p.ending(o.Session)
-	})
+	}, noEvents)
 	describe("session_renew", nowhere, keeps, func(o SessionRenew, p Profile) Profile {
 		return p.plusNative(16 * len(o.Acknowledged)).in(ClassKeepalive)
-	})
+	}, noEvents)
 	describe("session_kill", nowhere, endsHolds, func(o SessionKill, p Profile) Profile {
 		return p.plus(len(o.Reason) + len(o.Actor)).ending(o.Session)
-	})
+	}, noEvents)
 	describe("session_list", nowhere, keeps, func(o SessionList, p Profile) Profile {
 		return p.plus(len(o.Match)).scanIf(o.Count > 1 || o.Match != "" || !o.Nodes)
-	})
+	}, noEvents)
 	describe("session_info", nowhere, keeps, func(_ SessionInfo, p Profile) Profile {
 		return p.in(ClassScan)
-	})
+	}, noEvents)
 }

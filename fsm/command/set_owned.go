@@ -1,5 +1,7 @@
 package command
 
+import "github.com/coordd/coordd/fsm/internal/versions"
+
 // SetOwned is a Set with IfAbsent that its client may have sent before, without hearing the answer.
 // A name that has this very value counts as its own: it keeps its token, and the answer is that of
 // the first time.
@@ -19,6 +21,8 @@ func (SetOwned) ReadOnly() bool { return false }
 // Bytes implements Sized.
 func (o SetOwned) Bytes() int { return len(o.Value) }
 
+func (o SetOwned) elements() ([][]byte, int64) { return [][]byte{o.Value}, 0 }
+
 func (o *SetOwned) code(c *coder) {
 	c.name(&o.Name)
 	c.Data(&o.Value)
@@ -27,10 +31,15 @@ func (o *SetOwned) code(c *coder) {
 }
 
 func init() {
-	introduce(4, "set_owned", one(func(o SetOwned) Name { return o.Name }), takes, setOwnedProfile)
+	introduce(versions.CompactLocks, "set_owned", one(func(o SetOwned) Name { return o.Name }), takes,
+		setOwnedProfile, setOwnedEvents)
 }
 
 func setOwnedProfile(o SetOwned, p Profile) Profile {
 	p.Reply.HasValues = o.Reply == SetReplyOld
 	return p
+}
+
+func setOwnedEvents(op Op, name Name, removed bool) string {
+	return setEvents(Set{Expiry: op.(SetOwned).Expiry}, name, removed)
 }

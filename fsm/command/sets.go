@@ -1,5 +1,7 @@
 package command
 
+import "github.com/coordd/coordd/fsm/internal/versions"
+
 // SetAdd adds members to a set and counts the new ones (SADD).
 type SetAdd struct {
 	Name    Name     `told:"name"`
@@ -14,6 +16,8 @@ func (SetAdd) ReadOnly() bool { return false }
 
 // Bytes implements Sized.
 func (o SetAdd) Bytes() int { return textBytes(o.Members) }
+
+func (o SetAdd) elements() ([][]byte, int64) { return o.Members, 0 }
 
 func (o *SetAdd) code(c *coder) { c.name(&o.Name); c.texts(&o.Members) }
 
@@ -30,6 +34,13 @@ func (SetPop) Kind() Kind { return KindSetPop }
 
 // ReadOnly implements Op.
 func (SetPop) ReadOnly() bool { return false }
+
+func (o SetPop) elements() ([][]byte, int64) { return nil, o.Count }
+
+func (o SetPop) withSeed(seed uint64) Op {
+	o.Seed = seed
+	return o
+}
 
 func (o *SetPop) code(c *coder) {
 	c.name(&o.Name)
@@ -53,6 +64,8 @@ func (SetMove) ReadOnly() bool { return false }
 
 // Bytes implements Sized.
 func (o SetMove) Bytes() int { return len(o.Member) }
+
+func (o SetMove) elements() ([][]byte, int64) { return [][]byte{o.Member}, 0 }
 
 func (o *SetMove) code(c *coder) { c.name(&o.From); c.name(&o.To); c.Data(&o.Member) }
 
@@ -81,6 +94,8 @@ func (SetCombine) Kind() Kind { return KindSetCombine }
 // ReadOnly implements Op.
 func (SetCombine) ReadOnly() bool { return true }
 
+func (o SetCombine) elements() ([][]byte, int64) { return nil, o.Limit }
+
 func (o *SetCombine) code(c *coder) {
 	c.names(&o.Names)
 	c.Byte((*byte)(&o.How), byte(Difference))
@@ -102,6 +117,10 @@ func (SetStore) Kind() Kind { return KindSetStore }
 // ReadOnly implements Op.
 func (SetStore) ReadOnly() bool { return false }
 
+func (o SetStore) event() string {
+	return [...]string{"ssinterstore", "ssunionstore", "ssdiffstore"}[o.How]
+}
+
 func (o *SetStore) code(c *coder) {
 	c.name(&o.To)
 	c.names(&o.Names)
@@ -109,13 +128,22 @@ func (o *SetStore) code(c *coder) {
 }
 
 func init() {
-	introduce(3, "set_add", one(func(o SetAdd) Name { return o.Name }), takes, point)
-	introduce(3, "set_pop", one(func(o SetPop) Name { return o.Name }), takes, point)
-	introduce(3, "set_move", several(func(o SetMove) []Name { return []Name{o.From, o.To} }), takes,
-		point)
-	introduce(3, "set_combine", several(func(o SetCombine) []Name { return o.Names }), keeps,
-		rangeRead)
-	introduce(3, "set_store", several(func(o SetStore) []Name {
-		return append([]Name{o.To}, o.Names...)
-	}), replaces, point)
+	introduce(versions.Collections, "set_add", one(func(o SetAdd) Name { return o.Name }), takes,
+		point, elementEvent("ssadd"))
+	introduce(versions.Collections, "set_pop", one(func(o SetPop) Name { return o.Name }), takes,
+		point, elementEvent("sspop"))
+	introduce(versions.Collections, "set_move",
+		several(func(o SetMove) []Name { return []Name{o.From, o.To} }), takes, point, setMoveEvents)
+	introduce(versions.Collections, "set_combine",
+		several(func(o SetCombine) []Name { return o.Names }), keeps, rangeRead, noEvents)
+	introduce(versions.Collections, "set_store",
+		several(func(o SetStore) []Name { return append([]Name{o.To}, o.Names...) }), replaces, point,
+		keyEventBy(SetStore.event))
+}
+
+func setMoveEvents(op Op, name Name, removed bool) string {
+	if name == op.(SetMove).From || removed {
+		return elementEvents("ssrem", removed)
+	}
+	return "ssadd"
 }

@@ -1,26 +1,33 @@
 package command
 
-// introduce adds a kind that came with a later machine version. Machines of before it would stop at
-// an entry that has one, so a node proposes none until the cluster has the version.
+import "github.com/coordd/coordd/fsm/internal/versions"
+
+// VersionCapacity is the machine version from which MaxElementsPerRequest and MaxRequestBytes apply
+// and Restricted is available.
+const VersionCapacity = versions.Capacity
+
+// introduce registers a kind that a later machine version added. Older machines would stop at an
+// entry that contains it, so nodes do not propose it until the cluster has that version.
 func introduce[T Op, P fields[T]](
 	version uint32,
 	word string,
 	names func(T) nameList,
 	claim func(T) Claim,
 	profile profiler[T],
+	events eventsFunc,
 ) {
-	describe[T, P](word, names, claim, profile)
+	describe[T, P](word, names, claim, profile, events)
 	var zero T
 	rows[zero.Kind()].since = version
 }
 
-// SinceOf is the machine version that an op needs: the highest of those that it is made of. 1 is
-// that of the first release.
+// SinceOf returns the lowest machine version that can run op and the ops in it. The first version
+// is 1.
 func SinceOf(op Op) uint32 {
 	row, _ := rowOf(op.Kind())
-	version := max(1, row.since)
+	version := max(versions.Initial, row.since)
 	if script, is := op.(Script); is && len(script.Program) > 0 && script.Program[0] > 1 {
-		version = 4 // its format is read from then on
+		version = versions.CompactLocks // the first version that reads program format 2
 	}
 	if transaction, is := op.(Transaction); is {
 		for _, inner := range transaction.Ops {

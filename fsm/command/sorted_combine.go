@@ -1,5 +1,7 @@
 package command
 
+import "github.com/coordd/coordd/fsm/internal/versions"
+
 // Aggregate says what becomes of the scores that a member has in several sorted sets.
 type Aggregate uint8
 
@@ -33,6 +35,8 @@ func (SortedCombine) ReadOnly() bool { return true }
 // Bytes implements Sized.
 func (o SortedCombine) Bytes() int { return 10 * len(o.Weights) }
 
+func (o SortedCombine) elements() ([][]byte, int64) { return nil, o.Limit }
+
 func (o *SortedCombine) code(c *coder) {
 	c.names(&o.Names)
 	c.Byte((*byte)(&o.How), byte(Difference))
@@ -62,6 +66,10 @@ func (SortedCombineStore) ReadOnly() bool { return false }
 // Bytes implements Sized.
 func (o SortedCombineStore) Bytes() int { return 10 * len(o.Weights) }
 
+func (o SortedCombineStore) event() string {
+	return [...]string{"zzinterstore", "zzunionstore", "zzdiffstore"}[o.How]
+}
+
 func (o *SortedCombineStore) code(c *coder) {
 	c.name(&o.To)
 	c.names(&o.Names)
@@ -71,9 +79,9 @@ func (o *SortedCombineStore) code(c *coder) {
 }
 
 func init() {
-	introduce(4, "sorted_combine", several(func(o SortedCombine) []Name { return o.Names }), keeps,
-		rangeRead)
-	introduce(4, "sorted_combine_store", several(func(o SortedCombineStore) []Name {
-		return append([]Name{o.To}, o.Names...)
-	}), replaces, point)
+	introduce(versions.CompactLocks, "sorted_combine",
+		several(func(o SortedCombine) []Name { return o.Names }), keeps, rangeRead, noEvents)
+	introduce(versions.CompactLocks, "sorted_combine_store",
+		several(func(o SortedCombineStore) []Name { return append([]Name{o.To}, o.Names...) }), replaces,
+		point, keyEventBy(SortedCombineStore.event))
 }

@@ -1,6 +1,10 @@
 package command
 
-import "math"
+import (
+	"math"
+
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
 // Score orders the members of a sorted set. It is never NaN.
 type Score float64
@@ -53,6 +57,20 @@ func (o SortedAdd) Bytes() (bytes int) {
 		bytes += 15 + len(o.Members[i].Member)
 	}
 	return bytes
+}
+
+func (o SortedAdd) elements() (elements [][]byte, _ int64) {
+	for _, each := range o.Members {
+		elements = append(elements, each.Member)
+	}
+	return elements, 0
+}
+
+func (o SortedAdd) event() string {
+	if o.Reply == SortedReplyScore {
+		return "zzincr"
+	}
+	return "zzadd"
 }
 
 func (o *SortedAdd) code(c *coder) {
@@ -155,6 +173,8 @@ func (SortedRank) ReadOnly() bool { return true }
 // Bytes implements Sized.
 func (o SortedRank) Bytes() int { return len(o.Member) }
 
+func (o SortedRank) elements() ([][]byte, int64) { return [][]byte{o.Member}, 0 }
+
 func (o *SortedRank) code(c *coder) {
 	c.name(&o.Name)
 	c.Data(&o.Member)
@@ -176,6 +196,10 @@ func (SortedCut) ReadOnly() bool { return false }
 
 // Bytes implements Sized.
 func (o SortedCut) Bytes() int { return o.Span.bytes() }
+
+func (o SortedCut) event() string {
+	return [...]string{"zzremrangebyrank", "zzremrangebyscore", "zzremrangebylex"}[o.Span.By]
+}
 
 func (o *SortedCut) code(c *coder) { c.name(&o.Name); c.span(&o.Span) }
 
@@ -212,6 +236,15 @@ func (SortedPop) Kind() Kind { return KindSortedPop }
 // ReadOnly implements Op.
 func (SortedPop) ReadOnly() bool { return false }
 
+func (o SortedPop) elements() ([][]byte, int64) { return nil, o.Count }
+
+func (o SortedPop) event() string {
+	if o.Max {
+		return "zzpopmax"
+	}
+	return "zzpopmin"
+}
+
 func (o *SortedPop) code(c *coder) {
 	c.names(&o.Names)
 	c.Bool(&o.Max)
@@ -220,12 +253,17 @@ func (o *SortedPop) code(c *coder) {
 }
 
 func init() {
-	introduce(3, "sorted_add", one(func(o SortedAdd) Name { return o.Name }), takes, point)
-	introduce(3, "sorted_range", one(func(o SortedRange) Name { return o.Name }), keeps, rangeRead)
-	introduce(3, "sorted_rank", one(func(o SortedRank) Name { return o.Name }), keeps, point)
-	introduce(3, "sorted_cut", one(func(o SortedCut) Name { return o.Name }), takes, point)
-	introduce(3, "sorted_store", several(func(o SortedStore) []Name {
-		return []Name{o.To, o.From}
-	}), replaces, point)
-	introduce(3, "sorted_pop", several(func(o SortedPop) []Name { return o.Names }), takes, point)
+	introduce(versions.Collections, "sorted_add", one(func(o SortedAdd) Name { return o.Name }), takes,
+		point, elementEventBy(SortedAdd.event))
+	introduce(versions.Collections, "sorted_range", one(func(o SortedRange) Name { return o.Name }),
+		keeps, rangeRead, noEvents)
+	introduce(versions.Collections, "sorted_rank", one(func(o SortedRank) Name { return o.Name }),
+		keeps, point, noEvents)
+	introduce(versions.Collections, "sorted_cut", one(func(o SortedCut) Name { return o.Name }), takes,
+		point, elementEventBy(SortedCut.event))
+	introduce(versions.Collections, "sorted_store",
+		several(func(o SortedStore) []Name { return []Name{o.To, o.From} }), replaces, point,
+		keyEvent("zzrangestore"))
+	introduce(versions.Collections, "sorted_pop", several(func(o SortedPop) []Name { return o.Names }),
+		takes, point, elementEventBy(SortedPop.event))
 }

@@ -110,6 +110,13 @@ func (GetExpire) Kind() Kind { return KindGetExpire }
 // ReadOnly implements Op.
 func (GetExpire) ReadOnly() bool { return false }
 
+func (o GetExpire) event() string {
+	if o.Expiry.Mode == ExpiryClear {
+		return eventPersist
+	}
+	return eventExpire
+}
+
 func (o *GetExpire) code(c *coder) { c.name(&o.Name); c.expiry(&o.Expiry) }
 
 // GetRefused answers nil when there is no such name, and otherwise refuses with Text: Redis judges
@@ -220,19 +227,22 @@ func (IncrementBy) ReadOnly() bool { return false }
 func (o *IncrementBy) code(c *coder) { c.name(&o.Name); c.Text(&o.Delta) }
 
 func init() {
-	describe("set", one(func(o Set) Name { return o.Name }), setClaim, setProfile)
-	describe("get", one(func(o Get) Name { return o.Name }), keeps, point)
-	describe("get_delete", one(func(o GetDelete) Name { return o.Name }), replaces, returnsValue)
-	describe("get_expire", one(func(o GetExpire) Name { return o.Name }), keeps, returnsValue)
+	describe("set", one(func(o Set) Name { return o.Name }), setClaim, setProfile, setEvents)
+	describe("get", one(func(o Get) Name { return o.Name }), keeps, point, noEvents)
+	describe("get_delete", one(func(o GetDelete) Name { return o.Name }), replaces, returnsValue,
+		noEvents)
+	describe("get_expire", one(func(o GetExpire) Name { return o.Name }), keeps, returnsValue,
+		keyEventBy(GetExpire.event))
 	describe("get_refused", one(func(o GetRefused) Name { return o.Name }), keeps,
-		payload(func(o GetRefused) int { return len(o.Text) }))
-	describe("get_range", one(func(o GetRange) Name { return o.Name }), keeps, point)
-	describe("length", one(func(o Length) Name { return o.Name }), keeps, point)
-	describe("multi_get", several(func(o MultiGet) []Name { return o.Names }), keeps, point)
-	describe("multi_set", several(namesOfPairs), multiSetClaim, multiSetProfile)
-	describe("increment", one(func(o Increment) Name { return o.Name }), takes, point)
+		payload(func(o GetRefused) int { return len(o.Text) }), noEvents)
+	describe("get_range", one(func(o GetRange) Name { return o.Name }), keeps, point, noEvents)
+	describe("length", one(func(o Length) Name { return o.Name }), keeps, point, noEvents)
+	describe("multi_get", several(func(o MultiGet) []Name { return o.Names }), keeps, point, noEvents)
+	describe("multi_set", several(namesOfPairs), multiSetClaim, multiSetProfile, keyEvent("$set"))
+	describe("increment", one(func(o Increment) Name { return o.Name }), takes, point,
+		keyEvent("$incrby"))
 	describe("increment_by", one(func(o IncrementBy) Name { return o.Name }), takes,
-		payload(func(o IncrementBy) int { return len(o.Delta) }))
+		payload(func(o IncrementBy) int { return len(o.Delta) }), keyEvent("$incrbyfloat"))
 }
 
 func namesOfPairs(o MultiSet) []Name {
@@ -250,6 +260,16 @@ func setClaim(o Set) Claim {
 func setProfile(o Set, p Profile) Profile {
 	p.Reply.HasValues = o.Reply == SetReplyOld
 	return p.plus(len(o.Value) + len(o.Operand))
+}
+
+func setEvents(op Op, _ Name, removed bool) string {
+	switch mode := op.(Set).Expiry.Mode; {
+	case removed: // the deadline is in the past
+		return "$set " + eventExpire + " xexpired"
+	case mode == ExpiryRelative || mode == ExpiryAbsolute:
+		return "$set " + eventExpire
+	}
+	return "$set"
 }
 
 func multiSetClaim(o MultiSet) Claim { return replacesUnless(o.IfAbsent) }

@@ -6,37 +6,38 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/longdouble"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-const hash = Hash | Since3
+func init() { register(versions.Collections, hashTable) }
 
 var hashTable = []Command{
-	{"hset", -4, add | Fast | hash, 1, 1, 1, "Sets fields of a hash.", parseHashSet("hset")},
-	{"hmset", -4, add | Fast | hash, 1, 1, 1, "Sets fields of a hash.", parseHashSet("hmset")},
-	{"hsetnx", 4, add | Fast | hash, 1, 1, 1, "Sets a field if it is free.", parseHashSetNX},
-	{"hget", 3, read | hash, 1, 1, 1, "Answers a field.",
+	{"hset", -4, add | Fast | Hash, 1, 1, 1, "Sets fields of a hash.", parseHashSet("hset")},
+	{"hmset", -4, add | Fast | Hash, 1, 1, 1, "Sets fields of a hash.", parseHashSet("hmset")},
+	{"hsetnx", 4, add | Fast | Hash, 1, 1, 1, "Sets a field if it is free.", parseHashSetNX},
+	{"hget", 3, read | Hash, 1, 1, 1, "Answers a field.",
 		parseMember(command.Hash, command.MemberValue)},
-	{"hmget", -3, read | hash, 1, 1, 1, "Answers several fields.",
+	{"hmget", -3, read | Hash, 1, 1, 1, "Answers several fields.",
 		parseMembers(command.Hash, command.MemberValue)},
-	{"hexists", 3, read | hash, 1, 1, 1, "Answers whether a field exists.",
+	{"hexists", 3, read | Hash, 1, 1, 1, "Answers whether a field exists.",
 		parseMember(command.Hash, command.MemberExists)},
-	{"hstrlen", 3, read | hash, 1, 1, 1, "Answers the length of a field's value.",
+	{"hstrlen", 3, read | Hash, 1, 1, 1, "Answers the length of a field's value.",
 		parseMember(command.Hash, command.MemberLength)},
-	{"hlen", 2, read | hash, 1, 1, 1, "Counts the fields of a hash.", parseSize(command.Hash)},
-	{"hdel", -3, write | hash, 1, 1, 1, "Deletes fields.", parseMemberRemove(command.Hash)},
-	{"hgetall", 2, ReadOnly | hash, 1, 1, 1, "Answers all fields with their values.",
+	{"hlen", 2, read | Hash, 1, 1, 1, "Counts the fields of a hash.", parseSize(command.Hash)},
+	{"hdel", -3, write | Hash, 1, 1, 1, "Deletes fields.", parseMemberRemove(command.Hash)},
+	{"hgetall", 2, ReadOnly | Hash, 1, 1, 1, "Answers all fields with their values.",
 		parseMemberList(command.Hash, command.MemberPairs)},
-	{"hkeys", 2, ReadOnly | hash, 1, 1, 1, "Answers the names of all fields.",
+	{"hkeys", 2, ReadOnly | Hash, 1, 1, 1, "Answers the names of all fields.",
 		parseMemberList(command.Hash, command.MemberNames)},
-	{"hvals", 2, ReadOnly | hash, 1, 1, 1, "Answers the values of all fields.",
+	{"hvals", 2, ReadOnly | Hash, 1, 1, 1, "Answers the values of all fields.",
 		parseMemberList(command.Hash, command.MemberValues)},
-	{"hincrby", 4, add | Fast | hash, 1, 1, 1, "Adds to the integer in a field.",
+	{"hincrby", 4, add | Fast | Hash, 1, 1, 1, "Adds to the integer in a field.",
 		parseHashIncrement},
-	{"hincrbyfloat", 4, add | Fast | hash, 1, 1, 1, "Adds to the number in a field.",
+	{"hincrbyfloat", 4, add | Fast | Hash, 1, 1, 1, "Adds to the number in a field.",
 		parseHashIncrementByFloat},
-	{"hscan", -3, ReadOnly | hash, 1, 1, 1, "Walks the fields of a hash.",
+	{"hscan", -3, ReadOnly | Hash, 1, 1, 1, "Walks the fields of a hash.",
 		parseMemberScan(command.Hash)},
-	{"hrandfield", -2, ReadOnly | hash, 1, 1, 1, "Answers fields chosen by chance.",
+	{"hrandfield", -2, ReadOnly | Hash, 1, 1, 1, "Answers fields chosen by chance.",
 		parseMemberRandom(command.Hash, "withvalues")},
 }
 

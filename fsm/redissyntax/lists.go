@@ -4,36 +4,37 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-const list = List | Since3
+func init() { register(versions.Collections, listTable) }
 
 var listTable = []Command{
-	{"lpush", -3, add | Fast | list, 1, 1, 1, "Adds items to the head of a list.",
+	{"lpush", -3, add | Fast | List, 1, 1, 1, "Adds items to the head of a list.",
 		parsePush(command.Head, false)},
-	{"rpush", -3, add | Fast | list, 1, 1, 1, "Adds items to the tail of a list.",
+	{"rpush", -3, add | Fast | List, 1, 1, 1, "Adds items to the tail of a list.",
 		parsePush(command.Tail, false)},
-	{"lpushx", -3, add | Fast | list, 1, 1, 1, "Adds items to the head of a list that exists.",
+	{"lpushx", -3, add | Fast | List, 1, 1, 1, "Adds items to the head of a list that exists.",
 		parsePush(command.Head, true)},
-	{"rpushx", -3, add | Fast | list, 1, 1, 1, "Adds items to the tail of a list that exists.",
+	{"rpushx", -3, add | Fast | List, 1, 1, 1, "Adds items to the tail of a list that exists.",
 		parsePush(command.Tail, true)},
-	{"lpop", -2, write | list, 1, 1, 1, "Takes items from the head of a list.",
+	{"lpop", -2, write | List, 1, 1, 1, "Takes items from the head of a list.",
 		parsePop("lpop", command.Head)},
-	{"rpop", -2, write | list, 1, 1, 1, "Takes items from the tail of a list.",
+	{"rpop", -2, write | List, 1, 1, 1, "Takes items from the tail of a list.",
 		parsePop("rpop", command.Tail)},
-	{"lmpop", -4, Write | list | Counted, 0, 0, 0,
+	{"lmpop", -4, Write | List | Counted, 0, 0, 0,
 		"Takes items from the first list that has some.", parseMultiPop},
-	{"lmove", 5, add | list, 1, 2, 1, "Moves an item from one list to another.", parseMove},
-	{"rpoplpush", 3, add | list, 1, 2, 1, "Moves the last item of a list to the head of another.",
+	{"lmove", 5, add | List, 1, 2, 1, "Moves an item from one list to another.", parseMove},
+	{"rpoplpush", 3, add | List, 1, 2, 1, "Moves the last item of a list to the head of another.",
 		parseTailToHead},
-	{"llen", 2, read | list, 1, 1, 1, "Counts the items of a list.", parseSize(command.List)},
-	{"lindex", 3, ReadOnly | list, 1, 1, 1, "Answers an item.", parseIndex},
-	{"lrange", 4, ReadOnly | list, 1, 1, 1, "Answers items from one place to another.", parseItems},
-	{"lpos", -3, ReadOnly | list, 1, 1, 1, "Finds items by their value.", parsePosition},
-	{"lset", 4, add | list, 1, 1, 1, "Replaces an item.", parseListSet},
-	{"linsert", 5, add | list, 1, 1, 1, "Adds an item beside another.", parseInsert},
-	{"lrem", 4, Write | list, 1, 1, 1, "Removes items by their value.", parseListRemove},
-	{"ltrim", 4, Write | list, 1, 1, 1, "Keeps items from one place to another.", parseTrim},
+	{"llen", 2, read | List, 1, 1, 1, "Counts the items of a list.", parseSize(command.List)},
+	{"lindex", 3, ReadOnly | List, 1, 1, 1, "Answers an item.", parseIndex},
+	{"lrange", 4, ReadOnly | List, 1, 1, 1, "Answers items from one place to another.", parseItems},
+	{"lpos", -3, ReadOnly | List, 1, 1, 1, "Finds items by their value.", parsePosition},
+	{"lset", 4, add | List, 1, 1, 1, "Replaces an item.", parseListSet},
+	{"linsert", 5, add | List, 1, 1, 1, "Adds an item beside another.", parseInsert},
+	{"lrem", 4, Write | List, 1, 1, 1, "Removes items by their value.", parseListRemove},
+	{"ltrim", 4, Write | List, 1, 1, 1, "Keeps items from one place to another.", parseTrim},
 }
 
 var (

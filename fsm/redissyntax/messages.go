@@ -1,11 +1,16 @@
 package redissyntax
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
+
+func init() { register(versions.Collections, messageTable) }
 
 var messageTable = []Command{
-	{"publish", 3, Write | Fast | Since3 | Messages, 0, 0, 0,
+	{"publish", 3, Write | Fast | Messages, 0, 0, 0,
 		"Sends a message to the subscribers of a channel.", parsePublish(false)},
-	{"spublish", 3, Write | Fast | Since3 | Messages, 1, 1, 1,
+	{"spublish", 3, Write | Fast | Messages, 1, 1, 1,
 		"Sends a message to the subscribers of a shard channel.", parsePublish(true)},
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // Parse turns the arguments of one command, its name first, into an op. When ok is false there is nothing to run and reply is the answer: an error in
@@ -70,17 +71,17 @@ func (s Scripting) Parse(argv [][]byte) (op command.Op, reply command.Reply, ok 
 		return nil, command.Errorf(command.CodeGeneric,
 			"Write commands are not allowed from read-only scripts."), false
 	}
-	if parse := earlierRanges[row.Name]; parse != nil && s.Version < 5 {
+	if parse := earlierRanges[row.Name]; parse != nil && s.Version < versions.ScoreRanges {
 		earlier := *row
 		earlier.parse = parse
 		row = &earlier
 	}
 	at := scope{s.Database, command.MaxElementsPerRequest}
-	if s.Version < 8 {
+	if s.Version < versions.Capacity {
 		at.maxElements = command.MaxNamesPerCommand
 	}
 	op, refusal := row.read(at, argv)
-	if s.Version < 4 {
+	if s.Version < versions.CompactLocks {
 		if refusal == nil {
 			refusal = checkShort(op)
 		} else if refusal.before4 != nil {
@@ -94,8 +95,8 @@ func (s Scripting) Parse(argv [][]byte) (op command.Op, reply command.Reply, ok 
 }
 
 func (s Scripting) lookup(name []byte) *Command {
-	if row := Lookup(name); row != nil && row.Flags.Since() <= s.Version {
-		return row
+	if found := find(name); found.since <= s.Version {
+		return found.Command
 	}
 	return nil
 }

@@ -1,38 +1,41 @@
 package redissyntax
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
-const set = Set | Since3
+func init() { register(versions.Collections, setTable) }
 
 var setTable = []Command{
-	{"sadd", -3, add | Fast | set, 1, 1, 1, "Adds members to a set.", parseSetAdd},
-	{"srem", -3, write | set, 1, 1, 1, "Removes members.", parseMemberRemove(command.MemberSet)},
-	{"sismember", 3, read | set, 1, 1, 1, "Answers whether a member exists.",
+	{"sadd", -3, add | Fast | Set, 1, 1, 1, "Adds members to a set.", parseSetAdd},
+	{"srem", -3, write | Set, 1, 1, 1, "Removes members.", parseMemberRemove(command.MemberSet)},
+	{"sismember", 3, read | Set, 1, 1, 1, "Answers whether a member exists.",
 		parseMember(command.MemberSet, command.MemberExists)},
-	{"smismember", -3, read | set, 1, 1, 1, "Answers which members exist.",
+	{"smismember", -3, read | Set, 1, 1, 1, "Answers which members exist.",
 		parseMembers(command.MemberSet, command.MemberExists)},
-	{"scard", 2, read | set, 1, 1, 1, "Counts the members of a set.", parseSize(command.MemberSet)},
-	{"smembers", 2, ReadOnly | set, 1, 1, 1, "Answers all members.",
+	{"scard", 2, read | Set, 1, 1, 1, "Counts the members of a set.", parseSize(command.MemberSet)},
+	{"smembers", 2, ReadOnly | Set, 1, 1, 1, "Answers all members.",
 		parseMemberList(command.MemberSet, command.MemberNames)},
-	{"sscan", -3, ReadOnly | set, 1, 1, 1, "Walks the members of a set.",
+	{"sscan", -3, ReadOnly | Set, 1, 1, 1, "Walks the members of a set.",
 		parseMemberScan(command.MemberSet)},
-	{"srandmember", -2, ReadOnly | set, 1, 1, 1, "Answers members chosen by chance.",
+	{"srandmember", -2, ReadOnly | Set, 1, 1, 1, "Answers members chosen by chance.",
 		parseMemberRandom(command.MemberSet, "")},
-	{"spop", -2, write | set, 1, 1, 1, "Takes members chosen by chance.", parseSetPop},
-	{"smove", 4, write | set, 1, 2, 1, "Moves a member to another set.", parseSetMove},
-	{"sinter", -2, ReadOnly | set, 1, -1, 1, "Answers the members that all sets have.",
+	{"spop", -2, write | Set, 1, 1, 1, "Takes members chosen by chance.", parseSetPop},
+	{"smove", 4, write | Set, 1, 2, 1, "Moves a member to another set.", parseSetMove},
+	{"sinter", -2, ReadOnly | Set, 1, -1, 1, "Answers the members that all sets have.",
 		parseCombine(command.Intersection)},
-	{"sunion", -2, ReadOnly | set, 1, -1, 1, "Answers the members of any of the sets.",
+	{"sunion", -2, ReadOnly | Set, 1, -1, 1, "Answers the members of any of the sets.",
 		parseCombine(command.Union)},
-	{"sdiff", -2, ReadOnly | set, 1, -1, 1, "Answers the members that the first set has alone.",
+	{"sdiff", -2, ReadOnly | Set, 1, -1, 1, "Answers the members that the first set has alone.",
 		parseCombine(command.Difference)},
-	{"sintercard", -3, ReadOnly | set | Counted, 0, 0, 0, "Counts the members that all sets have.",
+	{"sintercard", -3, ReadOnly | Set | Counted, 0, 0, 0, "Counts the members that all sets have.",
 		parseIntersectionSize},
-	{"sinterstore", -3, add | set, 1, -1, 1, "Stores the members that all sets have.",
+	{"sinterstore", -3, add | Set, 1, -1, 1, "Stores the members that all sets have.",
 		parseCombineStore(command.Intersection)},
-	{"sunionstore", -3, add | set, 1, -1, 1, "Stores the members of any of the sets.",
+	{"sunionstore", -3, add | Set, 1, -1, 1, "Stores the members of any of the sets.",
 		parseCombineStore(command.Union)},
-	{"sdiffstore", -3, add | set, 1, -1, 1, "Stores the members that the first set has alone.",
+	{"sdiffstore", -3, add | Set, 1, -1, 1, "Stores the members that the first set has alone.",
 		parseCombineStore(command.Difference)},
 }
 

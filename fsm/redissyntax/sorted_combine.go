@@ -1,8 +1,13 @@
 package redissyntax
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
 
-const combined = SortedSet | Since4 | Counted
+const combined = SortedSet | Counted
+
+func init() { register(versions.CompactLocks, combineTable) }
 
 var combineTable = []Command{
 	{"zunion", -3, ReadOnly | combined, 0, 0, 0, "Answers the members of any of the sorted sets.",

@@ -2,10 +2,10 @@ package redissyntax
 
 import (
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // Flags says what COMMAND and the proposer want to know about a command.
@@ -28,7 +28,7 @@ const (
 	Since3                            // came with machine version 3
 	Messages                          // belongs to publish and subscribe
 	Counted                           // its keys follow their number, behind the first key if any
-	Since4                            // came with machine version 4
+	Since4                            // came with machine version 4 or later
 )
 
 // families are the flags of commands for one type of value, with their groups as Redis names them.
@@ -48,15 +48,15 @@ func (f Flags) Group() string {
 	return "generic"
 }
 
-// Since is the machine version that brought the command.
+// Since is the machine version that introduced the command, or 4 for any later version.
 func (f Flags) Since() uint32 {
 	switch {
 	case f&Since4 != 0:
-		return 4
+		return versions.CompactLocks
 	case f&Since3 != 0:
-		return 3
+		return versions.Collections
 	}
-	return 1
+	return versions.Initial
 }
 
 var flagNames = []struct {
@@ -145,10 +145,12 @@ func (c *Command) fits(count int) bool {
 func Commands() []*Command { return sortedCommands }
 
 // Lookup finds a command by its name in any letter case, or gives nil.
-func Lookup(name []byte) *Command {
+func Lookup(name []byte) *Command { return find(name).Command }
+
+func find(name []byte) registered {
 	var buffer [maxNameLength]byte
 	if len(name) > len(buffer) {
-		return nil
+		return registered{}
 	}
 	for i, b := range name {
 		buffer[i] = lowerByte(b)
@@ -207,17 +209,32 @@ var table = []Command{
 	{"fence", -2, read, 1, 1, 1, "Answers the fencing token of a name, if it holds the value given.", parseFence},
 }
 
+// registered is a command and the machine version that introduced it.
+type registered struct {
+	*Command
+	since uint32
+}
+
 var (
-	commandsByName = make(map[string]*Command, len(table))
-	sortedCommands = make([]*Command, 0, len(table))
+	commandsByName = map[string]registered{}
+	sortedCommands []*Command
 )
 
-func init() {
-	all := slices.Concat(table, hashTable, listTable, setTable, sortedTable, combineTable,
-		messageTable)
-	for i := range all {
-		commandsByName[all[i].Name] = &all[i]
-		sortedCommands = append(sortedCommands, &all[i])
+func init() { register(versions.Initial, table) }
+
+// register adds the commands that a machine version introduced. Scripts in the log of an older
+// version do not know them.
+func register(since uint32, commands []Command) {
+	for i := range commands {
+		c := &commands[i]
+		switch {
+		case since >= versions.CompactLocks:
+			c.Flags |= Since4
+		case since == versions.Collections:
+			c.Flags |= Since3
+		}
+		commandsByName[c.Name] = registered{c, since}
+		sortedCommands = append(sortedCommands, c)
 	}
-	sort.Slice(sortedCommands, func(i, j int) bool { return sortedCommands[i].Name < sortedCommands[j].Name })
+	slices.SortFunc(sortedCommands, func(a, b *Command) int { return strings.Compare(a.Name, b.Name) })
 }
