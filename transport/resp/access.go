@@ -8,6 +8,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/redissyntax"
 	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/resp/internal/scripts"
 )
 
 // maxUserPrefixes bounds the prefixes of one user: they go into the log with each of its scripts.
@@ -207,26 +208,23 @@ func (c *connection) grows(r *row) bool {
 // callsAll reports whether the user's scripts may call every command.
 func (c *connection) callsAll() bool { return c.bounds == nil || c.bounds.AnyCommand }
 
-// allowed is the hope for a script, unless its user may not do by itself what is hoped for.
-func (c *connection) allowed(h *hope) *hope {
+// permittedFastPath returns fast, or nil if its SET would bypass a limit or the user's permissions.
+func (c *connection) permittedFastPath(fast *scripts.FastPath) *scripts.FastPath {
 	switch {
-	case h == nil || c.onlyShrinks():
+	case fast == nil || c.onlyShrinks():
 		return nil
-	case c.bounds == nil:
-		return h
+	case c.bounds == nil || fast.Set == nil:
+		return fast
 	}
-	if h.set == nil {
-		return h
+	names, _ := command.NamesOf(fast.Set)
+	forbidden := func(name command.Name) bool {
+		key, _ := c.ClientKey(name.Key)
+		return !c.user.Uses(key)
 	}
-	names, _ := command.NamesOf(h.set)
-	others := func(name command.Name) bool {
-		known, _ := clientName(c.endpoint, name.Key)
-		return !c.user.Uses(known)
-	}
-	if !c.callsAll() || slices.ContainsFunc(names, others) {
+	if !c.callsAll() || slices.ContainsFunc(names, forbidden) {
 		return nil
 	}
-	return h
+	return fast
 }
 
 // onlyOwn leaves out of the answers to SCAN and KEYS the names that the user may not use; nil for
@@ -255,9 +253,9 @@ func (c *connection) onlyOwn(op command.Op) finisher {
 	return nil
 }
 
-// ownChannels leaves out of a list the channels that the user may not hear. Counts are answered to
+// filterChannels leaves out of a list the channels that the user may not hear. Counts are answered to
 // everybody: they are of channels that were named.
-func (c *connection) ownChannels(reply command.Reply) command.Reply {
+func (c *connection) filterChannels(reply command.Reply) command.Reply {
 	counts := len(reply.Elements) > 1 && reply.Elements[1].Type == command.ReplyInteger
 	if !c.user.Bounded() || counts {
 		return reply

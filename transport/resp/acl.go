@@ -11,14 +11,7 @@ import (
 
 func aclRows() []*row {
 	const categories, group = "@admin @slow @dangerous", "server"
-	sub := func(
-		name string, arity int, usage, summary string, handle func(*connection, [][]byte),
-	) *row {
-		return &row{
-			name: name, arity: arity, flags: "admin noscript loading stale", categories: categories,
-			group: group, usage: usage, summary: summary, handle: handle,
-		}
-	}
+	sub := subcommands("admin noscript loading stale", categories, group)
 	forOperators := func(r *row) *row {
 		r.forOperators = true
 		return r
@@ -194,9 +187,5 @@ func (c *connection) aclCategories(argv [][]byte) {
 		c.reply(errorf("Unknown category '%.128s'", argv[2]))
 		return
 	}
-	names := make([]command.Reply, len(found))
-	for i, name := range found {
-		names[i] = bulk(name)
-	}
-	c.reply(command.Array(names...))
+	c.reply(bulks(found))
 }

@@ -15,7 +15,7 @@ type userDraft struct {
 	on                        bool
 	hashes                    [][sha256.Size]byte
 	names, channels, commands []string
-	ownChannels               bool // false: they are those of the names
+	explicitChannels          bool // false: they are those of the names
 }
 
 // ruleWords are the rules that take no value.
@@ -27,8 +27,8 @@ var ruleWords = map[string]func(*userDraft){
 	"nopass":        func(d *userDraft) { d.hashes = nil },
 	"resetkeys":     func(d *userDraft) { d.names = nil },
 	"allkeys":       func(d *userDraft) { d.names = []string{""} },
-	"resetchannels": func(d *userDraft) { d.channels, d.ownChannels = nil, true },
-	"allchannels":   func(d *userDraft) { d.channels, d.ownChannels = []string{""}, true },
+	"resetchannels": func(d *userDraft) { d.channels, d.explicitChannels = nil, true },
+	"allchannels":   func(d *userDraft) { d.channels, d.explicitChannels = []string{""}, true },
 	"allcommands":   func(d *userDraft) { d.commands = []string{"+@all"} },
 	"nocommands":    func(d *userDraft) { d.commands = []string{"-@all"} },
 }
@@ -55,7 +55,7 @@ func applyRules(user *User, rules [][]byte) error {
 		return errors.New("a user needs a password, as in >PASSWORD")
 	case len(d.names) == 0:
 		return errors.New("a user needs names, as in ~billing:* or allkeys")
-	case d.ownChannels && len(d.channels) == 0:
+	case d.explicitChannels && len(d.channels) == 0:
 		return errors.New("a user needs channels after resetchannels, as in &billing:*")
 	}
 	user.Passwords, user.Hashes = nil, d.hashes
@@ -76,7 +76,7 @@ func draftOf(user *User) *userDraft {
 	d := &userDraft{
 		on: len(user.Passwords)+len(user.Hashes) > 0, hashes: slices.Clone(user.Hashes),
 		names: slices.Clone(user.Names), channels: slices.Clone(user.Channels),
-		ownChannels: len(user.Channels) > 0, commands: []string{"-@all"},
+		explicitChannels: len(user.Channels) > 0, commands: []string{"-@all"},
 	}
 	for _, password := range user.Passwords {
 		d.hashes = append(d.hashes, sha256.Sum256([]byte(password)))
@@ -114,7 +114,7 @@ func (d *userDraft) apply(rule string) error {
 	case '~':
 		return addPrefix(&d.names, value)
 	case '&':
-		d.ownChannels = true
+		d.explicitChannels = true
 		return addPrefix(&d.channels, value)
 	case '+', '-':
 		d.addCommand(rule)

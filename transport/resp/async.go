@@ -66,20 +66,14 @@ func (c *connection) beside(run func(ctx context.Context)) {
 
 // push sends a message that answers no request, if the client can tell it from one that does. A client that does not read loses its connection.
 func (c *connection) push(kind string, values ...command.Reply) {
-	c.about.mu.Lock()
-	protocol := c.about.protocol
-	c.about.mu.Unlock()
-	if protocol != wire.RESP3 {
+	if protocol, _ := c.pushState(); protocol != wire.RESP3 {
 		return
 	}
-	err := c.output.Push(func(to []byte) []byte {
+	c.pushRaw(func(to []byte) []byte {
 		to = wire.AppendBulk(wire.AppendPushHeader(to, wire.RESP3, 1+len(values)), kind)
 		for _, value := range values {
 			to = appendReply(to, wire.RESP3, value)
 		}
 		return to
 	})
-	if err != nil {
-		c.net.Close()
-	}
 }

@@ -40,8 +40,8 @@ func (c *connection) backUp([][]byte) {
 
 // beginBackup has the state written into a pipe, for as long as the connection lives.
 func (c *connection) beginBackup() error {
-	node, able := c.server.config.Node.(transport.Backer)
-	if !able {
+	node := c.server.optional.backer
+	if node == nil {
 		return transport.Errorf(command.CodeGeneric, "this node gives no backups")
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, operatorPatience)

@@ -4,16 +4,17 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/resp/internal/scripts"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // batch gathers the answers to the requests that were read together.
 type batch struct {
-	slots []slot
-	ops   []command.Op
-	bytes int   // of the arguments of ops, about
-	hope  *hope // of the last op, a script
-	long  bool  // the last op's answer may be as large as the state
+	slots    []slot
+	ops      []command.Op
+	bytes    int               // of the arguments of ops, about
+	fastPath *scripts.FastPath // of the last op, a script
+	long     bool              // the last op's answer may be as large as the state
 }
 
 // slot is the answer to one request, or the place of it.
@@ -81,7 +82,7 @@ func (c *connection) carryOut() {
 	if len(c.batch.slots) == 0 {
 		return
 	}
-	slots, ops, hope := c.batch.slots, c.batch.ops, c.batch.hope
+	slots, ops, fastPath := c.batch.slots, c.batch.ops, c.batch.fastPath
 	if namesAllKeys(ops) && c.server.longAnswers.take(c) {
 		defer c.server.longAnswers.leave(c)
 	}
@@ -93,14 +94,14 @@ func (c *connection) carryOut() {
 	answers := c.answering(slots)
 	var failure error
 	switch {
-	case len(ops) == 1 && hope != nil: // several must keep their order, so they are carried out as they came
-		answers.replies, failure = c.executeHopefully(ops, hope)
+	case len(ops) == 1 && fastPath != nil: // a retry would reorder a longer batch
+		answers.replies, failure = fastPath.Run(ops, c.execute)
 	case len(ops) > 0:
 		failure = c.stream(ops, answers.deliver)
 	}
 	answers.finish(failure)
 	if c.tracker != nil {
-		c.server.tracking.settle(c.tracker)
+		c.tracker.EndBatch()
 	}
 	if failure == nil {
 		c.reuse(slots, ops)
@@ -141,8 +142,8 @@ func (c *connection) execute(ops []command.Op) ([]command.Reply, error) {
 
 // stream is execute, but hands over the replies as they come, from a node that can do that.
 func (c *connection) stream(ops []command.Op, deliver func([]command.Reply)) error {
-	node, streams := c.server.config.Node.(transport.Streamer)
-	if !streams {
+	node := c.server.optional.streamer
+	if node == nil {
 		replies, err := c.execute(ops)
 		deliver(replies)
 		return err

@@ -142,7 +142,7 @@ func (c *connection) clientReply(argv [][]byte) {
 
 // describe is the connection's line in CLIENT LIST. Any goroutine may call it.
 func (c *connection) describe(now time.Time) string {
-	tracking, redirect := c.server.tracking.describe(c)
+	tracking, redirect := c.trackingFlags()
 	c.about.mu.Lock()
 	defer c.about.mu.Unlock()
 	a := &c.about

@@ -16,17 +16,8 @@ const clusterSlots = 16384
 
 func clusterRows() []*row {
 	const flags, fast, group = "loading stale", "loading stale fast", "cluster"
-	sub := func(
-		name string, arity int, usage, summary string, handle func(*connection, [][]byte),
-	) *row {
-		return &row{
-			name: name, arity: arity, flags: flags, categories: "@slow", group: group,
-			usage: usage, summary: summary, handle: handle,
-		}
-	}
-	asked := func(
-		name string, arity int, usage, summary string, handle func(*connection, [][]byte),
-	) *row {
+	sub := subcommands(flags, "@slow", group)
+	asked := func(name string, arity int, usage, summary string, handle handler) *row {
 		return sub(name, arity, usage, summary, func(c *connection, argv [][]byte) {
 			if refusal, refused := c.refusesCluster(); refused {
 				c.reply(refusal)
@@ -62,7 +53,7 @@ func clusterRows() []*row {
 			asked("slaves", 3, "node-id", "Lists a node's replicas.", (*connection).replicas),
 			asked("info", 2, "", "Tells about the cluster.", (*connection).clusterInfo),
 			asked("myid", 2, "", "Answers this node's id.", func(c *connection, _ [][]byte) {
-				c.reply(bulk(c.places()[0].id))
+				c.reply(bulk(c.nodes()[0].id))
 			}),
 			asked("myshardid", 2, "", "Answers the shard's id.", func(c *connection, _ [][]byte) {
 				c.reply(bulk(redisID(c.server.config.Node.Status().ClusterID)))
@@ -147,16 +138,16 @@ func clusterRole(i int) string {
 // nodeLines are the nodes as CLUSTER NODES shows them. There is no bus between them that a client
 // could use, so its port is 0.
 func (c *connection) nodeLines() []string {
-	places := c.shard()
+	nodes := c.shard()
 	var lines []string
-	for i, node := range places {
+	for i, node := range nodes {
 		address := fmt.Sprintf("%s:%d@0", node.host, node.port)
 		if net.ParseIP(node.host) == nil {
 			address += "," + node.host
 		}
 		flags, primary, slots := "master", "-", fmt.Sprintf(" 0-%d", clusterSlots-1)
 		if i > 0 {
-			flags, primary, slots = "slave", places[0].id, ""
+			flags, primary, slots = "slave", nodes[0].id, ""
 		}
 		if node.self {
 			flags = "myself," + flags
@@ -172,7 +163,6 @@ func (c *connection) clusterNodes([][]byte) {
 }
 
 func (c *connection) replicas(argv [][]byte) {
-	var lines []command.Reply
 	nodes := c.nodeLines()
 	for i, line := range nodes {
 		if !strings.HasPrefix(line, string(argv[2])+" ") {
@@ -182,10 +172,7 @@ func (c *connection) replicas(argv [][]byte) {
 			c.reply(errorf("The specified node is not a master"))
 			return
 		}
-		for _, replica := range nodes[1:] {
-			lines = append(lines, bulk(replica))
-		}
-		c.reply(command.Array(lines...))
+		c.reply(bulks(nodes[1:]))
 		return
 	}
 	c.reply(errorf("Unknown node %.128s", argv[2]))
@@ -203,7 +190,7 @@ func (c *connection) clusterInfo([][]byte) {
 		fmt.Sprintf("cluster_slots_ok:%d", clusterSlots),
 		"cluster_slots_pfail:0",
 		"cluster_slots_fail:0",
-		fmt.Sprintf("cluster_known_nodes:%d", len(c.places())),
+		fmt.Sprintf("cluster_known_nodes:%d", len(c.nodes())),
 		"cluster_size:1",
 		"cluster_current_epoch:1",
 		"cluster_my_epoch:1",

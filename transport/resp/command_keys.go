@@ -14,11 +14,7 @@ func (c *connection) commandGetKeys(argv [][]byte) {
 		c.reply(refusal)
 		return
 	}
-	replies := make([]command.Reply, 0, len(keys))
-	for _, key := range keys {
-		replies = append(replies, bulk(string(key)))
-	}
-	c.reply(command.Array(replies...))
+	c.reply(bulks(keys))
 }
 
 func (c *connection) commandGetKeysAndFlags(argv [][]byte) {

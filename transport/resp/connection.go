@@ -14,6 +14,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/resp/internal/pubsub"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -55,7 +56,8 @@ type connection struct {
 	watches  watches
 	mute     mute
 	channels subscriptions
-	tracker  *tracker // nil without CLIENT TRACKING ON; others look with tracking.mu held
+	tracker  *pubsub.Tracker // nil without CLIENT TRACKING ON
+	caching  bool            // CLIENT CACHING was sent for the next command
 	probing  probing
 
 	enclosing *transaction // queue as it was when the request at hand began
@@ -147,8 +149,8 @@ func (c *connection) serve() {
 	defer c.helpers.Wait()
 	defer c.server.renewers.forget(c)
 	defer c.server.monitors.leave(c)
-	defer c.server.messages.forget(c)
-	defer c.server.tracking.end(c)
+	defer c.unsubscribeAll()
+	defer c.stopTracking()
 	defer c.leaveQuotas()
 	defer c.end()
 	defer c.net.Close()

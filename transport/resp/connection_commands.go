@@ -165,9 +165,8 @@ func (c *connection) reset([][]byte) {
 	c.protocol = wire.RESP2
 	c.database = 0
 	c.mute = mute{}
-	c.server.messages.forget(c)
-	c.channels = subscriptions{}
-	c.server.tracking.end(c)
+	c.unsubscribeAll()
+	c.stopTracking()
 	c.probing = probing{}
 	c.carriesKeepalives = false
 	c.become(c.server.native.Anonymous())

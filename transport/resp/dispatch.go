@@ -60,8 +60,8 @@ func (c *connection) handle(argv [][]byte) {
 		}
 		r.act(c, argv)
 	}
-	if c.tracker != nil {
-		c.tracker.next(r, c.queue != nil)
+	if c.queue == nil && (r.parent == nil || r.parent.name != "client") {
+		c.caching = false // it covers the next command, or the next transaction
 	}
 }
 
@@ -77,7 +77,7 @@ func (r *row) act(c *connection, argv [][]byte) {
 		return
 	}
 	if c.tracker != nil {
-		c.keeps(r, op, argv)
+		c.trackReads(r, op, argv)
 	}
 	if r.changes && c.runRestricted(op, sizeOf(argv), nil) {
 		return

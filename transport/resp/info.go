@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/internal/stats"
 )
 
 func infoRows() []*row {
@@ -83,24 +84,24 @@ func serverInfo(s *Server) []string {
 }
 
 func clientsInfo(s *Server) []string {
-	stats, tracking := s.Stats(), s.tracking.counts()
+	stats, tracking := s.Stats(), s.pubsub.TrackingCounts()
 	return []string{
 		fmt.Sprintf("connected_clients:%d", stats.Clients),
 		fmt.Sprintf("maxclients:%d", s.config.MaxClients),
 		fmt.Sprintf("blocked_clients:%d", stats.Blocked),
-		fmt.Sprintf("tracking_clients:%d", tracking.clients),
+		fmt.Sprintf("tracking_clients:%d", tracking.Clients),
 	}
 }
 
 func memoryInfo(s *Server) []string {
-	memory := readMemoryUse()
+	memory := stats.ReadMemory()
 	return []string{
-		fmt.Sprintf("used_memory:%d", memory.objects),
-		fmt.Sprintf("used_memory_human:%.2fM", float64(memory.objects)/(1<<20)),
-		fmt.Sprintf("used_memory_rss:%d", memory.total),
-		fmt.Sprintf("used_memory_peak:%d", memory.heap),
+		fmt.Sprintf("used_memory:%d", memory.Objects),
+		fmt.Sprintf("used_memory_human:%.2fM", float64(memory.Objects)/(1<<20)),
+		fmt.Sprintf("used_memory_rss:%d", memory.Total),
+		fmt.Sprintf("used_memory_peak:%d", memory.Heap),
 		fmt.Sprintf("mem_fragmentation_ratio:%.2f",
-			float64(memory.total)/float64(max(memory.objects, 1))),
+			float64(memory.Total)/float64(max(memory.Objects, 1))),
 		fmt.Sprintf("maxmemory:%d", s.config.MaxStateBytes),
 		"maxmemory_policy:noeviction",
 	}
@@ -125,18 +126,18 @@ func persistenceInfo(s *Server) []string {
 }
 
 func statsInfo(s *Server) []string {
-	stats, before, tracking := s.Stats(), s.before.Load(), s.tracking.counts()
+	stats, before, tracking := s.Stats(), s.before.Load(), s.pubsub.TrackingCounts()
 	received := stats.ConnectionsReceived - before.ConnectionsReceived
 	rejected := stats.ConnectionsRejected - before.ConnectionsRejected
 	return []string{
 		fmt.Sprintf("total_connections_received:%d", received),
 		fmt.Sprintf("total_commands_processed:%d", stats.Commands-before.Commands),
-		fmt.Sprintf("instantaneous_ops_per_sec:%d", s.pace.of(stats.Commands)),
+		fmt.Sprintf("instantaneous_ops_per_sec:%d", s.commandRate.PerSecond(stats.Commands, time.Now())),
 		fmt.Sprintf("rejected_connections:%d", rejected),
 		"evicted_keys:0",
-		fmt.Sprintf("tracking_total_keys:%d", tracking.names),
-		fmt.Sprintf("tracking_total_items:%d", tracking.items),
-		fmt.Sprintf("tracking_total_prefixes:%d", tracking.prefixes),
+		fmt.Sprintf("tracking_total_keys:%d", tracking.Keys),
+		fmt.Sprintf("tracking_total_items:%d", tracking.Items),
+		fmt.Sprintf("tracking_total_prefixes:%d", tracking.Prefixes),
 	}
 }
 

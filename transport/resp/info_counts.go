@@ -3,21 +3,18 @@ package resp
 import (
 	"fmt"
 	"net"
-	"sync"
-	"time"
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/resp/internal/stats"
 )
 
 // keyspaces counts the names of each database; nil when the node cannot.
 func (s *Server) keyspaces() []fsm.Keyspace {
-	node, counts := s.config.Node.(transport.Counter)
-	if !counts {
+	if s.optional.counter == nil {
 		return nil
 	}
-	all := node.Keyspaces()
+	all := s.optional.counter.Keyspaces()
 	return all[:]
 }
 
@@ -32,7 +29,7 @@ func keyspaceInfo(s *Server) (lines []string) {
 }
 
 func cpuInfo(*Server) []string {
-	user, system := processorTime()
+	user, system := stats.CPUTime()
 	return []string{
 		fmt.Sprintf("used_cpu_sys:%.6f", system.Seconds()),
 		fmt.Sprintf("used_cpu_user:%.6f", user.Seconds()),
@@ -51,34 +48,12 @@ func (s *Server) port() int {
 	return 0
 }
 
-// pace is how many commands a second there were, between two looks at least a second apart.
-type pace struct {
-	mu       sync.Mutex
-	at       time.Time
-	commands int64
-	last     int64
-}
-
-func (p *pace) of(commands int64) int64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := time.Now()
-	passed := now.Sub(p.at)
-	if passed >= time.Second {
-		if !p.at.IsZero() {
-			p.last = int64(float64(commands-p.commands) / passed.Seconds())
-		}
-		p.at, p.commands = now, commands
-	}
-	return p.last
-}
-
 // resetStatistics has INFO count anew. The metrics go on, as counters must.
 func (c *connection) resetStatistics([][]byte) {
 	now := c.server.Stats()
 	c.server.before.Store(&now)
 	for i := range c.server.commandStats {
-		c.server.commandStats[i].reset()
+		c.server.commandStats[i].Reset()
 	}
 	c.reply(command.OK())
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/internal/stats"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
@@ -18,7 +19,7 @@ func openSlowDoor(t *testing.T) *door {
 	node := transporttest.NewFrozenNode()
 	node.Intercept = func(_ context.Context, ops []command.Op) error {
 		if get, ok := ops[0].(command.Get); ok && strings.HasPrefix(get.Name.Key, "slow") {
-			time.Sleep(slowRequest)
+			time.Sleep(stats.SlowThreshold)
 		}
 		return nil
 	}
@@ -32,17 +33,18 @@ func TestSlowRequestsAreKept(t *testing.T) {
 	client.want("LATENCY LATEST", "[]")
 	client.want("GET quick", "nil")
 	long := strings.Repeat("x", 200)
-	for i := range slowLogLength + 2 {
+	for i := range stats.SlowLogLength + 2 {
 		client.want(fmt.Sprintf("GET slow-%d-%s", i, long), "nil")
 	}
-	client.want("SLOWLOG LEN", fmt.Sprintf(":%d", slowLogLength))
+	client.want("SLOWLOG LEN", fmt.Sprintf(":%d", stats.SlowLogLength))
 	latest := client.do("SLOWLOG GET 1")
 	if len(latest.Elements) != 1 || len(latest.Elements[0].Elements) != 6 {
 		t.Fatalf("SLOWLOG GET 1 answers %s", show(latest))
 	}
 	entry := latest.Elements[0].Elements
-	wantKey := (fmt.Sprintf("slow-%d-", slowLogLength+1) + long)[:slowArgumentBytes]
-	if entry[0].Integer != slowLogLength+1 || entry[2].Integer < slowRequest.Microseconds() ||
+	wantKey := (fmt.Sprintf("slow-%d-", stats.SlowLogLength+1) + long)[:stats.MaxArgumentBytes]
+	if entry[0].Integer != stats.SlowLogLength+1 ||
+		entry[2].Integer < stats.SlowThreshold.Microseconds() ||
 		!strings.HasPrefix(show(entry[3]), `["GET" "`+wantKey+"... (") ||
 		string(entry[5].Text) != "worker" {
 		t.Errorf("the latest entry is %s", show(latest))
@@ -53,7 +55,7 @@ func TestSlowRequestsAreKept(t *testing.T) {
 	}
 	histogram := client.do("LATENCY HISTOGRAM get")
 	if got := show(histogram); !strings.HasPrefix(got,
-		fmt.Sprintf(`["get" ["calls" :%d "histogram_usec" [`, slowLogLength+3)) {
+		fmt.Sprintf(`["get" ["calls" :%d "histogram_usec" [`, stats.SlowLogLength+3)) {
 		t.Errorf("LATENCY HISTOGRAM answers %s", got)
 	}
 	client.wantPrefix("INFO commandstats",

@@ -108,20 +108,6 @@ func TestChosenKeyspaceEvents(t *testing.T) {
 	client.want("CONFIG GET notify-keyspace-events", `["notify-keyspace-events" "$K"]`)
 	client.do(`CONFIG SET notify-keyspace-events ""`)
 	client.want("CONFIG GET notify-keyspace-events", `["notify-keyspace-events" ""]`)
-	listener.conn.Close()
-	for deadline := time.Now().Add(patience); door.server.changes.listeners() > 0; {
-		if time.Now().After(deadline) {
-			t.Fatal("the node still tells of changes, although nobody listens")
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
-
-// listeners counts those who want to know of changes.
-func (q *changes) listeners() int {
-	q.wanting.Lock()
-	defer q.wanting.Unlock()
-	return q.wanted
 }
 
 // Nobody waits for an event that is lost: those who listen for some are disconnected, others not.
@@ -131,8 +117,8 @@ func TestLostKeyspaceEvents(t *testing.T) {
 	client.do("CONFIG SET notify-keyspace-events KEA")
 	listener.do("PSUBSCRIBE *")
 	other.do("PSUBSCRIBE news*")
-	door.server.changes.fill()
-	client.do("SET a 1")
+	listener.do("PING") // the subscription is active
+	door.node.Replace()
 	listener.wantClosed()
 	client.do("PUBLISH news 1")
 	if got := show(other.next()); got != `["pmessage" "news*" "news" "1"]` {

@@ -69,12 +69,7 @@ func (m *monitors) show(c *connection, r *row, argv [][]byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for to := range m.list {
-		err := to.output.Push(func(bytes []byte) []byte {
-			return wire.AppendStatus(bytes, line.String())
-		})
-		if err != nil {
-			to.net.Close()
-		}
+		to.pushRaw(func(raw []byte) []byte { return wire.AppendStatus(raw, line.String()) })
 	}
 }
 

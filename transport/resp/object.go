@@ -6,23 +6,15 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/internal/stats"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // What browsers ask about single names, and about what is in memory.
 func objectRows() []*row {
 	const read, slow = "@keyspace @read @slow", "@slow"
-	sub := func(
-		name string, arity int, usage, summary string, handle func(*connection, [][]byte),
-	) *row {
-		return &row{
-			name: name, arity: arity, flags: "readonly", categories: read, group: "generic",
-			usage: usage, summary: summary, handle: handle,
-		}
-	}
-	ofKey := func(
-		name string, arity int, usage, summary string, finish finisher,
-	) *row {
+	sub := subcommands("readonly", read, "generic")
+	ofKey := func(name string, arity int, usage, summary string, finish finisher) *row {
 		r := sub(name, arity, usage, summary, func(c *connection, argv [][]byte) {
 			c.inspect(argv[2], sizeOf(argv), finish)
 		})
@@ -123,22 +115,22 @@ func encodingOfKey(c *connection, reply command.Reply) answer {
 }
 
 func (c *connection) memoryStats([][]byte) {
-	memory := readMemoryUse()
+	memory := stats.ReadMemory()
 	names := 0
 	for _, database := range c.server.keyspaces() {
 		names += database.Names
 	}
-	stats := c.server.Stats()
+	clients := c.server.Stats()
 	fields := []struct {
 		name  string
 		value int64
 	}{
-		{"peak.allocated", int64(memory.heap)},
-		{"total.allocated", int64(memory.objects)},
-		{"clients.normal", stats.RequestBytes + stats.OutputBytes},
+		{"peak.allocated", int64(memory.Heap)},
+		{"total.allocated", int64(memory.Objects)},
+		{"clients.normal", clients.RequestBytes + clients.OutputBytes},
 		{"keys.count", int64(names)},
-		{"keys.bytes-per-key", int64(memory.objects) / int64(max(names, 1))},
-		{"allocator.resident", int64(memory.total)},
+		{"keys.bytes-per-key", int64(memory.Objects) / int64(max(names, 1))},
+		{"allocator.resident", int64(memory.Total)},
 	}
 	var pairs []command.Reply
 	for _, field := range fields {

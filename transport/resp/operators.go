@@ -86,8 +86,8 @@ func (c *connection) removeMember(argv [][]byte) {
 func (c *connection) moveMember(argv [][]byte) {
 	nodeID, address := string(argv[2]), string(argv[3])
 	c.operate("coordd.members|move", func(ctx context.Context) error {
-		mover, ok := c.server.config.Admin.(transport.Mover)
-		if !ok {
+		mover := c.server.optional.mover
+		if mover == nil {
 			return transport.Errorf(command.CodeGeneric, "this node cannot move members")
 		}
 		return mover.MoveMember(ctx, nodeID, address)

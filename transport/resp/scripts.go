@@ -6,6 +6,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/resp/internal/scripts"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -72,7 +73,7 @@ func (c *connection) parseScript(database uint8, argv [][]byte, bySHA1, readOnly
 	if !ok {
 		return nil, refusal, false
 	}
-	var compiled *compiledScript
+	var compiled *scripts.Script
 	if bySHA1 {
 		compiled, refusal, ok = c.scriptBySHA1(argv[1])
 	} else {
@@ -81,18 +82,18 @@ func (c *connection) parseScript(database uint8, argv [][]byte, bySHA1, readOnly
 	if !ok {
 		return nil, refusal, false
 	}
-	if op, ok := compiled.typed(database, keys, arguments); ok && !readOnly && c.callsAll() {
+	if op, ok := compiled.AsDeleteIf(database, keys, arguments); ok && !readOnly && c.callsAll() {
 		return op, command.Reply{}, true
 	}
 	if c.planning == nil && !readOnly {
-		c.batch.hope = c.allowed(compiled.hope(database, keys, arguments))
+		c.batch.fastPath = c.permittedFastPath(compiled.FastPath(database, keys, arguments))
 	}
 	return c.confined(command.Script{
-		Program:   compiled.program,
+		Program:   compiled.Program,
 		Database:  database,
 		Keys:      copies(keys),
 		Arguments: copies(arguments),
-		ReadsOnly: readOnly || compiled.readOnly,
+		ReadsOnly: readOnly || compiled.ReadOnly,
 	}), command.Reply{}, true
 }
 
@@ -101,31 +102,29 @@ func copies(list [][]byte) [][]byte { return append([][]byte{}, list...) }
 
 // scriptByText compiles a script, or finds it compiled, and has the cluster remember its text if this node does not know that it does: then EVALSHA
 // works on every node, also after a failover. A script of a transaction is remembered only if the transaction takes place, by an op inside it.
-func (c *connection) scriptByText(source []byte) (*compiledScript, command.Reply, bool) {
+func (c *connection) scriptByText(source []byte) (*scripts.Script, command.Reply, bool) {
 	if c.planning != nil {
 		return c.planning.scriptByText(c.server.scripts, source)
 	}
-	compiled, refusal, ok := c.server.scripts.compile(source)
+	compiled, refusal, ok := c.server.scripts.Compile(source)
 	if !ok {
 		return nil, refusal, false
 	}
-	c.server.scripts.keep(compiled)
-	if compiled.remembered.CompareAndSwap(false, true) {
-		c.runUnanswered(command.ScriptLoad{Source: source}, len(source), compiled.learn)
+	c.server.scripts.Add(compiled)
+	if compiled.Replicated.CompareAndSwap(false, true) {
+		c.runUnanswered(command.ScriptLoad{Source: source}, len(source),
+			func(_ *connection, reply command.Reply) answer {
+				if reply.IsError() {
+					compiled.Replicated.Store(false) // the next EVAL tries again
+				}
+				return answer{reply: reply}
+			})
 	}
 	return compiled, refusal, true
 }
 
-// learn notes whether the cluster remembers the script, so that the next EVAL tries again if it does not.
-func (s *compiledScript) learn(_ *connection, reply command.Reply) answer {
-	if reply.IsError() {
-		s.remembered.Store(false)
-	}
-	return answer{reply: reply}
-}
-
 // scriptBySHA1 finds a script on this node, or else asks the cluster for its text.
-func (c *connection) scriptBySHA1(name []byte) (*compiledScript, command.Reply, bool) {
+func (c *connection) scriptBySHA1(name []byte) (*scripts.Script, command.Reply, bool) {
 	sum, ok := parseSHA1(name)
 	if !ok {
 		return nil, errNoScript, false
@@ -133,7 +132,7 @@ func (c *connection) scriptBySHA1(name []byte) (*compiledScript, command.Reply, 
 	if found := c.planning.script(sum); found != nil {
 		return found, command.Reply{}, true
 	}
-	if found := c.server.scripts.lookup(sum); found != nil {
+	if found := c.server.scripts.Lookup(sum); found != nil {
 		return found, command.Reply{}, true
 	}
 	replies, err := c.execute([]command.Op{command.ScriptSource{SHA1: hex.EncodeToString(sum[:])}})
@@ -146,24 +145,24 @@ func (c *connection) scriptBySHA1(name []byte) (*compiledScript, command.Reply, 
 	case replies[0].Type != command.ReplyBulk:
 		return nil, errNoScript, false
 	}
-	compiled, refusal, ok := c.server.scripts.compile(replies[0].Text)
+	compiled, refusal, ok := c.server.scripts.Compile(replies[0].Text)
 	if ok {
-		c.server.scripts.keep(compiled)
-		compiled.remembered.Store(true)
+		c.server.scripts.Add(compiled)
+		compiled.Replicated.Store(true)
 	}
 	return compiled, refusal, ok
 }
 
 // parseScriptLoad has the cluster remember a script's text; this node keeps it compiled.
 func (c *connection) parseScriptLoad(argv [][]byte) (command.Op, command.Reply, bool) {
-	compiled, refusal, ok := c.server.scripts.compile(argv[2])
+	compiled, refusal, ok := c.server.scripts.Compile(argv[2])
 	switch {
 	case !ok:
 		return nil, refusal, false
 	case c.planning != nil:
 		c.planning.learned = append(c.planning.learned, compiled)
 	default:
-		c.server.scripts.keep(compiled)
+		c.server.scripts.Add(compiled)
 	}
 	return command.ScriptLoad{Source: argv[2]}, command.Reply{}, true
 }
@@ -190,7 +189,7 @@ func (c *connection) scriptFlush(argv [][]byte) {
 		c.reply(errorf("SCRIPT FLUSH only support SYNC|ASYNC option"))
 		return
 	}
-	c.server.scripts.flush()
+	c.server.scripts.Flush()
 	c.run(command.ScriptFlush{}, sizeOf(argv), nil)
 }
 

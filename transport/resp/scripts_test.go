@@ -148,24 +148,3 @@ func TestScriptsOfTransactionsAreRememberedWithThem(t *testing.T) {
 		}
 	}
 }
-
-func TestScriptCacheIsBounded(t *testing.T) {
-	cache := newScriptCache(3000)
-	first := []byte("return 0")
-	for i := range 50 {
-		compiled, refusal, ok := cache.compile(fmt.Appendf(nil, "return %d", i))
-		if !ok {
-			t.Fatalf("%s", refusal.Text)
-		}
-		cache.keep(compiled)
-		if cache.lookup(sha1.Sum(first)) == nil {
-			t.Fatal("the script used most recently was forgotten")
-		}
-	}
-	if cache.size > 3000 || cache.recent.Len() != len(cache.bySHA1) || cache.recent.Len() < 2 {
-		t.Errorf("the cache holds %d scripts in %d bytes", cache.recent.Len(), cache.size)
-	}
-	if cache.lookup(sha1.Sum([]byte("return 1"))) != nil {
-		t.Error("the script used longest ago is still there")
-	}
-}

@@ -11,9 +11,7 @@ import (
 
 func sentinelRows() []*row {
 	const categories, group = "@admin @slow @dangerous", "sentinel"
-	sub := func(
-		name string, arity int, usage, summary string, handle func(*connection, [][]byte),
-	) *row {
+	sub := func(name string, arity int, usage, summary string, handle handler) *row {
 		return &row{
 			name: name, arity: arity, flags: "admin noscript loading stale",
 			categories: categories, group: group, usage: usage, summary: summary,
@@ -45,7 +43,7 @@ func sentinelRows() []*row {
 		sub("masters", 2, "", "Tells about the leader, by the names that clients may look for.",
 			(*connection).sentinelMasters),
 		sub("myid", 2, "", "Answers this node's id.", func(c *connection, _ [][]byte) {
-			c.reply(bulk(c.places()[0].id))
+			c.reply(bulk(c.nodes()[0].id))
 		}),
 		sub("replicas", 3, anyName, "Tells about the followers.", (*connection).sentinelReplicas),
 		sub("slaves", 3, anyName, "Tells about the followers.", (*connection).sentinelReplicas),
@@ -85,23 +83,19 @@ func (c *connection) sentinelMasters([][]byte) {
 }
 
 // instance is a map with what Sentinel tells about any process, and what more is given.
-func (p place) instance(name, flags string, more ...string) command.Reply {
+func (p topologyNode) instance(name, flags string, more ...string) command.Reply {
 	fields := append([]string{
 		"name", name, "ip", p.host, "port", strconv.Itoa(p.port), "runid", p.id, "flags", flags,
 		"link-pending-commands", "0", "link-refcount", "1", "last-ping-sent", "0",
 		"last-ok-ping-reply", "0", "last-ping-reply", "0", "down-after-milliseconds", "1000",
 	}, more...)
-	pairs := make([]command.Reply, len(fields))
-	for i, field := range fields {
-		pairs[i] = bulk(field)
-	}
-	return command.Map(pairs...)
+	return command.Map(bulks(fields).Elements...)
 }
 
 func (c *connection) sentinelMaster(name string) command.Reply {
-	places := c.shard()
-	others := strconv.Itoa(len(places) - 1)
-	return places[0].instance(name, "master",
+	nodes := c.shard()
+	others := strconv.Itoa(len(nodes) - 1)
+	return nodes[0].instance(name, "master",
 		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0",
 		"config-epoch", "1", "num-slaves", others, "num-other-sentinels", others,
 		"quorum", strconv.Itoa(c.server.config.Node.Status().Voters()/2+1),
@@ -111,13 +105,13 @@ func (c *connection) sentinelMaster(name string) command.Reply {
 
 func (c *connection) sentinelReplicas([][]byte) {
 	offset := strconv.FormatUint(c.server.config.Node.Status().CommitIndex, 10)
-	places := c.shard()
+	nodes := c.shard()
 	var replicas []command.Reply
-	for _, node := range places[1:] {
+	for _, node := range nodes[1:] {
 		replicas = append(replicas, node.instance(node.address(), "slave",
 			"info-refresh", "0", "role-reported", "slave", "role-reported-time", "0",
 			"master-link-down-time", "0", "master-link-status", "ok",
-			"master-host", places[0].host, "master-port", strconv.Itoa(places[0].port),
+			"master-host", nodes[0].host, "master-port", strconv.Itoa(nodes[0].port),
 			"slave-priority", "100", "slave-repl-offset", offset, "replica-announced", "1",
 		))
 	}
@@ -126,7 +120,7 @@ func (c *connection) sentinelReplicas([][]byte) {
 
 func (c *connection) otherSentinels([][]byte) {
 	var sentinels []command.Reply
-	for _, node := range c.places()[1:] {
+	for _, node := range c.nodes()[1:] {
 		sentinels = append(sentinels, node.instance(node.id, "sentinel",
 			"last-hello-message", "0", "voted-leader", "?", "voted-leader-epoch", "0"))
 	}
@@ -140,5 +134,5 @@ func (c *connection) checkQuorum([][]byte) {
 		return
 	}
 	c.reply(command.Status(fmt.Sprintf("OK %d usable Sentinels. Quorum and failover "+
-		"authorization can be reached", len(c.places()))))
+		"authorization can be reached", len(c.nodes()))))
 }

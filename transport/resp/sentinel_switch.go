@@ -3,34 +3,44 @@ package resp
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/resp/internal/pubsub"
 )
 
-// switchChannel is where a Sentinel announces a new master. Jedis learns of one in no other way.
-var switchChannel = channel{name: "+switch-master"}
+const (
+	// switchChannel is where Sentinel announces a new master. Jedis relies on it for failover.
+	switchChannel      = "+switch-master"
+	leaderPollInterval = 50 * time.Millisecond
+)
 
-// switchPause is how often a node looks who leads, while a client listens on switchChannel.
-const switchPause = 50 * time.Millisecond
+// announcer controls the goroutine that publishes leader changes on switchChannel.
+type announcer struct {
+	mu   sync.Mutex
+	stop context.CancelFunc // nil while the channel has no subscribers
+}
 
-// followLeader has a goroutine announce new leaders while somebody listens. mu is held.
-func (m *messages) followLeader() {
-	wanted := len(m.channels[switchChannel]) > 0
-	switch {
-	case wanted && m.endSwitches == nil:
-		ctx, cancel := context.WithCancel(m.server.stopping)
-		m.endSwitches = cancel
-		known := leaderPlace(m.server.config.Node.Status())
-		m.server.connections.Go(func() { m.announceLeaders(ctx, known) })
-	case !wanted && m.endSwitches != nil:
-		m.endSwitches()
-		m.endSwitches = nil
+// updateAnnouncer starts or stops that goroutine after subscriptions have changed.
+func (s *Server) updateAnnouncer() {
+	a := &s.announcer
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch needed := s.pubsub.Count(pubsub.Channel, switchChannel) > 0; {
+	case needed && a.stop == nil:
+		ctx, cancel := context.WithCancel(s.stopping)
+		a.stop = cancel
+		leader := leaderOf(s.config.Node.Status())
+		s.connections.Go(func() { s.announceLeaders(ctx, leader) })
+	case !needed && a.stop != nil:
+		a.stop()
+		a.stop = nil
 	}
 }
 
-// leaderPlace is the leader's address. Its port is 0 while the leader or the address is not known.
-func leaderPlace(status transport.Status) (leader place) {
+// leaderOf returns the leader's address. The port is 0 if the leader or its address is unknown.
+func leaderOf(status transport.Status) (leader topologyNode) {
 	for _, member := range status.Members {
 		if member.Leader {
 			leader.host, leader.port = splitAddress(member.RedisAddress)
@@ -39,8 +49,8 @@ func leaderPlace(status transport.Status) (leader place) {
 	return leader
 }
 
-func (m *messages) announceLeaders(ctx context.Context, known place) {
-	ticker := time.NewTicker(switchPause)
+func (s *Server) announceLeaders(ctx context.Context, previous topologyNode) {
+	ticker := time.NewTicker(leaderPollInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -48,31 +58,29 @@ func (m *messages) announceLeaders(ctx context.Context, known place) {
 		case <-ctx.Done():
 			return
 		}
-		status := m.server.config.Node.Status()
-		leader := leaderPlace(status)
-		if leader.port == 0 || leader == known {
+		status := s.config.Node.Status()
+		leader := leaderOf(status)
+		if leader.port == 0 || leader == previous {
 			continue
 		}
-		if known.port == 0 {
-			known = leader // clients count the fields
+		if previous.port == 0 {
+			previous = leader // clients expect five fields
 		}
-		m.announce(masterNames(status), known, leader)
-		known = leader
+		s.announce(masterNames(status), previous, leader)
+		previous = leader
 	}
 }
 
-// announce tells each listener under the name that it has asked for, or else under the usual ones.
-func (m *messages) announce(usual []string, from, to place) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for c := range m.channels[switchChannel] {
-		names := usual
-		if asked := c.masterName.Load(); asked != nil {
-			names = []string{*asked}
+// announce notifies each subscriber under the master name that it asked for, or the default names.
+func (s *Server) announce(defaults []string, from, to topologyNode) {
+	s.pubsub.ForEach(switchChannel, func(sub pubsub.Subscriber) {
+		names := defaults
+		if name := sub.(*connection).masterName.Load(); name != nil {
+			names = []string{*name}
 		}
 		for _, name := range names {
-			c.tell("message", switchChannel.name,
-				fmt.Appendf(nil, "%s %s %d %s %d", name, from.host, from.port, to.host, to.port))
+			payload := fmt.Appendf(nil, "%s %s %d %s %d", name, from.host, from.port, to.host, to.port)
+			sub.Deliver(pubsub.Message{Channel: switchChannel, Payload: payload})
 		}
-	}
+	})
 }

@@ -11,34 +11,35 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/resp/internal/pubsub"
+	"github.com/coordd/coordd/transport/resp/internal/scripts"
+	"github.com/coordd/coordd/transport/resp/internal/stats"
 )
 
 // Server serves the Redis door on any number of listeners.
 type Server struct {
-	config  Config
-	native  *native.Service
-	scripts *scriptCache
-	started time.Time
+	config   Config
+	native   *native.Service
+	optional optional
+	scripts  *scripts.Cache
+	started  time.Time
 
 	// stopping ends when Shutdown begins: waiting acquires give up. killed ends when Shutdown stops
 	// being patient: everything gives up. Both are those of the native service.
 	stopping, killed context.Context
 
-	renewers renewers
-	messages messages
-	changes  changes
-	tracking tracking
-	keyspace keyspace
-	feed     *native.Feed
+	renewers  renewers
+	pubsub    *pubsub.Service
+	announcer announcer
+	feed      *native.Feed
 
 	monitors     monitors
-	slow         slowLog
-	latency      latencies
-	commandStats []commandStat         // by row.index
+	slowLog      stats.SlowLog
+	latency      stats.LatencyHistory
+	commandStats []stats.Command       // by row.index
 	before       atomic.Pointer[Stats] // CONFIG RESETSTAT
-	pace         pace
+	commandRate  stats.Rate
 	voting       voting
 	ownedKnown   atomic.Bool // see knowsOwned
 
@@ -103,23 +104,21 @@ func NewServer(config Config) (*Server, error) {
 	service.Admin, service.MaxStateBytes = config.Admin, config.MaxStateBytes
 	s := &Server{
 		config:    config,
+		optional:  optionalOf(config),
 		native:    service,
 		stopping:  service.Stopping(),
 		killed:    service.Killed(),
 		feed:      service.NewFeed(feedBytes, appendEvent),
-		scripts:   newScriptCache(config.ScriptBytes),
+		scripts:   scripts.NewCache(config.ScriptBytes),
 		started:   time.Now(),
 		listeners: map[net.Listener]bool{},
 		clients:   map[int64]*connection{},
 	}
-	s.renewers.server, s.messages.server = s, s
-	s.changes.server, s.changes.news = s, make(chan struct{}, 1)
-	s.tracking.init(s)
-	s.keyspace.server = s
-	if asker, asks := config.Node.(transport.Asker); asks {
-		asker.Answer(s.answerListeners)
+	s.renewers.server, s.pubsub = s, s.newPubSub()
+	if s.optional.asker != nil {
+		s.optional.asker.Answer(s.answerPubSub)
 	}
-	s.commandStats = make([]commandStat, len(allRows))
+	s.commandStats = make([]stats.Command, len(allRows))
 	s.before.Store(&Stats{})
 	s.hugeRequests = newPlaces(hugeRequests)
 	s.largeRequests, s.longAnswers = newPlaces(largeRequests), newLongAnswers()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/internal/stats"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -106,17 +107,17 @@ func (c *connection) settings() [][2]string {
 		{"appendfsync", "always"},
 		{"cluster-enabled", "no"},
 		{"databases", strconv.Itoa(command.MaxDatabases)},
-		{"latency-monitor-threshold", strconv.FormatInt(slowRequest.Milliseconds(), 10)},
+		{"latency-monitor-threshold", strconv.FormatInt(stats.SlowThreshold.Milliseconds(), 10)},
 		{"maxclients", strconv.Itoa(config.MaxClients)},
 		{"maxmemory", strconv.FormatInt(config.MaxStateBytes, 10)},
 		{"maxmemory-policy", "noeviction"},
-		{"notify-keyspace-events", c.server.keyspaceClasses()},
+		{"notify-keyspace-events", c.server.keyspaceClasses().String()},
 		{"proto-max-bulk-len", strconv.Itoa(command.MaxValueBytes)},
 		{"replica-read-only", "yes"},
 		{"save", ""},
 		{"slave-read-only", "yes"},
-		{"slowlog-log-slower-than", strconv.FormatInt(slowRequest.Microseconds(), 10)},
-		{"slowlog-max-len", strconv.Itoa(slowLogLength)},
+		{"slowlog-log-slower-than", strconv.FormatInt(stats.SlowThreshold.Microseconds(), 10)},
+		{"slowlog-max-len", strconv.Itoa(stats.SlowLogLength)},
 		{"timeout", strconv.Itoa(int(config.IdleTimeout.Seconds()))},
 	}
 }

@@ -4,10 +4,11 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/internal/pubsub"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// What a connection subscribes to. messages.go brings what is published there.
+// What a connection subscribes to. Package pubsub delivers what is published there.
 func subscriptionRows() []*row {
 	const flags, categories, group = "pubsub noscript loading stale", "@pubsub @slow", "pubsub"
 	make := func(name string, arity int, usage, summary string, handle func(*connection, [][]byte)) *row {
@@ -81,17 +82,27 @@ func (c *connection) acknowledge(kind string, channel command.Reply, count int64
 // listen has messages come, or come no more, once the acknowledgement is on its way. What was sent
 // behind the command, such as RESET, may have changed the list again by then.
 func (c *connection) listen(list *[]string, name string) {
-	m, shard := &c.server.messages, list == &c.channels.shard
-	c.batch.slots[len(c.batch.slots)-1].after = func() {
-		listens := slices.Contains(*list, name)
-		m.change(func() {
-			if list == &c.channels.patterns {
-				m.toPattern(c, name, listens)
-			} else {
-				m.toChannel(c, channel{name, shard}, listens)
-			}
-		})
+	kind := pubsub.Channel
+	switch list {
+	case &c.channels.patterns:
+		kind = pubsub.Pattern
+	case &c.channels.shard:
+		kind = pubsub.ShardChannel
 	}
+	c.batch.slots[len(c.batch.slots)-1].after = func() {
+		c.server.pubsub.SetSubscribed(c, kind, slices.Contains(*list, name), name)
+		c.server.updateAnnouncer()
+	}
+}
+
+func (c *connection) unsubscribeAll() {
+	c.server.pubsub.SetSubscribed(c, pubsub.Channel, false, c.channels.channels...)
+	c.server.pubsub.SetSubscribed(c, pubsub.Pattern, false, c.channels.patterns...)
+	c.server.pubsub.SetSubscribed(c, pubsub.ShardChannel, false, c.channels.shard...)
+	if len(c.channels.channels) > 0 {
+		c.server.updateAnnouncer()
+	}
+	c.channels = subscriptions{}
 }
 
 func subscriber(kind string, of func(*subscriptions) *[]string) func(*connection, [][]byte) {

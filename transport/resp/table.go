@@ -42,6 +42,19 @@ type row struct {
 	index  int // in allRows
 }
 
+// handler runs a command on the connection.
+type handler = func(c *connection, argv [][]byte)
+
+// subcommands returns a constructor of rows that share their flags, categories and group.
+func subcommands(flags, categories, group string) func(string, int, string, string, handler) *row {
+	return func(name string, arity int, usage, summary string, handle handler) *row {
+		return &row{
+			name: name, arity: arity, flags: flags, categories: categories, group: group,
+			usage: usage, summary: summary, handle: handle,
+		}
+	}
+}
+
 // parser turns arguments into an op; when ok is false, reply is the answer.
 type parser func(c *connection, database uint8, argv [][]byte) (op command.Op, reply command.Reply, ok bool)
 
@@ -64,7 +77,7 @@ var (
 func init() {
 	families := [][]*row{
 		keyRows(), blockingRows(), connectionRows(), clientRows(), serverRows(), infoRows(),
-		transactionRows(), scriptRows(), subscriptionRows(), listenerRows(), clusterRows(),
+		transactionRows(), scriptRows(), subscriptionRows(), pubsubRows(), clusterRows(),
 		sentinelRows(),
 		objectRows(), slowLogRows(), latencyRows(), monitorRows(), aclRows(),
 		sessionRows(), lockRows(), inquiryRows(), electionRows(), eventRows(), operatorRows(), poolRows(), refusedRows(),

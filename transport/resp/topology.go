@@ -15,7 +15,7 @@ import (
 // client turns when that one ends.
 
 // place is a node as clients reach it.
-type place struct {
+type topologyNode struct {
 	id     string // as Redis has them: 40 hexadecimal digits
 	host   string
 	port   int
@@ -23,18 +23,18 @@ type place struct {
 	leader bool
 }
 
-func (p place) address() string { return net.JoinHostPort(p.host, strconv.Itoa(p.port)) }
+func (p topologyNode) address() string { return net.JoinHostPort(p.host, strconv.Itoa(p.port)) }
 
 // places are this node and, behind it, the others that are up and have told their address. Nodes
 // that share an address, that of a load balancer, are one place.
-func (c *connection) places() []place {
+func (c *connection) nodes() []topologyNode {
 	status := c.server.config.Node.Status()
-	self := place{id: redisID(status.ClusterID, status.NodeID), self: true}
+	self := topologyNode{id: redisID(status.ClusterID, status.NodeID), self: true}
 	self.host, self.port = splitAddress(c.net.LocalAddr().String())
-	var others []place
+	var others []topologyNode
 	for _, member := range status.Members {
 		host, port := splitAddress(member.RedisAddress)
-		other := place{
+		other := topologyNode{
 			id: redisID(status.ClusterID, member.NodeID), host: host, port: port,
 			self: member.Self, leader: member.Leader,
 		}
@@ -46,7 +46,7 @@ func (c *connection) places() []place {
 			others = append(others, other)
 		}
 	}
-	all := []place{self}
+	all := []topologyNode{self}
 	known := map[string]bool{self.address(): true}
 	for _, other := range others {
 		if !known[other.address()] {
@@ -59,9 +59,9 @@ func (c *connection) places() []place {
 
 // shard are the places with the leader first, so that all nodes answer the same: valkey-glide,
 // Lettuce and Redisson ask several and compare. While no leader is known, this node is the first.
-func (c *connection) shard() []place {
-	all := c.places()
-	if at := slices.IndexFunc(all, func(p place) bool { return p.leader }); at > 0 {
+func (c *connection) shard() []topologyNode {
+	all := c.nodes()
+	if at := slices.IndexFunc(all, func(p topologyNode) bool { return p.leader }); at > 0 {
 		all[0], all[at] = all[at], all[0]
 	}
 	return all

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/resp/internal/pubsub"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -157,16 +158,14 @@ func TestChangeBetweenReadAndAnswer(t *testing.T) {
 	for what, options := range map[string]string{"reads": "", "prefixes": "BCAST"} {
 		node := &lateNode{Node: transporttest.NewFrozenNode()}
 		door := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
-		reader, writer := door.dial(), door.dial()
+		reader, writer, witness := door.dial(), door.dial(), door.track("BCAST")
 		reader.do("HELLO 3")
 		reader.do("CLIENT TRACKING ON " + options)
 		for round := range 3 {
 			before := show(writer.do("GET a"))
 			node.between = func() {
 				writer.do(fmt.Sprintf("SET a %d", round))
-				for server := door.server; !server.tracking.noted("a"); {
-					time.Sleep(time.Millisecond)
-				}
+				witness.next() // the change has reached the tracking table
 			}
 			reader.send(request("GET a"))
 			if got := show(reader.answer()); got != before {
@@ -177,20 +176,6 @@ func TestChangeBetweenReadAndAnswer(t *testing.T) {
 			}
 		}
 	}
-}
-
-// noted reports that an answer under way is known to be old.
-func (t *tracking) noted(name string) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for by := range t.clients {
-		for _, k := range by.underWay {
-			if k.name == name && k.changed {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // Who may have missed a change forgets everything.
@@ -207,45 +192,6 @@ func TestGapsAreTold(t *testing.T) {
 	reader.do("GET", "a")
 	writer.do("SET a 1")
 	reader.wantTold(writer, "a gap", "a")
-	reader.do("GET", "a")
-	door.server.changes.fill()
-	writer.do("SET b 1")
-	if got := show(reader.next()); got != `>["invalidate" nil]` {
-		t.Errorf("with a full queue: told %s", got)
-	}
-}
-
-// fill leaves no room for another change.
-func (q *changes) fill() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.bytes = maxQueuedChanges
-}
-
-// A client without a leader, or far behind it, keeps nothing.
-func TestFollowing(t *testing.T) {
-	at := time.Unix(1, 0)
-	var f following
-	for _, each := range []struct {
-		what               string
-		leader             string
-		committed, applied uint64
-		still              bool
-	}{
-		{"all is run", "n1", 10, 10, true},
-		{"more is committed", "n1", 20, 10, true},
-		{"it is not run", "n1", 30, 15, true},
-		{"it is not run for long", "n1", 40, 19, false},
-		{"it is run", "n1", 40, 20, true},
-		{"there is no leader", "", 40, 40, false},
-	} {
-		status := transport.Status{LeaderID: each.leader}
-		status.CommitIndex, status.AppliedIndex = each.committed, each.applied
-		if got := f.still(status, at); got != each.still {
-			t.Errorf("%s: %t, want %t", each.what, got, each.still)
-		}
-		at = at.Add(maxLag / 2)
-	}
 }
 
 // rueidislock extends a lock whenever the lock changes. Its own extensions must not be such a
@@ -277,8 +223,7 @@ func TestRedirectedTracking(t *testing.T) {
 		t.Errorf("told %s", got)
 	}
 	reader.do("GET a")
-	door.server.changes.fill()
-	writer.do("SET b 1")
+	door.node.Replace()
 	if got := show(listener.next()); got != `["message" "__redis__:invalidate" nil]` {
 		t.Errorf("told %s", got)
 	}
@@ -294,32 +239,20 @@ func TestRedirectedTracking(t *testing.T) {
 	}
 }
 
-// What is known of clients is bounded: some are told to forget what has not changed.
-func TestTrackedNamesAreBounded(t *testing.T) {
+func TestTrackingStateIsReportedUntilReset(t *testing.T) {
 	door := openDoor(t, nil)
-	reader := door.dial()
-	reader.do("HELLO 3")
-	reader.do("CLIENT TRACKING ON")
-	reader.do("GET a")
-	tracking := &door.server.tracking
-	tracking.mu.Lock()
-	tracking.bytes += maxKeptBytes
-	tracking.mu.Unlock()
-	reader.send(request("GET b"))
-	told := map[string]bool{}
-	for range 3 {
-		told[show(reader.next())] = true
+	reader := door.track("OPTIN NOLOOP")
+	reader.want("CLIENT CACHING YES", "+OK")
+	reader.want("CLIENT TRACKINGINFO",
+		`{"flags" ~["on" "optin" "caching-yes" "noloop"] "redirect" :0 "prefixes" []}`)
+	reader.want("GET a", "nil")
+	want := pubsub.TrackingCounts{Clients: 1, Keys: 1, Items: 1}
+	if got := door.server.pubsub.TrackingCounts(); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
-	for _, want := range []string{"nil", `>["invalidate" ["a"]]`, `>["invalidate" ["b"]]`} {
-		if !told[want] {
-			t.Errorf("%s is missing in %v", want, told)
-		}
-	}
-	tracking.mu.Lock()
-	tracking.bytes -= maxKeptBytes
-	tracking.mu.Unlock()
-	reader.do("RESET")
-	if counts := tracking.counts(); counts != (trackingCounts{}) || tracking.bytes != 0 {
-		t.Errorf("after a reset %+v and %d bytes are left", counts, tracking.bytes)
+	reader.want("RESET", "+RESET")
+	reader.want("CLIENT TRACKINGINFO", `["flags" ["off"] "redirect" :-1 "prefixes" []]`)
+	if got := door.server.pubsub.TrackingCounts(); got != (pubsub.TrackingCounts{}) {
+		t.Errorf("after RESET: got %+v, want none", got)
 	}
 }

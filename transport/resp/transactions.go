@@ -5,6 +5,7 @@ import (
 	"crypto/sha1"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/internal/scripts"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -222,18 +223,18 @@ type plan struct {
 	steps             []planStep
 	ops               []command.Op
 	touchesConnection bool              // some commands are the connection's own; they run when the op has succeeded
-	learned           []*compiledScript // first seen here, to be kept if the transaction takes place
+	learned           []*scripts.Script // first seen here, to be kept if the transaction takes place
 	unanswered        int               // steps that nobody asked for
 	filtered          bool              // some answers are not shown whole
 }
 
 // script finds a script that an earlier command of the transaction brought. A nil plan has none.
-func (p *plan) script(sum [sha1.Size]byte) *compiledScript {
+func (p *plan) script(sum [sha1.Size]byte) *scripts.Script {
 	if p == nil {
 		return nil
 	}
 	for _, each := range p.learned {
-		if each.sha1 == sum {
+		if each.SHA1 == sum {
 			return each
 		}
 	}
@@ -241,12 +242,14 @@ func (p *plan) script(sum [sha1.Size]byte) *compiledScript {
 }
 
 // scriptByText compiles a script of the transaction and lets the transaction itself tell the cluster its text.
-func (p *plan) scriptByText(cache *scriptCache, source []byte) (*compiledScript, command.Reply, bool) {
-	compiled, refusal, ok := cache.compile(source)
-	if !ok || compiled.remembered.Load() {
+func (p *plan) scriptByText(
+	cache *scripts.Cache, source []byte,
+) (*scripts.Script, command.Reply, bool) {
+	compiled, refusal, ok := cache.Compile(source)
+	if !ok || compiled.Replicated.Load() {
 		return compiled, refusal, ok
 	}
-	if found := p.script(compiled.sha1); found != nil {
+	if found := p.script(compiled.SHA1); found != nil {
 		return found, refusal, true
 	}
 	p.learned = append(p.learned, compiled)
@@ -282,7 +285,7 @@ func (c *connection) plan(queued *transaction) *plan {
 				p.filtered = p.filtered || step.finish != nil
 			}
 			if ok && c.tracker != nil {
-				c.keeps(each.row, op, each.argv)
+				c.trackReads(each.row, op, each.argv)
 			}
 		} else {
 			p.touchesConnection = true
@@ -303,8 +306,8 @@ func (p *plan) finish(c *connection, reply command.Reply) answer {
 		return answer{reply: reply}
 	}
 	for _, script := range p.learned {
-		c.server.scripts.keep(script)
-		script.remembered.Store(true)
+		c.server.scripts.Add(script)
+		script.Replicated.Store(true)
 	}
 	if len(p.ops) == len(p.steps) && p.unanswered == 0 && !p.filtered {
 		return answer{reply: reply}

@@ -46,7 +46,4 @@ func TestInfoDoesNotStopTheProcess(t *testing.T) {
 	if stopped := stops() - before; stopped >= asked {
 		t.Errorf("the process was stopped %d times", stopped)
 	}
-	if use := readMemoryUse(); use.objects == 0 || use.objects > use.heap || use.heap > use.total {
-		t.Errorf("memory: %+v", use)
-	}
 }

@@ -1,14 +1,14 @@
 //go:build unix
 
-package resp
+package stats
 
 import (
 	"syscall"
 	"time"
 )
 
-// processorTime is what the process has used since its start.
-func processorTime() (user, system time.Duration) {
+// CPUTime returns the CPU time that the process has used.
+func CPUTime() (user, system time.Duration) {
 	var usage syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) != nil {
 		return 0, 0

@@ -1,0 +1,54 @@
+package pubsub
+
+import (
+	"context"
+	"strconv"
+	"strings"
+)
+
+// keyChannelPrefix starts the name of every channel of keyspace events.
+const keyChannelPrefix = "__key"
+
+// mayMatchKeyEvents reports whether a subscription can receive keyspace events.
+func mayMatchKeyEvents(kind Kind, name string) bool {
+	if wildcard := strings.IndexAny(name, `*?[\`); kind == Pattern && wildcard >= 0 {
+		return strings.HasPrefix(keyChannelPrefix, name[:min(wildcard, len(keyChannelPrefix))])
+	}
+	return strings.HasPrefix(name, keyChannelPrefix)
+}
+
+// enableKeyEvents starts or stops the generation of keyspace events. The caller holds mu.
+func (s *Service) enableKeyEvents(enable bool) {
+	switch {
+	case s.config.WatchChanges == nil || s.keyEvents.Swap(enable) == enable:
+	case enable:
+		s.retainChanges()
+	default:
+		s.releaseChanges()
+	}
+}
+
+// publishKeyEvents publishes changes to this node's subscribers. It uses the current value of
+// notify-keyspace-events, also for changes that were applied just before that value was set.
+func (s *Service) publishKeyEvents(ctx context.Context, changes []change) {
+	if !s.keyEvents.Load() {
+		return
+	}
+	classes := s.config.EventClasses()
+	for i := range changes {
+		name := changes[i].name
+		database := strconv.Itoa(int(name.Database))
+		for event := range strings.FieldsSeq(changes[i].events) {
+			class, event := event[:1], event[1:]
+			if !strings.Contains(classes, class) {
+				continue
+			}
+			if strings.Contains(classes, "K") {
+				s.publish(ctx, "__keyspace@"+database+"__:"+name.Key, []byte(event), false)
+			}
+			if strings.Contains(classes, "E") {
+				s.publish(ctx, "__keyevent@"+database+"__:"+event, []byte(name.Key), false)
+			}
+		}
+	}
+}

@@ -1,0 +1,24 @@
+package resp
+
+import "github.com/coordd/coordd/transport"
+
+// optional holds the optional interfaces of Config.Node and Config.Admin. A field is nil if its
+// interface is not implemented.
+type optional struct {
+	asker    transport.Asker
+	backer   transport.Backer
+	changer  transport.Changer
+	counter  transport.Counter
+	streamer transport.Streamer
+	mover    transport.Mover
+}
+
+func optionalOf(config Config) (o optional) {
+	o.asker, _ = config.Node.(transport.Asker)
+	o.backer, _ = config.Node.(transport.Backer)
+	o.changer, _ = config.Node.(transport.Changer)
+	o.counter, _ = config.Node.(transport.Counter)
+	o.streamer, _ = config.Node.(transport.Streamer)
+	o.mover, _ = config.Admin.(transport.Mover)
+	return o
+}
