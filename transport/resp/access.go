@@ -11,20 +11,18 @@ import (
 	"github.com/coordd/coordd/transport/resp/internal/scripts"
 )
 
-// maxUserPrefixes bounds the prefixes of one user: they go into the log with each of its scripts.
+// maxUserPrefixes limits the prefixes of one user, which are logged with each of its scripts.
 const maxUserPrefixes = 256
 
-// lack is what keeps a user from sending a request.
-type lack struct {
-	what string // command, key or channel; empty: nothing
+// denial is the permission that a user lacks for a request. The zero value means none.
+type denial struct {
+	kind string // "command", "key" or "channel"
 	name string // of the key or channel
 }
 
-var nothing lack
-
-// refusal is the answer, in Redis' words.
-func (l lack) refusal(u *native.Account, r *row) command.Reply {
-	switch l.what {
+// refusal returns the error reply that Redis would send.
+func (d denial) refusal(u *native.Account, r *row) command.Reply {
+	switch d.kind {
 	case "key":
 		return native.NoName()
 	case "channel":
@@ -33,58 +31,58 @@ func (l lack) refusal(u *native.Account, r *row) command.Reply {
 	return u.NoRight(r.fullName())
 }
 
-// aboutAll are the commands that tell of names which nobody has named. Who may not use all names
-// may not send them.
-var aboutAll = map[string]bool{"randomkey": true, "slowlog|get": true}
+// revealsAnyKey lists the commands that return keys which the request does not name. They require
+// access to all keys.
+var revealsAnyKey = map[string]bool{"randomkey": true, "slowlog|get": true}
 
-// forbids refuses a request for which the connection's user lacks a right.
-func (c *connection) forbids(r *row, argv [][]byte) *command.Reply {
+// accessRefusal returns an error reply if the connection's user may not send the request.
+func (c *connection) accessRefusal(r *row, argv [][]byte) *command.Reply {
 	if c.user == nil || !c.user.Bounded() {
 		return nil
 	}
-	missing := lacks(c.user, r, argv)
-	if missing == nothing {
+	denied := checkAccess(c.user, r, argv)
+	if denied == (denial{}) {
 		return nil
 	}
-	refusal := missing.refusal(c.user, r)
+	refusal := denied.refusal(c.user, r)
 	return &refusal
 }
 
-// lacks finds what a user has no right to in a request.
-func lacks(u *native.Account, r *row, argv [][]byte) lack {
-	if !r.withoutAuth && !u.Runs(r.fullName()) || aboutAll[r.fullName()] && !u.UsesAll() {
-		return lack{what: "command"}
+// checkAccess returns the first permission that the user lacks for a request.
+func checkAccess(u *native.Account, r *row, argv [][]byte) denial {
+	if !r.withoutAuth && !u.Runs(r.fullName()) || revealsAnyKey[r.fullName()] && !u.UsesAll() {
+		return denial{kind: "command"}
 	}
 	channels, isPattern := r.channelsOf(argv)
 	for _, channel := range channels {
-		hears := u.Hears
+		permitted := u.Hears
 		if isPattern {
-			hears = u.HearsAllOf
+			permitted = u.HearsAllOf
 		}
-		if name := string(channel); !hears(name) {
-			return lack{"channel", name}
+		if name := string(channel); !permitted(name) {
+			return denial{"channel", name}
 		}
 	}
 	if len(channels) > 0 || u.UsesAll() {
-		return nothing
+		return denial{}
 	}
 	keys := native.NamesIn(strings.ToUpper(r.name), argv)
 	if r.fullName() == "client|tracking" {
-		keys = prefixesTracked(argv)
+		keys = trackedPrefixes(argv)
 	} else if keys == nil {
-		keys, _ = r.keysOf(argv) // what is wrong with them is told by the command
+		keys, _ = r.keysOf(argv) // the command itself reports malformed arguments
 	}
 	for _, key := range keys {
 		if !u.Uses(string(key)) {
-			return lack{"key", string(key)}
+			return denial{"key", string(key)}
 		}
 	}
-	return nothing
+	return denial{}
 }
 
-// prefixesTracked are those of names whose changes CLIENT TRACKING would tell although the client
-// has not read them; the empty one stands for all.
-func prefixesTracked(argv [][]byte) (prefixes [][]byte) {
+// trackedPrefixes returns the prefixes for which CLIENT TRACKING would report keys that the client
+// has not read. The empty prefix matches all keys.
+func trackedPrefixes(argv [][]byte) (prefixes [][]byte) {
 	all := false
 	for i := 2; i < len(argv); i++ {
 		all = all || is(argv[i], "bcast")
@@ -99,7 +97,7 @@ func prefixesTracked(argv [][]byte) (prefixes [][]byte) {
 	return prefixes
 }
 
-// channelsOf lists the channels, or patterns of them, that a request sends to or listens to.
+// channelsOf returns the channels or patterns that a request publishes or subscribes to.
 func (r *row) channelsOf(argv [][]byte) (channels [][]byte, isPattern bool) {
 	switch r.name {
 	case "publish", "spublish":
@@ -110,26 +108,27 @@ func (r *row) channelsOf(argv [][]byte) (channels [][]byte, isPattern bool) {
 	return nil, false
 }
 
-// commandsOf gives the commands that rules allow; nil without rules, for all.
-func commandsOf(rules []string) ([]string, error) {
+// allowedCommands returns the sorted commands that ACL rules allow. Without rules it returns nil,
+// which means all.
+func allowedCommands(rules []string) ([]string, error) {
 	if len(rules) == 0 {
 		return nil, nil
 	}
 	allowed := map[string]bool{}
 	for i, rule := range rules {
-		what := strings.ToLower(strings.TrimLeft(rule, "+-"))
-		takes := strings.HasPrefix(rule, "-")
+		target := strings.ToLower(strings.TrimLeft(rule, "+-"))
+		denies := strings.HasPrefix(rule, "-")
 		found := false
 		for _, r := range allRows {
-			if i == 0 && takes {
+			if i == 0 && denies {
 				allowed[r.fullName()] = true
 			}
-			if r.isIn(what) {
-				allowed[r.fullName()] = !takes
+			if r.matchesRule(target) {
+				allowed[r.fullName()] = !denies
 				found = true
 			}
 		}
-		if !found && !slices.Contains(absentFromCoordd, what) {
+		if !found && !slices.Contains(absentFromCoordd, target) {
 			return nil, fmt.Errorf("there is no command and no category %q; ACL CAT lists them", rule)
 		}
 	}
@@ -143,16 +142,16 @@ func commandsOf(rules []string) ([]string, error) {
 	return names, nil
 }
 
-// isIn reports whether a rule is about the command: its name, that of its container, or a category.
-func (r *row) isIn(rule string) bool {
+// matchesRule reports whether a rule names the command, its container or one of its categories.
+func (r *row) matchesRule(rule string) bool {
 	if strings.HasPrefix(rule, "@") {
 		return rule == "@all" || slices.Contains(strings.Fields(r.categories), rule)
 	}
 	return rule == r.fullName() || r.parent != nil && rule == r.parent.name
 }
 
-// boundsOf are those of a user's scripts, nil for one without bounds.
-func boundsOf(u *native.Account) *command.Confined {
+// confinementOf returns the restrictions on a user's scripts, or nil if there are none.
+func confinementOf(u *native.Account) *command.Confined {
 	if u == nil || !u.Bounded() {
 		return nil
 	}
@@ -171,17 +170,16 @@ func boundsOf(u *native.Account) *command.Confined {
 	return bounds
 }
 
-// everything are the bounds of a script that has none.
-var everything = command.Confined{Names: []string{""}, Channels: []string{""}, AnyCommand: true}
+// unconfined allows a script everything.
+var unconfined = command.Confined{Names: []string{""}, Channels: []string{""}, AnyCommand: true}
 
-// confined keeps a script within the rights of the connection's user, and a full state from growing
-// by it.
+// confined restricts a script to the user's permissions, and keeps it from growing a full state.
 func (c *connection) confined(script command.Script) command.Op {
-	full := !script.ReadsOnly && c.onlyShrinks() && !c.server.judgesEffects()
-	if c.bounds == nil && (!full || c.server.config.Node.Status().MachineVersion < confines) {
+	full := !script.ReadsOnly && c.mustNotGrow() && !c.server.supportsRestricted()
+	if c.bounds == nil && (!full || c.server.config.Node.Status().MachineVersion < sinceConfined) {
 		return script
 	}
-	within := everything
+	within := unconfined
 	if c.bounds != nil {
 		within = *c.bounds
 	}
@@ -195,23 +193,23 @@ func (c *connection) confined(script command.Script) command.Op {
 	return within
 }
 
-// confines is the machine version that brought bounds for scripts. Before it, a full state lets
-// scripts grow it: nobody can tell which of them give a lock back.
-const confines = 4
+// sinceConfined is the machine version that added command.Confined. Before it, scripts may grow a
+// full state, because those that release a lock cannot be identified.
+var sinceConfined = command.SinceOf(command.Confined{})
 
-// grows reports whether a command adds to the state, or an EXEC such a one.
+// grows reports whether a command adds to the state, or is an EXEC of one that does.
 func (c *connection) grows(r *row) bool {
 	return r.grows || r.name == "exec" && c.queue != nil &&
 		slices.ContainsFunc(c.queue.commands, func(each queuedCommand) bool { return each.row.grows })
 }
 
-// callsAll reports whether the user's scripts may call every command.
-func (c *connection) callsAll() bool { return c.bounds == nil || c.bounds.AnyCommand }
+// mayCallAll reports whether the user's scripts may call every command.
+func (c *connection) mayCallAll() bool { return c.bounds == nil || c.bounds.AnyCommand }
 
 // permittedFastPath returns fast, or nil if its SET would bypass a limit or the user's permissions.
 func (c *connection) permittedFastPath(fast *scripts.FastPath) *scripts.FastPath {
 	switch {
-	case fast == nil || c.onlyShrinks():
+	case fast == nil || c.mustNotGrow():
 		return nil
 	case c.bounds == nil || fast.Set == nil:
 		return fast
@@ -221,30 +219,30 @@ func (c *connection) permittedFastPath(fast *scripts.FastPath) *scripts.FastPath
 		key, _ := c.ClientKey(name.Key)
 		return !c.user.Uses(key)
 	}
-	if !c.callsAll() || slices.ContainsFunc(names, forbidden) {
+	if !c.mayCallAll() || slices.ContainsFunc(names, forbidden) {
 		return nil
 	}
 	return fast
 }
 
-// onlyOwn leaves out of the answers to SCAN and KEYS the names that the user may not use; nil for
-// other ops, and for users who may use all.
-func (c *connection) onlyOwn(op command.Op) finisher {
+// keyFilter returns a finisher that removes inaccessible keys from the reply of SCAN or KEYS. It
+// returns nil for other ops and for users who may access all keys.
+func (c *connection) keyFilter(op command.Op) finisher {
 	if c.user == nil || c.user.UsesAll() {
 		return nil
 	}
-	hides := func(name command.Reply) bool { return !c.user.Uses(string(name.Text)) }
+	hidden := func(name command.Reply) bool { return !c.user.Uses(string(name.Text)) }
 	switch op.(type) {
 	case command.Keys:
 		return func(_ *connection, reply command.Reply) answer {
-			reply.Elements = slices.DeleteFunc(slices.Clone(reply.Elements), hides)
+			reply.Elements = slices.DeleteFunc(slices.Clone(reply.Elements), hidden)
 			return answer{reply: reply}
 		}
 	case command.Scan:
 		return func(_ *connection, reply command.Reply) answer {
 			if len(reply.Elements) == 2 {
 				names := reply.Elements[1]
-				names.Elements = slices.DeleteFunc(slices.Clone(names.Elements), hides)
+				names.Elements = slices.DeleteFunc(slices.Clone(names.Elements), hidden)
 				reply.Elements = []command.Reply{reply.Elements[0], names}
 			}
 			return answer{reply: reply}
@@ -253,8 +251,8 @@ func (c *connection) onlyOwn(op command.Op) finisher {
 	return nil
 }
 
-// filterChannels leaves out of a list the channels that the user may not hear. Counts are answered to
-// everybody: they are of channels that were named.
+// filterChannels removes the channels that the user may not subscribe to from a list. Counts are
+// not filtered, because the request named their channels.
 func (c *connection) filterChannels(reply command.Reply) command.Reply {
 	counts := len(reply.Elements) > 1 && reply.Elements[1].Type == command.ReplyInteger
 	if !c.user.Bounded() || counts {

@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/native"
 )
 
-// withFewNames has a user for all names, and one for those that begin with a:.
-func withFewNames(config *Config) {
+// withRestrictedUsers adds an unrestricted user, one limited to the prefix a:, and one limited to
+// some commands.
+func withRestrictedUsers(config *Config) {
 	config.Users = []User{
 		{Name: "all", Passwords: []string{"x"}},
 		{Name: "few", Passwords: []string{"x"}, Names: []string{"a:"}},
@@ -22,14 +22,11 @@ func withFewNames(config *Config) {
 	}
 }
 
-// openAsFew opens a door with the newest machine version, and a client of each user.
-func openAsFew(t *testing.T) (all, few, locks *guest) {
+// dialRestrictedUsers returns a client of each of those users, at the newest machine version.
+func dialRestrictedUsers(t *testing.T) (all, few, locks *guest) {
 	t.Helper()
-	d := openDoor(t, withFewNames)
-	raise := command.RaiseVersion{Version: fsm.NewestVersion}
-	if _, err := d.node.Execute(t.Context(), d.node.OpenLane(), []command.Op{raise}); err != nil {
-		t.Fatal(err)
-	}
+	d := openDoor(t, withRestrictedUsers)
+	d.raiseVersion(fsm.NewestVersion)
 	all, few, locks = d.dial(), d.dial(), d.dial()
 	all.want("AUTH all x", "+OK")
 	few.want("AUTH few x", "+OK")
@@ -42,9 +39,9 @@ const (
 	noChannel = "-NOPERM No permissions to access a channel"
 )
 
-// What lists names leaves out those that its user may not use, also in a transaction.
-func TestListsShowOwnNames(t *testing.T) {
-	all, few, _ := openAsFew(t)
+func TestListsOmitForbiddenKeys(t *testing.T) {
+	t.Parallel()
+	all, few, _ := dialRestrictedUsers(t)
 	for _, name := range []string{"a:1", "b:1", "b:2"} {
 		all.want("SET "+name+" v", "+OK")
 		all.wantPrefix("LOCK.ACQUIRE "+name+":lock PX 60000", "")
@@ -70,9 +67,10 @@ func TestListsShowOwnNames(t *testing.T) {
 	few.wantPrefix("GET coordd:fence:a:1", `"`)
 }
 
-// The pages of a list end where the user's names end, however many others lie between.
-func TestPagesOfOwnLocks(t *testing.T) {
-	all, few, _ := openAsFew(t)
+// Pagination must not reveal other users' keys through the cursor.
+func TestLockListPagesOmitForbiddenKeys(t *testing.T) {
+	t.Parallel()
+	all, few, _ := dialRestrictedUsers(t)
 	want := map[string]bool{}
 	for _, digit := range "0123456789" {
 		all.wantPrefix("LOCK.ACQUIRE b:"+string(digit)+" PX 60000", "")
@@ -92,25 +90,26 @@ func TestPagesOfOwnLocks(t *testing.T) {
 			break
 		}
 		if !strings.HasPrefix(cursor, "a:") {
-			t.Errorf("the cursor tells the name %q", cursor)
+			t.Errorf("the cursor reveals the key %q", cursor)
 		}
 	}
 	if !reflect.DeepEqual(found, want) || cursor != "" {
-		t.Errorf("the pages have %v, and end with the cursor %q", found, cursor)
+		t.Errorf("got keys %v and final cursor %q", found, cursor)
 	}
 }
 
-// Changes of names are told to those who may use them.
-func TestTrackingNeedsARight(t *testing.T) {
-	_, few, _ := openAsFew(t)
+func TestTrackingChecksPermissions(t *testing.T) {
+	t.Parallel()
+	_, few, _ := dialRestrictedUsers(t)
 	few.wantPrefix("HELLO 3", "{")
 	few.want("CLIENT TRACKING ON BCAST", noKey)
 	few.want("CLIENT TRACKING ON BCAST PREFIX b:", noKey)
 	few.want("CLIENT TRACKING ON BCAST PREFIX a:1", "+OK")
 }
 
-func TestChannelsNeedARight(t *testing.T) {
-	all, few, _ := openAsFew(t)
+func TestPubSubChecksPermissions(t *testing.T) {
+	t.Parallel()
+	all, few, _ := dialRestrictedUsers(t)
 	for line, want := range map[string]string{
 		"PUBLISH b:1 x": noChannel, "PUBLISH a:1 x": ":0", "PSUBSCRIBE *": noChannel,
 		"PSUBSCRIBE ?:1": noChannel, "SSUBSCRIBE b:1": noChannel, "SUBSCRIBE a:1 b:1": noChannel,
@@ -122,20 +121,20 @@ func TestChannelsNeedARight(t *testing.T) {
 	few.wantPrefix("PSUBSCRIBE a:*", "")
 }
 
-// Events of other names are not told, nor that there were any.
-func TestEventsOfOwnNames(t *testing.T) {
-	all, few, _ := openAsFew(t)
+func TestEventsOmitForbiddenKeys(t *testing.T) {
+	t.Parallel()
+	all, few, _ := dialRestrictedUsers(t)
 	all.want("SET b:1 v", "+OK")
 	all.want("SET a:1 v", "+OK")
 	got := show(few.do("EVENTS.READ 0-0"))
 	if !strings.Contains(got, "a:1") || strings.Contains(got, "b:1") {
-		t.Errorf("the events are %s", got)
+		t.Errorf("got events %s", got)
 	}
 }
 
-// The scripts of lock clients work for a user of their names, and for no other name.
-func TestScriptsOfAUserWithFewNames(t *testing.T) {
-	_, few, locks := openAsFew(t)
+func TestScriptsCheckPermissions(t *testing.T) {
+	t.Parallel()
+	_, few, locks := dialRestrictedUsers(t)
 	release := "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) " +
 		"else return 0 end"
 	take := "if redis.call('set',KEYS[1],ARGV[1],'NX','PX',ARGV[2]) then " +
@@ -159,7 +158,7 @@ func TestScriptsOfAUserWithFewNames(t *testing.T) {
 			t.Errorf("%s: %s", script, got)
 		}
 	}
-	for _, script := range []string{take, release} { // GET alone is among the user's commands
+	for _, script := range []string{take, release} { // the user may run GET, but not SET
 		got := show(locks.doArguments("EVAL", script, "1", "k", "", "60000"))
 		if script == take && !strings.HasPrefix(got, denied) || script == release && got != ":0" {
 			t.Errorf("%s: %s", script, got)
@@ -167,12 +166,13 @@ func TestScriptsOfAUserWithFewNames(t *testing.T) {
 	}
 }
 
-func TestTheACLCommandsTellRights(t *testing.T) {
-	_, few, locks := openAsFew(t)
+func TestACLCommandsReportPermissions(t *testing.T) {
+	t.Parallel()
+	_, few, locks := dialRestrictedUsers(t)
 	few.wantPrefix("ACL GETUSER few", `["flags" ["on"] "passwords" [] "commands" "+@all -`)
 	const names = `"keys" "~a:*" "channels" "&a:*"`
 	if got := show(few.do("ACL GETUSER few")); !strings.Contains(got, names) {
-		t.Errorf("the names are told as %s", got)
+		t.Errorf("ACL GETUSER = %s", got)
 	}
 	for line, want := range map[string]string{
 		"ACL DRYRUN few GET a:1":         "+OK",
@@ -194,7 +194,7 @@ func TestTheACLCommandsTellRights(t *testing.T) {
 	locks.wantPrefix("LOCK.ACQUIRE k PX 1000", "-ERR Command not allowed inside a transaction")
 }
 
-func TestRulesOfCommands(t *testing.T) {
+func TestCommandRules(t *testing.T) {
 	for _, c := range []struct {
 		rules    string
 		has, not string
@@ -205,23 +205,23 @@ func TestRulesOfCommands(t *testing.T) {
 		{"client", "client|list client|id", "get"},
 		{"client|id", "client|id", "client|list"},
 	} {
-		got, err := commandsOf(strings.Fields(c.rules))
+		got, err := allowedCommands(strings.Fields(c.rules))
 		if err != nil {
 			t.Fatal(err)
 		}
 		all := " " + strings.Join(got, " ") + " "
 		for _, name := range strings.Fields(c.has) {
 			if !strings.Contains(all, " "+name+" ") {
-				t.Errorf("%s leaves %s out", c.rules, name)
+				t.Errorf("%s does not allow %s", c.rules, name)
 			}
 		}
 		for _, name := range strings.Fields(c.not) {
 			if strings.Contains(all, " "+name+" ") {
-				t.Errorf("%s has %s", c.rules, name)
+				t.Errorf("%s allows %s", c.rules, name)
 			}
 		}
 	}
-	if _, err := commandsOf([]string{"@nosuch"}); err == nil {
-		t.Error("a category that there is not is taken")
+	if _, err := allowedCommands([]string{"@nosuch"}); err == nil {
+		t.Error("an unknown category was accepted")
 	}
 }

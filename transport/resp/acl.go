@@ -21,15 +21,16 @@ func aclRows() []*row {
 		return forOperators(r)
 	}
 	return []*row{container(
-		"acl", group, categories, "Shows and changes users and what they may do.",
+		"acl", group, categories, "Inspects and changes users and their permissions.",
 		sub("cat", -2, "[category]", "Lists the categories of commands, or the commands of one.",
 			(*connection).aclCategories),
 		sub("dryrun", -4, "name command [argument ...]",
-			"Tells whether a user could run a command; of others, to operators.",
-			(*connection).tryRun),
-		sub("getuser", 3, "name", "Tells what a user may do; of others, to operators.",
-			(*connection).aclUser),
-		forOperators(sub("list", 2, "", "Lists the users and what they may do; for operators.",
+			"Checks whether a user may run a command; only operators may check other users.",
+			(*connection).aclDryRun),
+		sub("getuser", 3, "name",
+			"Returns a user's permissions; only operators may inspect other users.",
+			(*connection).aclGetUser),
+		forOperators(sub("list", 2, "", "Lists the users and their permissions; for operators.",
 			func(c *connection, _ [][]byte) {
 				c.replyUsers(func(user native.User) string {
 					flags := "on"
@@ -37,29 +38,29 @@ func aclRows() []*row {
 						flags += " nopass"
 					}
 					return strings.Join([]string{"user", user.Name, flags, patterns("~", user.Names),
-						patterns("&", user.Channels), mayRun(user)}, " ")
+						patterns("&", user.Channels), commandRules(user)}, " ")
 				})
 			})),
 		forOperators(sub("users", 2, "", "Lists the users' names; for operators.",
 			func(c *connection, _ [][]byte) {
 				c.replyUsers(func(user native.User) string { return user.Name })
 			})),
-		sub("whoami", 2, "", "Answers the connection's user.", func(c *connection, _ [][]byte) {
+		sub("whoami", 2, "", "Returns the connection's user.", func(c *connection, _ [][]byte) {
 			c.reply(bulk(c.user.Name))
 		}),
 		changing(sub("deluser", -3, "name [name ...]", "Removes users of this node; for operators.",
-			changesUsers(aclDeleteUser))),
-		changing(sub("load", 2, "", "Reads the users file of this node again; for operators.",
-			changesUsers(aclLoad))),
-		changing(sub("save", 2, "", "Answers OK, since changes are saved at once; for operators.",
-			changesUsers(aclSave))),
+			withUserStore(aclDeleteUser))),
+		changing(sub("load", 2, "", "Reloads this node's users file; for operators.",
+			withUserStore(aclLoad))),
+		changing(sub("save", 2, "",
+			"Does nothing, as changes are saved immediately; for operators.", withUserStore(aclSave))),
 		changing(sub("setuser", -3, "name [rule ...]",
-			"Makes or changes a user of this node; for operators.", changesUsers(aclSetUser))),
+			"Creates or changes a user of this node; for operators.", withUserStore(aclSetUser))),
 	)}
 }
 
-// mayRun says in Redis' rules which commands a user may run.
-func mayRun(user native.User) string {
+// commandRules returns the ACL rules that describe which commands a user may run.
+func commandRules(user native.User) string {
 	rules := []string{"+@all"}
 	if user.Commands != nil {
 		rules = []string{"-@all"}
@@ -77,18 +78,18 @@ func mayRun(user native.User) string {
 	return strings.Join(rules, " ")
 }
 
-// patterns says in Redis' rules which names or channels begin with the prefixes.
+// patterns returns the ACL patterns for key or channel prefixes.
 func patterns(sign string, prefixes []string) string {
-	literally := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
+	escape := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
 	rules := make([]string, len(prefixes))
 	for i, prefix := range prefixes {
-		rules[i] = sign + literally.Replace(prefix) + "*"
+		rules[i] = sign + escape.Replace(prefix) + "*"
 	}
 	return strings.Join(rules, " ")
 }
 
-// tryRun tells whether a user could send a request, without sending it.
-func (c *connection) tryRun(argv [][]byte) {
+// aclDryRun checks whether a user may send a request, without running it.
+func (c *connection) aclDryRun(argv [][]byte) {
 	name, request := string(argv[2]), argv[3:]
 	account := c.server.native.Account(name)
 	r, _ := find(request)
@@ -103,24 +104,24 @@ func (c *connection) tryRun(argv [][]byte) {
 	case r == nil:
 		c.reply(redissyntax.WrongArity(known.name))
 	default:
-		c.reply(tried(account, r, request))
+		c.reply(dryRunReply(account, r, request))
 	}
 }
 
-// tried is the answer of ACL DRYRUN: OK, or what would be refused and why.
-func tried(u *native.Account, r *row, request [][]byte) command.Reply {
-	missing := lacks(u, r, request)
+// dryRunReply returns OK, or the reason why the request would be refused.
+func dryRunReply(u *native.Account, r *row, request [][]byte) command.Reply {
+	denied := checkAccess(u, r, request)
 	if r.forOperators && !u.Operator || r.changes && u.Reader {
-		missing = lack{what: "command"}
+		denied = denial{kind: "command"}
 	}
-	switch missing.what {
+	switch denied.kind {
 	case "":
 		return command.OK()
 	case "command":
 		return bulk("User " + u.Name + " has no permissions to run the '" + r.fullName() + "' command")
 	}
-	return bulk("User " + u.Name + " has no permissions to access the '" + missing.name + "' " +
-		missing.what)
+	return bulk("User " + u.Name + " has no permissions to access the '" + denied.name + "' " +
+		denied.kind)
 }
 
 func (c *connection) replyUsers(line func(native.User) string) {
@@ -131,8 +132,8 @@ func (c *connection) replyUsers(line func(native.User) string) {
 	c.reply(command.Array(lines...))
 }
 
-// aclUser tells about a user in the form of ACL GETUSER, but nothing about passwords.
-func (c *connection) aclUser(argv [][]byte) {
+// aclGetUser handles ACL GETUSER. It reveals nothing about passwords.
+func (c *connection) aclGetUser(argv [][]byte) {
 	name := string(argv[2])
 	if !c.user.Operator && name != c.user.Name {
 		c.reply(native.NotOperator("acl|getuser"))
@@ -148,10 +149,10 @@ func (c *connection) aclUser(argv [][]byte) {
 	if c.server.native.Open() {
 		flags = append(flags, bulk("nopass"))
 	}
-	told := []command.Reply{
+	fields := []command.Reply{
 		bulk("flags"), command.Array(flags...),
 		bulk("passwords"), command.Array(),
-		bulk("commands"), bulk(mayRun(users[at])),
+		bulk("commands"), bulk(commandRules(users[at])),
 		bulk("keys"), bulk(patterns("~", users[at].Names)),
 		bulk("channels"), bulk(patterns("&", users[at].Channels)),
 		bulk("selectors"), command.Array(),
@@ -161,9 +162,9 @@ func (c *connection) aclUser(argv [][]byte) {
 		quotas = append(quotas, bulk(used.String()))
 	}
 	if quotas != nil {
-		told = append(told, bulk("quotas"), command.Array(quotas...))
+		fields = append(fields, bulk("quotas"), command.Array(quotas...))
 	}
-	c.reply(command.Map(told...))
+	c.reply(command.Map(fields...))
 }
 
 func (c *connection) aclCategories(argv [][]byte) {

@@ -7,24 +7,24 @@ import (
 )
 
 func TestRulesAboutAbsentCommandsHaveNoEffect(t *testing.T) {
-	want, _ := commandsOf([]string{"+@all", "-del"})
-	got, err := commandsOf([]string{
+	want, _ := allowedCommands([]string{"+@all", "-del"})
+	got, err := allowedCommands([]string{
 		"+@all", "-FLUSHALL", "-@stream", "-del", "-debug", "-client|pause", "+xadd",
 	})
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %d commands (%v), want %d", len(got), err, len(want))
 	}
-	if got, err := commandsOf([]string{"+@geo"}); err != nil || got == nil || len(got) > 0 {
+	if got, err := allowedCommands([]string{"+@geo"}); err != nil || got == nil || len(got) > 0 {
 		t.Errorf("+@geo allows %q (%v), want an empty list", got, err)
 	}
 	for _, mistyped := range []string{"-dell", "-@streams", "-client|lst"} {
-		if _, err := commandsOf([]string{"+@all", mistyped}); err == nil {
+		if _, err := allowedCommands([]string{"+@all", mistyped}); err == nil {
 			t.Errorf("%s is accepted", mistyped)
 		}
 	}
 }
 
-// A rule that has no effect must not name anything that runs.
+// Rules for absent commands are ignored, so the list must not contain a real command.
 func TestAbsentCommandsDoNotRun(t *testing.T) {
 	for _, name := range absentFromCoordd {
 		argv := bytes.Split([]byte(name), []byte("|"))
@@ -32,7 +32,7 @@ func TestAbsentCommandsDoNotRun(t *testing.T) {
 		if r != nil && r.children != nil && len(argv) > 1 {
 			r = r.child(argv[1])
 		}
-		listed := slices.ContainsFunc(allRows, func(r *row) bool { return r.isIn(name) })
+		listed := slices.ContainsFunc(allRows, func(r *row) bool { return r.matchesRule(name) })
 		if listed || r != nil && !r.hidden {
 			t.Errorf("coordd has %s", name)
 		}

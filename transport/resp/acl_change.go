@@ -4,24 +4,24 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// UserStore is where the users of a server are kept, for the ACL commands that change them. Each
-// method puts its result in force with [Server.SetUsers]. Errors are shown to operators, and must
-// hold no password. The methods may be called from any goroutine.
+// UserStore persists the users of a server for the ACL commands that change them. Each method must
+// apply its result with [Server.SetUsers]. Errors are shown to operators and must not contain
+// passwords. The methods may be called from any goroutine.
 type UserStore interface {
-	// Update stores what change makes of a user. One that does not exist has only its name. When
-	// change fails, nothing is stored.
+	// Update applies change to a user and stores the result. A new user has only its name. If change
+	// fails, nothing is stored.
 	Update(name string, change func(*User) error) error
-	// Delete removes users, and counts those that existed.
+	// Delete removes users and returns how many of them existed.
 	Delete(names []string) (int, error)
-	// Load reads the users again.
+	// Load reloads the users.
 	Load() error
 }
 
-// SetUserStore lets operators change users. Without a store, ACL only shows them.
+// SetUserStore lets operators change users. Without a store, ACL is read-only.
 func (s *Server) SetUserStore(store UserStore) { s.userStore.Store(&store) }
 
-// changesUsers makes the handler of a command that needs the store.
-func changesUsers(
+// withUserStore returns the handler of a command that needs the store.
+func withUserStore(
 	change func(c *connection, store UserStore, argv [][]byte) (command.Reply, error),
 ) func(*connection, [][]byte) {
 	return func(c *connection, argv [][]byte) {
@@ -30,7 +30,7 @@ func changesUsers(
 			c.reply(errorf("users cannot be changed here: the node needs --users-file and an operator"))
 			return
 		}
-		c.carryOut() // what came before runs with the rights that it came with
+		c.carryOut() // earlier requests run with the old permissions
 		reply, err := change(c, *store, argv)
 		if err != nil {
 			reply = errorf("%s", err)
@@ -61,5 +61,5 @@ func aclLoad(_ *connection, store UserStore, _ [][]byte) (command.Reply, error) 
 	return command.OK(), store.Load()
 }
 
-// aclSave has nothing left to do: each change was stored before it was answered.
+// aclSave does nothing, because every change is stored before its reply is sent.
 func aclSave(*connection, UserStore, [][]byte) (command.Reply, error) { return command.OK(), nil }

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// userDraft is a user while ACL SETUSER changes it. Here an empty list means nothing, as in Redis;
-// in a User it means everything.
+// userDraft is a user that ACL SETUSER is changing. An empty list allows nothing here, as in Redis,
+// whereas in a User it allows everything.
 type userDraft struct {
 	on                        bool
 	hashes                    [][sha256.Size]byte
 	names, channels, commands []string
-	explicitChannels          bool // false: they are those of the names
+	explicitChannels          bool // if false, the key prefixes also apply to channels
 }
 
 // ruleWords are the rules that take no value.
@@ -33,14 +33,14 @@ var ruleWords = map[string]func(*userDraft){
 	"nocommands":    func(d *userDraft) { d.commands = []string{"-@all"} },
 }
 
-// mayBeSecret is true of passwords and of rules that are not known, which may be mistyped ones.
+// mayBeSecret reports whether a rule is a password, or is unknown and so may be a mistyped one.
 func mayBeSecret(rule []byte) bool {
 	return ruleWords[strings.ToLower(string(rule))] == nil &&
 		strings.IndexAny(string(rule), "~&+-") != 0
 }
 
-// applyRules changes a user by the rules of Redis' ACL SETUSER. What a User cannot express is
-// refused, since anything near it would allow more than was asked for. Role and quota stay.
+// applyRules applies the rules of ACL SETUSER. It refuses what a User cannot express, because an
+// approximation would grant more than was requested. The role and the quota do not change.
 func applyRules(user *User, rules [][]byte) error {
 	d := draftOf(user)
 	for i, rule := range rules {
@@ -71,7 +71,7 @@ func applyRules(user *User, rules [][]byte) error {
 	return nil
 }
 
-// draftOf spells out what a user has. A new one has nothing.
+// draftOf makes the implicit permissions of a user explicit. A new user has none.
 func draftOf(user *User) *userDraft {
 	d := &userDraft{
 		on: len(user.Passwords)+len(user.Hashes) > 0, hashes: slices.Clone(user.Hashes),
@@ -93,7 +93,7 @@ func draftOf(user *User) *userDraft {
 	return d
 }
 
-// apply takes one rule. Its errors do not repeat what may be a password.
+// apply applies one rule. Its errors do not quote the rule, which may be a password.
 func (d *userDraft) apply(rule string) error {
 	if word := ruleWords[strings.ToLower(rule)]; word != nil {
 		word(d)
@@ -118,7 +118,7 @@ func (d *userDraft) apply(rule string) error {
 		return addPrefix(&d.channels, value)
 	case '+', '-':
 		d.addCommand(rule)
-		_, err := commandsOf([]string{rule})
+		_, err := allowedCommands([]string{rule})
 		return err
 	}
 	return errRule
@@ -137,7 +137,7 @@ func (d *userDraft) setHash(hash [sha256.Size]byte, valid bool) error {
 	return nil
 }
 
-// addCommand drops the rules that the new one outdates, so that repeated changes add nothing.
+// addCommand appends a rule and drops those that it supersedes, so repeating it adds nothing.
 func (d *userDraft) addCommand(rule string) {
 	rule = strings.ToLower(rule)
 	what := strings.TrimLeft(rule, "+-")
@@ -146,23 +146,24 @@ func (d *userDraft) addCommand(rule string) {
 	}), rule)
 }
 
-// addPrefix adds the prefix of a pattern PREFIX*. The empty one stands alone.
+// addPrefix adds the prefix of the pattern PREFIX*. The empty prefix replaces all others.
 func addPrefix(prefixes *[]string, pattern string) error {
 	prefix, ok := prefixOfPattern(pattern)
 	switch {
 	case !ok:
-		return errors.New("rights go by prefix: a pattern ends with * and has no other wildcard")
+		return errors.New(
+			"permissions are by prefix: a pattern must end with * and have no other wildcard")
 	case prefix == "":
 		*prefixes = []string{""}
 	case slices.Contains(*prefixes, ""):
-		return errors.New("the user has all of them; begin with resetkeys or resetchannels")
+		return errors.New("the user already has access to all; begin with resetkeys or resetchannels")
 	case !slices.Contains(*prefixes, prefix):
 		*prefixes = append(*prefixes, prefix)
 	}
 	return nil
 }
 
-// prefixOfPattern reads what patterns writes.
+// prefixOfPattern is the inverse of patterns.
 func prefixOfPattern(pattern string) (string, bool) {
 	var prefix []byte
 	for i := 0; i < len(pattern); i++ {

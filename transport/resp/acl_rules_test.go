@@ -7,14 +7,14 @@ import (
 	"testing"
 )
 
-func TestRulesOfACLSetUser(t *testing.T) {
+func TestACLSetUserRules(t *testing.T) {
 	all := User{Passwords: []string{"p"}}
 	few := User{Passwords: []string{"p"}, Names: []string{"a:"}, Commands: []string{"get"}}
 	most := User{Passwords: []string{"p"}, Commands: []string{"-del"}}
 	for _, c := range []struct {
 		user  User
 		rules string
-		want  string // passwords, names, channels and commands, or a part of the error
+		want  string // password count, prefixes, channels and commands, or part of the error
 	}{
 		{User{}, "on >p ~a:*", `1 ["a:"] [] [-@all]`},
 		{User{}, "ON >p >p ~* &* +@all", `1 [] [] []`},
@@ -54,7 +54,8 @@ func TestRulesOfACLSetUser(t *testing.T) {
 	}
 }
 
-func TestMonitorShowsNoPasswordOfACLSetUser(t *testing.T) {
+func TestMonitorRedactsACLSetUser(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	monitor := d.dial()
 	monitor.want("MONITOR", "+OK")

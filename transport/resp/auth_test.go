@@ -14,6 +14,7 @@ func guarded(config *Config) {
 
 // Without a password every command but four is refused, and refused first.
 func TestEveryCommandNeedsAuthentication(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, guarded).dial()
 	free := map[string]bool{"hello": true, "auth": true, "quit": true, "reset": true}
 	for name, r := range commandsByName {
@@ -48,6 +49,7 @@ func TestEveryCommandNeedsAuthentication(t *testing.T) {
 }
 
 func TestAuthentication(t *testing.T) {
+	t.Parallel()
 	wrong := "-WRONGPASS invalid username-password pair or user is disabled."
 	for _, each := range []struct {
 		request, reply string
@@ -78,6 +80,7 @@ func TestAuthentication(t *testing.T) {
 
 // A failed attempt leaves a connection whose it was; RESET does not.
 func TestAuthenticationLasts(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, guarded).dial()
 	client.want("AUTH old-token", "+OK")
 	client.wantPrefix("AUTH team-a nope", "-WRONGPASS")
@@ -88,6 +91,7 @@ func TestAuthenticationLasts(t *testing.T) {
 
 // A stranger gets no memory: few and small arguments until it has given a password.
 func TestStrangersMaySendLittle(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, guarded)
 	client := d.dial()
 	client.send("*11\r\n")
@@ -108,6 +112,7 @@ func TestStrangersMaySendLittle(t *testing.T) {
 
 // Replaced users count at once: who is gone, or has another role, is cut off; others stay.
 func TestSetUsers(t *testing.T) {
+	t.Parallel()
 	door := openDoor(t, guarded)
 	stays, changes, goes := door.dial(), door.dial(), door.dial()
 	stays.want("AUTH old-token", "+OK")
@@ -136,6 +141,7 @@ func TestSetUsers(t *testing.T) {
 
 // A door that was open asks everyone for a password once there are users.
 func TestSetUsersClosesAnOpenDoor(t *testing.T) {
+	t.Parallel()
 	door := openDoor(t, nil)
 	client := door.dial()
 	client.want("GET a", "nil")

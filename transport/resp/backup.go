@@ -10,11 +10,11 @@ import (
 	"github.com/coordd/coordd/transport/native"
 )
 
-// backupPiece is how many bytes of a backup one answer has, except the last two.
-const backupPiece = 256 << 10
+// backupChunkBytes is the size of each reply of a backup, except the last two.
+const backupChunkBytes = 256 << 10
 
-// backUp answers the next piece of the backup that this connection takes, and begins one when none
-// is under way.
+// backUp returns the next chunk of the connection's backup, and starts a backup if necessary. An
+// empty chunk marks the end.
 func (c *connection) backUp([][]byte) {
 	if !c.mayOperate("coordd.backup") {
 		return
@@ -25,24 +25,24 @@ func (c *connection) backUp([][]byte) {
 			return
 		}
 	}
-	piece := make([]byte, backupPiece)
-	count, err := io.ReadFull(c.backup, piece)
+	chunk := make([]byte, backupChunkBytes)
+	count, err := io.ReadFull(c.backup, chunk)
 	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 		_ = c.backup.Close()
 		c.backup = nil
 		if !errors.Is(err, io.EOF) {
-			c.reply(errorf("the backup cannot go on: %s", err))
+			c.reply(errorf("the backup failed: %s", err))
 			return
 		}
 	}
-	c.reply(command.Bulk(piece[:count]))
+	c.reply(command.Bulk(chunk[:count]))
 }
 
-// beginBackup has the state written into a pipe, for as long as the connection lives.
+// beginBackup starts writing the state into a pipe, which is closed when the connection ends.
 func (c *connection) beginBackup() error {
 	node := c.server.optional.backer
 	if node == nil {
-		return transport.Errorf(command.CodeGeneric, "this node gives no backups")
+		return transport.Errorf(command.CodeGeneric, "this node does not support backups")
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, operatorPatience)
 	defer cancel()

@@ -9,20 +9,21 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// largeNode has a state of several pieces.
-type largeNode struct {
+// backupNode returns a fixed backup.
+type backupNode struct {
 	transport.Node
 	state []byte
 }
 
-func (n largeNode) Backup(context.Context) (io.WriterTo, error) {
+func (n backupNode) Backup(context.Context) (io.WriterTo, error) {
 	return bytes.NewReader(n.state), nil
 }
 
-func TestABackupComesInPiecesToOperatorsAlone(t *testing.T) {
+func TestBackupIsChunkedAndRequiresOperator(t *testing.T) {
+	t.Parallel()
 	state := bytes.Repeat([]byte("0123456789abcdef"), 40_000)
 	d := openDoor(t, func(config *Config) {
-		config.Node = largeNode{config.Node, state}
+		config.Node = backupNode{config.Node, state}
 		config.Users = []User{
 			{Name: "op", Passwords: []string{"p"}, Operator: true},
 			{Name: "team", Passwords: []string{"p"}},
@@ -33,18 +34,18 @@ func TestABackupComesInPiecesToOperatorsAlone(t *testing.T) {
 	team.wantPrefix("COORDD.BACKUP", "-NOPERM this user has no permissions to run the '")
 	operator := d.dial()
 	operator.want("AUTH op p", "+OK")
-	for range 2 { // the next backup begins anew
+	for range 2 { // the second backup starts from the beginning
 		var got []byte
 		for {
-			piece := operator.do("COORDD.BACKUP").Text
-			if len(piece) == 0 {
+			chunk := operator.do("COORDD.BACKUP").Text
+			if len(chunk) == 0 {
 				break
 			}
-			got = append(got, piece...)
+			got = append(got, chunk...)
 		}
 		if !bytes.Equal(got, state) {
-			t.Errorf("the backup has %d bytes, and the state %d", len(got), len(state))
+			t.Errorf("got a backup of %d bytes, want %d", len(got), len(state))
 		}
 	}
-	operator.do("COORDD.BACKUP") // and one that is left unfinished ends with its connection
+	operator.do("COORDD.BACKUP") // an unfinished backup must end with its connection
 }

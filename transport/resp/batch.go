@@ -57,7 +57,7 @@ func (c *connection) replyRaw(raw []byte) { c.add(slot{answer: answer{raw: raw},
 func (c *connection) run(op command.Op, argumentBytes int, finish finisher) {
 	c.batch.ops = append(c.batch.ops, op)
 	c.batch.bytes += argumentBytes
-	c.batch.long = c.batch.long || isLong(op)
+	c.batch.long = c.batch.long || hasUnboundedReply(op)
 	c.add(slot{op: len(c.batch.ops) - 1, finish: finish})
 }
 
@@ -78,20 +78,20 @@ func (c *connection) add(s slot) {
 
 // carryOut has the node run the batch's ops and appends all answers to the output. Afterwards the batch is empty.
 func (c *connection) carryOut() {
-	c.landAll()
+	c.completeAll()
 	if len(c.batch.slots) == 0 {
 		return
 	}
 	slots, ops, fastPath := c.batch.slots, c.batch.ops, c.batch.fastPath
-	if namesAllKeys(ops) && c.server.longAnswers.take(c) {
-		defer c.server.longAnswers.leave(c)
+	if len(ops) > 0 && ops[len(ops)-1].Kind() == command.KindKeys && c.server.keysLimiter.acquire(c) {
+		defer c.server.keysLimiter.release(c)
 	}
-	if c.batch.bytes > smallBatchBytes && c.server.largeBatches.take(c.ctx) {
+	if c.batch.bytes > smallBatchBytes && c.server.largeBatches.acquire(c.ctx) {
 		c.largeBatch = true
-		defer c.leaveBatches()
+		defer c.releaseBatchPermit()
 	}
 	c.batch = batch{}
-	answers := c.answering(slots)
+	answers := c.newReplyWriter(slots)
 	var failure error
 	switch {
 	case len(ops) == 1 && fastPath != nil: // a retry would reorder a longer batch

@@ -12,7 +12,9 @@ import (
 
 // blockingRows are the commands that wait for an element. Inside a transaction they do not wait.
 func blockingRows() []*row {
-	one := func(name string, arity, last int, group, usage, summary string, read blockingParser) *row {
+	one := func(
+		name string, arity, last int, group, usage, summary string, parse blockingParser,
+	) *row {
 		r := &row{
 			name: name, arity: arity, flags: "write noscript blocking", group: group,
 			categories: "@write @" + map[string]string{"list": "list", "sorted-set": "sortedset"}[group] +
@@ -21,13 +23,13 @@ func blockingRows() []*row {
 		}
 		if last == 0 {
 			r.firstKey, r.keyStep = 0, 0
-			r.keys = func(argv [][]byte) ([][]byte, error) { return keysBehind(argv, 2) }
+			r.keys = func(argv [][]byte) ([][]byte, error) { return keysAfterCount(argv, 2) }
 		}
 		r.parse = func(_ *connection, db uint8, argv [][]byte) (command.Op, command.Reply, bool) {
-			op, _, reply, ok := read(db, argv)
+			op, _, reply, ok := parse(db, argv)
 			return op, reply, ok
 		}
-		r.handle = func(c *connection, argv [][]byte) { c.pop(read, argv) }
+		r.handle = func(c *connection, argv [][]byte) { c.pop(parse, argv) }
 		return r
 	}
 	const keys = "key [key ...] timeout"
@@ -52,13 +54,13 @@ func blockingRows() []*row {
 	}
 }
 
-// blockingParser reads a command that waits: the op that it repeats, and for how long.
+// blockingParser parses a blocking command into the op to retry and its timeout.
 type blockingParser func(
 	database uint8,
 	argv [][]byte,
 ) (op command.Op, timeout time.Duration, reply command.Reply, ok bool)
 
-// popFirst reads key [key ...] timeout.
+// popFirst parses key [key ...] timeout.
 func popFirst(op command.Op) blockingParser {
 	return func(db uint8, argv [][]byte) (command.Op, time.Duration, command.Reply, bool) {
 		timeout, reply, ok := parseTimeout(argv[len(argv)-1])
@@ -78,7 +80,7 @@ func popFirst(op command.Op) blockingParser {
 	}
 }
 
-// timeoutLast and timeoutFirst read a command that has the arguments of another one, and a timeout.
+// timeoutLast and timeoutFirst parse the arguments of a non-blocking command plus a timeout.
 func timeoutLast(word string) blockingParser {
 	return func(db uint8, argv [][]byte) (command.Op, time.Duration, command.Reply, bool) {
 		return withTimeout(db, word, argv[len(argv)-1], argv[1:len(argv)-1])
@@ -105,7 +107,7 @@ func withTimeout(
 	return op, duration, reply, ok
 }
 
-// parseTimeout reads seconds, which may have a fraction. 0 is for ever.
+// parseTimeout parses a decimal number of seconds. 0 means no timeout.
 func parseTimeout(text []byte) (timeout time.Duration, reply command.Reply, ok bool) {
 	seconds, err := strconv.ParseFloat(string(text), 64)
 	switch {
@@ -123,9 +125,9 @@ func parseTimeout(text []byte) (timeout time.Duration, reply command.Reply, ok b
 	return timeout, reply, true
 }
 
-// pop has the client wait for an element.
-func (c *connection) pop(read blockingParser, argv [][]byte) {
-	op, timeout, reply, ok := read(c.database, argv)
+// pop blocks the client until an element is available.
+func (c *connection) pop(parse blockingParser, argv [][]byte) {
+	op, timeout, reply, ok := parse(c.database, argv)
 	switch {
 	case !ok:
 		c.reply(reply)
@@ -141,11 +143,11 @@ func (c *connection) pop(read blockingParser, argv [][]byte) {
 	}
 }
 
-// keysBehind finds keys that follow their number, which is the argument at a place.
-func keysBehind(argv [][]byte, place int) ([][]byte, error) {
-	count, err := strconv.Atoi(string(argv[place]))
-	if err != nil || count < 1 || count > len(argv)-place-1 {
+// keysAfterCount returns the keys that follow their count, which is argv[index].
+func keysAfterCount(argv [][]byte, index int) ([][]byte, error) {
+	count, err := strconv.Atoi(string(argv[index]))
+	if err != nil || count < 1 || count > len(argv)-index-1 {
 		return nil, errNumberOfNames
 	}
-	return argv[place+1 : place+1+count], nil
+	return argv[index+1 : index+1+count], nil
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// maxPrefixes bounds the prefixes of one connection, each of which every change is compared with.
+// maxPrefixes limits the prefixes of one connection, because every change is compared with each.
 const maxPrefixes = 1024
 
-// parseTracking reads the options behind ON or OFF.
+// parseTracking parses the options after ON or OFF.
 func (c *connection) parseTracking(argv [][]byte) (pubsub.TrackingOptions, *command.Reply) {
 	var request pubsub.TrackingOptions
 	refused := func(format string, arguments ...any) (pubsub.TrackingOptions, *command.Reply) {

@@ -11,13 +11,13 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// clusterSlots is how many hash slots a Redis cluster has. Here one shard has them all.
+// clusterSlots is the number of hash slots in Redis Cluster. One shard owns all of them here.
 const clusterSlots = 16384
 
 func clusterRows() []*row {
 	const flags, fast, group = "loading stale", "loading stale fast", "cluster"
 	sub := subcommands(flags, "@slow", group)
-	asked := func(name string, arity int, usage, summary string, handle handler) *row {
+	unlessProbing := func(name string, arity int, usage, summary string, handle handler) *row {
 		return sub(name, arity, usage, summary, func(c *connection, argv [][]byte) {
 			if refusal, refused := c.refusesCluster(); refused {
 				c.reply(refusal)
@@ -37,49 +37,50 @@ func clusterRows() []*row {
 			summary: summary, handle: answerOK,
 		}
 	}
-	const unslotted = "coordd keeps no lists of names by slot; use SCAN"
-	const unchanged = "the members of a coordd cluster are changed with COORDD.MEMBERS"
+	const noSlotIndex = "coordd does not index keys by slot; use SCAN"
+	const useMembers = "the members of a coordd cluster are changed with COORDD.MEMBERS"
 	return []*row{
-		ok("asking", "Changes nothing: no slot is ever moved."),
-		ok("readonly", "Changes nothing: reads are linearizable on every node."),
-		ok("readwrite", "Changes nothing: every node takes every command."),
+		ok("asking", "Has no effect: no slot is ever moved."),
+		ok("readonly", "Has no effect: reads are linearizable on every node."),
+		ok("readwrite", "Has no effect: every node accepts every command."),
 		container(
 			"cluster", group, "@slow",
-			"Shows coordd as a Redis cluster of one shard, to clients for clusters.",
-			asked("slots", 2, "", "Tells which nodes serve which slots.", (*connection).slots),
-			asked("shards", 2, "", "Tells about the one shard.", (*connection).shards),
-			asked("nodes", 2, "", "Lists the nodes, a line each.", (*connection).clusterNodes),
-			asked("replicas", 3, "node-id", "Lists a node's replicas.", (*connection).replicas),
-			asked("slaves", 3, "node-id", "Lists a node's replicas.", (*connection).replicas),
-			asked("info", 2, "", "Tells about the cluster.", (*connection).clusterInfo),
-			asked("myid", 2, "", "Answers this node's id.", func(c *connection, _ [][]byte) {
+			"Presents coordd to cluster clients as a Redis cluster with one shard.",
+			unlessProbing("slots", 2, "", "Maps the slots to nodes.", (*connection).slots),
+			unlessProbing("shards", 2, "", "Describes the only shard.", (*connection).shards),
+			unlessProbing("nodes", 2, "", "Lists the nodes, one per line.", (*connection).clusterNodes),
+			unlessProbing("replicas", 3, "node-id", "Lists a node's replicas.", (*connection).replicas),
+			unlessProbing("slaves", 3, "node-id", "Lists a node's replicas.", (*connection).replicas),
+			unlessProbing("info", 2, "", "Describes the cluster.", (*connection).clusterInfo),
+			unlessProbing("myid", 2, "", "Returns this node's ID.", func(c *connection, _ [][]byte) {
 				c.reply(bulk(c.nodes()[0].id))
 			}),
-			asked("myshardid", 2, "", "Answers the shard's id.", func(c *connection, _ [][]byte) {
+			unlessProbing("myshardid", 2, "", "Returns the shard's ID.", func(c *connection, _ [][]byte) {
 				c.reply(bulk(redisID(c.server.config.Node.Status().ClusterID)))
 			}),
-			asked("links", 2, "", "Answers none: nodes talk at another port.",
+			unlessProbing("links", 2, "", "Returns an empty list: there is no cluster bus.",
 				func(c *connection, _ [][]byte) { c.reply(command.Array()) }),
-			sub("keyslot", 3, "key", "Answers the slot of a name.", keySlot),
-			refused("countkeysinslot", 3, unslotted),
-			refused("getkeysinslot", 4, unslotted),
-			refused("addslots", -3, unchanged),
-			refused("delslots", -3, unchanged),
+			sub("keyslot", 3, "key", "Returns the slot of a key.", keySlot),
+			refused("countkeysinslot", 3, noSlotIndex),
+			refused("getkeysinslot", 4, noSlotIndex),
+			refused("addslots", -3, useMembers),
+			refused("delslots", -3, useMembers),
 			refused("failover", -2, "leadership is handed over with COORDD.TRANSFER"),
-			refused("forget", 3, unchanged),
-			refused("meet", -4, unchanged),
-			refused("replicate", 3, unchanged),
-			refused("reset", -2, unchanged),
-			refused("setslot", -4, unchanged),
+			refused("forget", 3, useMembers),
+			refused("meet", -4, useMembers),
+			refused("replicate", 3, useMembers),
+			refused("reset", -2, useMembers),
+			refused("setslot", -4, useMembers),
 		),
 	}
 }
 
-// Libraries that ask any server for CLUSTER SLOTS and take an answer for a cluster's. Their users
-// would get a panic for two names in one command.
+// probingLibraries send CLUSTER SLOTS to every server and switch to cluster mode if it succeeds. In
+// that mode, a command with two keys could panic in the client.
 var probingLibraries = []string{"rueidis", "valkey", "SE.Redis"}
 
-// refusesCluster answers clients that only look whether this is a cluster as a plain server does.
+// refusesCluster returns the error of a standalone server for clients that only probe for cluster
+// support.
 func (c *connection) refusesCluster() (refusal command.Reply, refused bool) {
 	c.about.mu.Lock()
 	library := c.about.library
@@ -90,7 +91,7 @@ func (c *connection) refusesCluster() (refusal command.Reply, refused bool) {
 		return errorf(disabled+"for %s, which needs none: give it one address", library), true
 	case c.endpoint != "":
 		return errorf(disabled + "at this port, which is for Redlock clients"), true
-	case c.probing.looksForAny:
+	case c.probing.probesAllModes:
 		return errorf(disabled + "for a connection that has asked INFO and SENTINEL before"), true
 	}
 	return refusal, false
@@ -127,7 +128,7 @@ func (c *connection) shards([][]byte) {
 	)))
 }
 
-// clusterRole is that of the i-th place.
+// clusterRole returns the role of the i-th node of the shard.
 func clusterRole(i int) string {
 	if i == 0 {
 		return "master"
@@ -135,8 +136,7 @@ func clusterRole(i int) string {
 	return "replica"
 }
 
-// nodeLines are the nodes as CLUSTER NODES shows them. There is no bus between them that a client
-// could use, so its port is 0.
+// nodeLines returns the lines of CLUSTER NODES. There is no cluster bus, so its port is 0.
 func (c *connection) nodeLines() []string {
 	nodes := c.shard()
 	var lines []string
@@ -202,10 +202,10 @@ func (c *connection) clusterInfo([][]byte) {
 
 func keySlot(c *connection, argv [][]byte) { c.reply(command.Integer(int64(slotOf(argv[2])))) }
 
-// slotOf is the hash slot of a name, or of what stands in its first braces.
+// slotOf returns the hash slot of a key, or of its hash tag if it has one.
 func slotOf(name []byte) int {
-	if _, behind, open := bytes.Cut(name, []byte("{")); open {
-		if tag, _, closed := bytes.Cut(behind, []byte("}")); closed && len(tag) > 0 {
+	if _, rest, open := bytes.Cut(name, []byte("{")); open {
+		if tag, _, closed := bytes.Cut(rest, []byte("}")); closed && len(tag) > 0 {
 			name = tag
 		}
 	}

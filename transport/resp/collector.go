@@ -6,56 +6,56 @@ import (
 	"github.com/coordd/coordd/transport/native"
 )
 
-// Collector gives the metrics of this door: its clients, and the memory that they use at present.
+// Collector returns the metrics of this server: its clients and their current memory use.
 func (s *Server) Collector() prometheus.Collector { return &collector{server: s} }
 
 type collector struct{ server *Server }
 
-// number is one figure of Stats under its exported name.
-type number struct {
+// statsMetric exports one field of Stats.
+type statsMetric struct {
 	description *prometheus.Desc
 	kind        prometheus.ValueType
 	read        func(*Stats) int64
 }
 
-func gauge(name, help string, read func(*Stats) int64) number {
-	return number{prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, read}
+func gauge(name, help string, read func(*Stats) int64) statsMetric {
+	return statsMetric{prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, read}
 }
 
-func counter(name, help string, read func(*Stats) int64) number {
-	return number{prometheus.NewDesc(name, help, nil, nil), prometheus.CounterValue, read}
+func counter(name, help string, read func(*Stats) int64) statsMetric {
+	return statsMetric{prometheus.NewDesc(name, help, nil, nil), prometheus.CounterValue, read}
 }
 
-var numbers = []number{
-	gauge("coordd_redis_clients", "Open connections of the Redis door.",
+var statsMetrics = []statsMetric{
+	gauge("coordd_redis_clients", "Open connections to the Redis port.",
 		func(s *Stats) int64 { return int64(s.Clients) }),
-	gauge("coordd_redis_blocked_clients", "Connections whose acquire waits.",
+	gauge("coordd_redis_blocked_clients", "Connections blocked in an acquire.",
 		func(s *Stats) int64 { return s.Blocked }),
-	gauge("coordd_redis_request_buffer_bytes", "Buffers for requests that are read.",
+	gauge("coordd_redis_request_buffer_bytes", "Size of the request buffers.",
 		func(s *Stats) int64 { return s.RequestBytes }),
-	gauge("coordd_redis_output_buffer_bytes", "Answers and pushes that clients have not taken yet.",
+	gauge("coordd_redis_output_buffer_bytes", "Replies and pushes waiting to be written.",
 		func(s *Stats) int64 { return s.OutputBytes }),
 	gauge("coordd_redis_large_requests", "Requests that need a buffer of more than 128 KiB.",
 		func(s *Stats) int64 { return int64(s.LargeRequests) }),
-	gauge("coordd_redis_event_subscribers", "Connections that follow events.",
+	gauge("coordd_redis_event_subscribers", "Connections subscribed to events.",
 		func(s *Stats) int64 { return int64(s.Subscribers) }),
-	gauge("coordd_redis_event_bytes", "Encoded events that are kept for subscribers.",
+	gauge("coordd_redis_event_bytes", "Encoded events buffered for subscribers.",
 		func(s *Stats) int64 { return int64(s.EventBytes) }),
-	counter("coordd_redis_commands_total", "Requests, refused ones included.",
+	counter("coordd_redis_commands_total", "Requests received, including refused ones.",
 		func(s *Stats) int64 { return s.Commands }),
-	counter("coordd_wrong_passwords_total", "Requests with a wrong name or password, at any port.",
+	counter("coordd_wrong_passwords_total", "Requests with a wrong user or password, on any port.",
 		func(s *Stats) int64 { return s.WrongPasswords }),
-	gauge("coordd_max_state_bytes", "Bytes that the state may have; 0: any number.",
+	gauge("coordd_max_state_bytes", "Size limit of the state; 0 means no limit.",
 		func(s *Stats) int64 { return s.MaxStateBytes }),
 	counter("coordd_state_full_refusals_total",
-		"Commands refused because the state is as large as it may be.",
+		"Commands refused because the state has reached its limit.",
 		func(s *Stats) int64 { return s.RefusedFull }),
 	counter("coordd_quota_refusals_total",
-		"Requests refused at any port because their users had enough.",
+		"Requests rejected by a quota, on any port.",
 		func(s *Stats) int64 { return s.OverQuota }),
-	counter("coordd_redis_connections_total", "Connections that were received.",
+	counter("coordd_redis_connections_total", "Connections received.",
 		func(s *Stats) int64 { return s.ConnectionsReceived }),
-	counter("coordd_redis_connections_rejected_total", "Connections turned away: too many clients.",
+	counter("coordd_redis_connections_rejected_total", "Connections rejected by the client limit.",
 		func(s *Stats) int64 { return s.ConnectionsRejected }),
 	counter("coordd_redis_connections_delayed_total", "Deprecated: always 0.",
 		func(*Stats) int64 { return 0 }),
@@ -66,18 +66,18 @@ var numbers = []number{
 		func(s *Stats) int64 { return s.ConnectionsUnread }),
 }
 
-// What users with a quota have of this node.
+// Metrics of users that have a quota.
 var (
 	quotaLabels = []string{"user", "what"}
 	quotaUsed   = prometheus.NewDesc("coordd_quota_used",
-		"What a user has of this node, of which it has a quota.", quotaLabels, nil)
+		"Quota usage per user on this node.", quotaLabels, nil)
 	quotaLimit = prometheus.NewDesc("coordd_quota_limit",
-		"What a user may have of this node; of requests, in a second.", quotaLabels, nil)
+		"Quota limit per user on this node; for requests, per second.", quotaLabels, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(descriptions chan<- *prometheus.Desc) {
-	for _, n := range numbers {
+	for _, n := range statsMetrics {
 		descriptions <- n.description
 	}
 	descriptions <- leaseRefusals
@@ -88,7 +88,7 @@ func (c *collector) Describe(descriptions chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 	stats := c.server.Stats()
-	for _, n := range numbers {
+	for _, n := range statsMetrics {
 		metrics <- prometheus.MustNewConstMetric(n.description, n.kind, float64(n.read(&stats)))
 	}
 	for limit, total := range c.server.native.LeaseRefusals() {

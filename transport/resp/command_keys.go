@@ -9,7 +9,7 @@ import (
 )
 
 func (c *connection) commandGetKeys(argv [][]byte) {
-	_, keys, refusal, ok := keysAsked(argv)
+	_, keys, refusal, ok := parseGetKeys(argv)
 	if !ok {
 		c.reply(refusal)
 		return
@@ -18,7 +18,7 @@ func (c *connection) commandGetKeys(argv [][]byte) {
 }
 
 func (c *connection) commandGetKeysAndFlags(argv [][]byte) {
-	r, keys, refusal, ok := keysAsked(argv)
+	r, keys, refusal, ok := parseGetKeys(argv)
 	if !ok {
 		c.reply(refusal)
 		return
@@ -32,8 +32,8 @@ func (c *connection) commandGetKeysAndFlags(argv [][]byte) {
 	c.replyRaw(raw)
 }
 
-// keysAsked finds the keys of the command that stands behind COMMAND GETKEYS.
-func keysAsked(argv [][]byte) (r *row, keys [][]byte, refusal command.Reply, ok bool) {
+// parseGetKeys returns the keys of the command that follows COMMAND GETKEYS.
+func parseGetKeys(argv [][]byte) (r *row, keys [][]byte, refusal command.Reply, ok bool) {
 	request := argv[2:]
 	r = findByName(request[0])
 	if r != nil && r.children != nil && len(request) > 1 {
@@ -54,7 +54,7 @@ func keysAsked(argv [][]byte) (r *row, keys [][]byte, refusal command.Reply, ok 
 	return r, keys, refusal, true
 }
 
-// keyFlagsByName are those that do not follow from what a command is flagged as.
+// keyFlagsByName holds the key flags that cannot be derived from a command's flags.
 var keyFlagsByName = map[string]string{
 	"del": "RM delete", "unlink": "RM delete", "delex": "RM delete", "delifeq": "RM delete",
 	"getdel": "RW access delete",
@@ -65,7 +65,7 @@ var keyFlagsByName = map[string]string{
 	"exists": "RO", "touch": "RO", "type": "RO", "strlen": "RO", "watch": "RO",
 }
 
-// keyFlags says what a request does to its keys, in the words of Redis.
+// keyFlags returns Redis' flags for how a request accesses its keys.
 func (r *row) keyFlags(request [][]byte) string {
 	if flags, ok := keyFlagsByName[r.name]; ok {
 		return flags

@@ -7,6 +7,7 @@ import (
 
 // The answers of the connection's own commands; those to Redis commands were compared with redis-server 7.0.15.
 func TestConnectionCommands(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	for _, each := range []exchange{
 		{"PING", "+PONG"},
@@ -121,6 +122,7 @@ func TestConnectionCommands(t *testing.T) {
 
 // In RESP3 maps are maps, and texts for people are verbatim strings.
 func TestRepliesInRESP3(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	client.do("HELLO 3")
 	client.want("CONFIG GET databases", `{"databases" "16"}`)
@@ -140,6 +142,7 @@ func TestRepliesInRESP3(t *testing.T) {
 }
 
 func TestSubscribedConnectionsOfRESP2AreRestricted(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	client.want("SUBSCRIBE a", `["subscribe" "a" :1]`)
 	client.want("PSUBSCRIBE p*", `["psubscribe" "p*" :2]`)
@@ -151,6 +154,7 @@ func TestSubscribedConnectionsOfRESP2AreRestricted(t *testing.T) {
 }
 
 func TestClientReply(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	client.send(request("CLIENT REPLY SKIP") + request("SET a 1") + request("GET a"))
 	if got := show(client.next()); got != `"1"` {
@@ -164,6 +168,7 @@ func TestClientReply(t *testing.T) {
 
 // The databases of one connection are apart, and SELECT inside MULTI counts from its place on.
 func TestDatabasesAreApart(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	client.want("SET a zero", "+OK")
 	client.want("SELECT 5", "+OK")
@@ -211,6 +216,7 @@ func TestEveryRowIsComplete(t *testing.T) {
 
 // HELP and COMMAND DOCS know every command that is listed, and every container explains itself.
 func TestHelpKnowsEverything(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	all := show(client.do("HELP"))
 	client.do("HELLO 3")
@@ -234,6 +240,7 @@ func TestHelpKnowsEverything(t *testing.T) {
 }
 
 func TestClientListAndKill(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	one, two := d.dial(), d.dial()
 	one.want("CLIENT SETNAME one", "+OK")

@@ -144,7 +144,7 @@ func validateUsers(users []User) error {
 		if err := user.Quota.Check(); err != nil {
 			faults = append(faults, fmt.Errorf("the user %q: %w", user.Name, err))
 		}
-		if _, err := commandsOf(user.Commands); err != nil {
+		if _, err := allowedCommands(user.Commands); err != nil {
 			faults = append(faults, fmt.Errorf("the user %q: %w", user.Name, err))
 		}
 		for _, password := range user.Passwords {

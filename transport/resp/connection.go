@@ -67,9 +67,9 @@ type connection struct {
 	tellsCodes        bool // before an error, its code as an attribute
 	carriesKeepalives bool // SESSION.RENEW was sent here, so nothing may hold this connection up
 	partialSince      time.Time
-	largeRequest      bool // it has one of the server's places for those
-	hugeRequest       bool // likewise
-	largeBatch        bool // likewise, of those for batches
+	largeRequest      bool // it holds a permit for a large request
+	hugeRequest       bool // it also holds one for a huge request
+	largeBatch        bool // it holds a permit for a large batch
 	closing           bool // answer what is in the batch, then close
 	dropped           bool // close without answering: a command's fate is unknown, or nobody listens
 
@@ -118,7 +118,7 @@ func newConnection(s *Server, accepted net.Conn) *connection {
 
 // become makes the connection a user's; nil takes its authentication away.
 func (c *connection) become(u *native.Account) {
-	c.user, c.bounds = u, boundsOf(u)
+	c.user, c.bounds = u, confinementOf(u)
 	c.requests.Unauthenticated = u == nil
 	if c.lane != 0 && (u == nil || u == c.server.native.Anonymous()) {
 		c.server.native.Connect(c.ctx, c.lane, nil) // nobody has no quota
@@ -145,13 +145,13 @@ func (c *connection) wake() { _ = c.net.SetReadDeadline(time.Unix(1, 0)) }
 // serve reads, carries out and answers until the client or the server ends the connection.
 func (c *connection) serve() {
 	defer c.tellUnread()
-	defer c.leaveRoom()
+	defer c.releaseBuffers()
 	defer c.helpers.Wait()
 	defer c.server.renewers.forget(c)
 	defer c.server.monitors.leave(c)
 	defer c.unsubscribeAll()
 	defer c.stopTracking()
-	defer c.leaveQuotas()
+	defer c.releaseQuotas()
 	defer c.end()
 	defer c.net.Close()
 	defer c.cancel()
@@ -173,7 +173,7 @@ func (c *connection) serve() {
 			return
 		}
 		if c.closing || c.server.stopping.Err() != nil || !c.hangup.tookBytes() && c.fill() != nil {
-			c.landAll()
+			c.completeAll()
 			return
 		}
 	}
@@ -263,7 +263,7 @@ func (c *connection) takeRequests() (broken bool) {
 // fill waits for more bytes, within the time that an idle connection or a half-sent request has.
 func (c *connection) fill() error {
 	c.quota.waited = false
-	if err := c.makeRoom(); err != nil {
+	if err := c.reserveRequestBuffer(); err != nil {
 		return err
 	}
 	now := time.Now()
@@ -272,7 +272,7 @@ func (c *connection) fill() error {
 	switch {
 	case !c.requests.Partial():
 		c.partialSince = time.Time{}
-		if idle := c.server.config.IdleTimeout; idle > 0 && len(c.overlap.flights) == 0 {
+		if idle := c.server.config.IdleTimeout; idle > 0 && len(c.overlap.inFlight) == 0 {
 			deadline = now.Add(idle)
 		}
 	case c.partialSince.IsZero():
@@ -287,7 +287,7 @@ func (c *connection) fill() error {
 	if c.server.stopping.Err() != nil {
 		return ErrServerClosed // Shutdown may have set its wake-up before the deadline above replaced it
 	}
-	if c.overlap.landed() {
+	if c.overlap.oldestDone() {
 		return nil // likewise
 	}
 	err := c.requests.Fill()

@@ -6,37 +6,37 @@ import (
 	"time"
 )
 
-// deadlineWriter gives each write a time limit, so that a client that does not read cannot hold its
-// goroutine for ever. A limit that has at least half of its time left serves for the next write
-// too, since moving it costs about as much as a write of a reply.
+// deadlineWriter sets a deadline for writes, so a client that does not read cannot block its
+// goroutine forever. A deadline with at least half of the timeout left is reused, because setting
+// one costs about as much as writing a reply.
 type deadlineWriter struct {
 	net.Conn
-	timeout time.Duration
-	until   time.Time
-	begun   atomic.Int64 // when the write under way began, as Unix time in ns; 0 without one
+	timeout  time.Duration
+	deadline time.Time
+	started  atomic.Int64 // start of the current write as Unix time in ns; 0 between writes
 }
 
 func (w *deadlineWriter) Write(p []byte) (int, error) {
 	now := time.Now()
-	w.begun.Store(now.UnixNano())
-	defer w.begun.Store(0)
-	if w.until.Sub(now) < w.timeout/2 {
-		w.until = now.Add(w.timeout)
-		if err := w.SetWriteDeadline(w.until); err != nil {
+	w.started.Store(now.UnixNano())
+	defer w.started.Store(0)
+	if w.deadline.Sub(now) < w.timeout/2 {
+		w.deadline = now.Add(w.timeout)
+		if err := w.SetWriteDeadline(w.deadline); err != nil {
 			return 0, err
 		}
 	}
 	return w.Conn.Write(p)
 }
 
-// hangs is how long the write under way has lasted. It may be called from any goroutine.
-func (w *deadlineWriter) hangs() time.Duration {
-	begun := w.begun.Load()
-	if begun == 0 {
+// blockedFor returns the duration of the current write. It may be called from any goroutine.
+func (w *deadlineWriter) blockedFor() time.Duration {
+	started := w.started.Load()
+	if started == 0 {
 		return 0
 	}
-	return time.Since(time.Unix(0, begun))
+	return time.Since(time.Unix(0, started))
 }
 
-// giveUp ends the write under way as if its time were over. It may be called from any goroutine.
-func (w *deadlineWriter) giveUp() { _ = w.SetWriteDeadline(time.Unix(1, 0)) }
+// abort makes the current write time out. It may be called from any goroutine.
+func (w *deadlineWriter) abort() { _ = w.SetWriteDeadline(time.Unix(1, 0)) }

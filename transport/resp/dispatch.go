@@ -26,9 +26,9 @@ func (c *connection) handle(argv [][]byte) {
 	if c.user != nil || r.withoutAuth {
 		c.server.monitors.show(c, r, argv)
 	}
-	forbidden := c.forbids(r, argv) // by the names that the client knows
+	forbidden := c.accessRefusal(r, argv) // by the names that the client knows
 	if c.endpoint != "" {
-		own, refusal := c.ownNames(r, argv)
+		own, refusal := c.prefixKeys(r, argv)
 		if refusal != nil {
 			c.reject(*refusal)
 			return
@@ -82,10 +82,10 @@ func (r *row) act(c *connection, argv [][]byte) {
 	if r.changes && c.runRestricted(op, sizeOf(argv), nil) {
 		return
 	}
-	if r.name == "set" && c.runWatched(op, argv) {
+	if r.name == "set" && c.runSampled(op, argv) {
 		return
 	}
-	c.run(op, sizeOf(argv), c.quota.tells(c.onlyOwn(op)))
+	c.run(op, sizeOf(argv), c.quota.translateOOM(c.keyFilter(op)))
 }
 
 // refuse answers a request that is not carried out. A refused EXEC ends its transaction, as in Redis.

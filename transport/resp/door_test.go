@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -32,6 +33,27 @@ func openDoor(t *testing.T, change func(*Config)) *door {
 
 func openDoorOver(t *testing.T, node *transporttest.Node, change func(*Config)) *door {
 	t.Helper()
+	d := openInProcess(t, node, change)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	served := make(chan error, 1)
+	go func() { served <- d.server.Serve(listener) }()
+	t.Cleanup(func() {
+		d.shutDown()
+		if err := <-served; !errors.Is(err, ErrServerClosed) {
+			t.Errorf("serve ended with %v", err)
+		}
+	})
+	d.address = listener.Addr().String()
+	return d
+}
+
+// openInProcess starts a server without a listener. Its clients use unbuffered pipes, so it works
+// in a synctest bubble.
+func openInProcess(t *testing.T, node *transporttest.Node, change func(*Config)) *door {
+	t.Helper()
 	config := Config{Node: node, Version: "test"}
 	if change != nil {
 		change(&config)
@@ -40,23 +62,25 @@ func openDoorOver(t *testing.T, node *transporttest.Node, change func(*Config)) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	d := &door{t: t, node: node, server: server}
+	t.Cleanup(d.shutDown)
+	return d
+}
+
+func (d *door) shutDown() {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	if err := d.server.Shutdown(ctx); err != nil {
+		d.t.Errorf("shutdown: %v", err)
 	}
-	served := make(chan error, 1)
-	go func() { served <- server.Serve(listener) }()
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		defer cancel()
-		if err := server.Shutdown(ctx); err != nil {
-			t.Errorf("shutdown: %v", err)
-		}
-		if err := <-served; !errors.Is(err, ErrServerClosed) {
-			t.Errorf("serve ended with %v", err)
-		}
-	})
-	return &door{t, node, server, listener.Addr().String()}
+}
+
+func (d *door) raiseVersion(version uint32) {
+	d.t.Helper()
+	raise := []command.Op{command.RaiseVersion{Version: version}}
+	if _, err := d.node.Execute(d.t.Context(), d.node.OpenLane(), raise); err != nil {
+		d.t.Fatal(err)
+	}
 }
 
 // guest is a client that the test plays.
@@ -68,7 +92,13 @@ type guest struct {
 
 func (d *door) dial() *guest {
 	d.t.Helper()
-	conn, err := net.Dial("tcp", d.address)
+	var conn net.Conn
+	var err error
+	if d.address == "" {
+		conn, err = d.server.Dial(d.t.Context(), &net.TCPAddr{})
+	} else {
+		conn, err = net.Dial("tcp", d.address)
+	}
 	if err != nil {
 		d.t.Fatal(err)
 	}

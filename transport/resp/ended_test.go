@@ -25,6 +25,7 @@ func (e *ended) Events(_ context.Context, after command.Position, _ int, _ func(
 
 // Whoever follows the events of a node must not ask it again and again when it has ended: that is a processor at work for nothing, until the door closes.
 func TestAnEndedNodeIsNotAskedAgainAndAgain(t *testing.T) {
+	t.Parallel()
 	for what, request := range map[string]func(client *guest){
 		"losses": func(client *guest) { client.do("SESSION.RENEW " + client.session("PX 10000")) },
 		"events": func(client *guest) { client.do("EVENTS.SUBSCRIBE $") },
@@ -62,6 +63,7 @@ func (r *restored) Events(ctx context.Context, after command.Position, most int,
 
 // Whoever follows losses goes on behind the snapshot. Going on at it would be too early again, and again, until the next command.
 func TestARestoredNodeIsNotAskedAgainAndAgain(t *testing.T) {
+	t.Parallel()
 	node := &restored{Node: transporttest.NewFrozenNode(), log: transport.NewEventLog()}
 	client := openDoorOver(t, node.Node, func(config *Config) { config.Node = node }).dial()
 	client.do("HELLO 3")

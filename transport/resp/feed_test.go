@@ -15,20 +15,20 @@ import (
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// crowded counts how often the events of a node are asked for.
-type crowded struct {
+// countingNode counts the calls of Events.
+type countingNode struct {
 	*transporttest.Node
-	asked atomic.Int64
+	calls atomic.Int64
 }
 
-func (c *crowded) Events(
+func (c *countingNode) Events(
 	ctx context.Context, after command.Position, most int, wanted func(*fsm.Event) bool, wait bool,
 ) (transport.EventPage, error) {
-	c.asked.Add(1)
+	c.calls.Add(1)
 	return c.Node.Events(ctx, after, most, wanted, wait)
 }
 
-// acquireMany takes locks of its own, each of which is an event.
+// acquireMany acquires count distinct locks, each of which causes one event.
 func acquireMany(client *guest, prefix string, count int) {
 	client.t.Helper()
 	var all strings.Builder
@@ -41,7 +41,7 @@ func acquireMany(client *guest, prefix string, count int) {
 	}
 }
 
-// nextEvent reads a push that tells an event, and gives the name it is about.
+// nextEvent reads an event push and returns its lock name.
 func nextEvent(client *guest) string {
 	client.t.Helper()
 	push := client.next()
@@ -51,11 +51,11 @@ func nextEvent(client *guest) string {
 	return textField(client.t, push.Elements[1], "name")
 }
 
-// A crowd of subscribers asks the node for events about as often as one, each of them is told every
-// event in order, and those who do not read keep nothing from the others.
-func TestACrowdOfSubscribersCostsTheNodeLittle(t *testing.T) {
+// Many subscribers cause about as many reads of the node as one. Each gets every event in order,
+// even while others do not read.
+func TestSubscribersShareOneEventReader(t *testing.T) {
 	const subscribers, locks = 60, 2000
-	node := &crowded{Node: transporttest.NewFrozenNode()}
+	node := &countingNode{Node: transporttest.NewFrozenNode()}
 	d := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
 	readers := make([]*guest, 0, subscribers/2)
 	for i := range subscribers {
@@ -74,13 +74,14 @@ func TestACrowdOfSubscribersCostsTheNodeLittle(t *testing.T) {
 			}
 		}
 	}
-	if asked := node.asked.Load(); asked > locks+subscribers {
-		t.Errorf("the node was asked %d times", asked)
+	if calls := node.calls.Load(); calls > locks+subscribers {
+		t.Errorf("Events was called %d times", calls)
 	}
 }
 
-// Subscribers begin anywhere: before what the door has read for others, and behind it.
-func TestSubscribersBeginWhereTheyLike(t *testing.T) {
+// A subscription may start before or after the events that the feed has buffered.
+func TestSubscribersStartAtAnyPosition(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client := d.dial()
 	acquireMany(client, "early", 700)
@@ -108,8 +109,9 @@ func TestSubscribersBeginWhereTheyLike(t *testing.T) {
 	}
 }
 
-// Turns are given back, however a subscription ends.
-func TestTurnsAreGivenBack(t *testing.T) {
+// The feed's permits are released however a subscription ends.
+func TestFeedPermitsAreReleased(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	busy := d.dial()
 	for range 20 {
@@ -123,7 +125,7 @@ func TestTurnsAreGivenBack(t *testing.T) {
 	eventually(t, "all subscribers have left", func() bool {
 		return d.server.Stats().Subscribers == 0
 	})
-	time.Sleep(5 * time.Millisecond) // late timers
+	time.Sleep(5 * time.Millisecond) // let pending timers fire
 	last := d.dial()
 	last.do("HELLO 3")
 	last.do("EVENTS.SUBSCRIBE $")

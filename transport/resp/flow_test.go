@@ -9,8 +9,9 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// A client that reads gets answers of any size, whatever may wait for one that does not.
-func TestAnswersFlowToAClientThatReads(t *testing.T) {
+// Config.OutputBytes does not limit the size of replies for a client that reads them.
+func TestLargeRepliesAreStreamed(t *testing.T) {
+	t.Parallel()
 	const bytes, count = 60_000, 30
 	change := func(config *Config) { config.OutputBytes = 100_000 }
 	client := openDoor(t, change).dial()
@@ -19,18 +20,19 @@ func TestAnswersFlowToAClientThatReads(t *testing.T) {
 	client.send(strings.Repeat(request("GET k"), count))
 	for i := range count {
 		if got := client.next(); string(got.Text) != value {
-			t.Fatalf("GET %d was answered with %d bytes", i, len(got.Text))
+			t.Fatalf("GET %d returned %d bytes", i, len(got.Text))
 		}
 	}
 	all := client.do("MGET" + strings.Repeat(" k", count))
 	if len(all.Elements) != count || string(all.Elements[count-1].Text) != value {
-		t.Errorf("MGET was answered with %d values", len(all.Elements))
+		t.Errorf("MGET returned %d values", len(all.Elements))
 	}
 	client.want("PING", "+PONG")
 }
 
-// A push never lands within an answer that is written piece by piece.
-func TestPushesWaitForAStreamedAnswer(t *testing.T) {
+// A push must not be inserted into a reply that is written in chunks.
+func TestPushesWaitForStreamedReply(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client, other := d.dial(), d.dial()
 	client.doArguments("SET", "k", strings.Repeat("v", 60_000))
@@ -58,8 +60,8 @@ func TestPushesWaitForAStreamedAnswer(t *testing.T) {
 	}
 }
 
-// A client that does not read is closed after the time to write, and counted.
-func TestAClientThatDoesNotReadIsClosedAndCounted(t *testing.T) {
+func TestWriteTimeoutClosesAndCountsConnection(t *testing.T) {
+	// Not parallel: the write timeout is short.
 	d := openDoor(t, func(config *Config) { config.WriteTimeout = 200 * time.Millisecond })
 	client, other := d.dial(), d.dial()
 	client.doArguments("SET", "k", strings.Repeat("v", 60_000))

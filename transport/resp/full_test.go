@@ -6,18 +6,15 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/fsm/command"
 )
 
 const oom = "-OOM command not allowed when used memory > 'maxmemory'."
 
-// In a full state locks are given back, renewed and deleted, and none is taken, whatever takes it.
-func TestAFullStateOnlyShrinks(t *testing.T) {
+// In a full state, locks can be released, renewed and deleted, but not acquired by any command.
+func TestFullStateOnlyShrinks(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, func(config *Config) { config.MaxStateBytes = 20_000 })
-	raise := command.RaiseVersion{Version: fsm.NewestVersion}
-	if _, err := d.node.Execute(t.Context(), d.node.OpenLane(), []command.Op{raise}); err != nil {
-		t.Fatal(err)
-	}
+	d.raiseVersion(fsm.NewestVersion)
 	client := d.dial()
 	client.want("SET held me PX 60000", "+OK")
 	client.want("SET other me PX 60000", "+OK")
@@ -33,7 +30,7 @@ func TestAFullStateOnlyShrinks(t *testing.T) {
 		"return redis.status_reply('OK') end"
 	got := show(client.doArguments("EVAL", take, "1", "free", "me", "60000"))
 	if !strings.HasPrefix(got, oom) {
-		t.Errorf("a script takes a lock: %s", got)
+		t.Errorf("a script acquired a lock: %s", got)
 	}
 	for line, want := range map[string]string{
 		"SET free me NX PX 9": oom, "HSET h f v": oom, "LOCK.ACQUIRE free PX 900": oom,
@@ -45,15 +42,15 @@ func TestAFullStateOnlyShrinks(t *testing.T) {
 	release := "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) " +
 		"else return 0 end"
 	if got := show(client.doArguments("EVAL", release, "1", "held", "me")); got != ":1" {
-		t.Errorf("a script gives a lock back: %s", got)
+		t.Errorf("release script = %s, want :1", got)
 	}
 	client.wantPrefix("LOCK.RENEW native "+strconv.FormatInt(token.Integer, 10)+" PX 70000", "[")
 	client.want("LOCK.RELEASE native "+strconv.FormatInt(token.Integer, 10), "+OK")
 	client.want("DEL other", ":1")
-	client.want("SET free me NX PX 9", oom) // it has not become much smaller
+	client.want("SET free me NX PX 9", oom) // the state is still above its limit
 	client.want("DEL filler", ":1")
 	client.want("SET free me NX PX 9", "+OK")
 	if stats := d.server.Stats(); stats.RefusedFull < 6 {
-		t.Errorf("%d refusals are counted", stats.RefusedFull)
+		t.Errorf("got %d refusals", stats.RefusedFull)
 	}
 }

@@ -148,6 +148,7 @@ var handshakes = []struct {
 }
 
 func TestHandshakesOfClients(t *testing.T) {
+	t.Parallel()
 	for _, handshake := range handshakes {
 		t.Run(handshake.client, func(t *testing.T) {
 			client := openDoor(t, nil).dial()
@@ -170,6 +171,7 @@ func TestHandshakesOfClients(t *testing.T) {
 
 // Redisson finds out whether it talks to a cluster by a script over two keys, which must not be refused for lying in different slots.
 func TestRedissonsClusterDetection(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	if got := show(client.doArguments("EVAL", "redis.call('get',KEYS[1]) redis.call('get',KEYS[2])", "2", "test1", "test2")); got != "nil" {
 		t.Error(got)
@@ -178,6 +180,7 @@ func TestRedissonsClusterDetection(t *testing.T) {
 
 // The bytes of HELLO in both versions are what every client parses first.
 func TestHelloToTheByte(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	client.send(request("HELLO 2") + request("HELLO 3") + request("HELLO 9"))
 	fields := func(proto string) string {

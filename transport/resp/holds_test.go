@@ -46,6 +46,7 @@ func (g *guest) doAndPushed(line string) (answer, push wire.Value) {
 }
 
 func TestSharedLocksAndPermitsOverTheWire(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client := d.dial()
 	owner := client.session("PX 60000 NAME web-1")
@@ -104,6 +105,7 @@ func TestSharedLocksAndPermitsOverTheWire(t *testing.T) {
 }
 
 func TestAsyncGrantsArePushed(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	holder := d.dial()
 	client := d.dial().hello3()
@@ -142,6 +144,7 @@ func TestAsyncGrantsArePushed(t *testing.T) {
 
 // An asynchronous waiter belongs to its session and stays when the connection ends; it is awaited on another.
 func TestAsyncWaitersOutliveTheirConnection(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	holder, gone, poller := d.dial(), d.dial(), d.dial()
 	owner := gone.session("PX 60000")
@@ -166,6 +169,7 @@ func TestAsyncWaitersOutliveTheirConnection(t *testing.T) {
 }
 
 func TestLossesReachTheClient(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, func(config *Config) {
 		config.Users = []User{{Name: "op", Passwords: []string{"p"}, Operator: true}, {Name: "team", Passwords: []string{"p"}}}
 	})
@@ -210,6 +214,7 @@ func TestLossesReachTheClient(t *testing.T) {
 }
 
 func TestEventsAreOrderedAndResumable(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client, follower := d.dial(), d.dial().hello3()
 	start := textField(t, client.do("LOCK.LIST"), "position")
@@ -251,6 +256,7 @@ func TestEventsAreOrderedAndResumable(t *testing.T) {
 }
 
 func TestElectionsOverTheWire(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client := d.dial().hello3()
 	ann, bob, cid := client.session("PX 60000 NAME ann"), client.session("PX 60000"), client.session("PX 60000")

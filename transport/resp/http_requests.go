@@ -2,9 +2,9 @@ package resp
 
 import "time"
 
-// closeIfHTTP closes the connection without an answer if a command's name shows that an HTTP client
-// is sending, as Redis does. A web page can make a browser post to this port, and the lines of the
-// body would be run as inline commands.
+// closeIfHTTP closes the connection without a reply if the command name belongs to an HTTP request,
+// as Redis does. A web page can make a browser post to this port, and the lines of the body would
+// run as inline commands.
 func (c *connection) closeIfHTTP(name []byte) bool {
 	if !is(name, "post") && !is(name, "host:") {
 		return false

@@ -6,7 +6,8 @@ import (
 )
 
 func TestBodyOfHTTPRequestIsNotRun(t *testing.T) {
-	var log logged
+	t.Parallel()
+	var log logBuffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))
 	d := openDoor(t, func(config *Config) { config.Logger = logger })
 	holder := d.dial()
@@ -25,7 +26,7 @@ func TestBodyOfHTTPRequestIsNotRun(t *testing.T) {
 	put.wantClosed()
 
 	holder.want("GET job", `"me"`)
-	if lines := log.about("an HTTP request"); len(lines) != 1 {
+	if lines := log.linesWith("an HTTP request"); len(lines) != 1 {
 		t.Errorf("got the log lines %q, want one", lines)
 	}
 }

@@ -50,7 +50,7 @@ var infoSections = []infoSection{
 }
 
 func (c *connection) info(argv [][]byte) {
-	c.probing.knowsServer = true
+	c.probing.sawStandalone = true
 	wanted := map[string]bool{}
 	for _, argument := range argv[1:] {
 		wanted[strings.ToLower(string(argument))] = true

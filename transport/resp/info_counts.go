@@ -9,7 +9,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/internal/stats"
 )
 
-// keyspaces counts the names of each database; nil when the node cannot.
+// keyspaces returns the key counts of each database, or nil if the node does not provide them.
 func (s *Server) keyspaces() []fsm.Keyspace {
 	if s.optional.counter == nil {
 		return nil
@@ -36,7 +36,7 @@ func cpuInfo(*Server) []string {
 	}
 }
 
-// port is that of the first listener, or 0.
+// port returns the port of one of the TCP listeners, or 0.
 func (s *Server) port() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -48,7 +48,8 @@ func (s *Server) port() int {
 	return 0
 }
 
-// resetStatistics has INFO count anew. The metrics go on, as counters must.
+// resetStatistics resets the counts in INFO. Prometheus counters must not decrease, so they are
+// unaffected.
 func (c *connection) resetStatistics([][]byte) {
 	now := c.server.Stats()
 	c.server.before.Store(&now)

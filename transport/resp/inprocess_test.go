@@ -15,6 +15,7 @@ import (
 
 // A connection within the process needs no TLS, has users all the same, and tells the codes of errors.
 func TestDialWithinTheProcess(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, func(config *Config) {
 		config.TLS = &tls.Config{Certificates: []tls.Certificate{selfSigned(t)}}
 		config.Users = []User{{Name: "ops", Passwords: []string{"right"}, Operator: true}}
@@ -65,6 +66,7 @@ func TestDialWithinTheProcess(t *testing.T) {
 
 // What a candidate is called and says may be any text, also the words of the command.
 func TestACandidateMayBeCalledLikeAnOption(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client := d.dial()
 	session := client.session("")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -14,8 +15,9 @@ import (
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// openSlowDoor opens a door whose node takes long for every name that begins with "slow".
-func openSlowDoor(t *testing.T) *door {
+// openWithSlowKeys starts a server for a synctest bubble. A GET of a key with the prefix "slow"
+// reaches the threshold of the slow log.
+func openWithSlowKeys(t *testing.T) *door {
 	node := transporttest.NewFrozenNode()
 	node.Intercept = func(_ context.Context, ops []command.Op) error {
 		if get, ok := ops[0].(command.Get); ok && strings.HasPrefix(get.Name.Key, "slow") {
@@ -23,53 +25,55 @@ func openSlowDoor(t *testing.T) *door {
 		}
 		return nil
 	}
-	return openDoorOver(t, node, nil)
+	return openInProcess(t, node, nil)
 }
 
-func TestSlowRequestsAreKept(t *testing.T) {
-	client := openSlowDoor(t).dial()
-	client.want("CLIENT SETNAME worker", "+OK")
-	client.want("SLOWLOG GET", "[]")
-	client.want("LATENCY LATEST", "[]")
-	client.want("GET quick", "nil")
-	long := strings.Repeat("x", 200)
-	for i := range stats.SlowLogLength + 2 {
-		client.want(fmt.Sprintf("GET slow-%d-%s", i, long), "nil")
-	}
-	client.want("SLOWLOG LEN", fmt.Sprintf(":%d", stats.SlowLogLength))
-	latest := client.do("SLOWLOG GET 1")
-	if len(latest.Elements) != 1 || len(latest.Elements[0].Elements) != 6 {
-		t.Fatalf("SLOWLOG GET 1 answers %s", show(latest))
-	}
-	entry := latest.Elements[0].Elements
-	wantKey := (fmt.Sprintf("slow-%d-", stats.SlowLogLength+1) + long)[:stats.MaxArgumentBytes]
-	if entry[0].Integer != stats.SlowLogLength+1 ||
-		entry[2].Integer < stats.SlowThreshold.Microseconds() ||
-		!strings.HasPrefix(show(entry[3]), `["GET" "`+wantKey+"... (") ||
-		string(entry[5].Text) != "worker" {
-		t.Errorf("the latest entry is %s", show(latest))
-	}
-	client.wantPrefix("LATENCY LATEST", `[["command" :`)
-	if history := client.do("LATENCY HISTORY command"); len(history.Elements) == 0 {
-		t.Error("LATENCY HISTORY has nothing")
-	}
-	histogram := client.do("LATENCY HISTOGRAM get")
-	if got := show(histogram); !strings.HasPrefix(got,
-		fmt.Sprintf(`["get" ["calls" :%d "histogram_usec" [`, stats.SlowLogLength+3)) {
-		t.Errorf("LATENCY HISTOGRAM answers %s", got)
-	}
-	client.wantPrefix("INFO commandstats",
-		`"# Commandstats\r\ncmdstat_client|setname:calls=1,`)
-	client.want("CONFIG RESETSTAT", "+OK")
-	client.want("LATENCY HISTOGRAM get", "[]")
-	client.want("SLOWLOG RESET", "+OK")
-	client.want("SLOWLOG LEN", ":0")
-	client.want("LATENCY RESET", ":1")
-	client.want("LATENCY HISTORY command", "[]")
+func TestSlowRequestsAreLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := openWithSlowKeys(t).dial()
+		client.want("CLIENT SETNAME worker", "+OK")
+		client.want("SLOWLOG GET", "[]")
+		client.want("LATENCY LATEST", "[]")
+		client.want("GET quick", "nil")
+		long := strings.Repeat("x", 200)
+		for i := range stats.SlowLogLength + 2 {
+			client.want(fmt.Sprintf("GET slow-%d-%s", i, long), "nil")
+		}
+		client.want("SLOWLOG LEN", fmt.Sprintf(":%d", stats.SlowLogLength))
+		latest := client.do("SLOWLOG GET 1")
+		if len(latest.Elements) != 1 || len(latest.Elements[0].Elements) != 6 {
+			t.Fatalf("SLOWLOG GET 1 = %s", show(latest))
+		}
+		entry := latest.Elements[0].Elements
+		wantKey := (fmt.Sprintf("slow-%d-", stats.SlowLogLength+1) + long)[:stats.MaxArgumentBytes]
+		if entry[0].Integer != stats.SlowLogLength+1 ||
+			entry[2].Integer < stats.SlowThreshold.Microseconds() ||
+			!strings.HasPrefix(show(entry[3]), `["GET" "`+wantKey+"... (") ||
+			string(entry[5].Text) != "worker" {
+			t.Errorf("the latest entry is %s", show(latest))
+		}
+		client.wantPrefix("LATENCY LATEST", `[["command" :`)
+		if history := client.do("LATENCY HISTORY command"); len(history.Elements) == 0 {
+			t.Error("LATENCY HISTORY is empty")
+		}
+		histogram := client.do("LATENCY HISTOGRAM get")
+		if got := show(histogram); !strings.HasPrefix(got,
+			fmt.Sprintf(`["get" ["calls" :%d "histogram_usec" [`, stats.SlowLogLength+3)) {
+			t.Errorf("LATENCY HISTOGRAM = %s", got)
+		}
+		client.wantPrefix("INFO commandstats",
+			`"# Commandstats\r\ncmdstat_client|setname:calls=1,`)
+		client.want("CONFIG RESETSTAT", "+OK")
+		client.want("LATENCY HISTOGRAM get", "[]")
+		client.want("SLOWLOG RESET", "+OK")
+		client.want("SLOWLOG LEN", ":0")
+		client.want("LATENCY RESET", ":1")
+		client.want("LATENCY HISTORY command", "[]")
+	})
 }
 
-// Whoever reads MONITOR or SLOWLOG learns neither passwords nor the secrets of sessions.
-func TestNobodySeesSecrets(t *testing.T) {
+// MONITOR and SLOWLOG must not reveal passwords or session secrets.
+func TestSecretsAreRedacted(t *testing.T) {
 	const hidden = "s3cret"
 	checked := 0
 	for _, r := range allRows {
@@ -94,13 +98,14 @@ func TestNobodySeesSecrets(t *testing.T) {
 	}
 }
 
-var account = []User{
+var userAndOperator = []User{
 	{Name: "app", Passwords: []string{"pa55"}},
 	{Name: "root", Passwords: []string{"r00t"}, Operator: true},
 }
 
 func TestMonitorShowsRequestsToOperators(t *testing.T) {
-	d := openDoor(t, func(config *Config) { config.Users = account })
+	t.Parallel()
+	d := openDoor(t, func(config *Config) { config.Users = userAndOperator })
 	operator, client := d.dial(), d.dial()
 	operator.want("AUTH root r00t", "+OK")
 	operator.want("MONITOR", "+OK")
@@ -127,7 +132,7 @@ func TestMonitorShowsRequestsToOperators(t *testing.T) {
 	operator.want("AUTH root r00t", "+OK")
 }
 
-// A monitor that does not read costs its own connection, not the memory of the node.
+// A monitor that does not read is disconnected, so it cannot exhaust the node's memory.
 func TestMonitorsThatDoNotReadAreClosed(t *testing.T) {
 	d := openDoor(t, func(config *Config) { config.OutputBytes = 64 << 10 })
 	operator, client := d.dial(), d.dial()
@@ -140,7 +145,8 @@ func TestMonitorsThatDoNotReadAreClosed(t *testing.T) {
 }
 
 func TestUsersAreShownWithoutPasswords(t *testing.T) {
-	d := openDoor(t, func(config *Config) { config.Users = account })
+	t.Parallel()
+	d := openDoor(t, func(config *Config) { config.Users = userAndOperator })
 	operator, client := d.dial(), d.dial()
 	operator.want("AUTH root r00t", "+OK")
 	client.want("AUTH app pa55", "+OK")
@@ -169,12 +175,13 @@ func TestUsersAreShownWithoutPasswords(t *testing.T) {
 		}
 		refused := strings.HasPrefix(show(client.doArguments(words...)), "-NOPERM")
 		if refused != shown {
-			t.Errorf("ACL LIST says -%s: %t, and it is refused: %t", r.fullName(), shown, refused)
+			t.Errorf("%s: denied in ACL LIST = %t, refused = %t", r.fullName(), shown, refused)
 		}
 	}
 }
 
-func TestWhatBrowsersAsk(t *testing.T) {
+func TestIntrospectionCommands(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client := d.dial()
 	client.want("RANDOMKEY", "nil")
@@ -191,7 +198,7 @@ func TestWhatBrowsersAsk(t *testing.T) {
 	for request, reply := range map[string]string{
 		"OBJECT ENCODING number": `"int"`, "OBJECT ENCODING text": `"embstr"`,
 		"OBJECT ENCODING long": `"raw"`, "OBJECT ENCODING none": "nil", "OBJECT REFCOUNT text": ":1",
-		"OBJECT IDLETIME text": "-ERR coordd does not note when names are read",
+		"OBJECT IDLETIME text": "-ERR coordd does not track key accesses",
 		"OBJECT IDLETIME none": "nil", "MEMORY USAGE text": fmt.Sprintf(":%d", rowBytes+3),
 		"MEMORY USAGE text SAMPLES 5": fmt.Sprintf(":%d", rowBytes+3), "MEMORY USAGE none": "nil",
 		"MEMORY USAGE text FOO 5": "-ERR syntax error", "MODULE LIST": "[]",
@@ -201,7 +208,7 @@ func TestWhatBrowsersAsk(t *testing.T) {
 		client.want(request, reply)
 	}
 	seen := map[string]bool{}
-	eventually(t, "RANDOMKEY has given every name", func() bool {
+	eventually(t, "RANDOMKEY has returned every key", func() bool {
 		seen[string(client.do("RANDOMKEY").Text)] = true
 		return len(seen) == 3
 	})
@@ -210,6 +217,6 @@ func TestWhatBrowsersAsk(t *testing.T) {
 	client.want("RANDOMKEY", "+QUEUED")
 	client.wantPrefix("EXEC", `["int" "`)
 	if saved := client.do("LASTSAVE").Integer; time.Since(time.Unix(saved, 0)) > time.Minute {
-		t.Errorf("LASTSAVE answers %d", saved)
+		t.Errorf("LASTSAVE = %d", saved)
 	}
 }

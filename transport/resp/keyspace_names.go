@@ -46,5 +46,3 @@ func parseClasses(text string) (eventClasses, bool) {
 
 // String returns the value as CONFIG GET reports it.
 func (e eventClasses) String() string { return strings.Replace(string(e), allClasses, "A", 1) }
-
-func (e eventClasses) has(letter byte) bool { return strings.IndexByte(string(e), letter) >= 0 }

@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// The events are those of redis-server 7 for the same commands.
+// The expected events are from redis-server 7.
 func TestKeyspaceEvents(t *testing.T) {
-	door := openDoor(t, nil)
-	client, listener := door.dial(), door.dial()
+	t.Parallel()
+	d := openDoor(t, nil)
+	client, listener := d.dial(), d.dial()
 	client.want("CONFIG SET notify-keyspace-events KA", "+OK")
 	listener.do("PSUBSCRIBE __keyspace@0__:*")
 	for _, each := range []struct{ send, events string }{
@@ -77,10 +78,11 @@ func TestKeyspaceEvents(t *testing.T) {
 	}
 }
 
-// Who listens hears of what is chosen, from when it is chosen, also when another client chooses.
-func TestChosenKeyspaceEvents(t *testing.T) {
-	door := openDoor(t, nil)
-	client, listener := door.dial(), door.dial()
+// A subscriber gets the enabled classes from the moment that any client enables them.
+func TestKeyspaceEventClasses(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	client, listener := d.dial(), d.dial()
 	listener.do("SUBSCRIBE __keyevent@2__:expired")
 	listener.do("SUBSCRIBE __keyspace@0__:a")
 	client.do("SET a 1")
@@ -89,9 +91,9 @@ func TestChosenKeyspaceEvents(t *testing.T) {
 	client.do("SET a 2")
 	client.do("SELECT 2")
 	client.do("SET b 1 PX 1000")
-	door.node.Advance(2 * time.Second)
+	d.node.Advance(2 * time.Second)
 	if got := show(listener.next()); got != `["message" "__keyevent@2__:expired" "b"]` {
-		t.Errorf("heard %s", got)
+		t.Errorf("got message %s", got)
 	}
 	client.want("CONFIG SET notify-keyspace-events K$", "+OK")
 	client.do("SELECT 0")
@@ -100,7 +102,7 @@ func TestChosenKeyspaceEvents(t *testing.T) {
 	client.do("SET a 4")
 	for range 2 {
 		if got := show(listener.next()); got != `["message" "__keyspace@0__:a" "set"]` {
-			t.Errorf("heard %s", got)
+			t.Errorf("got message %s", got)
 		}
 	}
 	const invalid = "-ERR CONFIG SET failed (possibly related to argument 'notify-keyspace-events')"
@@ -110,15 +112,16 @@ func TestChosenKeyspaceEvents(t *testing.T) {
 	client.want("CONFIG GET notify-keyspace-events", `["notify-keyspace-events" ""]`)
 }
 
-// Nobody waits for an event that is lost: those who listen for some are disconnected, others not.
+// After a gap, subscribers of keyspace events are disconnected, and other subscribers are not.
 func TestLostKeyspaceEvents(t *testing.T) {
-	door := openDoor(t, nil)
-	client, listener, other := door.dial(), door.dial(), door.dial()
+	t.Parallel()
+	d := openDoor(t, nil)
+	client, listener, other := d.dial(), d.dial(), d.dial()
 	client.do("CONFIG SET notify-keyspace-events KEA")
 	listener.do("PSUBSCRIBE *")
 	other.do("PSUBSCRIBE news*")
 	listener.do("PING") // the subscription is active
-	door.node.Replace()
+	d.node.Replace()
 	listener.wantClosed()
 	client.do("PUBLISH news 1")
 	if got := show(other.next()); got != `["pmessage" "news*" "news" "1"]` {

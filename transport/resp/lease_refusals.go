@@ -11,11 +11,11 @@ import (
 )
 
 var leaseRefusals = prometheus.NewDesc("coordd_lease_refusals_total",
-	"Requests for a key with a time to live or a native hold that a limit refused, at any port.",
+	"Requests refused by a limit, on any port, for a key that has a TTL or a native hold.",
 	[]string{"limit"}, nil)
 
-// reportRefusal passes an answer on to [native.Service.ReportRefusal] if it has an error. results
-// are those of the commands of an EXEC.
+// reportRefusal passes an error reply to [native.Service.ReportRefusal]. For EXEC, results are the
+// replies of its commands.
 func (c *connection) reportRefusal(s *slot, results []command.Reply) {
 	if s.row == nil {
 		return
@@ -46,7 +46,7 @@ func (c *connection) reportRefusal(s *slot, results []command.Reply) {
 	}
 }
 
-// reportOversized reports the request that has broken the stream, if its size did that.
+// reportOversized reports the request that caused a protocol error, if it was too large.
 func (c *connection) reportOversized(problem error) {
 	argv := c.requests.Oversized()
 	if len(argv) == 0 {
@@ -65,7 +65,7 @@ func (c *connection) reportOversized(problem error) {
 	c.server.native.ReportRefusal(c.caller(), r.name, refusal, c.keysIn(c.database, commands...))
 }
 
-// keysIn lists the keys of commands as the state names them. The arguments may be incomplete.
+// keysIn yields the stored names of the commands' keys. The arguments may be incomplete.
 func (c *connection) keysIn(database uint8, commands ...queuedCommand) iter.Seq[command.Name] {
 	return func(yield func(command.Name) bool) {
 		for _, each := range commands {
@@ -76,14 +76,14 @@ func (c *connection) keysIn(database uint8, commands ...queuedCommand) iter.Seq[
 					database = chosen
 				}
 			case r.group == "scripting" && r.keys != nil && len(argv) > 3:
-				// A script with too many arguments has no keys for scriptKeys.
+				// scriptKeys returns no keys for a script with too many arguments.
 				count, _ := wire.ParseInteger(argv[2])
 				keys = argv[3:][:min(max(count, 0), int64(len(argv)-3))]
 			case r.keys == nil || r.fits(len(argv)):
 				keys, _ = r.keysOf(argv)
 			}
 			for _, key := range keys {
-				if !yield(command.Name{Database: database, Key: string(ownName(c.endpoint, key))}) {
+				if !yield(command.Name{Database: database, Key: string(endpointKey(c.endpoint, key))}) {
 					return
 				}
 			}

@@ -13,17 +13,17 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// refusalTest is a server with the keys "leased" and "plain", with and without a time to live, and
-// the lock "native" of a session.
+// refusalTest is a server with the key "leased", which has a time to live, the key "plain", which
+// has none, and the lock "native", which a session holds.
 type refusalTest struct {
 	*door
 	client *guest
-	log    *logged
+	log    *logBuffer
 }
 
 func newRefusalTest(t *testing.T, change func(*Config)) refusalTest {
 	t.Helper()
-	log := &logged{}
+	log := &logBuffer{}
 	d := openDoor(t, func(config *Config) {
 		config.Logger = slog.New(slog.NewTextHandler(log, nil))
 		config.Requests = wire.RequestLimits{Arguments: 200_000, RequestBytes: 2 << 20}
@@ -40,7 +40,7 @@ func newRefusalTest(t *testing.T, change func(*Config)) refusalTest {
 		t.Fatal(err)
 	}
 	client := d.dial()
-	client.do("AUTH all x") // where there are users
+	client.do("AUTH all x") // ignored if the server has no users
 	client.want("SET leased me PX 60000", "+OK")
 	session := client.do("SESSION.OPEN")
 	client.wantPrefix(fmt.Sprintf("LOCK.ACQUIRE native SESSION %s %s",
@@ -48,11 +48,11 @@ func newRefusalTest(t *testing.T, change func(*Config)) refusalTest {
 	return refusalTest{d, client, log}
 }
 
-// wantCounts waits for all lookups, and compares the groups of limits that have refusals.
+// wantCounts waits for all lookups and checks the refusal count of each kind of limit.
 func (r refusalTest) wantCounts(want map[string]int64) {
 	r.t.Helper()
 	service := r.server.Native()
-	// Lookups are made in order, so all are done when this last one has been counted.
+	// Lookups run in order, so all are done once this sentinel has been counted.
 	last := command.Errorf(command.CodeLimit, "last")
 	service.ReportRefusal(native.Caller{Account: &native.Account{}}, "last", last,
 		r.keys("leased"))
@@ -77,6 +77,7 @@ func (refusalTest) keys(key string) func(func(command.Name) bool) {
 var tooLongValue = strings.Repeat("x", command.MaxValueBytes+1)
 
 func TestRefusalsAreCountedOnlyForLeasedKeys(t *testing.T) {
+	t.Parallel()
 	r := newRefusalTest(t, nil)
 	for _, key := range []string{"leased", "native", "plain", "absent"} {
 		r.client.wantPrefix("SET "+key+" "+tooLongValue, "-LIMIT")
@@ -85,7 +86,7 @@ func TestRefusalsAreCountedOnlyForLeasedKeys(t *testing.T) {
 	r.client.want("SELECT 1", "+OK")
 	r.client.wantPrefix("SET leased "+tooLongValue, "-LIMIT")
 	r.wantCounts(map[string]int64{"size": 2})
-	lines := r.log.about("a limit refused")
+	lines := r.log.linesWith("a limit refused")
 	if len(lines) != 1 || !strings.Contains(lines[0], `limit=size refusal="LIMIT a value of`) ||
 		!strings.Contains(lines[0], "command=set key=leased") {
 		t.Errorf("got the log lines %q, want one with the limit and the key", lines)
@@ -109,7 +110,7 @@ func TestRefusedTransactionsAreCounted(t *testing.T) {
 	r.client.doArguments("EVAL", "redis.call('set', 'k', 1) while true do end", "0")
 	r.client.do("EXEC")
 
-	// A command that does not fit into the transaction takes the renewal with it.
+	// A command that overflows the transaction also aborts the renewal.
 	r.client.want("SELECT 0", "+OK")
 	r.client.want("MULTI", "+OK")
 	r.client.want("PEXPIRE leased 9000", "+QUEUED")
@@ -121,6 +122,7 @@ func TestRefusedTransactionsAreCounted(t *testing.T) {
 }
 
 func TestOversizedRequestsAreCounted(t *testing.T) {
+	t.Parallel()
 	r := newRefusalTest(t, nil)
 	for _, raw := range []string{
 		"*3\r\n$3\r\nSET\r\n$6\r\nleased\r\n$9000000\r\n",
@@ -133,13 +135,14 @@ func TestOversizedRequestsAreCounted(t *testing.T) {
 		client := r.dial()
 		client.send(raw)
 		if got := show(client.next()); !strings.Contains(got, "Protocol error") {
-			t.Errorf("%q is answered with %s", raw, got)
+			t.Errorf("%q got the reply %s", raw, got)
 		}
 	}
 	r.wantCounts(map[string]int64{"size": 2})
 }
 
 func TestRefusalsAtAFullStateAreCounted(t *testing.T) {
+	t.Parallel()
 	r := newRefusalTest(t, func(config *Config) { config.MaxStateBytes = 20_000 })
 	r.client.doArguments("SET", "filler", strings.Repeat("x", 19_900))
 	r.client.wantPrefix("MSET leased me new 1", "-OOM")
@@ -147,7 +150,7 @@ func TestRefusalsAtAFullStateAreCounted(t *testing.T) {
 	r.client.do("PEXPIRE leased 9000")
 	r.client.do("SET new 1")
 	r.client.wantPrefix("EXEC", "-EXECABORT")
-	// The HTTP port calls the service.
+	// The HTTP port calls the service directly.
 	who := native.Caller{Account: r.server.Native().Anonymous(), Address: r.client.conn.LocalAddr()}
 	argv := [][]byte{[]byte("LOCK.ACQUIRE"), []byte("native"), []byte("PX"), []byte("9000")}
 	if got := r.server.Native().Do(t.Context(), who, argv); got.Code != command.CodeOutOfMemory {
@@ -157,6 +160,7 @@ func TestRefusalsAtAFullStateAreCounted(t *testing.T) {
 }
 
 func TestRefusalsAtAQuotaAreCounted(t *testing.T) {
+	t.Parallel()
 	r := newRefusalTest(t, withQuota(Quota{Locks: 1}))
 	few := r.dial()
 	few.want("AUTH few x", "+OK")

@@ -8,106 +8,107 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// What the clients of a door can make it remember at once. docs/operations.md adds it up for
-// operators; Stats and the metrics of Collector tell how much of it is in use.
+// These limits bound the memory that clients can make a server use. docs/operations.md adds them
+// up; Stats and Collector report the current use.
 const (
-	// A batch ends here. What a client pipelines beyond it goes into the next.
+	// A batch ends at either limit. Further pipelined requests go into the next one.
 	maxBatchOps   = 512
 	maxBatchBytes = 128 << 10
 
-	// A request that needs a larger buffer than ownRequestBytes, which holds any SET, waits for one
-	// of largeRequests places before the rest of it is read. One that needs more than
-	// largeRequestBytes also waits for one of hugeRequests places. Its buffer has 8 MiB at most.
-	ownRequestBytes   = 128 << 10
+	// A request whose buffer exceeds smallRequestBytes, which is enough for any SET, needs one of
+	// largeRequests permits before the rest of it is read. Beyond largeRequestBytes it also needs one
+	// of hugeRequests permits. A buffer has at most 8 MiB.
+	smallRequestBytes = 128 << 10
 	largeRequests     = 128
 	largeRequestBytes = 2 << 20
 	hugeRequests      = 16
 
-	// maxRequestArguments admits a command with the most pairs, and its options.
+	// maxRequestArguments allows the maximum number of pairs, plus options.
 	maxRequestArguments = 2*command.MaxElementsPerRequest + 16
 
-	// What an open transaction holds beyond ownQueueBytes counts against a limit of the node.
-	ownQueueBytes       = 320 << 10
-	queuedCommandBytes  = 64 // beside its arguments
+	// The bytes of an open transaction beyond smallQueueBytes count against a limit of the server.
+	smallQueueBytes     = 320 << 10
+	queuedCommandBytes  = 64 // overhead per command
 	maxSharedQueueBytes = 128 << 20
 
-	// Batches of more than smallBatchBytes are carried out so many at a time: each is in memory
-	// several times, here and at the leader.
+	// At most maxLargeBatches batches of more than smallBatchBytes run at a time, because each is
+	// copied several times on this node and on the leader.
 	smallBatchBytes = 16 << 10
 	maxLargeBatches = 256
 
-	// maxLongAnswers is how many answers that name every key are worked out and written at once.
-	maxLongAnswers = 8
+	// maxKeysReplies limits the KEYS replies that are computed and written concurrently.
+	maxKeysReplies = 8
 
-	feedBytes = 64 << 20 // encoded events that are kept for all subscribers
+	feedBytes = 64 << 20 // encoded events, shared by all subscribers
 )
 
-// places are for connections that need much memory for a while. When all are taken, the next one
-// waits, and with it only its own client.
-type places chan struct{}
+// semaphore limits the concurrent users of a resource. Waiting for a permit delays only the
+// connection that needs it.
+type semaphore chan struct{}
 
-func newPlaces(count int) places { return make(places, count) }
+func newSemaphore(count int) semaphore { return make(semaphore, count) }
 
-// take waits for a place. It is false when ctx ends first.
-func (p places) take(ctx context.Context) bool {
+// acquire waits for a permit. It returns false if ctx ends first.
+func (s semaphore) acquire(ctx context.Context) bool {
 	select {
-	case p <- struct{}{}:
+	case s <- struct{}{}:
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-func (p places) leave() { <-p }
+func (s semaphore) release() { <-s }
 
-func (p places) taken() int { return len(p) }
+func (s semaphore) inUse() int { return len(s) }
 
-// errNoRoom ends a connection whose request found no place in the time that it has.
-var errNoRoom = errors.New("too many large requests are under way")
+// errNoRequestPermit closes a connection whose request timed out while waiting for a permit.
+var errNoRequestPermit = errors.New("too many large requests are in progress")
 
-// makeRoom has the connection wait until the node has memory for the request that it reads.
-func (c *connection) makeRoom() error {
+// reserveRequestBuffer waits until the server has memory for the request that is being read.
+func (c *connection) reserveRequestBuffer() error {
 	needed := c.requests.Settle()
 	c.requestBytes.Store(int64(needed))
-	large, huge := needed > ownRequestBytes, needed > largeRequestBytes
+	large, huge := needed > smallRequestBytes, needed > largeRequestBytes
 	if large == c.largeRequest && huge == c.hugeRequest {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(c.server.stopping, c.server.config.RequestTimeout)
 	defer cancel()
-	if !c.server.largeRequests.hold(ctx, &c.largeRequest, large) ||
-		!c.server.hugeRequests.hold(ctx, &c.hugeRequest, huge) {
-		return errNoRoom
+	if !c.server.largeRequests.set(ctx, &c.largeRequest, large) ||
+		!c.server.hugeRequests.set(ctx, &c.hugeRequest, huge) {
+		return errNoRequestPermit
 	}
 	if large {
-		c.partialSince = time.Now() // the client could not send meanwhile
+		c.partialSince = time.Now() // the wait does not count against the client
 	}
 	return nil
 }
 
-// hold takes or leaves a place, so that held becomes wanted. It is false when ctx ends first.
-func (p places) hold(ctx context.Context, held *bool, wanted bool) bool {
+// set acquires or releases a permit so that *held equals wanted. It returns false if ctx ends
+// first.
+func (s semaphore) set(ctx context.Context, held *bool, wanted bool) bool {
 	switch {
 	case *held && !wanted:
-		p.leave()
-	case !*held && wanted && !p.take(ctx):
+		s.release()
+	case !*held && wanted && !s.acquire(ctx):
 		return false
 	}
 	*held = wanted
 	return true
 }
 
-// leaveRoom gives back what the connection has of the node's memory for requests.
-func (c *connection) leaveRoom() {
-	c.server.largeRequests.hold(c.ctx, &c.largeRequest, false)
-	c.server.hugeRequests.hold(c.ctx, &c.hugeRequest, false)
+// releaseBuffers releases all request memory that the connection has reserved.
+func (c *connection) releaseBuffers() {
+	c.server.largeRequests.set(c.ctx, &c.largeRequest, false)
+	c.server.hugeRequests.set(c.ctx, &c.hugeRequest, false)
 	c.releaseQueue()
 }
 
-// reserveForQueue reports whether the open transaction may grow to so many bytes. It does not wait,
-// since a client may leave its transaction open for ever.
+// reserveForQueue reports whether the open transaction may grow to the given size. It does not
+// wait, because another client may leave its transaction open forever.
 func (c *connection) reserveForQueue(bytes int) bool {
-	more := bytes - ownQueueBytes - c.queue.shared
+	more := bytes - smallQueueBytes - c.queue.shared
 	if more <= 0 {
 		return true
 	}
@@ -119,7 +120,7 @@ func (c *connection) reserveForQueue(bytes int) bool {
 	return true
 }
 
-// releaseQueue gives back what reserveForQueue has taken.
+// releaseQueue undoes reserveForQueue.
 func (c *connection) releaseQueue() {
 	if c.queue != nil && c.queue.shared > 0 {
 		c.server.sharedQueueBytes.Add(int64(-c.queue.shared))
@@ -127,29 +128,16 @@ func (c *connection) releaseQueue() {
 	}
 }
 
-// leaveBatches gives the place of a large batch back, if the connection has one.
-func (c *connection) leaveBatches() {
+// releaseBatchPermit releases the permit for a large batch, if the connection has one.
+func (c *connection) releaseBatchPermit() {
 	if c.largeBatch {
 		c.largeBatch = false
-		c.server.largeBatches.leave()
+		c.server.largeBatches.release()
 	}
 }
 
-// isLong reports whether the answer to an op may have no bound but the state itself. Such an op
-// ends its batch, so that a connection works out one at a time.
-func isLong(op command.Op) bool {
-	switch op.(type) {
-	case command.Keys, command.PoolTable:
-		return true
-	}
-	return false
-}
-
-// namesAllKeys reports whether the answer to the last op may name every key.
-func namesAllKeys(ops []command.Op) bool {
-	if len(ops) == 0 {
-		return false
-	}
-	_, names := ops[len(ops)-1].(command.Keys)
-	return names
+// hasUnboundedReply reports whether only the size of the state limits the reply of an op. Such an
+// op ends its batch, so a connection has one such reply at a time.
+func hasUnboundedReply(op command.Op) bool {
+	return op.Kind() == command.KindKeys || op.Kind() == command.KindPoolTable
 }

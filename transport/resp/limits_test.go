@@ -13,17 +13,18 @@ import (
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// A request that finds no memory waits for it, and keeps no other client from anything.
-func TestLargeRequestsWaitForAPlace(t *testing.T) {
+// A large request waits for a permit without delaying other clients.
+func TestLargeRequestsWaitForPermit(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
-	d.server.largeRequests = newPlaces(1)
+	d.server.largeRequests = newSemaphore(1)
 	large := request("MSET" + strings.Repeat(" k "+strings.Repeat("v", 60_000), 8))
-	taken := func(n int) func() bool {
+	inUse := func(n int) func() bool {
 		return func() bool { return d.server.Stats().LargeRequests == n }
 	}
 	first, second, other := d.dial(), d.dial(), d.dial()
 	first.send(large[:200_000])
-	eventually(t, "the first has the place", taken(1))
+	eventually(t, "the first client holds the permit", inUse(1))
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
@@ -38,17 +39,18 @@ func TestLargeRequestsWaitForAPlace(t *testing.T) {
 		}
 	}
 	<-sent
-	eventually(t, "the place is free", taken(0))
+	eventually(t, "the permit is released", inUse(0))
 	first.want("PING", "+PONG")
 
 	first.send(large[:200_000])
-	eventually(t, "the first has a place again", taken(1))
+	eventually(t, "the first client holds the permit again", inUse(1))
 	first.conn.Close()
-	eventually(t, "a client that hangs up leaves it", taken(0))
+	eventually(t, "a disconnect releases the permit", inUse(0))
 }
 
-// Large batches wait for each other, and small ones pass.
-func TestLargeBatchesWaitForAPlace(t *testing.T) {
+// Small batches do not wait for large ones.
+func TestLargeBatchesWaitForPermit(t *testing.T) {
+	t.Parallel()
 	node := transporttest.NewFrozenNode()
 	release := make(chan struct{})
 	var inside, most atomic.Int64
@@ -61,13 +63,13 @@ func TestLargeBatchesWaitForAPlace(t *testing.T) {
 		return nil
 	}
 	d := openDoorOver(t, node, nil)
-	d.server.largeBatches = newPlaces(1)
+	d.server.largeBatches = newSemaphore(1)
 	large := request("MSET" + strings.Repeat(" k "+strings.Repeat("v", 9000), 2))
 	clients := []*guest{d.dial(), d.dial(), d.dial()}
 	for _, client := range clients {
 		client.send(large)
 	}
-	eventually(t, "one has the place", func() bool { return inside.Load() == 1 })
+	eventually(t, "one batch holds the permit", func() bool { return inside.Load() == 1 })
 	d.dial().want("SET small v", "+OK")
 	close(release)
 	for _, client := range clients {
@@ -76,13 +78,13 @@ func TestLargeBatchesWaitForAPlace(t *testing.T) {
 		}
 	}
 	if most.Load() != 1 {
-		t.Errorf("%d large batches were carried out at once", most.Load())
+		t.Errorf("%d large batches ran concurrently", most.Load())
 	}
-	eventually(t, "the place is free", func() bool { return d.server.largeBatches.taken() == 0 })
+	eventually(t, "the permit is released", func() bool { return d.server.largeBatches.inUse() == 0 })
 }
 
-// Answers that may be as large as the state are worked out one at a time.
-func TestLongAnswersHaveABatchEach(t *testing.T) {
+func TestUnboundedReplyEndsBatch(t *testing.T) {
+	t.Parallel()
 	node := transporttest.NewFrozenNode()
 	seen := &recorder{}
 	node.Intercept = seen.intercept
@@ -101,15 +103,16 @@ func TestLongAnswersHaveABatchEach(t *testing.T) {
 	}
 }
 
-func TestMetricsTellTheMemoryInUse(t *testing.T) {
+func TestMetricsReportMemoryUse(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(d.server.Collector())
 	client := d.dial()
 	client.do("HELLO 3")
 	client.do("EVENTS.SUBSCRIBE $")
-	// An event from before the feed began is told from the node's log, and takes no memory here.
-	eventually(t, "the feed has begun", func() bool { return d.server.Stats().Subscribers == 1 })
+	// An event that precedes the feed is read from the node's log and is not buffered.
+	eventually(t, "the feed has started", func() bool { return d.server.Stats().Subscribers == 1 })
 	acquireMany(d.dial(), "job", 1)
 	nextEvent(client)
 	families, err := registry.Gather()
@@ -136,21 +139,19 @@ func TestMetricsTellTheMemoryInUse(t *testing.T) {
 
 func TestLargestRequestsAreAccepted(t *testing.T) {
 	d := openDoor(t, nil)
-	raise := []command.Op{command.RaiseVersion{Version: 8}}
-	if _, err := d.node.Execute(t.Context(), d.node.OpenLane(), raise); err != nil {
-		t.Fatal(err)
-	}
+	d.raiseVersion(8)
 	client := d.dial()
 	arguments := strings.Repeat(" "+strings.Repeat("a", 30), command.MaxElementsPerRequest)
 	client.want("EVAL return(#ARGV) 0"+arguments, ":100000")
 	client.wantPrefix("EVAL return(#ARGV) 0 one"+arguments, "-LIMIT 100001 keys and arguments")
 	client.want("MSET"+strings.Repeat(" k v", command.MaxElementsPerRequest), "+OK")
-	eventually(t, "the places are free", func() bool {
-		return d.server.largeRequests.taken()+d.server.hugeRequests.taken() == 0
+	eventually(t, "the permits are released", func() bool {
+		return d.server.largeRequests.inUse()+d.server.hugeRequests.inUse() == 0
 	})
 }
 
 func TestLargeTransactionsShareALimit(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	const others = maxSharedQueueBytes - 100_000
 	d.server.sharedQueueBytes.Store(others)
@@ -170,7 +171,7 @@ func TestLargeTransactionsShareALimit(t *testing.T) {
 	}
 	second.conn.Close()
 	first.wantPrefix("EXEC", "[")
-	eventually(t, "the memory is given back", func() bool {
+	eventually(t, "the memory is released", func() bool {
 		return d.server.sharedQueueBytes.Load() == others
 	})
 }

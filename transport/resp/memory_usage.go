@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// rowBytes is about what the state keeps for a name of usual length, beside its value.
+	// rowBytes estimates the memory of a key of typical length, without its value.
 	rowBytes = 480
-	// elementBytes is likewise for one row of a collection.
+	// elementBytes is the same estimate for one row of a collection.
 	elementBytes = 200
 )
 
-// collectionSizes says for each type of collection how to count its elements and how to sample
+// collectionSizes has, for each collection type, the commands that count its elements and sample
 // five of them, which is the default of Redis.
 var collectionSizes = []struct {
 	kind, count, sample string
-	rows                int64 // of one element
+	rows                int64 // per element
 }{
 	{"hash", "HLEN", "HRANDFIELD 5 WITHVALUES", 1},
 	{"list", "LLEN", "LRANGE 0 4", 1},
@@ -28,15 +28,15 @@ var collectionSizes = []struct {
 
 const sampledElements = 5
 
-// memoryUsage estimates the memory of a key. One read asks for its size as every type, so that the
-// type cannot change in between.
+// memoryUsage estimates the memory of a key. A single transaction queries the size for every type,
+// so the type cannot change between the queries.
 func (c *connection) memoryUsage(argv [][]byte) {
 	if len(argv) > 3 && (len(argv) != 5 || !is(argv[3], "samples")) {
 		c.reply(errorf("syntax error"))
 		return
 	}
 	requests := []string{"TYPE", "GET"}
-	if c.server.config.Node.Status().MachineVersion >= collectionsVersion {
+	if c.server.config.Node.Status().MachineVersion >= sinceCollections {
 		for _, size := range collectionSizes {
 			requests = append(requests, size.count, size.sample)
 		}
@@ -63,8 +63,8 @@ func (c *connection) memoryUsage(argv [][]byte) {
 	})
 }
 
-// collectionsVersion is the machine version that brought collections.
-const collectionsVersion = 3
+// sinceCollections is the machine version that added collections.
+var sinceCollections = command.SinceOf(command.HashSet{})
 
 func estimateMemory(_ *connection, reply command.Reply) answer {
 	kind, value, sizes := string(reply.Elements[0].Text), reply.Elements[1], reply.Elements[2:]

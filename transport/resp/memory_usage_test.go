@@ -10,11 +10,9 @@ import (
 )
 
 func TestMemoryUsageGrowsWithEveryType(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
-	raise := command.RaiseVersion{Version: fsm.NewestVersion}
-	if _, err := d.node.Execute(t.Context(), d.node.OpenLane(), []command.Op{raise}); err != nil {
-		t.Fatal(err)
-	}
+	d.raiseVersion(fsm.NewestVersion)
 	client := d.dial()
 	const size = 1000 // of an element
 	for add, rows := range map[string]int{

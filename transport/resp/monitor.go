@@ -15,15 +15,15 @@ func monitorRows() []*row {
 		name: "monitor", arity: 1, flags: "admin noscript loading stale",
 		categories: "@admin @slow @dangerous", group: "server", forOperators: true,
 		inMulti: refusedInMulti, handle: (*connection).monitor,
-		summary: "Shows every request that this node gets; for operators. RESET ends it.",
+		summary: "Streams every request that this node receives; for operators. RESET ends it.",
 	}}
 }
 
 // monitors are the connections that see every request.
 type monitors struct {
-	any  atomic.Bool // so that a request costs nothing when nobody looks
-	mu   sync.Mutex
-	list map[*connection]bool
+	active atomic.Bool // avoids the lock while there are no monitors
+	mu     sync.Mutex
+	list   map[*connection]bool
 }
 
 func (m *monitors) join(c *connection) {
@@ -33,17 +33,17 @@ func (m *monitors) join(c *connection) {
 		m.list = map[*connection]bool{}
 	}
 	m.list[c] = true
-	m.any.Store(true)
+	m.active.Store(true)
 }
 
 func (m *monitors) leave(c *connection) {
-	if !m.any.Load() {
+	if !m.active.Load() {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.list, c)
-	m.any.Store(len(m.list) > 0)
+	m.active.Store(len(m.list) > 0)
 }
 
 func (c *connection) monitor([][]byte) {
@@ -51,11 +51,10 @@ func (c *connection) monitor([][]byte) {
 	c.batch.slots[len(c.batch.slots)-1].after = func() { c.server.monitors.join(c) }
 }
 
-// show tells the monitors about a request. One that does not read fast enough loses its
-// connection: requests do not wait for it, and their lines are not kept beyond the limit of
-// Config.OutputBytes.
+// show sends a request to the monitors. Requests never wait for a monitor: one that falls behind by
+// more than Config.OutputBytes is disconnected.
 func (m *monitors) show(c *connection, r *row, argv [][]byte) {
-	if !m.any.Load() {
+	if !m.active.Load() {
 		return
 	}
 	now := time.Now()

@@ -7,22 +7,22 @@ import (
 	"github.com/coordd/coordd/transport/native"
 )
 
-// insteadOfWaiting says what a client may do on a connection that carries keepalives, where nothing
-// may hold them up.
+// insteadOfWaiting suggests, for each blocking option, an alternative on a connection that carries
+// keepalives and so must not block.
 var insteadOfWaiting = map[string]string{
 	"WAIT":    "add ASYNC, or wait on a connection of its own, or try without WAIT",
 	"TIMEOUT": "ask without TIMEOUT, or on a connection of its own",
 	"BLOCK":   "subscribe or watch, or wait on a connection of its own",
 }
 
-// nativeRow completes the row of a command that package native reads.
+// nativeRow completes the row of a command that package native parses.
 func nativeRow(r row) *row {
 	r.inMulti, r.handle = refusedInMulti, calls(r.name)
 	r.forOperators = native.ForOperators(strings.ToUpper(r.name))
 	return &r
 }
 
-// calls handles such a command.
+// calls returns the handler of a native command.
 func calls(name string) func(*connection, [][]byte) {
 	name = strings.ToUpper(name)
 	return func(c *connection, argv [][]byte) {
@@ -35,7 +35,7 @@ func calls(name string) func(*connection, [][]byte) {
 		case !call.Renews.IsZero():
 			c.renew(call, sizeOf(argv))
 		case call.Wait == nil:
-			c.run(call.Op, sizeOf(argv), answered(call))
+			c.run(call.Op, sizeOf(argv), finisherOf(call))
 		case c.carriesKeepalives && call.Wait.Option() != "":
 			option := call.Wait.Option()
 			c.reply(errorf("%s with %s is refused on a connection that has sent SESSION.RENEW: "+
@@ -47,8 +47,8 @@ func calls(name string) func(*connection, [][]byte) {
 	}
 }
 
-// answered makes the answer of a call; nil when it is the node's reply.
-func answered(call native.Call) finisher {
+// finisherOf returns the finisher of a call, or nil if the node's reply is sent unchanged.
+func finisherOf(call native.Call) finisher {
 	if !call.Changes() {
 		return nil
 	}
@@ -57,8 +57,8 @@ func answered(call native.Call) finisher {
 	}
 }
 
-// renew extends a session. From then on nothing may hold this connection up, and it is told at once
-// what the session loses.
+// renew extends a session. From then on the connection must not block, and the session's losses are
+// pushed to it.
 func (c *connection) renew(call native.Call, argumentBytes int) {
 	c.carriesKeepalives = true
 	session := call.Renews
@@ -70,7 +70,7 @@ func (c *connection) renew(call native.Call, argumentBytes int) {
 	})
 }
 
-// caller is whom the connection acts for.
+// caller identifies the connection's client to package native.
 func (c *connection) caller() native.Caller {
 	return native.Caller{Account: c.user, Address: c.net.RemoteAddr(), Ticket: c.quota.ticket}
 }

@@ -24,6 +24,7 @@ func (g *guest) session(options string) string {
 }
 
 func TestSessions(t *testing.T) {
+	t.Parallel()
 	for _, protocol := range []string{"2", "3"} {
 		d := openDoor(t, nil)
 		client := d.dial()
@@ -58,6 +59,7 @@ func TestSessions(t *testing.T) {
 }
 
 func TestNativeLocks(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client := d.dial()
 	granted := client.do("LOCK.ACQUIRE job PX 5000")
@@ -97,6 +99,7 @@ func TestNativeLocks(t *testing.T) {
 
 // Wrong native requests are answered with a sentence, and the connection goes on.
 func TestWrongNativeRequests(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	for _, each := range []exchange{
 		{"SESSION.OPEN PX", "-ERR SESSION.OPEN: PX needs a value; see HELP SESSION.OPEN"},
@@ -140,6 +143,7 @@ func TestWrongNativeRequests(t *testing.T) {
 }
 
 func TestWaitingAcquireIsGrantedInTurn(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	holder := d.dial()
 	first := holder.do("LOCK.ACQUIRE job PX 5000")
@@ -164,6 +168,7 @@ func TestWaitingAcquireIsGrantedInTurn(t *testing.T) {
 }
 
 func TestWaitingAcquireTimesOut(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	holder, waiter := d.dial(), d.dial()
 	holder.do("LOCK.ACQUIRE job PX 50000")
@@ -178,6 +183,7 @@ func TestWaitingAcquireTimesOut(t *testing.T) {
 
 // A native waiter is granted when the Redis holder's key is deleted, or expires.
 func TestNativeWaiterBehindARedisHolder(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	holder, waiter := d.dial(), d.dial()
 	for _, end := range []func(){
@@ -195,6 +201,7 @@ func TestNativeWaiterBehindARedisHolder(t *testing.T) {
 
 // A client that hangs up while it waits leaves the queue at once, so the next in line is not held up by a dead one.
 func TestHangingUpCancelsTheWait(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	holder, gone := d.dial(), d.dial()
 	holder.do("LOCK.ACQUIRE job PX 50000")
@@ -207,6 +214,7 @@ func TestHangingUpCancelsTheWait(t *testing.T) {
 
 // When the grant comes first and the client is gone, the cancel releases it: nobody waits for it.
 func TestHangingUpReleasesAGrantThatCameFirst(t *testing.T) {
+	t.Parallel()
 	node := transporttest.NewFrozenNode()
 	var mu sync.Mutex
 	failures := 3
@@ -236,6 +244,7 @@ func TestHangingUpReleasesAGrantThatCameFirst(t *testing.T) {
 
 // Shutdown does not wait for waiters: they are cancelled in the log and told that nothing happened.
 func TestShutdownCancelsWaits(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	holder, waiter := d.dial(), d.dial()
 	holder.do("LOCK.ACQUIRE job PX 50000")
@@ -282,6 +291,7 @@ func (a *fakeAdmin) TransferLeadership(_ context.Context, id string) error {
 }
 
 func TestOperatorCommands(t *testing.T) {
+	t.Parallel()
 	admin := &fakeAdmin{}
 	d := openDoor(t, func(config *Config) {
 		config.Admin = admin

@@ -10,7 +10,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// What browsers ask about single names, and about what is in memory.
+// objectRows are the commands with which GUI clients inspect keys and memory.
 func objectRows() []*row {
 	const read, slow = "@keyspace @read @slow", "@slow"
 	sub := subcommands("readonly", read, "generic")
@@ -21,47 +21,47 @@ func objectRows() []*row {
 		r.firstKey, r.lastKey, r.keyStep = 2, 2, 1
 		return r
 	}
-	usage := sub("usage", -3, "key [SAMPLES count]", "Answers about how many bytes a name takes.",
+	usage := sub("usage", -3, "key [SAMPLES count]", "Estimates the memory of a key in bytes.",
 		(*connection).memoryUsage)
 	usage.firstKey, usage.lastKey, usage.keyStep = 2, 2, 1
-	const untracked = "coordd does not note when names are read"
+	const untracked = "coordd does not track key accesses"
 	refused := func(*connection, command.Reply) answer { return answer{reply: errorf(untracked)} }
 	return []*row{
 		container(
-			"object", "generic", slow, "Tells how a name is stored.",
-			ofKey("encoding", 3, "key", "Answers the encoding that Redis would choose.", encodingOfKey),
+			"object", "generic", slow, "Inspects how a key is stored.",
+			ofKey("encoding", 3, "key", "Returns the encoding that Redis would choose.", encodingOfKey),
 			ofKey("freq", 3, "key", "Refused: "+untracked+".", unlessAbsent(refused)),
 			ofKey("idletime", 3, "key", "Refused: "+untracked+".", unlessAbsent(refused)),
-			ofKey("refcount", 3, "key", "Answers 1: no value is shared.", unlessAbsent(
+			ofKey("refcount", 3, "key", "Returns 1: no value is shared.", unlessAbsent(
 				func(*connection, command.Reply) answer { return answer{reply: command.Integer(1)} })),
 		),
 		container(
-			"memory", "server", slow, "Tells what is in memory.",
-			sub("doctor", 2, "", "Tells about the memory in words.", func(c *connection, _ [][]byte) {
+			"memory", "server", slow, "Inspects memory use.",
+			sub("doctor", 2, "", "Returns a readable memory report.", func(c *connection, _ [][]byte) {
 				c.replyText("coordd keeps everything in memory and evicts nothing. Its limits are in " +
 					"docs/operations.md, and its memory in INFO memory and the metrics.\n")
 			}),
-			sub("stats", 2, "", "Tells about the memory of this node.", (*connection).memoryStats),
+			sub("stats", 2, "", "Returns this node's memory statistics.", (*connection).memoryStats),
 			usage,
 		),
 		{
 			name: "randomkey", arity: 1, flags: "readonly", categories: read, group: "generic",
-			summary: "Answers any name of the database.", handle: (*connection).randomKey,
+			summary: "Returns a random key.", handle: (*connection).randomKey,
 		},
 		{
 			name: "lastsave", arity: 1, flags: "loading stale fast",
 			categories: "@admin @fast @dangerous", group: "server",
-			summary: "Answers the time: all that was answered is on disk.",
+			summary: "Returns the current time: every acknowledged write is on disk.",
 			handle:  func(c *connection, _ [][]byte) { c.reply(command.Integer(time.Now().Unix())) },
 		},
-		container("module", "server", slow, "Answers that there are no modules.",
-			sub("list", 2, "", "Answers none.", func(c *connection, _ [][]byte) {
+		container("module", "server", slow, "Inspects modules, of which there are none.",
+			sub("list", 2, "", "Returns an empty list.", func(c *connection, _ [][]byte) {
 				c.reply(command.Array())
 			})),
 	}
 }
 
-// inspect reads the type and the value of a name, of which finish makes the answer.
+// inspect reads the type and the value of a key, and passes both to finish.
 func (c *connection) inspect(key []byte, argumentBytes int, finish finisher) {
 	if len(key) > command.MaxNameBytes {
 		c.reply(command.Errorf(command.CodeLimit, "a key of %d bytes is too long; the limit is %d",
@@ -78,7 +78,7 @@ func (c *connection) inspect(key []byte, argumentBytes int, finish finisher) {
 	})
 }
 
-// unlessAbsent answers nil for a name that does not exist.
+// unlessAbsent replies nil if the key does not exist, and calls finish otherwise.
 func unlessAbsent(finish finisher) finisher {
 	return func(c *connection, reply command.Reply) answer {
 		if string(reply.Elements[0].Text) == "none" {
@@ -88,10 +88,10 @@ func unlessAbsent(finish finisher) finisher {
 	}
 }
 
-// embeddedBytes is up to which length Redis keeps a string beside its header.
+// embeddedBytes is the longest string that Redis encodes as embstr.
 const embeddedBytes = 44
 
-// encodings are those that Redis has for larger values of each type.
+// encodings are the encodings that Redis uses for large values of each type.
 var encodings = map[string]string{
 	"hash": "hashtable", "list": "quicklist", "set": "hashtable", "zset": "skiplist",
 }
@@ -139,14 +139,14 @@ func (c *connection) memoryStats([][]byte) {
 	c.reply(command.Map(pairs...))
 }
 
-// cursorBits are those of the cursors that SCAN takes.
+// cursorBits is the width of a SCAN cursor.
 const cursorBits = 53
 
-// randomKey looks from a random place on, and from the first if there is nothing behind it.
+// randomKey scans from a random cursor, and from the start if that finds nothing.
 func (c *connection) randomKey([][]byte) {
-	const some = 64 // a name that has ended may still be there
+	const count = 64 // a scan may visit expired keys
 	from := func(cursor uint64) command.Op {
-		return command.Scan{Database: c.database, Cursor: cursor, Count: some}
+		return command.Scan{Database: c.database, Cursor: cursor, Count: count}
 	}
 	both := command.Transaction{Ops: []command.Op{from(rand.Uint64N(1 << cursorBits)), from(0)}}
 	c.run(both, 0, func(_ *connection, reply command.Reply) answer {

@@ -59,7 +59,7 @@ func operatorRows() []*row {
 
 func (c *connection) status([][]byte) {
 	status := c.server.config.Node.Status()
-	status.Notices = append(status.Notices, c.server.voting.notices(time.Now())...)
+	status.Notices = append(status.Notices, c.server.redlockDetector.notices(time.Now())...)
 	text, err := json.Marshal(c.user.Status(status))
 	if err != nil {
 		c.reply(errorf("the status cannot be written as JSON: %s", err))

@@ -7,48 +7,47 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// maxFlights is how many batches of one connection may be under way at a time. Together they have
-// no more bytes than one batch may have.
-const maxFlights = 4
+// maxConcurrentBatches limits the in-flight batches of one connection. Their total size is limited
+// to that of one batch.
+const maxConcurrentBatches = 4
 
-// overlap lets a connection read on while its acquires and releases are committed. Otherwise
-// callers that share it would wait for each other's commit, and then for their own. Such batches
-// may take effect in any order, so the client has to ask for it. They are answered in order.
+// overlap lets a connection keep reading while its acquires and releases are being committed.
+// Otherwise, callers that share the connection would wait for another caller's commit before their
+// own. These batches may be applied in any order, so the client must opt in. The replies stay in
+// request order.
 type overlap struct {
-	allowed bool
-	flights []*flight // oldest first
-	bytes   int       // of those
-	spare   []slot    // empty: the memory of the flight that was answered last
+	allowed  bool
+	inFlight []*concurrentBatch // oldest first
+	bytes    int                // total size of inFlight
+	spare    []slot             // empty; reuses the memory of the last completed batch
 }
 
-// flight is a batch that another goroutine has the node run. All else about it is still done by the
-// goroutine that serves the connection.
-type flight struct {
-	answers answering
-	slots   []slot // all that it began with
+// concurrentBatch is a batch that runs on its own goroutine. The connection's goroutine still
+// writes its replies.
+type concurrentBatch struct {
+	writer  replyWriter
+	slots   []slot // all slots, for reuse
 	bytes   int
 	failure error
-	done    chan struct{} // closed when the replies and the failure are there
+	done    chan struct{} // closed after the replies and failure are set
 }
 
-// clientCapa takes note of what a client can do. Unknown capabilities are no error, as in Redis.
+// clientCapa handles CLIENT CAPA. Unknown capabilities are ignored, as in Redis.
 func (c *connection) clientCapa(argv [][]byte) {
 	c.overlap.allowed = c.overlap.allowed || hasOption(argv[2:], "concurrent")
 	c.reply(command.OK())
 }
 
-// needsOrder is false for ops that have a number of their own, and no part of the request buffer.
+// needsOrder is false for ops that have their own request number and do not refer to the request
+// buffer.
 func needsOrder(op command.Op) bool {
-	numbered, _ := op.(command.Numbered)
-	switch numbered.Op.(type) {
-	case command.HoldAcquire, command.HoldRelease:
-		return false
-	}
-	return true
+	numbered, ok := op.(command.Numbered)
+	return !ok ||
+		numbered.Op.Kind() != command.KindHoldAcquire && numbered.Op.Kind() != command.KindHoldRelease
 }
 
-// mayOverlap reports whether the batch can be a flight. Quotas and tracking know a connection by
-// its one lane.
+// mayOverlap reports whether the batch may run concurrently. Quotas and tracking identify a
+// connection by its lane, so they rule that out.
 func (c *connection) mayOverlap() bool {
 	b := &c.batch
 	return c.overlap.allowed && !c.dropped && c.tracker == nil &&
@@ -56,26 +55,27 @@ func (c *connection) mayOverlap() bool {
 		len(b.ops) == len(b.slots) && !slices.ContainsFunc(b.ops, needsOrder)
 }
 
-// advance carries the batch out, or puts it under way and answers the flights that are back.
+// advance runs the batch. If batches may overlap, it writes the replies of the finished ones and
+// starts this one without waiting for it.
 func (c *connection) advance() {
 	if !c.mayOverlap() {
 		c.carryOut()
 		return
 	}
 	o := &c.overlap
-	for len(o.flights) > 0 && (o.landed() || o.bytes+c.batch.bytes > maxBatchBytes) {
-		c.land()
+	for len(o.inFlight) > 0 && (o.oldestDone() || o.bytes+c.batch.bytes > maxBatchBytes) {
+		c.completeOldest()
 	}
 	if len(c.batch.ops) > 0 && !c.dropped {
-		c.launch()
+		c.startConcurrent()
 	}
-	if len(o.flights) == maxFlights {
-		c.land() // what comes meanwhile is one batch
+	if len(o.inFlight) == maxConcurrentBatches {
+		c.completeOldest() // requests that arrive meanwhile form one batch
 	}
 }
 
-// launch makes a flight of the batch.
-func (c *connection) launch() {
+// startConcurrent starts the batch on its own goroutine and lane.
+func (c *connection) startConcurrent() {
 	b, node := c.batch, c.server.config.Node
 	c.batch, c.overlap.spare = batch{slots: c.overlap.spare}, nil
 	requests := make([]byte, 0, b.bytes) // for the slow log: the next read overwrites the buffer
@@ -84,68 +84,68 @@ func (c *connection) launch() {
 		requests = append(requests, b.slots[i].request...)
 		b.slots[i].request = requests[from:]
 	}
-	f := &flight{
-		answers: c.answering(b.slots), slots: b.slots,
-		bytes: b.bytes, done: make(chan struct{}), failure: errNotBack,
+	cb := &concurrentBatch{
+		writer: c.newReplyWriter(b.slots), slots: b.slots,
+		bytes: b.bytes, done: make(chan struct{}), failure: errNoResult,
 	}
-	c.overlap.flights = append(c.overlap.flights, f)
-	c.overlap.bytes += f.bytes
+	c.overlap.inFlight = append(c.overlap.inFlight, cb)
+	c.overlap.bytes += cb.bytes
 	c.helpers.Go(func() {
 		defer c.wake()
-		defer close(f.done)
+		defer close(cb.done)
 		defer c.endOnPanic()
-		if f.bytes > smallBatchBytes && c.server.largeBatches.take(c.ctx) {
-			defer c.server.largeBatches.leave()
+		if cb.bytes > smallBatchBytes && c.server.largeBatches.acquire(c.ctx) {
+			defer c.server.largeBatches.release()
 		}
-		f.answers.replies, f.failure = node.Execute(c.ctx, node.OpenLane(), b.ops)
+		cb.writer.replies, cb.failure = node.Execute(c.ctx, node.OpenLane(), b.ops)
 	})
 }
 
-// errNotBack is the failure of a flight whose call of the node has not returned.
-var errNotBack = transport.Errorf(command.CodeUnknownOutcome, "the node has not answered")
+// errNoResult is the failure of a batch until Execute returns, and remains if Execute panics.
+var errNoResult = transport.Errorf(command.CodeUnknownOutcome, "the node did not return a result")
 
-// landed reports whether the oldest flight can be answered.
-func (o *overlap) landed() bool {
-	if len(o.flights) == 0 {
+// oldestDone reports whether the oldest in-flight batch has finished.
+func (o *overlap) oldestDone() bool {
+	if len(o.inFlight) == 0 {
 		return false
 	}
 	select {
-	case <-o.flights[0].done:
+	case <-o.inFlight[0].done:
 		return true
 	default:
 		return false
 	}
 }
 
-// land waits for the oldest flight and appends its answers. When one of them cannot be given, no
-// later one may be: the client would take it for the one that is missing.
-func (c *connection) land() {
+// completeOldest waits for the oldest batch and writes its replies. If one reply cannot be sent, no
+// later one may be, because the client would match it to the wrong request.
+func (c *connection) completeOldest() {
 	o := &c.overlap
-	f := o.flights[0]
-	if !o.landed() {
-		_ = c.flush() // a failure is noted in dropped
+	cb := o.inFlight[0]
+	if !o.oldestDone() {
+		_ = c.flush() // sets dropped on failure
 		c.hangup.start(slowCommand)
-		<-f.done
+		<-cb.done
 		c.hangup.stop()
 	}
-	o.flights, o.bytes = slices.Delete(o.flights, 0, 1), o.bytes-f.bytes
-	if f.answers.finish(f.failure); f.answers.ended {
+	o.inFlight, o.bytes = slices.Delete(o.inFlight, 0, 1), o.bytes-cb.bytes
+	if cb.writer.finish(cb.failure); cb.writer.ended {
 		_ = c.flush()
 		_ = c.net.Close()
 		c.dropped, c.batch, c.overlap = true, batch{}, overlap{}
 		return
 	}
-	clear(f.slots)
-	o.spare = f.slots[:0]
+	clear(cb.slots)
+	o.spare = cb.slots[:0]
 }
 
-// landAll answers all flights.
-func (c *connection) landAll() {
-	if len(c.overlap.flights) == 0 {
+// completeAll waits for all in-flight batches and writes their replies.
+func (c *connection) completeAll() {
+	if len(c.overlap.inFlight) == 0 {
 		return
 	}
-	for len(c.overlap.flights) > 0 {
-		c.land()
+	for len(c.overlap.inFlight) > 0 {
+		c.completeOldest()
 	}
-	_ = c.flush() // a failure is noted in dropped
+	_ = c.flush() // sets dropped on failure
 }

@@ -13,18 +13,18 @@ import (
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// heldUp is a connection whose first acquire is under way, until the test sends its outcome.
-type heldUp struct {
+// blockedClient is a connection whose first acquire blocks until the test sends its outcome.
+type blockedClient struct {
 	*guest
 	door    *door
 	session string
 	outcome chan error
 }
 
-func holdUp(t *testing.T, capability string) *heldUp {
+func newBlockedClient(t *testing.T, capability string) *blockedClient {
 	t.Helper()
 	node, entered := transporttest.NewFrozenNode(), make(chan struct{})
-	h := &heldUp{outcome: make(chan error, 1)}
+	h := &blockedClient{outcome: make(chan error, 1)}
 	node.Intercept = func(ctx context.Context, ops []command.Op) error {
 		if op, _ := ops[0].(command.Numbered); op.Number != 1 {
 			return nil
@@ -46,33 +46,33 @@ func holdUp(t *testing.T, capability string) *heldUp {
 	return h
 }
 
-func (h *heldUp) acquire(n int) {
+func (h *blockedClient) acquire(n int) {
 	h.send(request(fmt.Sprintf("LOCK.ACQUIRE job%d SESSION %s REQUEST %d", n, h.session, n)))
 }
 
-func (h *heldUp) locks() int {
+func (h *blockedClient) locks() int {
 	_, locks, _, _ := h.door.node.Machine().Counts()
 	return locks
 }
 
-// overtake has the n-th acquire run while the first is under way.
-func (h *heldUp) overtake(n int) {
+// overtake runs the n-th acquire while the first is blocked.
+func (h *blockedClient) overtake(n int) {
 	h.t.Helper()
 	h.acquire(n)
 	eventually(h.t, "a later acquire runs", func() bool { return h.locks() == n-1 })
 }
 
-func (h *heldUp) wantGrants(first, last int) {
+func (h *blockedClient) wantGrants(first, last int) {
 	h.t.Helper()
 	for n := first; n <= last; n++ {
 		if got := textField(h.t, h.next(), "name"); got != fmt.Sprint("job", n) {
-			h.t.Fatalf("answer %d grants %s", n, got)
+			h.t.Fatalf("reply %d grants %s", n, got)
 		}
 	}
 }
 
-// staysAt gives the door the time to run what it must not run.
-func (h *heldUp) staysAt(locks int) {
+// wantLocksAfterPause gives the server time to run an acquire that it must not run.
+func (h *blockedClient) wantLocksAfterPause(locks int) {
 	h.t.Helper()
 	time.Sleep(50 * time.Millisecond)
 	if got := h.locks(); got != locks {
@@ -81,29 +81,32 @@ func (h *heldUp) staysAt(locks int) {
 }
 
 func TestConcurrentBatchesAreBoundedAndAnsweredInOrder(t *testing.T) {
-	h := holdUp(t, "CONCURRENT")
-	for n := 2; n <= maxFlights; n++ {
+	t.Parallel()
+	h := newBlockedClient(t, "CONCURRENT")
+	for n := 2; n <= maxConcurrentBatches; n++ {
 		h.overtake(n)
 	}
-	h.acquire(maxFlights + 1)
-	h.staysAt(maxFlights - 1)
+	h.acquire(maxConcurrentBatches + 1)
+	h.wantLocksAfterPause(maxConcurrentBatches - 1)
 	h.outcome <- nil
-	h.wantGrants(1, maxFlights+1)
+	h.wantGrants(1, maxConcurrentBatches+1)
 	h.want("PING", "+PONG")
 }
 
-func TestBatchesRunInOrderUnlessTheClientAsks(t *testing.T) {
-	h := holdUp(t, "redirect")
+func TestBatchesRunInOrderByDefault(t *testing.T) {
+	t.Parallel()
+	h := newBlockedClient(t, "redirect")
 	h.acquire(2)
-	h.staysAt(0)
+	h.wantLocksAfterPause(0)
 	h.outcome <- nil
 	h.wantGrants(1, 2)
 }
 
 func TestOtherCommandsWaitForConcurrentBatches(t *testing.T) {
-	h := holdUp(t, "CONCURRENT")
+	t.Parallel()
+	h := newBlockedClient(t, "CONCURRENT")
 	h.send(request("LOCK.ACQUIRE job1 PX 5000"))
-	h.staysAt(0)
+	h.wantLocksAfterPause(0)
 	h.outcome <- nil
 	h.wantGrants(1, 1)
 	if got := show(h.next()); !strings.HasPrefix(got, "-HELD") {
@@ -111,20 +114,22 @@ func TestOtherCommandsWaitForConcurrentBatches(t *testing.T) {
 	}
 }
 
-// The client would take the second grant for that of its first acquire.
-func TestNothingIsAnsweredBehindAConcurrentBatchOfUnknownFate(t *testing.T) {
+// The client would mistake the second grant for the reply to its first acquire.
+func TestNoReplyFollowsUnknownOutcome(t *testing.T) {
+	t.Parallel()
 	for _, behind := range []string{"", request("PING")} {
-		h := holdUp(t, "CONCURRENT")
+		h := newBlockedClient(t, "CONCURRENT")
 		h.overtake(2)
 		h.send(behind)
-		h.staysAt(1)
-		h.outcome <- transport.Errorf(command.CodeUnknownOutcome, "the leader has gone")
+		h.wantLocksAfterPause(1)
+		h.outcome <- transport.Errorf(command.CodeUnknownOutcome, "leader lost")
 		h.wantClosed()
 	}
 }
 
-func TestARefusedConcurrentBatchKeepsItsPlace(t *testing.T) {
-	h := holdUp(t, "CONCURRENT")
+func TestRefusedConcurrentBatchKeepsReplyOrder(t *testing.T) {
+	t.Parallel()
+	h := newBlockedClient(t, "CONCURRENT")
 	h.overtake(2)
 	h.outcome <- transport.Errorf(command.CodeNoLeader, "no leader")
 	if got := show(h.next()); !strings.HasPrefix(got, "-LOADING") {
@@ -133,18 +138,20 @@ func TestARefusedConcurrentBatchKeepsItsPlace(t *testing.T) {
 	h.wantGrants(2, 2)
 }
 
-func TestADoorThatStopsAnswersConcurrentBatches(t *testing.T) {
-	h := holdUp(t, "CONCURRENT")
+func TestShutdownAnswersConcurrentBatches(t *testing.T) {
+	t.Parallel()
+	h := newBlockedClient(t, "CONCURRENT")
 	h.overtake(2)
-	go func() { _ = h.door.server.Shutdown(t.Context()) }() // the door's cleanup judges it
+	go func() { _ = h.door.server.Shutdown(t.Context()) }() // the cleanup checks the result
 	<-h.door.server.stopping.Done()
 	h.outcome <- nil
 	h.wantGrants(1, 2)
 	h.wantClosed()
 }
 
-func TestConcurrentBatchesEndWithTheirClient(t *testing.T) {
-	h := holdUp(t, "CONCURRENT")
+func TestDisconnectCancelsConcurrentBatches(t *testing.T) {
+	t.Parallel()
+	h := newBlockedClient(t, "CONCURRENT")
 	if err := h.conn.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}

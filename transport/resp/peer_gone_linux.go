@@ -8,9 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// peerGone asks the system, without reading, whether the other side has closed or reset a
-// connection. It is false while bytes that the connection has no room for keep the end from
-// arriving.
+// peerGone reports, without reading, whether the peer has closed or reset the connection. It
+// returns false while a full receive buffer keeps the FIN from arriving.
 func peerGone(conn net.Conn) bool {
 	if secured, ok := conn.(*tls.Conn); ok {
 		conn = secured.NetConn()
@@ -21,12 +20,12 @@ func peerGone(conn net.Conn) bool {
 	}
 	raw, err := socket.SyscallConn()
 	if err != nil {
-		return true // it was closed on this side
+		return true // closed locally
 	}
 	gone := false
 	err = raw.Control(func(fd uintptr) {
-		asked := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		count, err := unix.Poll(asked, 0)
+		fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
+		count, err := unix.Poll(fds, 0)
 		gone = err == nil && count > 0
 	})
 	return gone || err != nil

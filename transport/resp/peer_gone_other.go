@@ -4,6 +4,6 @@ package resp
 
 import "net"
 
-// peerGone asks the system whether the other side has closed a connection. Only Linux can tell
-// without reading; elsewhere the end is noticed when what came before it has been read.
+// peerGone returns false: only Linux reports a closed connection without a read. Elsewhere, the
+// close is detected after all earlier data has been read.
 func peerGone(net.Conn) bool { return false }

@@ -31,6 +31,7 @@ func valueField(t *testing.T, value wire.Value, name string) wire.Value {
 }
 
 func TestPoolsOverTheWire(t *testing.T) {
+	t.Parallel()
 	for _, protocol := range []string{"2", "3"} {
 		d := openDoor(t, nil)
 		client := d.dial()
@@ -104,6 +105,7 @@ func TestPoolsOverTheWire(t *testing.T) {
 
 // Wrong requests about pools are answered with a sentence, and nothing is proposed.
 func TestWrongPoolRequests(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	owner := client.session("")
 	for _, each := range []exchange{
@@ -137,6 +139,7 @@ func TestWrongPoolRequests(t *testing.T) {
 
 // A table that is waited for comes as soon as something has changed, and unchanged when nothing does.
 func TestPoolTableWaits(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client, other := d.dial(), d.dial()
 	created := client.do("POOL.CREATE p PARTITIONS 4 DEBOUNCE 0")
@@ -154,6 +157,7 @@ func TestPoolTableWaits(t *testing.T) {
 
 // A watch continues its answer with pushes, each from where the last one ended, and ends when the pool does.
 func TestPoolWatch(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	watcher, other := d.dial().hello3(), d.dial()
 	other.do("POOL.CREATE p PARTITIONS 4 DEBOUNCE 0")

@@ -3,23 +3,18 @@ package resp
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/fsm/command"
 )
 
-// Messages come in the order of the log, to channels before patterns, from commands, transactions
-// and scripts alike.
-func TestSubscribersGetWhatIsPublished(t *testing.T) {
-	door := openDoor(t, nil)
-	raise := []command.Op{command.RaiseVersion{Version: fsm.NewestVersion}} // for the script
-	if _, err := door.node.Execute(t.Context(), door.node.OpenLane(), raise); err != nil {
-		t.Fatal(err)
-	}
-	publisher := door.dial()
+// Messages from commands, transactions and scripts arrive in log order, channels before patterns.
+func TestPublishReachesSubscribers(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	d.raiseVersion(fsm.NewestVersion) // for the script
+	publisher := d.dial()
 	for _, protocol := range []string{"2", "3"} {
-		subscriber := door.dial()
+		subscriber := d.dial()
 		subscriber.do("HELLO " + protocol)
 		subscriber.do("SUBSCRIBE news")
 		subscriber.do("PSUBSCRIBE n*")
@@ -47,10 +42,8 @@ func TestSubscribersGetWhatIsPublished(t *testing.T) {
 			}
 		}
 		subscriber.conn.Close()
-		for deadline := time.Now().Add(10 * time.Second); show(publisher.do("PUBSUB NUMPAT")) != ":0"; {
-			if time.Now().After(deadline) {
-				t.Fatal("a client that has gone still counts as a subscriber")
-			}
-		}
+		eventually(t, "the disconnected client is unsubscribed", func() bool {
+			return show(publisher.do("PUBSUB NUMPAT")) == ":0"
+		})
 	}
 }

@@ -10,23 +10,23 @@ import (
 	"github.com/coordd/coordd/transport/native"
 )
 
-// quota is what the quotas of a connection's user mean for its requests.
+// quota is the state of a connection under its user's quotas.
 type quota struct {
-	ticket  *native.Ticket   // of the request at hand
-	tickets []*native.Ticket // of this batch
-	refusal *command.Reply   // of the request at hand, or of what a script in it would take
-	waited  bool             // a request of those that were read together has waited for its turn
+	ticket  *native.Ticket   // of the current request
+	tickets []*native.Ticket // of the current batch
+	refusal *command.Reply   // for the current request, or for keys that its script would add
+	waited  bool             // a request has already waited for the quota since the last read
 
-	releasesOnly bool // the request at hand is beyond the quota of requests
+	releasesOnly bool // the current request exceeds the request rate
 }
 
-// demand is what a request may add to what its user has.
+// demand returns how much of each quota a request may use.
 func (r *row) demand(argv [][]byte) native.Demand {
 	if name := strings.ToUpper(r.name); native.Known(name) {
 		return native.DemandOf(name, argv)
 	}
-	// Redis flags every write that can add something; the others only remove or set an expiry.
-	if r.writesKeys() && !r.grows && r.scripts() == 0 || r.name == "multi" || r.name == "exec" ||
+	// Redis flags every write that can add data. The others only remove data or set an expiry.
+	if r.writesKeys() && !r.grows && r.scriptCount() == 0 || r.name == "multi" || r.name == "exec" ||
 		r.name == "discard" {
 		return native.Demand{}
 	}
@@ -54,17 +54,17 @@ func hasOption(arguments [][]byte, option string) bool {
 	return false
 }
 
-// scripts is 1 for a script, which may both take and give back, and 0 for others.
-func (r *row) scripts() int {
+// scriptCount is 1 for a script, which may acquire as well as release, and 0 otherwise.
+func (r *row) scriptCount() int {
 	if strings.HasPrefix(r.name, "eval") && r.changes {
 		return 1
 	}
 	return 0
 }
 
-// atQuota reports whether a request is refused because the connection's user has used a quota. A
-// write is not refused here, since it may release or renew a lock. It is left with c.quota.refusal
-// set, and the machine judges its effect.
+// atQuota reports whether a request is refused because its user has reached a quota. A write is not
+// refused here, because it may release or renew a lock. Instead, c.quota.refusal is set, and the
+// state machine decides by the write's effect.
 func (c *connection) atQuota(r *row, argv [][]byte) bool {
 	c.quota.ticket, c.quota.refusal, c.quota.releasesOnly = nil, nil, false
 	if c.user == nil || !c.user.HasQuota() || r.withoutAuth {
@@ -73,42 +73,42 @@ func (c *connection) atQuota(r *row, argv [][]byte) bool {
 	if c.queue != nil && r.inMulti == queuedInMulti {
 		return c.atQuotaInMulti()
 	}
-	demand, scripts, writes := r.demand(argv), r.scripts(), r.writesKeys()
+	demand, scripts, writes := r.demand(argv), r.scriptCount(), r.writesKeys()
 	var overRate *command.Reply
 	if c.queue != nil && r.name == "exec" {
 		overRate = c.queue.overRate
 		for _, each := range c.queue.commands {
 			demand.Locks += each.row.demand(each.argv).Locks
-			scripts += each.row.scripts()
+			scripts += each.row.scriptCount()
 			writes = writes || each.row.writesKeys()
 		}
 	}
-	mayTake := c.admit(native.Demand{Locks: scripts}, false)
-	if !writes || !c.server.judgesEffects() {
+	scriptRefusal := c.admit(native.Demand{Locks: scripts}, false)
+	if !writes || !c.server.supportsRestricted() {
 		if refusal := cmp.Or(overRate, c.admit(demand, true)); refusal != nil {
 			c.quota.refusal = refusal
 			return scripts == 0 || demand.Locks > 0
 		}
-		c.quota.refusal = mayTake
+		c.quota.refusal = scriptRefusal
 		return false
 	}
 	overRate = cmp.Or(overRate, c.admit(native.Demand{Requests: demand.Requests}, true))
 	if overRate != nil {
-		// A script may release by any change, as that of a semaphore does by raising a counter.
+		// A script may release with any write. A semaphore script, for example, increments a counter.
 		c.quota.refusal, c.quota.releasesOnly = overRate, scripts == 0
 		return false
 	}
-	// The holder of a key must not wait for a free place to renew it.
+	// Renewing a key that the user holds must not wait for the quota.
 	waits := demand.Locks > 0 && (r.firstKey == 0 ||
 		!c.user.Holds(command.Name{Database: c.database, Key: string(argv[r.firstKey])}))
-	c.quota.refusal = cmp.Or(c.admit(native.Demand{Locks: demand.Locks}, waits), mayTake)
+	c.quota.refusal = cmp.Or(c.admit(native.Demand{Locks: demand.Locks}, waits), scriptRefusal)
 	return false
 }
 
 // atQuotaInMulti counts a queued command as a request. Everything else is decided at EXEC.
 func (c *connection) atQuotaInMulti() bool {
 	refusal := c.admit(native.Demand{Requests: 1}, true)
-	if refusal != nil && c.server.judgesEffects() {
+	if refusal != nil && c.server.supportsRestricted() {
 		c.queue.overRate = cmp.Or(c.queue.overRate, refusal)
 		return false
 	}
@@ -116,18 +116,19 @@ func (c *connection) atQuotaInMulti() bool {
 	return refusal != nil
 }
 
-// admit lets a request in, or refuses it. When it may wait, what came before it is answered first.
+// admit charges a request to the quota, or returns a refusal. If waits is set, it first runs the
+// earlier requests and then waits briefly for the quota.
 func (c *connection) admit(demand native.Demand, waits bool) *command.Reply {
 	ticket, refusal := c.user.Admit(demand)
 	if refusal != nil && waits && len(c.batch.ops) > 0 {
-		c.carryOut() // it may give something back
+		c.carryOut() // the batch may release quota
 		c.quota.endTickets()
 		ticket, refusal = c.user.Admit(demand)
 	}
 	if refusal != nil && waits && !c.quota.waited {
-		c.quota.waited = true // once: those behind it may be renewals
+		c.quota.waited = true // wait only once, because later requests may be renewals
 		c.carryOut()
-		_ = c.flush() // a failure is noted in dropped
+		_ = c.flush() // sets dropped on failure
 		ticket, refusal = c.user.AdmitSoon(c.ctx, demand)
 	}
 	if ticket != nil {
@@ -146,25 +147,25 @@ func (q *quota) endTickets() {
 	q.tickets = q.tickets[:0]
 }
 
-// leaveQuotas is called when the connection ends.
-func (c *connection) leaveQuotas() {
+// releaseQuotas is called when the connection ends.
+func (c *connection) releaseQuotas() {
 	c.quota.endTickets()
-	c.server.native.Connect(context.Background(), c.lane, nil) // nobody has no quota
+	c.server.native.Connect(context.Background(), c.lane, nil) // anonymous clients have no quota
 }
 
-// onlyShrinks reports whether scripts of the request at hand may only give back.
-func (c *connection) onlyShrinks() bool {
+// mustNotGrow reports whether the current request is forbidden to add to the state.
+func (c *connection) mustNotGrow() bool {
 	return c.quota.refusal != nil || c.server.native.Full()
 }
 
-// tells has an answer speak of the user's quota where the machine speaks of a full state.
-func (q *quota) tells(finish finisher) finisher {
+// translateOOM wraps a finisher to replace the state machine's OOM errors by the quota error.
+func (q *quota) translateOOM(finish finisher) finisher {
 	if q.refusal == nil {
 		return finish
 	}
 	refusal := *q.refusal
 	return func(c *connection, reply command.Reply) answer {
-		reply = c.tellQuota(reply, refusal)
+		reply = c.replaceOOM(reply, refusal)
 		if finish == nil {
 			return answer{reply: reply}
 		}
@@ -172,14 +173,14 @@ func (q *quota) tells(finish finisher) finisher {
 	}
 }
 
-func (c *connection) tellQuota(reply, refusal command.Reply) command.Reply {
+func (c *connection) replaceOOM(reply, refusal command.Reply) command.Reply {
 	if reply.IsError() && bytes.HasPrefix(reply.Text, []byte(command.CodeOutOfMemory.Prefix()+" ")) {
 		return c.server.native.RefuseQuota(c.user, refusal)
 	}
 	if reply.Type == command.ReplyArray { // of EXEC
 		elements := make([]command.Reply, len(reply.Elements))
 		for i := range elements {
-			elements[i] = c.tellQuota(reply.Elements[i], refusal)
+			elements[i] = c.replaceOOM(reply.Elements[i], refusal)
 		}
 		reply.Elements = elements
 	}

@@ -15,8 +15,8 @@ func withReader(config *Config) {
 	}
 }
 
-// A dashboard sees everything and can take no lock.
-func TestAReaderChangesNothing(t *testing.T) {
+func TestReaderCannotWrite(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, withReader)
 	app, reader := d.dial(), d.dial()
 	app.want("AUTH app a", "+OK")
@@ -40,13 +40,13 @@ func TestAReaderChangesNothing(t *testing.T) {
 	reader.want("GET order:1", `"me"`)
 }
 
-// What COMMAND shows as reading is what readers may do.
-func TestReadersMayUseWhatOnlyReads(t *testing.T) {
+// The permissions of readers agree with the readonly flag of COMMAND.
+func TestReaderMayRunReadOnlyCommands(t *testing.T) {
 	for _, r := range allRows {
 		reads := slices.Contains(strings.Fields(r.flags), "readonly")
 		native := native.Known(strings.ToUpper(r.name))
 		if reads && r.changes || native && !reads && !r.changes && !strings.HasPrefix(r.name, "coordd.") {
-			t.Errorf("%s has the flags %q, and is refused to readers: %t", r.fullName(), r.flags, r.changes)
+			t.Errorf("%s has flags %q, but refused to readers = %t", r.fullName(), r.flags, r.changes)
 		}
 	}
 }

@@ -10,25 +10,24 @@ import (
 	"github.com/coordd/coordd/transport/native"
 )
 
-// A Redlock client asks several servers for one lock and holds it when a majority has granted it.
-// At an endpoint for such clients a name means one that belongs to that endpoint alone, so that
-// each grants for itself. All lie in the same log: a vote outlives its node, and tokens of
-// different endpoints can be compared.
+// A Redlock client requests one lock from several servers and holds it if a majority grants it.
+// Each Redlock endpoint has its own key namespace, so the endpoints grant independently. All
+// namespaces are in the same log: a vote survives its node, and tokens from different endpoints are
+// comparable.
 
-// RedlockPrefix begins the names that clients of Redlock endpoints use. The endpoint and the
-// client's own name follow, each behind a colon.
+// RedlockPrefix starts the keys of Redlock endpoints. A full key is "redlock:ENDPOINT:KEY".
 const RedlockPrefix = "redlock:"
 
-// ServeRedlock is Serve for clients that vote among several endpoints. The endpoint is the address
-// that they dial. A node that replaces another one at its address must be given the same, since it
-// would forget votes otherwise, and a lock could get a second holder.
+// ServeRedlock is like Serve for Redlock clients. The endpoint is the address that they dial. A
+// node that replaces another at that address must use the same endpoint. Otherwise it would lose
+// the earlier votes, and a lock could have two holders.
 func (s *Server) ServeRedlock(listener net.Listener, endpoint string) error {
 	return s.serve(listener, RedlockPrefix+endpoint+":")
 }
 
-// ownNames gives the arguments of a request with the names that belong to the client's endpoint.
-func (c *connection) ownNames(r *row, argv [][]byte) ([][]byte, *command.Reply) {
-	if !r.fitsEndpoints() {
+// prefixKeys returns the arguments of a request with its keys in the endpoint's namespace.
+func (c *connection) prefixKeys(r *row, argv [][]byte) ([][]byte, *command.Reply) {
+	if !r.allowedAtEndpoint() {
 		refusal := errorf("'%s' is refused at this port, which is for Redlock clients; "+
 			"send it to the node's usual port", r.fullName())
 		return nil, &refusal
@@ -41,15 +40,15 @@ func (c *connection) ownNames(r *row, argv [][]byte) ([][]byte, *command.Reply) 
 	if last < 0 {
 		last += len(argv)
 	}
-	own := slices.Clone(argv)
-	for i := first; first > 0 && i <= last && i < len(own); i += step {
-		own[i] = ownName(c.endpoint, own[i])
+	prefixed := slices.Clone(argv)
+	for i := first; first > 0 && i <= last && i < len(prefixed); i += step {
+		prefixed[i] = endpointKey(c.endpoint, prefixed[i])
 	}
-	return own, nil
+	return prefixed, nil
 }
 
-// fitsEndpoints reports that a command has its names at known places and answers none.
-func (r *row) fitsEndpoints() bool {
+// allowedAtEndpoint reports whether a command has its keys at known positions and returns none.
+func (r *row) allowedAtEndpoint() bool {
 	switch r.name {
 	case "scan", "keys", "randomkey", "dbsize":
 		return false
@@ -62,8 +61,9 @@ func (r *row) fitsEndpoints() bool {
 		!strings.Contains(r.flags, "blocking") && (r.keys == nil || r.group == "scripting")
 }
 
-// ownName puts what belongs to an endpoint before a name, or into one that stands for a token.
-func ownName(endpoint string, name []byte) []byte {
+// endpointKey adds an endpoint's prefix to a key. In a virtual key for a fencing token, it adds the
+// prefix to the inner key.
+func endpointKey(endpoint string, name []byte) []byte {
 	text := string(name)
 	if rest, is := strings.CutPrefix(text, command.FencePrefix); is {
 		return []byte(command.FencePrefix + endpoint + rest)
@@ -77,10 +77,10 @@ func ownName(endpoint string, name []byte) []byte {
 	return []byte(endpoint + text)
 }
 
-// clientName is a name as the client knows it. It is false for one that belongs to others.
-func clientName(endpoint, name string) (string, bool) {
+// clientKey removes an endpoint's prefix. It returns false for a key of another namespace.
+func clientKey(endpoint, name string) (string, bool) {
 	for _, virtual := range []string{"", command.FencePrefix} {
-		if rest, own := strings.CutPrefix(name, virtual+endpoint); own {
+		if rest, ok := strings.CutPrefix(name, virtual+endpoint); ok {
 			return virtual + rest, true
 		}
 	}

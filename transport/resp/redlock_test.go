@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// endpoints opens Redlock endpoints of one cluster, and gives a client of each.
+// endpoints starts Redlock endpoints on the server and returns a client of each.
 func (d *door) endpoints(names ...string) []*guest {
 	d.t.Helper()
 	var clients []*guest
@@ -20,7 +20,7 @@ func (d *door) endpoints(names ...string) []*guest {
 		served := make(chan error, 1)
 		go func() { served <- d.server.ServeRedlock(listener, name) }()
 		d.t.Cleanup(func() {
-			_ = listener.Close() // that is how it ends
+			_ = listener.Close() // stops ServeRedlock
 			if err := <-served; errors.Is(err, ErrServerClosed) {
 				d.t.Errorf("%s was closed by the server, before its test ended", name)
 			}
@@ -35,12 +35,13 @@ func (d *door) endpoints(names ...string) []*guest {
 	return clients
 }
 
-// Whoever votes gets a majority, and nobody else does until the votes are given back.
-func TestRedlockEndpointsGrantForThemselves(t *testing.T) {
-	door := openDoor(t, nil)
+// One client gets the lock at every endpoint, and no other does until it is released.
+func TestRedlockEndpointsGrantIndependently(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
 	const release = "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) " +
 		"else return 0 end"
-	voters := door.endpoints("n1:7", "n2:7", "n3:7")
+	voters := d.endpoints("n1:7", "n2:7", "n3:7")
 	tokens := map[string]bool{}
 	for _, voter := range voters {
 		voter.want("SET job me NX PX 9000", "+OK")
@@ -53,30 +54,31 @@ func TestRedlockEndpointsGrantForThemselves(t *testing.T) {
 		voter.want("MGET job coordd:fence:job", fmt.Sprintf(`["me" %q]`, bare))
 	}
 	if len(tokens) != len(voters) {
-		t.Errorf("the votes have tokens %v, want different ones", tokens)
+		t.Errorf("got tokens %v, want one per endpoint", tokens)
 	}
-	usual := door.dial()
+	usual := d.dial()
 	usual.want("EXISTS job redlock:n1:7:job redlock:n2:7:job", ":2")
-	usual.want("SET job another NX", "+OK") // names at the usual port are the whole cluster's
+	usual.want("SET job another NX", "+OK") // the main port has its own namespace
 	for _, voter := range voters {
 		if got := show(voter.doArguments("EVAL", release, "1", "job", "you")); got != ":0" {
-			t.Errorf("another's release answered %s", got)
+			t.Errorf("release by another owner = %s", got)
 		}
 		voter.want("MULTI", "+OK")
 		voter.want("PEXPIRE job 5000", "+QUEUED")
 		voter.want("GET job", "+QUEUED")
 		voter.want("EXEC", `[:1 "me"]`)
 		if got := show(voter.doArguments("EVAL", release, "1", "job", "me")); got != ":1" {
-			t.Errorf("the release answered %s", got)
+			t.Errorf("release = %s", got)
 		}
 		voter.want("SET job you NX PX 9000", "+OK")
 	}
 }
 
-// What would show or take names of others is refused, and leaves nothing.
-func TestRedlockEndpointsRefuseTheRest(t *testing.T) {
-	door := openDoor(t, nil)
-	voter := door.endpoints("n1:7")[0]
+// Commands that could list or lock keys outside the namespace are refused and have no effect.
+func TestRedlockEndpointsRefuseOtherCommands(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	voter := d.endpoints("n1:7")[0]
 	for _, request := range []string{
 		"KEYS *", "SCAN 0", "DBSIZE", "RANDOMKEY", "BLPOP l 1", "LMPOP 1 l LEFT",
 		"LOCK.ACQUIRE job PX 5000", "SESSION.OPEN PX 5000", "EVENTS.SUBSCRIBE $", "SENTINEL MASTERS",
@@ -86,14 +88,15 @@ func TestRedlockEndpointsRefuseTheRest(t *testing.T) {
 		}
 	}
 	voter.wantPrefix("CLUSTER SLOTS", "-ERR This instance has cluster support disabled")
-	door.dial().want("DBSIZE", ":0")
+	d.dial().want("DBSIZE", ":0")
 }
 
-func TestRedlockEndpointsTellOfTheirOwnNames(t *testing.T) {
-	door := openDoor(t, nil)
-	usual := door.dial()
+func TestRedlockEndpointsTrackOwnKeys(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	usual := d.dial()
 	for _, options := range []string{"", "BCAST"} {
-		voters := door.endpoints("n1:7", "n2:7")
+		voters := d.endpoints("n1:7", "n2:7")
 		voters[0].do("HELLO 3")
 		voters[0].want("CLIENT TRACKING ON "+options, "+OK")
 		voters[0].do("GET job")
@@ -101,7 +104,7 @@ func TestRedlockEndpointsTellOfTheirOwnNames(t *testing.T) {
 		voters[1].do("SET job 1")
 		usual.do("SET redlock:n1:7:job 1")
 		if got := show(voters[0].next()); got != `>["invalidate" ["job"]]` {
-			t.Errorf("told %s", got)
+			t.Errorf("got push %s", got)
 		}
 		voters[0].want("PING", "+PONG")
 	}

@@ -7,12 +7,12 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// At a full state or a used quota, a write is not refused by its name. It goes to the machine
-// inside a command.Restricted, and the machine judges its net effect. Clusters below the machine
-// version of that command refuse by Redis' denyoom flag, and judge a script by its first write.
+// When the state is full or a quota is reached, a write is not refused by its command name. It is
+// wrapped in a command.Restricted, and the state machine checks its net effect. Clusters below that
+// command's machine version use Redis' denyoom flag instead, and check a script's first write.
 
-// judgesEffects reports whether the cluster has that version, which never falls.
-func (s *Server) judgesEffects() bool {
+// supportsRestricted caches a positive result, because the machine version never decreases.
+func (s *Server) supportsRestricted() bool {
 	if !s.restrictedKnown.Load() &&
 		s.config.Node.Status().MachineVersion >= command.SinceOf(command.Restricted{}) {
 		s.restrictedKnown.Store(true)
@@ -20,23 +20,23 @@ func (s *Server) judgesEffects() bool {
 	return s.restrictedKnown.Load()
 }
 
-// writesKeys reports whether the command is a script or a write that does not wait. Only those can
+// writesKeys reports whether the command is a script or a non-blocking write. Only those can
 // release or renew a Redis lock.
 func (r *row) writesKeys() bool {
-	return r.scripts() > 0 ||
+	return r.scriptCount() > 0 ||
 		r.parse != nil && r.handle == nil && r.group != "pubsub" && strings.Contains(r.flags, "write")
 }
 
 // refusedAsFull reports whether a request is refused by its flags, because the state is full and
-// the machine cannot judge it.
+// the cluster does not support command.Restricted.
 func (c *connection) refusedAsFull(r *row) bool {
-	return c.grows(r) && c.server.native.Full() && !c.server.judgesEffects()
+	return c.grows(r) && c.server.native.Full() && !c.server.supportsRestricted()
 }
 
-// runRestricted runs an op under the restrictions of a full state or a used quota. It returns false
-// when there are none, and the caller runs the op as usual.
+// runRestricted runs an op under the restrictions of a full state or a reached quota. It returns
+// false if none apply, and the caller runs the op as usual.
 func (c *connection) runRestricted(op command.Op, argumentBytes int, finish finisher) bool {
-	if op.ReadOnly() || !c.onlyShrinks() || !c.server.judgesEffects() {
+	if op.ReadOnly() || !c.mustNotGrow() || !c.server.supportsRestricted() {
 		return false
 	}
 	service, quota := c.server.native, c.quota.refusal
@@ -49,7 +49,7 @@ func (c *connection) runRestricted(op command.Op, argumentBytes int, finish fini
 		return service.RefuseQuota(c.user, *quota)
 	}
 	if set, is := op.(command.Set); is && set.Condition == command.IfAbsent {
-		c.reply(refuse()) // it can only add, and clients repeat it, so it is kept out of the log
+		c.reply(refuse()) // it can only add a key and clients retry it, so keep it out of the log
 		return true
 	}
 	_, isTransaction := op.(command.Transaction)

@@ -5,14 +5,14 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/fsm/command"
 )
 
-// A release that wakes a waiter before it deletes the lock.
+// releaseWithWakeUp notifies a waiter, which adds a key, before it deletes the lock.
 const releaseWithWakeUp = "redis.call('lpush',KEYS[2],1) redis.call('pexpire',KEYS[2],1000) " +
 	"return redis.call('del',KEYS[1])"
 
 func TestReleasesAndRenewalsPassEveryLimit(t *testing.T) {
+	t.Parallel()
 	for limit, c := range map[string]struct {
 		quota   Quota
 		bytes   int64
@@ -27,10 +27,7 @@ func TestReleasesAndRenewalsPassEveryLimit(t *testing.T) {
 				withQuota(c.quota)(config)
 				config.MaxStateBytes = c.bytes
 			})
-			raise := command.RaiseVersion{Version: fsm.NewestVersion}
-			if _, err := d.node.Execute(t.Context(), d.node.OpenLane(), []command.Op{raise}); err != nil {
-				t.Fatal(err)
-			}
+			d.raiseVersion(fsm.NewestVersion)
 			few, all := d.dial(), d.dial()
 			few.want("AUTH few x", "+OK")
 			all.want("AUTH all x", "+OK")
@@ -39,7 +36,7 @@ func TestReleasesAndRenewalsPassEveryLimit(t *testing.T) {
 			all.want("HSET h me 2 you 1", ":2")
 			few.want("SET filler "+strings.Repeat("x", 30_000), "+OK")
 
-			// The quota of requests may give a turn at any time, which one of the repeats then takes.
+			// The rate limit may admit a request at any time, so some of the repeats can succeed.
 			steps := []struct{ line, want string }{
 				{"SET a me XX PX 9000", "+OK"}, {"SET a me IFEQ me PX 9500", "+OK"},
 				{"GETEX a PX 9900", `"me"`}, {"ZADD z XX 2 me", ":0"}, {"HINCRBY h me -1", ":1"},
@@ -76,16 +73,15 @@ func TestReleasesAndRenewalsPassEveryLimit(t *testing.T) {
 
 // Until the cluster has machine version 8, the flags of a command decide.
 func TestFullStateBeforeVersion8(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, func(config *Config) { config.MaxStateBytes = 20_000 })
-	raise := command.RaiseVersion{Version: 7}
-	if _, err := d.node.Execute(t.Context(), d.node.OpenLane(), []command.Op{raise}); err != nil {
-		t.Fatal(err)
-	}
+	d.raiseVersion(7)
 	client := d.dial()
 	client.want("SET filler "+strings.Repeat("x", 20_000), "+OK")
 	client.want("HSET h f v", oom)
-	if got := show(client.doArguments("EVAL", takeByScript, "1", "h")); !strings.HasPrefix(got, oom) {
-		t.Errorf("a script takes a lock: %s", got)
+	got := show(client.doArguments("EVAL", hashAcquireScript, "1", "h"))
+	if !strings.HasPrefix(got, oom) {
+		t.Errorf("a script acquired a lock: %s", got)
 	}
 	client.want("DEL filler", ":1")
 	client.want("HSET h f v", ":1")

@@ -7,21 +7,21 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// minOwnerBytes is how long a value must be to count as random, and so as the name of one owner.
-// UUIDs without their dashes, and the tokens of all known libraries, are longer.
+// minOwnerBytes is the shortest value that is assumed to be random, and so to identify one owner.
+// UUIDs without dashes and the tokens of all known libraries are longer.
 const minOwnerBytes = 16
 
-// sinceOwned is the machine version that has command.SetOwned.
-const sinceOwned = 4
+// sinceOwned is the machine version that added command.SetOwned.
+var sinceOwned = command.SinceOf(command.SetOwned{})
 
-// owned makes a SET that takes a free name one that also finds its own lock, where the operator
-// wants that. The command in the log says so, since the nodes' settings may differ.
-func (s *Server) owned(op command.Op) command.Op {
+// withSameOwner converts SET NX to SetOwned for keys that match Config.SameOwner. The choice is
+// recorded in the log, because the nodes' configurations may differ.
+func (s *Server) withSameOwner(op command.Op) command.Op {
 	set, is := op.(command.Set)
 	if !is || set.Condition != command.IfAbsent || len(set.Value) < minOwnerBytes ||
 		!slices.ContainsFunc(s.config.SameOwner, func(prefix string) bool {
 			return strings.HasPrefix(set.Name.Key, prefix)
-		}) || !s.knowsOwned() {
+		}) || !s.supportsSetOwned() {
 		return op
 	}
 	return command.SetOwned{
@@ -29,8 +29,8 @@ func (s *Server) owned(op command.Op) command.Op {
 	}
 }
 
-// knowsOwned reports whether the cluster has the machine version, which never falls.
-func (s *Server) knowsOwned() bool {
+// supportsSetOwned caches a positive result, because the machine version never decreases.
+func (s *Server) supportsSetOwned() bool {
 	if !s.ownedKnown.Load() && s.config.Node.Status().MachineVersion >= sinceOwned {
 		s.ownedKnown.Store(true)
 	}

@@ -9,21 +9,19 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// openOwnedDoor is a door at which the names that begin with "job:" know their owners again.
-func openOwnedDoor(t *testing.T) *door {
+// openSameOwner starts a server with Config.SameOwner for the prefix "job:".
+func openSameOwner(t *testing.T) *door {
 	d := openDoor(t, func(c *Config) { c.SameOwner = []string{"job:"} })
-	raise := []command.Op{command.RaiseVersion{Version: fsm.NewestVersion}}
-	if _, err := d.node.Execute(t.Context(), d.node.OpenLane(), raise); err != nil {
-		t.Fatal(err)
-	}
+	d.raiseVersion(fsm.NewestVersion)
 	return d
 }
 
 const randomValue = "2f1e6c52-9d0b-4d7e-8a51-0c7f3b1d9e44"
 
-// A client that did not hear the answer to its SET sends it again, and has the lock.
-func TestARepeatedSetFindsItsOwnLock(t *testing.T) {
-	d := openOwnedDoor(t)
+// A client that retries a SET after a lost reply learns that it holds the lock.
+func TestSameOwnerSetIsIdempotent(t *testing.T) {
+	t.Parallel()
+	d := openSameOwner(t)
 	g := d.dial()
 	set := "SET job:1 " + randomValue + " NX PX 30000"
 	g.want(set, "+OK")
@@ -33,11 +31,11 @@ func TestARepeatedSetFindsItsOwnLock(t *testing.T) {
 	g.want("PTTL job:1", ":30000")
 	g.want("FENCE job:1 "+randomValue, token)
 	g.want(set+" GET", "nil")
-	g.want("SETNX job:1 "+randomValue, ":0") // it would be a lock that does not expire
+	g.want("SETNX job:1 "+randomValue, ":0") // it would claim a lock without expiry
 	g.want("SET job:1 "+strings.Replace(randomValue, "2", "3", 1)+" NX PX 30000", "nil")
 
 	g.want("PEXPIRE job:1 90000", ":1")
-	g.want(set, "+OK") // on its way for long
+	g.want(set, "+OK") // a delayed retry must not shorten the lease
 	g.want("PTTL job:1", ":90000")
 
 	g.want("MULTI", "+OK")
@@ -51,14 +49,14 @@ func TestARepeatedSetFindsItsOwnLock(t *testing.T) {
 	d.node.Advance(2 * time.Minute)
 	g.want(set, "+OK")
 	if later := show(g.do("FENCE job:1 " + randomValue)); later == token {
-		t.Errorf("the lock ended, and its next owner has the same token %s", later)
+		t.Errorf("the token was reused after expiry: %s", later)
 	}
 }
 
-// Other names, short values and scripts are as in Redis, and so is everything before the cluster
-// has the machine version.
-func TestOnlyChosenLocksKnowTheirOwner(t *testing.T) {
-	g := openOwnedDoor(t).dial()
+// Other keys, short values, scripts and older machine versions behave as in Redis.
+func TestSameOwnerAppliesOnlyToConfiguredKeys(t *testing.T) {
+	t.Parallel()
+	g := openSameOwner(t).dial()
 	for _, set := range []string{
 		"SET other " + randomValue + " NX PX 30000",
 		"SET job:1 constant-value. NX PX 30000",
@@ -71,7 +69,7 @@ func TestOnlyChosenLocksKnowTheirOwner(t *testing.T) {
 	}
 	for _, want := range []string{"+OK", "nil"} {
 		if got := show(g.doArguments(script...)); got != want {
-			t.Errorf("a script's SET NX answers %s, want %s", got, want)
+			t.Errorf("a script's SET NX = %s, want %s", got, want)
 		}
 	}
 
@@ -80,8 +78,7 @@ func TestOnlyChosenLocksKnowTheirOwner(t *testing.T) {
 	old.want("SET job:1 "+randomValue+" NX", "nil")
 }
 
-// Subscribers of keyspace events hear of a lock whichever way its owner is known.
-func TestOwnedLocksHaveTheEventsOfSet(t *testing.T) {
+func TestSetOwnedHasKeyspaceEventsOfSet(t *testing.T) {
 	for _, expiry := range []command.Expiry{{}, {Mode: command.ExpiryRelative, Milliseconds: 9}} {
 		for _, gone := range []string{"", fsm.ReasonOverwritten} {
 			event := fsm.Event{}
@@ -89,7 +86,7 @@ func TestOwnedLocksHaveTheEventsOfSet(t *testing.T) {
 			want := redisEvents(&event)
 			event.Cause.Op = command.SetOwned{Expiry: expiry}
 			if got := redisEvents(&event); got != want {
-				t.Errorf("%q, and a plain SET has %q", got, want)
+				t.Errorf("got events %q, want %q as for SET", got, want)
 			}
 		}
 	}

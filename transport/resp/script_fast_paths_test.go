@@ -21,6 +21,7 @@ if redis.call("getrange", KEYS[1], 0, offset-1) == string.sub(ARGV[1], 1, offset
 end`
 
 func TestAcquireScriptRunsAsSetWhenKeyIsFree(t *testing.T) {
+	t.Parallel()
 	node := transporttest.NewFrozenNode()
 	var executed []string
 	node.Intercept = func(_ context.Context, ops []command.Op) error {
@@ -71,6 +72,7 @@ func TestAcquireScriptRunsAsSetWhenKeyIsFree(t *testing.T) {
 
 // Retrying a script after its batch would reorder the pipeline.
 func TestPipelinedScriptSkipsFastPath(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	client.want("SET job you", "+OK")
 	client.doArguments("EVAL", acquireScript, "1", "other", "me", "2", "1000") // replicates the source

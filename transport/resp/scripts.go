@@ -82,7 +82,7 @@ func (c *connection) parseScript(database uint8, argv [][]byte, bySHA1, readOnly
 	if !ok {
 		return nil, refusal, false
 	}
-	if op, ok := compiled.AsDeleteIf(database, keys, arguments); ok && !readOnly && c.callsAll() {
+	if op, ok := compiled.AsDeleteIf(database, keys, arguments); ok && !readOnly && c.mayCallAll() {
 		return op, command.Reply{}, true
 	}
 	if c.planning == nil && !readOnly {

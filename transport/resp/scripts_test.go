@@ -16,6 +16,7 @@ func sha1Of(text string) string {
 }
 
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client := d.dial()
 	eval := func(arguments ...string) string { return show(client.doArguments(arguments...)) }
@@ -56,6 +57,7 @@ func TestScripts(t *testing.T) {
 
 // A script that one node has seen runs by its SHA1 on every other: the texts are replicated.
 func TestScriptsAreKnownOnEveryNode(t *testing.T) {
+	t.Parallel()
 	first := openDoor(t, nil)
 	second := openDoorOver(t, first.node, nil) // another door to the same state
 	one, two := first.dial(), second.dial()
@@ -75,6 +77,7 @@ func TestScriptsAreKnownOnEveryNode(t *testing.T) {
 
 // Only the first EVAL of a text tells the cluster about it; those after it cost what they are.
 func TestKnownScriptsAreNotSentAgain(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client := d.dial()
 	run := func() uint64 {
@@ -99,6 +102,7 @@ func TestKnownScriptsAreNotSentAgain(t *testing.T) {
 }
 
 func TestScriptsInTransactions(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	client.want("SET job me", "+OK")
 	client.want("MULTI", "+OK")
@@ -122,6 +126,7 @@ func TestScriptsInTransactions(t *testing.T) {
 
 // A script of a transaction that does not take place is not remembered; one of a transaction that does is, everywhere.
 func TestScriptsOfTransactionsAreRememberedWithThem(t *testing.T) {
+	t.Parallel()
 	first := openDoor(t, nil)
 	one, two := first.dial(), openDoorOver(t, first.node, nil).dial()
 	script := "return redis.call('incr', KEYS[1])"

@@ -16,8 +16,8 @@ func sentinelRows() []*row {
 			name: name, arity: arity, flags: "admin noscript loading stale",
 			categories: categories, group: group, usage: usage, summary: summary,
 			handle: func(c *connection, argv [][]byte) {
-				if c.probing.knowsServer {
-					c.probing.looksForAny = true
+				if c.probing.sawStandalone {
+					c.probing.probesAllModes = true
 					c.reply(errorf("unknown command 'SENTINEL' on a connection that has asked INFO or " +
 						"CONFIG GET, and so knows that this is a server; open another"))
 					return
@@ -32,33 +32,33 @@ func sentinelRows() []*row {
 	}
 	const anyName = "master-name"
 	return []*row{container(
-		"sentinel", group, categories, "Shows every node as a Sentinel too, to clients that use one.",
-		sub("ckquorum", 3, anyName, "Tells whether the cluster can elect a leader.",
+		"sentinel", group, categories, "Presents every node as a Sentinel to Sentinel clients.",
+		sub("ckquorum", 3, anyName, "Checks whether the cluster can elect a leader.",
 			(*connection).checkQuorum),
-		sub("get-master-addr-by-name", 3, anyName, "Answers host and port of the leader.",
+		sub("get-master-addr-by-name", 3, anyName, "Returns the host and port of the leader.",
 			(*connection).masterAddress),
-		sub("master", 3, anyName, "Tells about the leader.", func(c *connection, argv [][]byte) {
+		sub("master", 3, anyName, "Describes the leader.", func(c *connection, argv [][]byte) {
 			c.reply(c.sentinelMaster(string(argv[2])))
 		}),
-		sub("masters", 2, "", "Tells about the leader, by the names that clients may look for.",
+		sub("masters", 2, "", "Describes the leader under each default master name.",
 			(*connection).sentinelMasters),
-		sub("myid", 2, "", "Answers this node's id.", func(c *connection, _ [][]byte) {
+		sub("myid", 2, "", "Returns this node's ID.", func(c *connection, _ [][]byte) {
 			c.reply(bulk(c.nodes()[0].id))
 		}),
-		sub("replicas", 3, anyName, "Tells about the followers.", (*connection).sentinelReplicas),
-		sub("slaves", 3, anyName, "Tells about the followers.", (*connection).sentinelReplicas),
-		sub("sentinels", 3, anyName, "Tells about the other nodes, as Sentinels.",
+		sub("replicas", 3, anyName, "Describes the followers.", (*connection).sentinelReplicas),
+		sub("slaves", 3, anyName, "Describes the followers.", (*connection).sentinelReplicas),
+		sub("sentinels", 3, anyName, "Describes the other nodes, as Sentinels.",
 			(*connection).otherSentinels),
 		refused("failover", 3), refused("monitor", 6), refused("remove", 3), refused("reset", 3),
 		refused("set", -5),
 	)}
 }
 
-// defaultMaster is the name in every example for Sentinel. Some clients do not ask for the name
-// that they are given but look for it in the list of all.
+// defaultMaster is the master name in all Sentinel examples. Some clients search the list of all
+// masters for their configured name instead of querying it.
 const defaultMaster = "mymaster"
 
-// masterNames are the names for clients that have not said theirs.
+// masterNames returns the names for clients that have not specified one.
 func masterNames(status transport.Status) []string {
 	if status.ClusterName == "" || status.ClusterName == defaultMaster {
 		return []string{defaultMaster}
@@ -82,7 +82,7 @@ func (c *connection) sentinelMasters([][]byte) {
 	c.reply(command.Array(masters...))
 }
 
-// instance is a map with what Sentinel tells about any process, and what more is given.
+// instance returns the fields that Sentinel reports for every process, followed by more.
 func (p topologyNode) instance(name, flags string, more ...string) command.Reply {
 	fields := append([]string{
 		"name", name, "ip", p.host, "port", strconv.Itoa(p.port), "runid", p.id, "flags", flags,

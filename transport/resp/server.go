@@ -34,22 +34,22 @@ type Server struct {
 	announcer announcer
 	feed      *native.Feed
 
-	monitors     monitors
-	slowLog      stats.SlowLog
-	latency      stats.LatencyHistory
-	commandStats []stats.Command       // by row.index
-	before       atomic.Pointer[Stats] // CONFIG RESETSTAT
-	commandRate  stats.Rate
-	voting       voting
-	ownedKnown   atomic.Bool // see knowsOwned
+	monitors        monitors
+	slowLog         stats.SlowLog
+	latency         stats.LatencyHistory
+	commandStats    []stats.Command       // by row.index
+	before          atomic.Pointer[Stats] // CONFIG RESETSTAT
+	commandRate     stats.Rate
+	redlockDetector redlockDetector
+	ownedKnown      atomic.Bool // see supportsSetOwned
 
-	restrictedKnown atomic.Bool // see judgesEffects
+	restrictedKnown atomic.Bool // see supportsRestricted
 
-	largeRequests, largeBatches places
-	hugeRequests                places
+	largeRequests, largeBatches semaphore
+	hugeRequests                semaphore
 	sharedQueueBytes            atomic.Int64 // see maxSharedQueueBytes
-	longAnswers                 *longAnswers
-	turns                       places
+	keysLimiter                 *keysLimiter
+	encodePermits               semaphore
 
 	httpLogged   atomic.Int64 // Unix time in s of the last log line about an HTTP request
 	userStore    atomic.Pointer[UserStore]
@@ -120,10 +120,10 @@ func NewServer(config Config) (*Server, error) {
 	}
 	s.commandStats = make([]stats.Command, len(allRows))
 	s.before.Store(&Stats{})
-	s.hugeRequests = newPlaces(hugeRequests)
-	s.largeRequests, s.longAnswers = newPlaces(largeRequests), newLongAnswers()
-	s.turns = newTurns()
-	s.largeBatches = newPlaces(maxLargeBatches)
+	s.hugeRequests = newSemaphore(hugeRequests)
+	s.largeRequests, s.keysLimiter = newSemaphore(largeRequests), newKeysLimiter()
+	s.encodePermits = newEncodePermits()
+	s.largeBatches = newSemaphore(maxLargeBatches)
 	return s, nil
 }
 
@@ -297,7 +297,7 @@ func (s *Server) Stats() Stats {
 		RefusedFull:         s.native.FullRefusals(),
 		MaxStateBytes:       s.config.MaxStateBytes,
 		OverQuota:           s.native.OverQuota(),
-		LargeRequests:       s.largeRequests.taken(),
+		LargeRequests:       s.largeRequests.inUse(),
 	}
 	for _, c := range clients {
 		stats.RequestBytes += c.requestBytes.Load()

@@ -123,7 +123,7 @@ func (c *connection) settings() [][2]string {
 }
 
 func (c *connection) configGet(argv [][]byte) {
-	c.probing.knowsServer = true
+	c.probing.sawStandalone = true
 	var pairs []command.Reply
 	for _, setting := range c.settings() {
 		for _, pattern := range argv[2:] {

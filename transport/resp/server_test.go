@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -36,6 +37,7 @@ func (r *recorder) intercept(_ context.Context, ops []command.Op) error {
 }
 
 func TestPipelinesAreAnsweredInOrderAndRunAsBatches(t *testing.T) {
+	t.Parallel()
 	node := transporttest.NewFrozenNode()
 	seen := &recorder{}
 	node.Intercept = seen.intercept
@@ -97,6 +99,7 @@ func openFailingDoor(t *testing.T, after int, err error) (*failing, *guest) {
 
 // Fate unknown: what came before is answered, then the connection closes without a word, as a crashed Redis would (safety case S17).
 func TestS17_UnknownOutcomeClosesTheConnection(t *testing.T) {
+	t.Parallel()
 	for name, err := range map[string]error{
 		"coded":   transport.Errorf(command.CodeUnknownOutcome, "the fate is not known"),
 		"foreign": errors.New("something without a code"),
@@ -114,6 +117,7 @@ func TestS17_UnknownOutcomeClosesTheConnection(t *testing.T) {
 
 // Definite failures are answered, each in its place, and the connection goes on.
 func TestDefiniteFailuresAreAnswered(t *testing.T) {
+	t.Parallel()
 	for _, each := range []struct {
 		err  error
 		want string
@@ -136,6 +140,7 @@ func TestDefiniteFailuresAreAnswered(t *testing.T) {
 
 // A WATCH that failed must not let EXEC run as if nothing had been watched.
 func TestExecAfterAFailedWatchDoesNothing(t *testing.T) {
+	t.Parallel()
 	node, client := openFailingDoor(t, 0, transport.Errorf(command.CodeNoLeader, "x"))
 	client.want("WATCH a", "-LOADING coordd has no leader; retry")
 	node.after = 100
@@ -147,6 +152,7 @@ func TestExecAfterAFailedWatchDoesNothing(t *testing.T) {
 }
 
 func TestBrokenRequestsEndTheConnectionWithAnAnswer(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	for _, each := range []struct{ raw, want string }{
 		{"*1\r\n:5\r\n", "-ERR Protocol error: expected '$', got ':'"},
@@ -169,6 +175,7 @@ func TestBrokenRequestsEndTheConnectionWithAnAnswer(t *testing.T) {
 
 // What is too large for a value but not for a request is refused by its limit, and the connection goes on.
 func TestOversizedValuesAreRefusedByTheirLimit(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	for size, want := range map[int]string{
 		command.MaxValueBytes:     "+OK",
@@ -183,21 +190,28 @@ func TestOversizedValuesAreRefusedByTheirLimit(t *testing.T) {
 }
 
 func TestHalfSentRequestsRunOut(t *testing.T) {
-	client := openDoor(t, func(config *Config) { config.RequestTimeout = 50 * time.Millisecond }).dial()
-	client.want("PING", "+PONG")
-	time.Sleep(100 * time.Millisecond) // an idle connection has all the time it wants
-	client.want("PING", "+PONG")
-	client.send("*2\r\n$4\r\nECHO\r\n$10\r\nhalf")
-	client.wantClosed()
+	synctest.Test(t, func(t *testing.T) {
+		change := func(config *Config) { config.RequestTimeout = 50 * time.Millisecond }
+		client := openInProcess(t, transporttest.NewFrozenNode(), change).dial()
+		client.want("PING", "+PONG")
+		time.Sleep(100 * time.Millisecond) // an idle connection has all the time it wants
+		client.want("PING", "+PONG")
+		client.send("*2\r\n$4\r\nECHO\r\n$10\r\nhalf")
+		client.wantClosed()
+	})
 }
 
 func TestIdleConnectionsRunOut(t *testing.T) {
-	client := openDoor(t, func(config *Config) { config.IdleTimeout = 50 * time.Millisecond }).dial()
-	client.want("PING", "+PONG")
-	client.wantClosed()
+	synctest.Test(t, func(t *testing.T) {
+		change := func(config *Config) { config.IdleTimeout = 50 * time.Millisecond }
+		client := openInProcess(t, transporttest.NewFrozenNode(), change).dial()
+		client.want("PING", "+PONG")
+		client.wantClosed()
+	})
 }
 
 func TestTooManyClientsAreTurnedAway(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, func(config *Config) { config.MaxClients = 1 })
 	first := d.dial()
 	first.want("PING", "+PONG")
@@ -217,6 +231,7 @@ func TestTooManyClientsAreTurnedAway(t *testing.T) {
 
 // A client that asks and does not read holds up nobody but itself, and not for ever.
 func TestClientsThatDoNotReadAreClosed(t *testing.T) {
+	// Not parallel: the write timeout is short.
 	d := openDoor(t, func(config *Config) { config.WriteTimeout = 100 * time.Millisecond })
 	slow := d.dial()
 	if tcp, ok := slow.conn.(*net.TCPConn); ok {
@@ -237,6 +252,7 @@ func TestClientsThatDoNotReadAreClosed(t *testing.T) {
 }
 
 func TestShutdownFinishesWhatWasRead(t *testing.T) {
+	// Not parallel: another test could reuse the closed port.
 	node := transporttest.NewFrozenNode()
 	began, proceed := make(chan struct{}), make(chan struct{})
 	node.Intercept = func(context.Context, []command.Op) error {
@@ -271,6 +287,7 @@ func TestShutdownFinishesWhatWasRead(t *testing.T) {
 
 // When patience ends, what is still under way is cut off.
 func TestShutdownCutsOffWhatTakesTooLong(t *testing.T) {
+	t.Parallel()
 	node := transporttest.NewFrozenNode()
 	node.Intercept = func(ctx context.Context, _ []command.Op) error {
 		<-ctx.Done()
@@ -290,6 +307,7 @@ func TestShutdownCutsOffWhatTakesTooLong(t *testing.T) {
 
 // A client that hangs up while its command waits for a leader takes the command with it: nobody would read the answer.
 func TestHangingUpGivesASlowCommandUp(t *testing.T) {
+	t.Parallel()
 	node := transporttest.NewFrozenNode()
 	gaveUp := make(chan struct{})
 	node.Intercept = func(ctx context.Context, _ []command.Op) error {
@@ -309,6 +327,7 @@ func TestHangingUpGivesASlowCommandUp(t *testing.T) {
 
 // What a client sends while its command is slow is kept and answered afterwards.
 func TestRequestsBehindASlowCommand(t *testing.T) {
+	t.Parallel()
 	node := transporttest.NewFrozenNode()
 	proceed := make(chan struct{})
 	node.Intercept = func(_ context.Context, ops []command.Op) error {
@@ -349,6 +368,7 @@ func TestConfigFaultsAreNamedTogether(t *testing.T) {
 }
 
 func TestTLS(t *testing.T) {
+	t.Parallel()
 	certificate := selfSigned(t)
 	d := openDoor(t, func(config *Config) { config.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}} })
 	conn, err := tls.Dial("tcp", d.address, &tls.Config{InsecureSkipVerify: true})

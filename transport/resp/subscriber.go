@@ -70,7 +70,7 @@ func (c *connection) Invalidate(redirect int64, keys []string) bool {
 }
 
 // ClientKey implements pubsub.Subscriber.
-func (c *connection) ClientKey(key string) (string, bool) { return clientName(c.endpoint, key) }
+func (c *connection) ClientKey(key string) (string, bool) { return clientKey(c.endpoint, key) }
 
 // Disconnect implements pubsub.Subscriber.
 func (c *connection) Disconnect() { c.net.Close() }

@@ -142,7 +142,7 @@ func keyRows() []*row {
 				if known.Flags.Since() > 1 {
 					op = command.WithSeed(op, rand.Uint64())
 				}
-				op = c.server.owned(op)
+				op = c.server.withSameOwner(op)
 				return op, reply, ok
 			},
 		})
@@ -151,8 +151,8 @@ func keyRows() []*row {
 		}
 		if known.Flags&redissyntax.Counted != 0 {
 			rows[len(rows)-1].keys = func(argv [][]byte) ([][]byte, error) {
-				behind, err := keysBehind(argv, known.FirstKey+1)
-				return slices.Concat(argv[1:1+known.FirstKey], behind), err
+				counted, err := keysAfterCount(argv, known.FirstKey+1)
+				return slices.Concat(argv[1:1+known.FirstKey], counted), err
 			}
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// Clients for a Redis cluster, or for Sentinel, ask a server which servers there are. Every node
-// serves every command, so any may be called the primary, and the others the replicas to which a
-// client turns when that one ends.
+// Cluster and Sentinel clients discover the servers by asking one of them. Every node serves every
+// command, so any node can be presented as the primary, and the others as the replicas to which a
+// client fails over.
 
-// place is a node as clients reach it.
+// topologyNode is a node as clients see it.
 type topologyNode struct {
-	id     string // as Redis has them: 40 hexadecimal digits
+	id     string // 40 hexadecimal digits, as in Redis
 	host   string
 	port   int
 	self   bool
@@ -25,8 +25,8 @@ type topologyNode struct {
 
 func (p topologyNode) address() string { return net.JoinHostPort(p.host, strconv.Itoa(p.port)) }
 
-// places are this node and, behind it, the others that are up and have told their address. Nodes
-// that share an address, that of a load balancer, are one place.
+// nodes returns this node, followed by the others that are up and advertise an address. Nodes that
+// share an address, such as that of a load balancer, appear once.
 func (c *connection) nodes() []topologyNode {
 	status := c.server.config.Node.Status()
 	self := topologyNode{id: redisID(status.ClusterID, status.NodeID), self: true}
@@ -57,8 +57,9 @@ func (c *connection) nodes() []topologyNode {
 	return all
 }
 
-// shard are the places with the leader first, so that all nodes answer the same: valkey-glide,
-// Lettuce and Redisson ask several and compare. While no leader is known, this node is the first.
+// shard returns the nodes with the leader first, so that all nodes give the same reply:
+// valkey-glide, Lettuce and Redisson compare the replies of several. Without a known leader, this
+// node is first.
 func (c *connection) shard() []topologyNode {
 	all := c.nodes()
 	if at := slices.IndexFunc(all, func(p topologyNode) bool { return p.leader }); at > 0 {
@@ -67,10 +68,10 @@ func (c *connection) shard() []topologyNode {
 	return all
 }
 
-// isUp trusts gossip: to name a node that is down costs a client only time.
+// isUp relies on gossip. Listing a node that is down only costs a client time.
 func isUp(member transport.Member) bool { return member.Gossip == "alive" }
 
-// splitAddress reads host:port; the port is 0 where there is none.
+// splitAddress parses host:port. The port is 0 if the address is invalid.
 func splitAddress(address string) (host string, port int) {
 	host, text, err := net.SplitHostPort(address)
 	if err != nil {
@@ -83,7 +84,7 @@ func splitAddress(address string) (host string, port int) {
 	return host, int(number)
 }
 
-// redisID makes an id of the length that clients expect, the same at every node.
+// redisID returns an ID of the length that clients expect. It is the same on every node.
 func redisID(parts ...string) string {
 	hash := sha1.New()
 	for _, part := range parts {
@@ -92,10 +93,10 @@ func redisID(parts ...string) string {
 	return hex.EncodeToString(hash.Sum(nil))
 }
 
-// probing tells clients that ask for something from those that only look what a server is, such as
-// StackExchange.Redis and RedisInsight. A server that looked like a Sentinel or a cluster to these
-// would lose what only a plain one has: several databases, and commands over any names.
+// probing identifies clients that probe for the server type, such as StackExchange.Redis and
+// RedisInsight. If they saw a Sentinel or a cluster, they would disable multiple databases and
+// commands on arbitrary keys.
 type probing struct {
-	knowsServer bool // INFO or CONFIG GET has told it that this is a plain server
-	looksForAny bool // it has asked for a Sentinel all the same
+	sawStandalone  bool // INFO or CONFIG GET has shown it a standalone server
+	probesAllModes bool // it has sent SENTINEL nevertheless
 }

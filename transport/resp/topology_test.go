@@ -10,23 +10,23 @@ import (
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// neighbours is a node whose cluster has the given members.
-type neighbours struct {
+// nodeWithMembers is a node whose cluster has the given members.
+type nodeWithMembers struct {
 	*transporttest.Node
 	members []transport.Member
 }
 
-func (n neighbours) Status() transport.Status {
+func (n nodeWithMembers) Status() transport.Status {
 	status := n.Node.Status()
 	status.Members = n.members
 	return status
 }
 
-// openDoorAmong opens a door whose node advertises 10.0.0.1:7379 and has four other members, of
-// which one is up and has an address of its own.
-func openDoorAmong(t *testing.T) *door {
+// openWithMembers starts a server whose node advertises 10.0.0.1:7379. Only one of the four other
+// members is up and has a distinct address.
+func openWithMembers(t *testing.T) *door {
 	return openDoor(t, func(config *Config) {
-		config.Node = neighbours{config.Node.(*transporttest.Node), []transport.Member{
+		config.Node = nodeWithMembers{config.Node.(*transporttest.Node), []transport.Member{
 			{NodeID: "one", Self: true, Gossip: "alive", RedisAddress: "10.0.0.1:7379", Voter: true},
 			{NodeID: "two", Gossip: "alive", RedisAddress: "two.example:7380", Voter: true},
 			{NodeID: "three", Gossip: "dead", RedisAddress: "10.0.0.3:7379", Voter: true},
@@ -36,9 +36,10 @@ func openDoorAmong(t *testing.T) *door {
 	})
 }
 
-// A cluster client gets one shard: the node that it asked, and those to which it can turn.
+// A cluster client sees one shard: the queried node, and the reachable others as replicas.
 func TestClusterOfOneShard(t *testing.T) {
-	client := openDoorAmong(t).dial()
+	t.Parallel()
+	client := openWithMembers(t).dial()
 	one := client.do("CLUSTER MYID").Text
 	two := redisID("00000000-0000-4000-8000-000000000001", "two")
 	if len(one) != 40 || len(two) != 40 || string(one) == two {
@@ -58,10 +59,12 @@ func TestClusterOfOneShard(t *testing.T) {
 		`[{"slots" [:0 :16383] "nodes" [{"id" "%s" "port" :7379 "ip" "10.0.0.1"`, one))
 }
 
-// All nodes call the leader the primary, or valkey-glide would find no majority for any answer.
-func TestClusterClientsAreLedToTheLeader(t *testing.T) {
+// All nodes report the leader as the primary, because valkey-glide needs a majority of equal
+// replies.
+func TestLeaderIsReportedAsPrimary(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, func(config *Config) {
-		config.Node = neighbours{config.Node.(*transporttest.Node), []transport.Member{
+		config.Node = nodeWithMembers{config.Node.(*transporttest.Node), []transport.Member{
 			{NodeID: "one", Self: true, Gossip: "alive", RedisAddress: "10.0.0.1:7379"},
 			{NodeID: "two", Leader: true, Gossip: "alive", RedisAddress: "10.0.0.2:7379"},
 		}}
@@ -70,13 +73,14 @@ func TestClusterClientsAreLedToTheLeader(t *testing.T) {
 	nodes := string(client.do("CLUSTER NODES").Text)
 	if !strings.Contains(nodes, " 10.0.0.1:7379@0 myself,slave ") ||
 		!strings.Contains(nodes, " 10.0.0.2:7379@0 master - ") {
-		t.Errorf("CLUSTER NODES answers %s", nodes)
+		t.Errorf("CLUSTER NODES = %s", nodes)
 	}
 	client.want("SENTINEL GET-MASTER-ADDR-BY-NAME any", `["10.0.0.2" "7379"]`)
 }
 
-// Without an advertised address, clients are told the one that they have reached.
-func TestPlacesWithoutAdvertisedAddress(t *testing.T) {
+// Without an advertised address, the server reports the one that the client connected to.
+func TestTopologyWithoutAdvertisedAddress(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	host, port := splitAddress(d.address)
 	client := d.dial()
@@ -84,8 +88,9 @@ func TestPlacesWithoutAdvertisedAddress(t *testing.T) {
 	client.want("SENTINEL GET-MASTER-ADDR-BY-NAME any", fmt.Sprintf(`["%s" "%d"]`, host, port))
 }
 
-// The slots are those that redis-server 7.0 answers.
-func TestSlotsOfNames(t *testing.T) {
+// The expected slots are from redis-server 7.0.
+func TestKeySlots(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	for name, slot := range map[string]int{
 		"foo": 12182, "123456789": 12739, "{user1000}.firstOfThree": 3443, "{user1000}.followers": 3443,
@@ -95,9 +100,10 @@ func TestSlotsOfNames(t *testing.T) {
 	}
 }
 
-// A Sentinel client finds the node that it asked as the master of any name, and the others.
+// Without a leader, the queried node is the master for every name.
 func TestEveryNodeIsASentinel(t *testing.T) {
-	client := openDoorAmong(t).dial()
+	t.Parallel()
+	client := openWithMembers(t).dial()
 	client.want("SENTINEL get-master-addr-by-name orders", `["10.0.0.1" "7379"]`)
 	client.wantPrefix("SENTINEL MASTER orders", `["name" "orders" "ip" "10.0.0.1" "port" "7379" `)
 	client.wantPrefix("SENTINEL SLAVES orders", `[["name" "two.example:7380" "ip" "two.example" `)
@@ -117,11 +123,12 @@ func TestEveryNodeIsASentinel(t *testing.T) {
 	}
 }
 
-// RedisInsight and StackExchange.Redis ask every server whether it is a Sentinel, and whether it
-// is a cluster. They would offer less if it were.
-func TestClientsThatTryEverythingFindAPlainServer(t *testing.T) {
+// RedisInsight and StackExchange.Redis probe every server for Sentinel and cluster support, and
+// disable features if they find it.
+func TestProbingClientsSeeStandaloneServer(t *testing.T) {
+	t.Parallel()
 	for _, first := range []string{"INFO", "CONFIG GET databases"} {
-		client := openDoorAmong(t).dial()
+		client := openWithMembers(t).dial()
 		client.wantPrefix("CLUSTER INFO", `"cluster_state:ok`)
 		client.do(first)
 		client.wantPrefix("CLUSTER INFO", `"cluster_state:ok`)
@@ -132,7 +139,7 @@ func TestClientsThatTryEverythingFindAPlainServer(t *testing.T) {
 	}
 }
 
-// firstOfThree is a node whose leader the test sets; 0 is none.
+// firstOfThree is member 1 of three. The test sets the leader; 0 means none.
 type firstOfThree struct {
 	*transporttest.Node
 	leader *atomic.Int32
@@ -150,13 +157,14 @@ func (n firstOfThree) Status() transport.Status {
 	return status
 }
 
-func TestSentinelsNameTheLeaderAndAnnounceTheNext(t *testing.T) {
+func TestSentinelAnnouncesLeaderChange(t *testing.T) {
+	t.Parallel()
 	var leader atomic.Int32
 	leader.Store(2)
-	door := openDoor(t, func(config *Config) {
+	d := openDoor(t, func(config *Config) {
 		config.Node = firstOfThree{config.Node.(*transporttest.Node), &leader}
 	})
-	named, unnamed := door.dial(), door.dial()
+	named, unnamed := d.dial(), d.dial()
 	named.want("SENTINEL get-master-addr-by-name orders", `["10.0.0.2" "7379"]`)
 	named.wantPrefix("SENTINEL MASTER orders", `["name" "orders" "ip" "10.0.0.2" `)
 	named.wantPrefix("SENTINEL REPLICAS orders", `[["name" "10.0.0.1:7379" `)
@@ -165,7 +173,7 @@ func TestSentinelsNameTheLeaderAndAnnounceTheNext(t *testing.T) {
 		listener.do("PING")
 	}
 	leader.Store(0)
-	door.dial().want("SENTINEL get-master-addr-by-name other", `["10.0.0.1" "7379"]`)
+	d.dial().want("SENTINEL get-master-addr-by-name other", `["10.0.0.1" "7379"]`)
 	leader.Store(3)
 	for listener, names := range map[*guest][]string{
 		named: {"orders"}, unnamed: {"mymaster", "test"},

@@ -14,65 +14,66 @@ import (
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// reader is a client that keeps what it reads, and gathers what it is told meanwhile.
-type reader struct {
+// trackingClient is a client with tracking that collects its invalidations.
+type trackingClient struct {
 	*guest
-	told []string
+	invalidated []string
 }
 
-// track makes a client that tracks names, in RESP3.
-func (d *door) track(options string) *reader {
+// track connects a RESP3 client and enables tracking.
+func (d *door) track(options string) *trackingClient {
 	d.t.Helper()
-	r := &reader{guest: d.dial()}
+	r := &trackingClient{guest: d.dial()}
 	r.guest.do("HELLO 3")
 	r.want("CLIENT TRACKING ON "+options, "+OK")
 	return r
 }
 
-// note keeps a push, or reports that the value is none.
-func (r *reader) note(value wire.Value) bool {
+// collect records a push, and returns false for any other value.
+func (r *trackingClient) collect(value wire.Value) bool {
 	if value.Type != wire.Push {
 		return false
 	}
-	r.told = append(r.told, strings.TrimPrefix(show(value), `>["invalidate" `))
+	r.invalidated = append(r.invalidated, strings.TrimPrefix(show(value), `>["invalidate" `))
 	return true
 }
 
-func (r *reader) do(words ...string) string {
+func (r *trackingClient) do(words ...string) string {
 	r.t.Helper()
 	r.send(string(wire.AppendRequest(nil, words...)))
 	for {
-		if value := r.next(); !r.note(value) {
+		if value := r.next(); !r.collect(value) {
 			return show(value)
 		}
 	}
 }
 
-// wantTold compares what the client was told since the last time, up to a name that another one
-// changes now.
-func (r *reader) wantTold(by *guest, after string, names ...string) {
+// wantInvalidated checks the invalidations since the previous call. To know when all have arrived,
+// it has another client change the sentinel key "end".
+func (r *trackingClient) wantInvalidated(writer *guest, after string, names ...string) {
 	r.t.Helper()
 	r.do("CLIENT", "CACHING", "YES") // for OPTIN
 	r.do("GET", "end")
-	by.do("SET end 1")
-	for !strings.Contains(strings.Join(r.told, " "), `"end"`) {
-		if value := r.next(); !r.note(value) {
-			r.t.Fatalf("after %s: %s came instead of a push", after, show(value))
+	writer.do("SET end 1")
+	for !strings.Contains(strings.Join(r.invalidated, " "), `"end"`) {
+		if value := r.next(); !r.collect(value) {
+			r.t.Fatalf("after %s: got %s, want a push", after, show(value))
 		}
 	}
-	got := strings.NewReplacer("[", "", "]", "", `"`, "").Replace(strings.Join(r.told, " "))
+	got := strings.NewReplacer("[", "", "]", "", `"`, "").Replace(strings.Join(r.invalidated, " "))
 	if want := strings.Join(append(names, "end"), " "); got != want {
-		r.t.Errorf("after %s: told %q, want %q", after, got, want)
+		r.t.Errorf("after %s: invalidated %q, want %q", after, got, want)
 	}
-	r.told = nil
+	r.invalidated = nil
 }
 
-// A client hears once of each name that it has read, whoever or whatever changes it.
-func TestReadersHearOfChanges(t *testing.T) {
-	door := openDoor(t, nil)
-	reader, writer := door.track(""), door.dial()
+// A client gets one invalidation for each key that it has read, however the key changes.
+func TestTrackingInvalidatesChangedKeys(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	reader, writer := d.track(""), d.dial()
 	writer.do("MSET a 1 b 2 locked-not 3")
-	for _, each := range []struct{ read, change, told string }{
+	for _, each := range []struct{ read, change, invalidated string }{
 		{"GET a", "SET a 2", "a"},
 		{"PING", "SET a 3", ""},
 		{"MGET a b", "DEL b", "b"},
@@ -91,25 +92,27 @@ func TestReadersHearOfChanges(t *testing.T) {
 	} {
 		reader.do(strings.Fields(each.read)...)
 		writer.do(each.change)
-		reader.wantTold(writer, each.read+" and "+each.change, strings.Fields(each.told)...)
+		reader.wantInvalidated(writer, each.read+" and "+each.change, strings.Fields(each.invalidated)...)
 	}
 }
 
-func TestReadersHearOfExpiry(t *testing.T) {
-	door := openDoor(t, nil)
-	reader, writer := door.track("NOLOOP"), door.dial()
-	reader.do("SET", "a", "1", "PX", "1000") // its own, but not its own doing that it ends
+func TestTrackingInvalidatesExpiredKeys(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	reader, writer := d.track("NOLOOP"), d.dial()
+	reader.do("SET", "a", "1", "PX", "1000") // NOLOOP hides the write, but not the expiry
 	reader.do("GET", "a")
-	door.node.Advance(2 * time.Second)
-	reader.wantTold(writer, "the end of a", "a")
+	d.node.Advance(2 * time.Second)
+	reader.wantInvalidated(writer, "expiry", "a")
 }
 
-func TestOptionsOfTracking(t *testing.T) {
-	door := openDoor(t, nil)
-	writer := door.dial()
+func TestTrackingOptions(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	writer := d.dial()
 	for _, each := range []struct {
 		options, requests string // separated by semicolons
-		told              string
+		invalidated       string
 	}{
 		{"", "GET a;SET a 2", "a"},
 		{"NOLOOP", "SET a 2", ""},
@@ -120,22 +123,23 @@ func TestOptionsOfTracking(t *testing.T) {
 		{"BCAST PREFIX b PREFIX e", "PING", "b"},
 		{"BCAST NOLOOP", "SET a 2", "a b c"},
 	} {
-		reader := door.track(each.options)
+		reader := d.track(each.options)
 		for request := range strings.SplitSeq(each.requests, ";") {
 			reader.do(strings.Fields(request)...)
 		}
 		writer.do("MSET a 1 b 1 c 1")
-		reader.wantTold(writer, each.options+": "+each.requests, strings.Fields(each.told)...)
+		want := strings.Fields(each.invalidated)
+		reader.wantInvalidated(writer, each.options+": "+each.requests, want...)
 	}
 }
 
-// lateNode answers reads late: whatever the test does in between happens after the read.
-type lateNode struct {
+// delayedReadNode calls between after a read has run and before its reply is delivered.
+type delayedReadNode struct {
 	*transporttest.Node
 	between func()
 }
 
-func (n *lateNode) Stream(
+func (n *delayedReadNode) Stream(
 	ctx context.Context,
 	lane uint64,
 	ops []command.Op,
@@ -150,15 +154,15 @@ func (n *lateNode) Stream(
 	return err
 }
 
-var _ transport.Streamer = (*lateNode)(nil)
+var _ transport.Streamer = (*delayedReadNode)(nil)
 
-// A client must not keep an answer that was old when it came: the change is told behind it, also
-// when it was known before.
-func TestChangeBetweenReadAndAnswer(t *testing.T) {
+// If a key changes between a read and its reply, the invalidation must follow the reply.
+func TestChangeBetweenReadAndReply(t *testing.T) {
+	t.Parallel()
 	for what, options := range map[string]string{"reads": "", "prefixes": "BCAST"} {
-		node := &lateNode{Node: transporttest.NewFrozenNode()}
-		door := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
-		reader, writer, witness := door.dial(), door.dial(), door.track("BCAST")
+		node := &delayedReadNode{Node: transporttest.NewFrozenNode()}
+		d := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
+		reader, writer, witness := d.dial(), d.dial(), d.track("BCAST")
 		reader.do("HELLO 3")
 		reader.do("CLIENT TRACKING ON " + options)
 		for round := range 3 {
@@ -172,47 +176,48 @@ func TestChangeBetweenReadAndAnswer(t *testing.T) {
 				t.Fatalf("%s: the read saw %s, want %s", what, got, before)
 			}
 			if got := show(reader.next()); got != `>["invalidate" ["a"]]` {
-				t.Errorf("%s: behind an old answer came %s", what, got)
+				t.Errorf("%s: got %s after the stale reply, want an invalidation", what, got)
 			}
 		}
 	}
 }
 
-// Who may have missed a change forgets everything.
-func TestGapsAreTold(t *testing.T) {
-	door := openDoor(t, nil)
-	reader, writer := door.track(""), door.dial()
+func TestGapFlushesClientCaches(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	reader, writer := d.track(""), d.dial()
 	for range 2 {
 		reader.do("GET", "a")
-		door.node.Replace()
+		d.node.Replace()
 		if got := show(reader.next()); got != `>["invalidate" nil]` {
-			t.Errorf("told %s", got)
+			t.Errorf("got push %s", got)
 		}
 	}
 	reader.do("GET", "a")
 	writer.do("SET a 1")
-	reader.wantTold(writer, "a gap", "a")
+	reader.wantInvalidated(writer, "a gap", "a")
 }
 
-// rueidislock extends a lock whenever the lock changes. Its own extensions must not be such a
-// change, or it would write without end.
-func TestScriptsDoNotWakeThemselves(t *testing.T) {
-	door := openDoor(t, nil)
-	locker, other := door.track("OPTOUT"), door.dial()
+// rueidislock extends a lock on every invalidation, so its own extensions must not cause one.
+func TestScriptDoesNotInvalidateItself(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	locker, other := d.track("OPTOUT"), d.dial()
 	run := func(script string) { locker.do("EVAL", script, "1", "job", "me") }
 	run(`local r = redis.call("SET",KEYS[1],ARGV[1],"NX");redis.call("GET",KEYS[1]);return r`)
 	run(`redis.call("GET",KEYS[1]);redis.call("PEXPIRE",KEYS[1],9000);return 1`)
-	locker.wantTold(other, "its own scripts")
+	locker.wantInvalidated(other, "its own scripts")
 	other.do("SET job you")
-	locker.wantTold(other, "another's write", "job")
+	locker.wantInvalidated(other, "another client's write", "job")
 	run(`return redis.call("GET",KEYS[1])`)
 	run(`return redis.call("DEL",KEYS[1])`)
-	locker.wantTold(other, "its own release", "job") // by which it wakes its own waiters
+	locker.wantInvalidated(other, "its own release", "job") // this wakes its own waiters
 }
 
 func TestRedirectedTracking(t *testing.T) {
-	door := openDoor(t, nil)
-	listener, reader, writer := door.dial(), door.dial(), door.dial()
+	t.Parallel()
+	d := openDoor(t, nil)
+	listener, reader, writer := d.dial(), d.dial(), d.dial()
 	id := strings.TrimPrefix(show(listener.do("CLIENT ID")), ":")
 	listener.do("SUBSCRIBE __redis__:invalidate")
 	reader.want("CLIENT TRACKING ON REDIRECT "+id, "+OK")
@@ -220,39 +225,38 @@ func TestRedirectedTracking(t *testing.T) {
 	reader.do("GET a")
 	writer.do("SET a 1")
 	if got := show(listener.next()); got != `["message" "__redis__:invalidate" ["a"]]` {
-		t.Errorf("told %s", got)
+		t.Errorf("got push %s", got)
 	}
 	reader.do("GET a")
-	door.node.Replace()
+	d.node.Replace()
 	if got := show(listener.next()); got != `["message" "__redis__:invalidate" nil]` {
-		t.Errorf("told %s", got)
+		t.Errorf("got push %s", got)
 	}
 	reader.do("HELLO 3")
 	reader.do("GET a")
 	listener.conn.Close()
-	for len(door.server.clientsByID()) > 2 {
-		time.Sleep(time.Millisecond)
-	}
+	eventually(t, "the listener is closed", func() bool { return d.server.Stats().Clients == 2 })
 	writer.do("SET a 2")
 	if got := show(reader.next()); got != `>["tracking-redir-broken" :`+id+`]` {
-		t.Errorf("told %s", got)
+		t.Errorf("got push %s", got)
 	}
 }
 
 func TestTrackingStateIsReportedUntilReset(t *testing.T) {
-	door := openDoor(t, nil)
-	reader := door.track("OPTIN NOLOOP")
+	t.Parallel()
+	d := openDoor(t, nil)
+	reader := d.track("OPTIN NOLOOP")
 	reader.want("CLIENT CACHING YES", "+OK")
 	reader.want("CLIENT TRACKINGINFO",
 		`{"flags" ~["on" "optin" "caching-yes" "noloop"] "redirect" :0 "prefixes" []}`)
 	reader.want("GET a", "nil")
 	want := pubsub.TrackingCounts{Clients: 1, Keys: 1, Items: 1}
-	if got := door.server.pubsub.TrackingCounts(); got != want {
+	if got := d.server.pubsub.TrackingCounts(); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	reader.want("RESET", "+RESET")
 	reader.want("CLIENT TRACKINGINFO", `["flags" ["off"] "redirect" :-1 "prefixes" []]`)
-	if got := door.server.pubsub.TrackingCounts(); got != (pubsub.TrackingCounts{}) {
+	if got := d.server.pubsub.TrackingCounts(); got != (pubsub.TrackingCounts{}) {
 		t.Errorf("after RESET: got %+v, want none", got)
 	}
 }

@@ -208,7 +208,7 @@ func (c *connection) exec([][]byte) {
 	}
 	op := command.Transaction{Watches: watched.entries, Ops: p.ops}
 	if !c.runRestricted(op, queued.bytes, p.finish) {
-		c.run(op, queued.bytes, c.quota.tells(p.finish))
+		c.run(op, queued.bytes, c.quota.translateOOM(p.finish))
 	}
 	if p.touchesConnection {
 		c.batch.slots[len(c.batch.slots)-1].usesLane = true
@@ -281,7 +281,7 @@ func (c *connection) plan(queued *transaction) *plan {
 			step.op, step.refusal = ok, refusal
 			if ok {
 				p.ops = append(p.ops, op)
-				step.finish = c.onlyOwn(op)
+				step.finish = c.keyFilter(op)
 				p.filtered = p.filtered || step.finish != nil
 			}
 			if ok && c.tracker != nil {

@@ -14,6 +14,7 @@ import (
 // Some commands of a transaction are the connection's own and ask the node. They do so when the
 // transaction is over: the node serves a connection one request at a time.
 func TestATransactionAsksTheNodeAfterItsWrites(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	for _, each := range []exchange{
 		{"MULTI", "+OK"},
@@ -27,6 +28,7 @@ func TestATransactionAsksTheNodeAfterItsWrites(t *testing.T) {
 }
 
 func TestTransactions(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	for _, each := range []exchange{
 		{"MULTI", "+OK"},
@@ -84,6 +86,7 @@ func TestTransactions(t *testing.T) {
 }
 
 func TestWatch(t *testing.T) {
+	t.Parallel()
 	d := openDoor(t, nil)
 	client, other := d.dial(), d.dial()
 	transact := func(reply string) {
@@ -133,6 +136,7 @@ func TestWatch(t *testing.T) {
 
 // What a client pipelines without reading must mean the same as what it sends step by step.
 func TestWatchInAPipeline(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	sequence := "SET a 1;WATCH a;SET a 2;MULTI;GET a;EXEC;GET a;WATCH a;GET a;MULTI;SET a 3;EXEC;GET a;WATCH a;SET a 4;UNWATCH;MULTI;GET a;EXEC"
 	for _, line := range strings.Split(sequence, ";") {
@@ -150,6 +154,7 @@ func TestWatchInAPipeline(t *testing.T) {
 
 // The extension of StackExchange.Redis and of many articles: only the holder extends.
 func TestWatchGetMultiExpireExec(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	client.want("SET job me NX PX 30000", "+OK")
 	before := client.do("FENCE job me").Integer
@@ -195,6 +200,7 @@ func TestTransactionsAreBounded(t *testing.T) {
 
 // The arguments that MULTI keeps must not change when the read buffer is used again.
 func TestQueuedArgumentsSurviveTheBuffer(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	client.want("MULTI", "+OK")
 	client.want("SET first original", "+QUEUED")
@@ -209,6 +215,7 @@ func TestQueuedArgumentsSurviveTheBuffer(t *testing.T) {
 
 // A script of a transaction is known to what is sent behind EXEC in the same pipeline.
 func TestAScriptOfATransactionIsKnownBehindIt(t *testing.T) {
+	t.Parallel()
 	client := openDoor(t, nil).dial()
 	const script = "return 7"
 	sum := sha1.Sum([]byte(script))

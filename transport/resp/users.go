@@ -28,7 +28,7 @@ func accountsOf(configured []User) []native.User {
 	users := make([]native.User, len(configured))
 	for i, user := range configured {
 		// The rules were read before, when the users were validated.
-		commands, _ := commandsOf(user.Commands)
+		commands, _ := allowedCommands(user.Commands)
 		users[i] = native.User{
 			Name: user.Name, Passwords: user.Passwords, Operator: user.Operator, Reader: user.Reader,
 			Hashes: user.Hashes, Quota: user.Quota,

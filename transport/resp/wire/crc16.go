@@ -1,6 +1,6 @@
 package wire
 
-// CRC16 is the checksum (XMODEM) by which Redis clients find the slot of a name.
+// CRC16 returns the XMODEM checksum, which Redis clients use to compute the slot of a key.
 func CRC16(text []byte) uint16 {
 	const polynomial = 0x1021
 	var sum uint16

@@ -2,9 +2,8 @@ package wire
 
 import "bytes"
 
-// Oversized returns the leading arguments of the request at which Next has failed, as far as they
-// have been read, if the request has too many arguments or bytes. Otherwise it returns nil. The
-// arguments are valid until the next Fill.
+// Oversized returns the arguments read so far if Next failed because the request has too many
+// arguments or bytes, and nil otherwise. The arguments are valid until the next Fill.
 func (r *Requests) Oversized() [][]byte {
 	request := r.buffer[r.start:r.end]
 	rest := request

@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// ReadRaw appends the bytes of one value to a slice, as they came, and does not decode them. It has
-// the limits and the errors of [Replies.Read].
+// ReadRaw appends the bytes of one value to a slice without decoding them. It has the same limits
+// and errors as [Replies.Read].
 func (r *Replies) ReadRaw(to []byte) ([]byte, error) {
 	if _, err := r.source.Peek(1); err != nil {
 		return to, err
@@ -51,7 +51,7 @@ func (r *Replies) raw(to []byte, depth int) ([]byte, error) {
 	n = max(n, 0) * perElement
 	r.elementsLeft -= n
 	if kind == '|' {
-		n++ // the value that the attributes are of
+		n++ // attributes are followed by their value
 	}
 	for range n {
 		if to, err = r.raw(to, depth+1); err != nil {
@@ -61,7 +61,7 @@ func (r *Replies) raw(to []byte, depth int) ([]byte, error) {
 	return to, nil
 }
 
-// rawBlob appends the bytes behind a length and the line end after them.
+// rawBlob appends a string of the given length and its trailing CRLF.
 func (r *Replies) rawBlob(to, length []byte) ([]byte, error) {
 	n, err := r.length(length, min(r.limits.BulkBytes, r.bytesLeft))
 	if err != nil || n < 0 {

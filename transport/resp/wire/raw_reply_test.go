@@ -10,8 +10,8 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// What is read raw is exactly one value, and decodes to what Read gives of the same bytes.
-func TestRawRepliesAreWhatWasSent(t *testing.T) {
+// ReadRaw returns exactly one value, which decodes like the original bytes.
+func TestReadRawReturnsExactBytes(t *testing.T) {
 	sent := []string{
 		"+OK\r\n", "-ERR no\r\n", ":5\r\n", "_\r\n", "#t\r\n", ",1.5\r\n", "$-1\r\n", "$0\r\n\r\n",
 		"$4\r\na\r\nb\r\n", "=7\r\ntxt:abc\r\n", "*-1\r\n", "*0\r\n",
@@ -39,7 +39,7 @@ func TestRawRepliesAreWhatWasSent(t *testing.T) {
 	}
 }
 
-func TestRawRepliesHaveLimits(t *testing.T) {
+func TestReadRawLimits(t *testing.T) {
 	limits := wire.ReplyLimits{BulkBytes: 10, TotalBytes: 100, Elements: 4, Depth: 2}
 	for _, bad := range []string{
 		"$11\r\n01234567890\r\n", "*5\r\n", "%3\r\n", "*1\r\n*1\r\n*1\r\n:1\r\n",

@@ -9,15 +9,15 @@ import (
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// piecemeal is a node that hands over one reply at a time, and goes on when it is told to.
-type piecemeal struct {
+// steppedNode delivers one reply at a time, and waits for a signal on next between them.
+type steppedNode struct {
 	*transporttest.Node
 	next chan struct{}
-	err  error // after the first reply, if set
-	keys bool  // waits to be told before KEYS, too
+	err  error // returned after the first reply, if set
+	keys bool  // also wait before a KEYS that starts its batch
 }
 
-func (p *piecemeal) Stream(
+func (p *steppedNode) Stream(
 	ctx context.Context,
 	lane uint64,
 	ops []command.Op,
@@ -39,67 +39,70 @@ func (p *piecemeal) Stream(
 	return nil
 }
 
-func openPiecemealDoor(t *testing.T, err error) (*piecemeal, *guest) {
-	node := &piecemeal{Node: transporttest.NewFrozenNode(), next: make(chan struct{}), err: err}
+func dialSteppedNode(t *testing.T, err error) (*steppedNode, *guest) {
+	node := &steppedNode{Node: transporttest.NewFrozenNode(), next: make(chan struct{}), err: err}
 	d := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
 	return node, d.dial()
 }
 
-// The client has the first answers of a pipeline while the rest is under way, in the right order.
-func TestAnswersComeBeforeTheirPipelineHasEnded(t *testing.T) {
-	node, client := openPiecemealDoor(t, nil)
+func TestRepliesStreamBeforePipelineEnds(t *testing.T) {
+	t.Parallel()
+	node, client := dialSteppedNode(t, nil)
 	client.send(request("SET a 1") + request("PING") + request("GET a") + request("INCR a"))
 	for i, want := range []string{"+OK", "+PONG", `"1"`, ":2"} {
 		if i > 1 {
 			node.next <- struct{}{}
 		}
 		if got := show(client.next()); got != want {
-			t.Fatalf("answer %d is %s, want %s", i, got, want)
+			t.Fatalf("reply %d is %s, want %s", i, got, want)
 		}
 	}
 }
 
-// KEYS may look at every name. A client that asks for several sees the first answer at once.
-func TestTheAnswerToKeysDoesNotWaitForTheNextOne(t *testing.T) {
-	node, client := openPiecemealDoor(t, nil)
+// KEYS may be slow, so the first reply must not wait for a second KEYS.
+func TestKeysReplyDoesNotWaitForNextKeys(t *testing.T) {
+	t.Parallel()
+	node, client := dialSteppedNode(t, nil)
 	node.keys = true
 	client.send(request("KEYS a") + request("KEYS b") + request("PING"))
 	for _, want := range []string{"[]", "[]"} {
 		node.next <- struct{}{}
 		if got := show(client.next()); got != want {
-			t.Fatalf("KEYS was answered with %s, want %s", got, want)
+			t.Fatalf("KEYS = %s, want %s", got, want)
 		}
 	}
 	if got := show(client.next()); got != "+PONG" {
-		t.Fatalf("PING was answered with %s", got)
+		t.Fatalf("PING = %s", got)
 	}
 }
 
-// An answer that something else follows waits for the end of its batch, and those behind it too.
-func TestAnswersBehindASubscriptionKeepTheirOrder(t *testing.T) {
-	node, client := openPiecemealDoor(t, nil)
+// A reply with a callback waits for the end of its batch, and so do all later ones.
+func TestRepliesAfterSubscribeStayInOrder(t *testing.T) {
+	t.Parallel()
+	node, client := dialSteppedNode(t, nil)
 	client.do("HELLO 3")
 	close(node.next)
 	client.send(request("SET a 1") + request("EVENTS.SUBSCRIBE $") + request("GET a") +
 		request("GET b"))
 	if got := show(client.next()); got != "+OK" {
-		t.Fatalf("SET was answered with %s", got)
+		t.Fatalf("SET = %s", got)
 	}
 	client.next()
 	for _, want := range []string{`"1"`, "nil"} {
 		if got := show(client.answer()); got != want {
-			t.Errorf("GET was answered with %s, want %s", got, want)
+			t.Errorf("GET = %s, want %s", got, want)
 		}
 	}
 }
 
-// What has no reply when a pipeline fails for good is answered with the reason.
-func TestAPipelineThatFailsOnTheWayIsAnsweredToItsEnd(t *testing.T) {
-	_, client := openPiecemealDoor(t, transport.Errorf(command.CodeBusy, "too much"))
+// After a definite failure, each remaining op got the reply that error.
+func TestFailedPipelineIsFullyAnswered(t *testing.T) {
+	t.Parallel()
+	_, client := dialSteppedNode(t, transport.Errorf(command.CodeBusy, "too much"))
 	client.send(request("SET a 1") + request("GET a") + request("PING"))
 	for i, want := range []string{"+OK", "-BUSY too much", "+PONG"} {
 		if got := show(client.next()); got != want {
-			t.Errorf("answer %d is %s, want %s", i, got, want)
+			t.Errorf("reply %d is %s, want %s", i, got, want)
 		}
 	}
 }
