@@ -210,9 +210,11 @@ func (r *electRequest) campaignAlone(ctx context.Context) error {
 	}
 	select {
 	case <-ctx.Done():
-		leading.Interrupted()
 	case <-leading.Lost().Done():
 	case err = <-observed:
+	}
+	if ctx.Err() != nil { // a signal also ends the observer, so either case may be selected
+		leading.Interrupted()
 	}
 	stop()
 	lost := context.Cause(leading.Lost())

@@ -146,6 +146,9 @@ func (r *poolRequest) drain(ctx context.Context, words []string) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case patience.Err() != nil:
+		if owns == 0 { // the timeout came before the first reply
+			owns = view.Partitions
+		}
 		return failWith(exitTemporary, fmt.Errorf("%s still owns %s of %s after %s; the hand-over goes on, and coordd pool show tells how far it is. If the worker cannot answer, evict it with --now",
 			printable(view.Worker), counted(owns, "partition"), printable(view.Pool), r.timeout.Value))
 	case err != nil:
