@@ -74,6 +74,7 @@ func (c *crontab) free() {
 // All machines start the job at the same tick, some after it has ended elsewhere, since it takes 10 ms only. The floor makes it one run a tick. It is chosen so
 // long that every machine comes within it; where the test's own machine is too slow for that the tick is done again with a longer one.
 func TestS38_OneRunATick(t *testing.T) {
+	t.Parallel()
 	c := newCrontab(t, 2*time.Second, documentedCluster(t))
 	for tick := 1; tick <= 2; {
 		before, began := len(c.ran()), time.Now()
@@ -97,6 +98,7 @@ func TestS38_OneRunATick(t *testing.T) {
 
 // A run whose coordd is killed has begun, so it counts: nobody runs the job again before the floor is over.
 func TestS38_CrashedRunCounts(t *testing.T) {
+	t.Parallel()
 	c := newCrontab(t, time.Hour, documentedCluster(t))
 	command := exec.Command("coordd", "lock", "cron-job", "--at-least", c.atLeast.String(), "--endpoints", c.endpoints, "--", "sh", "-c", c.command+"; sleep 1000")
 	if err := command.Start(); err != nil {

@@ -16,6 +16,7 @@ import (
 // shell, against a cluster of the page's own. "go run ./test/pages" also starts the cluster as the
 // pages say, with the default ports.
 func TestPagesShowWhatHappens(t *testing.T) {
+	t.Parallel()
 	for _, one := range []struct {
 		page  string
 		fewer int // commands than there must be

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,6 +27,12 @@ import (
 
 // TestMain lets the scripts run this test binary as the command coordd.
 func TestMain(m *testing.M) {
+	// The tests mostly wait for processes, so more of them run at once than there are CPUs. The
+	// command line can override this.
+	testing.Init()
+	if err := flag.Set("test.parallel", "6"); err != nil {
+		panic(err)
+	}
 	testscript.Main(m, map[string]func(){
 		"coordd":  main,
 		"httpget": httpGet,
@@ -34,6 +42,7 @@ func TestMain(m *testing.M) {
 
 // TestScripts runs testdata/script: each file is a session at a shell, with the files it needs.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	testscript.Run(t, testscript.Params{
 		Dir:                 filepath.Join("testdata", "script"),
 		RequireExplicitExec: true,
@@ -46,6 +55,7 @@ func TestScripts(t *testing.T) {
 			"larger":   expectLarger,
 			"freeport": freePort,
 			"await":    await,
+			"awaitout": awaitOutput,
 			"relay":    startRelay,
 			"cut":      cutRelay,
 			"mend":     mendRelay,
@@ -196,15 +206,28 @@ func freePort(ts *testscript.TestScript, _ bool, arguments []string) {
 	ts.Setenv(arguments[0], port)
 }
 
-// await is the script command `await PROGRAM …`: it runs the program again and again until it succeeds.
-func await(ts *testscript.TestScript, _ bool, arguments []string) {
-	var err error
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		if err = ts.Exec(arguments[0], arguments[1:]...); err == nil {
+// awaitTimeout is far longer than any awaited condition takes, even on a busy machine.
+const awaitTimeout = time.Minute
+
+// await is the script command `await PROGRAM …`: it reruns the program until it succeeds.
+func await(ts *testscript.TestScript, neg bool, arguments []string) {
+	awaitOutput(ts, neg, append([]string{""}, arguments...))
+}
+
+// awaitOutput is the script command `awaitout PATTERN PROGRAM …`: it reruns the program until it
+// succeeds with a standard output that matches the pattern.
+func awaitOutput(ts *testscript.TestScript, _ bool, arguments []string) {
+	pattern, err := regexp.Compile("(?m)" + arguments[0])
+	ts.Check(err)
+	for deadline := time.Now().Add(awaitTimeout); ; time.Sleep(100 * time.Millisecond) {
+		err := ts.Exec(arguments[1], arguments[2:]...)
+		if err == nil && pattern.MatchString(ts.ReadFile("stdout")) {
 			return
 		}
+		if time.Now().After(deadline) {
+			ts.Fatalf("%s did not succeed with output matching %q: %v", arguments[1], arguments[0], err)
+		}
 	}
-	ts.Fatalf("%s did not succeed: %v", arguments[0], err)
 }
 
 // httpGet is the program `httpget URL`: it writes the status line and the body, and trusts the authority in ca.pem, if there is one. It fails when

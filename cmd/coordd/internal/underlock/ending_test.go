@@ -4,6 +4,7 @@ package underlock
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,9 +15,12 @@ import (
 func TestAStoppedCommandCanCleanUp(t *testing.T) {
 	t.Parallel()
 	j := startJob(t, Term, 12*time.Second, "/bin/sh", "-c",
-		`trap 'echo cleaned; exit 0' TERM; echo up; kill -STOP $$; while :; do sleep 0.05; done`)
-	await(t, "the command", func() bool { return strings.Contains(j.output(), "up") })
-	time.Sleep(300 * time.Millisecond)
+		`trap 'echo cleaned; exit 0' TERM; echo up $$; kill -STOP $$; while :; do sleep 0.05; done`)
+	await(t, "the command to stop", func() bool {
+		pid, _ := strings.CutPrefix(strings.TrimSpace(j.output()), "up ")
+		stat, err := os.ReadFile("/proc/" + pid + "/stat")
+		return err == nil && strings.Contains(string(stat), ") T ")
+	})
 	j.do(lostFile)
 	j.wait()
 	if !strings.Contains(j.output(), "cleaned") {
