@@ -6,28 +6,55 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/coordd/coordd/internal/testsize"
 )
 
-func TestTheProgramThatPeopleRunHasNoFailpoints(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the program twice")
+// checkFailpoints requires that inspect finds the failpoints with their build tag, and only then.
+// inspect returns what a build with the given tags consists of.
+func checkFailpoints(t *testing.T, inspect func(tags string) []byte) {
+	t.Helper()
+	has := func(tags string) bool {
+		content := inspect(tags)
+		return bytes.Contains(content, []byte("COORDD_FAIL"+"POINTS")) ||
+			bytes.Contains(content, []byte("internal/fail"+"points"))
 	}
-	has := func(arguments ...string) bool {
+	if has("") {
+		t.Error("the default build contains the failpoints")
+	}
+	if !has("failpoints") {
+		t.Error("the failpoints are not found with their tag either, so this test proves nothing")
+	}
+}
+
+func runGo(t *testing.T, arguments ...string) []byte {
+	t.Helper()
+	output, err := exec.Command("go", arguments...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	return output
+}
+
+func TestDefaultBuildDoesNotImportFailpoints(t *testing.T) {
+	t.Parallel()
+	checkFailpoints(t, func(tags string) []byte {
+		return runGo(t, "list", "-deps", "-tags="+tags, ".")
+	})
+}
+
+// This test is not parallel, because linking would starve the clusters of other tests.
+func TestDefaultBinaryHasNoFailpoints(t *testing.T) {
+	if !testsize.Full() || testing.Short() {
+		t.Skip("links the program twice; set COORDD_TEST_FULL=1")
+	}
+	checkFailpoints(t, func(tags string) []byte {
 		path := filepath.Join(t.TempDir(), "coordd")
-		build := exec.Command("go", append(append([]string{"build", "-o", path}, arguments...), ".")...)
-		if output, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, output)
-		}
+		runGo(t, "build", "-ldflags=-w", "-tags="+tags, "-o", path, ".")
 		program, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return bytes.Contains(program, []byte("COORDD_FAIL"+"POINTS")) || bytes.Contains(program, []byte("internal/fail"+"points"))
-	}
-	if has() {
-		t.Error("coordd, built as people build it, contains the failpoints of tests")
-	}
-	if !has("-tags", "failpoints") {
-		t.Error("with the tag they are not found either, so this test proves nothing")
-	}
+		return program
+	})
 }
