@@ -8,20 +8,20 @@ import (
 	"slices"
 )
 
-// User is somebody who may call.
+// User configures a client identity.
 type User struct {
 	Name      string
-	Passwords []string // any of them
-	Operator  bool     // may change the cluster, and end what others hold
-	Reader    bool     // may change nothing
-	// Hashes are SHA-256 of further passwords.
+	Passwords []string // any one is accepted
+	Operator  bool     // may change the cluster and end the holds of others
+	Reader    bool     // may only read
+	// Hashes are the SHA-256 hashes of additional passwords.
 	Hashes [][sha256.Size]byte
 	Rights
 	// Quota needs a node that is a [transport.Changer], except for connections and requests.
 	Quota Quota
 }
 
-// Account is whom calls are made for; a password is kept as its hash alone.
+// Account is a user as the service holds it. It keeps only the hashes of passwords.
 type Account struct {
 	Name     string
 	Operator bool
@@ -29,7 +29,7 @@ type Account struct {
 
 	rights Rights
 	hashes [][sha256.Size]byte
-	usage  *usage // nil where there are no users
+	usage  *usage // nil for the anonymous account
 
 	// valid ends when the user is removed or its rights change. Accounts that SetUsers replaces
 	// without such a change share it with their successors.
@@ -37,7 +37,7 @@ type Account struct {
 	revoke context.CancelFunc
 }
 
-// Gone reports that SetUsers has taken the name or its rights away.
+// Gone reports whether SetUsers has removed the user or changed its rights.
 func (a *Account) Gone() bool { return a != nil && a.valid != nil && a.valid.Err() != nil }
 
 // Context returns a context that also ends when the account is Gone. The caller must call cancel.
@@ -50,68 +50,67 @@ func (a *Account) Context(parent context.Context) (ctx context.Context, cancel c
 	return ctx, func() { stop(); end() }
 }
 
-// succeed takes over the validity of the account before it, which may be nil, if their rights are
-// the same.
-func (a *Account) succeed(before *Account) {
-	if before != nil && a.Operator == before.Operator && a.Reader == before.Reader &&
-		a.rights.equal(before.rights) {
-		a.valid, a.revoke = before.valid, before.revoke
+// inherit shares the validity of the previous account, which may be nil, if their rights are equal.
+func (a *Account) inherit(previous *Account) {
+	if previous != nil && a.Operator == previous.Operator && a.Reader == previous.Reader &&
+		a.rights.equal(previous.rights) {
+		a.valid, a.revoke = previous.valid, previous.revoke
 		return
 	}
 	a.valid, a.revoke = context.WithCancel(context.Background())
 }
 
-// DefaultUser is who gives a password alone, and everybody where there are no users.
+// DefaultUser is the user of AUTH without a name, and of all clients when no users are configured.
 const DefaultUser = "default"
 
-// accounts are those of a node. Without any, everybody is the operator "default".
+// accounts are the accounts of a node. Without any, every client is the operator "default".
 type accounts struct {
-	byName map[string]*Account
-	anyone *Account // whom callers without a password act for; nil where there are users
+	byName    map[string]*Account
+	anonymous *Account // for unauthenticated clients; nil if there are users
 }
 
-// newAccounts makes accounts that take over what their users have from those before; nil for none.
-func newAccounts(users []User, ledger *ledger, before *accounts) *accounts {
+// newAccounts creates accounts that keep their usage from previous, which may be nil.
+func newAccounts(users []User, ledger *ledger, previous *accounts) *accounts {
 	a := &accounts{byName: map[string]*Account{}}
-	if before == nil {
-		before = &accounts{}
+	if previous == nil {
+		previous = &accounts{}
 	}
 	if len(users) == 0 {
-		a.anyone = &Account{Name: DefaultUser, Operator: true, rights: Rights{}.withDefaults()}
-		a.anyone.succeed(before.anyone)
+		a.anonymous = &Account{Name: DefaultUser, Operator: true, rights: Rights{}.withDefaults()}
+		a.anonymous.inherit(previous.anonymous)
 	}
 	for _, user := range users {
-		made := &Account{
+		account := &Account{
 			Name: user.Name, Operator: user.Operator, Reader: user.Reader,
 			rights: user.withDefaults(), usage: &usage{name: user.Name, ledger: ledger},
 		}
-		made.succeed(before.byName[user.Name])
-		if before.byName[user.Name] != nil {
-			made.usage = before.byName[user.Name].usage
+		account.inherit(previous.byName[user.Name])
+		if previous.byName[user.Name] != nil {
+			account.usage = previous.byName[user.Name].usage
 		}
-		made.hashes = append(made.hashes, user.Hashes...)
+		account.hashes = append(account.hashes, user.Hashes...)
 		for _, password := range user.Passwords {
-			made.hashes = append(made.hashes, sha256.Sum256([]byte(password)))
+			account.hashes = append(account.hashes, sha256.Sum256([]byte(password)))
 		}
-		a.byName[user.Name] = made
+		a.byName[user.Name] = account
 	}
 	return a
 }
 
-// Open reports that nobody needs a password.
+// Open reports whether clients need no password.
 func (s *Service) Open() bool { return s.accounts.Load().open() }
 
 func (a *accounts) open() bool { return len(a.byName) == 0 }
 
-// Anonymous is whom a caller acts for that has not authenticated; nil when it has to.
-func (s *Service) Anonymous() *Account { return s.accounts.Load().anyone }
+// Anonymous returns the account of unauthenticated clients, or nil if they must authenticate.
+func (s *Service) Anonymous() *Account { return s.accounts.Load().anonymous }
 
-// Authenticate finds the account of that name and password, or gives nil. It takes as long for an
+// Authenticate returns the account with that name and password, or nil. It takes as long for an
 // unknown name as for a wrong password.
 func (s *Service) Authenticate(name, password []byte) *Account {
 	a := s.accounts.Load()
 	if a.open() && string(name) == DefaultUser {
-		return a.anyone
+		return a.anonymous
 	}
 	given := sha256.Sum256(password)
 	found := a.byName[string(name)]
@@ -129,20 +128,22 @@ func (s *Service) Authenticate(name, password []byte) *Account {
 	return found
 }
 
-// Account finds an account by its name, or gives nil.
+// Account returns the account with that name, or nil.
 func (s *Service) Account(name string) *Account {
 	a := s.accounts.Load()
 	if a.open() && name == DefaultUser {
-		return a.anyone
+		return a.anonymous
 	}
 	return a.byName[name]
 }
 
-// Users lists who may call, by name and without their passwords.
+// Users returns the users sorted by name, without their passwords.
 func (s *Service) Users() (users []User) {
 	a := s.accounts.Load()
 	if a.open() {
-		return []User{{Name: a.anyone.Name, Operator: a.anyone.Operator, Rights: a.anyone.rights}}
+		return []User{
+			{Name: a.anonymous.Name, Operator: a.anonymous.Operator, Rights: a.anonymous.rights},
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.byName)) {
 		account := a.byName[name]
@@ -153,20 +154,21 @@ func (s *Service) Users() (users []User) {
 	return users
 }
 
-// SetUsers replaces who may call, and gives the names of those who are gone or have other rights.
+// SetUsers replaces the users. It returns the names of those that were removed or whose rights
+// changed.
 func (s *Service) SetUsers(users []User) (gone map[string]bool) {
 	s.setting.Lock()
 	defer s.setting.Unlock()
-	before := s.accounts.Load()
-	now := newAccounts(users, s.ledger, before)
+	previous := s.accounts.Load()
+	now := newAccounts(users, s.ledger, previous)
 	s.setQuotas(users, now)
 	s.accounts.Store(now)
-	return before.without(now)
+	return previous.revokeChanged(now)
 }
 
-// setQuotas puts quotas in force, also for those who are connected.
+// setQuotas applies quotas, also to clients that are already connected.
 func (s *Service) setQuotas(users []User, a *accounts) {
-	counts := false
+	needsLedger := false
 	for _, user := range users {
 		var quota *tally
 		if user.Quota != (Quota{}) {
@@ -174,22 +176,22 @@ func (s *Service) setQuotas(users []User, a *accounts) {
 			quota = &all
 		}
 		a.byName[user.Name].usage.quota.Store(quota)
-		counts = counts || user.Quota.Sessions+user.Quota.Locks+user.Quota.Waiters > 0
+		needsLedger = needsLedger || user.Quota.Sessions+user.Quota.Locks+user.Quota.Waiters > 0
 	}
-	s.keepLedger(counts)
+	s.keepLedger(needsLedger)
 }
 
-// without marks the accounts that the next ones leave out, and gives their names. The mark stops a
-// connection that became one of them a moment ago and does not show it yet.
-func (a *accounts) without(next *accounts) map[string]bool {
+// revokeChanged revokes the accounts that next removes or changes, and returns their names. This
+// also stops a connection that has just authenticated and is not yet listed under its user.
+func (a *accounts) revokeChanged(next *accounts) map[string]bool {
 	gone := map[string]bool{}
 	if a.open() && !next.open() {
-		a.anyone.revoke()
-		gone[a.anyone.Name] = true
+		a.anonymous.revoke()
+		gone[a.anonymous.Name] = true
 	}
-	for name, before := range a.byName {
-		if after := next.byName[name]; after == nil || after.valid != before.valid {
-			before.revoke()
+	for name, previous := range a.byName {
+		if after := next.byName[name]; after == nil || after.valid != previous.valid {
+			previous.revoke()
 			gone[name] = true
 		}
 	}

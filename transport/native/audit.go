@@ -2,10 +2,10 @@ package native
 
 import "bytes"
 
-// auditedBytes is how much of a command's arguments is logged.
+// auditedBytes limits the logged length of a command's arguments.
 const auditedBytes = 512
 
-// Audit logs what an operator asks for, before it is done. The caller leaves secrets out.
+// Audit logs an operator's command before it runs. The caller must remove secrets from arguments.
 func (s *Service) Audit(who Caller, name string, arguments [][]byte) {
 	text := bytes.ToValidUTF8(bytes.Join(arguments, []byte(" ")), []byte("?"))
 	text = text[:min(len(text), auditedBytes)]

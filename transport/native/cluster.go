@@ -8,11 +8,10 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// operatorPatience is how long a change of the cluster may take before the operator is told that
-// its fate is unknown.
-const operatorPatience = 30 * time.Second
+// transferTimeout bounds a leadership transfer. After it, the outcome is reported as unknown.
+const transferTimeout = 30 * time.Second
 
-// task is a call that this node answers soon, without the log.
+// task is a short call that does not go through the log.
 type task func(ctx context.Context, s *Service) command.Reply
 
 // Option implements Wait.
@@ -22,22 +21,21 @@ func (t task) wait(ctx context.Context, s *Service, _ uint64, _ Client) command.
 	return t(ctx, s)
 }
 
-// surveys reads COORDD.NODES.
-func surveys(asked) (Call, *command.Reply) {
+// parseNodes parses COORDD.NODES.
+func parseNodes(request) (Call, *command.Reply) {
 	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
-		surveyor, able := s.node.(transport.Surveyor)
-		if !able {
+		if s.surveyor == nil {
 			return command.Errorf(command.CodeGeneric, "this node cannot ask the others")
 		}
 		var rows []command.Reply
-		for _, health := range surveyor.Survey(ctx) {
+		for _, health := range s.surveyor.Survey(ctx) {
 			rows = append(rows, healthReply(health))
 		}
 		return command.Array(rows...)
 	})}, nil
 }
 
-// healthReply tells how a member is. What only its own answer could tell is empty without one.
+// healthReply describes a member. Fields from its own status are empty if it did not respond.
 func healthReply(health transport.Health) command.Reply {
 	status, uptime := transport.Status{}, time.Duration(0)
 	if health.Status != nil {
@@ -71,15 +69,14 @@ func healthReply(health transport.Health) command.Reply {
 	)
 }
 
-// activity reads COORDD.RATES.
-func activity(asked) (Call, *command.Reply) {
+// parseRates parses COORDD.RATES.
+func parseRates(request) (Call, *command.Reply) {
 	return Call{Wait: task(func(_ context.Context, s *Service) command.Reply {
-		active, able := s.node.(transport.Active)
-		if !able {
+		if s.activity == nil {
 			return command.Errorf(command.CodeGeneric, "this node does not count what the log does")
 		}
 		var rows []command.Reply
-		for _, second := range active.Activity() {
+		for _, second := range s.activity.Activity() {
 			count := func(n int) command.Reply { return command.Integer(int64(n)) }
 			rows = append(rows, command.Map(
 				text("at_ms"), command.Integer(int64(second.At)),
@@ -96,44 +93,44 @@ func activity(asked) (Call, *command.Reply) {
 	})}, nil
 }
 
-// introduces reads COORDD.WHOAMI.
-func introduces(a asked) (Call, *command.Reply) {
+// parseWhoAmI parses COORDD.WHOAMI.
+func parseWhoAmI(r request) (Call, *command.Reply) {
 	return Call{Wait: task(func(_ context.Context, s *Service) command.Reply {
 		return command.Map(
-			text("name"), text(a.who.Account.Name),
-			text("operator"), command.Bool(a.who.Account.Operator),
+			text("name"), text(r.who.Account.Name),
+			text("operator"), command.Bool(r.who.Account.Operator),
 			text("password"), command.Bool(!s.Open()),
 		)
 	})}, nil
 }
 
-// handsOver reads COORDD.TRANSFER.
-func handsOver(a asked) (Call, *command.Reply) {
+// parseTransfer parses COORDD.TRANSFER.
+func parseTransfer(r request) (Call, *command.Reply) {
 	to := ""
-	switch len(a.argv) {
+	switch len(r.argv) {
 	case 1:
 	case 2:
-		if to = string(a.argv[1]); to == "" {
+		if to = string(r.argv[1]); to == "" {
 			return Call{}, refuse("the node id is empty; the leader chooses when none is given")
 		}
 	default:
 		return Call{}, refuse("COORDD.TRANSFER takes one node id at most")
 	}
 	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
-		if err := s.TransferLeadership(ctx, a.who, to); err != nil {
+		if err := s.TransferLeadership(ctx, r.who, to); err != nil {
 			return Refusal(err)
 		}
 		return command.OK()
 	})}, nil
 }
 
-// TransferLeadership hands leadership to a voter, or to one of the leader's choice when to is
-// empty. The caller must be an operator. Its errors are those of transport.Admin.
+// TransferLeadership transfers leadership to the voter to, or to one of the leader's choice if to
+// is empty. The caller must be an operator. Its errors are those of transport.Admin.
 func (s *Service) TransferLeadership(ctx context.Context, who Caller, to string) error {
 	if s.Admin == nil {
 		return transport.Errorf(command.CodeGeneric, "this node cannot change its cluster")
 	}
-	ctx, cancel := context.WithTimeout(ctx, operatorPatience)
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	err := s.Admin.TransferLeadership(ctx, to)
 	if err == nil || CodeOf(err) == command.CodeUnknownOutcome {

@@ -14,29 +14,26 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// Feed tells events to all who follow them in one form. One goroutine reads them from the node and
-// encodes each once; a subscriber has only its place among them.
+// Feed delivers events to subscribers that share one encoding. A single goroutine reads the events
+// from the node and encodes each once; a subscriber holds only a cursor.
 //
-// However many subscribe, only a few are served at a time, in the order in which they became due,
-// and for a quarter of the time, so that the node itself always finds a processor. One whose client
-// takes long gives its turn away.
+// Subscribers take turns in FIFO order, on at most half of the CPUs, so that any number of them
+// cannot starve Raft. A subscriber whose client is slow loses its turn.
 type Feed struct {
-	service *Service
-	encode  func(to []byte, event *transport.Event) []byte
-	kept    int // bytes of encodings, at most
-	most    int // subscribers that may have a turn at once
+	service   *Service
+	encode    func(to []byte, event *transport.Event) []byte
+	maxBytes  int // buffer size
+	maxActive int // subscribers that may have a turn at once
 
-	mu       sync.Mutex
-	reading  bool // a goroutine reads events from the node
-	floor    command.Position
-	events   []encodedEvent // those after floor; what was appended never changes
-	bytes    int            // of their encodings
-	serving  int
-	worked   time.Duration // all turns since the last rest
-	resting  bool
-	due      []*place // wait for a turn, in order
-	idle     []*place // have been told everything
-	followed int      // subscribers in all
+	mu          sync.Mutex
+	reading     bool // a goroutine reads events from the node
+	floor       command.Position
+	events      []encodedEvent // the events after floor; append-only
+	bytes       int            // total size of the encoded events
+	active      int
+	ready       []*subscriber // waiting for a turn, in order
+	idle        []*subscriber // up to date
+	subscribers int
 }
 
 type encodedEvent struct {
@@ -46,76 +43,75 @@ type encodedEvent struct {
 
 // Limits of the feed.
 const (
-	feedPage      = 1024                   // events that are read from the node at once
-	eventBytes    = 448                    // of the encoding of a usual event
-	turnTime      = 2 * time.Millisecond   // after which a slow client gives its turn away
-	workTime      = time.Millisecond       // of all turns, after which the feed rests
-	restFor       = 3                      // times as long as it has worked
-	turnBytes     = 32 << 10               // that a subscriber is told at once, about
-	catchUpEvents = 256                    // that a turn reads from the node, before the feed's first
-	readPause     = 200 * time.Millisecond // before the node is asked again that could not answer
+	feedPage      = 1024                   // events read from the node at once
+	eventBytes    = 448                    // typical size of an encoded event
+	maxTurn       = 2 * time.Millisecond   // after this, a slow subscriber loses its turn
+	turnBytes     = 32 << 10               // approximate bytes sent per turn
+	catchUpEvents = 256                    // events read from the node per turn while behind floor
+	retryDelay    = 200 * time.Millisecond // after a failed read from the node
 )
 
-// NewFeed makes a feed of events that encode appends to a slice. It keeps so many bytes of them;
-// who has fallen behind that is told what the node still has.
+// NewFeed returns a feed whose events are appended to a slice by encode. It buffers up to maxBytes
+// of them; a subscriber that falls further behind reads from the node.
 func (s *Service) NewFeed(
-	kept int,
+	maxBytes int,
 	encode func(to []byte, event *transport.Event) []byte,
 ) *Feed {
-	return &Feed{service: s, encode: encode, kept: kept, most: max(runtime.GOMAXPROCS(0)/2, 1)}
+	return &Feed{
+		service: s, encode: encode, maxBytes: maxBytes, maxActive: max(runtime.GOMAXPROCS(0)/2, 1),
+	}
 }
 
-// Follow tells the events after a position that a filter lets through, in order. Each call of tell
-// gets a function that appends the next of them to a slice, and returns when the client has taken
-// them, so one that is slow has little waiting for it.
+// Follow sends the events after a position that match filter, in order. Each call of send gets a
+// function that appends the next events to a slice. send must block until the client has accepted
+// them, so that little is buffered for a slow client.
 //
-// It ends when ctx does, when tell fails or the service stops, and with an error when the node no
-// longer has what comes after the position that it returns.
+// Follow returns when ctx ends, send fails or the service stops. It returns an error if the node
+// has discarded the events after the returned position.
 func (f *Feed) Follow(
 	ctx context.Context,
 	after command.Position,
 	filter *EventFilter,
-	tell func(next func(to []byte) []byte) error,
-) (told command.Position, gone error) {
+	send func(next func(to []byte) []byte) error,
+) (last command.Position, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.service.stopping, cancel)()
-	place := f.subscribe(after, filter)
-	defer place.leave()
-	for gone == nil && place.await(ctx) {
-		var late []byte
-		late, gone = place.catchUp(ctx)
-		failed := tell(func(to []byte) []byte { return place.next(append(to, late...)) })
-		place.pass()
-		if failed != nil || errors.Is(gone, errNoMoreEvents) {
-			return place.after, nil
+	sub := f.subscribe(after, filter)
+	defer sub.unsubscribe()
+	for err == nil && sub.await(ctx) {
+		var backlog []byte
+		backlog, err = sub.catchUp(ctx)
+		failed := send(func(to []byte) []byte { return sub.next(append(to, backlog...)) })
+		sub.endTurn()
+		if failed != nil || errors.Is(err, errNoMoreEvents) {
+			return sub.after, nil
 		}
 	}
-	return place.after, gone
+	return sub.after, err
 }
 
-// place is how far a subscriber is in the feed. The goroutine that follows for it owns it, except
-// for the fields that mu guards.
-type place struct {
+// subscriber is a cursor into the feed. Its goroutine in Follow owns all fields that mu does not
+// guard.
+type subscriber struct {
 	feed   *Feed
 	after  command.Position
 	filter *EventFilter
-	turn   chan struct{} // one slot: it may go on
-	timer  *time.Timer   // ends a turn that takes long
+	turn   chan struct{} // capacity 1; signals the start of a turn
+	timer  *time.Timer   // ends the turn after maxTurn
 
-	serving bool      // guarded by feed.mu
-	since   time.Time // likewise: when its turn began
-	gone    bool      // likewise
+	active bool // guarded by feed.mu
+	closed bool // guarded by feed.mu
 }
 
-// subscribe gives a place after a position. leave must follow.
-func (f *Feed) subscribe(after command.Position, filter *EventFilter) *place {
-	s := &place{feed: f, after: after, filter: filter, turn: make(chan struct{}, 1)}
-	s.timer = time.AfterFunc(time.Hour, s.pass)
+// subscribe adds a subscriber that starts after a position. The caller must call unsubscribe.
+func (f *Feed) subscribe(after command.Position, filter *EventFilter) *subscriber {
+	s := &subscriber{feed: f, after: after, filter: filter, turn: make(chan struct{}, 1)}
+	s.timer = time.AfterFunc(time.Hour, s.endTurn)
 	s.timer.Stop()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.followed++
+	f.subscribers++
 	if !f.reading && f.service.enter() {
 		f.reading = true
 		f.restart()
@@ -124,98 +120,79 @@ func (f *Feed) subscribe(after command.Position, filter *EventFilter) *place {
 	return s
 }
 
-// leave gives the place up.
-func (s *place) leave() {
+func (s *subscriber) unsubscribe() {
 	s.timer.Stop()
 	f := s.feed
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	s.gone = true
-	f.followed--
+	s.closed = true
+	f.subscribers--
 	if i := slices.Index(f.idle, s); i >= 0 {
 		f.idle = slices.Delete(f.idle, i, i+1)
 	}
-	f.pass(s)
+	f.endTurn(s)
 }
 
-// await waits for a turn, which comes when there may be something new. It is false when ctx ends.
-func (s *place) await(ctx context.Context) bool {
+// await blocks until there may be new events and it is s's turn. It returns false if ctx ends.
+func (s *subscriber) await(ctx context.Context) bool {
 	f := s.feed
 	f.mu.Lock()
-	if f.hasNews(s) {
-		f.due = append(f.due, s)
+	if f.hasEvents(s) {
+		f.ready = append(f.ready, s)
 	} else {
 		f.idle = append(f.idle, s)
 	}
-	f.serve()
+	f.grantTurns()
 	f.mu.Unlock()
 	select {
 	case <-s.turn:
-		s.timer.Reset(turnTime)
+		s.timer.Reset(maxTurn)
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-// hasNews reports whether there is something to tell, or may be. mu is held.
-func (f *Feed) hasNews(s *place) bool {
+// hasEvents reports whether there may be events that s has not seen. mu must be held.
+func (f *Feed) hasEvents(s *subscriber) bool {
 	if s.after.Compare(f.floor) < 0 {
 		return true
 	}
 	return len(f.events) > 0 && f.events[len(f.events)-1].Position.Compare(s.after) > 0
 }
 
-// pass ends the turn, if there is one, and lets the next one begin.
-func (s *place) pass() {
+// endTurn ends the subscriber's turn, if it has one, and starts the next.
+func (s *subscriber) endTurn() {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	s.feed.pass(s)
+	s.feed.endTurn(s)
 }
 
-// pass is called with mu held.
-func (f *Feed) pass(s *place) {
-	if s.serving {
-		s.serving = false
-		f.serving--
-		f.worked += time.Since(s.since)
-		f.rest()
-		f.serve()
+// endTurn requires that mu is held.
+func (f *Feed) endTurn(s *subscriber) {
+	if s.active {
+		s.active = false
+		f.active--
+		f.grantTurns()
 	}
 }
 
-// rest begins a pause when the feed has worked for long enough. What happens meanwhile is told
-// together, which costs little more than a single event. mu is held.
-func (f *Feed) rest() {
-	if f.resting || f.worked < workTime {
-		return
-	}
-	pause := restFor * f.worked / time.Duration(f.most)
-	f.resting, f.worked = true, 0
-	time.AfterFunc(pause, func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.resting = false
-		f.serve()
-	})
-}
-
-// serve gives turns to those who are due. mu is held.
-func (f *Feed) serve() {
-	for f.serving < f.most && len(f.due) > 0 && !f.resting {
-		next := f.due[0]
-		f.due[0] = nil
-		f.due = f.due[1:]
-		if !next.gone {
-			next.serving, next.since = true, time.Now()
-			f.serving++
+// grantTurns starts turns for ready subscribers, up to maxActive. mu must be held.
+func (f *Feed) grantTurns() {
+	for f.active < f.maxActive && len(f.ready) > 0 {
+		next := f.ready[0]
+		f.ready[0] = nil
+		f.ready = f.ready[1:]
+		if !next.closed {
+			next.active = true
+			f.active++
 			next.turn <- struct{}{}
 		}
 	}
 }
 
-// next appends what is new to a slice.
-func (s *place) next(to []byte) []byte {
+// next appends the subscriber's next events to a slice and advances its cursor.
+func (s *subscriber) next(to []byte) []byte {
 	events, _ := s.feed.since(s.after)
 	for i := range events {
 		if len(to) >= turnBytes {
@@ -229,17 +206,17 @@ func (s *place) next(to []byte) []byte {
 	return to
 }
 
-// catchUp gives what came before the feed's first event; there is nothing once the
-// feed has what comes next. It returns an error when the node has not, or has ended.
-func (s *place) catchUp(ctx context.Context) ([]byte, error) {
+// catchUp reads the next events from the node if they are older than the feed's buffer. It fails if
+// the node has discarded them or has stopped.
+func (s *subscriber) catchUp(ctx context.Context) ([]byte, error) {
 	if _, known := s.feed.since(s.after); known {
 		return nil, nil
 	}
 	node := s.feed.service.node
-	page, err := node.Events(ctx, s.after, catchUpEvents, everyEvent, false)
+	page, err := node.Events(ctx, s.after, catchUpEvents, isOwnerEvent, false)
 	if err == nil && page.Next == s.after {
-		s.pass() // it waits, which needs no turn
-		page, err = node.Events(ctx, s.after, catchUpEvents, everyEvent, true)
+		s.endTurn() // do not hold the turn while blocked
+		page, err = node.Events(ctx, s.after, catchUpEvents, isOwnerEvent, true)
 	}
 	switch {
 	case err != nil:
@@ -248,21 +225,21 @@ func (s *place) catchUp(ctx context.Context) ([]byte, error) {
 		return nil, errNoMoreEvents
 	}
 	s.after = page.Next
-	var late []byte
+	var backlog []byte
 	for i := range page.Events {
 		if s.filter.Wants(&page.Events[i].Event) {
-			late = s.feed.encode(late, &page.Events[i])
+			backlog = s.feed.encode(backlog, &page.Events[i])
 		}
 	}
-	return late, nil
+	return backlog, nil
 }
 
-// errNoMoreEvents says that the subscription or the node has ended.
-var errNoMoreEvents = errors.New("no more events come")
+// errNoMoreEvents means that the subscription has ended or the node has stopped.
+var errNoMoreEvents = errors.New("no more events")
 
-func everyEvent(event *fsm.Event) bool { return event.Type.OfOwners() }
+func isOwnerEvent(event *fsm.Event) bool { return event.Type.OfOwners() }
 
-// since gives the events after a position, unless some of them came before the feed's first.
+// since returns the buffered events after a position. known is false if some are not buffered.
 func (f *Feed) since(after command.Position) (events []encodedEvent, known bool) {
 	f.mu.Lock()
 	events, floor := f.events, f.floor
@@ -274,34 +251,34 @@ func (f *Feed) since(after command.Position) (events []encodedEvent, known bool)
 	return events[from:], true
 }
 
-// Size tells how many subscribe and the bytes that are kept for them.
+// Size returns the number of subscribers and the bytes buffered for them.
 func (f *Feed) Size() (subscribers, bytes int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.followed, f.bytes
+	return f.subscribers, f.bytes
 }
 
-// restart forgets all events: what comes next is read from the node. mu is held.
+// restart empties the buffer and moves floor to the node's current position. mu must be held.
 func (f *Feed) restart() {
 	f.events, f.bytes = nil, 0
 	f.floor = Now(f.service.node.Status().AppliedIndex)
 }
 
-// read takes events from the node until nothing follows them any more, or the server stops.
+// read copies events from the node until no subscriber is left or the service stops.
 func (f *Feed) read() {
 	defer f.service.running.Done()
 	f.mu.Lock()
 	after := f.floor
 	f.mu.Unlock()
 	for {
-		page, err := f.service.node.Events(f.service.stopping, after, feedPage, everyEvent, true)
+		page, err := f.service.node.Events(f.service.stopping, after, feedPage, isOwnerEvent, true)
 		switch {
 		case err != nil && f.service.stopping.Err() == nil:
-			after = f.lose()
-			sleep(f.service.stopping, readPause) // in case the node says so again
+			after = f.skipAhead()
+			sleep(f.service.stopping, retryDelay) // the error may repeat
 		case len(page.Events) == 0:
 			f.end()
-			return // the server stops, or the node has ended
+			return // the service or the node has stopped
 		default:
 			after = page.Next
 			if !f.add(page.Events) {
@@ -311,8 +288,7 @@ func (f *Feed) read() {
 	}
 }
 
-// add encodes events and lets those who wait for them have a turn. It is false when there are no
-// subscribers any more.
+// add encodes and buffers events, and wakes idle subscribers. It returns false if none is left.
 func (f *Feed) add(events []transport.Event) (wanted bool) {
 	encoded := make([]encodedEvent, len(events))
 	all := make([]byte, 0, eventBytes*len(events))
@@ -323,7 +299,7 @@ func (f *Feed) add(events []transport.Event) (wanted bool) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.followed == 0 {
+	if f.subscribers == 0 {
 		f.reading = false
 		f.events, f.bytes, f.idle = nil, 0, nil
 		return false
@@ -332,36 +308,36 @@ func (f *Feed) add(events []transport.Event) (wanted bool) {
 	f.bytes += len(all)
 	surplus := max(len(f.events)-transport.MaxEvents, 0)
 	for i := range f.events {
-		if i >= surplus && f.bytes <= f.kept {
+		if i >= surplus && f.bytes <= f.maxBytes {
 			f.events = f.events[i:]
 			break
 		}
 		f.floor = f.events[i].Position
 		f.bytes -= len(f.events[i].text)
 	}
-	f.rouse()
+	f.wakeIdle()
 	return true
 }
 
-// rouse makes everybody due who was idle. mu is held.
-func (f *Feed) rouse() {
-	f.due = append(f.due, f.idle...)
+// wakeIdle queues all idle subscribers for a turn. mu must be held.
+func (f *Feed) wakeIdle() {
+	f.ready = append(f.ready, f.idle...)
 	clear(f.idle)
 	f.idle = f.idle[:0]
-	f.serve()
+	f.grantTurns()
 }
 
-// lose goes on with what the node has now, since it no longer has what comes next. Subscribers
-// learn that from the node.
-func (f *Feed) lose() command.Position {
+// skipAhead continues at the node's current position after the node has discarded the next events.
+// Subscribers get the error when they try to catch up.
+func (f *Feed) skipAhead() command.Position {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.restart()
-	f.rouse()
+	f.wakeIdle()
 	return f.floor
 }
 
-// end notes that no events come any more.
+// end records that the reading goroutine has exited.
 func (f *Feed) end() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

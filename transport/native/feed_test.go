@@ -9,34 +9,30 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// A crowd of subscribers leaves most of a processor to the node; one alone is told at once.
-func TestSubscribersAreServedForAQuarterOfTheTime(t *testing.T) {
-	const turn = workTime / 2
-	for _, c := range []struct {
-		crowd         int
-		least, atMost time.Duration
-	}{
-		{1, turn, turn},
-		{40, 3 * 40 * turn, 4 * 40 * turn},
+// The feed serves at most maxActive subscribers at a time, but a slow one does not block the rest.
+func TestFeedLimitsActiveSubscribers(t *testing.T) {
+	const subscribers, maxActive = 40, 2
+	for cost, want := range map[time.Duration]time.Duration{
+		maxTurn / 2: subscribers / maxActive * maxTurn / 2,
+		time.Second: (subscribers/maxActive-1)*maxTurn + time.Second,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			f := &Feed{most: 1, floor: command.Position{Index: 1}}
+			f := &Feed{maxActive: maxActive, reading: true, floor: command.Position{Index: 1}}
 			began := time.Now()
-			var told sync.WaitGroup
-			for range c.crowd {
-				s := &place{feed: f, turn: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)}
-				told.Go(func() {
+			var served sync.WaitGroup
+			for range subscribers {
+				s := f.subscribe(command.Position{}, nil)
+				served.Go(func() {
+					defer s.unsubscribe()
 					if s.await(t.Context()) {
-						time.Sleep(turn) // what telling it costs
-						s.pass()
+						time.Sleep(cost)
 					}
 				})
 			}
-			told.Wait()
-			if took := time.Since(began); took < c.least || took > c.atMost {
-				t.Errorf("%d subscribers were told within %s, not %s to %s", c.crowd, took, c.least, c.atMost)
+			served.Wait()
+			if took := time.Since(began); took != want {
+				t.Errorf("at %s per subscriber, serving all took %s, want %s", cost, took, want)
 			}
-			time.Sleep(time.Second) // the last rest ends
 		})
 	}
 }

@@ -5,32 +5,35 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport"
 )
 
-// fullness is whether the state may grow.
-type fullness struct {
+// stateLimit tracks whether the state may grow.
+type stateLimit struct {
 	full     atomic.Bool
 	refusals atomic.Int64
 }
 
-// A full state takes growing commands again when it has a twentieth less than it may have.
-// Otherwise each release would let one in.
-const takesAgain = 20
+// A full state accepts growing commands again once it is 5% below its limit. Otherwise every
+// release would admit one more command.
+const hysteresisDivisor = 20
 
 // Full reports whether the state has reached MaxStateBytes or the node's memory limit.
 func (s *Service) Full() bool {
 	size, memory := s.sizes()
-	full := s.fullness.full.Load()
+	full := s.stateLimit.full.Load()
 	reached := func(usage fsm.Usage) bool {
 		if full {
-			usage.Limit -= usage.Limit / takesAgain
+			usage.Limit -= usage.Limit / hysteresisDivisor
 		}
 		return usage.Full()
 	}
 	now := reached(size) || reached(memory)
-	if now != full && s.fullness.full.CompareAndSwap(full, now) {
-		s.logger.Warn("the state has reached its limit, or is below it again", "full", now,
+	if now != full && s.stateLimit.full.CompareAndSwap(full, now) {
+		message := "state size is below its limit again"
+		if now {
+			message = "state size limit reached"
+		}
+		s.logger.Warn(message, "full", now,
 			"bytes", size.Used, "limit", size.Limit, "memory", memory.Used, "memory_limit", memory.Limit)
 	}
 	return now
@@ -42,28 +45,22 @@ func (s *Service) Overfull() bool {
 	return size.Overfull() || memory.Overfull()
 }
 
-// sizes are those of the state in a snapshot and in memory, as far as the node reports them.
+// sizes returns the size of the state in a snapshot and in memory, if the node reports them.
 func (s *Service) sizes() (size, memory fsm.Usage) {
-	if node, reports := s.node.(transport.Sized); reports {
-		size = fsm.Usage{Used: node.StateBytes(), Limit: s.MaxStateBytes}
+	if s.sized != nil {
+		size = fsm.Usage{Used: s.sized.StateBytes(), Limit: s.MaxStateBytes}
 	}
-	if node, reports := s.node.(transport.MemoryLimited); reports {
-		memory = node.StateMemory()
+	if s.memoryLimited != nil {
+		memory = s.memoryLimited.StateMemory()
 	}
 	return size, memory
 }
 
-// RefuseFull is the answer to a command that would make a full state grow.
+// RefuseFull counts a command that is refused because the state is full, and returns its error.
 func (s *Service) RefuseFull() command.Reply {
-	s.fullness.refusals.Add(1)
+	s.stateLimit.refusals.Add(1)
 	return fsm.OutOfMemory()
 }
 
-// FullRefusals is how many commands were refused so far because the state was full.
-func (s *Service) FullRefusals() int64 { return s.fullness.refusals.Load() }
-
-// growing are the native commands that add to the state.
-var growing = map[string]bool{
-	"LOCK.ACQUIRE": true, "LOCK.MACQUIRE": true, "SEMAPHORE.ACQUIRE": true,
-	"ELECTION.CAMPAIGN": true, "SESSION.OPEN": true, "POOL.CREATE": true, "POOL.JOIN": true,
-}
+// FullRefusals returns the number of commands refused because the state was full.
+func (s *Service) FullRefusals() int64 { return s.stateLimit.refusals.Load() }

@@ -11,9 +11,9 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// A limit that refuses a renewal or a release costs a lock, and most lock libraries do not tell the
-// holder. So every request that a limit refuses is reported if one of its keys has a time to live.
-// The keys are looked up in the background: neither the refusal nor any other request waits for it.
+// A limit that refuses a renewal or a release can cost a lock, and most lock libraries do not
+// notify the holder. So every request that a limit refuses is reported if one of its keys has a
+// TTL. The keys are looked up in the background, which delays no request.
 
 // The groups of limits, as the log and the metric name them.
 const (
@@ -27,9 +27,9 @@ const (
 	// maxPendingRefusalBytes bounds the memory of refusals that wait for their lookup. When clients
 	// are refused faster than keys are read, the surplus is not reported.
 	maxPendingRefusalBytes = 1 << 20
-	pendingKeyBytes        = 64  // that a key counts for, beside its name
-	keysPerLookup          = 512 // in one read
-	maxLoggedRefusalBytes  = 300 // a script can make its error as long as it likes
+	pendingKeyBytes        = 64 // overhead per key, in addition to its name
+	keysPerLookup          = 512
+	maxLoggedRefusalBytes  = 300 // a script's error can have any length
 )
 
 // leaseRefusals are the refusals of requests that touch keys with a time to live.
@@ -37,7 +37,7 @@ type leaseRefusals struct {
 	mu      sync.Mutex
 	pending []*refusedRequest
 	bytes   int  // of pending
-	running bool // a goroutine looks them up
+	running bool // lookUpRefusals is running
 	limits  map[string]refusalCount
 }
 
@@ -52,8 +52,8 @@ type refusedRequest struct {
 	keys                  []command.Name
 }
 
-// limitOf returns the group of the limit that a reply speaks of, or "" if there is none. It goes by
-// the text, since an error loses its code when it passes through a script or aborts a transaction.
+// limitOf returns the group of the limit that caused an error reply, or "" if there is none. It
+// matches the text, because an error loses its code in a script or an aborted transaction.
 func limitOf(reply command.Reply) string {
 	text := bytes.TrimPrefix(reply.Text, []byte("EXECABORT Transaction discarded because of: "))
 	code, sentence, _ := bytes.Cut(text, []byte(" "))
@@ -74,9 +74,9 @@ func limitOf(reply command.Reply) string {
 	return ""
 }
 
-// ReportRefusal returns whether a reply is the refusal by a limit. If so, and one of the request's
-// keys has a time to live or a native hold, the refusal is logged and counted shortly afterwards.
-// The keys are not used after the call, and not at all for other replies.
+// ReportRefusal reports whether a reply is an error caused by a limit. If so, and one of the
+// request's keys has a TTL or a native hold, the refusal is logged and counted in the background.
+// keys is only iterated for such errors, and never after the call.
 func (s *Service) ReportRefusal(
 	who Caller, name string, reply command.Reply, keys iter.Seq[command.Name],
 ) bool {
@@ -86,15 +86,15 @@ func (s *Service) ReportRefusal(
 	}
 	r := &s.leaseRefusals
 	r.mu.Lock()
-	room := maxPendingRefusalBytes - r.bytes
+	remaining := maxPendingRefusalBytes - r.bytes
 	r.mu.Unlock()
 	refused, size := &refusedRequest{limit: limit, command: name}, maxLoggedRefusalBytes
-	if size < room {
+	if size < remaining {
 		for key := range keys {
 			if len(key.Key) > command.MaxNameBytes {
 				continue
 			}
-			if size += pendingKeyBytes + len(key.Key); size > room {
+			if size += pendingKeyBytes + len(key.Key); size > remaining {
 				break
 			}
 			refused.keys = append(refused.keys, key)
@@ -152,7 +152,7 @@ func (s *Service) lookUpRefusals() {
 	}
 }
 
-// leasedKeys finds out which keys of the requests have a time to live or a native hold.
+// leasedKeys returns which keys of the requests have a TTL or a native hold.
 func (s *Service) leasedKeys(lane uint64, requests []*refusedRequest) map[command.Name]bool {
 	read := func(ops []command.Op, take func(command.Op, command.Reply)) {
 		for chunk := range slices.Chunk(ops, keysPerLookup) {
@@ -176,7 +176,7 @@ func (s *Service) leasedKeys(lane uint64, requests []*refusedRequest) map[comman
 	read(all, func(op command.Op, ttl command.Reply) {
 		key := op.(command.TimeToLive).Name
 		leased[key] = ttl.Integer > 0
-		if ttl.Integer == -1 && key.Database == 0 { // the lock of a session has no time of its own
+		if ttl.Integer == -1 && key.Database == 0 { // a session's lock has no TTL
 			persistent = append(persistent, command.LockInfo{Name: key.Key})
 		}
 	})
@@ -187,14 +187,14 @@ func (s *Service) leasedKeys(lane uint64, requests []*refusedRequest) map[comman
 	return leased
 }
 
-// countRefusal counts a refusal, and logs one a minute for each group of limits.
+// countRefusal counts a refusal, and logs at most one per minute for each group of limits.
 func (s *Service) countRefusal(refused *refusedRequest, key command.Name) {
 	r := &s.leaseRefusals
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	count := r.limits[refused.limit]
 	count.total++
-	if time.Since(count.logged) < refusalInterval {
+	if time.Since(count.logged) < logInterval {
 		count.unlogged++
 	} else {
 		s.logger.Warn("a limit refused a request for a key with a lease; "+

@@ -6,89 +6,87 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport"
 )
 
-// ledger knows whose the sessions, locks and waits are that came about through this node, for users
-// with a quota. Answers tell it what began, and the log what became of that.
+// ledger tracks which user owns the sessions, locks and waits created through this node, for users
+// with a quota. Replies tell it who created a resource, and log events when it changes or ends.
 type ledger struct {
 	mu    sync.Mutex
-	lanes map[uint64]*usage // of connections
+	lanes map[uint64]*usage // the user of each connection
 	names map[command.Name]*usage
-	// claims are sessions, native holds and waits by their ids, which no two of them share.
+	// claims are sessions, native holds and waits by ID. IDs are unique across all three.
 	claims map[command.Position]claim
 
-	// fates are those of ids that no answer has told of yet, while one may come. The older half is
-	// forgotten when there are many.
-	coming      int
-	fates, past map[command.Position]int
+	// early holds the resource kind, or ended, for IDs whose events arrived before their reply. It is
+	// filled only while requests are pending. When it is full it replaces earlyOld.
+	pending         int
+	early, earlyOld map[command.Position]int
 }
 
-// claim is one thing that a user has.
+// claim is one resource of a user.
 type claim struct {
-	of   *usage
-	what int // its place in a tally
+	owner *usage
+	kind  int // index into a tally
 }
 
-// over is the fate of what has ended.
-const over = -1
+// ended is the kind of a resource that does not exist any more.
+const ended = -1
 
-// maxFates is how many are kept in each half.
-const maxFates = 1 << 14
+// maxEarly limits the size of ledger.early.
+const maxEarly = 1 << 14
 
 func newLedger() *ledger {
 	l := &ledger{lanes: map[uint64]*usage{}}
-	l.forget()
+	l.reset()
 	return l
 }
 
-// forget begins anew. What users have now is not counted any more. mu is held, or nobody knows the
-// ledger yet.
-func (l *ledger) forget() {
+// reset stops counting all existing sessions, locks and waits. mu must be held once l is shared.
+func (l *ledger) reset() {
 	for _, owner := range l.names {
-		owner.have[locks] = 0
+		owner.used[locks] = 0
 	}
 	for _, each := range l.claims {
-		each.of.have[each.what] = 0
+		each.owner.used[each.kind] = 0
 	}
 	l.names, l.claims = map[command.Name]*usage{}, map[command.Position]claim{}
-	l.fates, l.past = map[command.Position]int{}, nil
+	l.early, l.earlyOld = map[command.Position]int{}, nil
 }
 
-// begin notes a request that may add something. mu is held.
+// begin reserves demand for a request. mu must be held.
 func (l *ledger) begin(u *usage, demand tally) {
-	for what, count := range demand {
-		u.coming[what] += count
+	for kind, count := range demand {
+		u.pending[kind] += count
 	}
-	l.coming++
+	l.pending++
 }
 
-// end is the other end of begin. mu is held.
+// end releases what begin reserved. mu must be held.
 func (l *ledger) end(t *Ticket) {
 	if t.demand == (tally{}) {
 		return
 	}
-	for what, count := range t.demand {
-		t.of.coming[what] -= count
+	for kind, count := range t.demand {
+		t.owner.pending[kind] -= count
 	}
 	t.demand = tally{}
-	if l.coming--; l.coming == 0 && len(l.fates) > 0 {
-		l.fates, l.past = map[command.Position]int{}, nil
+	if l.pending--; l.pending == 0 && len(l.early) > 0 {
+		l.early, l.earlyOld = map[command.Position]int{}, nil
 	}
 }
 
-// follow has the ticket learn what its request was answered.
-func (t *Ticket) follow(call Call) Call {
+// track makes the call settle the ticket with its reply.
+func (t *Ticket) track(call Call) Call {
 	if t == nil {
 		return call
 	}
-	if taking, waits := call.Wait.(*Acquisition); waits {
-		taking.ticket = t
+	if acquisition, waits := call.Wait.(*Acquisition); waits {
+		acquisition.ticket = t
 		return call
 	}
 	answer := call.answer
 	call.answer = func(reply command.Reply) command.Reply {
-		t.told(reply)
+		t.settle(reply)
 		if answer == nil {
 			return reply
 		}
@@ -97,66 +95,66 @@ func (t *Ticket) follow(call Call) Call {
 	return call
 }
 
-// told takes in the answer to a request for a session or a lock, and ends its ticket.
-func (t *Ticket) told(reply command.Reply) {
+// settle records the reply to a request for a session or a lock, and ends the ticket.
+func (t *Ticket) settle(reply command.Reply) {
 	if t == nil {
 		return
 	}
-	l := t.of.ledger
+	l := t.owner.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.end(t)
-	what, id := locks, "waiter"
+	kind, id := locks, "waiter"
 	if t.demand[sessions] > 0 {
-		what, id = sessions, "session"
+		kind, id = sessions, "session"
 	} else if _, waits := reply.Lookup("queued"); waits {
-		what = waiters
+		kind = waiters
 	}
 	text, found := reply.Lookup(id)
 	at, err := command.ParsePosition(string(text.Text))
 	if reply.IsError() || !found || err != nil || at.IsZero() {
 		return
 	}
-	for _, fates := range []map[command.Position]int{l.past, l.fates} {
-		if fate, known := fates[at]; known {
-			what = fate
+	for _, early := range []map[command.Position]int{l.earlyOld, l.early} {
+		if latest, known := early[at]; known {
+			kind = latest
 		}
 	}
-	if _, known := l.claims[at]; !known && what != over {
-		l.claims[at] = claim{t.of, what}
-		t.of.have[what]++
+	if _, known := l.claims[at]; !known && kind != ended {
+		l.claims[at] = claim{t.owner, kind}
+		t.owner.used[kind]++
 	}
 }
 
-// becomes notes what the log has made of a session, a hold or a wait. mu is held.
-func (l *ledger) becomes(id command.Position, what int) {
+// update records that a session, hold or wait has changed its kind or ended. mu must be held.
+func (l *ledger) update(id command.Position, kind int) {
 	before, known := l.claims[id]
 	if !known {
-		if l.coming > 0 {
-			if len(l.fates) >= maxFates {
-				l.past, l.fates = l.fates, map[command.Position]int{}
+		if l.pending > 0 {
+			if len(l.early) >= maxEarly {
+				l.earlyOld, l.early = l.early, map[command.Position]int{}
 			}
-			l.fates[id] = what
+			l.early[id] = kind
 		}
 		return
 	}
-	before.of.have[before.what]--
-	if what == over {
+	before.owner.used[before.kind]--
+	if kind == ended {
 		delete(l.claims, id)
 		return
 	}
-	l.claims[id] = claim{before.of, what}
-	before.of.have[what]++
+	l.claims[id] = claim{before.owner, kind}
+	before.owner.used[kind]++
 }
 
-// owns notes whose a Redis value is; nil: nobody's who has a quota. mu is held.
-func (l *ledger) owns(name command.Name, u *usage) {
+// setOwner records the owner of a Redis key; u is nil if it has none. mu must be held.
+func (l *ledger) setOwner(name command.Name, u *usage) {
 	if before := l.names[name]; before != nil {
-		before.have[locks]--
+		before.used[locks]--
 		delete(l.names, name)
 	}
 	if u != nil && u.quota.Load() != nil {
-		u.have[locks]++
+		u.used[locks]++
 		l.names[name] = u
 	}
 }
@@ -171,16 +169,16 @@ func (a *Account) Holds(name command.Name) bool {
 	return a.usage.ledger.names[name] == a.usage
 }
 
-// ran takes in the events of an entry. The goroutine that runs the log calls it; without events the
-// state is another one.
-func (l *ledger) ran(node command.SessionID, events []fsm.Event) {
+// applyEvents processes the events of a log entry, on the goroutine that applies the log. Nil
+// events mean that the state was replaced.
+func (l *ledger) applyEvents(node command.SessionID, events []fsm.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if events == nil {
-		l.forget()
+		l.reset()
 		return
 	}
-	var writer *usage // of the command whose events come next
+	var writer *usage // user of the command that caused the following events
 	for i := range events {
 		event := &events[i]
 		native := !event.Waiter.IsZero()
@@ -190,27 +188,27 @@ func (l *ledger) ran(node command.SessionID, events []fsm.Event) {
 				writer = l.lanes[event.Cause.Lane]
 			}
 		case event.Type == fsm.EventBegan && native:
-			l.becomes(event.Waiter, locks)
+			l.update(event.Waiter, locks)
 		case event.Type == fsm.EventBegan:
-			l.owns(event.Name, writer)
+			l.setOwner(event.Name, writer)
 		case event.Type == fsm.EventEnded && !native:
-			l.owns(event.Name, nil)
+			l.setOwner(event.Name, nil)
 		case event.Type == fsm.EventEnded, event.Type == fsm.EventWaiterGone:
-			l.becomes(event.Waiter, over)
+			l.update(event.Waiter, ended)
 		case event.Type == fsm.EventSessionEnded:
-			l.becomes(event.Session, over)
+			l.update(event.Session, ended)
 		}
 	}
 }
 
-// Connect makes a connection that has a lane somebody's, and no longer whose it was; nil is nobody.
-// It is refused when they have as many as they may, and have not closed one within QuotaPatience.
+// Connect assigns the connection with that lane to an account, or to none if who is nil. It fails
+// if the account stays at its connection quota for QuotaPatience.
 func (s *Service) Connect(ctx context.Context, lane uint64, who *Account) *command.Reply {
 	ctx, cancel := context.WithTimeout(ctx, QuotaPatience)
 	defer cancel()
 	for {
 		refusal := s.ledger.connect(lane, who)
-		if refusal == nil || !sleep(ctx, quotaLook) {
+		if refusal == nil || !sleep(ctx, quotaPollInterval) {
 			return refusal
 		}
 	}
@@ -229,67 +227,68 @@ func (l *ledger) connect(lane uint64, who *Account) *command.Reply {
 	}
 	if next != nil {
 		if quota := next.quota.Load(); quota != nil && quota[connections] > 0 &&
-			next.have[connections]+next.coming[connections] >= quota[connections] {
+			next.used[connections]+next.pending[connections] >= quota[connections] {
 			return next.refuse(connections, quota[connections])
 		}
-		next.have[connections]++
+		next.used[connections]++
 		l.lanes[lane] = next
 	} else {
 		delete(l.lanes, lane)
 	}
 	if before != nil {
-		before.have[connections]--
+		before.used[connections]--
 	}
 	return nil
 }
 
-// hearing has several hear of what entries change, where the node tells one.
-type hearing struct {
-	mu           sync.Mutex
-	door, ledger func(node command.SessionID, events []fsm.Event)
+// changeListeners multiplexes the node's single change callback.
+type changeListeners struct {
+	mu               sync.Mutex
+	listener, ledger func(node command.SessionID, events []fsm.Event)
 }
 
-// TellChanges is that of the node, for its one door that wants to know; nil ends it.
-func (s *Service) TellChanges(tell func(node command.SessionID, events []fsm.Event)) {
-	s.hearing.mu.Lock()
-	defer s.hearing.mu.Unlock()
-	s.hearing.door = tell
-	s.tellAll()
+// TellChanges registers the one listener callback for the events of applied entries, as
+// [transport.Changer] does. nil removes it.
+func (s *Service) TellChanges(notify func(node command.SessionID, events []fsm.Event)) {
+	s.changes.mu.Lock()
+	defer s.changes.mu.Unlock()
+	s.changes.listener = notify
+	s.registerListeners()
 }
 
-// keepLedger has the ledger hear of changes while a user has a quota.
+// keepLedger subscribes the ledger to changes while any user has a quota that needs it.
 func (s *Service) keepLedger(wanted bool) {
-	s.hearing.mu.Lock()
-	defer s.hearing.mu.Unlock()
+	s.changes.mu.Lock()
+	defer s.changes.mu.Unlock()
 	switch {
-	case wanted == (s.hearing.ledger != nil):
+	case wanted == (s.changes.ledger != nil):
 		return
 	case wanted:
-		s.hearing.ledger = s.ledger.ran
+		s.changes.ledger = s.ledger.applyEvents
 	default:
-		s.hearing.ledger = nil
+		s.changes.ledger = nil
 	}
-	s.tellAll()
+	s.registerListeners()
 	if !wanted {
-		s.ledger.ran(command.SessionID{}, nil)
+		s.ledger.applyEvents(command.SessionID{}, nil)
 	}
 }
 
-func (s *Service) tellAll() {
-	node, tells := s.node.(transport.Changer)
-	if !tells {
+func (s *Service) registerListeners() {
+	node := s.changer
+	if node == nil {
 		return
 	}
-	door, ledger := s.hearing.door, s.hearing.ledger
+	listener, ledger := s.changes.listener, s.changes.ledger
 	switch {
 	case ledger == nil:
-		node.TellChanges(door)
-	case door == nil:
+		node.TellChanges(listener)
+	case listener == nil:
 		node.TellChanges(ledger)
 	default:
 		node.TellChanges(func(session command.SessionID, events []fsm.Event) {
 			ledger(session, events)
-			door(session, events)
+			listener(session, events)
 		})
 	}
 }

@@ -7,26 +7,26 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// PoolFollower reads what changes in a pool, on a lane of its own. Events only say when to look:
-// what is told is read from the state, so nothing is missed however far it falls behind.
+// PoolFollower reads the changes of a pool on its own lane. Events only trigger a read of the
+// state, so it misses nothing however far it falls behind.
 type PoolFollower struct {
 	service *Service
 	lane    uint64
-	has     command.PoolTable // what the client has
+	known   command.PoolTable // the version that the client has
 }
 
-// FollowPool follows a pool from the table that its client has.
-func (s *Service) FollowPool(has command.PoolTable) *PoolFollower {
-	return &PoolFollower{service: s, lane: s.node.OpenLane(), has: has}
+// FollowPool follows a pool, starting from the table version that the client has.
+func (s *Service) FollowPool(known command.PoolTable) *PoolFollower {
+	return &PoolFollower{service: s, lane: s.node.OpenLane(), known: known}
 }
 
-// Next waits for something newer than what the client has. A reply that is an error says that there
-// is no such pool.
+// Next blocks until there is a newer table than the client's. An error reply means that the pool
+// does not exist.
 func (f *PoolFollower) Next(ctx context.Context) (command.Reply, error) {
 	node := f.service.node
 	for {
-		looked := Now(node.Status().AppliedIndex) // before the read, so that what comes after it wakes
-		replies, err := node.Execute(ctx, f.lane, []command.Op{f.has})
+		position := Now(node.Status().AppliedIndex) // taken first, so that no change is missed
+		replies, err := node.Execute(ctx, f.lane, []command.Op{f.known})
 		if err != nil {
 			return command.Reply{}, err
 		}
@@ -34,34 +34,32 @@ func (f *PoolFollower) Next(ctx context.Context) (command.Reply, error) {
 			return table, nil
 		}
 		wanted := func(event *fsm.Event) bool {
-			return event.Type == fsm.EventPoolChanged && event.Name.Key == f.has.Pool
+			return event.Type == fsm.EventPoolChanged && event.Name.Key == f.known.Pool
 		}
-		// An error says that the events have gone on without this reader, which is a reason to look.
-		_, _ = node.Events(ctx, looked, 1, wanted, true)
+		// An error means that events were missed, which also calls for another read.
+		_, _ = node.Events(ctx, position, 1, wanted, true)
 		if err := ctx.Err(); err != nil {
 			return command.Reply{}, err
 		}
 	}
 }
 
-// Take notes what the client will have with this table. It is false when that is what it has
-// already.
+// Take records that the client receives this table. It returns false if the client already has it.
 func (f *PoolFollower) Take(table command.Reply) (newer bool) {
-	before := f.has
-	if version, told := table.Lookup("version"); told {
-		f.has.Since = uint64(version.Integer)
+	before := f.known
+	if version, found := table.Lookup("version"); found {
+		f.known.Since = uint64(version.Integer)
 	}
-	if incarnation, told := table.Lookup("incarnation"); told {
-		f.has.Incarnation, _ = command.ParsePosition(string(incarnation.Text))
+	if incarnation, found := table.Lookup("incarnation"); found {
+		f.known.Incarnation, _ = command.ParsePosition(string(incarnation.Text))
 	}
-	return f.has != before
+	return f.known != before
 }
 
 // Option implements Wait.
 func (f *FollowedPool) Option() string { return "BLOCK" }
 
-// wait answers as soon as there is something newer than the table that the client has, or when it
-// has waited long enough.
+// wait replies as soon as there is a newer table than the client's, or at the timeout.
 func (f *FollowedPool) wait(
 	ctx context.Context,
 	s *Service,
@@ -71,18 +69,18 @@ func (f *FollowedPool) wait(
 	if client.Listen() != nil {
 		return errGone()
 	}
-	patient, cancel := context.WithTimeout(ctx, milliseconds(f.Block))
+	waitCtx, cancel := context.WithTimeout(ctx, milliseconds(f.Block))
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
 	follower := s.FollowPool(f.Table)
-	table, err := follower.Next(patient)
+	table, err := follower.Next(waitCtx)
 	switch gone := client.Gone(); {
 	case gone:
 		return errGone()
 	case err == nil:
 		return table
-	case patient.Err() != nil: // it has waited long enough, or the service stops
-		return s.execute(ctx, lane, follower.has)
+	case waitCtx.Err() != nil: // the timeout has passed, or the service is stopping
+		return s.execute(ctx, lane, follower.known)
 	}
 	return Refusal(err)
 }

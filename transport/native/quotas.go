@@ -9,36 +9,36 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Quota bounds what a user may have of one node. 0 is any number.
+// Quota limits a user's resources on one node. 0 means no limit.
 type Quota struct {
-	Connections int // to the Redis port, and requests under way at the HTTP port
-	Sessions    int // that were opened through the node
-	Locks       int // that were taken through it; a name that a Redis command made is one
-	Waiters     int // acquires that wait, and clients that wait for an element
-	Requests    int // in a second, those that give back or renew not counted
+	Connections int // Redis connections plus HTTP requests in progress
+	Sessions    int // opened through this node
+	Locks       int // acquired through this node; a key created by a Redis command counts
+	Waiters     int // queued acquires and blocked pops
+	Requests    int // per second, not counting releases and renewals
 }
 
-// Demand is what a request may add to what its user has.
+// Demand is what a request may add to its user's usage.
 type Demand struct{ Connections, Sessions, Locks, Waiters, Requests int }
 
-// Check finds a quota that is none.
+// Check returns an error if a limit is outside 0 to MaxQuota.
 func (q Quota) Check() error {
-	for what, most := range q.tally() {
-		if most < 0 || most > MaxQuota {
-			return fmt.Errorf("a quota of %d %s does not lie between 0 and %d", most, quotaNames[what],
+	for kind, limit := range q.tally() {
+		if limit < 0 || limit > MaxQuota {
+			return fmt.Errorf("a quota of %d %s does not lie between 0 and %d", limit, quotaNames[kind],
 				MaxQuota)
 		}
 	}
 	return nil
 }
 
-// MaxQuota is the largest that can be told from none.
+// MaxQuota is the largest allowed limit.
 const MaxQuota = 1_000_000_000
 
-// tally is how much there is of each thing that has a quota.
+// tally holds one count per resource.
 type tally [5]int
 
-// The places in a tally.
+// Indexes into a tally.
 const (
 	connections = iota
 	sessions
@@ -47,10 +47,10 @@ const (
 	requests
 )
 
-// RequestsQuota is what the quota of requests is called.
+// RequestsQuota is the name of the request rate quota.
 const RequestsQuota = "requests"
 
-// quotaNames are what users files, metrics and errors call them.
+// quotaNames are the resource names in users files, metrics and errors.
 var quotaNames = [...]string{"connections", "sessions", "locks", "waiters", RequestsQuota}
 
 func (q Quota) tally() tally {
@@ -61,47 +61,47 @@ func (d Demand) tally() tally {
 	return tally{d.Connections, d.Sessions, d.Locks, d.Waiters, d.Requests}
 }
 
-// usage is what a user has of this node. It outlives the user's account when users are read again.
+// usage is a user's resource usage on this node. It survives a reload of the users.
 type usage struct {
 	name   string
 	ledger *ledger
 	quota  atomic.Pointer[tally] // nil: none
 
-	// The ledger's lock guards what follows.
-	have   tally
-	coming tally     // was let in, and has not shown yet what came of it
-	turn   time.Time // of the next request
+	// ledger.mu guards the following fields.
+	used        tally
+	pending     tally     // admitted, outcome not yet known
+	nextRequest time.Time // state of the rate limiter
 }
 
-// Ticket is a place that a request has under its user's quota until its outcome is known. A nil
-// ticket is one that needs no place.
+// Ticket reserves quota for a request until its outcome is known. A nil ticket reserves nothing.
 type Ticket struct {
-	of     *usage
+	owner  *usage
 	demand tally
 }
 
-// End gives the place back. It may be called again.
+// End releases the reservation. It is idempotent.
 func (t *Ticket) End() {
 	if t == nil {
 		return
 	}
-	l := t.of.ledger
+	l := t.owner.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.end(t)
 }
 
-// QuotaPatience is how long a request waits for its user to be below a quota. A follower learns a
-// little later than its clients what they have given back.
+// QuotaPatience is how long a request waits for its user to get below a quota. A follower learns of
+// a release slightly later than the client that sent it.
 const QuotaPatience = 250 * time.Millisecond
 
-// quotaLook is how often it looks meanwhile.
-const quotaLook = 5 * time.Millisecond
+// quotaPollInterval is how often such a request retries.
+const quotaPollInterval = 5 * time.Millisecond
 
 // HasQuota reports whether Admit may refuse anything.
 func (a *Account) HasQuota() bool { return a.usage != nil && a.usage.quota.Load() != nil }
 
-// Admit lets a request in, or refuses it because its user has enough. The ticket must be ended.
+// Admit reserves quota for a request, or returns an error reply if it would exceed a limit. The
+// caller must end the ticket.
 func (a *Account) Admit(demand Demand) (*Ticket, *command.Reply) {
 	if !a.HasQuota() || demand == (Demand{}) {
 		return nil, nil
@@ -109,20 +109,19 @@ func (a *Account) Admit(demand Demand) (*Ticket, *command.Reply) {
 	return a.usage.admit(demand.tally())
 }
 
-// AdmitSoon is Admit for a request that can wait for QuotaPatience, or until ctx ends.
+// AdmitSoon is like Admit, but retries for QuotaPatience or until ctx ends.
 func (a *Account) AdmitSoon(ctx context.Context, demand Demand) (*Ticket, *command.Reply) {
 	ctx, cancel := context.WithTimeout(ctx, QuotaPatience)
 	defer cancel()
 	for {
 		ticket, refusal := a.Admit(demand)
-		if refusal == nil || !sleep(ctx, quotaLook) {
+		if refusal == nil || !sleep(ctx, quotaPollInterval) {
 			return ticket, refusal
 		}
 	}
 }
 
-// admit compares and takes in one step, so that requests at the same time cannot all have the last
-// place.
+// admit checks and reserves atomically, so that concurrent requests cannot exceed a limit together.
 func (u *usage) admit(demand tally) (*Ticket, *command.Reply) {
 	quota := u.quota.Load()
 	if quota == nil {
@@ -130,14 +129,14 @@ func (u *usage) admit(demand tally) (*Ticket, *command.Reply) {
 	}
 	u.ledger.mu.Lock()
 	defer u.ledger.mu.Unlock()
-	for what, most := range quota {
-		if what != requests && most > 0 && demand[what] > 0 &&
-			u.have[what]+u.coming[what]+demand[what] > most {
-			return nil, u.refuse(what, most)
+	for kind, limit := range quota {
+		if kind != requests && limit > 0 && demand[kind] > 0 &&
+			u.used[kind]+u.pending[kind]+demand[kind] > limit {
+			return nil, u.refuse(kind, limit)
 		}
 	}
-	if most := quota[requests]; most > 0 && demand[requests] > 0 && !u.takeTurn(most) {
-		return nil, u.refuse(requests, most)
+	if limit := quota[requests]; limit > 0 && demand[requests] > 0 && !u.allowRequest(limit) {
+		return nil, u.refuse(requests, limit)
 	}
 	demand[requests] = 0
 	if demand == (tally{}) {
@@ -147,52 +146,53 @@ func (u *usage) admit(demand tally) (*Ticket, *command.Reply) {
 	return &Ticket{u, demand}, nil
 }
 
-// takeTurn lets so many requests through in a second: after a quiet second all of them at once, and
-// then one at a time.
-func (u *usage) takeTurn(most int) bool {
+// allowRequest is a token bucket with a rate of limit per second and a burst of limit.
+func (u *usage) allowRequest(limit int) bool {
 	now := time.Now()
-	turn := u.turn
-	if earliest := now.Add(-time.Second); turn.Before(earliest) {
-		turn = earliest
+	nextRequest := u.nextRequest
+	if earliest := now.Add(-time.Second); nextRequest.Before(earliest) {
+		nextRequest = earliest
 	}
-	if turn = turn.Add(time.Second / time.Duration(most)); turn.After(now) {
+	if nextRequest = nextRequest.Add(time.Second / time.Duration(limit)); nextRequest.After(now) {
 		return false
 	}
-	u.turn = turn
+	u.nextRequest = nextRequest
 	return true
 }
 
-func (u *usage) refuse(what, most int) *command.Reply {
-	text := fmt.Sprintf("the user %s has %d %s at this node, which is its quota", u.name, most,
-		quotaNames[what])
-	if what == requests {
-		text = fmt.Sprintf("the user %s may send %d requests a second to this node", u.name, most)
+func (u *usage) refuse(kind, limit int) *command.Reply {
+	text := fmt.Sprintf("the user %s has %d %s at this node, which is its quota", u.name, limit,
+		quotaNames[kind])
+	if kind == requests {
+		text = fmt.Sprintf("the user %s may send %d requests a second to this node", u.name, limit)
 	}
 	refusal := command.Errorf(command.CodeQuota, "%s; nothing was done", text).
-		With(new(command.Details).Text("quota", quotaNames[what]).Number("limit", int64(most)))
+		With(new(command.Details).Text("quota", quotaNames[kind]).Number("limit", int64(limit)))
 	return &refusal
 }
 
-// RefuseQuota counts a request that was refused, and logs the first of a minute.
+// RefuseQuota counts a request that a quota refused, logs at most one per minute, and returns
+// refusal.
 func (s *Service) RefuseQuota(who *Account, refusal command.Reply) command.Reply {
 	s.overQuota.Add(1)
 	now := time.Now().Unix()
-	if told := s.overQuotaTold.Load(); now-told >= 60 && s.overQuotaTold.CompareAndSwap(told, now) {
+	if logged := s.overQuotaLogged.Load(); now-logged >= 60 &&
+		s.overQuotaLogged.CompareAndSwap(logged, now) {
 		s.logger.Warn("a user is at a quota", "user", who.Name, "refusal", string(refusal.Sentence()))
 	}
 	return refusal
 }
 
-// OverQuota is how many requests were refused so far because their users had enough.
+// OverQuota returns the number of requests refused by a quota.
 func (s *Service) OverQuota() int64 { return s.overQuota.Load() }
 
-// Used is what a user has of something that it has a quota of.
+// Used is a user's usage of one resource that has a quota.
 type Used struct {
 	User, What  string
 	Have, Limit int
 }
 
-// String is the usage for people.
+// String formats the usage for display.
 func (u Used) String() string {
 	if u.What == RequestsQuota {
 		return fmt.Sprintf("%d requests a second", u.Limit)
@@ -200,25 +200,25 @@ func (u Used) String() string {
 	return fmt.Sprintf("%d of %d %s", u.Have, u.Limit, u.What)
 }
 
-// Usage tells what users have of this node, as far as they have quotas; of requests only the limit.
-func (s *Service) Usage() (used []Used) {
+// Usage returns the usage of all quotas on this node. For requests, only the limit is set.
+func (s *Service) Usage() (all []Used) {
 	for _, user := range s.Users() {
-		used = append(used, s.Account(user.Name).Usage()...)
+		all = append(all, s.Account(user.Name).Usage()...)
 	}
-	return used
+	return all
 }
 
-// Usage is that of one user.
-func (a *Account) Usage() (used []Used) {
+// Usage returns the usage of the account's quotas.
+func (a *Account) Usage() (all []Used) {
 	if a == nil || !a.HasQuota() {
 		return nil
 	}
 	a.usage.ledger.mu.Lock()
 	defer a.usage.ledger.mu.Unlock()
-	for what, most := range a.usage.quota.Load() {
-		if most > 0 {
-			used = append(used, Used{a.Name, quotaNames[what], a.usage.have[what], most})
+	for kind, limit := range a.usage.quota.Load() {
+		if limit > 0 {
+			all = append(all, Used{a.Name, quotaNames[kind], a.usage.used[kind], limit})
 		}
 	}
-	return used
+	return all
 }

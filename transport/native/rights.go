@@ -10,20 +10,21 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// Rights bound what a user may do in its role. What is nil has no bound.
+// Rights restrict a user within its role. A nil field means no restriction.
 type Rights struct {
-	// Names are the prefixes of names that it may use: of locks, elections, pools and keys.
+	// Names are the allowed prefixes of lock, election, pool and key names.
 	Names []string
-	// Channels are those of channels that it may publish and listen to.
+	// Channels are the allowed prefixes of channels, for publishing and subscribing.
 	Channels []string
-	// Commands are those that it may run, as client|list: in lower case, without their containers.
+	// Commands are the allowed commands in lower case. Subcommands are listed as client|list, without
+	// their container command.
 	Commands []string
 }
 
-// unbounded is the prefix of everything.
-var unbounded = []string{""}
+// matchAll holds the empty prefix, which matches every name.
+var matchAll = []string{""}
 
-// withDefaults gives a user with few names as few channels.
+// withDefaults fills in nil prefix lists. Channels default to the name prefixes.
 func (r Rights) withDefaults() Rights {
 	if r.Commands != nil {
 		r.Commands = slices.Clone(r.Commands)
@@ -33,10 +34,10 @@ func (r Rights) withDefaults() Rights {
 		r.Channels = r.Names
 	}
 	if r.Names == nil {
-		r.Names = unbounded
+		r.Names = matchAll
 	}
 	if r.Channels == nil {
-		r.Channels = unbounded
+		r.Channels = matchAll
 	}
 	return r
 }
@@ -46,31 +47,31 @@ func (r Rights) equal(other Rights) bool {
 		(r.Commands == nil) == (other.Commands == nil) && slices.Equal(r.Commands, other.Commands)
 }
 
-// Rights are those of the account: no field of them is nil, except for Commands.
+// Rights returns the account's rights. Only Commands can be nil.
 func (a *Account) Rights() Rights { return a.rights }
 
-// Bounded reports whether the account has less than all rights of its role.
+// Bounded reports whether the account's rights restrict its role.
 func (a *Account) Bounded() bool {
-	return a.rights.Commands != nil || !a.UsesAll() || !a.hearsAll()
+	return a.rights.Commands != nil || !a.UsesAll() || !a.usesAllChannels()
 }
 
 // UsesAll reports whether the account may use every name.
 func (a *Account) UsesAll() bool { return slices.Contains(a.rights.Names, "") }
 
-func (a *Account) hearsAll() bool { return slices.Contains(a.rights.Channels, "") }
+func (a *Account) usesAllChannels() bool { return slices.Contains(a.rights.Channels, "") }
 
-// Uses reports whether the account may use a name. One that tells of another name counts as that.
+// Uses reports whether the account may use a name. A derived name counts as its underlying name.
 func (a *Account) Uses(name string) bool {
 	return fsm.StartsWithAny(fsm.Underlying(name), a.rights.Names)
 }
 
-// Hears reports whether the account may publish and listen to a channel.
+// Hears reports whether the account may publish and subscribe to a channel.
 func (a *Account) Hears(channel string) bool {
 	return fsm.StartsWithAny(channel, a.rights.Channels)
 }
 
-// HearsAllOf reports whether the account may listen to every channel that a pattern matches. What
-// stands before the first special character decides.
+// HearsAllOf reports whether the account may subscribe to every channel that a pattern matches,
+// judging by the pattern's literal prefix.
 func (a *Account) HearsAllOf(pattern string) bool {
 	if at := strings.IndexAny(pattern, `*?[\`); at >= 0 {
 		pattern = pattern[:at]
@@ -84,25 +85,25 @@ func (a *Account) Runs(name string) bool {
 	return listed || a.rights.Commands == nil
 }
 
-// The refusals of those who lack a right, in Redis' words.
+// The permission errors use the same texts as Redis.
 
-// NoRight refuses a command, in lower case.
+// NoRight is the error for a command, in lower case, that the account may not run.
 func (a *Account) NoRight(name string) command.Reply {
 	return command.Errorf(command.CodeNoPermission,
 		"User %s has no permissions to run the '%s' command", a.Name, name)
 }
 
-// NoName refuses a name that the account may not use.
+// NoName is the error for a name that the account may not use.
 func NoName() command.Reply {
 	return command.Errorf(command.CodeNoPermission, "No permissions to access a key")
 }
 
-// NoChannel refuses a channel that the account may not hear.
+// NoChannel is the error for a channel that the account may not use.
 func NoChannel() command.Reply {
 	return command.Errorf(command.CodeNoPermission, "No permissions to access a channel")
 }
 
-// permits refuses a native command, in capitals, for which the account has no right.
+// permits returns an error unless the account may run the upper-case command on its names.
 func (a *Account) permits(name string, argv [][]byte) *command.Reply {
 	if !a.Runs(strings.ToLower(name)) {
 		refusal := a.NoRight(strings.ToLower(name))
@@ -120,74 +121,41 @@ func (a *Account) permits(name string, argv [][]byte) *command.Reply {
 	return nil
 }
 
-// NamesIn finds the names in a native command, in capitals, that has enough arguments: of locks,
-// elections and pools.
-func NamesIn(name string, argv [][]byte) (names [][]byte) {
-	family, _, _ := strings.Cut(name, ".")
-	switch {
-	case name == "LOCK.MACQUIRE":
-		names, _ = CountedNames(argv)
-	case name == "FENCE.CHECK":
-		for i := 1; i < len(argv); i += 2 {
-			names = append(names, argv[i])
-		}
-	case len(argv) < 2 || name == "LOCK.LIST" || name == "POOL.LIST":
-	case family == "LOCK" || family == "SEMAPHORE" || family == "ELECTION" || family == "POOL":
-		names = argv[1:2]
-	}
-	return names
-}
-
-// ownRows leaves out of an answer what tells of names that the account may not use.
-func (a *Account) ownRows(reply command.Reply) command.Reply {
+// filterRows removes the rows of a reply whose names the account may not use.
+func (a *Account) filterRows(reply command.Reply) command.Reply {
 	if len(reply.Elements) == 0 {
 		return reply
 	}
 	kept := make([]command.Reply, 0, len(reply.Elements))
 	for _, element := range reply.Elements {
 		if name, named := element.Lookup("name"); !named || a.Uses(string(name.Text)) {
-			kept = append(kept, a.ownRows(element))
+			kept = append(kept, a.filterRows(element))
 		}
 	}
 	reply.Elements = kept
 	return reply
 }
 
-// shows bounds what a call answers to the names that its caller may use.
-func (a *Account) shows(call Call) Call {
-	if a.UsesAll() {
-		return call
-	}
-	switch op := call.Op.(type) {
-	case command.LockList:
-		return Call{Wait: ownLocks{op: op, account: a}}
-	case command.SessionInfo, command.PoolList:
-		return Call{Op: op, answer: a.ownRows}
-	}
-	if following, is := call.Wait.(*Following); is {
-		following.Filter.within = a.rights.Names
-	}
-	return call
-}
-
-// ownLocks is LOCK.LIST for somebody who may not use all names. The cursor is a name too, so a page
-// ends at the last one that the caller may see, and none is empty but the last.
-type ownLocks struct {
+// filteredLockList is LOCK.LIST for an account with restricted names. The cursor is a name too, so
+// a page ends at the last name that the caller may see. Only the last page can be empty.
+type filteredLockList struct {
 	op      command.LockList
 	account *Account
 }
 
 // Option implements Wait.
-func (ownLocks) Option() string { return "" }
+func (filteredLockList) Option() string { return "" }
 
-func (l ownLocks) wait(ctx context.Context, s *Service, lane uint64, _ Client) command.Reply {
+func (l filteredLockList) wait(
+	ctx context.Context, s *Service, lane uint64, _ Client,
+) command.Reply {
 	for op := l.op; ; {
 		reply := s.execute(ctx, lane, op)
-		cursor, told := reply.Lookup("cursor")
-		if !told {
+		cursor, found := reply.Lookup("cursor")
+		if !found {
 			return reply
 		}
-		reply = l.account.ownRows(reply)
+		reply = l.account.filterRows(reply)
 		rows, _ := reply.Lookup("locks")
 		if len(cursor.Text) == 0 {
 			return reply
@@ -205,8 +173,7 @@ func (l ownLocks) wait(ctx context.Context, s *Service, lane uint64, _ Client) c
 	}
 }
 
-// Status leaves out of a status the workers of pools that the account may not use. A nil account
-// sees all.
+// Status removes the workers of pools that the account may not use. A nil account sees them all.
 func (a *Account) Status(status transport.Status) transport.Status {
 	if a == nil || a.UsesAll() {
 		return status

@@ -12,32 +12,38 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// Service runs native commands on a node, for every door of it. Its methods may be called from any
-// goroutine.
+// Service runs native commands on a node for all of its listeners. It is safe for concurrent use.
 type Service struct {
-	// Admin changes the cluster. Without it, that is refused. It is set before the first call.
+	// Admin changes the cluster; if it is nil, such commands fail. Set it before the first call.
 	Admin transport.Admin
-	// MaxStateBytes is how many bytes the state may have before commands that add to it are refused; 0
-	// for any number. It is set before the first call.
+	// MaxStateBytes is the state size at which commands that add to it are refused; 0 means no limit.
+	// Set it before the first call.
 	MaxStateBytes int64
 
-	node     transport.Node
-	logger   *slog.Logger
-	accounts atomic.Pointer[accounts]
-	setting  sync.Mutex // held while users are replaced
-	waiting  atomic.Int64
-	refusals refusals
-	fullness fullness
-	wakes    wakes
-	ledger   *ledger
-	hearing  hearing
+	node         transport.Node
+	logger       *slog.Logger
+	accounts     atomic.Pointer[accounts]
+	setting      sync.Mutex // held while users are replaced
+	waiting      atomic.Int64
+	authFailures authFailures
+	stateLimit   stateLimit
+	popQueue     popQueue
+	ledger       *ledger
+	changes      changeListeners
 
-	leaseRefusals leaseRefusals
-	overQuota     atomic.Int64
-	overQuotaTold atomic.Int64 // Unix time in s
+	// Optional interfaces of node; nil where it lacks them.
+	sized         transport.Sized
+	memoryLimited transport.MemoryLimited
+	surveyor      transport.Surveyor
+	activity      transport.Active
+	changer       transport.Changer
 
-	// stopping ends when the node is about to stop: who waits gives up. killed ends when nobody is
-	// patient any more.
+	leaseRefusals   leaseRefusals
+	overQuota       atomic.Int64
+	overQuotaLogged atomic.Int64 // Unix time in s
+
+	// stopping is cancelled when shutdown begins, which ends blocking calls. killed is cancelled when
+	// the grace period is over.
 	stopping, killed context.Context
 	stop, kill       context.CancelFunc
 
@@ -46,10 +52,15 @@ type Service struct {
 	running sync.WaitGroup
 }
 
-// New makes the service of a node. Without users everybody is an operator.
+// New returns the service of a node. Without users, every client is an operator.
 func New(node transport.Node, users []User, logger *slog.Logger) *Service {
 	s := &Service{node: node, logger: logger, ledger: newLedger()}
-	s.wakes.service = s
+	s.sized, _ = node.(transport.Sized)
+	s.memoryLimited, _ = node.(transport.MemoryLimited)
+	s.surveyor, _ = node.(transport.Surveyor)
+	s.activity, _ = node.(transport.Active)
+	s.changer, _ = node.(transport.Changer)
+	s.popQueue.service = s
 	accounts := newAccounts(users, s.ledger, nil)
 	s.setQuotas(users, accounts)
 	s.accounts.Store(accounts)
@@ -58,7 +69,7 @@ func New(node transport.Node, users []User, logger *slog.Logger) *Service {
 	return s
 }
 
-// Stop refuses new calls and ends those that wait for something.
+// Stop refuses new calls and ends blocking ones.
 func (s *Service) Stop() {
 	s.mu.Lock()
 	s.closed = true
@@ -66,22 +77,22 @@ func (s *Service) Stop() {
 	s.stop()
 }
 
-// Kill ends whatever still runs.
+// Kill cancels all calls that are still running.
 func (s *Service) Kill() { s.kill() }
 
-// Wait returns when nothing runs any more. Stop must have been called.
+// Wait blocks until all calls and goroutines have finished. Call Stop first.
 func (s *Service) Wait() { s.running.Wait() }
 
-// Stopping ends when Stop is called, and Killed when Kill is.
+// Stopping returns a context that Stop cancels.
 func (s *Service) Stopping() context.Context { return s.stopping }
 
-// Killed ends when Kill is called.
+// Killed returns a context that Kill cancels.
 func (s *Service) Killed() context.Context { return s.killed }
 
-// Waiting is how many callers wait for a lock at present.
+// Waiting returns the number of callers that are blocked in a wait.
 func (s *Service) Waiting() int64 { return s.waiting.Load() }
 
-// enter notes that something runs; s.running.Done must follow. It is false after Stop.
+// enter registers running work, which must call s.running.Done. It returns false after Stop.
 func (s *Service) enter() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,24 +102,24 @@ func (s *Service) enter() bool {
 	return !s.closed
 }
 
-// Caller is for whom a command runs.
+// Caller identifies the client of a command.
 type Caller struct {
 	Account *Account
-	Address net.Addr // from where, for what is kept about operators' acts
-	// Ticket is that of the request, from Admit. The answer to a call that takes something ends it.
+	Address net.Addr // recorded with operator actions
+	// Ticket is the request's ticket from Admit. The reply to a call that acquires something ends it.
 	Ticket *Ticket
 }
 
-// actor names the caller in what is kept about an act.
+// actor identifies the caller in logs and lock histories.
 func (c Caller) actor() string {
 	name := c.Account.Name + "@" + c.Address.String()
 	return name[:min(len(name), command.MaxActorBytes)]
 }
 
-// Do carries out one command of a door whose requests have no order among each other. The arguments
-// begin with the name of the command, in capitals. When ctx ends, the client has gone.
+// Do runs one command for a listener whose requests are unordered. argv begins with the upper-case
+// command name. Cancelling ctx means that the client has disconnected.
 //
-// The answer is an error with CodeUnknownOutcome when the command may have run or may run yet.
+// The reply is an error with CodeUnknownOutcome if the command may have run or may still run.
 func (s *Service) Do(ctx context.Context, who Caller, argv [][]byte) command.Reply {
 	reply := s.do(ctx, who, argv)
 	if reply.IsError() {
@@ -130,7 +141,7 @@ func (s *Service) do(ctx context.Context, who Caller, argv [][]byte) command.Rep
 	if call.Wait != nil {
 		ctx, cancel := who.Account.Context(ctx)
 		defer cancel()
-		reply := s.Await(ctx, lane, call.Wait, request{ctx})
+		reply := s.Await(ctx, lane, call.Wait, contextClient{ctx})
 		if who.Account.Gone() {
 			return command.Errorf(command.CodeUnknownOutcome,
 				"the request ended because its user was removed or its permissions changed")
@@ -143,7 +154,7 @@ func (s *Service) do(ctx context.Context, who Caller, argv [][]byte) command.Rep
 	return call.Answered(s.execute(ctx, lane, call.Op))
 }
 
-// execute has the node run one op. An error with CodeUnknownOutcome leaves its fate open.
+// execute runs one op on the node. After an error with CodeUnknownOutcome it may have been applied.
 func (s *Service) execute(ctx context.Context, lane uint64, op command.Op) command.Reply {
 	replies, err := s.node.Execute(ctx, lane, []command.Op{op})
 	if len(replies) == 0 {
@@ -152,20 +163,20 @@ func (s *Service) execute(ctx context.Context, lane uint64, op command.Op) comma
 	return replies[0]
 }
 
-// request is a client that has asked for one thing alone: it has gone when its request ends.
-type request struct{ ctx context.Context }
+// contextClient is a client with a single request, which has disconnected when its context ends.
+type contextClient struct{ ctx context.Context }
 
 // Listen implements Client.
-func (r request) Listen() error { return r.ctx.Err() }
+func (r contextClient) Listen() error { return r.ctx.Err() }
 
 // Gone implements Client.
-func (r request) Gone() bool { return r.ctx.Err() != nil }
+func (r contextClient) Gone() bool { return r.ctx.Err() != nil }
 
 func errStopping() error {
 	return transport.Errorf(command.CodeShuttingDown, "this node is stopping; another one serves")
 }
 
-// CodeOf is the code of a node's error. An error without one says nothing of the command's fate.
+// CodeOf returns the code of a node's error, or CodeUnknownOutcome if it has none.
 func CodeOf(err error) command.Code {
 	if code := transport.CodeOf(err); code != command.CodeNone {
 		return code
@@ -173,14 +184,14 @@ func CodeOf(err error) command.Code {
 	return command.CodeUnknownOutcome
 }
 
-// Refusal words the error of a node that gave a command no reply.
+// Refusal converts the error of a command that got no reply from the node into an error reply.
 func Refusal(err error) command.Reply {
 	code := CodeOf(err)
-	told, _ := errors.AsType[*transport.Error](err)
+	nodeErr, _ := errors.AsType[*transport.Error](err)
 	switch {
 	case err == nil:
 		return command.Errorf(code, "the node gave no reply")
-	case code == command.CodeNoLeader && !told.ForClients:
+	case code == command.CodeNoLeader && !nodeErr.ForClients:
 		return command.Errorf(code, "coordd has no leader; retry")
 	}
 	return command.Reply{Type: command.ReplyError, Code: code, Text: []byte(err.Error())}

@@ -8,26 +8,27 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// Client is who waits for an answer, as its door knows it.
+// Client is the listener's view of a client in a blocking call.
 type Client interface {
-	// Listen is called when a wait begins. From then on the call's context ends when the client goes
-	// away. It fails when the client has gone already.
+	// Listen is called when a wait begins. From then on, a disconnect cancels the call's context. It
+	// fails if the client has already disconnected.
 	Listen() error
-	// Gone ends that, and reports whether the client has gone.
+	// Gone stops listening and reports whether the client has disconnected.
 	Gone() bool
 }
 
-// Wait is what a call waits for before it is answered. Nothing else of its lane runs meanwhile.
+// Wait is the blocking part of a call. Nothing else runs on its lane meanwhile.
 type Wait interface {
-	// Option is what made the call wait: WAIT, TIMEOUT or BLOCK, and empty when it is answered soon.
+	// Option returns the option that makes the call block: WAIT, TIMEOUT or BLOCK. It is empty for a
+	// call that returns promptly.
 	Option() string
 
 	wait(ctx context.Context, s *Service, lane uint64, client Client) command.Reply
 }
 
-// Await has a client wait, until its context ends, the time that it has given is over, or the
-// service stops. The answer is an error with CodeUnknownOutcome when nobody is left to be answered,
-// or when the command may have run or may run yet.
+// Await runs w until it completes or times out, ctx ends, or the service stops. The reply is an
+// error with CodeUnknownOutcome if the client has disconnected, or if the command may have run or
+// may still run.
 func (s *Service) Await(ctx context.Context, lane uint64, w Wait, client Client) command.Reply {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -35,7 +36,7 @@ func (s *Service) Await(ctx context.Context, lane uint64, w Wait, client Client)
 	return w.wait(ctx, s, lane, client)
 }
 
-// errGone is the answer to a client that has gone.
+// errGone is the reply for a client that has disconnected.
 func errGone() command.Reply {
 	return command.Errorf(command.CodeUnknownOutcome, "the client has gone")
 }
@@ -43,35 +44,34 @@ func errGone() command.Reply {
 // Option implements Wait.
 func (a *Acquisition) Option() string { return "WAIT" }
 
-// wait takes a lock or waits for it. When the client goes away or the service stops, the waiter is
-// cancelled in the log, which also releases a grant that came at the same moment.
+// wait acquires a lock or queues for it. If the client disconnects or the service stops, the waiter
+// is cancelled in the log, which also releases a concurrent grant.
 //
-// A wait under a request number of its session stays in its queue when the client goes away: the
-// client asks again under that number, and gets its place.
+// A wait with a request number stays queued after a disconnect: the client retries with the same
+// number and keeps its position.
 func (a *Acquisition) wait(
 	ctx context.Context,
 	s *Service,
 	lane uint64,
 	client Client,
 ) command.Reply {
-	// A client that goes away meanwhile does not end this: only a place that is known can be
-	// withdrawn.
+	// A disconnect must not interrupt this, because cancelling needs the waiter's ID.
 	reply := s.execute(s.killed, lane, a.Wrapped())
-	a.ticket.told(reply)
+	a.ticket.settle(reply)
 	waiter, waits := WaiterOf(reply)
 	if !waits {
 		return reply
 	}
 	if client.Listen() != nil {
-		s.giveUp(lane, a, waiter)
+		s.abandon(lane, a, waiter)
 		return errGone()
 	}
 	name := a.Op.Names[0]
 	reply, err := s.await(ctx, name, waiter)
-	// The wait may end at the moment in which the client goes away, before its door has seen that.
+	// The wait may end just as the client disconnects, before the listener has noticed.
 	switch gone := client.Gone(); {
 	case gone:
-		s.giveUp(lane, a, waiter)
+		s.abandon(lane, a, waiter)
 		return errGone()
 	case err == nil:
 		return reply
@@ -83,7 +83,7 @@ func (a *Acquisition) wait(
 		"the wait for %q could not be withdrawn, so it may still end with a grant", name)
 }
 
-// await waits for the end of somebody's wait, or until ctx ends or the service stops.
+// await blocks until a waiter's outcome is known, ctx ends or the service stops.
 func (s *Service) await(
 	ctx context.Context,
 	name string,
@@ -97,7 +97,7 @@ func (s *Service) await(
 	return s.Outcome(ctx, name, waiter)
 }
 
-// Outcome waits for the end of somebody's wait, which goes on when ctx ends.
+// Outcome blocks until a waiter's outcome is known. The waiter stays queued if ctx ends.
 func (s *Service) Outcome(
 	ctx context.Context,
 	name string,
@@ -111,14 +111,14 @@ func (s *Service) Outcome(
 	return reply, err
 }
 
-// giveUp withdraws a waiter whose client has gone, unless it will be asked for again.
-func (s *Service) giveUp(lane uint64, a *Acquisition, waiter command.WaiterID) {
+// abandon cancels the waiter of a disconnected client, unless the client can retry the request.
+func (s *Service) abandon(lane uint64, a *Acquisition, waiter command.WaiterID) {
 	if a.Number.Number == 0 {
 		s.cancelWait(lane, a, waiter)
 	}
 }
 
-// WaiterOf finds the waiter in the answer to an acquire that has to wait.
+// WaiterOf returns the waiter in the reply to an acquire that was queued.
 func WaiterOf(reply command.Reply) (waiter command.WaiterID, waits bool) {
 	_, waits = reply.Lookup("queued")
 	id, _ := reply.Lookup("waiter")
@@ -126,21 +126,20 @@ func WaiterOf(reply command.Reply) (waiter command.WaiterID, waits bool) {
 	return waiter, waits && err == nil && !waiter.IsZero()
 }
 
-// Pauses between attempts to cancel a waiter.
+// Backoff between attempts to cancel a waiter.
 const (
-	firstCancelPause = 20 * time.Millisecond
-	lastCancelPause  = time.Second
+	minCancelBackoff = 20 * time.Millisecond
+	maxCancelBackoff = time.Second
 )
 
-// cancelWait withdraws a waiter and repeats that until the log has it, so that a grant that nobody
-// waits for does not stay. It gives up, and is false, when the waiter's own time and that of its
-// grant are over anyway, or when the service is killed.
+// cancelWait cancels a waiter and retries until that is committed, so that no grant is left without
+// a client. It returns false once the wait and its grant would have expired anyway, or on Kill.
 func (s *Service) cancelWait(lane uint64, a *Acquisition, waiter command.WaiterID) bool {
-	over := milliseconds(a.Op.WaitMilliseconds+a.Op.TTLMilliseconds) + time.Minute
-	ctx, cancel := context.WithTimeout(s.killed, over)
+	timeout := milliseconds(a.Op.WaitMilliseconds+a.Op.TTLMilliseconds) + time.Minute
+	ctx, cancel := context.WithTimeout(s.killed, timeout)
 	defer cancel()
 	op := command.HoldCancel{Name: a.Op.Names[0], Waiter: waiter, By: a.Op.By}
-	for pause := firstCancelPause; ; pause = min(2*pause, lastCancelPause) {
+	for pause := minCancelBackoff; ; pause = min(2*pause, maxCancelBackoff) {
 		replies, err := s.node.Execute(ctx, lane, []command.Op{op})
 		if len(replies) == 1 && !replies[0].IsError() {
 			return true
@@ -153,7 +152,7 @@ func (s *Service) cancelWait(lane uint64, a *Acquisition, waiter command.WaiterI
 	}
 }
 
-// sleep waits, and is false when ctx ends first.
+// sleep waits for d, and returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -168,7 +167,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // Option implements Wait.
 func (a *Awaited) Option() string { return "TIMEOUT" }
 
-// wait waits for the end of somebody's wait, which goes on when this one is over.
+// wait blocks until the waiter's outcome is known. The waiter stays queued after a timeout.
 func (a *Awaited) wait(
 	ctx context.Context,
 	s *Service,
@@ -178,9 +177,9 @@ func (a *Awaited) wait(
 	if client.Listen() != nil {
 		return errGone()
 	}
-	patient, cancel := context.WithTimeout(ctx, milliseconds(a.TimeoutMs))
+	waitCtx, cancel := context.WithTimeout(ctx, milliseconds(a.TimeoutMs))
 	defer cancel()
-	reply, err := s.await(patient, a.Outcome.Name, a.Outcome.Waiter)
+	reply, err := s.await(waitCtx, a.Outcome.Name, a.Outcome.Waiter)
 	switch gone := client.Gone(); {
 	case gone:
 		return errGone()
@@ -198,7 +197,7 @@ func (f *Following) Option() string {
 	return "BLOCK"
 }
 
-// wait answers a page of events.
+// wait returns a page of events.
 func (f *Following) wait(ctx context.Context, s *Service, _ uint64, client Client) command.Reply {
 	ctx, cancel := context.WithTimeout(ctx, milliseconds(f.BlockMs))
 	defer cancel()
@@ -221,7 +220,7 @@ func (f *Following) wait(ctx context.Context, s *Service, _ uint64, client Clien
 		text("events"), command.Array(rows...))
 }
 
-// EventReply tells an event as a map.
+// EventReply encodes an event as a map.
 func EventReply(event *transport.Event) command.Reply {
 	id := func(p command.Position) command.Reply {
 		if p.IsZero() {

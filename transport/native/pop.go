@@ -7,10 +7,10 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Pop is a wait for an element of one of several names, as BLPOP has it. Those who wait at one node
-// are served in the order in which they came; between nodes nobody keeps an order.
+// Pop blocks until one of several keys has an element, like BLPOP. Clients of one node are served
+// in FIFO order; there is no order between nodes.
 type Pop struct {
-	Op      command.Op // takes an element, and answers nil when there is none
+	Op      command.Op // removes an element, or replies nil if there is none
 	Names   []command.Name
 	Timeout time.Duration // 0 for none
 }
@@ -19,8 +19,8 @@ type Pop struct {
 func (*Pop) Option() string { return "TIMEOUT" }
 
 func (p *Pop) wait(ctx context.Context, s *Service, lane uint64, client Client) command.Reply {
-	sleeper := s.wakes.join(p.Names)
-	defer s.wakes.leave(sleeper)
+	waiter := s.popQueue.join(p.Names)
+	defer s.popQueue.leave(waiter)
 	reply := s.execute(s.killed, lane, p.Op)
 	if !reply.IsNil() {
 		return reply
@@ -30,7 +30,7 @@ func (p *Pop) wait(ctx context.Context, s *Service, lane uint64, client Client) 
 	}
 	s.waiting.Add(1)
 	defer s.waiting.Add(-1)
-	reply = p.await(ctx, s, lane, sleeper)
+	reply = p.await(ctx, s, lane, waiter)
 	if client.Gone() {
 		return errGone()
 	}
@@ -41,26 +41,26 @@ func (p *Pop) await(
 	ctx context.Context,
 	s *Service,
 	lane uint64,
-	sleeper *sleeper,
+	waiter *popWaiter,
 ) command.Reply {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
-	var over <-chan time.Time
+	var expired <-chan time.Time
 	if p.Timeout > 0 {
 		timer := time.NewTimer(p.Timeout)
 		defer timer.Stop()
-		over = timer.C
+		expired = timer.C
 	}
 	for {
 		select {
-		case <-sleeper.woken:
-		case <-over:
+		case <-waiter.woken:
+		case <-expired:
 			return command.NilArray()
 		case <-ctx.Done():
 			return Refusal(errStopping())
 		}
-		// A name that something else holds by now does not end the wait.
+		// Keep waiting if the key has meanwhile changed its type or become a lock.
 		reply := s.execute(s.killed, lane, p.Op)
 		switch {
 		case reply.IsNil(), reply.Code == command.CodeWrongType, reply.Code == command.CodeLocked:
