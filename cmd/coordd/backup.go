@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/raftnode/recovery"
@@ -26,11 +27,11 @@ the values of all keys. Only operators may take one.`,
 	},
 }
 
-func runBackup(ctx context.Context, around *surroundings, arguments []string) error {
+func runBackup(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(backupCommand)
 	var where reach
 	where.declare(set)
-	operands, done, err := parse(around, set, arguments)
+	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
 	}
@@ -40,25 +41,26 @@ func runBackup(ctx context.Context, around *surroundings, arguments []string) er
 	}
 	path := operands[0]
 	if path == "-" {
-		state, err := takeBackup(ctx, &where, around.stdout)
-		return tellBackup(around.stderr, state, err)
+		state, err := takeBackup(ctx, &where, env.Stdout)
+		return tellBackup(env.Stderr, state, err)
 	}
 	if _, err := os.Lstat(path); err == nil {
-		return failWith(exitCannotMake, fmt.Errorf("%s exists; name another file, or remove it", path))
+		return cli.Fail(cli.ExitCannotCreate,
+			fmt.Errorf("%s exists; name another file, or remove it", path))
 	}
 	draft, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
 	if err != nil {
-		return failWith(exitCannotMake, err)
+		return cli.Fail(cli.ExitCannotCreate, err)
 	}
 	defer func() { _ = os.Remove(draft.Name()) }()
 	state, err := takeBackup(ctx, &where, draft)
 	if err == nil {
-		err = failWith(exitCannotMake, errors.Join(draft.Sync(), draft.Close()))
+		err = cli.Fail(cli.ExitCannotCreate, errors.Join(draft.Sync(), draft.Close()))
 	}
 	if err == nil {
-		err = failWith(exitCannotMake, os.Rename(draft.Name(), path))
+		err = cli.Fail(cli.ExitCannotCreate, os.Rename(draft.Name(), path))
 	}
-	return tellBackup(around.stdout, state, err)
+	return tellBackup(env.Stdout, state, err)
 }
 
 func tellBackup(out io.Writer, state *fsm.Machine, err error) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/authority"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/transport/peer"
@@ -46,7 +47,7 @@ type issuing struct {
 	hosts               []string
 }
 
-func runCert(_ context.Context, around *surroundings, arguments []string) error {
+func runCert(_ context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(certCommand)
 	i := &issuing{days: options.Number{Value: 365, AtLeast: 1, AtMost: maxCertificateDays}}
 	i.also.Placeholder = "HOST"
@@ -55,7 +56,7 @@ func runCert(_ context.Context, around *surroundings, arguments []string) error 
 		"as the nodes have it")
 	set.Var(&i.also, "also", "another host by which clients reach any node; may be repeated")
 	set.Var(&i.days, "days", "how long the certificates of nodes last")
-	hosts, done, err := parse(around, set, arguments)
+	hosts, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func runCert(_ context.Context, around *surroundings, arguments []string) error 
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprint(around.stdout, told)
+	_, err = fmt.Fprint(env.Stdout, told)
 	return err
 }
 

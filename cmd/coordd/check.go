@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 )
@@ -33,8 +34,8 @@ type checkedView struct {
 	RemainingMs int64       `json:"remaining_ms"`
 }
 
-func runCheck(ctx context.Context, around *surroundings, arguments []string) error {
-	q := newQuery(around, checkCommand)
+func runCheck(ctx context.Context, env *cli.Env, arguments []string) error {
+	q := newQuery(env, checkCommand)
 	words, done, err := q.operands(arguments, 2, 2*client.MaxChecks, "pairs of a name and a token")
 	if done || err != nil {
 		return err
@@ -60,7 +61,7 @@ func runCheck(ctx context.Context, around *surroundings, arguments []string) err
 }
 
 func (q *query) showChecked(checked []client.Checked, words []string) error {
-	rows := table.New(paints(q.around), "NAME", "HOLD", "STATE", "CURRENT TOKEN", "LEFT")
+	rows := table.New(q.env.Color(), "NAME", "HOLD", "STATE", "CURRENT TOKEN", "LEFT")
 	var views []checkedView
 	valid := true
 	for i, one := range checked {
@@ -75,7 +76,7 @@ func (q *query) showChecked(checked []client.Checked, words []string) error {
 		return err
 	}
 	if !valid {
-		return failWith(exitFailure, errShown)
+		return cli.Fail(cli.ExitFailure, errShown)
 	}
 	return nil
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
-	"github.com/mattn/go-isatty"
-
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/replyformat"
@@ -37,17 +35,17 @@ much to do. A command on the command line waits 5 s for a leader.`,
 
 // cliSession is one run of the cli: what was asked for, and the connection while there is one.
 type cliSession struct {
-	around   *surroundings
+	env      *cli.Env
 	reach    reach
 	database options.Number
 	write    func(wire.Value) []byte
 	conn     *endpoint.Conn
 }
 
-func runCLI(ctx context.Context, around *surroundings, arguments []string) error {
+func runCLI(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(cliCommand)
 	set.StopAtOperand = true
-	s := &cliSession{around: around, database: options.Number{AtMost: command.MaxDatabases - 1}}
+	s := &cliSession{env: env, database: options.Number{AtMost: command.MaxDatabases - 1}}
 	s.reach.declare(set)
 	set.Var(&s.database, "n", "database")
 	raw := set.Bool("raw", false, "write the bytes of replies alone")
@@ -55,7 +53,7 @@ func runCLI(ctx context.Context, around *surroundings, arguments []string) error
 	for _, name := range []string{"n", "raw", "json"} {
 		set.Variable(name, "")
 	}
-	operands, done, err := parse(around, set, arguments)
+	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
 	}
@@ -67,7 +65,7 @@ func runCLI(ctx context.Context, around *surroundings, arguments []string) error
 	switch {
 	case len(operands) > 0:
 		return s.once(ctx, operands)
-	case isTerminal(around.stdin):
+	case cli.IsTerminal(env.Stdin):
 		return s.converse(ctx)
 	}
 	return s.drain(ctx)
@@ -81,12 +79,6 @@ func replyWriter(raw, asJSON bool) func(wire.Value) []byte {
 		return replyformat.JSON
 	}
 	return func(value wire.Value) []byte { return []byte(replyformat.Text(value)) }
-}
-
-// isTerminal reports whether a person types there.
-func isTerminal(stream any) bool {
-	file, ok := stream.(*os.File)
-	return ok && isatty.IsTerminal(file.Fd())
 }
 
 // once sends the command of the command line, again while there is no leader: then nothing
@@ -121,11 +113,11 @@ func lacksLeader(reply wire.Value) bool {
 
 // show writes a reply, and makes an error reply the failure that the exit code tells; its text was written already.
 func (s *cliSession) show(reply wire.Value) error {
-	if _, err := s.around.stdout.Write(s.write(reply)); err != nil {
+	if _, err := s.env.Stdout.Write(s.write(reply)); err != nil {
 		return err
 	}
 	if refusal := reply.Err(); refusal != nil {
-		return failWith(exitCode(replyFailure(refusal)), errShown)
+		return cli.Fail(cli.ExitCode(replyFailure(refusal)), errShown)
 	}
 	return nil
 }
@@ -143,7 +135,7 @@ func (s *cliSession) exchange(ctx context.Context, arguments []string) (wire.Val
 		if s.conn, err = endpoint.DialAny(ctx, s.reach.endpoints.Values, dialOptions); err != nil {
 			return wire.Value{}, err
 		}
-		s.conn.OnPush = func(push wire.Value) { _, _ = s.around.stdout.Write(s.write(push)) }
+		s.conn.OnPush = func(push wire.Value) { _, _ = s.env.Stdout.Write(s.write(push)) }
 	}
 	reply, err := s.conn.Do(ctx, arguments...)
 	if err != nil {
@@ -163,14 +155,14 @@ func (s *cliSession) disconnect() {
 // connection is lost, since the lines after may rest on the one whose fate is unknown.
 func (s *cliSession) drain(ctx context.Context) error {
 	var failed error
-	for line, err := range lines(ctx, s.around.stdin) {
+	for line, err := range lines(ctx, s.env.Stdin) {
 		if err != nil {
 			return err
 		}
 		arguments, err := splitLine(line)
 		if err != nil {
-			fmt.Fprintf(s.around.stderr, "coordd: %v: %s\n", err, line)
-			failed = failWith(exitFailure, errShown)
+			fmt.Fprintf(s.env.Stderr, "coordd: %v: %s\n", err, line)
+			failed = cli.Fail(cli.ExitFailure, errShown)
 			continue
 		}
 		if len(arguments) == 0 {
@@ -185,7 +177,7 @@ func (s *cliSession) drain(ctx context.Context) error {
 		}
 	}
 	if ctx.Err() != nil {
-		return failWith(exitFailure, errors.New("interrupted before the input ended"))
+		return cli.Fail(cli.ExitFailure, errors.New("interrupted before the input ended"))
 	}
 	return failed
 }

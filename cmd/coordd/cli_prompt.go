@@ -22,14 +22,14 @@ func (s *cliSession) converse(ctx context.Context) error {
 		return err
 	}
 	s.prompt()
-	for line, err := range lines(ctx, s.around.stdin) {
+	for line, err := range lines(ctx, s.env.Stdin) {
 		var arguments []string
 		if err == nil {
 			arguments, err = splitLine(line)
 		}
 		switch {
 		case err != nil:
-			fmt.Fprintln(s.around.stdout, err)
+			fmt.Fprintln(s.env.Stdout, err)
 		case len(arguments) == 0:
 		case strings.EqualFold(arguments[0], "exit") || strings.EqualFold(arguments[0], "quit"):
 			return nil
@@ -38,7 +38,7 @@ func (s *cliSession) converse(ctx context.Context) error {
 		}
 		s.prompt()
 	}
-	fmt.Fprintln(s.around.stdout)
+	fmt.Fprintln(s.env.Stdout)
 	return nil
 }
 
@@ -46,7 +46,7 @@ func (s *cliSession) converse(ctx context.Context) error {
 func (s *cliSession) answer(ctx context.Context, arguments []string) {
 	reply, err := s.exchange(ctx, arguments)
 	if err != nil {
-		fmt.Fprintf(s.around.stderr, "coordd: %v\n", err)
+		fmt.Fprintf(s.env.Stderr, "coordd: %v\n", err)
 		return
 	}
 	if reply.Err() == nil && strings.EqualFold(arguments[0], "SELECT") && len(arguments) == 2 {
@@ -64,7 +64,7 @@ func (s *cliSession) prompt() {
 	if s.database.Value != 0 {
 		where += fmt.Sprintf("[%d]", s.database.Value)
 	}
-	fmt.Fprintf(s.around.stdout, "%s> ", where)
+	fmt.Fprintf(s.env.Stdout, "%s> ", where)
 }
 
 // lines yields the lines of a stream until it or ctx ends, and last, if reading failed, the reason. The goroutine that reads may outlive ctx by

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp"
@@ -42,7 +43,7 @@ func TestACommandWaitsForALeader(t *testing.T) {
 				strings.NewReader(""), &out, &complaints, func(string) string { return "" })
 			return out.String() + complaints.String(), code
 		}
-		if text, code := ask("SET text x"); code != exitOK {
+		if text, code := ask("SET text x"); code != cli.ExitOK {
 			t.Fatal(text)
 		}
 		node.refusals = 3

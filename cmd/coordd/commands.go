@@ -1,12 +1,18 @@
 package main
 
-import "context"
+import (
+	"context"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/restore"
+	"github.com/coordd/coordd/cmd/coordd/internal/serve"
+)
 
 // subcommand is one row of the table of subcommands.
 type subcommand struct {
 	name    string
 	summary string
-	run     func(ctx context.Context, around *surroundings, arguments []string) error
+	run     func(ctx context.Context, env *cli.Env, arguments []string) error
 }
 
 // commands is filled at start instead of in its declaration, because help reads the table that it stands in.
@@ -14,9 +20,9 @@ var commands []subcommand
 
 func init() {
 	commands = []subcommand{
-		{"dev", devCommand.Summary, runDev},
-		{"serve", serveCommand.Summary, runServe},
-		{"config", configCommand.Summary, runConfig},
+		{"dev", serve.DevCommand.Summary, serve.RunDev},
+		{"serve", serve.Command.Summary, serve.Run},
+		{"config", serve.ConfigCommand.Summary, serve.RunConfig},
 		{"lock", lockCommand.Summary, runLock},
 		{"elect", electCommand.Summary, runElect},
 		{"locks", locksCommand.Summary, runLocks},
@@ -32,8 +38,8 @@ func init() {
 		{"members", membersCommand.Summary, runMembers},
 		{"transfer", transferCommand.Summary, runTransfer},
 		{"backup", backupCommand.Summary, runBackup},
-		{"restore", restoreCommand.Summary, runRestore},
-		{"recover", recoverCommand.Summary, runRecover},
+		{"restore", restore.Command.Summary, restore.Run},
+		{"recover", restore.RecoverCommand.Summary, restore.RunRecover},
 		{"inspect", inspectCommand.Summary, runInspect},
 		{"cert", certCommand.Summary, runCert},
 		{"completion", completionCommand.Summary, runCompletion},

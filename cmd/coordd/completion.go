@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 )
 
@@ -64,9 +65,9 @@ complete -c coordd -f -n 'test -n "(__coordd_candidates)"' -a '(__coordd_candida
 `,
 }
 
-func runCompletion(_ context.Context, around *surroundings, arguments []string) error {
+func runCompletion(_ context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(completionCommand)
-	words, done, err := parse(around, set, arguments)
+	words, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
 	}
@@ -78,21 +79,21 @@ func runCompletion(_ context.Context, around *surroundings, arguments []string) 
 	if !known {
 		return unknownWord("completion for", words[0], shells, "coordd completion --help")
 	}
-	_, err = fmt.Fprint(around.stdout, script)
+	_, err = fmt.Fprint(env.Stdout, script)
 	return err
 }
 
 // runComplete writes the candidates for the last word.
-func runComplete(ctx context.Context, around *surroundings, arguments []string) error {
+func runComplete(ctx context.Context, env *cli.Env, arguments []string) error {
 	if len(arguments) > 0 && arguments[0] == "--" {
 		arguments = arguments[1:]
 	}
 	if len(arguments) == 0 {
 		arguments = []string{""}
 	}
-	for _, candidate := range candidates(ctx, around, arguments) {
+	for _, candidate := range candidates(ctx, env, arguments) {
 		if strings.HasPrefix(candidate, arguments[len(arguments)-1]) {
-			if _, err := fmt.Fprintln(around.stdout, candidate); err != nil {
+			if _, err := fmt.Fprintln(env.Stdout, candidate); err != nil {
 				return err
 			}
 		}
@@ -115,7 +116,7 @@ var actions = map[string][]string{
 var namesLocks = []string{"lock", "lock-info", "locks", "history", "check", "watch", "force-unlock", "elect"}
 
 // candidates are the words that may stand where the last of these stands.
-func candidates(ctx context.Context, around *surroundings, words []string) (found []string) {
+func candidates(ctx context.Context, env *cli.Env, words []string) (found []string) {
 	last, before := words[len(words)-1], words[:len(words)-1]
 	if len(before) == 0 {
 		for _, c := range commands {
@@ -139,9 +140,9 @@ func candidates(ctx context.Context, around *surroundings, words []string) (foun
 	}
 	switch {
 	case slices.Contains(namesLocks, before[0]):
-		found = append(found, lockNames(ctx, around, last)...)
+		found = append(found, lockNames(ctx, env, last)...)
 	case before[0] == "pool" && len(before) > 1:
-		found = append(found, poolNames(ctx, around, before[1:])...)
+		found = append(found, poolNames(ctx, env, before[1:])...)
 	}
 	return found
 }
@@ -150,8 +151,10 @@ func candidates(ctx context.Context, around *surroundings, words []string) (foun
 func flagsOf(ctx context.Context, name string) (declared *options.Set) {
 	for _, c := range commands {
 		if c.name == name {
-			around := &surroundings{getenv: func(string) string { return "" }, declared: func(set *options.Set) { declared = set }}
-			_ = c.run(ctx, around, nil) // parse ends it
+			env := &cli.Env{
+				Getenv: func(string) string { return "" }, Declared: func(set *options.Set) { declared = set },
+			}
+			_ = c.run(ctx, env, nil) // parse ends it
 		}
 	}
 	return declared
@@ -180,11 +183,11 @@ const (
 )
 
 // lockNames asks for the names that begin with what was typed.
-func lockNames(ctx context.Context, around *surroundings, prefix string) (names []string) {
+func lockNames(ctx context.Context, env *cli.Env, prefix string) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	q := newQuery(around, completionCommand)
-	if _, err := q.Parse(nil, around.getenv); err != nil {
+	q := newQuery(env, completionCommand)
+	if _, err := q.Parse(nil, env.Getenv); err != nil {
 		return nil
 	}
 	glob := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(prefix) + "*"
@@ -201,16 +204,16 @@ func lockNames(ctx context.Context, around *surroundings, prefix string) (names 
 }
 
 // poolNames asks for the names of pools, or of the workers of one, that may follow these words of coordd pool.
-func poolNames(ctx context.Context, around *surroundings, before []string) (names []string) {
+func poolNames(ctx context.Context, env *cli.Env, before []string) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	r := &poolRequest{query: newQuery(around, completionCommand)}
+	r := &poolRequest{query: newQuery(env, completionCommand)}
 	operands := r.actions()[before[0]].operands
 	if len(before) > len(operands) {
 		return nil
 	}
 	wanted := operands[len(before)-1]
-	if _, err := r.Parse(nil, around.getenv); err != nil || wanted != "POOL" && wanted != "WORKER" {
+	if _, err := r.Parse(nil, env.Getenv); err != nil || wanted != "POOL" && wanted != "WORKER" {
 		return nil
 	}
 	conn, err := r.where.dial(ctx)

@@ -9,7 +9,7 @@
 //	coordd force-unlock
 //	                  take a lock away
 //	coordd pool       pools of partitions that workers share
-//	coordd cli        send commands to the Redis door
+//	coordd cli        send commands to the Redis port
 //	coordd status     what every node says of itself
 //	coordd members    who belongs to the cluster; add and remove
 //	coordd transfer   hand leadership over
@@ -17,6 +17,8 @@
 //	coordd completion completion for bash, zsh and fish
 //	coordd version    what was built
 //
-// There is no logic here, only wiring: package raftnode is the node, transport/resp and transport/httpapi are its doors. The subcommands stand in one
-// table (commands.go), each in a file of its own; the layer of flags, environment and config file is internal/options. The exit codes stand in exit.go.
+// This package holds the table of subcommands (commands.go) and those that talk to a cluster, one
+// file each. internal/serve runs nodes, internal/restore seeds a new cluster, internal/cli holds
+// exit codes and what else all subcommands share, and internal/options parses flags, environment
+// variables and the config file.
 package main

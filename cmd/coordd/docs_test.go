@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/pages"
 )
@@ -105,7 +106,7 @@ func threeNodes(t *testing.T) devReady {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if code := c.end(); code != exitOK {
+		if code := c.end(); code != cli.ExitOK {
 			t.Error(fmt.Errorf("the cluster ended with exit code %d: %s", code, c.stderr))
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 )
@@ -57,8 +58,8 @@ type electRequest struct {
 	count   options.Number
 }
 
-func runElect(ctx context.Context, around *surroundings, arguments []string) error {
-	r := &electRequest{query: newQuery(around, electCommand)}
+func runElect(ctx context.Context, env *cli.Env, arguments []string) error {
+	r := &electRequest{query: newQuery(env, electCommand)}
 	r.value, r.as = options.Text{Placeholder: "TEXT"}, options.Text{Placeholder: "CANDIDATE"}
 	r.to, r.control = options.Text{Placeholder: "CANDIDATE"}, options.Text{Placeholder: "SOCKET"}
 	r.resume = options.Text{Placeholder: "FILE"}
@@ -119,8 +120,8 @@ func (r *electRequest) run(ctx context.Context, action string, words, arguments 
 		return leading, leading.environment(os.Environ()), nil
 	}
 	job := underlock.Job{Path: path, Arguments: r.command, Schedule: r.tenure.schedule()}
-	return runUnderLock(r.around, electCommand.Name, arguments, r.tenure.restart, job,
-		r.tenure.outlast(r.around, take))
+	return runUnderLock(r.env, electCommand.Name, arguments, r.tenure.restart, job,
+		r.tenure.outlast(r.env, take))
 }
 
 // candidate is the name under which this process stands.
@@ -155,7 +156,8 @@ func (r *electRequest) campaign(ctx context.Context) (*leading, error) {
 		if ctx.Err() != nil {
 			err = context.Cause(ctx)
 		} else if errors.Is(err, client.ErrLost) {
-			err = failWith(exitUnreachable, fmt.Errorf("the cluster could not be reached for longer than %v while waiting to lead: %w", r.tenure.ttl.Value, err))
+			err = cli.Fail(cli.ExitUnreachable, fmt.Errorf("the cluster could not be reached for longer "+
+				"than %v while waiting to lead: %w", r.tenure.ttl.Value, err))
 		}
 		return nil, errors.Join(clusterFailure(err), lock.abandon())
 	}
@@ -192,6 +194,9 @@ func (r *electRequest) open(
 	return lock, leadership, nil
 }
 
+// resignTimeout bounds the release of a leadership that has no command.
+const resignTimeout = 10 * time.Second
+
 // campaignAlone campaigns without a command: it shows who leads, and leads until the context ends.
 func (r *electRequest) campaignAlone(ctx context.Context) error {
 	observing, stop := context.WithCancel(ctx)
@@ -218,7 +223,7 @@ func (r *electRequest) campaignAlone(ctx context.Context) error {
 	}
 	stop()
 	lost := context.Cause(leading.Lost())
-	releasing, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	releasing, cancel := context.WithTimeout(context.Background(), resignTimeout)
 	defer cancel()
 	released := leading.Release(releasing)
 	switch {
@@ -227,7 +232,7 @@ func (r *electRequest) campaignAlone(ctx context.Context) error {
 	case errors.Is(lost, errHandedOver):
 		return released
 	}
-	return failWith(exitLost, lost)
+	return cli.Fail(cli.ExitLost, lost)
 }
 
 // leaderView is what --json writes for each leader.
@@ -271,7 +276,7 @@ func (r *electRequest) showLeader(leader client.Leader, self string) error {
 		if !leader.Vacant() {
 			view.Leader, view.Value, view.Token, view.Hold, view.Session, view.Client = leader.Candidate, leader.Value, tokenText(leader.Token), leader.ID, leader.Session, leader.Client
 		}
-		return json.NewEncoder(r.around.stdout).Encode(view)
+		return json.NewEncoder(r.env.Stdout).Encode(view)
 	}
 	text := "no leader"
 	if !leader.Vacant() {
@@ -280,6 +285,6 @@ func (r *electRequest) showLeader(leader client.Leader, self string) error {
 	if isSelf {
 		text += "  (this process)"
 	}
-	_, err := fmt.Fprintf(r.around.stdout, "%s  %s\n", time.Now().Format(time.TimeOnly), text)
+	_, err := fmt.Fprintf(r.env.Stdout, "%s  %s\n", time.Now().Format(time.TimeOnly), text)
 	return err
 }

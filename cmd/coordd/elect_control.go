@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 )
 
@@ -26,18 +27,19 @@ func listenForControl(path string) (*control, error) {
 	}
 	if conn, err := net.Dial("unix", path); err == nil {
 		conn.Close()
-		return nil, failWith(exitCannotMake, fmt.Errorf("--control %s: another process listens there", path))
+		return nil,
+			cli.Fail(cli.ExitCannotCreate, fmt.Errorf("--control %s: another process listens there", path))
 	}
 	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSocket != 0 {
 		_ = os.Remove(path) // nobody listens; if it cannot be removed listening fails with the reason
 	}
 	listener, err := net.Listen("unix", path)
 	if err != nil {
-		return nil, failWith(exitCannotMake, fmt.Errorf("--control: %w", err))
+		return nil, cli.Fail(cli.ExitCannotCreate, fmt.Errorf("--control: %w", err))
 	}
 	const ownerOnly = 0o600
 	if err := os.Chmod(path, ownerOnly); err != nil {
-		return nil, errors.Join(failWith(exitCannotMake, err), listener.Close())
+		return nil, errors.Join(cli.Fail(cli.ExitCannotCreate, err), listener.Close())
 	}
 	return &control{listener}, nil
 }
@@ -187,7 +189,8 @@ func (r *electRequest) tellCandidate(ctx context.Context, action string) error {
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", r.control.Value)
 	if err != nil {
-		return failWith(exitUnreachable, fmt.Errorf("nobody leads behind --control %s: %w", r.control.Value, err))
+		return cli.Fail(cli.ExitUnreachable,
+			fmt.Errorf("nobody leads behind --control %s: %w", r.control.Value, err))
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(controlTimeout + answerTimeout))
@@ -201,6 +204,6 @@ func (r *electRequest) tellCandidate(ctx context.Context, action string) error {
 	case reply != "ok":
 		return errors.New(reply)
 	}
-	_, err = fmt.Fprintln(r.around.stdout, "the leadership was handed over")
+	_, err = fmt.Fprintln(r.env.Stdout, "the leadership was handed over")
 	return err
 }

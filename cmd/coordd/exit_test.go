@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 )
 
 // The page lists the codes that the help lists, in the same words.
@@ -19,8 +20,8 @@ func TestThePageHasTheExitCodesOfTheHelp(t *testing.T) {
 	}
 	_, got, _ := strings.Cut(string(page), "## Exit codes\n\n")
 	want := "| code | meaning |\n| --- | --- |\n"
-	for _, row := range exitMeanings {
-		want += fmt.Sprintf("| %d | %s |\n", row.code, row.meaning)
+	for _, row := range cli.ExitMeanings {
+		want += fmt.Sprintf("| %d | %s |\n", row.Code, row.Meaning)
 	}
 	if got != want {
 		t.Errorf("docs/cli.md shows\n%s\nand the help\n%s", got, want)
@@ -38,16 +39,16 @@ func TestExitCodesOfTheClientsErrors(t *testing.T) {
 		err  error
 		want int
 	}{
-		{gaveUp(answered("LOADING coordd has no leader; retry")), exitUnreachable},
-		{gaveUp(answered("UNKNOWN its fate is not known")), exitUnreachable},
-		{gaveUp(errors.New("connection refused")), exitUnreachable},
-		{gaveUp(answered("BUSY too much is under way")), exitTemporary},
-		{&client.HeldError{Name: "job"}, exitTemporary},
-		{answered("NOPERM this is for operators"), exitFailure},
-		{answered("LIMIT too many locks"), exitFailure},
+		{gaveUp(answered("LOADING coordd has no leader; retry")), cli.ExitUnreachable},
+		{gaveUp(answered("UNKNOWN its fate is not known")), cli.ExitUnreachable},
+		{gaveUp(errors.New("connection refused")), cli.ExitUnreachable},
+		{gaveUp(answered("BUSY too much is under way")), cli.ExitTemporary},
+		{&client.HeldError{Name: "job"}, cli.ExitTemporary},
+		{answered("NOPERM this is for operators"), cli.ExitFailure},
+		{answered("LIMIT too many locks"), cli.ExitFailure},
 	} {
 		for _, err := range []error{one.err, fmt.Errorf("lock %q: %w", "job", one.err)} {
-			if got := exitCode(clusterFailure(err)); got != one.want {
+			if got := cli.ExitCode(clusterFailure(err)); got != one.want {
 				t.Errorf("%v: exit code %d, want %d", err, got, one.want)
 			}
 		}

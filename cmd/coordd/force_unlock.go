@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 )
 
@@ -29,8 +30,8 @@ type forcedView struct {
 	FreesInMs int64  `json:"frees_in_ms"`
 }
 
-func runForceUnlock(ctx context.Context, around *surroundings, arguments []string) error {
-	q := newQuery(around, forceUnlockCommand)
+func runForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error {
+	q := newQuery(env, forceUnlockCommand)
 	var reason options.Text
 	hold := options.Text{Placeholder: "ID"}
 	q.reasonFlag(&reason)
@@ -47,7 +48,7 @@ func runForceUnlock(ctx context.Context, around *surroundings, arguments []strin
 	return q.ask(ctx, func(cluster *client.Client) error {
 		forced, err := cluster.ForceUnlock(ctx, words[0], client.Force{Reason: reason.Value, ID: hold.Value, Now: *now})
 		if errors.Is(err, client.ErrLost) {
-			return failWith(exitFailure, fmt.Errorf("%q is not held: nothing was done", words[0]))
+			return cli.Fail(cli.ExitFailure, fmt.Errorf("%q is not held: nothing was done", words[0]))
 		}
 		if err != nil {
 			return err

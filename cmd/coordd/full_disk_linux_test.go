@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/internal/freeport"
 )
 
@@ -254,6 +255,10 @@ func (n *servedNode) ask(words ...string) string {
 // try is ask for a command that may fail.
 func (n *servedNode) try(words ...string) (answer string, err error) {
 	arguments := append([]string{"cli", "--endpoints", n.redis}, words...)
-	output, err := exec.Command("coordd", arguments...).CombinedOutput()
-	return strings.TrimSpace(string(output)), err
+	var output strings.Builder
+	code := run(n.t.Context(), arguments, nil, &output, &output, func(string) string { return "" })
+	if code != cli.ExitOK {
+		err = fmt.Errorf("exit code %d", code)
+	}
+	return strings.TrimSpace(output.String()), err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/client/guard"
 	"github.com/coordd/coordd/client/guard/httpguard"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 )
 
 // writeGuarded is the program `guard MARKS LOCK FILE`: it writes as a holder of the lock does, with
@@ -17,7 +18,7 @@ import (
 func writeGuarded() {
 	if err := enter(os.Args[1], os.Args[2], os.Args[3]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		os.Exit(exitFailure)
+		os.Exit(cli.ExitFailure)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/inspect"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 )
@@ -60,12 +61,12 @@ The first line of a snapshot has snapshot_id, index, term, cluster_id, cluster_n
 clock_offset_ms, state_hash, sessions, locks, names, waiters and servers. The others have name,
 database, value, token and remaining_ms (null without expiry).`
 
-func runInspect(ctx context.Context, around *surroundings, arguments []string) error {
+func runInspect(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(inspectCommand)
 	asJSON := set.Bool("json", false, "write a JSON object a line")
 	noApply := set.Bool("no-apply", false, "log: only decode the entries; show no replies or events")
 	set.WithoutVariables("no-apply")
-	operands, done, err := parse(around, set, arguments)
+	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
 	}
@@ -84,10 +85,10 @@ func runInspect(ctx context.Context, around *surroundings, arguments []string) e
 	}
 	directory, err := inspect.Open(operands[1])
 	if err != nil {
-		return failWith(exitCannotMake, err)
+		return cli.Fail(cli.ExitCannotCreate, err)
 	}
 	directory.NoApply = *noApply
-	out := bufio.NewWriterSize(around.stdout, 64<<10)
+	out := bufio.NewWriterSize(env.Stdout, 64<<10)
 	err = show(ctx, out, directory, *asJSON)
 	return errors.Join(err, out.Flush(), directory.Close())
 }

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"slices"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 )
@@ -16,7 +17,7 @@ import (
 const keepCommand = "keep"
 
 // runKeep makes this process the keeper that its front wants, and runs the subcommand that the front runs too.
-func runKeep(ctx context.Context, around *surroundings, arguments []string) error {
+func runKeep(ctx context.Context, env *cli.Env, arguments []string) error {
 	if len(arguments) < 2 {
 		return options.Usagef("there is no subcommand %q for people; see coordd lock --help", keepCommand)
 	}
@@ -24,10 +25,10 @@ func runKeep(ctx context.Context, around *surroundings, arguments []string) erro
 	if err != nil {
 		return options.Usagef("%v", err)
 	}
-	if around.keeper, err = underlock.AttachKeeper(inherited, around.stderr); err != nil {
-		return failWith(exitInternal, err)
+	if env.Keeper, err = underlock.AttachKeeper(inherited, env.Stderr); err != nil {
+		return cli.Fail(cli.ExitInternal, err)
 	}
-	return dispatch(ctx, around, arguments[1:])
+	return dispatch(ctx, env, arguments[1:])
 }
 
 // runUnderLock runs a command under a lock. It is called twice: in the process that was typed, which becomes the front, and in the one that the front
@@ -35,48 +36,44 @@ func runKeep(ctx context.Context, around *surroundings, arguments []string) erro
 //
 // With restart the command is run again, under a new grant, when the lock was lost.
 func runUnderLock(
-	around *surroundings,
+	env *cli.Env,
 	subcommand string,
 	arguments []string,
 	restart bool,
 	job underlock.Job,
 	take underlock.Take,
 ) error {
-	if around.keeper == nil {
-		code, err := underlock.RunFront(job.Schedule, around.stderr, func(inherited underlock.KeeperArguments) []string {
-			return slices.Concat([]string{os.Args[0], keepCommand, inherited.String(), subcommand}, arguments)
-		})
+	if env.Keeper == nil {
+		code, err := underlock.RunFront(job.Schedule, env.Stderr,
+			func(inherited underlock.KeeperArguments) []string {
+				return slices.Concat([]string{os.Args[0], keepCommand, inherited.String(), subcommand},
+					arguments)
+			})
 		if err != nil {
-			return failWith(exitInternal, err)
+			return cli.Fail(cli.ExitInternal, err)
 		}
 		return exitWith(code)
 	}
 	for {
-		code, err := around.keeper.Keep(job, take)
+		code, err := env.Keeper.Keep(job, take)
 		if err == nil {
 			return exitWith(code)
 		}
 		_, lost := errors.AsType[*underlock.LostError](err)
-		if !restart || !lost || errors.Is(err, errHandedOver) || around.keeper.Alone() {
+		if !restart || !lost || errors.Is(err, errHandedOver) || env.Keeper.Alone() {
 			return jobFailure(err)
 		}
-		fmt.Fprintf(around.stderr, "coordd: %v; it is run again when the lock is had again\n", err)
+		fmt.Fprintf(env.Stderr, "coordd: %v; it is run again when the lock is had again\n", err)
 	}
 }
 
 // exitWith ends with a command's exit code; there is nothing to say about it.
 func exitWith(code int) error {
-	if code == exitOK {
+	if code == cli.ExitOK {
 		return nil
 	}
-	return failWith(code, errShown)
+	return cli.Fail(code, errShown)
 }
-
-// The exit codes of a shell for a command that is not there, and for one that cannot be run.
-const (
-	exitCannotRun = 126
-	exitNotFound  = 127
-)
 
 // jobFailure gives what went wrong its exit code.
 func jobFailure(err error) error {
@@ -84,7 +81,7 @@ func jobFailure(err error) error {
 		interrupted *underlock.InterruptedError
 		lost        *underlock.LostError
 		unstarted   *underlock.StartError
-		coded       *failure
+		coded       *cli.Error
 	)
 	switch {
 	case errors.As(err, &coded):
@@ -92,11 +89,11 @@ func jobFailure(err error) error {
 	case errors.Is(err, errHandedOver):
 		return nil
 	case errors.As(err, &interrupted):
-		return failWith(128+int(interrupted.Signal), err)
+		return cli.Fail(128+int(interrupted.Signal), err)
 	case errors.As(err, &lost):
-		return failWith(exitLost, err)
+		return cli.Fail(cli.ExitLost, err)
 	case errors.As(err, &unstarted):
-		return failWith(exitCannotRun, err)
+		return cli.Fail(cli.ExitCannotRun, err)
 	}
 	return clusterFailure(err)
 }
@@ -108,7 +105,7 @@ func findCommand(name string) (path string, err error) {
 	case err == nil:
 		return path, nil
 	case errors.Is(err, exec.ErrNotFound), errors.Is(err, os.ErrNotExist):
-		return "", failWith(exitNotFound, err)
+		return "", cli.Fail(cli.ExitNotFound, err)
 	}
-	return "", failWith(exitCannotRun, err)
+	return "", cli.Fail(cli.ExitCannotRun, err)
 }

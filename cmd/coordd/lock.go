@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 )
@@ -63,8 +64,8 @@ type lockRequest struct {
 // longestWait is the longest wait, and the longest floor, that the cluster accepts.
 const longestWait = 24 * time.Hour
 
-func runLock(_ context.Context, around *surroundings, arguments []string) error {
-	request, done, err := parseLock(around, arguments)
+func runLock(_ context.Context, env *cli.Env, arguments []string) error {
+	request, done, err := parseLock(env, arguments)
 	if done || err != nil {
 		return err
 	}
@@ -73,18 +74,18 @@ func runLock(_ context.Context, around *surroundings, arguments []string) error 
 		return err
 	}
 	take := func(ctx context.Context) (underlock.Lock, []string, error) {
-		return request.take(ctx, around)
+		return request.take(ctx, env)
 	}
 	if request.forever || request.tenure.restart {
-		take = request.tenure.outlast(around, take)
+		take = request.tenure.outlast(env, take)
 	}
 	job := underlock.Job{
 		Path: path, Arguments: request.command, Schedule: request.tenure.schedule(),
 	}
-	err = runUnderLock(around, lockCommand.Name, arguments, request.tenure.restart, job, take)
+	err = runUnderLock(env, lockCommand.Name, arguments, request.tenure.restart, job, take)
 	if request.skipIfHeld && isBusy(err) {
-		if isTerminal(around.stderr) { // cron would send a letter
-			fmt.Fprintf(around.stderr, "coordd: skipped: %v\n", err)
+		if cli.IsTerminal(env.Stderr) { // cron would send a letter
+			fmt.Fprintf(env.Stderr, "coordd: skipped: %v\n", err)
 		}
 		return nil
 	}
@@ -97,7 +98,7 @@ func isBusy(err error) bool {
 	return errors.As(err, &held)
 }
 
-func parseLock(around *surroundings, arguments []string) (*lockRequest, bool, error) {
+func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 	r := &lockRequest{
 		wait:    options.Duration{AtMost: longestWait, AllowNothing: true},
 		atLeast: options.Duration{AtMost: longestWait, AllowNothing: true},
@@ -112,7 +113,7 @@ func parseLock(around *surroundings, arguments []string) (*lockRequest, bool, er
 	set.Var(&r.atLeast, "at-least", "keep the name taken until so long after it was granted, also if the command ends, crashes or is killed before")
 	set.WithoutVariables("wait", "skip-if-held", "shared", "permits", "at-least")
 	words, command, hasCommand := cutCommand(arguments)
-	names, done, err := parse(around, set, words)
+	names, done, err := env.Parse(set, words)
 	if mistake, ok := errors.AsType[*options.UsageError](err); ok && !hasCommand {
 		err = options.Usagef("%s; a command stands after two dashes: coordd lock NAME -- COMMAND",
 			mistake.Text)
@@ -166,12 +167,12 @@ func (r *lockRequest) about() string {
 }
 
 // take takes the lock, in the keeper.
-func (r *lockRequest) take(ctx context.Context, around *surroundings) (underlock.Lock, []string, error) {
+func (r *lockRequest) take(ctx context.Context, env *cli.Env) (underlock.Lock, []string, error) {
 	lock, err := r.tenure.open(ctx, &r.where, r.about())
 	if err != nil {
 		return nil, nil, err
 	}
-	held, err := r.acquire(ctx, around, lock.session)
+	held, err := r.acquire(ctx, env, lock.session)
 	if err != nil {
 		return nil, nil, errors.Join(err, lock.abandon())
 	}
@@ -209,15 +210,17 @@ func (r *lockRequest) how(session *client.Session) acquiring {
 }
 
 // acquire takes the lock at once or waits for it.
-func (r *lockRequest) acquire(ctx context.Context, around *surroundings, session *client.Session) (*client.Held, error) {
+func (r *lockRequest) acquire(
+	ctx context.Context, env *cli.Env, session *client.Session,
+) (*client.Held, error) {
 	lock := r.how(session)
 	held, err := lock.try(ctx)
 	var taken *client.HeldError
 	if err == nil || !errors.As(err, &taken) || !r.forever && r.wait.Value == 0 {
 		return held, clusterFailure(err)
 	}
-	if isTerminal(around.stderr) {
-		fmt.Fprintf(around.stderr, "coordd: waiting: %v\n", taken)
+	if cli.IsTerminal(env.Stderr) {
+		fmt.Fprintf(env.Stderr, "coordd: waiting: %v\n", taken)
 	}
 	waiting := ctx
 	if !r.forever {
@@ -233,9 +236,10 @@ func (r *lockRequest) acquire(ctx context.Context, around *surroundings, session
 		return nil, context.Cause(ctx)
 	case errors.Is(err, context.DeadlineExceeded):
 		errors.As(err, &taken) // who has it now, as far as that is known
-		return nil, failWith(exitTemporary, fmt.Errorf("not had within %v: %w", r.wait.Value, taken))
+		return nil, cli.Fail(cli.ExitTemporary, fmt.Errorf("not had within %v: %w", r.wait.Value, taken))
 	case errors.Is(err, client.ErrLost):
-		return nil, failWith(exitUnreachable, fmt.Errorf("the cluster could not be reached for longer than %v while the lock was waited for: %w", r.tenure.ttl.Value, err))
+		return nil, cli.Fail(cli.ExitUnreachable, fmt.Errorf("the cluster could not be reached for "+
+			"longer than %v while the lock was waited for: %w", r.tenure.ttl.Value, err))
 	}
 	return nil, clusterFailure(err)
 }

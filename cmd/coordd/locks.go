@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 )
@@ -23,8 +24,8 @@ LEFT is how long the lock stays taken if its holder is not heard of again. QUEUE
 	},
 }
 
-func runLocks(ctx context.Context, around *surroundings, arguments []string) error {
-	q := newQuery(around, locksCommand)
+func runLocks(ctx context.Context, env *cli.Env, arguments []string) error {
+	q := newQuery(env, locksCommand)
 	list := client.ListOptions{Count: 1000}
 	q.BoolVar(&list.All, "all", false, "also keys of database 0 that Redis clients have set")
 	q.WithoutVariables("all")
@@ -37,7 +38,7 @@ func runLocks(ctx context.Context, around *surroundings, arguments []string) err
 	}
 	return q.ask(ctx, func(cluster *client.Client) error {
 		views := []lockView{}
-		rows := table.New(paints(around), "NAME", "STATE", "MODE", "TOKEN", "HOLDER", "LEFT", "QUEUED")
+		rows := table.New(env.Color(), "NAME", "STATE", "MODE", "TOKEN", "HOLDER", "LEFT", "QUEUED")
 		for info, err := range cluster.Locks(ctx, list) {
 			if err != nil {
 				return err
@@ -75,8 +76,8 @@ last holder, for the time that --at-least asked for, until a holder has acknowle
 	},
 }
 
-func runLockInfo(ctx context.Context, around *surroundings, arguments []string) error {
-	q := newQuery(around, lockInfoCommand)
+func runLockInfo(ctx context.Context, env *cli.Env, arguments []string) error {
+	q := newQuery(env, lockInfoCommand)
 	words, done, err := q.operands(arguments, 1, 1, "the name of a lock")
 	if done || err != nil {
 		return err
@@ -86,17 +87,18 @@ func runLockInfo(ctx context.Context, around *surroundings, arguments []string) 
 		if err != nil {
 			return err
 		}
-		return q.show(viewOfLock(info), func() string { return lockText(around, info) })
+		return q.show(viewOfLock(info), func() string { return lockText(env, info) })
 	})
 }
 
 // lockText tells all about a lock.
-func lockText(around *surroundings, info client.LockInfo) string {
-	head := table.New(paints(around), "NAME", "STATE", "MODE", "TOKEN", "LEFT", "QUEUED")
+func lockText(env *cli.Env, info client.LockInfo) string {
+	head := table.New(env.Color(), "NAME", "STATE", "MODE", "TOKEN", "LEFT", "QUEUED")
 	head.Row(table.Plain(printable(info.Name)), stateCell(info), modeCell(info), tokenCell(info.Token), leftCell(info), number(info.Queued))
 	text := head.String()
 	if len(info.Holders) > 0 {
-		holders := table.New(paints(around), "HOLDER", "HOLD", "TOKEN", "SESSION", "OWNER", "HELD", "WAITED", "LEFT", "KEPT", "ABOUT")
+		holders := table.New(env.Color(), "HOLDER", "HOLD", "TOKEN", "SESSION", "OWNER", "HELD", "WAITED",
+			"LEFT", "KEPT", "ABOUT")
 		for _, h := range info.Holders {
 			holders.Row(partyCell(h.Client, h.Session), table.Plain(h.ID), tokenCell(h.Token), table.Plain(h.Session), table.Plain(printable(h.Owner)), table.Plain(span(h.Held)),
 				table.Plain(span(h.Waited)), spanCell(h.Remaining), table.Bad(h.Kept), table.Plain(printable(h.Metadata)))
@@ -104,7 +106,8 @@ func lockText(around *surroundings, info client.LockInfo) string {
 		text += "\n" + holders.String()
 	}
 	if len(info.Waiters) > 0 {
-		waiters := table.New(paints(around), "PLACE", "WAITER", "ID", "SESSION", "OWNER", "MODE", "WAITING", "ABOUT")
+		waiters := table.New(env.Color(), "PLACE", "WAITER", "ID", "SESSION", "OWNER", "MODE", "WAITING",
+			"ABOUT")
 		for _, w := range info.Waiters {
 			waiters.Row(number(w.Place), partyCell(w.Client, w.Session), table.Plain(w.ID), table.Plain(w.Session), table.Plain(printable(w.Owner)), table.Plain(string(w.Mode)),
 				table.Plain(span(w.Waiting)), table.Plain(printable(w.Metadata)))
@@ -134,8 +137,8 @@ session_ended (its session was not renewed), killed (its session, by an operator
 	},
 }
 
-func runHistory(ctx context.Context, around *surroundings, arguments []string) error {
-	q := newQuery(around, historyCommand)
+func runHistory(ctx context.Context, env *cli.Env, arguments []string) error {
+	q := newQuery(env, historyCommand)
 	count := options.Number{AtLeast: 0, AtMost: 1000}
 	q.Var(&count, "count", "how many at most; 0: all")
 	q.WithoutVariables("count")
@@ -149,7 +152,8 @@ func runHistory(ctx context.Context, around *surroundings, arguments []string) e
 			return err
 		}
 		views := []pastHolderView{}
-		rows := table.New(paints(around), "TOKEN", "HOLD", "HOLDER", "SESSION", "WAITED", "HELD", "ENDED", "BY", "WHY")
+		rows := table.New(env.Color(), "TOKEN", "HOLD", "HOLDER", "SESSION", "WAITED", "HELD", "ENDED",
+			"BY", "WHY")
 		for _, p := range past {
 			views = append(views, viewOfPast(p))
 			rows.Row(tokenCell(p.Token), table.Plain(p.ID), partyCell(p.Client, p.Session), table.Plain(p.Session), table.Plain(span(p.Waited)), table.Plain(span(p.Held)), endedCell(p.Reason),

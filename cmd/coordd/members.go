@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/transport"
@@ -39,7 +40,7 @@ see coordd pool.`,
 	},
 }
 
-func runMembers(ctx context.Context, around *surroundings, arguments []string) error {
+func runMembers(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(membersCommand)
 	var where reach
 	where.declare(set)
@@ -52,7 +53,7 @@ func runMembers(ctx context.Context, around *surroundings, arguments []string) e
 	nonVoter := set.Bool("non-voter", false, "add: leave the node without a vote")
 	set.Variable("json", "")
 	set.Variable("non-voter", "")
-	operands, done, err := parse(around, set, arguments)
+	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
 	}
@@ -60,21 +61,21 @@ func runMembers(ctx context.Context, around *surroundings, arguments []string) e
 	case *workers && (*watch || set.Given("count") || len(operands) > 0):
 		return options.Usagef("--workers stands alone: coordd members --workers")
 	case *workers:
-		return listGossipWorkers(ctx, around, &where, *asJSON)
+		return listGossipWorkers(ctx, env, &where, *asJSON)
 	case *watch && len(operands) > 0:
 		return options.Usagef("--watch takes no argument %q", operands[0])
 	case *watch:
-		return watchMembers(ctx, around, &where, *asJSON, count.Value)
+		return watchMembers(ctx, env, &where, *asJSON, count.Value)
 	case set.Given("count"):
 		return options.Usagef("--count is for --watch")
 	case len(operands) == 0:
-		return listMembers(ctx, around, &where, *asJSON)
+		return listMembers(ctx, env, &where, *asJSON)
 	case operands[0] == "add" && len(operands) == 3:
-		return addMember(ctx, around, &where, operands[1], operands[2], *nonVoter)
+		return addMember(ctx, env, &where, operands[1], operands[2], *nonVoter)
 	case operands[0] == "remove" && len(operands) == 2:
-		return removeMember(ctx, around, &where, operands[1])
+		return removeMember(ctx, env, &where, operands[1])
 	case operands[0] == "move" && len(operands) == 3:
-		return moveMember(ctx, around, &where, operands[1], operands[2])
+		return moveMember(ctx, env, &where, operands[1], operands[2])
 	case operands[0] == "move":
 		return options.Usagef("move takes a node id and its new peer address: " +
 			"coordd members move NODE-ID HOST:PORT; coordd members shows the ids")
@@ -88,7 +89,9 @@ func runMembers(ctx context.Context, around *surroundings, arguments []string) e
 }
 
 // administer sends an operator's command to the first endpoint that answers, and tells what was done.
-func administer(ctx context.Context, around *surroundings, where *reach, done string, request ...string) error {
+func administer(
+	ctx context.Context, env *cli.Env, where *reach, done string, request ...string,
+) error {
 	conn, err := where.dial(ctx)
 	if err != nil {
 		return err
@@ -101,7 +104,7 @@ func administer(ctx context.Context, around *surroundings, where *reach, done st
 	if refusal := reply.Err(); refusal != nil {
 		return replyFailure(refusal)
 	}
-	_, err = fmt.Fprintln(around.stdout, done)
+	_, err = fmt.Fprintln(env.Stdout, done)
 	return err
 }
 
@@ -115,23 +118,23 @@ func firstStatus(ctx context.Context, where *reach) (*transport.Status, error) {
 	return statusOver(ctx, conn)
 }
 
-func listMembers(ctx context.Context, around *surroundings, where *reach, asJSON bool) error {
+func listMembers(ctx context.Context, env *cli.Env, where *reach, asJSON bool) error {
 	status, err := firstStatus(ctx, where)
 	if err != nil {
 		return err
 	}
 	if asJSON {
-		return writeIndented(around, status.Members)
+		return writeIndented(env, status.Members)
 	}
-	_, err = fmt.Fprint(around.stdout, memberTable(around, status.Members))
+	_, err = fmt.Fprint(env.Stdout, memberTable(env, status.Members))
 	return err
 }
 
-func memberTable(around *surroundings, members []transport.Member) string {
+func memberTable(env *cli.Env, members []transport.Member) string {
 	if len(members) == 0 {
 		return "this node belongs to no cluster yet\n"
 	}
-	t := table.New(paints(around), "NODE", "ROLE", "VOTER", "PEER", "REDIS", "HTTP", "GOSSIP", "ASKED",
+	t := table.New(env.Color(), "NODE", "ROLE", "VOTER", "PEER", "REDIS", "HTTP", "GOSSIP", "ASKED",
 		"HOST", "ZONE")
 	for _, m := range members {
 		role, voter, self := table.Plain("follower"), table.Plain("no"), table.Plain("")
@@ -152,23 +155,23 @@ func memberTable(around *surroundings, members []transport.Member) string {
 }
 
 // listGossipWorkers shows the workers that gossip shows.
-func listGossipWorkers(ctx context.Context, around *surroundings, where *reach, asJSON bool) error {
+func listGossipWorkers(ctx context.Context, env *cli.Env, where *reach, asJSON bool) error {
 	status, err := firstStatus(ctx, where)
 	if err != nil {
 		return err
 	}
 	if asJSON {
-		return writeIndented(around, append([]transport.GossipWorker{}, status.Workers...))
+		return writeIndented(env, append([]transport.GossipWorker{}, status.Workers...))
 	}
-	_, err = fmt.Fprint(around.stdout, gossipWorkerTable(around, status.Workers))
+	_, err = fmt.Fprint(env.Stdout, gossipWorkerTable(env, status.Workers))
 	return err
 }
 
-func gossipWorkerTable(around *surroundings, workers []transport.GossipWorker) string {
+func gossipWorkerTable(env *cli.Env, workers []transport.GossipWorker) string {
 	if len(workers) == 0 {
 		return "no worker takes part in the gossip\n"
 	}
-	t := table.New(paints(around), "POOL", "WORKER", "SESSION", "GOSSIP", "SINCE", "ADDRESS")
+	t := table.New(env.Color(), "POOL", "WORKER", "SESSION", "GOSSIP", "SINCE", "ADDRESS")
 	for _, w := range workers {
 		t.Row(table.Plain(printable(w.Pool)), table.Plain(printable(w.ID)), table.Plain(printable(w.Session)), gossipCell(w.State), table.Plain(w.Since.Local().Format("15:04:05")), table.Plain(printable(w.GossipAddress)))
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm/command"
@@ -32,7 +33,7 @@ type memberRequest struct {
 }
 
 func addMember(
-	ctx context.Context, around *surroundings, where *reach, nodeID, peerAddress string, nonVoter bool,
+	ctx context.Context, env *cli.Env, where *reach, nodeID, peerAddress string, nonVoter bool,
 ) error {
 	if err := options.CheckAddress(peerAddress); err != nil {
 		return options.Usagef("%s: %v", peerAddress, err)
@@ -51,11 +52,11 @@ func addMember(
 	if err := request.carryOut(ctx, where); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(around.stdout, "added %s at %s\n", nodeID, peerAddress)
+	_, err := fmt.Fprintf(env.Stdout, "added %s at %s\n", nodeID, peerAddress)
 	return err
 }
 
-func removeMember(ctx context.Context, around *surroundings, where *reach, wanted string) error {
+func removeMember(ctx context.Context, env *cli.Env, where *reach, wanted string) error {
 	status, err := firstStatus(ctx, where)
 	if err != nil {
 		return err
@@ -74,10 +75,10 @@ func removeMember(ctx context.Context, around *surroundings, where *reach, wante
 		return err
 	}
 	if address := redisAddressOf(status.Members, nodeID); !hasStopped(ctx, where, address, nodeID) {
-		_, _ = fmt.Fprintf(around.stderr,
+		_, _ = fmt.Fprintf(env.Stderr,
 			"the node at %s still answers; until it stops, it shows the members of before\n", address)
 	}
-	_, err = fmt.Fprintln(around.stdout, "removed", nodeID)
+	_, err = fmt.Fprintln(env.Stdout, "removed", nodeID)
 	return err
 }
 
@@ -113,7 +114,7 @@ func hasStopped(ctx context.Context, where *reach, address, nodeID string) bool 
 }
 
 func moveMember(
-	ctx context.Context, around *surroundings, where *reach, wanted, peerAddress string,
+	ctx context.Context, env *cli.Env, where *reach, wanted, peerAddress string,
 ) error {
 	if err := options.CheckAddress(peerAddress); err != nil {
 		return options.Usagef("%s: %v", peerAddress, err)
@@ -137,7 +138,7 @@ func moveMember(
 	if err := request.carryOut(ctx, where); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(around.stdout, "moved %s to %s\n", nodeID, peerAddress)
+	_, err = fmt.Fprintf(env.Stdout, "moved %s to %s\n", nodeID, peerAddress)
 	return err
 }
 
@@ -184,7 +185,7 @@ func (r *memberRequest) carryOut(ctx context.Context, where *reach) error {
 		if again == nil || r.isDoneAt(ctx, &everyone) {
 			return nil
 		}
-		if code := exitCode(again); !isFateOpen(again) && code != exitUnreachable {
+		if code := cli.ExitCode(again); !isFateOpen(again) && code != cli.ExitUnreachable {
 			return again
 		}
 		select {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp"
@@ -61,7 +62,7 @@ func TestRemovalOutlivesALostAnswer(t *testing.T) {
 		code := run(t.Context(), []string{
 			"members", "remove", short(leaving), "--endpoints", address,
 		}, strings.NewReader(""), &out, &complaints, func(string) string { return "" })
-		if code != exitOK || out.String() != "removed "+leaving+"\n" {
+		if code != cli.ExitOK || out.String() != "removed "+leaving+"\n" {
 			t.Errorf("obeys %v: exit code %d, %s%s", obeys, code, &out, &complaints)
 		}
 		if want := map[bool]int{true: 1, false: 2}[obeys]; leader.asked != want {
@@ -93,7 +94,7 @@ func TestARemovalIsReportedWhenTheNodeHasStopped(t *testing.T) {
 	var out, complaints strings.Builder
 	code := run(t.Context(), []string{"members", "remove", leaving, "--endpoints", leaderAt},
 		strings.NewReader(""), &out, &complaints, func(string) string { return "" })
-	if code != exitOK || complaints.String() != "" || !stopped.Load() {
+	if code != cli.ExitOK || complaints.String() != "" || !stopped.Load() {
 		t.Errorf("exit code %d, removed node stopped: %v, %s%s", code, stopped.Load(), &out, &complaints)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/transport"
 )
@@ -86,7 +87,7 @@ func changeOf(before, now string, started bool) string {
 }
 
 // watchMembers shows what changes, until ctx ends or so many lines were shown; 0: for ever.
-func watchMembers(ctx context.Context, around *surroundings, where *reach, asJSON bool, count int) error {
+func watchMembers(ctx context.Context, env *cli.Env, where *reach, asJSON bool, count int) error {
 	watch := memberWatch{gossip: map[string]string{}, voters: map[string]bool{}}
 	var conn *endpoint.Conn
 	defer func() {
@@ -95,7 +96,7 @@ func watchMembers(ctx context.Context, around *surroundings, where *reach, asJSO
 		}
 	}()
 	quiet, shown := false, 0
-	for ; ctx.Err() == nil; pause(ctx, lookInterval) {
+	for ; ctx.Err() == nil; cli.Sleep(ctx, lookInterval) {
 		if conn == nil {
 			next, err := where.dial(ctx)
 			if err != nil && !watch.started {
@@ -103,7 +104,7 @@ func watchMembers(ctx context.Context, around *surroundings, where *reach, asJSO
 			}
 			if err != nil {
 				if !quiet && ctx.Err() == nil {
-					fmt.Fprintf(around.stderr, "coordd: %v. Trying again\n", err)
+					fmt.Fprintf(env.Stderr, "coordd: %v. Trying again\n", err)
 				}
 				quiet = true
 				continue
@@ -117,7 +118,7 @@ func watchMembers(ctx context.Context, around *surroundings, where *reach, asJSO
 			continue
 		}
 		for _, change := range watch.changes(status) {
-			if err := change.show(around, asJSON); err != nil {
+			if err := change.show(env, asJSON); err != nil {
 				return err
 			}
 			if shown++; shown == count {
@@ -134,25 +135,15 @@ func lookAt(ctx context.Context, conn *endpoint.Conn) (*transport.Status, error)
 	return statusOver(ctx, conn)
 }
 
-func (c memberChange) show(around *surroundings, asJSON bool) error {
+func (c memberChange) show(env *cli.Env, asJSON bool) error {
 	if asJSON {
-		return json.NewEncoder(around.stdout).Encode(c)
+		return json.NewEncoder(env.Stdout).Encode(c)
 	}
 	const millis = "15:04:05.000"
 	line := fmt.Sprintf("%s  %-9s  %s  %s", c.Time.Local().Format(millis), c.Change, short(printable(c.NodeID)), printable(c.PeerAddress))
 	if c.SeenBy != c.NodeID {
 		line += "  seen by " + short(printable(c.SeenBy))
 	}
-	_, err := fmt.Fprintln(around.stdout, strings.TrimRight(line, " "))
+	_, err := fmt.Fprintln(env.Stdout, strings.TrimRight(line, " "))
 	return err
-}
-
-// pause waits, unless ctx ends first.
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

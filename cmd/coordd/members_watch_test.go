@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/transport"
 )
 
@@ -64,8 +65,10 @@ func sameChanges(got, want []string) bool {
 
 // Workers in the gossip have a table of their own, are shown by no other, and tell a terminal nothing but text.
 func TestWorkersInTheGossipAreShownApart(t *testing.T) {
-	around := &surroundings{getenv: func(string) string { return "" }, stdout: io.Discard}
-	got := gossipWorkerTable(around, []transport.GossipWorker{{Pool: "orders", ID: "w1\x1b[2J", Session: "7-0", State: "dead", GossipAddress: "a:1"}})
+	env := &cli.Env{Getenv: func(string) string { return "" }, Stdout: io.Discard}
+	got := gossipWorkerTable(env, []transport.GossipWorker{
+		{Pool: "orders", ID: "w1\x1b[2J", Session: "7-0", State: "dead", GossipAddress: "a:1"},
+	})
 	for _, want := range []string{"POOL", "orders", "7-0", "dead", "a:1"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q does not show %q", got, want)

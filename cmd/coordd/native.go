@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm/command"
 )
@@ -39,13 +40,15 @@ func unreachable(err error) error {
 	var answered *client.ServerError
 	switch {
 	case errors.Is(err, client.ErrNoLeader):
-		return failWith(exitUnreachable, fmt.Errorf("the cluster has no leader: %w. Do most of its nodes run, and reach each other? coordd status tells what each of them sees", err))
+		return cli.Fail(cli.ExitUnreachable, fmt.Errorf("the cluster has no leader: %w. Do most of its "+
+			"nodes run, and reach each other? coordd status tells what each of them sees", err))
 	case errors.As(err, &answered) && answered.Code == command.CodeBusy.Prefix():
-		return failWith(exitTemporary, err)
+		return cli.Fail(cli.ExitTemporary, err)
 	case errors.As(err, &answered):
-		return failWith(exitUnreachable, err)
+		return cli.Fail(cli.ExitUnreachable, err)
 	}
-	return failWith(exitUnreachable, fmt.Errorf("no endpoint could be reached: %w. Is the cluster running? Say where with --endpoints or COORDD_ENDPOINTS", err))
+	return cli.Fail(cli.ExitUnreachable, fmt.Errorf("no endpoint could be reached: %w. Is the "+
+		"cluster running? Say where with --endpoints or COORDD_ENDPOINTS", err))
 }
 
 // clusterFailure gives an error of the client the exit code that it asks for.
@@ -59,11 +62,11 @@ func clusterFailure(err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &held):
-		return failWith(exitTemporary, err)
+		return cli.Fail(cli.ExitTemporary, err)
 	case errors.As(err, &unheard): // before the next: it holds the last answer of a node that could not serve
 		return unreachable(err)
 	case errors.As(err, &answered):
-		return failWith(exitFailure, withAdvice(answered, err))
+		return cli.Fail(cli.ExitFailure, withAdvice(answered, err))
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm/command"
@@ -94,8 +95,8 @@ func (s *poolSettings) words(set *options.Set) (words []string) {
 	return words
 }
 
-func runPool(ctx context.Context, around *surroundings, arguments []string) error {
-	r := &poolRequest{query: newQuery(around, poolCommand), incarnation: options.Text{Placeholder: "ID"}}
+func runPool(ctx context.Context, env *cli.Env, arguments []string) error {
+	r := &poolRequest{query: newQuery(env, poolCommand), incarnation: options.Text{Placeholder: "ID"}}
 	r.settings.declare(r.Set)
 	r.reason = options.Text{Placeholder: "TEXT"}
 	r.timeout = options.Duration{Value: time.Minute, AtLeast: time.Second, AtMost: time.Hour}

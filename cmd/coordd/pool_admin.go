@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/pools"
 )
@@ -136,7 +137,7 @@ func (r *poolRequest) drain(ctx context.Context, words []string) error {
 		return err
 	}
 	if view.Partitions > 0 {
-		fmt.Fprintf(r.around.stderr, "coordd: waiting until %s has handed over %s\n",
+		fmt.Fprintf(r.env.Stderr, "coordd: waiting until %s has handed over %s\n",
 			printable(view.Worker), counted(view.Partitions, "partition"))
 	}
 	patience, cancel := context.WithTimeout(ctx, r.timeout.Value)
@@ -149,7 +150,9 @@ func (r *poolRequest) drain(ctx context.Context, words []string) error {
 		if owns == 0 { // the timeout came before the first reply
 			owns = view.Partitions
 		}
-		return failWith(exitTemporary, fmt.Errorf("%s still owns %s of %s after %s; the hand-over goes on, and coordd pool show tells how far it is. If the worker cannot answer, evict it with --now",
+		return cli.Fail(cli.ExitTemporary, fmt.Errorf("%s still owns %s of %s after %s; the hand-over "+
+			"goes on, and coordd pool show tells how far it is. If the worker cannot answer, evict it "+
+			"with --now",
 			printable(view.Worker), counted(owns, "partition"), printable(view.Pool), r.timeout.Value))
 	case err != nil:
 		return err

@@ -22,7 +22,8 @@ func (r *poolRequest) list(ctx context.Context, _ []string) error {
 		if len(all) == 0 {
 			return "there is no pool; make one with coordd pool create POOL\n"
 		}
-		rows := table.New(paints(r.around), "NAME", "PARTITIONS", "WORKERS", "OWNED", "MOVING", "FREE", "OVERDUE", "VERSION")
+		rows := table.New(r.env.Color(), "NAME", "PARTITIONS", "WORKERS", "OWNED", "MOVING", "FREE",
+			"OVERDUE", "VERSION")
 		for _, pool := range all {
 			rows.Row(table.Plain(printable(pool.Name)), number(pool.Partitions), number(pool.WorkersTotal), number(pool.Owned), number(pool.Moving()), freeCell(pool), overdueCell(pool), number(int(pool.Version)))
 		}
@@ -64,7 +65,7 @@ func (r *poolRequest) showPool(ctx context.Context, words []string) error {
 		view.Table = pools.ReadPartitions(answer)
 	}
 	return r.show(view, func() string {
-		paint := paints(r.around)
+		paint := r.env.Color()
 		text := poolHead(view.Pool, paint)
 		if len(view.Workers) > 0 {
 			text += "\n" + workerBars(view.Pool, paint)
@@ -183,7 +184,7 @@ func (r *poolRequest) explain(ctx context.Context, words []string) error {
 	}
 	e := pools.ReadExplanation(words[1], answer)
 	return r.show(e, func() string {
-		rows := table.New(paints(r.around), "PARTITION", "OWNER", "TOKEN", "STATE", "TARGET", "ADDRESS")
+		rows := table.New(r.env.Color(), "PARTITION", "OWNER", "TOKEN", "STATE", "TARGET", "ADDRESS")
 		rows.Row(number(e.Partition), table.Plain(printable(e.Owner)), table.Plain(strings.TrimPrefix(e.Token, "0")), partitionState(e.State), table.Plain(printable(e.Target)), table.Plain(printable(e.Address)))
 		text := rows.String() + "\n"
 		for line := range strings.Lines(e.Text) {

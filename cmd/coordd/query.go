@@ -5,20 +5,21 @@ import (
 	"fmt"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 )
 
 // query is what the subcommands have in common that ask the cluster about locks and show what it says.
 type query struct {
 	*options.Set
-	around *surroundings
+	env    *cli.Env
 	where  reach
 	asJSON bool
 }
 
 // newQuery declares the flags that all of them have.
-func newQuery(around *surroundings, command options.Command) *query {
-	q := &query{Set: options.New(command), around: around}
+func newQuery(env *cli.Env, command options.Command) *query {
+	q := &query{Set: options.New(command), env: env}
 	q.where.declare(q.Set)
 	q.BoolVar(&q.asJSON, "json", false, "write JSON, for programs; tokens are strings")
 	q.WithoutVariables("json")
@@ -27,7 +28,7 @@ func newQuery(around *surroundings, command options.Command) *query {
 
 // operands parses the command line. Of words that are not flags there must be from least to most, none of which may be left empty; names says what they are.
 func (q *query) operands(arguments []string, least, most int, names string) (words []string, done bool, err error) {
-	words, done, err = parse(q.around, q.Set, arguments)
+	words, done, err = q.env.Parse(q.Set, arguments)
 	switch {
 	case done || err != nil:
 		return nil, done, err
@@ -52,9 +53,9 @@ func (q *query) ask(ctx context.Context, question func(*client.Client) error) er
 // show writes the view as JSON, or what text makes for people.
 func (q *query) show(view any, text func() string) error {
 	if q.asJSON {
-		return writeIndented(q.around, view)
+		return writeIndented(q.env, view)
 	}
-	_, err := fmt.Fprint(q.around.stdout, text())
+	_, err := fmt.Fprint(q.env.Stdout, text())
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"strings"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm/command"
@@ -67,9 +68,9 @@ func (r *reach) dial(ctx context.Context) (*endpoint.Conn, error) {
 func replyFailure(reply error) error {
 	switch prefix, _, _ := strings.Cut(reply.Error(), " "); prefix {
 	case command.CodeNoLeader.Prefix():
-		return failWith(exitUnreachable, reply)
+		return cli.Fail(cli.ExitUnreachable, reply)
 	case command.CodeBusy.Prefix():
-		return failWith(exitTemporary, reply)
+		return cli.Fail(cli.ExitTemporary, reply)
 	}
-	return failWith(exitFailure, reply)
+	return cli.Fail(cli.ExitFailure, reply)
 }

@@ -2,60 +2,50 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"runtime/debug"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
-	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 )
-
-// surroundings are what a subcommand may touch of the process it runs in, so that a test can give it others.
-type surroundings struct {
-	stdin          io.Reader
-	stdout, stderr io.Writer
-	getenv         func(string) string
-	keeper         *underlock.Keeper  // in a process that another coordd started to keep a lock
-	declared       func(*options.Set) // when set, a subcommand only shows its flags, for completion
-}
 
 // run is the whole program: it finds the subcommand, runs it until it is done or ctx ends, tells what went wrong, and returns the exit code.
 func run(ctx context.Context, arguments []string, stdin io.Reader, stdout, stderr io.Writer, getenv func(string) string) (code int) {
-	around := &surroundings{stdin: stdin, stdout: stdout, stderr: stderr, getenv: getenv}
+	env := &cli.Env{Stdin: stdin, Stdout: stdout, Stderr: stderr, Getenv: getenv}
 	defer func() {
 		if fault := recover(); fault != nil {
 			fmt.Fprintf(stderr, "coordd: this is a fault of the program, not of its use: %v\n%s", fault, debug.Stack())
-			code = exitInternal
+			code = cli.ExitInternal
 		}
 	}()
-	err := dispatch(ctx, around, arguments)
+	err := dispatch(ctx, env, arguments)
 	if err != nil && err.Error() != "" {
 		fmt.Fprintf(stderr, "coordd: %v\n", err)
 	}
-	return exitCode(err)
+	return cli.ExitCode(err)
 }
 
 // dispatch runs the subcommand that the first words name.
-func dispatch(ctx context.Context, around *surroundings, arguments []string) error {
+func dispatch(ctx context.Context, env *cli.Env, arguments []string) error {
 	if len(arguments) == 0 {
-		writeOverview(around.stderr)
+		writeOverview(env.Stderr)
 		return options.Usagef("say which subcommand to run")
 	}
 	name := arguments[0]
 	switch name {
 	case "help", "--help", "-h", "-help":
-		return help(ctx, around, arguments[1:])
+		return help(ctx, env, arguments[1:])
 	case "--version", "-version":
 		name = "version"
 	case keepCommand:
-		return runKeep(ctx, around, arguments[1:])
+		return runKeep(ctx, env, arguments[1:])
 	case completeCommand:
-		return runComplete(ctx, around, arguments[1:])
+		return runComplete(ctx, env, arguments[1:])
 	}
 	for _, c := range commands {
 		if c.name == name {
-			return c.run(ctx, around, arguments[1:])
+			return c.run(ctx, env, arguments[1:])
 		}
 	}
 	known := make([]string, 0, len(commands))
@@ -66,12 +56,12 @@ func dispatch(ctx context.Context, around *surroundings, arguments []string) err
 }
 
 // help shows the overview, or the help of the subcommand it is asked about.
-func help(ctx context.Context, around *surroundings, arguments []string) error {
+func help(ctx context.Context, env *cli.Env, arguments []string) error {
 	if len(arguments) == 0 {
-		writeOverview(around.stdout)
+		writeOverview(env.Stdout)
 		return nil
 	}
-	return dispatch(ctx, around, append(arguments[:len(arguments):len(arguments)], "--help"))
+	return dispatch(ctx, env, append(arguments[:len(arguments):len(arguments)], "--help"))
 }
 
 func writeOverview(w io.Writer) {
@@ -79,7 +69,9 @@ func writeOverview(w io.Writer) {
 	for _, c := range commands {
 		fmt.Fprintf(w, "  %-13s %s\n", c.name, c.summary)
 	}
-	fmt.Fprintf(w, "\nTo try it:\n  coordd dev                             # three nodes on this machine\n  coordd cli SET job me NX PX 30000      # in another terminal\n  coordd cli FENCE job me\n\nMore: coordd SUBCOMMAND --help\n\n%s", exitCodeTable())
+	fmt.Fprintf(w, "\nTo try it:\n  coordd dev                             # three nodes on this "+
+		"machine\n  coordd cli SET job me NX PX 30000      # in another terminal\n  coordd cli FENCE "+
+		"job me\n\nMore: coordd SUBCOMMAND --help\n\n%s", cli.ExitCodeTable())
 }
 
 // unknownWord refuses a word that is none of the known ones, with the one that was probably meant.
@@ -88,26 +80,4 @@ func unknownWord(what, word string, known []string, more string) error {
 		return options.Usagef("there is no %s %q; did you mean %q? See %s", what, word, meant, more)
 	}
 	return options.Usagef("there is no %s %q; see %s", what, word, more)
-}
-
-// parse fills a subcommand's flags. It returns done when help was asked for and shown.
-func parse(around *surroundings, set *options.Set, arguments []string) (operands []string, done bool, err error) {
-	if around.declared != nil {
-		around.declared(set)
-		return nil, true, nil
-	}
-	operands, err = set.Parse(arguments, around.getenv)
-	if errors.Is(err, options.ErrHelp) {
-		set.WriteHelp(around.stdout)
-		return nil, true, nil
-	}
-	return operands, false, err
-}
-
-// noOperands refuses words where a subcommand takes none.
-func noOperands(set *options.Set, operands []string) error {
-	if len(operands) == 0 {
-		return nil
-	}
-	return options.Usagef("coordd %s takes no argument %q; see coordd %s --help", set.Command.Name, operands[0], set.Command.Name)
 }

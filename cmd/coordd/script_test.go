@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,23 +22,34 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
+	"github.com/coordd/coordd/cmd/coordd/internal/serve"
 	"github.com/coordd/coordd/internal/freeport"
+	"github.com/coordd/coordd/raftnode"
 )
 
 // TestMain lets the scripts run this test binary as the command coordd.
 func TestMain(m *testing.M) {
-	// The tests mostly wait for processes, so more of them run at once than there are CPUs. The
-	// command line can override this.
-	testing.Init()
-	if err := flag.Set("test.parallel", "6"); err != nil {
-		panic(err)
-	}
-	testscript.Main(m, map[string]func(){
+	testscript.Main(overlapped{m}, map[string]func(){
 		"coordd":  main,
 		"httpget": httpGet,
 		"guard":   writeGuarded,
 	})
+}
+
+// overlapped runs at least four tests at a time, because they spend much of their time waiting.
+// Short runs are excluded: they use the race detector, which needs the CPU.
+type overlapped struct{ *testing.M }
+
+func (m overlapped) Run() int {
+	flag.Parse()
+	chosen := false
+	flag.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "test.parallel" })
+	if !chosen && !testing.Short() && runtime.GOMAXPROCS(0) < 4 {
+		_ = flag.Set("test.parallel", "4") // the flag exists and the value is valid
+	}
+	return m.M.Run()
 }
 
 // TestScripts runs testdata/script: each file is a session at a shell, with the files it needs.
@@ -118,11 +130,22 @@ func startCoorddDev(getenv func(string) string, arguments ...string) (*cluster, 
 	ctx, cancel := context.WithCancel(context.Background())
 	read, write := io.Pipe()
 	c := &cluster{cancel: cancel, done: make(chan int, 1), stderr: &strings.Builder{}}
-	full := append([]string{"dev", "--json", "--redis-port", "0", "--http-port", "0", "--peer-port", "0", "--gossip-port", "0"}, arguments...)
+	full := append([]string{
+		"--json", "--redis-port", "0", "--http-port", "0", "--peer-port", "0", "--gossip-port", "0",
+	}, arguments...)
+	// With the default timeout, a busy machine causes elections. A single node has none.
+	electionTimeout := time.Second
+	if strings.Contains(strings.Join(arguments, " "), "--nodes 1") {
+		electionTimeout = raftnode.DefaultRaftTimeout
+	}
 	go func() {
-		code := run(ctx, full, strings.NewReader(""), write, c.stderr, getenv)
+		env := &cli.Env{Stdout: write, Stderr: c.stderr, Getenv: getenv}
+		err := serve.RunDevWithTimeout(ctx, env, full, electionTimeout)
+		if err != nil {
+			fmt.Fprintln(c.stderr, err)
+		}
 		write.Close()
-		c.done <- code
+		c.done <- cli.ExitCode(err)
 	}()
 	var ready devReady
 	line, err := bufio.NewReader(read).ReadString('\n')
@@ -140,7 +163,7 @@ func (c *cluster) end() int {
 	case code := <-c.done:
 		c.done <- code
 		return code
-	case <-time.After(2 * stopTimeout):
+	case <-time.After(2 * serve.StopTimeout):
 		return -1
 	}
 }
@@ -152,7 +175,7 @@ func stopCluster(ts *testscript.TestScript, _ bool, _ []string) {
 	if c == nil {
 		ts.Fatalf("there is no cluster to stop")
 	}
-	if code := c.end(); code != exitOK {
+	if code := c.end(); code != cli.ExitOK {
 		ts.Fatalf("the cluster stopped with exit code %d: %s", code, c.stderr)
 	}
 }
@@ -236,7 +259,7 @@ func httpGet() {
 	code, err := httpGetTo(os.Stdout, os.Args[1])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		code = exitFailure
+		code = cli.ExitFailure
 	}
 	os.Exit(code)
 }
@@ -246,21 +269,21 @@ func httpGetTo(out io.Writer, url string) (code int, err error) {
 	if _, err := os.Stat("ca.pem"); err == nil {
 		config, err := endpoint.ClientTLS("ca.pem", "", "")
 		if err != nil {
-			return exitFailure, err
+			return cli.ExitFailure, err
 		}
 		client.Transport = &http.Transport{TLSClientConfig: config}
 	}
 	response, err := client.Get(url)
 	if err != nil {
-		return exitFailure, err
+		return cli.ExitFailure, err
 	}
 	defer response.Body.Close()
 	fmt.Fprintln(out, response.Status)
 	if _, err := io.Copy(out, response.Body); err != nil {
-		return exitFailure, err
+		return cli.ExitFailure, err
 	}
 	if response.StatusCode == http.StatusServiceUnavailable {
-		return exitFailure, nil
+		return cli.ExitFailure, nil
 	}
-	return exitOK, nil
+	return cli.ExitOK, nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 )
@@ -60,8 +61,8 @@ type sessionWaitView struct {
 	Place int         `json:"place"`
 }
 
-func runSessions(ctx context.Context, around *surroundings, arguments []string) error {
-	q := newQuery(around, sessionsCommand)
+func runSessions(ctx context.Context, env *cli.Env, arguments []string) error {
+	q := newQuery(env, sessionsCommand)
 	list := client.ListOptions{Count: 1000}
 	var reason options.Text
 	q.BoolVar(&list.All, "all", false, "list: also the sessions of the nodes themselves")
@@ -102,7 +103,8 @@ func first(words []string) string {
 
 func listSessions(ctx context.Context, q *query, cluster *client.Client, list client.ListOptions) error {
 	views := []sessionView{}
-	rows := table.New(paints(q.around), "SESSION", "CLIENT", "TTL", "LEFT", "HOLDS", "WAITS", "LOSSES", "KILLED", "ABOUT")
+	rows := table.New(q.env.Color(), "SESSION", "CLIENT", "TTL", "LEFT", "HOLDS", "WAITS", "LOSSES",
+		"KILLED", "ABOUT")
 	for info, err := range cluster.Sessions(ctx, list) {
 		if err != nil {
 			return err
@@ -139,19 +141,19 @@ func showSession(ctx context.Context, q *query, cluster *client.Client, id strin
 		return err
 	}
 	return q.show(viewOfSession(info), func() string {
-		head := table.New(paints(q.around), "SESSION", "CLIENT", "TTL", "LEFT", "LOSSES", "KILLED", "ABOUT")
+		head := table.New(q.env.Color(), "SESSION", "CLIENT", "TTL", "LEFT", "LOSSES", "KILLED", "ABOUT")
 		head.Row(table.Plain(info.ID), table.Plain(printable(info.Client)), table.Plain(span(info.TTL)), spanCell(info.Remaining), number(info.Losses), table.Bad(printable(info.Killed)),
 			table.Plain(printable(info.Metadata)))
 		text := head.String()
 		if len(info.Held) > 0 {
-			holds := table.New(paints(q.around), "HOLDS", "HOLD", "TOKEN", "MODE", "OWNER", "HELD")
+			holds := table.New(q.env.Color(), "HOLDS", "HOLD", "TOKEN", "MODE", "OWNER", "HELD")
 			for _, h := range info.Held {
 				holds.Row(table.Plain(printable(h.Name)), table.Plain(h.ID), tokenCell(h.Token), table.Plain(string(h.Mode)), table.Plain(printable(h.Owner)), table.Plain(span(h.Held)))
 			}
 			text += "\n" + holds.String()
 		}
 		if len(info.Waiting) > 0 {
-			waits := table.New(paints(q.around), "WAITS FOR", "ID", "MODE", "OWNER", "PLACE")
+			waits := table.New(q.env.Color(), "WAITS FOR", "ID", "MODE", "OWNER", "PLACE")
 			for _, w := range info.Waiting {
 				waits.Row(table.Plain(printable(w.Name)), table.Plain(w.ID), table.Plain(string(w.Mode)), table.Plain(printable(w.Owner)), number(w.Place))
 			}

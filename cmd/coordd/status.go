@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
@@ -46,7 +47,7 @@ type nodeAnswer struct {
 	err error
 }
 
-func runStatus(ctx context.Context, around *surroundings, arguments []string) error {
+func runStatus(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(statusCommand)
 	var where reach
 	where.declare(set)
@@ -54,11 +55,7 @@ func runStatus(ctx context.Context, around *surroundings, arguments []string) er
 	set.Variable("json", "")
 	check := set.Bool("check", false, "fail unless all members and endpoints are ready")
 	set.WithoutVariables("check")
-	operands, done, err := parse(around, set, arguments)
-	if done || err != nil {
-		return err
-	}
-	if err := noOperands(set, operands); err != nil {
+	if done, err := env.ParseFlags(set, arguments); done || err != nil {
 		return err
 	}
 	answers, err := askAll(ctx, &where)
@@ -67,9 +64,9 @@ func runStatus(ctx context.Context, around *surroundings, arguments []string) er
 	}
 	members := surveyMembers(ctx, &where, answers)
 	if *asJSON {
-		err = writeIndented(around, answers)
+		err = writeIndented(env, answers)
 	} else {
-		err = printStatus(around, answers, members)
+		err = printStatus(env, answers, members)
 	}
 	if err != nil {
 		return err
@@ -82,16 +79,16 @@ func runStatus(ctx context.Context, around *surroundings, arguments []string) er
 
 // printStatus writes the table of members to stderr, because scripts take each row of stdout for an
 // endpoint that they named.
-func printStatus(around *surroundings, answers []nodeAnswer, members []memberHealth) error {
-	text := statusTable(around, answers, clusterProblems(answers, members))
-	if _, err := fmt.Fprint(around.stdout, text); err != nil || len(members) == 0 {
+func printStatus(env *cli.Env, answers []nodeAnswer, members []memberHealth) error {
+	text := statusTable(env, answers, clusterProblems(answers, members))
+	if _, err := fmt.Fprint(env.Stdout, text); err != nil || len(members) == 0 {
 		return err
 	}
-	text = "\n" + healthTable(around, members)
+	text = "\n" + healthTable(env, members)
 	for _, warning := range zoneWarnings(members) {
 		text += warning + "\n"
 	}
-	_, err := fmt.Fprint(around.stderr, text)
+	_, err := fmt.Fprint(env.Stderr, text)
 	return err
 }
 
@@ -150,11 +147,13 @@ func unreachableUnlessOne(answers []nodeAnswer) error {
 			return nil
 		}
 	}
-	return failWith(exitUnreachable, fmt.Errorf("none of the %d endpoints told its status; say where the cluster is with --endpoints or COORDD_ENDPOINTS", len(answers)))
+	return cli.Fail(cli.ExitUnreachable, fmt.Errorf("none of the %d endpoints told its status; say "+
+		"where the cluster is with --endpoints or COORDD_ENDPOINTS", len(answers)))
 }
 
-func statusTable(around *surroundings, answers []nodeAnswer, problems []string) string {
-	t := table.New(paints(around), "ENDPOINT", "NODE", "ROLE", "READY", "TERM", "COMMIT", "APPLIED", "NAMES", "LOCKS", "SESSIONS", "WAITERS", "UPTIME")
+func statusTable(env *cli.Env, answers []nodeAnswer, problems []string) string {
+	t := table.New(env.Color(), "ENDPOINT", "NODE", "ROLE", "READY", "TERM", "COMMIT", "APPLIED",
+		"NAMES", "LOCKS", "SESSIONS", "WAITERS", "UPTIME")
 	var notes []string
 	for _, answer := range answers {
 		s := answer.Status

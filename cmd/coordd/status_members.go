@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/transport"
@@ -115,8 +116,8 @@ func (h *memberHealth) read(row wire.Value) {
 	}
 }
 
-func healthTable(around *surroundings, members []memberHealth) string {
-	t := table.New(paints(around), "MEMBER", "STATE", "ROLE", "PEER", "HOST", "ZONE")
+func healthTable(env *cli.Env, members []memberHealth) string {
+	t := table.New(env.Color(), "MEMBER", "STATE", "ROLE", "PEER", "HOST", "ZONE")
 	for _, m := range members {
 		state, role := table.Bad(string(m.State)), "non-voter"
 		if m.State == memberReady {
@@ -195,7 +196,8 @@ func checkHealth(answers []nodeAnswer, members []memberHealth) error {
 	}
 	switch {
 	case !serves:
-		return failWith(exitUnreachable, errors.New("unhealthy: the cluster has no leader that serves"))
+		return cli.Fail(cli.ExitUnreachable,
+			errors.New("unhealthy: the cluster has no leader that serves"))
 	case ready < len(members):
 		return fmt.Errorf("unhealthy: %d of %d members are known to be ready", ready, len(members))
 	case len(clusters) > 1 || len(clusterProblems(answers, members)) > 0:

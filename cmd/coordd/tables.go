@@ -5,17 +5,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/transport"
 )
 
-// paints reports whether tables may use colours: on a terminal, unless NO_COLOR is set.
-func paints(around *surroundings) bool {
-	return around.getenv("NO_COLOR") == "" && isTerminal(around.stdout)
-}
-
-func writeIndented(around *surroundings, value any) error {
-	encoder := json.NewEncoder(around.stdout)
+func writeIndented(env *cli.Env, value any) error {
+	encoder := json.NewEncoder(env.Stdout)
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(value)
 }

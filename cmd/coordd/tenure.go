@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 )
@@ -86,7 +87,7 @@ func (u *tenure) resume(
 	}
 	session, held, err := cluster.ResumeSession(ctx, file, u.session(about))
 	if errors.Is(err, client.ErrSessionInUse) {
-		err = failWith(exitTemporary, err)
+		err = cli.Fail(cli.ExitTemporary, err)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(clusterFailure(err), cluster.Close())
@@ -103,7 +104,7 @@ const (
 
 // outlast makes take wait for a cluster that has answered before and does not now, however long
 // that lasts. One that never answered may be a wrong address.
-func (u *tenure) outlast(around *surroundings, take underlock.Take) underlock.Take {
+func (u *tenure) outlast(env *cli.Env, take underlock.Take) underlock.Take {
 	return func(ctx context.Context) (underlock.Lock, []string, error) {
 		pause := firstOutagePause
 		for {
@@ -112,7 +113,7 @@ func (u *tenure) outlast(around *surroundings, take underlock.Take) underlock.Ta
 				return lock, environment, err
 			}
 			if pause == firstOutagePause {
-				fmt.Fprintf(around.stderr, "coordd: waiting for the cluster: %v\n", err)
+				fmt.Fprintf(env.Stderr, "coordd: waiting for the cluster: %v\n", err)
 			}
 			select {
 			case <-time.After(pause):
@@ -125,8 +126,8 @@ func (u *tenure) outlast(around *surroundings, take underlock.Take) underlock.Ta
 
 // isOutage reports whether an error says that the cluster cannot be reached, or has no leader.
 func isOutage(err error) bool {
-	coded, ok := errors.AsType[*failure](err)
-	return errors.Is(err, client.ErrLost) || ok && coded.code == exitUnreachable
+	coded, ok := errors.AsType[*cli.Error](err)
+	return errors.Is(err, client.ErrLost) || ok && coded.Code == cli.ExitUnreachable
 }
 
 func (u *tenure) session(about string) client.SessionOptions {

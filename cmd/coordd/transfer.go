@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 )
 
@@ -16,19 +17,20 @@ var transferCommand = options.Command{
 	},
 }
 
-func runTransfer(ctx context.Context, around *surroundings, arguments []string) error {
+func runTransfer(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(transferCommand)
 	var where reach
 	where.declare(set)
-	operands, done, err := parse(around, set, arguments)
+	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
 	}
 	switch len(operands) {
 	case 0:
-		return administer(ctx, around, &where, "leadership was handed over", "COORDD.TRANSFER")
+		return administer(ctx, env, &where, "leadership was handed over", "COORDD.TRANSFER")
 	case 1:
-		return administer(ctx, around, &where, "leadership was handed to "+operands[0], "COORDD.TRANSFER", operands[0])
+		return administer(ctx, env, &where, "leadership was handed to "+operands[0], "COORDD.TRANSFER",
+			operands[0])
 	}
 	return options.Usagef("transfer takes one node id at most; see coordd transfer --help")
 }

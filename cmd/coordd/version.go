@@ -4,10 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"runtime/debug"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
-	"github.com/coordd/coordd/transport/httpapi"
 )
 
 var versionCommand = options.Command{
@@ -19,19 +18,15 @@ var versionCommand = options.Command{
 	},
 }
 
-func runVersion(_ context.Context, around *surroundings, arguments []string) error {
+func runVersion(_ context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(versionCommand)
 	asJSON := set.Bool("json", false, "write one JSON object")
-	operands, done, err := parse(around, set, arguments)
-	if done || err != nil {
+	if done, err := env.ParseFlags(set, arguments); done || err != nil {
 		return err
 	}
-	if err := noOperands(set, operands); err != nil {
-		return err
-	}
-	build := readBuild()
+	build := cli.ReadBuild()
 	if *asJSON {
-		return json.NewEncoder(around.stdout).Encode(build)
+		return json.NewEncoder(env.Stdout).Encode(build)
 	}
 	line := fmt.Sprintf("coordd %s (%s)", build.Version, build.GoVersion)
 	if build.Revision != "" {
@@ -40,28 +35,6 @@ func runVersion(_ context.Context, around *surroundings, arguments []string) err
 	if build.Modified {
 		line += ", with changes that are not committed"
 	}
-	_, err = fmt.Fprintln(around.stdout, line)
+	_, err := fmt.Fprintln(env.Stdout, line)
 	return err
-}
-
-// readBuild reads what the Go toolchain left in the binary. A build out of a checkout has no version of its own and says "devel".
-func readBuild() httpapi.Build {
-	build := httpapi.Build{Version: "devel", GoVersion: "unknown"}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return build
-	}
-	build.GoVersion = info.GoVersion
-	if info.Main.Version != "" && info.Main.Version != "(devel)" {
-		build.Version = info.Main.Version
-	}
-	for _, setting := range info.Settings {
-		switch setting.Key {
-		case "vcs.revision":
-			build.Revision = setting.Value
-		case "vcs.modified":
-			build.Modified = setting.Value == "true"
-		}
-	}
-	return build
 }

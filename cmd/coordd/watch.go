@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 )
 
@@ -44,8 +45,8 @@ type eventView struct {
 	UntilMs  int64       `json:"until_ms,omitempty"`
 }
 
-func runWatch(ctx context.Context, around *surroundings, arguments []string) error {
-	q := newQuery(around, watchCommand)
+func runWatch(ctx context.Context, env *cli.Env, arguments []string) error {
+	q := newQuery(env, watchCommand)
 	prefixes, sessions := options.List{Placeholder: "PREFIX", Whole: true}, options.List{Placeholder: "ID"}
 	from := options.Text{Placeholder: "POSITION"}
 	q.Var(&prefixes, "prefix", "names that begin with this; may be given several times")
@@ -86,9 +87,10 @@ func (q *query) showEvent(event client.Event) error {
 		if event.Token != 0 {
 			view.Token = tokenText(event.Token)
 		}
-		return json.NewEncoder(q.around.stdout).Encode(view)
+		return json.NewEncoder(q.env.Stdout).Encode(view)
 	}
-	_, err := fmt.Fprintf(q.around.stdout, "%s  %s\n", time.Now().Format(time.TimeOnly), describeEvent(event))
+	_, err := fmt.Fprintf(q.env.Stdout, "%s  %s\n", time.Now().Format(time.TimeOnly),
+		describeEvent(event))
 	return err
 }
 

@@ -1,3 +1,3 @@
-// Package resources finds out how much memory and how many file descriptors the process may use,
-// and divides them among the parts of a node.
+// Package resources determines how much memory and how many file descriptors the process may use,
+// divides them among the parts of a node, and tunes the garbage collector.
 package resources

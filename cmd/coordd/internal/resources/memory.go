@@ -13,7 +13,7 @@ import (
 // Memory is an amount of memory that the process may use.
 type Memory struct {
 	Bytes  int64  // 0 when unknown
-	Source string // what imposes it, for the log
+	Source string // what imposes the limit, for the log
 }
 
 // Available is the smallest of the machine's memory, the limits of the process's cgroups, the
@@ -35,8 +35,8 @@ func smallest(limits []Memory) (least Memory) {
 	return least
 }
 
-// StateLimit is how many bytes the state of each of so many nodes in this process may take; 0 when
-// the memory is unknown.
+// StateLimit returns the bytes of state that each of the process's nodes may hold, or 0 if the
+// memory is unknown.
 //
 // A fixed part is set aside for the cache of the Raft log, recent events and the clients' buffers.
 // The rest must hold the state twice, with its margin for releases: a follower reads its leader's

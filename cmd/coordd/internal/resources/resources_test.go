@@ -36,7 +36,7 @@ func TestCgroupMemory(t *testing.T) {
 	}
 }
 
-func TestAvailableHeedsGoMemoryLimit(t *testing.T) {
+func TestAvailableRespectsGOMEMLIMIT(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(64 << 20))
 	if got, want := Available(), (Memory{64 << 20, "GOMEMLIMIT"}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -1,0 +1,198 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/raftnode/recovery"
+)
+
+const commonDetails = `
+It prepares an empty data directory. The node that starts there bootstraps a new cluster by itself,
+regardless of --bootstrap-expect; other nodes join it with empty directories. Nodes of the former
+cluster can never join.
+Redis keys are kept with their remaining TTL. Sessions, native locks and queues end.
+Nothing is granted before --grant-after has passed, since former clients may still hold locks.`
+
+// Command describes coordd restore.
+var Command = options.Command{
+	Name:    "restore",
+	Summary: "prepare a new cluster from a backup",
+	Usage: []string{
+		"FILE --data-dir DIR [flags]",
+		"- --data-dir DIR [flags]        (from the standard input)",
+	},
+	Details: `Restores the state of a cluster from a file that coordd backup wrote.` +
+		commonDetails,
+	Examples: []options.Example{
+		{Line: "coordd restore monday.backup --data-dir /var/lib/coordd", Says: "then start the node"},
+	},
+}
+
+// RecoverCommand describes coordd recover.
+var RecoverCommand = options.Command{
+	Name:    "recover",
+	Summary: "prepare a new cluster from a node that survived",
+	Usage:   []string{"OLD-DIR --data-dir DIR [flags]"},
+	Details: `For a cluster that has permanently lost its quorum. OLD-DIR is the data directory of a
+stopped node, and is not modified. If several nodes survived, use the one with the highest term,
+and then the highest log index. This command prints both.` + commonDetails,
+	Examples: []options.Example{
+		{Line: "coordd recover /var/lib/coordd.old --data-dir /var/lib/coordd",
+			Says: "then start the node"},
+		{Line: "coordd recover old --data-dir new --token-floor 7773",
+			Says: "tokens a million above 7773"},
+		{Line: "coordd recover old --data-dir new --until 4710",
+			Says: "the state before entry 4711, at which the nodes stop"},
+	},
+}
+
+// seeder holds the flags that restore and recover share.
+type seeder struct {
+	set        *options.Set
+	dataDir    string
+	tokenFloor uint64
+	grantAfter options.Duration
+}
+
+func newSeeder(command options.Command) *seeder {
+	s := &seeder{set: options.New(command)}
+	s.grantAfter = options.Duration{AtMost: 7 * 24 * time.Hour}
+	s.set.StringVar(&s.dataDir, "data-dir", "", "empty directory for the first node; required")
+	s.set.Uint64Var(&s.tokenFloor, "token-floor", 0, "largest token that any guard has seen; new "+
+		"tokens start a million above it. By default they start at a number derived from the clock")
+	s.set.Var(&s.grantAfter, "grant-after", "how long the new cluster grants nothing: the longest "+
+		"TTL of the former clients, or 0s if all are stopped. The default is the longest session TTL, "+
+		"and at least a minute")
+	s.set.WithoutVariables("token-floor", "grant-after")
+	return s
+}
+
+// source parses the command line and returns its single operand.
+func (s *seeder) source(
+	env *cli.Env, arguments []string, what string,
+) (source string, done bool, err error) {
+	operands, done, err := env.Parse(s.set, arguments)
+	name := s.set.Command.Name
+	switch {
+	case done || err != nil:
+		return "", done, err
+	case len(operands) != 1:
+		return "", false, options.Usagef("specify %s: coordd %s %s", what, name, s.set.Command.Usage[0])
+	case s.dataDir == "":
+		return "", false, options.Usagef("--data-dir is missing: name an empty directory for the first " +
+			"node of the new cluster")
+	}
+	return operands[0], false, nil
+}
+
+// prepare writes the new data directory and prints how the cluster will start.
+func (s *seeder) prepare(env *cli.Env, former *fsm.Machine) error {
+	wanted := recovery.Options{
+		TokenFloor: s.tokenFloor, Quiet: s.grantAfter.Value, Now: time.Now(),
+	}
+	if !s.set.Given("grant-after") {
+		wanted.Quiet = -1
+	}
+	plan, err := recovery.WriteSeed(s.dataDir, former, wanted)
+	if err != nil {
+		return cli.Fail(cli.ExitCannotCreate, err)
+	}
+	fmt.Fprintf(env.Stdout, "%s is ready: start one node there, and let others join it\n",
+		s.dataDir)
+	fmt.Fprintf(env.Stdout, "  names    %d\n", plan.Names)
+	fmt.Fprintf(env.Stdout, "  tokens   above %d\n", plan.LastToken)
+	_, err = fmt.Fprintf(env.Stdout, "  grants   %s after the start\n", plan.Quiet)
+	defer warnAboutTokens(env.Stderr, s.tokenFloor, plan.LastToken)
+	key, left := former.LongestValue()
+	if left > plan.Quiet.Milliseconds() && !s.set.Given("grant-after") {
+		fmt.Fprintf(env.Stdout, "           key %q expires %s later; if such keys are locks, this "+
+			"state may lack others that are still held: set --grant-after to their TTL\n",
+			key.Key, (time.Duration(left)*time.Millisecond - plan.Quiet).Round(time.Second))
+	}
+	return err
+}
+
+// Run runs coordd restore.
+func Run(_ context.Context, env *cli.Env, arguments []string) error {
+	s := newSeeder(Command)
+	path, done, err := s.source(env, arguments, "what to restore")
+	if done || err != nil {
+		return err
+	}
+	source := env.Stdin
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		source = file
+	}
+	former, err := recovery.ReadBackup(source)
+	if err != nil {
+		return fmt.Errorf("%s cannot be restored, and nothing was written: %w", path, err)
+	}
+	return s.prepare(env, former)
+}
+
+// RunRecover runs coordd recover.
+func RunRecover(_ context.Context, env *cli.Env, arguments []string) error {
+	s := newSeeder(RecoverCommand)
+	var until uint64
+	s.set.Uint64Var(&until, "until", 0, "last log index to apply; later entries are dropped, "+
+		"even if they were acknowledged. Without it, the whole log")
+	s.set.WithoutVariables("until")
+	path, done, err := s.source(env, arguments, "which directory survived")
+	if done || err != nil {
+		return err
+	}
+	var survivor recovery.Survivor
+	switch {
+	case !s.set.Given("until"):
+		survivor, err = recovery.ReadNode(path)
+	case until == 0:
+		return options.Usagef("--until must be a log index, which is at least 1")
+	default:
+		survivor, err = recovery.ReadNodeUntil(path, until)
+	}
+	if err != nil {
+		return cli.Fail(cli.ExitCannotCreate, err)
+	}
+	fmt.Fprintf(env.Stdout, "%s ends in term %d with log index %d\n",
+		path, survivor.Term, survivor.Index)
+	if until > 0 && until < survivor.Index {
+		fmt.Fprintf(env.Stdout, "entries %d to %d are dropped\n", until+1, survivor.Index)
+		if s.tokenFloor > 0 { // the dropped entries may have granted tokens
+			s.tokenFloor = max(s.tokenFloor, survivor.Index)
+		}
+	}
+	return s.prepare(env, survivor.State)
+}
+
+// luaExactTokens is the first number that Lua prints rounded.
+const luaExactTokens = 1e14
+
+// warnAboutTokens prints how fencing can fail after a restore. floor is 0 if none was given.
+func warnAboutTokens(out io.Writer, floor, lastToken uint64) {
+	warn := func(text string) { _, _ = fmt.Fprintln(out, "warning:", text) }
+	if floor > 0 {
+		warn("--token-floor is trusted as given. If a higher token was ever granted, for example " +
+			"after an earlier restore, tokens go back and guards refuse the new holders. Read the " +
+			"floor from the guards now, or leave the flag out")
+	}
+	if lastToken >= luaExactTokens {
+		warn("tokens will have more than 14 digits, which Lua rounds in tostring, .. and cjson. " +
+			"Scripts must pass them on as integers or use string.format('%d'); --token-floor gives " +
+			"shorter ones")
+	}
+	warn("counters in keys go back to their values in this state. That includes the fencing " +
+		"tokens that libraries count themselves, such as those of Redisson's RFencedLock: raise " +
+		"them with INCRBY before clients return")
+}

@@ -1,0 +1,64 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// ConfigCommand describes coordd config.
+var ConfigCommand = options.Command{
+	Name:    "config",
+	Summary: "check the settings of a node without starting it",
+	Usage:   []string{"check --config FILE [flags of serve]"},
+	Details: `Reads the settings as coordd serve does, from flags, environment and file,
+and every file that they name: users, certificates and keys. It opens no port and
+no data directory. The exit code is 78 if a setting is invalid.`,
+	Examples: []options.Example{
+		{Line: "coordd config check --config /etc/coordd.toml", Says: "before a restart"},
+	},
+}
+
+// RunConfig runs coordd config.
+func RunConfig(_ context.Context, env *cli.Env, arguments []string) error {
+	set := options.New(ConfigCommand)
+	flags := declareServe(set)
+	operands, done, err := env.Parse(set, arguments)
+	if done || err != nil {
+		return err
+	}
+	if len(operands) != 1 || operands[0] != "check" {
+		return options.Usagef("coordd config has one action: coordd config check --config FILE")
+	}
+	if err := flags.complete(set); err != nil {
+		return err
+	}
+	auth, err := flags.access()
+	if err != nil {
+		return err
+	}
+	if err := flags.checkExposure(auth); err != nil {
+		return err
+	}
+	config, err := flags.nodeConfig(flags.redisAddr.Value, flags.httpAddr.Value)
+	if err != nil {
+		return err
+	}
+	if config.TLS != nil {
+		if err := peer.CheckTLS(*config.TLS, config.ClusterName); err != nil {
+			return options.Configf("%v", err)
+		}
+	}
+	logger, err := flags.logs.Logger(env.Stderr)
+	if err != nil {
+		return err
+	}
+	flags.warn(logger)
+	newExpiryWarner(logger).check(flags.certificates())
+	fmt.Fprintf(env.Stdout, "the settings are right: cluster %s, data in %s, %d users\n",
+		config.ClusterName, config.DataDir, len(auth.users))
+	return nil
+}

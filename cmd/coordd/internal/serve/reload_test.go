@@ -1,0 +1,74 @@
+package serve
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coordd/coordd/transport/resp"
+)
+
+// fakeNode passes reloaded users to a function.
+type fakeNode func(users []resp.User)
+
+func (r fakeNode) setUsers(users []resp.User) error { r(users); return nil }
+func (fakeNode) setGossipKeys([][]byte) error       { return nil }
+
+// Without a signal, a change is applied within a minute, and an invalid file is logged once.
+func TestChangedFilesAreReloadedEveryMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "users")
+		write := func(text string) {
+			t.Helper()
+			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write("user app:apple\n")
+		flags := &serveFlags{usersFile: file}
+		first, err := flags.access()
+		if err != nil {
+			t.Fatal(err)
+		}
+		live := &liveAccess{}
+		live.current.Store(&first)
+		var log strings.Builder
+		var atRedis []resp.User
+		node := fakeNode(func(users []resp.User) { atRedis = users })
+		same := func() (*serveFlags, error) { return flags, nil }
+		ctx, cancel := context.WithCancel(t.Context())
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		go newReloader(flags, same, live, node, logger).run(ctx, nil)
+
+		waitOneInterval := func() {
+			time.Sleep(reloadInterval)
+			synctest.Wait()
+		}
+		waitOneInterval()
+		if log.Len() > 0 {
+			t.Errorf("files that did not change were read again: %s", &log)
+		}
+		write("user app:pear\nuser\n")
+		for range 3 {
+			waitOneInterval()
+		}
+		if got := strings.Count(log.String(), "\n"); got != 1 ||
+			!live.load().checkPassword("app", "apple") {
+			t.Errorf("a broken file gave %d log lines, want 1, and the user must stay: %s", got, &log)
+		}
+		write("user app:orange\n")
+		waitOneInterval()
+		if !live.load().checkPassword("app", "orange") || live.load().checkPassword("app", "apple") {
+			t.Error("the HTTP port does not use the new password")
+		}
+		if len(atRedis) != 1 || atRedis[0].Passwords[0] != "orange" {
+			t.Errorf("the Redis port was given %v", atRedis)
+		}
+		cancel()
+	})
+}

@@ -1,0 +1,3 @@
+// Package users reads a node's users from its flags and its users file, and edits that file for the
+// Redis ACL commands. Errors and warnings never quote a password.
+package users

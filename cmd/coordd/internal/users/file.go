@@ -1,0 +1,85 @@
+package users
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/transport/resp"
+)
+
+// maxFileBytes limits the size of the users file.
+const maxFileBytes = 1 << 20
+
+// readFile reads the users file, ignoring blank lines and comments. Errors give the line number but
+// never its text, which may be a secret.
+func readFile(path string) (users []resp.User, limits []userLimit, err error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, nil, options.Configf("--users-file: %v", err)
+	}
+	if err := options.CheckPrivate(path, info); err != nil {
+		return nil, nil, options.Configf("--users-file %v", err)
+	}
+	content, err := options.ReadText(path, maxFileBytes)
+	if err != nil {
+		return nil, nil, options.Configf("--users-file: %v", err)
+	}
+	for i, line := range strings.Split(content, "\n") {
+		line = strings.TrimSpace(line)
+		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		if text, ok := strings.CutPrefix(line, "limit "); ok {
+			limit, err := parseLimit(text)
+			if err != nil {
+				return nil, nil, options.Configf("--users-file %s line %d is not %v", path, i+1, err)
+			}
+			limits = append(limits, limit)
+			continue
+		}
+		user, err := parseUserLine(line)
+		if err != nil {
+			return nil, nil, options.Configf("--users-file %s line %d is not %v", path, i+1, err)
+		}
+		users = append(users, user)
+	}
+	return users, limits, nil
+}
+
+// parseUserLine parses "ROLE NAME:PASSWORD" or "hashed ROLE NAME:HASH". Its error describes the
+// expected form.
+func parseUserLine(line string) (resp.User, error) {
+	role, text, _ := strings.Cut(line, " ")
+	hashed := role == "hashed"
+	if hashed {
+		role, text, _ = strings.Cut(strings.TrimSpace(text), " ")
+	}
+	text = strings.TrimSpace(text)
+	if role != "user" && role != "operator" && role != "reader" || CheckFlag(text) != nil {
+		return resp.User{}, errors.New(`"user NAME:PASSWORD", or the same with "operator" or "reader"`)
+	}
+	user := userOf(text, role)
+	if !hashed {
+		return user, nil
+	}
+	var hash [sha256.Size]byte
+	digits := user.Passwords[0]
+	if n, err := hex.Decode(hash[:], []byte(digits[:min(len(digits), 2*len(hash))])); err != nil ||
+		n != len(hash) || len(digits) != 2*n {
+		return resp.User{}, errors.New(
+			`"hashed user NAME:HASH", with the 64 digits that sha256sum gives for the password`)
+	}
+	user.Passwords, user.Hashes = nil, [][sha256.Size]byte{hash}
+	return user, nil
+}
+
+// userOf parses NAME:PASSWORD.
+func userOf(text, role string) resp.User {
+	name, password, _ := strings.Cut(text, ":")
+	return resp.User{Name: name, Passwords: []string{password}, Operator: role == "operator",
+		Reader: role == "reader"}
+}

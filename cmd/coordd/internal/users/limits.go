@@ -1,0 +1,96 @@
+package users
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/resp"
+)
+
+// userLimit is a line "limit NAME KIND VALUE …" of the users file.
+type userLimit struct {
+	user, kind string
+	values     []string
+}
+
+// listLimits are the kinds of limit that take a list. Further lines extend the list.
+var listLimits = map[string]func(user *resp.User, values []string){
+	"names": func(user *resp.User, prefixes []string) {
+		user.Names = append(user.Names, prefixes...)
+	},
+	"channels": func(user *resp.User, prefixes []string) {
+		user.Channels = append(user.Channels, prefixes...)
+	},
+	"commands": func(user *resp.User, rules []string) {
+		user.Commands = append(user.Commands, rules...)
+	},
+}
+
+// quotas are the kinds of limit that take a number. A later line replaces the number.
+var quotas = map[string]func(quota *resp.Quota) *int{
+	"connections": func(quota *resp.Quota) *int { return &quota.Connections },
+	"sessions":    func(quota *resp.Quota) *int { return &quota.Sessions },
+	"locks":       func(quota *resp.Quota) *int { return &quota.Locks },
+	"waiters":     func(quota *resp.Quota) *int { return &quota.Waiters },
+	"requests":    func(quota *resp.Quota) *int { return &quota.Requests },
+}
+
+// allChannels is a limit without a value, because the empty prefix cannot be written.
+const allChannels = "allchannels"
+
+// parseLimit parses what follows the word "limit". Its error describes the expected form.
+func parseLimit(text string) (userLimit, error) {
+	words := strings.Fields(text)
+	// A separate # begins a comment, except as the first value, where ACL SETUSER may have written it.
+	if len(words) > 3 {
+		if comment := slices.Index(words[3:], "#"); comment >= 0 {
+			words = words[:3+comment]
+		}
+	}
+	switch {
+	case len(words) == 2 && words[1] == allChannels:
+		return userLimit{words[0], "channels", []string{""}}, nil
+	case len(words) >= 3 && listLimits[words[1]] != nil:
+		return userLimit{words[0], words[1], words[2:]}, nil
+	case len(words) >= 2 && quotas[words[1]] != nil:
+		if len(words) == 3 && parseQuota(words[2]) > 0 {
+			return userLimit{words[0], words[1], words[2:]}, nil
+		}
+		return userLimit{}, fmt.Errorf(`"limit NAME %s COUNT", with a number from 1 to %d`, words[1],
+			native.MaxQuota)
+	}
+	return userLimit{}, errors.New(`"limit NAME names PREFIX …", or the same with "channels", ` +
+		`"limit NAME commands COMMAND …", or "limit NAME locks COUNT", or the same with ` +
+		`"connections", "sessions", "waiters" or "requests"`)
+}
+
+// parseQuota returns 0 unless text is a number in the valid range.
+func parseQuota(text string) int {
+	count, err := strconv.Atoi(text)
+	if err != nil || count < 1 || count > native.MaxQuota {
+		return 0
+	}
+	return count
+}
+
+// applyLimits applies limits to users. A limit for an unknown user is an error, because a typo
+// would leave the intended user unrestricted.
+func applyLimits(users []resp.User, limits []userLimit) error {
+	for _, limit := range limits {
+		at := slices.IndexFunc(users, func(user resp.User) bool { return user.Name == limit.user })
+		if at < 0 {
+			return options.Configf("--users-file has a limit for the unknown user %q", limit.user)
+		}
+		if quota := quotas[limit.kind]; quota != nil {
+			*quota(&users[at].Quota) = parseQuota(limit.values[0])
+			continue
+		}
+		listLimits[limit.kind](&users[at], limit.values)
+	}
+	return nil
+}
