@@ -18,9 +18,9 @@ var backupCommand = options.Command{
 	Name:    "backup",
 	Summary: "write the state of a running cluster to a file",
 	Usage:   []string{"FILE [flags]", "- [flags]                       (to the standard output)"},
-	Details: `Any node gives the whole state as it is at one moment, with everything acknowledged
-before, and goes on meanwhile. The file is there once it is whole and its checksum was right. It has
-the values of all keys. Only operators may take one.`,
+	Details: `Any node returns a consistent copy of the state, including every acknowledged write,
+and keeps serving meanwhile. The file appears once it is complete and its checksum is verified.
+It contains the values of all keys. Only operators may take a backup.`,
 	Examples: []options.Example{
 		{Line: "coordd backup monday.backup", Says: "a file for coordd restore"},
 		{Line: "coordd backup - | gzip >monday.gz", Says: "a stream"},
@@ -36,36 +36,36 @@ func runBackup(ctx context.Context, env *cli.Env, arguments []string) error {
 		return err
 	}
 	if len(operands) != 1 {
-		return options.Usagef("say where the backup goes: coordd backup FILE, or coordd backup - " +
-			"for the standard output")
+		return options.Usagef("specify the destination: coordd backup FILE, or coordd backup - for the " +
+			"standard output")
 	}
 	path := operands[0]
 	if path == "-" {
 		state, err := takeBackup(ctx, &where, env.Stdout)
-		return tellBackup(env.Stderr, state, err)
+		return reportBackup(env.Stderr, state, err)
 	}
 	if _, err := os.Lstat(path); err == nil {
 		return cli.Fail(cli.ExitCannotCreate,
 			fmt.Errorf("%s exists; name another file, or remove it", path))
 	}
-	draft, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
+	temp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
 	if err != nil {
 		return cli.Fail(cli.ExitCannotCreate, err)
 	}
-	defer func() { _ = os.Remove(draft.Name()) }()
-	state, err := takeBackup(ctx, &where, draft)
+	defer func() { _ = os.Remove(temp.Name()) }()
+	state, err := takeBackup(ctx, &where, temp)
 	if err == nil {
-		err = cli.Fail(cli.ExitCannotCreate, errors.Join(draft.Sync(), draft.Close()))
+		err = cli.Fail(cli.ExitCannotCreate, errors.Join(temp.Sync(), temp.Close()))
 	}
 	if err == nil {
-		err = cli.Fail(cli.ExitCannotCreate, os.Rename(draft.Name(), path))
+		err = cli.Fail(cli.ExitCannotCreate, os.Rename(temp.Name(), path))
 	}
-	return tellBackup(env.Stdout, state, err)
+	return reportBackup(env.Stdout, state, err)
 }
 
-func tellBackup(out io.Writer, state *fsm.Machine, err error) error {
+func reportBackup(out io.Writer, state *fsm.Machine, err error) error {
 	if err != nil {
-		return fmt.Errorf("there is no backup: %w", err)
+		return fmt.Errorf("backup failed: %w", err)
 	}
 	_, name := state.Identity()
 	_, _, names, _ := state.Counts()
@@ -74,7 +74,8 @@ func tellBackup(out io.Writer, state *fsm.Machine, err error) error {
 	return err
 }
 
-// takeBackup copies a backup from the first endpoint that answers, and reads it as a restore would.
+// takeBackup copies a backup from the first endpoint that responds, and verifies it by reading it
+// as a restore would.
 func takeBackup(ctx context.Context, where *reach, out io.Writer) (*fsm.Machine, error) {
 	conn, err := where.dial(ctx)
 	if err != nil {
@@ -93,16 +94,16 @@ func takeBackup(ctx context.Context, where *reach, out io.Writer) (*fsm.Machine,
 		check <- checked{state, err}
 	}()
 	for {
-		piece, err := conn.Do(ctx, "COORDD.BACKUP")
-		if err == nil && piece.Err() != nil {
-			err = replyFailure(piece.Err())
+		chunk, err := conn.Do(ctx, "COORDD.BACKUP")
+		if err == nil && chunk.Err() != nil {
+			err = replyFailure(chunk.Err())
 		}
-		if err == nil && len(piece.Text) > 0 {
-			if _, err = out.Write(piece.Text); err == nil {
-				_, err = writer.Write(piece.Text)
+		if err == nil && len(chunk.Text) > 0 {
+			if _, err = out.Write(chunk.Text); err == nil {
+				_, err = writer.Write(chunk.Text)
 			}
 		}
-		if err != nil || len(piece.Text) == 0 {
+		if err != nil || len(chunk.Text) == 0 {
 			_ = writer.CloseWithError(err)
 			result := <-check
 			return result.state, errors.Join(err, result.err)

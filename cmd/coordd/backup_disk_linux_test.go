@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A backup, and a restore, that find the disk full say so, and leave nothing there.
-func TestABackupOnAFullDiskLeavesNothing(t *testing.T) {
+// On a full disk, backup and restore report the cause and leave no files behind.
+func TestBackupAndRestoreOnFullDisk(t *testing.T) {
 	disk := smallDisk(t, 8<<20)
 	node := &servedNode{
 		t: t, data: filepath.Join(t.TempDir(), "n1"), redis: freeAddress(t), logStore: "wal",

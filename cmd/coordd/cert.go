@@ -17,66 +17,66 @@ import (
 
 var certCommand = options.Command{
 	Name:    "cert",
-	Summary: "make certificates for the nodes of a first cluster",
+	Summary: "create certificates for the nodes of a cluster",
 	Usage:   []string{"HOST… [flags]"},
-	Details: `Writes two authorities into the folder, one for nodes and one for what clients reach,
-and for each HOST (a name or an IP address) a folder with the certificates of that node. Copy a
-node's folder to its machine, and ca.pem to the clients. Keep nodes-ca.key and ca.key in a safe
-place: whoever has them can join the cluster. With the same folder the command adds nodes, or
-renews their certificates; nodes read new files within a minute.`,
+	Details: `Creates two certificate authorities in the directory, one for the peer port and one
+for the client ports, and a subdirectory with the certificates of each HOST (a name or an IP
+address). Copy each subdirectory to its node, and ca.pem to the clients. Keep nodes-ca.key and
+ca.key secret: they allow joining the cluster. Run the command again with the same directory to
+add nodes or renew their certificates; nodes load new files within a minute.`,
 	Examples: []options.Example{
 		{Line: "coordd cert 10.0.0.1 10.0.0.2 10.0.0.3", Says: "for three machines"},
 		{Line: "coordd cert --also locks.example.com db1 db2 db3", Says: "clients use a load balancer"},
 	},
 }
 
-// The names of the authorities' files.
+// Base names of the CA files.
 const (
 	nodesAuthority   = "nodes-ca"
 	clientsAuthority = "ca"
 )
 
-// maxCertificateDays is above what anybody should choose, and keeps the end within the calendar.
+// maxCertificateDays exceeds any sensible lifetime, and prevents overflow.
 const maxCertificateDays = 3650
 
-// issuing is what coordd cert was asked for.
-type issuing struct {
-	folder, clusterName string
-	also                options.List
-	days                options.Number
-	hosts               []string
+// certRequest holds the arguments of coordd cert.
+type certRequest struct {
+	dir, clusterName string
+	also             options.List
+	days             options.Number
+	hosts            []string
 }
 
 func runCert(_ context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(certCommand)
-	i := &issuing{days: options.Number{Value: 365, AtLeast: 1, AtMost: maxCertificateDays}}
-	i.also.Placeholder = "HOST"
-	set.StringVar(&i.folder, "dir", "certs", "the folder with the authorities")
-	set.StringVar(&i.clusterName, "cluster-name", raftnode.DefaultClusterName,
-		"as the nodes have it")
-	set.Var(&i.also, "also", "another host by which clients reach any node; may be repeated")
-	set.Var(&i.days, "days", "how long the certificates of nodes last")
+	r := &certRequest{days: options.Number{Value: 365, AtLeast: 1, AtMost: maxCertificateDays}}
+	r.also.Placeholder = "HOST"
+	set.StringVar(&r.dir, "dir", "certs", "directory of the CAs and certificates")
+	set.StringVar(&r.clusterName, "cluster-name", raftnode.DefaultClusterName,
+		"the --cluster-name of the nodes")
+	set.Var(&r.also, "also", "another host by which clients reach any node; may be repeated")
+	set.Var(&r.days, "days", "validity of the node certificates")
 	hosts, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
 	}
-	if i.hosts = hosts; len(hosts) == 0 {
+	if r.hosts = hosts; len(hosts) == 0 {
 		return options.Usagef("cert needs the hosts of the nodes, as names or IP addresses")
 	}
-	for _, host := range append(hosts, i.also.Values...) {
+	for _, host := range append(hosts, r.also.Values...) {
 		if err := checkHost(host); err != nil {
 			return err
 		}
 	}
-	told, err := i.issue()
+	instructions, err := r.issue()
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprint(env.Stdout, told)
+	_, err = fmt.Fprint(env.Stdout, instructions)
 	return err
 }
 
-// checkHost refuses what is no host, and what would not be the name of a folder.
+// checkHost rejects text that is not a host, or is unsafe as a directory name.
 func checkHost(host string) error {
 	if net.ParseIP(host) != nil {
 		return nil
@@ -87,32 +87,32 @@ func checkHost(host string) error {
 	return nil
 }
 
-// issue writes everything and says what to do with it.
-func (i *issuing) issue() (told string, err error) {
-	nodes, _, err := authority.Open(i.folder, nodesAuthority, "nodes of "+i.clusterName)
+// issue writes the certificates and returns instructions for using them.
+func (r *certRequest) issue() (instructions string, err error) {
+	nodes, _, err := authority.Open(r.dir, nodesAuthority, "nodes of "+r.clusterName)
 	if err != nil {
 		return "", err
 	}
-	clients, _, err := authority.Open(i.folder, clientsAuthority, "coordd "+i.clusterName)
+	clients, _, err := authority.Open(r.dir, clientsAuthority, "coordd "+r.clusterName)
 	if err != nil {
 		return "", err
 	}
-	life := time.Duration(i.days.Value) * 24 * time.Hour
-	for _, host := range i.hosts {
-		folder := filepath.Join(i.folder, strings.ReplaceAll(host, ":", "-"))
+	life := time.Duration(r.days.Value) * 24 * time.Hour
+	for _, host := range r.hosts {
+		dir := filepath.Join(r.dir, strings.ReplaceAll(host, ":", "-"))
 		node := authority.Request{
-			Subject: host, Hosts: []string{host}, URI: peer.RoleURI(i.clusterName), Life: life,
+			Subject: host, Hosts: []string{host}, URI: peer.RoleURI(r.clusterName), Life: life,
 		}
-		if err := nodes.Issue(filepath.Join(folder, "node"), node); err != nil {
+		if err := nodes.Issue(filepath.Join(dir, "node"), node); err != nil {
 			return "", err
 		}
-		if err := nodes.Publish(filepath.Join(folder, nodesAuthority+".pem")); err != nil {
+		if err := nodes.Publish(filepath.Join(dir, nodesAuthority+".pem")); err != nil {
 			return "", err
 		}
 		server := authority.Request{
-			Subject: host, Hosts: append([]string{host}, i.also.Values...), Life: life,
+			Subject: host, Hosts: append([]string{host}, r.also.Values...), Life: life,
 		}
-		if err := clients.Issue(filepath.Join(folder, "server"), server); err != nil {
+		if err := clients.Issue(filepath.Join(dir, "server"), server); err != nil {
 			return "", err
 		}
 	}
@@ -125,5 +125,5 @@ peer-tls-key = "node.key"
 peer-tls-ca = "%s.pem"
 
 Clients trust %s.pem.
-`, strings.Join(i.hosts, ", "), i.folder, i.days.Value, nodesAuthority, clientsAuthority), nil
+`, strings.Join(r.hosts, ", "), r.dir, r.days.Value, nodesAuthority, clientsAuthority), nil
 }

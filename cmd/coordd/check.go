@@ -12,11 +12,13 @@ import (
 
 var checkCommand = options.Command{
 	Name:    "check",
-	Summary: "tell whether fencing tokens are current",
+	Summary: "check whether fencing tokens are current",
 	Usage:   []string{"NAME TOKEN [NAME TOKEN…] [flags]"},
-	Details: `For resources that cannot remember the greatest token that they have seen. TOKEN may be a hold's id (COORDD_LOCK_HOLD), and must be for a semaphore, whose
-tokens do not order its holders. All pairs are judged at one moment; the answer says nothing of any later one.
-The exit code is 0 when all are current, else 1.`,
+	Details: `For resources that cannot store the highest token that they have seen. TOKEN may be a
+hold ID (COORDD_LOCK_HOLD). A semaphore requires one, because its tokens do not order its
+holders. All pairs are checked at the same instant; the result may be outdated immediately
+afterwards.
+The exit code is 0 if all are current, and 1 otherwise.`,
 	Examples: []options.Example{
 		{Line: "coordd check nightly-report 90210", Says: "is this still the holder's token?"},
 		{Line: "coordd check db $COORDD_FENCING_TOKEN && ./step-two.sh", Says: "in a script that coordd lock runs"},

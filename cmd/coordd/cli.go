@@ -17,13 +17,14 @@ import (
 
 var cliCommand = options.Command{
 	Name:    "cli",
-	Summary: "send commands to the Redis door",
+	Summary: "send commands to the Redis port",
 	Usage:   []string{"[flags] COMMAND [ARGUMENT…]", "[flags]                        (commands from the prompt, or one a line from a pipe)"},
-	Details: `A small redis-cli. Flags come before the command; everything after its first word belongs to the command.
-At the prompt and in a pipe, arguments may stand in double quotes, with \n, \" and \xHH, or in single quotes.
-Replies are written as redis-cli shows them on a terminal, also into a pipe; --raw and --json are for programs.
-The exit code is 1 when a reply was an error, 69 when there was no leader, and 75 when there was too
-much to do. A command on the command line waits 5 s for a leader.`,
+	Details: `A small redis-cli. Flags come before the command; everything after its first word
+belongs to the command. At the prompt and in a pipe, arguments may be in double quotes, with \n,
+\" and \xHH, or in single quotes. Replies look as in redis-cli on a terminal, even in a pipe; use
+--raw or --json in scripts.
+The exit code is 1 after an error reply, 69 if there is no leader, and 75 if the node is
+overloaded. A command on the command line waits up to 5 s for a leader.`,
 	Examples: []options.Example{
 		{Line: "coordd cli SET job me NX PX 30000", Says: "take a lock for 30 seconds, if it is free"},
 		{Line: "coordd cli FENCE job me", Says: "its fencing token, as long as \"me\" holds it"},
@@ -48,7 +49,7 @@ func runCLI(ctx context.Context, env *cli.Env, arguments []string) error {
 	s := &cliSession{env: env, database: options.Number{AtMost: command.MaxDatabases - 1}}
 	s.reach.declare(set)
 	set.Var(&s.database, "n", "database")
-	raw := set.Bool("raw", false, "write the bytes of replies alone")
+	raw := set.Bool("raw", false, "print replies without formatting")
 	asJSON := set.Bool("json", false, "write each reply as a line of JSON")
 	for _, name := range []string{"n", "raw", "json"} {
 		set.Variable(name, "")

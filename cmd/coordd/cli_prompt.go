@@ -93,7 +93,7 @@ func lines(ctx context.Context, from io.Reader) iter.Seq2[string, error] {
 					continue
 				}
 				if !open && scanner.Err() != nil {
-					yield("", fmt.Errorf("the input cannot be read on: %w", scanner.Err()))
+					yield("", fmt.Errorf("cannot read the input: %w", scanner.Err()))
 				}
 				return
 			case <-ctx.Done():

@@ -17,8 +17,9 @@ var completionCommand = options.Command{
 	Name:    "completion",
 	Summary: "write the completion script of a shell",
 	Usage:   []string{"bash|zsh|fish"},
-	Details: `The script completes subcommands, flags and their choices, and the names of locks and of pools and their workers, for which it asks the cluster that
-COORDD_ENDPOINTS names - for half a second at most.`,
+	Details: `The script completes subcommands, flags and their values, and the names of locks,
+pools and workers. For names it queries the cluster in COORDD_ENDPOINTS, for at most half a
+second.`,
 	Examples: []options.Example{
 		{Line: `source <(coordd completion bash)`, Says: "in ~/.bashrc"},
 		{Line: `source <(coordd completion zsh)`, Says: "in ~/.zshrc, after compinit"},
@@ -73,7 +74,7 @@ func runCompletion(_ context.Context, env *cli.Env, arguments []string) error {
 	}
 	shells := []string{"bash", "zsh", "fish"}
 	if len(words) != 1 {
-		return options.Usagef("say for which shell: coordd completion %s", strings.Join(shells, "|"))
+		return options.Usagef("specify a shell: coordd completion %s", strings.Join(shells, "|"))
 	}
 	script, known := completionScripts[words[0]]
 	if !known {

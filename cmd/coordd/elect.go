@@ -22,24 +22,28 @@ var electCommand = options.Command{
 		"campaign NAME …      (the same, for a NAME that is one of these words)",
 		"observe NAME [flags]", "resign --control SOCKET", "transfer --to CANDIDATE --control SOCKET",
 	},
-	Details: `Waits to lead, first come, first served. With a command: runs it while leading, as coordd lock does, with the same variables, the same exit codes and the same
-care that it is gone before anybody else leads. Without one: shows who leads, a line for each change, and leads until Ctrl-C, which resigns.
+	Details: `Waits to become the leader, in order of arrival. With a command, runs it while
+leading, as coordd lock does: with the same variables and exit codes, and the same guarantee that
+it has exited before another candidate leads. Without a command, prints a line for each change of
+leader, and leads until Ctrl-C, which resigns.
 
-observe shows who leads and takes no part. --value is what others read of the leader, such as its address. --as is this candidate's name.
+observe shows the leader without being a candidate. --value is published with the leadership,
+such as an address. --as is this candidate's name.
 
-With --control the campaigning process can be told to hand over: resign lets the next in line lead, transfer a named candidate out of turn. The command is ended
-first, as if the leadership was lost; the exit code is then 0.
+With --control, the leading process accepts requests to hand over: resign lets the next candidate
+lead, and transfer a named one. The command is stopped first, as if leadership had been lost; the
+exit code is then 0.
 
 With --resume, a process that restarts with the same file within the TTL continues to lead, with
-the same token. A signal then does not resign; the command's own end and resign do. The file has a
-secret and is readable by its owner only. An election is a lock with that name: lock-info, history,
-watch and force-unlock apply.`,
+the same token. A signal then does not resign; resign and the command's own exit do. The file
+contains a secret and is readable only by its owner. An election is a lock with that name:
+lock-info, history, watch and force-unlock apply.`,
 	Examples: []options.Example{
 		{Line: "coordd elect scheduler --value 10.0.0.5:8080 -- ./scheduler", Says: "one scheduler among many machines"},
 		{Line: "coordd elect observe scheduler", Says: "who leads, and each change"},
 		{Line: "coordd elect scheduler --as blue --control /run/scheduler.sock -- ./scheduler", Says: "with a way to hand over"},
 		{Line: "coordd elect scheduler --resume /var/lib/scheduler/session -- ./scheduler",
-			Says: "a restart of the service changes no leader"},
+			Says: "keep leading across a restart"},
 		{Line: "coordd elect transfer --to green --control /run/scheduler.sock", Says: "hand over to the candidate green"},
 	},
 }
@@ -64,14 +68,16 @@ func runElect(ctx context.Context, env *cli.Env, arguments []string) error {
 	r.to, r.control = options.Text{Placeholder: "CANDIDATE"}, options.Text{Placeholder: "SOCKET"}
 	r.resume = options.Text{Placeholder: "FILE"}
 	r.tenure.declare(r.Set)
-	r.Var(&r.value, "value", "what others read of the leader; at most 1024 bytes")
-	r.Var(&r.as, "as", "this candidate's name; without the flag user@host[process]")
-	r.Var(&r.control, "control", "campaign: a Unix socket to make, for resign and transfer; they find the process by it")
+	r.Var(&r.value, "value", "value to publish while leading; at most 1024 bytes")
+	r.Var(&r.as, "as", "this candidate's name; user@host[pid] by default")
+	r.Var(&r.control, "control",
+		"Unix socket on which campaign listens, and to which resign and transfer connect")
 	r.Var(&r.resume, "resume",
 		"campaign: keep the session in this file, so that a restarted process continues to lead")
 	r.Var(&r.to, "to", "transfer: the candidate that is to lead")
 	r.count = options.Number{AtMost: 1 << 30}
-	r.Var(&r.count, "count", "observe: end after so many lines; 1 tells who leads now; 0: never")
+	r.Var(&r.count, "count",
+		"observe: exit after this many lines; 1 shows the current leader; 0: never")
 	r.WithoutVariables("value", "as", "control", "resume", "to", "count")
 	words, command, _ := cutCommand(arguments)
 	words, done, err := r.operands(words, 1, 2, "the name of an election")
@@ -92,7 +98,8 @@ func (r *electRequest) run(ctx context.Context, action string, words, arguments 
 	case action == "resign" || action == "transfer":
 		return r.tellCandidate(ctx, action)
 	case len(words) != 1:
-		return options.Usagef("coordd elect takes one name; a command stands after two dashes: coordd elect NAME -- COMMAND")
+		return options.Usagef("coordd elect takes one name; a command goes after two dashes: coordd " +
+			"elect NAME -- COMMAND")
 	}
 	r.name = words[0]
 	if err := errors.Join(checkLockNames(r.name), r.tenure.check()); err != nil {

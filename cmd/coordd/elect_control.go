@@ -152,7 +152,7 @@ func (l *leading) grant(line string) error {
 	select {
 	case l.wishes <- asked:
 	default:
-		return errors.New("it is being handed over already")
+		return errors.New("a handover is already in progress")
 	}
 	l.end(errHandedOver)
 	select {
@@ -183,14 +183,14 @@ func (l *leading) waits(candidate string) error {
 func (r *electRequest) tellCandidate(ctx context.Context, action string) error {
 	switch {
 	case r.control.Value == "":
-		return options.Usagef("say with --control which process is to %s: the socket that it was started with", action)
+		return options.Usagef("specify with --control the socket of the process that should %s", action)
 	case action == "transfer" && r.to.Value == "":
-		return options.Usagef("say with --to who is to lead; coordd lock-info shows who waits")
+		return options.Usagef("specify the next leader with --to; coordd lock-info lists the candidates")
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", r.control.Value)
 	if err != nil {
 		return cli.Fail(cli.ExitUnreachable,
-			fmt.Errorf("nobody leads behind --control %s: %w", r.control.Value, err))
+			fmt.Errorf("no leading process listens on --control %s: %w", r.control.Value, err))
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(controlTimeout + answerTimeout))
@@ -200,7 +200,8 @@ func (r *electRequest) tellCandidate(ctx context.Context, action string) error {
 	reply, err := bufio.NewReader(conn).ReadString('\n')
 	switch reply = strings.TrimSuffix(reply, "\n"); {
 	case err != nil:
-		return fmt.Errorf("the process behind --control %s went away before it answered: %w", r.control.Value, err)
+		return fmt.Errorf("the process on --control %s exited before it replied: %w", r.control.Value,
+			err)
 	case reply != "ok":
 		return errors.New(reply)
 	}

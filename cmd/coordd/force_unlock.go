@@ -12,14 +12,18 @@ import (
 
 var forceUnlockCommand = options.Command{
 	Name:    "force-unlock",
-	Summary: "take a lock away from whoever holds it; for operators",
+	Summary: "revoke a lock from its holder; for operators",
 	Usage:   []string{"NAME --reason TEXT [--now] [--hold ID] [flags]"},
-	Details: `The holder is told, and the next one gets the lock when the holder has acknowledged that it stopped, or at the latest when the deadline that it has now is over.
-With --now the next one gets it at once: the old holder may believe for a while that it still has the lock, and only the fencing token protects.
-Who did it and why is kept in the log and in the history. A key that a Redis client uses as a lock is deleted. Free locks are left alone, with exit code 1.`,
+	Details: `The holder is notified. The next waiter gets the lock once the holder confirms that it
+has stopped, or at the holder's current deadline. With --now it gets the lock at once: the old
+holder may briefly believe that it still holds it, so only fencing tokens prevent conflicts.
+The user and the reason are recorded in the log and the history. A key that a Redis client uses
+as a lock is deleted. If the lock is free, the exit code is 1.`,
 	Examples: []options.Example{
-		{Line: "coordd force-unlock deploy --reason 'build 4711 hangs, see #812'", Says: "end it politely"},
-		{Line: "coordd force-unlock deploy --reason 'host burnt down' --now", Says: "do not wait for a holder that cannot answer"},
+		{Line: "coordd force-unlock deploy --reason 'build 4711 hangs, see #812'",
+			Says: "wait for the holder to stop"},
+		{Line: "coordd force-unlock deploy --reason 'host is down' --now",
+			Says: "do not wait for a holder that cannot answer"},
 	},
 }
 
@@ -35,7 +39,8 @@ func runForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 	var reason options.Text
 	hold := options.Text{Placeholder: "ID"}
 	q.reasonFlag(&reason)
-	now := q.Bool("now", false, "grant it to the next one at once; only the fencing token protects then")
+	now := q.Bool("now", false,
+		"grant the lock to the next waiter at once; only fencing tokens prevent conflicts")
 	q.Var(&hold, "hold", "only this hold, of a lock that several share; coordd lock-info shows the ids")
 	q.WithoutVariables("now", "hold")
 	words, done, err := q.operands(arguments, 1, 1, "the name of a lock")

@@ -12,9 +12,8 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 )
 
-// writeGuarded is the program `guard MARKS LOCK FILE`: it writes as a holder of the lock does, with
-// the token in the file, to something that remembers the largest token in MARKS. It fails when the
-// guard refuses.
+// writeGuarded is the program `guard MARKS LOCK FILE`. It presents the token in FILE to a guard
+// that stores the highest token in MARKS, and fails if the guard rejects it.
 func writeGuarded() {
 	if err := enter(os.Args[1], os.Args[2], os.Args[3]); err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -22,7 +22,7 @@ Values are shown; session secrets are not in the log, and their hashes are not s
 If an entry cannot be applied, log shows it and all later ones without replies, and exits with 1.` +
 		inspectJSON,
 	Examples: []options.Example{
-		{Line: "coordd inspect log ./data/n1", Says: "for people"},
+		{Line: "coordd inspect log ./data/n1", Says: "as text"},
 		{Line: "coordd inspect log --json ./data/n1 | grep '\"began\"'",
 			Says: "a line of JSON for each entry"},
 	},
@@ -63,7 +63,7 @@ database, value, token and remaining_ms (null without expiry).`
 
 func runInspect(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(inspectCommand)
-	asJSON := set.Bool("json", false, "write a JSON object a line")
+	asJSON := set.Bool("json", false, "print one JSON object per line")
 	noApply := set.Bool("no-apply", false, "log: only decode the entries; show no replies or events")
 	set.WithoutVariables("no-apply")
 	operands, done, err := env.Parse(set, arguments)
@@ -71,7 +71,8 @@ func runInspect(ctx context.Context, env *cli.Env, arguments []string) error {
 		return err
 	}
 	if len(operands) == 0 {
-		return options.Usagef("say what to inspect: coordd inspect log DIR, or coordd inspect snapshot DIR")
+		return options.Usagef("specify what to inspect: coordd inspect log DIR, or coordd inspect " +
+			"snapshot DIR")
 	}
 	show, known := map[string]func(context.Context, io.Writer, *inspect.Directory, bool) error{"log": inspectLog, "snapshot": inspectSnapshot}[operands[0]]
 	if !known {

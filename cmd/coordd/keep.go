@@ -19,7 +19,7 @@ const keepCommand = "keep"
 // runKeep makes this process the keeper that its front wants, and runs the subcommand that the front runs too.
 func runKeep(ctx context.Context, env *cli.Env, arguments []string) error {
 	if len(arguments) < 2 {
-		return options.Usagef("there is no subcommand %q for people; see coordd lock --help", keepCommand)
+		return options.Usagef("the subcommand %q is internal; see coordd lock --help", keepCommand)
 	}
 	inherited, err := underlock.ParseKeeperArguments(arguments[0])
 	if err != nil {
@@ -63,7 +63,7 @@ func runUnderLock(
 		if !restart || !lost || errors.Is(err, errHandedOver) || env.Keeper.Alone() {
 			return jobFailure(err)
 		}
-		fmt.Fprintf(env.Stderr, "coordd: %v; it is run again when the lock is had again\n", err)
+		fmt.Fprintf(env.Stderr, "coordd: %v; the command restarts once the lock is reacquired\n", err)
 	}
 }
 

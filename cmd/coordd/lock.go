@@ -19,29 +19,36 @@ var lockCommand = options.Command{
 	Name:    "lock",
 	Summary: "run a command while holding a lock",
 	Usage:   []string{"NAME [NAME…] [flags] -- COMMAND [ARGUMENT…]"},
-	Details: `Takes the lock, waits for it if need be, runs the command, and gives the lock back when it has ended. Of several names it takes all or none, without
-holding some while it waits for others. The command finds in its environment
-  COORDD_FENCING_TOKEN    the token of this grant: send it along with whatever the command writes, and have older tokens refused there
-  COORDD_LOCK_NAME        NAME; of several the first, and all of them, a line each, in COORDD_LOCK_NAMES
-  COORDD_LOCK_HOLD        the id of this grant, for coordd check
-  COORDD_LOCK_DEADLINE_MS until when the lock was certain when the command was started; milliseconds on the clock of /proc/uptime
+	Details: `Acquires the lock, waiting if necessary, runs the command, and releases the lock when
+the command exits. Several names are acquired atomically: none is held while waiting for the
+others. The command gets these environment variables:
+  COORDD_FENCING_TOKEN    token of this grant; send it with each write and reject older tokens
+  COORDD_LOCK_NAME        the first NAME; COORDD_LOCK_NAMES has all of them, one per line
+  COORDD_LOCK_HOLD        ID of this grant, for coordd check
+  COORDD_LOCK_DEADLINE_MS the lock's deadline at the start, in ms on the clock of /proc/uptime
 
-When the lock cannot be kept - the cluster cannot be reached, or an operator took it - the command, its process group and what else it started
-are sent SIGTERM, and SIGKILL when the grace is over, early enough that all are gone before anybody else can get the lock. This holds as well when
-coordd itself is killed. Only what has made a terminal session of its own, as daemons do, is left alone. What the command leaves running when it ends
-is ended too, before the lock is given back.
+If the lock is lost, because the cluster is unreachable or an operator revoked it, the command
+and its descendants get SIGTERM, and SIGKILL after the grace period. All have exited before
+another client can get the lock, even if coordd itself is killed. Only processes that start their
+own session, as daemons do, are exempt. Processes that outlive the command are stopped before the
+lock is released.
 
-Signals go to the command, Ctrl-Z stops it (the lock stays held), and its input and output are its own.
+Signals are forwarded to the command, Ctrl-Z suspends it (the lock stays held), and it uses the
+standard streams directly.
 
-Exit code: that of the command, 128 and the signal's number if a signal ended it; 75 the lock was taken (0 with --skip-if-held); 69 the cluster
-could not be reached or has no leader; 70 the lock was lost; 64 the command line is wrong; 126 and 127 the command cannot be run or is not there. A line
-on stderr tells coordd's own codes from the command's.`,
+The exit code is the command's, or 128 plus the signal that ended it. coordd's own codes come
+with a line on stderr: 75 the lock is held (0 with --skip-if-held); 69 the cluster is unreachable
+or has no leader; 70 the lock was lost; 64 the command line is wrong; 126 and 127 the command
+cannot be run or was not found.`,
 	Examples: []options.Example{
 		{Line: "coordd lock nightly-report -- ./report.sh", Says: "one at a time, in the order of arrival"},
 		{Line: "coordd lock deploy --wait 5m -- ./deploy.sh production", Says: "give up after five minutes"},
-		{Line: "coordd lock nightly-report --skip-if-held --at-least 50s -- ./report.sh", Says: "for cron on several machines whose clocks differ by less than 50 s: one run a minute, also when the job takes no time"},
+		{Line: "coordd lock nightly-report --skip-if-held --at-least 50s -- ./report.sh",
+			Says: "for cron on several machines whose clocks differ by less than 50 s: one run per " +
+				"minute, however short the job"},
 		{Line: "coordd lock disk-a disk-b -- ./copy.sh", Says: "both or none"},
-		{Line: "coordd lock index --shared -- ./read.sh", Says: "together with other readers, apart from whoever takes it without --shared"},
+		{Line: "coordd lock index --shared -- ./read.sh",
+			Says: "share with other readers, and exclude writers"},
 		{Line: "coordd lock encoders --permits 1/4 -- ./encode.sh", Says: "four at a time"},
 		{Line: "coordd lock db -- sh -c 'psql -v token=$COORDD_FENCING_TOKEN -f migrate.sql'", Says: "pass the token on"},
 	},
@@ -108,14 +115,16 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 	r.tenure.declare(set)
 	set.Var(&r.wait, "wait", "how long to wait for the lock; 0 tries once; without the flag there is no limit")
 	set.BoolVar(&r.skipIfHeld, "skip-if-held", false, "do nothing, with exit code 0, when the lock is taken; implies --wait 0 unless it is given")
-	set.BoolVar(&r.shared, "shared", false, "take the lock together with others that say --shared")
-	set.Var(&r.permits, "permits", "take N of the M permits of a semaphore; M must be the same for everybody")
-	set.Var(&r.atLeast, "at-least", "keep the name taken until so long after it was granted, also if the command ends, crashes or is killed before")
+	set.BoolVar(&r.shared, "shared", false, "share the lock with other holders that use --shared")
+	set.Var(&r.permits, "permits",
+		"take N of the M permits of a semaphore; all clients must use the same M")
+	set.Var(&r.atLeast, "at-least", "keep the name reserved for this long after the grant, even if "+
+		"the command exits or is killed earlier")
 	set.WithoutVariables("wait", "skip-if-held", "shared", "permits", "at-least")
 	words, command, hasCommand := cutCommand(arguments)
 	names, done, err := env.Parse(set, words)
 	if mistake, ok := errors.AsType[*options.UsageError](err); ok && !hasCommand {
-		err = options.Usagef("%s; a command stands after two dashes: coordd lock NAME -- COMMAND",
+		err = options.Usagef("%s; a command goes after two dashes: coordd lock NAME -- COMMAND",
 			mistake.Text)
 	}
 	if done || err != nil {
@@ -124,16 +133,17 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 	r.forever = !set.Given("wait") && !r.skipIfHeld
 	switch {
 	case len(names) == 0:
-		return nil, false, options.Usagef("say which lock to take: coordd lock NAME -- COMMAND")
+		return nil, false, options.Usagef("specify which lock to take: coordd lock NAME -- COMMAND")
 	case !hasCommand || len(command) == 0:
 		missing := "COMMAND"
 		if !hasCommand && len(names) > 1 {
 			missing = strings.Join(names[1:], " ")
 		}
 		return nil, false, options.Usagef(
-			"say what to run, after two dashes: coordd lock %s -- %s", names[0], missing)
+			"specify the command after two dashes: coordd lock %s -- %s", names[0], missing)
 	case len(names) > client.MaxNames:
-		return nil, false, options.Usagef("%d names are too many to be taken together; %d is the most", len(names), client.MaxNames)
+		return nil, false, options.Usagef("%d names are too many; at most %d can be locked together",
+			len(names), client.MaxNames)
 	case len(names) > 1 && (r.shared || r.permits.limit > 0):
 		return nil, false, options.Usagef("several names are taken exclusively: leave out --shared and --permits")
 	case r.shared && r.permits.limit > 0:
@@ -236,10 +246,11 @@ func (r *lockRequest) acquire(
 		return nil, context.Cause(ctx)
 	case errors.Is(err, context.DeadlineExceeded):
 		errors.As(err, &taken) // who has it now, as far as that is known
-		return nil, cli.Fail(cli.ExitTemporary, fmt.Errorf("not had within %v: %w", r.wait.Value, taken))
+		return nil,
+			cli.Fail(cli.ExitTemporary, fmt.Errorf("not acquired within %v: %w", r.wait.Value, taken))
 	case errors.Is(err, client.ErrLost):
-		return nil, cli.Fail(cli.ExitUnreachable, fmt.Errorf("the cluster could not be reached for "+
-			"longer than %v while the lock was waited for: %w", r.tenure.ttl.Value, err))
+		return nil, cli.Fail(cli.ExitUnreachable, fmt.Errorf("the cluster was unreachable for more "+
+			"than %v while waiting for the lock: %w", r.tenure.ttl.Value, err))
 	}
 	return nil, clusterFailure(err)
 }

@@ -14,8 +14,9 @@ var locksCommand = options.Command{
 	Name:    "locks",
 	Summary: "list the locks that are held, reserved or waited for",
 	Usage:   []string{"[PATTERN] [flags]"},
-	Details: `PATTERN is a glob: * stands for any text, ? for one character. Quote it, or the shell takes it for files.
-LEFT is how long the lock stays taken if its holder is not heard of again. QUEUED is how many wait.`,
+	Details: `PATTERN is a glob: * matches any text, ? one character. Quote it to prevent shell
+expansion.
+LEFT is how long the lock stays held without a renewal. QUEUED is the number of waiters.`,
 	Examples: []options.Example{
 		{Line: "coordd locks", Says: "all of them"},
 		{Line: "coordd locks 'billing:*'", Says: "those of one application"},
@@ -68,10 +69,11 @@ var lockInfoCommand = options.Command{
 	Name:    "lock-info",
 	Summary: "show who holds a lock and who waits for it",
 	Usage:   []string{"NAME [flags]"},
-	Details: `A name that nobody holds is free; that is no failure. A reserved name is held by nobody, and nobody gets it yet: for the lock-delay of its
-last holder, for the time that --at-least asked for, until a holder has acknowledged that it lost the lock, or while it is handed over.`,
+	Details: `A free name is not an error. A reserved name has no holder but cannot be acquired yet:
+during the lock-delay of its last holder, for the time requested with --at-least, until a holder
+has confirmed that it lost the lock, or during a handover.`,
 	Examples: []options.Example{
-		{Line: "coordd lock-info deploy", Says: "who has it, since when, and who is next"},
+		{Line: "coordd lock-info deploy", Says: "the holder, the time of the grant, and the waiters"},
 		{Line: "coordd lock-info deploy --json", Says: "for programs"},
 	},
 }
@@ -132,7 +134,8 @@ var historyCommand = options.Command{
 	Details: `Newest first; the cluster keeps the last 32 of each lock, and 100,000 in all. ENDED says how the hold ended: released, closed (its session was closed),
 session_ended (its session was not renewed), killed (its session, by an operator), expired, max_hold, forced (by an operator), transferred, cancelled.`,
 	Examples: []options.Example{
-		{Line: "coordd history nightly-report", Says: "who had it, for how long, and why that ended"},
+		{Line: "coordd history nightly-report",
+			Says: "past holders, their durations, and how each hold ended"},
 		{Line: "coordd history nightly-report --count 1", Says: "only the last"},
 	},
 }
@@ -140,7 +143,7 @@ session_ended (its session was not renewed), killed (its session, by an operator
 func runHistory(ctx context.Context, env *cli.Env, arguments []string) error {
 	q := newQuery(env, historyCommand)
 	count := options.Number{AtLeast: 0, AtMost: 1000}
-	q.Var(&count, "count", "how many at most; 0: all")
+	q.Var(&count, "count", "maximum number of rows; 0: all")
 	q.WithoutVariables("count")
 	words, done, err := q.operands(arguments, 1, 1, "the name of a lock")
 	if done || err != nil {
@@ -161,7 +164,7 @@ func runHistory(ctx context.Context, env *cli.Env, arguments []string) error {
 		}
 		return q.show(views, func() string {
 			if len(views) == 0 {
-				return "nobody who held it is remembered\n"
+				return "no past holders are recorded\n"
 			}
 			return rows.String()
 		})

@@ -12,30 +12,34 @@ import (
 
 var membersCommand = options.Command{
 	Name:    "members",
-	Summary: "show who belongs to the cluster, and who comes and goes; add, remove and move members",
+	Summary: "list or watch the cluster's members; add, remove and move members",
 	Usage: []string{
 		"[flags]", "--watch [--count N] [flags]", "--workers [flags]",
 		"add NODE-ID PEER-ADDRESS [--non-voter] [flags]", "remove NODE-ID [flags]",
 		"move NODE-ID PEER-ADDRESS [flags]",
 	},
-	Details: `Members are the servers of the committed configuration, as the endpoint that answers first knows it. A node added becomes a voter
-once it has caught up. To replace a node in place, remove the old one first, then add the new one: two members cannot share an address.
-A change is refused if it would leave no working majority, and so is a node whose build is too old.
+	Details: `Members are the servers in the committed configuration, as known to the first endpoint
+that responds. A new node becomes a voter once it has caught up. To replace a node in place,
+remove the old one first: two members cannot share an address. A change is refused if it would
+leave no working quorum, and so is a node whose build is too old.
 
-A member that returns with its data directory and another address is found there by itself. move
-changes the address at once; the member must answer there.
+A member that restarts with its data directory at another address is found automatically. move
+changes the address at once; the member must respond there.
 
---watch shows what gossip sees, a line for each change: joined, suspect (it does not answer the node that is asked), recovered, dead, left (it said so). Gossip is early and can
-be wrong; it decides nothing. added, promoted (to a voter) and removed are changes of the committed configuration, which does decide. When the node that is asked goes, the
-watch goes on at another endpoint. It ends with Ctrl-C.
+--watch prints a line for each change. Gossip reports joined, suspect (not responding to the
+queried node), recovered, dead and left (shut down cleanly); it is fast, can be wrong, and has no
+effect on membership. added, promoted (to voter) and removed are changes of the committed
+configuration. If the queried node fails, the watch continues on another endpoint. Ctrl-C ends
+it.
 
---workers shows the workers of pools that take part in the gossip, as the endpoint that answers first hears them. They are no members, and what a pool's workers own is decided without gossip:
-see coordd pool.`,
+--workers lists the pool workers that take part in gossip. They are not members, and gossip does
+not affect which partitions they own: see coordd pool.`,
 	Examples: []options.Example{
 		{Line: "coordd members", Says: "a table"},
 		{Line: "coordd members --watch", Says: "joins, leaves and failures as they are seen"},
-		{Line: "coordd members add 3f0c… 10.0.0.4:7580", Says: "let a node in that was started with --join and no --bootstrap-expect"},
-		{Line: "coordd members remove 3f0c…", Says: "take a node out for good"},
+		{Line: "coordd members add 3f0c… 10.0.0.4:7580",
+			Says: "add a node that was started with --join and without --bootstrap-expect"},
+		{Line: "coordd members remove 3f0c…", Says: "remove a node permanently"},
 		{Line: "coordd members move 3f0c… n4.example:7580", Says: "dial a member at another address"},
 	},
 }
@@ -45,10 +49,10 @@ func runMembers(ctx context.Context, env *cli.Env, arguments []string) error {
 	var where reach
 	where.declare(set)
 	asJSON := set.Bool("json", false, "write one JSON array, an object for each member; with --watch a line of JSON for each change")
-	workers := set.Bool("workers", false, "show the workers of pools that gossip shows; they are no members")
+	workers := set.Bool("workers", false, "list the pool workers that take part in gossip")
 	watch := set.Bool("watch", false, "show who joins, leaves and fails, as it is seen")
 	count := options.Number{AtMost: 1 << 30}
-	set.Var(&count, "count", "watch: end after so many lines; 0: never")
+	set.Var(&count, "count", "watch: exit after this many lines; 0: never")
 	set.WithoutVariables("watch", "count", "workers")
 	nonVoter := set.Bool("non-voter", false, "add: leave the node without a vote")
 	set.Variable("json", "")
@@ -59,7 +63,7 @@ func runMembers(ctx context.Context, env *cli.Env, arguments []string) error {
 	}
 	switch {
 	case *workers && (*watch || set.Given("count") || len(operands) > 0):
-		return options.Usagef("--workers stands alone: coordd members --workers")
+		return options.Usagef("--workers takes no other arguments: coordd members --workers")
 	case *workers:
 		return listGossipWorkers(ctx, env, &where, *asJSON)
 	case *watch && len(operands) > 0:

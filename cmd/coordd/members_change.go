@@ -16,19 +16,19 @@ import (
 )
 
 const (
-	// changePatience bounds how long a change is followed up whose answer was lost.
-	changePatience = 30 * time.Second
-	// changePause is the time between two looks at what became of it.
-	changePause = 200 * time.Millisecond
-	// farewellPatience bounds the wait for a removed node to stop. It hears of its removal within
+	// changeTimeout bounds the retries of a change whose reply was lost.
+	changeTimeout = 30 * time.Second
+	// changePollInterval is the delay between checks of its outcome.
+	changePollInterval = 200 * time.Millisecond
+	// removalTimeout bounds the wait for a removed node to stop. The node learns of its removal within
 	// two election timeouts.
-	farewellPatience = 5 * time.Second
+	removalTimeout = 5 * time.Second
 )
 
-// memberRequest is one change of the members.
+// memberRequest is one membership change.
 type memberRequest struct {
 	words []string
-	// isDone reports whether the change shows in the members that the leader knows.
+	// isDone reports whether the leader's member list reflects the change.
 	isDone func([]transport.Member) bool
 }
 
@@ -49,7 +49,7 @@ func addMember(
 	if nonVoter {
 		request.words = append(request.words, "NONVOTER")
 	}
-	if err := request.carryOut(ctx, where); err != nil {
+	if err := request.apply(ctx, where); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintf(env.Stdout, "added %s at %s\n", nodeID, peerAddress)
@@ -71,12 +71,12 @@ func removeMember(ctx context.Context, env *cli.Env, where *reach, wanted string
 			return !slices.ContainsFunc(members, func(m transport.Member) bool { return m.NodeID == nodeID })
 		},
 	}
-	if err := request.carryOut(ctx, where); err != nil {
+	if err := request.apply(ctx, where); err != nil {
 		return err
 	}
 	if address := redisAddressOf(status.Members, nodeID); !hasStopped(ctx, where, address, nodeID) {
 		_, _ = fmt.Fprintf(env.Stderr,
-			"the node at %s still answers; until it stops, it shows the members of before\n", address)
+			"the node at %s still answers; until it stops, it shows the old member list\n", address)
 	}
 	_, err = fmt.Fprintln(env.Stdout, "removed", nodeID)
 	return err
@@ -91,22 +91,22 @@ func redisAddressOf(members []transport.Member, nodeID string) string {
 	return ""
 }
 
-// hasStopped waits until the removed node does not answer at its address any more. Until then it
-// would tell whoever asks it first that it is still a member.
+// hasStopped waits until the removed node stops responding at its address. Until then it would
+// still list itself as a member.
 func hasStopped(ctx context.Context, where *reach, address, nodeID string) bool {
 	if address == "" {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, farewellPatience)
+	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
-	there := *where
-	there.endpoints.Values = []string{address}
+	target := *where
+	target.endpoints.Values = []string{address}
 	for {
-		if status, err := firstStatus(ctx, &there); err != nil || status.NodeID != nodeID {
+		if status, err := firstStatus(ctx, &target); err != nil || status.NodeID != nodeID {
 			return ctx.Err() == nil
 		}
 		select {
-		case <-time.After(changePause):
+		case <-time.After(changePollInterval):
 		case <-ctx.Done():
 			return false
 		}
@@ -135,16 +135,16 @@ func moveMember(
 			})
 		},
 	}
-	if err := request.carryOut(ctx, where); err != nil {
+	if err := request.apply(ctx, where); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(env.Stdout, "moved %s to %s\n", nodeID, peerAddress)
 	return err
 }
 
-// fullID completes the beginning of a generated id, as status shows it. Chosen names count only
-// whole: after n1 was removed, a repeated "remove n1" must not mean n10. What matches no member
-// stays as it is, for the leader to judge.
+// fullID expands a prefix of a generated ID, as status shows it. Custom IDs must match exactly:
+// after n1 was removed, a repeated "remove n1" must not mean n10. An unknown ID is returned
+// unchanged, for the leader to reject.
 func fullID(members []transport.Member, wanted string) (string, error) {
 	var found []string
 	for _, m := range members {
@@ -164,40 +164,40 @@ func fullID(members []transport.Member, wanted string) (string, error) {
 	return "", options.Usagef("%s may be %s; give more of the id", wanted, strings.Join(found, " or "))
 }
 
-// carryOut asks for the change. When the answer is lost, as when the leader goes away, it finds out
-// at the other members what became of the change, and asks again if it was not made.
-func (r *memberRequest) carryOut(ctx context.Context, where *reach) error {
-	everyone := *where
+// apply requests the change. If the reply is lost, for example because the leader stops, it checks
+// the outcome through the other members and retries if necessary.
+func (r *memberRequest) apply(ctx context.Context, where *reach) error {
+	all := *where
 	if status, err := firstStatus(ctx, where); err == nil {
-		everyone.endpoints.Values = withMembers(where.endpoints.Values, status.Members)
+		all.endpoints.Values = withMembers(where.endpoints.Values, status.Members)
 	}
-	err := r.ask(ctx, where)
-	if !isFateOpen(err) {
+	err := r.send(ctx, where)
+	if !isOutcomeUnknown(err) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, changePatience)
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	for ctx.Err() == nil {
-		if r.isDoneAt(ctx, &everyone) {
+		if r.isDoneAt(ctx, &all) {
 			return nil
 		}
-		again := r.ask(ctx, &everyone)
-		if again == nil || r.isDoneAt(ctx, &everyone) {
+		again := r.send(ctx, &all)
+		if again == nil || r.isDoneAt(ctx, &all) {
 			return nil
 		}
-		if code := cli.ExitCode(again); !isFateOpen(again) && code != cli.ExitUnreachable {
+		if code := cli.ExitCode(again); !isOutcomeUnknown(again) && code != cli.ExitUnreachable {
 			return again
 		}
 		select {
-		case <-time.After(changePause):
+		case <-time.After(changePollInterval):
 		case <-ctx.Done():
 		}
 	}
-	return fmt.Errorf("%w; look at coordd members, and repeat the command if need be", err)
+	return fmt.Errorf("%w; check coordd members, and repeat the command if necessary", err)
 }
 
-// ask sends the request to the first endpoint that answers.
-func (r *memberRequest) ask(ctx context.Context, where *reach) error {
+// send sends the request to the first endpoint that responds.
+func (r *memberRequest) send(ctx context.Context, where *reach) error {
 	conn, err := where.dial(ctx)
 	if err != nil {
 		return err
@@ -213,8 +213,8 @@ func (r *memberRequest) ask(ctx context.Context, where *reach) error {
 	return nil
 }
 
-// isFateOpen reports whether a request may have been carried out in spite of its error.
-func isFateOpen(err error) bool {
+// isOutcomeUnknown reports whether a request may have been applied despite its error.
+func isOutcomeUnknown(err error) bool {
 	if broken, ok := errors.AsType[*endpoint.BrokenError](err); ok {
 		return !broken.Unsent
 	}

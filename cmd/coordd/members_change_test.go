@@ -20,89 +20,92 @@ const (
 	leaving = "61aa0b7c-0000-4000-8000-000000000002"
 )
 
-// forgetfulLeader loses the answer to the first request, which it carries out or not.
-type forgetfulLeader struct {
+// lossyLeader loses the reply to the first request, after applying it or not.
+type lossyLeader struct {
 	*transporttest.Node
-	obeys   bool
-	asked   int
-	members []transport.Member
+	applies  bool
+	requests int
+	members  []transport.Member
 }
 
-func (l *forgetfulLeader) Status() transport.Status {
+func (l *lossyLeader) Status() transport.Status {
 	return transport.Status{NodeID: staying, Role: transport.RoleLeader, Members: l.members}
 }
 
-func (l *forgetfulLeader) RemoveMember(_ context.Context, nodeID string) error {
-	l.asked++
-	if l.asked > 1 || l.obeys {
+func (l *lossyLeader) RemoveMember(_ context.Context, nodeID string) error {
+	l.requests++
+	if l.requests > 1 || l.applies {
 		if nodeID != leaving {
 			return transport.Errorf(command.CodeGeneric, "no member has the id %s", nodeID)
 		}
 		l.members = l.members[:1]
 	}
-	if l.asked == 1 {
+	if l.requests == 1 {
 		return transport.Errorf(command.CodeUnknownOutcome, "the leader went away")
 	}
 	return nil
 }
 
-func (l *forgetfulLeader) AddMember(context.Context, string, string, bool) error { return nil }
+func (l *lossyLeader) AddMember(context.Context, string, string, bool) error { return nil }
 
-func (l *forgetfulLeader) TransferLeadership(context.Context, string) error { return nil }
+func (l *lossyLeader) TransferLeadership(context.Context, string) error { return nil }
 
-// A removal whose answer is lost is followed up: repeated if it was not made, else reported.
-func TestRemovalOutlivesALostAnswer(t *testing.T) {
-	for _, obeys := range []bool{true, false} {
-		leader := &forgetfulLeader{
-			Node: transporttest.NewFrozenNode(), obeys: obeys,
+// A removal whose reply is lost is repeated only if it was not applied.
+func TestRemovalSurvivesLostReply(t *testing.T) {
+	for _, applies := range []bool{true, false} {
+		leader := &lossyLeader{
+			Node: transporttest.NewFrozenNode(), applies: applies,
 			members: []transport.Member{{NodeID: staying}, {NodeID: leaving}},
 		}
-		_, address := openDoor(t, resp.Config{Node: leader, Admin: leader})
-		var out, complaints strings.Builder
+		_, address := startServer(t, resp.Config{Node: leader, Admin: leader})
+		var out, stderr strings.Builder
 		code := run(t.Context(), []string{
 			"members", "remove", short(leaving), "--endpoints", address,
-		}, strings.NewReader(""), &out, &complaints, func(string) string { return "" })
+		}, strings.NewReader(""), &out, &stderr, func(string) string { return "" })
 		if code != cli.ExitOK || out.String() != "removed "+leaving+"\n" {
-			t.Errorf("obeys %v: exit code %d, %s%s", obeys, code, &out, &complaints)
+			t.Errorf("applies %v: exit code %d, %s%s", applies, code, &out, &stderr)
 		}
-		if want := map[bool]int{true: 1, false: 2}[obeys]; leader.asked != want {
-			t.Errorf("obeys %v: asked %d times, want %d", obeys, leader.asked, want)
+		if want := map[bool]int{true: 1, false: 2}[applies]; leader.requests != want {
+			t.Errorf("applies %v: %d requests, want %d", applies, leader.requests, want)
 		}
 	}
 }
 
-// slowToHear is a removed node that goes on for a while.
-type slowToHear struct{ *transporttest.Node }
+// lingeringNode is a removed node that has not stopped yet.
+type lingeringNode struct{ *transporttest.Node }
 
-func (slowToHear) Status() transport.Status {
+func (lingeringNode) Status() transport.Status {
 	return transport.Status{NodeID: leaving, Members: []transport.Member{{NodeID: leaving}}}
 }
 
-// Once a removal is reported, nobody is told by the removed node that it is still a member.
-func TestARemovalIsReportedWhenTheNodeHasStopped(t *testing.T) {
-	removed, removedAt := openDoor(t, resp.Config{Node: slowToHear{transporttest.NewFrozenNode()}})
-	leader := &forgetfulLeader{
-		Node: transporttest.NewFrozenNode(), asked: 1,
+// Once a removal is reported, the removed node cannot list itself as a member any more.
+func TestRemovalWaitsForNodeToStop(t *testing.T) {
+	t.Parallel()
+	removed, removedAt := startServer(t, resp.Config{
+		Node: lingeringNode{transporttest.NewFrozenNode()},
+	})
+	leader := &lossyLeader{
+		Node: transporttest.NewFrozenNode(), requests: 1,
 		members: []transport.Member{{NodeID: staying}, {NodeID: leaving, RedisAddress: removedAt}},
 	}
-	_, leaderAt := openDoor(t, resp.Config{Node: leader, Admin: leader})
+	_, leaderAt := startServer(t, resp.Config{Node: leader, Admin: leader})
 	var stopped atomic.Bool
-	time.AfterFunc(2*changePause, func() {
+	time.AfterFunc(2*changePollInterval, func() {
 		stopped.Store(true)
 		_ = removed.Shutdown(context.Background())
 	})
-	var out, complaints strings.Builder
+	var out, stderr strings.Builder
 	code := run(t.Context(), []string{"members", "remove", leaving, "--endpoints", leaderAt},
-		strings.NewReader(""), &out, &complaints, func(string) string { return "" })
-	if code != cli.ExitOK || complaints.String() != "" || !stopped.Load() {
-		t.Errorf("exit code %d, removed node stopped: %v, %s%s", code, stopped.Load(), &out, &complaints)
+		strings.NewReader(""), &out, &stderr, func(string) string { return "" })
+	if code != cli.ExitOK || stderr.String() != "" || !stopped.Load() {
+		t.Errorf("exit code %d, removed node stopped: %v, %s%s", code, stopped.Load(), &out, &stderr)
 	}
 }
 
-// openDoor serves what a test stands for on a port of its own.
-func openDoor(t *testing.T, config resp.Config) (door *resp.Server, address string) {
+// startServer runs a Redis server on a free port until the test ends.
+func startServer(t *testing.T, config resp.Config) (server *resp.Server, address string) {
 	t.Helper()
-	door, err := resp.NewServer(config)
+	server, err := resp.NewServer(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,12 +113,12 @@ func openDoor(t *testing.T, config resp.Config) (door *resp.Server, address stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { _ = door.Serve(listener) }()
-	t.Cleanup(func() { _ = door.Shutdown(context.Background()) })
-	return door, listener.Addr().String()
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { _ = server.Shutdown(context.Background()) })
+	return server, listener.Addr().String()
 }
 
-// Only ids that status shortens may be given in part.
+// Only IDs that status abbreviates may be given as a prefix.
 func TestFullID(t *testing.T) {
 	twin := "52d9cd16-1000-4000-8000-000000000003"
 	members := []transport.Member{

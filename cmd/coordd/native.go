@@ -40,15 +40,15 @@ func unreachable(err error) error {
 	var answered *client.ServerError
 	switch {
 	case errors.Is(err, client.ErrNoLeader):
-		return cli.Fail(cli.ExitUnreachable, fmt.Errorf("the cluster has no leader: %w. Do most of its "+
-			"nodes run, and reach each other? coordd status tells what each of them sees", err))
+		return cli.Fail(cli.ExitUnreachable, fmt.Errorf("the cluster has no leader: %w. Check with "+
+			"coordd status that a majority of nodes is running and connected", err))
 	case errors.As(err, &answered) && answered.Code == command.CodeBusy.Prefix():
 		return cli.Fail(cli.ExitTemporary, err)
 	case errors.As(err, &answered):
 		return cli.Fail(cli.ExitUnreachable, err)
 	}
 	return cli.Fail(cli.ExitUnreachable, fmt.Errorf("no endpoint could be reached: %w. Is the "+
-		"cluster running? Say where with --endpoints or COORDD_ENDPOINTS", err))
+		"cluster running? Set its address with --endpoints or COORDD_ENDPOINTS", err))
 }
 
 // clusterFailure gives an error of the client the exit code that it asks for.

@@ -15,29 +15,31 @@ import (
 
 var poolCommand = options.Command{
 	Name:    "pool",
-	Summary: "pools of partitions that workers share: look, explain, make, change, drain",
+	Summary: "manage pools of partitions that workers share",
 	Usage: []string{
 		"[ls] [flags]", "show POOL [--table] [--wide] [flags]", "explain POOL KEY [flags]",
 		"create POOL [--partitions N] [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]", "alter POOL [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]",
 		"drain POOL WORKER --reason TEXT [--timeout D] [flags]", "evict POOL WORKER --reason TEXT [--now] [flags]", "pin POOL PARTITION WORKER|--off [flags]", "delete POOL [--incarnation ID] [flags]",
 	},
-	Details: `A pool has a fixed number of partitions. A key belongs to one of them for ever; a partition belongs to at most one worker at a time, with a fencing token of its own. Workers
-that join and leave are given partitions and hand them over by themselves: these commands look on, and step in where that is wanted.
+	Details: `A pool has a fixed number of partitions. A key always maps to the same partition. A
+partition has at most one owner at a time, and its own fencing token. Partitions move
+automatically as workers join and leave; these commands inspect a pool and override that.
 
-show draws the ring and what moves; --table lists every partition. explain tells where a key is, and why.
+show draws the ring and pending moves; --table lists every partition. explain shows which worker
+serves a key, and why.
 
-drain makes a worker hand over what it owns, partition by partition, and leave; it waits until that is done. evict asks for the same and does not wait. With --now its partitions
-are given on at once: the worker may go on for a while with what another owns already, and only the fencing tokens protect. Both are in the log with who did it and why.
-pin gives a partition to a worker whenever that is a member. All but ls, show, explain and create are for operators, where there are users.
-
---zones: ignored; apart (who is next in line for a partition is in another zone); even (every zone bears the same share). --debounce is the quiet after a join before anything moves.
---drain is how long a hand-over may take before it counts as overdue, which is shown and ends nothing. --moves is how many partitions change hands at the same time.`,
+drain makes a worker hand over its partitions one by one and leave, and waits until it has. evict
+does the same without waiting. With --now its partitions are reassigned at once: the worker may
+briefly keep using them, so only fencing tokens prevent conflicts. Both are logged with the user
+and the reason. pin assigns a partition to a worker whenever that worker is a member. If users
+are configured, all actions except ls, show, explain and create require an operator.`,
 	Examples: []options.Example{
 		{Line: "coordd pool create orders", Says: "4096 partitions"},
 		{Line: "coordd pool show orders", Says: "who owns how much, and what moves"},
 		{Line: "coordd pool explain orders customer-4711", Says: "which worker serves a key, and why"},
 		{Line: "coordd pool drain orders worker-3 --reason 'kernel update'", Says: "empty a worker before it is stopped"},
-		{Line: "coordd pool evict orders worker-3 --reason 'host burnt down' --now", Says: "do not wait for one that cannot answer"},
+		{Line: "coordd pool evict orders worker-3 --reason 'host is down' --now",
+			Says: "do not wait for one that cannot answer"},
 		{Line: "coordd pool pin orders 17 worker-1", Says: "put a hot partition on a machine of its own"},
 	},
 }
@@ -72,9 +74,11 @@ func (s *poolSettings) declare(set *options.Set) {
 	s.debounce = options.Duration{AtMost: command.MaxDebounce * time.Millisecond}
 	s.drain = options.Duration{AtLeast: command.MinDrain * time.Millisecond, AtMost: command.MaxDrain * time.Millisecond}
 	s.moves = options.Number{AtMost: command.MaxPoolPartitions}
-	set.Var(&s.partitions, "partitions", "create: how many; 20 for each worker that there may be balance well. It never changes")
-	set.Var(&s.zones, "zones", "create, alter: what zones mean; ignored unless given")
-	set.Var(&s.debounce, "debounce", "create, alter: quiet after a join before anything moves; 1s unless given")
+	set.Var(&s.partitions, "partitions",
+		"create: number of partitions, which cannot be changed later; 20 per worker balance well")
+	set.Var(&s.zones, "zones", "create, alter: how zones affect placement; ignored by default")
+	set.Var(&s.debounce, "debounce",
+		"create, alter: delay between a join and the first move; 1s by default")
 	set.Var(&s.drain, "drain", "create, alter: how long a hand-over may take before it is overdue; 30s unless given")
 	set.Var(&s.moves, "moves", "create, alter: how many partitions are handed over at the same time; 0: a sixteenth of them, and 32 at least")
 	set.WithoutVariables("partitions", "zones", "debounce", "drain", "moves")
@@ -100,11 +104,13 @@ func runPool(ctx context.Context, env *cli.Env, arguments []string) error {
 	r.settings.declare(r.Set)
 	r.reason = options.Text{Placeholder: "TEXT"}
 	r.timeout = options.Duration{Value: time.Minute, AtLeast: time.Second, AtMost: time.Hour}
-	r.Var(&r.reason, "reason", "drain, evict: why; kept in the log, and required")
+	r.Var(&r.reason, "reason", "drain, evict: required; recorded in the log")
 	r.Var(&r.timeout, "timeout", "drain: how long to wait until the worker has left; the hand-over goes on after that")
-	r.Var(&r.incarnation, "incarnation", "delete: only if the pool is still this one, as coordd pool show tells it")
-	r.BoolVar(&r.now, "now", false, "evict: give its partitions on at once; only the fencing tokens protect then")
-	r.BoolVar(&r.off, "off", false, "pin: take the pin of the partition away")
+	r.Var(&r.incarnation, "incarnation",
+		"delete: only if the pool has this incarnation, which coordd pool show prints")
+	r.BoolVar(&r.now, "now", false,
+		"evict: reassign its partitions at once; only fencing tokens prevent conflicts")
+	r.BoolVar(&r.off, "off", false, "pin: unpin the partition")
 	r.BoolVar(&r.table, "table", false, "show: list every partition with its owner and token")
 	r.BoolVar(&r.wide, "wide", false, "show: also zones, weights, sessions and addresses of workers")
 	r.WithoutVariables("reason", "timeout", "incarnation", "now", "off", "table", "wide")
@@ -164,10 +170,11 @@ func (r *poolRequest) run(ctx context.Context, name string, words []string) erro
 		}
 	}
 	if slices.Contains(action.flags, "reason") && r.reason.Value == "" {
-		return options.Usagef("say why with --reason: it is kept in the log")
+		return options.Usagef("give a reason with --reason: it is recorded in the log")
 	}
 	if name == "alter" && r.Given("partitions") {
-		return options.Usagef("the number of partitions never changes: every key would be in another one. Make another pool and move to it")
+		return options.Usagef("the number of partitions never changes, because that would remap every " +
+			"key; create another pool and migrate to it")
 	}
 	conn, err := r.where.dial(ctx)
 	if err != nil {

@@ -75,7 +75,8 @@ type pinnedView struct {
 func (r *poolRequest) pin(ctx context.Context, words []string) error {
 	partition, err := strconv.Atoi(words[1])
 	if err != nil || partition < 0 {
-		return options.Usagef("%q is not the number of a partition; coordd pool explain POOL KEY tells a key's", words[1])
+		return options.Usagef("%q is not the number of a partition; coordd pool explain POOL KEY shows "+
+			"the partition of a key", words[1])
 	}
 	view := pinnedView{Pool: words[0], Partition: partition}
 	if !r.off {
@@ -86,9 +87,10 @@ func (r *poolRequest) pin(ctx context.Context, words []string) error {
 	}
 	return r.show(view, func() string {
 		if r.off {
-			return fmt.Sprintf("partition %d of %s is pinned to nobody\n", partition, printable(view.Pool))
+			return fmt.Sprintf("partition %d of %s is not pinned\n", partition, printable(view.Pool))
 		}
-		return fmt.Sprintf("partition %d of %s goes to %s whenever that is a member\n", partition, printable(view.Pool), printable(view.Worker))
+		return fmt.Sprintf("partition %d of %s goes to %s whenever that worker is a member\n", partition,
+			printable(view.Pool), printable(view.Worker))
 	})
 }
 
@@ -110,7 +112,8 @@ func (r *poolRequest) evict(ctx context.Context, words []string) error {
 	return r.show(view, func() string {
 		owned := counted(view.Partitions, "partition")
 		if view.Now {
-			return fmt.Sprintf("%s is out of %s; the %s that it owned are given on, and only the fencing tokens protect\n", printable(view.Worker), printable(view.Pool), owned)
+			return fmt.Sprintf("%s is out of %s; the %s that it owned are reassigned, and only fencing "+
+				"tokens prevent conflicts\n", printable(view.Worker), printable(view.Pool), owned)
 		}
 		return fmt.Sprintf("%s is to leave %s and hands over %s\n", printable(view.Worker), printable(view.Pool), owned)
 	})
@@ -150,9 +153,8 @@ func (r *poolRequest) drain(ctx context.Context, words []string) error {
 		if owns == 0 { // the timeout came before the first reply
 			owns = view.Partitions
 		}
-		return cli.Fail(cli.ExitTemporary, fmt.Errorf("%s still owns %s of %s after %s; the hand-over "+
-			"goes on, and coordd pool show tells how far it is. If the worker cannot answer, evict it "+
-			"with --now",
+		return cli.Fail(cli.ExitTemporary, fmt.Errorf("%s still owns %s of %s after %s; the handover "+
+			"continues; see coordd pool show. If the worker is unresponsive, evict it with --now",
 			printable(view.Worker), counted(owns, "partition"), printable(view.Pool), r.timeout.Value))
 	case err != nil:
 		return err

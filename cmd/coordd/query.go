@@ -62,14 +62,15 @@ func (q *query) show(view any, text func() string) error {
 // reasonFlag declares a reason that has to be given.
 func (q *query) reasonFlag(reason *options.Text) {
 	*reason = options.Text{Placeholder: "TEXT"}
-	q.Var(reason, "reason", "why; kept in the history, shown to whoever loses the lock, and required")
+	q.Var(reason, "reason", "required; recorded in the history and shown to the holder")
 	q.WithoutVariables("reason")
 }
 
 // checkReason refuses a missing reason.
 func (q *query) checkReason(reason options.Text) error {
 	if reason.Value == "" {
-		return options.Usagef("say why with --reason: it is kept in the history and shown to whoever loses the lock")
+		return options.Usagef("give a reason with --reason: it is recorded in the history and shown to " +
+			"the holder")
 	}
 	return nil
 }

@@ -28,11 +28,14 @@ func (r *reach) declare(set *options.Set) {
 	r.password = options.Text{Hidden: true, Placeholder: "PASSWORD"}
 	r.user = options.Text{Placeholder: "NAME"}
 	set.Var(&r.endpoints, "endpoints", "Redis ports of the cluster; the next is tried when one does not answer")
-	set.Var(&r.user, "user", "who to authenticate as")
-	set.Var(&r.password, "password", "its password; the environment hides it better from other users of this machine")
-	set.BoolVar(&r.useTLS, "tls", false, "speak TLS, trusting the authorities of this machine")
-	set.StringVar(&r.authority, "tls-ca", "", "file with the certificates of the authorities to trust (PEM); implies --tls")
-	set.StringVar(&r.cert, "tls-cert", "", "file with this client's certificate, where the cluster asks for one; implies --tls")
+	set.Var(&r.user, "user", "user name")
+	set.Var(&r.password, "password",
+		"password; prefer the environment variable, because other users can see arguments")
+	set.BoolVar(&r.useTLS, "tls", false, "use TLS with the system's trusted CAs")
+	set.StringVar(&r.authority, "tls-ca", "",
+		"file with the CA certificates to trust (PEM); implies --tls")
+	set.StringVar(&r.cert, "tls-cert", "",
+		"file with the client certificate, if the cluster requires one; implies --tls")
 	set.StringVar(&r.key, "tls-key", "", "file with the key of that certificate")
 	// The usual names would be those of the server's certificate, which a client on the same machine must not take for its own.
 	set.Variable("tls-cert", "COORDD_CLIENT_CERT")

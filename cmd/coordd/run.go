@@ -15,7 +15,7 @@ func run(ctx context.Context, arguments []string, stdin io.Reader, stdout, stder
 	env := &cli.Env{Stdin: stdin, Stdout: stdout, Stderr: stderr, Getenv: getenv}
 	defer func() {
 		if fault := recover(); fault != nil {
-			fmt.Fprintf(stderr, "coordd: this is a fault of the program, not of its use: %v\n%s", fault, debug.Stack())
+			fmt.Fprintf(stderr, "coordd: internal error; please report it: %v\n%s", fault, debug.Stack())
 			code = cli.ExitInternal
 		}
 	}()
@@ -30,7 +30,7 @@ func run(ctx context.Context, arguments []string, stdin io.Reader, stdout, stder
 func dispatch(ctx context.Context, env *cli.Env, arguments []string) error {
 	if len(arguments) == 0 {
 		writeOverview(env.Stderr)
-		return options.Usagef("say which subcommand to run")
+		return options.Usagef("specify a subcommand")
 	}
 	name := arguments[0]
 	switch name {
@@ -65,13 +65,23 @@ func help(ctx context.Context, env *cli.Env, arguments []string) error {
 }
 
 func writeOverview(w io.Writer) {
-	fmt.Fprint(w, "coordd is a lock service with a Redis door: Redis lock clients work unchanged, every grant is committed by a\nRaft majority and has a fencing token.\n\nSubcommands:\n")
+	fmt.Fprint(w, `coordd is a lock service that speaks the Redis protocol: Redis lock clients work
+unchanged, and every grant is committed by a Raft majority and has a fencing token.
+
+Subcommands:
+`)
 	for _, c := range commands {
 		fmt.Fprintf(w, "  %-13s %s\n", c.name, c.summary)
 	}
-	fmt.Fprintf(w, "\nTo try it:\n  coordd dev                             # three nodes on this "+
-		"machine\n  coordd cli SET job me NX PX 30000      # in another terminal\n  coordd cli FENCE "+
-		"job me\n\nMore: coordd SUBCOMMAND --help\n\n%s", cli.ExitCodeTable())
+	fmt.Fprint(w, `
+To try it:
+  coordd dev                             # three nodes on this machine
+  coordd cli SET job me NX PX 30000      # in another terminal
+  coordd cli FENCE job me
+
+More: coordd SUBCOMMAND --help
+
+`, cli.ExitCodeTable())
 }
 
 // unknownWord refuses a word that is none of the known ones, with the one that was probably meant.

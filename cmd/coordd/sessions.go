@@ -15,10 +15,12 @@ var sessionsCommand = options.Command{
 	Name:    "sessions",
 	Summary: "list the sessions that hold locks; show one; end one",
 	Usage:   []string{"[list] [PATTERN] [flags]", "info ID [flags]", "kill ID --reason TEXT [--now] [flags]"},
-	Details: `A session is a process that holds locks and waits for some; it keeps them all with one keepalive. PATTERN is a glob for its client's name.
+	Details: `A session belongs to a process that holds or waits for locks, and keeps them all with
+one keepalive. PATTERN is a glob for its client's name.
 
-kill is for operators. The session can be renewed no more; its locks are free when its client closes it, or at the latest when the deadline that it has now is over.
-With --now they are free at once: its process may believe for a while that it holds what another has, and only the fencing tokens protect.`,
+kill is for operators. The session can no longer be renewed; its locks are freed when its client
+closes it, or at its current deadline. With --now they are freed at once: the process may briefly
+believe that it still holds them, so only fencing tokens prevent conflicts.`,
 	Examples: []options.Example{
 		{Line: "coordd sessions", Says: "all but those of the nodes themselves"},
 		{Line: "coordd sessions info 812-3", Says: "what it holds and what it waits for"},
@@ -66,7 +68,7 @@ func runSessions(ctx context.Context, env *cli.Env, arguments []string) error {
 	list := client.ListOptions{Count: 1000}
 	var reason options.Text
 	q.BoolVar(&list.All, "all", false, "list: also the sessions of the nodes themselves")
-	now := q.Bool("now", false, "kill: free its locks at once; only the fencing tokens protect then")
+	now := q.Bool("now", false, "kill: free its locks at once; only fencing tokens prevent conflicts")
 	q.reasonFlag(&reason)
 	q.WithoutVariables("all", "now")
 	words, done, err := q.operands(arguments, 0, 2, "")
@@ -89,7 +91,8 @@ func runSessions(ctx context.Context, env *cli.Env, arguments []string) error {
 		}
 		return q.ask(ctx, func(cluster *client.Client) error { return killSession(ctx, q, cluster, words[0], reason.Value, *now) })
 	case action == "info", action == "kill":
-		return options.Usagef("say which session: coordd sessions %s ID; coordd sessions shows the ids", action)
+		return options.Usagef("specify a session: coordd sessions %s ID; coordd sessions shows the ids",
+			action)
 	}
 	return unknownWord("action", action, []string{"list", "info", "kill"}, "coordd sessions --help")
 }

@@ -16,9 +16,9 @@ import (
 
 var statusCommand = options.Command{
 	Name:    "status",
-	Summary: "show what every node says of itself",
+	Summary: "show the status of every node",
 	Usage:   []string{"[flags]"},
-	Details: `Asks every endpoint, not just the first, and shows those that do not answer.
+	Details: `Queries every endpoint, and also lists those that do not respond.
 Without --check, it fails only when none does.
 
 One endpoint is enough to see every member: it asks the others. Members that are down or not ready
@@ -29,7 +29,7 @@ something is wrong, and 69 if it does not serve.`,
 	Examples: []options.Example{
 		{Line: "coordd status", Says: "a table"},
 		{Line: "coordd status --check", Says: "a health check for scripts"},
-		{Line: "coordd status --json", Says: "everything a node tells, for programs"},
+		{Line: "coordd status --json", Says: "all fields, for programs"},
 	},
 }
 
@@ -147,8 +147,8 @@ func unreachableUnlessOne(answers []nodeAnswer) error {
 			return nil
 		}
 	}
-	return cli.Fail(cli.ExitUnreachable, fmt.Errorf("none of the %d endpoints told its status; say "+
-		"where the cluster is with --endpoints or COORDD_ENDPOINTS", len(answers)))
+	return cli.Fail(cli.ExitUnreachable, fmt.Errorf("none of the %d endpoints responded; set the "+
+		"cluster's address with --endpoints or COORDD_ENDPOINTS", len(answers)))
 }
 
 func statusTable(env *cli.Env, answers []nodeAnswer, problems []string) string {

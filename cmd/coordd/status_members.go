@@ -16,7 +16,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// memberState is the result of asking a member.
+// memberState is the result of querying a member.
 type memberState string
 
 const (
@@ -68,20 +68,20 @@ func askNodes(ctx context.Context, where *reach, address string) []wire.Value {
 	return reply.Elements
 }
 
-// mergeHealth judges each member by the rows of COORDD.NODES. For a member that these say nothing
-// about, it uses the member's own answer, or else gossip.
+// mergeHealth derives each member's state from the rows of COORDD.NODES. For a member without a
+// row, it uses the member's own status, or else gossip.
 func mergeHealth(
 	members []transport.Member, rows []wire.Value, answers []nodeAnswer,
 ) []memberHealth {
 	all := make([]memberHealth, len(members))
 	for i, member := range members {
-		health := memberHealth{Member: member, State: memberUnknown, Reason: "it cannot be asked"}
+		health := memberHealth{Member: member, State: memberUnknown, Reason: "it cannot be queried"}
 		if member.Gossip == "dead" || member.Gossip == "left" {
 			health.State, health.Reason = memberDown, "gossip reports it as "+member.Gossip
 		}
 		for _, answer := range answers {
 			if s := answer.Status; s != nil && s.NodeID == member.NodeID {
-				health.answered(s.Ready, s.ReadyReason, s.Host, s.Zone)
+				health.setStatus(s.Ready, s.ReadyReason, s.Host, s.Zone)
 			}
 		}
 		for _, row := range rows {
@@ -92,7 +92,7 @@ func mergeHealth(
 	return all
 }
 
-func (h *memberHealth) answered(ready bool, reason, host, zone string) {
+func (h *memberHealth) setStatus(ready bool, reason, host, zone string) {
 	h.State, h.Reason = memberNotReady, reason
 	if ready {
 		h.State = memberReady
@@ -100,7 +100,7 @@ func (h *memberHealth) answered(ready bool, reason, host, zone string) {
 	h.Host, h.Zone = cmp.Or(host, h.Host), cmp.Or(zone, h.Zone)
 }
 
-// read takes over a row of COORDD.NODES if it is about this member.
+// read applies a row of COORDD.NODES if it is about this member.
 func (h *memberHealth) read(row wire.Value) {
 	field := func(key string) wire.Value {
 		value, _ := row.Lookup(key)
@@ -110,7 +110,7 @@ func (h *memberHealth) read(row wire.Value) {
 	switch {
 	case text("node_id") != h.NodeID:
 	case field("answers").Integer != 0:
-		h.answered(field("ready").Integer != 0, text("ready_reason"), text("host"), text("zone"))
+		h.setStatus(field("ready").Integer != 0, text("ready_reason"), text("host"), text("zone"))
 	case !strings.Contains(text("problem"), "older build"): // such a member has answered
 		h.State, h.Reason = memberDown, text("problem")
 	}

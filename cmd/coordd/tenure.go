@@ -34,11 +34,13 @@ func (u *tenure) declare(set *options.Set) {
 	u.ttl = options.Duration{Value: client.DefaultSessionTTL, AtLeast: shortestTTL, AtMost: longestTTL}
 	u.onLost = options.Choice{Value: string(underlock.Term), Of: []string{string(underlock.Term), string(underlock.Kill), string(underlock.Ignore)}}
 	u.grace = options.Duration{AtMost: longestTTL, AllowNothing: true}
-	set.Var(&u.ttl, "ttl", "how long it outlives the last renewal; renewed every third of it")
-	set.Var(&u.onLost, "on-lost", "what becomes of the command when it cannot be kept")
-	set.Var(&u.grace, "grace", "time between SIGTERM and SIGKILL then, at most half the TTL; without the flag a sixth of it, at most 5s")
+	set.Var(&u.ttl, "ttl",
+		"time for which the lock survives without a renewal; renewed every third of it")
+	set.Var(&u.onLost, "on-lost", "what to do with the command if the lock is lost")
+	set.Var(&u.grace, "grace",
+		"time between SIGTERM and SIGKILL, at most half the TTL; by default a sixth of it, at most 5s")
 	set.BoolVar(&u.restart, "restart", false,
-		"when it was lost, wait until it is had again and run the command again")
+		"if the lock is lost, reacquire it and rerun the command")
 	set.WithoutVariables("ttl", "on-lost", "grace", "restart")
 }
 

@@ -11,9 +11,10 @@ var transferCommand = options.Command{
 	Name:    "transfer",
 	Summary: "hand leadership to another node",
 	Usage:   []string{"[NODE-ID] [flags]"},
-	Details: `The leader hands over to a voter that has caught up: the one named, or one of its own choice. A node that is stopped does this by itself.`,
+	Details: `The leader hands over to an up-to-date voter: the named one, or one of its choice. A
+node does this automatically when it stops.`,
 	Examples: []options.Example{
-		{Line: "coordd transfer", Says: "away from the present leader"},
+		{Line: "coordd transfer", Says: "move leadership to any other voter"},
 	},
 }
 

@@ -11,7 +11,7 @@ import (
 
 var versionCommand = options.Command{
 	Name:    "version",
-	Summary: "tell what was built",
+	Summary: "print the version",
 	Usage:   []string{"[--json]"},
 	Examples: []options.Example{
 		{Line: "coordd version --json", Says: "for programs"},

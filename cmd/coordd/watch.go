@@ -17,13 +17,15 @@ var watchCommand = options.Command{
 	Name:    "watch",
 	Summary: "show every change of locks and sessions as it happens",
 	Usage:   []string{"[NAME…] [--prefix PREFIX] [--session ID] [flags]"},
-	Details: `Without a name, prefix or session everything is shown. Events come in the order of the log, the same from every node; when a node dies the watch goes on
-elsewhere without a gap. --from takes the position of the last event that was seen and goes on from there; positions stand in the JSON form. It ends with Ctrl-C.
-Exit code 1 when events were missed: the cluster remembers the last 65,536.`,
+	Details: `Without a name, prefix or session, all events are shown. Events arrive in log order,
+which is the same on every node; if a node fails, the watch continues on another without a gap.
+--from resumes after the position of an event, which --json shows. Ctrl-C ends the watch.
+The exit code is 1 if events were missed: the cluster retains the last 65,536.`,
 	Examples: []options.Example{
 		{Line: "coordd watch", Says: "everything from now on"},
 		{Line: "coordd watch deploy --prefix billing:", Says: "one lock, and those of one application"},
-		{Line: "coordd watch --json --from 90210-0", Says: "for programs: a line of JSON for each event, going on after a position"},
+		{Line: "coordd watch --json --from 90210-0",
+			Says: "one JSON line per event, resuming after a position"},
 	},
 }
 
@@ -50,10 +52,10 @@ func runWatch(ctx context.Context, env *cli.Env, arguments []string) error {
 	prefixes, sessions := options.List{Placeholder: "PREFIX", Whole: true}, options.List{Placeholder: "ID"}
 	from := options.Text{Placeholder: "POSITION"}
 	q.Var(&prefixes, "prefix", "names that begin with this; may be given several times")
-	q.Var(&sessions, "session", "what concerns this session; may be given several times")
-	q.Var(&from, "from", "go on after this position instead of from now")
+	q.Var(&sessions, "session", "events of this session; may be given several times")
+	q.Var(&from, "from", "resume after this position instead of starting now")
 	count := options.Number{AtMost: 1 << 30}
-	q.Var(&count, "count", "end after so many events; 0: never")
+	q.Var(&count, "count", "exit after this many events; 0: never")
 	q.WithoutVariables("prefix", "session", "from", "count")
 	const enough = 100
 	names, done, err := q.operands(arguments, 0, enough, "")

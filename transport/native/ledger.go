@@ -9,7 +9,7 @@ import (
 )
 
 // ledger tracks which user owns the sessions, locks and waits created through this node, for users
-// with a quota. Replies tell it who created a resource, and log events when it changes or ends.
+// with a quota. Replies show which user created a resource, and log events how it changes.
 type ledger struct {
 	mu    sync.Mutex
 	lanes map[uint64]*usage // the user of each connection

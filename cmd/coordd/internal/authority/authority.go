@@ -18,10 +18,10 @@ import (
 	"time"
 )
 
-// backdated is how far before now a certificate begins, for machines whose clocks are behind.
-const backdated = time.Hour
+// clockSkew backdates certificates, for machines whose clocks are behind.
+const clockSkew = time.Hour
 
-// authorityYears is how long an authority lasts.
+// authorityYears is the validity of an authority.
 const authorityYears = 10
 
 // Authority signs certificates.
@@ -30,10 +30,10 @@ type Authority struct {
 	key         *ecdsa.PrivateKey
 }
 
-// Open reads the authority of that name from a folder, or makes one there for ten years. An
-// authority is never replaced: what it signed would count for nothing.
-func Open(folder, name, subject string) (a *Authority, made bool, err error) {
-	path := filepath.Join(folder, name)
+// Open loads the named authority from a directory, or creates one that is valid for ten years. It
+// never replaces an authority, which would invalidate its certificates.
+func Open(dir, name, subject string) (a *Authority, created bool, err error) {
+	path := filepath.Join(dir, name)
 	pair, err := tls.LoadX509KeyPair(path+".pem", path+".key")
 	if errors.Is(err, fs.ErrNotExist) && !exists(path+".pem") && !exists(path+".key") {
 		a, err = create(path, subject)
@@ -42,9 +42,9 @@ func Open(folder, name, subject string) (a *Authority, made bool, err error) {
 	if err != nil {
 		return nil, false, fmt.Errorf("the authority %s cannot be used: %w", path, err)
 	}
-	key, is := pair.PrivateKey.(*ecdsa.PrivateKey)
-	if !is || !pair.Leaf.IsCA {
-		return nil, false, fmt.Errorf("%s.pem is not an authority that this command made", path)
+	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
+	if !ok || !pair.Leaf.IsCA {
+		return nil, false, fmt.Errorf("%s.pem is not an authority that coordd cert created", path)
 	}
 	return &Authority{pair.Leaf, key}, false, nil
 }
@@ -77,7 +77,7 @@ func create(path, subject string) (*Authority, error) {
 	return a, writePair(path, der, key)
 }
 
-// Publish writes the authority's certificate, without its key, for who is to trust it.
+// Publish writes the authority's certificate, without its key.
 func (a *Authority) Publish(path string) error {
 	return replace(path, "CERTIFICATE", a.certificate.Raw, 0o644)
 }
@@ -89,11 +89,11 @@ func (a *Authority) sign(template *x509.Certificate, key *ecdsa.PrivateKey) ([]b
 	if err != nil {
 		return nil, err
 	}
-	template.SerialNumber, template.NotBefore = serial, time.Now().Add(-backdated)
+	template.SerialNumber, template.NotBefore = serial, time.Now().Add(-clockSkew)
 	return x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key)
 }
 
-// Request is what a certificate is to say.
+// Request describes a certificate.
 type Request struct {
 	Subject string
 	Hosts   []string // names and IP addresses
@@ -101,8 +101,8 @@ type Request struct {
 	Life    time.Duration
 }
 
-// Issue writes PATH.pem and PATH.key, in place of those that are there. A certificate does not
-// outlast its authority.
+// Issue writes or replaces PATH.pem and PATH.key. The certificate expires no later than its
+// authority.
 func (a *Authority) Issue(path string, request Request) error {
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: request.Subject},

@@ -1,5 +1,5 @@
-// Package authority makes authorities and certificates for clusters whose operators have none.
+// Package authority creates certificate authorities and certificates for operators who have none.
 //
-// An authority is two files, NAME.pem and NAME.key. What it signs is written so that a node that
-// reads the files meanwhile finds the old pair or the new one.
+// An authority is two files, NAME.pem and NAME.key. Each file is replaced atomically, so a node
+// never reads a partial one.
 package authority

@@ -23,14 +23,14 @@ func writePair(path string, der []byte, key *ecdsa.PrivateKey) error {
 	return replace(path+".pem", "CERTIFICATE", der, 0o644)
 }
 
-// replace writes a file beside the old one, and then puts it in its place.
+// replace writes a PEM file atomically.
 func replace(path, kind string, content []byte, mode os.FileMode) error {
 	next := path + ".new"
 	text := pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: content})
 	if err := os.WriteFile(next, text, mode); err != nil {
 		return err
 	}
-	if err := os.Chmod(next, mode); err != nil { // it may be left from before
+	if err := os.Chmod(next, mode); err != nil { // the file may have existed
 		return err
 	}
 	return os.Rename(next, path)

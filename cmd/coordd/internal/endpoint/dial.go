@@ -52,7 +52,8 @@ func (e *UnreachableError) Error() string {
 	for i, reason := range e.Reasons {
 		texts[i] = reason.Error()
 	}
-	return "no endpoint could be reached: " + strings.Join(texts, "; ") + ". Is the cluster running? Say where with --endpoints or COORDD_ENDPOINTS"
+	return "no endpoint could be reached: " + strings.Join(texts, "; ") +
+		". Is the cluster running? Set its address with --endpoints or COORDD_ENDPOINTS"
 }
 
 // DialAny connects to the first of the endpoints that answers, in order. The error is an *UnreachableError, a *RefusedError or ctx's own.

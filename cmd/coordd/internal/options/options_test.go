@@ -108,17 +108,23 @@ func TestRefusalsAreSentences(t *testing.T) {
 		{[]string{"--redis-adr", "x"}, nil, "there is no flag --redis-adr; did you mean --redis-addr?; see coordd try --help"},
 		{[]string{"--zzzzzzzz"}, nil, "there is no flag --zzzzzzzz; see coordd try --help"},
 		{[]string{"--nodes"}, nil, "--nodes needs a value: --nodes N"},
-		{[]string{"--nodes", "0"}, nil, "--nodes 0: it must lie between 1 and 9"},
+		{[]string{"--nodes", "0"}, nil, "--nodes 0: it must be between 1 and 9"},
 		{[]string{"--nodes", "many"}, nil, "--nodes many: this is not a whole number"},
 		{[]string{"--redis-addr", "7379"}, nil, "--redis-addr 7379: this is not an address of the form HOST:PORT, such as 127.0.0.1:7379 or [::1]:7379"},
 		{[]string{"--redis-addr", "h:70000"}, nil, `--redis-addr h:70000: the port "70000" is not a number from 0 to 65535`},
-		{[]string{"--redis-addr", "0.0.0.0:0"}, nil, "--redis-addr 0.0.0.0:0: port 0, which takes any free port, is for tries on 127.0.0.1 only"},
+		{
+			[]string{"--redis-addr", "0.0.0.0:0"}, nil,
+			"--redis-addr 0.0.0.0:0: port 0, which picks a free port, is allowed only on 127.0.0.1",
+		},
 		{[]string{"--join", "h:1,broken"}, nil, "--join h:1,broken: this is not an address of the form HOST:PORT, such as 127.0.0.1:7379 or [::1]:7379"},
-		{[]string{"--log-store", "bold"}, nil, "--log-store bold: it is one of bolt, wal; did you mean bolt?"},
-		{[]string{"--pause", "5"}, nil, "--pause 5: this is not a length of time with its unit, such as 300ms or 2s"},
-		{[]string{"--pause", "5h"}, nil, "--pause 5h: it must lie between 1ms and 1m0s"},
+		{[]string{"--log-store", "bold"}, nil, "--log-store bold: it must be one of bolt, wal; did you mean bolt?"},
+		{
+			[]string{"--pause", "5"}, nil,
+			"--pause 5: this is not a duration with a unit, such as 300ms or 2s",
+		},
+		{[]string{"--pause", "5h"}, nil, "--pause 5h: it must be between 1ms and 1m0s"},
 		{[]string{"--secret", "hunter2"}, nil, "--secret (hidden): it must contain a colon"},
-		{[]string{"--loud=perhaps"}, nil, "--loud perhaps: this is not a value of the kind the flag takes"},
+		{[]string{"--loud=perhaps"}, nil, "--loud perhaps: this is not a valid value for the flag"},
 		{nil, []string{"COORDD_NODES", "x"}, "COORDD_NODES=x in the environment: this is not a whole number"},
 	}
 	for _, c := range cases {
@@ -140,7 +146,7 @@ func TestFileRefusalsNameTheFileAndTheSetting(t *testing.T) {
 		"loud = true":                 `there is no setting "loud"`,
 		"nodes = 3.5":                 "nodes: this must be a string, a whole number, true, false, or a list of strings",
 		"join = [[\"h:1\", \"h:2\"]]": "join: a list holds plain values only",
-		"nodes = 33":                  `nodes = "33": it must lie between 1 and 9`,
+		"nodes = 33":                  `nodes = "33": it must be between 1 and 9`,
 		"secret = \"hunter2\"":        "secret = (hidden): it must contain a colon",
 	} {
 		path := filepath.Join(t.TempDir(), "coordd.toml")

@@ -149,7 +149,7 @@ func isSecret(f *flag.Flag) bool {
 func plainReason(err error) string {
 	switch err.Error() {
 	case "parse error":
-		return "this is not a value of the kind the flag takes"
+		return "this is not a valid value for the flag"
 	case "value out of range":
 		return "this number is out of range"
 	}

@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 )
 
-func as16(text string, order binary.AppendByteOrder) string {
+func encodeUTF16(text string, order binary.AppendByteOrder) string {
 	var content []byte
 	for _, unit := range utf16.Encode([]rune(text)) {
 		content = order.AppendUint16(content, unit)
@@ -17,32 +17,31 @@ func as16(text string, order binary.AppendByteOrder) string {
 	return string(content)
 }
 
-// Text reads the same, whatever an editor has made of it.
-func TestTextAsEditorsSaveIt(t *testing.T) {
+func TestReadTextEncodings(t *testing.T) {
 	const text = "# größer\nname = \"wert\"\n"
 	path := filepath.Join(t.TempDir(), "file")
-	for how, content := range map[string]string{
-		"UTF-8":                        text,
-		"UTF-8 with a mark":            "\uFEFF" + text,
-		"Windows":                      strings.ReplaceAll(text, "\n", "\r\n"),
-		"old Macintosh":                strings.ReplaceAll(text, "\n", "\r"),
-		"UTF-16 little with a mark":    as16("\uFEFF"+text, binary.LittleEndian),
-		"UTF-16 big with a mark":       as16("\uFEFF"+text, binary.BigEndian),
-		"UTF-16 little without a mark": as16(text, binary.LittleEndian),
-		"UTF-16 big without a mark":    as16(text, binary.BigEndian),
+	for name, content := range map[string]string{
+		"UTF-8":                       text,
+		"UTF-8 with a BOM":            "\uFEFF" + text,
+		"Windows":                     strings.ReplaceAll(text, "\n", "\r\n"),
+		"old Macintosh":               strings.ReplaceAll(text, "\n", "\r"),
+		"UTF-16 little with a BOM":    encodeUTF16("\uFEFF"+text, binary.LittleEndian),
+		"UTF-16 big with a BOM":       encodeUTF16("\uFEFF"+text, binary.BigEndian),
+		"UTF-16 little without a BOM": encodeUTF16(text, binary.LittleEndian),
+		"UTF-16 big without a BOM":    encodeUTF16(text, binary.BigEndian),
 	} {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := ReadText(path, 1000); err != nil || got != text {
-			t.Errorf("%s: %q, %v", how, got, err)
+			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
 	for content, want := range map[string]string{
-		"a = 1\nb = \"gr\xF6\xDFer\"":            "line 2 is in an old code page",
-		"a = 1\nb\x00":                           "line 2 has a zero byte",
-		as16("\uFEFFab", binary.BigEndian) + "x": "ends within a character",
-		strings.Repeat("x", 1001):                "is larger than 1000 bytes",
+		"a = 1\nb = \"gr\xF6\xDFer\"":                   "line 2 is not valid UTF-8",
+		"a = 1\nb\x00":                                  "line 2 has a zero byte",
+		encodeUTF16("\uFEFFab", binary.BigEndian) + "x": "is truncated UTF-16",
+		strings.Repeat("x", 1001):                       "is larger than 1000 bytes",
 	} {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)

@@ -87,7 +87,7 @@ func CheckAddress(text string) error {
 	if number, err := strconv.ParseUint(port, 10, 16); err != nil || port == "" {
 		return fmt.Errorf("the port %q is not a number from 0 to 65535", port)
 	} else if number == 0 && !strings.HasPrefix(text, "127.") {
-		return fmt.Errorf("port 0, which takes any free port, is for tries on 127.0.0.1 only")
+		return fmt.Errorf("port 0, which picks a free port, is allowed only on 127.0.0.1")
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func (c *Choice) String() string { return c.Value }
 // Set implements flag.Value.
 func (c *Choice) Set(text string) error {
 	if !slices.Contains(c.Of, text) {
-		return fmt.Errorf("it is one of %s%s", strings.Join(c.Of, ", "), suggestion(text, "", c.Of))
+		return fmt.Errorf("it must be one of %s%s", strings.Join(c.Of, ", "), suggestion(text, "", c.Of))
 	}
 	c.Value = text
 	return nil
@@ -128,10 +128,10 @@ func (d *Duration) String() string { return d.Value.String() }
 func (d *Duration) Set(text string) error {
 	value, err := time.ParseDuration(text)
 	if err != nil {
-		return fmt.Errorf("this is not a length of time with its unit, such as 300ms or 2s")
+		return fmt.Errorf("this is not a duration with a unit, such as 300ms or 2s")
 	}
 	if (value < d.AtLeast || value > d.AtMost) && !(d.AllowNothing && value == 0) {
-		return fmt.Errorf("it must lie between %s and %s", d.AtLeast, d.AtMost)
+		return fmt.Errorf("it must be between %s and %s", d.AtLeast, d.AtMost)
 	}
 	d.Value = value
 	return nil
@@ -157,7 +157,7 @@ func (n *Number) Set(text string) error {
 		return fmt.Errorf("this is not a whole number")
 	}
 	if value < n.AtLeast || value > n.AtMost {
-		return fmt.Errorf("it must lie between %d and %d", n.AtLeast, n.AtMost)
+		return fmt.Errorf("it must be between %d and %d", n.AtLeast, n.AtMost)
 	}
 	n.Value = value
 	return nil

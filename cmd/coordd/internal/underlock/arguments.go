@@ -14,7 +14,8 @@ func (a KeeperArguments) String() string { return fmt.Sprintf("%d,%d", a.link, a
 // ParseKeeperArguments reads what String wrote.
 func ParseKeeperArguments(text string) (a KeeperArguments, err error) {
 	if n, err := fmt.Sscanf(text, "%d,%d", &a.link, &a.board); err != nil || n != 2 || a.link < 3 || a.board < 3 || a.link == a.board {
-		return KeeperArguments{}, errors.New("this is a part of coordd lock and coordd elect that they start themselves")
+		return KeeperArguments{},
+			errors.New("this subcommand is internal to coordd lock and coordd elect")
 	}
 	return a, nil
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A command that is stopped goes on when it is asked to end, so that it can clean up.
-func TestAStoppedCommandCanCleanUp(t *testing.T) {
+// A stopped command is resumed after SIGTERM, so that it can clean up.
+func TestStoppedCommandCanCleanUp(t *testing.T) {
 	t.Parallel()
 	j := startJob(t, Term, 12*time.Second, "/bin/sh", "-c",
 		`trap 'echo cleaned; exit 0' TERM; echo up $$; kill -STOP $$; while :; do sleep 0.05; done`)
@@ -28,16 +28,16 @@ func TestAStoppedCommandCanCleanUp(t *testing.T) {
 	}
 }
 
-// A family that cannot be ended is complained of once, not at each look, with the way out.
-func TestAFamilyThatCannotBeSignalledIsToldOnce(t *testing.T) {
+// A failure to signal the command's processes is reported once, with advice.
+func TestSignalFailureIsReportedOnce(t *testing.T) {
 	t.Parallel()
-	var said strings.Builder
-	w := &watch{Keeper: &Keeper{stderr: &said}}
+	var stderr strings.Builder
+	w := &watch{Keeper: &Keeper{stderr: &stderr}}
 	for range 100 {
 		w.complain(syscall.SIGKILL, errors.Join(nil, syscall.EPERM))
 	}
-	if lines := strings.Count(said.String(), "\n"); lines != 1 ||
-		!strings.Contains(said.String(), "sudo coordd lock") {
-		t.Errorf("%d lines: %s", lines, said.String())
+	if lines := strings.Count(stderr.String(), "\n"); lines != 1 ||
+		!strings.Contains(stderr.String(), "sudo coordd lock") {
+		t.Errorf("%d lines: %s", lines, stderr.String())
 	}
 }

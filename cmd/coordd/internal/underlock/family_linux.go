@@ -86,12 +86,12 @@ func listProcesses() (map[int]process, error) {
 		}
 	}
 	if len(processes) == 0 {
-		return nil, errors.New("/proc tells of no process")
+		return nil, errors.New("/proc lists no processes")
 	}
 	return processes, nil
 }
 
-var errOddStat = errors.New("/proc/PID/stat is not of the known form")
+var errOddStat = errors.New("/proc/PID/stat has an unknown format")
 
 func readProcess(pid int) (process, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))

@@ -13,7 +13,7 @@ func adoptOrphans() error { return nil }
 // commandAttributes puts the command into a process group of its own. Only Linux lets a process die with its parent.
 func commandAttributes(bool) *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-var errNoList = errors.New("this system has no /proc that tells who descends from whom")
+var errNoList = errors.New("this system has no /proc to find descendant processes")
 
 // members cannot be listed, so that only the process group counts.
 func (f family) members() ([]member, error) { return nil, errNoList }

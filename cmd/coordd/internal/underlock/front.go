@@ -38,7 +38,8 @@ type Front struct {
 var ErrKeeperGone = errors.New("the process that kept the lock was killed; the command was ended")
 
 // ErrStruck is a keeper that did not end the command in time, so that the front killed everything.
-var ErrStruck = errors.New("the process that kept the lock did not answer for it in time; the command was killed")
+var ErrStruck = errors.New("the process that kept the lock did not respond in time; the command " +
+	"was killed")
 
 // RunFront starts this program again as the keeper, with the arguments that keeper makes of what AttachKeeper wants, and returns the exit code when all is over. An
 // error means that the keeper could not do its part; otherwise it has told what there was to tell.
@@ -49,7 +50,7 @@ func RunFront(schedule Schedule, stderr io.Writer, keeper func(KeeperArguments) 
 	signals := make(chan os.Signal, 32)
 	signal.Notify(signals, append(heard(), syscall.SIGCONT)...)
 	if err := f.startKeeper(keeper); err != nil {
-		return 0, fmt.Errorf("the process that is to keep the lock cannot be started: %w", err)
+		return 0, fmt.Errorf("cannot start the process that keeps the lock: %w", err)
 	}
 	defer f.board.close()
 	err = f.accompany(signals)
@@ -240,7 +241,8 @@ func (f *Front) clear() error {
 
 // outlive waits for a command that may go on without the lock.
 func (f *Front) outlive() {
-	fmt.Fprintf(f.stderr, "coordd: the process that kept the lock was killed; the command goes on without it, as --on-lost=ignore asks\n")
+	fmt.Fprintf(f.stderr, "coordd: the process that kept the lock was killed; the command continues "+
+		"without the lock because of --on-lost=ignore\n")
 	for f.orphaned == nil && !f.family.gone() {
 		select {
 		case one, open := <-f.changes:

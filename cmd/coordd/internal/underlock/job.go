@@ -22,7 +22,8 @@ type InterruptedError struct{ Signal syscall.Signal }
 
 // Error implements error.
 func (e *InterruptedError) Error() string {
-	return fmt.Sprintf("interrupted (%v) before the lock was had; the command was not started", e.Signal)
+	return fmt.Sprintf("interrupted (%v) before the lock was acquired; the command was not started",
+		e.Signal)
 }
 
 // LostError is a lock that was lost while the command ran, or before it was started.
@@ -39,13 +40,15 @@ func (e *LostError) Error() string {
 	case !e.Ended:
 		return fmt.Sprintf("the lock was lost before the command was started: %v", e.Reason)
 	case e.Deaf && e.Spare <= 0:
-		return fmt.Sprintf("the lock was lost (%v); the command could not be ended and ran on until it "+
-			"ended by itself: another may have been granted the lock before, and only the fencing token "+
-			"protects what it did last", e.Reason)
+		return fmt.Sprintf("the lock was lost (%v); the command could not be stopped and ran until it "+
+			"exited: another client may have held the lock meanwhile, so only the fencing token protected "+
+			"its last writes", e.Reason)
 	case e.Spare > 0:
-		return fmt.Sprintf("the lock was lost (%v); the command was ended, %v before anybody else could be granted it", e.Reason, e.Spare.Round(time.Millisecond))
+		return fmt.Sprintf("the lock was lost (%v); the command was ended, %v before another client "+
+			"could acquire it", e.Reason, e.Spare.Round(time.Millisecond))
 	}
-	return fmt.Sprintf("the lock was lost (%v); the command was ended, but another may have been granted the lock before: only the fencing token protects what it did last", e.Reason)
+	return fmt.Sprintf("the lock was lost (%v); the command was ended, but another client may "+
+		"already have held the lock, so only the fencing token protected its last writes", e.Reason)
 }
 
 // Unwrap gives the reason.

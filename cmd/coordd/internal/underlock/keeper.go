@@ -29,7 +29,7 @@ func AttachKeeper(arguments KeeperArguments, stderr io.Writer) (*Keeper, error) 
 	syscall.CloseOnExec(arguments.board)
 	board, err := openBoard(memory)
 	if err != nil {
-		return nil, fmt.Errorf("the front's memory cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read the memory shared with the parent process: %w", err)
 	}
 	if err := adoptOrphans(); err != nil {
 		return nil, fmt.Errorf("the command's descendants cannot be watched: %w", err)
@@ -43,7 +43,7 @@ func AttachKeeper(arguments KeeperArguments, stderr io.Writer) (*Keeper, error) 
 // Alone reports that the front is gone, so that nobody wants the command to run any more.
 func (k *Keeper) Alone() bool { return k.words == nil }
 
-var errFrontGone = errors.New("the process that was to run the command is gone")
+var errFrontGone = errors.New("the parent process has exited")
 
 // Bounds for how long giving the lock back may take. It ends by itself when its time to live has passed, and may have ended already.
 const (
@@ -77,7 +77,8 @@ func (k *Keeper) Keep(job Job, take Take) (code int, err error) {
 	}
 	lost := lock.Lost().Err() != nil || lock.Left() <= 0
 	if failed := release(lock); failed != nil && !lost {
-		fmt.Fprintf(k.stderr, "coordd: the lock could not be given back and stays taken until its time to live has passed: %v\n", failed)
+		fmt.Fprintf(k.stderr,
+			"coordd: the lock could not be released and stays held until its TTL expires: %v\n", failed)
 	}
 	return code, err
 }

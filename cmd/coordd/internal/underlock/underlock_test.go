@@ -38,7 +38,7 @@ func TestS31_FamilyIsGoneBeforeTheDeadline(t *testing.T) {
 			if released := j.moment(releasedFile); released < j.stillness() {
 				t.Errorf("the lock was given back while the command ran")
 			}
-			if !strings.Contains(j.output(), "before anybody else could be granted it") {
+			if !strings.Contains(j.output(), "before another client could acquire it") {
 				t.Errorf("it said: %s", j.output())
 			}
 		})

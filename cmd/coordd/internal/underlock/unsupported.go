@@ -11,10 +11,11 @@ import (
 // ErrKeeperGone and ErrStruck are of other systems.
 var (
 	ErrKeeperGone = errors.New("the process that kept the lock was killed")
-	ErrStruck     = errors.New("the process that kept the lock did not answer for it in time")
+	ErrStruck     = errors.New("the process that kept the lock did not respond in time")
 )
 
-var errUnsupported = errors.New("running a command under a lock needs the process groups of Unix, which this system has not")
+var errUnsupported = errors.New("running a command under a lock requires Unix process groups, " +
+	"which this system lacks")
 
 // RunFront is refused on this system.
 func RunFront(Schedule, io.Writer, func(KeeperArguments) []string) (int, error) {

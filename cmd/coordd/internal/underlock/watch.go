@@ -34,7 +34,7 @@ type ending struct {
 // The reasons to end the family, besides the loss of the lock.
 var (
 	errLeftBehind = errors.New("the command has ended and left processes behind")
-	errAbandoned  = errors.New("the process that was to tell the command's end was killed")
+	errAbandoned  = errors.New("the parent process was killed")
 )
 
 // busyLook is how often to look while the family's end is awaited, since not everything that ends is a child.
@@ -110,7 +110,8 @@ func (w *watch) urgency(left time.Duration) (urgency, time.Duration) {
 func (w *watch) warn() {
 	if !w.warned {
 		w.warned = true
-		fmt.Fprintf(w.stderr, "coordd: the lock was lost (%v); the command goes on without it, as --on-lost=ignore asks: only the fencing token protects what it does\n", reasonOf(w.lock))
+		fmt.Fprintf(w.stderr, "coordd: the lock was lost (%v); the command continues because of "+
+			"--on-lost=ignore, so only the fencing token protects its writes\n", reasonOf(w.lock))
 	}
 }
 
@@ -134,7 +135,7 @@ func (w *watch) end(because error, now time.Duration, urgency urgency) {
 		return
 	}
 	w.ending.forceAt += w.job.Schedule.Grace
-	fmt.Fprintf(w.stderr, "coordd: %v; ending what runs\n", describe(because))
+	fmt.Fprintf(w.stderr, "coordd: %v; stopping the remaining processes\n", describe(because))
 	w.send(syscall.SIGTERM)
 	w.send(syscall.SIGCONT)
 }
@@ -158,11 +159,12 @@ func (w *watch) complain(signal syscall.Signal, err error) {
 	w.deaf = true
 	advice := ""
 	if errors.Is(err, syscall.EPERM) {
-		advice = ". What runs as another user, as under sudo, can only be ended by root: put coordd " +
-			"inside, as in sudo coordd lock NAME -- COMMAND"
+		advice = ". Only root can stop processes of another user, as under sudo: run coordd inside " +
+			"sudo, as in sudo coordd lock NAME -- COMMAND"
 	}
 	fmt.Fprintf(w.stderr,
-		"coordd: %v could not be sent to all that the command started, so it may run on without the "+
+		"coordd: %v could not be sent to all of the command's processes, so they may keep running "+
+			"without the "+
 			"lock: %v%s\n", signal, err, advice)
 }
 
