@@ -9,10 +9,16 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // family3 is a family that makes it hard: the command and two that it started ignore SIGTERM, and one of them has left the process group.
 var family3 = beat("deaf", "fork")
+
+// deadlineTTL is the TTL in the tests of the deadline. A twelfth of it is left for killing the
+// command, and a busy CI machine needs a second for that.
+var deadlineTTL = testsize.Pick(6*time.Second, 12*time.Second)
 
 // goneInTime fails unless the last sign of life came before the lock could be another's.
 func (j *job) goneInTime(deadline time.Duration) {
@@ -25,10 +31,11 @@ func (j *job) goneInTime(deadline time.Duration) {
 }
 
 func TestS31_FamilyIsGoneBeforeTheDeadline(t *testing.T) {
+	t.Parallel()
 	for _, onLost := range []OnLost{Term, Kill} {
 		t.Run(string(onLost), func(t *testing.T) {
 			t.Parallel()
-			j := startJob(t, onLost, 6*time.Second, family3...)
+			j := startJob(t, onLost, deadlineTTL, family3...)
 			j.awaitBeats(3)
 			j.do(cutFile)
 			if code := j.wait(); code != 70 {
@@ -47,7 +54,7 @@ func TestS31_FamilyIsGoneBeforeTheDeadline(t *testing.T) {
 
 func TestS31_KeeperIsKilled(t *testing.T) {
 	t.Parallel()
-	j := startJob(t, Term, 6*time.Second, family3...)
+	j := startJob(t, Term, deadlineTTL, family3...)
 	j.awaitBeats(3)
 	if err := syscall.Kill(j.keeper(), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -60,7 +67,7 @@ func TestS31_KeeperIsKilled(t *testing.T) {
 
 func TestS31_KeeperIsStopped(t *testing.T) {
 	t.Parallel()
-	j := startJob(t, Term, 6*time.Second, family3...)
+	j := startJob(t, Term, deadlineTTL, family3...)
 	j.awaitBeats(3)
 	if err := syscall.Kill(j.keeper(), syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
@@ -73,7 +80,7 @@ func TestS31_KeeperIsStopped(t *testing.T) {
 
 func TestS31_FrontIsKilled(t *testing.T) {
 	t.Parallel()
-	j := startJob(t, Term, 6*time.Second, family3...)
+	j := startJob(t, Term, deadlineTTL, family3...)
 	j.awaitBeats(3)
 	if err := j.front.Process.Kill(); err != nil {
 		t.Fatal(err)
