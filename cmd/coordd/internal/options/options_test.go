@@ -117,7 +117,10 @@ func TestRefusalsAreSentences(t *testing.T) {
 			"--redis-addr 0.0.0.0:0: port 0, which picks a free port, is allowed only on 127.0.0.1",
 		},
 		{[]string{"--join", "h:1,broken"}, nil, "--join h:1,broken: this is not an address of the form HOST:PORT, such as 127.0.0.1:7379 or [::1]:7379"},
-		{[]string{"--log-store", "bold"}, nil, "--log-store bold: it must be one of bolt, wal; did you mean bolt?"},
+		{
+			[]string{"--log-store", "bold"}, nil,
+			"--log-store bold: it must be one of bolt, wal; did you mean bolt?",
+		},
 		{
 			[]string{"--pause", "5"}, nil,
 			"--pause 5: this is not a duration with a unit, such as 300ms or 2s",
