@@ -25,10 +25,11 @@ func TestAnInterruptedRunLeavesNothingBehind(t *testing.T) {
 		t.Skip("looks for processes in /proc")
 	}
 	folder := t.TempDir()
-	program := buildProgram(t, folder)
+	program := linkProgram(t, folder, "jepsen-lite")
 	out := filepath.Join(folder, "run")
 	// pause-all leaves stopped processes, which would not end by themselves.
 	command := exec.Command(program, "run", "--nemesis", "pause-all", "--duration", "10m", "--hold", "10m", "--ttl", "5m", "--out", out)
+	command.Args = append(command.Args, "--coordd", linkProgram(t, folder, "coordd"))
 	pipe, err := command.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -67,8 +68,10 @@ func TestAKilledRunInNamespacesLeavesNothingBehind(t *testing.T) {
 	}
 	folder := t.TempDir()
 	out := filepath.Join(folder, "run")
-	command := exec.Command(buildProgram(t, folder), "run", "--network", "namespaces", "--nemesis", "isolate-leader", "--duration", "10m", "--hold", "10m", "--out", out)
+	command := exec.Command(linkProgram(t, folder, "jepsen-lite"), "run", "--network", "namespaces",
+		"--nemesis", "isolate-leader", "--duration", "10m", "--hold", "10m", "--out", out)
 	command.Env = append(os.Environ(), "TMPDIR="+folder) // a killed program removes nothing
+	command.Args = append(command.Args, "--coordd", linkProgram(t, folder, "coordd"))
 	pipe, err := command.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -126,15 +129,6 @@ func namespacesBelow(t *testing.T, pid int) []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(found))
-}
-
-func buildProgram(t *testing.T, folder string) string {
-	t.Helper()
-	program := filepath.Join(folder, "jepsen-lite")
-	if output, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, output)
-	}
-	return program
 }
 
 // nothingIsLeft waits until no process of a run is there.

@@ -8,6 +8,8 @@ import (
 	"os"
 	"strconv"
 	"testing"
+
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // resultMark begins the line in which a play reports to the command sim.
@@ -44,7 +46,7 @@ func TestOneSeed(t *testing.T) {
 
 // A bounded number of seeds, on the unchanged runtime.
 func TestSeeds(t *testing.T) {
-	last := uint64(6)
+	last := uint64(testsize.Pick(2, 6))
 	if testing.Short() {
 		last = 2
 	}
