@@ -12,16 +12,16 @@ import (
 	"github.com/coordd/coordd/test/load/traffic"
 )
 
-// generator is the process that puts on a load.
+// generator is the child process that generates a load.
 type generator struct {
 	process *process.Process
-	orders  *os.File
+	stdin   *os.File
 	ready   chan struct{}
-	heard   chan struct{}
+	acked   chan struct{}
 	report  chan *traffic.Report
 }
 
-// startGenerator starts it; it prepares the load and waits.
+// startGenerator starts the process, which sets up the load and waits for [traffic.Go].
 func startGenerator(group *process.Group, plan traffic.Plan) (*generator, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -31,47 +31,48 @@ func startGenerator(group *process.Group, plan traffic.Plan) (*generator, error)
 	if err != nil {
 		return nil, err
 	}
-	input, orders, err := os.Pipe()
+	input, stdin, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer input.Close()
-	g := &generator{orders: orders, ready: make(chan struct{}), report: make(chan *traffic.Report, 1)}
-	g.heard = make(chan struct{}, 1)
+	g := &generator{stdin: stdin, ready: make(chan struct{}), report: make(chan *traffic.Report, 1)}
+	g.acked = make(chan struct{}, 1)
 	g.process, err = group.Start(process.Spec{Name: "load", Path: program,
-		Args: []string{generatorHelper, string(argument)}, Stdin: input, Stdout: process.Lines(g.take)})
+		Args:  []string{generatorHelper, string(argument)},
+		Stdin: input, Stdout: process.Lines(g.handleLine)})
 	if err != nil {
-		orders.Close()
+		stdin.Close()
 		return nil, err
 	}
 	return g, nil
 }
 
-func (g *generator) take(line []byte) {
+func (g *generator) handleLine(line []byte) {
 	var message traffic.Message
 	if err := json.Unmarshal(bytes.Clone(line), &message); err != nil {
-		return // the process then ends without a report, which is noticed
+		return // results in a missing report, which fails the load
 	}
 	if message.Ready {
 		close(g.ready)
 	}
 	if message.Heard {
-		g.heard <- struct{}{}
+		g.acked <- struct{}{}
 	}
 	if message.Report != nil {
 		g.report <- message.Report
 	}
 }
 
-// tell gives the process an order. One that has gone is noticed when its report stays away.
-func (g *generator) tell(order string) { _, _ = fmt.Fprintln(g.orders, order) }
+// send writes a command to the process. If the process has exited, its missing report shows that.
+func (g *generator) send(order string) { _, _ = fmt.Fprintln(g.stdin, order) }
 
-// announceKill returns when the load knows that a node is killed. A busy load would else see
-// connections end before it has read why.
+// announceKill returns once the generator has acknowledged the kill. Otherwise a busy generator
+// could see its connections close before it learns why.
 func (g *generator) announceKill(ctx context.Context, node int) {
-	g.tell(fmt.Sprint(traffic.Killed, " ", node))
+	g.send(fmt.Sprint(traffic.Killed, " ", node))
 	select {
-	case <-g.heard:
+	case <-g.acked:
 	case <-g.process.Exited():
 	case <-ctx.Done():
 	}
@@ -83,13 +84,13 @@ func (g *generator) prepared(ctx context.Context) error {
 	case <-g.ready:
 		return nil
 	case <-g.process.Exited():
-		return errors.Join(errors.New("the load was not prepared"), g.process.Wait(ctx))
+		return errors.Join(errors.New("the load's setup failed"), g.process.Wait(ctx))
 	case <-ctx.Done():
-		return fmt.Errorf("the load was not prepared in time: %w", ctx.Err())
+		return fmt.Errorf("the load's setup timed out: %w", ctx.Err())
 	}
 }
 
-// finished waits for the report; it is nil when there is none.
+// finished waits for the report. It returns nil if there is none.
 func (g *generator) finished(ctx context.Context) *traffic.Report {
 	select {
 	case report := <-g.report:
@@ -99,11 +100,11 @@ func (g *generator) finished(ctx context.Context) *traffic.Report {
 	case <-g.process.Exited():
 	}
 	select {
-	case report := <-g.report: // its last line
+	case report := <-g.report: // written just before it exited
 		return report
 	default:
 		return nil
 	}
 }
 
-func (g *generator) close() { g.orders.Close() }
+func (g *generator) close() { g.stdin.Close() }

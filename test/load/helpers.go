@@ -11,13 +11,13 @@ import (
 	"github.com/coordd/coordd/test/load/traffic"
 )
 
-// The first argument of the processes that this program starts of itself.
+// The subcommands with which this program starts its child processes.
 const (
 	generatorHelper = "generate"
 	controlHelper   = "control"
 )
 
-// helpers are those processes.
+// helpers maps each subcommand to its entry point.
 var helpers = map[string]func(context.Context, []string) error{
 	generatorHelper: generate,
 	controlHelper:   control,
@@ -36,13 +36,13 @@ func generate(ctx context.Context, arguments []string) error {
 	if err != nil {
 		return err
 	}
-	if err := standBack(); err != nil {
+	if err := lowerPriority(); err != nil {
 		return err
 	}
 	return traffic.Serve(ctx, plan, chosen[0].Run, os.Stdin, os.Stdout)
 }
 
-// control serves what [beside.Control] asks. Its arguments are the address and the file.
+// control runs the server for [beside.Control]. Its arguments are the address and the file.
 func control(ctx context.Context, arguments []string) error {
 	if len(arguments) != 2 {
 		return fmt.Errorf("%s takes an address and a file", controlHelper)

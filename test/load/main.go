@@ -19,7 +19,7 @@ import (
 	"github.com/coordd/coordd/test/load/loads"
 )
 
-// options are what the command line asks for.
+// options holds the parsed command line.
 type options struct {
 	loads      []loads.Load
 	duration   time.Duration
@@ -36,19 +36,19 @@ type options struct {
 	sharedConnection bool
 }
 
-// The limits of --names: 50 clients write a thousand with each command.
+// The range of --names. The mset load has 50 clients write a thousand keys per command.
 const (
-	fewestNames = 50_000
-	mostNames   = 10_000_000
+	minNames = 50_000
+	maxNames = 10_000_000
 )
 
-// errBroken says that a bar is broken; the table has told which.
-var errBroken = errors.New("at least one bar is broken, or could not be judged; see above")
+// errFailed reports that a load failed. The table has the details.
+var errFailed = errors.New("at least one load failed or could not be judged; see above")
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if len(os.Args) > 1 { // how this program starts its helpers
+	if len(os.Args) > 1 { // child processes are started with a subcommand
 		if helper := helpers[os.Args[1]]; helper != nil {
 			exit(helper(ctx, os.Args[2:]))
 		}
@@ -74,37 +74,37 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-// parse reads the command line. With --list it writes the table of loads and selects none.
+// parse parses the command line. With --list it prints the loads and selects none.
 func parse(arguments []string, out io.Writer) (options, error) {
 	var o options
 	flags := flag.NewFlagSet("load", flag.ContinueOnError)
-	names := flags.String("loads", "", "only these loads, with commas between them")
-	list := flags.Bool("list", false, "list the loads and end")
+	names := flags.String("loads", "", "comma-separated list of loads to run")
+	list := flags.Bool("list", false, "list the loads and exit")
 	flags.DurationVar(&o.duration, "duration", 3*time.Second,
-		"how long each load goes on, 1s to 1h; one that plays a single event ends with it")
+		"duration of each load, 1s to 1h; a load that tests a single event ends with it")
 	flags.BoolVar(&o.killLeader, "kill-leader", false,
-		"kill the leader in the middle of each load, and start it again")
+		"kill the leader halfway through each load, and restart it")
 	flags.IntVar(&o.nodes, "nodes", 3,
-		"how many nodes the cluster has, 1 to 5; they share this machine")
+		"number of nodes, 1 to 5; all run on this machine")
 	flags.BoolVar(&o.apart, "apart", false,
-		"give the clients beside a cluster of their own, to see what sharing the machine costs them")
+		"run the probes on a separate cluster, to measure the cost of sharing the machine")
 	flags.BoolVar(&o.keep, "keep", false,
-		"keep the data and the logs of the nodes, and every wait of the clients beside")
+		"keep the nodes' data and logs, and the probes' samples")
 	flags.Bool("judge-p99", true, "deprecated, has no effect: latency ratios are only printed")
 	flags.BoolVar(&o.sharedMachine, "shared-machine", false,
 		"other programs use this machine: excuse the times when the control server stalled too")
 	flags.BoolVar(&o.sharedConnection, "shared-connection", false,
 		"instead of the loads, measure 512 workers on one connection with and without other clients")
 	flags.StringVar(&o.binary, "binary", "",
-		"the coordd to test; without it, one is built from this checkout")
+		"the coordd binary to test; by default it is built from this checkout")
 	flags.IntVar(&o.names, "names", 1_000_000,
-		"how many names are there where a load walks them, a multiple of 50000")
-	flags.Uint64Var(&o.seed, "seed", 0, "the seed of what is random in a load; 0: a new one")
+		"number of keys for the loads that scan them, a multiple of 50000")
+	flags.Uint64Var(&o.seed, "seed", 0, "random seed; 0 picks one")
 	if err := flags.Parse(arguments); err != nil {
 		return o, err
 	}
 	if flags.NArg() > 0 {
-		return o, fmt.Errorf("%q is no flag; loads are chosen with --loads", flags.Arg(0))
+		return o, fmt.Errorf("unexpected argument %q; select loads with --loads", flags.Arg(0))
 	}
 	if o.duration < time.Second || o.duration > time.Hour {
 		return o, fmt.Errorf("--duration %s is not between 1s and 1h", o.duration)
@@ -112,8 +112,8 @@ func parse(arguments []string, out io.Writer) (options, error) {
 	if o.nodes < 1 || o.nodes > 5 || o.killLeader && o.nodes < 3 {
 		return o, fmt.Errorf("--nodes %d is not between 1 and 5, or too few to lose one", o.nodes)
 	}
-	if o.names < fewestNames || o.names > mostNames || o.names%fewestNames != 0 {
-		return o, fmt.Errorf("--names %d is no multiple of %d up to %d", o.names, fewestNames, mostNames)
+	if o.names < minNames || o.names > maxNames || o.names%minNames != 0 {
+		return o, fmt.Errorf("--names %d is not a multiple of %d up to %d", o.names, minNames, maxNames)
 	}
 	if o.sharedConnection && (*names != "" || o.killLeader || o.apart) {
 		return o, errors.New("--shared-connection excludes --loads, --kill-leader and --apart")
@@ -132,7 +132,7 @@ func parse(arguments []string, out io.Writer) (options, error) {
 	return o, err
 }
 
-// choose finds loads by their names, all when there are none.
+// choose returns the named loads, or all if names is empty.
 func choose(names string) ([]loads.Load, error) {
 	if names == "" {
 		return loads.All, nil
@@ -143,14 +143,14 @@ func choose(names string) ([]loads.Load, error) {
 			return l.Name == strings.TrimSpace(name)
 		})
 		if i < 0 {
-			return nil, fmt.Errorf("there is no load %q; --list names them", name)
+			return nil, fmt.Errorf("there is no load %q; see --list", name)
 		}
 		chosen = append(chosen, loads.All[i])
 	}
 	return chosen, nil
 }
 
-// run puts each load on a cluster of its own.
+// run runs each load on a new cluster.
 func run(ctx context.Context, out io.Writer, o options) (err error) {
 	folder, err := os.MkdirTemp("", "coordd-load-")
 	if err != nil {
@@ -176,7 +176,7 @@ func run(ctx context.Context, out io.Writer, o options) (err error) {
 	t := newTable(out)
 	t.head()
 	for _, l := range o.loads {
-		outcome, err := try(ctx, o, l)
+		outcome, err := runTrial(ctx, o, l)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -186,7 +186,7 @@ func run(ctx context.Context, out io.Writer, o options) (err error) {
 		t.row(l, outcome)
 	}
 	if !t.end() {
-		return errBroken
+		return errFailed
 	}
 	return nil
 }

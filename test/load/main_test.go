@@ -16,16 +16,16 @@ func TestParse(t *testing.T) {
 		loads     int
 		problem   string
 	}{
-		"all":              {arguments: "", loads: len(loads.All)},
-		"two":              {arguments: "--loads incr,keys --duration 2m --kill-leader", loads: 2},
-		"deprecated flag":  {arguments: "--judge-p99=false --loads incr", loads: 1},
-		"two modes":        {arguments: "--shared-connection --loads incr", problem: "excludes"},
-		"list":             {arguments: "--list"},
-		"an unknown load":  {arguments: "--loads incr,none", problem: `no load "none"`},
-		"an argument":      {arguments: "incr", problem: "--loads"},
-		"too few names":    {arguments: "--names 1000", problem: "multiple of 50000"},
-		"no time":          {arguments: "--duration 10ms", problem: "between 1s and 1h"},
-		"more than a hour": {arguments: "--duration 2h", problem: "between 1s and 1h"},
+		"all":               {arguments: "", loads: len(loads.All)},
+		"two":               {arguments: "--loads incr,keys --duration 2m --kill-leader", loads: 2},
+		"deprecated flag":   {arguments: "--judge-p99=false --loads incr", loads: 1},
+		"two modes":         {arguments: "--shared-connection --loads incr", problem: "excludes"},
+		"list":              {arguments: "--list"},
+		"an unknown load":   {arguments: "--loads incr,none", problem: `no load "none"`},
+		"an argument":       {arguments: "incr", problem: "--loads"},
+		"too few names":     {arguments: "--names 1000", problem: "multiple of 50000"},
+		"no time":           {arguments: "--duration 10ms", problem: "between 1s and 1h"},
+		"more than an hour": {arguments: "--duration 2h", problem: "between 1s and 1h"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -33,7 +33,7 @@ func TestParse(t *testing.T) {
 			o, err := parse(strings.Fields(test.arguments), &out)
 			if test.problem != "" {
 				if err == nil || !strings.Contains(err.Error(), test.problem) {
-					t.Fatalf("the problem is %v, want %q", err, test.problem)
+					t.Fatalf("error = %v, want %q", err, test.problem)
 				}
 				return
 			}
@@ -47,11 +47,11 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// The table ends well only when every load has passed.
-func TestTableEnds(t *testing.T) {
+// The table reports success only if every load passed.
+func TestTableSummary(t *testing.T) {
 	good := judge.Verdict{P99: time.Millisecond, UsualP99: time.Millisecond}
 	broken, unjudged := good, good
-	broken.Broken = []string{"a node has ended by itself"}
+	broken.Broken = []string{"a node exited"}
 	unjudged.Unjudged = []string{"too slow"}
 	tests := map[string]struct {
 		verdict judge.Verdict
@@ -59,7 +59,7 @@ func TestTableEnds(t *testing.T) {
 		says    string
 	}{
 		"passed":     {good, true, "1 loads passed"},
-		"broken":     {broken, false, "a node has ended by itself"},
+		"broken":     {broken, false, "a node exited"},
 		"not judged": {unjudged, false, "too slow"},
 	}
 	for name, test := range tests {
@@ -68,7 +68,7 @@ func TestTableEnds(t *testing.T) {
 			table := newTable(&out)
 			table.row(loads.All[0], outcome{Verdict: test.verdict, report: &traffic.Report{Operations: 1}})
 			if got := table.end(); got != test.good || !strings.Contains(out.String(), test.says) {
-				t.Errorf("ends with %t, want %t and %q:\n%s", got, test.good, test.says, out.String())
+				t.Errorf("end() = %t, want %t and %q:\n%s", got, test.good, test.says, out.String())
 			}
 		})
 	}

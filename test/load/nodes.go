@@ -33,7 +33,7 @@ func watchNodes(cluster *localcluster.Cluster) *nodes {
 		killed: map[*process.Process]bool{}, seen: map[*process.Process]bool{}}
 }
 
-// plan lists where the nodes serve.
+// plan returns the addresses of the nodes.
 func (n *nodes) plan() []traffic.Node {
 	var list []traffic.Node
 	for _, v := range n.cluster.Nodes {
@@ -42,10 +42,10 @@ func (n *nodes) plan() []traffic.Node {
 	return list
 }
 
-// watch looks at memory and at processes that have gone, until the context ends.
+// watch polls the memory and liveness of the nodes until the context ends.
 func (n *nodes) watch(ctx context.Context) {
 	for ctx.Err() == nil {
-		n.look()
+		n.poll()
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
@@ -53,7 +53,7 @@ func (n *nodes) watch(ctx context.Context) {
 	}
 }
 
-func (n *nodes) look() {
+func (n *nodes) poll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for i, v := range n.cluster.Nodes {
@@ -62,13 +62,13 @@ func (n *nodes) look() {
 			n.peaks[i] = max(n.peaks[i], memory(p.PID()))
 		} else if !n.killed[p] && !n.seen[p] {
 			n.seen[p] = true
-			n.ends = append(n.ends, v.Name+": "+lastWords(p))
+			n.ends = append(n.ends, v.Name+": "+exitReason(p))
 		}
 	}
 }
 
-// memory is what a process has in memory now, in MiB, without the files that it has mapped: the
-// system takes those back when it needs room. It is 0 where that is not told.
+// memory returns the resident memory of a process in MiB, or 0 if it is unknown. It excludes mapped
+// files, which the OS can reclaim.
 func memory(pid int) int {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
@@ -86,22 +86,22 @@ func memory(pid int) int {
 	return kib / 1024
 }
 
-// panics is the line in which Go says why a program ends.
-var panics = regexp.MustCompile(`(?m)^(panic|fatal error|runtime): .*$`)
+// panicLine matches the line in which the Go runtime reports a crash.
+var panicLine = regexp.MustCompile(`(?m)^(panic|fatal error|runtime): .*$`)
 
-// lastWords says why a process has ended: the line of its panic, if it had one.
-func lastWords(p *process.Process) string {
+// exitReason returns the panic message of a process, or else its last log line.
+func exitReason(p *process.Process) string {
 	content, err := os.ReadFile(p.LogPath)
 	if err != nil {
 		return err.Error()
 	}
-	if found := panics.Find(content); found != nil {
+	if found := panicLine.Find(content); found != nil {
 		return string(found)
 	}
 	return strings.TrimSpace(p.LogTail(1))
 }
 
-// kill ends a node with SIGKILL.
+// kill sends SIGKILL to a node.
 func (n *nodes) kill(node int) {
 	n.mu.Lock()
 	p := n.cluster.Nodes[node].Process
@@ -117,24 +117,24 @@ func (n *nodes) restart(node int) error {
 	return n.cluster.Nodes[node].Start()
 }
 
-// leader finds who leads, and in which term.
+// leader returns the index of the leader and its term.
 func (n *nodes) leader(ctx context.Context) (index int, term uint64, err error) {
-	leader, said, err := n.cluster.Leader(ctx)
-	return slices.Index(n.cluster.Nodes, leader), said.Term, err
+	leader, status, err := n.cluster.Leader(ctx)
+	return slices.Index(n.cluster.Nodes, leader), status.Term, err
 }
 
-// leads is the line with which a node tells that it leads.
-var leads = regexp.MustCompile(`(?m)^time=(\S+) .*msg="this node leads" term=(\d+)`)
+// leaderLine matches the log line of a node that became leader.
+var leaderLine = regexp.MustCompile(`(?m)^time=(\S+) .*msg="this node leads" term=(\d+)`)
 
-// leaderships reads from the logs which began after a term, in order.
-func (n *nodes) leaderships(after uint64) ([]judge.Term, error) {
+// leaderTerms reads the leader terms after the given one from the logs, in time order.
+func (n *nodes) leaderTerms(after uint64) ([]judge.Term, error) {
 	var all []judge.Term
 	for _, v := range n.cluster.Nodes {
 		content, err := os.ReadFile(v.Process.LogPath)
 		if err != nil {
 			return nil, err
 		}
-		for _, line := range leads.FindAllSubmatch(content, -1) {
+		for _, line := range leaderLine.FindAllSubmatch(content, -1) {
 			at, err := time.Parse(time.RFC3339Nano, string(line[1]))
 			if err != nil {
 				return nil, fmt.Errorf("the log of %s: %w", v.Name, err)
@@ -152,8 +152,7 @@ func (n *nodes) leaderships(after uint64) ([]judge.Term, error) {
 	return all, nil
 }
 
-// warnings are the warnings and errors that the nodes have logged since a moment, counted without
-// their numbers.
+// warnings counts the warnings and errors logged since the given time, by node and message.
 func (n *nodes) warnings(since time.Time) map[string]int {
 	counted := map[string]int{}
 	for _, v := range n.cluster.Nodes {

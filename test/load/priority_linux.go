@@ -7,12 +7,12 @@ import (
 	"syscall"
 )
 
-// behind is the niceness of a load's clients: on the machines that this stands for they would not
-// share processors with the nodes.
-const behind = 10
+// generatorNiceness keeps the load's clients from taking CPU from the nodes. In production they
+// would run on other machines.
+const generatorNiceness = 10
 
-// standBack gives every thread of this process a lower priority; later ones inherit it.
-func standBack() error {
+// lowerPriority renices every thread of this process. New threads inherit the value.
+func lowerPriority() error {
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil {
 		return err
@@ -22,7 +22,7 @@ func standBack() error {
 		if err != nil {
 			return err
 		}
-		if err := syscall.Setpriority(syscall.PRIO_PROCESS, id, behind); err != nil &&
+		if err := syscall.Setpriority(syscall.PRIO_PROCESS, id, generatorNiceness); err != nil &&
 			err != syscall.ESRCH {
 			return fmt.Errorf("lower the priority of thread %d: %w", id, err)
 		}

@@ -4,8 +4,10 @@ package main
 
 import "syscall"
 
-// behind is the niceness of a load's clients.
-const behind = 10
+// generatorNiceness keeps the load's clients from taking CPU from the nodes.
+const generatorNiceness = 10
 
-// standBack gives this process a lower priority.
-func standBack() error { return syscall.Setpriority(syscall.PRIO_PROCESS, 0, behind) }
+// lowerPriority renices this process.
+func lowerPriority() error {
+	return syscall.Setpriority(syscall.PRIO_PROCESS, 0, generatorNiceness)
+}

@@ -9,8 +9,8 @@ import (
 	"github.com/coordd/coordd/test/load/beside"
 )
 
-// writeSamples keeps every wait of the clients beside and of the control, so that a slow one can be
-// looked up in the logs of the nodes.
+// writeSamples saves every sample of the probes and the control, so that slow ones can be matched
+// with the nodes' logs.
 func (t *trial) writeSamples() error {
 	table := bytes.NewBufferString("client\tsent\tms\ttrouble\n")
 	add := func(client string, samples []beside.Sample) {
@@ -20,10 +20,10 @@ func (t *trial) writeSamples() error {
 		}
 	}
 	for i, samples := range t.m.During {
-		add(t.serving[i].ID, samples)
+		add(t.probed[i].ID, samples)
 	}
 	for i, samples := range t.m.Keepalives {
-		add(t.serving[i].ID+"-keepalive", samples)
+		add(t.probed[i].ID+"-keepalive", samples)
 	}
 	add("control", t.m.Control)
 	return os.WriteFile(filepath.Join(t.folder, t.load.Name, "waits.tsv"), table.Bytes(), 0o600)

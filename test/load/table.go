@@ -10,7 +10,7 @@ import (
 	"github.com/coordd/coordd/test/load/loads"
 )
 
-// table writes a line for each load as soon as it is over, and below it what was broken.
+// table prints a row for each load as it finishes, followed by its violations.
 type table struct {
 	out                      io.Writer
 	begun                    time.Time
@@ -43,12 +43,12 @@ func (t *table) row(l loads.Load, o outcome) {
 	t.explain(o)
 }
 
-// count adds a load to the sums and names its verdict.
+// count adds a load to the totals and returns its verdict label.
 func (t *table) count(v judge.Verdict) string {
 	switch {
 	case len(v.Broken) > 0:
 		t.broken++
-		return "BROKEN"
+		return "FAILED"
 	case len(v.Unjudged) > 0:
 		t.unjudged++
 		return "NOT JUDGED"
@@ -57,22 +57,22 @@ func (t *table) count(v judge.Verdict) string {
 	return "ok"
 }
 
-// explain writes the lines below a row.
+// explain prints the details below a row.
 func (t *table) explain(o outcome) {
 	note := func(format string, arguments ...any) {
 		fmt.Fprintf(t.out, "    "+format+"\n", arguments...)
 	}
 	for _, text := range o.Broken {
-		note("broken: %s", text)
+		note("failed: %s", text)
 	}
 	for _, text := range o.Unjudged {
 		note("not judged: %s", text)
 	}
 	if o.Stalled > 0 {
-		note("the leader changed %d times when this machine's disk stood still", o.Stalled)
+		note("the leader changed %d times during disk stalls", o.Stalled)
 	}
 	if o.Failover > 0 {
-		note("the killed leader held a client up for %s", ms(o.Failover))
+		note("the failover blocked a client for %s", ms(o.Failover))
 	}
 	if o.report != nil {
 		for _, fact := range o.report.Facts {
@@ -83,16 +83,16 @@ func (t *table) explain(o outcome) {
 		note("the control server's p99 was %.1f times its baseline", o.ControlSlower)
 	}
 	if o.ControlGap >= judge.DiskStall {
-		note("this machine stood still: the control waited %s for one write", ms(o.ControlGap))
+		note("this machine stalled: one write of the control server took %s", ms(o.ControlGap))
 	}
 	if len(o.warnings) > 0 {
 		note("logged: %s", judge.Reasons(o.warnings))
 	}
 }
 
-// end sums up, and says whether all have passed.
+// end prints the totals and reports whether all loads passed.
 func (t *table) end() bool {
-	fmt.Fprintf(t.out, "\n%d loads passed, %d broke a bar, %d could not be judged, in %s\n",
+	fmt.Fprintf(t.out, "\n%d loads passed, %d failed, %d could not be judged, in %s\n",
 		t.passed, t.broken, t.unjudged, time.Since(t.begun).Round(time.Second))
 	return t.broken == 0 && t.unjudged == 0
 }

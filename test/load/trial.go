@@ -18,21 +18,22 @@ import (
 )
 
 const (
-	// warmUp is left out: connections are made, scripts are read for the first time.
+	// warmUp is not measured, because it includes connecting and compiling scripts.
 	warmUp = 500 * time.Millisecond
-	// usualAtMost is how long the usual waits are measured; for a shorter load, as long as that lasts.
-	usualAtMost = 5 * time.Second
-	// aftermath is how long the clients beside are judged after a load, when its connections have
-	// closed and its sessions end.
-	aftermath = time.Second
-	// prepareWithin and finishWithin bound what a load does before it begins and after its duration.
-	prepareWithin = 2 * time.Minute
-	finishWithin  = 2 * time.Minute
-	// awayFor is how long a killed leader stays away.
-	awayFor = time.Second
+	// maxBaseline limits the latency measurement before a load, which otherwise is as long as the
+	// load.
+	maxBaseline = 5 * time.Second
+	// coolDown is how long the probes are still judged after a load, while its connections close and
+	// its sessions end.
+	coolDown = time.Second
+	// setupTimeout limits a load's setup, and finishTimeout how far it may overrun its duration.
+	setupTimeout  = 2 * time.Minute
+	finishTimeout = 2 * time.Minute
+	// downtime is the time until a killed leader is restarted.
+	downtime = time.Second
 )
 
-// outcome is one load, measured and judged.
+// outcome is the result of one load.
 type outcome struct {
 	judge.Verdict
 	report   *traffic.Report
@@ -42,11 +43,11 @@ type outcome struct {
 	warnings map[string]int
 }
 
-// trial is a load on its cluster.
+// trial is one run of a load on its cluster.
 type trial struct {
 	options
 	load     loads.Load
-	serving  []traffic.Node // the clients beside
+	probed   []traffic.Node // the nodes that the probes use
 	group    *process.Group
 	nodes    *nodes
 	clients  []*beside.Client
@@ -55,8 +56,8 @@ type trial struct {
 	m        judge.Measured
 }
 
-// try founds a cluster, puts the load on it, and judges.
-func try(ctx context.Context, o options, l loads.Load) (result outcome, err error) {
+// runTrial starts a cluster, runs the load on it and judges the result.
+func runTrial(ctx context.Context, o options, l loads.Load) (result outcome, err error) {
 	folder := filepath.Join(o.folder, l.Name)
 	if err := os.Mkdir(folder, 0o755); err != nil {
 		return outcome{}, err
@@ -85,7 +86,7 @@ func try(ctx context.Context, o options, l loads.Load) (result outcome, err erro
 			return outcome{}, err
 		}
 	}
-	t.serving = watchNodes(cluster).plan()
+	t.probed = watchNodes(cluster).plan()
 	t.m.Shared = o.sharedMachine
 	return t.run(ctx)
 }
@@ -115,12 +116,12 @@ func (t *trial) run(ctx context.Context) (outcome, error) {
 	defer stop()
 	watchers.Go(func() { t.nodes.watch(watching) })
 
-	preparing, cancel := context.WithTimeout(ctx, prepareWithin)
+	preparing, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	if err := g.prepared(preparing); err != nil {
 		return outcome{}, err
 	}
-	if err := t.startBeside(watching, &watchers, t.serving); err != nil {
+	if err := t.startProbes(watching, &watchers, t.probed); err != nil {
 		return outcome{}, err
 	}
 	if err := t.measure(ctx, g); err != nil {
@@ -132,14 +133,14 @@ func (t *trial) run(ctx context.Context) (outcome, error) {
 	return t.outcome(), err
 }
 
-// startBeside starts the clients beside the load, and the control.
-func (t *trial) startBeside(
+// startProbes starts the probe clients and the control server.
+func (t *trial) startProbes(
 	ctx context.Context,
 	watchers *sync.WaitGroup,
-	serving []traffic.Node,
+	probed []traffic.Node,
 ) error {
 	var addresses []string
-	for _, node := range serving {
+	for _, node := range probed {
 		addresses = append(addresses, node.Redis)
 	}
 	for i := range addresses {
@@ -166,20 +167,20 @@ func (t *trial) startBeside(
 	t.control = beside.NewControl(address)
 	watchers.Go(func() {
 		for ctx.Err() == nil && server.Running() {
-			_ = t.control.Run(ctx) // refused until the server listens; without samples the table says so
+			_ = t.control.Run(ctx) // fails until the server listens
 			time.Sleep(10 * time.Millisecond)
 		}
 	})
 	return nil
 }
 
-// measure notes the usual waits, lets the load go, and notes what happens until a moment after it.
+// measure records the baseline, starts the load, and records samples until the cool-down ends.
 func (t *trial) measure(ctx context.Context, g *generator) error {
 	if err := pause(ctx, warmUp); err != nil {
 		return err
 	}
 	t.samples()
-	if err := pause(ctx, min(t.duration, usualAtMost)); err != nil {
+	if err := pause(ctx, min(t.duration, maxBaseline)); err != nil {
 		return err
 	}
 	t.m.Usual, _, t.m.ControlUsual = t.samples()
@@ -188,8 +189,8 @@ func (t *trial) measure(ctx context.Context, g *generator) error {
 		return err
 	}
 	t.m.Begun = time.Now()
-	g.tell(traffic.Go)
-	finishing, cancel := context.WithTimeout(ctx, t.duration+finishWithin)
+	g.send(traffic.Go)
+	finishing, cancel := context.WithTimeout(ctx, t.duration+finishTimeout)
 	defer cancel()
 	var killing sync.WaitGroup
 	var killed error
@@ -201,16 +202,16 @@ func (t *trial) measure(ctx context.Context, g *generator) error {
 	if err := errors.Join(killed, ctx.Err()); err != nil {
 		return err
 	}
-	if err := pause(ctx, aftermath); err != nil {
+	if err := pause(ctx, coolDown); err != nil {
 		return err
 	}
 	t.m.Ended = time.Now()
 	t.m.During, t.m.Keepalives, t.m.Control = t.samples()
-	t.nodes.look()
+	t.nodes.poll()
 	return t.readLogs(ctx, term)
 }
 
-// replaceLeader kills the leader in the middle of the load and starts it again.
+// replaceLeader kills the leader halfway through the load and restarts it.
 func (t *trial) replaceLeader(ctx context.Context, g *generator, leader int) error {
 	if err := pause(ctx, t.duration/2); err != nil {
 		return err
@@ -221,15 +222,15 @@ func (t *trial) replaceLeader(ctx context.Context, g *generator, leader int) err
 	g.announceKill(ctx, leader)
 	t.m.KilledNode, t.m.KilledAt = leader, time.Now()
 	t.nodes.kill(leader)
-	if err := pause(ctx, awayFor); err != nil {
+	if err := pause(ctx, downtime); err != nil {
 		return err
 	}
 	return t.nodes.restart(leader)
 }
 
-// readLogs finds out how often the leader has changed since that term.
+// readLogs records the leader changes since the given term.
 func (t *trial) readLogs(ctx context.Context, term uint64) (err error) {
-	if t.m.Leaders, err = t.nodes.leaderships(term); err != nil {
+	if t.m.Leaders, err = t.nodes.leaderTerms(term); err != nil {
 		return err
 	}
 	_, now, err := t.nodes.leader(ctx)
@@ -241,7 +242,7 @@ func (t *trial) readLogs(ctx context.Context, term uint64) (err error) {
 	return nil
 }
 
-// samples takes what the clients beside and the control have measured since the last time.
+// samples returns what the probes and the control measured since the previous call.
 func (t *trial) samples() (clients, renewers [][]beside.Sample, control []beside.Sample) {
 	for _, c := range t.clients {
 		clients = append(clients, c.Samples())

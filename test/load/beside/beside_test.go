@@ -10,8 +10,8 @@ import (
 	"github.com/coordd/coordd/test/load/standin"
 )
 
-// The client beside a load must see what a node does to it.
-func TestClientNoticesMistakes(t *testing.T) {
+// The probe must detect every kind of server fault.
+func TestClientDetectsServerFaults(t *testing.T) {
 	const closed = "closed by the node"
 	tests := map[string]struct {
 		mistake standin.Mistake
@@ -30,7 +30,7 @@ func TestClientNoticesMistakes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { _ = listener.Close() }) // ends the stand-in
+			t.Cleanup(func() { _ = listener.Close() }) // stops the fake server
 			go standin.Serve(listener, test.mistake)
 			ctx, cancel := context.WithCancel(t.Context())
 			client := beside.NewClient([]string{listener.Addr().String()}, 0)
@@ -43,13 +43,13 @@ func TestClientNoticesMistakes(t *testing.T) {
 				for _, s := range client.Samples() {
 					answers++
 					if test.notices == nil && s.Trouble != "" {
-						t.Fatalf("a good server was said to have made a mistake: %s", s.Trouble)
+						t.Fatalf("fault reported for a correct server: %s", s.Trouble)
 					}
 					noticed = noticed || test.notices != nil && test.notices(s)
 				}
 			}
 			if test.notices != nil && !noticed {
-				t.Errorf("the mistake was not noticed in %d answers", answers)
+				t.Errorf("fault not detected in %d replies", answers)
 			}
 		})
 	}

@@ -13,27 +13,27 @@ import (
 )
 
 const (
-	// Interval is the time between the beginnings of two rounds.
+	// Interval is the time between the starts of two lock cycles.
 	Interval = 10 * time.Millisecond
-	// The timeouts that go-redis has by default.
+	// The default timeouts of go-redis.
 	dialTimeout = 5 * time.Second
 	readTimeout = 3 * time.Second
-	// lockTTL is the time to live of the lock, in milliseconds.
+	// lockTTL is in milliseconds.
 	lockTTL = "10000"
 )
 
-// Sample is one command: when it was sent, and how long its answer took.
+// Sample records when a command was sent and how long its reply took.
 type Sample struct {
 	At   time.Time
 	Took time.Duration
-	// Trouble says why it failed: the first words of an error, or what broke the connection.
+	// Trouble is the error reply or the connection error. It is empty on success.
 	Trouble string
-	// Wrong says that an answer came and cannot be right.
+	// Wrong reports that the reply was incorrect.
 	Wrong bool
 }
 
-// Client takes and releases a lock every 10 ms through one node, and through the next one when its
-// connection breaks.
+// Client is a probe that acquires and releases a lock every 10 ms. It moves to the next node when
+// its connection breaks.
 type Client struct {
 	addresses []string
 	node      int
@@ -41,13 +41,13 @@ type Client struct {
 	mu      sync.Mutex
 	samples []Sample
 
-	socket  net.Conn
-	replies *wire.Replies
-	lock    string
-	takes   int
+	socket    net.Conn
+	replies   *wire.Replies
+	lock      string
+	lockCount int
 }
 
-// NewClient makes the client of the node with this index.
+// NewClient returns a client that first connects to addresses[node].
 func NewClient(addresses []string, node int) *Client {
 	return &Client{addresses: addresses, node: node}
 }
@@ -59,13 +59,13 @@ func (c *Client) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		begun := time.Now()
 		if c.lock == "" {
-			c.takes++
-			c.lock = fmt.Sprintf("beside:%d:%d", own, c.takes)
+			c.lockCount++
+			c.lock = fmt.Sprintf("beside:%d:%d", own, c.lockCount)
 		}
 		value := strconv.FormatInt(begun.UnixNano(), 36)
 		taken := c.ask("OK", "SET", c.lock, value, "NX", "PX", lockTTL)
 		if !taken || !c.ask("1", "EVAL", traffic.ReleaseScript, "1", c.lock, value) {
-			c.lock = "" // it may be held by a request whose answer was lost
+			c.lock = "" // a request whose reply was lost may still hold it
 		}
 		select {
 		case <-time.After(Interval - time.Since(begun)):
@@ -74,7 +74,7 @@ func (c *Client) Run(ctx context.Context) {
 	}
 }
 
-// Samples are those since the last call.
+// Samples returns the samples recorded since the previous call.
 func (c *Client) Samples() []Sample {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,7 +129,7 @@ func (c *Client) exchange(arguments []string) (wire.Value, error) {
 
 func (c *Client) disconnect() {
 	if c.socket != nil {
-		_ = c.socket.Close() // nothing is read from it any more
+		_ = c.socket.Close() // no reply is pending
 		c.socket = nil
 	}
 }

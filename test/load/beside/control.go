@@ -11,15 +11,15 @@ import (
 	"time"
 )
 
-// controlInterval is the time between two requests of the control. Each costs a disk write, so they
-// are fewer than those of the clients.
+// controlInterval is the pause between control requests. It is longer than [Interval] because each
+// request costs a disk sync.
 const controlInterval = 25 * time.Millisecond
 
-// controlBytes is the size of a request and of its answer.
+// controlBytes is the size of a request and of its reply.
 const controlBytes = 128
 
-// ServeControl answers each request on the listener after it was appended to the file and synced.
-// It returns when the context ends.
+// ServeControl appends each request to the file, syncs it and echoes the request. It returns when
+// the context ends.
 func ServeControl(ctx context.Context, listener net.Listener, path string) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -27,7 +27,7 @@ func ServeControl(ctx context.Context, listener net.Listener, path string) error
 	}
 	defer file.Close()
 	defer context.AfterFunc(ctx, func() {
-		_ = listener.Close() // Accept then ends, which is all that matters
+		_ = listener.Close() // unblocks Accept
 	})()
 	for {
 		socket, err := listener.Accept()
@@ -48,7 +48,7 @@ func echo(socket net.Conn, file *os.File) error {
 	request := make([]byte, controlBytes)
 	for {
 		if _, err := io.ReadFull(socket, request); err != nil {
-			return nil // the client has gone
+			return nil // the client disconnected
 		}
 		if _, err := file.Write(request); err != nil {
 			return err
@@ -57,12 +57,12 @@ func echo(socket net.Conn, file *os.File) error {
 			return err
 		}
 		if _, err := socket.Write(request); err != nil {
-			return nil // the client has gone
+			return nil // the client disconnected
 		}
 	}
 }
 
-// Control asks such a server again and again.
+// Control measures the latency of a server run by [ServeControl].
 type Control struct {
 	address string
 
@@ -70,10 +70,10 @@ type Control struct {
 	samples []Sample
 }
 
-// NewControl makes a control for the server at the address.
+// NewControl returns a Control for the server at address.
 func NewControl(address string) *Control { return &Control{address: address} }
 
-// Run measures until the context ends, or the server does.
+// Run measures until the context ends or the server exits.
 func (c *Control) Run(ctx context.Context) error {
 	socket, err := net.DialTimeout("tcp", c.address, dialTimeout)
 	if err != nil {
@@ -92,7 +92,7 @@ func (c *Control) Run(ctx context.Context) error {
 			return nil
 		}
 		if err != nil {
-			return errors.Join(errors.New("the control server has gone"), err)
+			return errors.Join(errors.New("lost the connection to the control server"), err)
 		}
 		s.Took = time.Since(s.At)
 		c.mu.Lock()
@@ -106,7 +106,7 @@ func (c *Control) Run(ctx context.Context) error {
 	}
 }
 
-// Samples are those since the last call.
+// Samples returns the samples recorded since the previous call.
 func (c *Control) Samples() []Sample {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,6 +1,6 @@
-// Package beside measures what a load does to those who have nothing to do with it: a client of
-// each node takes and releases a lock of its own every 10 ms, as [Client] says.
+// Package beside measures the effect of a load on unrelated clients. A [Client] is a probe that
+// acquires and releases its own lock, or renews its own session.
 //
-// A machine that is too busy delays every program, whatever the nodes do. [Control] shows that: a
-// server of a few lines, in a process of its own, that writes each request to disk and answers.
+// An overloaded machine delays every program, whatever the nodes do. [Control] measures that delay
+// with a minimal server in a separate process, which syncs each request to disk before it replies.
 package beside

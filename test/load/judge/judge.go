@@ -11,14 +11,14 @@ import (
 	"github.com/coordd/coordd/test/load/traffic"
 )
 
-// Term is a node's leadership, as it told it.
+// Term is a leader term, as logged by the leader.
 type Term struct {
 	Node   string
 	Number uint64
 	At     time.Time
 }
 
-// Measured is all that is known of one load.
+// Measured holds all measurements of one load.
 type Measured struct {
 	// Deprecated: These have no effect.
 	SlowerAtMost float64
@@ -33,28 +33,27 @@ type Measured struct {
 	// Keepalives is like During for the clients that renew a session.
 	Keepalives   [][]beside.Sample
 	Begun, Ended time.Time
-	// Control is what a small server on the same machine needed meanwhile.
+	// ControlUsual and Control are the samples of the control server before and during the load.
 	ControlUsual, Control []beside.Sample
 
 	Report *traffic.Report
-	// Ends tells of nodes that ended by themselves, with how.
+	// Ends describes each unexpected exit of a node.
 	Ends []string
-	// Leaders are the leaderships that began during the load.
+	// Leaders are the leader terms that began during the load.
 	Leaders []Term
-	// TermsUnexplained is how many terms passed in which no node told that it leads.
+	// TermsUnexplained is the number of terms in which no node logged that it became leader.
 	TermsUnexplained int
 
-	// MemoryMiB is the most memory that each node had, without mapped files; 0 where the system does
-	// not tell.
+	// MemoryMiB is the peak memory of each node without mapped files, or 0 if the OS does not report
+	// it.
 	MemoryMiB []int
 
-	// KilledAt is when the leader was killed on purpose, and zero when it was not. KilledNode is its
-	// index.
+	// KilledAt is when the leader was deliberately killed, or zero. KilledNode is its index.
 	KilledAt   time.Time
 	KilledNode int
 }
 
-// Verdict is what the table shows.
+// Verdict is the result of one load.
 type Verdict struct {
 	P99, UsualP99 time.Duration
 	Slower        float64
@@ -62,19 +61,19 @@ type Verdict struct {
 	Failover      time.Duration // the longest gap around a kill
 	ControlP99    time.Duration
 	ControlSlower float64
-	ControlGap    time.Duration // the control's longest wait
+	ControlGap    time.Duration // the control server's highest latency
 	Refused       int
 	Missing       int
 	Wrong         int
-	Changes       int // of the leader, without a cause
-	Stalled       int // changes of the leader that the disk of a shared machine has caused
+	Changes       int // leader changes without a cause
+	Stalled       int // leader changes caused by a disk stall on a shared machine
 	Troubles      map[string]int
-	// Broken names each bar that was not kept. Unjudged says what could not be found out; a load with
-	// such a line has not passed either.
+	// Broken lists the violated limits, and Unjudged the checks that could not be made. A load passes
+	// only if both are empty.
 	Broken, Unjudged []string
 }
 
-// Judge compares a load with the bars.
+// Judge compares the measurements of a load with the limits.
 func Judge(m Measured) Verdict {
 	v := Verdict{Troubles: map[string]int{}}
 	v.judgeNodes(m)
@@ -96,15 +95,15 @@ func (v *Verdict) unjudged(format string, arguments ...any) {
 
 func (v *Verdict) judgeNodes(m Measured) {
 	for _, end := range m.Ends {
-		v.broken("a node has ended by itself: %s", end)
+		v.broken("a node exited: %s", end)
 	}
-	pardoned := false
+	killCounted := false
 	for _, term := range m.Leaders {
-		if !pardoned && !m.KilledAt.IsZero() && within(term.At, m.KilledAt) {
-			pardoned = true // the one that the kill has caused
+		if !killCounted && !m.KilledAt.IsZero() && within(term.At, m.KilledAt) {
+			killCounted = true // a kill causes one leader change
 			continue
 		}
-		if m.Shared && stoodStill(m.Control, term.At) {
+		if m.Shared && stalledBefore(m.Control, term.At) {
 			v.Stalled++
 			continue
 		}
@@ -118,9 +117,9 @@ func (v *Verdict) judgeNodes(m Measured) {
 	}
 }
 
-// stoodStill reports whether the control waited for its disk as long as makes a leader step down,
-// within a failover before a moment.
-func stoodStill(control []beside.Sample, at time.Time) bool {
+// stalledBefore reports whether the control server stalled for long enough to make a leader step
+// down, at most one failover time before at.
+func stalledBefore(control []beside.Sample, at time.Time) bool {
 	return slices.ContainsFunc(control, func(s beside.Sample) bool {
 		return s.Took >= DiskStall && s.At.Before(at) && at.Before(s.At.Add(s.Took+Failover))
 	})
@@ -128,7 +127,7 @@ func stoodStill(control []beside.Sample, at time.Time) bool {
 
 func (v *Verdict) judgeMemory(m Measured) {
 	if len(m.MemoryMiB) == 0 || slices.Contains(m.MemoryMiB, 0) {
-		v.unjudged("the memory of a node is not known")
+		v.unjudged("the memory of a node is unknown")
 		return
 	}
 	if most := slices.Max(m.MemoryMiB); most > MemoryMiB {
@@ -138,7 +137,7 @@ func (v *Verdict) judgeMemory(m Measured) {
 
 func (v *Verdict) judgeReport(m Measured) {
 	if m.Report == nil {
-		v.unjudged("the load has told nothing about its answers")
+		v.unjudged("the load sent no report")
 		return
 	}
 	var tolerated []string
@@ -166,13 +165,13 @@ func (v *Verdict) judgeReport(m Measured) {
 		}
 	}
 	if len(missing) > 0 {
-		v.broken("answers missing: %s", Reasons(missing))
+		v.broken("replies missing: %s", Reasons(missing))
 	}
 	if v.Wrong = m.Report.Wrong; v.Wrong > 0 {
-		v.broken("%d answers wrong: %s", v.Wrong, strings.Join(m.Report.Examples, "; "))
+		v.broken("%d wrong replies: %s", v.Wrong, strings.Join(m.Report.Examples, "; "))
 	}
 	if m.Report.Operations == 0 {
-		v.unjudged("the load has not had a single answer")
+		v.unjudged("the load got no replies")
 	}
 	v.Unjudged = append(v.Unjudged, m.Report.Unjudged...)
 }
@@ -226,12 +225,12 @@ func (v *Verdict) summarizeLatency(m Measured) {
 	}
 }
 
-// within says whether something happened in the time that a failover may take.
+// within reports whether at is in the failover period after a kill.
 func within(at, killed time.Time) bool {
 	return !at.Before(killed) && at.Before(killed.Add(Failover))
 }
 
-// took collects the waits for good answers, without those that a kill explains.
+// took returns the latencies of successful commands, except those that overlap a failover.
 func took(clients [][]beside.Sample, killed time.Time) []time.Duration {
 	var all []time.Duration
 	for _, samples := range clients {
@@ -245,7 +244,7 @@ func took(clients [][]beside.Sample, killed time.Time) []time.Duration {
 	return all
 }
 
-// P99 is the wait that one in a hundred exceeds, and zero without any.
+// P99 returns the 99th percentile, or zero if took is empty. It sorts took.
 func P99(took []time.Duration) time.Duration {
 	if len(took) == 0 {
 		return 0
@@ -254,8 +253,8 @@ func P99(took []time.Duration) time.Duration {
 	return took[(len(took)*99+99)/100-1]
 }
 
-// Gaps finds the longest time without a success between two moments. The gap that a kill falls into
-// counts apart, and so does one that begins while the failover may still last.
+// Gaps returns the longest time without a success between begun and ended. Gaps that overlap the
+// failover period after killed are returned separately.
 func Gaps(
 	samples []beside.Sample,
 	begun, ended, killed time.Time,
@@ -293,7 +292,7 @@ func gaps(
 	return longest, failover
 }
 
-// Reasons lists counted reasons, the most frequent first.
+// Reasons formats the most frequent reasons with their counts.
 func Reasons(counted map[string]int) string {
 	keys := slices.SortedFunc(maps.Keys(counted), func(a, b string) int {
 		if counted[a] != counted[b] {

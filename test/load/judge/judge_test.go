@@ -12,7 +12,7 @@ import (
 
 var start = time.Date(2026, time.January, 2, 3, 4, 5, 0, time.UTC)
 
-// client has an answer every 10 ms for so long; those in between two moments took longer.
+// client returns a sample with the given latency for every 10 ms.
 func client(from time.Time, lasts, usual time.Duration) []beside.Sample {
 	var samples []beside.Sample
 	for at := from; at.Before(from.Add(lasts)); at = at.Add(10 * time.Millisecond) {
@@ -21,7 +21,7 @@ func client(from time.Time, lasts, usual time.Duration) []beside.Sample {
 	return samples
 }
 
-// good is a load that broke nothing.
+// good returns measurements that pass.
 func good() judge.Measured {
 	return judge.Measured{
 		Keepalives: [][]beside.Sample{client(start, 4*time.Second, 8*time.Millisecond)},
@@ -36,7 +36,7 @@ func good() judge.Measured {
 
 func TestJudge(t *testing.T) {
 	kill := func(m *judge.Measured) { m.KilledAt, m.KilledNode = start.Add(time.Second), 1 }
-	// silent drops the successes between two moments after the start.
+	// silent drops the samples between two offsets from the start.
 	silent := func(m *judge.Measured, from, to time.Duration) {
 		var left []beside.Sample
 		for _, s := range m.During[0] {
@@ -48,7 +48,7 @@ func TestJudge(t *testing.T) {
 	}
 	tests := map[string]struct {
 		change           func(*judge.Measured)
-		broken, unjudged string // empty: none
+		broken, unjudged string // empty if none is expected
 	}{
 		"good": {change: func(*judge.Measured) {}},
 		"a wrong answer": {
@@ -88,11 +88,11 @@ func TestJudge(t *testing.T) {
 			change: func(m *judge.Measured) { silent(m, 3*time.Second, time.Hour) },
 			broken: "no success for 1",
 		},
-		"an error of the client beside": {
+		"an error at a probe": {
 			change: func(m *judge.Measured) { m.During[0][9].Trouble = "LIMIT full" },
 			broken: "LIMIT full",
 		},
-		"a node that ended": {
+		"a node that exited": {
 			change: func(m *judge.Measured) { m.Ends = []string{"n1: panic"} },
 			broken: "n1: panic",
 		},
@@ -144,11 +144,11 @@ func TestJudge(t *testing.T) {
 		},
 		"no report": {
 			change:   func(m *judge.Measured) { m.Report = nil },
-			unjudged: "told nothing",
+			unjudged: "no report",
 		},
 		"no answers": {
 			change:   func(m *judge.Measured) { m.Report.Operations = 0 },
-			unjudged: "single answer",
+			unjudged: "no replies",
 		},
 		"a load that cannot judge": {
 			change:   func(m *judge.Measured) { m.Report.Unjudged = []string{"too slow"} },
@@ -213,27 +213,27 @@ func TestGapDuringMachineStall(t *testing.T) {
 	}
 }
 
-// A leader steps down when its disk hangs. That is excused only where others use the disk too, and
-// only when the control stood still at that time.
-func TestALeaderWhoseDiskStoodStill(t *testing.T) {
+// A leader steps down when its disk hangs. That is excused only on a shared machine, and only if
+// the control server stalled at the same time.
+func TestLeaderChangeDuringDiskStall(t *testing.T) {
 	changed := start.Add(3 * time.Second)
 	for name, c := range map[string]struct {
 		shared       bool
 		before, took time.Duration
 		excused      bool
 	}{
-		"on a shared machine":     {true, 400 * time.Millisecond, 286 * time.Millisecond, true},
-		"on a machine of its own": {false, 400 * time.Millisecond, 286 * time.Millisecond, false},
-		"a short stall":           {true, 400 * time.Millisecond, judge.DiskStall - 1, false},
-		"a stall long before":     {true, 2 * time.Second, 286 * time.Millisecond, false},
-		"a stall afterwards":      {true, -time.Millisecond, 286 * time.Millisecond, false},
+		"on a shared machine":    {true, 400 * time.Millisecond, 286 * time.Millisecond, true},
+		"on a dedicated machine": {false, 400 * time.Millisecond, 286 * time.Millisecond, false},
+		"a short stall":          {true, 400 * time.Millisecond, judge.DiskStall - 1, false},
+		"a stall long before":    {true, 2 * time.Second, 286 * time.Millisecond, false},
+		"a stall afterwards":     {true, -time.Millisecond, 286 * time.Millisecond, false},
 	} {
 		m := good()
 		m.Shared, m.TermsUnexplained = c.shared, 1
 		m.Leaders = []judge.Term{{Node: "n2", Number: 4, At: changed}}
 		m.Control = []beside.Sample{{At: changed.Add(-c.before), Took: c.took}}
 		if v := judge.Judge(m); len(v.Broken) == 0 != c.excused || v.Stalled > 0 != c.excused {
-			t.Errorf("%s: %d changes are excused, and broken is %q", name, v.Stalled, v.Broken)
+			t.Errorf("%s: %d changes excused, violations %q", name, v.Stalled, v.Broken)
 		}
 	}
 }

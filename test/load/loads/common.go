@@ -10,11 +10,11 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// large is the longest value that a node takes.
+// large is a value of the maximum size.
 var large = strings.Repeat("x", 64<<10)
 
-// fill writes names, "k:BATCH:NUMBER" with a thousand numbers in each batch, without haste: it
-// is the preparation of a load, not the load.
+// fill writes r.Names keys named "k:BATCH:NUMBER", a thousand per batch. It is setup, so it uses
+// few connections and retries refusals.
 func fill(r *traffic.Run) {
 	const clients = 4
 	batches := r.Names / 1000
@@ -22,15 +22,15 @@ func fill(r *traffic.Run) {
 		c := r.Connect(r.Leader).Wait(time.Minute).Expect("BUSY", "LOADING")
 		defer c.Close()
 		for batch := client; batch < batches && !c.Failed(); {
-			if answer, ok := c.Do(thousand(batch)...); ok && string(answer.Text) == "OK" {
+			if reply, ok := c.Do(msetBatch(batch)...); ok && string(reply.Text) == "OK" {
 				batch += clients
 			}
 		}
 	})
 }
 
-// thousand is the command that writes the names of one batch.
-func thousand(batch int) []string {
+// msetBatch returns the command that writes one batch of keys.
+func msetBatch(batch int) []string {
 	const names = 1000
 	command := make([]string, 0, 1+2*names)
 	command = append(command, "MSET")
@@ -40,29 +40,29 @@ func thousand(batch int) []string {
 	return command
 }
 
-// lasting is a time to live in milliseconds that outlasts the load and the checks after it.
-func lasting(r *traffic.Run) string {
+// longTTL returns a TTL in milliseconds that outlasts the load and the checks after it.
+func longTTL(r *traffic.Run) string {
 	return strconv.FormatInt((r.Duration + 5*time.Minute).Milliseconds(), 10)
 }
 
-// short is a time to live in milliseconds that a holder never needs. So long does a lock stay taken
-// whose holder did not get the answer, since the leader was killed.
-const short = "5000"
+// shortTTL is a TTL in milliseconds that no holder reaches. It limits how long a lock stays held
+// when a leader kill loses the reply to its acquire.
+const shortTTL = "5000"
 
-// each is a pipeline that repeats the same commands.
+// each returns a pipeline generator that cycles through the commands.
 func each(commands [][]string) func(i int) []string {
 	return func(i int) []string { return commands[i%len(commands)] }
 }
 
-// steps follows a pipeline that does the same n things to one name after the other. What was
-// refused has not happened, so what comes behind it on that name is answered otherwise.
+// steps tracks a pipeline that applies the same n commands to one key after another. A refused
+// command has no effect, so the later replies for its key are unpredictable.
 type steps struct{ n, next, refused int }
 
 func newSteps(n int) *steps { return &steps{n: n, refused: -1} }
 
-// sure reports whether everything before this answer on the same name was carried out. It must see
-// every answer that is no refusal.
-func (s *steps) sure(i int) bool {
+// predictable reports whether all commands before reply i on the same key were executed. It must be
+// called for every reply that is not a refusal.
+func (s *steps) predictable(i int) bool {
 	if i != s.next {
 		s.refused = (i - 1) / s.n
 	}
@@ -70,15 +70,17 @@ func (s *steps) sure(i int) bool {
 	return i/s.n != s.refused
 }
 
-// calm returns what reports whether no node was killed since.
-func calm(r *traffic.Run) func() bool {
+// noKillSince returns a function that reports whether no node was killed since this call.
+func noKillSince(r *traffic.Run) func() bool {
 	before := r.Killed()
 	return func() bool { return r.Killed() == before }
 }
 
-// persist sends a pipeline of commands that may be repeated until each was carried out, through the
-// next node when one fails. It returns the connection that it used last.
-func persist(r *traffic.Run, c *traffic.Conn, n int, command func(i int) []string) *traffic.Conn {
+// retryPipeline sends a pipeline of idempotent commands until all succeed, moving to the next node
+// after each failure. It returns the last connection used.
+func retryPipeline(
+	r *traffic.Run, c *traffic.Conn, n int, command func(i int) []string,
+) *traffic.Conn {
 	const attempts = 20
 	for range attempts {
 		done := 0
@@ -88,27 +90,27 @@ func persist(r *traffic.Run, c *traffic.Conn, n int, command func(i int) []strin
 		c.Close()
 		c = r.Connect(c.Node + 1).Wait(time.Minute)
 	}
-	r.Unjudged(fmt.Sprintf("a pipeline was not carried out in %d attempts", attempts))
+	r.Unjudged(fmt.Sprintf("a pipeline failed %d times", attempts))
 	return c
 }
 
-// isOK notes every answer that is not OK.
+// isOK returns a check that reports every reply other than OK as wrong.
 func isOK(r *traffic.Run) func(int, wire.Value) {
-	return func(i int, answer wire.Value) {
-		if string(answer.Text) != "OK" {
-			r.Wrong("answer %d is %s, not OK", i, traffic.Show(answer))
+	return func(i int, reply wire.Value) {
+		if string(reply.Text) != "OK" {
+			r.Wrong("reply %d is %s, want OK", i, traffic.Show(reply))
 		}
 	}
 }
 
-// text and number read a field of an answer, empty and 0 when it is not there.
-func text(answer wire.Value, name string) string {
-	value, _ := answer.Lookup(name)
+// text and number return a field of a reply, or the zero value if it is missing.
+func text(reply wire.Value, name string) string {
+	value, _ := reply.Lookup(name)
 	return string(value.Text)
 }
 
-func number(answer wire.Value, name string) int64 {
-	value, _ := answer.Lookup(name)
+func number(reply wire.Value, name string) int64 {
+	value, _ := reply.Lookup(name)
 	n, _ := value.Int()
 	return n
 }
@@ -116,30 +118,30 @@ func number(answer wire.Value, name string) int64 {
 // session is an open session.
 type session struct{ id, secret string }
 
-// with is how a command says that it comes from the session.
+// with appends the session's credentials to a command.
 func (s session) with(command ...string) []string {
 	return append(command, "SESSION", s.id, s.secret)
 }
 
 // openSession opens a session that needs no renewal.
 func openSession(r *traffic.Run, c *traffic.Conn) (session, bool) {
-	answer, ok := c.Do("SESSION.OPEN", "PX", lasting(r))
+	reply, ok := c.Do("SESSION.OPEN", "PX", longTTL(r))
 	if !ok {
 		return session{}, false
 	}
-	s := session{text(answer, "session"), text(answer, "secret")}
+	s := session{text(reply, "session"), text(reply, "secret")}
 	if s.id == "" || s.secret == "" {
-		r.Wrong("SESSION.OPEN answered no session but %s", traffic.Show(answer))
+		r.Wrong("SESSION.OPEN returned %s, want a session", traffic.Show(reply))
 		return s, false
 	}
 	return s, true
 }
 
-// size asks how many keys there are, and -1 without an answer.
+// size returns DBSIZE, or -1 on failure.
 func size(c *traffic.Conn) int64 {
-	answer, ok := c.Do("DBSIZE")
+	reply, ok := c.Do("DBSIZE")
 	if !ok {
 		return -1
 	}
-	return answer.Integer
+	return reply.Integer
 }

@@ -9,53 +9,53 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// idleCrowd has 8,000 connections that were idle send a command in the same moment, once a second.
-func idleCrowd(r *traffic.Run) {
+// idleConnections has 8,000 idle connections send a command at the same time, once a second.
+func idleConnections(r *traffic.Run) {
 	const clients, dialers = 8000, 64
-	crowd := make([]*traffic.Conn, clients)
+	conns := make([]*traffic.Conn, clients)
 	r.Each(dialers, func(dialer int) {
 		for i := dialer; i < clients; i += dialers {
-			crowd[i] = r.Connect(i)
+			conns[i] = r.Connect(i)
 		}
 	})
 	r.Begin()
 	for round := 0; r.Going(); round++ {
 		r.Each(clients, func(i int) {
-			if crowd[i].Failed() {
-				crowd[i] = r.Connect(i)
+			if conns[i].Failed() {
+				conns[i] = r.Connect(i)
 			}
-			answer, ok := crowd[i].Do("SET", fmt.Sprintf("crowd:%d:%d", round, i), "v", "NX", "PX", "1000")
-			if ok && string(answer.Text) != "OK" {
-				r.Wrong("SET NX of a new key was answered with %s", traffic.Show(answer))
+			reply, ok := conns[i].Do("SET", fmt.Sprintf("crowd:%d:%d", round, i), "v", "NX", "PX", "1000")
+			if ok && string(reply.Text) != "OK" {
+				r.Wrong("SET NX of a new key returned %s", traffic.Show(reply))
 			}
 		})
 		r.Sleep(time.Second)
 	}
-	for _, c := range crowd {
+	for _, c := range conns {
 		c.Close()
 	}
 }
 
-// connectionEach makes a connection for each command, as scripts and serverless functions do.
-func connectionEach(r *traffic.Run) {
+// connectionPerCommand opens a connection for each command, as scripts and serverless functions do.
+func connectionPerCommand(r *traffic.Run) {
 	const clients = 50
 	r.Begin()
 	r.Each(clients, func(client int) {
 		for i := 0; r.Going(); i++ {
 			c := r.Connect(client + i)
 			name := fmt.Sprintf("each:%d:%d", client, i)
-			answer, ok := c.Do("SET", name, "v", "NX", "PX", "1000")
-			if ok && string(answer.Text) != "OK" {
-				r.Wrong("SET NX of a new key was answered with %s", traffic.Show(answer))
+			reply, ok := c.Do("SET", name, "v", "NX", "PX", "1000")
+			if ok && string(reply.Text) != "OK" {
+				r.Wrong("SET NX of a new key returned %s", traffic.Show(reply))
 			}
 			c.Close()
 		}
 	})
 }
 
-// cutShort has clients vanish while one command runs, another waits for a lock and a third has
-// arrived in part. The waits must be given up and the third command must have no effect.
-func cutShort(r *traffic.Run) {
+// truncatedCommands disconnects clients while one command runs, a second waits for a lock and a
+// third is partly sent. The waits must be cancelled and the third command must have no effect.
+func truncatedCommands(r *traffic.Run) {
 	const clients = 100
 	r.Begin()
 	r.Each(clients, func(client int) {
@@ -73,21 +73,21 @@ func cutShort(r *traffic.Run) {
 	})
 	c := r.Connect(r.Leader)
 	defer c.Close()
-	if answer, ok := c.Do("EXISTS", "cut:half"); ok && answer.Integer != 0 {
-		r.Wrong("a SET that had arrived in part was carried out")
+	if reply, ok := c.Do("EXISTS", "cut:half"); ok && reply.Integer != 0 {
+		r.Wrong("a partly sent SET was executed")
 	}
-	const soon = 5 * time.Second
+	const timeout = 5 * time.Second
 	queued := int64(-1)
-	if !r.Until(soon, func() bool {
-		answer, ok := c.Do("LOCK.INFO", "cut")
-		queued = number(answer, "queued")
-		return ok && queued == 0 && text(answer, "state") == "free"
+	if !r.Until(timeout, func() bool {
+		reply, ok := c.Do("LOCK.INFO", "cut")
+		queued = number(reply, "queued")
+		return ok && queued == 0 && text(reply, "state") == "free"
 	}) && !c.Failed() {
-		r.Wrong("%s after all clients had gone, a lock is held or %d wait for it", soon, queued)
+		r.Wrong("%s after all clients left, the lock is held or has %d waiters", timeout, queued)
 	}
 }
 
-// slowWriters has 500 clients send their commands a few bytes at a time, as over a bad line.
+// slowWriters has 500 clients send their commands a few bytes at a time, as on a slow network.
 func slowWriters(r *traffic.Run) {
 	const clients = 500
 	r.Begin()
@@ -105,8 +105,8 @@ func slowWriters(r *traffic.Run) {
 				request = request[n:]
 				r.Sleep(20 * time.Millisecond)
 			}
-			if answer, ok := c.Read(); ok && string(answer.Text) != "OK" {
-				r.Wrong("SET was answered with %s", traffic.Show(answer))
+			if reply, ok := c.Read(); ok && string(reply.Text) != "OK" {
+				r.Wrong("SET returned %s", traffic.Show(reply))
 			}
 		}
 	})

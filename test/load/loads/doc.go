@@ -1,8 +1,7 @@
-// Package loads has what many clients do to a cluster at once. [All] lists the loads; the files are
-// named after what their clients use.
+// Package loads defines the loads that test/load runs. [All] lists them, and each file covers one
+// feature.
 //
-// A load is bounded in count and time. It checks each answer: a counter has counted every INCR that
-// was answered, a lock has one owner, replies come in order and whole. Under a leader that is
-// killed
-// some answers are lost, so checks allow for commands whose fate is unknown.
+// Every load is bounded in size and time, and checks every reply: a counter includes every
+// acknowledged INCR, a lock has one owner, and replies are complete and in order. Killing the
+// leader loses some replies, so the checks allow for commands with an unknown outcome.
 package loads

@@ -12,20 +12,19 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// subscribers follow all events while 10 clients take locks. Half of them do not read; of the
-// others
-// ten check that events come in order.
+// subscribers has 1,000 clients subscribe to all events while 10 others acquire locks. Half of the
+// subscribers never read. Ten check that events arrive in order.
 func subscribers(r *traffic.Run) {
 	const clients, checkers = 1000, 10
-	crowd := make([]*traffic.Conn, clients)
+	conns := make([]*traffic.Conn, clients)
 	r.Each(clients, func(i int) {
-		crowd[i] = r.Connect(i)
-		crowd[i].Do("HELLO", "3")
+		conns[i] = r.Connect(i)
+		conns[i].Do("HELLO", "3")
 	})
 	r.Begin()
-	r.Each(clients, func(i int) { crowd[i].Do("EVENTS.SUBSCRIBE", "$") })
+	r.Each(clients, func(i int) { conns[i].Do("EVENTS.SUBSCRIBE", "$") })
 	var seen, lost atomic.Int64
-	for i, c := range crowd {
+	for i, c := range conns {
 		switch {
 		case i < checkers:
 			go follow(r, c, &seen, &lost)
@@ -49,16 +48,16 @@ func subscribers(r *traffic.Run) {
 	})
 	r.Sleep(500 * time.Millisecond)
 	if seen.Load() == 0 {
-		r.Wrong("%d locks were taken, and subscribers were told nothing", took.Load())
+		r.Wrong("%d locks were taken, and subscribers got no events", took.Load())
 	}
 	r.Fact("%d locks were taken; %d subscribers read %d events, %d fell behind",
 		took.Load(), checkers, seen.Load(), lost.Load())
-	for _, c := range crowd {
+	for _, c := range conns {
 		c.Close()
 	}
 }
 
-// follow reads pushes and compares their positions.
+// follow reads pushed events and checks that their positions increase.
 func follow(r *traffic.Run, c *traffic.Conn, seen, lost *atomic.Int64) {
 	var last []byte
 	for {
@@ -83,7 +82,7 @@ func follow(r *traffic.Run, c *traffic.Conn, seen, lost *atomic.Int64) {
 	}
 }
 
-// comparePositions orders positions, which are two numbers: "index-n".
+// comparePositions compares event positions of the form "index-n".
 func comparePositions(a, b []byte) int {
 	index := func(p []byte) (uint64, uint64) {
 		first, second, _ := bytes.Cut(p, []byte("-"))

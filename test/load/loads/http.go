@@ -16,9 +16,9 @@ import (
 	"github.com/coordd/coordd/test/load/traffic"
 )
 
-// httpRequests has 200 clients take, wait for and release 40 locks over HTTP, while 100 others
-// follow events as a stream, a third of which never read. The lease is short: a client whose node
-// is killed does not hear of its grant, and the others wait until it ends.
+// httpRequests has 200 clients acquire, wait for and release 40 locks over HTTP, while 100 others
+// open an event stream that only a third of them read. The TTL is short because a client whose node
+// is killed misses its grant, and the others then wait for it to expire.
 func httpRequests(r *traffic.Run) {
 	const lockers, followers, names = 200, 100, 40
 	client := &http.Client{
@@ -45,11 +45,11 @@ func httpRequests(r *traffic.Run) {
 				continue
 			}
 			if owners[name].Add(1) != 1 {
-				r.Wrong("two clients have one lock")
+				r.Wrong("two clients hold the same lock")
 			}
 			token, err := strconv.ParseUint(grant["token"], 10, 64)
 			if err != nil || token <= last {
-				r.Wrong("the next token is %q after %d", grant["token"], last)
+				r.Wrong("token %q follows token %d", grant["token"], last)
 			}
 			last = token
 			owners[name].Add(-1)
@@ -57,12 +57,12 @@ func httpRequests(r *traffic.Run) {
 		}
 	})
 	if events.Load() == 0 {
-		r.Wrong("those who follow events were told nothing")
+		r.Wrong("the event streams were empty")
 	}
 	r.Fact("%d events were read", events.Load())
 }
 
-// post sends a body and returns the texts of the answer.
+// post sends a request and returns the fields of the response as strings.
 func post(r *traffic.Run, client *http.Client, i int, url, body string) (map[string]string, bool) {
 	response, err := client.Post(url, "application/json", strings.NewReader(body))
 	if err != nil {
@@ -80,7 +80,7 @@ func post(r *traffic.Run, client *http.Client, i int, url, body string) (map[str
 	decoder := json.NewDecoder(bytes.NewReader(content))
 	decoder.UseNumber()
 	if err := decoder.Decode(&fields); err != nil {
-		r.Wrong("%s answered %.60q, which is no JSON", url, content)
+		r.Wrong("%s returned invalid JSON: %.60q", url, content)
 		return nil, false
 	}
 	if response.StatusCode != http.StatusOK {
@@ -94,7 +94,7 @@ func post(r *traffic.Run, client *http.Client, i int, url, body string) (map[str
 	return texts, true
 }
 
-// followHTTP follows events as a stream, or asks for it and does not read.
+// followHTTP opens the event stream, and reads it if reads is set.
 func followHTTP(
 	r *traffic.Run,
 	client *http.Client,
@@ -126,7 +126,7 @@ func followHTTP(
 			continue
 		}
 		if !lines.Scan() {
-			return // nodes may end a stream that falls behind
+			return // a node may close a stream that falls behind
 		}
 		if strings.HasPrefix(lines.Text(), "data:") {
 			events.Add(1)

@@ -10,8 +10,8 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// incr counts in pipelines. Each client has a counter of its own, whose answers must rise by one,
-// and one command in ten counts on a key that all share.
+// incr pipelines INCR. Each client has its own counter, which must increase by one per reply. Every
+// tenth command increments a shared counter.
 func incr(r *traffic.Run) {
 	const clients, depth = 40, 5000
 	var sent, answered atomic.Int64
@@ -26,15 +26,15 @@ func incr(r *traffic.Run) {
 					return []string{"INCR", "shared"}
 				}
 				return []string{"INCR", own}
-			}, func(i int, answer wire.Value) {
+			}, func(i int, reply wire.Value) {
 				if i%10 == 0 {
 					answered.Add(1)
-					if answer.Integer <= last {
-						r.Wrong("INCR of a shared key answered %d after %d", answer.Integer, last)
+					if reply.Integer <= last {
+						r.Wrong("INCR of a shared key returned %d after %d", reply.Integer, last)
 					}
-					last = answer.Integer
-				} else if value++; answer.Integer != value {
-					r.Wrong("INCR number %d of a key was answered with %d", value, answer.Integer)
+					last = reply.Integer
+				} else if value++; reply.Integer != value {
+					r.Wrong("INCR number %d of a key returned %d", value, reply.Integer)
 				}
 			})
 			c.Close()
@@ -42,14 +42,14 @@ func incr(r *traffic.Run) {
 	})
 	c := r.Connect(r.Leader)
 	defer c.Close()
-	if answer, ok := c.Do("GET", "shared"); ok {
-		counted, _ := answer.Int()
+	if reply, ok := c.Do("GET", "shared"); ok {
+		counted, _ := reply.Int()
 		checkCount(r, "INCR of a shared key", counted, answered.Load(), sent.Load())
 	}
 }
 
-// checkCount compares a counter with the commands that were answered and those that were sent: what
-// was sent and not answered may have counted or not.
+// checkCount checks that a counter is between the number of commands answered and the number sent.
+// A command without a reply may or may not have been applied.
 func checkCount(r *traffic.Run, what string, counted, answered, sent int64) {
 	if counted < answered || counted > sent {
 		r.Wrong("%s: %d were answered and %d sent, and %d were counted", what, answered, sent, counted)
@@ -75,8 +75,8 @@ func setNX(r *traffic.Run) {
 					"PX",
 					"20000",
 				}
-			}, func(i int, answer wire.Value) {
-				if answer.Type != wire.Nil {
+			}, func(i int, reply wire.Value) {
+				if reply.Type != wire.Nil {
 					owners[i].Add(1)
 				}
 			})
@@ -86,21 +86,21 @@ func setNX(r *traffic.Run) {
 		})
 		for i := range owners {
 			if n := owners[i].Load(); n > 1 || n == 0 && !unknown.Load() {
-				r.Wrong("SET NX of one key was answered with OK %d times", n)
+				r.Wrong("SET NX of one key returned OK %d times", n)
 			}
 		}
 	}
 }
 
-// expireTogether lets 100,000 keys end in one moment, again and again. None may end early, and all
-// must be gone soon after.
+// expireTogether repeatedly lets 100,000 keys expire at the same time. None may expire early, and
+// all must be gone soon afterwards.
 func expireTogether(r *traffic.Run) {
 	for round := 0; round == 0 || r.Going(); round++ {
 		expireAtOnce(r, round)
 	}
 }
 
-// expireAtOnce is one round; the first begins the load when the keys are written.
+// expireAtOnce runs one round. The first round begins the load once the keys are written.
 func expireAtOnce(r *traffic.Run, round int) {
 	const clients, each = 10, 10_000
 	write := func(command func(name string) []string) {
@@ -108,7 +108,7 @@ func expireAtOnce(r *traffic.Run, round int) {
 			c := r.Connect(client).Wait(time.Minute)
 			defer func() { c.Close() }()
 			for batch := 0; batch < each; batch += 100 {
-				c = persist(r, c, 100, func(i int) []string {
+				c = retryPipeline(r, c, 100, func(i int) []string {
 					return command(fmt.Sprintf("end:%d:%d:%d", round, client, batch+i))
 				})
 			}
@@ -116,7 +116,7 @@ func expireAtOnce(r *traffic.Run, round int) {
 	}
 	begun := time.Now()
 	write(func(name string) []string { return []string{"SET", name, "v"} })
-	// The same again takes about as long, and the usual waits are measured before the load begins.
+	// Allow for a second pass of similar length, and for the baseline measurement before the load.
 	end := time.Now().Add(time.Since(begun)*3/2 + 2*time.Second)
 	if round == 0 {
 		end = end.Add(min(r.Duration, 5*time.Second))
@@ -136,25 +136,25 @@ func expireAtOnce(r *traffic.Run, round int) {
 	}
 	if time.Until(end) < 200*time.Millisecond {
 		if round == 0 {
-			r.Unjudged("the keys were written too slowly: they have ended before the load began")
+			r.Unjudged("the keys were written too slowly: they expired before the load began")
 		}
 		return
 	}
 	if n := size(c); n >= 0 && n < clients*each && time.Now().Before(end) {
-		r.Wrong("%s before their end %d of %d keys are there", time.Until(end), n, clients*each)
+		r.Wrong("%s before expiry, %d of %d keys exist", time.Until(end), n, clients*each)
 	}
 	r.Sleep(time.Until(end))
-	const soon = 3 * time.Second
-	// Besides them only the locks of the clients beside the load exist.
-	if !r.Until(soon, func() bool { n := left(); return n >= 0 && n < 10 }) {
-		r.Wrong("%s after their end %d keys are there", soon, left())
+	const timeout = 3 * time.Second
+	// The only other keys are the locks of the probes.
+	if !r.Until(timeout, func() bool { n := left(); return n >= 0 && n < 10 }) {
+		r.Wrong("%s after expiry, %d keys still exist", timeout, left())
 	}
 	if round == 0 {
-		r.Fact("the first were gone %s after their end", time.Since(end).Round(time.Millisecond))
+		r.Fact("the first keys were gone %s after expiry", time.Since(end).Round(time.Millisecond))
 	}
 }
 
-// expireAndCount writes keys that end after 5 ms and asks how many there are, among many.
+// expireAndCount writes keys with a TTL of 5 ms into a large database and calls DBSIZE.
 func expireAndCount(r *traffic.Run) {
 	const clients = 30
 	names := int64(r.Names)
@@ -169,14 +169,13 @@ func expireAndCount(r *traffic.Run) {
 			}
 			c.Do("SET", fmt.Sprintf("short:%d:%d", client, i), "v", "PX", "5")
 			if n := size(c); n >= 0 && (n < names || n > names+1000) {
-				r.Wrong("DBSIZE answered %d with %d keys and a few short ones", n, names)
+				r.Wrong("DBSIZE returned %d with %d keys and a few short ones", n, names)
 			}
 		}
 	})
 }
 
-// msetMany writes many keys as fast as 50 clients can, a thousand with each command, again and
-// again.
+// msetMany has 50 clients repeatedly write all keys, a thousand per MSET.
 func msetMany(r *traffic.Run) {
 	const clients = 50
 	each, names := r.Names/1000/clients, int64(r.Names)
@@ -184,7 +183,7 @@ func msetMany(r *traffic.Run) {
 	r.Each(clients, func(client int) {
 		for round := 0; round == 0 || r.Going(); round++ {
 			c := r.Connect(client).Wait(time.Minute)
-			c.Pipeline(each, func(i int) []string { return thousand(client*each + i) }, isOK(r))
+			c.Pipeline(each, func(i int) []string { return msetBatch(client*each + i) }, isOK(r))
 			c.Close()
 		}
 	})
@@ -195,7 +194,7 @@ func msetMany(r *traffic.Run) {
 	}
 }
 
-// keys looks for names that are not there, and for a few that are, among many.
+// keys runs KEYS on a large database, with patterns that match few keys or none.
 func keys(r *traffic.Run) {
 	const clients, depth = 10, 20
 	fill(r)
@@ -208,9 +207,9 @@ func keys(r *traffic.Run) {
 					return []string{"KEYS", "k:42:7??"}
 				}
 				return []string{"KEYS", "zzz*1"}
-			}, func(i int, answer wire.Value) {
-				if want := 100 * (i / (depth - 1)); len(answer.Elements) != want {
-					r.Wrong("KEYS found %d names, not %d", len(answer.Elements), want)
+			}, func(i int, reply wire.Value) {
+				if want := 100 * (i / (depth - 1)); len(reply.Elements) != want {
+					r.Wrong("KEYS found %d names, not %d", len(reply.Elements), want)
 				}
 			})
 			c.Close()

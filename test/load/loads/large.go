@@ -10,7 +10,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// numbered is a value of the greatest size that begins with a number.
+// numbered returns a value of the maximum size that starts with i.
 func numbered(i int) string {
 	digits := strconv.Itoa(i) + ":"
 	return digits + large[len(digits):]
@@ -32,8 +32,8 @@ func largeSets(r *traffic.Run) {
 				return
 			}
 			for i := depth - names; i < depth; i++ {
-				if answer, ok := c.Do("GET", name(i)); ok && string(answer.Text) != numbered(i) {
-					r.Wrong("a value of 64 KiB was read back as %s", traffic.Show(answer))
+				if reply, ok := c.Do("GET", name(i)); ok && string(reply.Text) != numbered(i) {
+					r.Wrong("a value of 64 KiB was read back as %s", traffic.Show(reply))
 				}
 			}
 		})
@@ -60,9 +60,9 @@ func largeReplies(r *traffic.Run) {
 		c.Pipeline(
 			names,
 			func(i int) []string { return []string{"GET", name(i)} },
-			func(i int, answer wire.Value) {
-				if string(answer.Text) != value(i) {
-					r.Wrong("GET number %d was answered with %s", i, traffic.Show(answer))
+			func(i int, reply wire.Value) {
+				if string(reply.Text) != value(i) {
+					r.Wrong("GET number %d returned %s", i, traffic.Show(reply))
 				}
 			},
 		)
@@ -72,20 +72,20 @@ func largeReplies(r *traffic.Run) {
 		for i := range names {
 			command = append(command, name(i))
 		}
-		if answer, ok := c.Do(command...); ok {
-			good := len(answer.Elements) == names
+		if reply, ok := c.Do(command...); ok {
+			good := len(reply.Elements) == names
 			for i := 0; good && i < names; i++ {
-				good = string(answer.Elements[i].Text) == value(i)
+				good = string(reply.Elements[i].Text) == value(i)
 			}
 			if !good {
-				r.Wrong("MGET of %d values was answered with %s", names, traffic.Show(answer))
+				r.Wrong("MGET of %d values returned %s", names, traffic.Show(reply))
 			}
 		}
 		c.Close()
 	}
 }
 
-// largeGetEx reads a value of 64 KiB and extends its life, in pipelines that all go to one node.
+// largeGetEx pipelines GETEX of a 64 KiB value, all on the leader.
 func largeGetEx(r *traffic.Run) {
 	const clients, depth = 10, 200
 	c := r.Connect(r.Leader)
@@ -95,10 +95,10 @@ func largeGetEx(r *traffic.Run) {
 	r.Each(clients, func(int) {
 		for r.Going() {
 			c := r.Connect(r.Leader)
-			c.Pipeline(depth, func(int) []string { return []string{"GETEX", "large", "PX", lasting(r)} },
-				func(_ int, answer wire.Value) {
-					if string(answer.Text) != large {
-						r.Wrong("GETEX was answered with %s", traffic.Show(answer))
+			c.Pipeline(depth, func(int) []string { return []string{"GETEX", "large", "PX", longTTL(r)} },
+				func(_ int, reply wire.Value) {
+					if string(reply.Text) != large {
+						r.Wrong("GETEX returned %s", traffic.Show(reply))
 					}
 				})
 			c.Close()
@@ -106,7 +106,8 @@ func largeGetEx(r *traffic.Run) {
 	})
 }
 
-// slowReaders has 200 clients ask for more than they ever read, beside one that reads.
+// slowReaders has 200 clients send requests without reading the replies, while one client reads
+// normally.
 func slowReaders(r *traffic.Run) {
 	const clients, depth = 200, 1000
 	c := r.Connect(r.Leader)
@@ -121,8 +122,8 @@ func slowReaders(r *traffic.Run) {
 	r.Each(clients+1, func(client int) {
 		if client == clients {
 			for r.Going() && !c.Failed() {
-				if answer, ok := c.Do("GET", "large"); ok && string(answer.Text) != large {
-					r.Wrong("GET was answered with %s", traffic.Show(answer))
+				if reply, ok := c.Do("GET", "large"); ok && string(reply.Text) != large {
+					r.Wrong("GET returned %s", traffic.Show(reply))
 				}
 				r.Sleep(10 * time.Millisecond)
 			}

@@ -14,20 +14,20 @@ import (
 	"github.com/coordd/coordd/test/load/traffic"
 )
 
-// put runs a load against a stand-in that makes a mistake, for as long as it takes until it has
-// made some: a busy machine may need longer to begin than the load is to last.
-func put(t *testing.T, load func(*traffic.Run), mistake standin.Mistake) traffic.Report {
+// runLoad runs a load against a faulty fake server. It doubles the duration until there are enough
+// replies to include faults, because on a busy machine a short load may end before it starts.
+func runLoad(t *testing.T, load func(*traffic.Run), mistake standin.Mistake) traffic.Report {
 	t.Helper()
 	const enough = 1000
 	for duration := 100 * time.Millisecond; ; duration *= 2 {
-		report := putFor(t, load, mistake, duration)
+		report := runLoadFor(t, load, mistake, duration)
 		if report.Operations >= enough || duration > 10*time.Second {
 			return report
 		}
 	}
 }
 
-func putFor(
+func runLoadFor(
 	t *testing.T, load func(*traffic.Run), mistake standin.Mistake, duration time.Duration,
 ) traffic.Report {
 	t.Helper()
@@ -35,10 +35,10 @@ func putFor(
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = listener.Close() }) // ends the stand-in
+	t.Cleanup(func() { _ = listener.Close() }) // stops the fake server
 	go standin.Serve(listener, mistake)
 	input, orders := io.Pipe()
-	t.Cleanup(func() { _ = orders.Close() })   // ends the load, if it has not
+	t.Cleanup(func() { _ = orders.Close() })   // stops the load if it still runs
 	go io.WriteString(orders, traffic.Go+"\n") //nolint:errcheck // the load then does not begin
 	var output bytes.Buffer
 	plan := traffic.Plan{
@@ -63,35 +63,35 @@ func putFor(
 }
 
 // A load that cannot fail proves nothing.
-func TestLoadsNoticeMistakes(t *testing.T) {
+func TestLoadsDetectServerFaults(t *testing.T) {
 	tests := map[string]struct {
 		load    func(*traffic.Run)
 		mistake standin.Mistake
-		wrong   string // of the first example; empty: none
+		wrong   string // expected in the examples; empty if no reply may be wrong
 		refused bool
 		missing string
 	}{
-		"incr":                     {load: incr},
-		"incr skips":               {load: incr, mistake: standin.Skips, wrong: "INCR number"},
-		"incr refuses":             {load: incr, mistake: standin.Refuses, refused: true},
-		"incr closes":              {load: incr, mistake: standin.Closes, missing: "by the node"},
-		"SET NX":                   {load: setNX},
-		"SET NX loses a value":     {load: setNX, mistake: standin.Loses, wrong: "answered with OK"},
-		"SET NX refuses":           {load: setNX, mistake: standin.Refuses, refused: true},
-		"a read after a write":     {load: writeRead},
-		"a write that was lost":    {load: writeRead, mistake: standin.Loses, wrong: "GET was answered"},
-		"a pipeline that is ended": {load: writeRead, mistake: standin.Closes, missing: "by the node"},
+		"incr":                  {load: incr},
+		"incr skips":            {load: incr, mistake: standin.Skips, wrong: "INCR number"},
+		"incr refuses":          {load: incr, mistake: standin.Refuses, refused: true},
+		"incr closes":           {load: incr, mistake: standin.Closes, missing: "by the node"},
+		"SET NX":                {load: setNX},
+		"SET NX loses a value":  {load: setNX, mistake: standin.Loses, wrong: "returned OK"},
+		"SET NX refuses":        {load: setNX, mistake: standin.Refuses, refused: true},
+		"a read after a write":  {load: writeRead},
+		"a write that was lost": {load: writeRead, mistake: standin.Loses, wrong: "GET returned"},
+		"a closed connection":   {load: writeRead, mistake: standin.Closes, missing: "by the node"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			report := put(t, test.load, test.mistake)
+			report := runLoad(t, test.load, test.mistake)
 			if report.Operations == 0 {
-				t.Error("there were no answers")
+				t.Error("no replies")
 			}
 			examples := strings.Join(report.Examples, "\n")
 			if (report.Wrong > 0) != (test.wrong != "") || !strings.Contains(examples, test.wrong) {
-				t.Errorf("%d answers wrong: %s\nwant %q", report.Wrong, examples, test.wrong)
+				t.Errorf("%d wrong replies: %s\nwant %q", report.Wrong, examples, test.wrong)
 			}
 			if (len(report.Refused) > 0) != test.refused {
 				t.Errorf("refused: %v", report.Refused)
@@ -107,13 +107,13 @@ func TestLoadsNoticeMistakes(t *testing.T) {
 	}
 }
 
-// Names choose loads on the command line, so each is there once and has no comma.
+// --loads takes a comma-separated list, so names must be unique and contain no commas.
 func TestNames(t *testing.T) {
 	seen := map[string]bool{}
 	for _, l := range All {
 		good := l.Name != "" && !strings.ContainsAny(l.Name, ", ") && l.About != "" && l.Run != nil
 		if !good || seen[l.Name] {
-			t.Errorf("%+q is no good name, or something is missing", l.Name)
+			t.Errorf("load %+q is incomplete, or its name is invalid or not unique", l.Name)
 		}
 		seen[l.Name] = true
 	}

@@ -11,23 +11,23 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// longWait is for clients that wait in a queue.
+// longWait is the read timeout of clients that wait for a lock.
 const longWait = 90 * time.Second
 
-// waiters is the size of the crowds that wait for one lock.
+// waiters is the number of clients that queue for one lock.
 const waiters = 4000
 
-// hold takes a lock that outlasts the load and returns its token; 0 without a grant.
+// hold acquires a lock that outlasts the load and returns its token, or 0 on failure.
 func hold(r *traffic.Run, c *traffic.Conn, name string) int64 {
-	answer, ok := c.Do("LOCK.ACQUIRE", name, "PX", lasting(r))
-	token := number(answer, "token")
+	reply, ok := c.Do("LOCK.ACQUIRE", name, "PX", longTTL(r))
+	token := number(reply, "token")
 	if ok && token <= 0 {
-		r.Wrong("a grant has no token: %s", traffic.Show(answer))
+		r.Wrong("a grant has no token: %s", traffic.Show(reply))
 	}
 	return token
 }
 
-// observer asks about a lock, through another node when its own is gone.
+// observer queries a lock, and reconnects to another node if its connection fails.
 type observer struct {
 	r    *traffic.Run
 	c    *traffic.Conn
@@ -41,17 +41,17 @@ func (o *observer) do(command ...string) (wire.Value, bool) {
 	return o.c.Do(command...)
 }
 
-// queued is how many wait for the lock, and -1 without an answer.
+// queued returns the number of waiters, or -1 on failure.
 func (o *observer) queued() int64 {
-	answer, ok := o.do("LOCK.INFO", o.name)
+	reply, ok := o.do("LOCK.INFO", o.name)
 	if !ok {
 		return -1
 	}
-	return number(answer, "queued")
+	return number(reply, "queued")
 }
 
-// abandoned has 4,000 clients hang up while they wait, with one behind them that stays, again and
-// again. They must leave the queue, and the lock must go to the one that is there.
+// abandoned repeatedly disconnects 4,000 waiters while one more stays connected behind them. They
+// must leave the queue, and the remaining waiter must get the lock.
 func abandoned(r *traffic.Run) {
 	r.Begin()
 	for round := 0; round == 0 || r.Going(); round++ {
@@ -63,88 +63,87 @@ func abandon(r *traffic.Run, round int) {
 	name := fmt.Sprint("abandoned:", round)
 	o := &observer{r, r.Connect(r.Leader), name}
 	defer func() { o.c.Close() }()
-	// A node that is killed takes the waits of its clients with it, so nobody can say then how many
-	// there are.
-	undisturbed := calm(r)
+	// Killing a node cancels the waits of its clients, so the queue length is unknown after a kill.
+	undisturbed := noKillSince(r)
 	allWait := func(n int64) func() bool {
 		return func() bool { return !undisturbed() || o.queued() == n }
 	}
 	token := hold(r, o.c, name)
 	if token == 0 {
-		return // refused, or the answer is missing: both are noted
+		return // the failure is already recorded
 	}
-	crowd := make([]*traffic.Conn, waiters)
+	conns := make([]*traffic.Conn, waiters)
 	r.Each(waiters, func(i int) {
-		crowd[i] = r.Connect(i)
-		crowd[i].Send("LOCK.ACQUIRE", name, "PX", lasting(r), "WAIT", lasting(r))
+		conns[i] = r.Connect(i)
+		conns[i].Send("LOCK.ACQUIRE", name, "PX", longTTL(r), "WAIT", longTTL(r))
 	})
 	if !r.Until(30*time.Second, allWait(waiters)) {
-		r.Unjudged(fmt.Sprintf("only %d of %d clients got into the queue", o.queued(), waiters))
+		r.Unjudged(fmt.Sprintf("only %d of %d clients were queued", o.queued(), waiters))
 	}
 	live := r.Connect(r.Leader + 1).Wait(30 * time.Second)
 	defer live.Close()
-	live.Send("LOCK.ACQUIRE", name, "PX", lasting(r), "WAIT", lasting(r))
+	live.Send("LOCK.ACQUIRE", name, "PX", longTTL(r), "WAIT", longTTL(r))
 	if !r.Until(10*time.Second, allWait(waiters+1)) {
-		r.Unjudged("the client that stays did not get into the queue")
+		r.Unjudged("the connected waiter was not queued")
 	}
 	r.Each(waiters, func(i int) {
 		if i%2 == 0 {
-			crowd[i].Reset()
+			conns[i].Reset()
 		}
-		crowd[i].Close()
+		conns[i].Close()
 	})
 	left := time.Now()
 	if !r.Until(10*time.Second, allWait(1)) {
-		r.Wrong("10 s after %d waiters hung up, %d are in the queue with one that lives",
+		r.Wrong("10 s after %d waiters disconnected, the queue length is %d, want 1",
 			waiters, o.queued())
 	}
 	if round == 0 {
-		r.Fact("the first queue was empty of them after %s", time.Since(left).Round(time.Millisecond))
+		r.Fact("the first waiters left the queue after %s", time.Since(left).Round(time.Millisecond))
 	}
 	if !undisturbed() {
 		return
 	}
 	released := time.Now()
 	o.do("LOCK.RELEASE", name, strconv.FormatInt(token, 10))
-	if answer, ok := live.Read(); ok && number(answer, "token") <= token {
-		r.Wrong("the next token is %d after %d", number(answer, "token"), token)
+	if reply, ok := live.Read(); ok && number(reply, "token") <= token {
+		r.Wrong("token %d follows token %d", number(reply, "token"), token)
 	}
 	if took := time.Since(released); took > time.Second && undisturbed() {
 		r.Wrong("the live waiter got the lock %s after it was released", took.Round(time.Millisecond))
 	}
 }
 
-// handover passes locks through crowds, one after the other. Two may never have one at once, and
-// its tokens rise.
+// handover passes a lock through a long queue, round after round. It must never have two holders,
+// and its tokens must increase.
 func handover(r *traffic.Run) {
 	grants := 0
 	for round := 0; round == 0 || r.Going(); round++ {
-		grants += passOn(r, round)
+		grants += handoverRound(r, round)
 	}
-	r.Fact("clients had a lock in turn %d times", grants)
+	r.Fact("%d handovers", grants)
 }
 
-// passOn is one round; the first begins the load when the crowd waits. It says how many clients had
-// the lock.
-func passOn(r *traffic.Run, round int) int {
+// handoverRound runs one round and returns the number of grants. The first round begins the load
+// once all clients are queued.
+func handoverRound(r *traffic.Run, round int) int {
 	name := fmt.Sprint("handover:", round)
 	o := &observer{r, r.Connect(r.Leader), name}
 	defer func() { o.c.Close() }()
-	undisturbed := calm(r)
+	undisturbed := noKillSince(r)
 	token := hold(r, o.c, name)
-	if token == 0 { // which is noted
+	if token == 0 { // the failure is already recorded
 		if round == 0 {
 			r.Begin()
 		}
 		return 0
 	}
-	crowd := make([]*traffic.Conn, waiters)
+	conns := make([]*traffic.Conn, waiters)
 	r.Each(waiters, func(i int) {
-		crowd[i] = r.Connect(i).Wait(r.Duration + 5*time.Minute)
-		crowd[i].Send("LOCK.ACQUIRE", name, "PX", short, "WAIT", lasting(r))
+		conns[i] = r.Connect(i).Wait(r.Duration + 5*time.Minute)
+		conns[i].Send("LOCK.ACQUIRE", name, "PX", shortTTL, "WAIT", longTTL(r))
 	})
 	if !r.Until(30*time.Second, func() bool { return !undisturbed() || o.queued() == waiters }) {
-		r.Unjudged(fmt.Sprintf("only %d of %d clients got into the queue", o.queued(), waiters))
+		r.Unjudged(fmt.Sprintf("only %d of %d clients were queued", o.queued(), waiters))
 	}
 	if round == 0 {
 		r.Begin()
@@ -157,25 +156,25 @@ func passOn(r *traffic.Run, round int) int {
 		r.Until(r.Duration, func() bool {
 			return !r.Going() || grants.Load() == waiters || !undisturbed() && o.queued() == 0
 		})
-		for _, c := range crowd {
+		for _, c := range conns {
 			c.HangUp()
 		}
 	})
 	r.Each(waiters, func(i int) {
-		defer crowd[i].Close()
-		answer, ok := crowd[i].Read()
+		defer conns[i].Close()
+		reply, ok := conns[i].Read()
 		if !ok {
 			return
 		}
 		if inside.Add(1) != 1 {
-			r.Wrong("two clients have one lock")
+			r.Wrong("two clients hold the same lock")
 		}
-		token := number(answer, "token")
+		token := number(reply, "token")
 		if before := last.Swap(token); token <= before {
-			r.Wrong("the next token is %d after %d", token, before)
+			r.Wrong("token %d follows token %d", token, before)
 		}
 		inside.Add(-1)
-		crowd[i].Do("LOCK.RELEASE", name, strconv.FormatInt(token, 10))
+		conns[i].Do("LOCK.RELEASE", name, strconv.FormatInt(token, 10))
 		grants.Add(1)
 	})
 	watching.Wait()

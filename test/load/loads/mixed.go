@@ -8,8 +8,8 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// mixed has 60 clients of all nodes pipeline commands of every family. Each answer must have the
-// type that its command answers with.
+// mixed has 60 clients on all nodes pipeline commands of every family, and checks that the replies
+// match their commands.
 func mixed(r *traffic.Run) {
 	const clients, repeats = 60, 10
 	c := r.Connect(r.Leader)
@@ -45,22 +45,22 @@ func mixed(r *traffic.Run) {
 				s.with("POOL.LEAVE", "mixed", worker),
 			}
 			for r.Going() && !c.Failed() {
-				c.Pipeline(repeats*len(commands), each(commands), func(i int, answer wire.Value) {
+				c.Pipeline(repeats*len(commands), each(commands), func(i int, reply wire.Value) {
 					name, right := commands[i%len(commands)][0], true
 					switch name {
 					case "SET":
-						right = string(answer.Text) == "OK"
+						right = string(reply.Text) == "OK"
 					case "GET":
-						right = string(answer.Text) == "v"
+						right = string(reply.Text) == "v"
 					case "FENCE":
-						right = answer.Integer > 0
+						right = reply.Integer > 0
 					case "MGET":
-						right = len(answer.Elements) == 2 && string(answer.Elements[0].Text) == "v"
+						right = len(reply.Elements) == 2 && string(reply.Elements[0].Text) == "v"
 					case "SESSION.RENEW":
-						right = text(answer, "session") == s.id
+						right = text(reply, "session") == s.id
 					}
 					if !right {
-						r.Wrong("%s was answered with %s", name, traffic.Show(answer))
+						r.Wrong("%s returned %s", name, traffic.Show(reply))
 					}
 				})
 			}

@@ -9,7 +9,7 @@ import (
 )
 
 // pools has 100 workers join and leave a pool of 4,096 partitions while 50 routers read its table.
-// In a table, no partition has an owner that is no worker, and tokens rise.
+// Every owner in a table must be a worker, and tokens must never decrease.
 func pools(r *traffic.Run) {
 	const workers, routers, partitions = 100, 50, 4096
 	c := r.Connect(r.Leader)
@@ -42,7 +42,7 @@ func pools(r *traffic.Run) {
 				c.Do(s.with("POOL.ASSIGNMENT", "load", worker)...)
 			}
 			c.Do("SESSION.CLOSE", s.id, s.secret)
-			for c.Failed() && r.Going() { // the session may live on, and has the worker's id
+			for c.Failed() && r.Going() { // a surviving session would keep the worker's ID
 				c = r.Connect(client).Expect("NOSESSION")
 				c.Do("SESSION.CLOSE", s.id, s.secret)
 			}
@@ -51,7 +51,8 @@ func pools(r *traffic.Run) {
 	r.Fact("workers joined %d times, and the table was read %d times", joined.Load(), read.Load())
 }
 
-// checkTable looks at a whole table; tokens has those that this client has seen before.
+// checkTable checks a complete table. tokens holds the last token that this client saw for each
+// partition.
 func checkTable(r *traffic.Run, table wire.Value, tokens []int64) {
 	workers, _ := table.Lookup("workers")
 	members := map[string]bool{"": true}
@@ -60,7 +61,7 @@ func checkTable(r *traffic.Run, table wire.Value, tokens []int64) {
 	}
 	changes, _ := table.Lookup("changes")
 	if len(changes.Elements)%4 != 0 {
-		r.Wrong("a table has %d fields, which is no multiple of 4", len(changes.Elements))
+		r.Wrong("a table has %d fields, which is not a multiple of 4", len(changes.Elements))
 		return
 	}
 	for i := 0; i < len(changes.Elements); i += 4 {
@@ -72,7 +73,7 @@ func checkTable(r *traffic.Run, table wire.Value, tokens []int64) {
 			return
 		}
 		if !members[owner] {
-			r.Wrong("partition %d belongs to %q, which is no worker", partition, owner)
+			r.Wrong("partition %d belongs to %q, which is not a worker", partition, owner)
 		}
 		if token < tokens[partition] {
 			r.Wrong("the token of partition %d went from %d to %d", partition, tokens[partition], token)
@@ -90,8 +91,8 @@ func poolTables(r *traffic.Run) {
 		c.Do(s.with("POOL.JOIN", "large", "only")...)
 	}
 	owned := r.Until(10*traffic.Patience, func() bool {
-		answer, _ := c.Do("POOL.INFO", "large")
-		return number(answer, "owned") == partitions
+		reply, _ := c.Do("POOL.INFO", "large")
+		return number(reply, "owned") == partitions
 	})
 	c.Close()
 	r.Begin()

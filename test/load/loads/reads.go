@@ -19,16 +19,16 @@ func writeRead(r *traffic.Run) {
 			c := r.Connect(client)
 			name := "read:" + strconv.Itoa(client)
 			value := func(i int) string { return fmt.Sprintf("%d:%d", round, i/2) }
-			follows := newSteps(2)
+			sequence := newSteps(2)
 			c.Pipeline(depth, func(i int) []string {
 				if i%2 == 0 {
 					return []string{"SET", name, value(i)}
 				}
 				return []string{"GET", name}
-			}, func(i int, answer wire.Value) {
-				sure := follows.sure(i)
-				if got := string(answer.Text); sure && i%2 == 1 && got != value(i) {
-					r.Wrong("GET was answered with %q after SET to %q", got, value(i))
+			}, func(i int, reply wire.Value) {
+				predictable := sequence.predictable(i)
+				if got := string(reply.Text); predictable && i%2 == 1 && got != value(i) {
+					r.Wrong("GET returned %q after SET to %q", got, value(i))
 				}
 			})
 			c.Close()
@@ -36,8 +36,8 @@ func writeRead(r *traffic.Run) {
 	})
 }
 
-// flow has 10 clients send long pipelines in which each read must wait for the write before it.
-// The answers must come as they are ready, not when all are.
+// flow has 10 clients send long pipelines in which each read depends on the preceding write.
+// Replies must be streamed, not held back until the pipeline ends.
 func flow(r *traffic.Run) {
 	const clients, depth, pause = 10, 4000, 2 * time.Second
 	r.Begin()
@@ -52,12 +52,12 @@ func flow(r *traffic.Run) {
 			}
 		}
 		for r.Going() {
-			c, follows := r.Connect(client).Wait(pause), newSteps(2)
+			c, sequence := r.Connect(client).Wait(pause), newSteps(2)
 			c.Write(requests)
 			for i := 0; i < depth && r.Going() && !c.Failed(); i++ {
-				answer, ok := c.Read()
-				if ok && follows.sure(i) && i%2 == 1 && string(answer.Text) != strconv.Itoa(i-1) {
-					r.Wrong("GET was answered with %s after SET to %d", traffic.Show(answer), i-1)
+				reply, ok := c.Read()
+				if ok && sequence.predictable(i) && i%2 == 1 && string(reply.Text) != strconv.Itoa(i-1) {
+					r.Wrong("GET returned %s after SET to %d", traffic.Show(reply), i-1)
 				}
 			}
 			c.Close()
@@ -65,7 +65,7 @@ func flow(r *traffic.Run) {
 	})
 }
 
-// expiries changes how long keys live, in pipelines, and asks for it.
+// expiries pipelines commands that change and read TTLs.
 func expiries(r *traffic.Run) {
 	const clients, names = 40, 250
 	r.Begin()
@@ -83,7 +83,7 @@ func expiries(r *traffic.Run) {
 				{"DEL"},
 				{"EXISTS"},
 			}
-			// What an integer answer must lie between.
+			// The valid range of each command's integer reply.
 			bounds := [][2]int64{
 				{},
 				{1, 100_000},
@@ -94,16 +94,16 @@ func expiries(r *traffic.Run) {
 				{1, 1},
 				{0, 0},
 			}
-			follows := newSteps(len(commands))
+			sequence := newSteps(len(commands))
 			c.Pipeline(names*len(commands), func(i int) []string {
 				kind := commands[i%len(commands)]
 				command := append([]string{kind[0], name(i)}, kind[min(2, len(kind)):]...)
 				return command
-			}, func(i int, answer wire.Value) {
-				kind, sure := i%len(commands), follows.sure(i)
+			}, func(i int, reply wire.Value) {
+				kind, predictable := i%len(commands), sequence.predictable(i)
 				b := bounds[kind]
-				if sure && kind > 0 && (answer.Integer < b[0] || answer.Integer > b[1]) {
-					r.Wrong("%s was answered with %d, not %d to %d", commands[kind][0], answer.Integer, b[0], b[1])
+				if predictable && kind > 0 && (reply.Integer < b[0] || reply.Integer > b[1]) {
+					r.Wrong("%s returned %d, not %d to %d", commands[kind][0], reply.Integer, b[0], b[1])
 				}
 			})
 			c.Close()
@@ -111,7 +111,8 @@ func expiries(r *traffic.Run) {
 	})
 }
 
-// scan has 10 clients walk all names with SCAN. Each must see every name of a part.
+// scan has 10 clients iterate over all keys with SCAN. Each must see every key that matches its
+// pattern.
 func scan(r *traffic.Run) {
 	const clients = 10
 	fill(r)
@@ -121,27 +122,27 @@ func scan(r *traffic.Run) {
 			c := r.Connect(client)
 			seen, whole := map[string]bool{}, false
 			for cursor := "0"; r.Going() && !c.Failed(); {
-				answer, ok := c.Do("SCAN", cursor, "COUNT", "10000", "MATCH", fmt.Sprintf("k:%d:*", client))
-				if !ok || len(answer.Elements) != 2 {
+				reply, ok := c.Do("SCAN", cursor, "COUNT", "10000", "MATCH", fmt.Sprintf("k:%d:*", client))
+				if !ok || len(reply.Elements) != 2 {
 					break
 				}
-				for _, name := range answer.Elements[1].Elements {
+				for _, name := range reply.Elements[1].Elements {
 					seen[string(name.Text)] = true
 				}
-				if cursor = string(answer.Elements[0].Text); cursor == "0" {
+				if cursor = string(reply.Elements[0].Text); cursor == "0" {
 					whole = true
 					break
 				}
 			}
 			if whole && len(seen) != 1000 {
-				r.Wrong("SCAN has found %d of 1000 names", len(seen))
+				r.Wrong("SCAN found %d of 1000 names", len(seen))
 			}
 			c.Close()
 		}
 	})
 }
 
-// dashboards has 30 programs ask for INFO, the status, the size and lists, while keys come and go.
+// dashboards has 30 clients poll INFO, status, size and lists while keys are written and expire.
 func dashboards(r *traffic.Run) {
 	const clients, depth = 30, 100
 	r.Begin()
@@ -158,9 +159,9 @@ func dashboards(r *traffic.Run) {
 				{"ROLE"},
 				{"PING"},
 			}
-			c.Pipeline(depth, each(commands), func(i int, answer wire.Value) {
-				if i%len(commands) == len(commands)-1 && string(answer.Text) != "PONG" {
-					r.Wrong("PING was answered with %s", traffic.Show(answer))
+			c.Pipeline(depth, each(commands), func(i int, reply wire.Value) {
+				if i%len(commands) == len(commands)-1 && string(reply.Text) != "PONG" {
+					r.Wrong("PING returned %s", traffic.Show(reply))
 				}
 			})
 			c.Close()

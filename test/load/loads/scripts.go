@@ -10,8 +10,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// scripts has 40 connections take, extend and release locks of their own with scripts, in
-// pipelines.
+// scripts has 40 connections pipeline the acquire, extend and release of their own Redis locks.
 func scripts(r *traffic.Run) {
 	const clients, locks = 40, 250
 	right := []string{"OK", "1", "1", "0"} // the second release finds nothing
@@ -19,7 +18,7 @@ func scripts(r *traffic.Run) {
 	r.Each(clients, func(client int) {
 		for round := 0; r.Going(); round++ {
 			c := r.Connect(client)
-			follows := newSteps(len(right))
+			sequence := newSteps(len(right))
 			c.Pipeline(len(right)*locks, func(i int) []string {
 				name := fmt.Sprintf("script:%d:%d:%d", client, round, i/len(right))
 				switch i % len(right) {
@@ -30,14 +29,14 @@ func scripts(r *traffic.Run) {
 				default:
 					return []string{"EVAL", traffic.ReleaseScript, "1", name, "me"}
 				}
-			}, func(i int, answer wire.Value) {
-				sure := follows.sure(i)
-				got := string(answer.Text)
-				if answer.Type == wire.Integer {
-					got = strconv.FormatInt(answer.Integer, 10)
+			}, func(i int, reply wire.Value) {
+				predictable := sequence.predictable(i)
+				got := string(reply.Text)
+				if reply.Type == wire.Integer {
+					got = strconv.FormatInt(reply.Integer, 10)
 				}
-				if step := i % len(right); sure && got != right[step] {
-					r.Wrong("step %d of a lock was answered with %q, not %q", step, got, right[step])
+				if step := i % len(right); predictable && got != right[step] {
+					r.Wrong("step %d of a lock returned %q, not %q", step, got, right[step])
 				}
 			})
 			c.Close()
@@ -45,9 +44,8 @@ func scripts(r *traffic.Run) {
 	})
 }
 
-// mutex has 200 clients try to take one Redis lock, each with a release script after a failed try,
-// as
-// redsync does. One at a time may have it.
+// mutex has 200 clients compete for one Redis lock. Like redsync, they run the release script even
+// after a failed attempt. The lock must never have two holders.
 func mutex(r *traffic.Run) {
 	const clients, name = 200, "mutex"
 	r.Begin()
@@ -56,16 +54,16 @@ func mutex(r *traffic.Run) {
 	r.Each(clients, func(client int) {
 		c := r.Connect(client)
 		defer func() { c.Close() }()
-		chance, first := r.Random(client), true
+		random, first := r.Random(client), true
 		for try := 0; r.Going(); try++ {
 			if c.Failed() {
 				c = r.Connect(client)
 			}
 			value := fmt.Sprintf("%d:%d", client, try)
-			answer, ok := c.Do("SET", name, value, "NX", "PX", "60000")
-			if ok && answer.Type != wire.Nil {
+			reply, ok := c.Do("SET", name, value, "NX", "PX", "60000")
+			if ok && reply.Type != wire.Nil {
 				if inside.Add(1) != 1 {
-					r.Wrong("two clients have one lock")
+					r.Wrong("two clients hold the same lock")
 				}
 				held.Add(1)
 				if first {
@@ -75,10 +73,10 @@ func mutex(r *traffic.Run) {
 				inside.Add(-1)
 			}
 			released, ok := c.Do("EVAL", traffic.ReleaseScript, "1", name, value)
-			if taken := string(answer.Text) == "OK"; ok && taken && released.Integer != 1 {
-				r.Wrong("the release of a lock was answered with %d, not 1", released.Integer)
+			if taken := string(reply.Text) == "OK"; ok && taken && released.Integer != 1 {
+				r.Wrong("the release of a lock returned %d, not 1", released.Integer)
 			}
-			r.Sleep(time.Duration(50+chance.IntN(200)) * time.Millisecond)
+			r.Sleep(time.Duration(50+random.IntN(200)) * time.Millisecond)
 		}
 	})
 	r.Fact("%d of %d clients had the lock, %d times in all", had.Load(), clients, held.Load())

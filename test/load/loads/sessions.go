@@ -11,7 +11,8 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// sessionLocks has 40 sessions take and release 500 locks each, in pipelines. Tokens must rise.
+// sessionLocks has 40 sessions pipeline the acquire and release of 500 locks each. Tokens must
+// increase.
 func sessionLocks(r *traffic.Run) {
 	const clients, names = 40, 500
 	r.Begin()
@@ -27,10 +28,10 @@ func sessionLocks(r *traffic.Run) {
 			name := func(i int) string { return fmt.Sprintf("session-lock:%d:%d", client, i) }
 			granted = granted[:0]
 			c.Pipeline(names, func(i int) []string { return s.with("LOCK.ACQUIRE", name(i)) },
-				func(i int, answer wire.Value) {
-					token := number(answer, "token")
+				func(i int, reply wire.Value) {
+					token := number(reply, "token")
 					if token <= last[i] {
-						r.Wrong("the next token is %d after %d", token, last[i])
+						r.Wrong("token %d follows token %d", token, last[i])
 					}
 					last[i], granted = token, append(granted, i)
 				})
@@ -38,7 +39,7 @@ func sessionLocks(r *traffic.Run) {
 				lock := granted[i]
 				return s.with("LOCK.RELEASE", name(lock), strconv.FormatInt(last[lock], 10))
 			}, isOK(r))
-			if c.Failed() { // the session lives on, and has locks that the next round wants
+			if c.Failed() { // the session still holds locks that the next round needs
 				c = r.Connect(client + 1)
 			}
 			c.Do("SESSION.CLOSE", s.id, s.secret)
@@ -47,20 +48,20 @@ func sessionLocks(r *traffic.Run) {
 	})
 }
 
-// sessionEnd closes sessions with 20,000 locks, one after the other. All locks must be free then,
-// and 2,000 of them must have gone to the session that waits for them.
+// sessionEnd repeatedly closes a session that holds 20,000 locks. 2,000 of them must go to a
+// waiting session, and the rest must become free.
 func sessionEnd(r *traffic.Run) {
 	for round := 0; round == 0 || r.Going(); round++ {
 		endSession(r, round)
 	}
 }
 
-// endSession is one round; the first begins the load once everything is prepared.
+// endSession runs one round. The first round begins the load after its setup.
 func endSession(r *traffic.Run, round int) {
 	const names, awaited = 20_000, 2000
 	c := r.Connect(r.Leader).Wait(time.Minute)
 	defer func() { c.Close() }()
-	undisturbed := calm(r)
+	undisturbed := noKillSince(r)
 	name := func(i int) string { return fmt.Sprintf("ending:%d:%d", round, i) }
 	owner, _ := openSession(r, c)
 	next, ok := openSession(r, c)
@@ -73,9 +74,9 @@ func endSession(r *traffic.Run, round int) {
 	c.Pipeline(names, func(i int) []string { return owner.with("LOCK.ACQUIRE", name(i)) }, nil)
 	c.Pipeline(awaited, func(i int) []string {
 		return append(next.with("LOCK.ACQUIRE", name(i)), "WAIT", "120000", "ASYNC")
-	}, func(_ int, answer wire.Value) {
-		if number(answer, "queued") != 1 {
-			r.Wrong("the only waiter has place %d", number(answer, "queued"))
+	}, func(_ int, reply wire.Value) {
+		if number(reply, "queued") != 1 {
+			r.Wrong("the only waiter has queue position %d", number(reply, "queued"))
 		}
 	})
 	if round == 0 {
@@ -86,8 +87,8 @@ func endSession(r *traffic.Run, round int) {
 	closed := time.Since(begun)
 	var holds, waits int64
 	all := r.Until(5*time.Second, func() bool {
-		answer, _ := c.Do("SESSION.INFO", next.id)
-		holds, waits = number(answer, "holds_total"), number(answer, "waits_total")
+		reply, _ := c.Do("SESSION.INFO", next.id)
+		holds, waits = number(reply, "holds_total"), number(reply, "waits_total")
 		return holds == awaited && waits == 0 || !undisturbed()
 	})
 	if !all {
@@ -98,8 +99,8 @@ func endSession(r *traffic.Run, round int) {
 			closed.Round(time.Millisecond), awaited, time.Since(begun).Round(time.Millisecond))
 	}
 	for i := awaited; i < names && undisturbed(); i += 997 {
-		if answer, ok := c.Do("LOCK.INFO", name(i)); ok && text(answer, "state") != "free" {
-			r.Wrong("a lock of a session that was closed is %s", text(answer, "state"))
+		if reply, ok := c.Do("LOCK.INFO", name(i)); ok && text(reply, "state") != "free" {
+			r.Wrong("a lock of a session that was closed is %s", text(reply, "state"))
 		}
 	}
 	if c.Failed() {
@@ -108,8 +109,7 @@ func endSession(r *traffic.Run, round int) {
 	c.Do("SESSION.CLOSE", next.id, next.secret)
 }
 
-// openSessions opens 50,000 sessions in pipelines, renews each once, and closes them, again and
-// again.
+// openSessions repeatedly opens, renews and closes 50,000 sessions in pipelines.
 func openSessions(r *traffic.Run) {
 	r.Begin()
 	for round := 0; round == 0 || r.Going(); round++ {
@@ -128,13 +128,13 @@ func openAndClose(r *traffic.Run) {
 		c.Pipeline(
 			each,
 			func(int) []string { return []string{"SESSION.OPEN", "PX", "60000"} },
-			func(_ int, answer wire.Value) {
-				s := session{text(answer, "session"), text(answer, "secret")}
+			func(_ int, reply wire.Value) {
+				s := session{text(reply, "session"), text(reply, "secret")}
 				open = append(open, s)
 				mu.Lock()
 				defer mu.Unlock()
 				if s.id == "" || ids[s.id] {
-					r.Wrong("SESSION.OPEN answered with the session %q, not with a new one", s.id)
+					r.Wrong("SESSION.OPEN returned session %q, want a new one", s.id)
 				}
 				ids[s.id] = true
 			},
@@ -142,9 +142,9 @@ func openAndClose(r *traffic.Run) {
 		c.Pipeline(
 			len(open),
 			func(i int) []string { return []string{"SESSION.RENEW", open[i].id, open[i].secret} },
-			func(i int, answer wire.Value) {
-				if id := text(answer, "session"); id != open[i].id {
-					r.Wrong("SESSION.RENEW of %s was answered for %q", open[i].id, id)
+			func(i int, reply wire.Value) {
+				if id := text(reply, "session"); id != open[i].id {
+					r.Wrong("SESSION.RENEW of %s returned session %q", open[i].id, id)
 				}
 			},
 		)
@@ -156,8 +156,8 @@ func openAndClose(r *traffic.Run) {
 	})
 }
 
-// keepalives has 3,000 sessions renewed once a second, by 30 connections, while
-// others pipeline writes. No session may end.
+// keepalives renews 3,000 sessions once a second over 30 connections, while 30 others pipeline
+// writes. No session may expire.
 func keepalives(r *traffic.Run) {
 	const clients, each, ttl = 30, 100, 10_000
 	open := make([][]session, clients)
@@ -165,8 +165,8 @@ func keepalives(r *traffic.Run) {
 		c := r.Connect(client)
 		defer c.Close()
 		c.Pipeline(each, func(int) []string { return []string{"SESSION.OPEN", "PX", strconv.Itoa(ttl)} },
-			func(_ int, answer wire.Value) {
-				open[client] = append(open[client], session{text(answer, "session"), text(answer, "secret")})
+			func(_ int, reply wire.Value) {
+				open[client] = append(open[client], session{text(reply, "session"), text(reply, "secret")})
 			})
 	})
 	r.Begin()
@@ -188,7 +188,7 @@ func keepalives(r *traffic.Run) {
 			if c.Failed() {
 				c = r.Connect(client)
 			}
-			// An ended session is refused with NOSESSION, which this load does not tolerate.
+			// An expired session returns NOSESSION, which fails the load.
 			renewed := c.Pipeline(len(mine), func(i int) []string {
 				return []string{"SESSION.RENEW", mine[i].id, mine[i].secret}
 			}, nil)
@@ -199,31 +199,31 @@ func keepalives(r *traffic.Run) {
 	r.Fact("%d renewals", renewals.Load())
 }
 
-// elections has 300 candidates for five posts. Each leader resigns at once, and one at a time
-// leads.
+// elections has 300 candidates campaign in five elections. Each leader resigns immediately. An
+// election must never have two leaders.
 func elections(r *traffic.Run) {
-	const clients, posts = 300, 5
+	const clients, electionCount = 300, 5
 	r.Begin()
-	leading := make([]atomic.Int32, posts)
+	leading := make([]atomic.Int32, electionCount)
 	var terms atomic.Int64
 	campaign := func(client int) {
 		c := r.Connect(client).Wait(longWait)
 		s, ok := openSession(r, c)
-		post := client % posts
-		name := "post:" + strconv.Itoa(post)
+		election := client % electionCount
+		name := "post:" + strconv.Itoa(election)
 		for ok && r.Going() && !c.Failed() {
 			grant, won := c.Do(append(s.with("ELECTION.CAMPAIGN", name, "VALUE", "v"), "WAIT", "60000")...)
 			if !won {
 				continue
 			}
-			if leading[post].Add(1) != 1 {
+			if leading[election].Add(1) != 1 {
 				r.Wrong("an election has two leaders")
 			}
 			terms.Add(1)
-			leading[post].Add(-1)
+			leading[election].Add(-1)
 			c.Do(s.with("ELECTION.RESIGN", name, text(grant, "waiter"))...)
 		}
-		if c.Failed() { // it may lead and not know it
+		if c.Failed() { // the session may have won without a reply
 			c = r.Connect(client + 1)
 		}
 		if ok {

@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/test/load/traffic"
 )
 
-// semaphore has 300 clients wait for ten permits. No more than ten may have one.
+// semaphore has 300 clients compete for ten permits. At most ten may hold one.
 func semaphore(r *traffic.Run) {
 	const clients, permits = 300, 10
 	share(r, clients, permits, func(int) []string {
@@ -17,18 +17,18 @@ func semaphore(r *traffic.Run) {
 			"permits",
 			strconv.Itoa(permits),
 			"PX",
-			short,
+			shortTTL,
 			"WAIT",
 			"60000",
 		}
 	})
 }
 
-// readers has 300 clients take a lock shared, and one in ten exclusively.
+// readers has 300 clients acquire a shared lock. Every tenth acquire is exclusive.
 func readers(r *traffic.Run) {
-	const clients, all = 300, 1 << 20
-	share(r, clients, all, func(turn int) []string {
-		command := []string{"LOCK.ACQUIRE", "catalogue", "PX", short, "WAIT", "60000"}
+	const clients, capacity = 300, 1 << 20
+	share(r, clients, capacity, func(turn int) []string {
+		command := []string{"LOCK.ACQUIRE", "catalogue", "PX", shortTTL, "WAIT", "60000"}
 		if turn%10 != 0 {
 			command = append(command, "SHARED")
 		}
@@ -36,9 +36,9 @@ func readers(r *traffic.Run) {
 	})
 }
 
-// share has clients take and release something of which there is so much. An exclusive lock takes
-// all of it.
-func share(r *traffic.Run, clients, all int, acquire func(turn int) []string) {
+// share has clients acquire and release a resource of the given capacity. An exclusive lock uses
+// the whole capacity.
+func share(r *traffic.Run, clients, capacity int, acquire func(turn int) []string) {
 	r.Begin()
 	var inside, grants atomic.Int64
 	r.Each(clients, func(client int) {
@@ -54,10 +54,10 @@ func share(r *traffic.Run, clients, all int, acquire func(turn int) []string) {
 			}
 			amount := int64(1)
 			if text(grant, "mode") == "exclusive" {
-				amount = int64(all)
+				amount = int64(capacity)
 			}
-			if now := inside.Add(amount); now > int64(all) {
-				r.Wrong("%d have what there is %d of", now, all)
+			if now := inside.Add(amount); now > int64(capacity) {
+				r.Wrong("%d in use, but the capacity is %d", now, capacity)
 			}
 			grants.Add(1)
 			inside.Add(-amount)
@@ -67,8 +67,8 @@ func share(r *traffic.Run, clients, all int, acquire func(turn int) []string) {
 	r.Fact("%d grants", grants.Load())
 }
 
-// multilocks has 200 clients take three of 50 locks at once, in any order. Each lock has one owner,
-// and the clients must not wait for each other for ever.
+// multilocks has 200 clients acquire three of 50 locks at once, in random order. Each lock must
+// have one owner, and the clients must not deadlock.
 func multilocks(r *traffic.Run) {
 	const clients, names = 200, 50
 	r.Begin()
@@ -77,22 +77,22 @@ func multilocks(r *traffic.Run) {
 	r.Each(clients, func(client int) {
 		c := r.Connect(client).Wait(longWait)
 		defer func() { c.Close() }()
-		for chance := r.Random(client); r.Going(); {
+		for random := r.Random(client); r.Going(); {
 			if c.Failed() {
 				c = r.Connect(client).Wait(longWait)
 			}
-			chosen := chance.Perm(names)[:3]
+			chosen := random.Perm(names)[:3]
 			command := []string{"LOCK.MACQUIRE", "3"}
 			for _, i := range chosen {
 				command = append(command, fmt.Sprintf("multi-lock:%d", i))
 			}
-			grant, ok := c.Do(append(command, "PX", short, "WAIT", "60000")...)
+			grant, ok := c.Do(append(command, "PX", shortTTL, "WAIT", "60000")...)
 			if !ok {
 				continue
 			}
 			for _, i := range chosen {
 				if owners[i].Add(1) != 1 {
-					r.Wrong("two clients have one lock")
+					r.Wrong("two clients hold the same lock")
 				}
 			}
 			for _, i := range chosen {

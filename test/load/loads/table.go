@@ -2,17 +2,17 @@ package loads
 
 import "github.com/coordd/coordd/test/load/traffic"
 
-// Load is one way in which clients use a cluster.
+// Load is a named traffic pattern.
 type Load struct {
 	Name, About string
-	// Run puts the load on; see package traffic.
+	// Run generates the traffic; see package traffic.
 	Run func(*traffic.Run)
 }
 
-// All is every load.
-var All = append(usual, worst...)
+// All lists every load.
+var All = append(ordinary, worst...)
 
-var usual = []Load{
+var ordinary = []Load{
 	// strings, counters and expiry
 	{"incr", "40 connections pipeline INCR", incr},
 	{"set-nx", "40 connections pipeline SET NX PX on 5,000 shared keys", setNX},
@@ -32,9 +32,9 @@ var usual = []Load{
 	{"slow-readers", "200 clients ask for 64 KiB values and never read", slowReaders},
 	// connections
 	{"slow-writers", "500 clients send their commands a few bytes at a time", slowWriters},
-	{"idle-crowd", "8,000 idle connections all send at once", idleCrowd},
-	{"connection-each", "50 clients make a connection for each command", connectionEach},
-	{"cut-short", "100 clients close in the middle of a command, again and again", cutShort},
+	{"idle-crowd", "8,000 idle connections all send at once", idleConnections},
+	{"connection-each", "50 clients make a connection for each command", connectionPerCommand},
+	{"cut-short", "100 clients close in the middle of a command, repeatedly", truncatedCommands},
 	// locks
 	{"abandoned", "4,000 waiters hang up; the lock must go to a live one", abandoned},
 	{"handover", "a lock goes to 4,000 waiters in turn", handover},
@@ -46,14 +46,14 @@ var usual = []Load{
 	{"session-end", "a session with 20,000 locks ends", sessionEnd},
 	{"sessions", "50,000 sessions are opened in pipelines", openSessions},
 	{"keepalives", "3,000 sessions are renewed while 30 connections pipeline SET", keepalives},
-	{"elections", "300 candidates for five posts, whose leaders resign at once", elections},
+	{"elections", "300 candidates in five elections, whose leaders resign at once", elections},
 	{"pools", "100 workers join and leave a pool, and 50 routers read its table", pools},
 	{"pool-tables", "100 routers fetch the table of a pool of 65,536 partitions", poolTables},
 	// scripts and transactions
 	{"scripts", "40 connections pipeline the scripts of Redis lock clients", scripts},
-	{"mutex", "200 clients want one Redis lock, with a release script after each try", mutex},
+	{"mutex", "200 clients race for one Redis lock, with a release script after each try", mutex},
 	{"transactions", "20 connections pipeline transactions of 1,000 INCR", transactions},
-	{"watch-crowd", "1,000 clients WATCH one key and race with EXEC", watchCrowd},
+	{"watch-crowd", "1,000 clients WATCH one key and race with EXEC", watchContention},
 	// events, HTTP, and everything at once
 	{"subscribers", "1,000 subscribers to events, half of which do not read", subscribers},
 	{"http", "300 clients use the HTTP API: waiting for locks, following events", httpRequests},

@@ -10,12 +10,12 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// worst is the loads in which one client sends the commands that keep the machine longest, one
-// after the other, on a state at the limits. They are those of BenchmarkWorstCases in fsm.
+// worst lists the loads in which one client repeats the most expensive commands on a state at its
+// limits. They correspond to BenchmarkWorstCases in fsm.
 var worst = []Load{
 	{"worst-queue", "a wait behind 4,095 others, with a search for deadlocks", worstQueue},
 	{"worst-readers", "SET NX on a name with 10,000 readers", worstReaders},
-	{"worst-names", "a lock over 1,000 names is taken and given back", worstNames},
+	{"worst-names", "a lock over 1,000 names is acquired and released", worstNames},
 	{"worst-mset", "MSET of 1,024 keys", worstMSet},
 	{"worst-keys", "a script that asks for KEYS, among 19,000", worstKeys},
 	{"worst-numbers", "a script that reads numbers of 60 KB until it is stopped", worstNumbers},
@@ -45,10 +45,10 @@ func (l Load) UsesBudget() bool {
 	}, l.Name)
 }
 
-// again repeats one client's command until the load is over. An answer that is not right, or an
-// error whose first word is none of these, is noted. Once the leader was killed, a command may find
-// done what one before it did whose answer was lost.
-func again(
+// repeat sends one client's commands until the load ends. If errors is not empty, every reply must
+// be an error with one of those codes. Replies that right rejects are recorded as wrong. After a
+// reconnect, it tolerates the errors caused by an earlier command whose reply was lost.
+func repeat(
 	r *traffic.Run,
 	c *traffic.Conn,
 	next func(i int) []string,
@@ -62,13 +62,13 @@ func again(
 			c = r.Connect(i).Expect(append(errors, "HELD", "NOTHELD", "NOWORKER")...)
 		}
 		command := next(i)
-		answer, ok := c.Do(command...)
-		if len(errors) == 0 && answer.Type == wire.Error {
-			continue // it is expected, or was noted
+		reply, ok := c.Do(command...)
+		if len(errors) == 0 && reply.Type == wire.Error {
+			continue // expected, or already recorded
 		}
-		good := (answer.Type == wire.Error) == (len(errors) > 0) && (right == nil || right(answer))
+		good := (reply.Type == wire.Error) == (len(errors) > 0) && (right == nil || right(reply))
 		if ok && !good {
-			r.Wrong("%s was answered with %s", command[0], traffic.Show(answer))
+			r.Wrong("%s returned %s", command[0], traffic.Show(reply))
 		}
 	}
 	c.Close()
@@ -87,13 +87,13 @@ func worstQueue(r *traffic.Run) {
 	c.Do(owned("holder", "hot")...)
 	c.Do(owned("last", "mine")...)
 	c.Pipeline(others, func(i int) []string {
-		return owned(strconv.Itoa(i), "hot", "WAIT", lasting(r), "ASYNC")
+		return owned(strconv.Itoa(i), "hot", "WAIT", longTTL(r), "ASYNC")
 	}, nil)
-	again(r, c, func(i int) []string {
+	repeat(r, c, func(i int) []string {
 		if i%2 == 1 {
 			return s.with("LOCK.CANCEL", "hot", "OWNER", "last")
 		}
-		return owned("last", "hot", "WAIT", lasting(r), "ASYNC")
+		return owned("last", "hot", "WAIT", longTTL(r), "ASYNC")
 	}, nil)
 }
 
@@ -107,8 +107,8 @@ func worstReaders(r *traffic.Run) {
 	c.Pipeline(readers, func(i int) []string {
 		return append(s.with("LOCK.ACQUIRE", "read", "OWNER", strconv.Itoa(i)), "SHARED")
 	}, nil)
-	again(r, c, func(int) []string { return []string{"SET", "read", "v", "NX", "PX", "1000"} },
-		func(answer wire.Value) bool { return answer.Type == wire.Nil })
+	repeat(r, c, func(int) []string { return []string{"SET", "read", "v", "NX", "PX", "1000"} },
+		func(reply wire.Value) bool { return reply.Type == wire.Nil })
 }
 
 func worstNames(r *traffic.Run) {
@@ -117,16 +117,16 @@ func worstNames(r *traffic.Run) {
 	for i := range names {
 		acquire = append(acquire, fmt.Sprint("many:", i))
 	}
-	acquire = append(acquire, "PX", short)
+	acquire = append(acquire, "PX", shortTTL)
 	waiter := ""
-	again(r, r.Connect(r.Leader), func(i int) []string {
+	repeat(r, r.Connect(r.Leader), func(i int) []string {
 		if i%2 == 1 {
 			return []string{"LOCK.RELEASE", acquire[2], waiter}
 		}
 		return acquire
-	}, func(answer wire.Value) bool {
-		if answer.Type == wire.Map || answer.Type == wire.Array {
-			waiter = text(answer, "waiter")
+	}, func(reply wire.Value) bool {
+		if reply.Type == wire.Map || reply.Type == wire.Array {
+			waiter = text(reply, "waiter")
 		}
 		return waiter != ""
 	})
@@ -134,14 +134,14 @@ func worstNames(r *traffic.Run) {
 
 func worstMSet(r *traffic.Run) {
 	const keys = 1024
-	again(r, r.Connect(r.Leader), func(round int) []string {
+	repeat(r, r.Connect(r.Leader), func(round int) []string {
 		command := make([]string, 0, 1+2*keys)
 		command = append(command, "MSET")
 		for i := range keys {
 			command = append(command, fmt.Sprint("worst:", i), strconv.Itoa(round))
 		}
 		return command
-	}, func(answer wire.Value) bool { return string(answer.Text) == "OK" })
+	}, func(reply wire.Value) bool { return string(reply.Text) == "OK" })
 }
 
 func worstKeys(r *traffic.Run) {
@@ -149,23 +149,23 @@ func worstKeys(r *traffic.Run) {
 	c := r.Connect(r.Leader)
 	set := func(i int) []string { return []string{"SET", fmt.Sprint("k:", i), "v"} }
 	c.Pipeline(keys, set, isOK(r))
-	again(r, c, func(int) []string {
+	repeat(r, c, func(int) []string {
 		return []string{"EVAL", "return #redis.call('KEYS', 'x*')", "0"}
-	}, func(answer wire.Value) bool { return answer.Type == wire.Integer && answer.Integer == 0 })
+	}, func(reply wire.Value) bool { return reply.Type == wire.Integer && reply.Integer == 0 })
 }
 
-// stopped runs a script that never ends by itself.
-func stopped(r *traffic.Run, script string, arguments ...string) {
+// runawayScript repeats a script that only the work budget stops.
+func runawayScript(r *traffic.Run, script string, arguments ...string) {
 	command := slices.Concat([]string{"EVAL", script, "0"}, arguments)
-	again(r, r.Connect(r.Leader), func(int) []string { return command }, nil, "ERR", "LIMIT")
+	repeat(r, r.Connect(r.Leader), func(int) []string { return command }, nil, "ERR", "LIMIT")
 }
 
 func worstNumbers(r *traffic.Run) {
-	stopped(r, "while true do local y = ARGV[1] + 0 end", strings.Repeat("1", 60_000))
+	runawayScript(r, "while true do local y = ARGV[1] + 0 end", strings.Repeat("1", 60_000))
 }
 
 func worstTable(r *traffic.Run) {
-	stopped(r, "local t={[0.5]=1} for i=1,4096 do t[i]=i end "+
+	runawayScript(r, "local t={[0.5]=1} for i=1,4096 do t[i]=i end "+
 		"while true do t[1.5]=1 t[1.5]=nil t[2.5]=1 t[2.5]=nil end")
 }
 
@@ -178,7 +178,7 @@ func worstPool(r *traffic.Run) {
 		return
 	}
 	c.Do(one.with("POOL.JOIN", "large", "stays")...)
-	again(r, c, func(i int) []string {
+	repeat(r, c, func(i int) []string {
 		if i%2 == 1 {
 			return other.with("POOL.LEAVE", "large", "comes")
 		}

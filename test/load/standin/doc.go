@@ -1,3 +1,3 @@
-// Package standin is a server of a few Redis commands that makes one mistake on purpose, so that
-// tests can show that a load and the client beside it notice.
+// Package standin is a fake Redis server that injects one kind of fault. Tests use it to show that
+// the loads and the probes detect faults.
 package standin

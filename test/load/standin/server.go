@@ -10,26 +10,26 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// Mistake is what a server does at its hundredth command, and at every hundredth after it.
+// Mistake is a fault that the server injects into every hundredth command.
 type Mistake int
 
-// The mistakes.
+// The faults.
 const (
 	None    Mistake = iota
-	Skips           // it answers a command twice in the place of another
-	Loses           // it says that a command was carried out, and did nothing
-	Refuses         // it answers with an error
-	Hangs           // it is silent for half a second
-	Closes          // it closes the connection
+	Skips           // executes the command twice and sends only the second reply
+	Loses           // replies OK without executing the command
+	Refuses         // replies with an error
+	Hangs           // stalls for half a second
+	Closes          // closes the connection
 )
 
-// every is how many commands lie between two mistakes.
-const every = 100
+// faultInterval is the number of commands from one fault to the next.
+const faultInterval = 100
 
-// silence is how long a server hangs.
-const silence = 500 * time.Millisecond
+// hangTime is the duration of the fault Hangs.
+const hangTime = 500 * time.Millisecond
 
-// Server is a stand-in for a node. It knows INCR, SET with NX, GET and EVAL of a release script.
+// Server is a fake node. It supports INCR, SET with NX, GET, and EVAL of a release script.
 type Server struct {
 	mistake Mistake
 
@@ -38,7 +38,7 @@ type Server struct {
 	commands int
 }
 
-// Serve serves on the listener until that is closed.
+// Serve serves until the listener is closed.
 func Serve(listener net.Listener, mistake Mistake) {
 	s := &Server{mistake: mistake, values: map[string]string{}}
 	for {
@@ -69,54 +69,54 @@ func (s *Server) serve(socket net.Conn) {
 		}
 		answer, ok := s.answer(arguments)
 		if !ok {
-			_, _ = socket.Write(answers) // the client may have gone before
+			_, _ = socket.Write(answers) // the client may have disconnected
 			return
 		}
 		answers = append(answers, answer...)
 	}
 }
 
-// answer carries out a command, and says false to end the connection.
+// answer executes a command. If ok is false, the connection must be closed.
 func (s *Server) answer(arguments [][]byte) (answer []byte, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.commands++
-	if s.commands%every != 0 {
-		return s.carryOut(arguments), true
+	if s.commands%faultInterval != 0 {
+		return s.execute(arguments), true
 	}
 	switch s.mistake {
 	case Skips:
-		s.carryOut(arguments)
+		s.execute(arguments)
 	case Loses:
 		return wire.AppendStatus(nil, "OK"), true
 	case Refuses:
 		return wire.AppendError(nil, "LIMIT enough"), true
 	case Hangs:
-		time.Sleep(silence)
+		time.Sleep(hangTime)
 	case Closes:
 		return nil, false
 	}
-	return s.carryOut(arguments), true
+	return s.execute(arguments), true
 }
 
-func (s *Server) carryOut(arguments [][]byte) []byte {
+func (s *Server) execute(arguments [][]byte) []byte {
 	if len(arguments) < 2 {
 		return wire.AppendError(nil, "ERR too few arguments")
 	}
 	name := string(arguments[1])
-	value, there := s.values[name]
+	value, exists := s.values[name]
 	switch string(arguments[0]) {
 	case "INCR":
-		n, _ := strconv.ParseInt(value, 10, 64) // a counter that is not there begins with 0
+		n, _ := strconv.ParseInt(value, 10, 64) // a missing counter starts at 0
 		s.values[name] = strconv.FormatInt(n+1, 10)
 		return wire.AppendInteger(nil, n+1)
 	case "GET":
-		if !there {
+		if !exists {
 			return wire.AppendNil(nil, wire.RESP2)
 		}
 		return wire.AppendBulk(nil, value)
 	case "SET":
-		if there && len(arguments) > 3 {
+		if exists && len(arguments) > 3 {
 			return wire.AppendNil(nil, wire.RESP2)
 		}
 		s.values[name] = string(arguments[2])

@@ -13,19 +13,18 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// Times and sizes of the clients of a load.
+// Timeouts and sizes of a load's clients.
 const (
-	// Patience is how long a client waits for the next byte of an answer. A command that waits for
-	// something says so with [Conn.Wait].
+	// Patience is the default read timeout. Blocking commands raise it with [Conn.Wait].
 	Patience    = 10 * time.Second
 	dialTimeout = 5 * time.Second
-	// connectFor is how long a client goes on looking for a node that takes its connection.
-	connectFor = 10 * time.Second
-	chunk      = 64 << 10
+	// connectTimeout is how long a client tries to find a node that accepts its connection.
+	connectTimeout = 10 * time.Second
+	chunk          = 64 << 10
 )
 
-// Conn is a connection to one node. Once it has failed, further commands do nothing: the failure is
-// noted where it happened. It is used by one goroutine.
+// Conn is a connection to one node. Its first failure is recorded in the report, and later commands
+// do nothing. It is not safe for concurrent use.
 type Conn struct {
 	Node int
 
@@ -33,27 +32,27 @@ type Conn struct {
 	socket   net.Conn
 	replies  *wire.Replies
 	failed   bool
-	patience time.Duration
+	timeout  time.Duration
 	expected []string
 	request  []byte
 }
 
-// Connect connects to a node, or to the next one that takes the connection. Without any the
-// connection has failed.
+// Connect connects to the given node, or to the next one that accepts. If none does, it returns a
+// failed connection.
 func (r *Run) Connect(node int) *Conn {
 	var err error
-	for begun := time.Now(); r.ctx.Err() == nil && time.Since(begun) < connectFor; node++ {
+	for begun := time.Now(); r.ctx.Err() == nil && time.Since(begun) < connectTimeout; node++ {
 		var c *Conn
 		if c, err = r.Dial(node); err == nil {
 			return c
 		}
 		r.Sleep(10 * time.Millisecond)
 	}
-	r.Missing(node%len(r.Nodes), 1, "no node takes a connection: "+Reason(err))
+	r.Missing(node%len(r.Nodes), 1, "no node accepts a connection: "+Reason(err))
 	return &Conn{run: r, failed: true, Node: node % len(r.Nodes)}
 }
 
-// Dial connects to this node and no other.
+// Dial connects to the given node only.
 func (r *Run) Dial(node int) (*Conn, error) {
 	node %= len(r.Nodes)
 	socket, err := net.DialTimeout("tcp", r.Nodes[node].Redis, dialTimeout)
@@ -61,56 +60,56 @@ func (r *Run) Dial(node int) (*Conn, error) {
 		return nil, err
 	}
 	limits := wire.ReplyLimits{TotalBytes: 1 << 30, Elements: 1 << 24}
-	return &Conn{Node: node, run: r, socket: socket, patience: Patience,
-		replies: wire.NewReplies(&waiting{socket, Patience}, limits)}, nil
+	return &Conn{Node: node, run: r, socket: socket, timeout: Patience,
+		replies: wire.NewReplies(&timeoutReader{socket, Patience}, limits)}, nil
 }
 
-// Expect lets errors with these first words through as answers, where they are right.
+// Expect treats errors with these codes as normal replies instead of refusals.
 func (c *Conn) Expect(codes ...string) *Conn {
 	c.expected = codes
 	return c
 }
 
-// Wait changes how long the client waits for the next byte of an answer.
-func (c *Conn) Wait(patience time.Duration) *Conn {
-	c.patience = patience
+// Wait sets the read timeout.
+func (c *Conn) Wait(timeout time.Duration) *Conn {
+	c.timeout = timeout
 	if !c.failed {
 		c.replies = wire.NewReplies(
-			&waiting{c.socket, patience},
+			&timeoutReader{c.socket, timeout},
 			wire.ReplyLimits{TotalBytes: 1 << 30, Elements: 1 << 24},
 		)
 	}
 	return c
 }
 
-// Failed says whether the connection has broken.
+// Failed reports whether the connection is broken or closed.
 func (c *Conn) Failed() bool { return c.failed }
 
-// Close ends the connection.
+// Close closes the connection.
 func (c *Conn) Close() {
 	if c.socket != nil {
-		_ = c.socket.Close() // the answers were read, or it does not matter any more
+		_ = c.socket.Close() // pending replies are not needed
 	}
 	c.failed = true
 }
 
-// HangUp ends the connection while another goroutine may wait for an answer, which is not missing
-// then.
+// HangUp closes the connection while another goroutine may be reading. The pending reply does not
+// count as missing.
 func (c *Conn) HangUp() {
 	if c.socket != nil {
-		_ = c.socket.Close() // whoever reads notices
+		_ = c.socket.Close() // unblocks the reader
 	}
 }
 
-// Reset ends the connection as a client does whose machine has crashed and come back.
+// Reset aborts the connection with a TCP reset, as a rebooted client machine would.
 func (c *Conn) Reset() {
 	if tcp, is := c.socket.(*net.TCPConn); is {
-		_ = tcp.SetLinger(0) // without it the connection ends in order, which tests less and is not wrong
+		_ = tcp.SetLinger(0) // on failure the close is orderly, which is harmless
 	}
 	c.Close()
 }
 
-// Do sends a command and reads its answer. It says false when there was none, or a refusal.
+// Do sends a command and reads its reply. It returns false if the reply is missing or a refusal.
 func (c *Conn) Do(arguments ...string) (wire.Value, bool) {
 	if !c.Send(arguments...) {
 		return wire.Value{}, false
@@ -118,7 +117,7 @@ func (c *Conn) Do(arguments ...string) (wire.Value, bool) {
 	return c.Read()
 }
 
-// Send sends a command and does not wait for its answer.
+// Send sends a command without waiting for the reply.
 func (c *Conn) Send(arguments ...string) bool {
 	if c.failed {
 		return false
@@ -127,7 +126,7 @@ func (c *Conn) Send(arguments ...string) bool {
 	return c.Write(c.request)
 }
 
-// Write sends bytes as they are.
+// Write sends raw bytes.
 func (c *Conn) Write(bytes []byte) bool {
 	if c.failed {
 		return false
@@ -139,10 +138,10 @@ func (c *Conn) Write(bytes []byte) bool {
 	return true
 }
 
-// Read reads the next answer. It says false when there was none, or a refusal.
+// Read reads the next reply. It returns false if the reply is missing or a refusal.
 func (c *Conn) Read() (wire.Value, bool) { return c.read(1) }
 
-// read reads an answer; so many are missing if it does not come.
+// read reads a reply. On failure it records left replies as missing.
 func (c *Conn) read(left int) (wire.Value, bool) {
 	if c.failed {
 		return wire.Value{}, false
@@ -161,14 +160,14 @@ func (c *Conn) read(left int) (wire.Value, bool) {
 }
 
 func (c *Conn) fail(missing int, err error) {
-	if !errors.Is(err, net.ErrClosed) { // which HangUp has done
+	if !errors.Is(err, net.ErrClosed) { // closed by HangUp
 		c.run.Missing(c.Node, missing, Reason(err))
 	}
 	c.Close()
 }
 
-// Pipeline sends n commands without waiting and reads their answers meanwhile. Check sees each
-// answer that is no refusal, in order, and may be nil. It returns how many answers came.
+// Pipeline sends n commands while reading their replies, and returns the number of replies. If
+// check is not nil, it is called in order for each reply that is not a refusal.
 func (c *Conn) Pipeline(
 	n int,
 	command func(i int) []string,
@@ -192,8 +191,7 @@ func (c *Conn) Pipeline(
 	return n
 }
 
-// sendAll writes the commands in chunks, and ends early when the connection does; the reader notes
-// that.
+// sendAll writes the commands in chunks. It stops at a write error, which the reader records.
 func (c *Conn) sendAll(n int, command func(i int) []string) {
 	buffer := make([]byte, 0, 2*chunk)
 	for i := range n {
@@ -207,7 +205,7 @@ func (c *Conn) sendAll(n int, command func(i int) []string) {
 	}
 }
 
-// Code is the first word of an error, and empty for any other answer.
+// Code returns the first word of an error reply, or "" for any other reply.
 func Code(value wire.Value) string {
 	if value.Type != wire.Error {
 		return ""
@@ -215,7 +213,7 @@ func Code(value wire.Value) string {
 	return wire.ReplyError(value.Text).Code()
 }
 
-// Show is an answer as it stands in a message.
+// Show formats a reply for an error message.
 func Show(value wire.Value) string {
 	switch value.Type {
 	case wire.Integer:
@@ -227,31 +225,31 @@ func Show(value wire.Value) string {
 	}
 }
 
-// waiting reads from a socket and gives up when nothing comes for so long.
-type waiting struct {
-	socket   net.Conn
-	patience time.Duration
+// timeoutReader sets a deadline for each read from a socket.
+type timeoutReader struct {
+	socket  net.Conn
+	timeout time.Duration
 }
 
 // Read implements io.Reader.
-func (w *waiting) Read(to []byte) (int, error) {
-	if err := w.socket.SetReadDeadline(time.Now().Add(w.patience)); err != nil {
+func (w *timeoutReader) Read(to []byte) (int, error) {
+	if err := w.socket.SetReadDeadline(time.Now().Add(w.timeout)); err != nil {
 		return 0, err
 	}
 	return w.socket.Read(to)
 }
 
-// What a node does to a connection.
+// Reasons for a connection that the node ended.
 const (
 	closedByNode = "closed by the node"
 	resetByNode  = "reset by the node"
 )
 
-// Reason names what broke a connection, in words that are the same each time.
+// Reason describes a connection error in a stable form, so that equal errors can be counted.
 func Reason(err error) string {
 	switch {
 	case err == nil:
-		return "the run was ended"
+		return "the run was cancelled"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return closedByNode
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
@@ -259,13 +257,13 @@ func Reason(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return "no answer in time"
+		return "read timeout"
 	}
 	return err.Error()
 }
 
-// WriteWithin sends bytes for so long and says how many were taken. What is left is given up
-// without a note: it is for clients that do not behave.
+// WriteWithin writes for at most limit and returns the number of bytes written. It records no
+// failure, because it is meant for misbehaving clients.
 func (c *Conn) WriteWithin(limit time.Duration, bytes []byte) int {
 	if c.failed {
 		return 0
@@ -277,16 +275,15 @@ func (c *Conn) WriteWithin(limit time.Duration, bytes []byte) int {
 	return n
 }
 
-// Drain reads and drops what comes until the connection ends.
+// Drain discards input until the connection ends.
 func (c *Conn) Drain() {
 	if c.socket != nil {
-		_, _ = io.Copy(io.Discard, c.socket) // it ends when the connection does
+		_, _ = io.Copy(io.Discard, c.socket) // any error ends the connection
 	}
 }
 
-// Push reads what a node sends by itself, and says false at the end of the connection: nodes may
-// end
-// a connection that falls behind.
+// Push reads a pushed message. It returns false when the connection ends, which is not a failure: a
+// node may close a connection that falls behind.
 func (c *Conn) Push() (wire.Value, bool) {
 	if c.socket == nil {
 		return wire.Value{}, false

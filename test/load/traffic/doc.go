@@ -1,12 +1,12 @@
-// Package traffic is what loads are written with: connections to the nodes of a cluster that
-// pipeline commands, check every answer, and note what was refused, missing or wrong.
+// Package traffic provides the building blocks of a load: connections that pipeline commands, check
+// every reply, and record refused, missing and wrong replies.
 //
-// A load runs in a process of its own, so that the client whose waits are measured beside it does
-// not wait for the load's goroutines. [Serve] is that process; it and its parent speak lines:
+// A load runs in its own process, so that its goroutines do not delay the probes. [Serve]
+// implements that process, which exchanges lines with its parent:
 //
-//	generator: {"ready":true}      everything is prepared
-//	parent:    go                  the load begins
-//	parent:    killed 2            the parent is about to kill the node with that index
-//	generator: {"heard":true}      it may
-//	generator: {"report":{…}}      the load is over
+//	generator: {"ready":true}      the setup is complete
+//	parent:    go                  start the load
+//	parent:    killed 2            the parent is about to kill node 2
+//	generator: {"heard":true}      the kill is acknowledged
+//	generator: {"report":{…}}      the load has finished
 package traffic

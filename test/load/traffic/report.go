@@ -7,24 +7,24 @@ import (
 	"sync"
 )
 
-// Report is what a load tells about its answers.
+// Report summarizes the replies that a load received.
 type Report struct {
-	// Operations is how many commands were answered.
+	// Operations is the number of commands that got a reply.
 	Operations int `json:"operations"`
-	// Refused counts answers that were errors, by their first words.
+	// Refused counts error replies by the start of their text.
 	Refused map[string]int `json:"refused,omitempty"`
-	// Missing counts answers that never came, by the index of the node and the reason.
+	// Missing counts replies that never arrived, by node index and reason.
 	Missing map[int]map[string]int `json:"missing,omitempty"`
-	// Wrong counts answers that were not as they must be; Examples has the first of them.
+	// Wrong counts incorrect replies. Examples describes the first few.
 	Wrong    int      `json:"wrong,omitempty"`
 	Examples []string `json:"examples,omitempty"`
-	// Unjudged says what this load could not find out, and why.
+	// Unjudged lists the checks that the load could not make, with reasons.
 	Unjudged []string `json:"unjudged,omitempty"`
-	// Facts are figures of this load alone, for people.
+	// Facts are load-specific figures that are only printed.
 	Facts []string `json:"facts,omitempty"`
 }
 
-// maxExamples bounds the texts of wrong answers, maxReasons how many reasons are told apart.
+// Limits on the examples of wrong replies and on the distinct reasons in a report.
 const (
 	maxExamples = 8
 	maxReasons  = 32
@@ -70,7 +70,7 @@ func (t *tally) wrong(text string) {
 	}
 }
 
-// snapshot copies the report as it stands.
+// snapshot returns a copy of the report.
 func (t *tally) snapshot() Report {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -80,7 +80,7 @@ func (t *tally) snapshot() Report {
 	return copied
 }
 
-// count adds to a reason, and to "others" once there are too many of them.
+// count adds n to a reason, or to "others" if there are already too many reasons.
 func count(reasons map[string]int, reason string, n int) {
 	if _, known := reasons[reason]; !known && len(reasons) >= maxReasons {
 		reason = "others"
@@ -88,8 +88,8 @@ func count(reasons map[string]int, reason string, n int) {
 	reasons[reason] += n
 }
 
-// shorten keeps the beginning of a message, without the addresses and numbers that differ each
-// time.
+// shorten truncates a message and removes addresses and numbers, so that similar messages are
+// equal.
 func shorten(text string) string {
 	if i := strings.Index(text, ` {"`); i > 0 {
 		text = text[:i]
@@ -114,7 +114,7 @@ func shorten(text string) string {
 	return text
 }
 
-// quote is a value as it stands in a message about a wrong answer.
+// quote formats a value for an error message, truncating it if necessary.
 func quote(text []byte) string {
 	if len(text) > 60 {
 		return fmt.Sprintf("%q… (%d bytes)", text[:60], len(text))

@@ -9,26 +9,26 @@ import (
 	"time"
 )
 
-// Node is where a node serves.
+// Node holds the ID and addresses of a node.
 type Node struct {
 	ID, Redis, HTTP string
 }
 
-// Plan is what a load is given.
+// Plan holds the parameters of a load.
 type Plan struct {
 	Load string
-	// Nodes are those of the cluster; Leader is the index of the one that leads at the start.
+	// Nodes lists the cluster's nodes. Leader is the index of the initial leader.
 	Nodes  []Node
 	Leader int
-	// Duration is how long the load goes on. One that plays a single event, such as a crowd that
-	// hangs up, ends with it.
+	// Duration is how long the load runs. A load that tests a single event, such as a mass disconnect,
+	// ends with that event.
 	Duration time.Duration
 	Seed     uint64
-	// Names is how many names a load makes that walks many; a multiple of a thousand.
+	// Names is the number of keys for loads that scan them. It is a multiple of 1,000.
 	Names int
 }
 
-// Run is one load under way. Its methods may be called from any goroutine.
+// Run is a running load. Its methods are safe for concurrent use.
 type Run struct {
 	Plan
 
@@ -37,11 +37,11 @@ type Run struct {
 	begin  func() error
 	began  time.Time
 	killed []atomic.Bool // by node
-	last   atomic.Int64  // when a node was killed, in Unix nanoseconds
+	last   atomic.Int64  // time of the last kill, in Unix nanoseconds
 }
 
-// Begin ends the preparation: from here on the load is judged. It returns when the client beside it
-// has shown its usual waits. A load calls it exactly once.
+// Begin ends the setup and starts the judged period. It returns once the probes have measured their
+// baseline. A load must call it exactly once.
 func (r *Run) Begin() {
 	if err := r.begin(); err != nil {
 		r.Unjudged("the load did not begin: " + err.Error())
@@ -49,10 +49,10 @@ func (r *Run) Begin() {
 	r.began = time.Now()
 }
 
-// Going says whether the load is to go on.
+// Going reports whether the load should continue.
 func (r *Run) Going() bool { return r.ctx.Err() == nil && time.Since(r.began) < r.Duration }
 
-// Sleep waits for so long, or until the run is ended.
+// Sleep waits for d, or until the run is cancelled.
 func (r *Run) Sleep(d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -60,7 +60,7 @@ func (r *Run) Sleep(d time.Duration) {
 	}
 }
 
-// Until waits until the condition holds, and says whether it came to hold within the limit.
+// Until polls the condition and reports whether it became true within the limit.
 func (r *Run) Until(limit time.Duration, condition func() bool) bool {
 	const pause = 20 * time.Millisecond
 	for begun := time.Now(); r.ctx.Err() == nil && time.Since(begun) < limit; r.Sleep(pause) {
@@ -71,7 +71,7 @@ func (r *Run) Until(limit time.Duration, condition func() bool) bool {
 	return false
 }
 
-// Each runs n clients at once and returns when all have ended.
+// Each runs n clients concurrently and waits for all of them.
 func (r *Run) Each(n int, client func(i int)) {
 	var wait sync.WaitGroup
 	for i := range n {
@@ -80,53 +80,55 @@ func (r *Run) Each(n int, client func(i int)) {
 	wait.Wait()
 }
 
-// Random returns a source of chance for one client; the same seed gives the same numbers.
+// Random returns a random number generator for one client, derived from the seed.
 func (r *Run) Random(client int) *rand.Rand {
 	return rand.New(rand.NewPCG(r.Seed, uint64(client)))
 }
 
-// Wrong notes an answer that is not as it must be.
+// Wrong records an incorrect reply.
 func (r *Run) Wrong(format string, arguments ...any) {
 	r.tally.wrong(fmt.Sprintf(format, arguments...))
 }
 
-// FateUnknown begins the reason why answers are missing that a node could not give: the leader was
-// killed that had the commands, and Redis has no other way to say so than to end the connection.
+// FateUnknown prefixes the reason for replies that are missing because the leader was killed while
+// it had the commands. In the Redis protocol, a node can report an unknown outcome only by closing
+// the connection.
 const FateUnknown = "fate unknown, "
 
-// unknownFor is how long after a kill nodes may say that.
-const unknownFor = 6 * time.Second
+// unknownWindow is how long after a kill a closed connection counts as an unknown outcome.
+const unknownWindow = 6 * time.Second
 
-// Missing notes n answers of a node that never came.
+// Missing records n replies that a node never sent.
 func (r *Run) Missing(node, n int, reason string) {
 	ended := reason == closedByNode || reason == resetByNode
-	if killed := r.last.Load(); ended && killed > 0 && time.Since(time.Unix(0, killed)) < unknownFor {
+	killed := r.last.Load()
+	if ended && killed > 0 && time.Since(time.Unix(0, killed)) < unknownWindow {
 		reason = FateUnknown + reason
 	}
 	r.tally.missing(node, n, reason)
 }
 
-// Refused notes an answer that was an error.
+// Refused records an error reply.
 func (r *Run) Refused(text string) { r.tally.refused(text) }
 
-// Answered notes n answers that a load has read by itself.
+// Answered records n replies that the load read without a [Conn].
 func (r *Run) Answered(n int) { r.tally.answered(n) }
 
-// Unjudged notes what the load cannot find out. A run with such a note does not pass.
+// Unjudged records a check that the load cannot make. Such a run does not pass.
 func (r *Run) Unjudged(why string) {
 	r.tally.mu.Lock()
 	defer r.tally.mu.Unlock()
 	r.tally.report.Unjudged = append(r.tally.report.Unjudged, why)
 }
 
-// Fact notes a figure for people.
+// Fact records a figure to print.
 func (r *Run) Fact(format string, arguments ...any) {
 	r.tally.mu.Lock()
 	defer r.tally.mu.Unlock()
 	r.tally.report.Facts = append(r.tally.report.Facts, fmt.Sprintf(format, arguments...))
 }
 
-// Killed says whether a node was killed on purpose since the load began.
+// Killed reports whether a node was deliberately killed since the load began.
 func (r *Run) Killed() bool {
 	for i := range r.killed {
 		if r.killed[i].Load() {

@@ -14,20 +14,21 @@ import (
 	"time"
 )
 
-// Message is a line that the process of a load writes.
+// Message is a line that the generator writes to its parent.
 type Message struct {
 	Ready  bool    `json:"ready,omitempty"`
-	Heard  bool    `json:"heard,omitempty"` // that a node is killed
+	Heard  bool    `json:"heard,omitempty"` // acknowledges a kill
 	Report *Report `json:"report,omitempty"`
 }
 
-// Orders are the words of the parent.
+// The commands that the parent sends.
 const (
 	Go     = "go"
 	Killed = "killed"
 )
 
-// Serve runs a load as its own process, with the parent at the other ends of the two streams.
+// Serve runs a load in the generator process. It reads the parent's commands from orders and writes
+// [Message] lines to messages.
 func Serve(
 	ctx context.Context,
 	plan Plan,
@@ -40,22 +41,22 @@ func Serve(
 	r := &Run{Plan: plan, ctx: ctx, tally: newTally(), killed: make([]atomic.Bool, len(plan.Nodes))}
 	begin := make(chan struct{})
 	var writing sync.Mutex
-	say := func(m Message) error {
+	send := func(m Message) error {
 		writing.Lock()
 		defer writing.Unlock()
 		return json.NewEncoder(messages).Encode(m)
 	}
 	go func() {
-		defer cancel() // without its parent a load has nothing to do
-		r.follow(orders, begin, say)
+		defer cancel() // stop the load if the parent exits
+		r.follow(orders, begin, send)
 	}()
 	began := false
 	r.begin = func() error {
 		if began {
-			return errors.New("it began before")
+			return errors.New("Begin was called twice")
 		}
 		began = true
-		if err := say(Message{Ready: true}); err != nil {
+		if err := send(Message{Ready: true}); err != nil {
 			return err
 		}
 		select {
@@ -67,14 +68,14 @@ func Serve(
 	}
 	load(r)
 	if !began {
-		return fmt.Errorf("the load %s has ended without a beginning", plan.Load)
+		return fmt.Errorf("the load %s returned without calling Begin", plan.Load)
 	}
 	report := r.tally.snapshot()
-	return say(Message{Report: &report})
+	return send(Message{Report: &report})
 }
 
-// follow does what the parent says, until that is gone.
-func (r *Run) follow(orders io.Reader, begin chan<- struct{}, say func(Message) error) {
+// follow executes the parent's commands until their stream ends.
+func (r *Run) follow(orders io.Reader, begin chan<- struct{}, send func(Message) error) {
 	for lines := bufio.NewScanner(orders); lines.Scan(); {
 		order, argument, _ := strings.Cut(lines.Text(), " ")
 		switch order {
@@ -85,7 +86,7 @@ func (r *Run) follow(orders io.Reader, begin chan<- struct{}, say func(Message) 
 				r.last.Store(time.Now().UnixNano())
 				r.killed[node].Store(true)
 			}
-			if say(Message{Heard: true}) != nil {
+			if send(Message{Heard: true}) != nil {
 				return
 			}
 		}
