@@ -15,8 +15,9 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
-// typedAgain is the plan that a shell makes of a command, and the program that it starts.
-func typedAgain(t *testing.T, command string) (program string, plan run.Plan, binary string) {
+// parseCommand splits a command with a shell and returns its program, its plan and its --coordd
+// flag.
+func parseCommand(t *testing.T, command string) (program string, plan run.Plan, binary string) {
 	t.Helper()
 	output, err := exec.Command("/bin/sh", "-c", `printf '%s\0' `+command).Output()
 	if err != nil {
@@ -31,11 +32,11 @@ func typedAgain(t *testing.T, command string) (program string, plan run.Plan, bi
 	if err := set.Parse(words); err != nil {
 		t.Fatalf("%s: %v", command, err)
 	}
-	settle(set, &plan)
+	adaptToExternal(set, &plan)
 	return program, plan, binary
 }
 
-// cut parts words at the last that is the one given and not the first of go run.
+// cut splits words at the first occurrence of at that does not follow "go".
 func cut(words []string, at string) (before string, after []string, found bool) {
 	for i, word := range words {
 		if word == at && (i == 0 || words[i-1] != "go") {
@@ -45,7 +46,7 @@ func cut(words []string, at string) (before string, after []string, found bool) 
 	return strings.Join(words, " "), nil, false
 }
 
-func TestTheCommandOfAPlanMakesThePlan(t *testing.T) {
+func TestPlanCommandRoundTrip(t *testing.T) {
 	odd := run.Default()
 	odd.Workloads, odd.Nemeses = []string{"redis"}, []string{"none", "kill-all"}
 	odd.Nodes, odd.Clients, odd.Duration, odd.Seed = 5, 7, 3*time.Second, 1<<63
@@ -62,37 +63,38 @@ func TestTheCommandOfAPlanMakesThePlan(t *testing.T) {
 		plans = append(plans, one.Plan)
 	}
 	for _, plan := range plans {
-		program, again, _ := typedAgain(t, plan.Command())
+		program, again, _ := parseCommand(t, plan.Command())
 		if program != "go run ./test/jepsen-lite" || !reflect.DeepEqual(plan, again) {
 			t.Errorf("%s\nmakes %+v\nwant  %+v", plan.Command(), again, plan)
 		}
 	}
 }
 
-func TestAllAreThoseThatCanBeJudged(t *testing.T) {
-	here, there := run.Default(), run.Default()
-	here.Workloads, there.Workloads = []string{"all"}, []string{"all"}
-	there.Endpoints = []string{"127.0.0.1:7379"}
-	expandAll(&here)
-	expandAll(&there)
-	if len(here.Workloads) != len(workload.All) || !slices.Contains(here.Workloads, "exactly-once") {
-		t.Errorf("here all are %v", here.Workloads)
+func TestExpandAllSkipsUncheckableWorkloads(t *testing.T) {
+	local, external := run.Default(), run.Default()
+	local.Workloads, external.Workloads = []string{"all"}, []string{"all"}
+	external.Endpoints = []string{"127.0.0.1:7379"}
+	expandAll(&local)
+	expandAll(&external)
+	if len(local.Workloads) != len(workload.All) || !slices.Contains(local.Workloads, "exactly-once") {
+		t.Errorf("all workloads = %v", local.Workloads)
 	}
-	if !slices.Contains(there.Workloads, "lock") || slices.Contains(there.Workloads, "exactly-once") {
-		t.Errorf("without logs all are %v", there.Workloads)
+	if !slices.Contains(external.Workloads, "lock") ||
+		slices.Contains(external.Workloads, "exactly-once") {
+		t.Errorf("all workloads without logs = %v", external.Workloads)
 	}
 }
 
-// The programs of a run stand in its command: a plan alone would be played with others.
-func TestTheCommandOfARunStartsTheSamePrograms(t *testing.T) {
+// The rerun command must name the run's programs, or it would use different ones.
+func TestRerunCommandUsesSamePrograms(t *testing.T) {
 	place := run.Place{Typed: "/opt/my tools/jepsen-lite", Given: "../it's coordd"}
-	program, _, binary := typedAgain(t, place.Again(run.Default()))
+	program, _, binary := parseCommand(t, place.Again(run.Default()))
 	if program != place.Typed || binary != place.Given {
 		t.Errorf("%s starts %q with %q", place.Again(run.Default()), program, binary)
 	}
 }
 
-func TestAProgramThatGoRunBuiltIsStartedByGoRun(t *testing.T) {
+func TestInvocationDetectsGoRun(t *testing.T) {
 	hash := strings.Repeat("0a", 32)
 	for program, want := range map[string]string{
 		"/any/go-build123/b001/exe/jepsen-lite":              "",
@@ -101,8 +103,8 @@ func TestAProgramThatGoRunBuiltIsStartedByGoRun(t *testing.T) {
 		"./jepsen-lite": "./jepsen-lite", "jepsen-lite": "jepsen-lite",
 		"/usr/local/bin/jepsen-lite": "/usr/local/bin/jepsen-lite",
 	} {
-		if got := typed(program); got != want {
-			t.Errorf("%s is typed as %q, want %q", program, got, want)
+		if got := invocation(program); got != want {
+			t.Errorf("invocation(%s) = %q, want %q", program, got, want)
 		}
 	}
 }

@@ -25,12 +25,12 @@ func poolsRun() run.Plan {
 func poolsCommand(ctx context.Context, arguments []string) (check.Verdict, error) {
 	plan := poolsRun()
 	set := flag.NewFlagSet("pools", flag.ContinueOnError)
-	settle := poolsFlags(set, &plan)
-	return runWith(ctx, set, arguments, &plan, settle)
+	adaptToExternal := poolsFlags(set, &plan)
+	return runWith(ctx, set, arguments, &plan, adaptToExternal)
 }
 
 // poolsFlags are the flags of the command. settle fits the plan to them once they are read.
-func poolsFlags(set *flag.FlagSet, plan *run.Plan) (settle func() error) {
+func poolsFlags(set *flag.FlagSet, plan *run.Plan) (adaptToExternal func() error) {
 	planFlags(set, plan)
 	set.IntVar(&plan.Clients, "workers", plan.Clients, "the same as --clients")
 	set.DurationVar(&plan.Pool.EarlyEnd, "early", plan.Pool.EarlyEnd, "the same as --early-end")

@@ -161,7 +161,7 @@ func runnable(arguments []string) error {
 	if err := set.Parse(arguments); err != nil {
 		return err
 	}
-	settle(set, &plan)
+	adaptToExternal(set, &plan)
 	if err := plan.Validate(); err != nil {
 		return err
 	}

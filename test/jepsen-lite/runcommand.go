@@ -36,7 +36,7 @@ func runWith(
 	plan := *chosen
 	plan.Password = os.Getenv("COORDD_PASSWORD")
 	expandAll(&plan)
-	for _, flag := range settle(set, &plan) {
+	for _, flag := range adaptToExternal(set, &plan) {
 		fmt.Printf("%s means nothing with --endpoints: the nodes run already\n", flag)
 	}
 	if err := plan.Validate(); err != nil {

@@ -25,7 +25,7 @@ type suiteFlags struct {
 }
 
 // settle gives the ledger its place in --out, if that is named and the ledger is not.
-func (f *suiteFlags) settle() {
+func (f *suiteFlags) adaptToExternal() {
 	if f.ledger == "" && f.out != "" {
 		f.ledger = filepath.Join(f.out, "jepsen-lite-ledger.jsonl")
 	}
@@ -53,7 +53,7 @@ func suiteCommand(ctx context.Context, arguments []string) (check.Verdict, error
 	if err := commandline.Parse(set, arguments[1:]); err != nil {
 		return "", err
 	}
-	if flags.settle(); flags.resume && flags.ledger == "" {
+	if flags.adaptToExternal(); flags.resume && flags.ledger == "" {
 		return "", fmt.Errorf("--resume needs to know what was done: name the --ledger, or the --out of the suite that was interrupted; %w", errUsage)
 	}
 	chosen.Runs = slices.DeleteFunc(chosen.Runs, func(one suite.Run) bool { return !strings.Contains(one.Name, flags.only) })
@@ -78,7 +78,7 @@ func runSuite(ctx context.Context, shop *workshop, chosen suite.Suite, flags sui
 	} else if err := os.MkdirAll(flags.out, 0o755); err != nil {
 		return "", err
 	}
-	flags.settle()
+	flags.adaptToExternal()
 	entries, err := suite.ReadLedger(flags.ledger)
 	if err != nil {
 		return "", err

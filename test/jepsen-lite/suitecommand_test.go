@@ -29,7 +29,7 @@ func TestThePlanOfWhatIsLeftNeedsNoMoreThanTheSuite(t *testing.T) {
 func TestTheLedgerLiesInOutUnlessItIsNamed(t *testing.T) {
 	for _, c := range []struct{ ledger, out, want string }{{"", "", ""}, {"", "out", "out/jepsen-lite-ledger.jsonl"}, {"one.jsonl", "out", "one.jsonl"}} {
 		flags := suiteFlags{ledger: c.ledger, out: c.out}
-		if flags.settle(); filepath.ToSlash(flags.ledger) != c.want {
+		if flags.adaptToExternal(); filepath.ToSlash(flags.ledger) != c.want {
 			t.Errorf("--ledger %q --out %q: the ledger is %q, want %q", c.ledger, c.out, flags.ledger, c.want)
 		}
 	}

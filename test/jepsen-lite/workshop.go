@@ -17,17 +17,17 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/run"
 )
 
-// workshop is where programs are built.
+// workshop builds and caches the programs that runs need.
 type workshop struct {
-	repository string // empty outside of a checkout
+	repository string // empty outside a checkout
 	folder     string
-	program    string // this one
-	given      string // a coordd program; empty to build one
+	program    string // this executable
+	given      string // the coordd binary from --coordd; empty to build one
 	built      map[variant]programs
 	say        io.Writer
 }
 
-// openWorkshop finds the checkout. Without one it still makes runs that need nothing built.
+// openWorkshop locates the checkout. Without one, only runs that need no build are possible.
 func openWorkshop(ctx context.Context, binary string) (*workshop, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -43,7 +43,7 @@ func openWorkshop(ctx context.Context, binary string) (*workshop, error) {
 	return shop, nil
 }
 
-// openCheckout is openWorkshop for what builds coordd, unless it is given a program.
+// openCheckout is like openWorkshop but fails if there is neither a checkout nor a binary.
 func openCheckout(ctx context.Context, binary string) (*workshop, error) {
 	shop, err := openWorkshop(ctx, binary)
 	if err == nil && shop.repository == "" && binary == "" {
@@ -55,21 +55,21 @@ func openCheckout(ctx context.Context, binary string) (*workshop, error) {
 
 func (w *workshop) close() { _ = os.RemoveAll(w.folder) }
 
-// variant is how programs are built for a plan.
+// variant is the build configuration of a plan.
 type variant struct {
 	failpoints bool
 	mutant     string
-	outside    bool // the nodes run already
+	outside    bool // the cluster is external
 }
 
 func variantOf(plan run.Plan) variant {
 	return variant{plan.Failpoints, plan.Mutant, len(plan.Endpoints) > 0}
 }
 
-// programs are those of a run: coordd, and the one whose client processes it runs.
+// programs are the binaries of a run: coordd and the client program.
 type programs struct{ coordd, clients string }
 
-// build builds what a plan needs, once, unless a program was given.
+// build builds the programs for a plan, unless they are cached or were given.
 func (w *workshop) build(ctx context.Context, plan run.Plan) error {
 	how := variantOf(plan)
 	if _, done := w.built[how]; done {
@@ -109,13 +109,13 @@ func (w *workshop) build(ctx context.Context, plan run.Plan) error {
 	return nil
 }
 
-var errNoCheckout = errors.New("coordd cannot be built: this is no checkout of its repository, " +
-	"or Go is missing; give a program with --coordd, or a cluster that runs with --endpoints")
+var errNoCheckout = errors.New("cannot build coordd: this is not a checkout of its repository, " +
+	"or Go is missing; give a program with --coordd, or a running cluster with --endpoints")
 
-// buildInterval is how often people are told that a build goes on.
+// buildInterval is the time between progress messages during a build.
 const buildInterval = 10 * time.Second
 
-// goBuild builds one program of the checkout, and tells how that goes.
+// goBuild builds one program from the checkout and prints its progress.
 func (w *workshop) goBuild(ctx context.Context, program, path string, arguments []string) error {
 	if w.repository == "" {
 		return errNoCheckout
@@ -141,7 +141,8 @@ func (w *workshop) run(
 	}
 	made := w.built[variantOf(plan)]
 	place := run.Place{
-		Out: folder, Binary: made.coordd, Program: made.clients, Say: w.say, Typed: typed(os.Args[0]),
+		Out: folder, Binary: made.coordd, Program: made.clients, Say: w.say,
+		Typed: invocation(os.Args[0]),
 	}
 	if len(plan.Endpoints) == 0 {
 		place.Given = w.given
@@ -155,12 +156,12 @@ func (w *workshop) run(
 	return run.Do(ctx, plan, place)
 }
 
-// ofGoRun is where go run leaves the programs that it starts: a temporary folder, or its cache.
-var ofGoRun = regexp.MustCompile(`[/\\](go-build[0-9]*[/\\].*|[0-9a-f]{64}-d)[/\\][^/\\]+$`)
+// goRunPath matches the binaries that go run starts, in a temporary folder or the build cache.
+var goRunPath = regexp.MustCompile(`[/\\](go-build[0-9]*[/\\].*|[0-9a-f]{64}-d)[/\\][^/\\]+$`)
 
-// typed is how this program was started, to be typed again; empty with go run.
-func typed(program string) string {
-	if ofGoRun.MatchString(program) {
+// invocation returns the command that starts this program again, or "" under go run.
+func invocation(program string) string {
+	if goRunPath.MatchString(program) {
 		return ""
 	}
 	return program

@@ -15,21 +15,21 @@ const (
 	clients = "clients"
 )
 
-// Access is the files that guard the nodes of one run. A nil *Access is that of nodes without
-// guards. Its methods may be called from many goroutines.
+// Access manages the certificate and user files of one run's nodes. A nil *Access stands for nodes
+// without authentication. It is safe for concurrent use.
 type Access struct {
 	folder  string
-	cluster string // its name, which certificates carry
-	harness string // the password of the harness itself, which stays
+	cluster string // the cluster name, which appears in certificates
+	harness string // the harness's own password, which never changes
 
 	mu          sync.Mutex
-	authorities []*authority // the newest last
+	authorities []*authority // oldest first
 	nodes       []string
-	shown       map[string][]byte // the certificate of each node, in DER
-	passwords   []string          // those of the clients, the newest last
+	certs       map[string][]byte // each node's certificate, in DER
+	passwords   []string          // the clients' passwords, oldest first
 }
 
-// New makes, in a folder that it makes too, the users of a cluster and an authority.
+// New creates folder, a users file in it, and a certificate authority.
 func New(folder, cluster string) (*Access, error) {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return nil, err
@@ -40,13 +40,13 @@ func New(folder, cluster string) (*Access, error) {
 	}
 	a := &Access{
 		folder: folder, cluster: cluster, harness: rand.Text(),
-		authorities: []*authority{first}, shown: map[string][]byte{},
+		authorities: []*authority{first}, certs: map[string][]byte{},
 		passwords: []string{rand.Text()},
 	}
 	return a, a.writeUsers()
 }
 
-// Enrol gives a node its certificate.
+// Enrol issues a certificate to a node.
 func (a *Access) Enrol(node string) error {
 	if a == nil {
 		return nil
@@ -60,7 +60,7 @@ func (a *Access) Enrol(node string) error {
 	return a.issue(node)
 }
 
-// Flags are those of coordd serve for a node that was enrolled.
+// Flags returns the coordd serve flags for an enrolled node.
 func (a *Access) Flags(node string) []string {
 	if a == nil {
 		return nil
@@ -71,7 +71,7 @@ func (a *Access) Flags(node string) []string {
 	}
 }
 
-// Login is how the harness itself enters every node; empty without guards.
+// Login returns the harness's credentials, or empty strings without authentication.
 func (a *Access) Login() (user, password string) {
 	if a == nil {
 		return "", ""
@@ -79,7 +79,7 @@ func (a *Access) Login() (user, password string) {
 	return harness, a.harness
 }
 
-// ClientLogin is how clients enter, with their newest password; empty without guards.
+// ClientLogin returns the clients' newest credentials, or empty strings without authentication.
 func (a *Access) ClientLogin() (user, password string) {
 	if a == nil {
 		return "", ""
@@ -89,8 +89,7 @@ func (a *Access) ClientLogin() (user, password string) {
 	return clients, a.passwords[len(a.passwords)-1]
 }
 
-// AddPassword gives the clients one more password. Nodes know it when they have read their users
-// file again.
+// AddPassword adds a client password. Nodes accept it after they reload their users file.
 func (a *Access) AddPassword() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -98,7 +97,7 @@ func (a *Access) AddPassword() error {
 	return a.writeUsers()
 }
 
-// DropPasswords leaves the clients their newest password alone.
+// DropPasswords removes all client passwords except the newest.
 func (a *Access) DropPasswords() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -110,14 +109,14 @@ func (a *Access) writeUsers() error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "operator %s:%s\n", harness, a.harness)
 	for _, password := range a.passwords {
-		fmt.Fprintf(&text, "operator %s:%s\n", clients, password) // they also end locks of others
+		fmt.Fprintf(&text, "operator %s:%s\n", clients, password) // clients also force-release locks
 	}
 	return replace(a.usersFile(), []byte(text.String()))
 }
 
 func (a *Access) usersFile() string { return filepath.Join(a.folder, "users") }
 
-// replace puts a file in the place of another at once, so that nobody reads half of it.
+// replace writes a file atomically, so that a node never reads a partial file.
 func replace(path string, content []byte) error {
 	if err := os.WriteFile(path+".new", content, 0o600); err != nil {
 		return err

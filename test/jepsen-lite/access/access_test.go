@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/transport/peer"
 )
 
-func TestNodesAcceptEachOtherAtEveryStepOfARenewal(t *testing.T) {
+func TestNodesTrustEachOtherDuringRotation(t *testing.T) {
 	a, err := New(t.TempDir(), "shop")
 	if err != nil {
 		t.Fatal(err)
@@ -20,18 +20,18 @@ func TestNodesAcceptEachOtherAtEveryStepOfARenewal(t *testing.T) {
 	}
 	check := func(step string) {
 		t.Helper()
-		// Each shows its certificate to the other.
-		for shown, by := range map[string]string{"n1": "n2", "n2": "n1"} {
+		// Each node presents its certificate to the other.
+		for node, verifier := range map[string]string{"n1": "n2", "n2": "n1"} {
 			files := peer.TLS{
-				CertFile: a.certificateFile(shown), KeyFile: a.certificateFile(shown),
-				CAFile: a.authorityFile(by),
+				CertFile: a.certificateFile(node), KeyFile: a.certificateFile(node),
+				CAFile: a.authorityFile(verifier),
 			}
 			if err := peer.CheckTLS(files, "shop"); err != nil {
-				t.Errorf("%s: %s refuses %s: %v", step, by, shown, err)
+				t.Errorf("%s: %s refuses %s: %v", step, verifier, node, err)
 			}
 		}
 	}
-	check("at the begin")
+	check("initially")
 	before := string(a.Certificate("n1"))
 	for _, step := range []struct {
 		name string
@@ -47,11 +47,11 @@ func TestNodesAcceptEachOtherAtEveryStepOfARenewal(t *testing.T) {
 		check(step.name)
 	}
 	if string(a.Certificate("n1")) == before {
-		t.Error("the certificate is the one from before")
+		t.Error("the certificate was not replaced")
 	}
 }
 
-func TestAnOldPasswordStaysUntilItIsDropped(t *testing.T) {
+func TestOldPasswordIsValidUntilDropped(t *testing.T) {
 	a, err := New(t.TempDir(), "shop")
 	if err != nil {
 		t.Fatal(err)
@@ -75,6 +75,6 @@ func TestAnOldPasswordStaysUntilItIsDropped(t *testing.T) {
 		t.Fatal(err)
 	}
 	if valid(old) || !valid(next) {
-		t.Errorf("old %v and new %v are valid, want the new one alone", valid(old), valid(next))
+		t.Errorf("old %v and new %v are valid, want only the new one", valid(old), valid(next))
 	}
 }

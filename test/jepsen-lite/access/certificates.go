@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// validity is longer than any run, and than the time in which nodes warn of an end.
+// validity exceeds any run, and the period in which nodes warn about expiry.
 const validity = 365 * 24 * time.Hour
 
 // authority signs the certificates of nodes.
@@ -28,7 +28,7 @@ func newAuthority() (*authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	template := describe("the authority of a run")
+	template := newTemplate("the authority of a run")
 	template.IsCA, template.BasicConstraintsValid = true, true
 	template.KeyUsage = x509.KeyUsageCertSign
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -39,14 +39,14 @@ func newAuthority() (*authority, error) {
 	return &authority{certificate, key}, err
 }
 
-func describe(name string) *x509.Certificate {
+func newTemplate(name string) *x509.Certificate {
 	return &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(validity),
 	}
 }
 
-// AddAuthority makes an authority that every node trusts beside those before.
+// AddAuthority creates a CA that every node trusts in addition to the existing ones.
 func (a *Access) AddAuthority() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -58,14 +58,14 @@ func (a *Access) AddAuthority() error {
 	return a.forAll(a.trust)
 }
 
-// Reissue gives every node a certificate that the newest authority has signed.
+// Reissue gives every node a certificate signed by the newest CA.
 func (a *Access) Reissue() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.forAll(a.issue)
 }
 
-// DropAuthorities lets every node trust the newest authority alone.
+// DropAuthorities makes every node trust only the newest CA.
 func (a *Access) DropAuthorities() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -73,11 +73,11 @@ func (a *Access) DropAuthorities() error {
 	return a.forAll(a.trust)
 }
 
-// Certificate is the one that a node should show now, in DER.
+// Certificate returns the certificate that a node should currently present, in DER.
 func (a *Access) Certificate(node string) []byte {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.shown[node]
+	return a.certs[node]
 }
 
 func (a *Access) forAll(change func(node string) error) error {
@@ -89,7 +89,7 @@ func (a *Access) forAll(change func(node string) error) error {
 	return nil
 }
 
-// trust writes the authorities for a node.
+// trust writes a node's CA bundle.
 func (a *Access) trust(node string) error {
 	var text []byte
 	for _, one := range a.authorities {
@@ -98,16 +98,16 @@ func (a *Access) trust(node string) error {
 	return replace(a.authorityFile(node), text)
 }
 
-// issue writes a new certificate of a node. Its key stands in the same file, so that a node never
-// finds one without the other.
+// issue writes a new certificate for a node. The key is in the same file, so that both are replaced
+// atomically.
 func (a *Access) issue(node string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
 	}
-	// The name that makes a certificate one of a node, as the manual gives it.
+	// The documented URI that identifies a node certificate.
 	role := &url.URL{Scheme: "coordd", Host: "cluster", Path: "/" + a.cluster + "/node"}
-	template := describe(node)
+	template := newTemplate(node)
 	template.KeyUsage, template.URIs = x509.KeyUsageDigitalSignature, []*url.URL{role}
 	by := a.authorities[len(a.authorities)-1]
 	der, err := x509.CreateCertificate(rand.Reader, template, by.certificate, key.Public(), by.key)
@@ -118,7 +118,7 @@ func (a *Access) issue(node string) error {
 	if err != nil {
 		return err
 	}
-	a.shown[node] = der
+	a.certs[node] = der
 	text := slices.Concat(block("CERTIFICATE", der), block("PRIVATE KEY", secret))
 	return replace(a.certificateFile(node), text)
 }

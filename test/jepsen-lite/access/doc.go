@@ -1,3 +1,3 @@
-// Package access makes the certificates and passwords that guard the nodes of a run, and renews
-// them as an operator does: the new ones are valid beside the old ones until everybody has them.
+// Package access creates the certificates and passwords for the nodes of a run. It rotates them as
+// an operator would: old and new are both valid until every node and client has the new ones.
 package access

@@ -9,22 +9,22 @@ import (
 	"os"
 )
 
-// TLS is how clients encrypt what they send to a cluster that others started; the zero value does
-// not. All but Use are paths of PEM files.
+// TLS configures clients of an external cluster. The zero value disables TLS. All fields except Use
+// are paths of PEM files.
 type TLS struct {
-	// Use encrypts; Authority, Certificate and Key imply it.
+	// Use enables TLS. Authority, Certificate and Key imply it.
 	Use bool `json:"use,omitempty"`
-	// Authority signs the certificates of nodes; empty trusts the authorities of this machine.
+	// Authority is the CA of the nodes' certificates. If empty, the system roots are used.
 	Authority string `json:"authority,omitempty"`
-	// Certificate and Key are the client's own, where the cluster asks for them.
+	// Certificate and Key are the client certificate, for clusters that require one.
 	Certificate string `json:"certificate,omitempty"`
 	Key         string `json:"key,omitempty"`
 }
 
-// Used says whether anything is encrypted.
+// Used reports whether TLS is enabled.
 func (t TLS) Used() bool { return t != TLS{} }
 
-// Config reads the files; it is nil when nothing is encrypted.
+// Config loads the files. It returns nil if TLS is disabled.
 func (t TLS) Config() (*tls.Config, error) {
 	if !t.Used() {
 		return nil, nil
@@ -37,11 +37,11 @@ func (t TLS) Config() (*tls.Config, error) {
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("--tls-ca: %s holds no certificate", t.Authority)
+			return nil, fmt.Errorf("--tls-ca: %s contains no certificate", t.Authority)
 		}
 	}
 	if (t.Certificate == "") != (t.Key == "") {
-		return nil, errors.New("--tls-cert and --tls-key belong together")
+		return nil, errors.New("--tls-cert and --tls-key must be given together")
 	}
 	if t.Certificate != "" {
 		pair, err := tls.LoadX509KeyPair(t.Certificate, t.Key)
@@ -53,7 +53,7 @@ func (t TLS) Config() (*tls.Config, error) {
 	return config, nil
 }
 
-// HTTP is a client for the HTTP API of the same cluster, and how its addresses begin.
+// HTTP returns a client for the cluster's HTTP API, and the URL scheme to use.
 func (t TLS) HTTP() (client *http.Client, scheme string, err error) {
 	config, err := t.Config()
 	if err != nil || config == nil {

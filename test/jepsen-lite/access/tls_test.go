@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestAClientTrustsTheAuthorityThatItIsGiven(t *testing.T) {
+func TestClientTrustsGivenCA(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer server.Close()
 	authority := filepath.Join(t.TempDir(), "ca.pem")
@@ -22,8 +22,8 @@ func TestAClientTrustsTheAuthorityThatItIsGiven(t *testing.T) {
 		tls     TLS
 		reaches bool
 	}{
-		"the authority":       {TLS{Authority: authority}, true},
-		"that of the machine": {TLS{Use: true}, false},
+		"the authority":    {TLS{Authority: authority}, true},
+		"the system roots": {TLS{Use: true}, false},
 	} {
 		web, scheme, err := c.tls.HTTP()
 		if err != nil {
@@ -39,7 +39,7 @@ func TestAClientTrustsTheAuthorityThatItIsGiven(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrongWithTheFilesOfTLSIsNamed(t *testing.T) {
+func TestTLSErrorsNameTheFile(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty.pem")
 	if err := os.WriteFile(empty, nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -2,7 +2,7 @@ package check
 
 import "slices"
 
-// All are the checkers.
+// All returns all checkers.
 func All() []Checker { return slices.Clone(checkers) }
 
 var checkers = []Checker{
@@ -12,40 +12,38 @@ var checkers = []Checker{
 	},
 	{
 		Name: "exclusion-log", NeedsLog: true, Check: exclusionInLog,
-		About: "in the committed log no lock has two holders, and tokens rise for ever",
+		About: "in the committed log no lock has two holders, and tokens always increase",
 	},
 	{
 		Name: "exclusion-holders", Check: exclusionOfHolders,
-		About: "no two clients hold a lock at the same time, as long as each may count on " +
-			"it",
+		About: "no two clients hold a lock at the same time while each may rely on it",
 	},
 	{
 		Name: "clock-jumps", Always: true, Check: clockJumps,
-		About: "who holds a lock while its clock jumps past its time, as on a machine that " +
-			"was suspended, counts on it no more",
+		About: "a holder stops relying on its lock when its clock jumps past the deadline, as after " +
+			"a suspend",
 	},
 	{
 		Name: "tokens", Check: tokens,
-		About: "who is granted a lock after another has a larger token, and no token is " +
-			"given twice",
+		About: "each grant of a lock has a larger token than the one before, and no token is issued " +
+			"twice",
 	},
 	{
 		Name: "durable-grants", NeedsLog: true, Check: durableGrants,
-		About: "every grant that a client was told of is in the log, for that client",
+		About: "every grant that a client received is in the log, for that client",
 	},
 	{
 		Name: "fifo", NeedsLog: true, Check: fifo,
-		About: "who waits first is granted first, and nobody overtakes the queue",
+		About: "waiters are granted in queue order, and no acquire overtakes the queue",
 	},
 	{
 		Name: "refusals", NeedsLog: true, Check: refusals,
-		About: "who is refused a lock had somebody in its way, and who is told so was " +
-			"refused",
+		About: "every refusal has a cause, and every refusal that a client received is in the log",
 	},
 	{
 		Name: "waits", NeedsLog: true, Check: waits,
-		About: "who is first in line gets a lock as soon as it is free and is told, and " +
-			"nothing outlasts its time",
+		About: "the first waiter is granted and notified as soon as the lock is free, and nothing " +
+			"outlives its deadline",
 	},
 	{
 		Name: "expiry", Check: expiry,
@@ -64,8 +62,7 @@ var checkers = []Checker{
 	},
 	{
 		Name: "numbered", NeedsLog: true, Check: numbered,
-		About: "a request that is sent again under its number has one effect and one " +
-			"answer",
+		About: "a request that is retried with the same number has one effect and one reply",
 	},
 	{
 		Name: "together", NeedsLog: true, Check: together,
@@ -73,35 +70,34 @@ var checkers = []Checker{
 	},
 	{
 		Name: "elections", Check: elections,
-		About: "who asks or observes sees leaders in their order, and what they said last",
+		About: "clients see leaders in order, each with its latest value",
 	},
 	{
 		Name: "forced", NeedsLog: true, Check: forced,
-		About: "every hold that an operator ended was asked to end, and each that was said " +
-			"to have ended has",
+		About: "every forced release was requested, and every acknowledged one happened",
 	},
 	{
 		Name: "fenced-register", Check: fenced,
-		About: "a register that looks at tokens loses no update",
+		About: "a register that checks tokens loses no update",
 	},
 	{
 		Name: "at-most-one-owner", NeedsLog: true, Check: atMostOneOwner,
-		About: "in the committed log each owner of a partition comes after the end of the " +
-			"one before, with a larger token, and nobody else was told or wrote",
+		About: "in the committed log each owner of a partition follows the end of the previous one, " +
+			"with a larger token, and no other worker was assigned it or wrote",
 	},
 	{
 		Name: "pool-workers", Check: poolWorkers,
-		About: "no two workers are sure of one partition at the same time, by the clock " +
-			"that all share, and its tokens rise",
+		About: "no two workers rely on one partition at the same time, by the shared clock, and its " +
+			"tokens increase",
 	},
 	{
 		Name: "pool-writes", Check: poolWrites,
-		About: "what a partition protects takes no write under a token smaller than one " +
-			"before, and loses no update",
+		About: "a partition's store accepts no write with a smaller token than an earlier one, and " +
+			"loses no update",
 	},
 	{
 		Name: "pool-routes", NeedsLog: true, Check: poolRoutes,
-		About: "a router's table of a version is the log's, and never an earlier one again",
+		About: "a router's table matches the log at its version, and its version never decreases",
 	},
 	{
 		Name: "pool-orphans", Check: poolOrphans,
@@ -109,19 +105,19 @@ var checkers = []Checker{
 	},
 	{
 		Name: "pool-shares", NeedsLog: true, Check: poolShares,
-		About: "while a pool is quiet, each partition has an owner and each worker a share, and who " +
-			"restarts in time finds its own",
+		About: "in a stable pool each partition has an owner and each worker a share, and a worker " +
+			"that restarts in time keeps its partitions",
 	},
 	{
 		Name: "agreement", Always: true, NeedsLog: true, Check: agreement,
-		About: "nodes that have run the same entries are in the same state",
+		About: "nodes that applied the same entries have the same state",
 	},
 	{
 		Name: "liveness", Always: true, Check: liveness,
-		About: "after the last fault everything goes on",
+		About: "the cluster makes progress after the last fault",
 	},
 	{
 		Name: "node-logs", Always: true, NeedsLog: true, Check: NodeLogs,
-		About: "no node crashed, raced or found itself different",
+		About: "no node crashed, had a data race or detected divergence",
 	},
 }

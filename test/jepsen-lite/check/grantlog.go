@@ -9,16 +9,16 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/check/grants"
 )
 
-// fairness is what package grants says of a log.
+// fairness holds the findings of package grants for a log.
 type fairness struct {
 	seen       map[string]int
 	violations map[string][]string
-	// refused counts the refusals that the log has, by session and names.
+	// refused counts the refusals in the log, by session and lock names.
 	refused map[string]int
 	err     error
 }
 
-// fairness judges the log once for all checkers.
+// fairness checks the log once and caches the result for all checkers.
 func (l *Log) fairness() *fairness {
 	if l.fair != nil {
 		return l.fair
@@ -29,17 +29,17 @@ func (l *Log) fairness() *fairness {
 	}
 	for _, entry := range l.Entries {
 		if len(entry.Commands) == 0 || entry.TermMatched != nil && !*entry.TermMatched {
-			continue // the state machine ran nothing
+			continue // the state machine applied nothing
 		}
-		told, err := grantEntry(entry)
+		converted, err := grantEntry(entry)
 		if err != nil {
 			l.fair.err = err
 			break
 		}
-		for _, violation := range judge.Enter(told) {
+		for _, violation := range judge.Enter(converted) {
 			l.fair.violations[violation.Of] = append(l.fair.violations[violation.Of], violation.Text)
 		}
-		for _, c := range told.Commands {
+		for _, c := range converted.Commands {
 			if c.Reply.Error == "HELD" {
 				l.fair.refused[refusalKey(c.Session, c.Names)]++
 			}
@@ -48,12 +48,12 @@ func (l *Log) fairness() *fairness {
 	return l.fair
 }
 
-// refusalKey names who was refused what.
+// refusalKey identifies a session and the locks that it was refused.
 func refusalKey(session string, names []string) string {
 	return session + " " + strings.Join(names, "+")
 }
 
-// logged is what the judge of grants needs from a command of the log.
+// logged holds the fields of a logged command that package grants needs.
 type logged struct {
 	Kind     string            `json:"kind"`
 	Name     json.RawMessage   `json:"name"`
@@ -67,7 +67,7 @@ type logged struct {
 	Delay    int64             `json:"delay_ms"`
 	AtLeast  int64             `json:"at_least_ms"`
 	ToWaiter string            `json:"to_waiter"`
-	// Condition is that of a Redis SET.
+	// Condition is the condition of a Redis SET.
 	Condition string `json:"condition"`
 
 	Pool       json.RawMessage `json:"pool"`
@@ -83,23 +83,23 @@ type logged struct {
 	Reply   json.RawMessage `json:"reply"`
 }
 
-// grantEntry is an entry as the judge of grants reads it.
+// grantEntry converts a log entry for package grants.
 func grantEntry(entry committed.Entry) (grants.Entry, error) {
-	told := grants.Entry{
+	converted := grants.Entry{
 		Index: entry.Index, NowMS: entry.NowMS, Events: entry.Events, Pools: entry.Pools,
 	}
 	for _, raw := range entry.Commands {
 		var one logged
-		// Kinds that the judge does not know may use a word for something else.
+		// Other command kinds may use the same field names with different types.
 		if err := json.Unmarshal(raw, &one); err != nil && one.judged() {
-			return told, fmt.Errorf("entry %d: %w", entry.Index, err)
+			return converted, fmt.Errorf("entry %d: %w", entry.Index, err)
 		}
-		told.Commands = append(told.Commands, one.command())
+		converted.Commands = append(converted.Commands, one.command())
 	}
-	return told, nil
+	return converted, nil
 }
 
-// judged reports whether the judge looks at commands of this kind.
+// judged reports whether package grants checks commands of this kind.
 func (a *logged) judged() bool {
 	for _, part := range []string{"lock_", "hold_", "pool_", "session_", "election_", "numbered"} {
 		if strings.HasPrefix(a.Kind, part) {
@@ -115,12 +115,12 @@ func (a *logged) command() grants.Command {
 	if numbered {
 		requests = append(requests, a.Request)
 	}
-	reply := replyIn(a.Reply)
+	reply := parseReply(a.Reply)
 	if a.Kind == "numbered" && a.Command != nil {
 		requests = append(requests, fmt.Sprintf("%s #%d", a.Session, a.Number))
 		a = a.Command
 	}
-	told := grants.Command{
+	converted := grants.Command{
 		Kind: a.Kind, Requests: requests, Mode: a.Mode, Permits: a.Permits, Limit: a.Limit,
 		Session: a.Session, Owner: optional(a.Owner), Bound: bound,
 		IfAbsent: a.Condition == "if_absent" && a.Database == 0, Delay: a.Delay, AtLeast: a.AtLeast,
@@ -128,18 +128,18 @@ func (a *logged) command() grants.Command {
 		Partitions: a.Partitions, Debounce: a.Debounce, Grace: a.Grace, Weight: a.Weight, Reply: reply,
 	}
 	if a.Session != "" {
-		told.Bound = a.Session
+		converted.Bound = a.Session
 	}
 	for _, name := range a.Names {
-		told.Names = append(told.Names, textOf(name))
+		converted.Names = append(converted.Names, textOf(name))
 	}
 	if len(a.Names) == 0 && len(a.Name) > 0 {
-		told.Names = []string{textOf(a.Name)}
+		converted.Names = []string{textOf(a.Name)}
 	}
-	return told
+	return converted
 }
 
-// optional reads a text that may be missing.
+// optional decodes a string that may be missing.
 func optional(raw json.RawMessage) string {
 	if len(raw) == 0 {
 		return ""
@@ -147,8 +147,8 @@ func optional(raw json.RawMessage) string {
 	return textOf(raw)
 }
 
-// replyIn reads what the judge needs from a reply.
-func replyIn(raw json.RawMessage) (reply grants.Reply) {
+// parseReply extracts the fields of a reply that package grants needs.
+func parseReply(raw json.RawMessage) (reply grants.Reply) {
 	var fields struct {
 		Again      bool   `json:"again"`
 		Error      string `json:"error"`

@@ -9,8 +9,8 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
-// refusals holds each refusal in the log against what stood in the asker's way, and each refusal
-// that a client was told of against the log.
+// refusals checks that each refusal in the log had a cause, and that each refusal that a client
+// received is in the log.
 func refusals(run *Run) Result {
 	if run.Log.compacted() {
 		return compactedAway("refusals")
@@ -19,15 +19,15 @@ func refusals(run *Run) Result {
 	if fair.err != nil {
 		return Result{Verdict: Unknown, Says: fair.err.Error()}
 	}
-	violations := append(slices.Clone(fair.violations[grants.Refusals]), run.unknownRefusals()...)
+	violations := append(slices.Clone(fair.violations[grants.Refusals]), run.unloggedRefusals()...)
 	seen := fair.seen[grants.Refusals]
 	return found("", "refusals", seen, fmt.Sprintf("%d refusals", seen), violations)
 }
 
-// unknownRefusals are those that clients were told of and no entry made. A client may have asked
-// several times for one answer, so the log may have more.
-func (r *Run) unknownRefusals() (violations []string) {
-	told := map[string]int{}
+// unloggedRefusals returns the refusals that clients received but no entry produced. The log may
+// have more refusals than the history, because clients retry.
+func (r *Run) unloggedRefusals() (violations []string) {
+	received := map[string]int{}
 	refused := r.Log.fairness().refused
 	for _, operation := range r.Operations {
 		begin, end := operation.Invoke, operation.End
@@ -40,8 +40,8 @@ func (r *Run) unknownRefusals() (violations []string) {
 			names = []string{begin.Key}
 		}
 		key := refusalKey(begin.Holder, names)
-		if told[key]++; told[key] > refused[key] {
-			violations = append(violations, fmt.Sprintf("%s: %s was told at %s that another has it "+
+		if received[key]++; received[key] > refused[key] {
+			violations = append(violations, fmt.Sprintf("%s: %s got HELD at %s "+
 				"(token %s), and no entry refused it", begin.Key, begin.Process, r.seconds(end.At),
 				end.Value))
 		}
@@ -49,7 +49,7 @@ func (r *Run) unknownRefusals() (violations []string) {
 	return violations
 }
 
-// poolShares wants each partition to have an owner, and each worker a share, while a pool is quiet.
+// poolShares checks that in a stable pool each partition has an owner and each worker has a share.
 func poolShares(run *Run) Result {
 	if run.Log.compacted() {
 		return compactedAway("entries")
@@ -59,7 +59,7 @@ func poolShares(run *Run) Result {
 		return Result{Verdict: Unknown, Says: fair.err.Error()}
 	}
 	seen := fair.seen[grants.Shares]
-	says := fmt.Sprintf("%d entries while the pool was quiet; %d places were kept for workers that "+
-		"were away", seen, fair.seen[grants.Kept])
+	says := fmt.Sprintf("%d entries while the pool was quiet; %d reservations were kept for "+
+		"absent workers", seen, fair.seen[grants.Kept])
 	return found("", "entries while the pool was quiet", seen, says, fair.violations[grants.Shares])
 }

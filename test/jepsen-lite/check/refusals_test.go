@@ -10,8 +10,8 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
-// logIn reads what "coordd inspect log" told.
-func logIn(t *testing.T, name string) string {
+// readLog reads saved output of "coordd inspect log".
+func readLog(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name))
 	if err != nil {
@@ -20,16 +20,16 @@ func logIn(t *testing.T, name string) string {
 	return string(text)
 }
 
-// tried is the answer to a try of session 2-0.
+// tried returns a history in which session 2-0 tries a lock, with the given result.
 func tried(how history.Type, holder string) *script {
 	return (&script{}).op(10, 11, how, history.Event{
 		Workload: "lock", Op: "acquire", Key: "l", Holder: "2-0", Value: holder,
 	})
 }
 
-func TestRefusalsAreInTheLogAndHaveAReason(t *testing.T) {
-	// Session 1-0 takes a lock, 2-0 is refused it, and then it is given back.
-	tryLog := logIn(t, "try.jsonl")
+func TestRefusalsAreLoggedAndJustified(t *testing.T) {
+	// Session 1-0 acquires a lock, 2-0 is refused, and 1-0 releases it.
+	tryLog := readLog(t, "try.jsonl")
 	later := strings.NewReplacer(`"index":4`, `"index":5`, `"index":5`, `"index":4`)
 	lines := strings.Split(strings.TrimSpace(tryLog), "\n")
 	lines[3], lines[4] = later.Replace(lines[4]), later.Replace(lines[3])
@@ -38,24 +38,24 @@ func TestRefusalsAreInTheLogAndHaveAReason(t *testing.T) {
 		`"reply":{"queued":1,"waiter":"4-0","deadline_ms":900}}],"events":[`+
 			`{"type":"queued","name":"l","waiter":"4-0","session":"2-0","deadline_ms":900}]`, 1)
 	if queued == tryLog {
-		t.Fatal("the log has another form")
+		t.Fatal("the test data has an unexpected format")
 	}
 	none := &script{}
 	refused := tried(history.Fail, "3")
 	judged(t, "held", refusals, refused.run(t, tryLog), Valid, "1 refusals")
-	judged(t, "free", refusals, refused.run(t, free), Invalid, "nobody had it")
+	judged(t, "free", refusals, refused.run(t, free), Invalid, "no holder or waiter")
 	judged(t, "no refusals", refusals, none.run(t, queued), Unknown, "no refusals")
-	judged(t, "told and not in the log", refusals, refused.run(t, queued), Invalid,
+	judged(t, "received but not logged", refusals, refused.run(t, queued), Invalid,
 		"no entry refused it")
-	judged(t, "a line that stands still", waits, none.run(t, queued), Invalid, "first in line")
+	judged(t, "a stalled queue", waits, none.run(t, queued), Invalid, "first in the queue")
 	compacted := strings.Join(lines[1:], "\n")
 	judged(t, "compacted", refusals, none.run(t, compacted), Skipped, "compacted away")
 }
 
-// A client hears of its grant soon after the entry, unless a fault was near.
-func TestAGrantIsToldInTime(t *testing.T) {
-	log := logIn(t, "telling.jsonl")
-	told := func(at int64) *script {
+// A client learns of its grant soon after the commit, unless there was a recent fault.
+func TestGrantIsReportedPromptly(t *testing.T) {
+	log := readLog(t, "telling.jsonl")
+	granting := func(at int64) *script {
 		granted := lock("acquire", 3, 0)
 		granted.ID = "2-0"
 		return (&script{}).op(100, at, history.OK, granted)
@@ -67,15 +67,16 @@ func TestAGrantIsToldInTime(t *testing.T) {
 		}
 		return run
 	}
-	judged(t, "soon", waits, play(told(400)), Valid, "1 waits")
-	judged(t, "late", waits, play(told(4000)), Invalid, "was told 3.8s later")
-	fault := told(4000).note(50, history.Event{Process: "nemesis", Op: "kill-one", Value: "begin"}).
+	judged(t, "soon", waits, play(granting(400)), Valid, "1 waits")
+	judged(t, "late", waits, play(granting(4000)), Invalid, "was notified 3.8s later")
+	fault := granting(4000).
+		note(50, history.Event{Process: "nemesis", Op: "kill-one", Value: "begin"}).
 		note(60, history.Event{Process: "nemesis", Op: "kill-one", Value: "end"})
 	judged(t, "after a fault", waits, play(fault), Valid, "1 waits")
 }
 
-// A workload that names no checker, or only such as cannot say anything here, proves nothing.
-func TestEachWorkloadNeedsACheckerThatCanConvictIt(t *testing.T) {
+// A workload proves nothing if none of its checkers can run.
+func TestWorkloadNeedsApplicableChecker(t *testing.T) {
 	run := (&script{}).run(t, "")
 	for name, want := range map[string]bool{"exactly-once": true, "lock": false} {
 		run.Workloads = []string{name}
@@ -86,7 +87,7 @@ func TestEachWorkloadNeedsACheckerThatCanConvictIt(t *testing.T) {
 			}
 		}
 		if lacks := strings.Contains(says, name); lacks != want {
-			t.Errorf("%s without a log: it says %q", name, says)
+			t.Errorf("%s without a log: got %q", name, says)
 		}
 	}
 }
@@ -109,6 +110,6 @@ func TestWorkloadsNameCheckersThatExist(t *testing.T) {
 		delete(named, checker.Name)
 	}
 	if len(named) > 0 {
-		t.Errorf("workloads name checkers that there are not: %v", named)
+		t.Errorf("workloads name unknown checkers: %v", named)
 	}
 }

@@ -10,16 +10,15 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
-// tellingTakes is how long a node and its client may take to tell of a grant that is committed,
-// while nothing is wrong.
-const tellingTakes = 2 * time.Second
+// maxNotifyDelay is how long a committed grant may take to reach its client when there is no fault.
+const maxNotifyDelay = 2 * time.Second
 
-// afterFault is for how long after a fault a grant may still be told late: connections have to be
-// found broken, and made anew.
-const afterFault = 10 * time.Second
+// faultGrace is how long after a fault a grant may still arrive late, because clients must detect
+// broken connections and reconnect.
+const faultGrace = 10 * time.Second
 
-// waits holds the lines of all locks, in the log, against what their first could have had, and the
-// instants at which clients were told of grants against those at which they were committed.
+// waits checks that no queue in the log stalled, and that clients learned of their grants soon
+// after the commit.
 func waits(run *Run) Result {
 	if run.Log.compacted() {
 		return compactedAway("waits")
@@ -28,15 +27,15 @@ func waits(run *Run) Result {
 	if fair.err != nil {
 		return Result{Verdict: Unknown, Says: fair.err.Error()}
 	}
-	late := run.toldLate()
+	late := run.lateNotifications()
 	seen := fair.seen[grants.Waits]
 	return found("", "waits", seen, fmt.Sprintf("%d waits", seen),
 		append(slices.Clone(fair.violations[grants.Waits]), late...))
 }
 
-// toldLate are the grants that a client heard of long after they were committed, although no fault
-// was near.
-func (r *Run) toldLate() (violations []string) {
+// lateNotifications returns the grants that reached their client long after the commit, without a
+// recent fault.
+func (r *Run) lateNotifications() (violations []string) {
 	times, faults := r.times(), r.faultTimes()
 	for _, operation := range r.Operations {
 		begin, end := operation.Invoke, operation.End
@@ -49,16 +48,16 @@ func (r *Run) toldLate() (violations []string) {
 		}
 		hold := r.Log.History.HoldByID(name, end.ID)
 		if hold == nil {
-			continue // which is judged by durable-grants
+			continue // durable-grants reports this
 		}
 		granted, known := times.of(hold.BeganIndex)
 		granted = max(granted, begin.At)
 		late := time.Duration(end.At-granted) - times.still(granted, end.At)
 		near := slices.ContainsFunc(faults, func(f [2]int64) bool {
-			return f[0] < end.At && f[1]+int64(afterFault) > granted
+			return f[0] < end.At && f[1]+int64(faultGrace) > granted
 		})
-		if known && !near && late > tellingTakes {
-			violations = append(violations, fmt.Sprintf("%s: entry %d granted it to %s, which was told "+
+		if known && !near && late > maxNotifyDelay {
+			violations = append(violations, fmt.Sprintf("%s: entry %d granted it to %s, which was notified "+
 				"%v later, at %s", name, hold.BeganIndex, begin.Process, late.Round(time.Millisecond),
 				r.seconds(end.At)))
 		}
@@ -66,7 +65,7 @@ func (r *Run) toldLate() (violations []string) {
 	return violations
 }
 
-// faultTimes are the times of the faults, by the notes of who injected them.
+// faultTimes returns the start and end of each fault, from the nemesis events.
 func (r *Run) faultTimes() (spans [][2]int64) {
 	open := map[string]int{}
 	for _, event := range r.Events {

@@ -1,3 +1,3 @@
-// Package commandline is what the commands of the harness have in common: how flags are read, what
-// the last line says, and what the exit codes mean.
+// Package commandline holds what the harness's commands share: flag parsing, the final verdict
+// line, and exit codes.
 package commandline

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// ErrUsage is for command lines that are wrong.
+// ErrUsage marks an invalid command line.
 var ErrUsage = errors.New("see go run ./test/jepsen-lite COMMAND --help")
 
-// Parse reads flags, and refuses operands.
+// Parse parses flags and rejects positional arguments.
 func Parse(set *flag.FlagSet, arguments []string) error {
 	set.SetOutput(os.Stderr)
 	if err := set.Parse(arguments); err != nil {
@@ -21,12 +21,12 @@ func Parse(set *flag.FlagSet, arguments []string) error {
 		return fmt.Errorf("%w; %w", err, ErrUsage)
 	}
 	if set.NArg() > 0 {
-		return fmt.Errorf("%q is not expected here; %w", set.Arg(0), ErrUsage)
+		return fmt.Errorf("unexpected argument %q; %w", set.Arg(0), ErrUsage)
 	}
 	return nil
 }
 
-// Words is a flag of words with commas.
+// Words is a flag.Value for a comma-separated list.
 type Words struct{ List *[]string }
 
 func (w Words) String() string {

@@ -17,13 +17,14 @@ const (
 	ExitUsage   = 64
 )
 
-// Exited is the exit code of a program that has done a command's work, its last line included.
+// Exited is the exit code of a child process that ran the command and has already printed its
+// verdict.
 type Exited int
 
 func (e Exited) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
-// Finish prints the verdict as the last line, and answers the exit code. A command that failed ends
-// as unknown, unless it had found a violation before.
+// Finish prints the verdict as the last line and returns the exit code. An error makes the verdict
+// unknown, unless a violation was already found.
 func Finish(verdict check.Verdict, err error) int {
 	if code, ok := errors.AsType[Exited](err); ok {
 		return int(code)

@@ -15,7 +15,7 @@ import (
 
 var operatorNemeses = []Nemesis{
 	{Name: "forget", Row: 25, MinNodes: 3,
-		About:  "a part of a node's directory is removed: it serves only if it misses nothing",
+		About:  "a part of a node's directory is removed: it serves only if it lost nothing vital",
 		Inject: forget},
 	{Name: "move-one", Row: 33, Needs: movable,
 		About: "one node, or the leader, comes back with other addresses",
@@ -31,7 +31,7 @@ var operatorNemeses = []Nemesis{
 
 func movable(host Host) string { return host.Fixed }
 
-// move lets nodes come back elsewhere. That all of them can serve again shows when Heal waits.
+// move restarts nodes with new addresses. Heal later checks that they all become ready.
 func (e *Env) move(ctx context.Context, victims ...*cluster.Node) error {
 	for _, victim := range victims {
 		victim.Kill()
@@ -46,8 +46,8 @@ func (e *Env) move(ctx context.Context, victims ...*cluster.Node) error {
 	return e.comeBack(ctx, time.Second, victims)
 }
 
-// part is one of a data directory. Without a vital one a node has forgotten votes, or entries that
-// it acknowledged.
+// part is a file or folder in a data directory. Without a vital part, a node has lost votes or
+// acknowledged entries.
 type part struct {
 	path  string
 	vital bool
@@ -55,21 +55,21 @@ type part struct {
 
 var parts = []part{
 	{"raft", true}, {"raft/raft.db", true}, {"raft/wal", true}, {"raft/stable.db", true},
-	{"raft/snapshots", false}, // the log may still begin with its first entry
-	{"identity.json", false},  // the id also stands among the arguments
+	{"raft/snapshots", false}, // the log may still start at its first entry
+	{"identity.json", false},  // the ID is also given as an argument
 }
 
 func forget(ctx context.Context, env *Env) error {
 	victim := env.anyNode()
 	victim.Kill()
-	there := slices.DeleteFunc(slices.Clone(parts), func(one part) bool {
+	existing := slices.DeleteFunc(slices.Clone(parts), func(one part) bool {
 		_, err := os.Stat(filepath.Join(victim.DataDir, one.path))
 		return errors.Is(err, fs.ErrNotExist)
 	})
-	if len(there) == 0 {
-		return fmt.Errorf("%s holds nothing that is known", victim.DataDir)
+	if len(existing) == 0 {
+		return fmt.Errorf("%s contains no known files", victim.DataDir)
 	}
-	lost := there[env.Random.IntN(len(there))]
+	lost := existing[env.Random.IntN(len(existing))]
 	env.Printf("%s loses %s", victim.Name, lost.path)
 	env.absent = append(env.absent, victim)
 	if err := os.RemoveAll(filepath.Join(victim.DataDir, lost.path)); err != nil {
@@ -81,11 +81,11 @@ func forget(ctx context.Context, env *Env) error {
 	}
 	if serves && lost.vital {
 		return &Broken{fmt.Sprintf(
-			"%s lost %s and serves under its old id, as if it still knew what it had promised",
+			"%s lost %s but serves under its old ID",
 			victim.Name, lost.path)}
 	}
 	if serves {
-		env.Printf("%s misses nothing, and serves", victim.Name)
+		env.Printf("%s lost nothing vital, and serves", victim.Name)
 		env.present(victim)
 		return nil
 	}
@@ -97,7 +97,8 @@ func forget(ctx context.Context, env *Env) error {
 	return env.comeBackEmpty(ctx, victim)
 }
 
-// servesAgain starts a node and tells whether it can serve, under its old id, while a fault stays.
+// servesAgain starts a node and reports whether it becomes ready under its old ID within the hold
+// time.
 func (e *Env) servesAgain(ctx context.Context, node *cluster.Node) (bool, error) {
 	if err := node.Start(); err != nil {
 		return false, err

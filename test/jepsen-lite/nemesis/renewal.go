@@ -24,8 +24,8 @@ var renewalNemeses = []Nemesis{
 		Inject: renewPasswords},
 }
 
-// lookInterval is a little more than the time after which a node looks at its certificates again.
-const lookInterval = 5500 * time.Millisecond
+// certReloadInterval is slightly longer than the interval at which a node reloads its certificates.
+const certReloadInterval = 5500 * time.Millisecond
 
 func renewCertificates(ctx context.Context, env *Env) error {
 	for _, step := range []struct {
@@ -34,13 +34,13 @@ func renewCertificates(ctx context.Context, env *Env) error {
 	}{
 		{"the nodes also trust a new authority", env.Access.AddAuthority},
 		{"the nodes get certificates of the new authority", env.Access.Reissue},
-		{"the nodes trust the old authority no more", env.Access.DropAuthorities},
+		{"the nodes stop trusting the old authority", env.Access.DropAuthorities},
 	} {
 		env.Printf("%s", step.about)
 		if err := step.do(); err != nil {
 			return err
 		}
-		if err := cluster.Pause(ctx, lookInterval); err != nil {
+		if err := cluster.Pause(ctx, certReloadInterval); err != nil {
 			return err
 		}
 		env.reconnect()
@@ -49,14 +49,14 @@ func renewCertificates(ctx context.Context, env *Env) error {
 		}
 	}
 	for _, node := range env.Cluster.Nodes() {
-		if err := env.showsCertificate(ctx, node); err != nil {
+		if err := env.checkCertificate(ctx, node); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// reconnect ends all connections between nodes, so that certificates are shown again.
+// reconnect resets all connections between nodes, to force new TLS handshakes.
 func (e *Env) reconnect() {
 	nodes := e.Cluster.Nodes()
 	for i, one := range nodes {
@@ -67,11 +67,11 @@ func (e *Env) reconnect() {
 	e.Net.Heal()
 }
 
-// showsCertificate asks a node for its certificate, which must be the one of the last renewal.
-func (e *Env) showsCertificate(ctx context.Context, node *cluster.Node) error {
+// checkCertificate checks that a node presents its newest certificate.
+func (e *Env) checkCertificate(ctx context.Context, node *cluster.Node) error {
 	dialer := tls.Dialer{
 		NetDialer: &net.Dialer{Timeout: time.Second},
-		// The certificate itself is compared.
+		// The certificate is compared byte for byte below.
 		Config: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS13},
 	}
 	conn, err := dialer.DialContext(ctx, "tcp", node.PeerAddr())
@@ -79,9 +79,9 @@ func (e *Env) showsCertificate(ctx context.Context, node *cluster.Node) error {
 		return fmt.Errorf("ask %s for its certificate: %w", node.Name, err)
 	}
 	defer conn.Close()
-	shown := conn.(*tls.Conn).ConnectionState().PeerCertificates
-	if len(shown) == 0 || !bytes.Equal(shown[0].Raw, e.Access.Certificate(node.Name)) {
-		return &Broken{node.Name + " still shows a certificate from before the renewal"}
+	presented := conn.(*tls.Conn).ConnectionState().PeerCertificates
+	if len(presented) == 0 || !bytes.Equal(presented[0].Raw, e.Access.Certificate(node.Name)) {
+		return &Broken{node.Name + " still presents a certificate from before the renewal"}
 	}
 	return nil
 }
@@ -113,11 +113,11 @@ func renewPasswords(ctx context.Context, env *Env) error {
 	return env.reload(ctx, user, old, false)
 }
 
-// reloadPatience bounds the time in which a node follows SIGHUP.
-const reloadPatience = 10 * time.Second
+// reloadTimeout is how long a node may take to react to SIGHUP.
+const reloadTimeout = 10 * time.Second
 
-// reload lets all nodes read their users again. It waits until each takes a password, or refuses
-// it.
+// reload makes all nodes reload their users, and waits until each accepts or rejects the password
+// as given by valid.
 func (e *Env) reload(ctx context.Context, user, password string, valid bool) error {
 	for _, node := range e.Cluster.Nodes() {
 		if err := node.Reload(); err != nil {
@@ -125,7 +125,7 @@ func (e *Env) reload(ctx context.Context, user, password string, valid bool) err
 		}
 	}
 	for _, node := range e.Cluster.Nodes() {
-		wait, cancel := context.WithTimeout(ctx, reloadPatience)
+		wait, cancel := context.WithTimeout(ctx, reloadTimeout)
 		err := awaitPassword(wait, node, user, password, valid)
 		cancel()
 		if err != nil {
@@ -139,24 +139,24 @@ func awaitPassword(
 	ctx context.Context, node *cluster.Node, user, password string, valid bool,
 ) error {
 	for {
-		taken, err := takes(ctx, node, user, password)
-		if err == nil && taken == valid {
+		accepted, err := acceptsLogin(ctx, node, user, password)
+		if err == nil && accepted == valid {
 			return nil
 		}
 		if cluster.Pause(ctx, 50*time.Millisecond) == nil {
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("%s does not say whether it takes a password: %w", node.Name, err)
+			return fmt.Errorf("check a password at %s: %w", node.Name, err)
 		}
 		return &Broken{fmt.Sprintf(
-			"%v after SIGHUP, whether %s takes a password is %v, not %v",
-			reloadPatience, node.Name, taken, valid)}
+			"%v after SIGHUP, %s accepts the password: %v, want %v",
+			reloadTimeout, node.Name, accepted, valid)}
 	}
 }
 
-// takes tells whether a node lets a user in.
-func takes(ctx context.Context, node *cluster.Node, user, password string) (bool, error) {
+// acceptsLogin reports whether a node accepts the credentials.
+func acceptsLogin(ctx context.Context, node *cluster.Node, user, password string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	conn, err := client.Dial(ctx, client.Options{

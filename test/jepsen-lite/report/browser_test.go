@@ -13,7 +13,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/history"
 )
 
-// probe uses the page as a reader does, and leaves what it saw at its end.
+// probe clicks through the page and appends what it observed.
 const probe = `<pre id="seen"></pre><script>
 window.onerror = what => { document.querySelector("#seen").textContent = what }
 window.onload = () => {
@@ -38,8 +38,9 @@ window.onload = () => {
 }
 </script>`
 
-// convicted is a run of 60 s in which two clients had a lock for 20 ms, late.
-func convicted(t *testing.T) Page {
+// failedRun returns the report of a 60 s run in which two clients held a lock for 20 ms near the
+// end.
+func failedRun(t *testing.T) Page {
 	t.Helper()
 	var events []history.Event
 	add := func(process, op string, at, took time.Duration, token int64) {
@@ -76,7 +77,7 @@ func convicted(t *testing.T) Page {
 	return page
 }
 
-func TestABrowserZoomsAndOpensThePictureAtTheError(t *testing.T) {
+func TestBrowserZoomsAndScrollsToError(t *testing.T) {
 	chromium, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("no chromium on the PATH")
@@ -84,7 +85,7 @@ func TestABrowserZoomsAndOpensThePictureAtTheError(t *testing.T) {
 	folder := t.TempDir()
 	path := filepath.Join(folder, "report.html")
 	var text strings.Builder
-	if err := convicted(t).Write(&text); err != nil {
+	if err := failedRun(t).Write(&text); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(path, []byte(text.String()+probe), 0o600); err != nil {
@@ -96,7 +97,7 @@ func TestABrowserZoomsAndOpensThePictureAtTheError(t *testing.T) {
 		"--user-data-dir=" + filepath.Join(folder, "profile"), "--dump-dom", "file://" + path,
 	}
 	if os.Geteuid() == 0 {
-		arguments = append([]string{"--no-sandbox"}, arguments...) // it does not start without
+		arguments = append([]string{"--no-sandbox"}, arguments...) // required for root
 	}
 	document, err := exec.CommandContext(t.Context(), chromium, arguments...).Output()
 	if err != nil {
@@ -110,16 +111,16 @@ func TestABrowserZoomsAndOpensThePictureAtTheError(t *testing.T) {
 		Open, Scrolled            bool
 	}
 	if err := json.Unmarshal([]byte(saw), &seen); err != nil {
-		t.Fatalf("the page's script broke: %v: %q", err, saw)
+		t.Fatalf("the page's script failed: %v: %q", err, saw)
 	}
 	if seen.Whole != leastMark || seen.Again != leastMark || seen.Shown < 100 {
 		t.Errorf("the overlap is %d pixels wide, %d when shown, then %d", seen.Whole, seen.Shown,
 			seen.Again)
 	}
 	if !strings.HasPrefix(seen.Labels, "0 s10 s20 s") {
-		t.Errorf("the times below are %q", seen.Labels)
+		t.Errorf("the axis labels are %q", seen.Labels)
 	}
 	if !seen.Open || !seen.Scrolled {
-		t.Errorf("porcupine's picture is not opened at the error: %s", saw)
+		t.Errorf("porcupine's visualization is not scrolled to the error: %s", saw)
 	}
 }

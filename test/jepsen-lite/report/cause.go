@@ -10,32 +10,32 @@ import (
 	"github.com/coordd/coordd/internal/committed"
 )
 
-// Cause is the violation that people should look at first, and what leads from it to its cause.
+// Cause is the most informative violation of a run, with the evidence for it.
 type Cause struct {
 	Checker string `json:"checker"`
 	Says    string `json:"says"`
-	// Key is the lock or value that it is about; empty for none.
+	// Key is the affected lock or value, if any.
 	Key string `json:"key,omitempty"`
-	// Entries are the log entries that decided it, in their order, as people read them.
+	// Entries are the relevant log entries, in order and formatted for reading.
 	Entries []Entry `json:"entries,omitempty"`
-	// Inspect is a command that shows them with everything they hold; empty without a log.
+	// Inspect is a command that prints the entries in full. It is empty without a log.
 	Inspect string `json:"inspect,omitempty"`
-	// From and Until are when it shows in the history; 0 when that is not known.
+	// From and Until locate the violation in the history. They are 0 if unknown.
 	From  int64 `json:"from_ns,omitempty"`
 	Until int64 `json:"until_ns,omitempty"`
 }
 
-// Entry is a log entry, as far as it is about one key.
+// Entry is the part of a log entry that concerns one key.
 type Entry struct {
 	Index uint64   `json:"index"`
 	Term  uint64   `json:"term"`
 	Lines []string `json:"lines"`
 }
 
-// mostLine is how much is shown of a command or an event.
-const mostLine = 400
+// maxLineBytes limits the text shown for a command or an event.
+const maxLineBytes = 400
 
-// NewEntry shortens an entry to what it says about a key, or all of it for no key.
+// NewEntry keeps the commands and events of an entry that mention key, or all if key is empty.
 func NewEntry(entry committed.Entry, key string) Entry {
 	short := Entry{Index: entry.Index, Term: entry.Term}
 	about := func(raw json.RawMessage) bool {
@@ -58,13 +58,13 @@ func NewEntry(entry committed.Entry, key string) Entry {
 
 func (e *Entry) add(mark string, raw json.RawMessage) {
 	line := mark + brief(raw)
-	if len(line) > mostLine {
-		line = strings.ToValidUTF8(line[:mostLine], "") + " …"
+	if len(line) > maxLineBytes {
+		line = strings.ToValidUTF8(line[:maxLineBytes], "") + " …"
 	}
 	e.Lines = append(e.Lines, line)
 }
 
-// brief writes an object of the log without the fields that are empty, what it is first.
+// brief formats a logged object: its kind first, then its non-empty fields.
 func brief(raw json.RawMessage) string {
 	var fields map[string]any
 	if json.Unmarshal(raw, &fields) != nil {
@@ -90,7 +90,7 @@ func brief(raw json.RawMessage) string {
 	return strings.Join(words, " ")
 }
 
-// empty says that a field tells nothing.
+// empty reports whether a field has a zero value.
 func empty(value any) bool {
 	text, err := json.Marshal(value)
 	empties := []string{`""`, "0", "false", "null", "[]", "{}"}

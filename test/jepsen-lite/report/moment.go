@@ -9,16 +9,16 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 )
 
-// leastSurroundings is how much is drawn before and after a violation.
-const leastSurroundings = 20 * time.Millisecond
+// minMargin is the minimum time drawn before and after a violation.
+const minMargin = 20 * time.Millisecond
 
-// moment draws the time around the cause: a row for each client that could count on the lock then.
-// It is empty when the time is not known.
+// moment draws the time around the cause, with a row for each client that believed it held the
+// lock. It returns "" if the time is unknown.
 func (p Page) moment() string {
 	if p.Cause == nil || p.Cause.From == 0 {
 		return ""
 	}
-	around := max(int64(leastSurroundings), p.Cause.Until-p.Cause.From)
+	around := max(int64(minMargin), p.Cause.Until-p.Cause.From)
 	a := axis{begin: p.Cause.From - around, end: p.Cause.Until + around, left: leftMargin}
 	var holds []check.Held
 	for _, held := range p.Holders {
@@ -42,7 +42,7 @@ func (p Page) moment() string {
 	}
 	colours := p.colours()
 	for _, held := range holds {
-		shown := held // what lies outside is cut off
+		shown := held // clipped to the axis
 		shown.From, shown.Until = max(held.From, a.begin), min(held.Until, a.end)
 		piece{
 			shown.From, shown.Until, slices.Index(names, held.Process)*height + 2, height - 4, 1,
@@ -63,7 +63,7 @@ func (p Page) moment() string {
 	return svg.String() + "</svg>"
 }
 
-// start is when the history begins.
+// start returns the start time of the history.
 func (p Page) start() int64 {
 	begin, _ := p.bounds()
 	return begin

@@ -9,13 +9,13 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
-// Overlap is a time in which more clients could count on a lock than may.
+// Overlap is an interval in which more clients held a lock than it allows.
 type Overlap struct {
 	From, Until int64
 	Holds       []check.Held
 }
 
-// Overlaps finds them among the holds of one lock, in their order.
+// Overlaps returns the overlaps among the holds of one lock, in time order.
 func Overlaps(holds []check.Held) (found []Overlap) {
 	var edges []int64
 	for _, held := range holds {
@@ -24,19 +24,19 @@ func Overlaps(holds []check.Held) (found []Overlap) {
 	slices.Sort(edges)
 	edges = slices.Compact(edges)
 	byBegin := slices.SortedFunc(slices.Values(holds), byFrom)
-	var standing []check.Held
+	var active []check.Held
 	for i, from := range edges {
-		standing = slices.DeleteFunc(standing, func(held check.Held) bool {
+		active = slices.DeleteFunc(active, func(held check.Held) bool {
 			return held.Until <= from
 		})
 		for len(byBegin) > 0 && byBegin[0].From <= from {
-			standing = append(standing, byBegin[0])
+			active = append(active, byBegin[0])
 			byBegin = byBegin[1:]
 		}
-		if i+1 == len(edges) || !tooMany(standing) {
+		if i+1 == len(edges) || !tooMany(active) {
 			continue
 		}
-		found = append(found, Overlap{from, edges[i+1], slices.Clone(standing)})
+		found = append(found, Overlap{from, edges[i+1], slices.Clone(active)})
 	}
 	return found
 }
@@ -45,7 +45,7 @@ func byFrom(a, b check.Held) int {
 	return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Until, b.Until))
 }
 
-// tooMany says that these holds must not stand side by side.
+// tooMany reports whether these holds are incompatible.
 func tooMany(holds []check.Held) bool {
 	permits := 0
 	for _, held := range holds {
@@ -58,8 +58,8 @@ func tooMany(holds []check.Held) bool {
 		permits > workload.SemaphoreLimit
 }
 
-// lanes gives each hold of a lock a lane in which no other lies at the same time, so that holds
-// side by side can be told apart, and returns how many lanes there are.
+// lanes assigns each hold a lane so that concurrent holds are drawn apart. It also returns the
+// number of lanes.
 func lanes(holds []check.Held) (lane []int, count int) {
 	order := make([]int, len(holds))
 	for i := range order {
@@ -67,14 +67,14 @@ func lanes(holds []check.Held) (lane []int, count int) {
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return byFrom(holds[a], holds[b]) })
 	lane = make([]int, len(holds))
-	var free []int64 // from when on each lane is free
+	var free []int64 // the time from which each lane is free
 	for _, i := range order {
-		place := slices.IndexFunc(free, func(from int64) bool { return from <= holds[i].From })
-		if place < 0 {
-			place = len(free)
+		index := slices.IndexFunc(free, func(from int64) bool { return from <= holds[i].From })
+		if index < 0 {
+			index = len(free)
 			free = append(free, 0)
 		}
-		free[place], lane[i] = holds[i].Until, place
+		free[index], lane[i] = holds[i].Until, index
 	}
 	return lane, max(1, len(free))
 }

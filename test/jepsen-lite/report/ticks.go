@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// mostTicks is how many instants are written below a chart at most.
-const mostTicks = 12
+// maxTicks is the maximum number of labels on a time axis.
+const maxTicks = 12
 
-// ticks are those instants, at round times since start, and what is written there. The page's
-// script does the same when it zooms.
+// ticks returns tick positions at round offsets from start, and their labels. zoom.js uses the same
+// algorithm.
 func ticks(begin, end, start int64) (at []int64, labels []string) {
 	step := int64(time.Millisecond)
-	for power := step; (end-begin)/step > mostTicks; {
+	for power := step; (end-begin)/step > maxTicks; {
 		switch step {
 		case power:
 			step = 2 * power

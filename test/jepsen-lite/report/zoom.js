@@ -1,5 +1,5 @@
-// Zooms the timeline: the buttons, or drag over a stretch of it; a double click shows all again.
-// Times are microseconds since the run began.
+// Zooms the timeline with buttons or by dragging over a range. A double click resets the zoom.
+// Times are microseconds since the start of the run.
 "use strict"
 const timeline = document.querySelector("#timeline svg")
 const right = 1170, left = Number(timeline.dataset.left), whole = Number(timeline.dataset.end)
@@ -10,7 +10,7 @@ let from = 0, until = whole
 const x = time => left + (time - from) / (until - from) * (right - left)
 const clamped = value => Math.min(right, Math.max(left, value))
 
-// draw puts everything where it belongs between from and until.
+// draw lays out the timeline for the range between from and until.
 function draw() {
   for (const piece of pieces) {
     const begin = x(Number(piece.dataset.from)), end = x(Number(piece.dataset.until))
@@ -34,14 +34,14 @@ function add(name, attributes) {
   return ticks.appendChild(made)
 }
 
-// stepOf is a round time of which a dozen fit in at most.
+// stepOf returns a round tick interval that gives at most twelve ticks.
 function stepOf(span) {
   for (let power = 1e3; ; power *= 10) {
     for (const factor of [1, 2, 5]) if (span / (factor * power) <= 12) return factor * power
   }
 }
 
-// show shows a stretch, of a millisecond at least.
+// show zooms to a range of at least one millisecond.
 function show(begin, end) {
   const span = Math.min(whole, Math.max(1e3, end - begin))
   from = Math.min(whole - span, Math.max(0, begin))
@@ -67,7 +67,7 @@ for (const button of document.querySelectorAll("button[data-show]")) {
   }
 }
 
-// timeAt is the time below the pointer.
+// timeAt returns the time under the pointer.
 function timeAt(event) {
   const place = new DOMPoint(event.clientX, 0)
     .matrixTransform(timeline.getScreenCTM().inverse()).x

@@ -17,17 +17,17 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/report"
 )
 
-// findCause chooses the violation that people should look at first: the first that names two holds
-// or log entries, then one that leads to some, and otherwise the first of all. evidence is empty
-// when the run broke off.
+// findCause picks the most informative violation: the first that names two holds or log entries,
+// else the first that leads to any, else the first of all. evidence is empty if the run was
+// aborted.
 func findCause(results []check.Result, evidence *check.Run) (cause *report.Cause) {
-	witness, best := witness{log: evidence.Log, holds: evidence.Holders()}, -1
+	causeFinder, best := causeFinder{log: evidence.Log, holds: evidence.Holders()}, -1
 	for _, result := range results {
 		if result.Verdict != check.Invalid {
 			continue
 		}
 		for _, violation := range result.Violations {
-			if found, rank := witness.cause(violation); rank > best {
+			if found, rank := causeFinder.cause(violation); rank > best {
 				cause, best = found, rank
 				cause.Checker = result.Name
 			}
@@ -36,19 +36,19 @@ func findCause(results []check.Result, evidence *check.Run) (cause *report.Cause
 	return cause
 }
 
-// witness finds what a violation is about.
-type witness struct {
-	log   *check.Log // nil without one
+// causeFinder finds the holds and log entries that a violation refers to.
+type causeFinder struct {
+	log   *check.Log // nil if there is no log
 	holds []check.Held
 }
 
-// cause is what leads from a violation to its cause; the rank is larger for one that leads further.
-func (w witness) cause(violation string) (cause *report.Cause, rank int) {
+// cause collects the evidence for a violation. A higher rank means more specific evidence.
+func (w causeFinder) cause(violation string) (cause *report.Cause, rank int) {
 	cause = &report.Cause{Says: violation, Key: w.key(violation)}
 	indexes, holds := w.named(violation, cause.Key)
 	indexes = slices.DeleteFunc(indexes, func(index uint64) bool {
-		_, tells := w.entry(index, cause.Key)
-		return !tells
+		_, relevant := w.entry(index, cause.Key)
+		return !relevant
 	})
 	switch {
 	case len(holds) > 1 || len(indexes) > 1:
@@ -61,20 +61,20 @@ func (w witness) cause(violation string) (cause *report.Cause, rank int) {
 		}
 	}
 	if len(holds) > 1 {
-		cause.From, cause.Until = together(holds)
+		cause.From, cause.Until = intersection(holds)
 	}
 	indexes = append(indexes, w.grantsOf(holds)...)
 	slices.Sort(indexes)
 	for _, index := range slices.Compact(indexes) {
-		if entry, tells := w.entry(index, cause.Key); tells {
+		if entry, relevant := w.entry(index, cause.Key); relevant {
 			cause.Entries = append(cause.Entries, entry)
 		}
 	}
 	return cause, rank
 }
 
-// before is the last entry that changed a name before another entry: what that one found.
-func (w witness) before(index uint64, key string) []uint64 {
+// before returns the last entry before index that changed key, if any.
+func (w causeFinder) before(index uint64, key string) []uint64 {
 	for _, entry := range slices.Backward(w.log.Entries) {
 		if entry.Index < index && slices.ContainsFunc(entry.Events, func(event committed.Event) bool {
 			return event.Name == key
@@ -85,8 +85,8 @@ func (w witness) before(index uint64, key string) []uint64 {
 	return nil
 }
 
-// key is the name that a violation is about: of several, the one that it names first.
-func (w witness) key(violation string) (key string) {
+// key returns the first key that a violation mentions.
+func (w causeFinder) key(violation string) (key string) {
 	var keys []string
 	for _, held := range w.holds {
 		keys = append(keys, held.Key)
@@ -109,13 +109,13 @@ func (w witness) key(violation string) (key string) {
 	return key
 }
 
-// references are how violations name log entries, holds by their tokens or ids, and waiters, whose
-// ids begin with the entry in which they came.
+// references matches the ways in which violations mention log entries, holds (by token or ID) and
+// waiters. A waiter's ID starts with the index of its entry.
 var references = regexp.MustCompile(
 	`\bentry (\d+)|\(as ([^()]+)\)|\btoken (\d+)|\b(\d+)-\d+\b`)
 
-// named are the entries and the holds that a violation names.
-func (w witness) named(violation, key string) (indexes []uint64, holds []check.Held) {
+// named returns the entries and holds that a violation mentions.
+func (w causeFinder) named(violation, key string) (indexes []uint64, holds []check.Held) {
 	for _, match := range references.FindAllStringSubmatch(violation, -1) {
 		if index, err := strconv.ParseUint(match[1]+match[4], 10, 64); err == nil {
 			indexes = append(indexes, index)
@@ -139,8 +139,8 @@ func holdersOf(holds []check.Held) (names []string) {
 	return names
 }
 
-// firstOverlap are the first holds of a lock that must not stand side by side.
-func (w witness) firstOverlap(key string) []check.Held {
+// firstOverlap returns the first incompatible holds of a lock.
+func (w causeFinder) firstOverlap(key string) []check.Held {
 	ofKey := slices.DeleteFunc(slices.Clone(w.holds), func(held check.Held) bool {
 		return held.Key != key
 	})
@@ -150,9 +150,8 @@ func (w witness) firstOverlap(key string) []check.Held {
 	return nil
 }
 
-// together is the time in which all of these holds stood, or else from the end of one to the begin
-// of another.
-func together(holds []check.Held) (from, until int64) {
+// intersection returns the interval that all holds share, or else the gap between them.
+func intersection(holds []check.Held) (from, until int64) {
 	from, until = holds[0].From, holds[0].Until
 	for _, held := range holds[1:] {
 		from, until = max(from, held.From), min(until, held.Until)
@@ -160,9 +159,9 @@ func together(holds []check.Held) (from, until int64) {
 	return min(from, until), max(from, until)
 }
 
-// grantsOf are the entries that granted these holds, and those that ended one before the last was
-// granted.
-func (w witness) grantsOf(holds []check.Held) (indexes []uint64) {
+// grantsOf returns the entries that granted these holds, and those that ended one before the last
+// grant.
+func (w causeFinder) grantsOf(holds []check.Held) (indexes []uint64) {
 	if w.log == nil {
 		return nil
 	}
@@ -189,24 +188,24 @@ func (w witness) grantsOf(holds []check.Held) (indexes []uint64) {
 	return indexes
 }
 
-// entry is what a log entry tells of a key, if it does.
-func (w witness) entry(index uint64, key string) (told report.Entry, tells bool) {
+// entry returns the part of a log entry that concerns key, if there is any.
+func (w causeFinder) entry(index uint64, key string) (part report.Entry, relevant bool) {
 	if w.log == nil {
-		return told, false
+		return part, false
 	}
 	at, found := slices.BinarySearchFunc(w.log.Entries, index,
 		func(entry committed.Entry, index uint64) int { return cmp.Compare(entry.Index, index) })
 	if !found {
-		return told, false
+		return part, false
 	}
-	told = report.NewEntry(w.log.Entries[at], key)
-	return told, len(told.Lines) > 0
+	part = report.NewEntry(w.log.Entries[at], key)
+	return part, len(part.Lines) > 0
 }
 
-// keptProgram is the name under which the program of the nodes stays beside their data.
+// keptProgram is the file name of the coordd binary that is saved with the nodes' data.
 const keptProgram = "coordd"
 
-// inspection is the command that shows the entries of a cause.
+// inspection returns the command that prints the entries of a cause.
 func (r *run) inspection(cause *report.Cause) string {
 	var indexes []string
 	for _, entry := range cause.Entries {
@@ -215,7 +214,7 @@ func (r *run) inspection(cause *report.Cause) string {
 	if len(indexes) == 0 || r.cluster == nil {
 		return ""
 	}
-	data := r.cluster.Nodes()[0].DataDir // its log is whole
+	data := r.cluster.Nodes()[0].DataDir // the first node never compacts its log
 	if one := r.disks[r.cluster.Nodes()[0].Name]; one != nil {
 		data = one.Path + keptSuffix
 	}
@@ -224,8 +223,8 @@ func (r *run) inspection(cause *report.Cause) string {
 		strings.Join(indexes, "|"))
 }
 
-// keepProgram puts the program of the nodes beside their data. Another one may come to other
-// states when it reads their log: that is what a bug in the state machine means.
+// keepProgram saves the coordd binary with the nodes' data. If the state machine has a bug, another
+// build may reach a different state from the same log.
 func (r *run) keepProgram() error {
 	if r.place.Binary == "" {
 		return nil
@@ -236,12 +235,12 @@ func (r *run) keepProgram() error {
 	}
 	from, err := os.Open(r.place.Binary)
 	if err != nil {
-		return fmt.Errorf("the program of the nodes cannot be kept: %w", err)
+		return fmt.Errorf("save the coordd binary: %w", err)
 	}
 	defer func() { _ = from.Close() }()
 	to, err := os.OpenFile(kept, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o755)
 	if err != nil {
-		return fmt.Errorf("the program of the nodes cannot be kept: %w", err)
+		return fmt.Errorf("save the coordd binary: %w", err)
 	}
 	_, err = io.Copy(to, from)
 	return errors.Join(err, to.Close())

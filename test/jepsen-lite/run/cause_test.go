@@ -16,8 +16,8 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
-// stolen is a run in which a lock was taken from its holder: entry 11 grants it, entry 12 ends that
-// for no reason, and entry 13 grants it again.
+// stolen returns a run in which a lock was taken from its holder: entry 11 grants it, entry 12 ends
+// the hold without cause, and entry 13 grants it again.
 func stolen(t *testing.T) *check.Run {
 	t.Helper()
 	const key = "lock/1/1"
@@ -42,14 +42,15 @@ func stolen(t *testing.T) *check.Run {
 	evidence := &check.Run{Workloads: []string{"lock"}}
 	evidence.Log = check.NewLog(map[string][]committed.Entry{"n1": entries})
 	for i, token := range []int64{11, 13} {
-		asks := history.Event{
+		request := history.Event{
 			At: int64(1e9 + i*1e7), Type: history.Invoke, Process: fmt.Sprintf("c%d/lock/0", i),
 			Workload: "lock", Op: workload.OpAcquire, Key: key, Holder: fmt.Sprintf("9-%d", token),
 		}
-		has := asks
-		has.Type, has.At, has.Token, has.ID = history.OK, asks.At+1e6, token, fmt.Sprintf("%d-0", token)
-		has.Until = has.At + 1e9
-		evidence.Events = append(evidence.Events, asks, has)
+		response := request
+		response.Type, response.At = history.OK, request.At+1e6
+		response.Token, response.ID = token, fmt.Sprintf("%d-0", token)
+		response.Until = response.At + 1e9
+		evidence.Events = append(evidence.Events, request, response)
 	}
 	if evidence.Operations, err = history.Pair(evidence.Events); err != nil {
 		t.Fatal(err)
@@ -57,10 +58,10 @@ func stolen(t *testing.T) *check.Run {
 	return evidence
 }
 
-// What checkers say in their own words leads to the entries. No checker says it in another way.
-func TestAViolationLeadsToItsLogEntries(t *testing.T) {
+// Checkers report violations only as text, so the entries must be found from that text.
+func TestCauseListsLogEntries(t *testing.T) {
 	evidence := stolen(t)
-	told := check.JudgeBy(evidence, "exclusion-holders")
+	overlap := check.JudgeBy(evidence, "exclusion-holders")
 	undirected := check.Result{
 		Name: "linearizable", Verdict: check.Invalid,
 		Violations: []string{"no order of the 4 operations on lock/1/1 explains their answers"},
@@ -75,17 +76,19 @@ func TestAViolationLeadsToItsLogEntries(t *testing.T) {
 	}
 	refused := check.Result{
 		Name: "refusals", Verdict: check.Invalid,
-		Violations: []string{"lock/1/1: entry 13 refuses it to session 9-0, and nobody had it"},
+		Violations: []string{
+			"lock/1/1: entry 13 refuses it to session 9-0, but it has no holder or waiter",
+		},
 	}
 	for name, c := range map[string]struct {
 		results []check.Result
 		want    []uint64
 	}{
-		"a refusal for nothing":   {[]check.Result{refused}, []uint64{12, 13}},
-		"a waiter is passed over": {[]check.Result{waiters}, []uint64{11, 12, 13}},
-		"two clients count on it": {told, []uint64{11, 12, 13}},
-		"porcupine names nothing": {[]check.Result{undirected}, []uint64{11, 12, 13}},
-		"the log speaks":          {[]check.Result{direct}, []uint64{11, 13}},
+		"an unjustified refusal":      {[]check.Result{refused}, []uint64{12, 13}},
+		"a waiter is passed over":     {[]check.Result{waiters}, []uint64{11, 12, 13}},
+		"two clients hold it":         {overlap, []uint64{11, 12, 13}},
+		"porcupine names nothing":     {[]check.Result{undirected}, []uint64{11, 12, 13}},
+		"the violation names entries": {[]check.Result{direct}, []uint64{11, 13}},
 	} {
 		cause := findCause(c.results, evidence)
 		if cause == nil || cause.Key != "lock/1/1" || cause.Checker != c.results[0].Name {
@@ -95,8 +98,8 @@ func TestAViolationLeadsToItsLogEntries(t *testing.T) {
 		var indexes []uint64
 		for _, entry := range cause.Entries {
 			indexes = append(indexes, entry.Index)
-			if said := strings.Join(entry.Lines, "\n"); strings.Contains(said, "other") {
-				t.Errorf("%s: entry %d tells of another name: %s", name, entry.Index, said)
+			if text := strings.Join(entry.Lines, "\n"); strings.Contains(text, "other") {
+				t.Errorf("%s: entry %d mentions another key: %s", name, entry.Index, text)
 			}
 		}
 		if !slices.Equal(indexes, c.want) {
@@ -104,31 +107,31 @@ func TestAViolationLeadsToItsLogEntries(t *testing.T) {
 		}
 	}
 	evidence.Log = nil
-	cause := findCause(told, evidence)
+	cause := findCause(overlap, evidence)
 	if cause == nil || cause.Until-cause.From != int64(1e9-1e7) || cause.Entries != nil {
 		t.Errorf("without a log: %+v", cause)
 	}
 }
 
-func TestAViolationWithEntriesComesFirst(t *testing.T) {
+func TestCausePrefersViolationWithEntries(t *testing.T) {
 	evidence := stolen(t)
 	results := append([]check.Result{
 		{Name: "liveness", Verdict: check.Invalid, Violations: []string{"nothing went on"}},
 		{Name: "tokens", Verdict: check.Valid},
 	}, check.JudgeBy(evidence, "exclusion-holders")...)
 	if cause := findCause(results, evidence); cause == nil || cause.Checker != "exclusion-holders" {
-		t.Errorf("first comes %+v", cause)
+		t.Errorf("cause = %+v", cause)
 	}
 	if cause := findCause(results[:2], &check.Run{}); cause == nil || cause.Checker != "liveness" {
-		t.Errorf("of one that leads to no entry comes %+v", cause)
+		t.Errorf("cause without entries = %+v", cause)
 	}
 	if cause := findCause(results[1:2], evidence); cause != nil {
-		t.Errorf("without a violation comes %+v", cause)
+		t.Errorf("cause without a violation = %+v", cause)
 	}
 }
 
-// The command of the report is run as a reader runs it, by a shell, with the program that is kept.
-func TestTheCommandOfTheReportShowsTheEntries(t *testing.T) {
+// Runs the report's command through a shell with the saved binary, as a user would.
+func TestInspectCommandShowsEntries(t *testing.T) {
 	r := runWith(t, Plan{}, &countingNetwork{})
 	r.place.Out = filepath.Join(t.TempDir(), "it's a run")
 	r.place.Binary = filepath.Join(t.TempDir(), "program")
@@ -143,7 +146,7 @@ for index in 1 11 12 13 111; do echo "{\"index\":$index,\"term\":13}"; done
 	if err := r.keepProgram(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(r.place.Binary); err != nil { // as the harness does when it ends
+	if err := os.Remove(r.place.Binary); err != nil { // as the harness does on exit
 		t.Fatal(err)
 	}
 	evidence := stolen(t)
@@ -156,7 +159,7 @@ for index in 1 11 12 13 111; do echo "{\"index\":$index,\"term\":13}"; done
 	}
 }
 
-// oneNode is a cluster with one node, which does not run.
+// oneNode returns a cluster with one node that is not started.
 func oneNode(t *testing.T, data string) *cluster.Cluster {
 	t.Helper()
 	r := runWith(t, Plan{}, &countingNetwork{})

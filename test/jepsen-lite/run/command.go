@@ -15,33 +15,33 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/history"
 )
 
-// What a nemesis command is called with, followed by the number of the fault, from 1 on.
+// The first argument of a nemesis command. The second is the fault number, starting at 1.
 const (
 	commandStarts = "start"
 	commandStops  = "stop"
 )
 
 const (
-	// commandPatience is how long one call of a nemesis command may take.
-	commandPatience = time.Minute
-	// commandAttempts is how often a stop that failed is tried, and after how many faults in a row
-	// that could not be started a nemesis command is given up.
+	// commandTimeout limits one call of a nemesis command.
+	commandTimeout = time.Minute
+	// commandAttempts limits the attempts to stop a fault, and the consecutive failures to start one
+	// per command.
 	commandAttempts = 3
 	commandPause    = time.Second
-	// outputPatience is how long the output of a command that has ended is awaited: what it left in
-	// the background may keep it open.
-	outputPatience = time.Second
-	// mostCommandOutput is how much of its output is shown.
-	mostCommandOutput = 400
+	// outputTimeout is how long to wait for output after a command exits. A background process may
+	// keep the pipe open.
+	outputTimeout = time.Second
+	// maxCommandOutput is the number of output bytes shown.
+	maxCommandOutput = 400
 )
 
-// harmByCommands injects faults into a cluster that runs already, by the user's own commands, one
-// after the other: each is called with start, and after --hold with stop.
-func (r *run) harmByCommands(ctx context.Context) error {
+// runNemesisCommands injects faults into an external cluster with the user's commands, in turn.
+// Each is called with start, and with stop after --hold.
+func (r *run) runNemesisCommands(ctx context.Context) error {
 	end := time.Now().Add(r.plan.Duration)
 	commands := r.plan.NemesisCommands
 	if len(commands) == 0 {
-		return r.calmUntil(ctx, end)
+		return r.idleUntil(ctx, end)
 	}
 	if err := cluster.Pause(ctx, quiet); err != nil {
 		return err
@@ -55,7 +55,7 @@ func (r *run) harmByCommands(ctx context.Context) error {
 		if started {
 			failures = 0
 		} else if failures++; failures == commandAttempts*len(commands) {
-			r.problem("no fault could be started %d times in a row, so none is tried any more", failures)
+			r.problem("no fault could be started %d times in a row, giving up", failures)
 			return nil
 		}
 		if r.unhealed || r.plan.StopEarly && r.seenBroken() {
@@ -68,8 +68,8 @@ func (r *run) harmByCommands(ctx context.Context) error {
 	return nil
 }
 
-// calmUntil lets nothing happen until then.
-func (r *run) calmUntil(ctx context.Context, end time.Time) error {
+// idleUntil waits until end without injecting faults.
+func (r *run) idleUntil(ctx context.Context, end time.Time) error {
 	for time.Now().Before(end) {
 		if err := cluster.Pause(ctx, min(time.Second, time.Until(end))); err != nil {
 			return err
@@ -81,8 +81,8 @@ func (r *run) calmUntil(ctx context.Context, end time.Time) error {
 	return nil
 }
 
-// injectByCommand makes one fault and ends it, also when the run is interrupted and when the
-// command failed to start it, which may have happened halfway.
+// injectByCommand starts and stops one fault. It calls stop even after an interrupt or a failed
+// start, which may have had a partial effect.
 func (r *run) injectByCommand(
 	ctx context.Context, command string, number int,
 ) (started bool, err error) {
@@ -90,12 +90,12 @@ func (r *run) injectByCommand(
 	r.noteFault(command, "begin")
 	failure := r.call(ctx, command, commandStarts, number, &fault)
 	if failure == nil {
-		_ = cluster.Pause(ctx, r.plan.Hold) // an interrupt shows below
+		_ = cluster.Pause(ctx, r.plan.Hold) // an interrupt is handled below
 	}
 	healing := context.WithoutCancel(ctx)
 	unhealed := r.call(healing, command, commandStops, number, &fault)
 	for attempt := 1; unhealed != nil && attempt < commandAttempts && ctx.Err() == nil; attempt++ {
-		r.say("%v; once more", unhealed)
+		r.say("%v; retrying", unhealed)
 		_ = cluster.Pause(ctx, commandPause)
 		unhealed = r.call(healing, command, commandStops, number, &fault)
 	}
@@ -103,13 +103,13 @@ func (r *run) injectByCommand(
 	r.noteFault(command, "end")
 	if ctx.Err() != nil {
 		if unhealed != nil {
-			r.say("the fault may still be there: %v", unhealed)
+			r.say("the fault may still be active: %v", unhealed)
 		}
 		return false, context.Cause(ctx)
 	}
 	if unhealed != nil {
 		r.unhealed = true
-		r.problem("the fault may still be there: %v", unhealed)
+		r.problem("the fault may still be active: %v", unhealed)
 	}
 	if failure != nil {
 		r.problem("%v", failure)
@@ -121,47 +121,48 @@ func (r *run) injectByCommand(
 	return fault.Error == "", nil
 }
 
-// call runs a nemesis command once. Its last lines of output are kept with the fault.
+// call runs a nemesis command once and records the end of its output in the fault.
 func (r *run) call(
 	ctx context.Context, command, word string, number int, fault *Fault,
 ) error {
-	limited, cancel := context.WithTimeout(ctx, commandPatience)
+	limited, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	// The shell appends the two words to the command, however that is written.
+	// "$@" appends the two arguments to any form of command.
 	shell := exec.CommandContext(limited, "/bin/sh", "-c", command+` "$@"`, "sh",
 		word, strconv.Itoa(number))
 	var output bytes.Buffer
-	shell.Stdout, shell.Stderr, shell.WaitDelay = &output, &output, outputPatience
-	// In a group of its own Ctrl-C does not reach it, and all that it started can be ended.
+	shell.Stdout, shell.Stderr, shell.WaitDelay = &output, &output, outputTimeout
+	// A separate process group shields it from Ctrl-C and lets us kill all its children.
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
 	err := shell.Run()
 	if errors.Is(err, exec.ErrWaitDelay) {
-		err = nil // it ended well, and left something in the background
+		err = nil // it succeeded but left a background process
 	}
 	called := fmt.Sprintf("%s %s %d", command, word, number)
-	said := lastOf(output.String())
+	tail := outputTail(output.String())
 	switch {
 	case limited.Err() != nil && ctx.Err() == nil:
-		err = fmt.Errorf("%s did not end within %v%s", called, commandPatience, said)
+		err = fmt.Errorf("%s did not exit within %v%s", called, commandTimeout, tail)
 	case err != nil:
-		err = fmt.Errorf("%s failed with %w%s", called, err, said)
+		err = fmt.Errorf("%s failed with %w%s", called, err, tail)
 	}
-	fault.Did = append(fault.Did, called+said)
+	fault.Did = append(fault.Did, called+tail)
 	if err == nil {
-		r.say("%s%s", called, said)
+		r.say("%s%s", called, tail)
 	}
 	return err
 }
 
-// lastOf is the end of what a command wrote, in one line behind a colon; empty for nothing.
-func lastOf(output string) string {
+// outputTail returns the end of a command's output as one line after a colon, or "" if there is
+// none.
+func outputTail(output string) string {
 	text := strings.Join(strings.Fields(output), " ")
 	if text == "" {
 		return ""
 	}
-	if len(text) > mostCommandOutput {
-		text = "… " + strings.ToValidUTF8(text[len(text)-mostCommandOutput:], "")
+	if len(text) > maxCommandOutput {
+		text = "… " + strings.ToValidUTF8(text[len(text)-maxCommandOutput:], "")
 	}
 	return ": " + text
 }

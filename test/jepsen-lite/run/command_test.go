@@ -14,8 +14,8 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/clients"
 )
 
-// outside is a run against a cluster that others started, with a nemesis command whose script is
-// given. calls tells what it was called with.
+// outside returns a run against an external cluster, with the given script as its nemesis command.
+// calls returns the arguments of each call.
 func outside(t *testing.T, script string, plan Plan) (r *run, calls func() []string) {
 	t.Helper()
 	folder := t.TempDir()
@@ -37,9 +37,11 @@ func outside(t *testing.T, script string, plan Plan) (r *run, calls func() []str
 	}
 }
 
-func TestANemesisCommandStartsAndStopsEachFault(t *testing.T) {
+func TestNemesisCommandStartsAndStopsFault(t *testing.T) {
+	t.Parallel()
 	plan := Plan{Duration: time.Nanosecond, Hold: 30 * time.Millisecond}
-	r, calls := outside(t, `echo "cut $2"; sleep 60 &`, plan) // what it leaves keeps its output open
+	// The background process keeps the output open.
+	r, calls := outside(t, `echo "cut $2"; sleep 60 &`, plan)
 	if err := r.doHarm(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -54,11 +56,12 @@ func TestANemesisCommandStartsAndStopsEachFault(t *testing.T) {
 		t.Errorf("the fault lasted %v, less than --hold", lasted)
 	}
 	if did := strings.Join(fault.Did, "\n"); !strings.Contains(did, "start 1: cut start") {
-		t.Errorf("the report does not say what the command wrote: %q", did)
+		t.Errorf("the report lacks the command's output: %q", did)
 	}
 }
 
-func TestTheFailuresOfANemesisCommandAreNamed(t *testing.T) {
+func TestNemesisCommandFailuresAreReported(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		script  string
 		calls   []string
@@ -88,12 +91,12 @@ func TestTheFailuresOfANemesisCommandAreNamed(t *testing.T) {
 		r.verdict.Results = r.excused([]check.Result{{Name: "liveness", Verdict: check.Invalid}})
 		r.verdict.Settle()
 		if unknown := r.verdict.Verdict == check.Unknown; unknown != c.remains {
-			t.Errorf("%s: of a cluster that stands still the verdict is %s", name, r.verdict.Verdict)
+			t.Errorf("%s: the verdict for a stalled cluster is %s", name, r.verdict.Verdict)
 		}
 	}
 }
 
-func TestAnInterruptedRunEndsTheFaultOfACommand(t *testing.T) {
+func TestInterruptStopsCommandFault(t *testing.T) {
 	r, calls := outside(t, "", Plan{Duration: time.Hour, Hold: time.Hour})
 	interrupted := errors.New("interrupted")
 	ctx, interrupt := context.WithCancelCause(t.Context())
@@ -107,25 +110,25 @@ func TestAnInterruptedRunEndsTheFaultOfACommand(t *testing.T) {
 		t.Errorf("the run ended with %v", err)
 	}
 	if got := calls(); got[len(got)-1] != "n2 stop 1" {
-		t.Errorf("the command was called with %q; the fault is still there", got)
+		t.Errorf("the command was called with %q; the fault was not stopped", got)
 	}
 }
 
-// callsOf is where the command of a run writes what it was called with.
+// callsOf returns the file in which the run's command logs its arguments.
 func callsOf(r *run) string {
 	path := strings.Split(r.plan.NemesisCommands[0], "'")[1]
 	return filepath.Join(filepath.Dir(path), "calls")
 }
 
-func TestWhatWasAskedForAndCouldNotHappenIsNoPass(t *testing.T) {
+func TestSkippedNemesisMakesVerdictUnknown(t *testing.T) {
 	valid := []check.Result{{Name: "tokens", Verdict: check.Valid}}
 	for name, c := range map[string]struct {
 		nemeses []string
 		want    check.Verdict
 	}{
-		"clients alone":         {nil, check.Valid},
-		"a control":             {[]string{"none"}, check.Valid},
-		"a nemesis for its own": {[]string{"kill-leader"}, check.Unknown},
+		"clients only":       {nil, check.Valid},
+		"a control":          {[]string{"none"}, check.Valid},
+		"a built-in nemesis": {[]string{"kill-leader"}, check.Unknown},
 	} {
 		r, _ := outside(t, "", Plan{Nemeses: c.nemeses})
 		r.plan.NemesisCommands, r.verdict.Plan.NemesisCommands = nil, nil

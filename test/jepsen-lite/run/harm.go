@@ -37,7 +37,7 @@ func (r *run) choose(host nemesis.Host) {
 // doHarm lets nemeses work, one after the other, until the time is over.
 func (r *run) doHarm(ctx context.Context) error {
 	if r.cluster == nil {
-		return r.harmByCommands(ctx)
+		return r.runNemesisCommands(ctx)
 	}
 	admin, err := r.admin(ctx)
 	if err != nil {

@@ -81,7 +81,7 @@ func rotated(list []string, by int) []string {
 // toldHTTP are the HTTP ports of a cluster that runs already, as the plan or the nodes tell them,
 // if each answers.
 func (r *run) toldHTTP(ctx context.Context) (addresses []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, reachPatience)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if addresses = r.plan.HTTPEndpoints; len(addresses) == 0 {
 		if addresses, err = r.askHTTP(ctx); err != nil {
@@ -106,7 +106,7 @@ func (r *run) toldHTTP(ctx context.Context) (addresses []string, err error) {
 
 // askHTTP asks a node where HTTP clients reach the others.
 func (r *run) askHTTP(ctx context.Context) (addresses []string, err error) {
-	options, err := r.reaching("jepsen-lite", r.plan.Endpoints...)
+	options, err := r.clientOptions("jepsen-lite", r.plan.Endpoints...)
 	if err != nil {
 		return nil, err
 	}

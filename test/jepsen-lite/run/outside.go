@@ -13,34 +13,33 @@ import (
 	"github.com/coordd/coordd/client"
 )
 
-// outsideFaults says what is wrong with the part of a plan that is about a cluster which runs
-// already.
-func (p Plan) outsideFaults() (faults []error) {
+// validateExternal checks the settings of a plan that concern an external cluster.
+func (p Plan) validateExternal() (errs []error) {
 	if len(p.Endpoints) == 0 && len(p.NemesisCommands) > 0 {
-		faults = append(faults, errors.New("--nemesis-command is for a cluster of your own; "+
+		errs = append(errs, errors.New("--nemesis-command is for a cluster of your own; "+
 			"name its nodes with --endpoints, or use --nemesis"))
 	}
 	if len(p.Endpoints) == 0 && (len(p.HTTPEndpoints) > 0 || p.TLS.Used()) {
-		faults = append(faults, errors.New("--http-endpoints and --tls need --endpoints"))
+		errs = append(errs, errors.New("--http-endpoints and --tls need --endpoints"))
 	}
 	if _, err := p.TLS.Config(); err != nil {
-		faults = append(faults, err)
+		errs = append(errs, err)
 	}
 	for _, command := range p.NemesisCommands {
 		if strings.TrimSpace(command) == "" {
-			faults = append(faults, errors.New("--nemesis-command is empty"))
+			errs = append(errs, errors.New("--nemesis-command is empty"))
 		}
 	}
 	for _, one := range p.Endpoints {
-		faults = append(faults, addressFault("--endpoints", one, "10.0.0.1:7379"))
+		errs = append(errs, validateAddress("--endpoints", one, "10.0.0.1:7379"))
 	}
 	for _, one := range p.HTTPEndpoints {
-		faults = append(faults, addressFault("--http-endpoints", one, "10.0.0.1:7480"))
+		errs = append(errs, validateAddress("--http-endpoints", one, "10.0.0.1:7480"))
 	}
-	return faults
+	return errs
 }
 
-func addressFault(flag, address, example string) error {
+func validateAddress(flag, address, example string) error {
 	host, port, err := net.SplitHostPort(address)
 	number, notNumber := strconv.Atoi(port)
 	if err != nil || host == "" || notNumber != nil || number < 1 || number > 65535 {
@@ -49,27 +48,28 @@ func addressFault(flag, address, example string) error {
 	return nil
 }
 
-// skipNemeses tells that nemeses work only on nodes that the harness starts.
+// skipNemeses records the built-in nemeses as skipped, because they work only on nodes that the
+// harness starts.
 func (r *run) skipNemeses() {
 	for _, name := range r.plan.Nemeses {
 		if name == "none" {
 			continue
 		}
-		missing := name + ": the harness cannot harm nodes that it did not start; " +
-			"give a command of yours with --nemesis-command"
+		missing := name + ": the harness cannot inject faults into nodes that it did not start; " +
+			"provide your own command with --nemesis-command"
 		r.verdict.Skipped = append(r.verdict.Skipped, missing)
 		r.say("skipped: %s", missing)
 	}
 }
 
-// reachPatience is how long an endpoint may take to say who it is.
-const reachPatience = 4 * time.Second
+// probeTimeout is how long an endpoint may take to identify itself.
+const probeTimeout = 4 * time.Second
 
-// reachEndpoints asks each node of a cluster that runs already who it is, so that a wrong address
-// or password shows before anything starts. Nodes of two clusters would look like one that grants
-// every lock twice.
-func (r *run) reachEndpoints(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, reachPatience)
+// probeEndpoints asks each node of an external cluster for its cluster ID, so that a wrong address
+// or password is reported before the run. Nodes of two clusters would look like one cluster that
+// grants every lock twice.
+func (r *run) probeEndpoints(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	clusters := make([]string, len(r.plan.Endpoints))
 	failures := make([]error, len(r.plan.Endpoints))
@@ -79,7 +79,7 @@ func (r *run) reachEndpoints(ctx context.Context) error {
 	}
 	asking.Wait()
 	if err := errors.Join(failures...); err != nil {
-		return fmt.Errorf("%w\n--endpoints takes the Redis ports of nodes that run, 7379 unless "+
+		return fmt.Errorf("%w\n--endpoints takes the Redis ports of running nodes, 7379 unless "+
 			"configured otherwise; --user and COORDD_PASSWORD log in, --tls-ca encrypts", err)
 	}
 	for i, cluster := range clusters {
@@ -92,8 +92,8 @@ func (r *run) reachEndpoints(ctx context.Context) error {
 	return nil
 }
 
-// reaching is how the harness itself enters some nodes.
-func (r *run) reaching(name string, endpoints ...string) (client.Options, error) {
+// clientOptions returns the options with which the harness connects to the endpoints.
+func (r *run) clientOptions(name string, endpoints ...string) (client.Options, error) {
 	user, password := r.login()
 	config, err := r.plan.TLS.Config()
 	return client.Options{
@@ -101,16 +101,16 @@ func (r *run) reaching(name string, endpoints ...string) (client.Options, error)
 	}, err
 }
 
-// clusterOf is the name and the id of the cluster that a node belongs to.
+// clusterOf returns the name and ID of a node's cluster.
 func (r *run) clusterOf(ctx context.Context, endpoint string) (string, error) {
-	options, err := r.reaching("jepsen-lite", endpoint)
+	options, err := r.clientOptions("jepsen-lite", endpoint)
 	if err != nil {
 		return "", err
 	}
-	options.DialTimeout, options.AttemptTimeout, options.MaxAttempts = reachPatience, reachPatience, 1
+	options.DialTimeout, options.AttemptTimeout, options.MaxAttempts = probeTimeout, probeTimeout, 1
 	direct, err := client.Dial(ctx, options)
 	if err != nil {
-		return "", err // it names the endpoint
+		return "", err // the error names the endpoint
 	}
 	defer func() { _ = direct.Close() }()
 	answer, err := direct.Do(ctx, "INFO", "coordd")

@@ -12,7 +12,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// listen serves each connection, until the test is over.
+// listen serves each connection until the test ends.
 func listen(t *testing.T, serve func(net.Conn)) (address string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -32,28 +32,29 @@ func listen(t *testing.T, serve func(net.Conn)) (address string) {
 	return listener.Addr().String()
 }
 
-// node is the address of a node of a new cluster.
+// node starts a cluster and returns the address of one node.
 func node(t *testing.T) string {
 	t.Helper()
 	reached := clienttest.Start(t).Options()
 	return listen(t, func(connection net.Conn) {
 		defer connection.Close()
-		there, err := reached.Dialer(context.Background(), reached.Endpoints[0])
+		upstream, err := reached.Dialer(context.Background(), reached.Endpoints[0])
 		if err != nil {
 			return
 		}
-		defer there.Close()
-		go func() { _, _ = io.Copy(there, connection) }()
-		_, _ = io.Copy(connection, there)
+		defer upstream.Close()
+		go func() { _, _ = io.Copy(upstream, connection) }()
+		_, _ = io.Copy(connection, upstream)
 	})
 }
 
-// says is the address of a server that greets clients as a node does, and answers INFO with that.
-func says(t *testing.T, info string) string {
+// fakeNode returns the address of a server that replies to INFO with info, and to everything else
+// with OK.
+func fakeNode(t *testing.T, info string) string {
 	t.Helper()
 	return listen(t, func(connection net.Conn) {
 		defer connection.Close()
-		// A request is an array, as a reply can be.
+		// A request is an array, so the reply parser can read it.
 		requests := wire.NewReplies(connection, wire.ReplyLimits{})
 		for {
 			request, err := requests.Read()
@@ -69,10 +70,10 @@ func says(t *testing.T, info string) string {
 	})
 }
 
-func TestAWrongEndpointIsNamedWithinFiveSeconds(t *testing.T) {
+func TestBadEndpointIsReportedWithinFiveSeconds(t *testing.T) {
 	good := node(t)
-	redis := says(t, "redis_version:8.0.0\r\n")
-	other := says(t, "cluster_id:another\r\ncluster_name:coordd\r\n")
+	redis := fakeNode(t, "redis_version:8.0.0\r\n")
+	other := fakeNode(t, "cluster_id:another\r\ncluster_name:coordd\r\n")
 	silent := listen(t, func(net.Conn) {})
 	closed := listen(t, func(connection net.Conn) { _ = connection.Close() })
 	page := listen(t, func(connection net.Conn) {
@@ -82,17 +83,17 @@ func TestAWrongEndpointIsNamedWithinFiveSeconds(t *testing.T) {
 		endpoints []string
 		named     []string
 	}{
-		"all answer":           {[]string{good, good}, nil},
-		"one does not":         {[]string{good, silent}, []string{silent}},
-		"two do not":           {[]string{closed, good, silent}, []string{silent, closed}},
-		"the port of HTTP":     {[]string{page}, []string{page}},
-		"two clusters as one":  {[]string{good, other}, []string{"different clusters"}},
-		"a Redis server":       {[]string{redis}, []string{redis}},
-		"a port without a use": {[]string{"127.0.0.1:1"}, []string{"127.0.0.1:1"}},
+		"all answer":          {[]string{good, good}, nil},
+		"one does not":        {[]string{good, silent}, []string{silent}},
+		"two do not":          {[]string{closed, good, silent}, []string{silent, closed}},
+		"an HTTP port":        {[]string{page}, []string{page}},
+		"two clusters as one": {[]string{good, other}, []string{"different clusters"}},
+		"a Redis server":      {[]string{redis}, []string{redis}},
+		"an unused port":      {[]string{"127.0.0.1:1"}, []string{"127.0.0.1:1"}},
 	} {
 		r := runWith(t, Plan{Endpoints: c.endpoints}, &countingNetwork{})
 		begin := time.Now()
-		err := r.reachEndpoints(t.Context())
+		err := r.probeEndpoints(t.Context())
 		if took := time.Since(begin); took > 5*time.Second {
 			t.Errorf("%s: it took %v", name, took)
 		}
@@ -111,7 +112,7 @@ func TestAWrongEndpointIsNamedWithinFiveSeconds(t *testing.T) {
 	}
 }
 
-func TestAPlanForAClusterThatRunsIsChecked(t *testing.T) {
+func TestExternalPlanValidation(t *testing.T) {
 	for name, change := range map[string]func(*Plan){
 		"a port is missing":         func(p *Plan) { p.Endpoints = []string{"10.0.0.1"} },
 		"a port is a word":          func(p *Plan) { p.Endpoints = []string{"10.0.0.1:redis"} },
@@ -124,7 +125,7 @@ func TestAPlanForAClusterThatRunsIsChecked(t *testing.T) {
 		plan := Default()
 		change(&plan)
 		if err := plan.Validate(); err == nil {
-			t.Errorf("%s: nothing is said", name)
+			t.Errorf("%s: no error", name)
 		}
 	}
 	plan := Default()

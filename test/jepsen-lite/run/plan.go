@@ -48,7 +48,7 @@ type Plan struct {
 	Password      string   `json:"-"`
 	// TLS is how that cluster is spoken to.
 	TLS access.TLS `json:"tls,omitzero"`
-	// NemesisCommands inject faults into that cluster; see [run.harmByCommands].
+	// NemesisCommands inject faults into that cluster; see [run.runNemesisCommands].
 	NemesisCommands []string `json:"nemesis_commands,omitempty"`
 }
 
@@ -95,7 +95,7 @@ func (p Plan) Validate() error {
 	complain(p.Hold <= 0 || p.Calm < 0, "--hold must be positive, and --calm must not be negative")
 	complain(p.Network != "" && p.Network != network.Proxies && p.Network != network.Namespaces, "--network is %q; it is %s or %s", p.Network, network.Proxies, network.Namespaces)
 	complain(p.InNamespaces() && len(p.Endpoints) > 0, "--network %s is for nodes that the harness starts; leave --endpoints out", network.Namespaces)
-	faults = append(faults, p.outsideFaults()...)
+	faults = append(faults, p.validateExternal()...)
 	faults = append(faults, p.poolFaults()...)
 	complain(p.SnapshotEntries < 1, "--snapshot-entries is %d; at least 1 is needed", p.SnapshotEntries)
 	return errors.Join(faults...)

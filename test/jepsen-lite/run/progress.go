@@ -8,11 +8,11 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 )
 
-// progressInterval is how often people are told that a run goes on.
+// progressInterval is the time between progress messages.
 const progressInterval = 5 * time.Second
 
-// tellProgress says how far the run is, until ctx ends.
-func (r *run) tellProgress(ctx context.Context) {
+// printProgress prints the progress of the run until ctx ends.
+func (r *run) printProgress(ctx context.Context) {
 	begin := time.Now()
 	for cluster.Pause(ctx, progressInterval) == nil {
 		r.say("%s, %d operations succeeded",
@@ -20,11 +20,11 @@ func (r *run) tellProgress(ctx context.Context) {
 	}
 }
 
-// progress is how much of the time for faults is over.
+// progress describes the remaining time of the fault phase.
 func (r *run) progress(since time.Duration) string {
 	left := (r.plan.Duration - since).Round(time.Second)
 	if left > 0 {
 		return fmt.Sprintf("%v left", left)
 	}
-	return "over time, until each nemesis has worked and everything goes on"
+	return "overtime, until each nemesis has run and the cluster has recovered"
 }

@@ -67,7 +67,7 @@ func (r *run) readFrom(ctx context.Context, name, door string, keys map[string]s
 
 // readOver reads over one connection, until it fails, and takes what was answered off the list.
 func (r *run) readOver(ctx context.Context, name, door string, left map[string]*history.Recorder) error {
-	options, err := r.reaching(name, door)
+	options, err := r.clientOptions(name, door)
 	if err != nil {
 		return err
 	}

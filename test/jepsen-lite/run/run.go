@@ -191,7 +191,7 @@ func (r *run) perform(ctx context.Context) error {
 		r.poller = newPoller(r.cluster, r.writer)
 		watching.Go(func() { r.poller.run(polling) })
 	}
-	watching.Go(func() { r.tellProgress(polling) })
+	watching.Go(func() { r.printProgress(polling) })
 	var err error
 	if r.result.HealError == nil {
 		err = r.doHarm(ctx)
@@ -224,7 +224,7 @@ func (r *run) startCluster(ctx context.Context) error {
 	}
 	if len(r.plan.Endpoints) > 0 {
 		r.skipNemeses()
-		return r.reachEndpoints(ctx)
+		return r.probeEndpoints(ctx)
 	}
 	trailing := cluster.WholeLog
 	if r.plan.Compact {

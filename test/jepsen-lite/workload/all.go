@@ -2,33 +2,33 @@ package workload
 
 import "slices"
 
-// All are the workloads, in the order in which they are listed.
+// All lists the workloads in display order.
 var All = []Workload{
 	{
 		Name: "lock", Actors: 3, Act: lockActor,
 		About:    "native locks in sessions: try, hold, release",
-		Checkers: heldAnd("linearizable", "refusals"),
+		Checkers: holdCheckers("linearizable", "refusals"),
 	},
 	{
 		Name: "keepers", Actors: 2, Act: keeperActor,
 		About:    "native locks that are held for longer than a time to live, kept by renewals",
-		Checkers: heldAnd("linearizable", "refusals"),
+		Checkers: holdCheckers("linearizable", "refusals"),
 	},
 	{
 		Name: "leases", Actors: 2, Act: leaseActor,
-		About: "native locks without a session, renewed and given back by their tokens, at " +
-			"times twice",
-		Checkers: heldAnd("linearizable", "refusals"),
+		About: "native locks without a session, renewed and released by token, " +
+			"sometimes twice",
+		Checkers: holdCheckers("linearizable", "refusals"),
 	},
 	{
 		Name: "fenced-register", Actors: 3, Act: fencedActor,
 		About: "read, think, write to a register outside of the cluster, under a lock, with " +
-			"and without looking at its token",
-		Checkers: heldAnd("linearizable", "refusals", "fenced-register"),
+			"and without checking its token",
+		Checkers: holdCheckers("linearizable", "refusals", "fenced-register"),
 	},
 	{
 		Name: "expiry", Actors: 3, Act: expiryActor,
-		About: "leases that nobody renews any more: how soon, and how late, another gets the " +
+		About: "leases that are no longer renewed: how soon, and how late, another gets the " +
 			"lock",
 		Checkers: []string{"exclusion-log", "expiry", "overdue", "refusals"},
 	},
@@ -36,49 +36,49 @@ var All = []Workload{
 		Name: "redis", Actors: 3, Act: redisActor,
 		About: "SET NX PX, FENCE, GET and compare-and-delete by script, as Redis lock " +
 			"libraries do",
-		Checkers: heldAnd("linearizable", "refusals", "exactly-once"),
+		Checkers: holdCheckers("linearizable", "refusals", "exactly-once"),
 	},
 	{
 		Name: "http", Actors: 3, Act: httpActor,
 		About: "locks over the HTTP API, tried and waited for, in sessions that the program " +
 			"keeps itself",
-		Checkers: heldAnd("linearizable", "refusals", "waits", "fifo"),
+		Checkers: holdCheckers("linearizable", "refusals", "waits", "fifo"),
 	},
 	{
 		Name: "waiters", Actors: 3, Act: waitersActor,
 		About:    "locks that many wait for, first in, first out",
-		Checkers: heldAnd("linearizable", "waits", "fifo"),
+		Checkers: holdCheckers("linearizable", "waits", "fifo"),
 	},
 	{
 		Name: "shared", Actors: 2, Act: sharedActor,
 		About:    "locks that readers have together and writers alone, tried and waited for",
-		Checkers: heldAnd("refusals", "waits", "fifo"),
+		Checkers: holdCheckers("refusals", "waits", "fifo"),
 	},
 	{
 		Name: "semaphore", Actors: 2, Act: semaphoreActor,
 		About:    "one to all of three permits, tried and waited for",
-		Checkers: heldAnd("refusals", "waits", "fifo"),
+		Checkers: holdCheckers("refusals", "waits", "fifo"),
 	},
 	{
 		Name: "multi", Actors: 2, Act: multiActor,
-		About:    "several locks together, all or none, beside the same locks alone",
-		Checkers: heldAnd("refusals", "waits", "fifo", "together"),
+		About:    "several locks together, all or none, mixed with the same locks singly",
+		Checkers: holdCheckers("refusals", "waits", "fifo", "together"),
 	},
 	{
 		Name: "election", Actors: 3, Act: electionActor,
-		About:    "campaign, proclaim, look and observe who leads, hand over, resign",
-		Checkers: heldAnd("linearizable", "waits", "fifo", "elections"),
+		About:    "campaign, proclaim, query and observe the leader, hand over, resign",
+		Checkers: holdCheckers("linearizable", "waits", "fifo", "elections"),
 	},
 	{
 		Name: "exactly-once", Actors: 2, Act: onceActor,
-		About:    "numbered acquires that are sent again, at once and when they are over",
+		About:    "numbered acquires that are retried immediately and after they ended",
 		Checkers: []string{"exclusion-log", "numbered"},
 	},
 	{
 		Name: "admin", Actors: 2, Act: adminActor,
 		About: "locks that operators take from their holders, and sessions that they end, " +
-			"without haste",
-		Checkers: heldAnd("linearizable", "refusals", "forced"),
+			"at a low rate",
+		Checkers: holdCheckers("linearizable", "refusals", "forced"),
 	},
 	{
 		Name: "pool", Actors: 3, Act: poolActor,
@@ -101,8 +101,8 @@ var All = []Workload{
 	},
 }
 
-// heldAnd are the checkers of everything that can be held, and some more.
-func heldAnd(more ...string) []string {
+// holdCheckers returns the checkers that apply to every kind of hold, followed by more.
+func holdCheckers(more ...string) []string {
 	return slices.Concat(
 		[]string{"exclusion-log", "exclusion-holders", "tokens", "durable-grants"}, more,
 	)

@@ -19,10 +19,9 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/history"
 )
 
-// HTTP is how a client process reaches the HTTP API.
+// HTTP configures a client process's access to the HTTP API.
 type HTTP struct {
-	// Addresses are those of the nodes, with http:// or https://, in the order in which they are
-	// tried.
+	// Addresses are the base URLs of the nodes, in the order in which they are tried.
 	Addresses      []string
 	Client         *http.Client
 	User, Password string
@@ -30,17 +29,17 @@ type HTTP struct {
 
 const (
 	httpNames = 3
-	// httpPause is between two attempts at a request.
-	httpPause = 50 * time.Millisecond
-	// httpAttempt is how long one attempt may take.
-	httpAttempt = 3 * time.Second
+	// httpRetryDelay is the pause between two attempts.
+	httpRetryDelay = 50 * time.Millisecond
+	// httpAttemptTimeout limits one attempt.
+	httpAttemptTimeout = 3 * time.Second
 	// secretHeader carries the secret of a session.
 	secretHeader = "Coordd-Session-Secret"
 )
 
-// httpActor tries locks and waits for them over HTTP, as a program without the client library does:
-// it renews its session and watches its time by itself, and sends a request whose answer was lost
-// again, under its number and to the next node.
+// httpActor tries and waits for locks over HTTP, like a program without the client library. It
+// renews its session and tracks its deadline itself. If a response is lost, it retries on the next
+// node with the same request number.
 func httpActor(ctx context.Context, a *Actor) {
 	for ctx.Err() == nil {
 		session := a.openHTTP()
@@ -60,14 +59,14 @@ func httpActor(ctx context.Context, a *Actor) {
 type httpSession struct {
 	*Actor
 	id, secret string
-	requests   int64         // their numbers
-	renewed    time.Duration // by the clock of the process, when the last renewal was sent
-	deadline   time.Duration // until when the session certainly lives
-	node       int           // whose turn it is
+	requests   int64         // the last request number
+	renewed    time.Duration // when the last renewal was sent, by the process's clock
+	deadline   time.Duration // the session is certainly alive until then
+	node       int           // index of the node to use
 }
 
-// httpAnswer is what the actor reads of any answer.
-type httpAnswer struct {
+// httpResponse holds the response fields that the actor uses.
+type httpResponse struct {
 	Session   string `json:"session"`
 	Secret    string `json:"secret"`
 	TTL       int64  `json:"ttl_ms"`
@@ -76,8 +75,8 @@ type httpAnswer struct {
 	Remaining int64  `json:"remaining_ms"`
 }
 
-// httpRefusal is an error that a node answered.
-type httpRefusal struct {
+// httpError is an error response from a node.
+type httpError struct {
 	Code     string `json:"code"`
 	Definite bool   `json:"definite"`
 	Message  string `json:"message"`
@@ -87,45 +86,46 @@ type httpRefusal struct {
 	status int
 }
 
-func (r *httpRefusal) Error() string {
+func (r *httpError) Error() string {
 	return fmt.Sprintf("%d %s: %s", r.status, r.Code, r.Message)
 }
 
 func (a *Actor) openHTTP() *httpSession {
 	s := &httpSession{Actor: a, node: a.Random.IntN(max(1, len(a.HTTP.Addresses)))}
 	sent := a.clock()
-	answer, _, err := s.post("/v1/sessions", map[string]any{
+	resp, _, err := s.post("/v1/sessions", map[string]any{
 		"ttl_ms": a.TTL.Milliseconds(), "name": a.Process,
 	})
 	if err != nil {
 		return nil
 	}
-	s.id, s.secret = answer.Session, answer.Secret
-	s.renewed, s.deadline = sent, sent+certain(answer.TTL)
+	s.id, s.secret = resp.Session, resp.Secret
+	s.renewed, s.deadline = sent, sent+safeDuration(resp.TTL)
 	return s
 }
 
-// renew keeps the session when a third of its time is over; it is false when the session is lost.
+// renew renews the session once a third of its TTL has passed. It returns false if the session is
+// lost.
 func (s *httpSession) renew() bool {
 	sent := s.clock()
 	if sent-s.renewed < s.TTL/3 {
 		return true
 	}
-	answer, _, err := s.post("/v1/sessions/"+s.id+"/renew", map[string]any{})
+	resp, _, err := s.post("/v1/sessions/"+s.id+"/renew", map[string]any{})
 	if err != nil {
 		return false
 	}
-	s.renewed, s.deadline = sent, sent+certain(answer.TTL)
+	s.renewed, s.deadline = sent, sent+safeDuration(resp.TTL)
 	return s.clock() < s.deadline
 }
 
 func (s *httpSession) close() {
 	limit, cancel := s.limited()
 	defer cancel()
-	_, _ = s.once(limit, http.MethodDelete, "/v1/sessions/"+s.id, nil) // it ends by itself otherwise
+	_, _ = s.once(limit, http.MethodDelete, "/v1/sessions/"+s.id, nil) // on failure it expires
 }
 
-// lock takes a lock, holds it for a moment and gives it back.
+// lock acquires a lock, holds it briefly and releases it.
 func (s *httpSession) lock(ctx context.Context) {
 	op := history.Event{Op: OpAcquire, Key: s.name(httpNames), Holder: s.id}
 	body := s.numbered()
@@ -134,26 +134,27 @@ func (s *httpSession) lock(ctx context.Context) {
 	}
 	op = s.Record.Invoke(op)
 	sent := s.clock()
-	answer, unsure, err := s.post("/v1/locks/"+url.PathEscape(op.Key)+"/acquire", body)
+	resp, unsure, err := s.post("/v1/locks/"+url.PathEscape(op.Key)+"/acquire", body)
 	if err != nil {
-		var refused *httpRefusal
+		var refused *httpError
 		if errors.As(err, &refused) && refused.Code == "held" {
 			op.Value = refused.Details.Token
 		}
 		s.Record.End(op, httpOutcome(unsure, err), err)
 		return
 	}
-	// A repeated request gets its first answer, so time counts from when it was first sent.
-	deadline := sent + certain(answer.Remaining)
-	op.Token, _ = strconv.ParseInt(answer.Token, 10, 64)
-	op.ID = answer.Waiter
+	// A retry gets the original response, so the lease counts from the first attempt.
+	deadline := sent + safeDuration(resp.Remaining)
+	op.Token, _ = strconv.ParseInt(resp.Token, 10, 64)
+	op.ID = resp.Waiter
 	op.Until, op.Doubtful = s.counted(history.Now(), max(0, deadline-s.clock()))
 	s.Record.End(op, history.OK, nil)
 	s.rest(ctx, 40*time.Millisecond)
 	s.unlock(op, deadline)
 }
 
-// unlock gives a lock back. One whose time is over by the clock of the process is noted as lost.
+// unlock releases a lock. If its deadline has passed by the process's clock, it is recorded as
+// lost.
 func (s *httpSession) unlock(held history.Event, deadline time.Duration) {
 	body := s.numbered()
 	body["hold"] = strconv.FormatInt(held.Token, 10)
@@ -174,7 +175,7 @@ func (s *httpSession) unlock(held history.Event, deadline time.Duration) {
 	s.Record.End(op, httpOutcome(unsure, err), err)
 }
 
-// numbered is what each request for a lock has: repeated under its number, it has one effect.
+// numbered returns the common body of a lock request, with a new number for deduplication.
 func (s *httpSession) numbered() map[string]any {
 	s.requests++
 	return map[string]any{
@@ -182,42 +183,42 @@ func (s *httpSession) numbered() map[string]any {
 	}
 }
 
-// post sends a request to one node after the other until it is answered. unsure says that an
-// attempt before the answer may have had an effect.
+// post tries one node after another until it gets a final response. unsure reports that an attempt
+// may have taken effect.
 func (s *httpSession) post(
 	path string, body map[string]any,
-) (answer httpAnswer, unsure bool, err error) {
+) (resp httpResponse, unsure bool, err error) {
 	limit, cancel := s.limited()
 	defer cancel()
 	for {
-		answer, err = s.once(limit, http.MethodPost, path, body)
-		var refused *httpRefusal
-		again := err != nil
+		resp, err = s.once(limit, http.MethodPost, path, body)
+		var refused *httpError
+		retry := err != nil
 		if errors.As(err, &refused) {
-			again = slices.Contains(tryElsewhere, refused.status)
+			retry = slices.Contains(retryableStatuses, refused.status)
 			unsure = unsure || !refused.Definite
 		} else if err != nil {
 			unsure = unsure || !neverSent(err)
 		}
-		if !again {
-			return answer, unsure, err
+		if !retry {
+			return resp, unsure, err
 		}
 		s.node++
 		select {
-		case <-time.After(httpPause):
+		case <-time.After(httpRetryDelay):
 		case <-limit.Done():
-			return answer, unsure, err
+			return resp, unsure, err
 		}
 	}
 }
 
-// tryElsewhere are the answers of a node that another may serve better.
-var tryElsewhere = []int{
+// retryableStatuses are the responses after which another node is tried.
+var retryableStatuses = []int{
 	http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable,
 	http.StatusGatewayTimeout,
 }
 
-// neverSent says that no connection came about.
+// neverSent reports whether the connection could not be established.
 func neverSent(err error) bool {
 	var failed *net.OpError
 	return errors.As(err, &failed) && failed.Op == "dial"
@@ -226,24 +227,24 @@ func neverSent(err error) bool {
 // once makes one attempt.
 func (s *httpSession) once(
 	ctx context.Context, method, path string, body map[string]any,
-) (answer httpAnswer, err error) {
+) (resp httpResponse, err error) {
 	if len(s.HTTP.Addresses) == 0 {
-		return answer, errors.New("no address of the HTTP API is known")
+		return resp, errors.New("no address of the HTTP API is known")
 	}
-	ctx, cancel := context.WithTimeout(ctx, httpAttempt)
+	ctx, cancel := context.WithTimeout(ctx, httpAttemptTimeout)
 	defer cancel()
 	var content io.Reader
 	if body != nil {
 		text, err := json.Marshal(body)
 		if err != nil {
-			return answer, err
+			return resp, err
 		}
 		content = bytes.NewReader(text)
 	}
 	target := s.HTTP.Addresses[s.node%len(s.HTTP.Addresses)] + path
 	request, err := http.NewRequestWithContext(ctx, method, target, content)
 	if err != nil {
-		return answer, err
+		return resp, err
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set(secretHeader, s.secret)
@@ -252,27 +253,27 @@ func (s *httpSession) once(
 	}
 	response, err := s.HTTP.Client.Do(request)
 	if err != nil {
-		return answer, err
+		return resp, err
 	}
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(io.LimitReader(response.Body, 1<<20))
 	switch {
 	case err != nil || response.StatusCode == http.StatusNoContent:
-		return answer, err
+		return resp, err
 	case response.StatusCode < http.StatusBadRequest:
-		return answer, json.Unmarshal(text, &answer)
+		return resp, json.Unmarshal(text, &resp)
 	}
-	refused := &httpRefusal{status: response.StatusCode}
+	refused := &httpError{status: response.StatusCode}
 	if err := json.Unmarshal(text, refused); err != nil {
-		return answer, fmt.Errorf("%s: %w: %.200s", response.Status, err, text)
+		return resp, fmt.Errorf("%s: %w: %.200s", response.Status, err, text)
 	}
-	return answer, refused
+	return resp, refused
 }
 
-// httpOutcome is how an operation ended. A refusal after an attempt of unknown fate may be about
-// what that attempt has done.
+// httpOutcome classifies the result of an operation. A refusal after an attempt with an unknown
+// outcome may have been caused by that attempt.
 func httpOutcome(unsure bool, err error) history.Type {
-	var refused *httpRefusal
+	var refused *httpError
 	switch {
 	case err == nil:
 		return history.OK
@@ -282,14 +283,15 @@ func httpOutcome(unsure bool, err error) history.Type {
 	return history.Info
 }
 
-// certain is for how long something holds at least that the cluster gives so many milliseconds.
-func certain(milliseconds int64) time.Duration {
+// safeDuration returns how long a client may rely on a lease of the given length, allowing for
+// clock drift and a safety margin.
+func safeDuration(milliseconds int64) time.Duration {
 	span := float64(time.Duration(milliseconds) * time.Millisecond)
 	const tolerance = client.DefaultRateTolerance
 	return time.Duration(span*(1-tolerance)/(1+tolerance)) - client.DefaultMargin
 }
 
-// clock reads the clock of the process.
+// clock reads the process's clock.
 func (a *Actor) clock() time.Duration {
 	if a.Clock == nil {
 		return time.Duration(history.Now())

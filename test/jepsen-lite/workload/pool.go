@@ -96,7 +96,7 @@ func (a *Actor) lookUpOwners(ctx context.Context) {
 
 func (a *Actor) follow(ctx context.Context, router *client.Router) {
 	stream, end := a.unique(), history.Now()+int64(routerSpan)
-	web := requestsThrough(router)
+	web := routedClient(router)
 	defer web.CloseIdleConnections()
 	for ctx.Err() == nil && router.Err() == nil && history.Now() < end {
 		partition := a.Random.IntN(a.Pool.Count())

@@ -13,37 +13,38 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/history"
 )
 
-// requestPatience is how long a request may look for the owner of its key. Where client processes
-// cannot reach each other, each ends like that.
-const requestPatience = time.Second
+// requestTimeout limits the search for a key's owner. Every request times out if the client
+// processes cannot reach each other.
+const requestTimeout = time.Second
 
-// served is what a worker answers to a request that it has served.
+// served is a worker's response to a request.
 type served struct {
 	Partition int    `json:"partition"`
 	Worker    string `json:"worker"`
 	Token     int64  `json:"token"`
 }
 
-// requestsThrough sends each request to the owner of its key, as the router knows it.
-func requestsThrough(router *client.Router) *http.Client {
+// routedClient returns a client that sends each request to the owner of its key, according to the
+// router.
+func routedClient(router *client.Router) *http.Client {
 	key := func(r *http.Request) (string, bool) { return r.URL.Query().Get("key"), true }
 	return &http.Client{Transport: &poolhttp.Transport{
 		Router: router, Key: key, Base: &http.Transport{DisableKeepAlives: true},
 	}}
 }
 
-// sendRequest asks the owner of some key to write, and notes who did.
+// sendRequest asks the owner of a random key to write, and records which worker did.
 func (a *Actor) sendRequest(ctx context.Context, web *http.Client) {
-	ctx, cancel := context.WithTimeout(ctx, requestPatience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	url := fmt.Sprintf("http://pool/?key=user-%d", a.Random.Uint64())
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
 	if err != nil {
-		panic(err) // the address stands above
+		panic(err) // the URL is always valid
 	}
 	answer, err := web.Do(request)
 	if err != nil {
-		return // its worker died, or the key has had no owner for long
+		return // the worker died, or the key has no owner
 	}
 	defer func() { _ = answer.Body.Close() }()
 	var by served
@@ -54,14 +55,14 @@ func (a *Actor) sendRequest(ctx context.Context, web *http.Client) {
 	}
 }
 
-// sureKey is of an instant at which a request found the worker's session alive.
+// sureKey is the context key for a time at which the request found the worker's session alive.
 type sureKey struct{}
 
-// serve takes the requests for what the worker owns.
+// serve handles the requests for the worker's partitions.
 func (m *membership) serve(listener net.Listener) {
 	guarded := poolhttp.Guard(m.worker, poolhttp.KeyHeader, http.HandlerFunc(m.serveRequest))
 	m.server = &http.Server{
-		ReadHeaderTimeout: requestPatience,
+		ReadHeaderTimeout: requestTimeout,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			ctx := context.WithValue(r.Context(), sureKey{}, m.instant())
 			guarded.ServeHTTP(w, r.WithContext(ctx))
@@ -72,7 +73,7 @@ func (m *membership) serve(listener net.Listener) {
 
 func (m *membership) stopServing() { _ = m.server.Close() }
 
-// serveRequest writes for a request, under the token with which the guard let it in.
+// serveRequest performs a write with the token under which the guard admitted the request.
 func (m *membership) serveRequest(w http.ResponseWriter, r *http.Request) {
 	key, _ := poolhttp.KeyHeader(r)
 	sure, _ := r.Context().Value(sureKey{}).(int64)
@@ -88,13 +89,13 @@ func (m *membership) serveRequest(w http.ResponseWriter, r *http.Request) {
 		})
 	}
 	if !accepted {
-		http.Error(w, "the store did not take it", http.StatusServiceUnavailable)
+		http.Error(w, "the store rejected the write", http.StatusServiceUnavailable)
 		return
 	}
-	_ = json.NewEncoder(w).Encode(by) // the router may be gone
+	_ = json.NewEncoder(w).Encode(by) // the caller may have disconnected
 }
 
-// nextRequest is a value that nothing else in the run writes. It is called with serving held.
+// nextRequest returns a value that is unique within the run. m.serving must be held.
 func (m *membership) nextRequest() string {
 	m.answered++
 	return fmt.Sprintf("%s/%s/%d", m.requests.Name(), m.worker.Credentials().Session, m.answered)

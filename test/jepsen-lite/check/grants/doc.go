@@ -1,17 +1,15 @@
-// Package grants judges the other half of exclusion: whoever could have had a lock, permits, a
-// leadership or a partition, got it.
+// Package grants checks the counterpart of mutual exclusion: a client that could have had a lock,
+// permits, leadership or a partition did get it.
 //
-// A Judge follows the committed log. It keeps who stands on each name and who waits there, and so
-// needs no clock but the log's and no search. It finds three kinds of mistakes:
+// A Judge replays the committed log and tracks the holders and waiters of each name, so it needs no
+// search and no clock other than the log's. It finds three kinds of violations:
 //
-//   - a refusal without a reason (refusals.go): nothing in the log stood in the asker's way,
-//     neither before the entry nor in it
-//   - a wait without a reason (waits.go): the first in line could have had everything, and the
-//     next entry did not give it; or a wait, a lease or a reservation outlasted its time, or ended
-//     early
-//   - a partition without an owner, or a worker without a partition, although the pool was quiet
-//     (pools.go)
+//   - an unjustified refusal (refusals.go): nothing conflicted with the request, either before or
+//     within its entry
+//   - an unjustified wait (waits.go): the first waiter could have been granted, and the next entry
+//     did not grant it; or a wait, lease or reservation ended too late or too early
+//   - a partition without an owner, or a worker without a partition, in a stable pool (pools.go)
 //
-// When the log leaves two readings, the judge takes the one that excuses the cluster. It knows none
-// of the machine's code, and both the simulation and the runs with real processes use it.
+// Where the log is ambiguous, the judge decides in favor of the cluster. It shares no code with the
+// state machine. Both the simulation and the runs with real processes use it.
 package grants

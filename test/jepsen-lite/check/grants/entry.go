@@ -2,47 +2,47 @@ package grants
 
 import "github.com/coordd/coordd/internal/committed"
 
-// Event is what an entry did.
+// Event is an effect of an entry.
 type Event = committed.Event
 
-// PoolChange is what an entry changed in a pool's table.
+// PoolChange is a change to a pool's table.
 type PoolChange = committed.PoolChange
 
-// Assignment is who owns a partition.
+// Assignment is the owner of a partition.
 type Assignment = committed.Assignment
 
-// Entry is an entry that the cluster committed and ran.
+// Entry is a committed and applied log entry.
 type Entry struct {
 	Index uint64
-	// NowMS is the replicated instant at which all of it ran.
+	// NowMS is the replicated time at which the entry was applied.
 	NowMS int64
-	// Commands are all commands of the entry: the place of an acquire is a part of its id.
+	// Commands must be complete, because an acquire's ID includes its index in the entry.
 	Commands []Command
 	Events   []Event
 	Pools    []PoolChange
 }
 
-// Command is what matters here of a command.
+// Command holds the fields of a command that the judge needs.
 type Command struct {
-	// Kind is its word in the log. A numbered command has that of the one which it carries.
+	// Kind is the command's name in the log. For a numbered command it is that of the inner command.
 	Kind string
-	// Requests are the numbers under which it may come again, each with its session.
+	// Requests are the deduplication keys of the command: a session and a request number each.
 	Requests []string
 
 	Names          []string
-	Mode           string // empty for one name that is held exclusively
+	Mode           string // empty for an exclusive lock on one name
 	Permits, Limit int
 	Session, Owner string
-	// Bound is the session with which a wait ends; empty for none.
+	// Bound is the session whose end cancels the wait, if any.
 	Bound string
-	// IfAbsent is set for a Redis SET that writes only where nothing is.
+	// IfAbsent is set for a Redis SET NX.
 	IfAbsent bool
-	// Delay and AtLeast are for how long, in ms, the names may stay reserved after a hold.
+	// Delay and AtLeast determine how long, in ms, the names may stay reserved after a hold.
 	Delay, AtLeast int64
-	// Candidate is the acquire that a leader hands over to.
+	// Candidate is the acquire to which a leader transfers leadership.
 	Candidate string
 
-	// Pool and Worker are those of a command about a pool, and the rest is what it says.
+	// The arguments of a pool command.
 	Pool, Worker string
 	Partitions   int
 	Debounce     int64
@@ -52,23 +52,23 @@ type Command struct {
 	Reply Reply
 }
 
-// Reply is what matters here of a command's reply.
+// Reply holds the fields of a reply that the judge needs.
 type Reply struct {
-	// Again says that the command did not run, and will in a later entry.
+	// Again reports that the command was deferred to a later entry.
 	Again bool
 	// Error is the first word of an error.
 	Error string
-	// Nil says that there was no value.
+	// Nil reports a nil reply.
 	Nil bool
-	// Number is that of a reply which is a number.
+	// Number is the value of an integer reply.
 	Number int64
-	// Waiter is the acquire that it is about.
+	// Waiter is the ID of the acquire.
 	Waiter string
-	// DeadlineMS is when a session, or a lease, ends by itself.
+	// DeadlineMS is when the session or lease expires.
 	DeadlineMS int64
 }
 
-// The kinds of commands that the judge looks at.
+// The command kinds that the judge checks.
 const (
 	holdAcquire  = "hold_acquire"
 	lockAcquire  = "lock_acquire"

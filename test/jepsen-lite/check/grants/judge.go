@@ -9,103 +9,102 @@ import (
 	"github.com/coordd/coordd/internal/committed"
 )
 
-// The names under which violations are told.
+// The categories of violations.
 const (
 	Refusals = "refusals"
 	Waits    = "waits"
 	Shares   = "pool-shares"
 
-	// Kept counts the places in pools that were kept for a worker; what breaks that is of Shares.
+	// Kept counts the pool reservations of absent workers. Their violations are reported as Shares.
 	Kept = "kept"
 )
 
-// Violation is a promise that the log breaks.
+// Violation is a broken guarantee.
 type Violation struct {
 	// Of is Refusals, Waits or Shares.
 	Of   string
 	Text string
 }
 
-// Judge follows a log from its first entry on.
+// Judge checks a log, starting from its first entry.
 type Judge struct {
-	// Seen counts what was judged, by the names of violations.
+	// Seen counts the checked cases by category.
 	Seen map[string]int
 
-	names    map[string]*name
-	acquires map[string]*acquire // those that wait, hold, or keep their place
-	sessions map[string]*session
-	answered map[string]bool // requests that are answered from memory when they come again
-	able     map[string]bool // waiters that could have had everything after the last entry
-	pools    map[string]*pool
+	names     map[string]*name
+	acquires  map[string]*acquire // waiting, holding or reserved
+	sessions  map[string]*session
+	answered  map[string]bool // requests whose retries are deduplicated
+	grantable map[string]bool // waiters that could have been granted after the last entry
+	pools     map[string]*pool
 
-	// Of the entry that is judged.
+	// State of the current entry.
 	found   []Violation
 	leaving []*acquire
-	arrived map[string][]Event // who came to stand or wait, by name
+	arrived map[string][]Event // new holders and waiters, by name
 }
 
-// New makes a judge of a cluster that has committed nothing yet.
+// New returns a Judge for an empty log.
 func New() *Judge {
 	return &Judge{
 		Seen: map[string]int{}, names: map[string]*name{}, acquires: map[string]*acquire{},
-		sessions: map[string]*session{}, answered: map[string]bool{}, able: map[string]bool{},
+		sessions: map[string]*session{}, answered: map[string]bool{}, grantable: map[string]bool{},
 		pools: map[string]*pool{},
 	}
 }
 
-// name is who stands on a lock and who waits for it.
+// name holds the holders and waiters of a lock.
 type name struct {
-	value     bool // a Redis value stands there
-	standing  []*acquire
-	line      []*acquire
-	successor string // the candidate for whom its last leader gave it up
+	value     bool // the name has a Redis value
+	holders   []*acquire
+	queue     []*acquire
+	successor string // the candidate to which the last leader transferred it
 }
 
-// acquire is one that waits for all its names, or stands on them.
+// acquire is a request that waits for or holds all its names.
 type acquire struct {
 	Command
 	id    string
-	since int64 // the instant of the grant
-	// deadline is when its wait ends; of a hold when its lease does, 0 for one that is not known;
-	// and of a place that is kept when it is free.
+	since int64 // the time of the grant
+	// deadline is when the wait, lease or reservation ends, depending on stage. It is 0 if unknown.
 	deadline int64
 	stage    stage
-	blamed   bool // for its wait: once is enough
+	reported bool // a stalled wait is reported only once
 }
 
-// stage says how far an acquire has come.
+// stage is the state of an acquire.
 type stage uint8
 
 const (
 	waiting stage = iota
 	holding
-	kept // its hold is over, and its place is reserved for a while
+	kept // the hold has ended, but its names are still reserved
 )
 
 func (a *acquire) holds() bool { return a.stage == holding }
 
-// session is until when one lives, as far as the log tells.
+// session is the lifetime of a session, as far as the log shows it.
 type session struct {
 	deadline int64
-	over     bool
+	ended    bool
 }
 
-// Enter judges the next entry that was run, and returns the promises that it breaks.
+// Enter checks the next applied entry and returns its violations.
 func (j *Judge) Enter(entry Entry) []Violation {
 	j.found, j.arrived = nil, map[string][]Event{}
-	commands := j.fresh(entry)
-	suspects := j.refusedForNothing(entry, commands)
-	j.learn(commands)
+	commands := j.executed(entry)
+	suspects := j.suspectRefusals(entry, commands)
+	j.recordAcquires(commands)
 	for _, event := range entry.Events {
-		j.follow(entry, event)
+		j.applyEvent(entry, event)
 	}
-	j.forget()
+	j.prune()
 	j.renew(commands)
 	j.judgeRefusals(entry, suspects)
-	if complete(commands) {
+	if expiredAll(commands) {
 		j.judgeDue(entry)
 	}
-	j.judgeLines(entry)
+	j.judgeQueues(entry)
 	j.judgePools(entry, commands)
 	return j.found
 }
@@ -114,35 +113,35 @@ func (j *Judge) violate(of, format string, arguments ...any) {
 	j.found = append(j.found, Violation{of, fmt.Sprintf(format, arguments...)})
 }
 
-// placed is a command with the id that an acquire at its place has.
-type placed struct {
+// indexed is a command with the ID that an acquire at its index would have.
+type indexed struct {
 	Command
 	id string
 }
 
-// fresh are the commands that this entry ran. Others were answered from memory, or not run.
-func (j *Judge) fresh(entry Entry) (commands []placed) {
-	for place, command := range entry.Commands {
+// executed returns the commands that the entry executed, without duplicates and deferred commands.
+func (j *Judge) executed(entry Entry) (commands []indexed) {
+	for index, command := range entry.Commands {
 		if command.Reply.Again {
 			continue
 		}
-		if command.remembered(j.answered) {
+		if command.isDuplicate(j.answered) {
 			continue
 		}
-		commands = append(commands, placed{command, fmt.Sprintf("%d-%d", entry.Index, place)})
+		commands = append(commands, indexed{command, fmt.Sprintf("%d-%d", entry.Index, index)})
 	}
 	return commands
 }
 
-// remembered reports whether the command was answered before, and notes that it is now.
-func (c *Command) remembered(answered map[string]bool) (before bool) {
+// isDuplicate reports whether the command was answered before, and records it as answered.
+func (c *Command) isDuplicate(answered map[string]bool) (before bool) {
 	switch {
 	case c.Kind == sessionKeep, c.Kind == sessionRenew:
-		return false // they run each time, since their answers speak of now
+		return false // always executed, because the reply depends on the time
 	case c.Reply.Error == "LIMIT", c.Reply.Error == "NOSESSION":
-		return false // perhaps nothing was kept of it
+		return false // the reply may not have been recorded
 	case c.Reply.Error == "STALE":
-		return false // a node may have given it up, and its client sends it through another
+		return false // a node may have abandoned it, and the client retries through another
 	}
 	for _, request := range c.Requests {
 		before = before || answered[request]
@@ -151,8 +150,8 @@ func (c *Command) remembered(answered map[string]bool) (before bool) {
 	return before
 }
 
-// learn notes what the commands say of new acquires and of successors.
-func (j *Judge) learn(commands []placed) {
+// recordAcquires records new acquires and the successors of leadership transfers.
+func (j *Judge) recordAcquires(commands []indexed) {
 	for _, command := range commands {
 		switch reply := command.Reply; {
 		case reply.Error != "":
@@ -164,8 +163,8 @@ func (j *Judge) learn(commands []placed) {
 	}
 }
 
-// renew notes until when sessions and leases last now.
-func (j *Judge) renew(commands []placed) {
+// renew records the new deadlines of sessions and leases.
+func (j *Judge) renew(commands []indexed) {
 	for _, command := range commands {
 		reply := command.Reply
 		if reply.DeadlineMS == 0 {
@@ -193,11 +192,11 @@ func (j *Judge) name(text string) *name {
 	return j.names[text]
 }
 
-// follow lets an event change who stands and waits.
-func (j *Judge) follow(entry Entry, event Event) {
+// applyEvent updates the holders and waiters.
+func (j *Judge) applyEvent(entry Entry, event Event) {
 	if event.Type == committed.SessionEnded {
 		if known := j.sessions[event.Session]; known != nil {
-			known.over = true
+			known.ended = true
 		}
 		return
 	}
@@ -210,11 +209,11 @@ func (j *Judge) follow(entry Entry, event Event) {
 		a := j.acquire(event)
 		a.deadline = event.DeadlineMS
 		j.Seen[Waits]++
-		n.line = append(n.line, a)
+		n.queue = append(n.queue, a)
 		j.arrived[event.Name] = append(j.arrived[event.Name], event)
 	case committed.WaiterGone:
-		j.judgeGone(entry, event)
-		n.line = without(n.line, event.Waiter)
+		j.judgeWaitEnd(entry, event)
+		n.queue = without(n.queue, event.Waiter)
 		j.leaving = append(j.leaving, j.acquire(event))
 	case committed.Began:
 		j.begin(entry, n, event)
@@ -230,14 +229,14 @@ func (j *Judge) follow(entry Entry, event Event) {
 	}
 }
 
-// acquire is the one that an event of a native hold is about.
+// acquire returns the acquire that a native lock event refers to.
 func (j *Judge) acquire(event Event) *acquire {
 	if j.acquires[event.Waiter] == nil {
-		told := Command{
+		c := Command{
 			Names: []string{event.Name}, Mode: event.Mode, Session: event.Session,
 			Owner: event.Owner,
 		}
-		j.acquires[event.Waiter] = &acquire{Command: told, id: event.Waiter}
+		j.acquires[event.Waiter] = &acquire{Command: c, id: event.Waiter}
 	}
 	return j.acquires[event.Waiter]
 }
@@ -246,7 +245,7 @@ func without(list []*acquire, id string) []*acquire {
 	return slices.DeleteFunc(list, func(a *acquire) bool { return a.id == id })
 }
 
-// begin notes a new owner. Kept places in whose way it would be are free: an operator can free one
+// begin records a new holder. It drops conflicting reservations, because an operator can clear one
 // without an event.
 func (j *Judge) begin(entry Entry, n *name, event Event) {
 	j.arrived[event.Name] = append(j.arrived[event.Name], event)
@@ -255,27 +254,27 @@ func (j *Judge) begin(entry Entry, n *name, event Event) {
 		return
 	}
 	a := j.acquire(event)
-	if n.line = without(n.line, a.id); n.successor == a.id {
+	if n.queue = without(n.queue, a.id); n.successor == a.id {
 		n.successor = ""
 	}
-	n.standing = slices.DeleteFunc(n.standing, func(other *acquire) bool {
-		return other.stage == kept && !beside(&a.Command, other)
+	n.holders = slices.DeleteFunc(n.holders, func(other *acquire) bool {
+		return other.stage == kept && !compatible(&a.Command, other)
 	})
-	n.standing = append(n.standing, a)
+	n.holders = append(n.holders, a)
 	a.stage, a.since, a.deadline = holding, entry.NowMS, 0
 }
 
-// end takes an owner off a name.
+// end removes a holder from a name.
 func (n *name) end(event Event) {
 	if event.Mode == "" {
 		n.value = false
 		return
 	}
-	n.standing = without(n.standing, event.Waiter)
+	n.holders = without(n.holders, event.Waiter)
 }
 
-// forget drops the acquires of which nothing is left anywhere.
-func (j *Judge) forget() {
+// prune drops the acquires that no name refers to.
+func (j *Judge) prune() {
 	leaving := j.leaving
 	j.leaving = nil
 	for _, a := range leaving {
@@ -283,7 +282,7 @@ func (j *Judge) forget() {
 			delete(j.acquires, a.id)
 		}
 		for _, text := range a.Names {
-			if n := j.name(text); !n.value && len(n.standing)+len(n.line) == 0 {
+			if n := j.name(text); !n.value && len(n.holders)+len(n.queue) == 0 {
 				delete(j.names, text)
 			}
 		}
@@ -291,19 +290,19 @@ func (j *Judge) forget() {
 }
 
 func (n *name) has(a *acquire) bool {
-	return slices.Contains(n.line, a) || slices.Contains(n.standing, a)
+	return slices.Contains(n.queue, a) || slices.Contains(n.holders, a)
 }
 
-// free takes a kept place off its names.
+// free removes a reservation from its names.
 func (j *Judge) free(a *acquire) {
 	for _, text := range a.Names {
 		n := j.name(text)
-		n.standing = without(n.standing, a.id)
+		n.holders = without(n.holders, a.id)
 	}
-	j.leaving = append(j.leaving, a) // until the next entry
+	j.leaving = append(j.leaving, a) // pruned with the next entry
 }
 
-// acknowledge frees what was kept until a holder knew of its loss.
+// acknowledge frees a reservation that lasted until the holder acknowledged its loss.
 func (j *Judge) acknowledge(event Event) {
 	a := j.acquires[event.Waiter]
 	if a != nil && a.stage == kept && a.Delay == 0 && a.AtLeast == 0 && a.Session != "" {
@@ -311,11 +310,11 @@ func (j *Judge) acknowledge(event Event) {
 	}
 }
 
-// lives reports whether a session is alive, as far as is known. No session never ends.
-func (j *Judge) lives(id string, now int64) bool {
+// isAlive reports whether a session is alive. Unknown sessions and the empty ID count as alive.
+func (j *Judge) isAlive(id string, now int64) bool {
 	known := j.sessions[id]
-	return known == nil || !known.over && (known.deadline == 0 || known.deadline > now)
+	return known == nil || !known.ended && (known.deadline == 0 || known.deadline > now)
 }
 
-// sorted are the keys of a map in their order.
-func sorted[K cmp.Ordered, V any](of map[K]V) []K { return slices.Sorted(maps.Keys(of)) }
+// sortedKeys returns the keys of a map in order.
+func sortedKeys[K cmp.Ordered, V any](of map[K]V) []K { return slices.Sorted(maps.Keys(of)) }

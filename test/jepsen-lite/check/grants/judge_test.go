@@ -8,12 +8,12 @@ import (
 	"github.com/coordd/coordd/internal/committed"
 )
 
-// story is a log that is written by hand, entry by entry, 100 ms apart.
-type story struct {
+// logBuilder builds a log whose entries are 100 ms apart.
+type logBuilder struct {
 	entries []Entry
 }
 
-func (s *story) entry(commands []Command, events ...Event) *story {
+func (s *logBuilder) entry(commands []Command, events ...Event) *logBuilder {
 	s.entries = append(s.entries, Entry{
 		Index: uint64(len(s.entries) + 1), NowMS: int64(100 * (len(s.entries) + 1)),
 		Commands: commands, Events: events,
@@ -21,11 +21,11 @@ func (s *story) entry(commands []Command, events ...Event) *story {
 	return s
 }
 
-// id is that of the only acquire of an entry.
+// id returns the ID of the first command of an entry.
 func id(entry int) string { return fmt.Sprintf("%d-0", entry) }
 
-// asks is an acquire of session s by an owner.
-func asks(owner string, names ...string) Command {
+// req returns an acquire by an owner in session s.
+func req(owner string, names ...string) Command {
 	return Command{Kind: holdAcquire, Names: names, Session: "s", Bound: "s", Owner: owner}
 }
 
@@ -37,12 +37,12 @@ func (c Command) as(mode string, permits int) Command {
 	return c
 }
 
-func (c Command) told(reply Reply) Command {
+func (c Command) withReply(reply Reply) Command {
 	c.Reply = reply
 	return c
 }
 
-// event is one of an acquire, on each of its names.
+// event returns an event of an acquire for each of its names.
 func event(kind, waiter, mode string, names ...string) (events []Event) {
 	for _, name := range names {
 		events = append(events, Event{
@@ -54,18 +54,18 @@ func event(kind, waiter, mode string, names ...string) (events []Event) {
 
 func one(c Command) []Command { return []Command{c} }
 
-// grants is an entry that grants what is asked for.
-func (s *story) grants(c Command) *story {
+// grants appends an entry that grants the acquire.
+func (s *logBuilder) grants(c Command) *logBuilder {
 	waiter, mode := id(len(s.entries)+1), c.Mode
 	if mode == "" {
 		mode = "exclusive"
 	}
 	began := event(committed.Began, waiter, mode, c.Names...)
-	return s.entry(one(c.told(Reply{Waiter: waiter})), began...)
+	return s.entry(one(c.withReply(Reply{Waiter: waiter})), began...)
 }
 
-// queues is an entry that lets the asker wait until an instant.
-func (s *story) queues(c Command, until int64) *story {
+// queues appends an entry that queues the acquire until the given time.
+func (s *logBuilder) queues(c Command, until int64) *logBuilder {
 	waiter, mode := id(len(s.entries)+1), c.Mode
 	if mode == "" {
 		mode = "exclusive"
@@ -74,28 +74,28 @@ func (s *story) queues(c Command, until int64) *story {
 	for i := range events {
 		events[i].DeadlineMS = until
 	}
-	return s.entry(one(c.told(Reply{Waiter: waiter})), events...)
+	return s.entry(one(c.withReply(Reply{Waiter: waiter})), events...)
 }
 
-// ends is an entry in which a hold ends.
-func (s *story) ends(waiter, mode string, names ...string) *story {
+// ends appends an entry that ends a hold.
+func (s *logBuilder) ends(waiter, mode string, names ...string) *logBuilder {
 	return s.entry(nil, event(committed.Ended, waiter, mode, names...)...)
 }
 
-func (s *story) refuses(c Command, code string) *story {
-	return s.entry(one(c.told(Reply{Error: code})))
+func (s *logBuilder) refuses(c Command, code string) *logBuilder {
+	return s.entry(one(c.withReply(Reply{Error: code})))
 }
 
-// nothing is an entry that is about something else.
-func (s *story) nothing() *story { return s.entry(nil) }
+// nothing appends an unrelated entry.
+func (s *logBuilder) nothing() *logBuilder { return s.entry(nil) }
 
-// expires is an entry that ends what is due.
-func (s *story) expires(events ...Event) *story {
+// expires appends an entry that expires everything that is due.
+func (s *logBuilder) expires(events ...Event) *logBuilder {
 	return s.entry(one(Command{Kind: expire}), events...)
 }
 
-// judged plays a log and wants the violation, or with an empty text none.
-func judged(t *testing.T, what string, s *story, want string) {
+// checkLog checks that a log has exactly one violation containing want, or none if want is empty.
+func checkLog(t *testing.T, what string, s *logBuilder, want string) {
 	t.Helper()
 	judge, got := New(), []string{}
 	for _, entry := range s.entries {
@@ -111,147 +111,153 @@ func judged(t *testing.T, what string, s *story, want string) {
 	}
 }
 
-func begin() *story { return &story{} }
+func begin() *logBuilder { return &logBuilder{} }
 
-func TestARefusalNeedsAReason(t *testing.T) {
-	const wrong = "nobody had it or waited for it"
+func TestRefusalNeedsCause(t *testing.T) {
+	const wrong = "no holder or waiter"
 	shared, semaphore := committed.Shared, committed.Semaphore
-	held := begin().grants(asks("a", "x"))
-	read := begin().grants(asks("a", "x").as(shared, 0))
-	permits := begin().grants(asks("a", "x").as(semaphore, 2))
-	refused := asks("b", "x").told(Reply{Error: "HELD"})
+	held := begin().grants(req("a", "x"))
+	read := begin().grants(req("a", "x").as(shared, 0))
+	permits := begin().grants(req("a", "x").as(semaphore, 2))
+	refused := req("b", "x").withReply(Reply{Error: "HELD"})
 	again := refused
 	again.Requests = []string{"s #7"}
 	for _, c := range []struct {
 		what string
-		log  *story
+		log  *logBuilder
 		want string
 	}{
-		{"held", held.copy().refuses(asks("b", "x"), "HELD"), ""},
-		{"never held", begin().refuses(asks("b", "x"), "HELD"), wrong},
-		{"given back", held.copy().ends(id(1), "exclusive", "x").refuses(asks("b", "x"), "HELD"), wrong},
-		{"given back in the same entry", held.copy().entry(one(refused),
+		{"held", held.copy().refuses(req("b", "x"), "HELD"), ""},
+		{"never held", begin().refuses(req("b", "x"), "HELD"), wrong},
+		{"released", held.copy().ends(id(1), "exclusive", "x").refuses(req("b", "x"), "HELD"), wrong},
+		{"released in the same entry", held.copy().entry(one(refused),
 			event(committed.Ended, id(1), "exclusive", "x")...), ""},
 		{"granted in the same entry", begin().entry(
-			[]Command{asks("a", "x").told(Reply{Waiter: id(1)}), refused},
+			[]Command{req("a", "x").withReply(Reply{Waiter: id(1)}), refused},
 			event(committed.Began, id(1), "exclusive", "x")...), ""},
-		{"another lock is held", held.copy().refuses(asks("b", "y"), "HELD"), wrong},
-		{"one of several is held", held.copy().refuses(asks("b", "y", "x"), "HELD"), ""},
-		{"none of several is held", held.copy().refuses(asks("b", "y", "z"), "HELD"), wrong},
-		{"a reader beside readers", read.copy().refuses(asks("b", "x").as(shared, 0), "HELD"), wrong},
-		{"a writer beside readers", read.copy().refuses(asks("b", "x"), "HELD"), ""},
-		{"a reader behind a writer that waits", read.copy().queues(asks("w", "x"), 9000).
-			refuses(asks("b", "x").as(shared, 0), "HELD"), ""},
-		{"permits are left", permits.copy().refuses(asks("b", "x").as(semaphore, 1), "HELD"), wrong},
-		{"too few permits are left", permits.copy().refuses(asks("b", "x").as(semaphore, 2), "HELD"), ""},
-		{"a Redis value stands there", begin().entry(nil, Event{Type: committed.Began, Name: "x"}).
-			refuses(asks("b", "x"), "HELD"), ""},
-		{"a Redis value has gone", begin().entry(nil, Event{Type: committed.Began, Name: "x"}).
-			entry(nil, Event{Type: committed.Ended, Name: "x"}).refuses(asks("b", "x"), "HELD"), wrong},
+		{"another lock is held", held.copy().refuses(req("b", "y"), "HELD"), wrong},
+		{"one of several is held", held.copy().refuses(req("b", "y", "x"), "HELD"), ""},
+		{"none of several is held", held.copy().refuses(req("b", "y", "z"), "HELD"), wrong},
+		{"a reader with readers", read.copy().refuses(req("b", "x").as(shared, 0), "HELD"), wrong},
+		{"a writer with readers", read.copy().refuses(req("b", "x"), "HELD"), ""},
+		{"a reader behind a writer that waits", read.copy().queues(req("w", "x"), 9000).
+			refuses(req("b", "x").as(shared, 0), "HELD"), ""},
+		{"permits are left", permits.copy().refuses(req("b", "x").as(semaphore, 1), "HELD"), wrong},
+		{"too few permits are left", permits.copy().refuses(req("b", "x").as(semaphore, 2), "HELD"), ""},
+		{"a Redis value exists", begin().entry(nil, Event{Type: committed.Began, Name: "x"}).
+			refuses(req("b", "x"), "HELD"), ""},
+		{"a Redis value was deleted", begin().entry(nil, Event{Type: committed.Began, Name: "x"}).
+			entry(nil, Event{Type: committed.Ended, Name: "x"}).refuses(req("b", "x"), "HELD"), wrong},
 		{"SET NX of a free name", begin().entry(one(Command{
 			Kind: set, Names: []string{"x"}, IfAbsent: true, Reply: Reply{Nil: true},
 		})), wrong},
-		{"remembered", held.copy().entry(one(again)).ends(id(1), "exclusive", "x").entry(one(again)), ""},
-		{"a limit", begin().refuses(asks("b", "x"), "LIMIT"), ""},
-		{"proposed anew", begin().entry(one(asks("b", "x").told(Reply{Again: true}))), ""},
-		{"in conflict with itself", held.copy().refuses(asks("a", "x"), "CONFLICT"), ""},
-		{"in conflict with nobody", held.copy().refuses(asks("b", "x"), "CONFLICT"), "in another way"},
-		{"a deadlock with who waits", held.copy().queues(asks("b", "x"), 9000).
-			refuses(asks("a", "y"), "DEADLOCK"), ""},
-		{"a deadlock with nobody", held.copy().refuses(asks("a", "y"), "DEADLOCK"), "as a deadlock"},
+		{"deduplicated",
+			held.copy().entry(one(again)).ends(id(1), "exclusive", "x").entry(one(again)), ""},
+		{"a limit", begin().refuses(req("b", "x"), "LIMIT"), ""},
+		{"deferred", begin().entry(one(req("b", "x").withReply(Reply{Again: true}))), ""},
+		{"in conflict with itself", held.copy().refuses(req("a", "x"), "CONFLICT"), ""},
+		{"a conflict without cause",
+			held.copy().refuses(req("b", "x"), "CONFLICT"), "as a conflict"},
+		{"a deadlock with a waiter", held.copy().queues(req("b", "x"), 9000).
+			refuses(req("a", "y"), "DEADLOCK"), ""},
+		{"a deadlock without waiters",
+			held.copy().refuses(req("a", "y"), "DEADLOCK"), "as a deadlock"},
 	} {
-		judged(t, c.what, c.log, c.want)
+		checkLog(t, c.what, c.log, c.want)
 	}
 }
 
-// copy lets several logs begin alike.
-func (s *story) copy() *story { return &story{entries: s.entries[:len(s.entries):len(s.entries)]} }
+// copy lets several logs share a prefix.
+func (s *logBuilder) copy() *logBuilder {
+	return &logBuilder{entries: s.entries[:len(s.entries):len(s.entries)]}
+}
 
-func TestWhatTimeHasEndedIsNoReason(t *testing.T) {
+func TestExpiredHolderDoesNotJustifyRefusal(t *testing.T) {
 	opens := Command{Kind: sessionOpen, Reply: Reply{DeadlineMS: 350}}
-	holds := asks("a", "x")
+	holds := req("a", "x")
 	holds.Session, holds.Bound = id(1), id(1)
 	log := begin().entry(one(opens)).grants(holds)
-	judged(t, "its session lives", log.copy().refuses(asks("b", "x"), "HELD"), "")
-	judged(t, "its session's time is over", log.copy().nothing().refuses(asks("b", "x"), "HELD"),
-		"nobody had it")
+	checkLog(t, "its session lives", log.copy().refuses(req("b", "x"), "HELD"), "")
+	checkLog(t, "its session expired", log.copy().nothing().refuses(req("b", "x"), "HELD"),
+		"no holder or waiter")
 	renewed := Command{Kind: sessionRenew, Session: id(1), Reply: Reply{DeadlineMS: 900}}
-	judged(t, "its session was renewed", log.copy().entry(one(renewed)).
-		refuses(asks("b", "x"), "HELD"), "")
-	judged(t, "it outlives an entry that ends what is due", log.copy().nothing().expires(),
-		"still has it")
-	judged(t, "it ends with that", log.copy().nothing().expires(event(committed.Ended, id(2),
+	checkLog(t, "its session was renewed", log.copy().entry(one(renewed)).
+		refuses(req("b", "x"), "HELD"), "")
+	checkLog(t, "it outlives an expiry entry", log.copy().nothing().expires(),
+		"still holds it")
+	checkLog(t, "it expires", log.copy().nothing().expires(event(committed.Ended, id(2),
 		"exclusive", "x")...), "")
 }
 
-func TestALineMayNotStandStill(t *testing.T) {
-	const wrong = "first in line"
-	held := begin().grants(asks("a", "x")).queues(asks("b", "x"), 9000)
+func TestQueueMustAdvance(t *testing.T) {
+	const wrong = "first in the queue"
+	held := begin().grants(req("a", "x")).queues(req("b", "x"), 9000)
 	granted := event(committed.Began, id(2), "exclusive", "x")
-	first, again := asks("b", "y", "x"), asks("b", "y", "x")
+	first, again := req("b", "y", "x"), req("b", "y", "x")
 	first.Requests, again.Requests = []string{"n1/7", "s/1"}, []string{"n2/4", "s/1"}
 	for _, c := range []struct {
 		what string
-		log  *story
+		log  *logBuilder
 		want string
 	}{
-		{"several, which a node had given up", begin().grants(asks("a", "x")).
+		{"several, which a node had given up", begin().grants(req("a", "x")).
 			refuses(first, "STALE").queues(again, 9000).nothing().nothing(), ""},
 		{"held", held.copy().nothing().nothing(), ""},
 		{"granted with the end", held.copy().entry(nil, append(event(committed.Ended, id(1),
 			"exclusive", "x"), granted...)...).nothing(), ""},
 		{"granted an entry later", held.copy().ends(id(1), "exclusive", "x").entry(nil, granted...), ""},
 		{"not granted", held.copy().ends(id(1), "exclusive", "x").nothing(), wrong},
-		{"a reader beside readers", begin().grants(asks("a", "x").as(committed.Shared, 0)).
-			queues(asks("b", "x").as(committed.Shared, 0), 9000).nothing(), wrong},
-		{"permits are left", begin().grants(asks("a", "x").as(committed.Semaphore, 2)).
-			queues(asks("b", "x").as(committed.Semaphore, 1), 9000).nothing(), wrong},
-		{"several, one of which is held", begin().grants(asks("a", "x")).
-			queues(asks("b", "x", "y"), 9000).nothing().nothing(), ""},
-		{"several that are free", begin().grants(asks("a", "x")).queues(asks("b", "x", "y"), 9000).
+		{"a reader with readers", begin().grants(req("a", "x").as(committed.Shared, 0)).
+			queues(req("b", "x").as(committed.Shared, 0), 9000).nothing(), wrong},
+		{"permits are left", begin().grants(req("a", "x").as(committed.Semaphore, 2)).
+			queues(req("b", "x").as(committed.Semaphore, 1), 9000).nothing(), wrong},
+		{"several, one of which is held", begin().grants(req("a", "x")).
+			queues(req("b", "x", "y"), 9000).nothing().nothing(), ""},
+		{"several that are free", begin().grants(req("a", "x")).queues(req("b", "x", "y"), 9000).
 			ends(id(1), "exclusive", "x").nothing(), wrong},
-		{"behind several that wait elsewhere", begin().grants(asks("a", "x")).
-			queues(asks("b", "x", "y"), 9000).queues(asks("c", "y"), 9000).nothing().nothing(), ""},
-		{"its own wait is over", begin().grants(asks("a", "x")).queues(asks("b", "x"), 250).
+		{"behind several that wait elsewhere", begin().grants(req("a", "x")).
+			queues(req("b", "x", "y"), 9000).queues(req("c", "y"), 9000).nothing().nothing(), ""},
+		{"its own wait expired", begin().grants(req("a", "x")).queues(req("b", "x"), 250).
 			ends(id(1), "exclusive", "x").nothing(), ""},
 	} {
-		judged(t, c.what, c.log, c.want)
+		checkLog(t, c.what, c.log, c.want)
 	}
 }
 
-// gone is the end of b's wait for x, which began in the second entry.
-func gone(reason string) Event {
+// gone returns the event that ends b's wait for x, which began in the second entry.
+func gone(justified string) Event {
 	return Event{
 		Type: committed.WaiterGone, Name: "x", Waiter: id(2), Mode: "exclusive", Session: "s",
-		Reason: reason,
+		Reason: justified,
 	}
 }
 
-func TestAWaitEndsForItsReasonAndInTime(t *testing.T) {
-	held := begin().grants(asks("a", "x")).queues(asks("b", "x"), 350)
+func TestWaitEndsOnTimeAndForItsReason(t *testing.T) {
+	held := begin().grants(req("a", "x")).queues(req("b", "x"), 350)
 	cancel := Command{Kind: holdCancel, Names: []string{"x"}, Session: "s"}
-	judged(t, "in time", held.copy().nothing().expires(gone("timeout")), "")
-	judged(t, "too early", held.copy().expires(gone("timeout")), "had not come")
-	judged(t, "never", held.copy().nothing().expires(), "still waits")
-	judged(t, "withdrawn", held.copy().entry(one(cancel), gone("cancelled")), "")
-	judged(t, "withdrawn by nobody", held.copy().entry(nil, gone("cancelled")), "had not come")
-	judged(t, "its session lives", begin().entry(one(Command{Kind: sessionOpen,
-		Reply: Reply{DeadlineMS: 9000}})).queues(asksIn(id(1)), 9000).entry(nil, gone("session_ended")),
-		"had not come")
-	judged(t, "its session has ended", begin().entry(one(Command{Kind: sessionOpen,
-		Reply: Reply{DeadlineMS: 9000}})).queues(asksIn(id(1)), 9000).
+	checkLog(t, "in time", held.copy().nothing().expires(gone("timeout")), "")
+	checkLog(t, "too early", held.copy().expires(gone("timeout")), "without cause")
+	checkLog(t, "never", held.copy().nothing().expires(), "still waits")
+	checkLog(t, "withdrawn", held.copy().entry(one(cancel), gone("cancelled")), "")
+	checkLog(t, "cancelled without a command",
+		held.copy().entry(nil, gone("cancelled")), "without cause")
+	checkLog(t, "its session lives", begin().entry(one(Command{Kind: sessionOpen,
+		Reply: Reply{DeadlineMS: 9000}})).queues(reqIn(id(1)), 9000).entry(nil, gone("session_ended")),
+		"without cause")
+	checkLog(t, "its session has ended", begin().entry(one(Command{Kind: sessionOpen,
+		Reply: Reply{DeadlineMS: 9000}})).queues(reqIn(id(1)), 9000).
 		entry(nil, Event{Type: committed.SessionEnded, Session: id(1)}, gone("session_ended")), "")
 }
 
-// asksIn asks for x, which the wait of gone is for, in a session that the log knows.
-func asksIn(session string) Command {
-	c := asks("b", "x")
+// reqIn returns b's acquire of x in the given session.
+func reqIn(session string) Command {
+	c := req("b", "x")
 	c.Session, c.Bound = session, session
 	return c
 }
 
-func TestAReservationLastsAsLongAsWasAskedFor(t *testing.T) {
-	delayed := asks("a", "x")
+func TestReservationLastsAsRequested(t *testing.T) {
+	delayed := req("a", "x")
 	delayed.Delay = 300
 	reserved := func(until int64) []Event {
 		events := append(event(committed.Ended, id(1), "exclusive", "x"),
@@ -260,28 +266,28 @@ func TestAReservationLastsAsLongAsWasAskedFor(t *testing.T) {
 		return events
 	}
 	log := begin().grants(delayed)
-	judged(t, "as asked", log.copy().entry(nil, reserved(500)...).refuses(asks("b", "x"), "HELD"), "")
-	judged(t, "for longer", log.copy().entry(nil, reserved(501)...), "asked for 500 ms at most")
-	judged(t, "it is over", log.copy().entry(nil, reserved(500)...).nothing().nothing().
-		refuses(asks("b", "x"), "HELD"), "nobody had it")
-	waits := log.copy().queues(asks("b", "x"), 9000).entry(nil, reserved(600)...)
-	judged(t, "who waits does so until then", waits.copy().expires().expires().nothing(), "")
-	judged(t, "and not for longer", waits.copy().nothing().nothing().expires().nothing(),
-		"first in line")
+	checkLog(t, "as asked", log.copy().entry(nil, reserved(500)...).refuses(req("b", "x"), "HELD"), "")
+	checkLog(t, "for longer", log.copy().entry(nil, reserved(501)...), "asked for 500 ms at most")
+	checkLog(t, "it is over", log.copy().entry(nil, reserved(500)...).nothing().nothing().
+		refuses(req("b", "x"), "HELD"), "no holder or waiter")
+	waits := log.copy().queues(req("b", "x"), 9000).entry(nil, reserved(600)...)
+	checkLog(t, "a waiter waits until it ends", waits.copy().expires().expires().nothing(), "")
+	checkLog(t, "and not for longer", waits.copy().nothing().nothing().expires().nothing(),
+		"first in the queue")
 }
 
-func TestALeaderHandsOverToWhoWaits(t *testing.T) {
+func TestLeaderTransfersToWaitingCandidate(t *testing.T) {
 	hands := Command{Kind: transfer, Names: []string{"x"}, Session: "s", Owner: "a", Candidate: id(2)}
-	no, yes := hands.told(Reply{Error: "NOCANDIDATE"}), hands.told(Reply{Waiter: id(2)})
-	led := begin().grants(asks("a", "x"))
-	judged(t, "nobody waits", led.copy().entry(one(no)), "")
-	judged(t, "the candidate waits", led.copy().queues(asks("b", "x"), 9000).entry(one(no)),
-		"does not hand it to")
-	judged(t, "its wait is over", led.copy().queues(asks("b", "x"), 250).entry(one(no)), "")
-	two := led.copy().queues(asks("b", "x"), 9000).queues(asks("c", "x"), 9000)
+	no, yes := hands.withReply(Reply{Error: "NOCANDIDATE"}), hands.withReply(Reply{Waiter: id(2)})
+	led := begin().grants(req("a", "x"))
+	checkLog(t, "no candidate", led.copy().entry(one(no)), "")
+	checkLog(t, "the candidate waits", led.copy().queues(req("b", "x"), 9000).entry(one(no)),
+		"does not transfer it to")
+	checkLog(t, "its wait expired", led.copy().queues(req("b", "x"), 250).entry(one(no)), "")
+	two := led.copy().queues(req("b", "x"), 9000).queues(req("c", "x"), 9000)
 	yes.Candidate, yes.Reply.Waiter = id(3), id(3)
 	handed := two.copy().entry(one(yes), event(committed.Ended, id(1), "exclusive", "x")...)
-	judged(t, "out of turn", handed.copy().entry(nil,
+	checkLog(t, "out of turn", handed.copy().entry(nil,
 		event(committed.Began, id(3), "exclusive", "x")...).nothing(), "")
-	judged(t, "and never", handed.copy().nothing(), "waits as 3-0")
+	checkLog(t, "never granted", handed.copy().nothing(), "waits as 3-0")
 }

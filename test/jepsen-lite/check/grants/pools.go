@@ -1,26 +1,26 @@
 package grants
 
-// pool is who is in a worker pool and who owns what.
+// pool holds the workers of a pool and the owners of its partitions.
 type pool struct {
 	debounce int64
 	pinned   bool
 	workers  map[string]*worker
 	owners   map[int]Assignment
 	parts    int
-	// changed is when somebody last came, went or changed; settled says that a rebalance which was
-	// due after that has been made.
-	changed int64
-	settled bool
-	blamed  bool // for what stands like that since
-	// away is a worker whose place was kept when the pool was quiet, and kept are the partitions that
-	// it had. Both are forgotten when anything else changes.
+	// changed is the time of the last membership or settings change. settled reports that the
+	// rebalance due after it has run.
+	changed  int64
+	settled  bool
+	reported bool // a violation was reported since that change
+	// away is a worker that became absent while the pool was stable, and kept are its reserved
+	// partitions. Any other change clears both.
 	away string
 	kept map[int]bool
-	// quiet says that nothing was to be moved before this entry, nor is because of another than by,
-	// the worker that the entry is about so far.
+	// quiet reports that the pool was stable before this entry, and that so far the entry has changed
+	// only the worker named by the field by.
 	quiet bool
 	by    string
-	// free and idle are what the pool could have given to somebody after the last entry.
+	// free and idle are the unowned partitions and the workers without any, after the last entry.
 	free map[int]bool
 	idle map[string]bool
 }
@@ -38,21 +38,21 @@ type workerState uint8
 const (
 	active workerState = iota
 	leaving
-	reserved // it is away, and its place is kept
+	reserved // absent, with its partitions reserved
 )
 
-// judgePools follows the pools, and convicts what stays without an owner, or a share, once a pool
-// has been quiet for long enough.
-func (j *Judge) judgePools(entry Entry, commands []placed) {
+// judgePools updates the pools, and reports unowned partitions and idle workers once a pool has
+// been stable for long enough.
+func (j *Judge) judgePools(entry Entry, commands []indexed) {
 	for _, p := range j.pools {
-		p.quiet, p.by = p.settled && !p.moves(), ""
+		p.quiet, p.by = p.settled && !p.hasHandover(), ""
 	}
 	for _, command := range commands {
-		j.instruct(entry.NowMS, &command.Command)
+		j.applyCommand(entry.NowMS, &command.Command)
 	}
 	for _, event := range entry.Events {
 		if event.Type == "pool_worker" {
-			j.staff(j.pool(event.Pool), entry.NowMS, event)
+			j.applyWorkerEvent(j.pool(event.Pool), entry.NowMS, event)
 		}
 		if event.Type == "pool_changed" && event.Reason == "deleted" {
 			delete(j.pools, event.Pool)
@@ -68,8 +68,8 @@ func (j *Judge) judgePools(entry Entry, commands []placed) {
 			p.owners[part.Partition] = part
 		}
 	}
-	ended := complete(commands)
-	for _, id := range sorted(j.pools) {
+	ended := expiredAll(commands)
+	for _, id := range sortedKeys(j.pools) {
 		p := j.pools[id]
 		p.settled = p.settled || ended && p.changed+p.debounce <= entry.NowMS
 		j.judgeShares(entry, id, p)
@@ -83,9 +83,9 @@ func (j *Judge) pool(id string) *pool {
 	return j.pools[id]
 }
 
-// stir notes that the pool has something to rebalance, because of a worker if one is named.
-func (p *pool) stir(now int64, worker string) {
-	p.changed, p.settled, p.blamed = now, false, false
+// markChanged records that the pool needs a rebalance. worker is the cause, if not empty.
+func (p *pool) markChanged(now int64, worker string) {
+	p.changed, p.settled, p.reported = now, false, false
 	if worker == "" || worker != p.away {
 		p.away, p.kept = "", nil
 	}
@@ -95,7 +95,7 @@ func (p *pool) stir(now int64, worker string) {
 	p.by = worker
 }
 
-// keep notes what a worker has that goes away for a while.
+// keep reserves the partitions of a worker that is temporarily absent.
 func (j *Judge) keep(p *pool, worker string) {
 	if !p.quiet {
 		return
@@ -111,8 +111,8 @@ func (j *Judge) keep(p *pool, worker string) {
 	}
 }
 
-// moves reports that a partition is to be handed over.
-func (p *pool) moves() bool {
+// hasHandover reports whether a partition is draining.
+func (p *pool) hasHandover() bool {
 	for _, part := range p.owners {
 		if part.Draining {
 			return true
@@ -121,8 +121,8 @@ func (p *pool) moves() bool {
 	return false
 }
 
-// instruct takes from a command what the events do not tell.
-func (j *Judge) instruct(now int64, c *Command) {
+// applyCommand records the details of a pool command that its events omit.
+func (j *Judge) applyCommand(now int64, c *Command) {
 	if c.Pool == "" || c.Reply.Error != "" {
 		return
 	}
@@ -132,23 +132,23 @@ func (j *Judge) instruct(now int64, c *Command) {
 		p.parts, p.debounce = c.Partitions, c.Debounce
 	case poolAlter:
 		p.debounce = max(p.debounce, c.Debounce)
-		p.stir(now, "")
+		p.markChanged(now, "")
 	case poolPin:
 		p.pinned = true
-		p.stir(now, "")
+		p.markChanged(now, "")
 	case poolJoin:
 		switch known := p.workers[c.Worker]; {
 		case known == nil || known.weight != c.Weight:
-			p.stir(now, "")
+			p.markChanged(now, "")
 		case known.state == reserved:
-			p.stir(now, c.Worker)
+			p.markChanged(now, c.Worker)
 		}
 		w := p.worker(c.Worker)
 		w.session, w.weight, w.grace = c.Session, c.Weight, c.Grace
 	case poolLeave:
 		p.worker(c.Worker).state = leaving
-		p.away, p.kept = "", nil // if it only restarts, an event has its place kept anew
-		p.stir(now, c.Worker)
+		p.away, p.kept = "", nil // on a restart, an event reserves them again
+		p.markChanged(now, c.Worker)
 	}
 }
 
@@ -159,9 +159,9 @@ func (p *pool) worker(id string) *worker {
 	return p.workers[id]
 }
 
-// staff follows who comes and goes.
-func (j *Judge) staff(p *pool, now int64, event Event) {
-	p.stir(now, event.Worker)
+// applyWorkerEvent records that a worker joined or left.
+func (j *Judge) applyWorkerEvent(p *pool, now int64, event Event) {
+	p.markChanged(now, event.Worker)
 	w := p.worker(event.Worker)
 	switch event.Reason {
 	case "joined":
@@ -178,32 +178,32 @@ func (j *Judge) staff(p *pool, now int64, event Event) {
 			return
 		}
 		delete(p.workers, event.Worker)
-		p.stir(now, "")
+		p.markChanged(now, "")
 	case "left", "expired", "evicted":
 		delete(p.workers, event.Worker)
-		p.stir(now, "")
+		p.markChanged(now, "")
 	}
 }
 
-// judgeShares convicts what could have been given to somebody after the entry before and after this
-// one. A place that is kept is a reason, and so is a partition that is being handed over.
+// judgeShares reports partitions that were unowned, and workers that were idle, after both the
+// previous entry and this one. Reservations and handovers excuse that.
 func (j *Judge) judgeShares(entry Entry, id string, p *pool) {
 	free, idle := map[int]bool{}, map[string]bool{}
-	if p.settled && !p.blamed && j.areAllThere(p, entry.NowMS) {
-		free, idle = p.unowned(), p.without()
+	if p.settled && !p.reported && j.allActive(p, entry.NowMS) {
+		free, idle = p.unowned(), p.idleWorkers()
 	}
-	for _, partition := range sorted(free) {
+	for _, partition := range sortedKeys(free) {
 		if p.free[partition] {
 			j.violate(Shares, "%s: partition %d has had no owner since before entry %d, and the "+
-				"pool's workers are all there", id, partition, entry.Index)
-			p.blamed = true
+				"pool's workers are all active", id, partition, entry.Index)
+			p.reported = true
 		}
 	}
-	for _, worker := range sorted(idle) {
+	for _, worker := range sortedKeys(idle) {
 		if p.idle[worker] {
-			j.violate(Shares, "%s: worker %s has owned nothing since before entry %d, and nobody is "+
-				"to hand anything over", id, worker, entry.Index)
-			p.blamed = true
+			j.violate(Shares, "%s: worker %s has owned nothing since before entry %d, and no "+
+				"handover is pending", id, worker, entry.Index)
+			p.reported = true
 		}
 	}
 	p.free, p.idle = free, idle
@@ -212,11 +212,11 @@ func (j *Judge) judgeShares(entry Entry, id string, p *pool) {
 	}
 }
 
-// areAllThere reports that somebody works in the pool, and that nobody is about to go or come back.
-// What a worker had is free as soon as its session's time is over, before an entry says so.
-func (j *Judge) areAllThere(p *pool, now int64) bool {
+// allActive reports whether the pool has workers and none is leaving or absent. A worker's
+// partitions become free as soon as its session expires, before an entry records that.
+func (j *Judge) allActive(p *pool, now int64) bool {
 	for _, w := range p.workers {
-		if w.state != active || !j.lives(w.session, now) {
+		if w.state != active || !j.isAlive(w.session, now) {
 			return false
 		}
 	}
@@ -233,8 +233,8 @@ func (p *pool) unowned() map[int]bool {
 	return free
 }
 
-// without are the workers that own nothing although their share is at least one partition.
-func (p *pool) without() map[string]bool {
+// idleWorkers returns the workers that own nothing although their share is at least one partition.
+func (p *pool) idleWorkers() map[string]bool {
 	idle := map[string]bool{}
 	total := 0
 	for id, w := range p.workers {
@@ -247,7 +247,7 @@ func (p *pool) without() map[string]bool {
 		}
 		delete(idle, part.Owner)
 	}
-	for _, id := range sorted(idle) {
+	for _, id := range sortedKeys(idle) {
 		if p.pinned || p.parts*p.workers[id].weight < total {
 			delete(idle, id)
 		}

@@ -2,58 +2,58 @@ package grants
 
 import "slices"
 
-// mostMoved is how many names an entry hands over at most to one who waits for several; beyond that
-// the next owner gets them an entry later.
-const mostMoved = 1000
+// maxHandover is the most names that one entry grants to multi-lock waiters. Further grants happen
+// in the next entry.
+const maxHandover = 1000
 
-// expireSlice is how many ends one entry carries out at most.
+// expireSlice is the most expirations that one entry performs.
 const expireSlice = 512
 
-// judgeLines convicts a line that stands still: who is first in it could have had everything after
-// the entry before, still can after this one, and did not get it.
-func (j *Judge) judgeLines(entry Entry) {
-	able := map[string]bool{}
+// judgeQueues reports a stalled queue: its first waiter could have been granted after both the
+// previous entry and this one, and was not.
+func (j *Judge) judgeQueues(entry Entry) {
+	grantable := map[string]bool{}
 	moved := 0
 	for _, arrivals := range j.arrived {
 		moved += len(arrivals)
 	}
-	for _, text := range sorted(j.names) {
+	for _, text := range sortedKeys(j.names) {
 		a := j.names[text].next()
-		if a == nil || a.blamed || able[a.id] || !j.could(a, entry.NowMS) {
+		if a == nil || a.reported || grantable[a.id] || !j.canGrant(a, entry.NowMS) {
 			continue
 		}
-		able[a.id] = true
-		if j.able[a.id] && (moved == 0 || moved+len(a.Names) <= mostMoved) {
-			j.violate(Waits, "%s: %s waits as %s though it is first in line and nothing has stood "+
-				"in its way since before entry %d", text, a.asker(), a.id, entry.Index)
-			a.blamed = true
+		grantable[a.id] = true
+		if j.grantable[a.id] && (moved == 0 || moved+len(a.Names) <= maxHandover) {
+			j.violate(Waits, "%s: %s waits as %s though it is first in the queue and has been "+
+				"grantable since before entry %d", text, a.requester(), a.id, entry.Index)
+			a.reported = true
 		}
 	}
-	j.able = able
+	j.grantable = grantable
 }
 
-// next is the first in line, or the one in whose favour the last leader gave the name up.
+// next returns the target of a leadership transfer, or else the first waiter.
 func (n *name) next() *acquire {
-	for _, a := range n.line {
+	for _, a := range n.queue {
 		if a.id == n.successor {
 			return a
 		}
 	}
-	if len(n.line) == 0 {
+	if len(n.queue) == 0 {
 		return nil
 	}
-	return n.line[0]
+	return n.queue[0]
 }
 
-// could reports whether a waiter could have all its names at once. Whatever stands there counts,
-// also what time has ended: somebody has to look before it goes.
-func (j *Judge) could(a *acquire, now int64) bool {
-	if j.waitIsOver(a, now) {
+// canGrant reports whether a waiter could have all its names at once. Expired holders still count,
+// because they are removed only when a command reaches them.
+func (j *Judge) canGrant(a *acquire, now int64) bool {
+	if j.waitExpired(a, now) {
 		return false
 	}
 	for _, text := range a.Names {
 		n := j.names[text]
-		if n == nil || n.value || n.next() != a || !a.fits(n.standing, always) {
+		if n == nil || n.value || n.next() != a || !a.fits(n.holders, always) {
 			return false
 		}
 	}
@@ -62,71 +62,71 @@ func (j *Judge) could(a *acquire, now int64) bool {
 
 func always(*acquire) bool { return true }
 
-// complete reports whether the entry ended everything that was due.
-func complete(commands []placed) bool {
-	return slices.ContainsFunc(commands, func(c placed) bool {
+// expiredAll reports whether the entry expired everything that was due.
+func expiredAll(commands []indexed) bool {
+	return slices.ContainsFunc(commands, func(c indexed) bool {
 		return c.Kind == expire && c.Reply.Error == "" && c.Reply.Number < expireSlice
 	})
 }
 
-// judgeDue convicts what an entry left although its time was over, when that entry ended whatever
-// was due. Reservations go without an event.
+// judgeDue reports the waits and holds that are overdue after an entry that expired everything due.
+// Reservations end without an event.
 func (j *Judge) judgeDue(entry Entry) {
 	now := entry.NowMS
-	for _, id := range sorted(j.acquires) {
+	for _, id := range sortedKeys(j.acquires) {
 		a := j.acquires[id]
 		switch {
 		case a.stage == kept && a.deadline <= now:
 			j.free(a)
-		case a.stage == waiting && j.waitIsOver(a, now):
-			j.violate(Waits, "%s: %s still waits as %s after entry %d at %d ms, and its time is over",
-				a.Names[0], a.asker(), id, entry.Index, now)
-			a.Bound, a.deadline = "", 0 // once is enough
-		case a.holds() && j.isOver(a, now):
-			j.violate(Waits, "%s: %s still has it after entry %d at %d ms, and its time is over",
-				a.Names[0], a.asker(), entry.Index, now)
+		case a.stage == waiting && j.waitExpired(a, now):
+			j.violate(Waits, "%s: %s still waits as %s after entry %d at %d ms, past its deadline",
+				a.Names[0], a.requester(), id, entry.Index, now)
+			a.Bound, a.deadline = "", 0 // report it only once
+		case a.holds() && j.expired(a, now):
+			j.violate(Waits, "%s: %s still holds it after entry %d at %d ms, past its deadline",
+				a.Names[0], a.requester(), entry.Index, now)
 			a.Session, a.deadline = "", 0
 		}
 	}
 }
 
-// judgeGone convicts a wait that ends without a grant and without its reason.
-func (j *Judge) judgeGone(entry Entry, event Event) {
+// judgeWaitEnd reports a wait that ended without a grant, for a reason that does not apply.
+func (j *Judge) judgeWaitEnd(entry Entry, event Event) {
 	a := j.acquire(event)
 	wrong := false
 	switch event.Reason {
 	case "timeout":
 		wrong = a.deadline > entry.NowMS
 	case "session_ended":
-		wrong = j.lives(a.Bound, entry.NowMS)
+		wrong = j.isAlive(a.Bound, entry.NowMS)
 	case "cancelled":
 		wrong = !slices.ContainsFunc(entry.Commands, func(c Command) bool { return c.withdraws(a) })
 	}
 	if wrong {
-		j.violate(Waits, "%s: entry %d at %d ms ends the wait %s of %s for %q, and that had not come",
-			event.Name, entry.Index, entry.NowMS, a.id, a.asker(), event.Reason)
+		j.violate(Waits, "%s: entry %d at %d ms ends the wait %s of %s for %q without cause",
+			event.Name, entry.Index, entry.NowMS, a.id, a.requester(), event.Reason)
 	}
 }
 
-// withdraws reports whether a command may have ended a wait at its owner's wish: a cancel, or a try
-// by the same owner.
+// withdraws reports whether a command may have cancelled the wait: a cancel, or another acquire in
+// the same session.
 func (c *Command) withdraws(a *acquire) bool {
 	return c.Kind == holdCancel || c.Kind == lockCancel || c.acquires() && c.Session == a.Session
 }
 
-// reserve notes that a name stays taken after a hold, and convicts a reservation that lasts longer
-// than its owner asked for, or was promised the hold.
+// reserve records that a name stays reserved after a hold, and reports a reservation that is longer
+// than its owner requested.
 func (j *Judge) reserve(entry Entry, n *name, event Event) {
 	a := j.acquire(event)
-	if !slices.Contains(n.standing, a) {
-		n.standing = append(n.standing, a)
+	if !slices.Contains(n.holders, a) {
+		n.holders = append(n.holders, a)
 	}
 	a.stage, a.deadline = kept, event.DeadlineMS
 	j.arrived[event.Name] = append(j.arrived[event.Name], event)
 	longest := max(a.since+a.AtLeast, entry.NowMS+a.Delay)
 	asked := a.Session != "" && event.Reason != "unacknowledged"
 	if asked && event.DeadlineMS > longest {
-		j.violate(Waits, "%s: entry %d keeps it for nobody until %d ms, and %s asked for %d ms at "+
-			"most", event.Name, entry.Index, event.DeadlineMS, a.asker(), longest)
+		j.violate(Waits, "%s: entry %d reserves it until %d ms, and %s asked for %d ms at "+
+			"most", event.Name, entry.Index, event.DeadlineMS, a.requester(), longest)
 	}
 }

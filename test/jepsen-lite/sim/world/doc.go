@@ -7,6 +7,6 @@
 //     restored from a snapshot, so a node that differs is seen at the entry where it does. From the machine's events it keeps who held which name from when to when.
 //   - history (history.go) is what clients asked and were answered, on the same scale of moments.
 //   - grants.go lets package check/grants look for refusals and waits without a reason, and
-//     telling.go for nodes that know how a wait ended and do not say so.
+//     notify.go for nodes that know how a wait ended and do not say so.
 //   - verdict.go holds the one against the other, and registers.go asks porcupine independently of both.
 package world

@@ -6,10 +6,10 @@ import "time"
 func (m *troublemaker) rejectLeader() (func(), time.Duration) {
 	leader, network := m.leader(), m.world.cluster.Network
 	var heals []func()
-	for place := range m.world.setup.nodes {
-		if place != leader {
-			network.Reject(host(leader), host(place))
-			heals = append(heals, func() { network.Accept(host(leader), host(place)) })
+	for node := range m.world.setup.nodes {
+		if node != leader {
+			network.Reject(host(leader), host(node))
+			heals = append(heals, func() { network.Accept(host(leader), host(node)) })
 		}
 	}
 	return all(heals), m.long()

@@ -282,7 +282,7 @@ func (s *session) await(name command.Name, place string) (command.Reply, outcome
 		asked := c.world.elapsed()
 		reply, err := c.node.Await(ctx, name.Key, waiter)
 		cancel()
-		c.judgeTelling(name.Key, waiter, asked)
+		c.checkNotifyDelay(name.Key, waiter, asked)
 		c.world.fingerprint("awaited", uint64(c.number), uint64(reply.Type))
 		if err == nil && !c.life.over.Load() {
 			c.world.count("awaited")

@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// fromCheckout is how the harness is started in a checkout.
+// fromCheckout is the command that starts the harness in a checkout.
 const fromCheckout = "go run ./test/jepsen-lite"
 
-// Command is what one types in a checkout to run the plan again.
+// Command returns the shell command that reruns the plan in a checkout.
 func (p Plan) Command() string { return Place{}.Again(p) }
 
-// Again is what one types to run the plan again with the same programs.
+// Again returns the shell command that reruns the plan with the same programs.
 func (p Place) Again(plan Plan) string {
-	standard := Default()
+	defaults := Default()
 	words := []string{fromCheckout, "run"}
 	if p.Typed != "" {
 		words[0] = quoted(p.Typed)
@@ -39,15 +39,15 @@ func (p Place) Again(plan Plan) string {
 	add(!outside, "--nodes", strconv.Itoa(plan.Nodes))
 	add(true, "--duration", plan.Duration.String())
 	add(true, "--seed", strconv.FormatUint(plan.Seed, 10))
-	add(plan.Clients != standard.Clients, "--clients", strconv.Itoa(plan.Clients))
-	add(plan.TTL != standard.TTL, "--ttl", plan.TTL.String())
+	add(plan.Clients != defaults.Clients, "--clients", strconv.Itoa(plan.Clients))
+	add(plan.TTL != defaults.TTL, "--ttl", plan.TTL.String())
 	add(plan.Pool.Partitions != 0, "--partitions", strconv.Itoa(plan.Pool.Partitions))
 	add(plan.Pool.EarlyEnd != 0, "--early-end", plan.Pool.EarlyEnd.String())
-	add(plan.LogStore != standard.LogStore, "--log-store", plan.LogStore)
-	add(plan.SnapshotEntries != standard.SnapshotEntries,
+	add(plan.LogStore != defaults.LogStore, "--log-store", plan.LogStore)
+	add(plan.SnapshotEntries != defaults.SnapshotEntries,
 		"--snapshot-entries", strconv.Itoa(plan.SnapshotEntries))
-	add(plan.Hold != standard.Hold, "--hold", plan.Hold.String())
-	add(plan.Calm != standard.Calm, "--calm", plan.Calm.String())
+	add(plan.Hold != defaults.Hold, "--hold", plan.Hold.String())
+	add(plan.Calm != defaults.Calm, "--calm", plan.Calm.String())
 	add(plan.InNamespaces(), "--network", plan.Network)
 	add(plan.Mutant != "", "--mutant", plan.Mutant)
 	for _, one := range []struct {
@@ -67,12 +67,12 @@ func (p Place) Again(plan Plan) string {
 	return strings.Join(words, " ")
 }
 
-// plain is what a shell takes as it is.
-var plain = regexp.MustCompile(`^[A-Za-z0-9_./:,@%+=-]+$`)
+// shellSafe matches words that need no shell quoting.
+var shellSafe = regexp.MustCompile(`^[A-Za-z0-9_./:,@%+=-]+$`)
 
-// quoted writes a word so that a shell reads it as that word.
+// quoted quotes a word for the shell.
 func quoted(word string) string {
-	if plain.MatchString(word) {
+	if shellSafe.MatchString(word) {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"

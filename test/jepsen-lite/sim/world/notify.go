@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// outcomes are the moments at which a node ran the entries that ended waits.
+// outcomes records when a node applied the entry that ended each wait.
 type outcomes struct {
 	mu sync.Mutex
 	at map[command.WaiterID]time.Duration
@@ -37,18 +37,18 @@ func (o *outcomes) of(waiter command.WaiterID) (at time.Duration, known bool) {
 	return at, known
 }
 
-// tellingTakes is how long a node may take to tell who asks it what it knows. It needs nobody for
-// that, so faults are no excuse.
-const tellingTakes = 100 * time.Millisecond
+// maxNotifyDelay is how long a node may take to report an outcome that it has applied. That needs
+// no other node, so faults do not excuse a delay.
+const maxNotifyDelay = 100 * time.Millisecond
 
-// judgeTelling convicts a node that let a waiter ask on although it knew how the wait had ended.
-func (c *client) judgeTelling(name string, waiter command.WaiterID, asked time.Duration) {
+// checkNotifyDelay reports a node that kept a waiter waiting although it knew the outcome.
+func (c *client) checkNotifyDelay(name string, waiter command.WaiterID, asked time.Duration) {
 	at, known := c.life.told.of(waiter)
 	if !known || c.life.over.Load() {
 		return
 	}
-	if late := c.world.elapsed() - max(at, asked); late > tellingTakes {
-		c.world.violate(waits, "node %d told %s only after %s that its wait for %q was over", c.place,
+	if late := c.world.elapsed() - max(at, asked); late > maxNotifyDelay {
+		c.world.violate(waits, "node %d notified %s only after %s that its wait for %q was over", c.place,
 			waiter, late, name)
 	}
 }
