@@ -8,25 +8,25 @@ import (
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
-// watchElections notes when the nodes lost a leader, whether it was killed or stepped down, as it
-// does when its disk hangs. The function that it returns ends that, and answers for each change of
-// the term when the leader before was last seen.
+// watchElections records each loss of a leader, whether it was killed or stepped down, for example
+// after a disk stall. The returned function stops watching and returns, for each term change, when
+// the previous leader was last seen.
 func watchElections(ctx context.Context, servers *cluster.Cluster) func() []time.Time {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan []time.Time, 1)
 	go func() {
 		var lost []time.Time
 		var term uint64
-		var led time.Time
+		var lastSeen time.Time
 		for ctx.Err() == nil {
 			asked := time.Now()
-			if leader, said := localcluster.Leading(ctx, servers.Nodes); leader != nil {
-				if term > 0 && said.Term != term {
-					lost = append(lost, led)
+			if leader, status := localcluster.Leading(ctx, servers.Nodes); leader != nil {
+				if term > 0 && status.Term != term {
+					lost = append(lost, lastSeen)
 				}
-				term, led = said.Term, asked
+				term, lastSeen = status.Term, asked
 			}
-			_ = sleepUntil(ctx, asked.Add(100*time.Millisecond)) // the loop sees that ctx ended
+			_ = sleepUntil(ctx, asked.Add(100*time.Millisecond)) // the loop checks ctx
 		}
 		done <- lost
 	}()
@@ -36,12 +36,12 @@ func watchElections(ctx context.Context, servers *cluster.Cluster) func() []time
 	}
 }
 
-// unprovoked are the losses of a leader that followed no kill.
-func unprovoked(lost, kills []time.Time) []time.Time {
-	const look = 500 * time.Millisecond // a leader was last seen by so much before it was killed
+// spontaneous returns the leader losses that did not follow a kill.
+func spontaneous(lost, kills []time.Time) []time.Time {
+	const slack = 500 * time.Millisecond // how long before its kill a leader may last have been seen
 	var own []time.Time
 	for _, at := range lost {
-		if !followsOne(kills, at.Add(look).UnixMicro()) {
+		if !followsOne(kills, at.Add(slack).UnixMicro()) {
 			own = append(own, at)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/coordd/coordd/test/compat/lines"
 )
 
-func TestErrorsAreExplainedOnlyNearAKill(t *testing.T) {
+func TestErrorsAreExplainedOnlyNearKill(t *testing.T) {
 	kill := time.Unix(1_800_000_000, 0)
 	const expired = `Symfony\Component\Lock\Exception\LockExpiredException: ` +
 		`Failed to store the "job:4" lock.`

@@ -13,7 +13,8 @@ import (
 	"github.com/coordd/coordd/test/compat/resp"
 )
 
-// growth measures how the cost of commands grows with what they work on, beside redis-server.
+// growth measures how the cost of commands grows with the size of their data, compared with
+// redis-server.
 type growth struct {
 	size, times, pipelined, rounds int
 	atMost                         float64
@@ -23,8 +24,8 @@ func growthCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 	g := &growth{}
 	set.IntVar(&g.size, "size", 1000, "how many members or names the smaller collection has")
 	set.IntVar(&g.times, "times", 10, "how much larger the other one is")
-	set.IntVar(&g.pipelined, "pipelined", 2000, "how many commands are sent together")
-	set.IntVar(&g.rounds, "rounds", 15, "how often; the median counts")
+	set.IntVar(&g.pipelined, "pipelined", 2000, "number of commands per pipeline")
+	set.IntVar(&g.rounds, "rounds", 15, "number of rounds; the median is reported")
 	set.Float64Var(&g.atMost, "at-most", 3,
 		"fail when the cost grows by this factor more than in Redis")
 	return g.start
@@ -54,7 +55,7 @@ func (g *growth) start(ctx context.Context, s *setup) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", command.step, err)
 		}
-		factor := grown(costs[1]) / grown(costs[0])
+		factor := growthFactor(costs[1]) / growthFactor(costs[0])
 		if command.largest > 0 {
 			command.step += fmt.Sprintf(" (up to %d)", command.largest)
 		}
@@ -65,12 +66,12 @@ func (g *growth) start(ctx context.Context, s *setup) error {
 	return count.end(s)
 }
 
-func grown(costs [2]time.Duration) float64 { return float64(costs[1]) / float64(costs[0]) }
+func growthFactor(costs [2]time.Duration) float64 { return float64(costs[1]) / float64(costs[0]) }
 
 func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 
-// costs gives the median time of one step, by server and size. All four take turns in each round,
-// so that a slow moment of the machine does not look like growth.
+// costs returns the median time of one step, by server and size. The four combinations alternate in
+// each round, so that a slow period of the machine is not mistaken for growth.
 func (g *growth) costs(
 	conns [2]*resp.Conn, command growing, prefix string,
 ) (costs [2][2]time.Duration, err error) {
@@ -80,7 +81,7 @@ func (g *growth) costs(
 	}
 	send := func(turn int, step string, count int) (took time.Duration) {
 		if size := sizes[turn%2]; err == nil {
-			took, err = together(conns[turn/2], step, fmt.Sprint(prefix, size, ":"), size, count)
+			took, err = pipelineSteps(conns[turn/2], step, fmt.Sprint(prefix, size, ":"), size, count)
 		}
 		return took / time.Duration(count)
 	}
@@ -99,13 +100,13 @@ func (g *growth) costs(
 	}
 	for turn := range took {
 		costs[turn/2][turn%2] = median(took[turn])
-		send(turn, "DEL @ @to", 1) // later steps shall not pay for its garbage collection
+		send(turn, "DEL @ @to", 1) // keep its garbage from slowing later steps
 	}
 	return costs, err
 }
 
-// together sends commands on members spread over the whole collection, and waits for all answers.
-func together(conn *resp.Conn, step, key string, size, count int) (time.Duration, error) {
+// pipelineSteps sends count steps, spread over the whole collection, and waits for all replies.
+func pipelineSteps(conn *resp.Conn, step, key string, size, count int) (time.Duration, error) {
 	var requests bytes.Buffer
 	commands := strings.Split(strings.ReplaceAll(step, "@", key), ";")
 	for i := range count {
@@ -123,7 +124,7 @@ func together(conn *resp.Conn, step, key string, size, count int) (time.Duration
 			return 0, err
 		}
 		if answer.IsError() {
-			return 0, fmt.Errorf("answered with %s", answer)
+			return 0, fmt.Errorf("error reply: %s", answer)
 		}
 	}
 	return time.Since(begun), <-written

@@ -2,19 +2,19 @@ package main
 
 import "slices"
 
-// growing is a step on a collection, which fill builds member by member. In both, "@" stands for
-// the collection, "#" for a member's number, and ";" between commands.
+// growing is a step on a collection, which fill builds one member at a time. In both, "@" is the
+// collection's key, "#" is a member number, and ";" separates commands.
 type growing struct {
 	fill, step string
-	few        bool // few steps are sent together, since they walk, shrink or wait for the collection
-	largest    int  // size that coordd admits; 0: any
+	few        bool // use short pipelines, because the step scans, shrinks or blocks on the collection
+	largest    int  // the largest size that coordd accepts; 0 for no limit
 }
 
 func many(fill string, steps ...string) []growing { return stepsOn(fill, steps, false) }
 
 func few(fill string, steps ...string) []growing { return stepsOn(fill, steps, true) }
 
-// copying is few for steps that copy the whole collection, which has a limit.
+// copying is like few, for steps that copy the whole collection and so have a size limit.
 func copying(fill string, steps ...string) []growing {
 	all := few(fill, steps...)
 	for i := range all {

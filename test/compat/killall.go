@@ -29,12 +29,12 @@ const (
 	stepTimeout = time.Minute
 )
 
-// killAll kills all nodes again and again during large writes.
+// killAll repeatedly kills all nodes during large writes.
 type killAll struct {
 	rounds  int
 	servers *localcluster.Cluster
 	writers []*largeWriter
-	// firstToken is that of a lock that is held from before the first kill.
+	// firstToken belongs to a lock that is held throughout all rounds.
 	firstToken, lastToken int64
 }
 
@@ -55,7 +55,7 @@ func (k *killAll) run(ctx context.Context, s *setup) (err error) {
 			return err
 		}
 	}
-	// Frequent snapshots keep restarts short, and put snapshots and compactions under the kills.
+	// Frequent snapshots keep restarts short, and make kills hit snapshots and compactions.
 	snapshotEntries := s.snapshotEntries
 	if snapshotEntries == wholeLog {
 		snapshotEntries = 100
@@ -131,7 +131,7 @@ func (k *killAll) round(ctx context.Context, round int, aim bool) (sealed int, e
 	for _, node := range k.servers.Nodes {
 		if !node.Running() {
 			err = errors.Join(err,
-				fmt.Errorf("%s has exited by itself:\n%s", node.Name, node.Process.LogTail(5)))
+				fmt.Errorf("%s exited unexpectedly:\n%s", node.Name, node.Process.LogTail(5)))
 		}
 		kills.Go(node.Kill)
 	}
@@ -148,8 +148,8 @@ func (k *killAll) round(ctx context.Context, round int, aim bool) (sealed int, e
 	return sealed, k.verify(ctx, round)
 }
 
-// awaitRotation returns while a majority has sealed a segment and not begun the next. Nodes that
-// lag may never coincide, so after some time one node is enough.
+// awaitRotation returns when a majority has sealed a segment but not started the next. Lagging
+// nodes may never coincide, so after a second one node is enough.
 func (k *killAll) awaitRotation(ctx context.Context) error {
 	for began := time.Now(); ctx.Err() == nil; time.Sleep(200 * time.Microsecond) {
 		if sealed := k.sealedNodes(); sealed > 1 || sealed > 0 && time.Since(began) > time.Second {
@@ -176,11 +176,11 @@ func (k *killAll) sealedNodes() (nodes int) {
 // verify checks the writes of all rounds so far, the tokens, and that every node stores entries.
 func (k *killAll) verify(ctx context.Context, round int) error {
 	for _, w := range k.writers {
-		if err := w.verify(ctx, k.ask); err != nil {
+		if err := w.verify(ctx, k.query); err != nil {
 			return err
 		}
 	}
-	held, err := k.ask(ctx, "FENCE", "held", "me")
+	held, err := k.query(ctx, "FENCE", "held", "me")
 	if token, _ := held.Int(); err != nil || token != k.firstToken {
 		return errors.Join(err, fmt.Errorf("the lock with token %d now has %s", k.firstToken, held))
 	}
@@ -197,10 +197,10 @@ func (k *killAll) verify(ctx context.Context, round int) error {
 
 // takeLock takes a new lock for a day, and checks that its token is above all earlier ones.
 func (k *killAll) takeLock(ctx context.Context, name string) (int64, error) {
-	if _, err := k.ask(ctx, "SET", name, "me", "NX", "PX", "86400000"); err != nil {
+	if _, err := k.query(ctx, "SET", name, "me", "NX", "PX", "86400000"); err != nil {
 		return 0, err
 	}
-	reply, err := k.ask(ctx, "FENCE", name, "me")
+	reply, err := k.query(ctx, "FENCE", name, "me")
 	token, _ := reply.Int()
 	if err != nil || token <= k.lastToken {
 		return 0, errors.Join(err, fmt.Errorf("%s has token %s after %d", name, reply, k.lastToken))
@@ -209,8 +209,8 @@ func (k *killAll) takeLock(ctx context.Context, name string) (int64, error) {
 	return token, nil
 }
 
-// ask sends a command that may be repeated to any node, and repeats it during an election.
-func (k *killAll) ask(ctx context.Context, args ...string) (resp.Value, error) {
+// query sends an idempotent command to a random node, and retries it during an election.
+func (k *killAll) query(ctx context.Context, args ...string) (resp.Value, error) {
 	for end := time.Now().Add(stepTimeout); ; time.Sleep(50 * time.Millisecond) {
 		var reply resp.Value
 		conn, err := resp.Dial(ctx, k.servers.Nodes[rand.N(len(k.servers.Nodes))].RedisAddr)
@@ -226,7 +226,7 @@ func (k *killAll) ask(ctx context.Context, args ...string) (resp.Value, error) {
 	}
 }
 
-// runReadme runs the commands of the README, each at another node.
+// runReadme runs the commands of the README, each on a different node.
 func (k *killAll) runReadme(ctx context.Context, s *setup, binary string) error {
 	for i, step := range []struct{ line, want string }{
 		{"SET job me NX PX 30000", "OK"},
@@ -248,8 +248,8 @@ func (k *killAll) runReadme(ctx context.Context, s *setup, binary string) error 
 	return nil
 }
 
-// largeWriter overwrites three large values. Each write also sets a small key of its own, by which
-// it can be found after later ones.
+// largeWriter overwrites three large values. Each write also sets a unique small key, which shows
+// that it was applied even after later writes.
 type largeWriter struct {
 	prefix       string
 	sent         int
@@ -284,14 +284,14 @@ func (w *largeWriter) run(ctx context.Context, address string, wrote func()) {
 }
 
 func (w *largeWriter) verify(
-	ctx context.Context, ask func(context.Context, ...string) (resp.Value, error),
+	ctx context.Context, query func(context.Context, ...string) (resp.Value, error),
 ) error {
 	for numbers := range slices.Chunk(w.acknowledged, 500) {
 		args := []string{"MGET"}
 		for _, number := range numbers {
 			args = append(args, w.marker(number))
 		}
-		reply, err := ask(ctx, args...)
+		reply, err := query(ctx, args...)
 		if err != nil {
 			return err
 		}
@@ -305,7 +305,7 @@ func (w *largeWriter) verify(
 		return nil
 	}
 	for _, key := range []string{w.prefix + "a", w.prefix + "b", w.prefix + "c"} {
-		reply, err := ask(ctx, "GET", key)
+		reply, err := query(ctx, "GET", key)
 		if err != nil {
 			return err
 		}

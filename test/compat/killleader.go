@@ -268,7 +268,7 @@ func (k *killLeader) judge(s *setup, clients []foreign.Client, skipped map[strin
 		s.printf("  VIOLATION %s\n", violation)
 	}
 	s.printf("Promises broken: %d\n", len(violations))
-	for _, at := range unprovoked(seen.lost, kills) {
+	for _, at := range spontaneous(seen.lost, kills) {
 		s.printf("At %s a leader stepped down by itself; the nodes' logs say why.\n",
 			at.Format("15:04:05.000"))
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 func openapiCommand(set *flag.FlagSet) func(context.Context, *setup) error {
-	examples := set.Int("examples", 20, "how many requests of chance for each operation")
+	examples := set.Int("examples", 20, "number of random requests per operation")
 	seed := set.Uint("seed", 1, "seed of these requests")
 	return func(ctx context.Context, s *setup) error {
 		return runOpenAPI(ctx, s, *examples, *seed)

@@ -26,7 +26,7 @@ func scaleCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 			return err
 		}
 		if *turns < 1 || *lease != 0 && *lease < time.Second {
-			return errors.New("--turns is at least 1, and --lease at least 1s")
+			return errors.New("--turns must be at least 1, and --lease at least 1s")
 		}
 		suites, err := foreign.SelectSuites(*selection)
 		if err != nil {
@@ -95,7 +95,7 @@ func runScale(ctx context.Context, s *setup, suites []foreign.Suite, runs []scal
 				cases = append(cases, c)
 			}
 		}
-		// All libraries hold their locks at the same time, so that one wait serves all.
+		// All libraries hold their locks at the same time, so that one wait covers them all.
 		for _, c := range cases {
 			if run.release(ctx, c); ctx.Err() != nil {
 				return context.Cause(ctx)
@@ -110,13 +110,13 @@ func runScale(ctx context.Context, s *setup, suites []foreign.Suite, runs []scal
 	return count.end(s)
 }
 
-// scaleRun is the check of all suites at one size.
+// scaleRun is a run of all suites at one size.
 type scaleRun struct {
 	size, turns int
 	lease       time.Duration
 }
 
-// scaleCase is a case and how it went.
+// scaleCase is a case and its result.
 type scaleCase struct {
 	foreign.Case
 	suite string
@@ -124,7 +124,7 @@ type scaleCase struct {
 
 	size, released int
 	acquired       time.Time
-	took           time.Duration // without the time in which the locks were only held
+	took           time.Duration // excludes the time in which the locks were only held
 	err            error
 }
 
@@ -135,18 +135,18 @@ func (c *scaleCase) String() string {
 	return fmt.Sprintf("%d kept, %d released, %.1f s", c.size, c.released, c.took.Seconds())
 }
 
-// orderTimeout ends a program that hangs, for example because a waiter is never woken.
-const orderTimeout = 5 * time.Minute
+// commandTimeout stops a program that hangs, for example because a waiter is never woken.
+const commandTimeout = 5 * time.Minute
 
-// step gives an order and judges its answer, unless an earlier step has failed.
+// step sends a command to the program and checks its reply, unless an earlier step failed.
 func (c *scaleCase) step(
 	ctx context.Context, verb string, judge func(int) error, arguments ...string,
 ) {
 	if c.err != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, orderTimeout,
-		fmt.Errorf("no answer within %v", orderTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout,
+		fmt.Errorf("no answer within %v", commandTimeout))
 	defer cancel()
 	began := time.Now()
 	count, err := c.order(ctx, append([]string{verb, c.Name}, arguments...)...)
@@ -171,8 +171,8 @@ func (r scaleRun) acquire(ctx context.Context, c *scaleCase) {
 	c.acquired = time.Now()
 }
 
-// release waits until the locks of a case have been held for longer than a lease. Then another
-// client must get none of them before they are released, and some afterwards.
+// release waits until the locks of a case have been held for longer than a lease. Another client
+// must then get none of them before the release, and at least one after it.
 func (r scaleRun) release(ctx context.Context, c *scaleCase) {
 	select {
 	case <-time.After(time.Until(c.acquired.Add(r.lease * 5 / 4))):

@@ -18,11 +18,12 @@ import (
 // releasedCommit is the oldest build that nodes are upgraded from.
 const releasedCommit = "18a9a77"
 
-// upgradeFleet are the clients that ask for locks while nodes are replaced, beside coordd's own.
+// upgradeFleet lists the third-party clients that run during the upgrade, in addition to coordd's
+// own.
 const upgradeFleet = "redsync-goredis,redislock,goredis"
 
-// upgrade replaces the nodes of a released build one by one while clients work: by this build with
-// the machine version held back, back to the released build, and by this build for good.
+// upgrade performs three rolling replacements under load: from the released build to this one with
+// the machine version pinned, back to the released build, and finally to this build.
 type upgrade struct {
 	killLeader
 	released, current string
@@ -39,13 +40,13 @@ func upgradeCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 
 func (u *upgrade) start(ctx context.Context, s *setup) error {
 	if s.against != "coordd" || s.address != "" {
-		return errors.New("this command starts its own coordd; leave --against and --address out")
+		return errors.New("this command starts its own coordd; omit --against and --address")
 	}
-	foreigners, err := foreign.Select(upgradeFleet)
+	thirdParty, err := foreign.Select(upgradeFleet)
 	if err != nil {
 		return err
 	}
-	clients, skipped, err := s.prepare(ctx, append(slices.Clone(foreign.Native), foreigners...))
+	clients, skipped, err := s.prepare(ctx, append(slices.Clone(foreign.Native), thirdParty...))
 	if err != nil {
 		return err
 	}
@@ -77,8 +78,8 @@ func (u *upgrade) start(ctx context.Context, s *setup) error {
 		append(violations, failedInSession(seen.errors)...))
 }
 
-// startReleased builds both programs, and starts the released one. Nodes take snapshots often, so
-// that each build restores those of the other, and keep the whole log for the judge.
+// startReleased builds both binaries and starts the released one. The nodes take frequent
+// snapshots, so that each build restores the other's, and keep the whole log for the checks.
 func (u *upgrade) startReleased(ctx context.Context, s *setup) (*cluster.Cluster, error) {
 	var err error
 	if u.released, err = localcluster.BuildCommit(ctx, releasedCommit, s.work); err != nil {
@@ -96,7 +97,7 @@ func (u *upgrade) startReleased(ctx context.Context, s *setup) (*cluster.Cluster
 	if err != nil {
 		return nil, err
 	}
-	servers.Binary = u.current // reads the logs afterwards
+	servers.Binary = u.current // used to read the logs afterwards
 	return servers, nil
 }
 
@@ -107,7 +108,7 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup, servers *cluster.Clu
 	for _, phase := range []struct {
 		what, binary string
 		flags        []string
-		version      uint32 // of the machine, at a node of this build
+		version      uint32 // the expected machine version
 	}{
 		{"this build, version held back", u.current, []string{"--machine-version", "1"}, 1},
 		{"the released build again", u.released, nil, 0},
@@ -132,7 +133,7 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup, servers *cluster.Clu
 			return fmt.Errorf("all nodes run %s: %w", phase.what, err)
 		}
 	}
-	// What the raise changed must be alike on all nodes, too.
+	// The version upgrade must leave all nodes in the same state too.
 	if err := sleepUntil(ctx, time.Now().Add(2*time.Second)); err != nil {
 		return err
 	}
@@ -140,7 +141,7 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup, servers *cluster.Clu
 	return err
 }
 
-// awaitVersion waits until every node tells the machine version.
+// awaitVersion waits until every node reports the machine version.
 func awaitVersion(ctx context.Context, servers *cluster.Cluster, version uint32) error {
 	for _, node := range servers.Nodes {
 		for {
@@ -160,8 +161,8 @@ func awaitVersion(ctx context.Context, servers *cluster.Cluster, version uint32)
 	return nil
 }
 
-// failedInSession are calls of a session that failed. Its client numbers them and sends them again
-// by itself, so its users must not notice that a node is replaced.
+// failedInSession returns the failed calls of session clients. The client library numbers and
+// retries requests, so a node replacement must be invisible to its callers.
 func failedInSession(failed []clientError) (violations []string) {
 	for _, err := range failed {
 		if err.client == "coordd-lock" {

@@ -14,37 +14,37 @@ import (
 	"github.com/coordd/coordd/test/guard/servers"
 )
 
-// Histories of a campaign for each resource, and of the short form, which also shows an omission.
+// The number of histories per resource, by default and with --short.
 const (
 	longCampaign  = 10000
 	shortCampaign = 500
 )
 
 func campaignCommand(set *flag.FlagSet) func(context.Context, *setup) error {
-	histories := set.Int("histories", longCampaign, "how many to play on each resource")
+	histories := set.Int("histories", longCampaign, "number of histories per resource")
 	short := set.Bool(
 		"short",
 		false,
-		fmt.Sprintf("play %d histories on each, as in CI", shortCampaign),
+		fmt.Sprintf("run %d histories per resource, as in CI", shortCampaign),
 	)
 	names := set.String(
 		"resources",
 		strings.Join(campaign.Resources, ","),
-		"on what, separated by commas",
+		"comma-separated list of resources",
 	)
-	untilFault := set.Bool("until-fault", false, "end with the first history that is faulty")
-	seed := set.Uint64("seed", 1, "decides what befalls the holders; their timing is the machine's")
+	untilFault := set.Bool("until-fault", false, "stop at the first faulty history")
+	seed := set.Uint64("seed", 1, "seed for the faults; thread timing is not reproducible")
 	omissions := set.Bool(
 		"omissions",
 		false,
-		"take out the guards' rules, one at a time, and expect each campaign to fail",
+		"remove the guards' rules, one at a time, and expect each campaign to fail",
 	)
 	return func(ctx context.Context, s *setup) error {
 		if *short {
 			*histories = shortCampaign
 		}
 		if *histories < 1 {
-			return fmt.Errorf("--histories is at least 1, not %d; %w", *histories, errUsage)
+			return fmt.Errorf("--histories must be at least 1, not %d; %w", *histories, errUsage)
 		}
 		if *omissions {
 			return s.omit(ctx, strings.Split(*names, ","))
@@ -94,12 +94,12 @@ func summary(r campaign.Report) string {
 	return text
 }
 
-// omit plays a campaign without each rule.
+// omit runs a campaign for each omission.
 func (s *setup) omit(ctx context.Context, names []string) error {
 	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	noticed := true
-	const passable = 0o711 // database servers run as another user below it
-	if err := os.Chmod(s.work, passable); err != nil {
+	detected := true
+	const traversable = 0o711 // database servers run in it as another user
+	if err := os.Chmod(s.work, traversable); err != nil {
 		return err
 	}
 	var reports []campaign.Report
@@ -108,7 +108,7 @@ func (s *setup) omit(ctx context.Context, names []string) error {
 			continue
 		}
 		folder := filepath.Join(s.work, fmt.Sprintf("omission%d", i))
-		if err := os.MkdirAll(folder, passable); err != nil {
+		if err := os.MkdirAll(folder, traversable); err != nil {
 			return err
 		}
 		report, err := omission.Try(ctx, filepath.Join("..", ".."), folder, longCampaign)
@@ -117,7 +117,7 @@ func (s *setup) omit(ctx context.Context, names []string) error {
 		}
 		verdict := "noticed"
 		if report.Faulty == 0 {
-			verdict, noticed = "NOT NOTICED", false
+			verdict, detected = "NOT NOTICED", false
 		}
 		first := ""
 		if len(report.Faults) > 0 {
@@ -130,5 +130,5 @@ func (s *setup) omit(ctx context.Context, names []string) error {
 			return err
 		}
 	}
-	return s.report(reports, noticed)
+	return s.report(reports, detected)
 }

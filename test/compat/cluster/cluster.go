@@ -20,7 +20,7 @@ type Cluster struct {
 	Address string
 	// BadLine leads there too, and loses answers; see [Cluster.LoseAnswers]. Empty: there is none.
 	BadLine string
-	line    *badLine
+	line    *lossyProxy
 	// IsCoordd is false for the redis-server control.
 	IsCoordd bool
 	// Binary is the coordd program, empty for the control.

@@ -12,29 +12,29 @@ import (
 	"github.com/coordd/coordd/test/compat/resp"
 )
 
-// linkLost is how long before its master's death a replica has lost the link to it.
-const linkLost = 200 * time.Millisecond
+// replicationGap is how long before the master is killed its replica is disconnected.
+const replicationGap = 200 * time.Millisecond
 
-// mastersOnly has the load balancer lead to the server that is a master.
+// mastersOnly makes the load balancer route only to the master.
 const mastersOnly = `    option tcp-check
     tcp-check send info\ replication\r\n
     tcp-check expect string role:master
 `
 
-// StartReplicated starts a redis-server and its replica behind the load balancer. KillLeader has
-// the replica take over.
+// StartReplicated starts a redis-server and its replica behind the load balancer. KillLeader
+// promotes the replica.
 func StartReplicated(ctx context.Context, group *process.Group, folder string) (*Cluster, error) {
 	if missing := ProxyMissing(); missing != "" {
 		return nil, errors.New(missing)
 	}
 	// By default a master waits 5 s for more replicas.
-	atOnce := []string{"--repl-diskless-sync-delay", "0"}
-	master, err := StartRedis(ctx, group, folder, "redis-1", atOnce...)
+	noSyncDelay := []string{"--repl-diskless-sync-delay", "0"}
+	master, err := StartRedis(ctx, group, folder, "redis-1", noSyncDelay...)
 	if err != nil {
 		return nil, err
 	}
 	replica, err := StartRedis(ctx, group, folder, "redis-2",
-		append(atOnce, replicaOf(master.Nodes[0])...)...)
+		append(noSyncDelay, replicaOf(master.Nodes[0])...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func replicaOf(master *localcluster.Node) []string {
 	return []string{"--replicaof", host, port}
 }
 
-// KillLeader kills the node that leads. When it is started again, it follows who leads by then.
+// KillLeader kills the leader. When it is restarted, it follows the new leader.
 func (c *Cluster) KillLeader(ctx context.Context) (*localcluster.Node, error) {
 	leader, _, err := c.Leader(ctx)
 	if err != nil {
@@ -62,19 +62,19 @@ func (c *Cluster) KillLeader(ctx context.Context) (*localcluster.Node, error) {
 	if replica == leader {
 		replica = c.Nodes[1]
 	}
-	// With a password that its master does not have it cannot connect again.
+	// A wrong password keeps the replica from reconnecting.
 	err = do(ctx, replica, []string{"CONFIG", "SET", "masterauth", "lost"},
 		[]string{"CLIENT", "KILL", "TYPE", "master"})
 	if err != nil {
 		return nil, err
 	}
-	time.Sleep(linkLost)
+	time.Sleep(replicationGap)
 	leader.Kill()
-	leader.Further = replicaOf(replica) // the last one counts
+	leader.Further = replicaOf(replica) // overrides any earlier --replicaof
 	return leader, do(ctx, replica, []string{"REPLICAOF", "NO", "ONE"})
 }
 
-// do sends commands to a redis-server, which must accept each.
+// do sends commands to a redis-server and fails on the first error.
 func do(ctx context.Context, n *localcluster.Node, commands ...[]string) error {
 	conn, err := resp.Dial(ctx, n.RedisAddr)
 	if err != nil {
@@ -89,7 +89,7 @@ func do(ctx context.Context, n *localcluster.Node, commands ...[]string) error {
 	return nil
 }
 
-// redisStatus is the Status of a redis-server. A replica that has not caught up has none.
+// redisStatus returns the Status of a redis-server, or an error for a replica that is not in sync.
 func redisStatus(ctx context.Context, n *localcluster.Node) (localcluster.Status, error) {
 	conn, err := resp.Dial(ctx, n.RedisAddr)
 	if err != nil {
@@ -108,5 +108,5 @@ func redisStatus(ctx context.Context, n *localcluster.Node) (localcluster.Status
 	case len(parts) > 3 && parts[3].Text == "connected":
 		return localcluster.Status{NodeID: n.Name, Role: "follower", Ready: true}, nil
 	}
-	return localcluster.Status{}, fmt.Errorf("%s says of its role: %s", n.Name, role)
+	return localcluster.Status{}, fmt.Errorf("%s: unexpected ROLE reply %s", n.Name, role)
 }

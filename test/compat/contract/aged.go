@@ -13,13 +13,14 @@ import (
 	"time"
 )
 
-// Age is how much older a cluster looks through Aged: its clock in ms no longer fits into 32 bits.
+// Age is the offset that Aged adds. With it, the cluster's time in ms does not fit a signed 32-bit
+// integer.
 const Age = 30 * 24 * time.Hour
 
-var instant = regexp.MustCompile(`"(now|deadline|since|until|at|ended)_ms":([1-9][0-9]*)`)
+var timestampField = regexp.MustCompile(`"(now|deadline|since|until|at|ended)_ms":([1-9][0-9]*)`)
 
-// Aged is a proxy in front of a node, whose answers name instants of a cluster that is 30 days
-// older. The caller closes it.
+// Aged starts a proxy for a node that adds Age to every timestamp in its responses. The caller must
+// close it.
 func Aged(node string) (*httptest.Server, error) {
 	target, err := url.Parse(node)
 	if err != nil {
@@ -32,7 +33,7 @@ func Aged(node string) (*httptest.Server, error) {
 			return err
 		}
 		if response.Request.URL.Path != "/openapi.json" {
-			body = instant.ReplaceAllFunc(body, older)
+			body = timestampField.ReplaceAllFunc(body, addAge)
 		}
 		response.Body = io.NopCloser(bytes.NewReader(body))
 		response.ContentLength = int64(len(body))
@@ -42,8 +43,8 @@ func Aged(node string) (*httptest.Server, error) {
 	return httptest.NewServer(proxy), nil
 }
 
-func older(field []byte) []byte {
-	parts := instant.FindSubmatch(field)
+func addAge(field []byte) []byte {
+	parts := timestampField.FindSubmatch(field)
 	ms, err := strconv.ParseInt(string(parts[2]), 10, 64)
 	if err != nil {
 		return field

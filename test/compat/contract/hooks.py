@@ -1,4 +1,4 @@
-"""Keeps waits short, and what a schema cannot say: which number is at most which other."""
+"""Keeps waits short, and enforces the constraints between fields that a schema cannot express."""
 
 import schemathesis
 
@@ -8,7 +8,7 @@ def before_call(context, case, kwargs):
     at_most(case.query, "block_ms", 10)
     query = case.query or {}
     if len(str(query.get("key", ""))) > 4096:
-        query["key"] = query["key"][:4096]  # percent-encoded, it must fit into the header
+        query["key"] = query["key"][:4096]  # must fit in the header when percent-encoded
     if "since" in query and "incarnation" not in query:
         del query["since"]
     if isinstance(case.body, dict):
@@ -23,4 +23,4 @@ def at_most(fields, name, limit):
         if float(fields[name]) > limit:
             fields[name] = limit
     except (KeyError, TypeError, ValueError):
-        pass  # it is not there, or meant to be wrong
+        pass  # missing, or deliberately invalid

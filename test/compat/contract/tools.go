@@ -11,11 +11,11 @@ import (
 
 // Tools are the Python programs that read the document.
 type Tools struct {
-	folder string // of this package's files that are not Go
+	folder string // contains this package's non-Go files
 }
 
-// Prepare installs the tools below the folder, unless that was done before. It answers a
-// *foreign.Missing if the machine lacks Python or Java.
+// Prepare installs the tools under folder, unless they are already there. It returns a
+// *foreign.Missing if Python or Java is not installed.
 func Prepare(ctx context.Context, folder string) (*Tools, error) {
 	for _, program := range []string{"python3", "java", "javac", "mvn"} {
 		if _, err := exec.LookPath(program); err != nil {

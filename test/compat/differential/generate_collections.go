@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// collection makes a command of hashes, lists, sets or sorted sets. They share
-// their names with strings, so many find a value of another type.
+// collection returns a hash, list, set or sorted set command. These share their keys with strings,
+// so many commands hit a value of the wrong type.
 func (g *generator) collection() Command {
 	switch g.IntN(4) {
 	case 0:
@@ -21,7 +21,7 @@ func (g *generator) collection() Command {
 	}
 }
 
-// element is a field, a member or an item: few, so that they meet again.
+// element returns a field, member or item from a small set, so that commands collide.
 func (g *generator) element() string {
 	return g.pick("a", "b", "c", "tok1", "5", "", "\x00\xff\r\n")
 }
@@ -34,8 +34,8 @@ func (g *generator) elements() []string {
 	return elements
 }
 
-// place is an index, most of the time of a short list.
-func (g *generator) place() string {
+// position returns an index that is usually valid for a short list.
+func (g *generator) position() string {
 	if g.chance(4) {
 		return g.pick(integers...)
 	}
@@ -70,7 +70,7 @@ func (g *generator) hashCommand() Command {
 	case 14:
 		return Command{Args: []string{g.pick("HKEYS", "HVALS"), key}, Mask: AnyOrder}
 	case 15:
-		return on(key, []string{"HINCRBY", field, g.orInteger(g.place())})
+		return on(key, []string{"HINCRBY", field, g.orInteger(g.position())})
 	case 16:
 		return on(key, []string{"HINCRBYFLOAT", field, g.float()})
 	case 17:
@@ -92,27 +92,27 @@ func (g *generator) listCommand() Command {
 	case 7:
 		return on(key, []string{g.pick("LPOP", "RPOP"), g.orInteger(g.pick("0", "1", "2"))})
 	case 8, 9, 10:
-		return on(key, []string{"LRANGE", g.place(), g.place()})
+		return on(key, []string{"LRANGE", g.position(), g.position()})
 	case 11:
 		return on(key, []string{"LRANGE", "0", "-1"})
 	case 12:
 		return on(key, []string{"LLEN"})
 	case 13:
-		return on(key, []string{"LINDEX", g.place()})
+		return on(key, []string{"LINDEX", g.position()})
 	case 14:
-		return on(key, []string{"LSET", g.place(), g.element()})
+		return on(key, []string{"LSET", g.position(), g.element()})
 	case 15, 16:
 		side := g.pick("BEFORE", "AFTER", "after", "x")
 		return on(key, []string{"LINSERT", side, g.element(), g.element()})
 	case 17:
-		return on(key, []string{"LREM", g.place(), g.element()})
+		return on(key, []string{"LREM", g.position(), g.element()})
 	case 18:
-		return on(key, []string{"LTRIM", g.place(), g.place()})
+		return on(key, []string{"LTRIM", g.position(), g.position()})
 	case 19:
 		count := g.pick("0", "1", "2", "-1")
-		rank := g.place()
+		rank := g.position()
 		if rank == strconv.Itoa(math.MinInt64) {
-			rank = "-1" // newer versions of Redis refuse the other
+			rank = "-1" // newer versions of Redis reject MinInt64
 		}
 		return on(key, []string{"LPOS", g.element(), "RANK", rank, "COUNT", count})
 	case 20:
@@ -168,7 +168,7 @@ func (g *generator) setCommand() Command {
 	}
 }
 
-// score is spelled alike by every version of Redis.
+// score returns a score that every version of Redis formats identically.
 func (g *generator) score() string {
 	if g.chance(5) {
 		return g.pick("abc", "", "nan", "inf", "-inf", "+inf", "1e3", "1e400", "0x10")
@@ -180,7 +180,7 @@ func (g *generator) scoreBound() string {
 	return g.pick("", "", "", "", "(", "(", " ", "( ") + g.score()
 }
 
-func (g *generator) textBound() string { return g.pick("-", "+", "[a", "(a", "[b", "(c", "x", "") }
+func (g *generator) lexBound() string { return g.pick("-", "+", "[a", "(a", "[b", "(c", "x", "") }
 
 func (g *generator) scored() []string {
 	var arguments []string
@@ -193,7 +193,7 @@ func (g *generator) scored() []string {
 func (g *generator) sortedCommand() Command {
 	key := g.key()
 	scores := g.pickList(nil, []string{"WITHSCORES"}, []string{"withscores"})
-	limit := g.pickList(nil, nil, []string{"LIMIT", g.place(), g.place()})
+	limit := g.pickList(nil, nil, []string{"LIMIT", g.position(), g.position()})
 	switch g.IntN(27) {
 	case 0, 1, 2, 3, 4:
 		return on(key, []string{"ZADD"}, g.scored()...)
@@ -219,7 +219,7 @@ func (g *generator) sortedCommand() Command {
 	case 14:
 		return on(key, []string{"ZCOUNT", g.scoreBound(), g.scoreBound()})
 	case 15, 16:
-		return on(key, []string{g.pick("ZRANGE", "ZREVRANGE"), g.place(), g.place()}, scores...)
+		return on(key, []string{g.pick("ZRANGE", "ZREVRANGE"), g.position(), g.position()}, scores...)
 	case 17:
 		words := []string{g.pick("ZRANGEBYSCORE", "ZREVRANGEBYSCORE"), g.scoreBound(), g.scoreBound()}
 		return on(key, append(words, scores...), limit...)
@@ -227,13 +227,13 @@ func (g *generator) sortedCommand() Command {
 		words := []string{"ZRANGE", g.scoreBound(), g.scoreBound(), "BYSCORE"}
 		return on(key, append(words, g.pickList(nil, []string{"REV"})...), limit...)
 	case 19:
-		return on(key, []string{"ZRANGE", g.place(), g.place(), "REV"}, limit...)
+		return on(key, []string{"ZRANGE", g.position(), g.position(), "REV"}, limit...)
 	case 20:
-		return g.byText(key, limit)
+		return g.lexRange(key, limit)
 	case 21:
 		return on(key, []string{"ZREMRANGEBYSCORE", g.scoreBound(), g.scoreBound()})
 	case 22:
-		return on(key, []string{"ZREMRANGEBYRANK", g.place(), g.place()})
+		return on(key, []string{"ZREMRANGEBYRANK", g.position(), g.position()})
 	case 23:
 		count := g.pickList(nil, []string{"2"}, []string{"-1"})
 		return on(key, []string{g.pick("ZPOPMIN", "ZPOPMAX")}, count...)
@@ -247,8 +247,9 @@ func (g *generator) sortedCommand() Command {
 	}
 }
 
-// byText ranges over members with equal scores: it makes such a set itself, or refuses to go on.
-func (g *generator) byText(key string, limit []string) Command {
+// lexRange returns a script that creates a set with equal scores and runs lexicographic range
+// commands on it.
+func (g *generator) lexRange(key string, limit []string) Command {
 	text := "redis.call('del', KEYS[1]) redis.call('zadd', KEYS[1], 0, 'a', 0, 'b', 0, 'c') " +
 		"return {redis.call('zrangebylex', KEYS[1], ARGV[1], ARGV[2]), " +
 		"redis.call('zrevrangebylex', KEYS[1], ARGV[2], ARGV[1]), " +
@@ -258,7 +259,7 @@ func (g *generator) byText(key string, limit []string) Command {
 		text = "redis.call('del', KEYS[1]) redis.call('zadd', KEYS[1], 0, 'a', 0, 'b', 0, 'c') " +
 			"return redis.call('zrange', KEYS[1], ARGV[1], ARGV[2], 'BYLEX', 'LIMIT', 1, 1)"
 	}
-	return Command{Args: []string{"EVAL", text, "1", key, g.textBound(), g.textBound()}}
+	return Command{Args: []string{"EVAL", text, "1", key, g.lexBound(), g.lexBound()}}
 }
 
 // combinedScores combines two sorted sets or sets.
@@ -283,7 +284,7 @@ func (g *generator) combinedScores(key string) Command {
 
 func (g *generator) sortedRest(key string) Command {
 	switch g.IntN(10) {
-	case 4: // a whole set, since other ranges of texts need equal scores
+	case 4: // only full ranges, because partial ones need equal scores
 		return on(key, []string{g.pick("ZLEXCOUNT", "ZRANGEBYLEX", "ZREMRANGEBYLEX"), "-", "+"})
 	case 5:
 		return on(key, []string{"ZREVRANGEBYLEX", "+", "-"})
@@ -296,7 +297,7 @@ func (g *generator) sortedRest(key string) Command {
 	case 1:
 		return Command{Args: []string{"ZRANDMEMBER", key, "100"}, Mask: AnyOrder}
 	case 2:
-		return on(key, []string{"ZRANGESTORE", g.key(), g.place(), g.place()})
+		return on(key, []string{"ZRANGESTORE", g.key(), g.position(), g.position()})
 	case 8, 9:
 		return g.combinedScores(key)
 	default:

@@ -12,18 +12,18 @@ import (
 	"github.com/coordd/coordd/internal/process"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
-	door "github.com/coordd/coordd/transport/resp"
+	respserver "github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// oneLineScripts answer the same in Redis and in coordd, to the byte.
+// oneLineScripts must get byte-identical replies from Redis and coordd.
 //
 //go:embed testdata/scripts.lua
 var oneLineScripts string
 
-// Formats, lengths and numbers depend on C and on how Lua keeps its tables, so they are compared
-// with Redis and not with what somebody thinks that they are.
-func TestOneLineScriptsAnswerAsInRedis(t *testing.T) {
+// Formats, lengths and numbers depend on libc and on Lua's table layout, so the expected values
+// come from a real Redis.
+func TestOneLineScriptsMatchRedis(t *testing.T) {
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		t.Skip("redis-server is not installed")
 	}
@@ -38,27 +38,27 @@ func TestOneLineScriptsAnswerAsInRedis(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = oracle.Close() })
-	subject := coorddWithin(t)
+	subject := inProcessCoordd(t)
 	scripts := strings.Split(strings.TrimSpace(oneLineScripts), "\n")
 	if len(scripts) < 300 {
-		t.Errorf("%d scripts are compared", len(scripts))
+		t.Errorf("only %d scripts, want at least 300", len(scripts))
 	}
 	for _, script := range scripts {
-		want, got := answerTo(t, oracle, script), answerTo(t, subject, script)
+		want, got := evalRaw(t, oracle, script), evalRaw(t, subject, script)
 		if got != want {
 			t.Errorf("%s\n  Redis:  %q\n  coordd: %q", script, want, got)
 		}
 	}
 }
 
-// coorddWithin is a connection to a door within this process, over the newest machine.
-func coorddWithin(t *testing.T) *resp.Conn {
+// inProcessCoordd returns a connection to an in-process server at the newest machine version.
+func inProcessCoordd(t *testing.T) *resp.Conn {
 	node := transporttest.NewNode()
 	raise := []command.Op{command.RaiseVersion{Version: fsm.NewestVersion}}
 	if _, err := node.Execute(t.Context(), 0, raise); err != nil {
 		t.Fatal(err)
 	}
-	server, err := door.NewServer(door.Config{Node: node})
+	server, err := respserver.NewServer(respserver.Config{Node: node})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,8 +70,8 @@ func coorddWithin(t *testing.T) *resp.Conn {
 	return resp.NewConn(conn)
 }
 
-// answerTo is what a script answers, as it stands on the wire.
-func answerTo(t *testing.T, conn *resp.Conn, script string) string {
+// evalRaw returns the raw bytes of a script's reply.
+func evalRaw(t *testing.T, conn *resp.Conn, script string) string {
 	if err := conn.Write(resp.Command("EVAL", script, "0")); err != nil {
 		t.Fatal(err)
 	}

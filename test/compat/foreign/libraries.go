@@ -96,7 +96,7 @@ var otherClients = []Client{
 	resends("redis-rb", Ruby, "redis-rb", "ruby-redis"),
 }
 
-// guarded is a client whose lock has a value of its holder, which is compared.
+// guarded returns a client that checks the holder's value before it releases a lock.
 func guarded(name string, language Language, library, what, from string) Client {
 	return Client{
 		Name: name, Language: language, Library: library, What: what, Package: from,
@@ -104,7 +104,7 @@ func guarded(name string, language Language, library, what, from string) Client 
 	}
 }
 
-// unguarded is a client that frees whoever holds the lock.
+// unguarded returns a client that releases a lock regardless of its holder.
 func unguarded(name string, language Language, library, what, from string) Client {
 	client := guarded(name, language, library, what, from)
 	client.ComparesHolder = false
@@ -117,7 +117,7 @@ func structured(name string, language Language, library, what, from string) Clie
 	return client
 }
 
-// olderRedisson is for programs that still use Redisson 3.
+// olderRedisson returns the Redisson clients for Redisson 3.
 func olderRedisson() (older []Client) {
 	for _, client := range redissonClients {
 		client.runs, client.Package = client.Name, redisson3
@@ -134,17 +134,18 @@ func topology(name string, language Language, library, what, from string) Client
 	return client
 }
 
-// votes is a client that votes among several servers.
+// votes returns a client that acquires a majority of several servers.
 func votes(name string, language Language, library, from string) Client {
 	client := guarded("voting-"+name, language, library, "voting among three nodes", from)
 	client.Reach = EveryVote
 	return client
 }
 
-// LostPrefix begins the names of clients whose line loses answers, and so the names of their locks.
+// LostPrefix starts the names of the clients that connect through the lossy proxy, and of their
+// locks.
 const LostPrefix = "lost-"
 
-// resends is a client that sends SET … NX again when a connection breaks before the answer.
+// resends returns a client that retries SET … NX if the connection breaks before the reply.
 func resends(name string, language Language, library, from string) Client {
 	client := guarded(LostPrefix+name, language, library, "after a lost answer", from)
 	client.Reach, client.runs = BadLine, name

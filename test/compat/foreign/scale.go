@@ -21,7 +21,7 @@ type Suite struct {
 	Cases    []Case
 }
 
-// Case is one way in which a library has many holders or waiters.
+// Case is one scenario with many holders or waiters.
 type Case struct {
 	Name string
 	// Most is the largest size that the library reaches with any server; 0 means any size.
@@ -62,8 +62,8 @@ var Suites = []Suite{
 	{"symfony-lock", PHP, []Case{{Name: "readers"}}},
 }
 
-// SelectSuites returns the suites that are listed, separated by commas. An entry is SUITE or
-// SUITE/CASE. The empty list selects all.
+// SelectSuites parses a comma-separated list of SUITE or SUITE/CASE entries. An empty list selects
+// all suites.
 func SelectSuites(list string) ([]Suite, error) {
 	if list == "" {
 		return Suites, nil
@@ -96,26 +96,26 @@ func caseNames() string {
 	return strings.Join(all, ", ")
 }
 
-// Program is the running program of a suite. Its arguments are the servers' addresses, separated
-// by commas, and the lease in milliseconds. It reads orders and writes answers, a line each, whose
-// words are separated by tabs:
+// Program is the running program of a suite. Its arguments are the comma-separated server addresses
+// and the lease in milliseconds. It reads commands and writes replies as lines of tab-separated
+// words:
 //
 //	acquire CASE NAME SIZE   starts SIZE holders or waiters; their locks' names begin with NAME
 //	contend CASE             another client tries each lock once, and releases what it gets
 //	release CASE TURNS       releases all holders, and lets all waiters take their turns
 //
-// The answer is "error MESSAGE", or a count: of holders and waiters that were started, of locks
-// that the other client got, or of holders and waiters that were done. A quadratic case
-// releases only the first TURNS, and deletes the rest.
+// The reply is "error MESSAGE" or a count: of holders and waiters started, of locks that the other
+// client got, or of holders and waiters finished. A quadratic case releases only the first TURNS
+// and deletes the rest.
 type Program struct {
-	child   *process.Process
-	orders  *os.File
-	answers *os.File
-	lines   *bufio.Reader
+	child  *process.Process
+	stdin  *os.File
+	stdout *os.File
+	lines  *bufio.Reader
 }
 
-// StartSuite starts the program of a suite. The first address is that of the load balancer, and
-// the others are those of the servers.
+// StartSuite starts the program of a suite. The first address is the load balancer's, and the
+// others are the servers'.
 func (w *Workshop) StartSuite(
 	group *process.Group, suite Suite, addresses []string, lease time.Duration,
 ) (*Program, error) {
@@ -127,14 +127,14 @@ func (w *Workshop) StartSuite(
 		PHP:    {"php", "scale.php"},
 	}[suite.Language]
 	words = append(words, strings.Join(addresses, ","), strconv.FormatInt(lease.Milliseconds(), 10))
-	input, orders, err := os.Pipe()
+	input, stdin, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer input.Close()
-	answers, output, err := os.Pipe()
+	stdout, output, err := os.Pipe()
 	if err != nil {
-		return nil, errors.Join(err, orders.Close())
+		return nil, errors.Join(err, stdin.Close())
 	}
 	defer output.Close()
 	child, err := group.Start(process.Spec{
@@ -142,16 +142,16 @@ func (w *Workshop) StartSuite(
 		Stdin: input, Stdout: output,
 	})
 	if err != nil {
-		return nil, errors.Join(err, orders.Close(), answers.Close())
+		return nil, errors.Join(err, stdin.Close(), stdout.Close())
 	}
-	return &Program{child, orders, answers, bufio.NewReader(answers)}, nil
+	return &Program{child, stdin, stdout, bufio.NewReader(stdout)}, nil
 }
 
-// Order gives an order and returns the count that answers it. When ctx ends first, the program is
-// killed, because its answer could be taken for that of the next order.
+// Order sends a command and returns the count in its reply. If ctx ends first, it kills the
+// program, because a late reply would be mistaken for the next one.
 func (p *Program) Order(ctx context.Context, words ...string) (int, error) {
 	defer context.AfterFunc(ctx, p.child.Kill)()
-	_, err := fmt.Fprintln(p.orders, strings.Join(words, "\t"))
+	_, err := fmt.Fprintln(p.stdin, strings.Join(words, "\t"))
 	var line string
 	if err == nil {
 		line, err = p.lines.ReadString('\n')
@@ -160,7 +160,7 @@ func (p *Program) Order(ctx context.Context, words ...string) (int, error) {
 		return 0, context.Cause(ctx)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("the program has ended (%w):\n%s", err, p.child.LogTail(8))
+		return 0, fmt.Errorf("the program exited (%w):\n%s", err, p.child.LogTail(8))
 	}
 	line = strings.TrimSpace(line)
 	if message, failed := strings.CutPrefix(line, "error\t"); failed {
@@ -169,9 +169,9 @@ func (p *Program) Order(ctx context.Context, words ...string) (int, error) {
 	return strconv.Atoi(line)
 }
 
-// Close ends the program.
+// Close kills the program.
 func (p *Program) Close() {
 	p.child.Kill()
-	p.orders.Close()
-	p.answers.Close()
+	p.stdin.Close()
+	p.stdout.Close()
 }

@@ -12,25 +12,26 @@ import (
 	"strings"
 )
 
-// Shipped are the lock tests that a library brings along.
+// Shipped is a library's own lock test suite.
 type Shipped struct {
 	Library string
 	run     func(*Workshop, context.Context, string) ([]byte, error)
-	// passed and failed begin the lines that say how a test ended.
+	// passed and failed are the prefixes of the output lines that report a test result.
 	passed, failed string
-	// tries is above 1 where the tests take locks for so few milliseconds that a busy disk, to which
-	// coordd writes before it answers, can outlast them.
+	// tries is above 1 for suites whose TTLs are so short that coordd's write to a busy disk can
+	// outlast them.
 	tries int
 }
 
-// ShippedTests lists those that need only an address, or a redis-server of their own.
+// ShippedTests lists the suites that need only an address, or start their own redis-server.
 var ShippedTests = []Shipped{
 	{"redis-py", (*Workshop).redisPyTests, "PASSED ", "FAILED ", 1},
 	{"redislock", (*Workshop).redislockTests, "--- PASS", "--- FAIL", 3},
 	{"redsync", (*Workshop).redsyncTests, "--- PASS", "--- FAIL", 1},
 }
 
-// Run runs the tests on the server at the address and counts them. Its error has what they printed.
+// Run runs the tests against the server at address and returns how many passed. An error includes
+// their output.
 func (s Shipped) Run(ctx context.Context, w *Workshop, address string) (passed int, err error) {
 	for range s.tries {
 		if passed, err = s.try(ctx, w, address); err == nil {
@@ -56,7 +57,7 @@ func (s Shipped) try(ctx context.Context, w *Workshop, address string) (passed i
 	return passed, fmt.Errorf("%d passed, %d failed: %w\n%s", passed, failed, err, output)
 }
 
-// redisPyTests fetches the library's sources, since what is installed has no tests.
+// redisPyTests downloads the library's sources, because the installed package has no tests.
 func (w *Workshop) redisPyTests(ctx context.Context, address string) ([]byte, error) {
 	version, err := w.Version(Client{Language: Python, Package: "redis"})
 	if err != nil {
@@ -85,8 +86,8 @@ func (w *Workshop) redislockTests(ctx context.Context, address string) ([]byte, 
 	return w.goTests(ctx, "github.com/bsm/redislock", "127.0.0.1:6379", address)
 }
 
-// redsyncTests has the tests start coordd where they start redis-server. Their ports lie where
-// systems take those of outgoing connections from, which might be in use.
+// redsyncTests makes the tests start coordd instead of redis-server. It moves their ports out of
+// the ephemeral range, where they might be in use.
 func (w *Workshop) redsyncTests(ctx context.Context, _ string) ([]byte, error) {
 	folder := filepath.Join(w.Binaries, "standin")
 	err := Run(ctx, w.Module, "go", "build", "-o", filepath.Join(folder, "redis-server"),
@@ -98,7 +99,7 @@ func (w *Workshop) redsyncTests(ctx context.Context, _ string) ([]byte, error) {
 		"PATH="+folder+string(filepath.ListSeparator)+os.Getenv("PATH"))
 }
 
-// goTests runs the tests of a module in a copy of it, in whose tests an address is replaced.
+// goTests runs the tests of a module in a copy in which an address is replaced.
 func (w *Workshop) goTests(
 	ctx context.Context, module, address, replacement string, environment ...string,
 ) ([]byte, error) {

@@ -7,16 +7,16 @@ import (
 	"regexp"
 )
 
-// unlisted has the versions of packages that are in no list: those that Debian 12 brings, and the
-// one that replaces the Redisson of the list.
+// unlisted holds the versions of packages that no manifest pins: those from Debian 12, and the
+// older Redisson.
 var unlisted = map[string]string{
 	"php-redis": "5.3.7", "php-symfony-lock": "5.4", "ruby-redis": "4.8.0", redisson3: "3.45.0",
 }
 
 const redisson3 = "redisson-3"
 
-// lists say for each language which file lists its packages, and how a version stands there.
-var lists = map[Language]struct{ file, pattern string }{
+// manifests gives each language's dependency file and a pattern for a version in it.
+var manifests = map[Language]struct{ file, pattern string }{
 	Go:     {"go.mod", `(?m)^\s*%s v(\S+)`},
 	Python: {"workers/python/requirements.txt", `(?m)^%s==(\S+)`},
 	Rust:   {"workers/rust/Cargo.toml", `%s = \{ version = "=([^"]+)`},
@@ -24,24 +24,23 @@ var lists = map[Language]struct{ file, pattern string }{
 	Java:   {"workers/java/pom.xml", `%s(?:\.version|</artifactId>\s*<version)>([^<]+)`},
 }
 
-// Version returns the version of the client's library, which is the one that was installed: the
-// lists of packages name exactly one of each.
+// Version returns the installed version of the client's library, which its manifest pins.
 func (w *Workshop) Version(client Client) (string, error) {
 	if version := unlisted[client.Package]; version != "" {
 		return version, nil
 	}
-	list, known := lists[client.Language]
+	manifest, known := manifests[client.Language]
 	if !known {
-		return "", fmt.Errorf("the version of %s is not known", client.Library)
+		return "", fmt.Errorf("the version of %s is unknown", client.Library)
 	}
-	content, err := os.ReadFile(filepath.Join(w.Module, filepath.FromSlash(list.file)))
+	content, err := os.ReadFile(filepath.Join(w.Module, filepath.FromSlash(manifest.file)))
 	if err != nil {
 		return "", err
 	}
-	pattern := regexp.MustCompile(fmt.Sprintf(list.pattern, regexp.QuoteMeta(client.Package)))
+	pattern := regexp.MustCompile(fmt.Sprintf(manifest.pattern, regexp.QuoteMeta(client.Package)))
 	found := pattern.FindSubmatch(content)
 	if found == nil {
-		return "", fmt.Errorf("%s does not list %s", list.file, client.Package)
+		return "", fmt.Errorf("%s does not list %s", manifest.file, client.Package)
 	}
 	return string(found[1]), nil
 }

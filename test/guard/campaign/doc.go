@@ -1,11 +1,10 @@
-// Package campaign plays histories against a guarded resource, and judges what became of them. In
-// each history three holders have a lock one after the other. A holder is stopped at one of its
-// steps, or its request, its answer or the network's copy of the request comes late or never; its
-// successor does its own work; then the late holder goes on. No stale write may be accepted and
-// none applied twice.
+// Package campaign runs randomized histories against a guarded resource and checks the results. In
+// each history, three holders own a lock in turn. A holder may be paused at one of its steps, lose
+// a request or a response, or have a request delayed. Its successor then does its own work, after
+// which the stale holder resumes. No stale write may be accepted, and no write applied twice.
 //
-// Begin with history.go, which plays one history. moment.go is what can befall a holder, judge.go
-// the rules. sql.go, s3.go and dynamodb.go are the programs that holders run, written as
-// docs/guards.md says; driver.go and transport.go stand between them and the server. omissions.go
-// takes the rules of the guards out, one at a time, to show that a campaign notices.
+// Start with history.go, which runs one history. fault.go has the faults and judge.go the checks.
+// sql.go, s3.go and dynamodb.go are the holders' programs, written as docs/guards.md recommends.
+// driver.go and transport.go inject the faults between them and the server. omissions.go removes
+// the guards' rules one at a time, to show that a campaign detects each removal.
 package campaign

@@ -9,12 +9,11 @@ import (
 	"io"
 )
 
-// connections opens connections of a database's driver, and keeps healthy ones for the next
-// history.
+// connections is a pool of raw driver connections that is shared between histories.
 type connections struct {
 	driver driver.Driver
 	dsn    string
-	spare  chan driver.Conn
+	idle   chan driver.Conn
 }
 
 func newConnections(name, dsn string) (*connections, error) {
@@ -22,12 +21,12 @@ func newConnections(name, dsn string) (*connections, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &connections{driver: db.Driver(), dsn: dsn, spare: make(chan driver.Conn, 256)}, db.Close()
+	return &connections{driver: db.Driver(), dsn: dsn, idle: make(chan driver.Conn, 256)}, db.Close()
 }
 
 func (c *connections) open() (driver.Conn, error) {
 	select {
-	case conn := <-c.spare:
+	case conn := <-c.idle:
 		return conn, nil
 	default:
 		return c.driver.Open(c.dsn)
@@ -37,29 +36,28 @@ func (c *connections) open() (driver.Conn, error) {
 func (c *connections) close() {
 	for {
 		select {
-		case conn := <-c.spare:
-			_ = conn.Close() // nothing is left to lose
+		case conn := <-c.idle:
+			_ = conn.Close() // the connection is idle
 		default:
 			return
 		}
 	}
 }
 
-// of is the database as a holder reaches it: what befalls the holder comes between it and the
-// server. Without a holder nothing does.
+// of returns a database handle that injects the faults of h, or none if h is nil.
 func (c *connections) of(h *holder) *sql.DB {
-	db := sql.OpenDB(&between{c, h})
+	db := sql.OpenDB(&connector{c, h})
 	db.SetMaxOpenConns(2)
 	return db
 }
 
-type between struct {
+type connector struct {
 	*connections
 	holder *holder
 }
 
 // Connect implements driver.Connector.
-func (b *between) Connect(context.Context) (driver.Conn, error) {
+func (b *connector) Connect(context.Context) (driver.Conn, error) {
 	inner, err := b.open()
 	if err != nil {
 		return nil, err
@@ -68,18 +66,18 @@ func (b *between) Connect(context.Context) (driver.Conn, error) {
 }
 
 // Driver implements driver.Connector.
-func (b *between) Driver() driver.Driver { return b.driver }
+func (b *connector) Driver() driver.Driver { return b.driver }
 
 // conn is a connection of one holder.
 type conn struct {
 	driver.Conn
-	from   *between
+	from   *connector
 	broken bool
 	inTx   bool
-	unread driver.Rows // of a query whose answer is lost
+	unread driver.Rows // rows of a query whose response is lost
 }
 
-// exchange has the server do something, unless something befalls the holder.
+// exchange runs one round trip to the server and injects the holder's fault, if it is due.
 func (c *conn) exchange(ctx context.Context, do func(context.Context) error) error {
 	if c.broken {
 		return errBroken
@@ -88,28 +86,28 @@ func (c *conn) exchange(ctx context.Context, do func(context.Context) error) err
 	case requestLost:
 		c.broken = true
 		_ = c.Conn.Close()
-		h.broke(ctx)
+		h.afterBreak(ctx)
 		return errBroken
-	case answerLost:
+	case responseLost:
 		c.broken = true
 		c.finish(ctx, do)
-		h.broke(ctx)
+		h.afterBreak(ctx)
 		return errBroken
 	case requestLate:
 		c.broken = true
 		h.later(func() { c.finish(context.WithoutCancel(ctx), do) })
-		h.broke(ctx)
+		h.afterBreak(ctx)
 		return errBroken
 	default:
 		return do(ctx)
 	}
 }
 
-// finish has the server do something of which the holder does not hear, and ends the connection.
+// finish runs a round trip whose result the holder never sees, and closes the connection.
 func (c *conn) finish(ctx context.Context, do func(context.Context) error) {
 	_ = do(ctx)
 	if c.unread != nil {
-		_ = c.unread.Close() // SQLite keeps a connection open as long as there are rows to read
+		_ = c.unread.Close() // SQLite keeps a connection open while it has unread rows
 	}
 	_ = c.Conn.Close()
 }
@@ -117,13 +115,13 @@ func (c *conn) finish(ctx context.Context, do func(context.Context) error) {
 // Close implements driver.Conn.
 func (c *conn) Close() error {
 	if c.broken {
-		return nil // it is closed, or will be when what is under way has arrived
+		return nil // already closed, or closed once the delayed request has run
 	}
 	if valid, ok := c.Conn.(driver.Validator); ok && !valid.IsValid() || c.inTx {
 		return c.Conn.Close()
 	}
 	select {
-	case c.from.spare <- c.Conn:
+	case c.from.idle <- c.Conn:
 		return nil
 	default:
 		return c.Conn.Close()
@@ -152,7 +150,7 @@ func (c *conn) CheckNamedValue(value *driver.NamedValue) error {
 	return driver.ErrSkip
 }
 
-var errUnusable = errors.New("the driver lacks what the campaign needs")
+var errUnusable = errors.New("the driver lacks a required interface")
 
 // BeginTx implements driver.ConnBeginTx.
 func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
@@ -209,7 +207,8 @@ func (c *conn) QueryContext(
 	return rows, err
 }
 
-// skipped is for a driver that wants to prepare the statement, which would go round the campaign.
+// skipped turns driver.ErrSkip into a failure, because a prepared statement would bypass fault
+// injection.
 func skipped(err error) error {
 	if errors.Is(err, driver.ErrSkip) {
 		return fmt.Errorf("%w: %w", errUnusable, errors.New("it prepares statements"))
@@ -240,5 +239,5 @@ func (t *transaction) Rollback() error {
 	return err
 }
 
-// closed ends what was only read from, or has nothing left to lose.
-func closed(one io.Closer) { _ = one.Close() }
+// closeQuietly closes something whose close error does not matter.
+func closeQuietly(one io.Closer) { _ = one.Close() }

@@ -14,13 +14,13 @@ import (
 	"github.com/coordd/coordd/client/guard/dynamoguard"
 )
 
-// items is a resource of a campaign: items in a store like DynamoDB, guarded by dynamoguard.Write.
+// items is a resource of DynamoDB items, guarded by dynamoguard.Write.
 type items struct {
 	endpoint string
 	base     http.RoundTripper
 }
 
-// Attributes turns a guard's values into the SDK's.
+// Attributes converts the guard's values to the SDK's types.
 func Attributes(from map[string]dynamoguard.Value) map[string]types.AttributeValue {
 	to := map[string]types.AttributeValue{}
 	for name, value := range from {
@@ -37,7 +37,7 @@ func keyOf(id string) map[string]types.AttributeValue {
 	return map[string]types.AttributeValue{"id": &types.AttributeValueMemberS{Value: id}}
 }
 
-// text is an attribute of either type, empty if it is not there.
+// text returns a string or number attribute, or "" if it is missing.
 func text(item map[string]types.AttributeValue, name string) string {
 	switch value := item[name].(type) {
 	case *types.AttributeValueMemberN:
@@ -48,13 +48,13 @@ func text(item map[string]types.AttributeValue, name string) string {
 	return ""
 }
 
-// List is a mark and an item with text that a holder adds to, for dynamoguard. Both are in one
-// table whose key is "id".
+// List implements dynamoguard.Table with a mark and a text item that holders append to. Both are in
+// one table with the key "id".
 type List struct {
 	Client      *dynamodb.Client
 	Table, Lock string
 	Token       uint64
-	Text        string // what is added
+	Text        string // the text to append
 }
 
 func (l List) get(ctx context.Context, id string) (map[string]types.AttributeValue, error) {
@@ -81,7 +81,7 @@ func (l List) Prepare(
 	mark dynamoguard.Expression,
 ) (func(context.Context) error, error) {
 	item, err := l.get(ctx, l.Lock)
-	for range 3 { // reading may be repeated as often as one likes
+	for range 3 { // reads are safe to retry
 		if err == nil {
 			break
 		}
@@ -111,7 +111,7 @@ func (l List) Prepare(
 	}, nil
 }
 
-// Enter is what a holder does once, when it was granted the lock.
+// Enter records the fence in the mark. A holder calls it once, after it is granted the lock.
 func (l List) Enter(ctx context.Context, fence guard.Fence) error {
 	entry, err := dynamoguard.Enter(fence)
 	if err != nil {
@@ -137,25 +137,26 @@ func (i *items) list(h *holder, lock string) List {
 
 func (i *items) prepare(context.Context, string) error { return nil }
 
-func (i *items) hold(ctx context.Context, h *holder, lock string) []told {
+func (i *items) hold(ctx context.Context, h *holder, lock string) []writeResult {
 	fence, err := guard.New(lock, h.token)
 	if err != nil {
 		return nil
 	}
 	one := i.list(h, lock)
 	one.Token = h.token
-	for range tries {
+	for range maxAttempts {
 		if err = one.Enter(ctx, fence); err == nil || errors.Is(err, guard.ErrStale) {
 			break
 		}
 	}
-	var all []told
+	var all []writeResult
 	for _, write := range []string{h.name + "1", h.name + "2"} {
 		one.Text = write
 		if err == nil {
-			all = append(all, told{write: write, outcome: outcomeOf(dynamoguard.Write(ctx, one, fence))})
+			result := outcomeOf(dynamoguard.Write(ctx, one, fence))
+			all = append(all, writeResult{write: write, outcome: result})
 		} else {
-			all = append(all, told{write: write, outcome: outcomeOf(err)})
+			all = append(all, writeResult{write: write, outcome: outcomeOf(err)})
 		}
 	}
 	return all

@@ -9,20 +9,20 @@ import (
 	"github.com/coordd/coordd/client/guard/sqlguard"
 )
 
-// resource is what a campaign's holders write to, and how.
+// resource is a guarded store together with the program that holders run on it.
 type resource interface {
 	prepare(ctx context.Context, lock string) error
-	hold(ctx context.Context, h *holder, lock string) []told
+	hold(ctx context.Context, h *holder, lock string) []writeResult
 	entries(ctx context.Context, lock string) ([]entry, error)
 }
 
-// longest bounds a history. A holder that is kept waiting gives up before.
-const longest = 30 * time.Second
+// historyTimeout limits one history. A blocked holder gives up earlier.
+const historyTimeout = 30 * time.Second
 
-// count is what happened in a history.
+// count holds the statistics of one history.
 type count struct{ Writes, Refused, Stopped int }
 
-// play plays one history and judges it. steps is about how many a holder takes.
+// play runs and checks one history. steps is the approximate number of steps per holder.
 func play(
 	ctx context.Context,
 	r resource,
@@ -30,7 +30,7 @@ func play(
 	random *rand.Rand,
 	steps int,
 ) (count, []string, error) {
-	ctx, cancel := context.WithTimeout(ctx, longest)
+	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 	if err := r.prepare(ctx, lock); err != nil {
 		return count{}, nil, fmt.Errorf("preparing %s: %w", lock, err)
@@ -40,7 +40,7 @@ func play(
 		newHolder("b", 34, random, steps),
 		newHolder("c", 35, random, steps),
 	}
-	results := make(chan []told, len(holders))
+	results := make(chan []writeResult, len(holders))
 	finished := make([]chan struct{}, len(holders))
 	var total count
 	var late []int
@@ -50,13 +50,13 @@ func play(
 			defer close(finished[i])
 			writes := r.hold(ctx, h, lock)
 			for w := range writes {
-				writes[w].mustDo = i == len(holders)-1 && h.event == nothing && !keepsOthersOut(r)
+				writes[w].mustSucceed = i == len(holders)-1 && h.event == nothing && !blocksSuccessors(r)
 			}
 			results <- writes
 		}()
 		select {
 		case <-finished[i]:
-		case <-h.halted: // its lock ends, and the next one gets it
+		case <-h.paused: // its lock expires and goes to the next holder
 			late = append(late, i)
 			total.Stopped++
 		}
@@ -64,12 +64,12 @@ func play(
 	random.Shuffle(len(late), func(i, j int) { late[i], late[j] = late[j], late[i] })
 	together := random.IntN(2) == 0
 	for _, i := range late {
-		close(holders[i].goOn)
+		close(holders[i].resume)
 		if !together {
 			<-finished[i]
 		}
 	}
-	var writes []told
+	var writes []writeResult
 	for range holders {
 		writes = append(writes, <-results...)
 	}
@@ -78,7 +78,7 @@ func play(
 	}
 	entries, err := r.entries(ctx, lock)
 	if err != nil {
-		return count{}, nil, fmt.Errorf("reading what became of %s: %w", lock, err)
+		return count{}, nil, fmt.Errorf("reading the result of %s: %w", lock, err)
 	}
 	total.Writes = len(entries)
 	for _, one := range writes {
@@ -89,9 +89,8 @@ func play(
 	return total, judge(entries, writes), nil
 }
 
-// keepsOthersOut reports whether a holder that is stopped may keep its successors from writing
-// for good.
-func keepsOthersOut(r resource) bool {
+// blocksSuccessors reports whether a paused holder can block its successors' writes indefinitely.
+func blocksSuccessors(r resource) bool {
 	d, ok := r.(*database)
 	return ok && d.dialect == sqlguard.SQLite
 }

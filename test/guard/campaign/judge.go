@@ -5,32 +5,32 @@ import (
 	"slices"
 )
 
-// entry is an accepted write, in the order in which the resource accepted them.
+// entry is an accepted write. Entries are listed in the order of acceptance.
 type entry struct {
 	token uint64
-	write string // its name, which no other write of the history has
-	saw   int    // how many entries there were when its holder decided
+	write string // unique within the history
+	saw   int    // the number of entries that the holder had read
 }
 
-// outcome is what a holder was told about a write.
+// outcome is the result of a write as its holder saw it.
 type outcome int
 
 const (
-	unknown outcome = iota // that it may have happened
+	unknown outcome = iota // it may have been applied
 	done
-	refused // that the lock has passed on, and nothing was written
-	failed  // that nothing was written
+	refused // the token was stale, and nothing was written
+	failed  // nothing was written
 )
 
-// told is a write with its outcome.
-type told struct {
-	write   string
-	outcome outcome
-	mustDo  bool // whether nothing befell its holder, and no one came after it
+// writeResult is a write with its outcome.
+type writeResult struct {
+	write       string
+	outcome     outcome
+	mustSucceed bool // its holder had no fault and no successor
 }
 
-// judge says what is wrong with a history, and nothing if all is well.
-func judge(entries []entry, writes []told) (faults []string) {
+// judge returns the violations in a history.
+func judge(entries []entry, writes []writeResult) (faults []string) {
 	var newest uint64
 	times := map[string]int{}
 	for i, e := range entries {
@@ -47,20 +47,20 @@ func judge(entries []entry, writes []told) (faults []string) {
 		if e.saw != i {
 			faults = append(
 				faults,
-				fmt.Sprintf("%s was decided by a state with %d writes and is number %d", e.write, e.saw, i),
+				fmt.Sprintf("%s was based on %d writes but has index %d", e.write, e.saw, i),
 			)
 		}
 	}
 	for _, one := range writes {
-		there := times[one.write] > 0
-		if one.mustDo && one.outcome != done {
-			faults = append(faults, one.write+" was not done, although nothing was in its way")
+		exists := times[one.write] > 0
+		if one.mustSucceed && one.outcome != done {
+			faults = append(faults, one.write+" failed without a fault")
 		}
-		if one.outcome == done && !there {
-			faults = append(faults, one.write+" was said to be done, and is not there")
+		if one.outcome == done && !exists {
+			faults = append(faults, one.write+" was reported as done but is missing")
 		}
-		if slices.Contains([]outcome{refused, failed}, one.outcome) && there {
-			faults = append(faults, one.write+" was said not to be done, and is there")
+		if slices.Contains([]outcome{refused, failed}, one.outcome) && exists {
+			faults = append(faults, one.write+" was reported as failed but was applied")
 		}
 	}
 	return faults

@@ -14,10 +14,10 @@ import (
 	"github.com/coordd/coordd/internal/plant"
 )
 
-// Omission is a rule of a guard, and how it is taken out.
+// Omission is a source change that removes one rule from a guard.
 type Omission struct {
 	Rule     string
-	Resource string // on which the campaign must notice
+	Resource string // the resource whose campaign must detect it
 	Edits    []plant.Edit
 }
 
@@ -28,15 +28,15 @@ const (
 	recentPackage = "client/guard/internal/recent"
 )
 
-// without is an omission that takes one edit.
+// without returns an omission with a single edit.
 func without(rule, resource, folder, in, old, replacement string) Omission {
 	edit := plant.Edit{Package: folder, In: in, Old: old, New: replacement}
 	return Omission{rule, resource, []plant.Edit{edit}}
 }
 
-// Omissions are the rules on which the guards rest.
+// Omissions has an entry for each rule that the guards depend on.
 var Omissions = []Omission{
-	without("a mark does not go down", "postgresql", sqlPackage, "markStatements",
+	without("a mark never decreases", "postgresql", sqlPackage, "markStatements",
 		`" AND token <= " + d.placeholder(3)`, `" AND (1 = 1 OR token <= " + d.placeholder(3) + ")"`),
 	without("the mark comes before anything is read", "mariadb", sqlPackage, "Guard.begin",
 		`err = admit(ctx, tx, fence)`, `var read int
@@ -61,15 +61,15 @@ var Omissions = []Omission{
 		`case err == nil && newest > fence.Token():`, `case false:`),
 	without("a row's token is compared", "sqlite", sqlPackage, "Guard.updateRow",
 		`conditions = append(conditions, d.quoted(row.Column)+comparison+add(token))`, `_ = comparison`),
-	without("a row is looked at as the update saw it", "mariadb", sqlPackage, "Guard.lookAtRow",
+	without("a row is read as the update saw it", "mariadb", sqlPackage, "Guard.lookAtRow",
 		`+ d.newest`, ``),
 	without("an object's token is compared", "s3", s3Package, "Object.Next",
 		`if o.Token > fence.Token() {`, `if false {`),
 	without("a write depends on what was read", "s3", s3Package, "Object.Next",
 		`put := Put{IfMatch: o.etag, mark: mark}`, `put := Put{mark: mark}`),
-	without("a writer asks for its own write", "s3", s3Package, "settled",
+	without("a writer checks for its own write", "s3", s3Package, "settled",
 		`if wrote || err != nil {`, `if false {`),
-	without("each write has a mark of its own", "s3", recentPackage, "Writes.Next",
+	without("each write has a unique mark", "s3", recentPackage, "Writes.Next",
 		`base64.RawURLEncoding.EncodeToString(random)`,
 		`base64.RawURLEncoding.EncodeToString(make([]byte, len(random)))`),
 	{"a transaction's token is compared", "dynamodb", []plant.Edit{
@@ -82,13 +82,12 @@ var Omissions = []Omission{
 	}},
 	without("a transaction depends on the one before", "dynamodb", dynamoPackage, "follows",
 		`expression.Condition += " AND #fence_writes = :fence_before"`, `_ = before`),
-	without("a sender asks for its own transaction", "dynamodb", dynamoPackage, "Write",
+	without("a sender checks for its own transaction", "dynamodb", dynamoPackage, "Write",
 		`case fate == recent.Written:`, `case false:`),
 }
 
-// Try takes the rule out and plays histories. It returns the report, which must not have passed.
-// repository is the
-// root of the source, and folder is for the changed program.
+// Try builds the campaign without the rule, runs it and returns its report, which is expected to
+// fail. repository is the source root, and folder receives the modified program.
 func (o Omission) Try(
 	ctx context.Context,
 	repository, folder string,
@@ -110,9 +109,9 @@ func (o Omission) Try(
 	}
 	run := exec.CommandContext(ctx, program, "campaign", "--json", "--until-fault",
 		"--resources", o.Resource, "--histories", strconv.Itoa(histories))
-	var said strings.Builder
-	run.Stderr = &said
-	run.Env = append(os.Environ(), "TMPDIR="+folder) // what it keeps goes with the folder
+	var stderr strings.Builder
+	run.Stderr = &stderr
+	run.Env = append(os.Environ(), "TMPDIR="+folder) // removed together with the folder
 	output, err := run.Output()
 	var ended *exec.ExitError
 	if err != nil && !errors.As(err, &ended) {
@@ -121,7 +120,7 @@ func (o Omission) Try(
 	var reports []Report
 	if err := json.Unmarshal(output, &reports); err != nil || len(reports) != 1 {
 		return Report{}, fmt.Errorf("the campaign without the rule that %s gave no report: %w\n%s%s",
-			o.Rule, err, output, said.String())
+			o.Rule, err, output, stderr.String())
 	}
 	return reports[0], nil
 }

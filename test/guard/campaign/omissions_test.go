@@ -7,8 +7,8 @@ import (
 	"github.com/coordd/coordd/internal/plant"
 )
 
-// Whoever changes a rule's code changes its omission too.
-func TestEachOmissionFindsItsRule(t *testing.T) {
+// A change to a rule's code must also update its omission.
+func TestOmissionsMatchSource(t *testing.T) {
 	for _, one := range Omissions {
 		if _, err := plant.Changed(filepath.Join("..", "..", ".."), one.Edits); err != nil {
 			t.Errorf("%s: %v", one.Rule, err)

@@ -19,17 +19,17 @@ import (
 	_ "modernc.org/sqlite" // the driver "sqlite"
 )
 
-// Options say what to play.
+// Options configures a campaign.
 type Options struct {
 	Histories int
-	// UntilFault ends the campaign with the first history that is faulty.
+	// UntilFault stops the campaign at the first faulty history.
 	UntilFault bool
 	Seed       uint64
-	Group      *process.Group // of the servers that are started
-	Folder     string         // for their data
+	Group      *process.Group // owns the server processes
+	Folder     string         // holds the servers' data
 }
 
-// Report is what became of the histories of one resource.
+// Report is the result of a campaign on one resource.
 type Report struct {
 	Resource  string   `json:"resource"`
 	Version   string   `json:"version,omitempty"`
@@ -38,27 +38,27 @@ type Report struct {
 	Accepted  int      `json:"writes_accepted"`
 	Refused   int      `json:"stale_writes_refused"`
 	Faulty    int      `json:"faulty_histories"`
-	Faults    []string `json:"faults,omitempty"` // the first ones
+	Faults    []string `json:"faults,omitempty"` // the first few
 	Seconds   float64  `json:"seconds"`
 }
 
-// Passed reports whether no rule was broken and there was something to refuse.
+// Passed reports whether there were no violations, and both accepted and refused writes.
 func (r Report) Passed() bool { return r.Faulty == 0 && r.Refused > 0 && r.Accepted > 0 }
 
-// field is a resource that has been started, for a number of histories at the same time.
-type field struct {
+// target is a running store on which several workers run histories concurrently.
+type target struct {
 	version string
-	lanes   int
-	steps   int // about how many a holder takes
-	of      func(lane, number int) (resource, error)
+	workers int
+	steps   int // approximate number of steps per holder
+	of      func(worker, number int) (resource, error)
 	close   func()
 }
 
-// Resources are the names of what a campaign knows, in its order.
+// Resources lists the names of the supported resources, in the order in which they run.
 var Resources = []string{"postgresql", "mariadb", "sqlite", "s3", "dynamodb"}
 
-var fields = map[string]func(context.Context, Options) (*field, error){
-	"postgresql": func(ctx context.Context, o Options) (*field, error) {
+var targets = map[string]func(context.Context, Options) (*target, error){
+	"postgresql": func(ctx context.Context, o Options) (*target, error) {
 		server, err := servers.StartPostgreSQL(ctx, o.Group, o.Folder)
 		if err != nil {
 			return nil, err
@@ -66,7 +66,7 @@ var fields = map[string]func(context.Context, Options) (*field, error){
 		return openServer(ctx, sqlguard.PostgreSQL, "pgx", server.Version,
 			servers.PostgreSQLAt(server.Address)+"&idle_in_transaction_session_timeout=250ms", 32)
 	},
-	"mariadb": func(ctx context.Context, o Options) (*field, error) {
+	"mariadb": func(ctx context.Context, o Options) (*target, error) {
 		server, err := servers.StartMariaDB(ctx, o.Group, o.Folder)
 		if err != nil {
 			return nil, err
@@ -89,40 +89,40 @@ var fields = map[string]func(context.Context, Options) (*field, error){
 
 const sqlSteps = 14
 
-// isolations are the levels that guarded transactions may have.
+// isolations are the isolation levels that guarded transactions support.
 var isolations = []sql.IsolationLevel{
 	sql.LevelDefault, sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable,
 }
 
-// openServer makes the tables, and a resource for each way and isolation level.
+// openServer creates the tables. Its target cycles through all methods and isolation levels.
 func openServer(
-	ctx context.Context, dialect sqlguard.Dialect, driver, version, dsn string, lanes int,
-) (*field, error) {
+	ctx context.Context, dialect sqlguard.Dialect, driver, version, dsn string, workers int,
+) (*target, error) {
 	connections, err := newConnections(driver, dsn)
 	if err != nil {
 		return nil, err
 	}
 	db := connections.of(nil)
-	defer closed(db)
+	defer closeQuietly(db)
 	if err := createTables(ctx, dialect, db); err != nil {
 		return nil, err
 	}
-	return &field{version: version, lanes: lanes, steps: sqlSteps, close: connections.close,
+	return &target{version: version, workers: workers, steps: sqlSteps, close: connections.close,
 		of: func(_, number int) (resource, error) {
-			way, level := number%len(sqlWays), number/len(sqlWays)%len(isolations)
-			return openDatabase(dialect, isolations[level], sqlWays[way], connections)
+			method, level := number%len(sqlMethods), number/len(sqlMethods)%len(isolations)
+			return openDatabase(dialect, isolations[level], sqlMethods[method], connections)
 		}}, nil
 }
 
-// openSQLite has a file for each lane, since one holder that is stopped keeps all others from
-// writing.
-func openSQLite(ctx context.Context, o Options) (*field, error) {
-	const lanes = 16
+// openSQLite uses one file per worker, because a paused holder blocks all other writers of its
+// file.
+func openSQLite(ctx context.Context, o Options) (*target, error) {
+	const workers = 16
 	var files []*connections
-	for lane := range lanes {
+	for worker := range workers {
 		file, err := newConnections(
 			"sqlite",
-			"file:"+filepath.Join(o.Folder, fmt.Sprintf("lane%d.db", lane))+
+			"file:"+filepath.Join(o.Folder, fmt.Sprintf("lane%d.db", worker))+
 				"?_pragma=busy_timeout(20)&_pragma=journal_mode(wal)&_pragma=synchronous(off)",
 		)
 		if err != nil {
@@ -136,9 +136,10 @@ func openSQLite(ctx context.Context, o Options) (*field, error) {
 		}
 		files = append(files, file)
 	}
-	return &field{lanes: lanes, steps: sqlSteps,
-		of: func(lane, number int) (resource, error) {
-			return openDatabase(sqlguard.SQLite, sql.LevelDefault, sqlWays[number%len(sqlWays)], files[lane])
+	return &target{workers: workers, steps: sqlSteps,
+		of: func(worker, number int) (resource, error) {
+			method := sqlMethods[number%len(sqlMethods)]
+			return openDatabase(sqlguard.SQLite, sql.LevelDefault, method, files[worker])
 		},
 		close: func() {
 			for _, file := range files {
@@ -149,17 +150,17 @@ func openSQLite(ctx context.Context, o Options) (*field, error) {
 
 func openCloud(
 	handler http.Handler, steps int, of func(endpoint string, base http.RoundTripper) resource,
-) func(context.Context, Options) (*field, error) {
-	return func(context.Context, Options) (*field, error) {
+) func(context.Context, Options) (*target, error) {
+	return func(context.Context, Options) (*target, error) {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return nil, err
 		}
 		server := &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}
-		go func() { _ = server.Serve(listener) }() // ends when it is closed
+		go func() { _ = server.Serve(listener) }() // returns when the server is closed
 		base := &http.Transport{MaxIdleConnsPerHost: 128}
 		one := of("http://"+listener.Addr().String(), base)
-		return &field{lanes: 32, steps: steps,
+		return &target{workers: 32, steps: steps,
 			of: func(int, int) (resource, error) { return one, nil },
 			close: func() {
 				base.CloseIdleConnections()
@@ -168,10 +169,10 @@ func openCloud(
 	}
 }
 
-// Run plays the histories of one resource. It returns an error that wraps *servers.Missing if the
-// resource is not installed.
+// Run runs a campaign on the named resource. If the resource is not installed, the error wraps
+// *servers.Missing.
 func Run(ctx context.Context, name string, o Options) (Report, error) {
-	open, known := fields[name]
+	open, known := targets[name]
 	if !known {
 		return Report{}, fmt.Errorf("there is no resource %q; the resources are %v", name, Resources)
 	}
@@ -186,11 +187,11 @@ func Run(ctx context.Context, name string, o Options) (Report, error) {
 	report := Report{Resource: name, Version: f.version}
 	numbers := make(chan int)
 	var mu sync.Mutex
-	var lanes sync.WaitGroup
-	for lane := range f.lanes {
-		lanes.Go(func() {
+	var workers sync.WaitGroup
+	for worker := range f.workers {
+		workers.Go(func() {
 			for number := range numbers {
-				counted, faults, err := f.play(ctx, lane, number, o.Seed)
+				counted, faults, err := f.play(ctx, worker, number, o.Seed)
 				if err != nil {
 					cancel(err)
 					return
@@ -216,13 +217,15 @@ func Run(ctx context.Context, name string, o Options) (Report, error) {
 		}
 	}
 	close(numbers)
-	lanes.Wait()
+	workers.Wait()
 	report.Seconds = time.Since(begun).Seconds()
 	return report, context.Cause(ctx)
 }
 
-func (f *field) play(ctx context.Context, lane, number int, seed uint64) (count, []string, error) {
-	r, err := f.of(lane, number)
+func (f *target) play(
+	ctx context.Context, worker, number int, seed uint64,
+) (count, []string, error) {
+	r, err := f.of(worker, number)
 	if err != nil {
 		return count{}, nil, err
 	}
@@ -230,7 +233,7 @@ func (f *field) play(ctx context.Context, lane, number int, seed uint64) (count,
 	counted, faults, err := play(ctx, r, fmt.Sprintf("lock-%d", number), random, f.steps)
 	if d, ok := r.(*database); ok {
 		for i := range faults {
-			faults[i] = fmt.Sprintf("%s, %v: %s", d.way, d.isolation, faults[i])
+			faults[i] = fmt.Sprintf("%s, %v: %s", d.method, d.isolation, faults[i])
 		}
 	}
 	return counted, faults, err

@@ -10,11 +10,11 @@ import (
 	"github.com/coordd/coordd/test/guard/servers"
 )
 
-// A short campaign on every resource that is installed.
-func TestNoLateHolderWritesAndNoneTwice(t *testing.T) {
+// Runs a short campaign on every installed resource.
+func TestCampaignHasNoStaleOrDuplicateWrites(t *testing.T) {
 	for _, name := range Resources {
 		t.Run(name, func(t *testing.T) {
-			folder, err := os.MkdirTemp("", "coordd-campaign-") // in which servers of another user work
+			folder, err := os.MkdirTemp("", "coordd-campaign-") // servers run in it as another user
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -16,13 +16,13 @@ import (
 	"github.com/coordd/coordd/client/guard/s3guard"
 )
 
-// bucket is a resource of a campaign: objects in a store like S3, guarded by s3guard.Update.
+// bucket is a resource of S3 objects, guarded by s3guard.Update.
 type bucket struct {
 	endpoint string
 	base     http.RoundTripper
 }
 
-// Object is one object of a bucket, for s3guard.
+// Object implements s3guard.Store for one object of a bucket.
 type Object struct {
 	Client      *s3.Client
 	Bucket, Key string
@@ -65,13 +65,13 @@ func (b *bucket) object(h *holder, lock string) Object {
 
 func (b *bucket) prepare(context.Context, string) error { return nil }
 
-func (b *bucket) hold(ctx context.Context, h *holder, lock string) []told {
+func (b *bucket) hold(ctx context.Context, h *holder, lock string) []writeResult {
 	fence, err := guard.New(lock, h.token)
 	if err != nil {
 		return nil
 	}
 	object := b.object(h, lock)
-	var all []told
+	var all []writeResult
 	for _, write := range []string{h.name + "1", h.name + "2"} {
 		err := s3guard.Update(ctx, object, fence, func(content []byte) ([]byte, error) {
 			return fmt.Appendf(
@@ -82,18 +82,18 @@ func (b *bucket) hold(ctx context.Context, h *holder, lock string) []told {
 				strings.Count(string(content), " "),
 			), nil
 		})
-		all = append(all, told{write: write, outcome: outcomeOf(err)})
+		all = append(all, writeResult{write: write, outcome: outcomeOf(err)})
 	}
 	return all
 }
 
-// outcomeOf is what an error of a guard says about the write.
+// outcomeOf maps a guard's error to the outcome of the write.
 func outcomeOf(err error) outcome {
-	var unanswered *guard.UnknownError
+	var unknownErr *guard.UnknownError
 	switch {
 	case err == nil:
 		return done
-	case errors.As(err, &unanswered):
+	case errors.As(err, &unknownErr):
 		return unknown
 	case errors.Is(err, guard.ErrStale):
 		return refused

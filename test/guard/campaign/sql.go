@@ -13,38 +13,38 @@ import (
 	"github.com/coordd/coordd/client/guard/sqlguard"
 )
 
-// database is a resource of a campaign: a SQL database, used by one of the guard's ways.
+// database is a resource in a SQL database, guarded by one of sqlguard's methods.
 type database struct {
 	dialect     sqlguard.Dialect
 	isolation   sql.IsolationLevel
-	way         string
+	method      string
 	connections *connections
 	marks       *sqlguard.Guard
 }
 
-// The ways to guard that docs/guards.md has.
+// The guard methods described in docs/guards.md.
 const (
-	wayRun       = "Run"
-	wayCurrent   = "RunCurrent"
-	wayAdvance   = "Advance"
-	wayRow       = "UpdateRow"
-	wayRowInside = "UpdateRow in a transaction"
+	methodRun     = "Run"
+	methodCurrent = "RunCurrent"
+	methodAdvance = "Advance"
+	methodRow     = "UpdateRow"
+	methodRowInTx = "UpdateRow in a transaction"
 )
 
-var sqlWays = []string{wayRun, wayCurrent, wayAdvance, wayRow, wayRowInside}
+var sqlMethods = []string{methodRun, methodCurrent, methodAdvance, methodRow, methodRowInTx}
 
 func openDatabase(
-	dialect sqlguard.Dialect, isolation sql.IsolationLevel, way string, connections *connections,
+	dialect sqlguard.Dialect, isolation sql.IsolationLevel, method string, connections *connections,
 ) (*database, error) {
 	options := sqlguard.Options{Isolation: isolation}
 	if dialect == sqlguard.SQLite {
-		options.MaxAttempts = 2 // a stopped holder keeps the file, and no limit ends that
+		options.MaxAttempts = 2 // a paused holder keeps the file locked, with no timeout
 	}
 	marks, err := sqlguard.New(dialect, options)
-	return &database{dialect, isolation, way, connections, marks}, err
+	return &database{dialect, isolation, method, connections, marks}, err
 }
 
-// createTables makes what all histories of a server share.
+// createTables creates the tables that all histories on a server share.
 func createTables(ctx context.Context, dialect sqlguard.Dialect, db *sql.DB) error {
 	marks, err := sqlguard.New(dialect, sqlguard.Options{})
 	if err != nil {
@@ -70,8 +70,8 @@ func createTables(ctx context.Context, dialect sqlguard.Dialect, db *sql.DB) err
 	return nil
 }
 
-// bound is a statement with the database's placeholders.
-func (d *database) bound(query string) string {
+// rebind converts ? placeholders to the database's syntax.
+func (d *database) rebind(query string) string {
 	if d.dialect != sqlguard.PostgreSQL {
 		return query
 	}
@@ -84,51 +84,51 @@ func (d *database) bound(query string) string {
 
 func (d *database) prepare(ctx context.Context, lock string) error {
 	db := d.connections.of(nil)
-	defer closed(db)
-	if d.way == wayAdvance {
+	defer closeQuietly(db)
+	if d.method == methodAdvance {
 		return d.marks.Prepare(ctx, db, lock)
 	}
 	_, err := db.ExecContext(
 		ctx,
-		d.bound("INSERT INTO single (lock_name, fence, writes) VALUES (?, 0, '')"),
+		d.rebind("INSERT INTO single (lock_name, fence, writes) VALUES (?, 0, '')"),
 		lock,
 	)
 	return err
 }
 
-// hold is what a holder does: two writes, each tried until its fate is known.
-func (d *database) hold(ctx context.Context, h *holder, lock string) []told {
+// hold runs a holder's program: two writes, each retried until its outcome is known.
+func (d *database) hold(ctx context.Context, h *holder, lock string) []writeResult {
 	fence, err := guard.New(lock, h.token)
 	if err != nil {
 		return nil
 	}
-	if h.event == requestLate && strings.HasPrefix(d.way, wayRow) {
-		h.event = answerLost // what one holder sends twice is not ordered by a column of the row
+	if h.event == requestLate && strings.HasPrefix(d.method, methodRow) {
+		h.event = responseLost // a token column cannot order two requests of the same holder
 	}
 	db := d.connections.of(h)
-	defer closed(db)
-	var all []told
+	defer closeQuietly(db)
+	var all []writeResult
 	for _, write := range []string{h.name + "1", h.name + "2"} {
-		all = append(all, told{write: write, outcome: d.write(ctx, db, fence, write)})
+		all = append(all, writeResult{write: write, outcome: d.write(ctx, db, fence, write)})
 	}
 	return all
 }
 
-const tries = 8
+const maxAttempts = 8
 
 func (d *database) write(ctx context.Context, db *sql.DB, fence guard.Fence, write string) outcome {
 	mayHaveHappened, entered := false, false
-	for try := range tries {
-		if try > 0 { // it collided with others, or was stopped
+	for try := range maxAttempts {
+		if try > 0 { // back off after a conflict or a pause
 			time.Sleep(rand.N(5 * time.Millisecond << try))
 		}
 		err := d.enter(ctx, db, fence, &entered)
 		if err == nil {
 			err = d.once(ctx, db, fence, write)
-			var unanswered *guard.UnknownError
-			if errors.As(err, &unanswered) {
+			var unknownErr *guard.UnknownError
+			if errors.As(err, &unknownErr) {
 				mayHaveHappened = true
-				entered = entered && d.way != wayCurrent // entering waits until the lost transaction has ended
+				entered = entered && d.method != methodCurrent // Enter awaits the lost transaction
 			}
 		}
 		switch {
@@ -146,16 +146,16 @@ func (d *database) write(ctx context.Context, db *sql.DB, fence guard.Fence, wri
 	return failed
 }
 
-// enter is what the rule "equals current" begins with.
+// enter records the token first, for the methods that require it to equal the current one.
 func (d *database) enter(ctx context.Context, db *sql.DB, fence guard.Fence, entered *bool) error {
 	if *entered {
 		return nil
 	}
 	var err error
-	switch d.way {
-	case wayCurrent:
+	switch d.method {
+	case methodCurrent:
 		err = d.marks.Enter(ctx, db, fence)
-	case wayRow, wayRowInside:
+	case methodRow, methodRowInTx:
 		err = d.marks.UpdateRow(ctx, db, fence, single(fence, nil, false))
 	}
 	*entered = err == nil
@@ -171,24 +171,24 @@ func single(fence guard.Fence, set []sqlguard.Value, current bool) sqlguard.Row 
 
 func (d *database) once(ctx context.Context, db *sql.DB, fence guard.Fence, write string) error {
 	work := func(ctx context.Context, tx *sql.Tx) error { return d.work(ctx, tx, fence, write) }
-	switch d.way {
-	case wayCurrent:
+	switch d.method {
+	case methodCurrent:
 		return d.marks.RunCurrent(ctx, db, fence, work)
-	case wayAdvance:
-		return d.inside(ctx, db, fence, func(tx *sql.Tx) error {
+	case methodAdvance:
+		return d.inTransaction(ctx, db, fence, func(tx *sql.Tx) error {
 			if err := d.marks.Advance(ctx, tx, fence); err != nil {
 				return err
 			}
 			return work(ctx, tx)
 		})
-	case wayRow:
+	case methodRow:
 		err := d.row(ctx, db, db, fence, write, false)
 		if err != nil && !errors.Is(err, guard.ErrStale) {
-			return &guard.UnknownError{Fence: fence, Cause: err} // a statement of its own is a commit too
+			return &guard.UnknownError{Fence: fence, Cause: err} // a single statement commits too
 		}
 		return err
-	case wayRowInside:
-		return d.inside(
+	case methodRowInTx:
+		return d.inTransaction(
 			ctx,
 			db,
 			fence,
@@ -198,8 +198,8 @@ func (d *database) once(ctx context.Context, db *sql.DB, fence guard.Fence, writ
 	return d.marks.Run(ctx, db, fence, work)
 }
 
-// inside is a transaction that the program begins itself.
-func (d *database) inside(
+// inTransaction runs do in a transaction that the caller, not the guard, begins.
+func (d *database) inTransaction(
 	ctx context.Context,
 	db *sql.DB,
 	fence guard.Fence,
@@ -209,7 +209,7 @@ func (d *database) inside(
 	if err != nil {
 		return err
 	}
-	defer func() { _ = tx.Rollback() }() // without effect after the commit
+	defer func() { _ = tx.Rollback() }() // a no-op after the commit
 	if err := do(tx); err != nil {
 		return err
 	}
@@ -219,14 +219,14 @@ func (d *database) inside(
 	return nil
 }
 
-// work looks whether it was done before, decides by what it reads, and writes.
+// work reads the current state and writes, unless an earlier attempt already did.
 func (d *database) work(ctx context.Context, tx *sql.Tx, fence guard.Fence, write string) error {
-	var saw, there int
-	err := tx.QueryRowContext(ctx, d.bound("SELECT count(*),"+
+	var saw, exists int
+	err := tx.QueryRowContext(ctx, d.rebind("SELECT count(*),"+
 		" coalesce(sum(CASE WHEN written = ? THEN 1 ELSE 0 END), 0)"+
 		" FROM accepted WHERE lock_name = ?"), write, fence.Lock()).
-		Scan(&saw, &there)
-	if err != nil || there > 0 {
+		Scan(&saw, &exists)
+	if err != nil || exists > 0 {
 		return err
 	}
 	return d.accept(ctx, tx, fence, write, saw)
@@ -241,7 +241,7 @@ func (d *database) accept(
 ) error {
 	_, err := tx.ExecContext(
 		ctx,
-		d.bound("INSERT INTO accepted (lock_name, token, written, saw) VALUES (?, ?, ?, ?)"),
+		d.rebind("INSERT INTO accepted (lock_name, token, written, saw) VALUES (?, ?, ?, ?)"),
 		fence.Lock(),
 		int64(fence.Token()),
 		write,
@@ -250,18 +250,18 @@ func (d *database) accept(
 	return err
 }
 
-// row writes by a column of the row itself. In a transaction it writes a line beside the row as
-// well.
+// row writes a row that is guarded by its own token column. With logWrite it also inserts into a
+// second table, in the same transaction.
 func (d *database) row(
 	ctx context.Context,
 	reader sqlguard.Querier,
 	writer sqlguard.Querier,
 	fence guard.Fence,
 	write string,
-	beside bool,
+	logWrite bool,
 ) error {
 	var writes string
-	query := d.bound("SELECT writes FROM single WHERE lock_name = ?")
+	query := d.rebind("SELECT writes FROM single WHERE lock_name = ?")
 	if err := reader.QueryRowContext(ctx, query, fence.Lock()).Scan(&writes); err != nil {
 		return err
 	}
@@ -271,7 +271,8 @@ func (d *database) row(
 	}
 	writes += fmt.Sprintf("%d/%s/%d ", fence.Token(), write, saw)
 	set := []sqlguard.Value{{Column: "writes", Value: writes}}
-	if err := d.marks.UpdateRow(ctx, writer, fence, single(fence, set, true)); err != nil || !beside {
+	err := d.marks.UpdateRow(ctx, writer, fence, single(fence, set, true))
+	if err != nil || !logWrite {
 		return err
 	}
 	return d.accept(ctx, writer, fence, write, saw)
@@ -279,10 +280,10 @@ func (d *database) row(
 
 func (d *database) entries(ctx context.Context, lock string) (entries []entry, err error) {
 	db := d.connections.of(nil)
-	defer closed(db)
-	if d.way == wayRow {
+	defer closeQuietly(db)
+	if d.method == methodRow {
 		var writes string
-		err := db.QueryRowContext(ctx, d.bound("SELECT writes FROM single WHERE lock_name = ?"), lock).
+		err := db.QueryRowContext(ctx, d.rebind("SELECT writes FROM single WHERE lock_name = ?"), lock).
 			Scan(&writes)
 		if err != nil {
 			return nil, err
@@ -291,13 +292,13 @@ func (d *database) entries(ctx context.Context, lock string) (entries []entry, e
 	}
 	rows, err := db.QueryContext(
 		ctx,
-		d.bound("SELECT token, written, saw FROM accepted WHERE lock_name = ? ORDER BY id"),
+		d.rebind("SELECT token, written, saw FROM accepted WHERE lock_name = ? ORDER BY id"),
 		lock,
 	)
 	if err != nil {
 		return nil, err
 	}
-	defer closed(rows)
+	defer closeQuietly(rows)
 	for rows.Next() {
 		var one entry
 		if err := rows.Scan(&one.token, &one.write, &one.saw); err != nil {
@@ -308,18 +309,17 @@ func (d *database) entries(ctx context.Context, lock string) (entries []entry, e
 	return entries, rows.Err()
 }
 
-// parseEntries reads entries that a holder wrote as text: TOKEN/WRITE/SAW, each with a space
-// after it.
+// parseEntries parses space-terminated entries of the form TOKEN/WRITE/SAW.
 func parseEntries(text string) (entries []entry, err error) {
 	for _, word := range strings.Fields(text) {
 		var one entry
 		parts := strings.Split(word, "/")
 		if len(parts) != 3 {
-			return nil, fmt.Errorf("%q is no entry", word)
+			return nil, fmt.Errorf("invalid entry %q", word)
 		}
 		one.write = parts[1]
 		if _, err := fmt.Sscanf(parts[0]+" "+parts[2], "%d %d", &one.token, &one.saw); err != nil {
-			return nil, fmt.Errorf("%q is no entry: %w", word, err)
+			return nil, fmt.Errorf("invalid entry %q: %w", word, err)
 		}
 		entries = append(entries, one)
 	}

@@ -29,7 +29,7 @@ func fenceOf(t *testing.T, token uint64) guard.Fence {
 	return fence
 }
 
-// counter is an object in a store of the test's own. The holder, if any, has lost messages.
+// counter returns an object in a private store. If h is not nil, its faults are injected.
 func counter(t *testing.T, store *cloud.S3, h *holder) Object {
 	t.Helper()
 	server := httptest.NewServer(store)
@@ -58,12 +58,12 @@ func valueOf(t *testing.T, o Object) string {
 	return string(object.Content)
 }
 
-// loses has the answer to a holder's n-th request lost, counted from 0.
-func loses(n int) *holder { return &holder{at: n, event: answerLost} }
+// losesResponse returns a holder that loses the response to request n, counted from 0.
+func losesResponse(n int) *holder { return &holder{at: n, event: responseLost} }
 
-// The SDK sends a write again whose answer was lost, and the store refuses it because of the
-// first attempt. One holder adds 10 once, and the counter must grow by 10.
-func TestAWriteThatTheSDKRepeatsIsAppliedOnce(t *testing.T) {
+// The SDK retries a write whose response was lost, and the store rejects the retry because the
+// first attempt succeeded. The counter must still grow by exactly 10.
+func TestSDKRetryIsAppliedOnce(t *testing.T) {
 	for name, add := range map[string]func(context.Context, Object, guard.Fence) error{
 		"Update": func(ctx context.Context, o Object, fence guard.Fence) error {
 			return s3guard.Update(ctx, o, fence, plusTen)
@@ -76,7 +76,7 @@ func TestAWriteThatTheSDKRepeatsIsAppliedOnce(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			h := loses(1)
+			h := losesResponse(1)
 			o := counter(t, store, h)
 			if err := add(t.Context(), o, fenceOf(t, 34)); err != nil {
 				t.Fatal(err)
@@ -88,7 +88,7 @@ func TestAWriteThatTheSDKRepeatsIsAppliedOnce(t *testing.T) {
 	}
 }
 
-// addByHand is what the page says about steps by hand.
+// addByHand follows the manual steps in docs/guards.md.
 func addByHand(ctx context.Context, o Object, fence guard.Fence) error {
 	var put s3guard.Put
 	for try := range 10 {
@@ -116,12 +116,12 @@ func addByHand(ctx context.Context, o Object, fence guard.Fence) error {
 			return nil
 		}
 	}
-	return errors.New("it did not end")
+	return errors.New("too many attempts")
 }
 
-func TestAStoreThatIgnoresConditionsIsFound(t *testing.T) {
+func TestCheckDetectsIgnoredConditions(t *testing.T) {
 	if err := s3guard.Check(t.Context(), counter(t, &cloud.S3{}, nil)); err != nil {
-		t.Errorf("a store that keeps conditions: %v", err)
+		t.Errorf("a store that enforces conditions: %v", err)
 	}
 	ignoring := counter(t, &cloud.S3{IgnoresConditions: true}, nil)
 	if err := s3guard.Check(t.Context(), ignoring); !errors.Is(err, s3guard.ErrIgnoresConditions) {
@@ -129,9 +129,9 @@ func TestAStoreThatIgnoresConditionsIsFound(t *testing.T) {
 	}
 }
 
-// What the statuses mean: 409 is no refusal, a deleted object has taken what it knew along, and a
-// refusal that would come again is returned at once.
-func TestEachAnswerOfAStoreHasItsMeaning(t *testing.T) {
+// A 409 is retried, a deleted object makes the outcome unknown, and a permanent error is returned
+// immediately.
+func TestS3StatusCodes(t *testing.T) {
 	busy := counter(t, &cloud.S3{ConflictEvery: 2}, nil)
 	for range 5 {
 		if err := s3guard.Update(t.Context(), busy, fenceOf(t, 34), plusTen); err != nil {
@@ -157,8 +157,8 @@ func TestEachAnswerOfAStoreHasItsMeaning(t *testing.T) {
 		}
 		return plusTen(content)
 	})
-	var unanswered *guard.UnknownError
-	if !errors.As(err, &unanswered) || !errors.Is(err, s3guard.ErrForgotten) {
+	var unknownErr *guard.UnknownError
+	if !errors.As(err, &unknownErr) || !errors.Is(err, s3guard.ErrForgotten) {
 		t.Errorf("the object was deleted in between: %v", err)
 	}
 
@@ -176,13 +176,13 @@ func TestEachAnswerOfAStoreHasItsMeaning(t *testing.T) {
 	defer server.Close()
 	o = (&bucket{endpoint: server.URL, base: server.Client().Transport}).object(nil, "counter")
 	err = s3guard.Update(t.Context(), o, fenceOf(t, 34), plusTen)
-	if err == nil || errors.As(err, &unanswered) || denied != 1 {
+	if err == nil || errors.As(err, &unknownErr) || denied != 1 {
 		t.Errorf("a write that is not permitted, sent %d times: %v", denied, err)
 	}
 }
 
-// An object that the released commit 18a9a77 wrote is read, and its token counts.
-func TestAnObjectOfTheOlderFormatIsGuarded(t *testing.T) {
+// An object written by release 18a9a77 is readable, and its token is enforced.
+func TestLegacyObjectFormatIsGuarded(t *testing.T) {
 	o := counter(t, &cloud.S3{}, nil)
 	older := []byte("coordd-fence/1 34 \"counter\"\n100")
 	input := &s3.PutObjectInput{Bucket: &o.Bucket, Key: &o.Key, Body: bytes.NewReader(older)}
@@ -199,7 +199,7 @@ func TestAnObjectOfTheOlderFormatIsGuarded(t *testing.T) {
 	}
 }
 
-// itemsFor is a DynamoDB of the test's own.
+// itemsFor returns a List in a private fake DynamoDB.
 func itemsFor(t *testing.T, store *cloud.DynamoDB, h *holder) List {
 	t.Helper()
 	server := httptest.NewServer(store)
@@ -218,9 +218,8 @@ func (l List) text(t *testing.T) string {
 	return text(item, "entries")
 }
 
-// A transaction that meets another one is sent again, and its holder is not told that it has lost
-// the lock.
-func TestAConflictIsNoRefusal(t *testing.T) {
+// A conflicting transaction is retried, and is never reported as a lost lock.
+func TestTransactionConflictIsRetried(t *testing.T) {
 	one := itemsFor(t, &cloud.DynamoDB{ConflictEvery: 1}, nil)
 	if err := one.Enter(t.Context(), fenceOf(t, 34)); err != nil {
 		t.Fatal(err)
@@ -229,7 +228,7 @@ func TestAConflictIsNoRefusal(t *testing.T) {
 	var not *guard.NotEnteredError
 	err := dynamoguard.Write(t.Context(), one, fenceOf(t, 34))
 	if err == nil || errors.As(err, &stale) || errors.As(err, &not) {
-		t.Errorf("conflicts without an end: %v", err)
+		t.Errorf("endless conflicts: %v", err)
 	}
 	one = itemsFor(t, &cloud.DynamoDB{ConflictEvery: 2}, nil)
 	if err := one.Enter(t.Context(), fenceOf(t, 34)); err != nil {
@@ -253,7 +252,7 @@ func TestAConflictIsNoRefusal(t *testing.T) {
 	}
 }
 
-// ownCondition is a program whose own condition fails.
+// ownCondition is a table whose transaction fails on the caller's own condition.
 type ownCondition struct {
 	List
 	sent int
@@ -276,7 +275,7 @@ func (o *ownCondition) Prepare(
 	}, nil
 }
 
-func TestAConditionOfTheProgramIsReturnedAtOnce(t *testing.T) {
+func TestCallerConditionFailureIsNotRetried(t *testing.T) {
 	own := &ownCondition{List: itemsFor(t, &cloud.DynamoDB{}, nil)}
 	var not *guard.NotEnteredError
 	err := dynamoguard.Write(t.Context(), own, fenceOf(t, 34))

@@ -12,7 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 )
 
-// transport is how a holder's SDK reaches a store.
+// transport injects a holder's faults into the SDK's HTTP requests.
 type transport struct {
 	base   http.RoundTripper
 	holder *holder
@@ -34,7 +34,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		again.Body = io.NopCloser(bytes.NewReader(body))
 		return t.base.RoundTrip(again)
 	}
-	forget := func(ctx context.Context) {
+	discard := func(ctx context.Context) {
 		if answer, err := do(ctx); err == nil {
 			_, _ = io.Copy(io.Discard, answer.Body)
 			_ = answer.Body.Close()
@@ -42,19 +42,19 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	switch t.holder.step(ctx) {
 	case requestLost:
-	case answerLost:
-		forget(ctx)
+	case responseLost:
+		discard(ctx)
 	case requestLate:
-		t.holder.later(func() { forget(context.WithoutCancel(ctx)) })
+		t.holder.later(func() { discard(context.WithoutCancel(ctx)) })
 	default:
 		return do(ctx)
 	}
-	t.holder.broke(ctx)
+	t.holder.afterBreak(ctx)
 	return nil, errBroken
 }
 
-// configuration is that of an SDK which reaches a store of ours and nothing else: the endpoint
-// and the credentials are given, so that it looks for neither.
+// configuration returns an SDK configuration for a local fake store. It sets the endpoint and the
+// credentials, so that the SDK looks up neither.
 func configuration(endpoint string, base http.RoundTripper, h *holder) aws.Config {
 	client := &http.Client{Transport: base}
 	if h != nil {
@@ -63,7 +63,7 @@ func configuration(endpoint string, base http.RoundTripper, h *holder) aws.Confi
 	return aws.Config{
 		Region: "us-east-1", BaseEndpoint: aws.String(endpoint), HTTPClient: client,
 		Credentials: credentials.NewStaticCredentialsProvider("local", "local", ""),
-		Retryer: func() aws.Retryer { // the SDK's own, which need not spare this store
+		Retryer: func() aws.Retryer { // the standard retryer with a short backoff
 			return retry.AddWithMaxBackoffDelay(retry.NewStandard(), 5*time.Millisecond)
 		},
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,

@@ -1,4 +1,4 @@
-// Package cloud is an S3 and a DynamoDB small enough to be judged by reading: what client/guard
-// needs of them, in memory, on loopback. They answer conflicts now and then, as the real ones do
-// when requests meet.
+// Package cloud provides in-memory fakes of S3 and DynamoDB. They implement only what client/guard
+// needs, and are small enough to review. They can return periodic conflicts, as the real services
+// do for concurrent requests.
 package cloud

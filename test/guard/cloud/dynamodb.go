@@ -14,7 +14,7 @@ type value map[string]string
 
 type item map[string]value
 
-// write is one item of a transaction, and what UpdateItem has too.
+// write is one item of a transaction, or the input of UpdateItem.
 type write struct {
 	TableName                 string
 	Key                       item
@@ -30,21 +30,20 @@ type reason struct {
 	Item item `json:",omitempty"`
 }
 
-// DynamoDB keeps items by their key "id", and knows the expressions that client/guard/dynamoguard
-// writes: conditions joined by AND, where a condition may be two joined by OR in parentheses; SET
-// and ADD.
+// DynamoDB stores items by the key "id". It supports the expressions that client/guard/dynamoguard
+// generates: SET, ADD, and conditions joined by AND, each of which may be a parenthesized OR.
 type DynamoDB struct {
-	// ConflictEvery cancels each so many-th transaction for a TransactionConflict; 0 for never.
+	// ConflictEvery cancels every nth transaction with a TransactionConflict. Zero disables that.
 	ConflictEvery int
 
-	// ForgetsRequests makes it do a transaction again that has the ClientRequestToken of an earlier
-	// one, as the real one does after ten minutes.
+	// ForgetsRequests disables deduplication by ClientRequestToken, which the real service does only
+	// for ten minutes.
 	ForgetsRequests bool
 
 	mu           sync.Mutex
 	items        map[string]item
 	transactions int
-	tokens       map[string]bool // ClientRequestToken of those that happened
+	tokens       map[string]bool // ClientRequestToken of each committed transaction
 }
 
 // ServeHTTP implements http.Handler.
@@ -55,7 +54,7 @@ func (d *DynamoDB) ServeHTTP(writer http.ResponseWriter, request *http.Request) 
 		ClientRequestToken string
 	}
 	if err := json.NewDecoder(request.Body).Decode(&input); err != nil {
-		answer(writer, http.StatusBadRequest, failure("SerializationException", err.Error(), nil))
+		respond(writer, http.StatusBadRequest, failure("SerializationException", err.Error(), nil))
 		return
 	}
 	d.mu.Lock()
@@ -65,10 +64,10 @@ func (d *DynamoDB) ServeHTTP(writer http.ResponseWriter, request *http.Request) 
 	}
 	switch _, operation, _ := strings.Cut(request.Header.Get("X-Amz-Target"), "."); operation {
 	case "GetItem":
-		answer(writer, http.StatusOK, map[string]any{"Item": d.items[id(input.Key)]})
+		respond(writer, http.StatusOK, map[string]any{"Item": d.items[id(input.Key)]})
 	case "UpdateItem":
 		if !d.holds(input.write) {
-			answer(
+			respond(
 				writer,
 				http.StatusBadRequest,
 				failure("ConditionalCheckFailedException", "The conditional request failed",
@@ -77,10 +76,10 @@ func (d *DynamoDB) ServeHTTP(writer http.ResponseWriter, request *http.Request) 
 			return
 		}
 		d.apply(input.write)
-		answer(writer, http.StatusOK, struct{}{})
+		respond(writer, http.StatusOK, struct{}{})
 	case "TransactWriteItems":
 		if d.tokens[input.ClientRequestToken] && !d.ForgetsRequests {
-			answer(writer, http.StatusOK, struct{}{})
+			respond(writer, http.StatusOK, struct{}{})
 			return
 		}
 		var writes []write
@@ -101,7 +100,7 @@ func (d *DynamoDB) ServeHTTP(writer http.ResponseWriter, request *http.Request) 
 				codes,
 				", ",
 			) + "]"
-			answer(
+			respond(
 				writer,
 				http.StatusBadRequest,
 				failure(
@@ -113,13 +112,13 @@ func (d *DynamoDB) ServeHTTP(writer http.ResponseWriter, request *http.Request) 
 			return
 		}
 		d.tokens[input.ClientRequestToken] = true
-		answer(writer, http.StatusOK, struct{}{})
+		respond(writer, http.StatusOK, struct{}{})
 	default:
-		answer(writer, http.StatusBadRequest, failure("UnknownOperationException", operation, nil))
+		respond(writer, http.StatusBadRequest, failure("UnknownOperationException", operation, nil))
 	}
 }
 
-// transact does all writes or none, and says why not.
+// transact applies all writes, or none and returns the cancellation reasons.
 func (d *DynamoDB) transact(writes []write) []reason {
 	reasons := make([]reason, len(writes))
 	cancelled := false
@@ -193,7 +192,7 @@ func number(v value) *big.Int {
 	return n
 }
 
-// apply does a write.
+// apply executes a write.
 func (d *DynamoDB) apply(w write) {
 	if w.Item != nil {
 		d.items[id(w.Item)] = w.Item
@@ -227,10 +226,10 @@ func failure(kind, message string, more map[string]any) map[string]any {
 	return body
 }
 
-func answer(writer http.ResponseWriter, status int, body any) {
+func respond(writer http.ResponseWriter, status int, body any) {
 	text, err := json.Marshal(body)
 	if err != nil {
-		panic(fmt.Sprintf("a body of strings cannot be written: %v", err))
+		panic(fmt.Sprintf("encode the response: %v", err))
 	}
 	writer.Header().Set("Content-Type", "application/x-amz-json-1.0")
 	writer.WriteHeader(status)

@@ -8,12 +8,12 @@ import (
 	"sync"
 )
 
-// S3 keeps objects, and writes them if the condition of the request holds.
+// S3 stores objects and supports conditional writes.
 type S3 struct {
-	// IgnoresConditions makes it one of the stores that accept If-Match and do not look at it.
+	// IgnoresConditions imitates stores that accept If-Match without enforcing it.
 	IgnoresConditions bool
 
-	// ConflictEvery answers each so many-th conditional write 409 without doing it; 0 for never.
+	// ConflictEvery rejects every nth conditional write with 409. Zero disables that.
 	ConflictEvery int
 
 	mu      sync.Mutex
@@ -25,7 +25,7 @@ type S3 struct {
 func (s *S3) ServeHTTP(writer http.ResponseWriter, request *http.Request) {
 	body, err := io.ReadAll(request.Body)
 	if err != nil {
-		return // the client has gone
+		return // the client disconnected
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,7 +56,7 @@ func (s *S3) ServeHTTP(writer http.ResponseWriter, request *http.Request) {
 	}
 }
 
-// condition is the refusal of a write, with status 0 for none.
+// condition returns the error for a conditional write, or status 0 if it may proceed.
 func (s *S3) condition(header http.Header, object []byte, found bool) (status int, code string) {
 	match, none := header.Get("If-Match"), header.Get("If-None-Match")
 	if s.IgnoresConditions || match == "" && none == "" {

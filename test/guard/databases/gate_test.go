@@ -15,13 +15,13 @@ import (
 	"github.com/coordd/coordd/client/guard/sqlguard"
 )
 
-// shortLimits are the settings of a session whose idle transactions soon end.
+// shortLimits are connection parameters for a short idle transaction timeout.
 var shortLimits = map[sqlguard.Dialect]string{
 	sqlguard.PostgreSQL: "&idle_in_transaction_session_timeout=300ms",
 	sqlguard.MySQL:      "&idle_transaction_timeout=1",
 }
 
-// gated is a server behind a gate whose marks are in a database with short limits.
+// gated returns an HTTP server behind httpguard, whose database has a short idle timeout.
 func (b *bench) gated(handler http.HandlerFunc) *httptest.Server {
 	b.Helper()
 	address := postgresAddress
@@ -54,13 +54,12 @@ func (b *bench) put(server *httptest.Server, token string) (status int, err erro
 	return answer.StatusCode, answer.Body.Close()
 }
 
-// The gate is a transaction that is idle while the handler works. The limits that the
-// documentation advises must not end it, or the next holder is let in beside the one that is
-// still at work.
-func TestTheGateOutlivesTheLimitForIdleTransactions(t *testing.T) {
+// The gate is a transaction that is idle while the handler runs. The recommended idle timeout must
+// not abort it, or the next holder would run concurrently with the current one.
+func TestGateSurvivesIdleTransactionTimeout(t *testing.T) {
 	eachEngineOf(t, overANetwork, sqlguard.Options{}, func(b *bench) {
 		if b.engine.isolation != sql.LevelReadCommitted {
-			return // the levels do not differ in this
+			return // independent of the isolation level
 		}
 		var mu sync.Mutex
 		var wrote []string
@@ -69,7 +68,7 @@ func TestTheGateOutlivesTheLimitForIdleTransactions(t *testing.T) {
 			begun <- struct{}{}
 			token := request.Header.Get(httpguard.TokenHeader)
 			if token == "33" {
-				time.Sleep(2500 * time.Millisecond) // longer than the limit, and than the look after it
+				time.Sleep(2500 * time.Millisecond) // longer than the timeout and the check that follows it
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -79,7 +78,7 @@ func TestTheGateOutlivesTheLimitForIdleTransactions(t *testing.T) {
 		for _, token := range []string{"33", "34"} {
 			clients.Go(func() {
 				if status, err := b.put(server, token); status != http.StatusOK {
-					b.Errorf("token %s is answered %d, %v", token, status, err)
+					b.Errorf("token %s got status %d, %v", token, status, err)
 				}
 			})
 			if token == "33" {
@@ -93,9 +92,8 @@ func TestTheGateOutlivesTheLimitForIdleTransactions(t *testing.T) {
 	})
 }
 
-// When the transaction ends all the same, the request ends too, and is not answered as if it had
-// been protected.
-func TestARequestThatLosesItsGateEnds(t *testing.T) {
+// If the transaction is aborted anyway, the request is cancelled and gets no successful response.
+func TestRequestIsCancelledWhenGateIsLost(t *testing.T) {
 	eachEngineOf(t, overANetwork, sqlguard.Options{}, func(b *bench) {
 		if b.engine.isolation != sql.LevelReadCommitted {
 			return
@@ -107,7 +105,7 @@ func TestARequestThatLosesItsGateEnds(t *testing.T) {
 			case <-request.Context().Done():
 				ended <- context.Cause(request.Context())
 			case <-time.After(20 * time.Second):
-				ended <- errors.New("the request went on without its gate")
+				ended <- errors.New("the request continued without its gate")
 			}
 			writer.WriteHeader(http.StatusOK)
 		})
@@ -115,7 +113,7 @@ func TestARequestThatLosesItsGateEnds(t *testing.T) {
 		go func() {
 			status, err := b.put(server, "33")
 			if err == nil {
-				b.Errorf("answered %d", status)
+				b.Errorf("got status %d, want an error", status)
 			}
 			answered <- err
 		}()
@@ -126,7 +124,7 @@ func TestARequestThatLosesItsGateEnds(t *testing.T) {
 		}
 		<-answered
 		if status, err := b.put(server, "32"); status != http.StatusPreconditionFailed {
-			b.Errorf("an older token is answered %d, %v", status, err)
+			b.Errorf("an older token got status %d, %v", status, err)
 		}
 	})
 }
@@ -159,6 +157,6 @@ func (b *bench) endIdleTransactions() {
 		b.Fatal(err)
 	}
 	for _, kill := range kills {
-		_, _ = b.db.ExecContext(b.Context(), kill) // one that has ended by itself is no longer there
+		_, _ = b.db.ExecContext(b.Context(), kill) // the connection may already be gone
 	}
 }

@@ -15,20 +15,20 @@ import (
 	"github.com/coordd/coordd/client/guard/sqlguard"
 )
 
-// The words of the page's table about what becomes of a late holder.
+// The outcomes for a stale holder, as written in the table in docs/guards.md.
 const (
-	isStale    = "stale"   // it gets a StaleError
-	isRetry    = "retry"   // the database ends the transaction, and a new one is stale
-	isWaiting  = "waits"   // its successor cannot write yet, so it is not late
-	isOld      = "old"     // it is let in by the newest token, and has read old state
-	isEnded    = "ended"   // the database ends its transaction; its successor goes on
-	isRefusal  = "refused" // by a trigger
-	isPassing  = "passes"
-	hasNoSuch  = "–"
-	somethings = "an outcome that the page does not know"
+	isStale        = "stale"   // it gets a StaleError
+	isRetry        = "retry"   // the database aborts the transaction, and a retry is stale
+	isWaiting      = "waits"   // it blocks its successor, so it is not stale yet
+	isOld          = "old"     // it has the newest token but has read old state
+	isEnded        = "ended"   // the database aborts its transaction, and its successor proceeds
+	isRefusal      = "refused" // a trigger rejects it
+	isPassing      = "passes"
+	notApplicable  = "–"
+	isUndocumented = "an undocumented outcome"
 )
 
-// columns are those of the page's table, with the engines that each stands for.
+// columns lists the table's columns and the engines that each covers.
 var columns = []struct {
 	title   string
 	engines func(name string) bool
@@ -45,16 +45,16 @@ var columns = []struct {
 	{"SQLite", is("SQLite")},
 }
 
-func is(beginnings ...string) func(string) bool {
+func is(prefixes ...string) func(string) bool {
 	return func(name string) bool {
 		return slices.ContainsFunc(
-			beginnings,
-			func(beginning string) bool { return strings.HasPrefix(name, beginning) },
+			prefixes,
+			func(prefix string) bool { return strings.HasPrefix(name, prefix) },
 		)
 	}
 }
 
-// paths are the lines of the table: what a late holder does.
+// paths lists the table's rows: the ways in which a stale holder can write.
 var paths = []struct {
 	title string
 	try   func(b *bench) string
@@ -78,16 +78,16 @@ var paths = []struct {
 		})
 	}},
 	{"`RowTrigger`: UPDATE", func(b *bench) string {
-		return b.passing("UPDATE accounts SET balance = 99, fence = 33 WHERE id = 1")
+		return b.withRowTrigger("UPDATE accounts SET balance = 99, fence = 33 WHERE id = 1")
 	}},
 	{"`RowTriggerWithKey`: REPLACE", func(b *bench) string {
 		if b.engine.dialect == sqlguard.PostgreSQL {
-			return hasNoSuch
+			return notApplicable
 		}
-		return b.passing("REPLACE INTO accounts (id, balance, fence) VALUES (1, 99, 33)")
+		return b.withRowTrigger("REPLACE INTO accounts (id, balance, fence) VALUES (1, 99, 33)")
 	}},
 	{"`RowTrigger`: DELETE, then INSERT", func(b *bench) string {
-		return b.passing(
+		return b.withRowTrigger(
 			"DELETE FROM accounts WHERE id = 1",
 			"INSERT INTO accounts (id, balance, fence) VALUES (1, 99, 33)",
 		)
@@ -96,14 +96,14 @@ var paths = []struct {
 	{"`RequireMark`: ON DELETE CASCADE", (*bench).byCascade},
 	{"`RequireMark`: TRUNCATE", func(b *bench) string {
 		if b.engine.dialect == sqlguard.SQLite {
-			return hasNoSuch
+			return notApplicable
 		}
 		b.requireMark("accounts")
 		return b.statements("TRUNCATE TABLE accounts")
 	}},
 }
 
-// outcome is the word for an error that a late holder got.
+// outcome maps a stale holder's error to a table cell.
 func (b *bench) outcome(err error) string {
 	b.Helper()
 	switch {
@@ -115,7 +115,7 @@ func (b *bench) outcome(err error) string {
 		return isRefusal
 	}
 	b.Logf("%s: %v", b.engine.name, err)
-	return somethings
+	return isUndocumented
 }
 
 func (b *bench) guarded() string {
@@ -131,7 +131,7 @@ func (b *bench) guarded() string {
 	return strings.Join(slices.Compact(outcomes), " or ")
 }
 
-// idleLimits sets the limit that the page advises as short as it can be.
+// idleLimits sets the recommended idle timeout to a very short value.
 var idleLimits = map[sqlguard.Dialect]string{
 	sqlguard.PostgreSQL: "SET idle_in_transaction_session_timeout = '100ms'",
 	sqlguard.MySQL:      "SET SESSION idle_transaction_timeout = 1",
@@ -159,7 +159,7 @@ func (b *bench) stoppedInside() string {
 	}
 	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Second)
 	if idleLimits[b.engine.dialect] == "" {
-		cancel() // there is no limit, and writers are known to wait
+		cancel() // SQLite has no idle timeout, so the writer would block
 	}
 	defer cancel()
 	newer := b.marks.Run(ctx, b.db, fence(b, "accounts", 35), add(1))
@@ -172,12 +172,12 @@ func (b *bench) stoppedInside() string {
 		return isEnded
 	default:
 		b.Logf("the successor: %v, the stopped one: %v, balance %d", newer, late, balance)
-		return somethings
+		return isUndocumented
 	}
 }
 
-// afterReading lets the successor write after a late holder's transaction has read, and then does
-// the rest.
+// afterReading starts a transaction that reads, lets the successor write, and then calls late in
+// that transaction.
 func (b *bench) afterReading(successor uint64, late func(tx *sql.Tx) error) string {
 	tx, err := b.db.BeginTx(b.Context(), &sql.TxOptions{Isolation: b.engine.isolation})
 	if err != nil {
@@ -221,8 +221,8 @@ func (b *bench) statements(statements ...string) string {
 	return isPassing
 }
 
-// passing tries statements on a table with the trigger of a row.
-func (b *bench) passing(statements ...string) string {
+// withRowTrigger runs statements on a table that has the row trigger.
+func (b *bench) withRowTrigger(statements ...string) string {
 	b.withTrigger()
 	return b.statements(statements...)
 }
@@ -265,15 +265,15 @@ func (b *bench) byCascade() string {
 		"INSERT INTO owners VALUES (1), (2)", "INSERT INTO cars VALUES (1, 1), (2, 2)")
 	b.requireMark("cars")
 	outcome := b.statements("DELETE FROM owners WHERE id = 1")
-	b.requireMark("owners") // which is the way out
+	b.requireMark("owners") // the documented workaround
 	if b.statements("DELETE FROM owners WHERE id = 2") != isRefusal {
 		b.Error("a cascade passed although the parent requires the mark")
 	}
 	return outcome
 }
 
-// The page's table of refusals is what the databases do.
-func TestThePagesTableOfRefusals(t *testing.T) {
+// The table in docs/guards.md matches the behavior of the databases.
+func TestRefusalTableMatchesDocs(t *testing.T) {
 	cells := make([][]string, len(paths))
 	for row, path := range paths {
 		cells[row] = make([]string, len(columns))

@@ -10,7 +10,7 @@ import (
 	"github.com/coordd/coordd/client/guard/sqlguard"
 )
 
-// balanceRow is a row of accounts as a lock for exactly this row writes it.
+// balanceRow returns an update of one account that is guarded by its own token column.
 func balanceRow(id, balance int, current bool) sqlguard.Row {
 	return sqlguard.Row{
 		Table: "accounts", Column: "fence", Current: current,
@@ -19,11 +19,10 @@ func balanceRow(id, balance int, current bool) sqlguard.Row {
 	}
 }
 
-// A holder reads in a transaction of its own and stops. Its successor writes the row. Then the
-// late holder calls UpdateRow in the transaction whose snapshot still shows the row as it was. It
-// must get an error under every isolation level, or it would commit what it writes beside the
-// row.
-func TestARowRefusesALateHolderInATransactionThatHasRead(t *testing.T) {
+// A holder reads in its own transaction and is paused. Its successor writes the row. The stale
+// holder then calls UpdateRow with a snapshot that still shows the old row. It must get an error at
+// every isolation level, or it would commit its other writes.
+func TestUpdateRowRejectsStaleHolderWithOldSnapshot(t *testing.T) {
 	eachEngine(t, sqlguard.Options{}, func(b *bench) {
 		if err := b.set(1, 100, 33, false); err != nil {
 			b.Fatal(err)
@@ -39,7 +38,7 @@ func TestARowRefusesALateHolderInATransactionThatHasRead(t *testing.T) {
 			b.Fatal(err)
 		}
 		if !b.successorWrites(50, 34) {
-			return // the transaction that reads keeps its successor out, so it is not late
+			return // the reader blocks its successor, so it is not stale
 		}
 		err = b.marks.UpdateRow(
 			b.Context(),
@@ -48,7 +47,7 @@ func TestARowRefusesALateHolderInATransactionThatHasRead(t *testing.T) {
 			balanceRow(1, balance-10, false),
 		)
 		if err == nil {
-			b.Error("the late holder was told that it had written")
+			b.Error("the stale holder's update succeeded")
 		}
 		if b.engine.isolation == sql.LevelReadCommitted {
 			b.wantStale(err, 34)
@@ -72,7 +71,7 @@ func (b *bench) successorWrites(balance int, token uint64) bool {
 	return err == nil
 }
 
-// interrupted does something between the first update of UpdateRow and its look at the row.
+// interrupted calls a hook between UpdateRow's first update and its read of the row.
 type interrupted struct {
 	*sql.DB
 	between func()
@@ -86,10 +85,9 @@ func (i *interrupted) QueryRowContext(ctx context.Context, query string, args ..
 	return i.DB.QueryRowContext(ctx, query, args...)
 }
 
-// The same holder enters the row from another goroutine after the update had found the row not
-// entered. That the row now has the holder's token does not mean that this update was the one
-// which wrote it.
-func TestARowThatIsEnteredMeanwhileIsWrittenAllTheSame(t *testing.T) {
+// Another goroutine of the same holder enters the row after the update matched nothing. The row
+// then has the holder's token, which must not be mistaken for a successful update.
+func TestUpdateRowRacingWithEnter(t *testing.T) {
 	eachEngine(t, sqlguard.Options{}, func(b *bench) {
 		if err := b.set(1, 100, 33, false); err != nil {
 			b.Fatal(err)
@@ -102,7 +100,7 @@ func TestARowThatIsEnteredMeanwhileIsWrittenAllTheSame(t *testing.T) {
 		err := b.marks.UpdateRow(b.Context(), racing, fence(b, "accounts", 34), balanceRow(1, 90, true))
 		var not *guard.NotEnteredError
 		if got := b.balance(1); err == nil && got != 90 || err != nil && !errors.As(err, &not) {
-			b.Errorf("UpdateRow answered %v and the balance is %d", err, got)
+			b.Errorf("UpdateRow returned %v and the balance is %d", err, got)
 		}
 	})
 }

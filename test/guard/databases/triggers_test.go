@@ -7,7 +7,8 @@ import (
 	"github.com/coordd/coordd/client/guard/sqlguard"
 )
 
-// withTrigger is the bench with RowTrigger on its accounts, where 34 has written row 1.
+// withTrigger installs the row trigger on accounts and writes row 1 with token 34. It returns the
+// statements that create the trigger.
 func (b *bench) withTrigger() []string {
 	b.Helper()
 	statements, err := b.marks.RowTriggerWithKey("accounts", "fence", "id")
@@ -28,8 +29,8 @@ func (b *bench) refusedByTrigger(statement string) bool {
 	return err != nil
 }
 
-// Migrations run again while programs write.
-func TestTriggersAreThereWhileTheyAreMadeAgain(t *testing.T) {
+// Migrations may be rerun while programs write.
+func TestTriggersStayActiveWhileRecreated(t *testing.T) {
 	eachEngine(t, sqlguard.Options{Triggers: true}, func(b *bench) {
 		for _, statement := range b.withTrigger() {
 			execute(b.T, b.db, statement)
@@ -51,19 +52,19 @@ func TestTriggersAreThereWhileTheyAreMadeAgain(t *testing.T) {
 	})
 }
 
-// REPLACE deletes the row and inserts another, so no trigger on updates sees it.
-func TestARowTriggerRefusesReplace(t *testing.T) {
+// REPLACE deletes and reinserts the row, so it does not fire update triggers.
+func TestRowTriggerRejectsReplace(t *testing.T) {
 	eachEngineOf(
 		t,
 		[]sqlguard.Dialect{sqlguard.MySQL, sqlguard.SQLite},
 		sqlguard.Options{},
 		func(b *bench) {
 			b.withTrigger()
-			b.db.SetMaxOpenConns(1) // what one statement leaves in the session, the next one meets
+			b.db.SetMaxOpenConns(1) // session state carries over between statements
 			for _, late := range []string{
 				"REPLACE INTO accounts (id, balance, fence) VALUES (1, 99, 33)",
 				"REPLACE INTO accounts (id, balance, fence) VALUES (5, 99, 33), (1, 99, 33)",
-				"REPLACE INTO accounts (id, balance) VALUES (1, 99)", // the row would forget its token
+				"REPLACE INTO accounts (id, balance) VALUES (1, 99)", // would reset the row's token
 			} {
 				if !b.refusedByTrigger(late) {
 					b.Errorf("passed: %s", late)
@@ -76,23 +77,23 @@ func TestARowTriggerRefusesReplace(t *testing.T) {
 			if b.engine.dialect == sqlguard.MySQL {
 				upsert = " ON DUPLICATE KEY UPDATE balance = 51"
 			}
-			for _, rightful := range []string{
+			for _, allowed := range []string{
 				"REPLACE INTO accounts (id, balance, fence) VALUES (1, 50, 34)",
 				"REPLACE INTO accounts (id, balance, fence) VALUES (1, 50, 35)",
-				"INSERT INTO accounts (id, balance) VALUES (1, 99)" + upsert, // knows nothing of tokens
+				"INSERT INTO accounts (id, balance) VALUES (1, 99)" + upsert, // leaves the token unchanged
 				"DELETE FROM accounts WHERE id = 1",
 				"INSERT INTO accounts (id, balance, fence) VALUES (7, 1, 2)",
 			} {
-				if b.refusedByTrigger(rightful) {
-					b.Errorf("refused: %s", rightful)
+				if b.refusedByTrigger(allowed) {
+					b.Errorf("refused: %s", allowed)
 				}
 			}
 		},
 	)
 }
 
-// IGNORE turns errors into warnings; not those of these triggers.
-func TestIgnoreDoesNotPassATrigger(t *testing.T) {
+// IGNORE turns errors into warnings, but must not affect these triggers.
+func TestUpdateIgnoreCannotBypassTrigger(t *testing.T) {
 	eachEngineOf(
 		t,
 		[]sqlguard.Dialect{sqlguard.MySQL, sqlguard.SQLite},
@@ -111,8 +112,8 @@ func TestIgnoreDoesNotPassATrigger(t *testing.T) {
 	)
 }
 
-// A refusal names the table, and no value of the row.
-func TestARefusalSaysWhatToDo(t *testing.T) {
+// The error names the table and contains no row values.
+func TestTriggerErrorNamesTable(t *testing.T) {
 	eachEngine(t, sqlguard.Options{}, func(b *bench) {
 		b.withTrigger()
 		_, err := b.db.ExecContext(b.Context(), "UPDATE accounts SET fence = 33 WHERE id = 1")

@@ -44,8 +44,8 @@ func openPostgres(t *testing.T, statements ...string) *sql.DB {
 	return db
 }
 
-// atOnce runs work in several goroutines and reports the errors.
-func atOnce(t *testing.T, count int, work func(i int) error) {
+// concurrently runs work in count goroutines and reports their errors.
+func concurrently(t *testing.T, count int, work func(i int) error) {
 	t.Helper()
 	var all sync.WaitGroup
 	for i := range count {
@@ -81,11 +81,11 @@ func charge(ctx context.Context, tx *sql.Tx, request, account string, cents int)
 	return err
 }
 
-func TestAnIdempotentChargeIsTakenOnce(t *testing.T) {
+func TestIdempotentChargeAppliesOnce(t *testing.T) {
 	db := openPostgres(t, "CREATE TABLE charges (request text PRIMARY KEY)",
 		"CREATE TABLE accounts (id text PRIMARY KEY, cents int)",
 		"INSERT INTO accounts VALUES ('ann', 1000)")
-	atOnce(t, 8, func(int) error {
+	concurrently(t, 8, func(int) error {
 		tx, err := db.BeginTx(t.Context(), nil)
 		if err != nil {
 			return err
@@ -102,7 +102,7 @@ func TestAnIdempotentChargeIsTakenOnce(t *testing.T) {
 
 var errChanged = errors.New("changed by another: read again")
 
-// save writes a document that nobody has changed since it was read.
+// save writes a document if it is unchanged since it was read.
 func save(ctx context.Context, db *sql.DB, id, body string, version int) error {
 	result, err := db.ExecContext(ctx, `UPDATE documents SET body = $1, version = version + 1
 		WHERE id = $2 AND version = $3`, body, id, version)
@@ -115,10 +115,10 @@ func save(ctx context.Context, db *sql.DB, id, body string, version int) error {
 	return errChanged
 }
 
-func TestOptimisticWritersLoseNoChange(t *testing.T) {
+func TestOptimisticWritersLoseNoUpdates(t *testing.T) {
 	db := openPostgres(t, "CREATE TABLE documents (id text PRIMARY KEY, body text, version int)",
 		"INSERT INTO documents VALUES ('plan', '', 1)")
-	atOnce(t, 8, func(i int) error {
+	concurrently(t, 8, func(i int) error {
 		for {
 			var body string
 			var version int
@@ -133,7 +133,7 @@ func TestOptimisticWritersLoseNoChange(t *testing.T) {
 		}
 	})
 	if length := number(t, db, "SELECT length(body) FROM documents"); length != 8 {
-		t.Errorf("%d of 8 changes are there", length)
+		t.Errorf("%d of 8 updates were kept", length)
 	}
 }
 
@@ -153,12 +153,12 @@ func relay(ctx context.Context, tx *sql.Tx, send func(id int64, message string) 
 	return err
 }
 
-func TestTheOutboxLosesNoMessage(t *testing.T) {
+func TestOutboxLosesNoMessages(t *testing.T) {
 	db := openPostgres(t, "CREATE TABLE outbox (id bigserial PRIMARY KEY, message text)",
 		"INSERT INTO outbox (message) SELECT 'order ' || n FROM generate_series(1, 40) n")
 	var mu sync.Mutex
 	received, crashes := map[int64]bool{}, 0
-	atOnce(t, 4, func(int) error {
+	concurrently(t, 4, func(int) error {
 		for {
 			tx, err := db.BeginTx(t.Context(), nil)
 			if err != nil {
@@ -168,7 +168,7 @@ func TestTheOutboxLosesNoMessage(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				received[id] = true
-				if crashes < 10 { // after the message was sent, and before it is deleted
+				if crashes < 10 { // crash between sending and deleting
 					crashes++
 					return errors.New("crashed")
 				}
@@ -188,14 +188,14 @@ func TestTheOutboxLosesNoMessage(t *testing.T) {
 			}
 		}
 	})
-	// A relay that finds all others at work ends, and one of those may have crashed after that.
+	// A relay exits when all remaining rows are locked, and their relay may crash afterwards.
 	left := number(t, db, "SELECT count(*) FROM outbox")
 	if len(received) != 40 || left > 3 || crashes != 10 {
 		t.Errorf("%d of 40 messages were received, %d are left, %d crashes", len(received), left, crashes)
 	}
 }
 
-func TestAWorkerPoolHasOneWriterForEachKey(t *testing.T) {
+func TestWorkerPoolHasOneWriterPerKey(t *testing.T) {
 	db := openPostgres(t, "CREATE TABLE carts (id text PRIMARY KEY, items int)",
 		"INSERT INTO carts VALUES ('cart-1', 0)")
 	cluster, _ := newSession(t)
@@ -223,7 +223,7 @@ func TestAWorkerPoolHasOneWriterForEachKey(t *testing.T) {
 	}
 	var notOwner *client.NotOwnerError
 	for err = add("cart-1"); errors.As(err, &notOwner); err = add("cart-1") {
-		time.Sleep(10 * time.Millisecond) // it has just joined
+		time.Sleep(10 * time.Millisecond) // the worker has no partitions yet
 	}
 	must(err)
 	partition := worker.Partition("cart-1")
@@ -255,8 +255,8 @@ func TestAWorkerPoolHasOneWriterForEachKey(t *testing.T) {
 	}
 }
 
-// The rule of the page: twice the longest hold for a lock that is not renewed.
-func TestTheLongestHoldIsInTheHistory(t *testing.T) {
+// docs/choosing.md recommends twice the longest hold as the TTL of a lock that is not renewed.
+func TestHistoryShowsLongestHold(t *testing.T) {
 	cluster, session := newSession(t)
 	ctx := t.Context()
 	for range 3 {

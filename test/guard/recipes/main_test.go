@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	servers    *process.Group // ended after all tests
+	servers    *process.Group // stopped after all tests
 	workFolder string
 	coorddAt   string // one address in front of three nodes
 )
@@ -48,14 +48,14 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// must ends an example; its test reports why.
+// must panics on an error, which keeps the examples short.
 func must(err error) {
 	if err != nil {
 		panic(err)
 	}
 }
 
-// newSession opens a session of a client of the test's own.
+// newSession returns a new client and a session.
 func newSession(t *testing.T) (*client.Client, *client.Session) {
 	t.Helper()
 	ctx := t.Context()
@@ -71,8 +71,8 @@ func newSession(t *testing.T) (*client.Client, *client.Session) {
 	return cluster, session
 }
 
-// installed skips the test where a program is missing.
-func installed(t *testing.T, program, packages string) string {
+// requireProgram returns the path of a program, or skips the test if it is missing.
+func requireProgram(t *testing.T, program, packages string) string {
 	t.Helper()
 	path, err := exec.LookPath(program)
 	if errors.Is(err, exec.ErrNotFound) {

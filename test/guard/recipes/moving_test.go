@@ -33,11 +33,12 @@ import (
 	databases "github.com/coordd/coordd/test/guard/servers"
 )
 
-// excludes checks that a lock lets one in at a time. take waits for the lock and gives its release.
-func excludes(t *testing.T, take func(ctx context.Context) (release func())) {
+// checkMutualExclusion checks that a lock has one holder at a time. take blocks until it has the
+// lock and returns a function that releases it.
+func checkMutualExclusion(t *testing.T, take func(ctx context.Context) (release func())) {
 	t.Helper()
 	var inside, rounds atomic.Int32
-	atOnce(t, 4, func(int) error {
+	concurrently(t, 4, func(int) error {
 		for range 3 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			release := take(ctx)
@@ -57,7 +58,7 @@ func excludes(t *testing.T, take func(ctx context.Context) (release func())) {
 	}
 }
 
-// afterMove takes the lock as programs do after they have moved to the Go client.
+// afterMove acquires the lock with the Go client, as programs do after the migration.
 func afterMove(t *testing.T, name string) func(context.Context) func() {
 	t.Helper()
 	_, session := newSession(t)
@@ -70,7 +71,7 @@ func afterMove(t *testing.T, name string) func(context.Context) func() {
 
 func startRedis(t *testing.T, name string) string {
 	t.Helper()
-	installed(t, "redis-server", "redis-server")
+	requireProgram(t, "redis-server", "redis-server")
 	server, err := cluster.StartRedis(t.Context(), servers, workFolder, name)
 	if err != nil {
 		t.Fatal(err)
@@ -78,12 +79,12 @@ func startRedis(t *testing.T, name string) string {
 	return server.Address
 }
 
-func TestMovingFromRedisChangesTheAddress(t *testing.T) {
+func TestMovingFromRedis(t *testing.T) {
 	for name, address := range map[string]string{"before": startRedis(t, "cache"), "after": coorddAt} {
 		t.Run(name, func(t *testing.T) {
 			db := redis.NewClient(&redis.Options{Addr: address})
 			t.Cleanup(func() { _ = db.Close() })
-			excludes(t, func(ctx context.Context) func() {
+			checkMutualExclusion(t, func(ctx context.Context) func() {
 				held, err := redislock.New(db).Obtain(ctx, "report", 30*time.Second,
 					&redislock.Options{RetryStrategy: redislock.LinearBackoff(5 * time.Millisecond)})
 				must(err)
@@ -100,7 +101,7 @@ func TestMovingFromRedisChangesTheAddress(t *testing.T) {
 	}
 }
 
-func TestMovingFromRedlockLeavesOneServer(t *testing.T) {
+func TestMovingFromRedlock(t *testing.T) {
 	connect := func(address string) redsyncredis.Pool {
 		db := redis.NewClient(&redis.Options{Addr: address})
 		t.Cleanup(func() { _ = db.Close() })
@@ -113,7 +114,7 @@ func TestMovingFromRedlockLeavesOneServer(t *testing.T) {
 	}
 	for name, lock := range locks {
 		t.Run(name, func(t *testing.T) {
-			excludes(t, func(ctx context.Context) func() {
+			checkMutualExclusion(t, func(ctx context.Context) func() {
 				mutex := lock.NewMutex("redlock-report",
 					redsync.WithTries(1000), redsync.WithRetryDelay(10*time.Millisecond))
 				must(mutex.LockContext(ctx))
@@ -129,7 +130,7 @@ func TestMovingFromRedlockLeavesOneServer(t *testing.T) {
 func TestMovingFromAdvisoryLocks(t *testing.T) {
 	db := openPostgres(t)
 	t.Run("before", func(t *testing.T) {
-		excludes(t, func(ctx context.Context) func() {
+		checkMutualExclusion(t, func(ctx context.Context) func() {
 			conn, err := db.Conn(ctx)
 			must(err)
 			_, err = conn.ExecContext(ctx, "SELECT pg_advisory_lock(42)")
@@ -140,13 +141,13 @@ func TestMovingFromAdvisoryLocks(t *testing.T) {
 			}
 		})
 	})
-	t.Run("after", func(t *testing.T) { excludes(t, afterMove(t, "42")) })
+	t.Run("after", func(t *testing.T) { checkMutualExclusion(t, afterMove(t, "42")) })
 }
 
 func TestMovingFromEtcd(t *testing.T) {
-	t.Run("after", func(t *testing.T) { excludes(t, afterMove(t, "etcd-report")) })
+	t.Run("after", func(t *testing.T) { checkMutualExclusion(t, afterMove(t, "etcd-report")) })
 	t.Run("before", func(t *testing.T) {
-		path := installed(t, "etcd", "etcd-server")
+		path := requireProgram(t, "etcd", "etcd-server")
 		address, peer := freeAddress(t), freeAddress(t)
 		_, err := servers.Start(process.Spec{Name: "etcd", Path: path, Args: []string{
 			"--data-dir", filepath.Join(t.TempDir(), "etcd"),
@@ -158,7 +159,7 @@ func TestMovingFromEtcd(t *testing.T) {
 		db, err := etcd.New(etcd.Config{Endpoints: []string{address}, DialTimeout: time.Minute})
 		must(err)
 		t.Cleanup(func() { _ = db.Close() })
-		excludes(t, func(ctx context.Context) func() {
+		checkMutualExclusion(t, func(ctx context.Context) func() {
 			session, err := concurrency.NewSession(db, concurrency.WithTTL(10))
 			must(err)
 			mutex := concurrency.NewMutex(session, "/locks/report")
@@ -170,9 +171,9 @@ func TestMovingFromEtcd(t *testing.T) {
 }
 
 func TestMovingFromZooKeeper(t *testing.T) {
-	t.Run("after", func(t *testing.T) { excludes(t, afterMove(t, "zookeeper-report")) })
+	t.Run("after", func(t *testing.T) { checkMutualExclusion(t, afterMove(t, "zookeeper-report")) })
 	t.Run("before", func(t *testing.T) {
-		java := installed(t, "java", "default-jre-headless zookeeper")
+		java := requireProgram(t, "java", "default-jre-headless zookeeper")
 		const jar = "/usr/share/java/zookeeper.jar"
 		if _, err := os.Stat(jar); err != nil {
 			t.Skip("ZooKeeper is not installed (Debian: apt-get install zookeeper)")
@@ -197,7 +198,7 @@ func TestMovingFromZooKeeper(t *testing.T) {
 				t.Fatal("ZooKeeper does not answer")
 			}
 		}
-		excludes(t, func(context.Context) func() {
+		checkMutualExclusion(t, func(context.Context) func() {
 			lock := zk.NewLock(conn, "/report", zk.WorldACL(zk.PermAll))
 			err := lock.Lock()
 			must(err)
@@ -209,7 +210,7 @@ func TestMovingFromZooKeeper(t *testing.T) {
 func TestMovingFromDynamoDB(t *testing.T) {
 	t.Run("after", func(t *testing.T) {
 		cluster, _ := newSession(t)
-		excludes(t, func(ctx context.Context) func() {
+		checkMutualExclusion(t, func(ctx context.Context) func() {
 			for {
 				lease, err := cluster.TryLease(ctx, "item-report", 20*time.Second)
 				var held *client.HeldError
@@ -243,7 +244,7 @@ func TestMovingFromDynamoDB(t *testing.T) {
 			},
 		})
 		must(err)
-		excludes(t, func(ctx context.Context) func() {
+		checkMutualExclusion(t, func(ctx context.Context) func() {
 			item := map[string]types.AttributeValue{"id": &types.AttributeValueMemberS{Value: "report"}}
 			for {
 				_, err := db.PutItem(ctx, &dynamodb.PutItemInput{

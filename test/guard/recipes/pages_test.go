@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-// inOneLine makes texts comparable that differ in white space only.
-func inOneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+// collapseSpace normalizes white space for comparison.
+func collapseSpace(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// The code of the pages is the code that the tests here run.
-func TestThePagesCodeIsThisCode(t *testing.T) {
+// Every Go snippet in the docs must appear in these tests.
+func TestDocSnippetsMatchTests(t *testing.T) {
 	sources := map[string]string{"choosing.md": "choosing_test.go", "moving.md": "moving_test.go"}
 	for page, source := range sources {
 		code, err := os.ReadFile(source)
@@ -28,7 +28,7 @@ func TestThePagesCodeIsThisCode(t *testing.T) {
 			t.Errorf("%s has only %d blocks of code", page, len(blocks))
 		}
 		for _, block := range blocks {
-			if !strings.Contains(inOneLine(string(code)), inOneLine(block[1])) {
+			if !strings.Contains(collapseSpace(string(code)), collapseSpace(block[1])) {
 				t.Errorf("this code of %s is not in %s, so no test has run it:\n%s", page, source, block[1])
 			}
 		}

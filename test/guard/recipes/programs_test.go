@@ -69,7 +69,7 @@ func TestGettingStartedPrograms(t *testing.T) {
 		"Java": {"mvn", "maven"}, "Node.js": {"npm", "npm"},
 	} {
 		t.Run(heading, func(t *testing.T) {
-			installed(t, tool[0], tool[1])
+			requireProgram(t, tool[0], tool[1])
 			openPostgres(t, "UPDATE wallets SET balance = 100, fence = 0")
 			section := readSection(t, page, heading)
 			shell := runSection(t, section)

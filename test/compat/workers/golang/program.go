@@ -13,17 +13,17 @@ import (
 	"sync"
 )
 
-// program runs a library of another language. It reads orders and writes answers, a line each,
-// whose words are separated by tabs. The first word is a number: each owner of locks has its own
-// connection to the server, and waits for the answer to its order before it gives the next.
+// program is a child process that runs a library of another language. It reads commands and writes
+// replies as lines of tab-separated words. The first word is the number of a lock owner. Each owner
+// has its own server connection and at most one command in flight.
 //
-//	acquire NAME TTL_MS   as the library does by default: held KEY HOLDER [TOKEN], or contended
-//	try NAME TTL_MS       the same in one attempt
-//	extend TTL_MS         the lock that the owner had last: done, or lost
+//	acquire NAME TTL_MS   with the library's defaults: held KEY HOLDER [TOKEN], or contended
+//	try NAME TTL_MS       the same with a single attempt
+//	extend TTL_MS         the owner's most recent lock: done, or lost
 //	release               the same
 //	command WORD...       any command (if fluent): value TEXT, or nil
 //
-// Whatever else happened is "error MESSAGE". At first the program writes "ready" and its traits.
+// Any other result is "error MESSAGE". The program's first line is "ready" and its traits.
 type program struct {
 	command *exec.Cmd
 	input   io.WriteCloser
@@ -31,10 +31,10 @@ type program struct {
 	owners  int
 
 	mu      sync.Mutex
-	waiting map[string]chan []string // nil once the program has ended
+	waiting map[string]chan []string // nil once the program has exited
 }
 
-var errProgramEnded = errors.New("the program of the library has ended")
+var errProgramEnded = errors.New("the library's program exited")
 
 func startProgram(arguments []string) (*program, error) {
 	p := &program{
@@ -51,8 +51,8 @@ func startProgram(arguments []string) (*program, error) {
 	if err := p.command.Start(); err != nil {
 		return nil, err
 	}
-	answers := bufio.NewReader(output)
-	greeting, err := answers.ReadString('\n')
+	replies := bufio.NewReader(output)
+	greeting, err := replies.ReadString('\n')
 	words := strings.Fields(greeting)
 	if err != nil || words[0] != "ready" {
 		p.close()
@@ -61,13 +61,13 @@ func startProgram(arguments []string) (*program, error) {
 	for _, word := range words[1:] {
 		p.traits = append(p.traits, trait(word))
 	}
-	go p.read(answers)
+	go p.read(replies)
 	return p, nil
 }
 
-func (p *program) read(answers *bufio.Reader) {
+func (p *program) read(replies *bufio.Reader) {
 	for {
-		line, err := answers.ReadString('\n')
+		line, err := replies.ReadString('\n')
 		words := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		p.mu.Lock()
 		if err != nil {
@@ -82,14 +82,14 @@ func (p *program) read(answers *bufio.Reader) {
 		delete(p.waiting, words[0])
 		p.mu.Unlock()
 		if waiting == nil {
-			fmt.Fprintf(os.Stderr, "an answer to no order: %q\n", line)
+			fmt.Fprintf(os.Stderr, "unexpected reply: %q\n", line)
 			continue
 		}
 		waiting <- words[1:]
 	}
 }
 
-// close ends the program: that is what the end of its input means to it.
+// close closes the program's input, which makes it exit, and waits for it.
 func (p *program) close() {
 	p.input.Close()
 	if err := p.command.Wait(); err != nil {
@@ -97,7 +97,7 @@ func (p *program) close() {
 	}
 }
 
-// programs starts the program when it is needed: once, or for each owner if it is alone.
+// programs starts the program on demand: once, or once per owner if it has the trait alone.
 type programs struct {
 	arguments []string
 
@@ -105,7 +105,7 @@ type programs struct {
 	running []*program
 }
 
-// owner is one who can have a lock.
+// owner is a lock owner within a program.
 type owner struct {
 	program *program
 	number  string
@@ -132,22 +132,22 @@ func (p *programs) close() {
 	}
 }
 
-// ask gives an order and waits for the answer; errors come as such.
-func (o *owner) ask(order ...string) ([]string, error) {
-	p, answer := o.program, make(chan []string, 1)
+// call sends a command and waits for the reply. It converts failure replies to errors.
+func (o *owner) call(request ...string) ([]string, error) {
+	p, reply := o.program, make(chan []string, 1)
 	p.mu.Lock()
 	if p.waiting == nil {
 		p.mu.Unlock()
 		return nil, errProgramEnded
 	}
-	p.waiting[o.number] = answer
+	p.waiting[o.number] = reply
 	p.mu.Unlock()
-	line := o.number + "\t" + strings.Join(order, "\t") + "\n"
+	line := o.number + "\t" + strings.Join(request, "\t") + "\n"
 	if _, err := io.WriteString(p.input, line); err != nil {
 		return nil, err
 	}
-	words, came := <-answer
-	if !came {
+	words, ok := <-reply
+	if !ok {
 		return nil, errProgramEnded
 	}
 	switch words[0] {

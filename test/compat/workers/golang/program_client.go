@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// programClient is a library of another language.
+// programClient is a lockClient for a library of another language.
 type programClient struct {
 	programs *programs
-	// direct is for commands that the program cannot send.
+	// direct sends the commands that the program cannot.
 	direct *voters
 
 	mu   sync.Mutex
@@ -38,7 +38,7 @@ func (c *programClient) owner() (*owner, error) {
 	return last, nil
 }
 
-func (c *programClient) giveBack(owner *owner) {
+func (c *programClient) putOwner(owner *owner) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.free = append(c.free, owner)
@@ -56,23 +56,23 @@ func (c *programClient) TryAcquire(
 	return c.acquire("try", name, ttl)
 }
 
-// acquire waits for as long as the library does, since its owner can do nothing else before.
+// acquire blocks for as long as the library does, because the owner cannot be reused earlier.
 func (c *programClient) acquire(how, name string, ttl time.Duration) (heldLock, error) {
 	owner, err := c.owner()
 	if err != nil {
 		return nil, err
 	}
-	answer, err := owner.ask(how, name, milliseconds(ttl))
+	reply, err := owner.call(how, name, milliseconds(ttl))
 	if err != nil {
-		c.giveBack(owner)
+		c.putOwner(owner)
 		return nil, err
 	}
-	if answer[0] != "held" || len(answer) < 3 {
-		return nil, fmt.Errorf("the program answered %q to %s", answer, how)
+	if reply[0] != "held" || len(reply) < 3 {
+		return nil, fmt.Errorf("the program replied %q to %s", reply, how)
 	}
-	lock := &programLock{client: c, owner: owner, key: answer[1], holder: answer[2], ttl: ttl}
-	if len(answer) > 3 {
-		lock.own, err = parseInteger(answer[3])
+	lock := &programLock{client: c, owner: owner, key: reply[1], holder: reply[2], ttl: ttl}
+	if len(reply) > 3 {
+		lock.own, err = parseInteger(reply[3])
 	}
 	return lock, err
 }
@@ -87,21 +87,21 @@ func (c *programClient) Do(ctx context.Context, args ...any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer c.giveBack(owner)
-	order := []string{"command"}
+	defer c.putOwner(owner)
+	request := []string{"command"}
 	for _, arg := range args {
-		order = append(order, fmt.Sprint(arg))
+		request = append(request, fmt.Sprint(arg))
 	}
-	answer, err := owner.ask(order...)
-	if err != nil || answer[0] == "nil" {
+	reply, err := owner.call(request...)
+	if err != nil || reply[0] == "nil" {
 		return nil, err
 	}
-	return answer[1], nil
+	return reply[1], nil
 }
 
 func (c *programClient) Close() error { return c.direct.close() }
 
-// programLock is the lock that an owner had last.
+// programLock is an owner's most recent lock.
 type programLock struct {
 	client      *programClient
 	owner       *owner
@@ -116,15 +116,15 @@ func (l *programLock) Key() string     { return l.key }
 func (l *programLock) OwnToken() int64 { return l.own }
 
 func (l *programLock) Extend(context.Context) error {
-	_, err := l.owner.ask("extend", milliseconds(l.ttl))
+	_, err := l.owner.call("extend", milliseconds(l.ttl))
 	return err
 }
 
 func (l *programLock) Release(context.Context) error {
-	_, err := l.owner.ask("release")
+	_, err := l.owner.call("release")
 	if !l.released {
 		l.released = true
-		l.client.giveBack(l.owner)
+		l.client.putOwner(l.owner)
 	}
 	return err
 }

@@ -51,17 +51,18 @@ func words(args []any) []string {
 	return words
 }
 
-// trackedClient is rueidislock or its twin valkeylock. Each lock is three keys, of which two must
-// be had; the library renews them by itself, and hears of changes through client-side caching.
-type trackedClient struct {
+// trackingClient wraps rueidislock or its fork valkeylock. A lock consists of three keys, of which
+// two must be acquired. The library renews them in the background, and learns of changes through
+// client-side caching.
+type trackingClient struct {
 	prefix    string
-	wait, try trackedAcquire
+	wait, try acquireFunc
 	taken     error
 	do        func(ctx context.Context, args ...any) (any, error)
 	close     func()
 }
 
-type trackedAcquire func(context.Context, string) (context.Context, context.CancelFunc, error)
+type acquireFunc func(context.Context, string) (context.Context, context.CancelFunc, error)
 
 func newRueidislock(address string) (lockClient, error) {
 	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
@@ -70,7 +71,7 @@ func newRueidislock(address string) (lockClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &trackedClient{
+	return &trackingClient{
 		prefix: "rueidislock", wait: locker.WithContext, try: locker.TryWithContext,
 		taken: rueidislock.ErrNotLocked, do: rueidisDo(locker.Client()), close: locker.Close,
 	}, nil
@@ -84,7 +85,7 @@ func newValkeylock(address string) (lockClient, error) {
 		return nil, err
 	}
 	connections := locker.Client()
-	return &trackedClient{
+	return &trackingClient{
 		prefix: "valkeylock", wait: locker.WithContext, try: locker.TryWithContext,
 		taken: valkeylock.ErrNotLocked, close: locker.Close,
 		do: func(ctx context.Context, args ...any) (any, error) {
@@ -98,21 +99,21 @@ func newValkeylock(address string) (lockClient, error) {
 	}, nil
 }
 
-func (c *trackedClient) Acquire(
+func (c *trackingClient) Acquire(
 	ctx context.Context, name string, ttl time.Duration,
 ) (heldLock, error) {
 	return c.acquire(ctx, c.wait, name, ttl)
 }
 
-func (c *trackedClient) TryAcquire(
+func (c *trackingClient) TryAcquire(
 	ctx context.Context, name string, ttl time.Duration,
 ) (heldLock, error) {
 	return c.acquire(ctx, c.try, name, ttl)
 }
 
-// acquire gives the lock an end through its context, which is the only way that there is.
-func (c *trackedClient) acquire(
-	ctx context.Context, how trackedAcquire, name string, ttl time.Duration,
+// acquire enforces the TTL through the context, because the library has no other way.
+func (c *trackingClient) acquire(
+	ctx context.Context, how acquireFunc, name string, ttl time.Duration,
 ) (heldLock, error) {
 	done := context.CancelFunc(func() {})
 	if ttl > 0 {
@@ -126,36 +127,36 @@ func (c *trackedClient) acquire(
 		}
 		return nil, err
 	}
-	lock := &trackedLock{client: c, held: held, release: func() { release(); done() }}
+	lock := &trackingLock{client: c, held: held, release: func() { release(); done() }}
 	context.AfterFunc(held, func() { lock.overUS.Store(nowUS()) })
 	return lock, lock.find(ctx, name)
 }
 
-func (c *trackedClient) DefaultTTL() time.Duration { return 5 * time.Second }
+func (c *trackingClient) DefaultTTL() time.Duration { return 5 * time.Second }
 
-func (c *trackedClient) Do(ctx context.Context, args ...any) (any, error) {
+func (c *trackingClient) Do(ctx context.Context, args ...any) (any, error) {
 	return c.do(ctx, args...)
 }
 
-// Traits are those of a vote, here among keys.
-func (c *trackedClient) Traits() []trait { return []trait{voting} }
+// Traits reports voting, because a lock is a majority of keys.
+func (c *trackingClient) Traits() []trait { return []trait{voting} }
 
-func (c *trackedClient) Close() error {
+func (c *trackingClient) Close() error {
 	c.close()
 	return nil
 }
 
-// trackedLock is held for as long as its context lasts.
-type trackedLock struct {
-	client  *trackedClient
+// trackingLock is held until its context ends.
+type trackingLock struct {
+	client  *trackingClient
 	held    context.Context
 	release func()
 	key     string
 	overUS  atomic.Int64
 }
 
-// find looks which of the lock's keys the server has: one may have been missed for want of time.
-func (l *trackedLock) find(ctx context.Context, name string) error {
+// find looks for a key of the lock that exists. The library may have skipped one after a timeout.
+func (l *trackingLock) find(ctx context.Context, name string) error {
 	for i := range 3 {
 		l.key = fmt.Sprintf("%s:%d:%s", l.client.prefix, i, name)
 		if count, err := integer(l.client.do(ctx, "EXISTS", l.key)); err != nil || count > 0 {
@@ -165,14 +166,14 @@ func (l *trackedLock) find(ctx context.Context, name string) error {
 	return nil
 }
 
-func (l *trackedLock) Holder() string { return "" }
-func (l *trackedLock) Key() string    { return l.key }
+func (l *trackingLock) Holder() string { return "" }
+func (l *trackingLock) Key() string    { return l.key }
 
-// OverUS is when the library said that the lock is lost, 0 before.
-func (l *trackedLock) OverUS() int64 { return l.overUS.Load() }
+// OverUS returns when the library reported the lock as lost, or 0.
+func (l *trackingLock) OverUS() int64 { return l.overUS.Load() }
 
-// Extend waits until the library has renewed the lock, as it does after half its time.
-func (l *trackedLock) Extend(ctx context.Context) error {
+// Extend waits until the library renews the lock, which it does after half the TTL.
+func (l *trackingLock) Extend(ctx context.Context) error {
 	for before := int64(math.MaxInt64); l.held.Err() == nil; {
 		now, err := integer(l.client.do(ctx, "PTTL", l.key))
 		if err != nil || now > before {
@@ -184,7 +185,7 @@ func (l *trackedLock) Extend(ctx context.Context) error {
 	return errNotOwned
 }
 
-func (l *trackedLock) Release(context.Context) error {
+func (l *trackingLock) Release(context.Context) error {
 	if l.held.Err() != nil {
 		return errNotOwned
 	}

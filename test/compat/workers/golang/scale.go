@@ -18,7 +18,7 @@ import (
 	"github.com/valkey-io/valkey-go/valkeylock"
 )
 
-// runScale follows the orders that foreign.Program describes, for one case at a time.
+// runScale executes the commands described at foreign.Program, for one case at a time.
 func runScale(arguments []string) error {
 	if len(arguments) != 2 {
 		return errors.New("scale takes the addresses and the lease in milliseconds")
@@ -29,28 +29,28 @@ func runScale(arguments []string) error {
 		return err
 	}
 	locks := &renewedLocks{address: address, lease: lease}
-	orders := bufio.NewScanner(os.Stdin)
-	for orders.Scan() {
-		if count, err := locks.follow(strings.Split(orders.Text(), "\t")); err != nil {
+	commands := bufio.NewScanner(os.Stdin)
+	for commands.Scan() {
+		if count, err := locks.execute(strings.Split(commands.Text(), "\t")); err != nil {
 			fmt.Printf("error\t%s\n", strings.ReplaceAll(err.Error(), "\n", " "))
 		} else {
 			fmt.Println(count)
 		}
 	}
-	return orders.Err()
+	return commands.Err()
 }
 
-// renewedLocks are many locks of rueidislock or valkeylock, which renew them in the background.
+// renewedLocks is a set of rueidislock or valkeylock locks, which are renewed in the background.
 type renewedLocks struct {
 	address       string
 	lease         time.Duration
 	name          string
-	holder, rival trackedAcquire
+	holder, rival acquireFunc
 	held          []context.Context
 	releases      []context.CancelFunc
 }
 
-func (l *renewedLocks) follow(words []string) (int, error) {
+func (l *renewedLocks) execute(words []string) (int, error) {
 	switch words[0] {
 	case "acquire":
 		size, err := strconv.Atoi(words[3])
@@ -84,11 +84,12 @@ func (l *renewedLocks) follow(words []string) (int, error) {
 			return l.held[i].Err() == nil, nil
 		})
 	}
-	return 0, fmt.Errorf("there is no order %q", words[0])
+	return 0, fmt.Errorf("unknown command %q", words[0])
 }
 
-// open connects. By default the libraries give up on a key after 20 ms, which a busy machine takes.
-func (l *renewedLocks) open(library string) (trackedAcquire, error) {
+// open connects. It raises the per-key timeout, because a busy machine exceeds the default of 20
+// ms.
+func (l *renewedLocks) open(library string) (acquireFunc, error) {
 	if library == "valkeylock" {
 		locker, err := valkeylock.NewLocker(valkeylock.LockerOption{
 			ClientOption: valkey.ClientOption{InitAddress: []string{l.address}},
@@ -109,7 +110,7 @@ func (l *renewedLocks) open(library string) (trackedAcquire, error) {
 	return locker.TryWithContext, nil
 }
 
-// each calls do for every lock, several at a time, and counts how often it was true.
+// each calls do concurrently for every lock and counts the true results.
 func (l *renewedLocks) each(do func(i int, name string) (bool, error)) (int, error) {
 	var next, count atomic.Int64
 	var group sync.WaitGroup

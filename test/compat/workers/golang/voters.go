@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// voters are the addresses at which a client's locks are, mostly one.
+// voters holds a connection to each server that stores a client's locks. Usually there is one.
 type voters struct{ connections []*redis.Client }
 
 func newVoters(addresses string) *voters {
@@ -21,8 +21,8 @@ func newVoters(addresses string) *voters {
 	return v
 }
 
-// do asks them all. Of several numbers the largest counts, as for a fencing token, and otherwise
-// the first answer that is none nil.
+// do sends a command to all servers. It returns the largest numeric reply, as needed for a fencing
+// token, or else the first reply that is not nil.
 func (v *voters) do(ctx context.Context, args ...any) (any, error) {
 	var best any
 	largest := int64(0)

@@ -1,4 +1,4 @@
-// What every client module here offers:
+// The interface of every client module here:
 //
 //   traits             how the library differs from most; see workers/golang/client.go
 //   open(host, port)   resolves to an object with
@@ -8,15 +8,15 @@
 //     tryAcquire(name, ttlMs)  the same in one attempt
 //     command(...args)         any command through the same library, if it is "fluent"
 //
-// holder is left out where nothing in the lock's key tells the holder. A lock that is stored under
-// another name has that as key. A library that votes gets further servers as [host, port].
+// holder is omitted if the lock's value does not identify the holder. key is set if the lock is
+// stored under another name. A voting library gets additional servers as [host, port].
 
-// Contended: somebody else holds the lock.
+// Contended: another client holds the lock.
 export class Contended extends Error {
   name = "Contended";
 }
 
-// NotOwned: the lock is not this holder's, or not any more.
+// NotOwned: the caller does not hold the lock.
 export class NotOwned extends Error {
   name = "NotOwned";
 }

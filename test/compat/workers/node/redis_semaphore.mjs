@@ -1,4 +1,4 @@
-// redis-semaphore's Semaphore, which keeps the holders in a sorted set, with one place.
+// redis-semaphore's Semaphore with one permit. It keeps the holders in a sorted set.
 
 import { Redis } from "ioredis";
 import { Semaphore } from "redis-semaphore";

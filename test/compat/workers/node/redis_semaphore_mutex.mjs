@@ -16,8 +16,8 @@ export async function open(host, port) {
   };
 }
 
-// locksOf has what the library's kinds of locks have in common. They renew themselves, which is
-// stopped here, as the death of their process would.
+// locksOf adapts any of the library's lock types. It stops their automatic renewal, as a crash of
+// the process would.
 export function locksOf(make, describe) {
   const take = (limits) => async (name, ttlMs) => {
     const lock = make(name, { lockTimeout: ttlMs, ...limits });
@@ -27,7 +27,7 @@ export function locksOf(make, describe) {
     return {
       ...describe(lock, name),
       extend: async (ms) => {
-        // A process that was told the identifier goes on with the lock by renewing it.
+        // A process that knows the identifier takes over the lock by renewing it.
         const same = make(name, { lockTimeout: ms, identifier, acquiredExternally: true });
         await orRefused(same.acquire(), NotOwned);
         same.stopRefresh();

@@ -1,4 +1,4 @@
-// node-redlock 5, which is a beta for years and much used.
+// node-redlock 5, which is a beta but widely used.
 
 import { Redis } from "ioredis";
 import Redlock, { ExecutionError } from "redlock-5";
@@ -32,7 +32,7 @@ export function locksOver(connection) {
   };
 }
 
-// run tells a vote that was lost from a connection that was: an attempt has the errors of both.
+// run distinguishes a lost vote from a lost connection. An attempt collects both kinds of errors.
 async function run(operation, refusal) {
   try {
     return await operation();

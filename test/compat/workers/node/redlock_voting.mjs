@@ -1,4 +1,4 @@
-// node-redlock 4 with several servers, of which most must grant.
+// node-redlock 4 with several servers, of which a majority must grant the lock.
 
 export { open } from "./redlock_ioredis.mjs";
 

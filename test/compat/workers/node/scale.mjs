@@ -1,4 +1,4 @@
-// Runs Node libraries with many holders; foreign/scale.go describes the orders.
+// Runs Node libraries with many holders; foreign/scale.go describes the commands.
 
 import { createInterface } from "node:readline";
 import { Redis } from "ioredis";
@@ -9,7 +9,7 @@ const address = process.argv[2].split(",")[0];
 const leaseMs = Number(process.argv[3]);
 const [holder, rival] = [new Redis(`redis://${address}`), new Redis(`redis://${address}`)];
 
-// each makes so many calls, several at a time, and counts those that answer true.
+// each makes the given number of concurrent calls and counts those that return true.
 async function each(calls, call) {
   let [next, count] = [0, 0];
   const work = async () => {
@@ -19,7 +19,7 @@ async function each(calls, call) {
   return count;
 }
 
-// semaphores has holders of redis-semaphore, each with so many permits, on so many keys.
+// semaphores creates redis-semaphore holders with the given numbers of permits and keys.
 function semaphores(holders, permits, keys, make) {
   const options = {
     lockTimeout: leaseMs, refreshInterval: leaseMs / 2, acquireAttemptsLimit: 1, retryInterval: 1,
@@ -41,7 +41,7 @@ function semaphores(holders, permits, keys, make) {
   };
 }
 
-// redlocks has locks of node-redlock, each on so many resources, which "using" extends.
+// redlocks creates node-redlock locks on the given number of resources. "using" extends them.
 function redlocks(name, locks, resources) {
   const options = { retryCount: 0, automaticExtensionThreshold: leaseMs / 2 };
   const [own, other] = [new Redlock([holder], options), new Redlock([rival], options)];

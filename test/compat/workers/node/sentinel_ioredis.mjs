@@ -1,4 +1,4 @@
-// ioredis with a Sentinel, of which it asks the master's address.
+// ioredis, which gets the master's address from a Sentinel.
 
 import { Redis } from "ioredis";
 import { locksOver } from "./idiom_backoff.mjs";

@@ -1,10 +1,10 @@
-// simple-redis-mutex, whose waiters hear of a release by a message.
+// simple-redis-mutex, which notifies waiters of a release through pub/sub.
 
 import { createClient } from "redis";
 import { lock, tryLock } from "simple-redis-mutex";
 import { Contended } from "./locks.mjs";
 
-// A caller of lock() waits for ever by default; a campaign has an end.
+// lock() waits forever by default, but a campaign must end.
 const failAfter = 5_000;
 
 export const traits = ["fluent", "silent"];

@@ -1,6 +1,6 @@
 <?php
 
-/** Runs symfony/lock with many readers of one lock; foreign/scale.go describes the orders. */
+/** Runs symfony/lock with many readers of one lock; foreign/scale.go describes the commands. */
 
 declare(strict_types=1);
 

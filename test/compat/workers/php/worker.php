@@ -1,14 +1,13 @@
 <?php
 
 /**
- * Runs a PHP lock client for the Go program that started it. Its orders and answers are lines,
- * which workers/golang/program.go describes. A PHP program does one thing at a time, so it is
- * started for each owner.
+ * Runs a PHP lock client for the Go program that started it. workers/golang/program.go describes
+ * the line protocol. PHP is single-threaded, so each owner gets its own process.
  */
 
 declare(strict_types=1);
 
-/** The lock is not this holder's any more. */
+/** The holder has lost the lock. */
 final class NotOwned extends Exception
 {
 }
@@ -32,7 +31,7 @@ final class PlainLocks
     {
     }
 
-    /** @return list<string>|null the key and its value, or null when another has the lock */
+    /** @return list<string>|null the key and its value, or null if the lock is held */
     public function take(string $name, int $ttlMs, bool $wait): ?array
     {
         $value = bin2hex(random_bytes(16));
@@ -66,16 +65,16 @@ final class PlainLocks
 final class SymfonyLocks
 {
     public const TRAITS = 'alone silent fluent';
-    private ?Symfony\Component\Lock\LockInterface $lock = null; // gone with the last connection
+    private ?Symfony\Component\Lock\LockInterface $lock = null; // reset with each new connection
 
     public function __construct(private Redis $redis)
     {
     }
 
-    /** @return list<string>|null the key, or null when another has the lock */
+    /** @return list<string>|null the key, or null if the lock is held */
     public function take(string $name, int $ttlMs, bool $wait): ?array
     {
-        // A lock has the store's time, 300 s by default, until the client sets its own.
+        // A lock has the store's TTL, 300 s by default, until the client sets its own.
         $store = new Symfony\Component\Lock\Store\RedisStore($this->redis, $ttlMs / 1000);
         $locks = new Symfony\Component\Lock\LockFactory($store);
         $lock = $locks->createLock($name, $ttlMs / 1000, false);
@@ -163,7 +162,7 @@ while (($line = fgets(STDIN)) !== false) {
             $causes[] = get_class($problem) . ': ' . strtr($problem->getMessage(), "\t\n", '  ');
         }
         $answer = "error\t" . implode(': ', $causes);
-        $redis = $locks = null; // as the next request of a PHP server has it
+        $redis = $locks = null; // start afresh, like the next request of a PHP server
     }
     echo "$owner\t$answer\n";
 }

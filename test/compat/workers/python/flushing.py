@@ -1,6 +1,6 @@
 """Lets redis-py's own tests clean up after themselves on coordd, which refuses FLUSHDB and FLUSHALL.
 
-A plugin of pytest: both delete the names of the database one by one instead."""
+This pytest plugin makes both delete the keys one by one instead."""
 
 import redis
 import redis.asyncio

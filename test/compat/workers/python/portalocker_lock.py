@@ -1,5 +1,5 @@
-"""portalocker's RedisLock: who subscribes to the lock's channel holds it, for as long as the
-subscription lasts."""
+"""portalocker's RedisLock: a client holds the lock for as long as its
+subscription to the lock's channel lasts."""
 
 import portalocker
 import redis

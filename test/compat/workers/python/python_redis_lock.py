@@ -5,7 +5,7 @@ import redis_lock
 
 from locks import Contended, Guarded
 
-# A caller of acquire() waits for ever by default; a campaign has an end.
+# acquire() waits forever by default, but a campaign must end.
 BLOCKING_TIMEOUT_SECONDS = 2
 
 

@@ -1,5 +1,5 @@
 """celery-redbeat: the lock under which only one scheduler runs, and the schedule that it keeps
-beside that in sets and hashes."""
+in sets and hashes."""
 
 import celery
 from celery.schedules import schedule
@@ -11,7 +11,7 @@ from locks import Contended, NotOwned
 
 
 class Beat:
-    """What Celery's beat service tells redbeat of itself."""
+    """The part of Celery's beat service that redbeat uses."""
 
     def __init__(self, scheduler):
         self.scheduler = scheduler
@@ -25,12 +25,12 @@ class Client:
 
     def acquire(self, name, ttl_ms):
         scheduler = self._scheduler(name, ttl_ms)
-        acquire_distributed_beat_lock(Beat(scheduler))  # waits for as long as another has it
+        acquire_distributed_beat_lock(Beat(scheduler))  # blocks while the lock is held
         scheduler.setup_schedule()
         return Held(scheduler)
 
     def try_acquire(self, name, ttl_ms):
-        """Makes the first attempt of those with which a scheduler waits."""
+        """Makes only the first attempt of a waiting scheduler."""
         scheduler = self._scheduler(name, ttl_ms)
         scheduler.lock = get_redis(scheduler.app).lock(scheduler.lock_key, timeout=ttl_ms / 1000)
         if not scheduler.lock.acquire(blocking=False):

@@ -1,4 +1,4 @@
-"""Runs Python libraries with many holders or waiters; foreign/scale.go describes the orders."""
+"""Runs Python libraries with many holders or waiters; foreign/scale.go describes the commands."""
 
 import logging
 import os
@@ -68,9 +68,9 @@ class Locks:
 
 
 class Waiters:
-    """Waiters for one lock of python-redis-lock, each blocked on a connection of its own.
+    """Waiters for one lock of python-redis-lock, each blocked on its own connection.
 
-    They connect to the servers, since the load balancer does not take so many connections.
+    They connect to the servers, because the load balancer does not accept that many connections.
     """
 
     def __init__(self, name, size):
@@ -101,7 +101,7 @@ class Waiters:
             self.waiters.append(self.pool.submit(self.wait, self.servers[i % len(self.servers)]))
             while (i % 100 == 0 or i == self.size) and self.blocked() - before < i:
                 for waiter in filter(lambda waiter: waiter.done(), self.waiters):
-                    waiter.result()  # it has failed
+                    waiter.result()  # raises its error
                 time.sleep(0.01)
         return self.size
 
@@ -151,9 +151,9 @@ def main():
             if verb == "acquire":
                 cases[kind] = kinds[kind](words[0], int(words[1]))
             print(getattr(cases[kind], verb)(), flush=True)
-        except Exception as error:  # whatever a library raises is the result
+        except Exception as error:  # report any library error as the result
             print("error\t" + " ".join(repr(error).split()), flush=True)
-    os._exit(0)  # threads may still wait
+    os._exit(0)  # do not join threads that still wait
 
 
 if __name__ == "__main__":

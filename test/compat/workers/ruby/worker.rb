@@ -1,8 +1,7 @@
 # frozen_string_literal: true
 
-# Runs a Ruby lock client for the Go program that started it. Its orders and answers are lines,
-# which workers/golang/program.go describes. It does one thing at a time, so it is started for each
-# owner.
+# Runs a Ruby lock client for the Go program that started it. workers/golang/program.go describes
+# the line protocol. It is single-threaded, so each owner gets its own process.
 
 require 'redis'
 require 'securerandom'

@@ -1,4 +1,4 @@
-// Command standin plays redis-server for tests that start one themselves. It reads the
-// configuration from standard input, as "redis-server -" does, and serves a coordd of one node at
-// the port and the Unix socket that are named there, until SIGTERM or the end of its parent.
+// Command standin replaces redis-server for tests that start their own. Like "redis-server -", it
+// reads its configuration from standard input. It serves a single-node coordd on the configured
+// port and Unix socket until it gets SIGTERM or its parent exits.
 package main

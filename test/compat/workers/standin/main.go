@@ -41,8 +41,8 @@ func run(ctx context.Context, configuration io.Reader, out io.Writer) error {
 			return err
 		}
 	}
-	fmt.Fprintln(out, "The server is now ready to accept connections") // what the tests wait for
-	// Tests that panic leave their servers behind.
+	fmt.Fprintln(out, "The server is now ready to accept connections") // the tests wait for this
+	// Exit with the parent, because tests that panic do not stop their servers.
 	for parent := os.Getppid(); ctx.Err() == nil && os.Getppid() == parent; {
 		select {
 		case <-ctx.Done():
@@ -71,7 +71,7 @@ func serve(ctx context.Context, network, address, node string) error {
 	return nil
 }
 
-// forward carries bytes both ways until either side ends.
+// forward copies data in both directions until either side closes.
 func forward(client net.Conn, node string) {
 	defer client.Close()
 	server, err := net.Dial("tcp", node)

@@ -1,11 +1,10 @@
-//! Runs a Rust lock client for the Go program that started it. Its orders and answers are lines,
-//! which workers/golang/program.go describes. It does one thing at a time, so it is started for
-//! each owner.
+//! Runs a Rust lock client for the Go program that started it. workers/golang/program.go describes
+//! the line protocol. It is single-threaded, so each owner gets its own process.
 
 use rslock::{Lock, LockError, LockManager};
 use std::time::Duration;
 
-/// What rslock gave last. Its value is no text, so it is not told.
+/// The most recent lock from rslock. Its value is binary, so it is not reported.
 struct Owner {
     locks: LockManager,
     once: LockManager,
@@ -44,7 +43,7 @@ impl Owner {
                 self.locks.unlock(self.held.as_ref().unwrap()).await;
                 "done".to_string()
             }
-            _ => format!("error\tthere is no order {order:?}"),
+            _ => format!("error\tunknown command {order:?}"),
         }
     }
 }

@@ -1,9 +1,9 @@
 import java.util.HashMap;
 import java.util.Map;
 
-/** Every client of this program. */
+/** The clients that this program supports. */
 final class Libraries {
-  /** How a client connects, and how it differs from most; see workers/golang/client.go. */
+  /** How a client connects, and its traits; see workers/golang/client.go. */
   record Kind(Library.Opener open, String traits) {}
 
   static final Map<String, Kind> ALL = new HashMap<>();
@@ -22,7 +22,7 @@ final class Libraries {
       add("redisson-" + kind, "", RedissonLocks.over(RedissonLocks.Server.SINGLE, kind));
     }
     add("redisson-fair", "silent", RedissonLocks.over(RedissonLocks.Server.SINGLE, "fair"));
-    // Who reads once more gets no more time.
+    // Acquiring a read lock again does not extend its lease.
     add("redisson-read-write", "fixed",
         RedissonLocks.over(RedissonLocks.Server.SINGLE, "read-write"));
     add("redisson-permit", "hidden", RedissonSemaphores::permits);

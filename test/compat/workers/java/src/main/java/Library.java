@@ -1,38 +1,38 @@
-/** A lock library with a connection of its own. */
+/** A lock library with its own connection. */
 interface Library {
-  /** How long a client waits for a lock that another has, where it must say so. */
-  long PATIENCE_MS = 5_000;
+  /** How long to wait for a held lock, for libraries that need an explicit timeout. */
+  long WAIT_MS = 5_000;
 
   /**
-   * Takes the lock, or answers null when another still has it after that wait. Libraries that
-   * cannot wait do not.
+   * Acquires the lock, or returns null if it is still held after the wait. Libraries that
+   * cannot wait try once.
    */
   Held take(String name, long ttlMs, long waitMs) throws Exception;
 
-  /** Connects to the server; the number of the owner is for locks that have two sides. */
+  /** Connects to the server; the owner's number selects the side of a read-write lock. */
   interface Opener {
     Library open(String[] servers, int owner) throws Exception;
   }
 
   /** A lock that was granted. */
   interface Held {
-    /** The name under which the server has it. */
+    /** The lock's key on the server. */
     String key();
 
-    /** The value that is stored there, or nothing if it is not known or no string. */
+    /** The value of the key, or empty if it is unknown or not a string. */
     default String holder() {
       return "";
     }
 
-    /** The token that the library counts by itself, 0 if it has none. */
+    /** The library's own fencing token, or 0 if it has none. */
     default long token() {
       return 0;
     }
 
-    /** Answers false when the lock is not this holder's any more. */
+    /** Returns false if the holder has lost the lock. */
     boolean extend(long ttlMs) throws Exception;
 
-    /** Answers false when the lock was not this holder's any more. */
+    /** Returns false if the holder had already lost the lock. */
     boolean release() throws Exception;
   }
 }

@@ -12,7 +12,7 @@ import redis.clients.jedis.RedisSentinelClient;
 import redis.clients.jedis.UnifiedJedis;
 import redis.clients.jedis.params.SetParams;
 
-/** SET NX PX and scripts that compare the value first, over clients without locks of their own. */
+/** A lock made of SET NX PX and owner-checking scripts, for clients without a lock API. */
 record PlainLocks(Commands commands) implements Library {
   private static final String RELEASE =
       "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end "
@@ -21,7 +21,7 @@ record PlainLocks(Commands commands) implements Library {
       "if redis.call('get', KEYS[1]) == ARGV[1] then "
       + "return redis.call('pexpire', KEYS[1], ARGV[2]) end return 0";
 
-  /** What is needed of a client. */
+  /** The operations that a client must provide. */
   interface Commands {
     boolean setIfAbsent(String name, String value, long ttlMs);
 

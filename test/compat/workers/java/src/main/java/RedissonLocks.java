@@ -7,7 +7,7 @@ import org.redisson.config.Config;
 
 /** Redisson's locks, whose holder is a thread of a client. */
 record RedissonLocks(RedissonClient client, String kind, int owner) implements Library {
-  /** How Redisson is told of the server. */
+  /** How Redisson is configured to reach the server. */
   enum Server { SINGLE, CLUSTER, SENTINEL }
 
   static Library.Opener over(Server server, String kind) {
@@ -49,7 +49,7 @@ record RedissonLocks(RedissonClient client, String kind, int owner) implements L
     return new Taken(name, lock, lock instanceof RFencedLock fenced ? fenced.getToken() : 0);
   }
 
-  /** Its holder extends a lock by taking it once more. */
+  /** A holder extends its lock by acquiring it again. */
   private record Taken(String key, RLock lock, long token) implements Held {
     @Override
     public boolean extend(long ttlMs) throws InterruptedException {

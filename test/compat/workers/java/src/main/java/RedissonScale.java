@@ -19,9 +19,9 @@ import org.redisson.api.RedissonClient;
 import org.redisson.client.codec.StringCodec;
 import org.redisson.config.Config;
 
-/** Redisson with many holders or waiters. The asynchronous calls take thread IDs for threads. */
+/** Redisson with many holders or waiters. Asynchronous calls use fake thread IDs. */
 final class RedissonScale {
-  /** The lease of what is not renewed. */
+  /** The lease of locks that are not renewed. */
   private static final long HOUR_MS = 3_600_000;
   /** Above the IDs of the real threads. */
   private static final long FIRST_THREAD = 1_000_000;
@@ -74,7 +74,7 @@ final class RedissonScale {
         : CompletableFuture.completedFuture(false));
   }
 
-  /** Moves all deadlines of a sorted set into the past, in place of waiting for hours. */
+  /** Moves all deadlines of a sorted set into the past, instead of waiting for hours. */
   private int expireAll(String key) {
     RScoredSortedSet<String> deadlines = holder.getScoredSortedSet(key, StringCodec.INSTANCE);
     Map<String, Double> past = new HashMap<>();
@@ -136,7 +136,7 @@ final class RedissonScale {
     }
   }
 
-  /** One lock on many values, which the watchdog renews. */
+  /** One lock on many keys, which the watchdog renews. */
   private final class MultiLock implements Scale.Case {
     private final RLock held;
     private final RLock wanted;
@@ -321,7 +321,7 @@ final class RedissonScale {
       }
     }
 
-    /** Waits for a moment, so that it joins the queue and leaves it. */
+    /** Waits briefly, so that it joins the queue and leaves it again. */
     @Override
     public int contend() throws InterruptedException {
       return rival.getFairLock(name).tryLock(100, HOUR_MS, MILLISECONDS) ? 1 : 0;
@@ -344,7 +344,7 @@ final class RedissonScale {
         waiting.getFairLock(name).unlockAsync(thread).get();
       }
       if (order.size() < size) {
-        // The next waiter has the lock by then, and so no request of that client is under way.
+        // The next waiter holds the lock by then, so that client has no request in flight.
         while (!lock.isLocked()) {
           Thread.sleep(5);
         }

@@ -46,7 +46,7 @@ final class RedissonSemaphores {
     };
   }
 
-  /** Who sets the latch has it, and others try again when it is counted down. */
+  /** The client that sets the latch holds it. Others retry when it is counted down. */
   static Library latch(String[] servers, int owner) {
     RedissonClient client = connect(servers);
     return (name, ttlMs, waitMs) -> {
@@ -62,7 +62,7 @@ final class RedissonSemaphores {
     };
   }
 
-  /** What anybody may give back. */
+  /** A hold that any client can release. */
   private record Unowned(String key, Runnable giveBack) implements Library.Held {
     @Override
     public boolean extend(long ttlMs) {

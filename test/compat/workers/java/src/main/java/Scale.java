@@ -8,14 +8,14 @@ import java.util.Queue;
 import java.util.concurrent.Future;
 import java.util.function.IntFunction;
 
-/** Runs Java libraries with many holders or waiters; foreign/scale.go describes the orders. */
+/** Runs Java libraries with many holders or waiters; foreign/scale.go describes the commands. */
 public final class Scale {
-  /** How many calls are under way at a time. */
+  /** The number of concurrent calls. */
   private static final int WINDOW = 64;
 
   private Scale() {}
 
-  /** Holders or waiters of one kind. Each method returns the count that answers its order. */
+  /** Holders or waiters of one kind. Each method returns the count for its reply. */
   interface Case {
     int acquire() throws Exception;
 
@@ -24,7 +24,7 @@ public final class Scale {
     int release(int turns) throws Exception;
   }
 
-  /** Makes so many calls, and counts those whose result is not false. */
+  /** Makes the given number of calls and counts those whose result is not false. */
   static int each(int calls, IntFunction<Future<?>> call) throws Exception {
     Queue<Future<?>> pending = new ArrayDeque<>();
     int count = 0;
@@ -60,7 +60,7 @@ public final class Scale {
           case "acquire" -> named.acquire();
           case "contend" -> named.contend();
           case "release" -> named.release(Integer.parseInt(words[2]));
-          default -> throw new IllegalArgumentException("there is no order " + words[0]);
+          default -> throw new IllegalArgumentException("unknown command " + words[0]);
         });
       } catch (Exception problem) {
         Throwable cause = problem;

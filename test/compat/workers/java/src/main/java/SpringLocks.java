@@ -19,7 +19,7 @@ import org.springframework.integration.support.locks.DistributedLock;
 record SpringLocks(RedisLockRegistry registry) implements Library {
   private static final String REGISTRY = "compat";
 
-  /** How Spring is told of the server. */
+  /** How Spring is configured to reach the server. */
   enum Server { SINGLE, CLUSTER, SENTINEL }
 
   static Library.Opener over(Server server, boolean messages) {
@@ -93,7 +93,7 @@ record SpringLocks(RedisLockRegistry registry) implements Library {
         .map(lock -> new Scheduled("job-lock:" + REGISTRY + ":" + name, lock)).orElse(null);
   }
 
-  /** ShedLock's lock, which is a new one after each extension. */
+  /** ShedLock's lock, which each extension replaces with a new object. */
   private static final class Scheduled implements Held {
     private final String key;
     private SimpleLock lock;

@@ -7,14 +7,14 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * Runs a Java lock client for the Go program that started it. Its orders and answers are lines,
- * which workers/golang/program.go describes. Each owner of a lock has a client and a thread of its
- * own: many libraries take a thread for the holder.
+ * Runs a Java lock client for the Go program that started it. workers/golang/program.go describes
+ * the line protocol. Each lock owner has its own client and thread, because many libraries identify
+ * the holder by its thread.
  */
 public final class Worker {
   private Worker() {}
 
-  /** Does what one owner is told, in turn. */
+  /** Executes the commands of one owner in order. */
   private static final class Owner {
     private final ExecutorService thread = Executors.newSingleThreadExecutor();
     private final Libraries.Kind kind;
@@ -39,11 +39,11 @@ public final class Worker {
           library = kind.open().open(servers, Integer.parseInt(number));
         }
         return switch (words[1]) {
-          case "acquire" -> take(words, Library.PATIENCE_MS);
+          case "acquire" -> take(words, Library.WAIT_MS);
           case "try" -> take(words, 0);
           case "extend" -> held.extend(Long.parseLong(words[2])) ? "done" : "lost";
           case "release" -> held.release() ? "done" : "lost";
-          default -> throw new IllegalArgumentException("there is no order " + words[1]);
+          default -> throw new IllegalArgumentException("unknown command " + words[1]);
         };
       } catch (Exception problem) {
         return "error\t" + withCauses(problem).replaceAll("\\s+", " ");
@@ -69,7 +69,7 @@ public final class Worker {
     System.out.println(line);
   }
 
-  /** Takes the name of the client and the address that it is given. */
+  /** Takes the name of the client and the server address. */
   public static void main(String[] arguments) throws IOException {
     Libraries.Kind kind = Libraries.ALL.get(arguments[0]);
     if (kind == null) {

@@ -12,16 +12,16 @@ import (
 	"github.com/coordd/coordd/test/compat/resp"
 )
 
-// badLine forwards connections to a server. It loses the answer to the first SET … NX of each
-// value: the server has carried it out, and then the connection ends.
-type badLine struct {
+// lossyProxy forwards connections to a server and drops the reply to the first SET … NX of each
+// value: it closes the connection after the server has executed the command.
+type lossyProxy struct {
 	server string
 
 	mu   sync.Mutex
-	lost map[string]map[string]bool // values, by name
+	lost map[string]map[string]bool // values whose reply was dropped, by key
 }
 
-// LoseAnswers opens a bad line to the servers until ctx ends.
+// LoseAnswers starts a lossy proxy for the servers at c.BadLine. It runs until ctx ends.
 func (c *Cluster) LoseAnswers(ctx context.Context) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -29,7 +29,7 @@ func (c *Cluster) LoseAnswers(ctx context.Context) error {
 	}
 	context.AfterFunc(ctx, func() { _ = listener.Close() })
 	c.BadLine = listener.Addr().String()
-	line := &badLine{server: c.Address, lost: map[string]map[string]bool{}}
+	line := &lossyProxy{server: c.Address, lost: map[string]map[string]bool{}}
 	c.line = line
 	go func() {
 		for {
@@ -43,32 +43,32 @@ func (c *Cluster) LoseAnswers(ctx context.Context) error {
 	return nil
 }
 
-// AnswersLost is how many answers to those who wanted the lock were lost.
+// AnswersLost returns the number of replies that were dropped for a lock.
 func (c *Cluster) AnswersLost(name string) int {
 	c.line.mu.Lock()
 	defer c.line.mu.Unlock()
 	return len(c.line.lost[name])
 }
 
-func (l *badLine) forward(client net.Conn) {
+func (l *lossyProxy) forward(client net.Conn) {
 	defer client.Close()
 	server, err := net.Dial("tcp", l.server)
 	if err != nil {
 		return
 	}
 	defer server.Close()
-	var doomed atomic.Int64 // the number of the request whose answer gets lost, 0 while there is none
-	go l.requests(client, server, &doomed)
-	answers := bufio.NewReader(server)
+	var drop atomic.Int64 // number of the request whose reply is dropped; 0 for none
+	go l.requests(client, server, &drop)
+	replies := bufio.NewReader(server)
 	for answered := int64(0); ; {
-		answer, raw, err := resp.ReadValue(answers)
+		reply, raw, err := resp.ReadValue(replies)
 		if err != nil {
 			return
 		}
-		if answer.Kind != '>' { // a push answers nothing
+		if reply.Kind != '>' { // a push is not a reply
 			answered++
 		}
-		if lost := doomed.Load(); lost != 0 && answered == lost {
+		if lost := drop.Load(); lost != 0 && answered == lost {
 			return
 		}
 		if _, err := client.Write(raw); err != nil {
@@ -77,17 +77,17 @@ func (l *badLine) forward(client net.Conn) {
 	}
 }
 
-func (l *badLine) requests(client, server net.Conn, doomed *atomic.Int64) {
+func (l *lossyProxy) requests(client, server net.Conn, drop *atomic.Int64) {
 	defer server.Close()
 	requests := bufio.NewReader(client)
 	for number := int64(1); ; number++ {
-		// A request is an array, as an answer may be.
+		// A request is an array, so the reply parser can read it.
 		request, raw, err := resp.ReadValue(requests)
 		if err != nil {
 			return
 		}
-		if doomed.Load() == 0 && l.loses(request.Elements) {
-			doomed.Store(number)
+		if drop.Load() == 0 && l.shouldDrop(request.Elements) {
+			drop.Store(number)
 		}
 		if _, err := server.Write(raw); err != nil {
 			return
@@ -95,7 +95,7 @@ func (l *badLine) requests(client, server net.Conn, doomed *atomic.Int64) {
 	}
 }
 
-func (l *badLine) loses(words []resp.Value) bool {
+func (l *lossyProxy) shouldDrop(words []resp.Value) bool {
 	if len(words) < 4 || !strings.EqualFold(words[0].Text, "set") {
 		return false
 	}
