@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// redsyncCrowd lets 200 goroutines take one mutex once each, with redsync's defaults.
-func redsyncCrowd(ctx context.Context, _ *plan, addresses []string) (string, error) {
+// redsyncContention has 200 goroutines acquire one mutex once each, with redsync's defaults.
+func redsyncContention(ctx context.Context, _ *plan, addresses []string) (string, error) {
 	const clients = 200
 	conn := redis.NewClient(&redis.Options{Addr: addresses[len(addresses)-1]})
 	defer func() { _ = conn.Close() }()
@@ -38,8 +38,8 @@ func redsyncCrowd(ctx context.Context, _ *plan, addresses []string) (string, err
 	return fmt.Sprintf("%d of %d served in %s", served.Load(), clients, short(time.Since(began))), err
 }
 
-// lateTries has 50 clients of rueidislock try free locks without a pause. The library gives each
-// key 20 ms, so a try that fails was late.
+// lateTries has 50 rueidislock clients try free locks in a tight loop. The library allows 20 ms per
+// key, so every failed attempt is a timeout.
 func lateTries(ctx context.Context, p *plan, addresses []string) (string, error) {
 	lockers := make([]rueidislock.Locker, 50)
 	for i := range lockers {
@@ -68,7 +68,7 @@ func lateTries(ctx context.Context, p *plan, addresses []string) (string, error)
 		tries), nil
 }
 
-// pipelines has 20 connections send INCR, a hundred at a time.
+// pipelines has 20 connections send pipelines of 100 INCR.
 func pipelines(ctx context.Context, p *plan, addresses []string) (string, error) {
 	const connections, depth = 20, 100
 	clients := make([]*redis.Client, connections)
@@ -76,7 +76,7 @@ func pipelines(ctx context.Context, p *plan, addresses []string) (string, error)
 		clients[i] = connect(addresses[i%len(addresses)], p)
 		defer func() { _ = clients[i].Close() }()
 	}
-	measured, err := faultless(ctx, p, connections,
+	measured, err := loadNoErrors(ctx, p, connections,
 		func(ctx context.Context, client int, name string) error {
 			pipeline := clients[client].Pipeline()
 			for i := range depth {

@@ -18,15 +18,15 @@ import (
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
-// redisLock and nativeLock are commands that take a lock for an hour.
+// redisLock and nativeLock return commands that acquire a lock for an hour.
 func redisLock(name string) []any { return []any{"SET", name, rand.Text(), "NX", "EX", 3600} }
 
 func nativeLock(name string) []any {
 	return []any{"LOCK.ACQUIRE", name, "OWNER", rand.Text(), "PX", 3_600_000}
 }
 
-// manyLocks measures a cluster that holds very many locks: writes beside snapshots, throughput
-// beside an empty cluster, memory, and a restart.
+// manyLocks measures a cluster that holds many locks: throughput compared with an empty cluster,
+// write latency during snapshots, memory, and restart time.
 func manyLocks(take func(name string) []any) func(context.Context, *plan, *workplace) error {
 	return func(ctx context.Context, p *plan, place *workplace) error {
 		full, addresses, err := nodes(ctx, p, place)
@@ -37,21 +37,21 @@ func manyLocks(take func(name string) []any) func(context.Context, *plan, *workp
 			return err
 		}
 		cycle := redislockCycle(p, addresses)
-		if err := besideEmpty(ctx, p, place, cycle); err != nil {
+		if err := compareWithEmpty(ctx, p, place, cycle); err != nil {
 			return err
 		}
-		if err := besideSnapshots(ctx, p, place, full, addresses[0]); err != nil {
+		if err := writeDuringSnapshots(ctx, p, place, full, addresses[0]); err != nil {
 			return err
 		}
 		for _, node := range full.Nodes {
-			place.say("%s: at most %d bytes of resident memory for each of %s locks",
+			place.printf("%s: at most %d bytes of resident memory for each of %s locks",
 				node.Name, peakMemory(node.PID())/p.locks, thousands(float64(p.locks)))
 		}
 		return restart(ctx, p, place, full)
 	}
 }
 
-// fill takes the locks.
+// fill acquires the locks.
 func fill(ctx context.Context, p *plan, address string, take func(name string) []any) error {
 	const depth = 200
 	conn := connect(address, p)
@@ -70,10 +70,10 @@ func fill(ctx context.Context, p *plan, address string, take func(name string) [
 	return errors.Join(all.Wait(), conn.Close())
 }
 
-// besideEmpty measures the cycles of the full cluster and of a new one in turns. It compares their
-// sums: a median would leave out the rounds in which a large heap is collected.
-func besideEmpty(ctx context.Context, p *plan, place *workplace, onFull cycle) error {
-	empty, err := found(ctx, p, place)
+// compareWithEmpty alternates between the full cluster and a new one. It compares means, because a
+// median would hide the rounds in which the large heap is garbage collected.
+func compareWithEmpty(ctx context.Context, p *plan, place *workplace, onFull cycle) error {
+	empty, err := startCluster(ctx, p, place)
 	if err != nil {
 		return err
 	}
@@ -85,20 +85,20 @@ func besideEmpty(ctx context.Context, p *plan, place *workplace, onFull cycle) e
 	cycles := [2]cycle{onFull, redislockCycle(p, addresses)}
 	var rates [2]float64
 	for turn := range 2 * p.rounds {
-		measured, err := faultless(ctx, p, p.mostClients(), cycles[turn%2])
+		measured, err := loadNoErrors(ctx, p, p.mostClients(), cycles[turn%2])
 		if err != nil {
 			return err
 		}
 		rates[turn%2] += measured.PerSecond() / float64(p.rounds)
 	}
-	place.say("%s cycles/s, %.2f times those of an empty cluster",
+	place.printf("%s cycles/s, %.2f times those of an empty cluster",
 		thousands(rates[0]), rates[0]/rates[1])
 	return nil
 }
 
-// besideSnapshots writes, one command after the other, until each node has taken a snapshot by
-// itself and has had the time to compact its log.
-func besideSnapshots(
+// writeDuringSnapshots sends one write at a time until every node has taken an automatic snapshot
+// and has had time to compact its log.
+func writeDuringSnapshots(
 	ctx context.Context, p *plan, place *workplace, servers *cluster.Cluster, address string,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
@@ -120,12 +120,12 @@ func besideSnapshots(
 		}
 	}
 	slices.Sort(waits)
-	place.say("%d writes while each node took a snapshot: p99 %s, the longest %s",
+	place.printf("%d writes while each node took a snapshot: p99 %s, the longest %s",
 		len(waits), short(percentile(waits, 99)), short(slices.Max(waits)))
 	return nil
 }
 
-// hasSnapshot reports whether a node has finished a snapshot between two moments.
+// hasSnapshot reports whether a node completed a snapshot between from and to.
 func hasSnapshot(node *localcluster.Node, from, to time.Time) bool {
 	files, _ := filepath.Glob(filepath.Join(node.DataDir, "raft", "snapshots", "*[0-9]", "meta.json"))
 	return slices.ContainsFunc(files, func(file string) bool {
@@ -134,7 +134,8 @@ func hasSnapshot(node *localcluster.Node, from, to time.Time) bool {
 	})
 }
 
-// restart kills one node, then all, and measures until each is ready with all that was committed.
+// restart kills one node, then all nodes, and measures the time until each has applied the
+// committed log.
 func restart(ctx context.Context, p *plan, place *workplace, servers *cluster.Cluster) error {
 	for _, count := range []int{1, len(servers.Nodes)} {
 		_, before, err := servers.Leader(ctx)
@@ -160,9 +161,9 @@ func restart(ctx context.Context, p *plan, place *workplace, servers *cluster.Cl
 			return err
 		}
 		if names < int64(p.locks) {
-			return fmt.Errorf("%d of %d locks are there after a restart", names, p.locks)
+			return fmt.Errorf("%d of %d locks exist after a restart", names, p.locks)
 		}
-		place.say("restart of %d of 3 nodes after SIGKILL: %.1f s", count, took.Seconds())
+		place.printf("restart of %d of 3 nodes after SIGKILL: %.1f s", count, took.Seconds())
 	}
 	return nil
 }
@@ -180,7 +181,7 @@ func awaitApplied(ctx context.Context, node *localcluster.Node, index uint64) er
 	}
 }
 
-// peakMemory is the most resident bytes that a process had; zero where there is no /proc.
+// peakMemory returns the peak resident memory of a process in bytes, or zero without /proc.
 func peakMemory(id int) int {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", id))
 	_, rest, _ := strings.Cut(string(status), "VmHWM:")

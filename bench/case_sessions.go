@@ -10,8 +10,8 @@ import (
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
-// manySessions keeps sessions of the Go client alive over 30 connections, and kills the leader in
-// the middle. None may be lost.
+// manySessions keeps Go client sessions alive over 30 connections and kills the leader halfway
+// through. No session may be lost.
 func manySessions(ctx context.Context, p *plan, place *workplace) error {
 	servers, addresses, err := nodes(ctx, p, place)
 	if err != nil {
@@ -49,11 +49,11 @@ func manySessions(ctx context.Context, p *plan, place *workplace) error {
 	if lost > 0 {
 		return fmt.Errorf("%d of %d sessions were lost, the last: %w", lost, len(sessions), err)
 	}
-	place.say("none of %d sessions with a TTL of %v was lost", len(sessions), p.sessionTTL)
+	place.printf("none of %d sessions with a TTL of %v was lost", len(sessions), p.sessionTTL)
 	return nil
 }
 
-// soak tells what the leader spends before it is killed, and its successor afterwards.
+// soak prints the CPU use of the leader before it is killed, and of its successor afterwards.
 func soak(ctx context.Context, p *plan, place *workplace, servers *cluster.Cluster) error {
 	for _, kill := range []bool{true, false} {
 		leader, _, err := servers.Leader(ctx)
@@ -65,7 +65,7 @@ func soak(ctx context.Context, p *plan, place *workplace, servers *cluster.Clust
 			return err
 		}
 		after := usedBy([]int{leader.PID()})
-		place.say("for %v, the leader %s used %.2f of a core, and the clients %.2f", half, leader.Name,
+		place.printf("for %v, the leader %s used %.2f of a core, and the clients %.2f", half, leader.Name,
 			(after.Servers-before.Servers).Seconds()/half.Seconds(),
 			(after.Clients-before.Clients).Seconds()/half.Seconds())
 		if kill {

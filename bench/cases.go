@@ -15,16 +15,16 @@ import (
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
-// benchCase is a measurement that is no row of the table. It has servers of its own.
+// benchCase is a benchmark outside the main table. It starts its own servers.
 type benchCase struct {
 	name string
 	run  func(context.Context, *plan, *workplace) error
 }
 
 var benchCases = []benchCase{
-	{"crowd", besideRedis(redsyncCrowd)},
-	{"late", besideRedis(lateTries)},
-	{"pipeline", besideRedis(pipelines)},
+	{"crowd", compareWithRedis(redsyncContention)},
+	{"late", compareWithRedis(lateTries)},
+	{"pipeline", compareWithRedis(pipelines)},
 	{"million", manyLocks(redisLock)},
 	{"million-native", manyLocks(nativeLock)},
 	{"sessions", manySessions},
@@ -48,12 +48,12 @@ func (p *plan) addCaseFlags(set *flag.FlagSet) {
 			return nil
 		})
 	set.IntVar(&p.locks, "locks", 1_000_000, "how many locks the million cases hold")
-	set.IntVar(&p.sessions, "sessions", 100_000, "how many sessions the case sessions opens")
+	set.IntVar(&p.sessions, "sessions", 100_000, "how many sessions the sessions case opens")
 	set.DurationVar(&p.sessionTTL, "session-ttl", lockTTL, "the TTL of those sessions")
 	set.DurationVar(&p.soak, "soak", 5*time.Minute, "how long those sessions are renewed")
 }
 
-// runCases measures one case after the other. The folder stays after a failure.
+// runCases runs the selected cases in order. It keeps the folder if one fails.
 func runCases(ctx context.Context, p *plan, folder string, out io.Writer) error {
 	if p.locks < 1 || p.sessions < 1 || p.soak <= 0 {
 		return errors.Join(errors.New("--locks, --sessions and --soak must be above zero"),
@@ -65,7 +65,7 @@ func runCases(ctx context.Context, p *plan, folder string, out io.Writer) error 
 			return err
 		}
 		place := &workplace{group: process.NewGroup(own), folder: own, out: out}
-		place.say("\n%s", one.name)
+		place.printf("\n%s", one.name)
 		err = one.run(ctx, p, place)
 		place.group.Close(3 * time.Second)
 		if err != nil {
@@ -75,13 +75,13 @@ func runCases(ctx context.Context, p *plan, folder string, out io.Writer) error 
 	return os.RemoveAll(folder)
 }
 
-// say prints a line.
-func (p *workplace) say(format string, arguments ...any) {
+// printf prints a line.
+func (p *workplace) printf(format string, arguments ...any) {
 	_, _ = fmt.Fprintf(p.out, format+"\n", arguments...)
 }
 
-// besideRedis measures coordd and one redis-server in turns.
-func besideRedis(
+// compareWithRedis alternates a measurement between coordd and one redis-server.
+func compareWithRedis(
 	measure func(ctx context.Context, p *plan, addresses []string) (string, error),
 ) func(context.Context, *plan, *workplace) error {
 	return func(ctx context.Context, p *plan, place *workplace) error {
@@ -91,9 +91,9 @@ func besideRedis(
 		}
 		names, addresses := []string{"coordd"}, [][]string{ours}
 		if missing := needsRedis(); missing != nil {
-			place.say("redis: %v", missing)
+			place.printf("redis: %v", missing)
 		} else {
-			server, err := cluster.StartRedis(ctx, place.group, place.folder, "redis", everySecond...)
+			server, err := cluster.StartRedis(ctx, place.group, place.folder, "redis", fsyncEverySecond...)
 			if err != nil {
 				return err
 			}
@@ -105,14 +105,14 @@ func besideRedis(
 				if err != nil {
 					return fmt.Errorf("%s: %w", name, err)
 				}
-				place.say("round %d: %-7s %s", round+1, name, result)
+				place.printf("round %d: %-7s %s", round+1, name, result)
 			}
 		}
 		return nil
 	}
 }
 
-// pause waits, or returns why the context has ended.
+// pause waits for span. If the context ends first, it returns the cause.
 func pause(ctx context.Context, span time.Duration) error {
 	select {
 	case <-time.After(span):
@@ -122,8 +122,8 @@ func pause(ctx context.Context, span time.Duration) error {
 	}
 }
 
-// faultless is load for cycles of which none may fail.
-func faultless(ctx context.Context, p *plan, clients int, run cycle) (*sample, error) {
+// loadNoErrors is like load but fails if any cycle fails.
+func loadNoErrors(ctx context.Context, p *plan, clients int, run cycle) (*sample, error) {
 	measured, err := load(ctx, crowd{Clients: clients}, p.warmUp, p.cell, run)
 	if err == nil && measured.Errors > 0 {
 		err = fmt.Errorf("%d cycles failed, the first: %s", measured.Errors, measured.FirstError)

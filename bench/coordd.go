@@ -12,13 +12,13 @@ import (
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
-// nodes are three coordd processes, the same for all systems of a workplace, and the addresses for
-// clients. The leader's comes first.
+// nodes returns the three-node cluster that all systems of a workplace share, and its client
+// addresses with the leader's first.
 func nodes(
 	ctx context.Context, p *plan, place *workplace,
 ) (*cluster.Cluster, []string, error) {
 	if place.coordd == nil {
-		servers, err := found(ctx, p, place)
+		servers, err := startCluster(ctx, p, place)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -31,8 +31,8 @@ func nodes(
 	return place.coordd, addresses, err
 }
 
-// found starts a new cluster of three processes.
-func found(ctx context.Context, p *plan, place *workplace) (*cluster.Cluster, error) {
+// startCluster starts a new cluster of three processes.
+func startCluster(ctx context.Context, p *plan, place *workplace) (*cluster.Cluster, error) {
 	if p.coordd == "" {
 		var err error
 		if p.coordd, err = localcluster.Build(ctx, place.folder); err != nil {
@@ -48,7 +48,8 @@ func found(ctx context.Context, p *plan, place *workplace) (*cluster.Cluster, er
 	})
 }
 
-// leaderFirst lists the addresses for clients, so that it is no chance where a lone client is.
+// leaderFirst lists the client addresses with the leader's first, so that a single client always
+// uses the leader.
 func leaderFirst(ctx context.Context, servers *cluster.Cluster) ([]string, error) {
 	leader, _, err := servers.Leader(ctx)
 	if err != nil {
@@ -88,19 +89,19 @@ func redislockCycle(p *plan, addresses []string) cycle {
 	}
 }
 
-// connect opens a pool that gives each client a connection of its own.
+// connect opens a pool with one connection per client.
 func connect(address string, p *plan) *redis.Client {
 	return redis.NewClient(&redis.Options{Addr: address, PoolSize: p.mostClients()})
 }
 
-// dial connects coordd's own client to one of the addresses. It goes on with the others.
+// dial connects the Go client to addresses[at], with the other addresses as fallbacks.
 func dial(ctx context.Context, addresses []string, at int) (*client.Client, error) {
 	at %= len(addresses)
 	return client.Dial(ctx, client.Options{Endpoints: slices.Concat(addresses[at:], addresses[:at])})
 }
 
-// nativeAt measures coordd's own client, with a connection and a session at each of these nodes.
-// Node 0 leads.
+// nativeAt measures the Go client, with a connection and a session on each of the given nodes. Node
+// 0 is the leader.
 func nativeAt(at ...int) func(context.Context, *plan, *workplace) (system, error) {
 	return func(ctx context.Context, p *plan, place *workplace) (system, error) {
 		servers, addresses, err := nodes(ctx, p, place)

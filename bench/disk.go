@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// disk writes as much as a cycle needs, and waits each time until the disk has it.
+// disk is a baseline that performs only the two synced writes of a lock cycle.
 type disk struct{ file *os.File }
 
 func startDisk(_ context.Context, _ *plan, place *workplace) (system, error) {

@@ -18,8 +18,8 @@ import (
 	"github.com/coordd/coordd/internal/process"
 )
 
-// startEtcd measures etcd's own lock on three members, with a session for each client: two
-// goroutines of one session would share a lock.
+// startEtcd measures etcd's mutex on three members. Each client has its own session, because
+// goroutines of one session would share the lock.
 func startEtcd(ctx context.Context, _ *plan, place *workplace) (system, error) {
 	program := filepath.Join(place.folder, "etcd")
 	rivals := filepath.Join(checkout.Root(ctx), "bench", "compare", "rivals")
@@ -34,19 +34,19 @@ func startEtcd(ctx context.Context, _ *plan, place *workplace) (system, error) {
 	clients := make([]*clientv3.Client, len(endpoints))
 	for i, endpoint := range endpoints {
 		clients[i], err = clientv3.New(clientv3.Config{
-			Endpoints: []string{endpoint}, DialTimeout: startPatience, Logger: zap.NewNop(),
+			Endpoints: []string{endpoint}, DialTimeout: startTimeout, Logger: zap.NewNop(),
 		})
 		if err != nil {
 			return nil, err
 		}
-		ready, cancel := context.WithTimeout(ctx, startPatience)
+		ready, cancel := context.WithTimeout(ctx, startTimeout)
 		_, err := clients[i].Get(ready, "bench")
 		cancel()
 		if err != nil {
-			return nil, fmt.Errorf("etcd does not get ready: %w", err)
+			return nil, fmt.Errorf("etcd is not ready: %w", err)
 		}
 	}
-	for i, endpoint := range endpoints { // a lone client is at the leader, as with coordd
+	for i, endpoint := range endpoints { // a single client uses the leader, as with coordd
 		status, err := clients[i].Status(ctx, endpoint)
 		if err != nil {
 			return nil, err
@@ -84,12 +84,12 @@ func startEtcd(ctx context.Context, _ *plan, place *workplace) (system, error) {
 	return s, nil
 }
 
-// startPatience is how long a member may take until it answers.
-const startPatience = 30 * time.Second
+// startTimeout is how long a member may take to become ready.
+const startTimeout = 30 * time.Second
 
-// startMembers starts three members with etcd's own settings.
+// startMembers starts three members with etcd's default settings.
 func startMembers(place *workplace, program string, s *goSystem) (endpoints []string, err error) {
-	var addresses [6]string // three for clients, three for each other
+	var addresses [6]string // three client addresses, then three peer addresses
 	for i := range addresses {
 		address, err := freeport.Address()
 		if err != nil {

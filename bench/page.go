@@ -10,13 +10,13 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/document"
 )
 
-// The lines of docs/performance.md between which the table stands.
+// The markers around the table in docs/performance.md.
 const (
 	pageBegin = "<!-- cycles: written by go run -C bench . --docs .. -->"
 	pageEnd   = "<!-- end of cycles -->"
 )
 
-// document writes the table and the plot into the documentation below a folder.
+// document writes the table and the plot into the docs directory under root.
 func (r *results) document(root string) error {
 	docs := filepath.Join(root, "docs")
 	text := "\n\n" + r.page() + "\n"
@@ -27,7 +27,7 @@ func (r *results) document(root string) error {
 	return os.WriteFile(filepath.Join(docs, "cycles.svg"), []byte(r.plot()), 0o644)
 }
 
-// page is the table of medians, and the ratios that matter.
+// page returns the table of medians and the main ratios.
 func (r *results) page() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "`go run -C bench . --rounds %d --duration %v` (%s, %d processors, medians)\n\n",
@@ -44,7 +44,7 @@ func (r *results) page() string {
 		}
 		known, err := find(name)
 		if err != nil {
-			continue // the plan has none
+			continue // unreachable: the plan has only known systems
 		}
 		fmt.Fprintf(&b, "| %s |", known.about)
 		for _, clients := range r.plan.crowds {
@@ -70,7 +70,7 @@ func (r *results) cell(system string, clients crowd) string {
 	return fmt.Sprintf("%s, %s / %s", thousands(m.PerSecond), ms(int64(m.P50)), ms(int64(m.P99)))
 }
 
-// thousands writes a rate with commas.
+// thousands formats a rate with thousands separators.
 func thousands(rate float64) string {
 	text := fmt.Sprintf("%.0f", rate)
 	for at := len(text) - 3; at > 0; at -= 3 {
@@ -79,7 +79,7 @@ func thousands(rate float64) string {
 	return text
 }
 
-// ratios compare medians of this run.
+// ratios compares medians of this run.
 func (r *results) ratios() (lines []string) {
 	rate := func(m measurement) float64 { return m.PerSecond }
 	p50 := func(m measurement) float64 { return m.P50.Seconds() }
@@ -115,7 +115,7 @@ func (r *results) ratios() (lines []string) {
 	return lines
 }
 
-// Measures of the plot, in pixels.
+// Dimensions of the plot, in pixels.
 const (
 	barHeight  = 16
 	barGap     = 6
@@ -124,7 +124,7 @@ const (
 	panelHead  = 34
 )
 
-// plot shows the rates of each crowd as bars.
+// plot returns an SVG bar chart of the rates, with a panel for each client count.
 func (r *results) plot() string {
 	var b strings.Builder
 	y := 0

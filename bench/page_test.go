@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// measured are results in which each system has the rate that is given, alone and on one lock.
+// measured returns results with the given rate for each system, with and without contention.
 func measured(rates map[string]float64) *results {
 	r := &results{CPUs: 2, Skipped: map[string]string{"etcd": "not here"}, plan: &plan{
 		rounds: 3, cell: time.Second, systems: systemNames(false),
 		crowds: []crowd{{256, false}, {16, true}},
 	}}
 	for name, rate := range rates {
-		for round, part := range []float64{0.5, 1, 3} { // the median counts
+		for round, part := range []float64{0.5, 1, 3} { // the median is rate
 			for _, clients := range r.plan.crowds {
 				r.Measurements = append(r.Measurements, measurement{
 					name, clients, round + 1, part * rate, cpuTime{},
@@ -30,7 +30,7 @@ func measured(rates map[string]float64) *results {
 	return r
 }
 
-func TestThePageHasMediansAndRatios(t *testing.T) {
+func TestPageHasMediansAndRatios(t *testing.T) {
 	r := measured(map[string]float64{"native": 12_345, "coordd": 10_000, "redis": 20_000, "raft": 999})
 	page := r.page()
 	for _, want := range []string{
@@ -46,11 +46,11 @@ func TestThePageHasMediansAndRatios(t *testing.T) {
 		}
 	}
 	if strings.Contains(page, "| etcd") || strings.Contains(page, "on etcd") {
-		t.Errorf("what was skipped has a row, or a ratio:\n%s", page)
+		t.Errorf("a skipped system has a row or a ratio:\n%s", page)
 	}
 }
 
-func TestThePlotIsAPicture(t *testing.T) {
+func TestPlotIsValidSVG(t *testing.T) {
 	plot := measured(map[string]float64{"native": 2000, "redis": 1000}).plot()
 	bars := 0
 	for decoder := xml.NewDecoder(strings.NewReader(plot)); ; {
@@ -70,7 +70,7 @@ func TestThePlotIsAPicture(t *testing.T) {
 	}
 }
 
-func TestTheDocumentationHasAPlaceForBoth(t *testing.T) {
+func TestDocumentWritesTableAndPlot(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("..", "docs", "performance.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +88,7 @@ func TestTheDocumentationHasAPlaceForBoth(t *testing.T) {
 	}
 	written, err := os.ReadFile(path)
 	if err != nil || !strings.Contains(string(written), "| coordd, Go client | 4,321,") {
-		t.Errorf("the table did not get there (%v)", err)
+		t.Errorf("the table was not written (%v)", err)
 	}
 	if _, err := os.Stat(filepath.Join(root, "docs", "cycles.svg")); err != nil {
 		t.Error(err)

@@ -14,8 +14,8 @@ import (
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
-// everySecond has a redis-server write to disk once a second, as ElastiCache and most others do.
-var everySecond = []string{"--appendonly", "yes", "--appendfsync", "everysec"}
+// fsyncEverySecond makes redis-server sync its append-only file once a second, a common setting.
+var fsyncEverySecond = []string{"--appendonly", "yes", "--appendfsync", "everysec"}
 
 func needsRedis() error {
 	if _, err := exec.LookPath("redis-server"); err != nil {
@@ -30,7 +30,7 @@ func startRedis(ctx context.Context, p *plan, place *workplace) (system, error) 
 	if err := needsRedis(); err != nil {
 		return nil, err
 	}
-	server, err := cluster.StartRedis(ctx, place.group, place.folder, "redis", everySecond...)
+	server, err := cluster.StartRedis(ctx, place.group, place.folder, "redis", fsyncEverySecond...)
 	if err != nil {
 		return nil, err
 	}

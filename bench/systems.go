@@ -70,7 +70,7 @@ var entries = []entry{
 	{"etcd", "etcd, `concurrency.Mutex`", false, startEtcd},
 	{"redis", "one Redis, `bsm/redislock`", false, startRedis},
 	{"redlock", "Redlock on three Redis, `redsync`", false,
-		redsyncOn("redlock", everySecond...)},
+		redsyncOn("redlock", fsyncEverySecond...)},
 	{"raft", "Raft alone", false, startRaft},
 	{"disk", "`fdatasync` alone", false, startDisk},
 	{"redsync-sync", "Redlock, fsync", true,

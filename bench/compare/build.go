@@ -14,9 +14,9 @@ import (
 )
 
 var errNoCheckout = errors.New(
-	"nothing can be built: this is no checkout of coordd's repository, or Go is missing")
+	"cannot build: this is not a checkout of coordd, or Go is not installed")
 
-// build builds what the systems need, from the sources below root, and puts it into a folder.
+// build compiles the required programs from the sources under root into folder.
 func (r *request) build(ctx context.Context, root, folder string) error {
 	var err error
 	if r.plan.Clients, err = os.Executable(); err != nil {
@@ -54,7 +54,7 @@ func (r *request) build(ctx context.Context, root, folder string) error {
 	return nil
 }
 
-// program is one to be built: where its path is to stand, its module, and its folder there.
+// program is a build target: where to store its path, its module, and its package directory.
 type program struct {
 	path           *string
 	module, folder string

@@ -1,8 +1,8 @@
-// Command compare lets the same faults happen to coordd, to etcd, to Redlock and to a Redis primary
-// with a replica, and counts overlapping holds and lost updates; or, with --recovery, measures how
-// long nobody can take a lock after the leader was lost.
+// Command compare injects the same faults into coordd, etcd, Redlock and a Redis primary with a
+// replica, and counts overlapping holds and lost updates. With --recovery it instead measures how
+// long locks are unavailable after the leader is lost.
 //
 //	go run ./test/jepsen-lite compare --help
 //
-// It needs a checkout, for it builds what it compares. The exit codes are those of the harness.
+// It builds the systems from source, so it needs a checkout. It uses the exit codes of jepsen-lite.
 package main

@@ -19,7 +19,7 @@ import (
 )
 
 func main() {
-	// This program is the client process of coordd too.
+	// This program also serves as the client process for coordd.
 	if len(os.Args) == 2 && os.Args[1] == "client" {
 		if err := clients.Serve(os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -27,45 +27,45 @@ func main() {
 		}
 		return
 	}
-	// After the first signal the default comes back, so that a second one ends the process at once.
+	// Restore the default handler after the first signal, so that a second one exits immediately.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
 	os.Exit(commandline.Finish(compare(ctx, os.Args[1:])))
 }
 
-// request is what the command line asks for.
+// request holds the parsed command line.
 type request struct {
 	plan            trial.Plan
 	systems, faults []string
 	recovery        bool
-	docs            string // root of the repository whose documents are written; empty for none
+	docs            string // repository root whose docs are updated; empty for none
 }
 
-// isWhole reports that nothing is left out.
-func (r *request) isWhole() bool {
+// isComplete reports whether all systems and faults are selected.
+func (r *request) isComplete() bool {
 	return slices.Equal(r.systems, trial.Systems) && slices.Equal(r.faults, trial.Faults)
 }
 
-func read(arguments []string) (*request, error) {
+func parseFlags(arguments []string) (*request, error) {
 	r := &request{systems: trial.Systems, faults: trial.Faults}
 	set := flag.NewFlagSet("compare", flag.ContinueOnError)
-	set.IntVar(&r.plan.Rounds, "rounds", 5, "how often each fault happens to each system")
+	set.IntVar(&r.plan.Rounds, "rounds", 5, "how often each fault is injected into each system")
 	set.DurationVar(&r.plan.TTL, "ttl", run.DefaultTTL, "time to live of locks and sessions")
-	set.Uint64Var(&r.plan.Seed, "seed", 1, "chooses what clients do")
+	set.Uint64Var(&r.plan.Seed, "seed", 1, "seed for the clients' operations")
 	set.StringVar(&r.plan.Out, "out", "", "folder for histories and logs; "+
-		"a new one below the system's temporary folder if not given")
-	set.BoolVar(&r.recovery, "recovery", false, "measure instead how long nobody can take a lock "+
-		"after the leader was lost, for coordd and etcd; --rounds is how often, for each way")
+		"by default a new temporary directory")
+	set.BoolVar(&r.recovery, "recovery", false, "instead measure how long locks are unavailable "+
+		"after coordd or etcd loses its leader, --rounds times for each kind of loss")
 	set.StringVar(&r.docs, "docs", "", "root of the repository: write the result into its "+
 		"docs/performance.md; a comparison only if the verdict is valid")
 	set.StringVar(&r.plan.Etcd, "etcd", "", "use this etcd program instead of building one")
-	set.Var(commandline.Words{List: &r.systems}, "systems", "which systems; names with commas")
-	set.Var(commandline.Words{List: &r.faults}, "faults", "which faults; names with commas")
+	set.Var(commandline.Words{List: &r.systems}, "systems", "comma-separated list of systems")
+	set.Var(commandline.Words{List: &r.faults}, "faults", "comma-separated list of faults")
 	if err := commandline.Parse(set, arguments); err != nil {
 		return nil, err
 	}
-	if r.docs != "" && !r.recovery && !r.isWhole() {
-		return nil, fmt.Errorf("--docs shows a whole comparison; leave --systems and --faults out; %w",
+	if r.docs != "" && !r.recovery && !r.isComplete() {
+		return nil, fmt.Errorf("--docs needs a complete comparison; omit --systems and --faults; %w",
 			commandline.ErrUsage)
 	}
 	if r.recovery {
@@ -76,9 +76,9 @@ func read(arguments []string) (*request, error) {
 	return r, nil
 }
 
-// compare lets the same faults happen to coordd and to others.
+// compare runs the command.
 func compare(ctx context.Context, arguments []string) (check.Verdict, error) {
-	r, err := read(arguments)
+	r, err := parseFlags(arguments)
 	if err != nil {
 		return "", err
 	}
@@ -110,7 +110,7 @@ func compare(ctx context.Context, arguments []string) (check.Verdict, error) {
 	return r.judge(ctx, commit)
 }
 
-// judge prints what came of all faults.
+// judge runs the comparison and prints the results.
 func (r *request) judge(ctx context.Context, commit string) (check.Verdict, error) {
 	rows, err := r.runAll(ctx)
 	if err != nil {
@@ -132,7 +132,7 @@ func (r *request) judge(ctx context.Context, commit string) (check.Verdict, erro
 	return verdict, writeComparison(ctx, r.docs, r.plan, commit, verdict, rows)
 }
 
-// runAll lets every fault happen to every system.
+// runAll injects every fault into every system.
 func (r *request) runAll(ctx context.Context) (rows []trial.Row, err error) {
 	for _, name := range r.systems {
 		for _, fault := range r.faults {
@@ -154,7 +154,7 @@ func (r *request) runAll(ctx context.Context) (rows []trial.Row, err error) {
 	return rows, nil
 }
 
-// printSkipped tells what could not be done, and counts it.
+// printSkipped prints the skipped rows and returns their number.
 func printSkipped(rows []trial.Row) (skipped int) {
 	for _, row := range rows {
 		if row.Skipped != "" {
@@ -165,7 +165,7 @@ func printSkipped(rows []trial.Row) (skipped int) {
 	return skipped
 }
 
-// printLog tells what is wrong with a committed log.
+// printLog prints the problems found in a committed log.
 func printLog(row trial.Row) {
 	if row.Log == nil {
 		return
@@ -178,7 +178,7 @@ func printLog(row trial.Row) {
 	}
 }
 
-// measureRecovery prints the pauses and, if a folder is given, writes the page with their plot.
+// measureRecovery prints the failover times. With --docs it also writes their table and plot.
 func (r *request) measureRecovery(ctx context.Context, commit string) error {
 	var all []trial.Pauses
 	for _, how := range trial.Losses {

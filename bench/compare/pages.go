@@ -16,15 +16,14 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/run"
 )
 
-// writeComparison writes a comparison into the documents, unless it showed nothing, or something
-// else. The command that they name is that for the folder of the repository, wherever that lies
-// here.
+// writeComparison writes a comparison into the docs if its verdict is valid. The recorded command
+// assumes the repository root as the working directory.
 func writeComparison(
 	ctx context.Context, root string, plan trial.Plan, commit string, verdict check.Verdict,
 	rows []trial.Row,
 ) error {
 	if verdict != check.Valid {
-		fmt.Println("the documents stay as they are")
+		fmt.Println("the docs were not updated")
 		return nil
 	}
 	server, err := redisVersion(ctx)
@@ -45,7 +44,7 @@ func writeComparison(
 	return trial.WriteDocument(root, stamp, rows)
 }
 
-// redisVersion asks the installed redis-server which one it is.
+// redisVersion returns the version of the installed redis-server.
 func redisVersion(ctx context.Context) (string, error) {
 	text, err := exec.CommandContext(ctx, "redis-server", "--version").Output()
 	if err != nil {
@@ -53,13 +52,13 @@ func redisVersion(ctx context.Context) (string, error) {
 	}
 	_, version, found := strings.Cut(string(text), "v=")
 	if !found {
-		return "", fmt.Errorf("redis-server does not say which version it is: %q", text)
+		return "", fmt.Errorf("no version in the output of redis-server: %q", text)
 	}
 	version, _, _ = strings.Cut(version, " ")
 	return version, nil
 }
 
-// writeRecovery writes the table and its plot into the documentation below the root.
+// writeRecovery writes the recovery table and its plot into the docs under root.
 func writeRecovery(root string, plan trial.Plan, commit string, all []trial.Pauses) error {
 	var plot, text strings.Builder
 	if err := trial.Plot(&plot, all); err != nil {
@@ -79,7 +78,7 @@ func writeRecovery(root string, plan trial.Plan, commit string, all []trial.Paus
 	return os.WriteFile(picture, []byte(plot.String()), 0o644)
 }
 
-// The lines of the document between which the table of recovery stands.
+// The markers around the recovery table.
 const (
 	recoveryBegin = "<!-- recovery: written by jepsen-lite compare --recovery --docs -->"
 	recoveryEnd   = "<!-- end of recovery -->"

@@ -14,7 +14,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/run"
 )
 
-func TestOnlyAValidComparisonIsWritten(t *testing.T) {
+func TestOnlyValidComparisonIsWritten(t *testing.T) {
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		t.Skip("redis-server is not installed, and a comparison names its version")
 	}
@@ -57,6 +57,6 @@ func TestOnlyAValidComparisonIsWritten(t *testing.T) {
 		}
 	}
 	if run.DefaultTTL == plan.TTL {
-		t.Error("the time to live is the default, which a command need not name")
+		t.Error("the test's TTL equals the default, so the command would omit it")
 	}
 }

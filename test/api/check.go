@@ -13,20 +13,20 @@ import (
 
 // policy says which packages may be public, and which constants may change.
 type policy struct {
-	// supported are the packages for users, by folder.
+	// supported lists the directories of the packages meant for users.
 	supported []string
-	// details are implementation details that are public only because a release had them so.
+	// details lists implementation packages that are public only because they were released so.
 	details []string
 	// rising gives the reason why a constant may have a higher value than in a release.
 	rising map[string]string
-	// accepted gives the reason why a change, as apidiff words it, breaks no program.
+	// accepted maps an apidiff message to the reason why that change breaks no program.
 	accepted map[string]string
 }
 
-// detailNotice stands in the first paragraph of the documentation of each of policy.details.
+// detailNotice must appear in the first doc paragraph of each package in policy.details.
 const detailNotice = "implementation detail"
 
-// checkPackages returns what is wrong with the set of public packages.
+// checkPackages returns the problems with the set of public packages.
 func (p policy) checkPackages(current *module) (problems []string) {
 	for _, folder := range slices.Sorted(maps.Keys(current.summaries)) {
 		switch {
@@ -41,7 +41,7 @@ func (p policy) checkPackages(current *module) (problems []string) {
 	}
 	for _, folder := range slices.Concat(p.supported, p.details) {
 		if _, exists := current.summaries[folder]; !exists {
-			problems = append(problems, folder+" is listed, but is no public package")
+			problems = append(problems, folder+" is listed, but is not a public package")
 		}
 	}
 	return problems

@@ -77,7 +77,7 @@ func TestPublicPackagesMustBeListed(t *testing.T) {
 	want := []string{
 		`late/doc.go does not say "implementation detail" in its first paragraph`,
 		"user/fresh is public: move it below a folder named internal, or list it if users need it",
-		"absent is listed, but is no public package",
+		"absent is listed, but is not a public package",
 	}
 	if got := p.checkPackages(current); !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)

@@ -3,10 +3,10 @@
 //	go run -C test/api .
 //
 // It compares the exported names of all public packages with those of each released commit, and
-// fails for a change that golang.org/x/exp/apidiff calls incompatible. It also fails for a public
-// package that policy.go does not list, since everything that such a package exports must stay.
-// The packages below test and spec are tools of the project, and are not compared.
+// fails on any change that golang.org/x/exp/apidiff reports as incompatible. It also fails on a
+// public package that policy.go does not list, because all its exports would have to stay. The
+// packages under test and spec are project tools and are not compared.
 //
-// It needs the released commits in the Git history. It is a module of its own, so that apidiff is
-// no dependency of coordd.
+// It needs the released commits in the Git history. It is a separate module, so that coordd does
+// not depend on apidiff.
 package main

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// module is the public packages of a module.
+// module holds the public packages of a module.
 type module struct {
 	apidiff.Module
 	// summaries has the first paragraph of each package's documentation, by folder.
@@ -48,7 +48,7 @@ type listed struct {
 	}
 }
 
-// folder is the package's place in its module.
+// folder returns the package's path relative to its module.
 func (p *listed) folder() string { return strings.TrimPrefix(p.ImportPath, p.Module.Path+"/") }
 
 // public reports whether the package is part of the product, and other modules can import it.

@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// The containers of the Compose file found a cluster that any client of the machine can use.
-func TestTheComposeFileRunsACluster(t *testing.T) {
+// The containers in the Compose file form a cluster that clients on the host can use.
+func TestComposeFileRunsCluster(t *testing.T) {
 	text, err := os.ReadFile("../../deploy/container/compose.yaml")
 	if err != nil {
 		t.Fatal(err)

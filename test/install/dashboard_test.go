@@ -12,8 +12,8 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/timeseries"
 )
 
-// Grafana's own types know every field of the dashboard, and miss none.
-func TestGrafanaReadsTheDashboard(t *testing.T) {
+// The dashboard has no unknown or missing fields according to Grafana's own types.
+func TestDashboardMatchesGrafanaSchema(t *testing.T) {
 	known := cog.NewRuntime()
 	known.RegisterPanelcfgVariant(stat.VariantConfig())
 	known.RegisterPanelcfgVariant(timeseries.VariantConfig())
@@ -23,7 +23,7 @@ func TestGrafanaReadsTheDashboard(t *testing.T) {
 		t.Fatal(err)
 	}
 	var read dashboard.Dashboard //nolint:staticcheck // the kind of file that every version imports
-	// Without errors, it returns an empty list of them.
+	// On success it returns an empty error list instead of nil.
 	err = read.UnmarshalJSONStrict(text)
 	if listed, ok := errors.AsType[cog.BuildErrors](err); err != nil && (!ok || len(listed) > 0) {
 		t.Fatal(err)
@@ -33,10 +33,10 @@ func TestGrafanaReadsTheDashboard(t *testing.T) {
 	}
 	for _, one := range read.Panels {
 		if one.Panel == nil {
-			continue // the head of a row
+			continue // a row header
 		}
 		if _, ok := one.Panel.Options.(map[string]any); ok || len(one.Panel.Targets) == 0 {
-			t.Errorf("%s is a panel without queries, or of a kind that this test does not know",
+			t.Errorf("%s has no queries or an unknown panel type",
 				*one.Panel.Title)
 		}
 	}

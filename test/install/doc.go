@@ -1,9 +1,8 @@
-// Package install tests what deploy gives to whoever installs coordd: the manifests of Kubernetes
-// and Compose are played by processes whose addresses change, the packages are installed in a
-// Debian system of their own, and the container image is built and run without a container engine.
+// Package install tests the files in deploy. It simulates the Kubernetes and Compose manifests with
+// processes whose addresses change, installs the packages in a Debian chroot, and builds and runs
+// the container image without a container engine.
 //
 //	go test -C test/install ./...
 //
-// It needs Linux and root, or user namespaces for the manifests alone. The tests of the chart need
-// helm.
+// It needs Linux and root; user namespaces are enough for the manifests. The chart tests need helm.
 package install

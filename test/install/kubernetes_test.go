@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// manifest is what deploy/kubernetes has.
+// manifest holds the objects in deploy/kubernetes.
 type manifest struct {
 	nodes    *apps.StatefulSet
 	services map[string]*core.Service
@@ -37,7 +37,7 @@ func readManifest(t *testing.T) manifest {
 	return decodeManifest(t, string(text))
 }
 
-// decodeManifest uses the types of the API, which must know every field.
+// decodeManifest decodes into the Kubernetes API types and rejects unknown fields.
 func decodeManifest(t *testing.T, text string) manifest {
 	t.Helper()
 	m := manifest{services: map[string]*core.Service{}}
@@ -67,7 +67,7 @@ func decodeManifest(t *testing.T, text string) manifest {
 			m.monitor = new(monitoring.ServiceMonitor)
 			object = m.monitor
 		default:
-			t.Fatalf("this test does not know %+v", kind)
+			t.Fatalf("unknown kind %+v", kind)
 		}
 		if err := yaml.UnmarshalStrict([]byte(document), object); err != nil {
 			t.Fatalf("%s: %v", kind.Kind, err)
@@ -82,8 +82,8 @@ func decodeManifest(t *testing.T, text string) manifest {
 	return m
 }
 
-// What selects pods selects those of the nodes, and ports have the names that others use.
-func TestThePartsOfTheManifestFitTogether(t *testing.T) {
+// All selectors match the node pods, and port names are consistent.
+func TestManifestIsConsistent(t *testing.T) {
 	m := readManifest(t)
 	labels := m.nodes.Spec.Template.Labels
 	selectors := map[string]map[string]string{
@@ -115,12 +115,12 @@ func TestThePartsOfTheManifestFitTogether(t *testing.T) {
 	}
 	for _, probe := range []*core.Probe{container.LivenessProbe, container.ReadinessProbe} {
 		if probe.HTTPGet.Port.StrVal != "http" {
-			t.Errorf("a probe asks port %s", probe.HTTPGet.Port.StrVal)
+			t.Errorf("a probe uses port %s", probe.HTTPGet.Port.StrVal)
 		}
 	}
 }
 
-// pods plays the pods of the manifest.
+// pods simulates the pods of the manifest.
 type pods struct {
 	*hosts
 	binary          string
@@ -128,7 +128,7 @@ type pods struct {
 	secrets, folder string
 }
 
-// arguments are those of one pod, as Kubernetes would fill them in.
+// arguments returns a pod's arguments, expanded as Kubernetes would.
 func (p *pods) arguments(pod string) []string {
 	fill := strings.NewReplacer(
 		"$(POD_NAME)", pod,
@@ -154,8 +154,8 @@ func (p *pods) start(pod string) {
 	p.hosts.start(pod, p.binary, p.arguments(pod), environment)
 }
 
-// Three pods found a cluster. Each may come back with another address, and nothing is lost.
-func TestPodsFindEachOtherWithOtherAddresses(t *testing.T) {
+// Three pods form a cluster. Each can restart with a new address without losing data.
+func TestPodsSurviveAddressChanges(t *testing.T) {
 	m := readManifest(t)
 	p := &pods{
 		hosts:     newHosts(t, "."+m.nodes.Spec.ServiceName),
@@ -164,7 +164,7 @@ func TestPodsFindEachOtherWithOtherAddresses(t *testing.T) {
 		secrets:   t.TempDir(),
 		folder:    t.TempDir(),
 	}
-	trust := p.makeSecrets()
+	roots := p.makeSecrets()
 	var names []string
 	for i := range int(*m.nodes.Spec.Replicas) {
 		name := fmt.Sprintf("%s-%d", m.nodes.Name, i)
@@ -177,7 +177,7 @@ func TestPodsFindEachOtherWithOtherAddresses(t *testing.T) {
 	for _, name := range names {
 		p.ready(name, "https")
 	}
-	p.restartAll(names, "https", trust, []string{"AUTH app secret"}, p.start)
+	p.restartAll(names, "https", roots, []string{"AUTH app secret"}, p.start)
 	p.checkBackupJob(names[0])
 
 	// A pod that has lost its volume becomes a member again without an operator.
@@ -187,12 +187,12 @@ func TestPodsFindEachOtherWithOtherAddresses(t *testing.T) {
 	}
 	p.start(names[2])
 	p.ready(names[2], "https")
-	if holder := p.ask(names[2], trust, "AUTH app secret", "GET job"); holder != "me" {
+	if holder := p.query(names[2], roots, "AUTH app secret", "GET job"); holder != "me" {
 		t.Errorf("the replacement sees the holder %q", holder)
 	}
 }
 
-// makeSecrets does what docs/install.md says.
+// makeSecrets creates the secrets as described in docs/install.md.
 func (p *pods) makeSecrets() *x509.CertPool {
 	p.t.Helper()
 	folder := p.t.TempDir()
@@ -207,9 +207,9 @@ func (p *pods) makeSecrets() *x509.CertPool {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	trust := x509.NewCertPool()
-	if !trust.AppendCertsFromPEM(authority) {
-		p.t.Fatal("the authority of the clients has no certificate")
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(authority) {
+		p.t.Fatal("ca.pem contains no certificate")
 	}
-	return trust
+	return roots
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// firstLock runs in a network of its own, where the usual ports are free. $0 is the new machine's
-// root. It prints what the console shows while a Python program holds a lock.
+// firstLock runs in its own network namespace, where the default ports are free. $0 is the root of
+// the chroot. It prints the console page while a Python program holds a lock.
 const firstLock = `
 set -eu
 ip link set lo up
@@ -31,25 +31,25 @@ chromium --headless --no-sandbox --disable-gpu --user-data-dir="$1" --virtual-ti
 wait $worker
 `
 
-// A new user comes with an empty machine, installs the package, has a Python program hold a lock,
-// and sees it in the console. With -v the test tells how long each step takes.
-func TestTheFirstTenMinutes(t *testing.T) {
-	needs(t, "debootstrap", "unshare", "ip", "chromium")
-	root, deb := debian(t), found(t, filepath.Join(release(t), "*.deb"))
+// On an empty machine, a new user installs the package, holds a lock from Python and sees it in the
+// console, all within ten minutes. With -v the test logs the duration of each step.
+func TestNewUserInstall(t *testing.T) {
+	requireTools(t, "debootstrap", "unshare", "ip", "chromium")
+	root, deb := debian(t), globOne(t, filepath.Join(release(t), "*.deb"))
 	run(t, exec.Command("cp", deb, filepath.Join(root, "coordd.deb")))
 	begun := time.Now()
 	step := func(what, program string, arguments ...string) string {
 		t.Helper()
 		from := time.Now()
-		said := run(t, exec.Command(program, arguments...))
+		output := run(t, exec.Command(program, arguments...))
 		t.Logf("%s: %v", what, time.Since(from).Round(100*time.Millisecond))
-		return said
+		return output
 	}
 	step("install coordd", "chroot", root, "dpkg", "--install", "/coordd.deb")
 	step("install redis-py", "chroot", root, "apt-get", "install", "--yes", "--quiet",
 		"--no-install-recommends", "python3-redis")
-	page := step("start three nodes, take a lock and look at it", "timeout", "60", "unshare", "--net",
-		"sh", "-c", firstLock, root, t.TempDir())
+	page := step("start three nodes, take a lock and open the console",
+		"timeout", "60", "unshare", "--net", "sh", "-c", firstLock, root, t.TempDir())
 	if !strings.Contains(page, "nightly-report") {
 		t.Errorf("the console does not show the lock:\n%s", page)
 	}

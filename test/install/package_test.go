@@ -14,10 +14,10 @@ import (
 )
 
 var packages = flag.Bool("packages", false,
-	"make a release, and install it in a Debian system and as a container, which takes minutes")
+	"build a release and test it in a Debian chroot and as a container (takes minutes)")
 
-// needs skips a test that was not asked for, and fails one that cannot be carried out.
-func needs(t *testing.T, tools ...string) {
+// requireTools skips the test without -packages, and fails it without root or one of the tools.
+func requireTools(t *testing.T, tools ...string) {
 	t.Helper()
 	if !*packages {
 		t.Skip("SKIPPED, not passed: packages are tested by: go test -C test/install -packages ./...")
@@ -32,7 +32,7 @@ func needs(t *testing.T, tools ...string) {
 	}
 }
 
-// release makes the files of a release for this machine, in a clone of their own.
+// release builds a release for this architecture in a fresh clone.
 func release(t *testing.T) (dist string) {
 	t.Helper()
 	clone := filepath.Join(t.TempDir(), "clone")
@@ -42,19 +42,19 @@ func release(t *testing.T) (dist string) {
 	return filepath.Join(clone, "dist")
 }
 
-// found gives the only file of a pattern.
-func found(t *testing.T, pattern string) string {
+// globOne returns the only file that matches a pattern.
+func globOne(t *testing.T, pattern string) string {
 	t.Helper()
 	files, err := filepath.Glob(pattern)
 	if err != nil || len(files) != 1 {
-		t.Fatalf("%s are %v, %v", pattern, files, err)
+		t.Fatalf("%s matches %v (%v), want one file", pattern, files, err)
 	}
 	return files[0]
 }
 
-// Whoever builds a release again can compare it with the one that was published.
-func TestAReleaseIsTheSameFromAnyFolder(t *testing.T) {
-	needs(t, "git")
+// A rebuild of a release can be compared with the published files.
+func TestReleaseIsReproducible(t *testing.T) {
+	requireTools(t, "git")
 	var sums [2]string
 	for i := range sums {
 		text, err := os.ReadFile(filepath.Join(release(t), "SHA256SUMS"))
@@ -68,7 +68,7 @@ func TestAReleaseIsTheSameFromAnyFolder(t *testing.T) {
 	}
 }
 
-// debian makes a small system below a folder.
+// debian creates a minimal Debian chroot.
 func debian(t *testing.T) (root string) {
 	t.Helper()
 	system, err := os.ReadFile("/etc/os-release")
@@ -85,22 +85,22 @@ func debian(t *testing.T) (root string) {
 	return root
 }
 
-// The package makes its user, runs as it, and leaves the data behind when it goes.
-func TestTheDebianPackageInASystemOfItsOwn(t *testing.T) {
-	needs(t, "debootstrap", "systemd-analyze")
-	root, deb := debian(t), found(t, filepath.Join(release(t), "*.deb"))
+// The package creates its user, runs as that user, and keeps the data when it is purged.
+func TestDebianPackage(t *testing.T) {
+	requireTools(t, "debootstrap", "systemd-analyze")
+	root, deb := debian(t), globOne(t, filepath.Join(release(t), "*.deb"))
 	run(t, exec.Command("cp", deb, filepath.Join(root, "coordd.deb")))
 	run(t, exec.Command("chroot", root, "dpkg", "--install", "/coordd.deb"))
-	tryInstalled(t, root, "127.9.2.1")
+	checkInstalled(t, root, "127.9.2.1")
 	run(t, exec.Command("chroot", root, "dpkg", "--purge", "coordd"))
 	checkLeftovers(t, root)
 }
 
-// The RPM package does the same where rpm installs it. What it depends on has other names in the
-// system of the test, and is there.
-func TestTheRPMPackageInASystemOfItsOwn(t *testing.T) {
-	needs(t, "debootstrap", "systemd-analyze", "rpm")
-	root, file := debian(t), found(t, filepath.Join(release(t), "*.rpm"))
+// The RPM package does the same. Its dependencies are installed under their Debian names, so they
+// are not checked.
+func TestRPMPackage(t *testing.T) {
+	requireTools(t, "debootstrap", "systemd-analyze", "rpm")
+	root, file := debian(t), globOne(t, filepath.Join(release(t), "*.rpm"))
 	packages := func(arguments ...string) string {
 		arguments = append([]string{"--root", root, "--force-debian"}, arguments...)
 		return run(t, exec.Command("rpm", arguments...))
@@ -119,18 +119,18 @@ func TestTheRPMPackageInASystemOfItsOwn(t *testing.T) {
 	if kept, err := os.ReadFile(config); err != nil || string(kept) != string(edited) {
 		t.Errorf("after an upgrade the edited configuration reads, with %v:\n%s", err, kept)
 	}
-	tryInstalled(t, root, "127.9.4.1")
+	checkInstalled(t, root, "127.9.4.1")
 	packages("--erase", "coordd")
 	checkLeftovers(t, root)
 }
 
-// tryInstalled runs what a package installed below a root, as its service would.
-func tryInstalled(t *testing.T, root, address string) {
+// checkInstalled runs the program installed under root as its service would.
+func checkInstalled(t *testing.T, root, address string) {
 	t.Helper()
 	run(t, exec.Command("chroot", root,
 		"/usr/bin/coordd", "config", "check", "--config", "/etc/coordd/coordd.toml"))
 
-	// systemd looks for the program where it is from here.
+	// systemd-analyze resolves the program's path outside the chroot.
 	unit, err := os.ReadFile(filepath.Join(root, "usr/lib/systemd/system/coordd.service"))
 	if err != nil {
 		t.Fatal(err)
@@ -140,8 +140,8 @@ func tryInstalled(t *testing.T, root, address string) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if said := run(t, exec.Command("systemd-analyze", "verify", file)); said != "" {
-		t.Errorf("systemd says of the service: %s", said)
+	if output := run(t, exec.Command("systemd-analyze", "verify", file)); output != "" {
+		t.Errorf("systemd-analyze verify: %s", output)
 	}
 
 	h := newHosts(t, "")
@@ -157,26 +157,26 @@ func tryInstalled(t *testing.T, root, address string) {
 	}
 	h.running["installed"] = started
 	h.ready("installed", "http")
-	if got := h.ask("installed", nil, "SET job me NX PX 60000"); got != "OK" {
-		t.Errorf("a free lock is answered with %q", got)
+	if got := h.query("installed", nil, "SET job me NX PX 60000"); got != "OK" {
+		t.Errorf("SET NX of a free lock returned %q", got)
 	}
 	started.Stop(20 * time.Second)
 }
 
-// checkLeftovers looks for the data, which stays, and the program, which does not.
+// checkLeftovers checks that uninstalling kept the data and removed the program.
 func checkLeftovers(t *testing.T, root string) {
 	t.Helper()
 	if _, err := os.Stat(filepath.Join(root, "var/lib/coordd/identity.json")); err != nil {
-		t.Errorf("the data has gone with the package: %v", err)
+		t.Errorf("the data was removed with the package: %v", err)
 	}
 	if _, err := os.Stat(filepath.Join(root, "usr/bin/coordd")); !os.IsNotExist(err) {
 		t.Errorf("the program is still there: %v", err)
 	}
 }
 
-// The image has the program alone, and runs it as a user without rights.
-func TestTheContainerImage(t *testing.T) {
-	needs(t, "buildah")
+// The image contains only the program and runs it as an unprivileged user.
+func TestContainerImage(t *testing.T) {
+	requireTools(t, "buildah")
 	folder := t.TempDir()
 	stage := filepath.Join(folder, "dist", "image", runtime.GOARCH)
 	if err := os.MkdirAll(stage, 0o755); err != nil {
@@ -207,12 +207,12 @@ func TestTheContainerImage(t *testing.T) {
 	}
 	h.running["container"] = started
 	h.ready("container", "http")
-	if got := h.ask("container", nil, "SET job me NX PX 60000"); got != "OK" {
-		t.Errorf("a free lock is answered with %q", got)
+	if got := h.query("container", nil, "SET job me NX PX 60000"); got != "OK" {
+		t.Errorf("SET NX of a free lock returned %q", got)
 	}
 	format := "{{.OCIv1.Config.User}} {{.OCIv1.Config.Entrypoint}} {{.OCIv1.Config.Cmd}}"
-	said := strings.TrimSpace(run(t, buildah("inspect", "--format", format, container)))
-	if want := "65532:65532 [/coordd] [serve]"; said != want {
-		t.Errorf("the container runs %s, not %s", said, want)
+	output := strings.TrimSpace(run(t, buildah("inspect", "--format", format, container)))
+	if want := "65532:65532 [/coordd] [serve]"; output != want {
+		t.Errorf("the container runs %s, not %s", output, want)
 	}
 }

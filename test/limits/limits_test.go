@@ -19,7 +19,7 @@ var update = flag.Bool("update", false, "rewrite the values in docs/limits.md")
 
 const root = "../.."
 
-// directories are those of the packages that the table may name.
+// directories maps each package that the table may name to its directory.
 var directories = map[string]string{
 	"command": "fsm/command", "fsm": "fsm", "script": "fsm/script", "raftnode": "raftnode",
 	"resp": "transport/resp", "wire": "transport/resp/wire", "peer": "transport/peer",
@@ -63,7 +63,7 @@ func TestPageMatchesCode(t *testing.T) {
 	}
 }
 
-// constants has the expression of each constant, by "package.name".
+// constants maps "package.name" to the constant's expression.
 type constants map[string]ast.Expr
 
 func readConstants(t *testing.T) constants {
@@ -102,7 +102,7 @@ func (all constants) add(pkg string, file *ast.File) {
 	}
 }
 
-// valueOf evaluates an integer expression of a package. The value of any other is unknown.
+// valueOf evaluates an integer expression in a package. Other expressions have an unknown value.
 func (all constants) valueOf(pkg string, expression ast.Expr) constant.Value {
 	switch e := expression.(type) {
 	case *ast.BasicLit:

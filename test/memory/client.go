@@ -12,7 +12,7 @@ import (
 // timeout bounds each request and each wait for a condition.
 const timeout = 2 * time.Minute
 
-// once sends one request over a connection of its own.
+// once sends one request over a new connection.
 func once(address string, request []string) (wire.Value, error) {
 	socket, err := net.DialTimeout("tcp", address, timeout)
 	if err != nil {
@@ -32,7 +32,8 @@ func hasCode(reply wire.Value, code string) bool {
 	return reply.Err() != nil && strings.HasPrefix(string(reply.Text), code+" ")
 }
 
-// do repeats a request until it succeeds or is refused with OOM. Elections are not what is tested.
+// do retries a request until it succeeds or is refused with OOM, so that elections do not fail the
+// test.
 func (t *trial) do(request ...string) (reply wire.Value, err error) {
 	var last error
 	err = t.await("a reply to "+request[0], func() bool {
@@ -49,7 +50,7 @@ func (t *trial) do(request ...string) (reply wire.Value, err error) {
 	return reply, nil
 }
 
-// must is do for requests that may not be refused.
+// must is like do but treats OOM as an error.
 func (t *trial) must(requests ...[]string) error {
 	for _, request := range requests {
 		reply, err := t.do(request...)
@@ -63,7 +64,7 @@ func (t *trial) must(requests ...[]string) error {
 	return nil
 }
 
-// await waits for a condition, and fails as soon as a node has died by itself.
+// await waits for a condition. It fails as soon as a node exits unexpectedly.
 func (t *trial) await(what string, holds func() bool) error {
 	for deadline := time.Now().Add(timeout); ; time.Sleep(10 * time.Millisecond) {
 		for _, node := range t.cluster.Nodes {

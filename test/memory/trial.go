@@ -17,7 +17,7 @@ import (
 
 var largeValue = strings.Repeat("x", 60_000)
 
-// fills make the n-th request of a fill, and name the keys that it writes.
+// fills maps each fill to a function that returns its nth request and the keys that it writes.
 var fills = map[string]func(n int) (request, keys []string){
 	"keys": func(n int) (request, keys []string) {
 		request = []string{"MSET"}
@@ -45,9 +45,9 @@ type trial struct {
 	fill    func(n int) (request, keys []string)
 
 	requests int
-	keys     []string           // that the fill wrote
+	keys     []string           // written by the fill
 	token    string             // of the native lock
-	stopped  *localcluster.Node // on purpose
+	stopped  *localcluster.Node // deliberately stopped
 }
 
 func (t *trial) run() error {
@@ -115,8 +115,8 @@ func (t *trial) release() error {
 		[]string{"LOCK.RELEASE", "native:" + t.name, t.token})
 }
 
-// catchUpBySnapshot overwrites one value while a follower is down, until the log that the follower
-// lacks is gone. The follower then holds its own state and the leader's at the same time.
+// catchUpBySnapshot overwrites one value while a follower is down, until the log entries that it
+// needs are compacted. While it installs the snapshot, the follower holds two states at once.
 func (t *trial) catchUpBySnapshot() error {
 	leader, _, err := t.cluster.Leader(t.ctx)
 	if err != nil {
@@ -211,7 +211,7 @@ func isReady(ctx context.Context, node *localcluster.Node) bool {
 	return err == nil && status.Ready
 }
 
-// newestSnapshot is the highest log index of which a node has a complete snapshot.
+// newestSnapshot returns the log index of a node's newest complete snapshot.
 func newestSnapshot(node *localcluster.Node) (newest int) {
 	folders, _ := filepath.Glob(filepath.Join(node.DataDir, "*", "snapshots", "*[0-9]"))
 	for _, folder := range folders {
@@ -223,7 +223,7 @@ func newestSnapshot(node *localcluster.Node) (newest int) {
 	return newest
 }
 
-// peaks are the most resident memory that each node's present process has had, in MiB.
+// peaks returns the peak resident memory of each node's current process, in MiB.
 func (t *trial) peaks() (peaks []int) {
 	for _, node := range t.cluster.Nodes {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", node.PID()))
@@ -232,7 +232,7 @@ func (t *trial) peaks() (peaks []int) {
 	return peaks
 }
 
-// fatalLine is the line of a log that says why the process ended, or else the log's end.
+// fatalLine returns the log line that reports a crash, or else the end of the log.
 func fatalLine(path string) string {
 	log, _ := os.ReadFile(path)
 	if line := fatal.Find(log); line != nil {

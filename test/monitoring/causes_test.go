@@ -21,14 +21,14 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// world is what Prometheus looks at.
+// world is the set of nodes that Prometheus monitors.
 type world struct {
 	t       *testing.T
 	binary  string
 	group   *process.Group
 	cluster *localcluster.Cluster
-	guarded string // the HTTP address of a node of its own with users and certificates
-	small   string // the Redis address of that node, whose state may have 200,000 bytes
+	guarded string // HTTP address of a separate node with users and TLS
+	small   string // Redis address of that node, whose state is limited to 200,000 bytes
 }
 
 // client is a connection to a Redis port.
@@ -45,7 +45,7 @@ func dial(address string) (*client, error) {
 	return &client{socket, wire.NewReplies(socket, wire.ReplyLimits{})}, nil
 }
 
-// do sends commands together and reads their answers, in a quarter of a minute at most.
+// do pipelines the commands and returns the last reply. It times out after 15 seconds.
 func (c *client) do(commands ...string) (last wire.Value, err error) {
 	var request []byte
 	for _, command := range commands {
@@ -65,7 +65,7 @@ func (c *client) do(commands ...string) (last wire.Value, err error) {
 	return last, nil
 }
 
-// use has clients take locks, wait for them, give up and forget them, until ctx ends.
+// use runs clients that acquire locks, wait, time out and let locks expire, until ctx ends.
 func (w *world) use(ctx context.Context) *sync.WaitGroup {
 	var users sync.WaitGroup
 	for i, commands := range [][]string{
@@ -92,7 +92,7 @@ func (w *world) use(ctx context.Context) *sync.WaitGroup {
 	return &users
 }
 
-// startGuarded starts a node with a user, whose certificate ends in a week.
+// startGuarded starts a node with a user and a certificate that expires in a week.
 func (w *world) startGuarded() {
 	w.t.Helper()
 	folder := w.t.TempDir()
@@ -116,7 +116,7 @@ func (w *world) startGuarded() {
 	}
 }
 
-// startSecondCluster founds a cluster with the name of the first, and returns its HTTP address.
+// startSecondCluster starts another cluster with the same name and returns its HTTP address.
 func (w *world) startSecondCluster() string {
 	w.t.Helper()
 	address, err := freeport.Address()
@@ -134,7 +134,7 @@ func (w *world) startSecondCluster() string {
 	return address
 }
 
-// guardedJob is how Prometheus is told to look at that node.
+// guardedJob returns the scrape configuration for the guarded node.
 func (w *world) guardedJob() string {
 	return `
   - job_name: coordd-guarded
@@ -154,11 +154,11 @@ func (w *world) run(arguments ...string) string {
 	return string(text)
 }
 
-// tryPasswords tries wrong ones.
+// tryPasswords sends requests with a wrong password.
 func (w *world) tryPasswords() {
 	w.t.Helper()
 	insecure := &http.Client{Transport: &http.Transport{
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // it is about the password
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // TLS is not under test
 	}}
 	for range 30 {
 		request, err := http.NewRequest(http.MethodGet, "https://"+w.guarded+"/status", nil)
@@ -172,7 +172,7 @@ func (w *world) tryPasswords() {
 		}
 		response.Body.Close()
 		if response.StatusCode != http.StatusUnauthorized {
-			w.t.Fatalf("a wrong password is answered with %s", response.Status)
+			w.t.Fatalf("a wrong password returned %s", response.Status)
 		}
 	}
 }
@@ -185,49 +185,49 @@ func (w *world) refuseRenewal() {
 		w.t.Fatal(err)
 	}
 	defer c.socket.Close()
-	answer, err := c.do("SET long:1 me PX 60000",
+	result, err := c.do("SET long:1 me PX 60000",
 		"SET long:1 "+strings.Repeat("x", 900_000)+" XX PX 60000")
-	if err != nil || !strings.HasPrefix(string(answer.Text), "LIMIT") {
-		w.t.Fatalf("the renewal is answered with %q, %v", answer.Text, err)
+	if err != nil || !strings.HasPrefix(string(result.Text), "LIMIT") {
+		w.t.Fatalf("the renewal returned %q, %v", result.Text, err)
 	}
 }
 
 // fill writes until the state is full.
 func (w *world) fill() {
 	w.t.Helper()
-	insecure := &tls.Config{InsecureSkipVerify: true} // it is about the state
+	insecure := &tls.Config{InsecureSkipVerify: true} // TLS is not under test
 	socket, err := tls.Dial("tcp", w.small, insecure)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	defer func() { _ = socket.Close() }()
 	c := &client{socket, wire.NewReplies(socket, wire.ReplyLimits{})}
-	for range 7 { // short items take much memory and few bytes, so both limits come close
+	for range 7 { // short items use much memory per byte, so both limits are approached
 		if _, err := c.do("AUTH metrics secret", "RPUSH list"+strings.Repeat(" x", 1000)); err != nil {
 			w.t.Fatal(err)
 		}
 	}
 	for i := range 100 {
 		key := "SET key:" + strconv.Itoa(i) + " " + strings.Repeat("x", 10_000)
-		answer, err := c.do("AUTH metrics secret", key)
+		result, err := c.do("AUTH metrics secret", key)
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		if strings.HasPrefix(string(answer.Text), "OOM") {
+		if strings.HasPrefix(string(result.Text), "OOM") {
 			return
 		}
 	}
 	w.t.Fatal("the state is never full")
 }
 
-// changeLeaders hands leadership over again and again.
+// changeLeaders transfers leadership repeatedly.
 func (w *world) changeLeaders() {
 	for range 12 {
 		w.run("transfer", "--endpoints", w.cluster.Nodes[0].RedisAddr)
 	}
 }
 
-// followers are the two nodes that do not lead.
+// followers returns the two followers.
 func (w *world) followers() []*localcluster.Node {
 	w.t.Helper()
 	leader, _, err := w.cluster.Leader(w.t.Context())
@@ -239,8 +239,8 @@ func (w *world) followers() []*localcluster.Node {
 	})
 }
 
-// halt stops the followers for a while. What they were writing then takes so long.
-func (w *world) halt(followers []*localcluster.Node, pause time.Duration) {
+// suspend pauses the followers, which prolongs any disk write in progress.
+func (w *world) suspend(followers []*localcluster.Node, pause time.Duration) {
 	w.t.Helper()
 	for _, n := range followers {
 		if err := n.Process.Suspend(); err != nil {
@@ -255,10 +255,10 @@ func (w *world) halt(followers []*localcluster.Node, pause time.Duration) {
 	}
 }
 
-// write has so many clients write without a pause, until it is told to stop.
+// write runs clients that write continuously until stop is called.
 func (w *world) write(clients int) (stop func()) {
 	w.t.Helper()
-	var over atomic.Bool
+	var stopped atomic.Bool
 	var writing sync.WaitGroup
 	for i := range clients {
 		c, err := dial(w.cluster.Nodes[i%len(w.cluster.Nodes)].RedisAddr)
@@ -267,34 +267,34 @@ func (w *world) write(clients int) (stop func()) {
 		}
 		writing.Go(func() {
 			defer c.socket.Close()
-			for err := error(nil); err == nil && !over.Load(); {
+			for err := error(nil); err == nil && !stopped.Load(); {
 				_, err = c.do("SET busy:1 v")
 			}
 		})
 	}
-	return func() { over.Store(true); writing.Wait() }
+	return func() { stopped.Store(true); writing.Wait() }
 }
 
-// stutter makes disks and commits slow: the followers stand still most of the time. Disks are busy,
-// so that a write is under way when one of them does.
-func (w *world) stutter(until func() bool) {
+// slowDown makes disk writes and commits slow by suspending the followers most of the time.
+// Continuous writes ensure that a suspension interrupts one.
+func (w *world) slowDown(until func() bool) {
 	defer w.write(30)()
 	for range 400 {
 		if until() {
 			return
 		}
-		w.halt(w.followers(), 230*time.Millisecond)
+		w.suspend(w.followers(), 230*time.Millisecond)
 		time.Sleep(30 * time.Millisecond)
 	}
 }
 
-// loseLeader kills the leader while it has requests of others that cannot be sent again, since they
-// read before they write. It returns the dead node.
+// loseLeader kills the leader while it has forwarded requests that cannot be retried, because they
+// read before they write. It returns the killed node.
 func (w *world) loseLeader() (dead *localcluster.Node) {
 	w.t.Helper()
 	followers := w.followers()
 	var asking sync.WaitGroup
-	var over atomic.Bool
+	var stopped atomic.Bool
 	for i := range 100 {
 		c, err := dial(followers[i%2].RedisAddr)
 		if err != nil {
@@ -302,7 +302,7 @@ func (w *world) loseLeader() (dead *localcluster.Node) {
 		}
 		asking.Go(func() {
 			defer c.socket.Close()
-			for err := error(nil); err == nil && !over.Load(); {
+			for err := error(nil); err == nil && !stopped.Load(); {
 				_, err = c.do("GET lost:1", "SET lost:1 v")
 			}
 		})
@@ -315,16 +315,16 @@ func (w *world) loseLeader() (dead *localcluster.Node) {
 	}
 	dead.Kill()
 	time.Sleep(time.Second)
-	over.Store(true)
+	stopped.Store(true)
 	asking.Wait()
 	return dead
 }
 
-// crowd opens more connections than a node takes.
-func (w *world) crowd() {
+// exceedConnectionLimit opens more connections than a node accepts.
+func (w *world) exceedConnectionLimit() {
 	w.t.Helper()
-	const most = 10_000
-	open := make([]net.Conn, 0, most+100)
+	const limit = 10_000
+	open := make([]net.Conn, 0, limit+100)
 	for range cap(open) {
 		socket, err := net.Dial("tcp", w.cluster.Nodes[0].RedisAddr)
 		if err != nil {

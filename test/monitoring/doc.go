@@ -1,8 +1,8 @@
-// Package monitoring tests what deploy/monitoring gives to whoever is on call, with a real cluster
+// Package monitoring tests the alerts and the dashboard in deploy/monitoring against a real cluster
 // and a real Prometheus:
 //
 //	go test ./test/monitoring -prometheus
 //
-// Each alert must be fired by its cause, and by nothing before that; each query of the dashboard
-// must find samples. To make that quick, minutes in the rules count as seconds.
+// Each alert must fire after its cause and not on a healthy cluster, and each dashboard query must
+// return samples. To save time, minutes in the rules are replaced by seconds.
 package monitoring

@@ -25,7 +25,7 @@ func read(t *testing.T, path ...string) string {
 
 var alertLine = regexp.MustCompile(`(?m)^ +- alert: (\w+)$`)
 
-// alerts are the names of all that may fire.
+// alerts returns the names of all alerts.
 func alerts(t *testing.T) []string {
 	t.Helper()
 	var names []string
@@ -38,10 +38,10 @@ func alerts(t *testing.T) []string {
 	return names
 }
 
-// query is one of the dashboard's.
+// query is a dashboard query.
 type query struct{ panel, text string }
 
-// queries are all of the dashboard, with its variables filled in.
+// queries returns all dashboard queries, with variables expanded.
 func queries(t *testing.T) []query {
 	t.Helper()
 	var dashboard struct {
@@ -61,23 +61,23 @@ func queries(t *testing.T) []query {
 		}
 	}
 	if len(all) == 0 {
-		t.Fatal("the dashboard asks nothing")
+		t.Fatal("the dashboard has no queries")
 	}
 	return all
 }
 
-// Whoever is woken by an alert finds what to do about it.
-func TestEachAlertHasItsPlaceInTheRunbook(t *testing.T) {
+// Every alert links to instructions for the on-call engineer.
+func TestEveryAlertIsInRunbook(t *testing.T) {
 	text, rules := read(t, runbook), read(t, deployed, "alerts.yml")
 	for _, name := range alerts(t) {
 		if !strings.Contains(text, "\n## "+name+"\n") {
-			t.Errorf("%s does not say what to do about %s", runbook, name)
+			t.Errorf("%s has no section for %s", runbook, name)
 		}
 		if link := "docs/alerts.md#" + strings.ToLower(name) + "\n"; !strings.Contains(rules, link) {
-			t.Errorf("%s does not lead to its place in the runbook", name)
+			t.Errorf("%s does not link to its runbook section", name)
 		}
 	}
 	if sections := strings.Count(text, "\n## "); sections != len(alerts(t)) {
-		t.Errorf("%s speaks of %d alerts, and there are %d", runbook, sections, len(alerts(t)))
+		t.Errorf("%s has %d sections, want %d", runbook, sections, len(alerts(t)))
 	}
 }

@@ -16,18 +16,18 @@ import (
 	"github.com/coordd/coordd/internal/process"
 )
 
-var live = flag.Bool("prometheus", false, "ask a real Prometheus, which takes two minutes")
+var live = flag.Bool("prometheus", false, "test against a real Prometheus (takes two minutes)")
 
 func TestAlertsAndDashboard(t *testing.T) {
 	if !*live {
-		t.Skip("SKIPPED, not passed: Prometheus is asked by: go test ./test/monitoring -prometheus")
+		t.Skip("SKIPPED, not passed: run go test ./test/monitoring -prometheus")
 	}
 	for _, tool := range []string{"prometheus", "promtool"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Fatalf("%s is not installed; on Debian: apt-get install prometheus", tool)
 		}
 	}
-	w := found(t)
+	w := startWorld(t)
 	targets := make([]string, 0, len(w.cluster.Nodes)+1)
 	for _, n := range w.cluster.Nodes {
 		targets = append(targets, n.HTTPAddr)
@@ -39,39 +39,39 @@ func TestAlertsAndDashboard(t *testing.T) {
 	checkMetrics(t, targets[0])
 	p := startPrometheus(t, w.group, targets, w.guardedJob())
 
-	p.fires("CoorddCertificateEnds")
+	p.awaitAlert("CoorddCertificateEnds")
 	for range 20 {
 		time.Sleep(500 * time.Millisecond)
-		p.look()
+		p.poll()
 	}
 	if fired := p.firing(); len(fired) != 1 {
-		t.Errorf("all is well but for one certificate, and these alerts fire: %v", fired)
+		t.Errorf("want only the certificate alert, got: %v", fired)
 	}
 	for _, q := range p.queries {
 		if !p.answers[q] {
-			t.Errorf("%q of the dashboard shows nothing; it asks %s", q.panel, q.text)
+			t.Errorf("panel %q has no data for %s", q.panel, q.text)
 		}
 	}
 
 	w.tryPasswords()
-	p.fires("CoorddWrongPasswords")
+	p.awaitAlert("CoorddWrongPasswords")
 	w.refuseRenewal()
-	p.fires("CoorddLeaseRequestRefused")
+	p.awaitAlert("CoorddLeaseRequestRefused")
 	w.fill()
-	p.fires("CoorddStateNearlyFull")
-	p.fires("CoorddStateMemoryNearlyFull")
+	p.awaitAlert("CoorddStateNearlyFull")
+	p.awaitAlert("CoorddStateMemoryNearlyFull")
 	w.changeLeaders()
-	p.fires("CoorddLeaderChangesOften")
-	w.stutter(func() bool {
-		p.look()
+	p.awaitAlert("CoorddLeaderChangesOften")
+	w.slowDown(func() bool {
+		p.poll()
 		return p.fired["CoorddSlowDisk"] && p.fired["CoorddSlowCommits"]
 	})
-	p.fires("CoorddSlowDisk")
-	p.fires("CoorddSlowCommits")
-	w.crowd()
-	p.fires("CoorddWorkRefused")
+	p.awaitAlert("CoorddSlowDisk")
+	p.awaitAlert("CoorddSlowCommits")
+	w.exceedConnectionLimit()
+	p.awaitAlert("CoorddWorkRefused")
 	dead := w.loseLeader()
-	p.fires("CoorddOutcomesUnknown")
+	p.awaitAlert("CoorddOutcomesUnknown")
 	if err := errors.Join(dead.Start(), dead.WaitReady(t.Context())); err != nil {
 		t.Fatal(err)
 	}
@@ -85,15 +85,15 @@ func TestAlertsAndDashboard(t *testing.T) {
 	}
 	p.configure(append(targets, newcomer.HTTPAddr), w.guardedJob())
 	p.reload()
-	p.fires("CoorddNodeNotReady")
+	p.awaitAlert("CoorddNodeNotReady")
 	w.cluster.Nodes[2].Kill()
-	p.fires("CoorddNodeDown")
-	p.fires("CoorddOneNodeFromStanding")
+	p.awaitAlert("CoorddNodeDown")
+	p.awaitAlert("CoorddOneNodeFromStanding")
 	w.cluster.Nodes[1].Kill()
-	p.fires("CoorddNoLeader")
+	p.awaitAlert("CoorddNoLeader")
 	p.configure(append(targets, w.startSecondCluster()), w.guardedJob())
 	p.reload()
-	p.fires("CoorddTwoClusters")
+	p.awaitAlert("CoorddTwoClusters")
 
 	for _, name := range alerts(t) {
 		if !p.fired[name] {
@@ -102,8 +102,8 @@ func TestAlertsAndDashboard(t *testing.T) {
 	}
 }
 
-// found starts the nodes.
-func found(t *testing.T) *world {
+// startWorld starts the nodes.
+func startWorld(t *testing.T) *world {
 	t.Helper()
 	binary, err := localcluster.Build(t.Context(), t.TempDir())
 	if err != nil {
@@ -120,18 +120,18 @@ func found(t *testing.T) *world {
 	return w
 }
 
-// knownProblem is a name that was released, and stays beside its successor.
+// knownProblem is promtool's complaint about a deprecated metric that must stay.
 const knownProblem = "coordd_clock_surplus_dropped_ms_total metric names should not contain " +
 	"abbreviated units"
 
-// checkMetrics has promtool read what the shipped configuration scrapes, and what older ones do.
+// checkMetrics lints the metrics with promtool, with and without the deprecated ones.
 func checkMetrics(t *testing.T, address string) {
 	t.Helper()
-	if said, err := lintMetrics(t, address, "?deprecated=false"); err != nil || said != "" {
-		t.Errorf("promtool refuses the metrics: %v\n%s", err, said)
+	if output, err := lintMetrics(t, address, "?deprecated=false"); err != nil || output != "" {
+		t.Errorf("promtool rejects the metrics: %v\n%s", err, output)
 	}
-	if said, _ := lintMetrics(t, address, ""); said != knownProblem {
-		t.Errorf("promtool says of the deprecated metrics:\n%s", said)
+	if output, _ := lintMetrics(t, address, ""); output != knownProblem {
+		t.Errorf("unexpected promtool output for the deprecated metrics:\n%s", output)
 	}
 }
 
@@ -144,10 +144,10 @@ func lintMetrics(t *testing.T, address, query string) (string, error) {
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err != nil || !strings.Contains(string(text), "coordd_has_leader") {
-		t.Fatalf("the metrics are answered with %s, %v", response.Status, err)
+		t.Fatalf("GET /metrics returned %s, %v", response.Status, err)
 	}
 	promtool := exec.Command("promtool", "check", "metrics")
 	promtool.Stdin = strings.NewReader(string(text))
-	said, err := promtool.CombinedOutput()
-	return strings.TrimSpace(string(said)), err
+	output, err := promtool.CombinedOutput()
+	return strings.TrimSpace(string(output)), err
 }

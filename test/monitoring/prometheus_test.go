@@ -18,7 +18,7 @@ import (
 	"github.com/coordd/coordd/internal/process"
 )
 
-// prometheus is a running server, and what was ever seen of it.
+// prometheus is a running server, with the alerts and query results seen so far.
 type prometheus struct {
 	t       *testing.T
 	folder  string
@@ -29,10 +29,10 @@ type prometheus struct {
 	answers map[query]bool
 }
 
-// minutes are those of the rules; seconds are enough for a test.
+// minutes matches the durations in the rules, which the test shortens to seconds.
 var minutes = regexp.MustCompile(`(\[|for: )(\d+)m`)
 
-// startPrometheus runs the shipped configuration and rules on targets of this machine.
+// startPrometheus runs the shipped configuration and rules against local targets.
 func startPrometheus(
 	t *testing.T,
 	group *process.Group,
@@ -49,8 +49,8 @@ func startPrometheus(
 	p.write("alerts.yml", minutes.ReplaceAllString(read(t, deployed, "alerts.yml"), "${1}${2}s"))
 	p.configure(targets, more)
 	promtool := exec.Command("promtool", "check", "config", filepath.Join(p.folder, "prometheus.yml"))
-	if said, err := promtool.CombinedOutput(); err != nil {
-		t.Fatalf("promtool refuses the configuration or its rules: %v\n%s", err, said)
+	if output, err := promtool.CombinedOutput(); err != nil {
+		t.Fatalf("promtool rejects the configuration or its rules: %v\n%s", err, output)
 	}
 	_, err = group.Start(process.Spec{Name: "prometheus", Path: "prometheus", Args: []string{
 		"--config.file=" + filepath.Join(p.folder, "prometheus.yml"), "--web.enable-lifecycle",
@@ -68,7 +68,7 @@ func (p *prometheus) write(name, text string) {
 	}
 }
 
-// configure writes the shipped configuration with other targets, and more of them after it.
+// configure writes the shipped configuration with the given targets, and appends the jobs in more.
 func (p *prometheus) configure(targets []string, more string) {
 	p.t.Helper()
 	shipped := read(p.t, deployed, "prometheus.yml")
@@ -83,7 +83,7 @@ func (p *prometheus) configure(targets []string, more string) {
 	p.write("prometheus.yml", quick+text)
 }
 
-// reload has the server read its configuration again.
+// reload makes the server reload its configuration.
 func (p *prometheus) reload() {
 	p.t.Helper()
 	response, err := http.Post("http://"+p.address+"/-/reload", "", nil)
@@ -92,13 +92,13 @@ func (p *prometheus) reload() {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		p.t.Fatalf("the configuration is not read again: %s", response.Status)
+		p.t.Fatalf("reload failed: %s", response.Status)
 	}
 }
 
-// look notes which alerts fire and which queries have an answer.
-func (p *prometheus) look() {
-	var answer struct {
+// poll records which alerts fire and which queries return data.
+func (p *prometheus) poll() {
+	var result struct {
 		Data struct {
 			Alerts []struct {
 				State  string
@@ -106,8 +106,8 @@ func (p *prometheus) look() {
 			}
 		}
 	}
-	p.ask("alerts", nil, &answer)
-	for _, alert := range answer.Data.Alerts {
+	p.get("alerts", nil, &result)
+	for _, alert := range result.Data.Alerts {
 		if alert.State == "firing" {
 			p.fired[alert.Labels["alertname"]] = true
 		}
@@ -119,13 +119,13 @@ func (p *prometheus) look() {
 	}
 }
 
-// has reports whether a query has a sample that is a number.
+// has reports whether a query returns a sample other than NaN.
 func (p *prometheus) has(query string) bool {
-	var answer struct {
+	var result struct {
 		Data struct{ Result []struct{ Value [2]any } }
 	}
-	p.ask("query", url.Values{"query": {query}}, &answer)
-	for _, sample := range answer.Data.Result {
+	p.get("query", url.Values{"query": {query}}, &result)
+	for _, sample := range result.Data.Result {
 		if sample.Value[1] != "NaN" {
 			return true
 		}
@@ -133,19 +133,19 @@ func (p *prometheus) has(query string) bool {
 	return false
 }
 
-// ask asks the API. The server may still be starting: then there is nothing yet.
-func (p *prometheus) ask(what string, values url.Values, answer any) {
+// get calls the API. It leaves result unchanged if the server is still starting.
+func (p *prometheus) get(what string, values url.Values, result any) {
 	response, err := http.Get("http://" + p.address + "/api/v1/" + what + "?" + values.Encode())
 	if err != nil {
 		return
 	}
 	defer response.Body.Close()
-	if err := json.NewDecoder(response.Body).Decode(answer); err != nil {
-		p.t.Logf("the answer about %s is no JSON: %v", what, err)
+	if err := json.NewDecoder(response.Body).Decode(result); err != nil {
+		p.t.Logf("invalid JSON from %s: %v", what, err)
 	}
 }
 
-// firing are the alerts that have fired so far.
+// firing returns the alerts that have fired so far.
 func (p *prometheus) firing() []string {
 	var names []string
 	for name := range p.fired {
@@ -155,17 +155,17 @@ func (p *prometheus) firing() []string {
 	return names
 }
 
-// fires waits until an alert has fired.
-func (p *prometheus) fires(name string) {
+// awaitAlert waits until an alert has fired.
+func (p *prometheus) awaitAlert(name string) {
 	p.t.Helper()
-	const patience = 40 * time.Second
+	const timeout = 40 * time.Second
 	begun := time.Now()
 	for ; !slices.Contains(p.firing(), name); time.Sleep(200 * time.Millisecond) {
-		if time.Since(begun) > patience {
-			p.t.Errorf("%s after its cause, %s has not fired; these have: %v", patience, name, p.firing())
+		if time.Since(begun) > timeout {
+			p.t.Errorf("%s after its cause, %s has not fired; these have: %v", timeout, name, p.firing())
 			return
 		}
-		p.look()
+		p.poll()
 	}
 	p.t.Logf("%s has fired, %s after its cause", name, time.Since(begun).Round(time.Second))
 }

@@ -1,11 +1,11 @@
-// Command pages types the commands of the README and of every other page, in order, and compares
-// what happens with what the page says.
+// Command pages runs the shell commands in the README and all other documentation pages, in order,
+// and compares their output with what the page shows.
 //
 //	go run ./test/pages                       # all pages
 //	go run ./test/pages README.md docs/cli.md
 //
-// Each page gets a clean copy of the repository, an empty home folder, and a PATH with Go and the
-// system's programs. The README must build coordd itself; the other pages find what it built, and
-// a fresh "coordd dev". On Linux all of this runs in a network namespace of its own, so that the
-// default ports are free. It ends with status 1 if a page is wrong.
+// Each page gets a clean copy of the repository, an empty home directory, and a PATH with Go and
+// the system's programs. The README must build coordd itself. The other pages use that binary and a
+// fresh "coordd dev". On Linux everything runs in a new network namespace, so that the default
+// ports are free. The exit status is 1 if a page is wrong.
 package main

@@ -18,7 +18,7 @@ import (
 const (
 	readme = "README.md"
 	server = "coordd dev"
-	ready  = "Ctrl-C stops" // coordd dev writes this when its nodes serve
+	ready  = "Ctrl-C stops" // printed by coordd dev when its nodes are ready
 )
 
 func main() {
@@ -31,7 +31,7 @@ func main() {
 }
 
 func run(ctx context.Context, names []string) error {
-	if inside, err := ownNetwork(ctx); err != nil || !inside {
+	if inside, err := isolateNetwork(ctx); err != nil || !inside {
 		return err
 	}
 	files, err := repositoryFiles(ctx)
@@ -51,10 +51,10 @@ func run(ctx context.Context, names []string) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(folder) }()
-	typist := &typist{folder: folder, files: files}
+	runner := &runner{folder: folder, files: files}
 	total, wrong := 0, 0
 	for _, name := range names {
-		commands, faults, err := typist.page(ctx, name)
+		commands, faults, err := runner.page(ctx, name)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -70,13 +70,13 @@ func run(ctx context.Context, names []string) error {
 		return errors.New("no page has a command")
 	}
 	if wrong > 0 {
-		return fmt.Errorf("%d of %d commands do something else than their page shows", wrong, total)
+		return fmt.Errorf("%d of %d commands do not match their page", wrong, total)
 	}
 	fmt.Printf("all %d commands do what their pages show\n", total)
 	return nil
 }
 
-// repositoryFiles lists the files that a clone would have, with what is not committed yet.
+// repositoryFiles lists the tracked files and the untracked files that are not ignored.
 func repositoryFiles(ctx context.Context) ([]string, error) {
 	list := exec.CommandContext(ctx, "git", "ls-files", "--cached", "--others", "--exclude-standard")
 	output, err := list.Output()
@@ -85,22 +85,22 @@ func repositoryFiles(ctx context.Context) ([]string, error) {
 	}
 	var files []string
 	for _, name := range strings.Fields(string(output)) {
-		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() { // not one that was deleted
+		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() { // skips deleted files
 			files = append(files, name)
 		}
 	}
 	return files, nil
 }
 
-// typist types pages, each in a folder of its own.
-type typist struct {
+// runner runs the commands of each page in a separate directory.
+type runner struct {
 	folder  string
 	files   []string
-	program string // folder of the coordd that the README built; empty until then
+	program string // directory of the coordd that the README built; empty until then
 }
 
-// page types the commands of a page and reports how many there are and which are wrong.
-func (t *typist) page(ctx context.Context, name string) (count int, wrong []error, err error) {
+// page runs the commands of a page and returns their number and the mismatches.
+func (t *runner) page(ctx context.Context, name string) (count int, wrong []error, err error) {
 	commands, err := pages.Read(name)
 	if err != nil || len(commands) == 0 {
 		return 0, nil, err
@@ -132,8 +132,8 @@ func (t *typist) page(ctx context.Context, name string) (count int, wrong []erro
 	return len(commands), wrong, err
 }
 
-// build makes coordd for pages that are typed without the README.
-func (t *typist) build(ctx context.Context) error {
+// build compiles coordd when the README is not among the pages.
+func (t *runner) build(ctx context.Context) error {
 	t.program = filepath.Join(t.folder, "program")
 	binary := filepath.Join(t.program, "coordd")
 	build := exec.CommandContext(ctx, "go", "build", "-o", binary, "./cmd/coordd")
@@ -145,7 +145,7 @@ func (t *typist) build(ctx context.Context) error {
 }
 
 // clone copies the repository's files.
-func (t *typist) clone(root string) error {
+func (t *runner) clone(root string) error {
 	for _, name := range t.files {
 		content, err := os.ReadFile(name)
 		if err != nil {
@@ -166,9 +166,8 @@ func (t *typist) clone(root string) error {
 	return nil
 }
 
-// environment is that of a new user. Only what Go has downloaded and compiled is kept, to save
-// time.
-func (t *typist) environment(ctx context.Context, home string) []string {
+// environment returns the environment of a new user. It shares only Go's caches, to save time.
+func (t *runner) environment(ctx context.Context, home string) []string {
 	path := []string{"/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin"}
 	if t.program != "" {
 		path = append([]string{t.program}, path...)
@@ -177,7 +176,7 @@ func (t *typist) environment(ctx context.Context, home string) []string {
 	for _, name := range []string{"GOROOT", "GOCACHE", "GOMODCACHE"} {
 		value, err := exec.CommandContext(ctx, "go", "env", name).Output()
 		if err != nil {
-			continue // Go's own defaults do as well
+			continue // fall back to Go's default
 		}
 		folder := strings.TrimSpace(string(value))
 		if name == "GOROOT" {

@@ -11,12 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// insideVariable is set in the process that has a network of its own.
+// insideVariable is set in the process that runs inside the network namespace.
 const insideVariable = "COORDD_PAGES_NETWORK"
 
-// ownNetwork runs this program again in a new network namespace, which has nothing but loopback. It
-// reports whether this process is already the one inside.
-func ownNetwork(ctx context.Context) (inside bool, err error) {
+// isolateNetwork re-executes this program in a new network namespace that has only loopback. It
+// reports whether this process is already inside.
+func isolateNetwork(ctx context.Context) (inside bool, err error) {
 	if os.Getenv(insideVariable) != "" {
 		if err := loopbackUp(); err != nil {
 			return false, fmt.Errorf("start loopback in a new network namespace: %w", err)
@@ -30,21 +30,21 @@ func ownNetwork(ctx context.Context) (inside bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	again := exec.CommandContext(ctx, program, os.Args[1:]...)
-	again.Env = append(os.Environ(), insideVariable+"=1")
-	again.Stdin, again.Stdout, again.Stderr = os.Stdin, os.Stdout, os.Stderr
-	again.Cancel = func() error { return again.Process.Signal(syscall.SIGTERM) }
+	child := exec.CommandContext(ctx, program, os.Args[1:]...)
+	child.Env = append(os.Environ(), insideVariable+"=1")
+	child.Stdin, child.Stdout, child.Stderr = os.Stdin, os.Stdout, os.Stderr
+	child.Cancel = func() error { return child.Process.Signal(syscall.SIGTERM) }
 	attributes := &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGTERM}
 	if os.Getuid() != 0 {
 		attributes.Cloneflags |= syscall.CLONE_NEWUSER
 		attributes.UidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}
 		attributes.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}}
 	}
-	again.SysProcAttr = attributes
-	err = again.Run()
+	child.SysProcAttr = attributes
+	err = child.Run()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {
-		os.Exit(max(1, exit.ExitCode())) // it has said why
+		os.Exit(max(1, exit.ExitCode())) // the child has printed the error
 	}
 	if err != nil {
 		return false, fmt.Errorf("run in a new network namespace: %w", err)

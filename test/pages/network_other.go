@@ -4,6 +4,5 @@ package main
 
 import "context"
 
-// ownNetwork reports that this process may go on: there are no network namespaces, so the default
-// ports must be free.
-func ownNetwork(context.Context) (inside bool, err error) { return true, nil }
+// isolateNetwork always reports true. Without network namespaces, the default ports must be free.
+func isolateNetwork(context.Context) (inside bool, err error) { return true, nil }

@@ -1,12 +1,12 @@
-// Command rivals is the client process of a comparison for lock services other than coordd: Redlock
-// over five independent Redis servers, and a Redis primary with an asynchronous replica, both
-// through redsync; and, with the argument etcd, etcd through its own package concurrency.
+// Command rivals is the client process for the lock services that coordd is compared with. It uses
+// redsync for Redlock over five independent Redis servers and for a Redis primary with an
+// asynchronous replica. With the argument etcd, it uses etcd's concurrency package.
 //
-// It speaks as `jepsen-lite client` does: one line of JSON with its assignment on standard input,
-// its history as lines of JSON on standard output, until its input ends. Each actor takes a lock,
-// reads a register outside, thinks, writes, and releases, and never looks whether it still holds
-// the lock before it writes. Redis gives no fencing
-// tokens, so nothing can be refused; with etcd a mutex's revision is one.
+// It follows the protocol of `jepsen-lite client`: it reads its assignment as one JSON line from
+// standard input, and writes its history as JSON lines to standard output until the input closes.
+// Each actor acquires a lock, reads an external register, pauses, writes and releases. It never
+// checks that it still holds the lock before it writes. Redis has no fencing tokens, so no write
+// can be rejected. With etcd, the mutex's revision is the token.
 //
-// It is a module of its own, so that foreign clients do not become dependencies of coordd.
+// It is a separate module, so that third-party clients do not become dependencies of coordd.
 package main

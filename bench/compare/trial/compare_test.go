@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestARowCountsWhatCameOfAFault(t *testing.T) {
+func TestRowCountsFaultEffects(t *testing.T) {
 	run, err := readHistory(filepath.Join("testdata", "history.jsonl"))
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +28,7 @@ func TestARowCountsWhatCameOfAFault(t *testing.T) {
 	}
 	if !reflect.DeepEqual(row, want) {
 		t.Errorf(
-			"got %+v, want %+v: a read that was refused is no write, and only a token smaller than one "+
+			"got %+v, want %+v: a refused read is not a write, and only a token smaller than one "+
 				"that the register has seen is stale",
 			row,
 			want,

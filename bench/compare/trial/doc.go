@@ -1,11 +1,10 @@
-// Package trial lets the same things go wrong for coordd and for other lock services, and counts
-// what came of it: how often two clients held a lock at the same time, and how
-// many updates of what the lock protects were lost, with and without looking at tokens.
+// Package trial injects the same faults into coordd and other lock services. It counts how often
+// two clients held a lock at the same time, and how many updates of the protected resource were
+// lost, with and without token checks.
 //
-// What is compared is what somebody gets who follows each service's own advice: redsync as it is,
-// five Redis servers without persistence or a primary with a replica as Redis
-// replicates by itself, and coordd's client.
+// Each service is set up as its own documentation recommends: unmodified redsync, five Redis
+// servers without persistence or a primary with default replication, and coordd's Go client.
 //
-// coordd is judged, by its clients and by the log that its nodes committed; so is the comparison
-// itself, which is worth nothing when its faults hurt nobody.
+// coordd is checked against its clients' history and its committed log. The comparison itself is
+// checked too: it proves nothing if its faults affect none of the systems.
 package trial

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func TestAComparisonIsWrittenIntoItsDocument(t *testing.T) {
+func TestWriteDocument(t *testing.T) {
 	rows := shown()
 	rows[1].Overlaps, rows[1].Accepted, rows[1].Fooled, rows[1].Log.Total = 1, 4, 5, 6
 	rows[0].Log = &LogFindings{Problem: "unread"}
@@ -20,7 +20,7 @@ func TestAComparisonIsWrittenIntoItsDocument(t *testing.T) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	before := "before\n" + DocumentBegin + "\nwhat stood there\n" + DocumentEnd + "\nafter\n"
+	before := "before\n" + DocumentBegin + "\nold text\n" + DocumentEnd + "\nafter\n"
 	if err := os.WriteFile(path, []byte(before), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -52,12 +52,12 @@ func TestAComparisonIsWrittenIntoItsDocument(t *testing.T) {
 			t.Errorf("the document lacks %q:\n%s", part, text)
 		}
 	}
-	if strings.Contains(string(text), "stood there") {
+	if strings.Contains(string(text), "old text") {
 		t.Errorf("the old text is still there:\n%s", text)
 	}
 }
 
-// parseTable reads rows from a table that Table wrote, as far as it has them.
+// parseTable parses the output of Table. Fields that the table omits stay zero.
 func parseTable(text string) (rows []Row, err error) {
 	for line := range strings.Lines(text) {
 		cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), "|")
@@ -107,7 +107,7 @@ func parseRow(cells []string) (Row, error) {
 	return row, nil
 }
 
-func TestATableCanBeReadAgain(t *testing.T) {
+func TestTableRoundTrip(t *testing.T) {
 	var table strings.Builder
 	want := shown()
 	if err := Table(&table, want); err != nil {

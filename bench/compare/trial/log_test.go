@@ -9,7 +9,7 @@ import (
 	"github.com/coordd/coordd/internal/committed"
 )
 
-func TestCoorddsLogIsHeldAgainstWhatClientsWereTold(t *testing.T) {
+func TestLogIsCheckedAgainstClientHistory(t *testing.T) {
 	const whole = `{"index":1,"term":1,"now_ms":1,"events":[` +
 		`{"type":"began","name":"k","token":1,"holder":"session s"}]}` + "\n" +
 		`{"index":2,"term":1,"now_ms":2,"events":[` +
@@ -35,7 +35,7 @@ func TestCoorddsLogIsHeldAgainstWhatClientsWereTold(t *testing.T) {
 		problem   string
 		holds     int
 	}{
-		{"as it should be", map[string]string{"n1": whole, "n2": whole}, nil, 0, "", "", 2},
+		{"valid", map[string]string{"n1": whole, "n2": whole}, nil, 0, "", "", 2},
 		{
 			"a lock with two holders",
 			map[string]string{"n1": double, "n2": whole},
@@ -46,7 +46,7 @@ func TestCoorddsLogIsHeldAgainstWhatClientsWereTold(t *testing.T) {
 			3,
 		},
 		{
-			"a grant that a client was told of is missing",
+			"an acknowledged grant is missing",
 			map[string]string{"n1": lost},
 			nil,
 			1,

@@ -1,13 +1,11 @@
-// Package wallclock lets the wall clock of one process of the C world jump, and of no other: a
-// small library, compiled where it is needed, is loaded before the process' own (LD_PRELOAD) and
-// answers who asks for the time of day. The machine's clock is not touched, and monotonic clocks go
-// on as they go.
+// Package wallclock shifts the wall clock of a single C program. It compiles a small library on
+// demand, which is loaded with LD_PRELOAD and intercepts calls for the time of day. The system
+// clock and monotonic clocks are unaffected.
 //
-// It needs Linux and a C compiler, and reaches programs that ask their C library, as redis-server
-// does. It does not reach programs of Go, which ask the kernel by themselves;
-// coordd's nodes follow orders instead, when they are built with the tag failpoints.
+// It needs Linux and a C compiler, and works for programs that get the time from libc, such as
+// redis-server. Go programs bypass libc, so coordd nodes are instead built with the failpoints tag
+// and shift their clocks on command.
 //
-// It is a library of our own because the one that everybody has, libfaketime, ends in endless
-// recursion under redis-server as Debian builds it: its allocator asks for the time before the
-// library is ready, and finding the C library's answer allocates.
+// It does not use libfaketime, which recurses endlessly in Debian's redis-server: the allocator
+// reads the time before the library is initialized, and looking up the libc function allocates.
 package wallclock

@@ -17,7 +17,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// build makes the program once.
+// build compiles coordd and returns its path.
 func build(t *testing.T) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "coordd")
@@ -36,10 +36,10 @@ func run(t *testing.T, command *exec.Cmd) string {
 	return string(text)
 }
 
-// hosts are machines with names. Each has an address of its own on loopback, which may change.
+// hosts simulates named machines. Each has its own loopback address, which can change.
 type hosts struct {
 	t         *testing.T
-	domain    string // behind the names of all
+	domain    string // suffix of all host names
 	file      string
 	addresses map[string]string
 	group     *process.Group
@@ -60,7 +60,7 @@ func newHosts(t *testing.T, domain string) *hosts {
 	return h
 }
 
-// move gives a host another address, under all its names.
+// move assigns a new address to all names of a host.
 func (h *hosts) move(host, address string) {
 	h.t.Helper()
 	h.addresses[host] = address
@@ -69,13 +69,13 @@ func (h *hosts) move(host, address string) {
 	for host, address := range h.addresses {
 		fmt.Fprintf(&lines, "%s %s%s %s%s.default.svc\n", address, host, h.domain, host, h.domain)
 	}
-	// The file is written in place: the processes have mounted it.
+	// Write in place, because the processes have bind-mounted the file.
 	if err := os.WriteFile(h.file, []byte(lines.String()), 0o600); err != nil {
 		h.t.Fatal(err)
 	}
 }
 
-// start runs a program on a host. What it would do at all addresses, it does at the host's.
+// start runs a program on a host, replacing 0.0.0.0 with the host's address.
 func (h *hosts) start(host, binary string, arguments, environment []string) {
 	h.t.Helper()
 	mapped := func(list []string) []string {
@@ -85,7 +85,7 @@ func (h *hosts) start(host, binary string, arguments, environment []string) {
 		}
 		return own
 	}
-	// Its own view of the files has other names of hosts.
+	// A private mount namespace gives the process its own /etc/hosts.
 	args := []string{"--mount", "--propagation", "private"}
 	if os.Geteuid() != 0 {
 		args = append(args, "--map-root-user")
@@ -101,29 +101,30 @@ func (h *hosts) start(host, binary string, arguments, environment []string) {
 	h.running[host] = started
 }
 
-// ready waits until a node serves.
+// ready waits until a node is ready.
 func (h *hosts) ready(host, scheme string) {
 	h.t.Helper()
 	client := &http.Client{Timeout: time.Second, Transport: &http.Transport{
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // as the probes of Kubernetes do
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // like Kubernetes probes
 	}}
-	said, url := "", scheme+"://"+net.JoinHostPort(h.addresses[host], "7480")+"/readyz"
+	output, url := "", scheme+"://"+net.JoinHostPort(h.addresses[host], "7480")+"/readyz"
 	for begun := time.Now(); time.Since(begun) < time.Minute; time.Sleep(50 * time.Millisecond) {
 		response, err := client.Get(url)
 		if err != nil {
-			said = err.Error()
+			output = err.Error()
 			continue
 		}
 		response.Body.Close()
-		if said = response.Status; response.StatusCode == http.StatusOK {
+		if output = response.Status; response.StatusCode == http.StatusOK {
 			return
 		}
 	}
-	h.t.Fatalf("%s does not get ready: %s\n%s", host, said, h.running[host].LogTail(20))
+	h.t.Fatalf("%s is not ready: %s\n%s", host, output, h.running[host].LogTail(20))
 }
 
-// ask sends a command to a node, after others that must succeed. With a trust it uses TLS.
-func (h *hosts) ask(host string, trust *x509.CertPool, commands ...string) string {
+// query sends commands to a node and returns the last reply. All must succeed. It uses TLS if roots
+// is not nil.
+func (h *hosts) query(host string, roots *x509.CertPool, commands ...string) string {
 	h.t.Helper()
 	address := net.JoinHostPort(h.addresses[host], "7379")
 	socket, err := net.DialTimeout("tcp", address, time.Second)
@@ -131,8 +132,8 @@ func (h *hosts) ask(host string, trust *x509.CertPool, commands ...string) strin
 		h.t.Fatal(err)
 	}
 	defer socket.Close()
-	if trust != nil {
-		socket = tls.Client(socket, &tls.Config{RootCAs: trust, ServerName: "coordd"})
+	if roots != nil {
+		socket = tls.Client(socket, &tls.Config{RootCAs: roots, ServerName: "coordd"})
 	}
 	replies, last := wire.NewReplies(socket, wire.ReplyLimits{}), wire.Value{}
 	for _, command := range commands {
@@ -150,17 +151,17 @@ func (h *hosts) ask(host string, trust *x509.CertPool, commands ...string) strin
 	return string(last.Text)
 }
 
-// restartAll restarts the hosts one after the other, each with another address. A lock that was
-// taken before is held all the time.
-func (h *hosts) restartAll(names []string, scheme string, trust *x509.CertPool, login []string,
+// restartAll restarts the hosts one at a time, each with a new address, and checks that a lock
+// stays held throughout.
+func (h *hosts) restartAll(names []string, scheme string, roots *x509.CertPool, login []string,
 	start func(host string),
 ) {
 	h.t.Helper()
 	do := func(host string, command string) string {
-		return h.ask(host, trust, append(login, command)...)
+		return h.query(host, roots, append(login, command)...)
 	}
 	if got := do(names[0], "SET job me NX PX 600000"); got != "OK" {
-		h.t.Fatalf("a free lock is answered with %q", got)
+		h.t.Fatalf("SET NX of a free lock returned %q", got)
 	}
 	token := do(names[0], "FENCE job me")
 	for i, host := range names {
