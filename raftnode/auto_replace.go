@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -34,7 +35,7 @@ func interimAddress(address raft.ServerAddress) string {
 func (n *Node) replaceMembers(ctx context.Context) {
 	var failures failedPeers
 	var since map[replacement]time.Time
-	for pause(ctx, replaceInterval); ctx.Err() == nil; pause(ctx, replaceInterval) {
+	for syncutil.Sleep(ctx, replaceInterval); ctx.Err() == nil; syncutil.Sleep(ctx, replaceInterval) {
 		found := n.findReplacements(ctx)
 		before := since
 		since = make(map[replacement]time.Time, len(found))
@@ -59,7 +60,7 @@ func (n *Node) replaceMembers(ctx context.Context) {
 // findReplacements lists the members at whose address another node of this cluster answers. It is
 // empty unless this node leads.
 func (n *Node) findReplacements(ctx context.Context) (found []replacement) {
-	if route, _ := n.leadership.route(); route.reign == nil {
+	if route, _ := n.leadership.route(); route.term == nil {
 		return nil
 	}
 	gossiped := n.gossiped()
@@ -89,7 +90,7 @@ func (n *Node) findReplacements(ctx context.Context) (found []replacement) {
 
 // replace runs the steps of one replacement that have not been done yet.
 func (n *Node) replace(ctx context.Context, r replacement) error {
-	ctx, cancel := context.WithTimeout(ctx, adminPatience)
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	if current, _ := n.find(string(r.old.ID)); current != r.old {
 		return nil // it was removed or has moved since it was found

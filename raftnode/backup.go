@@ -18,7 +18,7 @@ func (n *Node) Backup(ctx context.Context) (io.WriterTo, error) {
 			return nil, err
 		}
 		if index > 0 {
-			if err := n.progress.waitIndex(ctx, index); err != nil {
+			if err := n.progress.WaitIndex(ctx, index); err != nil {
 				return nil, transport.Errorf(command.CodeBusy,
 					"this node has not caught up with its leader: %v; nothing was written, retry", err)
 			}

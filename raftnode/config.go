@@ -69,8 +69,9 @@ type Config struct {
 	RaftTimeout time.Duration
 	// EntriesInFlight is how many log entries a leader keeps unfinished at once, 1 to 8. 0 means 2.
 	EntriesInFlight int
-	// NoBulkBackoff lets pipelines and long commands run at full speed while this node leads, also
-	// when that makes single commands slow. It also tells the losers of a WATCH race at once.
+	// NoBulkBackoff has no effect.
+	//
+	// Deprecated: Pipelines are not throttled; connections share the log through a fair queue.
 	NoBulkBackoff bool
 	// SnapshotThreshold is how many log entries make a snapshot worth taking. 0 means 8192.
 	SnapshotThreshold uint64
@@ -138,9 +139,9 @@ const (
 	gossipKeyBytes         = 32
 )
 
-// patience is how long a request may wait for anything but a leader: for its turn, for a machine
-// version that is about to come, for this node to catch up.
-func (c Config) patience() time.Duration { return max(c.LeaderHold, 2500*time.Millisecond) }
+// queueTimeout is how long a request may wait for anything but a leader: in a queue, for a machine
+// version that is about to be raised, or for this node to catch up.
+func (c Config) queueTimeout() time.Duration { return max(c.LeaderHold, 2500*time.Millisecond) }
 
 // DefaultConfig is a node on loopback with every default spelled out. DataDir is left for the caller.
 func DefaultConfig() Config {

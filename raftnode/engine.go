@@ -7,6 +7,7 @@ import (
 
 	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/datadir"
+	"github.com/coordd/coordd/raftnode/internal/replica"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
@@ -50,11 +51,12 @@ func (n *Node) startRaft() error {
 		Silent: n.mustYield, Stored: n.stores.AwaitEntry, Heard: n.heard,
 		Logger: n.hclog("raft-transport"),
 	})
-	var machine raft.BatchingFSM = &replica{
-		machine: n.machine, progress: n.progress, waits: n.waits, events: n.events,
-		activity: n.activity, changes: &n.changes, metrics: n.metrics, log: n.log,
-		configured: n.configured, told: n.config.OnApplied, awaited: n.transport.TellCommitted,
-		fatal: n.fatal, restored: func() { n.quiet.begin(n.machine.QuietUntil()) },
+	var machine raft.BatchingFSM = &replica.Replica{
+		Machine: n.machine, Progress: &n.progress, Waiters: &n.waiters, Events: n.events,
+		Activity: n.activity, Changes: &n.changes, Metrics: n.metrics, Logger: n.log,
+		OnConfiguration: n.configured, OnApplied: n.config.OnApplied,
+		OnAwaited: n.transport.TellCommitted, OnFatal: n.fatal,
+		OnRestored: func() { n.quiet.begin(n.machine.QuietUntil()) },
 	}
 	if n.config.AroundMachine != nil {
 		machine = n.config.AroundMachine(machine)
@@ -147,7 +149,7 @@ func (n *Node) covered() (index, term uint64) {
 	return index, term
 }
 
-// leads implements ballot.
+// leads reports whether this node leads in the term, and returns its commit index.
 func (n *Node) leads(term uint64) (commitIndex uint64, ok bool) {
 	commitIndex = n.raft.CommitIndex()
 	return commitIndex, n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
@@ -178,7 +180,8 @@ func (n *Node) leadsOthers() bool {
 	return len(others) > 0
 }
 
-// voters implements ballot. The newest configuration counts, committed or not: its majorities and those of the one before always meet.
+// voters returns the number of voters, and all of them but this node. The newest configuration
+// counts, committed or not: its majorities and those of the previous one always intersect.
 func (n *Node) voters() (count int, others []peer.Target) {
 	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
 		if server.Suffrage != raft.Voter {

@@ -7,8 +7,15 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/forward"
+	"github.com/coordd/coordd/raftnode/internal/request"
 	"github.com/coordd/coordd/transport"
 )
+
+// maxLoggedRows is the most rows of a collection that a read among writes may visit.
+const maxLoggedRows = 512
+
+var _ transport.Changer = (*Node)(nil)
 
 // OpenLane implements transport.Node.
 func (n *Node) OpenLane() (lane uint64) { return n.lanes.Add(1) }
@@ -39,187 +46,124 @@ func (n *Node) Stream(
 	if err := n.refusal(); err != nil {
 		return err
 	}
+	r := request.New(request.Commands, lane, ops...)
 	if !n.versions.newest.Load() {
-		return n.streamUnderstood(ctx, lane, ops, deliver)
+		return n.streamSupported(ctx, r, deliver)
 	}
-	return n.stream(ctx, lane, ops, deliver)
+	return n.stream(ctx, r, deliver)
 }
 
-func (n *Node) stream(
-	ctx context.Context,
-	lane uint64,
-	ops []command.Op,
-	deliver func([]command.Reply),
-) error {
-	for len(ops) > 0 {
-		count := n.together(ops)
-		if err := n.streamAlike(ctx, lane, ops[:count], deliver); err != nil {
+// stream splits a pipeline into parts of one class, and runs them in order.
+func (n *Node) stream(ctx context.Context, r request.Request, deliver func([]command.Reply)) error {
+	for len(r.Ops) > 0 {
+		part := r.Slice(0, n.sameClass(&r))
+		part.Class = classOf(&part)
+		if err := n.streamClass(ctx, part, deliver); err != nil {
 			return err
 		}
-		ops = ops[count:]
+		r = r.Slice(len(part.Ops), len(r.Ops))
 	}
 	return nil
 }
 
-// streamAlike gives ops to one courier.
-func (n *Node) streamAlike(
-	ctx context.Context,
-	lane uint64,
-	ops []command.Op,
-	deliver func([]command.Reply),
+// sameClass returns how many of the first ops take the same path. A read among writes goes through
+// the log with them, and occupies every node's state machine. A long read therefore goes alone,
+// after the writes before it.
+func (n *Node) sameClass(r *request.Request) int {
+	write := slices.IndexFunc(r.Ops, isWrite)
+	for i := 0; write >= 0 && i < len(r.Ops); i++ {
+		if n.isLongRead(r.Ops[i], r.Profiles[i].Class) {
+			return max(i, write)
+		}
+	}
+	return len(r.Ops)
+}
+
+func isWrite(op command.Op) bool { return !op.ReadOnly() }
+
+func (n *Node) isLongRead(op command.Op, class command.Class) bool {
+	if class == command.ClassPoint || isWrite(op) {
+		return false
+	}
+	return class != command.ClassRange || n.machine.Rows(op) > maxLoggedRows
+}
+
+func classOf(r *request.Request) request.Class {
+	if !slices.ContainsFunc(r.Ops, isWrite) {
+		return request.Reads
+	}
+	for i := range r.Profiles {
+		if r.Profiles[i].Class != command.ClassKeepalive {
+			return request.Commands
+		}
+	}
+	return request.Keepalives
+}
+
+// streamClass runs ops of one class, and delivers their replies as they arrive.
+func (n *Node) streamClass(
+	ctx context.Context, r request.Request, deliver func([]command.Reply),
 ) error {
-	courier := n.commandCourier
-	switch {
-	case all(ops, command.Op.ReadOnly):
-		courier = n.readCourier
-	case all(ops, isKeepalive):
-		courier = n.urgentCourier
-	default:
+	if r.Class == request.Commands {
 		if err := n.checkQuiet(); err != nil {
 			return err
 		}
 	}
-	for long := false; len(ops) > 0; long = true {
-		replies, err := n.carryNext(ctx, courier, lane, ops, long)
+	for continued := false; len(r.Ops) > 0; continued = true {
+		replies, err := n.executeNext(ctx, r, continued)
 		deliver(replies)
 		if err != nil {
 			return err
 		}
-		ops = ops[len(replies):]
+		r = r.Slice(len(replies), len(r.Ops))
 	}
 	return nil
 }
 
-// carryNext has as many of the first ops carried out as make one job. Reads are long when their
-// answers come in pieces.
-func (n *Node) carryNext(
-	ctx context.Context,
-	courier *courier,
-	lane uint64,
-	ops []command.Op,
-	long bool,
+// executeNext runs as many of the first ops as travel together. continued reports that earlier ops
+// of the same request have been answered.
+func (n *Node) executeNext(
+	ctx context.Context, r request.Request, continued bool,
 ) ([]command.Reply, error) {
-	if courier == n.readCourier && n.near(ops, long) {
-		// A node that is behind, as after its start, asks the leader after all.
-		if replies, err := n.readHere(ctx, lane, ops); !errors.Is(err, errBehind) || ctx.Err() != nil {
+	switch {
+	case r.Class == request.Commands:
+		return n.commands.Do(ctx, r)
+	case r.Class == request.Keepalives:
+		return n.keepalives.Do(ctx, r)
+	case n.prefersLocalRead(&r, continued):
+		// A follower that is behind, as after its start, asks the leader after all.
+		if replies, err := n.readLocally(ctx, r); !errors.Is(err, errBehind) || ctx.Err() != nil {
 			return replies, err
 		}
 	}
-	count, bytes := courier.piece(ops)
-	if count == 0 {
-		return nil, transport.Errorf(
-			command.CodeLimit,
-			"the command has more than %d KiB, the limit of a request; nothing was done",
-			maxCommandBytes>>10,
-		)
-	}
-	replies, err := courier.carry(ctx, newJob(lane, ops[:count], bytes))
-	if errors.Is(err, errTooFar) {
-		return n.readHere(ctx, lane, ops[:count])
-	}
-	// Alone, since a reply before it may grant a lock whose time runs.
-	if len(ops) == 1 && len(replies) == 1 && !n.config.NoBulkBackoff {
-		if name, lost := lostRace(ops[0], replies[0]); lost {
-			pause(ctx, n.races.lost(name, n.config.Clock.Monotonic()))
-		}
+	replies, err := n.reads.Do(ctx, r)
+	if errors.Is(err, forward.ErrReplyTooLarge) {
+		return n.readLocally(ctx, r)
 	}
 	return replies, err
 }
 
-// piece is how many of the first ops make one job, and their bytes. It is none when the first one
-// does not fit into the log. Reads are only cut when they are too much for one frame: they are
-// answered at one moment otherwise.
-func (c *courier) piece(ops []command.Op) (count, bytes int) {
-	if c.class == classReads {
-		if bytes = bytesOf(ops); bytes <= maxFrameBytes {
-			return len(ops), bytes
-		}
-		return piece(ops)
-	}
-	// A job may end after a few ops. Looking at maxJobOps of them for each would cost far more.
-	for window := smallJobOps; ; window *= 8 {
-		count, bytes = c.writesPiece(ops[:min(window, len(ops))])
-		if count < window || window >= maxJobOps {
-			return count, bytes
-		}
-	}
-}
-
-// writesPiece is piece for ops that go through the log. It looks at all of them.
-func (c *courier) writesPiece(ops []command.Op) (count, bytes int) {
-	count, bytes = piece(ops)
-	measured := count
-	if bytes > maxCommandBytes { // or none of them can be too large
-		if at := slices.IndexFunc(ops[:count], tooLarge); at >= 0 {
-			count = at
-		}
-	}
-	if c.class == classCommands && count > 1 {
-		// A job that needs many entries would wait longer than a command may wait for its turn.
-		count = sharing(bearable(ops[:c.answerable(ops[:count])]))
-	}
-	if count < measured {
-		bytes = bytesOf(ops[:count])
-	}
-	return count, bytes
-}
-
-// answerable is how many of the first ops have answers that the cluster can remember at once beside
-// those of others, but at least one.
-func (c *courier) answerable(ops []command.Op) int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	expected := 0
-	for i, op := range ops {
-		if expected += c.sizes.of(sortOf(op)); expected > maxExpectedBytes && i > 0 {
-			return i
-		}
-	}
-	return len(ops)
-}
-
-func all(ops []command.Op, holds func(command.Op) bool) bool {
-	for _, op := range ops {
-		if !holds(op) {
-			return false
-		}
-	}
-	return true
-}
-
-func bytesOf(ops []command.Op) int {
-	bytes := 0
-	for _, op := range ops {
-		bytes += opBytes(op)
-	}
-	return bytes
-}
-
-func isKeepalive(op command.Op) bool {
-	switch op.(type) {
-	case command.SessionKeepAlive, command.SessionRenew:
-		return true
-	}
-	return false
-}
-
 // Await implements transport.Node.
-func (n *Node) Await(ctx context.Context, name string, waiter command.WaiterID) (command.Reply, error) {
+func (n *Node) Await(
+	ctx context.Context, name string, waiter command.WaiterID,
+) (command.Reply, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(n.running, cancel)()
 	// The waiter was answered by the leader; this node may not have run that entry yet.
-	err := n.progress.waitIndex(ctx, waiter.Index)
+	err := n.progress.WaitIndex(ctx, waiter.Index)
 	if err == nil {
 		var reply command.Reply
-		if reply, err = n.waits.await(ctx, n.machine, name, waiter); err == nil {
+		if reply, err = n.waiters.Await(ctx, n.machine, name, waiter); err == nil {
 			return reply, nil
 		}
 	}
 	if n.running.Err() != nil {
-		return command.Reply{}, errStopping()
+		return command.Reply{}, forward.ErrStopping()
 	}
-	return command.Reply{}, transport.Errorf(command.CodeBusy, "nobody waits for the lock any more: %v; the waiter still stands in its queue until it is cancelled", err)
+	return command.Reply{}, transport.Errorf(command.CodeBusy,
+		"the wait for the lock was interrupted: %v; the waiter stays in the queue until it is "+
+			"cancelled", err)
 }
 
 // Events implements transport.Node.
@@ -229,3 +173,11 @@ func (n *Node) Events(ctx context.Context, after command.Position, most int, wan
 	defer context.AfterFunc(n.running, cancel)()
 	return n.events.Read(ctx, after, most, wanted, wait)
 }
+
+// TellChanges implements transport.Changer.
+func (n *Node) TellChanges(subscriber func(node command.SessionID, events []fsm.Event)) {
+	n.changes.Subscribe(subscriber)
+}
+
+// Setting implements transport.Changer.
+func (n *Node) Setting(key string) string { return n.machine.Setting(key) }

@@ -17,19 +17,16 @@ func (n *Node) Diverge(op command.Op) {
 
 // LoseSession ends the node's session behind its back, as if the node had been cut off for longer than its TTL.
 func (n *Node) LoseSession() {
-	n.commandCourier.mu.Lock()
-	session := n.commandCourier.numbers.session
-	n.commandCourier.mu.Unlock()
-	_, _ = n.session.send(n.running, command.SessionClose{Session: session})
+	n.session.Close(n.running, n.session.Current())
 }
 
 // SnapshotPause is how often Raft looks whether a snapshot is due.
 var SnapshotPause = snapshotPause
 
-// EndReign ends the node's reign as if its reads or its proposer had lost it, while Raft goes on leading.
-func (n *Node) EndReign() {
-	if route, _ := n.leadership.route(); route.reign != nil {
-		route.reign.end()
+// EndTerm ends the node's leader term as if it had been lost, while Raft continues to lead.
+func (n *Node) EndTerm() {
+	if route, _ := n.leadership.route(); route.term != nil {
+		route.term.End()
 		n.leadership.look()
 	}
 }
@@ -44,8 +41,8 @@ func (n *Node) HandOverNow(nodeID string) {
 	}
 }
 
-// ReignPause is how long a reign that could not begin is not tried again.
-const ReignPause time.Duration = reignPause
+// TermRetry is the pause after a leader term failed to start.
+const TermRetry time.Duration = termRetry
 
 // RefusedAsRemoved lets the node believe that another one has refused it as removed.
 func (n *Node) RefusedAsRemoved(by string) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/gossip"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -144,7 +145,7 @@ func (n *Node) listenForCluster(ctx context.Context, forList time.Duration) {
 		forDials = 0 // no cluster knows a port that was chosen just now
 	}
 	founded := foundedOnly(n.discover)
-	for start := time.Now(); ctx.Err() == nil; pause(ctx, discoverInterval) {
+	for start := time.Now(); ctx.Err() == nil; syncutil.Sleep(ctx, discoverInterval) {
 		wait := forDials
 		if allAnswered := n.lookAround(); !allAnswered {
 			wait = max(wait, forList)
@@ -172,7 +173,7 @@ func (n *Node) joinListed() bool {
 
 // followPlace finds out which member this node would replace, until it is a member itself.
 func (n *Node) followPlace(ctx context.Context) {
-	for ; ctx.Err() == nil && n.awaitsAddition(); pause(ctx, time.Second) {
+	for ; ctx.Err() == nil && n.awaitsAddition(); syncutil.Sleep(ctx, time.Second) {
 		if id, known := n.founding.Load().Occupant(ctx); known {
 			n.replaces.Store(&id)
 		}
@@ -218,7 +219,7 @@ func (n *Node) adoptCluster(ctx context.Context) error {
 		if joined {
 			return nil
 		}
-		if pause(ctx, discoverInterval); ctx.Err() != nil {
+		if syncutil.Sleep(ctx, discoverInterval); ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
@@ -231,7 +232,7 @@ func (n *Node) runStatic(static *bootstrap.Static) {
 	go func() {
 		defer cancel()
 		for n.awaitsAddition() && ctx.Err() == nil {
-			pause(ctx, discoverInterval)
+			syncutil.Sleep(ctx, discoverInterval)
 		}
 	}()
 	static.Run(ctx)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/leader"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport/peer"
 )
 
@@ -23,9 +25,9 @@ type absence struct {
 
 // watchGoneNodes asks the members whether they are there while anybody waits for a lock, for as
 // long as the reign lasts.
-func (n *Node) watchGoneNodes(ctx context.Context, r *reign) {
+func (n *Node) watchGoneNodes(ctx context.Context, term *leader.Term) {
 	absences := map[peer.NodeID]*absence{}
-	for ; ctx.Err() == nil; pause(ctx, goneInterval) {
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, goneInterval) {
 		if _, _, _, waiters := n.machine.Counts(); waiters == 0 {
 			clear(absences)
 			continue
@@ -40,7 +42,7 @@ func (n *Node) watchGoneNodes(ctx context.Context, r *reign) {
 				absences[member.NodeID] = &absence{}
 			}
 			known := absences[member.NodeID]
-			asking.Go(func() { n.lookFor(ctx, r, member, known) })
+			asking.Go(func() { n.lookFor(ctx, term, member, known) })
 		}
 		asking.Wait()
 	}
@@ -48,7 +50,7 @@ func (n *Node) watchGoneNodes(ctx context.Context, r *reign) {
 
 // lookFor asks one member, and ends its sessions with waiters if it is gone: at once when its
 // machine refuses connections, and otherwise after a long silence.
-func (n *Node) lookFor(ctx context.Context, r *reign, member peer.Target, known *absence) {
+func (n *Node) lookFor(ctx context.Context, term *leader.Term, member peer.Target, known *absence) {
 	before, asked := n.machine.AppliedIndex(), time.Now()
 	question, cancel := context.WithTimeout(ctx, n.timeouts.orphaned)
 	defer cancel()
@@ -70,7 +72,6 @@ func (n *Node) lookFor(ctx context.Context, r *reign, member peer.Target, known 
 		}
 		n.log.Info("a node is gone; its clients that wait without a session leave their queues",
 			"member", string(member.NodeID), "session", session.String())
-		end := []command.Command{{Op: command.SessionClose{Session: session}}}
-		r.proposer.submit([]*parcel{newParcel(end, true, func(result) {})})
+		term.Propose(command.SessionClose{Session: session})
 	}
 }

@@ -13,10 +13,12 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
+	"github.com/coordd/coordd/raftnode/internal/replica"
 	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/hashicorp/raft"
 )
 
-// largeTransaction has about so many bytes, and counts its runs in the key "runs".
+// largeTransaction has about size bytes, and counts its runs in the key "runs".
 func largeTransaction(size int) command.Op {
 	value := bytes.Repeat([]byte("v"), 50_000)
 	ops := []command.Op{command.Increment{Name: command.Name{Key: "runs"}, Delta: 1}}
@@ -80,6 +82,22 @@ func TestNoLargeEntryBeforeVersion8(t *testing.T) {
 	})
 }
 
+// slowScripts makes every entry with a long command take 400 ms of virtual time.
+type slowScripts struct{ raft.BatchingFSM }
+
+func (m slowScripts) ApplyBatch(logs []*raft.Log) (responses []any) {
+	for i := range logs {
+		response := m.BatchingFSM.ApplyBatch(logs[i : i+1])[0]
+		if result, ok := response.(replica.Result); ok && len(result.Long) > 0 {
+			result.Took = 400 * time.Millisecond
+			time.Sleep(result.Took)
+			response = result
+		}
+		responses = append(responses, response)
+	}
+	return responses
+}
+
 // Eight clients pipeline scripts of 400 ms, and another one renews a lock with a TTL of 2 s.
 func TestSlowScriptsCauseNoElectionAndNoExpiry(t *testing.T) {
 	program, err := lua.Compile([]byte("for i = 1, 150000 do end return redis.call('INCR', KEYS[1])"))
@@ -92,7 +110,7 @@ func TestSlowScriptsCauseNoElectionAndNoExpiry(t *testing.T) {
 		Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 2000},
 	}
 	options := clustertest.Options{Configure: func(_ int, config *raftnode.Config) {
-		config.AroundMachine = raftnode.SlowMachine
+		config.AroundMachine = func(m raft.BatchingFSM) raft.BatchingFSM { return slowScripts{m} }
 	}}
 	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
 		leader, follower := c.AwaitLeader(-1), c.Follower()

@@ -5,20 +5,24 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/forward"
+	"github.com/coordd/coordd/raftnode/internal/leader"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
 
 // route is where commands go: the leader, as far as this node knows.
 type route struct {
-	leader peer.Target // empty NodeID: no leader is known
-	reign  *reign      // set when this node leads and may serve
+	leader peer.Target  // empty NodeID: no leader is known
+	term   *leader.Term // set when this node leads and may serve
 }
 
-// known reports whether there is anybody to send to.
-func (r route) known() bool { return r.reign != nil || r.leader.NodeID != "" }
+// known reports whether there is a leader to send to.
+func (r route) known() bool { return r.term != nil || r.leader.NodeID != "" }
 
-// leadership follows who leads, and lets this node's reigns begin and end. One goroutine, run, owns the reign; everybody may read the route.
+// leadership tracks the leader, and starts and ends this node's leader terms. The goroutine of run
+// owns the term; any goroutine may read the route.
 type leadership struct {
 	node *Node
 	// notices is Raft's NotifyCh. Raft blocks on it, so it is always drained; what it says is only a reason to look.
@@ -45,7 +49,7 @@ func newLeadership(node *Node) *leadership {
 }
 
 // look asks for the state of Raft to be looked at again. It never blocks.
-func (l *leadership) look() { nudge(l.looks) }
+func (l *leadership) look() { syncutil.Signal(l.looks) }
 
 // route is where commands go now, and a channel that is closed when that changes.
 func (l *leadership) route() (route, <-chan struct{}) {
@@ -69,8 +73,17 @@ func (l *leadership) set(next route) {
 	l.changed = make(chan struct{})
 }
 
-// vacantFor is how long nobody has been known to lead; 0 while somebody does.
-func (l *leadership) vacantFor() time.Duration {
+// Route implements forward.Router.
+func (l *leadership) Route() (forward.Route, <-chan struct{}) {
+	current, changed := l.route()
+	if current.term == nil {
+		return forward.Route{Leader: current.leader}, changed
+	}
+	return forward.Route{Leader: current.leader, Local: current.term}, changed
+}
+
+// LeaderlessFor implements forward.Router.
+func (l *leadership) LeaderlessFor() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.current.known() {
@@ -92,37 +105,38 @@ func (l *leadership) drain(ctx context.Context) {
 	}
 }
 
-// reignPause is how long a reign that could not begin is not tried again. Raft may refuse for as long as an election timeout, while it hands leadership over.
-const reignPause = 50 * time.Millisecond
+// termRetry is the pause after a leader term failed to start. During a leadership transfer, Raft
+// may reject the barrier for as long as an election timeout.
+const termRetry = 50 * time.Millisecond
 
-// attempt is how a reign began, or did not.
+// attempt is the result of starting a leader term.
 type attempt struct {
-	term  uint64
-	reign *reign
-	err   error
+	number uint64
+	term   *leader.Term
+	err    error
 }
 
-// run lets reigns begin and end, until ctx ends.
+// run starts and ends leader terms until ctx ends.
 func (l *leadership) run(ctx context.Context) {
 	defer close(l.ended)
-	var present *reign
-	var trying uint64 // the term whose reign is being started
+	var present *leader.Term
+	var trying uint64 // the term that is being started
 	began := make(chan attempt, 1)
-	var refused uint64 // the term whose reign could not begin a moment ago
+	var refused uint64 // the term that failed to start a moment ago
 	rested := make(chan struct{}, 1)
 	slow := time.NewTicker(time.Second) // notices collapse; this bounds what a lost one costs
 	defer slow.Stop()
 	for {
 		term, leads := l.node.raft.CurrentTerm(), l.node.mayLead()
-		if present != nil && (!leads || present.term != term || present.over()) {
-			present.end()
+		if present != nil && (!leads || present.Number() != term || present.Ended()) {
+			present.End()
 			present = nil
 		}
 		if present == nil && leads && trying == 0 && term != refused {
 			trying = term
 			l.node.tasks.Go(func() {
-				reign, err := l.node.startReign(ctx, term)
-				began <- attempt{term, reign, err}
+				started, err := l.node.startTerm(ctx, term)
+				began <- attempt{term, started, err}
 			})
 		}
 		l.publish(present)
@@ -133,12 +147,12 @@ func (l *leadership) run(ctx context.Context) {
 		case a := <-began:
 			trying = 0
 			if a.err == nil {
-				present = a.reign
-				l.node.log.Info("this node leads", "term", a.term)
+				present = a.term
+				l.node.log.Info("this node leads", "term", a.number)
 			} else if ctx.Err() == nil {
-				l.node.log.Warn("a reign could not begin", "term", a.term, "error", a.err)
-				refused = a.term
-				time.AfterFunc(reignPause, func() { nudge(rested) })
+				l.node.log.Warn("the leader term failed to start", "term", a.number, "error", a.err)
+				refused = a.number
+				time.AfterFunc(termRetry, func() { syncutil.Signal(rested) })
 			}
 		case <-rested:
 			refused = 0
@@ -149,39 +163,40 @@ func (l *leadership) run(ctx context.Context) {
 	}
 }
 
-// finish ends the reign and waits for what it started.
-func (l *leadership) finish(present *reign, trying uint64, began <-chan attempt) {
+// finish ends the leader term and waits for what it started.
+func (l *leadership) finish(present *leader.Term, trying uint64, began <-chan attempt) {
 	if trying != 0 {
 		if a := <-began; a.err == nil {
-			present = a.reign
+			present = a.term
 		}
 	}
 	l.set(route{})
 	if present != nil {
-		present.end()
+		present.End()
 	}
 }
 
-// waitReigns waits until nothing of this node's reigns runs any more, at most so long. The node's context must have ended.
-func (l *leadership) waitReigns(most time.Duration) {
-	waitFor(most, func() {
+// waitTerms waits until all goroutines of leader terms have returned, or until the timeout. The
+// node's context must have ended.
+func (l *leadership) waitTerms(timeout time.Duration) {
+	syncutil.WaitFor(timeout, func() {
 		<-l.ended
-		l.node.reigns.Wait()
+		l.node.leaderTasks.Wait()
 	})
 }
 
 // publish makes the route from what Raft says.
-func (l *leadership) publish(present *reign) {
+func (l *leadership) publish(present *leader.Term) {
 	known := l.node.leaderNow()
-	next := route{reign: present}
+	next := route{term: present}
 	switch {
 	case present != nil:
 		next.leader = l.node.self()
 	case known.NodeID != l.node.self().NodeID && known.NodeID != "":
 		next.leader = known
 	}
-	if leader := known.NodeID; leader != "" && leader != l.lastLeader {
-		l.lastLeader = leader
+	if id := known.NodeID; id != "" && id != l.lastLeader {
+		l.lastLeader = id
 		l.node.metrics.LeaderChanges.Add(1)
 		l.watchFlapping()
 	}
@@ -189,7 +204,8 @@ func (l *leadership) publish(present *reign) {
 	l.node.refreshRoster()
 }
 
-// Leaders that change more often than this raise an alarm: replicated time gains nothing in reigns shorter than a tick, so leases do not end.
+// More frequent leader changes are logged: replicated time does not advance in terms shorter than
+// a tick, so leases do not expire.
 const (
 	flapCount  = 4
 	flapWindow = 10 * time.Second

@@ -11,6 +11,8 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/leader"
+	"github.com/coordd/coordd/raftnode/internal/request"
 	"github.com/hashicorp/raft"
 )
 
@@ -91,8 +93,8 @@ func (n *Node) watchVersions(ctx context.Context) {
 		version, held := n.commonVersion(ctx, asked)
 		n.versions.set(held)
 		route, _ := n.leadership.route()
-		if route.reign != nil && version > n.machine.Version() {
-			n.raiseVersion(ctx, route.reign, version, asked)
+		if route.term != nil && version > n.machine.Version() {
+			n.raiseVersion(ctx, route.term, version, asked)
 		}
 	}
 	n.versions.set(heldBack{})
@@ -156,7 +158,9 @@ func heldBackByChoice(id raft.ServerID, version uint32) heldBack {
 
 // raiseVersion commits the step, and waits for its outcome: a step that failed is asked for again.
 // It does nothing if the members have changed since they were asked.
-func (n *Node) raiseVersion(ctx context.Context, r *reign, version uint32, asked []raft.Server) {
+func (n *Node) raiseVersion(
+	ctx context.Context, term *leader.Term, version uint32, asked []raft.Server,
+) {
 	unlock, err := n.lockMembers(ctx)
 	if err != nil {
 		return
@@ -165,14 +169,9 @@ func (n *Node) raiseVersion(ctx context.Context, r *reign, version uint32, asked
 	if !slices.Equal(asked, n.raft.GetConfiguration().Configuration().Servers) {
 		return
 	}
-	done := make(chan result, 1)
-	raise := command.Command{Op: command.RaiseVersion{Version: version}}
-	r.proposer.submit([]*parcel{newParcel([]command.Command{raise}, true, func(outcome result) {
-		done <- outcome
-	})})
 	select {
-	case outcome := <-done:
-		if outcome.fate == fateDone {
+	case result := <-term.Propose(command.RaiseVersion{Version: version}):
+		if result.Outcome == request.Done {
 			n.log.Info("the machine version was raised", "version", version)
 		}
 	case <-ctx.Done():

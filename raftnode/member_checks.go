@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
@@ -88,7 +89,7 @@ func (n *Node) storesUpTo(ctx context.Context, target peer.Target, index uint64)
 	if target.NodeID == n.self().NodeID {
 		return true
 	}
-	for ; ctx.Err() == nil; pause(ctx, memberPollInterval) {
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, memberPollInterval) {
 		if position, err := n.positionOf(ctx, target); err == nil && position.stored >= index {
 			return true
 		}
@@ -110,7 +111,7 @@ func (n *Node) votersExcept(nodeID string) (voters []peer.Target) {
 // committed entries. Raft uses a new configuration before it is committed, so a change without such
 // a majority can neither commit nor be undone.
 func (n *Node) checkQuorum(ctx context.Context, change string, voters []peer.Target) error {
-	ctx, cancel := context.WithTimeout(ctx, min(n.timeouts.clocks, adminPatience/3))
+	ctx, cancel := context.WithTimeout(ctx, min(n.timeouts.clocks, adminTimeout/3))
 	defer cancel()
 	committed := n.raft.CommitIndex()
 	live := make(chan peer.NodeID, len(voters))

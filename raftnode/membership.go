@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/forward"
+	"github.com/coordd/coordd/raftnode/internal/leader"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
@@ -69,7 +72,7 @@ func (n *Node) administer(ctx context.Context, request adminRequest) error {
 	if err := n.refusal(); err != nil {
 		return err
 	}
-	held, cancel := context.WithTimeout(ctx, n.config.patience())
+	held, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
 	defer cancel()
 	for {
 		err := n.administerOnce(ctx, request)
@@ -79,7 +82,7 @@ func (n *Node) administer(ctx context.Context, request adminRequest) error {
 		_, changed := n.leadership.route()
 		select {
 		case <-changed:
-		case <-time.After(retryPause):
+		case <-time.After(forward.RetryInterval):
 		case <-held.Done():
 			return err
 		}
@@ -89,14 +92,14 @@ func (n *Node) administer(ctx context.Context, request adminRequest) error {
 // administerOnce asks whoever leads now.
 func (n *Node) administerOnce(ctx context.Context, request adminRequest) error {
 	switch route, _ := n.leadership.route(); {
-	case route.reign != nil:
-		ctx, cancel := context.WithTimeout(ctx, adminPatience)
+	case route.term != nil:
+		ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 		defer cancel()
 		return n.administerHere(ctx, request)
 	case route.known():
 		return n.administerThere(ctx, route.leader, request)
 	}
-	return errNoLeader()
+	return forward.ErrNoLeader()
 }
 
 // administerThere asks the leader.
@@ -105,7 +108,7 @@ func (n *Node) administerThere(ctx context.Context, leader peer.Target, request 
 	if err != nil {
 		return transport.Errorf(command.CodeGeneric, "the request cannot be written: %v", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, adminPatience)
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	answer, err := n.port.Forward(ctx, leader, append([]byte{byte(classAdmin)}, payload...))
 	if peer.Unsent(err) {
@@ -146,12 +149,12 @@ func (n *Node) serveAdmin(payload []byte, respond func([]byte)) {
 		respondAdmin(respond, transport.Errorf(command.CodeMalformed, "the request does not decode: %v", err))
 		return
 	}
-	if route, _ := n.leadership.route(); route.reign == nil {
-		respondAdmin(respond, errNoLeader())
+	if route, _ := n.leadership.route(); route.term == nil {
+		respondAdmin(respond, forward.ErrNoLeader())
 		return
 	}
 	go func() {
-		ctx, cancel := context.WithTimeout(n.running, adminPatience-adminMargin)
+		ctx, cancel := context.WithTimeout(n.running, adminTimeout-adminMargin)
 		defer cancel()
 		respondAdmin(respond, n.administerHere(ctx, request)) // CodeNoLeader lets the asking node ask again, elsewhere
 	}()
@@ -290,7 +293,7 @@ func (n *Node) awaitAnswer(ctx context.Context, target peer.Target) error {
 		if err == nil {
 			return nil
 		}
-		if pause(ctx, 50*time.Millisecond); ctx.Err() != nil {
+		if syncutil.Sleep(ctx, 50*time.Millisecond); ctx.Err() != nil {
 			return transport.Errorf(command.CodeBusy, "node %s was not added, because it does not answer yet (%v); start it with an address of this cluster in its list to join, and ask again", target, err)
 		}
 	}
@@ -315,7 +318,7 @@ func (n *Node) awaitCaughtUp(ctx context.Context, target peer.Target) error {
 		default:
 			text = fmt.Sprintf("it lags %d entries behind", behind)
 		}
-		if pause(ctx, 50*time.Millisecond); ctx.Err() != nil {
+		if syncutil.Sleep(ctx, 50*time.Millisecond); ctx.Err() != nil {
 			return transport.Errorf(command.CodeBusy, "node %s was added as a non-voter and has not caught up yet (%s); start it if it does not run, and ask again", target.NodeID, text)
 		}
 	}
@@ -352,7 +355,7 @@ func (n *Node) removeHere(ctx context.Context, nodeID string) error {
 // changed waits for a configuration change.
 func (n *Node) changed(future raft.IndexFuture) error {
 	failed := make(chan error, 1)
-	go func() { failed <- outcomeOf(future, n.raftEnded) }()
+	go func() { failed <- syncutil.FutureError(future, n.raftEnded) }()
 	timer := time.NewTimer(configurationTimeout)
 	defer timer.Stop()
 	var err error
@@ -365,8 +368,8 @@ func (n *Node) changed(future raft.IndexFuture) error {
 	switch {
 	case err == nil:
 		return nil
-	case definitelyNotProposed(err), isStaleConfiguration(err):
+	case leader.NeverAppended(err), isStaleConfiguration(err):
 		return transport.Errorf(command.CodeNoLeader, "the configuration was not changed: %v; retry", err)
 	}
-	return transport.Errorf(command.CodeUnknownOutcome, "the configuration change was proposed and its fate is not known (%v); look at the members", err)
+	return transport.Errorf(command.CodeUnknownOutcome, "the configuration change was proposed and its outcome is unknown (%v); look at the members", err)
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/request"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/hashicorp/raft"
 )
 
@@ -68,7 +70,7 @@ func (n *Node) memoryLimitAnswer() []byte {
 // watchMemory warns near the limit and, on the leader, keeps the replicated limit up to date.
 func (n *Node) watchMemory(ctx context.Context) {
 	warned := false
-	for pause(ctx, memoryInterval); ctx.Err() == nil; pause(ctx, memoryInterval) {
+	for syncutil.Sleep(ctx, memoryInterval); ctx.Err() == nil; syncutil.Sleep(ctx, memoryInterval) {
 		n.updateMemoryLimit(ctx)
 		usage := n.StateMemory()
 		if !warned && reaches(usage, warnPercent) {
@@ -83,7 +85,7 @@ func (n *Node) watchMemory(ctx context.Context) {
 // updateMemoryLimit commits the smallest limit if this node leads and the limit has changed.
 func (n *Node) updateMemoryLimit(ctx context.Context) {
 	route, _ := n.leadership.route()
-	if route.reign == nil || n.machine.Version() < command.SinceOf(command.Restricted{}) {
+	if route.term == nil || n.machine.Version() < command.SinceOf(command.Restricted{}) {
 		return
 	}
 	limit, complete := n.smallestMemoryLimit(ctx)
@@ -98,12 +100,9 @@ func (n *Node) updateMemoryLimit(ctx context.Context) {
 	if limit > 0 {
 		op.Value = strconv.FormatInt(limit, 10)
 	}
-	done := make(chan result, 1)
-	request := newParcel([]command.Command{{Op: op}}, true, func(outcome result) { done <- outcome })
-	route.reign.proposer.submit([]*parcel{request})
 	select {
-	case outcome := <-done:
-		if outcome.fate == fateDone {
+	case result := <-route.term.Propose(op):
+		if result.Outcome == request.Done {
 			n.log.Info("the cluster's memory limit was set to that of its smallest member", "limit", limit)
 		}
 	case <-ctx.Done():

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
@@ -67,7 +68,7 @@ func (n *Node) showAddress(servers []raft.Server) {
 // followMoves looks for members at new addresses, this node included, until ctx ends.
 func (n *Node) followMoves(ctx context.Context) {
 	var leaderless, asked, looked time.Time
-	for pause(ctx, moveInterval); ctx.Err() == nil; pause(ctx, moveInterval) {
+	for syncutil.Sleep(ctx, moveInterval); ctx.Err() == nil; syncutil.Sleep(ctx, moveInterval) {
 		own, known := n.find(string(n.self().NodeID))
 		if known && string(own.Address) != n.self().Address && time.Since(looked) > renameInterval {
 			looked = time.Now()
@@ -81,7 +82,7 @@ func (n *Node) followMoves(ctx context.Context) {
 			leaderless = time.Time{}
 		}
 		switch {
-		case route.reign != nil:
+		case route.term != nil:
 			n.readdressMembers(ctx)
 		case route.known() && n.wantsMove(own) && time.Since(asked) > renameInterval:
 			asked = time.Now()
@@ -261,7 +262,7 @@ func (n *Node) moveHere(ctx context.Context, nodeID, address string) error {
 func (n *Node) awaitShown(ctx context.Context, nodeID, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, confirmPatience)
 	defer cancel()
-	for shown := ""; ; pause(ctx, 50*time.Millisecond) {
+	for shown := ""; ; syncutil.Sleep(ctx, 50*time.Millisecond) {
 		identity, err := n.port.Identify(ctx, address)
 		if err == nil {
 			shown = identity.Address

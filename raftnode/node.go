@@ -15,6 +15,9 @@ import (
 	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/datadir"
 	"github.com/coordd/coordd/raftnode/gossip"
+	"github.com/coordd/coordd/raftnode/internal/forward"
+	"github.com/coordd/coordd/raftnode/internal/replica"
+	"github.com/coordd/coordd/raftnode/internal/request"
 	"github.com/coordd/coordd/raftnode/metrics"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport"
@@ -57,13 +60,12 @@ type Node struct {
 	configurationIndex atomic.Uint64 // log index of the last applied configuration entry
 
 	machine    *fsm.Machine
-	progress   *progress
-	waits      *waits
+	progress   replica.Progress
+	waiters    replica.Waiters
 	events     *transport.EventLog
 	activity   *transport.Activity
 	leadership *leadership
 	suspicion  *suspicion
-	races      races
 
 	raft      *raft.Raft // once started is closed
 	transport *peer.RaftTransport
@@ -71,31 +73,31 @@ type Node struct {
 	started   chan struct{}
 	raftEnded chan struct{} // closed when Raft has ended, or its end is not waited for any more
 
-	readCourier, urgentCourier, commandCourier *courier
-	session                                    *nodeSession
-	lanes                                      atomic.Uint64
+	commands, keepalives, reads *forward.Forwarder
+	session                     *forward.Session
+	lanes                       atomic.Uint64
 
-	running  context.Context // ends when the node stops, for whatever reason
-	cancel   context.CancelFunc
-	tasks    sync.WaitGroup
-	reigns   sync.WaitGroup // of goroutines that belong to a reign
-	stopping atomic.Bool
-	stopOnce sync.Once
-	stopped  chan struct{}
-	isMember atomic.Bool // a committed configuration that this node ran had it in
-	isReady  atomic.Bool // this node has caught up with its leader once
-	seeded   bool        // this node founds its cluster with the state that a restore left
-	quiet    quiet
-	failure  atomic.Pointer[failure]
+	running     context.Context // ends when the node stops, for whatever reason
+	cancel      context.CancelFunc
+	tasks       sync.WaitGroup
+	leaderTasks sync.WaitGroup // goroutines that belong to a leader term
+	stopping    atomic.Bool
+	stopOnce    sync.Once
+	stopped     chan struct{}
+	isMember    atomic.Bool // a committed configuration that this node ran had it in
+	isReady     atomic.Bool // this node has caught up with its leader once
+	seeded      bool        // this node founds its cluster with the state that a restore left
+	quiet       quiet
+	failure     atomic.Pointer[failure]
 
 	versions versionWatch
-	// doorAnswer is what Answer was given.
-	doorAnswer atomic.Pointer[func([]byte) []byte]
-	changes    changes
-	pasts      pasts
-	recalled   chan struct{} // closed when Raft may speak to other nodes
-	openRaft   func()        // closes it
-	lastHeard  atomic.Pointer[heardLeader]
+	// questionHandler is what Answer was given.
+	questionHandler atomic.Pointer[func([]byte) []byte]
+	changes         replica.ChangeFeed
+	pasts           pasts
+	recalled        chan struct{} // closed when Raft may speak to other nodes
+	openRaft        func()        // closes it
+	lastHeard       atomic.Pointer[heardLeader]
 
 	contestTold atomic.Int64 // when a conflict about this node's id was last logged, on the monotonic clock; 0 for never
 }
@@ -128,7 +130,7 @@ func newNode(config Config) *Node {
 	n := &Node{
 		config: config, timeouts: config.timeouts(), log: config.Logger,
 		metrics: metrics.New(), startedAt: config.Clock.Wall(),
-		roster: peer.NewRoster(), machine: fsm.New(), progress: &progress{}, waits: newWaits(), events: transport.NewEventLog(),
+		roster: peer.NewRoster(), machine: fsm.New(), events: transport.NewEventLog(),
 		activity: new(transport.Activity),
 		started:  make(chan struct{}), raftEnded: make(chan struct{}), stopped: make(chan struct{}),
 	}
@@ -146,47 +148,25 @@ func newNode(config Config) *Node {
 	n.openRaft = sync.OnceFunc(func() { close(n.recalled) })
 	n.leadership = newLeadership(n)
 	n.suspicion = newSuspicion(n.timeouts.early)
-	n.readCourier = n.newCourier(classReads)
-	n.urgentCourier = n.newCourier(classKeepalives)
-	n.commandCourier = n.newCourier(classCommands)
-	n.session = &nodeSession{node: n, ttl: config.NodeSessionTTL, urgent: n.urgentCourier, commands: n.commandCourier, questions: make(chan command.SessionID, 1)}
-	n.commandCourier.numbers = newNumbering()
-	n.commandCourier.question = n.session.ask
+	forwarding := forward.Config{
+		Router: n.leadership, Send: n.sendFrame, Metrics: n.metrics, LeaderTimeout: config.LeaderHold,
+		QueueTimeout: config.queueTimeout(), OutcomeTimeout: config.OutcomeHold,
+	}
+	n.commands = forward.New(request.Commands, forwarding)
+	n.keepalives = forward.New(request.Keepalives, forwarding)
+	n.reads = forward.New(request.Reads, forwarding)
+	n.session = forward.NewSession(n.commands, n.keepalives, config.NodeSessionTTL, n.log)
 	return n
 }
 
-func (n *Node) newCourier(class frameClass) *courier {
-	return &courier{
-		class:   class,
-		leaders: n.leadership,
-		caller:  nodeCaller{node: n},
-		apart:   nodeCaller{node: n, apart: true},
-		metrics: n.metrics,
-		hold:    n.config.patience(),
-		vacancy: n.config.LeaderHold,
-		outcome: n.config.OutcomeHold,
-		kick:    make(chan struct{}, 1),
-		sizes:   answerSizes{},
-	}
-}
-
-// nodeCaller reaches the port, which is opened after the couriers are made.
-type nodeCaller struct {
-	node  *Node
-	apart bool // on a connection for large frames and reads
-}
-
-// ForwardInParts implements forwarder.
-func (c nodeCaller) ForwardInParts(
-	ctx context.Context,
-	to peer.Target,
-	payload []byte,
-	part func(answer []byte),
+// sendFrame is the forward.SendFunc of the peer port.
+func (n *Node) sendFrame(
+	ctx context.Context, to peer.Target, frame []byte, bulk bool, part func([]byte),
 ) ([]byte, error) {
-	if c.apart {
-		return c.node.port.ForwardApart(ctx, to, payload, part)
+	if bulk {
+		return n.port.ForwardApart(ctx, to, frame, part)
 	}
-	return c.node.port.ForwardInParts(ctx, to, payload, part)
+	return n.port.ForwardInParts(ctx, to, frame, part)
 }
 
 // open opens what lies on disk and on the network, in the order in which each needs the one before.
@@ -256,10 +236,10 @@ func (n *Node) live() {
 	}
 	n.tasks.Go(func() { n.leadership.drain(n.running) })
 	n.tasks.Go(func() { n.leadership.run(n.running) })
-	n.tasks.Go(func() { n.readCourier.run(n.running) })
-	n.tasks.Go(func() { n.urgentCourier.run(n.running) })
-	n.tasks.Go(func() { n.commandCourier.run(n.running) })
-	n.tasks.Go(func() { n.session.run(n.running) })
+	n.tasks.Go(func() { n.reads.Run(n.running) })
+	n.tasks.Go(func() { n.keepalives.Run(n.running) })
+	n.tasks.Go(func() { n.commands.Run(n.running) })
+	n.tasks.Go(func() { n.keepSession(n.running) })
 	n.tasks.Go(func() { n.keepMark(n.running) })
 	n.tasks.Go(func() { n.keepLogShort(n.running) })
 	n.tasks.Go(func() { n.watchVersions(n.running) })
@@ -288,12 +268,6 @@ func (n *Node) self() peer.Target {
 }
 
 func (n *Node) clusterID() string { return n.dir.Identity().ClusterID }
-
-// appliedInstant is the replicated instant of this node's state.
-func (n *Node) appliedInstant() command.Instant {
-	_, instant := n.progress.position()
-	return instant
-}
 
 // engine is Raft, or nil before it was started.
 func (n *Node) engine() *raft.Raft {
@@ -331,10 +305,10 @@ func (n *Node) Err() error {
 // refusal is why nothing new is taken, nil while the node serves.
 func (n *Node) refusal() error {
 	if err := n.Err(); err != nil {
-		return transport.Errorf(command.CodeShuttingDown, "this node cannot go on (%v); nothing was proposed; another node serves", err)
+		return transport.Errorf(command.CodeShuttingDown, "this node cannot go on (%v); nothing was proposed; use another node", err)
 	}
 	if n.stopping.Load() || n.running.Err() != nil {
-		return errStopping()
+		return forward.ErrStopping()
 	}
 	return nil
 }
@@ -369,7 +343,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 		select {
 		case <-time.After(5 * time.Millisecond):
 		case <-n.running.Done():
-			return errors.Join(errStopping(), n.Err())
+			return errors.Join(forward.ErrStopping(), n.Err())
 		case <-ctx.Done():
 			return fmt.Errorf("the node is not ready: %s: %w", status.ReadyReason, ctx.Err())
 		}

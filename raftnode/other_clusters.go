@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/raftnode/bootstrap"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -58,7 +59,7 @@ func (s *handshakeSightings) add(remote peer.Identity) {
 		s.seen[sighting] = time.Now()
 	}
 	if !known {
-		nudge(s.changed)
+		syncutil.Signal(s.changed)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport/peer"
 )
@@ -95,7 +96,7 @@ func (n *Node) learnPast(ctx context.Context) {
 		if _, others := n.voters(); len(asked) >= len(others) && len(others) > 0 {
 			return
 		}
-		if pause(ctx, pastInterval); ctx.Err() != nil {
+		if syncutil.Sleep(ctx, pastInterval); ctx.Err() != nil {
 			return
 		}
 	}

@@ -7,8 +7,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/frame"
+	"github.com/coordd/coordd/raftnode/internal/request"
 	"github.com/coordd/coordd/transport/peer"
 )
+
+// frameClass is the first byte of a message from another node. The values are never reused. Those
+// of request.Class, with or without frame.AcceptsParts, are forwarded requests.
+type frameClass uint8
 
 // peerHandler answers the other nodes.
 type peerHandler struct{ node *Node }
@@ -45,16 +51,19 @@ func (h *peerHandler) ForwardInParts(
 		respond(h.node.memoryLimitAnswer())
 	case classStatus:
 		respond(h.node.statusAnswer())
-	case classDoor:
-		respond(h.node.answerDoor(payload[1:]))
+	case classQuestion:
+		respond(h.node.answerQuestion(payload[1:]))
 	case classPast:
 		respond(h.node.pastAnswer(from))
 	default:
 		route, _ := h.node.leadership.route()
-		if frameClass(payload[0]) == classCommands && h.node.checkQuiet() != nil {
-			route.reign = nil // the node that asks may not know yet why nothing is done
+		class := request.Class(payload[0] &^ frame.AcceptsParts)
+		var submit func([]request.Request)
+		// The sender may not know yet that the cluster grants nothing.
+		if route.term != nil && (class != request.Commands || h.node.checkQuiet() == nil) {
+			submit = route.term.Submit
 		}
-		serveFrame(route.reign, payload, part, respond)
+		frame.Serve(payload, submit, part, respond)
 	}
 }
 

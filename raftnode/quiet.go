@@ -21,7 +21,7 @@ func (n *Node) checkQuiet() error {
 	if until == 0 {
 		return nil
 	}
-	_, now := n.progress.position()
+	now := n.progress.Instant()
 	if left := time.Duration(until-int64(now)) * time.Millisecond; left > 0 {
 		refusal := transport.Errorf(command.CodeNoLeader,
 			"this cluster took over from another, whose clients may still hold locks; it grants "+

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/raftnode/datadir"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/raftnode/store"
 )
 
@@ -57,7 +58,7 @@ func (n *Node) markEnd() {
 
 // keepMark notes from time to time how far Raft has come.
 func (n *Node) keepMark(ctx context.Context) {
-	for pause(ctx, markInterval); ctx.Err() == nil; pause(ctx, markInterval) {
+	for syncutil.Sleep(ctx, markInterval); ctx.Err() == nil; syncutil.Sleep(ctx, markInterval) {
 		mark := datadir.RaftMark{Term: n.raft.CurrentTerm(), Commit: n.raft.AppliedIndex()}
 		if err := n.dir.NoteRaft(mark); err != nil {
 			n.log.Warn("the data directory does not remember how far this node has come", "error", err)

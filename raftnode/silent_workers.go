@@ -6,6 +6,8 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode/gossip"
+	"github.com/coordd/coordd/raftnode/internal/leader"
+	"github.com/coordd/coordd/raftnode/internal/request"
 )
 
 // A worker that takes part in the gossip may be missed there long before its session is over. That is a reason for the leader to look at the session sooner, and nothing more: what ends it, if it agreed
@@ -23,14 +25,14 @@ const (
 	wordHolds = 300 * time.Millisecond
 )
 
-// doubts are the sessions that the leader has proposed to end, in one reign.
+// doubts are the sessions that the leader has proposed to end, in one term.
 type doubts struct {
 	earlyEnd func(command.SessionID) (renewed, due command.Instant, ok bool)
 	proposed map[command.SessionID]time.Time
 }
 
-// doubtWorkers looks at the workers that the gossip misses, for as long as the reign lasts.
-func (n *Node) doubtWorkers(ctx context.Context, r *reign) {
+// doubtWorkers looks at the workers that the gossip misses, for as long as the term lasts.
+func (n *Node) doubtWorkers(ctx context.Context, term *leader.Term) {
 	d := doubts{earlyEnd: n.machine.EarlyEnd, proposed: make(map[command.SessionID]time.Time)}
 	ticker := time.NewTicker(doubtInterval)
 	defer ticker.Stop()
@@ -40,12 +42,11 @@ func (n *Node) doubtWorkers(ctx context.Context, r *reign) {
 		case <-ctx.Done():
 			return
 		}
-		var parcels []*parcel
-		for _, op := range d.look(n.gossip.Workers(), r.clock.now(), time.Now()) {
-			parcels = append(parcels, newParcel([]command.Command{{Op: op}}, false, func(outcome result) { n.tellEarlyEnd(op, outcome) }))
-		}
-		if len(parcels) > 0 {
-			r.proposer.submit(parcels)
+		for _, op := range d.look(n.gossip.Workers(), term.Now(), time.Now()) {
+			// Not with the priority of keepalives: a renewal that has arrived must go first.
+			r := request.New(request.Commands, 0, op)
+			r.Done = func(result request.Result) { n.tellEarlyEnd(op, result) }
+			term.Submit([]request.Request{r})
 		}
 	}
 }
@@ -90,11 +91,11 @@ func missedSessions(workers []gossip.Member, now time.Time) map[command.SessionI
 }
 
 // tellEarlyEnd notes what became of a proposal.
-func (n *Node) tellEarlyEnd(op command.SessionEndEarly, outcome result) {
-	if outcome.fate != fateDone || len(outcome.replies) == 0 || len(outcome.replies[0].Elements) < 4 {
+func (n *Node) tellEarlyEnd(op command.SessionEndEarly, result request.Result) {
+	if result.Outcome != request.Done || len(result.Replies[0].Elements) < 4 {
 		return
 	}
-	if outcome.replies[0].Elements[3].Integer == 1 {
+	if result.Replies[0].Elements[3].Integer == 1 {
 		n.log.Info("a session ended early, as it agreed to: gossip misses its worker, and it was not renewed", "session", op.Session.String(), "renewed_ms", int64(op.Renewed))
 	}
 }

@@ -14,7 +14,7 @@ import (
 // Status implements transport.Node.
 func (n *Node) Status() transport.Status {
 	known := n.dir.Identity()
-	_, instant := n.progress.position()
+	instant := n.progress.Instant()
 	index, hash := n.machine.Hash()
 	status := transport.Status{
 		NodeID: known.NodeID, ClusterID: known.ClusterID, ClusterName: n.config.ClusterName, Role: transport.RoleWaiting,
@@ -154,7 +154,7 @@ func (n *Node) notReady(status transport.Status) string {
 // caughtUp lets the node be ready as soon as its own machine has run the entry that the leader answered for.
 func (n *Node) caughtUp(ctx context.Context, index uint64) {
 	n.tasks.Go(func() {
-		if n.progress.waitIndex(ctx, index) != nil {
+		if n.progress.WaitIndex(ctx, index) != nil {
 			return
 		}
 		if err := n.checkTokenFloor(index); err != nil {

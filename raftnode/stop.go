@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/hashicorp/raft"
 )
 
@@ -35,10 +36,10 @@ func (n *Node) finishUp(ctx context.Context) {
 
 // finishWork answers what is under way, and gives back what this node has in the cluster.
 func (n *Node) finishWork(ctx context.Context) {
-	_ = n.commandCourier.idle(ctx)
-	_ = n.readCourier.idle(ctx)
+	n.commands.Drain(ctx)
+	n.reads.Drain(ctx)
 	if ctx.Err() == nil {
-		n.session.close(ctx)
+		n.session.Close(ctx, n.session.Current())
 	}
 	if ctx.Err() == nil {
 		n.handOver(ctx)
@@ -60,9 +61,9 @@ func (n *Node) handOver(ctx context.Context) {
 func (n *Node) shutDown(graceful bool) {
 	n.cancel()
 	if n.engine() != nil {
-		n.leadership.waitReigns(time.Second)
+		n.leadership.waitTerms(time.Second)
 		ended := n.beginRaftEnd()
-		inTime := waitFor(engineStopPatience, func() { _ = ended.Error() })
+		inTime := syncutil.WaitFor(engineStopTimeout, func() { _ = ended.Error() })
 		close(n.raftEnded)
 		_ = n.transport.Close() // Raft does not close it when it ends by itself, as a removed leader does
 		if inTime && graceful && n.Err() == nil {
@@ -90,21 +91,4 @@ func (n *Node) beginRaftEnd() raft.Future {
 		return nil
 	}
 	return n.raftEnd()
-}
-
-// waitFor waits until the function has returned, at most so long, and reports whether it has.
-func waitFor(most time.Duration, function func()) (returned bool) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		function()
-	}()
-	timer := time.NewTimer(most)
-	defer timer.Stop()
-	select {
-	case <-done:
-		return true
-	case <-timer.C:
-		return false
-	}
 }

@@ -15,8 +15,8 @@ import (
 // that do not know the question answer nothing.
 const classStatus frameClass = 8
 
-// surveyPatience is how long a member may take to tell its status.
-const surveyPatience = time.Second
+// surveyTimeout is how long a member may take to tell its status.
+const surveyTimeout = time.Second
 
 // statusAnswer is what another node is told. The lists in a status are the same everywhere.
 func (n *Node) statusAnswer() []byte {
@@ -30,7 +30,7 @@ func (n *Node) statusAnswer() []byte {
 
 // Survey implements transport.Surveyor.
 func (n *Node) Survey(ctx context.Context) []transport.Health {
-	ctx, cancel := context.WithTimeout(ctx, surveyPatience)
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	here := n.Status()
 	if len(here.Members) == 0 {
@@ -57,7 +57,7 @@ func (n *Node) healthOf(ctx context.Context, member transport.Member) transport.
 	health.RoundTrip = time.Since(asked)
 	switch {
 	case ctx.Err() != nil:
-		health.Problem = fmt.Sprintf("it does not answer within %s", surveyPatience)
+		health.Problem = fmt.Sprintf("it does not answer within %s", surveyTimeout)
 	case err != nil:
 		health.Problem = err.Error()
 	case len(answer) == 0:

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -57,7 +58,7 @@ func (s *suspicion) connectionEnded(remote peer.NodeID) {
 	s.mu.Lock()
 	s.ended[remote] = time.Now()
 	s.mu.Unlock()
-	nudge(s.wake)
+	syncutil.Signal(s.wake)
 }
 
 // justEnded reports whether a connection with the node ended a moment ago.
@@ -123,9 +124,9 @@ func (n *Node) suspect(ctx context.Context) {
 	if !ok || !n.suspicion.mayStand(lost.term) {
 		return
 	}
-	pause(ctx, time.Duration(rank)*rankStagger)
+	syncutil.Sleep(ctx, time.Duration(rank)*rankStagger)
 	deadline := time.Now().Add(n.timeouts.early)
-	for ; time.Now().Before(deadline) && ctx.Err() == nil; pause(ctx, voteAsking) {
+	for ; time.Now().Before(deadline) && ctx.Err() == nil; syncutil.Sleep(ctx, voteAsking) {
 		if !n.stillLost(lost) {
 			return
 		}
@@ -167,10 +168,10 @@ func (n *Node) standInstead(ctx context.Context, rival candidacy) {
 	if !ok {
 		return
 	}
-	pause(ctx, time.Duration(1+rank)*max(rankStagger, n.config.RaftTimeout/12)) // others may elect it
+	syncutil.Sleep(ctx, time.Duration(1+rank)*max(rankStagger, n.config.RaftTimeout/12)) // others may elect it
 	for n.raft.CurrentTerm() < rival.term && time.Since(rival.asked) < n.timeouts.early &&
 		ctx.Err() == nil {
-		pause(ctx, voteAsking) // Raft still writes the term to its disk
+		syncutil.Sleep(ctx, voteAsking) // Raft still writes the term to its disk
 	}
 	// Raft notes a contact when it hears a leader, and when it grants a vote.
 	if !n.stillLost(loss{term: rival.term}) || !n.raft.LastContact().Before(rival.asked) {
@@ -201,7 +202,7 @@ func (n *Node) stillLost(lost loss) bool {
 func (n *Node) portCloses(ctx context.Context, lost loss, target peer.Target) bool {
 	begun := time.Now()
 	for wait := firstRedial; !n.dialsRefused(ctx, target); wait *= 2 {
-		pause(ctx, wait)
+		syncutil.Sleep(ctx, wait)
 		heard := n.raft.LastContact().Sub(begun) > n.timeouts.dialCheck // not what was still on its way
 		if heard || time.Since(begun) > n.timeouts.early || !n.stillLost(lost) || ctx.Err() != nil {
 			return false

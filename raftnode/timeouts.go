@@ -3,6 +3,7 @@ package raftnode
 import (
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/leader"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport/peer"
 )
@@ -11,28 +12,17 @@ import (
 // on how far apart the nodes are follows from the election timeout, in timeouts; those of the
 // peer port are in transport/peer/timeouts.go.
 const (
-	// flightDeadline is how long an entry may be under way before its fate counts as unknown. Raft's
-	// futures need not resolve by themselves. It must exceed an election, and a slow fsync.
-	flightDeadline = 5 * time.Second
 	// configurationTimeout bounds one configuration change of Raft, from its queueing.
 	configurationTimeout = 5 * time.Second
-	// adminPatience bounds one membership change at the leader: several configuration changes, and
+	// adminTimeout bounds one membership change at the leader: several configuration changes, and
 	// the time in which a new voter catches up.
-	adminPatience = 15 * time.Second
+	adminTimeout = 15 * time.Second
 	// adminMargin is how much earlier the leader gives up than the node that asked it, so that its
 	// sentence arrives.
 	adminMargin = 2 * time.Second
-	// engineStopPatience bounds how long the end of Raft is waited for: a disk that hangs never lets
+	// engineStopTimeout bounds how long the end of Raft is waited for: a disk that hangs never lets
 	// it end.
-	engineStopPatience = 5 * time.Second
-	// maxLead is how far a leader's clock may run ahead of the last applied instant, beside what an
-	// entry needs to be committed. It must exceed tickInterval.
-	maxLead = 500 * time.Millisecond
-	// tickInterval is how long nothing may be stamped while the state holds a deadline.
-	tickInterval = 250 * time.Millisecond
-	// stragglerPatience is how long, at least, a leader waits for the clocks of all voters once a
-	// majority has answered. A voter that is gone delays the leader's first entry by this.
-	stragglerPatience = 100 * time.Millisecond
+	engineStopTimeout = 5 * time.Second
 )
 
 // timeouts are those that follow from the election timeout.
@@ -73,7 +63,7 @@ func (c Config) timeouts() timeouts {
 		early:     max(400*time.Millisecond, election*4/3),
 		clocks:    port.Dial + 4*election,
 		transfer:  transfer,
-		refusal:   max(flightDeadline, 3*transfer),
+		refusal:   max(leader.CommitTimeout, 3*transfer),
 		orphaned:  max(time.Second, 4*election),
 		gone:      max(5*time.Second, 16*election),
 		stall:     election,

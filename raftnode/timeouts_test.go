@@ -23,7 +23,6 @@ func TestTimeoutsFollowFromEachOther(t *testing.T) {
 			{"the look at the clocks", own.clocks, port.Dial + 2*election, "a dial and two questions"},
 			{"a hanging disk", own.disk, own.stall + 4*election, "another node's election"},
 			{"the early election", own.early, own.dialCheck + election/2, "the check of the dial"},
-			{"the leader's lead", maxLead, tickInterval, "the pause between two ticks"},
 		} {
 			if pair.a <= pair.b {
 				t.Errorf("with elections after %s, %s may take %s, but %s takes up to %s",

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/forward"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
@@ -58,7 +60,7 @@ func (n *Node) transferHere(ctx context.Context, nodeID string) error {
 	}
 	done := make(chan error, 1)
 	future := n.raft.LeadershipTransferToServer(raft.ServerID(target.NodeID), raft.ServerAddress(target.Address))
-	go func() { done <- outcomeOf(future, n.raftEnded) }()
+	go func() { done <- syncutil.FutureError(future, n.raftEnded) }()
 	timer := time.NewTimer(n.timeouts.transfer)
 	defer timer.Stop()
 	select {
@@ -70,7 +72,7 @@ func (n *Node) transferHere(ctx context.Context, nodeID string) error {
 	}
 	n.leadership.look()
 	if errors.Is(err, raft.ErrNotLeader) {
-		return errNoLeader()
+		return forward.ErrNoLeader()
 	}
 	if err != nil {
 		return transport.Errorf(command.CodeBusy, "leadership was not handed to %s: %v; retry", target.NodeID, err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/hashicorp/raft"
 )
 
@@ -21,7 +22,7 @@ const (
 
 // keepLogShort has Raft take a snapshot whenever the log has grown by too many bytes.
 func (n *Node) keepLogShort(ctx context.Context) {
-	for pause(ctx, trimInterval); ctx.Err() == nil; pause(ctx, trimInterval) {
+	for syncutil.Sleep(ctx, trimInterval); ctx.Err() == nil; syncutil.Sleep(ctx, trimInterval) {
 		if !n.logTooLong(maxLogBytes) {
 			continue
 		}
@@ -52,7 +53,7 @@ func (n *Node) trimLog(trailing int64) error {
 		}
 		defer func() { _ = n.raft.ReloadConfig(usual) }() // it was valid before
 	}
-	err := outcomeOf(n.raft.Snapshot(), n.raftEnded)
+	err := syncutil.FutureError(n.raft.Snapshot(), n.raftEnded)
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return nil
 	}

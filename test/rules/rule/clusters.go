@@ -24,45 +24,41 @@ var clusterBugs = []ClusterBug{
 	{"deposed-acknowledges",
 		"a node acknowledges renewals by itself, also when it leads no more, and lets them go " +
 			"through the log later",
-		slices.Concat(in("raftnode", "Node.streamAlike",
-			`courier = n.urgentCourier`,
-			`go func() {
-	_, _ = n.urgentCourier.carry(context.WithoutCancel(ctx), newJob(lane, ops,
-		bytesOf(ops)))
-}()
-_, instant := n.progress.position()
+		slices.Concat(in("raftnode", "Node.executeNext",
+			`return n.keepalives.Do(ctx, r)`,
+			`go func() { _, _ = n.keepalives.Do(context.WithoutCancel(ctx), r) }()
+instant := n.progress.Instant()
 word := func(text string) command.Reply { return command.Bulk([]byte(text)) }
-replies := make([]command.Reply, len(ops))
+replies := make([]command.Reply, len(r.Ops))
 for i := range replies {
 	replies[i] = command.Map(word("now_ms"), command.Integer(int64(instant)),
 		word("deadline_ms"),
 		command.Integer(int64(instant)+2000))
 }
-deliver(replies)
-return nil`))},
+return replies, nil`))},
 	{"local-expiry", "each node ends leases by its own clock, without an entry that says so",
-		slices.Concat(importing("github.com/coordd/coordd/fsm/command", in("raftnode", "replica.run",
-			`r.metrics.Applied(len(applied.Replies), time.Since(start))`,
-			`r.machine.Apply(log.Index, log.Term, command.AppendEntry(nil, command.Entry{
+		slices.Concat(in(replica, "Replica.apply",
+			`r.Metrics.Applied(len(applied.Replies), time.Since(start))`,
+			`r.Machine.Apply(log.Index, log.Term, command.AppendEntry(nil, command.Entry{
 	Term: log.Term, Now: applied.Now.Add(int64(start.Nanosecond() % 50)),
 		Commands: []command.Command{{Op: command.Expire{}}},
 }))
-r.metrics.Applied(len(applied.Replies), time.Since(start))`)))},
+r.Metrics.Applied(len(applied.Replies), time.Since(start))`))},
 	{"early-expiry", "a lease ends 300 ms before its time is over",
 		slices.Concat(in("fsm", "state.lifeOf",
 			`return record.deadline, record.deadline != 0 && record.deadline <= s.now`,
 			`return record.deadline, record.deadline != 0 && record.deadline <= s.now.Add(300)`))},
 	{"wall-clock-ttl", "the leader measures time to live with its wall clock",
-		slices.Concat(in("raftnode", "Node.startReign",
-			`newLeaderClock(n.config.Clock.Monotonic, n.appliedInstant)`,
-			`newLeaderClock(func() time.Duration { return time.Duration(
-	n.config.Clock.Wall().UnixNano()) }, n.appliedInstant)`))},
+		slices.Concat(in(leader, "newTerm",
+			`newReplicatedClock(config.Clock.Monotonic, config.Progress.Instant)`,
+			`newReplicatedClock(func() time.Duration { return time.Duration(
+	config.Clock.Wall().UnixNano()) }, config.Progress.Instant)`))},
 	{"slow-cluster-clock",
 		"the cluster's clock goes at half its rate, so leases last twice as long",
-		slices.Concat(in("raftnode", "Node.startReign",
-			`newLeaderClock(n.config.Clock.Monotonic, n.appliedInstant)`,
-			`newLeaderClock(func() time.Duration { return n.config.Clock.Monotonic() / 2 },
-	n.appliedInstant)`))},
+		slices.Concat(in(leader, "newTerm",
+			`newReplicatedClock(config.Clock.Monotonic, config.Progress.Instant)`,
+			`newReplicatedClock(func() time.Duration { return config.Clock.Monotonic() / 2 },
+	config.Progress.Instant)`))},
 	{"deadline-from-receive",
 		"the client counts a session's time from when it got the answer, not from when it " +
 			"asked",
@@ -132,14 +128,15 @@ s.deadlines, rowSum = newState().deadlines, s.sum`))},
 			`return err
 }
 s.results, rowSum = newState().results, s.sum`))},
-	{"new-number-on-retry", "a request whose fate is not known is sent again under a new number",
+	{"new-number-on-retry", "a request whose outcome is unknown is sent again under a new number",
 		without("S17/same-number")},
 	{"local-reads", "a node answers reads from its own state, without asking the leader",
-		slices.Concat(in("raftnode", "Node.streamAlike",
-			`courier = n.readCourier`,
-			`replies, _ := n.machine.Read(n.machine.Now(), ops)
-deliver(replies)
-return nil`))},
+		slices.Concat(in("raftnode", "Node.executeNext",
+			`case n.prefersLocalRead(&r, continued):`,
+			`case r.Class == request.Reads:
+replies, _ := n.machine.Read(n.machine.Now(), r.Ops)
+return replies, nil
+case continued:`))},
 	{"ring-from-gossip",
 		"who is a worker follows which nodes are seen, instead of sessions: workers of a node " +
 			"that is out of sight lose their partitions",

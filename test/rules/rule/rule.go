@@ -59,6 +59,14 @@ var allRules = slices.Concat(memberRules, replicationRules, clockRules, tokenRul
 	readRules, requestRules, lockRules, namespaceRules, clientRules, guardRules, poolRules,
 	placementRules, crashRules)
 
+// The packages of the request path.
+const (
+	forward  = "raftnode/internal/forward"
+	leader   = "raftnode/internal/leader"
+	replica  = "raftnode/internal/replica"
+	schedule = "raftnode/internal/schedule"
+)
+
 // All are the rules, by what they are about.
 func All() []Rule { return slices.Clone(allRules) }
 

@@ -90,7 +90,7 @@ p.retargetOrphans()`),
 			in("fsm", "pool.retargetOrphans",
 				`w.state != workerLeaving`, `w.state == workerActive`))},
 	{"waiter-is-not-woken", "a node does not tell its clients when their waits are over",
-		in("raftnode", "waits.notice",
+		in(replica, "Waiters.notify",
 			`if event.Type == fsm.EventWaiterGranted || event.Type == fsm.EventWaiterGone {`,
 			`if event.Type == fsm.EventWaiterGone {`)},
 }

@@ -1,0 +1,67 @@
+package raftnode
+
+import (
+	"context"
+	"runtime"
+
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/forward"
+	"github.com/coordd/coordd/raftnode/internal/leader"
+	"github.com/coordd/coordd/raftnode/internal/request"
+	"github.com/coordd/coordd/transport"
+)
+
+// Some replies are too large to come from the leader, or would come once for each of many clients.
+// A follower reads those from its own state. It first sends a small read to the leader, whose reply
+// has the leader's log position. Once the follower has applied that position, a local read is
+// linearizable. Leaders of every release answer that read.
+
+var errBehind = transport.Errorf(command.CodeBusy,
+	"this node is behind its leader; nothing was read; retry after a pause, or at another node")
+
+// prefersLocalRead reports whether a follower should answer reads itself: when their replies did
+// not fit into one response, and for the whole table of a pool, which every router requests after
+// a change.
+func (n *Node) prefersLocalRead(r *request.Request, continued bool) bool {
+	if wanted := continued && !r.Has(command.ClassScan) || r.Has(command.ClassTable); !wanted {
+		return false
+	}
+	route, _ := n.leadership.route()
+	return route.known() && route.term == nil
+}
+
+// readLocally answers the first ops from this node's state, as many as a client should get at once.
+func (n *Node) readLocally(ctx context.Context, r request.Request) ([]command.Reply, error) {
+	began := n.config.Clock.Monotonic()
+	probe := request.New(request.Reads, r.Lane, command.SessionList{Count: 1, Nodes: true})
+	replies, err := n.reads.Do(ctx, probe)
+	if err != nil {
+		return nil, err
+	}
+	text, _ := replies[0].Lookup("position")
+	clock, _ := replies[0].Lookup("now_ms")
+	position, err := command.ParsePosition(string(text.Text))
+	if err != nil {
+		return nil, forward.ErrReplyTooLarge
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
+	defer cancel()
+	defer context.AfterFunc(n.running, cancel)()
+	if n.progress.WaitIndex(ctx, position.Index) != nil {
+		return nil, errBehind
+	}
+	query := &fsm.Query{Ops: r.Ops}
+	options := fsm.Manner{Bytes: leader.MaxReadBytes, Yield: runtime.Gosched}
+	for {
+		// The leader's clock advances meanwhile, and the rest of a lease must not be overstated.
+		elapsed := (n.config.Clock.Monotonic() - began).Milliseconds() + 1
+		outcome := n.machine.Answer(query, command.Instant(clock.Integer).Add(elapsed), options)
+		if outcome.Wait == 0 {
+			return outcome.Replies, nil
+		}
+		if n.progress.WaitInstant(ctx, outcome.Wait) != nil {
+			return nil, errBehind
+		}
+	}
+}

@@ -1,0 +1,41 @@
+package forward
+
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// ErrReplyTooLarge ends a read whose reply does not fit into a frame between nodes.
+var ErrReplyTooLarge = transport.Errorf(command.CodeLimit,
+	"the reply is too large to come from another node; the limit is %d MiB; read at the leader, "+
+		"or less at a time", peer.MaxFrameSize>>20)
+
+// ErrStopping returns the error for a request to a node that is shutting down.
+func ErrStopping() *transport.Error {
+	return transport.Errorf(command.CodeShuttingDown,
+		"this node is stopping; nothing was proposed; use another node")
+}
+
+// ErrNoLeader returns the error for a request that found no leader.
+func ErrNoLeader() *transport.Error {
+	return transport.Errorf(command.CodeNoLeader, "coordd has no leader; retry")
+}
+
+func errUnknown() *transport.Error {
+	return transport.Errorf(command.CodeUnknownOutcome,
+		"the command was proposed and its outcome is unknown; it may have taken effect, or may yet")
+}
+
+func errRequestTooLarge() *transport.Error {
+	return transport.Errorf(command.CodeLimit,
+		"the command has more than %d KiB, the limit of a request; nothing was done",
+		command.MaxRequestBytes>>10)
+}
+
+func errEntryTooLarge() *transport.Error {
+	return transport.Errorf(command.CodeLimit,
+		"the request is too large: the limit is %d KiB, and %d KiB before machine version %d; "+
+			"nothing was done",
+		command.MaxRequestBytes>>10, command.MaxEntryBytes>>10, command.VersionCapacity)
+}

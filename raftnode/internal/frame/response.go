@@ -1,0 +1,106 @@
+package frame
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/request"
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// minResultBytes is the size of a result without replies: an outcome and a zero count.
+const minResultBytes = 2
+
+// encodeResponse writes all results of a frame. Replies that exceed the peer port's limit are
+// omitted and reported as unknown, so the sender retries their commands under the same numbers.
+func encodeResponse(results []request.Result) []byte {
+	data := binary.AppendUvarint(nil, uint64(len(results)))
+	for i, r := range results {
+		others := len(results) - i - 1
+		data = appendResult(data, r, peer.MaxFrameSize-others*minResultBytes, i == 0)
+	}
+	return data
+}
+
+// appendResult adds as many replies as keep data within limit. A reply that does not fit as the
+// first one of a response will never fit.
+func appendResult(data []byte, r request.Result, limit int, first bool) []byte {
+	start := len(data)
+	data = binary.AppendUvarint(append(data, byte(r.Outcome)), uint64(len(r.Replies)))
+	for i, reply := range r.Replies {
+		data = command.AppendReply(data, reply)
+		switch {
+		case len(data) <= limit:
+		case first && i == 0:
+			return append(data[:start], byte(request.TooLarge), 0)
+		default:
+			truncated := request.Result{Outcome: request.Unknown, Replies: r.Replies[:i]}
+			return appendResult(data[:start], truncated, limit, false)
+		}
+	}
+	return data
+}
+
+// DecodeResponse returns one result for each request of a frame that did not accept parts.
+func DecodeResponse(data []byte, requests int) []request.Result {
+	if len(data) == 0 {
+		return slices.Repeat([]request.Result{{Outcome: request.NotProposed}}, requests)
+	}
+	results := slices.Repeat([]request.Result{{Outcome: request.Unknown}}, requests)
+	count, data, err := readCount(data)
+	if err != nil || count != requests {
+		return results
+	}
+	for i := range results {
+		var r request.Result
+		if r, data, err = readResult(data); err != nil {
+			return results
+		}
+		results[i] = r
+	}
+	return results
+}
+
+// DecodePart passes the results in a part to put, up to the first that cannot be decoded.
+func DecodePart(data []byte, requests int, put func(index int, r request.Result)) {
+	count, data, err := readCount(data)
+	for ; err == nil && count > 0; count-- {
+		index, width := binary.Uvarint(data)
+		if width <= 0 || index >= uint64(requests) {
+			return
+		}
+		var r request.Result
+		if r, data, err = readResult(data[width:]); err == nil {
+			put(int(index), r)
+		}
+	}
+}
+
+func readResult(data []byte) (r request.Result, rest []byte, err error) {
+	if len(data) == 0 {
+		return r, nil, errMalformed
+	}
+	r.Outcome = request.Outcome(data[0])
+	replies, data, err := readCount(data[1:])
+	for ; err == nil && replies > 0; replies-- {
+		var reply command.Reply
+		if reply, data, err = command.DecodeReply(data); err == nil {
+			r.Replies = append(r.Replies, reply)
+		}
+	}
+	return r, data, err
+}
+
+// RejectedFlag reports whether a response came from a node that does not know AcceptsParts. Such a
+// node responds with nothing while it leads, and otherwise with NotProposed for every request. That
+// is too short for a part, which needs three bytes per request.
+func RejectedFlag(response []byte, requests int) bool {
+	if len(response) == 0 {
+		return true
+	}
+	count, results, err := readCount(response)
+	return err == nil && count == requests && len(results) == requests*minResultBytes &&
+		bytes.Equal(results, bytes.Repeat([]byte{byte(request.NotProposed), 0}, requests))
+}

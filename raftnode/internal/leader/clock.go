@@ -1,0 +1,78 @@
+package leader
+
+import (
+	"sync"
+	"time"
+
+	"github.com/coordd/coordd/fsm/command"
+)
+
+// maxLead is how far the replicated clock may run ahead of the last applied instant, in addition to
+// the time that a commit needs. It must exceed tickInterval.
+const maxLead = 500 * time.Millisecond
+
+// replicatedClock is the source of replicated time for one term. It starts at the instant of the
+// state after the term's barrier, and advances with the monotonic clock. Time beyond its lead is
+// dropped permanently, so a period in which the leader was paused or could not commit does not
+// count against a lease. It is safe for concurrent use.
+type replicatedClock struct {
+	monotonic func() time.Duration
+	applied   func() command.Instant
+	roundTrip func() time.Duration // to a majority of the voters
+
+	mu      sync.Mutex
+	base    command.Instant
+	start   time.Duration
+	latest  command.Instant // the clock never goes back
+	surplus time.Duration   // dropped, and not yet added to Unix time
+}
+
+func newReplicatedClock(
+	monotonic func() time.Duration, applied func() command.Instant,
+) *replicatedClock {
+	base := applied()
+	return &replicatedClock{
+		monotonic: monotonic, applied: applied, roundTrip: func() time.Duration { return 0 },
+		base: base, latest: base, start: monotonic(),
+	}
+}
+
+func (c *replicatedClock) now() command.Instant {
+	instant, _ := c.read()
+	return instant
+}
+
+// read returns the replicated time and the monotonic reading that belongs to it.
+func (c *replicatedClock) read() (command.Instant, time.Duration) {
+	applied := c.applied()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	monotonic := c.monotonic()
+	instant := c.base.Add((monotonic - c.start).Milliseconds())
+	// An entry is applied one round trip after it was stamped, and the next one may have waited half
+	// a round trip for it. Without that allowance, leases would last too long on slow links.
+	lead := maxLead + c.roundTrip()*3/2
+	if limit := applied.Add(lead.Milliseconds()); instant > limit {
+		surplus := time.Duration(instant-limit) * time.Millisecond
+		c.base = c.base.Add(-surplus.Milliseconds())
+		c.surplus += surplus
+		instant = limit
+	}
+	c.latest = max(c.latest, instant)
+	return c.latest, monotonic
+}
+
+// dropped returns the time that was dropped since the last call of takeDropped.
+func (c *replicatedClock) dropped() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.surplus
+}
+
+func (c *replicatedClock) takeDropped() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	surplus := c.surplus
+	c.surplus = 0
+	return surplus
+}

@@ -1,0 +1,183 @@
+// Package replica applies committed log entries to this node's state machine, and notifies the
+// goroutines that wait for them.
+//
+// Progress never shows an entry before its effects are in the state and its events were published.
+// After a fatal error no further entry is applied and no snapshot is taken.
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/metrics"
+	"github.com/coordd/coordd/raftnode/recovery"
+	"github.com/coordd/coordd/transport"
+	"github.com/hashicorp/raft"
+)
+
+// Replica is the node's raft.BatchingFSM. Raft calls its methods from one goroutine. The callbacks
+// run on that goroutine and must not block.
+type Replica struct {
+	Machine  *fsm.Machine
+	Progress *Progress
+	Waiters  *Waiters
+	Changes  *ChangeFeed
+	Events   *transport.EventLog
+	Activity *transport.Activity
+	Metrics  *metrics.Metrics
+	Logger   *slog.Logger
+	// OnConfiguration receives each committed configuration.
+	OnConfiguration func(index uint64, configuration raft.Configuration)
+	// OnApplied receives each applied entry. It may be nil.
+	OnApplied func(index, term uint64, entry []byte, applied fsm.Applied)
+	// OnAwaited is called for an entry that followers should apply without delay.
+	OnAwaited func(index, term uint64)
+	// OnRestored is called after a snapshot has replaced the state.
+	OnRestored func()
+	// OnFatal receives the error that halts the state machine.
+	OnFatal func(error)
+
+	halted bool
+}
+
+// Result is the response to a log entry with commands. Its Events are nil.
+type Result struct {
+	fsm.Draft
+	// Took is the time that the state machine needed.
+	Took time.Duration
+	// HandedOver is the last lock that the entry granted to an exclusive waiter, or empty.
+	HandedOver string
+}
+
+var errHalted = errors.New("the state machine of this node has halted")
+
+// Apply implements raft.FSM.
+func (r *Replica) Apply(log *raft.Log) any { return r.ApplyBatch([]*raft.Log{log})[0] }
+
+// ApplyBatch implements raft.BatchingFSM. The response to a command is a Result, or an error if the
+// replica has halted.
+func (r *Replica) ApplyBatch(logs []*raft.Log) []any {
+	responses := make([]any, len(logs))
+	for i, log := range logs {
+		switch {
+		case r.halted:
+			responses[i] = errHalted
+		case log.Type == raft.LogConfiguration:
+			r.OnConfiguration(log.Index, raft.DecodeConfiguration(log.Data))
+			r.Progress.Publish(log.Index, 0)
+		case log.Type == raft.LogCommand:
+			responses[i] = r.apply(log)
+		}
+	}
+	return responses
+}
+
+func (r *Replica) apply(log *raft.Log) any {
+	start := time.Now()
+	applied := recovery.Apply(r.Machine, log)
+	if applied.Fatal != nil {
+		r.logPanic(applied.Fatal)
+		r.halted = true
+		r.OnFatal(applied.Fatal)
+		return errHalted
+	}
+	took := time.Since(start)
+	// Otherwise followers would start a long entry only with the next one, which a client awaits.
+	if unblocksClients(applied.Events) || len(applied.Long) > 0 {
+		r.OnAwaited(log.Index, log.Term)
+	}
+	shared := len(applied.Events) > 0 && r.Changes.publish(applied.Events)
+	r.Metrics.Applied(len(applied.Replies), time.Since(start))
+	r.Metrics.LongCommands.Add(len(applied.Long))
+	if r.OnApplied != nil {
+		r.OnApplied(log.Index, log.Term, log.Data, applied.Finish())
+		applied = fsm.Draft{Applied: applied.Applied} // the replies are shared now
+		shared = true
+	}
+	r.Progress.Publish(applied.Index, applied.Now)
+	r.Waiters.notify(applied.Events)
+	r.Events.Add(applied.Index, applied.Now, applied.Events)
+	r.Activity.Add(applied.Now, len(applied.Replies), applied.Events)
+	r.Metrics.Locks.Add(applied.Now, applied.Events)
+	lock := handedOver(applied.Events)
+	if applied.Events = nil; !shared {
+		r.Machine.ReuseEvents()
+	}
+	return Result{Draft: applied, Took: took, HandedOver: lock}
+}
+
+// unblocksClients reports whether a client may be blocked until one of the events.
+func unblocksClients(events []fsm.Event) bool {
+	for i := range events {
+		switch events[i].Type {
+		case fsm.EventWaiterGranted, fsm.EventLost, fsm.EventPublished, fsm.EventFilled:
+			return true
+		}
+	}
+	return false
+}
+
+func handedOver(events []fsm.Event) string {
+	for i := len(events) - 1; i >= 0; i-- {
+		e := &events[i]
+		if e.Type == fsm.EventWaiterGranted && e.Mode == command.Exclusive.String() {
+			return e.Name.Key
+		}
+	}
+	return ""
+}
+
+// logPanic logs what an operator needs to get past an entry at which the state machine panics.
+func (r *Replica) logPanic(err error) {
+	if failure, ok := errors.AsType[*recovery.PanicError](err); ok {
+		r.Logger.Error("the state machine panicked", "index", failure.Index,
+			"command", failure.Command, "keys", failure.Keys, "panic", fmt.Sprint(failure.Cause),
+			"remedy", fmt.Sprintf("start a build that fixes this bug, or found a new cluster with "+
+				"coordd recover DIR --data-dir NEW --until %d", failure.Index-1),
+			"stack", failure.Stack)
+	}
+}
+
+// Snapshot implements raft.FSM. It takes a reference to the state, which Persist writes while
+// further entries are applied.
+func (r *Replica) Snapshot() (raft.FSMSnapshot, error) {
+	if r.halted {
+		return nil, errHalted
+	}
+	return snapshot{r.Machine.Snapshot()}, nil
+}
+
+// Restore implements raft.FSM.
+func (r *Replica) Restore(source io.ReadCloser) error {
+	if r.halted {
+		return errHalted
+	}
+	if err := r.Machine.Restore(source); err != nil {
+		return fmt.Errorf("restore the state from a snapshot: %w", err)
+	}
+	r.Changes.publish(nil)
+	r.Metrics.Locks.Restored()
+	r.Progress.reset(r.Machine.AppliedIndex(), r.Machine.Now())
+	r.Waiters.notifyAll()
+	r.Events.Restart(r.Machine.AppliedIndex())
+	r.OnRestored()
+	return nil
+}
+
+type snapshot struct{ state *fsm.Snapshot }
+
+// Persist implements raft.FSMSnapshot.
+func (s snapshot) Persist(sink raft.SnapshotSink) error {
+	if _, err := s.state.WriteTo(sink); err != nil {
+		return errors.Join(fmt.Errorf("write a snapshot: %w", err), sink.Cancel())
+	}
+	return sink.Close()
+}
+
+// Release implements raft.FSMSnapshot.
+func (snapshot) Release() {}
