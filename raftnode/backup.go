@@ -27,7 +27,7 @@ func (n *Node) Backup(ctx context.Context) (io.WriterTo, error) {
 	}
 }
 
-// acknowledged is a log index that covers all that was acknowledged before the call. It is 0 when
+// acknowledged returns a log index that covers every write acknowledged before the call, or 0 if
 // the leader changed meanwhile.
 func (n *Node) acknowledged(ctx context.Context) (index uint64, err error) {
 	if err := n.refusal(); err != nil {
@@ -41,8 +41,8 @@ func (n *Node) acknowledged(ctx context.Context) (index uint64, err error) {
 	if route.known() {
 		index = n.lastIndexOf(ctx, route.leader)
 	}
-	// A read is only answered by a leader that a majority follows: if that is still the one that was
-	// asked, it led all the time. Without a leader the read waits for one.
+	// Only a leader with a quorum answers a read. If that is still the node that reported the index,
+	// it was the leader throughout. Without a leader, the read waits for one.
 	read := command.Get{Name: command.Name{Key: command.ReservedPrefix + "fence:"}}
 	if _, err := n.Execute(ctx, n.OpenLane(), []command.Op{read}); err != nil {
 		return 0, err
@@ -53,7 +53,7 @@ func (n *Node) acknowledged(ctx context.Context) (index uint64, err error) {
 	return index, nil
 }
 
-// lastIndexOf is the end of a node's log, 0 when it does not answer.
+// lastIndexOf returns the last index of a node's log, or 0 if it does not respond.
 func (n *Node) lastIndexOf(ctx context.Context, target peer.Target) uint64 {
 	if target.NodeID == n.self().NodeID {
 		return n.raft.LastIndex()

@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
-// timeOfWrite is how long a write at the leader takes with these disks.
+// timeOfWrite returns the latency of a write at the leader, given the disk latencies.
 func timeOfWrite(c *clustertest.Cluster, leaders, others time.Duration) time.Duration {
 	leader := c.AwaitLeader(-1)
 	for i := range c.Size() {
@@ -25,7 +25,7 @@ func timeOfWrite(c *clustertest.Cluster, leaders, others time.Duration) time.Dur
 	return shortest
 }
 
-func TestALeaderWritesWhileItsFollowersDo(t *testing.T) {
+func TestLeaderAndFollowersWriteConcurrently(t *testing.T) {
 	inBubble(t, clustertest.Options{Founded: true}, func(t *testing.T, c *clustertest.Cluster) {
 		const write = 20 * time.Millisecond
 		if took := timeOfWrite(c, write, write); took < write || took > write*3/2 {
@@ -35,7 +35,7 @@ func TestALeaderWritesWhileItsFollowersDo(t *testing.T) {
 }
 
 // Raft counts the leader as one of the majority, so its disk must have the entry.
-func TestS26_NothingIsAnsweredBeforeTheLeadersDiskHasIt(t *testing.T) {
+func TestS26_ReplyWaitsForLeaderDisk(t *testing.T) {
 	for _, nodes := range []int{1, 2, 3} {
 		options := clustertest.Options{Founded: true, Nodes: nodes}
 		inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
@@ -47,7 +47,7 @@ func TestS26_NothingIsAnsweredBeforeTheLeadersDiskHasIt(t *testing.T) {
 	}
 }
 
-func TestALeaderThatLosesAnEntryWhichItHasSentGetsItBack(t *testing.T) {
+func TestLeaderRecoversEntryLostAfterSending(t *testing.T) {
 	for name, lose := range map[string]func(c *clustertest.Cluster, leader int){
 		"the power fails": func(c *clustertest.Cluster, leader int) {
 			c.Disk(leader).SetSyncDelay(200 * time.Millisecond)

@@ -10,7 +10,7 @@ import (
 )
 
 // The connections of a killed node are gone. Each of their waits would keep the lock for its TTL.
-func TestARestartedNodeEndsTheWaitsOfItsFormerClients(t *testing.T) {
+func TestRestartRemovesWaitersOfFormerProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader, killed := c.Leader(), c.Follower()
@@ -30,7 +30,7 @@ func TestARestartedNodeEndsTheWaitsOfItsFormerClients(t *testing.T) {
 	})
 }
 
-func TestTheLeaderEndsTheWaitsOfANodeThatStaysAway(t *testing.T) {
+func TestLeaderRemovesWaitersOfDeadNode(t *testing.T) {
 	type cluster = clustertest.Cluster
 	for name, fault := range map[string]struct {
 		node    func(*clustertest.Cluster) int

@@ -12,8 +12,8 @@ import (
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
-// Pipelines with more answers than the cluster remembers for a node are carried out in turns. They
-// are not refused, and neither is a client beside them.
+// Pipelines with more replies than the cluster stores for a node run in turns. Neither they nor
+// another client are rejected.
 func TestPipelinesWithLargeAnswersAreNotRefused(t *testing.T) {
 	c := clustertest.Start(t, clustertest.Options{})
 	leader := c.AwaitLeader(-1)
@@ -52,7 +52,7 @@ func TestPipelinesWithLargeAnswersAreNotRefused(t *testing.T) {
 	}
 }
 
-// execute runs ops on a lane of their own, and wants an answer to each that is no error.
+// execute runs ops on a lane of their own, and fails if a reply is missing or an error.
 func execute(t *testing.T, c *clustertest.Cluster, at int, ops []command.Op) {
 	node := c.Node(at)
 	replies, err := node.Execute(context.Background(), node.OpenLane(), ops)
@@ -71,9 +71,8 @@ func execute(t *testing.T, c *clustertest.Cluster, at int, ops []command.Op) {
 	}
 }
 
-// Answers to reads that are too much for one frame between nodes, and for memory, come one after
-// another.
-func TestManyLongReadsOfAFollowerAreAllAnswered(t *testing.T) {
+// Replies that exceed one frame between nodes are delivered in parts.
+func TestFollowerAnswersManyLargeReads(t *testing.T) {
 	c := clustertest.Start(t, clustertest.Options{})
 	leader := c.AwaitLeader(-1)
 	const names = 3000
@@ -104,9 +103,8 @@ func TestManyLongReadsOfAFollowerAreAllAnswered(t *testing.T) {
 	}
 }
 
-// An answer that does not fit into a frame between nodes is the same at every node, and as new as
-// what was written before it was asked for.
-func TestEveryNodeAnswersMoreThanAFrame(t *testing.T) {
+// A reply that exceeds a frame is the same at every node, and includes all earlier writes.
+func TestEveryNodeReturnsReplyLargerThanFrame(t *testing.T) {
 	c := clustertest.Start(t, clustertest.Options{})
 	leader := c.AwaitLeader(-1)
 	all := command.MultiGet{}

@@ -9,14 +9,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// failedPeerInterval is the least time between two lines about one member that Raft cannot reach.
+// failedPeerInterval is the minimum time between two log lines about one unreachable member.
 const failedPeerInterval = time.Minute
 
-// failedPeers thins out what Raft says of members that do not answer: it tries several times a
-// second, and each try fails with a line.
+// failedPeers rate-limits Raft's log lines about unreachable members. Raft retries several times a
+// second, and logs every failure.
 type failedPeers struct {
 	mu     sync.Mutex
-	byName map[string]*failedPeer // by what peerIn finds
+	byName map[string]*failedPeer // by the result of peerIn
 }
 
 type failedPeer struct {
@@ -24,7 +24,7 @@ type failedPeer struct {
 	skipped int
 }
 
-// note counts a failure. It is due in the log once per interval, with the number of those skipped.
+// note counts a failure. One per interval is due to be logged, with the number skipped before it.
 func (f *failedPeers) note(name string, now time.Time) (skipped int, due bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -45,7 +45,7 @@ func (f *failedPeers) note(name string, now time.Time) (skipped int, due bool) {
 	return skipped, true
 }
 
-// anotherKey finds the host whose gossip this node cannot read. Its ports change from try to try.
+// anotherKey returns the host whose gossip this node cannot decrypt. Its port varies.
 func anotherKey(message string) (host string, is bool) {
 	if !strings.Contains(message, "no installed keys could decrypt") {
 		return "", false
@@ -57,8 +57,7 @@ func anotherKey(message string) (host string, is bool) {
 	return from, true
 }
 
-// peerIn finds the member that a line of Raft's is about: its address, or its id where the line has
-// no address.
+// peerIn returns the member that one of Raft's log lines is about: its address, or else its ID.
 func peerIn(arguments []any) string {
 	for i := 0; i+1 < len(arguments); i += 2 {
 		if key := arguments[i]; key != "peer" && key != "target" && key != "server-id" {

@@ -13,7 +13,7 @@ import (
 )
 
 // A dead member costs one line a minute, whatever Raft tries; another member has lines of its own.
-func TestADeadMemberIsLoggedOnceAMinute(t *testing.T) {
+func TestDeadMemberIsLoggedOncePerMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		sink := &slogSink{logger: slog.New(slog.NewTextHandler(&log, nil))}

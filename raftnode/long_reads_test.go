@@ -8,8 +8,8 @@ import (
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
-// In the log, KEYS would keep every node, or be refused among so many names.
-func TestALongReadBetweenWritesSeesTheFirstAndIsNotRefused(t *testing.T) {
+// In the log, KEYS would occupy every node, or be rejected for the number of names.
+func TestScanBetweenWritesSeesOnlyEarlierWrites(t *testing.T) {
 	c := clustertest.Start(t, clustertest.Options{})
 	write := func(key string) command.Op {
 		return command.Set{Name: command.Name{Key: key}, Value: []byte("v")}

@@ -17,12 +17,12 @@ import (
 )
 
 // classMachineVersion asks a node for the newest machine version that it agrees to. Every node
-// answers, not only the leader. Builds of before there were versions answer nothing, and know the
-// oldest one.
+// answers, not only the leader. Builds without machine versions respond with nothing, and support
+// the oldest one.
 const classMachineVersion frameClass = 6
 
-// The members are asked for as long as the machine could be raised: often at first, since a new
-// cluster waits for it, and then once a second.
+// Members are polled for as long as the version could rise: often at first, because a new cluster
+// waits for it, and then once a second.
 const (
 	firstVersionInterval = 20 * time.Millisecond
 	versionInterval      = time.Second
@@ -36,8 +36,8 @@ type versionWatch struct {
 	held heldBack
 }
 
-// heldBack says by whom the version is held back, and why, as a sentence; empty when nothing is
-// known. It is certain when the member said so, and not just silent.
+// heldBack describes which member blocks a new version, and why. It is certain if the member said
+// so, rather than not responding.
 type heldBack struct {
 	why     string
 	certain bool
@@ -76,7 +76,7 @@ func buildVersionOf(answer []byte) uint64 {
 }
 
 // watchVersions asks the members until the machine has the newest version that this build knows.
-// Every node asks, so that each can tell who holds the version back; the leader raises it.
+// Every node asks, so that each can report who blocks the version; the leader raises it.
 func (n *Node) watchVersions(ctx context.Context) {
 	interval := firstVersionInterval
 	timer := time.NewTimer(interval)
@@ -140,13 +140,13 @@ func (n *Node) versionOf(
 	if err != nil {
 		return fsm.OldestVersion, heldBack{why: fmt.Sprintf("member %s does not answer", server.ID)}
 	}
-	told, width := binary.Uvarint(answer)
+	agreed, width := binary.Uvarint(answer)
 	if width <= 0 {
 		why := fmt.Sprintf("member %s runs an older build, which knows version %d",
 			server.ID, fsm.OldestVersion)
 		return fsm.OldestVersion, heldBack{why, true}
 	}
-	version = uint32(min(told, uint64(fsm.NewestVersion)))
+	version = uint32(min(agreed, uint64(fsm.NewestVersion)))
 	return version, heldBackByChoice(server.ID, version)
 }
 
@@ -156,7 +156,7 @@ func heldBackByChoice(id raft.ServerID, version uint32) heldBack {
 	return heldBack{why, true}
 }
 
-// raiseVersion commits the step, and waits for its outcome: a step that failed is asked for again.
+// raiseVersion proposes the new version and waits for the outcome. The caller retries a failure.
 // It does nothing if the members have changed since they were asked.
 func (n *Node) raiseVersion(
 	ctx context.Context, term *leader.Term, version uint32, asked []raft.Server,

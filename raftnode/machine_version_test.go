@@ -55,7 +55,7 @@ func TestTheVersionRisesWhenEveryMemberAgrees(t *testing.T) {
 	awaitStatus(t, c, "have the newest version", func(version uint32, heldBack string) bool {
 		return version == fsm.NewestVersion && heldBack == ""
 	})
-	// What was raised stays raised, whatever a member's configuration says later.
+	// The version never falls, whatever a member's configuration says later.
 	c.StopNode(2)
 	newest = fsm.OldestVersion
 	c.Restart(2)
@@ -66,7 +66,7 @@ func TestTheVersionRisesWhenEveryMemberAgrees(t *testing.T) {
 
 // A command that members do not know yet is refused, alone, until all of them do. In a new cluster
 // it waits for the version instead.
-func TestANewCommandWaitsForTheVersion(t *testing.T) {
+func TestNewCommandWaitsForVersion(t *testing.T) {
 	oldest := uint32(fsm.OldestVersion)
 	c := clustertest.Start(t, clustertest.Options{Configure: func(i int, config *raftnode.Config) {
 		if i == 2 {

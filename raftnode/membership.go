@@ -371,5 +371,6 @@ func (n *Node) changed(future raft.IndexFuture) error {
 	case leader.NeverAppended(err), isStaleConfiguration(err):
 		return transport.Errorf(command.CodeNoLeader, "the configuration was not changed: %v; retry", err)
 	}
-	return transport.Errorf(command.CodeUnknownOutcome, "the configuration change was proposed and its outcome is unknown (%v); look at the members", err)
+	return transport.Errorf(command.CodeUnknownOutcome,
+		"the configuration change was proposed and its outcome is unknown (%v); check the members", err)
 }

@@ -17,32 +17,31 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A member is known by its node id and the id of its cluster, which peers check in their handshake.
-// Its address in the configuration only says where to dial it. A member that shows another address
-// has moved, or runs on a copy of a data directory, and two processes must never vote under one id:
+// A member is identified by its node ID and cluster ID, which peers check in the handshake. Its
+// address in the configuration only says where to dial. A member that advertises another address
+// has moved, or runs on a copy of a data directory. Two processes must never vote under one ID:
 //
-//   - While there is a leader, it changes the configuration, and peers go by that. The majority
-//     that commits the change needs no vote of the member that moved.
-//   - Without a leader there may be no majority until the members that moved are believed. Then
-//     each node believes one that answers at its new address, when nothing answers under its id at
-//     the old one.
-//   - A member that finds its own id alive at its old address is the copy, and stops.
+//   - If there is a leader, it changes the configuration, and peers follow that. The majority that
+//     commits the change does not need the member that moved.
+//   - Without a leader, there may be no majority until moved members are accepted. Each node then
+//     accepts one that responds at its new address, if its ID does not respond at the old one.
+//   - A member that finds its own ID alive at its old address is the copy, and stops.
 
 const (
-	// moveInterval is how often a node looks for members that have moved.
+	// moveInterval is how often a node checks for members that have moved.
 	moveInterval = 250 * time.Millisecond
 	// renameInterval is how often a node that has moved asks the leader to change its address, and
-	// looks for a twin at the old one.
+	// checks for a duplicate of itself at the old one.
 	renameInterval = 5 * time.Second
-	// confirmPatience bounds how long a moved member may take to show its new address.
-	confirmPatience = 2 * time.Second
+	// confirmTimeout bounds how long a moved member may take to advertise its new address.
+	confirmTimeout = 2 * time.Second
 )
 
-// reachedAt is the address at which others are to dial this node.
+// reachedAt is the address at which other nodes should dial this one.
 func (n *Node) reachedAt() string { return *n.reached.Load() }
 
-// advertised is what others are told when no address was given for them: the bound one, with the
-// name under which it was configured, which lasts longer than what it resolves to.
+// advertised returns the default advertised address: the bound port with the configured host name,
+// which is more stable than the IP address that it resolves to.
 func advertised(listen, bound string) string {
 	host, _, err := net.SplitHostPort(listen)
 	_, port, boundErr := net.SplitHostPort(bound)
@@ -52,9 +51,8 @@ func advertised(listen, bound string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// showAddress chooses the address that this node shows its peers. As long as the configuration has
-// the one to which it is bound, it shows that: older builds refuse any other, whatever it resolves
-// to.
+// showAddress chooses the address for handshakes. While the configuration has the bound address,
+// that one is used, because older builds refuse any other, whatever it resolves to.
 func (n *Node) showAddress(servers []raft.Server) {
 	shown, bound := n.reachedAt(), n.port.Addr().String()
 	for _, server := range servers {
@@ -65,13 +63,13 @@ func (n *Node) showAddress(servers []raft.Server) {
 	n.address.Store(&shown)
 }
 
-// followMoves looks for members at new addresses, this node included, until ctx ends.
+// followMoves watches for members at new addresses, this node included, until ctx ends.
 func (n *Node) followMoves(ctx context.Context) {
-	var leaderless, asked, looked time.Time
+	var leaderless, asked, checked time.Time
 	for syncutil.Sleep(ctx, moveInterval); ctx.Err() == nil; syncutil.Sleep(ctx, moveInterval) {
 		own, known := n.find(string(n.self().NodeID))
-		if known && string(own.Address) != n.self().Address && time.Since(looked) > renameInterval {
-			looked = time.Now()
+		if known && string(own.Address) != n.self().Address && time.Since(checked) > renameInterval {
+			checked = time.Now()
 			if n.port.Twin(ctx, string(own.Address)) {
 				n.fatal(errTwin(own))
 				return
@@ -91,7 +89,7 @@ func (n *Node) followMoves(ctx context.Context) {
 		case leaderless.IsZero():
 			leaderless = time.Now()
 		case time.Since(leaderless) >= n.timeouts.orphaned:
-			n.believeMoved(ctx)
+			n.acceptMoved(ctx)
 		}
 	}
 }
@@ -102,14 +100,14 @@ func errTwin(own raft.Server) error {
 }
 
 // wantsMove reports whether the configuration should give this node, a member, another address.
-// While it is reached at the old one there is no hurry, and a build that knows no names must be
-// able to return.
+// While the old one works, the change waits until a rollback to a build without host names is no
+// longer possible.
 func (n *Node) wantsMove(own raft.Server) bool {
 	return own.ID != "" && string(own.Address) != n.reachedAt() &&
 		(string(own.Address) != n.self().Address || n.machine.Version() > fsm.OldestVersion)
 }
 
-// askToMove asks the leader to have this node where it is.
+// askToMove asks the leader to update this node's address.
 func (n *Node) askToMove(ctx context.Context) {
 	err := n.administerOnce(ctx, adminRequest{
 		Action: actionMove, NodeID: string(n.self().NodeID), Address: n.reachedAt(),
@@ -119,7 +117,7 @@ func (n *Node) askToMove(ctx context.Context) {
 	}
 }
 
-// readdressMembers lets the leader give members that have moved their new address.
+// readdressMembers updates the addresses of moved members. It runs on the leader.
 func (n *Node) readdressMembers(ctx context.Context) {
 	if own, _ := n.find(string(n.self().NodeID)); n.wantsMove(own) {
 		n.logMove(own, n.reachedAt(), n.readdress(ctx, string(own.ID), n.reachedAt()))
@@ -140,7 +138,7 @@ func (n *Node) readdressMembers(ctx context.Context) {
 	}
 }
 
-// logMove tells of a move, or once a minute why there is none.
+// logMove logs a move, or once a minute why it was refused.
 func (n *Node) logMove(server raft.Server, address string, err error) {
 	if err == nil {
 		n.log.Info("a member has moved",
@@ -148,14 +146,14 @@ func (n *Node) logMove(server raft.Server, address string, err error) {
 		return
 	}
 	if _, due := n.unmoved.note(string(server.ID)+"@"+address, time.Now()); due {
-		n.log.Warn("a member shows itself at another address and is not believed yet",
+		n.log.Warn("a member advertises another address, which is not accepted yet",
 			"member", string(server.ID), "known_at", string(server.Address), "shown_at", address,
 			"error", err)
 	}
 }
 
-// checkMoved makes sure that a member answers at an address, and that no other process answers
-// under its id at the one known. It gives the address that the member shows.
+// checkMoved verifies that a member responds at an address, and that no other process responds
+// under its ID at the known one. It returns the address that the member advertises.
 func (n *Node) checkMoved(
 	ctx context.Context, member peer.Target, address string,
 ) (shown string, err error) {
@@ -179,8 +177,8 @@ func (n *Node) checkMoved(
 	return there.Address, nil
 }
 
-// believeMoved looks for members at new addresses while there is no leader, and dials them there.
-func (n *Node) believeMoved(ctx context.Context) {
+// acceptMoved finds members at new addresses while there is no leader, and dials them there.
+func (n *Node) acceptMoved(ctx context.Context) {
 	n.askOthers(ctx) // those that refuse this node learn where it is
 	var checks sync.WaitGroup
 	for _, seen := range n.sightings(ctx) {
@@ -193,7 +191,7 @@ func (n *Node) believeMoved(ctx context.Context) {
 			member := peer.Target{NodeID: seen.NodeID, Address: at}
 			shown, err := n.checkMoved(ctx, member, seen.Address)
 			if err == nil && shown != seen.Address {
-				return // it is still reached where it was, and shows that
+				return // it still advertises its old address
 			}
 			if err == nil {
 				n.roster.Moved(seen.NodeID, seen.Address)
@@ -204,8 +202,8 @@ func (n *Node) believeMoved(ctx context.Context) {
 	checks.Wait()
 }
 
-// sightings are nodes and where they say they are: those that this one refused, and those that
-// gossip or the list to join shows.
+// sightings returns the advertised addresses of the nodes that this one refused, and of those in
+// gossip or in the join list.
 func (n *Node) sightings(ctx context.Context) (seen []peer.Target) {
 	for id, address := range n.roster.Elsewhere() {
 		seen = append(seen, peer.Target{NodeID: id, Address: address})
@@ -240,7 +238,7 @@ func (n *Node) moveHere(ctx context.Context, nodeID, address string) error {
 		return nil
 	case nodeID == string(n.self().NodeID):
 		if address != n.reachedAt() {
-			return errCalledElse(nodeID, n.reachedAt(), address)
+			return errOtherAddress(nodeID, n.reachedAt(), address)
 		}
 		return n.readdress(ctx, nodeID, address)
 	}
@@ -248,8 +246,8 @@ func (n *Node) moveHere(ctx context.Context, nodeID, address string) error {
 	switch {
 	case err != nil:
 		return transport.Errorf(command.CodeGeneric, "node %s was not moved: %v", nodeID, err)
-	case shown != address && shown != string(server.Address): // it shows the latter until it is moved
-		return errCalledElse(nodeID, shown, address)
+	case shown != address && shown != string(server.Address): // advertised until it is moved
+		return errOtherAddress(nodeID, shown, address)
 	}
 	if err := n.readdress(ctx, nodeID, address); err != nil {
 		return err
@@ -257,10 +255,9 @@ func (n *Node) moveHere(ctx context.Context, nodeID, address string) error {
 	return n.awaitShown(ctx, nodeID, address)
 }
 
-// awaitShown waits until a moved member shows its new address. One that shows another goes on at
-// that.
+// awaitShown waits until a moved member advertises its new address.
 func (n *Node) awaitShown(ctx context.Context, nodeID, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, confirmPatience)
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	for shown := ""; ; syncutil.Sleep(ctx, 50*time.Millisecond) {
 		identity, err := n.port.Identify(ctx, address)
@@ -271,7 +268,7 @@ func (n *Node) awaitShown(ctx context.Context, nodeID, address string) error {
 		case shown == address:
 			return nil
 		case ctx.Err() != nil && shown != "":
-			return errCalledElse(nodeID, shown, address)
+			return errOtherAddress(nodeID, shown, address)
 		case ctx.Err() != nil:
 			return transport.Errorf(command.CodeUnknownOutcome,
 				"node %s was moved to %s and does not answer there any more", nodeID, address)
@@ -279,18 +276,18 @@ func (n *Node) awaitShown(ctx context.Context, nodeID, address string) error {
 	}
 }
 
-func errCalledElse(nodeID, shown, address string) error {
+func errOtherAddress(nodeID, shown, address string) error {
 	return transport.Errorf(command.CodeGeneric, "node %s says that it is reached at %s; "+
 		"restart it with --advertise-peer-addr %s", nodeID, shown, address)
 }
 
 // readdress changes the address of a member in the configuration, as leader. Another member may
-// still stand at the new one, when two have swapped theirs.
+// still have the new address, if the two have swapped theirs.
 func (n *Node) readdress(ctx context.Context, nodeID, address string) error {
 	return n.changeMembers(ctx, func(previous uint64) error {
 		server, known := n.find(nodeID)
 		if !known {
-			return errors.New("it is no member any more")
+			return errors.New("it is not a member any more")
 		}
 		if n.checkVacant(raft.ServerAddress(address)) != nil {
 			if string(server.Address) == interimAddress(raft.ServerAddress(address)) {
@@ -299,7 +296,7 @@ func (n *Node) readdress(ctx context.Context, nodeID, address string) error {
 			address = peer.Respell(address)
 		}
 		if string(server.Address) == address {
-			return errors.New("another member stands at that address and has not moved away yet")
+			return errors.New("another member still has that address")
 		}
 		change := n.raft.AddVoter
 		if server.Suffrage != raft.Voter {

@@ -13,7 +13,7 @@ import (
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
-// relocate gives nodes that are down new addresses, by place.
+// relocate gives nodes that are down new addresses, by index.
 func relocate(c *clustertest.Cluster, to map[int]string) {
 	for i, address := range to {
 		c.Config(i).PeerAddress = address
@@ -107,7 +107,7 @@ func TestNodesReturnWithOtherAddresses(t *testing.T) {
 
 // While there is a leader the others go by the configuration. The node that moved is let in as soon
 // as the leader has found it at its new address and no longer at the old one.
-func TestAMemberIsMovedByHand(t *testing.T) {
+func TestMoveMember(t *testing.T) {
 	moves(t)
 	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
 		leader := c.AwaitLeader(-1)
@@ -134,7 +134,7 @@ func TestAMemberIsMovedByHand(t *testing.T) {
 
 // Two processes must never vote under one id. The one that is not where the configuration says
 // stops, and the other goes on.
-func TestACopyOfADataDirectoryStopsAndNothingMoves(t *testing.T) {
+func TestNodeOnCopiedDirectoryStops(t *testing.T) {
 	c := clustertest.Start(t, clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()})
 	original := c.Follower()
 	c.StopNode(original)
@@ -166,7 +166,7 @@ func TestACopyOfADataDirectoryStopsAndNothingMoves(t *testing.T) {
 
 // An address that was only renamed costs nothing: the node is reached at the old one until the
 // configuration has the new one.
-func TestANodeIsGivenAName(t *testing.T) {
+func TestAddressChangesToHostName(t *testing.T) {
 	moves(t)
 	c := clustertest.Start(t, clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()})
 	named := c.Follower()

@@ -305,7 +305,8 @@ func (n *Node) Err() error {
 // refusal is why nothing new is taken, nil while the node serves.
 func (n *Node) refusal() error {
 	if err := n.Err(); err != nil {
-		return transport.Errorf(command.CodeShuttingDown, "this node cannot go on (%v); nothing was proposed; use another node", err)
+		return transport.Errorf(command.CodeShuttingDown,
+			"this node cannot go on (%v); nothing was proposed; use another node", err)
 	}
 	if n.stopping.Load() || n.running.Err() != nil {
 		return forward.ErrStopping()

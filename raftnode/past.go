@@ -13,11 +13,11 @@ import (
 	"github.com/coordd/coordd/transport/peer"
 )
 
-// classPast asks a node what it remembers of the one that asks. Every node answers, not only the
-// leader. Builds that do not know the question answer nothing.
+// classPast asks a node for its record of the sender. Every node responds, not only the leader.
+// Builds that do not know the class respond with nothing.
 const classPast frameClass = 7
 
-// pastInterval is how often voters are asked that have not answered yet.
+// pastInterval is how often voters that have not responded are asked again.
 const pastInterval = time.Second
 
 // pasts records the highest term and committed index that each member has shown to this node. A
@@ -61,7 +61,7 @@ type past struct {
 	commitTerm   uint64 // of the entry at commit; older builds do not send it
 }
 
-// pastAnswer tells a member what this node knows of it.
+// pastAnswer encodes this node's record of a member.
 func (n *Node) pastAnswer(id peer.NodeID) (answer []byte) {
 	known := n.pasts.of(id)
 	for _, value := range []uint64{known.Term, known.Commit, n.entryTerm(known.Commit)} {
@@ -70,7 +70,7 @@ func (n *Node) pastAnswer(id peer.NodeID) (answer []byte) {
 	return answer
 }
 
-// pastOf reads an answer.
+// pastOf decodes the result of pastAnswer.
 func pastOf(answer []byte) (known past) {
 	for _, field := range []*uint64{&known.term, &known.commit, &known.commitTerm} {
 		value, width := binary.Uvarint(answer)
@@ -82,9 +82,9 @@ func pastOf(answer []byte) (known past) {
 	return known
 }
 
-// learnPast asks the other voters for this node's past, each until it has answered once. Raft
-// speaks to nobody before they were asked: this node could vote a second time in a term, or elect a
-// leader that lacks what it had acknowledged. Voters that are down are not waited for.
+// learnPast asks the other voters for their record of this node, until each has responded. Raft
+// contacts no peer before the first round: a rolled-back node could vote twice in a term, or elect
+// a leader that lacks entries which it acknowledged. Voters that are down are not waited for.
 func (n *Node) learnPast(ctx context.Context) {
 	asked := make(map[peer.NodeID]bool)
 	for {
@@ -102,26 +102,25 @@ func (n *Node) learnPast(ctx context.Context) {
 	}
 }
 
-// askPast asks those that have not answered yet. Its error says that this node has forgotten
-// something.
+// askPast asks the voters that have not responded yet. An error means that this node has lost data.
 func (n *Node) askPast(ctx context.Context, asked map[peer.NodeID]bool) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.RaftTimeout)
 	defer cancel()
-	type told struct {
+	type response struct {
 		by    peer.NodeID
 		known past
 		err   error
 	}
 	_, others := n.voters()
-	answers := make(chan told, len(others))
+	answers := make(chan response, len(others))
 	for _, other := range others {
 		if asked[other.NodeID] {
-			answers <- told{by: other.NodeID}
+			answers <- response{by: other.NodeID}
 			continue
 		}
 		go func() {
 			answer, err := n.port.Forward(ctx, other, []byte{byte(classPast)})
-			answers <- told{other.NodeID, pastOf(answer), err}
+			answers <- response{other.NodeID, pastOf(answer), err}
 		}()
 	}
 	for range others {

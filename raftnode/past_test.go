@@ -11,9 +11,9 @@ import (
 	"github.com/coordd/coordd/raftnode/store"
 )
 
-// A machine's snapshot puts the whole directory back. It fits together, but the node has since
-// voted and acknowledged entries, which the others remember.
-func TestS34_ADirectoryPutBackWholeFromAnOlderCopyDoesNotVote(t *testing.T) {
+// A VM snapshot restores the whole directory. It is consistent, but the node has since voted and
+// acknowledged entries, which the others remember.
+func TestS34_RolledBackNodeDoesNotVote(t *testing.T) {
 	c := clustertest.Start(t, clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()})
 	i := c.Follower()
 	c.StopNode(i)
@@ -25,7 +25,7 @@ func TestS34_ADirectoryPutBackWholeFromAnOlderCopyDoesNotVote(t *testing.T) {
 	c.Restart(i)
 	c.AwaitReady(i)
 	c.Do(i, set("job", "v"))
-	c.Do(i, set("job", "w")) // tells that the one before is committed
+	c.Do(i, set("job", "w")) // reports that the previous entry is committed
 	c.Kill(i)
 	config.DataDir = older
 	c.Restart(i)

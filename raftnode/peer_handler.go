@@ -114,7 +114,7 @@ func (o *peerObserver) DialFailed(_ peer.Target, _ peer.Purpose, _ bool, err err
 // HandshakeRefused implements peer.Observer.
 func (o *peerObserver) HandshakeRefused(remote peer.Target, _ peer.Purpose, _ bool, refusal *peer.Refusal) {
 	if refusal.ByPeer && refusal.Code == peer.RefusedRemoved {
-		go o.node.toldRemoved()
+		go o.node.confirmRemoval()
 	}
 	if refusal.ByPeer && refusal.Code == peer.RefusedReplaced {
 		o.node.retire(refusal.Reason)

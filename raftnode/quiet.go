@@ -8,14 +8,14 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// quiet is the time in which a cluster that took over the state of another grants nothing, because
-// clients of the former one may still hold locks that this state does not know. It lasts until an
-// instant of replicated time; the zero is over.
+// quiet is the period in which a restored cluster grants nothing, because clients of the former
+// cluster may still hold locks that the restored state lacks. It ends at an instant of replicated
+// time. The zero value has ended.
 type quiet struct{ until atomic.Int64 }
 
 func (q *quiet) begin(until command.Instant) { q.until.Store(int64(until)) }
 
-// checkQuiet refuses what goes through the log as long as nothing may be granted.
+// checkQuiet returns the error for a write during the quiet period.
 func (n *Node) checkQuiet() error {
 	until := n.quiet.until.Load()
 	if until == 0 {

@@ -9,22 +9,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// toldRemoved is called when another node has refused this one as removed. That node may lag, lead
-// a minority, or know of a removal that is never committed. So all are asked again: this node stops
-// only when a majority of the other voters says so at one time. Words of different times must not
-// add up.
-func (n *Node) toldRemoved() {
+// confirmRemoval is called when another node has refused this one as removed. That node may lag,
+// lead a minority, or know of a removal that is never committed. This node therefore stops only if
+// a majority of the other voters confirms it in one round. Earlier refusals do not count.
+func (n *Node) confirmRemoval() {
 	if n.engine() == nil || !n.asksRemoved.TryLock() {
 		return
 	}
 	defer n.asksRemoved.Unlock()
-	if told, others := n.askOthers(n.running); told > others/2 {
+	if refused, others := n.askOthers(n.running); refused > others/2 {
 		n.fatal(errRemoved(string(n.self().NodeID)))
 	}
 }
 
 // askOthers asks the other voters, and counts those that refuse this node as removed.
-func (n *Node) askOthers(ctx context.Context) (told, asked int) {
+func (n *Node) askOthers(ctx context.Context) (refused, asked int) {
 	ctx, cancel := context.WithTimeout(ctx, n.config.RaftTimeout)
 	defer cancel()
 	_, others := n.voters()
@@ -44,8 +43,8 @@ func (n *Node) askOthers(ctx context.Context) (told, asked int) {
 }
 
 // askWhetherRemoved asks the others when the newest configuration of this node leaves it out: such
-// a node stands for no election and is sent nothing, so it would otherwise never hear whether that
-// configuration was committed. Their port refuses it, with the reason, if it was.
+// a node neither campaigns nor receives entries, so it would never learn whether that configuration
+// was committed. If it was, their handshake refuses this node as removed.
 func (n *Node) askWhetherRemoved(ctx context.Context) {
 	id := raft.ServerID(n.self().NodeID)
 	if n.isMember.Load() && !contains(n.raft.GetConfiguration().Configuration(), id) {

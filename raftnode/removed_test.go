@@ -10,7 +10,7 @@ import (
 
 // Each of the others once knew of a removal that was never committed. None of them says so now, so
 // the node stays.
-func TestWordsOfRemovalsThatWereRolledBackDoNotAddUp(t *testing.T) {
+func TestUncommittedRemovalsDoNotStopNode(t *testing.T) {
 	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
 		leader := c.AwaitLeader(-1)
 		for i := range c.Size() {
@@ -25,7 +25,7 @@ func TestWordsOfRemovalsThatWereRolledBackDoNotAddUp(t *testing.T) {
 	})
 }
 
-func TestS25_ANodeStopsOnlyWhenMostOthersCallItRemoved(t *testing.T) {
+func TestS25_RemovalNeedsMajorityConfirmation(t *testing.T) {
 	for witnesses, stops := range map[int]bool{1: false, 2: true} {
 		inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
 			victim := c.Follower()

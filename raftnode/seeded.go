@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// beginLog writes what the cluster's log begins with: its first configuration, and before that the
-// state and the tokens of a cluster that is gone.
+// beginLog writes the start of a new cluster's log: the restored state or token floor, if any, and
+// the first configuration.
 func (n *Node) beginLog(configuration raft.Configuration) error {
 	first, err := n.firstState()
 	if err != nil {
@@ -26,7 +26,7 @@ func (n *Node) beginLog(configuration raft.Configuration) error {
 	return n.stores.BootstrapAt(configuration, first.AppliedIndex(), first.Snapshot())
 }
 
-// firstState is the state that a new cluster takes over, nil when it begins with nothing.
+// firstState returns the initial state of a new cluster, or nil if that is empty.
 func (n *Node) firstState() (*fsm.Machine, error) {
 	seed, err := n.dir.OpenSeed()
 	switch {
@@ -67,7 +67,7 @@ func (n *Node) checkTokenFloor(index uint64) error {
 	if index > n.config.TokenFloor {
 		return nil
 	}
-	return fmt.Errorf("this cluster's tokens have come to %d, which is not above the token floor %d; "+
+	return fmt.Errorf("this cluster's tokens have reached %d, which is not above the token floor %d; "+
 		"it was founded without that floor. Stop it and found it anew from one of its data "+
 		"directories: coordd recover DIR --data-dir NEW --token-floor %d",
 		index, n.config.TokenFloor, n.config.TokenFloor)

@@ -8,17 +8,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leader whose disk hangs cannot step down: Raft's main loop waits for the disk, while its
-// heartbeats go on. So after one election timeout it falls silent, asks a voter to take over, and
-// ends its reign. When the disk is back Raft learns of the new term, and the node follows.
+// A leader whose disk hangs cannot step down: Raft's main loop waits for the disk, while heartbeats
+// continue. After one election timeout it therefore stops sending, asks a voter to take over, and
+// ends its leader term. When the disk recovers, Raft learns of the new term and follows.
 
-// guardDisk sets from when on a write counts as stalled, and how long it may take at all.
+// guardDisk sets the time after which a write counts as stalled, and the limit for a write.
 func (n *Node) guardDisk() {
 	n.stores.SetWriteLimit(n.timeouts.disk)
 	n.stores.OnStall(n.timeouts.stall, n.stallChanged)
 }
 
-// stallChanged is told when a write to the log begins to hang, and when it has ended.
+// stallChanged is called when a write to the log stalls, and when it completes.
 func (n *Node) stallChanged() {
 	n.leadership.look()
 	if !n.mustYield() {
@@ -36,8 +36,8 @@ func (n *Node) mustYield() bool {
 	return n.stores.Stalled() && n.engine() != nil && n.leadsOthers()
 }
 
-// askToTakeOver lets a voter with all of the log stand for election at once. Without an answer the
-// others find out by themselves that their leader is silent.
+// askToTakeOver makes the voter with the longest log campaign at once. If that fails, the others
+// campaign after their election timeout.
 func (n *Node) askToTakeOver(ctx context.Context) {
 	target := n.mostComplete(ctx)
 	if target.NodeID == "" {
@@ -50,7 +50,7 @@ func (n *Node) askToTakeOver(ctx context.Context) {
 	}
 }
 
-// mostComplete is the voter whose log goes farthest, of those that answer.
+// mostComplete returns the voter with the longest log, of those that respond.
 func (n *Node) mostComplete(ctx context.Context) (best peer.Target) {
 	type answer struct {
 		from peer.Target
@@ -80,7 +80,7 @@ type heardLeader struct {
 	leader peer.Target
 }
 
-// heard notes a leader. While this node's disk hangs, Raft does not see its requests.
+// heard records a leader. While this node's disk hangs, Raft does not see its requests.
 func (n *Node) heard(leader peer.Target, term uint64) {
 	known := n.lastHeard.Load()
 	if known != nil && known.term >= term {
@@ -90,7 +90,7 @@ func (n *Node) heard(leader peer.Target, term uint64) {
 	n.leadership.look()
 }
 
-// newerLeader is one that Raft does not know of yet, nil without one.
+// newerLeader returns a leader that Raft does not know of yet, or nil.
 func (n *Node) newerLeader() *heardLeader {
 	if heard := n.lastHeard.Load(); heard != nil && heard.term > n.raft.CurrentTerm() {
 		return heard
@@ -98,7 +98,7 @@ func (n *Node) newerLeader() *heardLeader {
 	return nil
 }
 
-// leaderNow is the leader, as far as this node knows; no node id when it knows none.
+// leaderNow returns the known leader, or a target without a node ID.
 func (n *Node) leaderNow() peer.Target {
 	if heard := n.newerLeader(); heard != nil {
 		return heard.leader
@@ -107,7 +107,7 @@ func (n *Node) leaderNow() peer.Target {
 	return peer.Target{NodeID: peer.NodeID(id), Address: string(address)}
 }
 
-// mayLead reports whether this node leads as far as it knows, and can.
+// mayLead reports whether this node believes that it leads, and is able to.
 func (n *Node) mayLead() bool {
 	return n.raft.State() == raft.Leader && !n.mustYield() && n.newerLeader() == nil
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
-// A write that takes a moment too long costs a change of leaders at most: no process ends, however
-// short the session of a client is, and the clients of the stalled node go on as the others do.
-func TestS26_AStalledWriteEndsNoNode(t *testing.T) {
+// A slow write causes at most a leader change. No process exits, and the clients of the stalled
+// node are served like all others.
+func TestS26_StalledWriteStopsNoNode(t *testing.T) {
 	for _, stall := range []time.Duration{
 		350 * time.Millisecond, 650 * time.Millisecond, 2100 * time.Millisecond, 9 * time.Second,
 	} {
@@ -55,7 +55,7 @@ func TestS26_AStalledWriteEndsNoNode(t *testing.T) {
 }
 
 // A disk that never comes back ends the process, as the last resort, long after another node leads.
-func TestS26_ADiskThatHangsForGoodEndsTheNode(t *testing.T) {
+func TestS26_PermanentDiskStallStopsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Founded: true, Log: verboseLog()})
 		leader := c.AwaitLeader(-1)
@@ -74,8 +74,8 @@ func TestS26_ADiskThatHangsForGoodEndsTheNode(t *testing.T) {
 	})
 }
 
-// A node that is told to stop while its disk hangs keeps the others waiting no longer than any.
-func TestS26_ALeaderThatStopsWithAHangingDiskIsReplacedAtOnce(t *testing.T) {
+// Stopping a node whose disk hangs does not delay the failover.
+func TestS26_StoppingLeaderWithStalledDiskIsReplacedPromptly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{
 			Founded: true, Log: verboseLog(),

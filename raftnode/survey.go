@@ -12,13 +12,13 @@ import (
 )
 
 // classStatus asks a node for its status, as JSON. Every node answers, not only the leader. Builds
-// that do not know the question answer nothing.
+// that do not know the class respond with nothing.
 const classStatus frameClass = 8
 
-// surveyTimeout is how long a member may take to tell its status.
+// surveyTimeout is how long a member may take to report its status.
 const surveyTimeout = time.Second
 
-// statusAnswer is what another node is told. The lists in a status are the same everywhere.
+// statusAnswer encodes the status for another node, without the lists that all nodes share.
 func (n *Node) statusAnswer() []byte {
 	answer, err := json.Marshal(n.Status().Own().Status)
 	if err != nil {
@@ -61,7 +61,7 @@ func (n *Node) healthOf(ctx context.Context, member transport.Member) transport.
 	case err != nil:
 		health.Problem = err.Error()
 	case len(answer) == 0:
-		health.Problem = "it runs an older build, which does not tell its status to others"
+		health.Problem = "it runs an older build, which does not report its status to other nodes"
 	default:
 		health.Status = new(transport.Status)
 		if err := json.Unmarshal(answer, health.Status); err != nil {

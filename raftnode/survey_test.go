@@ -7,8 +7,8 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// Every node tells how all are, also when most of them are gone and nobody leads.
-func TestSurveyTellsWhoAnswers(t *testing.T) {
+// Every node reports on all members, also without a quorum.
+func TestSurveyReportsUnreachableMembers(t *testing.T) {
 	c := clustertest.Start(t, clustertest.Options{})
 	last := c.Size() - 1
 	c.Do(last, set("job", "me"))

@@ -168,7 +168,8 @@ func (n *Node) standInstead(ctx context.Context, rival candidacy) {
 	if !ok {
 		return
 	}
-	syncutil.Sleep(ctx, time.Duration(1+rank)*max(rankStagger, n.config.RaftTimeout/12)) // others may elect it
+	// Others may elect it meanwhile.
+	syncutil.Sleep(ctx, time.Duration(1+rank)*max(rankStagger, n.config.RaftTimeout/12))
 	for n.raft.CurrentTerm() < rival.term && time.Since(rival.asked) < n.timeouts.early &&
 		ctx.Err() == nil {
 		syncutil.Sleep(ctx, voteAsking) // Raft still writes the term to its disk

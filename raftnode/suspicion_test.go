@@ -9,7 +9,7 @@ import (
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
-// Under load one follower mostly lacks the last entries, and may be the first to stand.
+// Under load one follower mostly lacks the last entries, and may be the first to campaign.
 func TestFailoverNeedsNoTimeoutWhenAFollowerIsBehind(t *testing.T) {
 	for place := range 2 {
 		inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {

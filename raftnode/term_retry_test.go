@@ -32,13 +32,14 @@ func (c counting) Handle(_ context.Context, record slog.Record) error {
 	return nil
 }
 
-// A leader whose reign has ended cannot begin another while Raft hands leadership over, here to a node that is down. It waits between one attempt and the next: seed 7866 of the
-// simulation did nothing else for ever.
-func TestAReignThatCannotBeginIsNotTriedAgainAtOnce(t *testing.T) {
+// A leader term cannot start while Raft transfers leadership, here to a node that is down. The
+// attempts must not spin.
+func TestFailedTermStartIsRetriedAfterPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var refusals atomic.Int64
 		c := clustertest.Start(t, clustertest.Options{
-			Configure: func(_ int, config *raftnode.Config) { config.DisableEarlyElection = true }, Log: slog.New(counting{"the leader term failed to start", &refusals}),
+			Configure: func(_ int, config *raftnode.Config) { config.DisableEarlyElection = true },
+			Log:       slog.New(counting{"the leader term failed to start", &refusals}),
 		})
 		leader := c.AwaitLeader(-1)
 		heir, third := (leader+1)%3, hostOf((leader+2)%3)
@@ -53,7 +54,7 @@ func TestAReignThatCannotBeginIsNotTriedAgainAtOnce(t *testing.T) {
 		c.Node(leader).EndTerm()
 		time.Sleep(200 * time.Millisecond) // for an election timeout of 300 ms Raft goes on trying
 		if got := refusals.Load(); got < 2 || got > 5 {
-			t.Errorf("in 200 ms the leader term failed to start %d times; it is to be tried again every %v", got, raftnode.TermRetry)
+			t.Errorf("%d failed starts in 200 ms, want one every %v", got, raftnode.TermRetry)
 		}
 		c.Restart(heir)
 		time.Sleep(time.Second)

@@ -33,7 +33,7 @@ type timeouts struct {
 	// early is how long after a leader's end an early election is worth trying: then followers have
 	// stood by themselves.
 	early time.Duration
-	// clocks is how long a majority may take to tell its clocks: a dial, and two questions.
+	// clocks is how long a majority may take to report its clocks: a dial, and two requests.
 	clocks time.Duration
 	// transfer is how long leadership may take to change hands: the peer port's request to take
 	// over, and an election.

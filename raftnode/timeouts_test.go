@@ -7,7 +7,7 @@ import (
 	"github.com/coordd/coordd/transport/peer"
 )
 
-func TestTimeoutsFollowFromEachOther(t *testing.T) {
+func TestTimeoutsAreConsistent(t *testing.T) {
 	for _, election := range []time.Duration{
 		minRaftTimeout, DefaultRaftTimeout, time.Second, 10 * time.Second, time.Minute,
 	} {

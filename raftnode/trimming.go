@@ -9,11 +9,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft takes a snapshot after so many entries, and leaves so many behind it. Entries have up to
-// 256 KiB, so the bytes count too.
+// Raft takes a snapshot and truncates the log by numbers of entries. Entries can be large, so their
+// size counts too.
 const (
-	// maxLogBytes behind the newest snapshot make another one worth taking, and more when the state
-	// is larger than that: then it costs the disk no more than the log does.
+	// maxLogBytes after the newest snapshot trigger another one. A larger state raises the limit,
+	// so that snapshots write no more than the log does.
 	maxLogBytes = 256 << 20
 	// maxTrailingBytes is what stays in the log for followers that lag.
 	maxTrailingBytes = 64 << 20
@@ -27,22 +27,22 @@ func (n *Node) keepLogShort(ctx context.Context) {
 			continue
 		}
 		if err := n.trimLog(maxTrailingBytes); err != nil && ctx.Err() == nil {
-			n.log.Warn("the log is not trimmed now", "error", err)
+			n.log.Warn("the log could not be truncated", "error", err)
 		}
 	}
 }
 
-func (n *Node) logTooLong(most int64) bool {
+func (n *Node) logTooLong(limit int64) bool {
 	newest, _ := n.stores.NewestSnapshot()
 	grown := n.stores.LogBytes(newest)
-	if grown <= most {
+	if grown <= limit {
 		return false
 	}
 	snapshots, err := n.stores.Snapshots.List()
 	return err != nil || len(snapshots) == 0 || grown > snapshots[0].Size
 }
 
-// trimLog takes a snapshot and leaves at most so many bytes of entries behind it.
+// trimLog takes a snapshot and keeps at most trailing bytes of the entries that it covers.
 func (n *Node) trimLog(trailing int64) error {
 	usual := n.raft.ReloadableConfig()
 	if entries, ok := n.stores.NewestEntries(trailing); ok && entries < usual.TrailingLogs {

@@ -8,7 +8,7 @@ import (
 )
 
 // A log of a few hundred large entries is trimmed, although Raft would keep 8,192 of them.
-func TestALogOfLargeEntriesIsTrimmed(t *testing.T) {
+func TestLogIsTruncatedBySize(t *testing.T) {
 	c := clustertest.Start(t, clustertest.Options{})
 	leader := c.AwaitLeader(-1)
 	set := command.Set{Name: command.Name{Key: "k"}, Value: make([]byte, command.MaxValueBytes)}

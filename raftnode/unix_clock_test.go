@@ -12,7 +12,7 @@ import (
 	"github.com/coordd/coordd/transport/peer/memnet"
 )
 
-// startFar starts three new nodes whose links take so long each way from the beginning.
+// startFar starts three new nodes whose links have the given one-way delay from the start.
 func startFar(t *testing.T, oneWay, electionTimeout time.Duration) *clustertest.Cluster {
 	t.Helper()
 	network := memnet.New()
@@ -41,8 +41,8 @@ func lockUntil(key string, end time.Time) command.Op {
 }
 
 // The first command of a cluster may be a lock until a Unix time. It must end then, however far
-// apart the nodes are: while a majority's clocks are not known, the leader takes nothing.
-func TestS27_ALockUntilAUnixTimeEndsThenFromTheFirstCommandOn(t *testing.T) {
+// apart the nodes are: while a majority's clocks are not known, the leader accepts nothing.
+func TestS27_AbsoluteExpiryIsExactInNewCluster(t *testing.T) {
 	for _, links := range []struct{ oneWay, electionTimeout time.Duration }{
 		{0, 300 * time.Millisecond},
 		{20 * time.Millisecond, 300 * time.Millisecond},
@@ -74,7 +74,7 @@ func TestS27_ALockUntilAUnixTimeEndsThenFromTheFirstCommandOn(t *testing.T) {
 
 // While no node runs, replicated time stands still. The first lock afterwards must not end later by
 // that.
-func TestS27_ALockUntilAUnixTimeEndsThenAfterAnOutage(t *testing.T) {
+func TestS27_AbsoluteExpiryIsExactAfterOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startFar(t, 55*time.Millisecond, 300*time.Millisecond)
 		for i := range c.Size() {

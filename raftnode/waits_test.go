@@ -8,8 +8,8 @@ import (
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
-// Raft alone tells a follower of the last commit after 20 to 40 ms. The time here is simulated.
-func TestAWaiterAtAFollowerHearsOfItsGrantAtOnce(t *testing.T) {
+// Raft alone notifies a follower of the last commit only after 20 to 40 ms of virtual time.
+func TestFollowerNotifiesWaiterPromptly(t *testing.T) {
 	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
 		leader := c.AwaitLeader(-1)
 		follower := c.Follower()

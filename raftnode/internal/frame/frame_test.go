@@ -16,7 +16,9 @@ import (
 
 type result = request.Result
 
-func done(replies ...command.Reply) result { return result{Outcome: request.Done, Replies: replies} }
+func done(replies ...command.Reply) result {
+	return result{Outcome: request.Done, Replies: replies}
+}
 
 func outcomes(results []result) (all []request.Outcome) {
 	for _, r := range results {

@@ -49,7 +49,9 @@ func (b *testTerm) apply(index uint64, now command.Instant, ops ...command.Op) {
 	b.config.Progress.Publish(applied.Index, applied.Now)
 }
 
-func (b *testTerm) read(op command.Op) <-chan request.Result { return b.submitAs(request.Reads, op) }
+func (b *testTerm) read(op command.Op) <-chan request.Result {
+	return b.submitAs(request.Reads, op)
+}
 
 // wantPending fails if a read is answered before all goroutines of the bubble are blocked.
 func wantPending(t *testing.T, result <-chan request.Result) {

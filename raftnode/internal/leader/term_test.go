@@ -97,7 +97,7 @@ func (l *fakeLog) awaitEntries(count int) {
 // manualClock moves only when the test advances it.
 type manualClock struct{ elapsed atomic.Int64 }
 
-func (c *manualClock) Monotonic() time.Duration { return time.Hour + time.Duration(c.elapsed.Load()) }
+func (c *manualClock) Monotonic() time.Duration { return time.Duration(c.elapsed.Load()) }
 func (c *manualClock) Wall() time.Time          { return time.Unix(0, c.elapsed.Load()) }
 func (c *manualClock) advance(d time.Duration)  { c.elapsed.Add(int64(d)) }
 
@@ -114,6 +114,7 @@ func newTestTerm(t *testing.T, maxInFlight int) *testTerm {
 	b := &testTerm{
 		log: &fakeLog{ended: t.Context().Done()}, time: &manualClock{}, lost: make(chan struct{}, 1),
 	}
+	b.time.advance(time.Hour)
 	b.Term = newTerm(t.Context(), Config{
 		Term: 5, Log: b.log, Clock: b.time, Machine: fsm.New(), Progress: &replica.Progress{},
 		Metrics: metrics.New(), MaxInFlight: maxInFlight, Tasks: &sync.WaitGroup{},

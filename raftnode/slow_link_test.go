@@ -14,7 +14,7 @@ import (
 	"github.com/coordd/coordd/transport/peer"
 )
 
-// narrow is a network whose writes take as long as on a link of so many bytes a second.
+// narrow is a network with a limited bandwidth, in bytes per second.
 type narrow struct {
 	peer.Network
 	rate float64
@@ -45,7 +45,7 @@ func (c narrowConn) Write(data []byte) (written int, err error) {
 }
 
 // A node that was away gets the entries that it missed, however large they are and narrow its link.
-func TestAFollowerBehindANarrowLinkCatchesUp(t *testing.T) {
+func TestFollowerCatchesUpOverSlowLink(t *testing.T) {
 	for _, megabits := range []float64{100, 20, 5} {
 		t.Run(fmt.Sprint(megabits, " Mbit a second"), func(t *testing.T) {
 			configure := func(_ int, config *raftnode.Config) {
@@ -71,8 +71,8 @@ func TestAFollowerBehindANarrowLinkCatchesUp(t *testing.T) {
 	}
 }
 
-// The node that is to take over vanishes at that moment: the leader must go on.
-func TestALeaderOutlivesATransferToANodeThatVanishes(t *testing.T) {
+// The node that is to take over vanishes at that moment, and the leader must continue.
+func TestLeaderSurvivesTransferToDeadNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Founded: true, Log: verboseLog()})
 		time.Sleep(10 * time.Second)
@@ -86,7 +86,7 @@ func TestALeaderOutlivesATransferToANodeThatVanishes(t *testing.T) {
 		go func() {
 			transferred <- node.TransferLeadership(context.Background(), c.Node(target).Status().NodeID)
 		}()
-		time.Sleep(135 * time.Millisecond) // the question how far its log goes is answered by now
+		time.Sleep(135 * time.Millisecond) // it has reported its last index by now
 		c.Isolate(target)
 		start := time.Now()
 		c.Do(leader, set("k", "v"))

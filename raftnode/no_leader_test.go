@@ -10,8 +10,8 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// A client that waits for a second hears in time that there is no leader, and a later one at once.
-func TestWithoutALeaderTheAnswerFitsClientsPatience(t *testing.T) {
+// A client with a timeout of one second gets the error in time, and a later client at once.
+func TestNoLeaderErrorArrivesWithinClientTimeout(t *testing.T) {
 	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
 		leader := c.AwaitLeader(-1)
 		lonely := (leader + 1) % 3

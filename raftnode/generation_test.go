@@ -18,7 +18,7 @@ import (
 
 // Two of three nodes hold an acknowledged lock. One of them loses its Raft directory and keeps its
 // identity: with the third, which has not heard of the lock, it would grant it again.
-func TestS1_AVoterWithoutItsRaftDirectoryDoesNotStart(t *testing.T) {
+func TestS1_VoterWithoutRaftDirectoryDoesNotStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Founded: true})
 		c.Do(0, set("before", "v"))
@@ -42,13 +42,13 @@ func TestS1_AVoterWithoutItsRaftDirectoryDoesNotStart(t *testing.T) {
 	})
 }
 
-// parts are what of a data directory can be lost, or put back from a copy, alone.
+// parts lists what can be lost from a data directory, or restored from a copy, by itself.
 var parts = map[store.Kind][]string{
 	store.Bolt: {"raft", "raft/raft.db", "raft/snapshots"},
 	store.WAL:  {"raft", "raft/stable.db", "raft/wal", "raft/snapshots"},
 }
 
-func TestANodeDoesNotStartWhenAPartOfItsDirectoryIsGoneOrOlder(t *testing.T) {
+func TestMissingOrStaleStorePreventsStart(t *testing.T) {
 	for kind, names := range parts {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
@@ -97,7 +97,7 @@ func directoryWithACopy(t *testing.T, kind store.Kind) (config raftnode.Config, 
 	return *c.Config(0), older
 }
 
-// writeUntilSnapshots writes until so many snapshots that were not there have been taken.
+// writeUntilSnapshots writes until count new snapshots have been taken.
 func writeUntilSnapshots(t *testing.T, c *clustertest.Cluster, dir string, count int) {
 	t.Helper()
 	seen := map[string]bool{}
@@ -126,8 +126,8 @@ func list(t *testing.T, dir string) (names []string) {
 	return names
 }
 
-// refuses wants a node that names what it lacks, twice: the first start must leave nothing behind
-// that satisfies the second.
+// refuses checks that two starts fail with the missing part: the first must not create anything
+// that lets the second succeed.
 func refuses(t *testing.T, config raftnode.Config, part, fault string) {
 	t.Helper()
 	for range 2 {
@@ -158,7 +158,7 @@ func reopen(t *testing.T, config raftnode.Config) {
 	}
 }
 
-// forgetMark makes an identity one of a version that kept no mark of Raft's stores.
+// forgetMark removes the Raft mark from an identity, as older versions wrote it.
 func forgetMark(t *testing.T, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, "identity.json")
@@ -201,9 +201,9 @@ func copyTree(t *testing.T, from, to string) {
 	}
 }
 
-// One bit turned in the newest snapshot. Raft would take the one before, whose log is gone, and
+// One bit is flipped in the newest snapshot. Raft would take the one before, whose log is gone, and
 // panic.
-func TestANodeWithADamagedSnapshotDoesNotStart(t *testing.T) {
+func TestCorruptSnapshotPreventsStart(t *testing.T) {
 	config, _ := directoryWithACopy(t, store.Bolt)
 	snapshots := filepath.Join(config.DataDir, "raft", "snapshots")
 	newest, index := "", 0
