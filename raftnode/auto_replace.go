@@ -11,8 +11,13 @@ import (
 )
 
 // With Config.AutoReplace, the leader replaces a member when an empty node of this cluster answers
-// at the member's peer address. It adds and promotes the new node before it removes the old member,
-// so the configuration always shows what is left to do, and another leader can finish the work.
+// at the member's peer address. For a voter it adds the new node, demotes the old member, promotes
+// the new node, and removes the old member:
+//
+//   - The configuration always shows what is left to do, so another leader can finish the work.
+//   - No step needs the new node for its majority. If it were promoted first, the loss of that node
+//     would leave two of four voters, and stop the cluster for good.
+//
 // Each step has the preconditions of the operator's command.
 
 // replaceInterval is how often the leader looks for members to replace.
@@ -97,44 +102,82 @@ func (n *Node) replace(ctx context.Context, r replacement) error {
 	}
 	audit := n.log.With("part", "audit", "member", string(r.old.ID),
 		"by", string(r.node.NodeID), "address", r.node.Address)
-	interim := peer.Target{NodeID: r.node.NodeID, Address: interimAddress(r.old.Address)}
-	if _, known := n.find(string(r.node.NodeID)); !known {
-		if err := n.addReplacement(ctx, interim); err != nil {
+	_, added := n.find(string(r.node.NodeID))
+	if !added {
+		if err := n.checkReplacement(ctx, r.node); err != nil {
 			return err
 		}
 		audit.Info("automatic replacement of a member has begun")
 	}
-	if r.old.Suffrage == raft.Voter {
-		if err := n.awaitCaughtUp(ctx, interim); err != nil {
-			return err
-		}
-		if err := n.promote(ctx, interim); err != nil {
-			return err
-		}
+	var err error
+	begun := n.checkVacant(raft.ServerAddress(interimAddress(r.old.Address))) != nil
+	if r.old.Suffrage == raft.Voter || begun {
+		err = n.replaceVoter(ctx, r.old, r.node, added)
+	} else if err = n.removeHere(ctx, string(r.old.ID)); err == nil {
+		err = n.addNonvoter(ctx, r.node)
 	}
-	if err := n.removeHere(ctx, string(r.old.ID)); err != nil {
-		return err
+	if err == nil {
+		audit.Info("a member was replaced automatically")
 	}
-	audit.Info("a member was replaced automatically")
-	return n.readdress(ctx, string(r.node.NodeID), r.node.Address)
+	return err
 }
 
-// addReplacement adds an empty node as a non-voter. It first removes an earlier replacement that
-// was lost before its work was done.
-func (n *Node) addReplacement(ctx context.Context, interim peer.Target) error {
-	position, err := n.positionOf(ctx, interim)
+// checkReplacement returns an error unless the node is empty and can run the machine version.
+func (n *Node) checkReplacement(ctx context.Context, node peer.Target) error {
+	position, err := n.positionOf(ctx, node)
 	if err != nil {
 		return err
 	}
 	if position.stored > 0 {
 		return errors.New("the node is not a member, but its data directory is not empty")
 	}
-	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
-		if string(server.Address) == interim.Address {
-			if err := n.removeHere(ctx, string(server.ID)); err != nil {
-				return err
+	return n.checkBuild(ctx, node)
+}
+
+// replaceVoter gives the vote of old to a node. A member at the interim address shows that old had
+// a vote, also after it was demoted.
+func (n *Node) replaceVoter(
+	ctx context.Context, old raft.Server, node peer.Target, added bool,
+) error {
+	interim := peer.Target{NodeID: node.NodeID, Address: interimAddress(old.Address)}
+	if !added {
+		// An earlier replacement may have been lost before it was complete.
+		for _, server := range n.raft.GetConfiguration().Configuration().Servers {
+			if string(server.Address) == interim.Address {
+				if err := n.removeHere(ctx, string(server.ID)); err != nil {
+					return err
+				}
 			}
 		}
+		if err := n.addNonvoter(ctx, interim); err != nil {
+			return err
+		}
 	}
-	return n.addNonvoter(ctx, interim)
+	if err := n.awaitCaughtUp(ctx, interim); err != nil {
+		return err
+	}
+	if err := n.demote(ctx, string(old.ID)); err != nil {
+		return err
+	}
+	if err := n.promote(ctx, interim); err != nil {
+		return err
+	}
+	if err := n.removeHere(ctx, string(old.ID)); err != nil {
+		return err
+	}
+	return n.readdress(ctx, string(node.NodeID), node.Address)
+}
+
+// demote takes the vote of a member, if it has one.
+func (n *Node) demote(ctx context.Context, nodeID string) error {
+	return n.changeMembers(ctx, func(previous uint64) error {
+		server, known := n.find(nodeID)
+		if !known || server.Suffrage != raft.Voter {
+			return nil
+		}
+		if err := n.checkQuorum(ctx, "demoting node "+nodeID, n.votersExcept(nodeID)); err != nil {
+			return err
+		}
+		return n.changed(n.raft.DemoteVoter(server.ID, previous, configurationTimeout))
+	})
 }

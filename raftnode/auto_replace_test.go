@@ -145,3 +145,53 @@ func TestSurveyShowsHostAndZoneWithoutGossip(t *testing.T) {
 		}
 	})
 }
+
+// The new node is lost again as soon as the leader has proposed a step. The two other voters must
+// still be a majority.
+func TestAutoReplaceSurvivesLossAfterEachStep(t *testing.T) {
+	for name, reached := range map[string]func(m transport.Member, oldID, newID string) bool{
+		"added":    func(m transport.Member, _, id string) bool { return m.NodeID == id },
+		"demoted":  func(m transport.Member, id, _ string) bool { return m.NodeID == id && !m.Voter },
+		"promoted": func(m transport.Member, _, id string) bool { return m.NodeID == id && m.Voter },
+	} {
+		t.Run(name, func(t *testing.T) {
+			options := clustertest.Options{Configure: autoReplace}
+			inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+				oldID := nodeID(c, 0)
+				loseDisk(t, c, 0)
+				newID := nodeID(c, 0)
+				for i := range c.Size() {
+					c.Disk(i).SetSyncDelay(10 * time.Millisecond)
+				}
+				step := func(m transport.Member) bool { return reached(m, oldID, newID) }
+				for end := time.Now().Add(time.Minute); ; time.Sleep(2 * time.Millisecond) {
+					if slices.ContainsFunc(c.Node(c.AwaitLeader(-1)).Status().Members, step) {
+						break
+					}
+					if time.Now().After(end) {
+						t.Fatal("the step was not reached")
+					}
+				}
+				loseDisk(t, c, 0)
+				c.Do(1, set("job", "v"))
+				awaitAllVoters(t, c)
+			})
+		})
+	}
+}
+
+func TestAutoReplaceKeepsNonVoterWithoutVote(t *testing.T) {
+	options := clustertest.Options{Configure: autoReplace}
+	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+		i := addNonVoter(t, c)
+		loseDisk(t, c, i)
+		replaced := func(members []transport.Member) bool {
+			return len(members) == 4 && slices.ContainsFunc(members, func(m transport.Member) bool {
+				return m.NodeID == nodeID(c, i) && !m.Voter && m.PeerAddress == c.Config(i).PeerAddress
+			})
+		}
+		awaitMembers(t, c, replaced)
+		time.Sleep(10 * time.Second)
+		awaitMembers(t, c, replaced)
+	})
+}
