@@ -1,4 +1,3 @@
-// Package optest builds the ops and requests that the tests of the request path share.
 package optest
 
 import (
