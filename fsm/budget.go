@@ -10,8 +10,8 @@ import (
 	"github.com/coordd/coordd/fsm/script"
 )
 
-// From machine version 8 on, a Redis command, script or transaction has one budget of work. The
-// other limits bound sizes. These numbers are part of that version.
+// From machine version 8 on, a Redis command, script or transaction has one effort budget. The
+// other limits bound sizes. These constants are part of that version.
 const (
 	// effortBudget is several times what Redisson needs for 10,000 holders or waiters. It stops an
 	// endless script after about half a second.
@@ -22,8 +22,8 @@ const (
 	// effortOfArgumentByte is high because the state may keep the byte. It bounds what one script
 	// can add to the state.
 	effortOfArgumentByte effort = 4
-	effortOfFloat        effort = 8000 // that INCRBYFLOAT or HINCRBYFLOAT parses
-	effortOfFloatDigit   effort = 150  // of its text, and of the binary digits before the point
+	effortOfFloat        effort = 8000 // per number that INCRBYFLOAT or HINCRBYFLOAT parses
+	effortOfFloatDigit   effort = 150  // per character, and per binary digit before the point
 
 	// maxScriptMemoryBytes bounds what one script allocates for strings and tables. Nothing is
 	// freed while it runs.
@@ -33,8 +33,8 @@ const (
 	maxWriteReplyBytes = 4 << 20
 )
 
-// scriptBudget is what the interpreter enforces by itself. From version 8 on, the meter stops a
-// script long before it has used these steps or calls.
+// scriptBudget returns the limits that the interpreter enforces itself. From version 8 on, the
+// meter stops a script long before it reaches the step or call limit.
 func (s *state) scriptBudget() script.Budget {
 	switch {
 	case s.atLeast(versions.Capacity):
@@ -48,8 +48,8 @@ func (s *state) scriptBudget() script.Budget {
 	return script.DefaultBudget
 }
 
-// maxElements is how many keys or elements a command may have, how many commands or watched keys a
-// transaction, and how many arguments a script. The three limits of older versions are equal.
+// maxElements returns the limit on the keys or elements of a command, the commands or watched keys
+// of a transaction, and the arguments of a script. The three limits of older versions are equal.
 func (s *state) maxElements() int {
 	if s.atLeast(versions.Capacity) {
 		return command.MaxElementsPerRequest
@@ -57,7 +57,8 @@ func (s *state) maxElements() int {
 	return command.MaxNamesPerCommand
 }
 
-// maxRows is after how many rows a write may stop looking, since it will be refused.
+// maxRows returns the number of rows after which a write can stop searching, because it will be
+// rejected.
 func (s *state) maxRows() int {
 	if s.atLeast(versions.Capacity) {
 		return command.MaxElements
@@ -65,15 +66,15 @@ func (s *state) maxRows() int {
 	return command.MaxRowsPerCommand
 }
 
-// countExtra counts effort that version 7 leaves out.
+// countExtra counts effort that version 7 ignores.
 func (s *state) countExtra(more effort) {
 	if s.atLeast(versions.Capacity) {
 		s.meter.count(more)
 	}
 }
 
-// parseFloat is longdouble.Parse with the effort of parsing the number and formatting a sum of its
-// size.
+// parseFloat calls longdouble.Parse and counts the effort of parsing the number and of formatting a
+// sum of its magnitude.
 func (s *state) parseFloat(text string) (*big.Float, bool) {
 	number, ok := longdouble.Parse(text)
 	digits := longdouble.MaxTextBytes
@@ -85,8 +86,8 @@ func (s *state) parseFloat(text string) (*big.Float, bool) {
 	return number, ok
 }
 
-// readMetered is read outside the log. The ops whose work is not bounded by the size of what they
-// read have the same budget as in the log.
+// readMetered runs a read outside the log. Ops whose work is not bounded by the size of the data
+// get the same budget as in the log.
 func (v *view) readMetered(op command.Op) command.Reply {
 	if unbounded := handlerOf(op).unbounded; unbounded == nil || !unbounded(op) ||
 		!v.s.atLeast(versions.Capacity) {
@@ -96,7 +97,7 @@ func (v *view) readMetered(op command.Op) command.Reply {
 	return reply
 }
 
-// writeReplyTooLong is replyTooLong for the state's version.
+// writeReplyTooLong applies the reply size limit of the state's version.
 func (s *state) writeReplyTooLong(op command.Op, reply command.Reply) *command.Reply {
 	if !s.atLeast(versions.Capacity) {
 		return replyTooLong(op, reply)
@@ -111,8 +112,8 @@ func (s *state) writeReplyTooLong(op command.Op, reply command.Reply) *command.R
 	return &problem
 }
 
-// replySize is replyCost without overflow, and with the full length of long errors, which a script
-// can make as long as it likes.
+// replySize is like replyCost, but cannot overflow and counts the full length of errors, which a
+// script can make arbitrarily long.
 func replySize(reply *command.Reply) int64 {
 	size := int64(replyFixedCost + len(reply.Text))
 	if reply.IsError() {

@@ -15,8 +15,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// BenchmarkLimits applies each large request at a tenth, a third and all of its largest size. Time
-// and memory are linear when the figures for one element stay the same.
+// BenchmarkLimits applies each large request at a tenth, a third and all of its maximum size. Time
+// and memory are linear if the figures per element stay constant.
 func BenchmarkLimits(b *testing.B) {
 	for _, c := range slices.Concat(libraryCases, sizeCases) {
 		for _, n := range []int{c.largest / 10, c.largest / 3, c.largest} {
@@ -32,7 +32,7 @@ func BenchmarkLimits(b *testing.B) {
 	}
 }
 
-// BenchmarkRunawayScripts tells how long it takes to stop an endless script and undo its writes.
+// BenchmarkRunawayScripts measures the time to stop an endless script and undo its writes.
 func BenchmarkRunawayScripts(b *testing.B) {
 	for _, name := range slices.Sorted(maps.Keys(runawayScripts)) {
 		b.Run(name, func(b *testing.B) {
@@ -50,8 +50,8 @@ type measurement struct {
 	bytes uint64        // allocated
 }
 
-// measureApply reports the CPU time of one Apply, which other processes hardly change. The garbage
-// collector is off meanwhile: in a node it runs beside Apply.
+// measureApply reports the CPU time of one Apply, which is hardly affected by other processes. It
+// disables the garbage collector, which runs concurrently with Apply in a node.
 func measureApply(b *testing.B, prepare func(*testLog) command.Op) (m measurement) {
 	for b.Loop() {
 		l := raised(b)

@@ -17,7 +17,7 @@ type sizedCase struct {
 // owner is as long as the ids that Redisson gives its threads.
 func owner(i int) string { return fmt.Sprintf("6f1c2a9e-53d7-4b08-9e41-7a0c5d3b8f62:%d", i) }
 
-// withReaders gives the hash "lock" n fields, each with a key of its own that expires.
+// withReaders adds n fields to the hash "lock", and an expiring key for each.
 func withReaders(l *testLog, n int) (owners []string) {
 	for i := range n {
 		owners = append(owners, owner(i))
@@ -43,7 +43,7 @@ func onWaiters(source string) func(*testLog, int) command.Op {
 }
 
 // libraryCases make the calls that lock libraries make for each holder or waiter. Each script
-// returns how many it has handled.
+// returns the number that it processed.
 var libraryCases = []sizedCase{
 	{"renew readers", 30_000, func(l *testLog, n int) command.Op {
 		return luaScript(l.t, `local renewed = 0

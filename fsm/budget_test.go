@@ -28,7 +28,7 @@ func TestBudgetAdmits10000HoldersOrWaiters(t *testing.T) {
 			}
 			l := atVersion(t, 7)
 			if reply := l.do(c.prepare(l, 2000))[0]; !reply.IsError() {
-				t.Errorf("version 7 answers %s", shown(reply))
+				t.Errorf("version 7 returned %s, want an error", shown(reply))
 			}
 		})
 	}
@@ -94,7 +94,7 @@ func TestScriptCallsKeepTheElementLimitOfTheirVersion(t *testing.T) {
 		old, now := atVersion(t, 7).do(op)[0], atVersion(t, versions.Capacity).do(op)[0]
 		if !strings.HasSuffix(string(old.Text), "in one command are too many; the limit is 1024") ||
 			!now.IsNil() {
-			t.Errorf("%s: version 7 answers %s, version 8 %s", call, shown(old), shown(now))
+			t.Errorf("%s: version 7 returned %s, version 8 %s", call, shown(old), shown(now))
 		}
 	}
 }
@@ -140,7 +140,7 @@ func TestRunawayScriptLeavesNoTrace(t *testing.T) {
 	}
 }
 
-func TestReadsOutsideTheLogHaveTheBudget(t *testing.T) {
+func TestReadsOutsideLogAreMetered(t *testing.T) {
 	l := raised(t)
 	reads := luaScript(t, "for i = 1, ARGV[1] do redis.call('EXISTS', KEYS[1]) end return 1",
 		[]string{strings.Repeat("k", 4000)}, "5000")
@@ -156,7 +156,7 @@ func TestReadsOutsideTheLogHaveTheBudget(t *testing.T) {
 			t.Errorf("%T: %s", op, shown(reply))
 		}
 	}
-	l.must(setNX("k", "v", 1000)) // the lock of the machine was released
+	l.must(setNX("k", "v", 1000)) // blocks if a read did not release the machine's lock
 }
 
 func TestEveryReplyObeysTheReplyLimit(t *testing.T) {

@@ -209,7 +209,7 @@ func (e *effects) expect(ops ...command.Op) {
 			names++
 		}
 	}
-	most := max(mostEffort, e.m.state.meter.budget) / effortOfEnd
+	most := max(effortBudgetV7, e.m.state.meter.budget) / effortOfEnd
 	if names = min(names, int(most), command.MaxElementsPerRequest); names < 64 {
 		return
 	}

@@ -12,17 +12,16 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// A hash, list, set or sorted set is a name whose record says how many elements it has. Each
-// element is a row of its own, so that a change costs as little in a large collection as in a small
-// one.
+// A hash, list, set or sorted set is a name whose record holds the number of its elements. Each
+// element is a separate row, so the cost of a change does not depend on the size of the collection.
 
-// parts is what a name's record says about its elements. A record shares it with older ones, so it
-// is never changed in place.
+// parts is the header of a collection in a name's record. It is shared with older versions of the
+// record and must not be modified in place.
 type parts struct {
-	id    uint64 // in the keys of the elements; a revision, so that no two collections share one
+	id    uint64 // prefix of the elements' keys; a revision, and therefore unique
 	size  uint32
-	first int64 // of a list: the position of its first item
-	next  int64 // and that behind its last one
+	first int64 // list only: position of the first item
+	next  int64 // list only: position after the last item
 }
 
 func codeParts(c *canonical.Coder, p **parts) {
@@ -35,7 +34,8 @@ func codeParts(c *canonical.Coder, p **parts) {
 	c.Int(&(*p).next)
 }
 
-// memberKey orders the members of a collection by hash, for the reasons that names have.
+// memberKey orders the members of a collection by hash, like nameKey, so that scan cursors are
+// stable.
 type memberKey struct {
 	collection uint64
 	hash       uint64
@@ -58,8 +58,8 @@ func compareMembers(a, b memberKey) int {
 
 // memberRecord is a field of a hash, or a member of a set or sorted set.
 type memberRecord struct {
-	value []byte        // of a field; of a member of a sorted set its score
-	token command.Token // of the entry in which it came into being, or got another value
+	value []byte        // the value of a field, or the score of a sorted set member
+	token command.Token // of the entry that created the member or gave it a different value
 }
 
 // itemKey orders the items of a list. Positions may have gaps.
@@ -68,7 +68,7 @@ type itemKey struct {
 	position   int64
 }
 
-// firstItem is the key before all items of a list.
+// firstItem returns a key that precedes all items of a list.
 func firstItem(collection uint64) itemKey {
 	return itemKey{collection: collection, position: math.MinInt64}
 }
@@ -97,12 +97,12 @@ func compareScores(a, b scoreKey) int {
 	return strings.Compare(a.member, b.member)
 }
 
-// collectionTables are the elements of all collections.
+// collectionTables hold the elements of all collections.
 type collectionTables struct {
 	members *table[memberKey, memberRecord]
 	items   *table[itemKey, []byte]
 	scores  *table[scoreKey, none]
-	remains *table[uint64, none] // collections that are gone and still have elements
+	garbage *table[uint64, none] // deleted collections whose elements are not removed yet
 }
 
 func newCollectionTables(j *journal) collectionTables {
@@ -127,26 +127,26 @@ func newCollectionTables(j *journal) collectionTables {
 			codeScore(c, &k.score)
 			c.Text(&k.member)
 		}),
-		remains: newTable(j, 35, cmp.Compare[uint64], func(c *canonical.Coder, k *uint64, _ *none) {
+		garbage: newTable(j, 35, cmp.Compare[uint64], func(c *canonical.Coder, k *uint64, _ *none) {
 			c.Uint(k)
 		}),
 	}
 }
 
 func (t *collectionTables) list() []anyTable {
-	return []anyTable{t.members, t.items, t.scores, t.remains}
+	return []anyTable{t.members, t.items, t.scores, t.garbage}
 }
 
-// smallCollection is how many elements go in the very command that ends their collection.
+// smallCollection is the largest collection whose elements the deleting command removes itself.
 const smallCollection = 16
 
-// abandon lets go of the elements of a collection that has ended: at once when they are few and the
-// command is not long, and otherwise over the next Expire commands.
-func (s *state) abandon(record nameRecord) {
+// dropElements disposes of the elements of a deleted collection: immediately if they are few and
+// the command is short, and otherwise during later Expire commands.
+func (s *state) dropElements(record nameRecord) {
 	switch {
 	case record.parts == nil || record.parts.size == 0:
-	case record.parts.size > smallCollection, s.meter.on && s.meter.spent > mostEffort/8:
-		s.remains.put(record.parts.id, none{})
+	case record.parts.size > smallCollection, s.meter.on && s.meter.spent > effortBudgetV7/8:
+		s.garbage.put(record.parts.id, none{})
 	default:
 		s.meter.count(effort(record.parts.size) * effortOfItem)
 		rows := smallCollection // too few for a sorted set; see leaked_rows.go
@@ -157,25 +157,25 @@ func (s *state) abandon(record nameRecord) {
 	}
 }
 
-// clear removes at most so many elements of a collection, and says how many there were.
-func (s *state) clear(id uint64, most int) (removed int) {
+// clear removes up to limit rows of a collection and returns how many it removed.
+func (s *state) clear(id uint64, limit int) (removed int) {
 	removed = removeFrom(s.members, memberKey{collection: id},
-		func(k memberKey) bool { return k.collection == id }, most)
+		func(k memberKey) bool { return k.collection == id }, limit)
 	removed += removeFrom(s.items, firstItem(id),
-		func(k itemKey) bool { return k.collection == id }, most-removed)
+		func(k itemKey) bool { return k.collection == id }, limit-removed)
 	return removed + removeFrom(s.scores, lowestScore(id),
-		func(k scoreKey) bool { return k.collection == id }, most-removed)
+		func(k scoreKey) bool { return k.collection == id }, limit-removed)
 }
 
-func removeFrom[K comparable, V any](t *table[K, V], from K, belongs func(K) bool, most int) int {
-	if t.len() == 0 || most <= 0 {
+func removeFrom[K comparable, V any](t *table[K, V], from K, belongs func(K) bool, limit int) int {
+	if t.len() == 0 || limit <= 0 {
 		return 0
 	}
-	keys := make([]K, 0, min(most, t.len()))
+	keys := make([]K, 0, min(limit, t.len()))
 	t.from(from, func(key K, _ V) bool {
 		if belongs(key) {
 			keys = append(keys, key)
-			return len(keys) < most
+			return len(keys) < limit
 		}
 		return false
 	})
@@ -185,10 +185,10 @@ func removeFrom[K comparable, V any](t *table[K, V], from K, belongs func(K) boo
 	return len(keys)
 }
 
-// clearRemains removes what is left of collections that are gone, and returns what it may still do.
-func (s *state) clearRemains(allowance int) int {
+// collectGarbage removes elements of deleted collections and returns the unused allowance.
+func (s *state) collectGarbage(allowance int) int {
 	for allowance > 0 {
-		id, _, found := s.remains.first()
+		id, _, found := s.garbage.first()
 		if !found {
 			break
 		}
@@ -199,7 +199,7 @@ func (s *state) clearRemains(allowance int) int {
 		}
 		removed := s.clear(id, allowance)
 		if removed < allowance {
-			s.remains.remove(id)
+			s.garbage.remove(id)
 			removed++
 		}
 		allowance -= removed

@@ -7,8 +7,8 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// collection looks a name up for a read of its elements. A name that a native lock holds, or that
-// is reserved, has none: scripts that ask whether they are the holder learn that they are not.
+// collection looks up a name to read its elements. A name that is held natively or reserved appears
+// empty, so a script that checks for ownership finds that it is not the holder.
 func (v *view) collection(name command.Name, of command.Collection) (parts, *command.Reply) {
 	record := v.look(name)
 	switch {
@@ -36,14 +36,14 @@ func (v *view) readMembers(op command.Members) command.Reply {
 	}
 	replies := make([]command.Reply, len(op.Members))
 	for i, member := range op.Members {
-		v.exert(effortOfLookup)
-		record, there := v.s.members.get(memberKeyOf(found.id, member))
+		v.countEffort(effortOfLookup)
+		record, exists := v.s.members.get(memberKeyOf(found.id, member))
 		switch {
 		case op.Form == command.MemberExists:
-			replies[i] = command.Bool(there)
+			replies[i] = command.Bool(exists)
 		case op.Form == command.MemberLength:
 			replies[i] = command.Integer(int64(len(record.value)))
-		case there:
+		case exists:
 			replies[i] = valueOf(op.Type, record)
 		}
 	}
@@ -53,23 +53,24 @@ func (v *view) readMembers(op command.Members) command.Reply {
 	return v.array(replies)
 }
 
-// valueOf is what is answered as a member's value, or score.
+// valueOf returns a member's value or score as a reply.
 func valueOf(of command.Collection, record memberRecord) command.Reply {
 	if of == command.SortedSet {
-		return command.Double(spellScore(scoreOf(record)))
+		return command.Double(formatScore(scoreOf(record)))
 	}
 	return command.Bulk(record.value)
 }
 
-// addsMember is adds for a member, and perhaps its value.
-func (v *view) addsMember(key memberKey, record memberRecord, withValue bool) bool {
+// countReplyMember is countReply for a member and, optionally, its value.
+func (v *view) countReplyMember(key memberKey, record memberRecord, withValue bool) bool {
 	if withValue {
-		return v.addsBytes(len(key.member) + len(record.value))
+		return v.countReplyBytes(len(key.member) + len(record.value))
 	}
-	return v.addsBytes(len(key.member))
+	return v.countReplyBytes(len(key.member))
 }
 
-// eachMember walks the members of a collection from a key on, until yield answers false.
+// eachMember iterates over the members of a collection, starting at from, until yield returns
+// false.
 func (v *view) eachMember(from memberKey, yield func(memberKey, memberRecord) bool) {
 	v.s.members.from(from, func(key memberKey, record memberRecord) bool {
 		return key.collection == from.collection && v.visit(1) && yield(key, record)
@@ -85,7 +86,7 @@ func (v *view) listMembers(op command.MemberList) command.Reply {
 	fits := true
 	add := func(reply command.Reply) {
 		replies = append(replies, reply)
-		fits = fits && v.adds(&reply)
+		fits = fits && v.countReply(&reply)
 	}
 	v.eachMember(memberKey{collection: found.id}, func(key memberKey, record memberRecord) bool {
 		if op.Part != command.MemberValues {
@@ -135,10 +136,10 @@ func (v *view) scanMembers(op command.MemberScan) command.Reply {
 		replies = append(replies, v.copied(key.member))
 		if !op.Bare && op.Type != command.MemberSet {
 			value := valueOf(op.Type, record)
-			value.Type = command.ReplyBulk // Redis answers a text here, in RESP3 too
+			value.Type = command.ReplyBulk // Redis returns a string here, even in RESP3
 			replies = append(replies, value)
 		}
-		fits = v.addsMember(key, record, !op.Bare)
+		fits = v.countReplyMember(key, record, !op.Bare)
 		return fits
 	})
 	if !fits {
@@ -153,25 +154,25 @@ func (v *view) randomMembers(op command.MemberRandom) command.Reply {
 		return *problem
 	}
 	first := v.s.members.rank(memberKey{collection: found.id})
-	dice := dice(op.Seed ^ v.seed)
+	random := prng(op.Seed ^ v.seed)
 	if !op.Many {
 		if found.size == 0 {
 			return command.Nil()
 		}
-		key, _, _ := v.s.members.at(first + dice.below(int(found.size)))
+		key, _, _ := v.s.members.at(first + random.intN(int(found.size)))
 		return v.copied(key.member)
 	}
 	var replies []command.Reply
-	for _, place := range dice.choose(int(found.size), op.Count) {
+	for _, index := range random.sample(int(found.size), op.Count) {
 		if !v.visit(1) {
 			break
 		}
-		key, record, _ := v.s.members.at(first + place)
+		key, record, _ := v.s.members.at(first + index)
 		replies = append(replies, v.copied(key.member))
 		if op.Pairs {
 			replies = append(replies, valueOf(op.Type, record))
 		}
-		if !v.addsMember(key, record, op.Pairs) {
+		if !v.countReplyMember(key, record, op.Pairs) {
 			return answerTooLarge()
 		}
 	}
@@ -184,7 +185,7 @@ func (v *view) randomMembers(op command.MemberRandom) command.Reply {
 func (s *state) memberListRows(op command.MemberList) int { return 1 + s.sizeOf(op.Name) }
 
 func (s *state) memberScanRows(op command.MemberScan) int {
-	return s.wanted(op.Count, s.sizeOf(op.Name))
+	return s.scanPageRows(op.Count, s.sizeOf(op.Name))
 }
 
 func (s *state) memberRandomRows(op command.MemberRandom) int {

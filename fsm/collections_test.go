@@ -15,8 +15,9 @@ func bytesOf(words ...string) (bytes [][]byte) {
 	return bytes
 }
 
-// The elements of a large collection go over several commands, and the name is free at once.
-func TestALargeCollectionGoesInSlices(t *testing.T) {
+// Deleting a large collection frees the name immediately and removes the elements over several
+// commands.
+func TestLargeCollectionIsRemovedIncrementally(t *testing.T) {
 	l := raised(t)
 	const rounds = 3
 	for round := range rounds {
@@ -28,7 +29,7 @@ func TestALargeCollectionGoesInSlices(t *testing.T) {
 	}
 	l.must(command.Delete{Names: []command.Name{name("large")}})
 	if exists := shown(l.do(command.Exists{Names: []command.Name{name("large")}})[0]); exists != "0" {
-		t.Errorf("the name is there after its deletion: %s", exists)
+		t.Errorf("EXISTS after DEL = %s, want 0", exists)
 	}
 	l.must(command.SetAdd{Name: name("large"), Members: bytesOf("new")})
 	for before := l.m.state.members.len(); l.m.HasWork(); before = l.m.state.members.len() {
@@ -45,8 +46,8 @@ func TestALargeCollectionGoesInSlices(t *testing.T) {
 	}
 }
 
-// A field that is free is a lock as a name is: each new owner has a higher token, and a change by
-// its owner leaves it (safety case S18).
+// A field can be a lock, like a name: each new owner gets a higher token, and a change by the owner
+// keeps the token (safety case S18).
 func TestS18_FieldsAndMembersHaveTokens(t *testing.T) {
 	l := raised(t)
 	take := command.HashSet{
@@ -79,8 +80,8 @@ func TestS18_FieldsAndMembersHaveTokens(t *testing.T) {
 	}
 }
 
-// What a list holds in its middle is found by counting, whatever gaps removals have left.
-func TestAListWithGapsKeepsItsOrder(t *testing.T) {
+// Indexes are resolved correctly after removals have left gaps in the positions.
+func TestListWithGapsKeepsOrder(t *testing.T) {
 	l := raised(t)
 	list := name("list")
 	l.must(command.ListPush{Name: list, End: command.Tail, Items: bytesOf("a", "b", "c", "d", "e")},
@@ -101,14 +102,14 @@ func TestAListWithGapsKeepsItsOrder(t *testing.T) {
 	}
 }
 
-func TestScoresAreSpelledAsRedisDoes(t *testing.T) {
+func TestFormatScoreMatchesRedis(t *testing.T) {
 	for score, want := range map[float64]string{
 		1: "1", -3.5: "-3.5", 1.1: "1.1", 0.001: "0.001", 1e-7: "1e-7", 1.5e300: "1.5e+300",
 		1 << 53: "9007199254740992", 1e20: "1e+20", 1e22: "1e+22", 123456.789: "123456.789",
 		1.234567e-5: "1.234567e-5", 0.00012: "0.00012",
 	} {
-		if got := spellScore(score); got != want {
-			t.Errorf("%g is spelled %s, want %s", score, got, want)
+		if got := formatScore(score); got != want {
+			t.Errorf("formatScore(%g) = %s, want %s", score, got, want)
 		}
 	}
 }

@@ -11,8 +11,8 @@ func wrongType() command.Reply {
 		"Operation against a key holding the wrong kind of value")
 }
 
-// openCollection brings a name up to date, and refuses it when it cannot be written or holds
-// something else.
+// openCollection applies pending expiry to a name. It returns an error reply if the name cannot be
+// written or holds another type.
 func (e *effects) openCollection(
 	name command.Name,
 	of command.Collection,
@@ -25,15 +25,16 @@ func (e *effects) openCollection(
 	return key, record, problem
 }
 
-// roomFor refuses so many new elements when the collection would have too many.
-func roomFor(record nameRecord, added int) *command.Reply {
+// checkCapacity returns an error reply if adding elements would exceed the size limit of a
+// collection.
+func checkCapacity(record nameRecord, added int) *command.Reply {
 	if record.parts != nil {
 		added += int(record.parts.size)
 	}
 	return tooMany("elements of one key", added, command.MaxElements)
 }
 
-// beginCollection prepares a record for a change of its elements. One that comes into being is a
+// beginCollection prepares a record for a change of its elements. Creating a collection counts as a
 // grant of the name.
 func (e *effects) beginCollection(
 	key nameKey,
@@ -41,8 +42,8 @@ func (e *effects) beginCollection(
 	of command.Collection,
 ) nameRecord {
 	if old.parts != nil {
-		mine := *old.parts
-		old.parts = &mine
+		header := *old.parts
+		old.parts = &header
 		return old
 	}
 	s := e.m.state
@@ -53,9 +54,8 @@ func (e *effects) beginCollection(
 	}
 }
 
-// keepCollection stores a record whose elements have changed. A collection without elements is
-// gone.
-func (e *effects) keepCollection(key nameKey, record nameRecord) {
+// storeCollection stores a record whose elements have changed, or deletes it if it is empty.
+func (e *effects) storeCollection(key nameKey, record nameRecord) {
 	if record.parts.size == 0 {
 		e.end(key, record, ReasonDeleted)
 		return
@@ -65,38 +65,38 @@ func (e *effects) keepCollection(key nameKey, record nameRecord) {
 	e.wrote(key.name(), "")
 }
 
-// filled tells those who wait for an element that there are some.
-func (e *effects) filled(key nameKey, count int64) {
+// notifyFilled wakes the clients that are blocked waiting for elements.
+func (e *effects) notifyFilled(key nameKey, count int64) {
 	if count > 0 {
 		e.event(Event{Type: EventFilled, Name: key.name(), Version: uint64(count)})
 	}
 }
 
-// putMember gives a member a value. It is a grant of the member when it comes into being or its
-// value becomes a different one, as with names (safety case S18).
+// putMember sets a member's value. As with names, creating the member or changing its value counts
+// as a grant (safety case S18).
 func (e *effects) putMember(record *nameRecord, member, value []byte) (added bool) {
 	s := e.m.state
 	key := memberKeyOf(record.parts.id, member)
 	s.meter.count(effortOfWrite + effortOfBytes(len(member)+len(value)))
-	old, there := s.members.get(key)
-	if there && bytes.Equal(old.value, value) {
+	old, exists := s.members.get(key)
+	if exists && bytes.Equal(old.value, value) {
 		return false
 	}
-	if !there {
+	if !exists {
 		record.parts.size++
 	}
 	e.members = append(e.members, key)
 	s.members.put(key, memberRecord{bytes.Clone(value), s.token()})
-	return !there
+	return !exists
 }
 
-// alterMember changes the value of a member that keeps its token.
+// alterMember changes the value of a member and keeps its token.
 func (e *effects) alterMember(key memberKey, member memberRecord, value []byte) {
 	e.m.state.meter.count(effortOfWrite + effortOfBytes(len(key.member)))
 	e.m.state.members.put(key, memberRecord{value, member.token})
 }
 
-// removeMember takes a member out, if it is there.
+// removeMember removes a member if it exists.
 func (e *effects) removeMember(record *nameRecord, member []byte) (old memberRecord, removed bool) {
 	s := e.m.state
 	key := memberKeyOf(record.parts.id, member)
@@ -111,8 +111,8 @@ func (e *effects) removeMember(record *nameRecord, member []byte) (old memberRec
 	return old, removed
 }
 
-// isLocked reports that a native lock holds the name, or that it is reserved. What names a member
-// is answered then as if there were none.
+// isLocked reports whether the name is held natively or reserved. Commands on a specific member
+// then behave as if the member did not exist.
 func (e *effects) isLocked(name command.Name) bool {
 	record := e.touch(keyOf(name))
 	return record.locked()
@@ -137,7 +137,7 @@ func (e *effects) memberRemove(op command.MemberRemove) command.Reply {
 		}
 	}
 	if count > 0 {
-		e.keepCollection(key, record)
+		e.storeCollection(key, record)
 	}
 	return command.Integer(count)
 }

@@ -103,7 +103,7 @@ type search struct {
 }
 
 // cycle is the circle that an acquire would close by waiting, nil when there is none.
-func (s *state) cycle(id command.WaiterID, a acquireRecord) []tie {
+func (s *state) cycle(id command.WaiterID, a acquireRecord) []waitEdge {
 	if !a.named() || !s.involved(a) {
 		return nil // nobody can be waiting for it
 	}
@@ -124,11 +124,11 @@ func (s *state) cycle(id command.WaiterID, a acquireRecord) []tie {
 	if look.tooMany {
 		return nil
 	}
-	look.release()
+	look.reduce()
 	if me.free {
 		return nil
 	}
-	return circle(me)
+	return shortestCycle(me)
 }
 
 // involved reports whether the owner of an acquire has or wants anything else, so that somebody may wait for it.

@@ -326,7 +326,9 @@ func TestALongCircleIsFound(t *testing.T) {
 	l.fill(length, func(i int) command.Op { return one(i, i, 0) })
 	l.fill(length-1, func(i int) command.Op { return one(i, i+1, 1000) })
 	reply := l.do(one(length-1, length, 1000))[0]
-	if reply.Code != command.CodeDeadlock || strings.Count(string(reply.Text), "waits_for") != maxToldSteps || !strings.Contains(string(reply.Text), `"length":1000`) {
+	if reply.Code != command.CodeDeadlock ||
+		strings.Count(string(reply.Text), "waits_for") != maxReportedEdges ||
+		!strings.Contains(string(reply.Text), `"length":1000`) {
 		t.Fatalf("%.300s", reply.Text)
 	}
 	// Without the last, everybody goes on.

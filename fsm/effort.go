@@ -5,35 +5,36 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// effort is what a Redis command costs, in about a nanosecond each. work refuses what can be told
-// before a command begins. Effort is counted while it runs: over all parts of a script or
-// transaction, with the bytes of the values and the steps of the patterns that it meets.
+// effort is the cost of a Redis command, in units of about a nanosecond. Unlike work, which rejects
+// a command by an estimate made in advance, effort is counted while the command runs. It covers all
+// parts of a script or transaction, including the bytes of values and the steps of pattern
+// matching.
 type effort int64
 
-// These numbers, and the places that count them, are part of machine version 7.
+// These constants, and the calls that count them, are part of machine version 7.
 const (
-	mostEffort effort = 8_000_000 // the budget of version 7; later ones have effortBudget
+	effortBudgetV7 effort = 8_000_000 // later versions use effortBudget
 
-	effortOfOp       effort = 500 // of a script or transaction
+	effortOfOp       effort = 500 // per op in a script or transaction
 	effortOfScript   effort = 1000
-	effortOfStep     effort = 35 // of a script
-	effortOfMatching effort = 12 // one step of a pattern
+	effortOfStep     effort = 35 // per script step
+	effortOfMatching effort = 12 // per step of pattern matching
 	effortOfVisit    effort = 100
 	effortOfLookup   effort = 200
 	effortOfGrant    effort = 1700 // a key gets a new owner
-	effortOfWrite    effort = 1200 // a key, its deadline, a member or its score
-	effortOfEnd      effort = 1500 // of a key
-	effortOfRemoval  effort = 1300 // of a member
-	effortOfItem     effort = 380  // of a list: written or removed
+	effortOfWrite    effort = 1200 // per key, deadline, member or score written
+	effortOfEnd      effort = 1500 // per key removed
+	effortOfRemoval  effort = 1300 // per member removed
+	effortOfItem     effort = 380  // per list item written or removed
 
-	// effortOfRow converts to the rows that bound an entry, and a read while Apply waits.
-	effortOfRow = mostEffort / command.MaxRowsPerCommand
+	// effortOfRow converts effort to rows, the unit that bounds an entry and a read that blocks Apply.
+	effortOfRow = effortBudgetV7 / command.MaxRowsPerCommand
 )
 
-// effortOfBytes is the effort of copying and hashing so many bytes.
+// effortOfBytes returns the effort of copying and hashing the given number of bytes.
 func effortOfBytes(bytes int) effort { return effort(bytes) * 2 / 3 }
 
-// effortOfEqual is the effort of bytes.Equal.
+// effortOfEqual returns the effort of bytes.Equal.
 func effortOfEqual(a, b []byte) effort {
 	if len(a) != len(b) {
 		return 0
@@ -42,17 +43,17 @@ func effortOfEqual(a, b []byte) effort {
 }
 
 // meter counts the effort of the running command. It is off for native commands and housekeeping,
-// which have limits of their own and must not be refused, and whenever reads may run.
+// which have their own limits and must not be rejected, and whenever concurrent reads may run.
 type meter struct {
 	on     bool
 	spent  effort
 	budget effort
 }
 
-// exhausted is the panic that ends a command. meter.run recovers it.
+// exhausted is the panic value that aborts a command. meter.run recovers it.
 type exhausted struct{}
 
-// count adds effort, and does not return when that is too much.
+// count adds effort. It panics with exhausted if the budget is exceeded.
 func (m *meter) count(more effort) {
 	if !m.on {
 		return
@@ -62,7 +63,7 @@ func (m *meter) count(more effort) {
 	}
 }
 
-// run counts the effort of an op. When the budget ends first, done is false and the reply says so.
+// run calls op with the meter on. If the budget runs out, done is false and reply is the error.
 func (m *meter) run(budget effort, op func() command.Reply) (reply command.Reply, done bool) {
 	*m = meter{on: true, budget: budget}
 	defer func() {
@@ -85,14 +86,14 @@ func (s *state) metered(op command.Op) bool {
 	return from != 0 && s.atLeast(from)
 }
 
-// executeMetered is execute. When it is not done, the caller takes back what it has changed.
+// executeMetered is execute with metering. If done is false, the caller must undo the changes.
 func (m *Machine) executeMetered(e *effects, op command.Op) (reply command.Reply, done bool) {
 	s := m.state
 	if !s.metered(op) {
 		s.meter = meter{}
 		return m.execute(e, op), true
 	}
-	budget := mostEffort
+	budget := effortBudgetV7
 	if s.atLeast(versions.Capacity) {
 		budget = effortBudget
 	}
@@ -105,7 +106,7 @@ func (m *Machine) executeMetered(e *effects, op command.Op) (reply command.Reply
 	})
 }
 
-// meter is that of the running command in the log, and the view's own outside of it.
+// meter returns the state's meter in the log, and the view's own meter outside it.
 func (v *view) meter() *meter {
 	if v.live == nil {
 		return &v.s.meter
@@ -113,21 +114,22 @@ func (v *view) meter() *meter {
 	return &v.own
 }
 
-// exert is visit for effort. It is false when a read that was to be brief is not.
-func (v *view) exert(more effort) bool {
+// countEffort is like visit, but counts effort. It returns false if a brief read has become too
+// long.
+func (v *view) countEffort(more effort) bool {
 	v.meter().count(more)
-	return v.live == nil || more < effortOfRow || v.pass(int(more/effortOfRow))
+	return v.live == nil || more < effortOfRow || v.countRows(int(more/effortOfRow))
 }
 
-// matches is globMatch within a read. Its time may be that of a thousand rows.
+// matches is globMatch with metering. One match can take as long as a thousand rows.
 func (v *view) matches(pattern, text string) bool {
 	matches, steps := globSteps(pattern, text)
-	v.exert(effort(steps) * effortOfMatching)
+	v.countEffort(effort(steps) * effortOfMatching)
 	return matches
 }
 
-// copied is a name or member as a reply.
+// copied returns a name or member as a reply and counts the effort of copying it.
 func (v *view) copied(name string) command.Reply {
-	v.exert(effortOfBytes(len(name)))
+	v.countEffort(effortOfBytes(len(name)))
 	return text(name)
 }

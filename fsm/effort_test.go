@@ -10,7 +10,7 @@ import (
 )
 
 // Nodes of different builds must stop a command at the same point, so the effort of each worst case
-// is pinned. What is stopped leaves nothing, and what is left to later entries ends in small steps.
+// is pinned. A stopped command must leave no changes, and deferred work must finish in small steps.
 func TestWorstCasesDoBoundedWork(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it fills states up to the limits")
@@ -32,7 +32,7 @@ func TestWorstCasesDoBoundedWork(t *testing.T) {
 		sum := s.sum
 		reply := apply(op)
 		refused := reply.Code == command.CodeLimit
-		if refused != (s.meter.spent > mostEffort) || refused && s.sum != sum {
+		if refused != (s.meter.spent > effortBudgetV7) || refused && s.sum != sum {
 			t.Errorf("%s: %s after an effort of %d", c.name, shown(reply), s.meter.spent)
 		}
 		if s.meter.spent > 0 {
@@ -68,7 +68,7 @@ func TestOlderLogsKeepTheirLargeTransactions(t *testing.T) {
 	}
 }
 
-func TestAScriptCannotCatchTheEndOfItsEffort(t *testing.T) {
+func TestPcallCannotCatchBudgetError(t *testing.T) {
 	l := raised(t)
 	script := endless("redis.pcall('SET',i,KEYS[1]) if i == 2000 then return 1 end")(l)
 	applied := l.seal(command.Command{Op: command.Transaction{Ops: []command.Op{
@@ -81,7 +81,7 @@ func TestAScriptCannotCatchTheEndOfItsEffort(t *testing.T) {
 	}
 }
 
-func TestALiveWaiterGetsItsLockBehindThousandsThatHaveEnded(t *testing.T) {
+func TestWaiterIsGrantedBehindManyExpiredWaiters(t *testing.T) {
 	l := raised(t)
 	name := manyNames(1)
 	op := command.HoldAcquire{Names: name, TTLMilliseconds: 60_000, WaitMilliseconds: 60_000}
@@ -94,7 +94,7 @@ func TestALiveWaiterGetsItsLockBehindThousandsThatHaveEnded(t *testing.T) {
 		applied := l.seal(command.Command{Op: setNX(name[0], "v", 9)},
 			command.Command{Op: command.Expire{}})
 		if reply := applied.Replies[0]; reply.Type == command.ReplyStatus {
-			t.Fatal("SET NX has passed the queue")
+			t.Fatal("SET NX overtook the queue")
 		}
 		if err := checkInvariants(l.m); err != nil {
 			t.Fatal(err)
@@ -113,26 +113,26 @@ func TestSlowPatternsAndLargeMembersAreReadOnACopy(t *testing.T) {
 	for _, line := range []string{"KEYS *" + long[:250] + "b", "SRANDMEMBER from -100"} {
 		query := &Query{Ops: []command.Op{l.redisOp(line)}}
 		if !l.m.Answer(query, l.now, Manner{Brief: true}).Long {
-			t.Errorf("%.20s keeps Apply waiting", line)
+			t.Errorf("%.20s blocks Apply", line)
 		}
 	}
 }
 
-// The script's deletion is taken back, so the reason is that of the command behind it.
-func TestARefusedScriptLeavesTheEventsOfItsTransaction(t *testing.T) {
+// The script's deletion is undone, so the event's reason comes from the command after it.
+func TestUndoneScriptKeepsEventsOfTransaction(t *testing.T) {
 	l := raised(t)
 	l.must(setNX("old", "v", 9000))
 	refused := luaScript(t, "redis.call('DEL','old','new') return string.rep('x', 1e9)", nil)
 	applied := l.seal(command.Command{Op: command.Transaction{Ops: []command.Op{
 		setNX("new", "v", 9000), refused, l.redisOp("SET old w"),
 	}}})
-	var told []string
+	var events []string
 	for _, event := range applied.Events {
 		if event.Type != EventChanged {
-			told = append(told, event.Name.Key+":"+event.Reason)
+			events = append(events, event.Name.Key+":"+event.Reason)
 		}
 	}
-	if got := strings.Join(told, " "); got != "new: old:"+ReasonOverwritten+" old:" {
+	if got := strings.Join(events, " "); got != "new: old:"+ReasonOverwritten+" old:" {
 		t.Error(got)
 	}
 }

@@ -42,7 +42,7 @@ func (e *effects) expire() command.Reply {
 		}
 		allowance = e.giveBack(id, allowance)
 	}
-	allowance = s.clearRemains(allowance)
+	allowance = s.collectGarbage(allowance)
 	return command.Integer(int64(command.ExpireSlice - allowance))
 }
 

@@ -1,34 +1,34 @@
 package fsm
 
-// matchLong is globMatch for long texts. It follows all ways through the pattern at once, so it
-// costs at most a step for each byte and each 64 elements of the pattern, however both are made.
+// matchLong is globMatch for long texts. It simulates the pattern's NFA with bit sets, so the worst
+// case is one step per text byte and per 64 pattern elements.
 func matchLong(pattern, text string) bool {
-	ways := compileGlob(pattern)
+	nfa := compileGlob(pattern)
 	for i := 0; i < len(text); i++ {
-		if !ways.step(text[i]) {
+		if !nfa.step(text[i]) {
 			return false
 		}
 	}
-	return ways.places.has(ways.end)
+	return nfa.active.has(nfa.end)
 }
 
-// bits is a set of places in a pattern.
+// bits is a set of NFA states.
 type bits []uint64
 
-func (b bits) add(place int)      { b[place/64] |= 1 << (place % 64) }
-func (b bits) has(place int) bool { return b[place/64]&(1<<(place%64)) != 0 }
+func (b bits) add(i int)      { b[i/64] |= 1 << (i % 64) }
+func (b bits) has(i int) bool { return b[i/64]&(1<<(i%64)) != 0 }
 
-// glob is a pattern without its stars. Place i is that before its element i, counted from 0.
+// glob is a compiled pattern. State i means that the first i elements have matched.
 type glob struct {
 	elements []string // each matches one byte
-	stars    bits     // places that any byte leaves where they are
-	places   bits     // where the text up to now may have led
+	stars    bits     // states with a star, which loop on any byte
+	active   bits     // states reachable by the text so far
 	end      int
-	matching [256]bits // by byte: the elements that match it; nil until it is needed
+	matching [256]bits // per byte, the elements that match it; filled lazily
 }
 
 func compileGlob(pattern string) *glob {
-	g := &glob{stars: make(bits, len(pattern)/64+1), places: make(bits, len(pattern)/64+1)}
+	g := &glob{stars: make(bits, len(pattern)/64+1), active: make(bits, len(pattern)/64+1)}
 	for len(pattern) > 0 {
 		if pattern[0] == '*' {
 			g.stars.add(len(g.elements))
@@ -39,27 +39,27 @@ func compileGlob(pattern string) *glob {
 		g.elements = append(g.elements, pattern[:size])
 		pattern = pattern[size:]
 	}
-	g.places.add(0)
+	g.active.add(0)
 	g.end = len(g.elements)
 	return g
 }
 
-// step takes the next byte of the text. It is false when no way goes on.
-func (g *glob) step(c byte) (goes bool) {
-	matching, carried := g.of(c), uint64(0)
-	for i, places := range g.places {
-		through := places & matching[i]
-		g.places[i] = through<<1 | carried | places&g.stars[i]
-		carried = through >> 63
-		goes = goes || g.places[i] != 0
+// step consumes one byte of the text. It returns false if no state is reachable.
+func (g *glob) step(c byte) (alive bool) {
+	matching, carry := g.matchingOf(c), uint64(0)
+	for i, active := range g.active {
+		matched := active & matching[i]
+		g.active[i] = matched<<1 | carry | active&g.stars[i]
+		carry = matched >> 63
+		alive = alive || g.active[i] != 0
 	}
-	return goes
+	return alive
 }
 
-// of is the set of elements that match a byte.
-func (g *glob) of(c byte) bits {
+// matchingOf returns the set of elements that match a byte.
+func (g *glob) matchingOf(c byte) bits {
 	if g.matching[c] == nil {
-		g.matching[c] = make(bits, len(g.places))
+		g.matching[c] = make(bits, len(g.active))
 		for i, element := range g.elements {
 			if _, ok := matchOne(element, c); ok {
 				g.matching[c].add(i)

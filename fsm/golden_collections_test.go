@@ -6,7 +6,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// goldenCollectionOps has each op of collections, and leaves some of each type.
+// goldenCollectionOps returns every collection op. They leave collections of each type in the
+// state.
 func goldenCollectionOps() []command.Op {
 	hash, list, set, sorted := name("golden:h"), name("golden:q"), name("golden:t"), name("golden:z")
 	texts := func(texts ...string) (bytes [][]byte) {

@@ -2,14 +2,14 @@ package fsm
 
 import "github.com/coordd/coordd/fsm/command"
 
-// grant is all that a holder is told, in replicated time.
+// grant holds the data of the reply to a new holder. Times are replicated time.
 type grant struct {
 	id            command.WaiterID
-	acquire       *acquireRecord // is never changed
+	acquire       *acquireRecord // read-only
 	now, deadline command.Instant
 }
 
-// grantFields are the names of what a grant tells. All grants share them, since they are many.
+// grantFields are the field names of a grant reply. All replies share them to save allocations.
 var grantFields = texts([]string{
 	"token", "remaining_ms", "now_ms", "deadline_ms", "waiter", "mode", "name", "names", "count",
 	"until_ms", "waited_ms", "permits", "limit",
@@ -35,14 +35,15 @@ func (g grant) reply() command.Reply {
 	)
 }
 
-// grantOf tells a holder all that it must know.
+// grantOf returns the grant reply for a holder.
 func (s *state) grantOf(id command.WaiterID, a acquireRecord) command.Reply {
 	_, deadline, _ := s.endOf(a)
 	return grant{id, &a, s.now, deadline}.reply()
 }
 
-// answerGrant answers the running acquire, which has just been granted. Where the grant is the
-// command's whole reply, an empty map stands for it until Draft.Finish.
+// answerGrant returns the reply to the running acquire, which has just been granted. If the grant
+// is the command's whole reply, it returns an empty map as a placeholder that Draft.Finish
+// replaces.
 func (e *effects) answerGrant(name string) command.Reply {
 	s := e.m.state
 	a := &s.acquires.find(e.position).value
@@ -54,18 +55,18 @@ func (e *effects) answerGrant(name string) command.Reply {
 	return command.Map()
 }
 
-// Draft is what an entry did, without the fields of the replies that grant a native lock. These
-// take more memory than the lock, and only the node that proposed the entry has use for them.
+// Draft is the result of an entry without the fields of the replies that grant native locks. These
+// take more memory than the locks, and only the node that proposed the entry needs them.
 type Draft struct {
 	Applied
 	grants []grant
 }
 
-// Finish completes the replies. It reads nothing of the machine, so any one goroutine may call it,
+// Finish completes the replies. It does not access the machine, so a single goroutine may call it
 // at any later time.
 func (d Draft) Finish() Applied {
 	for _, g := range d.grants {
-		if reply := &d.Replies[g.id.Offset]; reply.Type == command.ReplyMap { // not taken back
+		if reply := &d.Replies[g.id.Offset]; reply.Type == command.ReplyMap { // not undone
 			*reply = g.reply()
 		}
 	}

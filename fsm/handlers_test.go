@@ -7,8 +7,7 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// A kind of command has one function that carries it out, or that answers it; transactions and
-// scripts, which may do either, have both.
+// Every kind has either a write or a read handler. Transactions and scripts have both.
 func TestEveryKindHasAHandler(t *testing.T) {
 	for _, op := range goldenOps(t) {
 		writes, reads := handlerOf(op).write != nil, handlerOf(op).read != nil

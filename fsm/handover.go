@@ -5,14 +5,14 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// advance grants a name to those at the head of its queue, as many as stand there beside each
-// other. A grant that would be the second beginning of an ownership in this entry stays pending
-// (safety case S7), and so does one after holds of very many names, which would keep the machine
-// too long.
+// advance grants a name to as many compatible waiters at the head of its queue as fit. A grant
+// stays pending until the next entry if it would start a second ownership of the name in this entry
+// (safety case S7), or if the command has already changed so many holds that it would take too
+// long.
 func (e *effects) advance(key nameKey) {
 	s := e.m.state
 	if e.crowded && s.atLeast(versions.Metering) {
-		return // the command is taken back
+		return // the command will be undone
 	}
 	e.postpone(key, false)
 	for {
@@ -56,8 +56,8 @@ func (e *effects) tokenOf(id command.WaiterID) command.Token {
 	return a.token
 }
 
-// nextWaiter drops the waiters that time has ended and finds the first that is left. The name
-// vanishes when none is. When very many have ended, it finds none, and the next entry goes on.
+// nextWaiter drops expired waiters and returns the first live one. The name is removed if none is
+// left. If too many have expired, it returns none and the next entry continues.
 func (e *effects) nextWaiter(key nameKey) (a acquireRecord, id command.WaiterID, found bool) {
 	s := e.m.state
 	for {
@@ -84,8 +84,8 @@ func (s *state) hasEnded(waiter waiterRecord) bool {
 	return waiter.deadline <= s.now || !waiter.bound.IsZero() && !s.alive(waiter.bound)
 }
 
-// catchUp is advance before a command looks at the name. The command must not see waits that have
-// ended, so it runs in a later entry when they are too many.
+// catchUp runs advance before a command reads the name. The command must not see expired waiters,
+// so it is deferred to a later entry if there are too many.
 func (e *effects) catchUp(key nameKey) {
 	s, entry := e.m.state, &e.m.entry
 	sweeping := entry.swept >= command.ExpireSlice && s.pending.has(key)
@@ -99,43 +99,43 @@ func (e *effects) catchUp(key nameKey) {
 	}
 }
 
-// postpone says whether the next grant of a name waits for the next entry.
+// postpone sets whether the next grant of a name waits for the next entry.
 func (e *effects) postpone(key nameKey, wait bool) {
 	s := e.m.state
-	holds := e.judged.written == s.written
+	cacheValid := e.checked.written == s.written
 	if wait {
 		s.pending.put(key, none{})
 	} else {
 		s.pending.remove(key)
 	}
-	if holds { // this changes nothing about who may have what
-		e.judged.written = s.written
+	if cacheValid { // the pending table does not affect the cached check
+		e.checked.written = s.written
 	}
 }
 
-// judgement is what grantable said last. It is good until a row changes. So a waiter for a thousand
-// names that fall free together is looked at once, and not once for each.
-type judgement struct {
+// grantCheck caches the last result of grantable. It is valid until a row changes. A waiter for a
+// thousand names that are released together is thus checked once, not once per name.
+type grantCheck struct {
 	id          command.WaiterID
 	fits, clean bool
 	written     int
 }
 
-// grantable reports whether a waiter at the head of one queue may have all its names, and whether
-// none of them would begin a second ownership in this entry.
+// grantable reports whether a waiter at the head of one queue can have all its names (fits), and
+// whether none of them would get a second ownership in this entry (clean).
 func (e *effects) grantable(key nameKey, id command.WaiterID, a acquireRecord) (fits, clean bool) {
 	s := e.m.state
-	if e.judged.id != id || e.judged.written != s.written {
-		fits, clean = e.judge(key, id, a)
-		e.judged = judgement{id, fits, clean, s.written}
+	if e.checked.id != id || e.checked.written != s.written {
+		fits, clean = e.checkGrant(key, id, a)
+		e.checked = grantCheck{id, fits, clean, s.written}
 	}
-	return e.judged.fits, e.judged.clean
+	return e.checked.fits, e.checked.clean
 }
 
-func (e *effects) judge(key nameKey, id command.WaiterID, a acquireRecord) (fits, clean bool) {
+func (e *effects) checkGrant(key nameKey, id command.WaiterID, a acquireRecord) (fits, clean bool) {
 	s := e.m.state
 	if lock := s.lock(key); !lock.fits(&a) {
-		return false, false // without a look at the others, which may be many
+		return false, false // skip the other names, which may be many
 	}
 	clean = true
 	for _, other := range a.keys() {
@@ -154,7 +154,7 @@ func (e *effects) judge(key nameKey, id command.WaiterID, a acquireRecord) (fits
 	return true, clean
 }
 
-// grantPending makes the grants that had to wait for this entry, before any of its commands.
+// grantPending makes the grants that were postponed to this entry, before its first command.
 func (m *Machine) grantPending() {
 	if m.state.pending.len() == 0 {
 		return
@@ -169,7 +169,7 @@ func (m *Machine) grantPending() {
 		e.advance(key)
 	}
 	if m.state.atLeast(versions.BoundedWork) {
-		e.settle() // a wait that ended here may have kept other names from who is next
+		e.settle() // a waiter that expired here may have reserved other names
 	}
 	m.entry.swept = e.dropped
 	e.publish()

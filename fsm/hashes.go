@@ -13,7 +13,7 @@ func (e *effects) hashSet(op command.HashSet) command.Reply {
 	}
 	key, record, problem := e.openCollection(op.Name, command.Hash)
 	if problem == nil {
-		problem = roomFor(record, len(op.Fields))
+		problem = checkCapacity(record, len(op.Fields))
 	}
 	if problem != nil {
 		return *problem
@@ -32,14 +32,15 @@ func (e *effects) hashSet(op command.HashSet) command.Reply {
 			added++
 		}
 	}
-	e.keepCollection(key, record)
+	e.storeCollection(key, record)
 	if op.Reply == command.HashReplyStatus {
 		return command.OK()
 	}
 	return command.Integer(added)
 }
 
-// openField is openCollection for a field that is counted up. It answers what the field spells.
+// openField is openCollection for a field that is incremented. It also returns the field's value,
+// or "0".
 func (e *effects) openField(
 	name command.Name,
 	field []byte,
@@ -48,31 +49,31 @@ func (e *effects) openField(
 	if problem != nil || record.parts == nil {
 		return key, record, "0", problem
 	}
-	member, there := e.m.state.members.get(memberKeyOf(record.parts.id, field))
-	if !there {
+	member, exists := e.m.state.members.get(memberKeyOf(record.parts.id, field))
+	if !exists {
 		return key, record, "0", nil
 	}
 	return key, record, string(member.value), nil
 }
 
-// putField writes the new value of a counter. A field that is there keeps its token.
+// putField stores the new value of a counter. An existing field keeps its token.
 func (e *effects) putField(key nameKey, record nameRecord, field []byte, value string) {
 	record = e.beginCollection(key, record, command.Hash)
-	place := memberKeyOf(record.parts.id, field)
-	if member, there := e.m.state.members.get(place); there {
-		e.alterMember(place, member, []byte(value))
+	fieldKey := memberKeyOf(record.parts.id, field)
+	if member, exists := e.m.state.members.get(fieldKey); exists {
+		e.alterMember(fieldKey, member, []byte(value))
 	} else {
 		e.putMember(&record, field, []byte(value))
 	}
-	e.keepCollection(key, record)
+	e.storeCollection(key, record)
 }
 
 func (e *effects) hashIncrement(op command.HashIncrement) command.Reply {
-	key, record, spelled, problem := e.openField(op.Name, op.Field)
+	key, record, stored, problem := e.openField(op.Name, op.Field)
 	if problem != nil {
 		return *problem
 	}
-	present, ok := strictInteger(spelled)
+	present, ok := strictInteger(stored)
 	if !ok {
 		return command.Errorf(command.CodeGeneric, "hash value is not an integer")
 	}
@@ -85,11 +86,11 @@ func (e *effects) hashIncrement(op command.HashIncrement) command.Reply {
 }
 
 func (e *effects) hashIncrementBy(op command.HashIncrementBy) command.Reply {
-	key, record, spelled, problem := e.openField(op.Name, op.Field)
+	key, record, stored, problem := e.openField(op.Name, op.Field)
 	if problem != nil {
 		return *problem
 	}
-	present, presentOK := e.m.state.parseFloat(spelled)
+	present, presentOK := e.m.state.parseFloat(stored)
 	delta, deltaOK := e.m.state.parseFloat(op.Delta)
 	if !presentOK || !deltaOK {
 		return command.Errorf(command.CodeGeneric, "hash value is not a float")

@@ -24,7 +24,7 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 	})
 	for _, key := range keys {
 		age := s.nextRevision()
-		dropped := s.history.add(&pastRow{key: historyKey{key, age}, packedPast: past})
+		dropped := s.history.add(&historyRow{key: historyKey{key, age}, packedPast: past})
 		if dropped != nil {
 			s.historyAges.remove(dropped.key.age) // of before machine version 4
 		}

@@ -10,10 +10,10 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// checkHistory compares the rows by age with those by name.
+// checkHistory checks that the list by age and the index by name agree.
 func (c *consistency) checkHistory(s *state) {
-	t, byName, rows, aged := s.history, map[nameKey][]*pastRow{}, 0, 0
-	for r := t.ends.newer; r != &t.ends; r = r.newer {
+	t, byName, rows, aged := s.history, map[nameKey][]*historyRow{}, 0, 0
+	for r := t.root.newer; r != &t.root; r = r.newer {
 		c.expect(r.older.newer == r && r.older.key.age < r.key.age, "%v is out of order", r.key)
 		byName[r.key.name] = append(byName[r.key.name], r)
 		rows++
@@ -30,14 +30,14 @@ func (c *consistency) checkHistory(s *state) {
 	}
 }
 
-func addPast(s *state, name string) (dropped *pastRow) {
+func addPast(s *state, name string) (dropped *historyRow) {
 	key := historyKey{keyOf(command.Name{Key: name}), s.nextRevision()}
-	return s.history.add(&pastRow{key: key, packedPast: s.history.pack(&pastRecord{})})
+	return s.history.add(&historyRow{key: key, packedPast: s.history.pack(&pastRecord{})})
 }
 
-// A full history drops its oldest row: after a command that was taken back, and after a restore
-// from a snapshot that was written while the history changed.
-func TestAFullHistoryDropsItsOldestRow(t *testing.T) {
+// Eviction order must survive a rollback, and a restore from a snapshot that was written while the
+// history changed.
+func TestFullHistoryEvictsOldestRow(t *testing.T) {
 	m, restored := New(), New()
 	s := m.state
 	for i := range command.MaxHistory {
@@ -49,16 +49,16 @@ func TestAFullHistoryDropsItsOldestRow(t *testing.T) {
 		addPast(s, "0")
 	}
 	if s.rollBack(); s.sum != sum {
-		t.Error("what was taken back has changed the hash")
+		t.Error("the rollback changed the hash")
 	}
-	goOn := func(s *state) {
+	addMore := func(s *state) {
 		for i := range uint64(50_000) {
 			if dropped := addPast(s, fmt.Sprint(i)); dropped.key.age != i+1 {
-				t.Fatalf("the row of age %d went before that of %d", dropped.key.age, i+1)
+				t.Fatalf("evicted the row of age %d, want %d", dropped.key.age, i+1)
 			}
 		}
 	}
-	goOn(s)
+	addMore(s)
 	var file bytes.Buffer
 	if _, err := snapshot.WriteTo(&file); err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestAFullHistoryDropsItsOldestRow(t *testing.T) {
 	if err := restored.Restore(&file); err != nil {
 		t.Fatal(err)
 	}
-	if goOn(restored.state); restored.state.sum != s.sum {
-		t.Error("the restored machine has another hash")
+	if addMore(restored.state); restored.state.sum != s.sum {
+		t.Error("the restored machine has a different hash")
 	}
 }

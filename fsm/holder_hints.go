@@ -2,20 +2,20 @@ package fsm
 
 import "github.com/coordd/coordd/fsm/command"
 
-// holderHints spare a walk over all places of a name each time that one of very many goes: when an
-// operator forces a lock of 10,000 readers, say, or when their session dies. They are no part of
-// the state. What they say is what a walk would find, for the name that was asked about last.
+// holderHints avoid scanning all holders of a name each time one of very many is removed, for
+// example when an operator force-unlocks 10,000 readers or their session expires. They are a cache
+// for the most recently queried name and are not part of the state.
 type holderHints struct {
-	name    nameKey
-	first   command.WaiterID // no place before this one is held
-	last    command.WaiterID // the ghost that stays longest, zero when that is not known
-	lasting command.Instant  // until when
+	name         nameKey
+	first        command.WaiterID // no acquire before this one is held
+	last         command.WaiterID // the reservation that lasts longest; zero if unknown
+	lastDeadline command.Instant  // its deadline
 }
 
-// forget makes the next question walk again.
+// forget clears the cache.
 func (h *holderHints) forget() { *h = holderHints{} }
 
-// of turns to a name.
+// of switches the cache to a name.
 func (h *holderHints) of(key nameKey) *holderHints {
 	if h.name != key {
 		*h = holderHints{name: key}
@@ -23,8 +23,8 @@ func (h *holderHints) of(key nameKey) *holderHints {
 	return h
 }
 
-// arrive notes a hold that came to a name, perhaps with an older id than others.
-func (h *holderHints) arrive(key nameKey, id command.WaiterID) {
+// holdAdded records a new hold of a name. Its id may be older than that of other holds.
+func (h *holderHints) holdAdded(key nameKey, id command.WaiterID) {
 	if h.name == key {
 		if id.Compare(h.first) < 0 {
 			h.first = id
@@ -33,36 +33,36 @@ func (h *holderHints) arrive(key nameKey, id command.WaiterID) {
 	}
 }
 
-// move notes that a place goes, or has another deadline.
-func (h *holderHints) move(id command.WaiterID, deadline command.Instant) {
-	if h.last == id || deadline > h.lasting {
+// deadlineChanged records that an acquire was removed or got a new deadline.
+func (h *holderHints) deadlineChanged(id command.WaiterID, deadline command.Instant) {
+	if h.last == id || deadline > h.lastDeadline {
 		h.last = command.WaiterID{}
 	}
 }
 
-// firstLive is firstHolder for a command that runs.
+// firstLive is firstHolder with the cache. Only a running command may call it.
 func (s *state) firstLive(key nameKey) (id command.WaiterID, a acquireRecord) {
 	h := s.hints.of(key)
-	s.eachPlace(key, h.first, func(place command.WaiterID) bool {
-		id = place
-		a, _ = s.acquires.get(place)
+	s.eachPlace(key, h.first, func(holder command.WaiterID) bool {
+		id = holder
+		a, _ = s.acquires.get(holder)
 		return a.stage != stageHeld
 	})
 	h.first = id
 	return id, a
 }
 
-// reservedUntil is when the last ghost of a name goes by itself.
+// reservedUntil returns when the last reservation of a name expires.
 func (s *state) reservedUntil(key nameKey) (until command.Instant) {
 	h := s.hints.of(key)
 	if !h.last.IsZero() {
-		return h.lasting
+		return h.lastDeadline
 	}
 	s.eachHolder(key, func(id command.WaiterID, a acquireRecord) bool {
-		if a.deadline >= h.lasting || h.last.IsZero() {
-			h.last, h.lasting = id, a.deadline
+		if a.deadline >= h.lastDeadline || h.last.IsZero() {
+			h.last, h.lastDeadline = id, a.deadline
 		}
 		return true
 	})
-	return h.lasting
+	return h.lastDeadline
 }

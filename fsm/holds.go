@@ -205,7 +205,7 @@ func (e *effects) tell(keys []nameKey, event Event) {
 // standOn puts a granted acquire on one of its names.
 func (e *effects) standOn(key nameKey, id command.WaiterID, a *acquireRecord) {
 	s := e.m.state
-	s.hints.arrive(key, id)
+	s.hints.holdAdded(key, id)
 	lock := s.lock(key)
 	record := s.nameAt(key)
 	switch {
@@ -265,7 +265,7 @@ func holdDeadline(id command.WaiterID, first nameKey, at command.Instant) deadli
 // putDeadline moves the deadline of an acquire and writes it.
 func (e *effects) putDeadline(id command.WaiterID, a acquireRecord, deadline command.Instant) acquireRecord {
 	s, first := e.m.state, keyOf(command.Name{Key: a.names[0]})
-	s.hints.move(id, deadline)
+	s.hints.deadlineChanged(id, deadline)
 	if a.deadline != 0 {
 		s.deadlines.remove(holdDeadline(id, first, a.deadline))
 	}
@@ -280,7 +280,7 @@ func (e *effects) putDeadline(id command.WaiterID, a acquireRecord, deadline com
 // vacate takes an acquire off its names: a hold, or a ghost.
 func (e *effects) vacate(id command.WaiterID, a *acquireRecord) {
 	s, keys := e.m.state, e.keysOf(a)
-	s.hints.move(id, 0)
+	s.hints.deadlineChanged(id, 0)
 	if a.deadline != 0 {
 		s.deadlines.remove(holdDeadline(id, keys[0], a.deadline))
 	}

@@ -16,8 +16,8 @@ func TestInterruptedAtNamesCommandThatPanicked(t *testing.T) {
 	}})
 	defer func() {
 		cause := recover()
-		if place, ok := m.InterruptedAt(); cause == nil || place != 1 || !ok {
-			t.Errorf("after panic %v, InterruptedAt() = %d, %v; want 1, true", cause, place, ok)
+		if offset, ok := m.InterruptedAt(); cause == nil || offset != 1 || !ok {
+			t.Errorf("after panic %v, InterruptedAt() = %d, %v; want 1, true", cause, offset, ok)
 		}
 	}()
 	m.Apply(1, 1, entry)

@@ -56,7 +56,8 @@ func (c *consistency) hints(s *state) {
 		return true
 	})
 	if s.lock(h.name).live == 0 && !h.last.IsZero() {
-		c.expect(h.lasting == lasting, "the last ghost goes at %d, not at %d", lasting, h.lasting)
+		c.expect(h.lastDeadline == lasting,
+			"the last ghost goes at %d, not at %d", lasting, h.lastDeadline)
 	}
 }
 

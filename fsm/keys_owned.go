@@ -6,16 +6,17 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// setOwned takes a free name, or finds that the same SET has taken it already. It may arrive long
-// after it was sent, when the holder has extended its lease, so a lease only ever becomes longer.
+// setOwned acquires a free name, or recognizes that the same SET has already acquired it. The op
+// may arrive long after it was sent, when the holder has extended its lease, so it never shortens a
+// lease.
 func (e *effects) setOwned(op command.SetOwned) command.Reply {
 	key, record, problem := e.open(op.Name)
 	if problem != nil {
 		return *problem
 	}
-	lasting := op.Expiry.Mode == command.ExpiryClear || op.Expiry.Mode == command.ExpiryKeep
+	persistent := op.Expiry.Mode == command.ExpiryClear || op.Expiry.Mode == command.ExpiryKeep
 	same := record.holding == holdingString && bytes.Equal(record.value, op.Value)
-	if !same || lasting && record.deadline != 0 { // it would have made one without a deadline
+	if !same || persistent && record.deadline != 0 { // the same SET would have left no deadline
 		return e.set(command.Set{
 			Name: op.Name, Value: op.Value, Condition: command.IfAbsent,
 			Expiry: op.Expiry, Reply: op.Reply,

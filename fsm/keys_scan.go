@@ -29,7 +29,7 @@ func (v *view) settleClock() bool {
 			return key.at > clock
 		})
 	}
-	return !v.idle()
+	return !v.failed()
 }
 
 // scan walks the names of a database in the order of their hashes. The cursor is the hash to go on from, so names that come and go do not move it.
@@ -78,7 +78,7 @@ func (v *view) keys(op command.Keys) command.Reply {
 	v.eachNameToMatch(nameKey{database: op.Database}, func(key nameKey, record *nameRecord) bool {
 		if v.matches(op.Match, key.key) && v.visible(key, *record) {
 			names = append(names, v.copied(key.key))
-			fits = v.adds(&names[len(names)-1])
+			fits = v.countReply(&names[len(names)-1])
 		}
 		return fits && len(names) <= maxKeysReply
 	})
@@ -267,7 +267,7 @@ func (s *state) keysRows(op command.Keys) int {
 }
 
 func (s *state) scanRows(op command.Scan) int {
-	return s.wanted(op.Count, s.counts.names[op.Database%command.MaxDatabases])
+	return s.scanPageRows(op.Count, s.counts.names[op.Database%command.MaxDatabases])
 }
 
 // databaseSizeRows is capped so that a single DBSIZE is never refused.

@@ -2,16 +2,15 @@ package fsm
 
 import "github.com/coordd/coordd/fsm/command"
 
-// Keyspace counts the names of one database, those included whose end has come and is not carried
-// out yet.
+// Keyspace counts the names of one database, including expired names that are not removed yet.
 type Keyspace struct {
 	Names    int
-	Expiring int // those that end by themselves; native locks do
-	// AverageTTL is what the Redis values that expire have left on average, in ms.
+	Expiring int // names with a deadline, including all native locks
+	// AverageTTL is the mean remaining time of the Redis values that expire, in milliseconds.
 	AverageTTL int64
 }
 
-// Keyspaces counts the names of every database, without a walk over them.
+// Keyspaces returns the counts of every database in constant time.
 func (m *Machine) Keyspaces() (all [command.MaxDatabases]Keyspace) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -26,14 +25,14 @@ func (m *Machine) Keyspaces() (all [command.MaxDatabases]Keyspace) {
 	return all
 }
 
-// expiryCount follows the names of a database that end by themselves.
+// expiryCount tracks the names of a database that expire.
 type expiryCount struct {
 	names     int
 	values    int   // Redis values among them
 	deadlines int64 // the sum of the values' deadlines
 }
 
-// add counts a record, or takes it out again.
+// add counts a record in (change 1) or out (change -1).
 func (n *expiryCount) add(record nameRecord, change int) {
 	switch {
 	case !record.isRedis():

@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// expiring counts by a walk what Keyspaces has counted all along.
+// expiring recomputes by iteration what Keyspaces counts incrementally.
 func expiring(m *Machine) (names, values int, sum int64) {
 	listed, _ := m.Read(m.Now(), []command.Op{command.Keys{Match: "*"}})
 	for _, key := range listed[0].Elements {
@@ -27,8 +27,8 @@ func expiring(m *Machine) (names, values int, sum int64) {
 	return names, values, sum
 }
 
-// INFO's counts are those of the names that there are, also on a node that began with a snapshot.
-func TestKeyspacesCountWhatEnds(t *testing.T) {
+// The counts for INFO match the existing names, also after a restore from a snapshot.
+func TestKeyspacesCountExpiringNames(t *testing.T) {
 	compared := 0
 	for seed := range uint64(20) {
 		s := newScenario(rand.New(rand.NewPCG(seed, 6)).IntN)
@@ -39,15 +39,15 @@ func TestKeyspacesCountWhatEnds(t *testing.T) {
 			names, values, left := expiring(m)
 			sizes, _ := m.Read(m.Now(), []command.Op{command.DatabaseSize{}})
 			if int(sizes[0].Integer) != got.Names {
-				continue // something has ended and is still there
+				continue // an expired name is not removed yet
 			}
 			compared++
 			if got.Expiring != names {
-				t.Fatalf("seed %d: %d names end by themselves, %d are counted", seed, names, got.Expiring)
+				t.Fatalf("seed %d: %d names expire, Expiring is %d", seed, names, got.Expiring)
 			}
 			if average := left / int64(max(values, 1)); got.AverageTTL-average > 1 ||
 				average-got.AverageTTL > 1 {
-				t.Fatalf("seed %d: values have %d ms left, %d are told", seed, average, got.AverageTTL)
+				t.Fatalf("seed %d: the mean TTL is %d ms, AverageTTL is %d", seed, average, got.AverageTTL)
 			}
 		}
 		var stored bytes.Buffer
@@ -59,7 +59,7 @@ func TestKeyspacesCountWhatEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 		if restored.Keyspaces() != s.machine.Keyspaces() {
-			t.Fatalf("seed %d: a restored machine counts otherwise", seed)
+			t.Fatalf("seed %d: the counts differ after a restore", seed)
 		}
 	}
 	if compared == 0 {

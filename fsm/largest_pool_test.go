@@ -10,9 +10,10 @@ import (
 	"github.com/coordd/coordd/ring"
 )
 
-// The target of a pool remembers former workers. With the most partitions, and thousands of workers
-// that came once under long names, its row is the longest of all, and a snapshot must hold it.
-func TestTheLargestPoolIsRestored(t *testing.T) {
+// The target of a pool remembers former workers. With the maximum number of partitions and
+// thousands of former workers with long ids, it is the largest possible row, and must fit into a
+// snapshot.
+func TestRestoreLargestPool(t *testing.T) {
 	l := newTestLog(t)
 	l.must(command.PoolCreate{Pool: "p", Partitions: command.MaxPoolPartitions,
 		Settings: command.PoolSettings{Debounce: 1000, Drain: 30_000}})

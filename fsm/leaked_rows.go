@@ -4,21 +4,21 @@ package fsm
 // ends. The raise to version 8 starts a sweep that finds them. Expire commands advance it by one
 // sorted set per unit of their allowance.
 
-// sweepCursor plus the next collection ID to examine is the sweep's row in the table of remains. It
+// The sweep's row in the garbage table is sweepCursor plus the next collection ID to examine. It
 // sorts after every collection ID, so the rows that were found are removed before the sweep
 // continues.
 const sweepCursor uint64 = 1 << 63
 
 func (s *state) beginSweep() {
 	if s.scores.len() > 0 {
-		s.remains.put(sweepCursor, none{})
+		s.garbage.put(sweepCursor, none{})
 	}
 }
 
 // sweepNext examines the first sorted set at or after the cursor. Scores without any member are
 // leaked, because members are always removed first.
 func (s *state) sweepNext(cursor uint64) {
-	s.remains.remove(cursor)
+	s.garbage.remove(cursor)
 	score, _, found := s.scores.at(s.scores.rank(lowestScore(cursor - sweepCursor)))
 	if !found {
 		return
@@ -26,7 +26,7 @@ func (s *state) sweepNext(cursor uint64) {
 	id := score.collection
 	member, _, found := s.members.at(s.members.rank(memberKey{collection: id}))
 	if !found || member.collection != id {
-		s.remains.put(id, none{})
+		s.garbage.put(id, none{})
 	}
-	s.remains.put(sweepCursor+id+1, none{})
+	s.garbage.put(sweepCursor+id+1, none{})
 }

@@ -33,7 +33,7 @@ func TestVersion8SweepsLeakedRows(t *testing.T) {
 		l.must(command.Delete{Names: []command.Name{name(key)}})
 	}
 	if l.m.state.scores.len() <= live || l.m.HasWork() {
-		t.Fatal("version 7 must keep leaking, or its logs replay to another state")
+		t.Fatal("version 7 must keep leaking, or its logs replay to a different state")
 	}
 	l.must(command.RaiseVersion{Version: versions.Capacity})
 	for entries := 0; l.m.HasWork(); entries++ {

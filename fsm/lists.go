@@ -8,11 +8,11 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// The items of a list lie in the order of their positions. An item that is taken out of the middle
-// leaves a gap, so a place in the list is found by counting rows and not by its position.
+// The items of a list are ordered by position. Removing an item from the middle leaves a gap, so an
+// index is resolved by counting rows, not from the position.
 
-// rangeOf is what a start and an end mean in a sequence of this size, as Redis counts: both
-// included, and from the end when negative.
+// rangeOf resolves a Redis range in a sequence of the given size. Both bounds are inclusive, and
+// negative ones count from the end.
 func rangeOf(start, end int64, size int) (first, count int) {
 	n := int64(size)
 	if start < 0 {
@@ -28,7 +28,7 @@ func rangeOf(start, end int64, size int) (first, count int) {
 	return int(start), int(end - start + 1)
 }
 
-// eachItem walks items from a place on, at most so many, until yield answers false.
+// eachItem iterates over up to count items, starting at index first, until yield returns false.
 func (s *state) eachItem(of *parts, first, count int, yield func(itemKey, []byte) bool) {
 	from, _, ok := s.items.at(s.items.rank(firstItem(of.id)) + first)
 	if !ok || count <= 0 {
@@ -43,7 +43,7 @@ func (s *state) eachItem(of *parts, first, count int, yield func(itemKey, []byte
 	})
 }
 
-// itemAt finds the item at a place, counted from the tail when negative.
+// itemAt returns the item at an index. A negative index counts from the tail.
 func (s *state) itemAt(of *parts, index int64) (key itemKey, item []byte, ok bool) {
 	if index < 0 {
 		index += int64(of.size)
@@ -68,7 +68,7 @@ func (e *effects) pushItem(record *nameRecord, item []byte, end command.End) {
 	e.m.state.items.put(key, bytes.Clone(item))
 }
 
-// takeItems takes items from an end, the outermost first.
+// takeItems removes items from one end and returns them, outermost first.
 func (e *effects) takeItems(record *nameRecord, end command.End, count int) []command.Reply {
 	s, p := e.m.state, record.parts
 	taken := make([]command.Reply, 0, count)
@@ -105,15 +105,15 @@ func (e *effects) listPush(op command.ListPush) command.Reply {
 	case op.IfPresent && record.parts == nil:
 		return command.Integer(0)
 	}
-	if problem := roomFor(record, len(op.Items)); problem != nil {
+	if problem := checkCapacity(record, len(op.Items)); problem != nil {
 		return *problem
 	}
 	record = e.beginCollection(key, record, command.List)
 	for _, item := range op.Items {
 		e.pushItem(&record, item, op.End)
 	}
-	e.keepCollection(key, record)
-	e.filled(key, int64(len(op.Items)))
+	e.storeCollection(key, record)
+	e.notifyFilled(key, int64(len(op.Items)))
 	return command.Integer(int64(record.parts.size))
 }
 
@@ -131,12 +131,12 @@ func (e *effects) listPop(op command.ListPop) command.Reply {
 			return *problem
 		}
 		if count == 0 {
-			return popped(op.Reply, name, nil)
+			return popReply(op.Reply, name, nil)
 		}
 		record = e.beginCollection(key, record, command.List)
 		items := e.takeItems(&record, op.End, count)
-		e.keepCollection(key, record)
-		return popped(op.Reply, name, items)
+		e.storeCollection(key, record)
+		return popReply(op.Reply, name, items)
 	}
 	if op.Reply == command.PopOne {
 		return command.Nil()
@@ -144,8 +144,8 @@ func (e *effects) listPop(op command.ListPop) command.Reply {
 	return command.NilArray()
 }
 
-// popped answers elements that were taken out.
-func popped(shape command.PopReply, name command.Name, elements []command.Reply) command.Reply {
+// popReply builds the reply for popped elements.
+func popReply(shape command.PopReply, name command.Name, elements []command.Reply) command.Reply {
 	switch shape {
 	case command.PopOne:
 		return elements[0]
@@ -167,7 +167,7 @@ func (e *effects) listMove(op command.ListMove) command.Reply {
 	}
 	toKey, to, problem := e.openCollection(op.To, command.List)
 	if problem == nil {
-		problem = roomFor(to, 1)
+		problem = checkCapacity(to, 1)
 	}
 	if problem != nil {
 		return *problem
@@ -176,14 +176,14 @@ func (e *effects) listMove(op command.ListMove) command.Reply {
 	item := e.takeItems(&from, op.FromEnd, 1)[0]
 	if fromKey == toKey {
 		e.pushItem(&from, item.Text, op.ToEnd)
-		e.keepCollection(fromKey, from)
+		e.storeCollection(fromKey, from)
 		return item
 	}
-	e.keepCollection(fromKey, from)
+	e.storeCollection(fromKey, from)
 	to = e.beginCollection(toKey, to, command.List)
 	e.pushItem(&to, item.Text, op.ToEnd)
-	e.keepCollection(toKey, to)
-	e.filled(toKey, 1)
+	e.storeCollection(toKey, to)
+	e.notifyFilled(toKey, 1)
 	return item
 }
 
@@ -202,7 +202,7 @@ func (v *view) listRange(op command.ListRange) command.Reply {
 	replies, fits := make([]command.Reply, 0, min(count, briefRows)), true
 	v.s.eachItem(&found, first, count, func(_ itemKey, item []byte) bool {
 		replies = append(replies, command.Bulk(item))
-		fits = v.adds(&replies[len(replies)-1])
+		fits = v.countReply(&replies[len(replies)-1])
 		return fits && v.visit(1)
 	})
 	if !fits {
@@ -216,43 +216,43 @@ func (v *view) listPosition(op command.ListPosition) command.Reply {
 	if problem != nil {
 		return *problem
 	}
-	within, most := int64(found.size), op.Count
+	within, limit := int64(found.size), op.Count
 	if op.Within > 0 {
 		within = min(within, op.Within)
 	}
 	if !op.Many {
-		most = 1
+		limit = 1
 	}
-	var places []command.Reply
-	skip, place, step := op.Rank-1, int64(0), int64(1)
-	look := func(_ itemKey, item []byte) bool {
-		if within == 0 || !v.visit(1) || !v.exert(effortOfEqual(item, op.Value)) {
+	var indexes []command.Reply
+	skip, index, step := op.Rank-1, int64(0), int64(1)
+	examine := func(_ itemKey, item []byte) bool {
+		if within == 0 || !v.visit(1) || !v.countEffort(effortOfEqual(item, op.Value)) {
 			return false
 		}
 		within--
 		if bytes.Equal(item, op.Value) {
 			if skip == 0 {
-				places = append(places, command.Integer(place))
+				indexes = append(indexes, command.Integer(index))
 			} else {
 				skip--
 			}
 		}
-		place += step
-		return most == 0 || int64(len(places)) < most
+		index += step
+		return limit == 0 || int64(len(indexes)) < limit
 	}
 	if op.Rank < 0 {
-		skip, place, step = -op.Rank-1, int64(found.size)-1, -1
-		v.s.items.before(itemKey{found.id, math.MaxInt64}, look)
+		skip, index, step = -op.Rank-1, int64(found.size)-1, -1
+		v.s.items.before(itemKey{found.id, math.MaxInt64}, examine)
 	} else {
-		v.s.eachItem(&found, 0, int(found.size), look)
+		v.s.eachItem(&found, 0, int(found.size), examine)
 	}
 	switch {
 	case op.Many:
-		return command.Array(places...)
-	case len(places) == 0:
+		return command.Array(indexes...)
+	case len(indexes) == 0:
 		return command.Nil()
 	}
-	return places[0]
+	return indexes[0]
 }
 
 func (e *effects) listSet(op command.ListSet) command.Reply {
@@ -263,12 +263,12 @@ func (e *effects) listSet(op command.ListSet) command.Reply {
 	case record.parts == nil:
 		return command.Errorf(command.CodeGeneric, "no such key")
 	}
-	place, _, ok := e.m.state.itemAt(record.parts, op.Index)
+	slot, _, ok := e.m.state.itemAt(record.parts, op.Index)
 	if !ok {
 		return command.Errorf(command.CodeGeneric, "index out of range")
 	}
-	e.m.state.items.put(place, bytes.Clone(op.Value))
-	e.keepCollection(key, record)
+	e.m.state.items.put(slot, bytes.Clone(op.Value))
+	e.storeCollection(key, record)
 	return command.OK()
 }
 
@@ -290,7 +290,7 @@ func (e *effects) listInsert(op command.ListInsert) command.Reply {
 		}
 		return at < 0 && visited <= s.maxRows()
 	})
-	if problem := firstProblem(e.spend(visited), roomFor(record, 1)); problem != nil {
+	if problem := firstProblem(e.spend(visited), checkCapacity(record, 1)); problem != nil {
 		return *problem
 	}
 	if at < 0 {
@@ -305,11 +305,11 @@ func (e *effects) listInsert(op command.ListInsert) command.Reply {
 	}
 	s.items.put(pivot, bytes.Clone(op.Value))
 	record.parts.size++
-	e.keepCollection(key, record)
+	e.storeCollection(key, record)
 	return command.Integer(int64(record.parts.size))
 }
 
-// makeRoom frees a position by moving the items at and behind it, up to the next gap.
+// makeRoom frees a position by shifting the items from there up to the next gap.
 func (e *effects) makeRoom(record *nameRecord, position int64) *command.Reply {
 	s, p := e.m.state, record.parts
 	var moved [][]byte
@@ -320,7 +320,7 @@ func (e *effects) makeRoom(record *nameRecord, position int64) *command.Reply {
 		moved = append(moved, item)
 		return len(moved) <= s.maxRows()
 	})
-	if problem := e.spend(s.weighed(len(moved), rowsPerMoved)); problem != nil {
+	if problem := e.spend(s.weightedRows(len(moved), rowsPerMoved)); problem != nil {
 		return problem
 	}
 	for i, item := range moved {
@@ -340,16 +340,16 @@ func (e *effects) listRemove(op command.ListRemove) command.Reply {
 		return command.Integer(0)
 	}
 	s, p := e.m.state, record.parts
-	// From version 8 on only the items that are visited count, so that removing one item after the
-	// other from an end is linear.
+	// From version 8 on, only the visited items count, so removing items one by one from an end takes
+	// linear effort.
 	if !s.atLeast(versions.Capacity) {
 		if problem := e.spend(int(p.size)); problem != nil {
 			return *problem
 		}
 	}
-	most := max(op.Count, -op.Count)
+	limit := max(op.Count, -op.Count)
 	var keys []itemKey
-	look := func(key itemKey, item []byte) bool {
+	examine := func(key itemKey, item []byte) bool {
 		if key.collection != p.id {
 			return false
 		}
@@ -358,17 +358,17 @@ func (e *effects) listRemove(op command.ListRemove) command.Reply {
 		if bytes.Equal(item, op.Value) {
 			keys = append(keys, key)
 		}
-		return most == 0 || int64(len(keys)) < most
+		return limit == 0 || int64(len(keys)) < limit
 	}
 	if op.Count < 0 {
-		s.items.before(itemKey{p.id, math.MaxInt64}, look)
+		s.items.before(itemKey{p.id, math.MaxInt64}, examine)
 	} else {
-		s.items.from(firstItem(p.id), look)
+		s.items.from(firstItem(p.id), examine)
 	}
 	if len(keys) > 0 {
 		record = e.beginCollection(key, record, command.List)
 		e.removeItems(&record, keys)
-		e.keepCollection(key, record)
+		e.storeCollection(key, record)
 	}
 	return command.Integer(int64(len(keys)))
 }
@@ -400,7 +400,7 @@ func (e *effects) listTrim(op command.ListTrim) command.Reply {
 	e.m.state.eachItem(record.parts, 0, first, cut)
 	e.m.state.eachItem(record.parts, first+count, size-count-first, cut)
 	e.removeItems(&record, keys)
-	e.keepCollection(key, record)
+	e.storeCollection(key, record)
 	return command.OK()
 }
 

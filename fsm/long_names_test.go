@@ -9,12 +9,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Names may have 4 KiB with machine version 4, and 512 bytes before it, whoever asks.
-func TestLongNamesCameWithVersion4(t *testing.T) {
-	for version, most := range map[uint32]int{3: command.MaxShortNameBytes, 4: command.MaxNameBytes} {
+// The name limit is 4 KiB from machine version 4 on and 512 bytes before, for every type of
+// command.
+func TestLongNamesRequireVersion4(t *testing.T) {
+	for version, limit := range map[uint32]int{3: command.MaxShortNameBytes, 4: command.MaxNameBytes} {
 		l := newTestLog(t)
 		l.must(command.RaiseVersion{Version: version})
-		for _, size := range []int{most, most + 1} {
+		for _, size := range []int{limit, limit + 1} {
 			key := strings.Repeat("k", size)
 			call := script.Expression{
 				Op: script.CallBuiltin, Place: uint32(script.RedisCall),
@@ -39,7 +40,7 @@ func TestLongNamesCameWithVersion4(t *testing.T) {
 			} {
 				reply := l.do(op)[0]
 				refused := reply.IsError()
-				if refused != (size > most) || refused && reply.Code != command.CodeLimit {
+				if refused != (size > limit) || refused && reply.Code != command.CodeLimit {
 					t.Errorf("version %d, %s of %d bytes: %s", version, what, size, shown(reply))
 				}
 			}
@@ -48,8 +49,8 @@ func TestLongNamesCameWithVersion4(t *testing.T) {
 	}
 }
 
-// Both ways to match a pattern say the same.
-func TestLongTextsMatchAsShortOnes(t *testing.T) {
+// The two glob matchers agree.
+func TestMatchLongAgreesWithGlobMatch(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		pattern := rapid.StringMatching(`[ab*?\[\]^\\-]{0,90}`).Draw(r, "pattern")
 		text := rapid.StringMatching(`[ab]{0,90}`).Draw(r, "text")
@@ -59,7 +60,7 @@ func TestLongTextsMatchAsShortOnes(t *testing.T) {
 	})
 }
 
-// A pattern and names that fit each other badly cost little more than long names do.
+// The worst combination of pattern and name costs little more than any long name.
 func BenchmarkWorstPattern(b *testing.B) {
 	pattern := strings.Repeat("*", 1) + strings.Repeat("a", command.MaxPatternBytes-3) + "b*"
 	text := strings.Repeat("a", command.MaxNameBytes)

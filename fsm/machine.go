@@ -27,7 +27,7 @@ type Machine struct {
 	memory   publishedUsage
 	gone     goneWaiters
 	programs programs
-	tables   wholeTables
+	tables   tableCache
 	running  int // place of the newest command of the entry, from 1; see InterruptedAt
 }
 
@@ -254,7 +254,7 @@ func (m *Machine) HasWork() bool {
 	s := m.state
 	at, ok := s.nextDeadline()
 	return s.pending.len() > 0 || s.poolsWait.len() > 0 || s.dying.len() > 0 ||
-		s.remains.len() > 0 || ok && at <= s.now
+		s.garbage.len() > 0 || ok && at <= s.now
 }
 
 // SessionAlive reports whether the session exists and its time is not over.

@@ -9,8 +9,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// BenchmarkManyLocks holds a million locks, and restores a snapshot of them. It reports the memory
-// for each lock: of a machine that took them, and of one that was restored.
+// BenchmarkManyLocks acquires a million locks and restores a snapshot of them. It reports the
+// memory per lock in the original and in the restored machine.
 func BenchmarkManyLocks(b *testing.B) {
 	for kind, op := range map[string]func(i int) command.Op{
 		"redis": func(i int) command.Op {
@@ -68,7 +68,7 @@ func benchmarkManyLocks(b *testing.B, take func(i int) command.Op) {
 	runtime.KeepAlive(restored)
 }
 
-// liveBytes is what the heap holds without garbage.
+// liveBytes returns the size of the heap after a garbage collection.
 func liveBytes() int64 {
 	runtime.GC()
 	var memory runtime.MemStats

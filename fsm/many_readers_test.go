@@ -7,7 +7,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// readers puts so many readers on a name.
+// readers acquires count shared holds of a name.
 func (l *testLog) readers(by command.Credentials, name string, count int, delay int64) {
 	l.fill(count, func(i int) command.Op {
 		op := shared(by, name, strconv.Itoa(i))
@@ -16,11 +16,11 @@ func (l *testLog) readers(by command.Credentials, name string, count int, delay 
 	})
 }
 
-// most is how many ends one entry may have: a slice of Expire, and one of a command.
-const most = 2 * holdSlice
+// maxEndsPerEntry is one slice for Expire plus one for a command.
+const maxEndsPerEntry = 2 * holdSlice
 
-// bounded runs an op as a leader does: again and again until it is answered, with an Expire before
-// it while anything is due. No entry may end more than a few slices of holds.
+// bounded runs an op as a leader does: it retries until there is a reply, and puts an Expire first
+// while anything is due. No entry may end more than maxEndsPerEntry holds.
 func (l *testLog) bounded(op command.Op) command.Reply {
 	l.t.Helper()
 	for range 1000 {
@@ -33,14 +33,14 @@ func (l *testLog) bounded(op command.Op) command.Reply {
 			commands[i].Op = op
 		}
 		applied := l.seal(commands...)
-		if ends := endsOf(applied.Events); ends > most {
+		if ends := endsOf(applied.Events); ends > maxEndsPerEntry {
 			l.t.Fatalf("kind %d ends %d holds in one entry", op.Kind(), ends)
 		}
 		if reply := applied.Replies[len(ops)-1]; reply.Type != command.ReplyAgain {
 			return reply
 		}
 	}
-	l.t.Fatalf("kind %d is never answered", op.Kind())
+	l.t.Fatalf("kind %d never gets a reply", op.Kind())
 	return command.Reply{}
 }
 
@@ -54,8 +54,8 @@ func endsOf(events []Event) (ends int) {
 	return ends
 }
 
-// Each reader that goes leaves the name to the others. With ten thousand of them a walk over all
-// for each one stopped the machine for seconds, and one entry for all of them for a tenth.
+// Ending many readers must not scan the others for each one, which takes seconds for 10,000, nor
+// end them all in one entry, which takes 100 ms.
 func TestManyReadersEndTogether(t *testing.T) {
 	const many = 20_000
 	l := raised(t)
@@ -66,41 +66,41 @@ func TestManyReadersEndTogether(t *testing.T) {
 		t.Fatalf("%d of %d readers ended", ended, many)
 	}
 	if until := l.number(forced, "until_ms"); until <= int64(l.now) {
-		t.Errorf("the name is kept until %d, and it is %d", until, l.now)
+		t.Errorf("the name is reserved until %d, want later than %d", until, l.now)
 	}
 	again := l.bounded(command.ForceUnlock{
 		Name: "forced", Reason: "test", Actor: "operator", Now: true,
 	})
 	if ended := l.number(again, "ended"); ended != many {
-		t.Fatalf("%d of %d kept places were freed", ended, many)
+		t.Fatalf("%d of %d reservations were freed", ended, many)
 	}
 	if l.m.state.forcing.len() > 0 {
-		t.Error("the machine remembers how far an unlock had come that is done")
+		t.Error("the progress of a finished forced unlock is still stored")
 	}
-	l.forceWhileOthersCome(l.credentials(600_000))
-	mortal := l.credentials(1000)
-	l.readers(mortal, "left", many, 500)
+	l.forceWithNewHolder(l.credentials(600_000))
+	shortLived := l.credentials(1000)
+	l.readers(shortLived, "left", many, 500)
 	l.now += 1000
 	l.must(command.Tick{})
 	if reply := l.bounded(setNX("left", "v", 1000)); !reply.IsNil() {
-		t.Errorf("a name with a lock-delay was given away: %s", shown(reply))
+		t.Errorf("a name with a lock-delay was granted: %s", shown(reply))
 	}
 	l.now += 500
 	l.must(command.Tick{})
 	if reply := l.bounded(setNX("left", "v", 1000)); reply.IsNil() || reply.IsError() {
-		t.Errorf("a name that all have left is not free: %s", shown(reply))
+		t.Errorf("a name without holders is not free: %s", shown(reply))
 	}
 	if left := l.m.state.lock(keyOf(name("left"))); left != (lockRecord{}) {
-		t.Fatalf("the readers leave %+v", left)
+		t.Fatalf("the lock record is %+v, want none", left)
 	}
 	if err := checkInvariants(l.m); err != nil {
 		t.Error(err)
 	}
 }
 
-// forceWhileOthersCome lets the rest of the readers go while an operator's unlock of them is under
-// way: who has the name then is not meant.
-func (l *testLog) forceWhileOthersCome(by command.Credentials) {
+// forceWithNewHolder releases the remaining readers during a forced unlock. The forced unlock must
+// not affect the next holder.
+func (l *testLog) forceWithNewHolder(by command.Credentials) {
 	l.t.Helper()
 	const name = "succeeded"
 	l.readers(by, name, holdSlice+1, 0)

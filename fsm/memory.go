@@ -17,13 +17,15 @@ type Usage struct{ Used, Limit int64 }
 // Full reports whether the state has reached the limit.
 func (u Usage) Full() bool { return u.Limit > 0 && u.Used >= u.Limit }
 
-// Overfull reports whether the state has also used up the margin above the limit that is kept for
-// what releases leave behind. The margin is an eighth of the limit, and at least 16 MiB.
+// Overfull reports whether the state has also used up the margin above the limit, which is reserved
+// for the small records that unlock scripts write. The margin is an eighth of the limit, and at
+// least 16 MiB.
 func (u Usage) Overfull() bool { return u.Limit > 0 && u.Used-u.Limit >= max(u.Limit/8, 16<<20) }
 
-// rowOverhead is the memory of one row beside its texts, by table ID: the row itself, and its key
-// and pointer in a tree that is two thirds full, on a 64-bit machine. These numbers decide which
-// requests are refused, so they are part of machine version 8 and not taken from unsafe.Sizeof.
+// rowOverhead is the memory of one row excluding its strings, by table ID: the row itself, plus its
+// key and pointer in a tree that is two thirds full, on a 64-bit machine. These numbers decide
+// which requests are rejected, so they are part of machine version 8 and not taken from
+// unsafe.Sizeof.
 var rowOverhead = [...]int64{
 	1: 188, 2: 164, 3: 180, 4: 128, 5: 136, 6: 124, 7: 76, 8: 52, 9: 50, 10: 68, 11: 84, 12: 56,
 	13: 124, 14: 244, 15: 100, 16: 148, 17: 188, 19: 72, 20: 116, 21: 68, 22: 50, 23: 140,
@@ -39,9 +41,9 @@ func overheadOf(table byte) int64 {
 	return 0
 }
 
-// memoryUsage is valid between entries. The allocator rounds texts up, by an eighth at most for
-// most sizes. The history of past holders is left out: it has a limit of its own, and clients could
-// not delete it to get out of a full state.
+// memoryUsage is valid between entries. The allocator rounds strings up, by at most an eighth for
+// most sizes. The history of past holders is excluded: it has its own limit, and clients could not
+// delete it to free memory.
 func (s *state) memoryUsage() Usage {
 	texts := s.bytes - s.history.bytes
 	usage := Usage{Used: s.overhead + texts + texts/8}

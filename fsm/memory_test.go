@@ -17,7 +17,7 @@ func liveHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-// The estimate follows the real heap, whatever fills the state.
+// The estimate tracks the real heap size for every type of data.
 func TestMemoryEstimateMatchesHeap(t *testing.T) {
 	fills := map[string]func(string, command.Credentials) command.Op{
 		"large values": func(text string, _ command.Credentials) command.Op {
@@ -52,7 +52,7 @@ func TestEveryTableHasRowOverhead(t *testing.T) {
 	}
 }
 
-// The machine refuses by itself, so requests that were already on their way cannot pass the limit.
+// The machine enforces the limit itself, so requests that are already in flight cannot exceed it.
 func TestMemoryLimitRefusesGrowth(t *testing.T) {
 	const limit = 100_000
 	l := newTestLog(t)
@@ -78,7 +78,7 @@ func TestMemoryLimitRefusesGrowth(t *testing.T) {
 			t.Errorf("%T in a full state: %s", op, shown(reply))
 		}
 	}
-	l.must(command.SessionOpen{TTLMilliseconds: 9000, Node: true}) // or a node could forward nothing
+	l.must(command.SessionOpen{TTLMilliseconds: 9000, Node: true}) // nodes need it to forward commands
 	l.must(command.Delete{Names: []command.Name{name("lock"), name("list")}})
 	l.must(command.Expire{})
 	l.must(push)

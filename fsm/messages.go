@@ -6,7 +6,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// shardMessage is the Mode of a published message whose channel is one of SSUBSCRIBE.
+// shardMessage is the Event.Mode of a message that was published with SPUBLISH.
 const shardMessage = "shard"
 
 func (e *effects) publishMessage(op command.Publish) command.Reply {
@@ -20,10 +20,10 @@ func (e *effects) publishMessage(op command.Publish) command.Reply {
 	return command.Integer(0)
 }
 
-// Matches reports whether a text matches a pattern as KEYS and PSUBSCRIBE have them.
+// Matches reports whether text matches a glob pattern of the kind that KEYS and PSUBSCRIBE use.
 func Matches(pattern, text string) bool { return globMatch(pattern, text) }
 
-// Message is what an EventPublished tells.
+// Message returns the contents of an EventPublished.
 func (v *Event) Message() (channel string, message []byte, shard bool) {
 	return v.Name.Key, v.Metadata, v.Mode == shardMessage
 }

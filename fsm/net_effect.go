@@ -8,8 +8,8 @@ import (
 
 // allowance is how much a restricted request may add. The numbers are part of machine version 8.
 type allowance struct {
-	bytes           int // for any request: a counter gains a digit, a renewal stores a longer time
-	releaseElements int // for a release: a wake-up for a waiter, or a record that it was done
+	bytes           int // for any request, such as a counter that gains a digit
+	releaseElements int // for a release, such as a wake-up for a waiter or a completion marker
 	releaseBytes    int
 }
 
@@ -18,8 +18,8 @@ var (
 	overfullAllowance = allowance{bytes: 16, releaseBytes: 256}
 )
 
-// restrictionOf unwraps an op and adds the restriction that the memory limit puts on it.
-// Native commands say by their kind whether they add to the state, so the nodes refuse those.
+// restrictionOf unwraps an op and adds the restriction that follows from the memory limit. The kind
+// of a native command shows whether it grows the state, so nodes reject those themselves.
 func (m *Machine) restrictionOf(op command.Op) (rule command.Restricted, restricted bool) {
 	if rule, restricted = op.(command.Restricted); !restricted {
 		rule.Op = op
@@ -42,13 +42,13 @@ func (m *Machine) executeRestricted(e *effects, op command.Op) (reply command.Re
 	return reply, done
 }
 
-// netEffect is what the running command has done to Redis values.
+// netEffect summarizes the running command's changes to Redis values.
 type netEffect struct {
 	elements int  // strings, and elements of collections
 	bytes    int  // of keys, members and values
 	changed  bool // by the command, not by expiry
 	released bool // it removed a key or an element, or lowered a counter
-	renewed  bool // it moved the deadline of a value that kept its owner, or the score of a member
+	renewed  bool // it changed a member's score, or the deadline of a value that kept its owner
 }
 
 func (n netEffect) obeys(rule command.Restricted) bool {
@@ -66,7 +66,7 @@ func (n netEffect) obeys(rule command.Restricted) bool {
 	return n.elements <= elements && (!rule.Full || n.bytes <= bytes)
 }
 
-// netEffect adds up the changes that the journal keeps for undoing the running command.
+// netEffect sums the changes in the running command's undo log.
 func (s *state) netEffect() (n netEffect) {
 	for _, c := range s.names.undos {
 		s.addNameChange(&n, c)
@@ -130,7 +130,7 @@ func elementsOf(record nameRecord) int {
 	return 0
 }
 
-// scoreKeyOf is the row of scores that a member has if it belongs to a sorted set.
+// scoreKeyOf returns the key that a member has in the scores table if it belongs to a sorted set.
 func scoreKeyOf(key memberKey, record memberRecord) scoreKey {
 	if len(record.value) != len(scoreValue(0)) {
 		return scoreKey{}

@@ -7,7 +7,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// The limits under which a request may run, from the mildest to the strictest.
+// restrictions are the limits under which a request may run.
 var restrictions = map[rune]command.Restricted{
 	'q': {}, 'r': {ReleasesOnly: true}, 'f': {Full: true}, 'o': {Full: true, Overfull: true},
 }

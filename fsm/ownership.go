@@ -76,7 +76,7 @@ func (e *effects) setString(key nameKey, old nameRecord, value []byte, deadline 
 		e.granted(key, old)
 		if old.isRedis() {
 			e.ends(key, old, ReasonOverwritten)
-			s.abandon(old)
+			s.dropElements(old)
 		}
 	}
 	e.store(key, record)
@@ -96,7 +96,7 @@ func (e *effects) end(key nameKey, record nameRecord, reason string) {
 	s.meter.count(effortOfEnd)
 	e.ends(key, record, reason)
 	e.unlink(key, record)
-	s.abandon(record)
+	s.dropElements(record)
 	s.deletions.put(s.deletionBucket(key), s.nextRevision())
 	if record.queued > 0 {
 		s.names.put(key, nameRecord{queued: record.queued})

@@ -7,8 +7,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// The table of a large pool is read from a copy of the state, so that nothing written waits for it.
-func TestTheTableOfALargePoolDoesNotHoldUpApply(t *testing.T) {
+// A large pool is read from a copy of the state, so writes do not wait for the read.
+func TestLargePoolReadDoesNotBlockApply(t *testing.T) {
 	l := newTestLog(t)
 	by := l.credentials(600_000)
 	settings := command.PoolSettings{Drain: 1000}
@@ -23,11 +23,11 @@ func TestTheTableOfALargePoolDoesNotHoldUpApply(t *testing.T) {
 	} {
 		query := &Query{Ops: []command.Op{op}}
 		if outcome := l.m.Answer(query, l.now, Manner{Brief: true}); !outcome.Long {
-			t.Errorf("%T is read while Apply waits", op)
+			t.Errorf("%T blocks Apply", op)
 		}
-		// Between two steps of the read the state changes; the answer is that of its beginning.
+		// The state changes during the read. The reply must reflect the state at its start.
 		want, _ := l.m.Read(l.now, query.Ops)
-		l.m.tables.kept = nil // or the table would not be read again
+		l.m.tables.entries = nil // clear the cache so that the table is read again
 		steps := 0
 		outcome := l.m.Answer(query, l.now, Manner{Yield: func() {
 			if steps++; steps == 1 {
@@ -36,7 +36,7 @@ func TestTheTableOfALargePoolDoesNotHoldUpApply(t *testing.T) {
 			}
 		}})
 		if steps < 2 || !reflect.DeepEqual(outcome.Replies, want) {
-			t.Errorf("%T: another answer after %d steps", op, steps)
+			t.Errorf("%T: the reply differs after %d steps", op, steps)
 		}
 	}
 }

@@ -236,7 +236,7 @@ func (v *view) poolTable(op command.PoolTable) command.Reply {
 	since := sinceOf(op, record)
 	var table *poolChanges
 	if since == 0 && v.live != nil {
-		table = v.wholeTable(op.Pool, record)
+		table = v.fullTable(op.Pool, record)
 	} else {
 		table = v.changesOf(op.Pool, record, since)
 	}

@@ -7,21 +7,21 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// wholeTables keeps what routers are told that ask for all of a pool. After a change they all ask
-// for the same, and the answer for the largest pool takes megabytes, so it is worked out once for
-// each version and shared. Nothing that Apply does depends on it.
-type wholeTables struct {
-	mu   sync.Mutex
-	kept []*poolChanges // the latest comes last
+// tableCache caches the replies for the full partition tables of pools. After a change, all routers
+// request the same table, which takes megabytes for the largest pool, so it is built once per
+// version and shared. Apply does not depend on the cache.
+type tableCache struct {
+	mu      sync.Mutex
+	entries []*poolChanges // newest last
 
-	making sync.Mutex // held while one is worked out, only by readers that do not keep Apply waiting
+	building sync.Mutex // held while building a table, only by readers that do not block Apply
 }
 
-// maxWholeTables is how many pools have their table kept: up to 17 MiB for each.
-const maxWholeTables = 4
+// maxCachedTables is the number of cached pools. Each takes up to 17 MiB.
+const maxCachedTables = 4
 
-// poolChanges is what has changed in a pool after a version, with 0 all of it. Nobody changes the
-// replies.
+// poolChanges holds the changes of a pool since a version, or its full table. The replies are
+// read-only.
 type poolChanges struct {
 	pool             string
 	incarnation      command.Position
@@ -29,46 +29,46 @@ type poolChanges struct {
 	workers, changes command.Reply
 }
 
-// find is the whole table of a pool as its record says, nil when it is not kept.
-func (t *wholeTables) find(pool string, record poolRecord) *poolChanges {
+// find returns the cached table for the record's version, or nil.
+func (t *tableCache) find(pool string, record poolRecord) *poolChanges {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, one := range t.kept {
-		if one.pool == pool && one.incarnation == record.incarnation && one.version == record.version {
-			return one
+	for _, c := range t.entries {
+		if c.pool == pool && c.incarnation == record.incarnation && c.version == record.version {
+			return c
 		}
 	}
 	return nil
 }
 
-// keep adds a table in the place of the pool's older one, or of the oldest of all.
-func (t *wholeTables) keep(table *poolChanges) {
+// add caches a table. It evicts the pool's previous table, or the oldest one if the cache is full.
+func (t *tableCache) add(table *poolChanges) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.kept = slices.DeleteFunc(t.kept, func(one *poolChanges) bool { return one.pool == table.pool })
-	if len(t.kept) == maxWholeTables {
-		t.kept = slices.Delete(t.kept, 0, 1)
+	t.entries = slices.DeleteFunc(t.entries, func(c *poolChanges) bool { return c.pool == table.pool })
+	if len(t.entries) == maxCachedTables {
+		t.entries = slices.Delete(t.entries, 0, 1)
 	}
-	t.kept = append(t.kept, table)
+	t.entries = append(t.entries, table)
 }
 
-// wholeTable is the table of a pool, worked out if no reader has asked for this version before.
-func (v *view) wholeTable(pool string, record poolRecord) *poolChanges {
+// fullTable returns the table of a pool, and builds it if this version is not cached.
+func (v *view) fullTable(pool string, record poolRecord) *poolChanges {
 	tables := &v.live.tables
 	if v.frozen {
-		tables.making.Lock()
-		defer tables.making.Unlock()
+		tables.building.Lock()
+		defer tables.building.Unlock()
 	}
 	if known := tables.find(pool, record); known != nil {
 		return known
 	}
 	table := v.changesOf(pool, record, 0)
-	tables.keep(table)
+	tables.add(table)
 	return table
 }
 
-// changesOf tells what has changed in a pool after a version. Every partition knows at which
-// version it changed last, so that needs no log of changes, however old the version is.
+// changesOf returns the changes of a pool after a version. Every partition records the version of
+// its last change, so this needs no change log, however old the version is.
 func (v *view) changesOf(pool string, record poolRecord, since uint64) *poolChanges {
 	table := &poolChanges{pool: pool, incarnation: record.incarnation, version: record.version}
 	var changes []command.Reply
@@ -78,7 +78,7 @@ func (v *view) changesOf(pool string, record poolRecord, since uint64) *poolChan
 	owners := map[string]command.Reply{"": text("")}
 	partitions := v.partitionsOf(pool, record)
 	if since == 0 && !v.frozen {
-		partitions = v.s.partitionsOf(pool, record) // tableRows has announced them
+		partitions = v.s.partitionsOf(pool, record) // tableRows has already counted them
 	}
 	for partition, part := range partitions {
 		if part.changed <= since {
@@ -100,7 +100,7 @@ func (v *view) changesOf(pool string, record poolRecord, since uint64) *poolChan
 	return table
 }
 
-// tableRows is how many rows an answer to the op looks at.
+// tableRows returns the number of rows that answering op visits.
 func (v *view) tableRows(op command.PoolTable) int {
 	record, ok := v.s.pools.get(op.Pool)
 	switch {
@@ -114,7 +114,7 @@ func (v *view) tableRows(op command.PoolTable) int {
 	return max(briefRows/2+1, int(record.partitions))
 }
 
-// sinceOf is the version after which the op wants changes, 0 when it wants the whole table.
+// sinceOf returns the version after which op wants changes, or 0 if it needs the full table.
 func sinceOf(op command.PoolTable, record poolRecord) uint64 {
 	if op.Incarnation != record.incarnation || op.Since > record.version {
 		return 0

@@ -8,9 +8,9 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// All routers ask for the table after a change. It is worked out once, away from Apply, and is that
-// of the version that it names.
-func TestTheWholeTableOfAPoolIsSharedUntilItChanges(t *testing.T) {
+// All routers request the table after a change. It is built once, without blocking Apply, and
+// matches its version.
+func TestPoolTableIsCachedPerVersion(t *testing.T) {
 	l := newTestLog(t)
 	session := l.agreed()
 	settings := command.PoolSettings{Drain: 1000}
@@ -18,8 +18,8 @@ func TestTheWholeTableOfAPoolIsSharedUntilItChanges(t *testing.T) {
 		command.PoolCreate{Pool: "p", Partitions: command.MaxPoolPartitions, Settings: settings},
 		command.PoolCreate{Pool: "small", Partitions: 8, Settings: settings},
 	)
-	ask := func(m *Machine, pool string, how Manner) Outcome {
-		return m.Answer(&Query{Ops: []command.Op{command.PoolTable{Pool: pool}}}, l.now, how)
+	ask := func(m *Machine, pool string, options Manner) Outcome {
+		return m.Answer(&Query{Ops: []command.Op{command.PoolTable{Pool: pool}}}, l.now, options)
 	}
 	changes := func(o Outcome) []command.Reply {
 		return o.Replies[0].Elements[len(o.Replies[0].Elements)-1].Elements
@@ -34,12 +34,12 @@ func TestTheWholeTableOfAPoolIsSharedUntilItChanges(t *testing.T) {
 				command.Expire{})
 		}
 		if !ask(l.m, "p", Manner{Brief: true}).Long {
-			t.Error("Apply waits while a large table is worked out")
+			t.Error("building a large table blocks Apply")
 		}
 		first, second := ask(l.m, "p", Manner{}), ask(l.m, "p", Manner{Brief: true})
 		if second.Long || len(changes(first)) != 4*command.MaxPoolPartitions ||
 			&changes(first)[0] != &changes(second)[0] {
-			t.Fatal("a table that is known was worked out again")
+			t.Fatal("a cached table was built again")
 		}
 		ask(l.m, "small", Manner{})
 		fresh := New()
@@ -47,7 +47,7 @@ func TestTheWholeTableOfAPoolIsSharedUntilItChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !reflect.DeepEqual(first, ask(fresh, "p", Manner{})) {
-			t.Errorf("after %s has joined, the table is not that of the state", worker)
+			t.Errorf("after %s has joined, the cached table is stale", worker)
 		}
 	}
 }

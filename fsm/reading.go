@@ -7,56 +7,56 @@ import (
 )
 
 const (
-	// briefRows is how many rows a read may look at while Apply waits: well below a millisecond.
+	// briefRows is how many rows a read may visit while it blocks Apply: well under a millisecond.
 	briefRows = 2048
-	// scriptRows is what the evaluation of a script counts, beside the rows that its commands look at.
+	// scriptRows is the cost in rows of evaluating a script, excluding its commands.
 	scriptRows = 256
-	// yieldRows is how many rows a long read looks at between two calls of Manner.Yield.
+	// yieldRows is how many rows a long read visits between two calls of Manner.Yield.
 	yieldRows = 512
-	// turnRows is how many rows one attempt looks at before it leaves its other ops to a later one, so
-	// that a pipeline of long reads lets those of other clients take turns: some ten milliseconds.
-	turnRows = 100_000
-	// maxReplyBytes bounds the memory of the reply to one op. It lies above what KEYS answers for as
-	// many names as it may list, of the usual length.
+	// attemptRows is how many rows one attempt visits before it defers its remaining ops, so that a
+	// pipeline of long reads does not starve other clients. It takes tens of milliseconds.
+	attemptRows = 100_000
+	// maxReplyBytes bounds the memory of the reply to one op. It exceeds the reply of KEYS for the
+	// maximum number of names of typical length.
 	maxReplyBytes = 64 << 20
 )
 
-// Query is ops that only read, on their way to an answer, which may take several attempts.
+// Query is a list of read-only ops. Answering it may take several attempts.
 type Query struct {
 	Ops   []command.Op
 	since command.Instant // clock of the first attempt
 	tried bool
 }
 
-// Manner is how one attempt reads.
+// Manner holds the options for one read attempt.
 type Manner struct {
-	Brief bool   // gives up, with Outcome.Long, instead of looking at more than a few thousand rows
-	Bytes int    // of replies, about, after which the other ops are left; 0 answers all at once
-	Yield func() // called now and then by a long attempt; may be nil
+	Brief bool   // fail with Outcome.Long rather than visit more than a few thousand rows
+	Bytes int    // stop after about this many bytes of replies; 0 for no limit
+	Yield func() // called periodically during a long attempt; may be nil
 }
 
-// Outcome is what an attempt came to: replies, or the reason to try again.
+// Outcome is the result of a read attempt: replies, or the reason to retry.
 type Outcome struct {
-	Replies []command.Reply // of the first ops; of all, unless Manner.Bytes has cut them
-	Wait    command.Instant // not zero: try again when the state's instant is there
-	Long    bool            // try again, and not briefly
+	Replies []command.Reply // one per op; fewer if Manner.Bytes cut the attempt short
+	Wait    command.Instant // if not zero, retry when the state has reached this instant
+	Long    bool            // retry without Manner.Brief
 }
 
-// Answer reads outside the log. The caller has made sure that the state holds everything committed
-// when the query began (raftnode: reads). clock is the leader's clock, not before the state's
-// instant. Only a few rows are looked at while Apply waits; whatever walks more reads a frozen copy
-// of the state.
-func (m *Machine) Answer(q *Query, clock command.Instant, how Manner) Outcome {
-	outcome := m.attempt(q, clock, how, false)
+// Answer makes one attempt to read outside the log. The caller must ensure that the state includes
+// everything that was committed when the query began. clock is the leader's clock, not before the
+// state's instant. Answer blocks Apply only for a few rows; a longer read continues on a frozen
+// copy of the state.
+func (m *Machine) Answer(q *Query, clock command.Instant, options Manner) Outcome {
+	outcome := m.attempt(q, clock, options, false)
 	if outcome.Wait != 0 || outcome.Long {
 		outcome.Replies = nil
 	}
 	return outcome
 }
 
-// Read answers ops that only read, outside the log, in one attempt. A non-zero wait means that a
-// deadline which clock has passed is not committed yet: the caller waits until Now is there, and
-// reads again.
+// Read runs read-only ops outside the log in one attempt. A non-zero wait means that clock has
+// passed a deadline whose expiry is not committed yet. The caller must then wait until Now reaches
+// wait, and read again.
 func (m *Machine) Read(
 	clock command.Instant,
 	ops []command.Op,
@@ -65,8 +65,8 @@ func (m *Machine) Read(
 	return outcome.Replies, outcome.Wait
 }
 
-// attempt is Answer. With whole it reads on when it is clear that it must be repeated.
-func (m *Machine) attempt(q *Query, clock command.Instant, how Manner, whole bool) Outcome {
+// attempt implements Answer. If whole is set, it runs all ops even when a retry is already certain.
+func (m *Machine) attempt(q *Query, clock command.Instant, options Manner, whole bool) Outcome {
 	m.mu.RLock()
 	v := &view{
 		s:        m.state,
@@ -74,10 +74,10 @@ func (m *Machine) attempt(q *Query, clock command.Instant, how Manner, whole boo
 		clock:    max(clock, m.state.now),
 		live:     m,
 		rows:     briefRows,
-		manner:   how,
+		manner:   options,
 		whole:    whole,
 	}
-	defer v.letGo()
+	defer v.unlock()
 	if !q.tried {
 		q.since, q.tried = v.clock, true
 	}
@@ -87,26 +87,26 @@ func (m *Machine) attempt(q *Query, clock command.Instant, how Manner, whole boo
 	for _, op := range q.Ops {
 		v.bytes = 0
 		reply := v.readMetered(op)
-		if v.idle() {
+		if v.failed() {
 			break
 		}
 		replies = append(replies, reply)
-		if bytes += v.bytes; how.Bytes > 0 && (bytes >= how.Bytes || v.looked >= turnRows) {
+		if bytes += v.bytes; options.Bytes > 0 && (bytes >= options.Bytes || v.looked >= attemptRows) {
 			break
 		}
 	}
 	return Outcome{Replies: replies, Wait: v.wait, Long: v.long}
 }
 
-// visit announces that a read looks at so many rows more. It is false when an attempt that was to
-// be brief is not: then nothing that it answers counts.
+// visit counts rows that a read is about to visit. It returns false if a brief attempt has become
+// too long; its replies are then discarded.
 func (v *view) visit(rows int) bool {
 	v.meter().count(effort(rows) * effortOfVisit)
-	return v.live == nil || v.pass(rows) // in the log nothing may be let go
+	return v.live == nil || v.countRows(rows) // the log never releases the lock
 }
 
-// pass is visit outside the log, where a long read must not keep Apply waiting.
-func (v *view) pass(rows int) bool {
+// countRows is visit outside the log, where a long read must not block Apply.
+func (v *view) countRows(rows int) bool {
 	v.rows -= rows
 	v.looked += rows
 	switch {
@@ -126,33 +126,33 @@ func (v *view) pass(rows int) bool {
 	return !v.long
 }
 
-// letGo ends what keeps Apply waiting.
-func (v *view) letGo() {
+// unlock releases the machine's read lock if the view still holds it.
+func (v *view) unlock() {
 	if !v.frozen {
 		v.live.mu.RUnlock()
 	}
 }
 
-// idle reports that the attempt has failed already, so that there is no use in reading on.
-func (v *view) idle() bool { return v.long || v.wait != 0 && !v.whole }
+// failed reports whether the attempt must be repeated, so that reading further is pointless.
+func (v *view) failed() bool { return v.long || v.wait != 0 && !v.whole }
 
-// adds counts the memory that a reply takes. It is false when the reply grows too large.
-func (v *view) adds(reply *command.Reply) bool {
+// countReply counts the memory of a reply. It returns false if the total exceeds the limit.
+func (v *view) countReply(reply *command.Reply) bool {
 	const fixed = 64
-	return v.addsBytes(fixed + len(reply.Text))
+	return v.countReplyBytes(fixed + len(reply.Text))
 }
 
-// addsBytes is adds for a number of bytes. In the log of older machine versions replies have no
-// limit.
-func (v *view) addsBytes(bytes int) bool {
+// countReplyBytes is countReply for a number of bytes. In the log, machine versions before 8 have
+// no limit.
+func (v *view) countReplyBytes(bytes int) bool {
 	v.bytes += bytes
 	return v.bytes <= maxReplyBytes || v.live == nil && !v.s.atLeast(versions.Capacity)
 }
 
-// array is an array of values that the state holds, if the reply has room for them.
+// array returns an array of stored values, or an error if they exceed the reply limit.
 func (v *view) array(values []command.Reply) command.Reply {
 	for i := range values {
-		if !v.addsBytes(len(values[i].Text)) {
+		if !v.countReplyBytes(len(values[i].Text)) {
 			return answerTooLarge()
 		}
 	}
@@ -167,8 +167,8 @@ func answerTooLarge() command.Reply {
 	)
 }
 
-// freeze copies the state in constant time. Readers that come before the next entry share the copy.
-// The caller keeps Apply waiting.
+// freeze copies the state in constant time. Readers share the copy until the next entry is applied.
+// The caller must hold the read lock.
 func (m *Machine) freeze() *state {
 	m.freezing.Lock()
 	defer m.freezing.Unlock()
@@ -178,18 +178,18 @@ func (m *Machine) freeze() *state {
 	return m.frozen
 }
 
-// frozen is a copy that nothing changes any more. It has every table and scalar that a snapshot
-// has, and the counts that reads ask for.
+// frozen returns an immutable copy. It has every table and scalar of a snapshot, and the counts
+// that reads need.
 func (s *state) frozen() *state {
-	twin := newState()
+	clone := newState()
 	scalars := canonical.Coder{Writing: true}
 	s.codeScalars(&scalars, &s.sum)
-	twin.codeScalars(&canonical.Coder{Bytes: scalars.Bytes}, &twin.sum)
-	twin.counts.locks, twin.counts.names = s.counts.locks, s.counts.names
-	twin.version = s.version
+	clone.codeScalars(&canonical.Coder{Bytes: scalars.Bytes}, &clone.sum)
+	clone.counts.locks, clone.counts.names = s.counts.locks, s.counts.names
+	clone.version = s.version
 	from := s.tables()
-	for i, table := range twin.tables() {
+	for i, table := range clone.tables() {
 		table.share(from[i])
 	}
-	return twin
+	return clone
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/coordd/coordd/fsm/script"
 )
 
-// crowded is a machine with so many names.
-func crowded(names int) *Machine {
+// machineWithNames returns a machine with the given number of keys.
+func machineWithNames(names int) *Machine {
 	m := New()
 	for index := uint64(1); names > 0; index++ {
 		var commands []command.Command
@@ -28,9 +28,9 @@ func crowded(names int) *Machine {
 	return m
 }
 
-// While a read walks all names, entries are applied: the read is stopped in the middle, and another
-// goroutine runs one.
-func TestLongReadsDoNotKeepApplyWaiting(t *testing.T) {
+// Entries are applied during a long read. The test pauses the read and applies an entry from
+// another goroutine.
+func TestLongReadsDoNotBlockApply(t *testing.T) {
 	const names = 4 * briefRows
 	pattern := script.Expression{Op: script.Text, Text: "none*"}
 	call := script.Expression{
@@ -52,7 +52,7 @@ func TestLongReadsDoNotKeepApplyWaiting(t *testing.T) {
 		"many short ones":  make([]command.Op, 3*briefRows),
 	} {
 		t.Run(title, func(t *testing.T) {
-			m := crowded(names)
+			m := machineWithNames(names)
 			for i, op := range ops {
 				if op == nil {
 					ops[i] = command.Exists{Names: []command.Name{name("a")}}
@@ -81,7 +81,7 @@ func TestLongReadsDoNotKeepApplyWaiting(t *testing.T) {
 				select {
 				case <-applied:
 				case <-time.After(20 * time.Second):
-					t.Error("Apply waits for a read")
+					t.Error("a read blocks Apply")
 				}
 			}})
 			if yields.Load() == 0 || len(outcome.Replies) != len(ops) {
@@ -89,7 +89,7 @@ func TestLongReadsDoNotKeepApplyWaiting(t *testing.T) {
 			}
 			if keys, ok := ops[0].(command.Keys); ok && len(outcome.Replies[0].Elements) != names {
 				t.Errorf(
-					"KEYS %s answers %d names: those of another moment",
+					"KEYS %s returned %d names, so it saw a later state",
 					keys.Match,
 					len(outcome.Replies[0].Elements),
 				)
@@ -98,8 +98,8 @@ func TestLongReadsDoNotKeepApplyWaiting(t *testing.T) {
 	}
 }
 
-func TestABriefAttemptGivesUpInsteadOfWalking(t *testing.T) {
-	m := crowded(3 * briefRows)
+func TestBriefReadRejectsScans(t *testing.T) {
+	m := machineWithNames(3 * briefRows)
 	for _, op := range []command.Op{
 		command.Keys{Match: "none"},
 		command.Transaction{Ops: []command.Op{command.Keys{Match: "none"}}},
@@ -107,7 +107,7 @@ func TestABriefAttemptGivesUpInsteadOfWalking(t *testing.T) {
 	} {
 		if outcome := m.Answer(&Query{Ops: []command.Op{op}}, 0, Manner{Brief: true}); !outcome.Long ||
 			outcome.Replies != nil {
-			t.Errorf("%T is answered in brief: %v", op, outcome.Replies)
+			t.Errorf("%T succeeded as a brief read: %v", op, outcome.Replies)
 		}
 	}
 	for _, op := range []command.Op{
@@ -115,13 +115,13 @@ func TestABriefAttemptGivesUpInsteadOfWalking(t *testing.T) {
 	} {
 		if outcome := m.Answer(&Query{Ops: []command.Op{op}}, 0, Manner{Brief: true}); outcome.Long ||
 			len(outcome.Replies) != 1 {
-			t.Errorf("%T is said to take long", op)
+			t.Errorf("%T failed as a brief read", op)
 		}
 	}
 }
 
-func TestRepliesAreCutWhereTheyGrowTooLarge(t *testing.T) {
-	m := crowded(1000)
+func TestReadAttemptStopsAtByteLimit(t *testing.T) {
+	m := machineWithNames(1000)
 	ops := make([]command.Op, 200)
 	for i := range ops {
 		ops[i] = command.Keys{Match: "*"}
@@ -134,7 +134,7 @@ func TestRepliesAreCutWhereTheyGrowTooLarge(t *testing.T) {
 		}
 		for _, reply := range outcome.Replies {
 			if len(reply.Elements) != 1000 {
-				t.Fatalf("KEYS answers %d names", len(reply.Elements))
+				t.Fatalf("KEYS returned %d names", len(reply.Elements))
 			}
 		}
 		answered, ops = answered+len(outcome.Replies), ops[len(outcome.Replies):]
@@ -144,17 +144,16 @@ func TestRepliesAreCutWhereTheyGrowTooLarge(t *testing.T) {
 	}
 }
 
-// A pipeline of long reads is answered in several attempts, and other clients have theirs between
-// them.
-func TestOneAttemptDoesNotWalkAllNamesManyTimes(t *testing.T) {
-	m := crowded(turnRows/2 + 1)
+// A pipeline of long reads takes several attempts, so other clients can read in between.
+func TestReadAttemptStopsAtRowLimit(t *testing.T) {
+	m := machineWithNames(attemptRows/2 + 1)
 	ops := []command.Op{
 		command.Keys{Match: "none"}, command.Keys{Match: "none"}, command.Keys{Match: "none"},
 	}
 	for _, want := range []int{2, 1} {
 		outcome := m.Answer(&Query{Ops: ops}, 0, Manner{Bytes: 1 << 20})
 		if len(outcome.Replies) != want {
-			t.Fatalf("%d of %d walks were made at once, want %d", len(outcome.Replies), len(ops), want)
+			t.Fatalf("%d of %d scans ran in one attempt, want %d", len(outcome.Replies), len(ops), want)
 		}
 		ops = ops[want:]
 	}
@@ -165,9 +164,9 @@ func TestOneAttemptDoesNotWalkAllNamesManyTimes(t *testing.T) {
 	}
 }
 
-// DBSIZE counts from what it keeps. A walk over all names must come to the same, also while ends
-// are due that are not carried out.
-func TestTheCountOfNamesIsThatOfAWalk(t *testing.T) {
+// DBSIZE uses counters. They must match a full iteration, even while expired names are not removed
+// yet.
+func TestDatabaseSizeMatchesKeys(t *testing.T) {
 	for seed := range uint64(30) {
 		s := newScenario(rand.New(rand.NewPCG(seed, 5)).IntN)
 		due := 0
@@ -177,7 +176,7 @@ func TestTheCountOfNamesIsThatOfAWalk(t *testing.T) {
 			replies, wait := m.Read(m.Now(), []command.Op{command.DatabaseSize{}, command.Keys{Match: "*"}})
 			if wait != 0 || replies[0].Integer != int64(len(replies[1].Elements)) {
 				t.Fatalf(
-					"seed %d: DBSIZE answers %d, KEYS lists %d",
+					"seed %d: DBSIZE returned %d, KEYS lists %d",
 					seed,
 					replies[0].Integer,
 					len(replies[1].Elements),
@@ -193,9 +192,9 @@ func TestTheCountOfNamesIsThatOfAWalk(t *testing.T) {
 	}
 }
 
-// Where names end all the time, a read of many would wait for ever if it waited for each end that
-// its own wait has let pass.
-func TestAReadOfManyNamesWaitsOnce(t *testing.T) {
+// If names expire continuously, a read of many names must not wait for those that expired during
+// its own wait, or it would never finish.
+func TestScanWaitsForExpiryOnlyOnce(t *testing.T) {
 	m := New()
 	apply := func(now command.Instant, ops ...command.Op) {
 		var commands []command.Command
@@ -223,21 +222,22 @@ func TestAReadOfManyNamesWaitsOnce(t *testing.T) {
 		apply(100, brief("a"))
 		q := &Query{Ops: []command.Op{op}}
 		if outcome := m.Answer(q, 106, Manner{}); outcome.Wait != 105 {
-			t.Fatalf("%T does not wait for the end of a name: %+v", op, outcome)
+			t.Fatalf("%T does not wait for an expiry: %+v", op, outcome)
 		}
 		apply(106, brief("b"), command.Expire{})
 		if outcome := m.Answer(q, 112, Manner{}); outcome.Wait != 0 || len(outcome.Replies) != 1 {
-			t.Errorf("%T waits for what has ended since it was asked: %+v", op, outcome)
+			t.Errorf("%T waits for an expiry after its first attempt: %+v", op, outcome)
 		}
 	}
 }
 
-// What is kept beside the tables does not come with them.
-func TestACopyOfTheStateMeansTheSame(t *testing.T) {
-	s := crowded(3).state
+// Fields outside the tables must be copied explicitly.
+func TestFrozenCopyKeepsVersionAndCounts(t *testing.T) {
+	s := machineWithNames(3).state
 	s.version = NewestVersion + 1
-	if twin := s.frozen(); twin.version != s.version || twin.now != s.now || twin.index != s.index ||
-		twin.counts.names != s.counts.names || twin.names.len() != 3 {
-		t.Errorf("the copy is %+v", twin)
+	clone := s.frozen()
+	if clone.version != s.version || clone.now != s.now || clone.index != s.index ||
+		clone.counts.names != s.counts.names || clone.names.len() != 3 {
+		t.Errorf("the copy is %+v", clone)
 	}
 }

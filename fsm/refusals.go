@@ -12,11 +12,11 @@ func reservedError(name string) command.Reply {
 		quote(name), command.ReservedPrefix)
 }
 
-// quote shows a name in a sentence, with what is not printable escaped and a long one cut.
+// quote formats a name for an error message. It escapes unprintable bytes and truncates long names.
 func quote(name string) string {
-	const most = 100
-	if len(name) > most {
-		name = name[:most] + "…"
+	const limit = 100
+	if len(name) > limit {
+		name = name[:limit] + "…"
 	}
 	quoted := fmt.Sprintf("%q", name)
 	return "'" + quoted[1:len(quoted)-1] + "'"

@@ -6,7 +6,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-func TestEventsAreOverwrittenOnlyWhenTheyWereGivenBack(t *testing.T) {
+func TestEventsAreReusedOnlyAfterReuseEvents(t *testing.T) {
 	m := New()
 	set := func(key string, term uint64) []Event {
 		data := command.AppendCommand(command.AppendEntryHead(nil, 1, 1000, 1),
@@ -24,8 +24,8 @@ func TestEventsAreOverwrittenOnlyWhenTheyWereGivenBack(t *testing.T) {
 	}
 }
 
-// A row is amended in place only as long as every way back leads to before it was made.
-func TestAmendedRowsAreTakenBack(t *testing.T) {
+// A row is amended in place only if no savepoint was created after it was written.
+func TestAmendedRowsRollBack(t *testing.T) {
 	m := New()
 	s, e := m.state, m.begin(command.Position{}, command.Request{})
 	want := func(value string) {
@@ -42,7 +42,7 @@ func TestAmendedRowsAreTakenBack(t *testing.T) {
 	s.settings.amend("k", "third")
 	s.settings.amend("k", "fourth")
 	want("fourth")
-	e.takeBackTo(point)
+	e.undoTo(point)
 	want("second")
 	s.settings.amend("k", "fifth")
 	s.rollBack()

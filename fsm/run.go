@@ -28,7 +28,7 @@ type effects struct {
 	moved    int            // names on which holds began or ended
 	dropped  int            // places in queues that were given up
 	unswept  bool           // a queue that it met begins with more ended waits than it may drop
-	judged   judgement
+	checked  grantCheck
 	goesOn   bool        // what it did stays, and it is to run again for the rest
 	members  []memberKey // of collections, which got a new owner
 	ops      uint64      // that the command has run, those in transactions and scripts included
@@ -46,7 +46,7 @@ func (m *Machine) begin(position command.Position, request command.Request) *eff
 	e.keyed = keyedNames{room: e.keyed.room[:0]}
 	e.work, e.refusal = work{}, nil
 	e.members, e.ops, e.dropped, e.unswept = e.members[:0], 0, 0, false
-	e.crowded, e.goesOn, e.moved, e.judged = false, false, 0, judgement{}
+	e.crowded, e.goesOn, e.moved, e.checked = false, false, 0, grantCheck{}
 	return e
 }
 
@@ -70,7 +70,7 @@ func (e *effects) view() *view {
 // runCommand answers one command of the entry: from memory, by refusing it, or by running it.
 func (m *Machine) runCommand(c command.Command, place uint32) command.Reply {
 	from := lane{c.Request.Session, c.Lane}
-	if m.entry.isBlocked(from) || m.hasDoneEnough(c) {
+	if m.entry.isBlocked(from) || m.mustDefer(c) {
 		return command.Again()
 	}
 	if reply, answered := m.admit(c); answered {

@@ -4,7 +4,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// savepoint is how far the running command had come, so that a part of it can be taken back.
+// savepoint marks a point in the running command to which it can be rolled back.
 type savepoint struct {
 	steps    int
 	revision uint64
@@ -27,8 +27,8 @@ func (e *effects) savepoint() savepoint {
 	}
 }
 
-// takeBackTo undoes what the command did since the savepoint.
-func (e *effects) takeBackTo(p savepoint) {
+// undoTo undoes what the command did after the savepoint.
+func (e *effects) undoTo(p savepoint) {
 	e.m.state.rollBackTo(p.steps, p.revision)
 	clear(e.m.entry.events[p.events:])
 	e.m.entry.events, e.freed = e.m.entry.events[:p.events], e.freed[:p.freed]

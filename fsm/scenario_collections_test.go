@@ -2,7 +2,7 @@ package fsm
 
 import "github.com/coordd/coordd/fsm/command"
 
-// collectionOp makes an op of any type of collection, on names that others use for other things.
+// collectionOp returns an op on any type of collection. Its names are also used for other types.
 func (s *scenario) collectionOp() command.Op {
 	name := s.name()
 	switch s.pick(5) {
@@ -143,7 +143,7 @@ func (s *scenario) elementRead(name command.Name) command.Op {
 	return command.Members{Name: name, Type: of, Members: s.values(), Many: true}
 }
 
-// collections says what in the rows of elements contradicts the names.
+// collections checks that the element rows agree with the names' records.
 func (c *consistency) collections(s *state) {
 	sizes := map[uint64]uint32{}
 	s.members.all(func(key memberKey, record memberRecord) bool {
@@ -169,13 +169,13 @@ func (c *consistency) collections(s *state) {
 			want += want << 16
 		}
 		c.expect(want > 0 && sizes[record.parts.id] == want,
-			"%q says it has %#x elements, and has %#x", key.key, want, sizes[record.parts.id])
+			"%q records %#x elements, but has %#x", key.key, want, sizes[record.parts.id])
 		delete(sizes, record.parts.id)
 		return true
 	})
 	for id := range sizes {
-		c.expect(s.remains.has(id), "collection %d belongs to no name, and nobody removes it", id)
+		c.expect(s.garbage.has(id), "collection %d has no name and is not marked as garbage", id)
 	}
-	c.expect(s.remains.len() > 0 || scores == s.scores.len(), "%d scores, %d expected",
+	c.expect(s.garbage.len() > 0 || scores == s.scores.len(), "%d scores, %d expected",
 		s.scores.len(), scores)
 }

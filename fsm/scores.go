@@ -9,7 +9,7 @@ import (
 	"github.com/coordd/coordd/fsm/internal/canonical"
 )
 
-// scoreOf is the score of a member of a sorted set, which its value holds in eight bytes.
+// scoreOf returns the score of a sorted set member, which is stored as its eight-byte value.
 func scoreOf(record memberRecord) float64 {
 	return math.Float64frombits(binary.BigEndian.Uint64(record.value))
 }
@@ -26,14 +26,14 @@ func codeScore(c *canonical.Coder, score *float64) {
 	}
 }
 
-// lowestScore is the key before all of a sorted set.
+// lowestScore returns a key that precedes all members of a sorted set.
 func lowestScore(collection uint64) scoreKey {
 	return scoreKey{collection: collection, score: math.Inf(-1)}
 }
 
-// spellScore writes a score as Redis does since version 7.2: an integer in full, and otherwise the
-// fewest digits that tell the number.
-func spellScore(score float64) string {
+// formatScore formats a score as Redis 7.2 and later do: integers in full, and other numbers with
+// the fewest digits that identify them.
+func formatScore(score float64) string {
 	const exact = 1 << 62
 	switch {
 	case math.IsInf(score, 1):
@@ -47,23 +47,23 @@ func spellScore(score float64) string {
 	}
 	mantissa, exponent, _ := strings.Cut(strconv.FormatFloat(math.Abs(score), 'e', -1, 64), "e")
 	digits := strings.Replace(mantissa, ".", "", 1)
-	point, _ := strconv.Atoi(exponent) // places between the first digit and the last before the point
-	text := spellDigits(digits, point)
+	point, _ := strconv.Atoi(exponent) // the decimal exponent
+	text := formatDigits(digits, point)
 	if score < 0 {
 		return "-" + text
 	}
 	return text
 }
 
-func spellDigits(digits string, point int) string {
-	behind := len(digits) - 1 - point // digits behind the point
+func formatDigits(digits string, point int) string {
+	fraction := len(digits) - 1 - point // digits after the decimal point
 	size := max(point, -point)
 	switch {
-	case behind <= 0 && size < len(digits)+7:
-		return digits + strings.Repeat("0", -behind)
-	case behind > 0 && (behind < 7 || size < 4) && point < 0:
+	case fraction <= 0 && size < len(digits)+7:
+		return digits + strings.Repeat("0", -fraction)
+	case fraction > 0 && (fraction < 7 || size < 4) && point < 0:
 		return "0." + strings.Repeat("0", -point-1) + digits
-	case behind > 0 && (behind < 7 || size < 4):
+	case fraction > 0 && (fraction < 7 || size < 4):
 		return digits[:point+1] + "." + digits[point+1:]
 	}
 	sign := "+"

@@ -86,7 +86,7 @@ func (c *scriptCaller) Call(argv [][]byte) command.Reply {
 		return reply
 	}
 	if c.within != nil {
-		if refusal := outside(c.within, op); refusal != nil {
+		if refusal := checkAccess(c.within, op); refusal != nil {
 			return *refusal
 		}
 	}
@@ -122,7 +122,7 @@ func (e *effects) runWithin(op command.Script, within *command.Confined) command
 			redissyntax.Scripting{
 				Version: e.m.state.version, Database: op.Database, ReadOnly: op.ReadsOnly,
 			},
-			e.callsWithin(within),
+			e.confinedCaller(within),
 			within,
 			&e.work,
 			&e.m.state.meter,
@@ -130,7 +130,7 @@ func (e *effects) runWithin(op command.Script, within *command.Confined) command
 		budget,
 	)
 	if budget.Whole && (refused || e.refusal != nil) {
-		e.takeBackTo(before)
+		e.undoTo(before)
 		if e.refusal != nil {
 			reply, e.refusal = *e.refusal, nil
 		}
@@ -156,7 +156,7 @@ func (v *view) runWithin(op command.Script, within *command.Confined) command.Re
 		if problem := spent.charge(v.s, called); problem != nil {
 			return *problem
 		}
-		v.exert(effortOfOp)
+		v.countEffort(effortOfOp)
 		return v.read(called)
 	}
 	caller := &scriptCaller{may, call, within, &spent, v.meter()}
@@ -171,7 +171,7 @@ func (v *view) runWithin(op command.Script, within *command.Confined) command.Re
 	}
 	reply := script.Run(program, op.Keys, op.Arguments, caller, budget)
 	if v.live != nil {
-		v.pass(spent.steps / stepsPerRow)
+		v.countRows(spent.steps / stepsPerRow)
 	} else if !v.s.atLeast(versions.Capacity) {
 		v.visit(spent.steps / stepsPerRow) // version 7 counts these steps twice
 	}

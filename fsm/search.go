@@ -7,9 +7,10 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// A search in a tree spends its time in calls that compare two keys. The busy tables narrow it down
-// first, with comparisons that the compiler inlines. These may miss that a key is lower, as when
-// two names have one hash, but must never call it lower when it is not.
+// A tree search spends most of its time calling the key comparison. The busiest tables first narrow
+// the range with comparisons that the compiler inlines. These may fail to detect that a key is
+// lower, for example when two names have the same hash, but must never report a key as lower when
+// it is not.
 
 func (k *nameKey) below(other *nameKey) bool {
 	return k.database == other.database && k.hash < other.hash || k.database < other.database
@@ -108,7 +109,7 @@ func lowerBuckets(keys []uint32, key uint32) int {
 	return sort.Search(len(keys), func(i int) bool { return keys[i] >= key })
 }
 
-// narrowSearches gives the busy tables these functions.
+// narrowSearches installs the functions above.
 func (s *state) narrowSearches() {
 	s.names.tree.Narrow(lowerNames)
 	s.history.byName.Narrow(lowerNames)

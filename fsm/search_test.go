@@ -10,7 +10,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// skipsOnlyLowerKeys tries a function of search.go on nodes of random keys.
+// skipsOnlyLowerKeys checks a function of search.go on nodes with random keys.
 func skipsOnlyLowerKeys[K any](
 	t *testing.T, lower func([]K, K) int, compare func(a, b K) int, draw func() K,
 ) {
@@ -23,8 +23,8 @@ func skipsOnlyLowerKeys[K any](
 		}
 		slices.SortFunc(keys, compare)
 		got := lower(keys, key)
-		if most, _ := slices.BinarySearchFunc(keys, key, compare); got > most {
-			t.Fatalf("%d keys count as lower than %v, and %d are: %v", got, key, most, keys)
+		if lowerKeys, _ := slices.BinarySearchFunc(keys, key, compare); got > lowerKeys {
+			t.Fatalf("%d keys count as lower than %v, and %d are: %v", got, key, lowerKeys, keys)
 		}
 		skipped += got
 	}
@@ -33,8 +33,8 @@ func skipsOnlyLowerKeys[K any](
 	}
 }
 
-// Each field has three values, so that keys differ late, and different names share a hash.
-func TestANarrowedSearchSkipsOnlyLowerKeys(t *testing.T) {
+// Each field has only three values, so keys share prefixes and different names share hashes.
+func TestNarrowedSearchSkipsOnlyLowerKeys(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	n := func() uint64 { return random.Uint64N(3) }
 	word := func() string { return []string{"", "a", "b"}[n()] }

@@ -8,7 +8,7 @@ import (
 func (e *effects) setAdd(op command.SetAdd) command.Reply {
 	key, record, problem := e.openCollection(op.Name, command.MemberSet)
 	if problem == nil {
-		problem = roomFor(record, len(op.Members))
+		problem = checkCapacity(record, len(op.Members))
 	}
 	if problem != nil {
 		return *problem
@@ -21,7 +21,7 @@ func (e *effects) setAdd(op command.SetAdd) command.Reply {
 		}
 	}
 	if added > 0 {
-		e.keepCollection(key, record)
+		e.storeCollection(key, record)
 	}
 	return command.Integer(added)
 }
@@ -38,15 +38,15 @@ func (e *effects) setPop(op command.SetPop) command.Reply {
 	}
 	s := e.m.state
 	count := min(op.Count, int64(record.parts.size))
-	if problem := e.spend(s.weighed(int(count), rowsPerPopped)); problem != nil {
+	if problem := e.spend(s.weightedRows(int(count), rowsPerPopped)); problem != nil {
 		return *problem
 	}
 	record = e.beginCollection(key, record, command.MemberSet)
 	first := s.members.rank(memberKey{collection: record.parts.id})
-	dice := dice(op.Seed ^ e.view().seed)
+	random := prng(op.Seed ^ e.view().seed)
 	members := make([]command.Reply, 0, count)
-	for _, place := range dice.choose(int(record.parts.size), count) {
-		member, _, _ := s.members.at(first + place)
+	for _, index := range random.sample(int(record.parts.size), count) {
+		member, _, _ := s.members.at(first + index)
 		s.meter.count(effortOfLookup + effortOfBytes(len(member.member)))
 		members = append(members, text(member.member))
 	}
@@ -54,7 +54,7 @@ func (e *effects) setPop(op command.SetPop) command.Reply {
 		e.removeMember(&record, member.Text)
 	}
 	if len(members) > 0 {
-		e.keepCollection(key, record)
+		e.storeCollection(key, record)
 	}
 	if op.Many {
 		return command.Distinct(members...)
@@ -72,30 +72,30 @@ func (e *effects) setMove(op command.SetMove) command.Reply {
 	}
 	toKey, to, problem := e.openCollection(op.To, command.MemberSet)
 	if problem == nil {
-		problem = roomFor(to, 1)
+		problem = checkCapacity(to, 1)
 	}
 	if problem != nil {
 		return *problem
 	}
-	there := e.m.state.members.has(memberKeyOf(from.parts.id, op.Member))
-	if !there || fromKey == toKey {
-		return command.Bool(there)
+	exists := e.m.state.members.has(memberKeyOf(from.parts.id, op.Member))
+	if !exists || fromKey == toKey {
+		return command.Bool(exists)
 	}
 	from = e.beginCollection(fromKey, from, command.MemberSet)
 	e.removeMember(&from, op.Member)
-	e.keepCollection(fromKey, from)
+	e.storeCollection(fromKey, from)
 	to = e.beginCollection(toKey, to, command.MemberSet)
 	e.putMember(&to, op.Member, nil)
-	e.keepCollection(toKey, to)
+	e.storeCollection(toKey, to)
 	return command.Integer(1)
 }
 
-// combine lists the members of a combination of sets, at most so many unless that is 0, in an order
-// that is the same on every machine.
+// combine returns the members of a combination of sets in a deterministic order. limit caps their
+// number unless it is 0.
 func (v *view) combine(
 	names []command.Name,
 	how command.Combination,
-	most int64,
+	limit int64,
 ) ([]string, *command.Reply) {
 	sets := make([]parts, len(names))
 	for i, name := range names {
@@ -105,37 +105,37 @@ func (v *view) combine(
 		}
 	}
 	if how == command.Intersection {
-		for i := range sets { // the smallest set bounds what must be looked at
+		for i := range sets { // iterate over the smallest set
 			if sets[i].size < sets[0].size {
 				sets[0], sets[i] = sets[i], sets[0]
 			}
 		}
 	}
-	walked := sets[:1]
+	iterated := sets[:1]
 	if how == command.Union {
-		walked = sets
+		iterated = sets
 	}
 	var members []string
-	for i, set := range walked {
+	for i, set := range iterated {
 		v.eachMember(memberKey{collection: set.id}, func(key memberKey, _ memberRecord) bool {
 			others := sets[1:]
 			if how == command.Union {
-				others = sets[:i] // whose members are listed already
+				others = sets[:i] // their members are already in the result
 			}
-			if v.belongs(key, others, how) {
+			if v.inCombination(key, others, how) {
 				members = append(members, key.member)
 			}
-			return most == 0 || int64(len(members)) < most
+			return limit == 0 || int64(len(members)) < limit
 		})
 	}
 	return members, nil
 }
 
-// belongs reports whether a member of one set is part of the combination, by the other sets.
-func (v *view) belongs(key memberKey, others []parts, how command.Combination) bool {
+// inCombination reports whether a member of one set is in the combination, given the other sets.
+func (v *view) inCombination(key memberKey, others []parts, how command.Combination) bool {
 	for _, other := range others {
 		key.collection = other.id
-		v.exert(effortOfLookup + effortOfBytes(len(key.member)))
+		v.countEffort(effortOfLookup + effortOfBytes(len(key.member)))
 		if v.s.members.has(key) != (how == command.Intersection) {
 			return false
 		}
@@ -154,7 +154,7 @@ func (v *view) setCombine(op command.SetCombine) command.Reply {
 	replies := make([]command.Reply, len(members))
 	for i, member := range members {
 		replies[i] = v.copied(member)
-		if !v.adds(&replies[i]) || v.long {
+		if !v.countReply(&replies[i]) || v.long {
 			return answerTooLarge()
 		}
 	}
@@ -176,8 +176,8 @@ func (e *effects) setStore(op command.SetStore) command.Reply {
 	})
 }
 
-// replace gives a name a new collection, in place of whatever it holds, and answers how many
-// elements that has. Without elements the name is gone.
+// replace overwrites a name with a new collection and replies with its size. If the size is 0, it
+// deletes the name.
 func (e *effects) replace(
 	name command.Name,
 	of command.Collection,
@@ -199,12 +199,12 @@ func (e *effects) replace(
 	}
 	if old.isRedis() {
 		e.ends(key, old, ReasonOverwritten)
-		e.m.state.abandon(old)
+		e.m.state.dropElements(old)
 		old.parts = nil
 	}
 	record := e.beginCollection(key, old, of)
 	fill(&record)
-	e.keepCollection(key, record)
+	e.storeCollection(key, record)
 	return command.Integer(int64(record.parts.size))
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// source is one of the sorted sets or sets that are combined.
+// source is an input of a combination: a sorted set or a set.
 type source struct {
 	parts
 	weight float64
@@ -28,8 +28,8 @@ type scored struct {
 	score  float64
 }
 
-// sources finds what is combined. The smallest comes first, unless the order matters: it bounds
-// what must be looked at, and Redis adds up scores in this order.
+// sources looks up the inputs. Except for a difference, it sorts them by size: the smallest bounds
+// the work, and Redis adds scores in this order.
 func (v *view) sources(op command.SortedCombine) ([]source, *command.Reply) {
 	all := make([]source, len(op.Names))
 	for i, name := range op.Names {
@@ -52,7 +52,7 @@ func (v *view) sources(op command.SortedCombine) ([]source, *command.Reply) {
 	return all, nil
 }
 
-// combineScores lists the members of a combination in the order of their scores.
+// combineScores returns the members of a combination, ordered by score.
 func (v *view) combineScores(op command.SortedCombine) ([]scored, *command.Reply) {
 	all, problem := v.sources(op)
 	if problem != nil || len(all) == 0 {
@@ -60,9 +60,9 @@ func (v *view) combineScores(op command.SortedCombine) ([]scored, *command.Reply
 	}
 	var members []scored
 	if op.How == command.Union {
-		members = v.uniteScores(all, op.Aggregate)
+		members = v.unionScores(all, op.Aggregate)
 	} else {
-		members = v.sift(all, op)
+		members = v.filterFirst(all, op)
 	}
 	if !op.Counted {
 		slices.SortFunc(members, func(a, b scored) int {
@@ -72,17 +72,17 @@ func (v *view) combineScores(op command.SortedCombine) ([]scored, *command.Reply
 	return members, nil
 }
 
-func (v *view) uniteScores(all []source, how command.Aggregate) (members []scored) {
-	places := map[string]int{}
+func (v *view) unionScores(all []source, how command.Aggregate) (members []scored) {
+	indexes := map[string]int{}
 	for _, from := range all {
 		v.eachMember(memberKey{collection: from.id}, func(key memberKey, record memberRecord) bool {
-			v.exert(effortOfCombining(key.member))
-			score := numeric(from.score(record))
-			if place, there := places[key.member]; there {
-				members[place].score = aggregate(how, members[place].score, score)
+			v.countEffort(effortOfCombining(key.member))
+			score := zeroIfNaN(from.score(record))
+			if index, exists := indexes[key.member]; exists {
+				members[index].score = aggregate(how, members[index].score, score)
 				return true
 			}
-			places[key.member] = len(members)
+			indexes[key.member] = len(members)
 			members = append(members, scored{key.member, score})
 			return true
 		})
@@ -90,35 +90,36 @@ func (v *view) uniteScores(all []source, how command.Aggregate) (members []score
 	return members
 }
 
-// sift keeps the members of the first source that all others have, or that none has.
-func (v *view) sift(all []source, op command.SortedCombine) (members []scored) {
+// filterFirst returns the members of the first source that are in all other sources (intersection)
+// or in none (difference).
+func (v *view) filterFirst(all []source, op command.SortedCombine) (members []scored) {
 	v.eachMember(memberKey{collection: all[0].id}, func(key memberKey, record memberRecord) bool {
-		score := numeric(all[0].score(record))
+		score := zeroIfNaN(all[0].score(record))
 		for _, other := range all[1:] {
 			key.collection = other.id
-			v.exert(effortOfLookup + effortOfBytes(len(key.member)))
-			record, there := v.s.members.get(key)
-			if there != (op.How == command.Intersection) {
+			v.countEffort(effortOfLookup + effortOfBytes(len(key.member)))
+			record, exists := v.s.members.get(key)
+			if exists != (op.How == command.Intersection) {
 				return true
 			}
-			if there {
+			if exists {
 				score = aggregate(op.Aggregate, score, other.score(record))
 			}
 		}
-		v.exert(effortOfCombining(key.member))
+		v.countEffort(effortOfCombining(key.member))
 		members = append(members, scored{key.member, score})
 		return op.Limit == 0 || int64(len(members)) < op.Limit
 	})
 	return members
 }
 
-// effortOfCombining is what it takes to sort a member into a combination, and to answer it.
+// effortOfCombining returns the effort of sorting one member into a combination and returning it.
 func effortOfCombining(member string) effort {
 	return 2*effortOfLookup + 2*effortOfBytes(len(member))
 }
 
-// numeric is a score, and 0 for what is no number: infinity times 0, or less infinity.
-func numeric(score float64) float64 {
+// zeroIfNaN replaces NaN, which results from infinity times 0 or infinity minus infinity, by 0.
+func zeroIfNaN(score float64) float64 {
 	if math.IsNaN(score) {
 		return 0
 	}
@@ -128,7 +129,7 @@ func numeric(score float64) float64 {
 func aggregate(how command.Aggregate, score, other float64) float64 {
 	switch {
 	case how == command.ScoreSum:
-		return numeric(score + other)
+		return zeroIfNaN(score + other)
 	case how == command.ScoreMin && other < score, how == command.ScoreMax && other > score:
 		return other
 	}
@@ -146,11 +147,11 @@ func (v *view) sortedCombine(op command.SortedCombine) command.Reply {
 	replies := make([]command.Reply, 0, 2*len(members))
 	for _, each := range members {
 		replies = append(replies, text(each.member))
-		if !v.adds(&replies[len(replies)-1]) {
+		if !v.countReply(&replies[len(replies)-1]) {
 			return answerTooLarge()
 		}
 		if op.Scores {
-			replies = append(replies, command.Double(spellScore(each.score)))
+			replies = append(replies, command.Double(formatScore(each.score)))
 		}
 	}
 	if op.Scores {
@@ -175,11 +176,11 @@ func (e *effects) sortedCombineStore(op command.SortedCombineStore) command.Repl
 		}
 	})
 	if !reply.IsError() {
-		e.filled(keyOf(op.To), int64(len(members)))
+		e.notifyFilled(keyOf(op.To), int64(len(members)))
 	}
 	return reply
 }
 
 func (s *state) sortedCombineRows(op command.SortedCombine) int {
-	return 1 + s.weighed(s.sizeOfAll(op.Names), rowsPerCombined)
+	return 1 + s.weightedRows(s.sizeOfAll(op.Names), rowsPerCombined)
 }

@@ -9,31 +9,32 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// A sorted set has each member twice: by name with its score, and by score.
+// A sorted set stores each member twice: in the members table with its score, and in the scores
+// table.
 
-// putScore gives a member a score. Only one that comes into being is granted to an owner.
+// putScore sets a member's score. Only adding a member counts as a grant.
 func (e *effects) putScore(record *nameRecord, member []byte, score float64) (added, changed bool) {
 	s := e.m.state
 	key := memberKeyOf(record.parts.id, member)
 	s.meter.count(effortOfWrite + effortOfBytes(len(member)))
-	old, there := s.members.get(key)
+	old, exists := s.members.get(key)
 	switch {
-	case there && scoreOf(old) == score:
+	case exists && scoreOf(old) == score:
 		return false, false
-	case there:
+	case exists:
 		s.scores.remove(scoreKey{key.collection, scoreOf(old), key.member})
 		e.alterMember(key, old, scoreValue(score))
 	default:
 		e.putMember(record, member, scoreValue(score))
 	}
 	s.scores.put(scoreKey{key.collection, score, key.member}, none{})
-	return !there, there
+	return !exists, exists
 }
 
 func (e *effects) sortedAdd(op command.SortedAdd) command.Reply {
 	key, record, problem := e.openCollection(op.Name, command.SortedSet)
 	if problem == nil {
-		problem = roomFor(record, len(op.Members))
+		problem = checkCapacity(record, len(op.Members))
 	}
 	switch {
 	case problem != nil:
@@ -62,12 +63,12 @@ func (e *effects) sortedAdd(op command.SortedAdd) command.Reply {
 		if isChanged {
 			changed++
 		}
-		last = command.Double(spellScore(score))
+		last = command.Double(formatScore(score))
 	}
 	if added+changed > 0 {
-		e.keepCollection(key, record)
+		e.storeCollection(key, record)
 	}
-	e.filled(key, added)
+	e.notifyFilled(key, added)
 	switch op.Reply {
 	case command.SortedReplyScore:
 		return last
@@ -77,15 +78,15 @@ func (e *effects) sortedAdd(op command.SortedAdd) command.Reply {
 	return command.Integer(added)
 }
 
-// admitScore is the score that a member is to get, and whether the conditions allow it.
+// admitScore returns a member's new score and whether the op's conditions allow it.
 func (e *effects) admitScore(
 	op command.SortedAdd,
 	record *nameRecord,
 	wanted command.ScoredMember,
 ) (score float64, admitted bool) {
-	old, there := e.m.state.members.get(memberKeyOf(record.parts.id, wanted.Member))
+	old, exists := e.m.state.members.get(memberKeyOf(record.parts.id, wanted.Member))
 	score = float64(wanted.Score)
-	if !there {
+	if !exists {
 		return score, op.Condition != command.IfPresent
 	}
 	present := scoreOf(old)
@@ -104,8 +105,8 @@ func (e *effects) admitScore(
 	return score, true
 }
 
-// resolve finds the part of a sorted set that a span means: the rank of its first member in the
-// order of scores, and how many there are.
+// resolve returns the range that a span selects in a sorted set: the rank of its first member in
+// ascending order, and the number of members.
 func (s *state) resolve(of parts, span command.Span) (first, count int) {
 	size := int(of.size)
 	if size == 0 {
@@ -128,10 +129,10 @@ func (s *state) resolve(of parts, span command.Span) (first, count int) {
 	} else {
 		lowest, _, _ := s.scores.at(base)
 		if span.Min.Beyond == 0 {
-			low = rank(lowest.score, behindIf(span.Min.Open, span.Min.Bytes))
+			low = rank(lowest.score, successorIf(span.Min.Open, span.Min.Bytes))
 		}
 		if span.Max.Beyond == 0 {
-			high = rank(lowest.score, behindIf(!span.Max.Open, span.Max.Bytes))
+			high = rank(lowest.score, successorIf(!span.Max.Open, span.Max.Bytes))
 		}
 		if span.Min.Beyond > 0 || span.Max.Beyond < 0 {
 			return 0, 0
@@ -140,10 +141,10 @@ func (s *state) resolve(of parts, span command.Span) (first, count int) {
 	if low >= high {
 		return 0, 0
 	}
-	return limited(span, low, high-low)
+	return applyLimit(span, low, high-low)
 }
 
-// scoreRanks are the ranks between which the members with the scores of a span lie.
+// scoreRanks returns the half-open range of ranks whose scores are in the span.
 func scoreRanks(span command.Span, size int, rank func(float64, string) int) (low, high int) {
 	above := func(score float64) int {
 		if math.IsInf(score, 1) {
@@ -161,16 +162,16 @@ func scoreRanks(span command.Span, size int, rank func(float64, string) int) (lo
 	return low, high
 }
 
-// behindIf is the text, or the next one in the order of bytes.
-func behindIf(behind bool, text []byte) string {
-	if behind {
+// successorIf returns text or, if next is set, the string that directly follows it in byte order.
+func successorIf(next bool, text []byte) string {
+	if next {
 		return string(text) + "\x00"
 	}
 	return string(text)
 }
 
-// limited applies the offset and the count of a span.
-func limited(span command.Span, first, count int) (int, int) {
+// applyLimit applies the offset and the count of a span.
+func applyLimit(span command.Span, first, count int) (int, int) {
 	if span.Offset < 0 || span.Offset >= int64(count) {
 		return 0, 0
 	}
@@ -184,7 +185,7 @@ func limited(span command.Span, first, count int) (int, int) {
 	return first + int(span.Offset), rest
 }
 
-// eachScored walks members by rank, in the order of scores or against it.
+// eachScored iterates over a range of ranks in ascending or descending order.
 func (s *state) eachScored(
 	of parts,
 	first, count int,
@@ -221,16 +222,16 @@ func (v *view) sortedRange(op command.SortedRange) command.Reply {
 	if op.Counted {
 		return command.Integer(int64(count))
 	}
-	room := min(count, command.MaxRowsPerCommand)
+	capacity := min(count, command.MaxRowsPerCommand)
 	if op.Scores {
-		room *= 2
+		capacity *= 2
 	}
-	replies, fits := slices.Grow([]command.Reply(nil), max(room, 0)), true
+	replies, fits := slices.Grow([]command.Reply(nil), max(capacity, 0)), true
 	v.s.eachScored(found, first, count, op.Span.Reverse, func(member string, score float64) bool {
 		replies = append(replies, v.copied(member))
-		fits = v.adds(&replies[len(replies)-1])
+		fits = v.countReply(&replies[len(replies)-1])
 		if op.Scores {
-			replies = append(replies, command.Double(spellScore(score)))
+			replies = append(replies, command.Double(formatScore(score)))
 		}
 		return fits && v.visit(1)
 	})
@@ -248,11 +249,11 @@ func (v *view) sortedRank(op command.SortedRank) command.Reply {
 	if problem != nil {
 		return *problem
 	}
-	record, there := v.s.members.get(memberKeyOf(found.id, op.Member))
+	record, exists := v.s.members.get(memberKeyOf(found.id, op.Member))
 	switch {
-	case !there && op.Score:
+	case !exists && op.Score:
 		return command.NilArray()
-	case !there:
+	case !exists:
 		return command.Nil()
 	}
 	score := scoreOf(record)
@@ -262,12 +263,12 @@ func (v *view) sortedRank(op command.SortedRank) command.Reply {
 		rank = int(found.size) - 1 - rank
 	}
 	if op.Score {
-		return command.Array(command.Integer(int64(rank)), command.Double(spellScore(score)))
+		return command.Array(command.Integer(int64(rank)), command.Double(formatScore(score)))
 	}
 	return command.Integer(int64(rank))
 }
 
-// takeScored takes members out by rank, and answers them with their scores.
+// takeScored removes a range of ranks and returns the members with their scores.
 func (e *effects) takeScored(
 	record *nameRecord,
 	first, count int,
@@ -276,7 +277,7 @@ func (e *effects) takeScored(
 	taken = make([]command.Reply, 0, 2*count)
 	e.m.state.eachScored(*record.parts, first, count, reverse,
 		func(member string, score float64) bool {
-			taken = append(taken, text(member), command.Double(spellScore(score)))
+			taken = append(taken, text(member), command.Double(formatScore(score)))
 			return true
 		})
 	for i := 0; i < len(taken); i += 2 {
@@ -285,7 +286,7 @@ func (e *effects) takeScored(
 	return taken
 }
 
-// cutScored removes so many members of a sorted set, from a rank on.
+// cutScored removes count members from a sorted set, starting at rank first.
 func (s *state) cutScored(from *parts, first, count int) {
 	s.meter.count(effort(count) * effortOfRemoval)
 	keys := make([]scoreKey, 0, count)
@@ -318,12 +319,12 @@ func (e *effects) sortedCut(op command.SortedCut) command.Reply {
 		e.end(key, record, ReasonDeleted)
 		return command.Integer(int64(count))
 	}
-	if problem := e.spend(e.m.state.weighed(count, rowsPerCut)); problem != nil {
+	if problem := e.spend(e.m.state.weightedRows(count, rowsPerCut)); problem != nil {
 		return *problem
 	}
 	record = e.beginCollection(key, record, command.SortedSet)
 	e.m.state.cutScored(record.parts, first, count)
-	e.keepCollection(key, record)
+	e.storeCollection(key, record)
 	return command.Integer(int64(count))
 }
 
@@ -350,7 +351,7 @@ func (e *effects) sortedStore(op command.SortedStore) command.Reply {
 		}
 	})
 	if !reply.IsError() {
-		e.filled(keyOf(op.To), int64(count))
+		e.notifyFilled(keyOf(op.To), int64(count))
 	}
 	return reply
 }
@@ -366,7 +367,7 @@ func (e *effects) sortedPop(op command.SortedPop) command.Reply {
 		}
 		size := int(record.parts.size)
 		count := int(min(op.Count, int64(size)))
-		if problem := e.spend(e.m.state.weighed(count, rowsPerPopped)); problem != nil {
+		if problem := e.spend(e.m.state.weightedRows(count, rowsPerPopped)); problem != nil {
 			return *problem
 		}
 		if count == 0 {
@@ -378,8 +379,8 @@ func (e *effects) sortedPop(op command.SortedPop) command.Reply {
 		}
 		record = e.beginCollection(key, record, command.SortedSet)
 		taken := e.takeScored(&record, first, count, op.Max)
-		e.keepCollection(key, record)
-		return poppedScores(op.Reply, name, taken)
+		e.storeCollection(key, record)
+		return sortedPopReply(op.Reply, name, taken)
 	}
 	if op.Reply == command.PopOne || op.Reply == command.PopMany {
 		return command.Array()
@@ -387,8 +388,11 @@ func (e *effects) sortedPop(op command.SortedPop) command.Reply {
 	return command.NilArray()
 }
 
-// poppedScores answers members that were taken out, each with its score behind it.
-func poppedScores(shape command.PopReply, name command.Name, taken []command.Reply) command.Reply {
+// sortedPopReply builds the reply for popped members. In taken, each member is followed by its
+// score.
+func sortedPopReply(
+	shape command.PopReply, name command.Name, taken []command.Reply,
+) command.Reply {
 	switch shape {
 	case command.PopMany:
 		return command.Pairs(taken...)
@@ -411,7 +415,7 @@ func (s *state) sortedRangeRows(op command.SortedRange) int {
 	}
 	_, count := s.resolve(*record.parts, op.Span)
 	if op.Scores {
-		count = s.weighed(count, rowsPerScore)
+		count = s.weightedRows(count, rowsPerScore)
 	}
 	return 1 + count
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// The size of the state follows what is written, taken back and deleted, and is that of a snapshot.
-func TestStateBytesAreThoseOfASnapshot(t *testing.T) {
+// StateBytes tracks writes, overwrites and deletions, and is close to the size of a snapshot.
+func TestStateBytesMatchSnapshotSize(t *testing.T) {
 	l := newTestLog(t)
 	l.must(command.Tick{})
 	empty := l.m.StateBytes()

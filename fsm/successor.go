@@ -8,23 +8,23 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// quietSetting is the setting with the instant until which a founded cluster grants nothing.
+// quietSetting holds the instant until which a restored cluster grants nothing.
 const quietSetting = command.ReservedPrefix + "quiet-until"
 
-// predecessorsSetting is the setting with the IDs of the clusters that this one has replaced,
-// newest first and separated by spaces. It keeps maxPredecessors of them.
+// predecessorsSetting holds the IDs of the clusters that this one replaced, newest first and
+// separated by spaces. It keeps at most maxPredecessors.
 const (
 	predecessorsSetting = command.ReservedPrefix + "predecessors"
 	maxPredecessors     = 16
 )
 
-// Successor makes the machine with which a new cluster goes on after this one is gone: its log
-// begins after the given index, and so do its tokens.
+// Successor returns the initial machine of a new cluster that replaces this one. Its log and its
+// tokens start after index.
 //
-// Redis values stay, with the time that they had left and a new token. Pools stay, without workers.
-// Sessions, native holds, queues and remembered answers end: what became of them after this state
-// is not known. For quiet milliseconds of replicated time, QuietUntil tells the leader to grant
-// nothing. An index that does not lie above all tokens of this state is an error.
+// Redis values are kept with their remaining TTL and a new token. Pools are kept without workers.
+// Sessions, native holds, queues and stored replies are dropped, because their later history is
+// unknown. For quiet milliseconds of replicated time, QuietUntil stops the leader from granting
+// anything. Successor returns an error if index is not above all tokens of this state.
 func (m *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -70,8 +70,8 @@ func (m *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
 	return next, nil
 }
 
-// inheritElements takes over the elements of a collection from another state. Its members get new
-// tokens, as names do.
+// inheritElements copies the elements of a collection from another state. Members get new tokens,
+// as names do.
 func (s *state) inheritElements(old *state, of *parts) {
 	if of == nil {
 		return
@@ -103,7 +103,7 @@ func copyRows[K comparable, V any](to, from *table[K, V]) {
 	})
 }
 
-// inheritPools makes the pools of another state anew, with their pins.
+// inheritPools recreates the pools of another state, with their pins.
 func (e *effects) inheritPools(old *state) (err error) {
 	old.pools.all(func(name string, record poolRecord) bool {
 		e.position.Offset++
@@ -111,7 +111,7 @@ func (e *effects) inheritPools(old *state) (err error) {
 			Pool: name, Partitions: record.partitions, Settings: record.settings,
 		})
 		if reply.IsError() {
-			err = fmt.Errorf("pool %s cannot be taken over: %s", quote(name), reply.Text)
+			err = fmt.Errorf("pool %s cannot be restored: %s", quote(name), reply.Text)
 		}
 		return err == nil
 	})
@@ -119,8 +119,8 @@ func (e *effects) inheritPools(old *state) (err error) {
 	return err
 }
 
-// QuietUntil is the instant until which the cluster must grant nothing, because clients of the one
-// before it may still hold what it granted. 0 is for a cluster without a predecessor.
+// QuietUntil returns the instant until which the cluster must grant nothing, because clients of its
+// predecessor may still hold locks. It is 0 for a cluster without a predecessor.
 func (m *Machine) QuietUntil() command.Instant {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -142,8 +142,8 @@ func (s *state) predecessors() []string {
 	return strings.Fields(ids)
 }
 
-// LongestLease is how long, in milliseconds, a client may believe in a native hold of this state
-// without hearing from the cluster, lock-delays included.
+// LongestLease returns the longest time, in milliseconds, for which a client may consider a native
+// hold of this state valid without contact to the cluster. It includes lock-delays.
 func (m *Machine) LongestLease() (longest int64) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -162,8 +162,8 @@ func (m *Machine) LongestLease() (longest int64) {
 	return max(longest, sessions+delay)
 }
 
-// LongestValue is the Redis key whose value has the longest time left before it ends by itself, in
-// milliseconds; 0 when none does.
+// LongestValue returns the Redis key with the longest remaining TTL, and that TTL in milliseconds.
+// left is 0 if no key expires.
 func (m *Machine) LongestValue() (name command.Name, left int64) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

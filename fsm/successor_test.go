@@ -7,7 +7,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// successor writes the machine's successor as a snapshot and opens that, as its first node does.
+// successor snapshots the machine's successor and restores it, as the new cluster's first node
+// does.
 func (l *testLog) successor(index uint64, quiet int64) *testLog {
 	l.t.Helper()
 	next, err := l.m.Successor(index, quiet)
@@ -24,7 +25,7 @@ func (l *testLog) successor(index uint64, quiet int64) *testLog {
 	return &testLog{t: l.t, m: opened, index: index, now: l.now}
 }
 
-func TestS06_ASuccessorGrantsAboveAllTokensOfTheClusterBefore(t *testing.T) {
+func TestS06_SuccessorTokensExceedPredecessorTokens(t *testing.T) {
 	before := newTestLog(t)
 	session := before.opened(30_000)
 	before.succeeds(acquire(session, "native", 0))
@@ -34,9 +35,9 @@ func TestS06_ASuccessorGrantsAboveAllTokensOfTheClusterBefore(t *testing.T) {
 
 	after := before.successor(7773, 0)
 	after.expect(command.Get{Name: name("counter")}, `"7"`)
-	after.expect(setNX("job", "you", 1000), "nil") // it is held for as long as it was
+	after.expect(setNX("job", "you", 1000), "nil") // the value keeps its TTL
 	if token := after.token("job"); token <= old || token < 7773 {
-		t.Errorf("the value that stayed has token %d", token)
+		t.Errorf("the inherited value has token %d", token)
 	}
 	after.now += 20_000
 	after.succeeds(setNX("job", "you", 1000))
@@ -47,14 +48,14 @@ func TestS06_ASuccessorGrantsAboveAllTokensOfTheClusterBefore(t *testing.T) {
 	after.succeeds(acquire(next, "native", 0))
 	renewal := command.SessionKeepAlive{Session: session, SecretHash: scenarioSecret}
 	if got := after.do(renewal)[0]; got.Code != command.CodeNoSession {
-		t.Errorf("a session of the cluster before lives on: %+v", got)
+		t.Errorf("a session of the predecessor is still alive: %+v", got)
 	}
 	if _, err := after.m.Successor(after.index, 0); err == nil {
-		t.Error("a successor begins with tokens that were granted")
+		t.Error("Successor accepted an index that would reuse tokens")
 	}
 }
 
-func TestASuccessorOfAnyStateIsSound(t *testing.T) {
+func TestSuccessorOfGoldenStateIsConsistent(t *testing.T) {
 	before := newTestLog(t)
 	replay(t, before.m, readFile(t, golden+"/"+current, "log.bin"))
 	before.now = before.m.Now()
@@ -74,7 +75,7 @@ func TestASuccessorOfAnyStateIsSound(t *testing.T) {
 	}
 }
 
-func TestTheLongestLeaseIsThatOfSessionsAndLocks(t *testing.T) {
+func TestLongestLeaseCoversSessionsAndLocks(t *testing.T) {
 	l := newTestLog(t)
 	l.do(command.SessionOpen{TTLMilliseconds: 50_000, Node: true})
 	session := l.opened(9_000)
@@ -92,6 +93,6 @@ func TestTheLongestLeaseIsThatOfSessionsAndLocks(t *testing.T) {
 	}
 	l.succeeds(setNX("c", "me", 70_000))
 	if key, left := l.m.LongestValue(); key != name("c") || left != 70_000 {
-		t.Errorf("%v ends last, after %d ms", key, left)
+		t.Errorf("%v expires last, after %d ms", key, left)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// thresholdSizes are the sizes at which the machine changes its way of working, and their
-// neighbours. Halves are included because a member of a sorted set has two rows. The scenarios of
-// the other property tests stay far below most of them. Limits that refuse are in limits_test.go.
+// thresholdSizes returns the sizes at which the machine switches algorithms, and their neighbours.
+// Halves are included because a member of a sorted set has two rows. The other property tests stay
+// far below most of these sizes. Limits that reject commands are tested in limits_test.go.
 func thresholdSizes() (sizes []int) {
 	const treeNode = 31 // keys in a full node of package ordered
 	for _, threshold := range []int{
@@ -26,7 +26,7 @@ func thresholdSizes() (sizes []int) {
 	return slices.Compact(sizes)
 }
 
-// thresholdFills make something of a size, on the name "a" that scenarios use, or in one session.
+// thresholdFills add one element, to the name "a" that scenarios use or to one session.
 var thresholdFills = map[string]func(text string, by command.Credentials) command.Op{
 	"hash": func(text string, _ command.Credentials) command.Op {
 		return command.HashSet{Name: name("a"), Fields: []command.FieldValue{{Field: []byte(text)}}}
@@ -53,7 +53,7 @@ var thresholdFills = map[string]func(text string, by command.Credentials) comman
 	},
 }
 
-// thresholdEnds are what happens next. Random commands reach the remaining ways to change or end.
+// thresholdEnds run after the fill. Random commands cover the other ways to change or delete.
 var thresholdEnds = []func(s *scenario){
 	func(s *scenario) { s.seal(command.Delete{Names: []command.Name{name("a")}}) },
 	func(s *scenario) { s.seal(command.Set{Name: name("a"), Value: []byte("v")}) },
@@ -68,8 +68,8 @@ var thresholdEnds = []func(s *scenario){
 	},
 }
 
-// At every threshold a machine agrees with one restored from its snapshot, its tables agree with
-// each other, and no row stays after everything has ended.
+// At every threshold, a machine agrees with one restored from its snapshot, its tables are
+// consistent, and no row is left after everything has expired.
 func TestInvariantsAtEveryThreshold(t *testing.T) {
 	for what, fill := range thresholdFills {
 		t.Run(what, func(t *testing.T) {
@@ -77,7 +77,7 @@ func TestInvariantsAtEveryThreshold(t *testing.T) {
 			for _, size := range thresholdSizes() {
 				for i, end := range thresholdEnds {
 					if size > smallCollection+1 && i != size%len(thresholdEnds) {
-						continue // larger sizes take turns, to keep the test cheap
+						continue // rotate the ends over the larger sizes, to keep the test cheap
 					}
 					if err := checkThreshold(size, fill, end); err != nil {
 						t.Fatalf("size %d, end %d: %v", size, i, err)
@@ -101,18 +101,18 @@ func checkThreshold(
 	}
 	for _, reply := range s.sealCommands(commands...).Replies {
 		if reply.IsError() || reply.Type == command.ReplyAgain {
-			return fmt.Errorf("filling is answered with %s", shown(reply))
+			return fmt.Errorf("the fill returned %s", shown(reply))
 		}
 	}
-	twin, filled := New(), len(s.entries)
-	if err := twin.Restore(bytes.NewReader(snapshotOf(s.machine))); err != nil {
+	restored, filled := New(), len(s.entries)
+	if err := restored.Restore(bytes.NewReader(snapshotOf(s.machine))); err != nil {
 		return err
 	}
 	for _, op := range []command.Op{
 		command.Keys{Match: "*"}, command.ListRange{Name: name("a"), End: -1},
 		command.MemberList{Name: name("a"), Type: command.Hash, Part: command.MemberPairs},
 	} {
-		read, _ := twin.Read(s.now, []command.Op{op})
+		read, _ := restored.Read(s.now, []command.Op{op})
 		if shown(read[0]) != shown(s.sealCommands(command.Command{Op: op}).Replies[0]) {
 			return fmt.Errorf("%T outside the log differs from the one in it", op)
 		}
@@ -125,15 +125,15 @@ func checkThreshold(
 		return err
 	}
 	for i := filled; i < len(s.entries); i++ {
-		twin.Apply(uint64(i+1), s.term, s.entries[i])
+		restored.Apply(uint64(i+1), s.term, s.entries[i])
 	}
-	if twin.state.chain != s.machine.state.chain {
-		return fmt.Errorf("a restored machine ends with another hash")
+	if restored.state.chain != s.machine.state.chain {
+		return fmt.Errorf("a restored machine ends with a different hash")
 	}
 	return checkInvariants(s.machine)
 }
 
-// endEverything lets all deadlines pass, deletes the names that have none, and looks for rows.
+// endEverything lets all deadlines pass, deletes the names without one, and checks for leaked rows.
 func (s *scenario) endEverything() error {
 	state := s.machine.state
 	for entries := 0; ; entries++ {

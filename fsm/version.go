@@ -18,7 +18,7 @@ const (
 	NewestVersion = versions.Newest
 )
 
-// Version is the version of the applied state.
+// Version returns the machine version of the applied state.
 func (m *Machine) Version() uint32 {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -28,8 +28,8 @@ func (m *Machine) Version() uint32 {
 // atLeast reports whether the state has this version or a later one.
 func (s *state) atLeast(version uint32) bool { return s.version >= version }
 
-// newVersionTable remembers the log index at which each version was raised. Builds of before the
-// first raise refuse a snapshot that has this table.
+// newVersionTable creates the table of the log index at which each version was raised. Builds that
+// know only the first version reject a snapshot that contains this table.
 func newVersionTable(s *state) *table[uint32, uint64] {
 	raises := newTable(
 		&s.journal,
@@ -49,7 +49,7 @@ func newVersionTable(s *state) *table[uint32, uint64] {
 	return raises
 }
 
-// raiseVersion changes what the later commands of the log mean.
+// raiseVersion changes the meaning of the commands that follow in the log.
 func (e *effects) raiseVersion(op command.RaiseVersion) command.Reply {
 	s := e.m.state
 	if op.Version > NewestVersion {
@@ -68,8 +68,8 @@ func (e *effects) raiseVersion(op command.RaiseVersion) command.Reply {
 	return command.OK()
 }
 
-// markDeletions makes every absent name look changed, since marks are about to mean other names. A
-// transaction that watches one fails, and is tried again.
+// markDeletions makes every absent name appear changed, because the mapping from names to deletion
+// marks is about to change. A transaction that watches such a name fails, and its client retries.
 func (s *state) markDeletions() {
 	revision := s.nextRevision()
 	for bucket := range uint32(deletionBuckets) {

@@ -10,14 +10,14 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// inBothVersions runs a test with an old log and with one that was raised to version 2.
+// inBothVersions runs a test at the first machine version and at one that includes version 2.
 func inBothVersions(t *testing.T, run func(t *testing.T, l *testLog, corrected bool)) {
 	t.Run("1", func(t *testing.T) { run(t, newTestLog(t), false) })
 	t.Run("2", func(t *testing.T) { run(t, raised(t), true) })
 }
 
-// A circle of two is found behind the longest queue.
-func TestADeadlockIsFoundBehindAQueue(t *testing.T) {
+// A cycle of two owners is detected behind a queue of the maximum length.
+func TestDeadlockIsDetectedBehindLongQueue(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, l *testLog, corrected bool) {
 		by := l.credentials(600_000)
 		owned := func(owner string, wait int64, name string) command.HoldAcquire {
@@ -37,15 +37,15 @@ func TestADeadlockIsFoundBehindAQueue(t *testing.T) {
 	})
 }
 
-// A set that gives up while a grant is pending leaves its other names to who waits behind it.
-func TestASetThatGivesUpFreesItsNames(t *testing.T) {
+// A multi-lock that times out while a grant is pending passes its other names to the next waiters.
+func TestTimedOutMultiLockFreesItsNames(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, l *testLog, corrected bool) {
 		by := l.credentials(600_000)
 		l.must(hold(by, "a"))
 		first := command.WaiterID{Index: l.index}
 		l.must(waiting(by, 60_000, "a"))
 		second := command.WaiterID{Index: l.index}
-		l.must(waiting(by, 500, "a", "b")) // b is free, and kept for the set
+		l.must(waiting(by, 500, "a", "b")) // b is free, and reserved for the multi-lock
 		l.must(waiting(by, 60_000, "b"))
 		behind := command.WaiterID{Index: l.index}
 		l.now += 499
@@ -60,9 +60,9 @@ func TestASetThatGivesUpFreesItsNames(t *testing.T) {
 	})
 }
 
-// A session that has as much remembered as it may goes on with its oldest requests. Refused, they
-// would keep the mark where it is, and everything above it would stay.
-func TestTheOldestRequestsRunBesideAFullWindow(t *testing.T) {
+// A session with a full reply window can still run its oldest requests. If they were rejected, the
+// low-water mark could never advance.
+func TestOldestRequestsRunDespiteFullWindow(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, l *testLog, corrected bool) {
 		by := l.credentials(600_000)
 		value := command.Set{Name: name("k"), Value: make([]byte, 60_000), Reply: command.SetReplyOld}
@@ -74,7 +74,7 @@ func TestTheOldestRequestsRunBesideAFullWindow(t *testing.T) {
 		}
 		for number := uint64(2000); run(number, value); number++ {
 			if number > 2100 {
-				t.Fatal("the window has no end")
+				t.Fatal("the window never fills")
 			}
 		}
 		wants := map[uint64]bool{1: corrected, 2: corrected, 1024: corrected, 1025: false}
@@ -87,8 +87,8 @@ func TestTheOldestRequestsRunBesideAFullWindow(t *testing.T) {
 	})
 }
 
-// Cancels of numbers that never come are remembered like results, and no more of them.
-func TestCancelsAreBoundedToo(t *testing.T) {
+// Cancels of requests that never arrive are stored like results and count against the same limit.
+func TestStoredCancelsAreBounded(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, l *testLog, corrected bool) {
 		by := l.credentials(600_000)
 		var last command.Reply
@@ -100,13 +100,13 @@ func TestCancelsAreBoundedToo(t *testing.T) {
 			t.Errorf("%d results are remembered", session.remembered)
 		}
 		if last.IsError() != corrected {
-			t.Errorf("the last cancel answers %s", shown(last))
+			t.Errorf("the last cancel returned %s", shown(last))
 		}
 	})
 }
 
-// A refusal that is asked for again tells who holds the lock, as it did at first.
-func TestARememberedRefusalKeepsItsDetails(t *testing.T) {
+// The stored reply for a retried acquire still names the holder.
+func TestStoredErrorKeepsDetails(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, l *testLog, corrected bool) {
 		by := l.credentials(600_000)
 		l.must(hold(by, "a-lock-with-a-name-of-usual-length"))
@@ -122,8 +122,8 @@ func TestARememberedRefusalKeepsItsDetails(t *testing.T) {
 	})
 }
 
-// The empty string is a Redis key, and no cursor.
-func TestAListGoesOnBehindTheEmptyKey(t *testing.T) {
+// The empty string is a valid Redis key, so it must not be returned as a cursor.
+func TestLockListContinuesAfterEmptyKey(t *testing.T) {
 	l := newTestLog(t)
 	l.must(command.Set{Name: name(""), Value: []byte("v")})
 	const locks = 200
@@ -143,8 +143,8 @@ func TestAListGoesOnBehindTheEmptyKey(t *testing.T) {
 	}
 }
 
-// What is left of a grant is counted from the leader's clock, whoever asks.
-func TestAnOutcomeCountsFromTheClockOfTheRead(t *testing.T) {
+// The remaining time of a grant is computed from the leader's clock in every type of read.
+func TestHoldOutcomeUsesReadClock(t *testing.T) {
 	l := newTestLog(t)
 	l.must(command.HoldAcquire{Names: []string{"k"}, TTLMilliseconds: 10_000})
 	id := command.WaiterID{Index: l.index}

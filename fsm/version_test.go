@@ -9,7 +9,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-func TestTheVersionNeverFallsAndSnapshotsCarryIt(t *testing.T) {
+func TestVersionIsMonotonicAndSurvivesSnapshots(t *testing.T) {
 	l := newTestLog(t)
 	before := snapshotOf(l.m)
 	if l.m.Version() != OldestVersion || bytes.Contains(before, []byte{22, 1}) {
@@ -27,9 +27,8 @@ func TestTheVersionNeverFallsAndSnapshotsCarryIt(t *testing.T) {
 	}
 }
 
-// A build that does not know the version must stop, whether a log or a snapshot tells it, and say
-// what to do.
-func TestS10_AnUnknownMachineVersionStopsTheNode(t *testing.T) {
+// A build must stop with a helpful error if a log or a snapshot has an unknown version.
+func TestS10_UnknownMachineVersionStopsNode(t *testing.T) {
 	l := newTestLog(t)
 	raise := command.Entry{Term: 1, Now: l.now, Commands: []command.Command{
 		{Op: command.RaiseVersion{Version: NewestVersion + 1}},
@@ -43,17 +42,17 @@ func TestS10_AnUnknownMachineVersionStopsTheNode(t *testing.T) {
 	} {
 		var unknown *command.UnknownFormatError
 		if !errors.As(err, &unknown) || !strings.Contains(err.Error(), "start that version") {
-			t.Errorf("the %s was taken: %v", what, err)
+			t.Errorf("the %s was accepted: %v", what, err)
 		}
 	}
 }
 
-// A transaction that watches an absent name fails when the name was there in between, also across
-// a raise, and not for a name of another database.
-func TestAWatchOfAnAbsentName(t *testing.T) {
+// A transaction that watches an absent name fails if the name existed in between, even across a
+// version raise. The same key in another database does not affect it.
+func TestWatchAbsentName(t *testing.T) {
 	watched := command.Name{Database: 1, Key: "k"}
 	other := command.Name{Key: "k"}
-	fleeting := func(l *testLog, name command.Name) {
+	setAndDelete := func(l *testLog, name command.Name) {
 		l.must(command.Set{Name: name, Value: []byte("v")})
 		l.must(command.Delete{Names: []command.Name{name}})
 	}
@@ -64,17 +63,17 @@ func TestAWatchOfAnAbsentName(t *testing.T) {
 		fails   bool
 	}{
 		{"nothing happened", 4, func(*testLog) {}, false},
-		{"it came and went", 4, func(l *testLog) { fleeting(l, watched) }, true},
-		{"its twin came and went", 4, func(l *testLog) { fleeting(l, other) }, false},
-		{"its twin did before version 4", 3, func(l *testLog) { fleeting(l, other) }, true},
-		{"it did, and the version was raised", 3, func(l *testLog) {
-			fleeting(l, watched)
+		{"set and deleted", 4, func(l *testLog) { setAndDelete(l, watched) }, true},
+		{"set and deleted in another database", 4, func(l *testLog) { setAndDelete(l, other) }, false},
+		{"another database, version 3", 3, func(l *testLog) { setAndDelete(l, other) }, true},
+		{"set and deleted, then the version was raised", 3, func(l *testLog) {
+			setAndDelete(l, watched)
 			l.must(command.RaiseVersion{Version: 4})
 		}, true},
 	} {
 		l := newTestLog(t)
 		l.must(command.RaiseVersion{Version: c.version})
-		fleeting(l, watched) // so that there is a mark
+		setAndDelete(l, watched) // so that there is a mark
 		seen := l.m.readOne(command.Revisions{Names: []command.Name{watched}}).Elements[0]
 		c.between(l)
 		reply := l.do(command.Transaction{
@@ -82,7 +81,7 @@ func TestAWatchOfAnAbsentName(t *testing.T) {
 			Ops:     []command.Op{command.Get{Name: other}},
 		})[0]
 		if fails := reply.Elements == nil; fails != c.fails {
-			t.Errorf("%s: the transaction answers %s", c.what, shown(reply))
+			t.Errorf("%s: the transaction returned %s", c.what, shown(reply))
 		}
 	}
 }

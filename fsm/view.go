@@ -111,7 +111,7 @@ func (v *view) read(op command.Op) command.Reply {
 	}
 	defer func(settled bool) { v.settled = settled }(v.settled)
 	reply := v.answer(op)
-	if reply.Elements == nil && !v.adds(&reply) {
+	if reply.Elements == nil && !v.countReply(&reply) {
 		return answerTooLarge()
 	}
 	return reply

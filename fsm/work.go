@@ -5,41 +5,41 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// work is what one command may still do. The machine runs one command at a time, so what a script
-// or a transaction asks for must be bounded as a whole, in rows and not in calls. What would go
-// beyond is refused before it begins. From machine version 8 on, effort is the only budget.
+// work tracks what one command has done. The machine runs one command at a time, so a script or
+// transaction must be bounded as a whole, in rows rather than calls. An op that would exceed the
+// limit is rejected before it starts. From machine version 8 on, effort is the only budget.
 type work struct {
 	rows int
-	// steps is what has a limit of its own: the steps of scripts, and partitions that were looked at.
+	// steps counts work that has its own limit: script steps and visited partitions.
 	steps int
 }
 
-// What counts as several rows. These numbers are part of machine version 6.
+// Weights in rows. These constants are part of machine version 6.
 const (
-	rowsPerName     = 8 // that a command changes
-	rowsPerOp       = 4 // of a script or transaction
-	rowsPerStored   = 7 // member that a command copies to another key
-	rowsPerPopped   = 5 // member that is taken out of a set or sorted set, and answered
-	rowsPerCut      = 4 // member that is only taken out
-	rowsPerMoved    = 2 // item that moves within its list
-	rowsPerScore    = 2 // member that is read with its score
-	rowsPerCombined = 3 // member of a combination of sorted sets that is answered
+	rowsPerName     = 8 // per changed name
+	rowsPerOp       = 4 // per op in a script or transaction
+	rowsPerStored   = 7 // per member copied to another key
+	rowsPerPopped   = 5 // per member popped from a set or sorted set
+	rowsPerCut      = 4 // per member removed but not returned
+	rowsPerMoved    = 2 // per item moved within its list
+	rowsPerScore    = 2 // per member read with its score
+	rowsPerCombined = 3 // per returned member of a combination of sorted sets
 	stepsPerRow     = 8
 
 	longCommand = 64 * rowsPerName
-	// longEntry is the work of long commands after which an entry runs no other request.
+	// longEntry is the total work of long commands after which an entry runs no further request.
 	longEntry = command.MaxRowsPerCommand / 2
 )
 
-// weighed is the rows that so many elements count for.
-func (s *state) weighed(elements, rowsPerElement int) int {
+// weightedRows converts a number of elements to rows.
+func (s *state) weightedRows(elements, rowsPerElement int) int {
 	if s.atLeast(versions.WeightedRows) {
 		return elements * rowsPerElement
 	}
 	return elements
 }
 
-// countWork notes a command that was long, whether or not it stands.
+// countWork records the command if it was long, even if it is undone.
 func (e *effects) countWork() {
 	rows := min(e.work.rows, command.MaxRowsPerCommand) + e.work.steps/stepsPerRow +
 		len(e.changes.list)*rowsPerName + int(e.ops)*rowsPerOp
@@ -49,19 +49,19 @@ func (e *effects) countWork() {
 	}
 }
 
-// hasDoneEnough reports that a command must wait for another entry. A leader cannot tell how long a
-// script runs, and may put hundreds into one entry. Keepalives and housekeeping have no request
-// number, and always run.
-func (m *Machine) hasDoneEnough(c command.Command) bool {
+// mustDefer reports whether a command must wait for a later entry. The leader cannot predict how
+// long a script runs, and may put hundreds into one entry. Keepalives and housekeeping have no
+// request number and always run.
+func (m *Machine) mustDefer(c command.Command) bool {
 	return m.entry.longWork >= longEntry && !c.Request.IsZero() &&
 		m.state.atLeast(versions.WeightedRows)
 }
 
-// charge takes the rows that a read will visit, and refuses the read that goes beyond, and all that
-// follow it.
+// charge adds the estimated rows of a read. It rejects the read that exceeds the limit and all
+// later ones.
 func (w *work) charge(s *state, op command.Op) *command.Reply {
 	if s.atLeast(versions.Capacity) {
-		return nil // the read counts the effort of the rows that it does visit
+		return nil // the read meters the rows that it actually visits
 	}
 	if w.rows <= command.MaxRowsPerCommand {
 		w.rows += s.rowsOf(op)
@@ -78,8 +78,9 @@ func (w *work) exceeded() *command.Reply {
 	return &problem
 }
 
-// spend takes the rows that a write is about to visit beside those that it names, and refuses the
-// write that goes beyond. Nothing of a script that asks for it stays.
+// spend adds the rows that a write is about to visit in addition to those that it names, and
+// rejects the write if they exceed the limit. A script that contains such a write is undone
+// entirely.
 func (e *effects) spend(rows int) *command.Reply {
 	if s := e.m.state; s.atLeast(versions.Capacity) {
 		s.meter.count(effort(rows) * effortOfVisit)
@@ -99,7 +100,7 @@ func (e *effects) spend(rows int) *command.Reply {
 	return problem
 }
 
-// spendOn is spend for a command that looks at whole collections.
+// spendOn is spend for a command that reads whole collections.
 func (e *effects) spendOn(names []command.Name) *command.Reply {
 	for _, name := range names {
 		e.touch(keyOf(name))
@@ -107,7 +108,7 @@ func (e *effects) spendOn(names []command.Name) *command.Reply {
 	return e.spend(e.m.state.sizeOfAll(names))
 }
 
-// Rows is about how many rows a Redis command that only reads would visit now.
+// Rows estimates how many rows a read-only Redis command would visit in the current state.
 func (m *Machine) Rows(op command.Op) int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -122,17 +123,17 @@ func (s *state) rowsOf(op command.Op) int {
 	return 1
 }
 
-// wanted is how many rows a page of a scan visits, of so many that there are. Until machine version
-// 4 it was as many as the page may have.
-func (s *state) wanted(count int64, there int) int {
+// scanPageRows returns the rows that one page of a scan over total rows visits. Before machine
+// version 4 this is always the requested page size.
+func (s *state) scanPageRows(count int64, total int) int {
 	page := int(min(max(1, count), command.MaxScanCount))
 	if s.atLeast(versions.CompactLocks) {
-		return min(page, 1+there)
+		return min(page, 1+total)
 	}
 	return page
 }
 
-// sizeOf is how many elements the collection of a name has.
+// sizeOf returns the number of elements in the named collection.
 func (s *state) sizeOf(name command.Name) int {
 	if record, _ := s.names.get(keyOf(name)); record.parts != nil {
 		return int(record.parts.size)
@@ -147,9 +148,9 @@ func (s *state) sizeOfAll(names []command.Name) (size int) {
 	return size
 }
 
-// overdue is about how many rows have ended and are still there, at most so many: DBSIZE looks at
-// these, and at no others.
-func (s *state) overdue(most int) (rows int) {
+// overdue estimates the rows that have expired but are not removed yet, up to limit. DBSIZE visits
+// only these.
+func (s *state) overdue(limit int) (rows int) {
 	end := func(id command.SessionID) {
 		session, _ := s.sessions.get(id)
 		rows += 1 + int(session.holds) + int(session.waiters)
@@ -163,11 +164,11 @@ func (s *state) overdue(most int) (rows int) {
 		default:
 			rows++
 		}
-		return rows < most
+		return rows < limit
 	})
 	s.dying.all(func(id command.SessionID, _ none) bool {
 		end(id)
-		return rows < most
+		return rows < limit
 	})
-	return min(rows, most)
+	return min(rows, limit)
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// A transaction may ask how many keys there are, however many that is, also while some have ended.
-// In version 7 it is refused when it asks again and again while many wait to be taken away.
-func TestATransactionMayCountManyKeys(t *testing.T) {
+// DBSIZE works in a transaction for any number of keys, even if some have expired. Version 7
+// rejects repeated calls while many expired keys await removal.
+func TestDatabaseSizeInTransactionWithManyKeys(t *testing.T) {
 	l := atVersion(t, 7)
 	write := func(database uint8, expiry command.Expiry) {
 		for batch := range command.MaxRowsPerCommand/1000 + 1 {
@@ -42,8 +42,8 @@ func TestATransactionMayCountManyKeys(t *testing.T) {
 	}
 }
 
-// What asks for more than there is costs what there is. Older logs keep their refusals.
-func TestAskingForMoreThanThereIsCostsNothing(t *testing.T) {
+// A count above the size of the data costs only that size. Older logs keep their errors.
+func TestRowEstimateIsCappedByDataSize(t *testing.T) {
 	hash := name("hash")
 	greedy := command.Transaction{Ops: []command.Op{
 		command.MemberRandom{Name: hash, Type: command.Hash, Many: true, Count: 1 << 40},
@@ -59,24 +59,25 @@ func TestAskingForMoreThanThereIsCostsNothing(t *testing.T) {
 		})
 		for i, reply := range l.do(greedy)[0].Elements {
 			if (reply.Code == command.CodeLimit) != refused {
-				t.Errorf("version %d, op %d answers %s", version, i, shown(reply))
+				t.Errorf("version %d, op %d returned %s", version, i, shown(reply))
 			}
 		}
 	}
 }
 
-// atVersion is a log with this machine version.
+// atVersion returns a log at the given machine version.
 func atVersion(t *testing.T, version uint32) *testLog {
 	l := newTestLog(t)
 	l.must(command.RaiseVersion{Version: version})
 	return l
 }
 
-// A command is refused whole from one element above its limit on. Older logs keep their meaning.
+// A command that is one element above its limit is rejected entirely. Older logs keep their
+// meaning.
 func TestChangesOfManyElementsHaveLimits(t *testing.T) {
 	for _, c := range []struct {
 		add, line string
-		most      int
+		limit     int
 	}{
 		{"ZADD", "ZREMRANGEBYRANK from 1 %d", 5000},
 		{"ZADD", "ZRANGESTORE to from 1 %d", 2500},
@@ -85,19 +86,19 @@ func TestChangesOfManyElementsHaveLimits(t *testing.T) {
 	} {
 		for _, version := range []uint32{5, 6} {
 			l := atVersion(t, version)
-			beyond := onCollection(c.add, c.most+2, fmt.Sprintf(c.line, c.most+1))(l)
+			beyond := onCollection(c.add, c.limit+2, fmt.Sprintf(c.line, c.limit+1))(l)
 			before := l.m.state.sum
 			refused := l.do(beyond)[0].Code == command.CodeLimit
 			if refused != (version == 6) || refused != (l.m.state.sum == before) {
 				t.Errorf("%s, version %d: refused is %t", c.line, version, refused)
 			}
-			l.must(l.redisOp(fmt.Sprintf(c.line, c.most)))
+			l.must(l.redisOp(fmt.Sprintf(c.line, c.limit)))
 		}
 	}
 }
 
-// An entry of many long scripts runs one, and its keepalive.
-func TestAnEntryRunsNoRequestAfterLongCommands(t *testing.T) {
+// An entry with many long scripts runs only the first script and the keepalive.
+func TestEntryDefersRequestsAfterLongCommands(t *testing.T) {
 	endless := luaScript(t, "redis.call('incr', KEYS[1]) while true do end", []string{"k"})
 	for version, want := range map[uint32]int{5: 5, 6: 1} {
 		l := atVersion(t, version)
@@ -116,13 +117,13 @@ func TestAnEntryRunsNoRequestAfterLongCommands(t *testing.T) {
 		}
 		for i, reply := range applied.Replies {
 			if (reply.Type == command.ReplyAgain) != (i >= want && i < 5) {
-				t.Errorf("version %d: command %d is answered with %s", version, i, shown(reply))
+				t.Errorf("version %d: command %d returned %s", version, i, shown(reply))
 			}
 		}
 	}
 }
 
-func TestALongScriptThatReadsDoesNotKeepApplyWaiting(t *testing.T) {
+func TestLongReadOnlyScriptDoesNotBlockApply(t *testing.T) {
 	l := raised(t)
 	for _, rounds := range []int64{10, 5000} {
 		op := luaScript(t, "local n=0 for i=1,ARGV[1] do n=n+1 end return n", nil, fmt.Sprint(rounds))
@@ -132,7 +133,7 @@ func TestALongScriptThatReadsDoesNotKeepApplyWaiting(t *testing.T) {
 			t.Errorf("%d rounds: long is %t", rounds, long)
 		}
 		if reply := l.m.Answer(query, l.now, Manner{}).Replies[0]; reply.Integer != rounds {
-			t.Errorf("%d rounds are answered with %s", rounds, shown(reply))
+			t.Errorf("%d rounds returned %s", rounds, shown(reply))
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/coordd/coordd/fsm/redissyntax"
 )
 
-// worstCases are single commands that have the most to do, on a state that is filled up to the
-// limits. prepare fills it and returns the command.
+// worstCases are the single commands that do the most work, on a state that is filled to the
+// limits. prepare fills the state and returns the command.
 var worstCases = []struct {
 	name    string
 	prepare func(l *testLog) command.Op
@@ -248,7 +248,7 @@ func endless(statement string) func(*testLog) command.Op {
 	}
 }
 
-// redisOp is the op of a Redis command.
+// redisOp parses a Redis command.
 func (l *testLog) redisOp(line string) command.Op {
 	l.t.Helper()
 	op, reply, ok := redissyntax.Scripting{Version: NewestVersion}.Parse(bytes.Fields([]byte(line)))
@@ -258,7 +258,7 @@ func (l *testLog) redisOp(line string) command.Op {
 	return op
 }
 
-// onCollection fills the key "from" with so many elements, for a Redis command.
+// onCollection fills the key "from" with size elements and returns the op for line.
 func onCollection(add string, size int, line string) func(*testLog) command.Op {
 	return func(l *testLog) command.Op {
 		l.fill(size, func(i int) command.Op {
@@ -271,7 +271,8 @@ func onCollection(add string, size int, line string) func(*testLog) command.Op {
 	}
 }
 
-// queue has waiters for so many names wait for a minute. It returns the release of the first name.
+// queue adds waiters that wait a minute for the given number of names. It returns the op that
+// releases the first name.
 func (l *testLog) queue(waiters int, mode command.Mode, names int) command.Op {
 	op := command.HoldAcquire{Names: manyNames(names)[:1], TTLMilliseconds: 80_000_000}
 	l.must(op)
@@ -297,7 +298,8 @@ func (l *testLog) memberOfLargePools() command.Credentials {
 	return by
 }
 
-// largestPool has workers join a pool of the most partitions. They get theirs after a second.
+// largestPool joins workers to a pool with the maximum number of partitions. They are assigned
+// partitions after a second.
 func (l *testLog) largestPool(workers int) {
 	l.must(command.PoolCreate{
 		Pool: "p", Partitions: command.MaxPoolPartitions,
@@ -311,9 +313,9 @@ func (l *testLog) largestPool(workers int) {
 	}
 }
 
-// BenchmarkWorstCases tells how long one command keeps the machine, and how many rows it writes.
-// One that has used up its budget was stopped and undone. ms/Apply is the fastest run, since
-// other work on the machine only adds time.
+// BenchmarkWorstCases measures how long one command blocks the machine and how many rows it writes.
+// A command that exhausts its budget is stopped and undone. ms/Apply is the fastest run, since
+// other processes only add time.
 func BenchmarkWorstCases(b *testing.B) {
 	// A node collects garbage when its heap has grown by 64 MiB. A test would every 4 MiB.
 	defer runtime.KeepAlive(make([]byte, 64<<20))
@@ -329,7 +331,7 @@ func BenchmarkWorstCases(b *testing.B) {
 				start := time.Now()
 				reply := l.m.Apply(l.index+1, 1, data).Replies[0]
 				took = append(took, time.Since(start))
-				if spent = l.m.state.meter.spent; reply.Code == command.CodeLimit && spent <= mostEffort {
+				if spent = l.m.state.meter.spent; reply.Code == command.CodeLimit && spent <= effortBudgetV7 {
 					b.Fatalf("it is beyond a limit: %s", reply.Text)
 				}
 				rows = l.m.state.written - before

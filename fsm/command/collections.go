@@ -2,14 +2,13 @@ package command
 
 import "github.com/coordd/coordd/fsm/internal/versions"
 
-// Redis' collections: hashes, sets and sorted sets have members, each with a value or without;
-// lists have items. What is asked of all of them in the same way stands here, and what concerns one
-// type in a file of its own.
+// Redis collections. Hashes, sets and sorted sets have members, with or without a value; lists have
+// items. This file has the ops that the types share. Each type has a file for its own ops.
 
-// Collection is the type of a name that has members or items.
+// Collection is the type of a key that has members or items.
 type Collection uint8
 
-// The types. Their numbers are those that the state has for what holds a name.
+// The types. The numbers equal those that the state uses for the type of a name.
 const (
 	Hash      Collection = 4
 	List      Collection = 5
@@ -17,7 +16,7 @@ const (
 	SortedSet Collection = 7
 )
 
-// String is the type as TYPE answers it.
+// String returns the type as TYPE reports it.
 func (c Collection) String() string {
 	switch c {
 	case Hash:
@@ -54,8 +53,8 @@ func textBytes[T string | []byte](texts []T) (bytes int) {
 
 // CollectionSize counts members or items (HLEN, LLEN, SCARD, ZCARD).
 type CollectionSize struct {
-	Name Name       `told:"name"`
-	Type Collection `told:"type"`
+	Name Name       `inspect:"name"`
+	Type Collection `inspect:"type"`
 }
 
 // Kind implements Op.
@@ -66,7 +65,7 @@ func (CollectionSize) ReadOnly() bool { return true }
 
 func (o *CollectionSize) code(c *coder) { c.name(&o.Name); c.collection(&o.Type) }
 
-// MemberForm says what is answered of a member.
+// MemberForm selects what is returned for a member.
 type MemberForm uint8
 
 // The forms.
@@ -76,14 +75,14 @@ const (
 	MemberLength MemberForm = 2 // the length of its value in bytes (HSTRLEN)
 )
 
-// Members reads members by name. With Many the answer is a list (HMGET, SMISMEMBER, ZMSCORE), and
-// otherwise there is one member.
+// Members reads members by name. With Many the reply is an array (HMGET, SMISMEMBER, ZMSCORE);
+// otherwise the op has exactly one member.
 type Members struct {
-	Name    Name       `told:"name"`
-	Type    Collection `told:"type"`
-	Members [][]byte   `told:"members"`
-	Form    MemberForm `told:"form"`
-	Many    bool       `told:"-"`
+	Name    Name       `inspect:"name"`
+	Type    Collection `inspect:"type"`
+	Members [][]byte   `inspect:"members"`
+	Form    MemberForm `inspect:"form"`
+	Many    bool       `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -105,12 +104,12 @@ func (o *Members) code(c *coder) {
 	c.Bool(&o.Many)
 }
 
-// MemberRemove takes members out (HDEL, SREM, ZREM) and counts them. A collection without members
-// is gone.
+// MemberRemove removes members (HDEL, SREM, ZREM) and returns how many existed. Removing the last
+// member deletes the key.
 type MemberRemove struct {
-	Name    Name       `told:"name"`
-	Type    Collection `told:"type"`
-	Members [][]byte   `told:"members"`
+	Name    Name       `inspect:"name"`
+	Type    Collection `inspect:"type"`
+	Members [][]byte   `inspect:"members"`
 }
 
 // Kind implements Op.
@@ -134,7 +133,7 @@ func (o *MemberRemove) code(c *coder) {
 	c.texts(&o.Members)
 }
 
-// MemberPart says which part of members is listed.
+// MemberPart selects what MemberList returns.
 type MemberPart uint8
 
 // The parts.
@@ -144,11 +143,11 @@ const (
 	MemberPairs  MemberPart = 2 // HGETALL
 )
 
-// MemberList lists all members, in an order that changes with each of them.
+// MemberList returns all members, in the order of their hashes.
 type MemberList struct {
-	Name Name       `told:"name"`
-	Type Collection `told:"type"`
-	Part MemberPart `told:"part"`
+	Name Name       `inspect:"name"`
+	Type Collection `inspect:"type"`
+	Part MemberPart `inspect:"part"`
 }
 
 // Kind implements Op.
@@ -163,15 +162,16 @@ func (o *MemberList) code(c *coder) {
 	c.Byte((*byte)(&o.Part), byte(MemberPairs))
 }
 
-// MemberScan walks members as Scan walks names (HSCAN, SSCAN, ZSCAN). The reply is [next cursor,
-// members]; without Bare, those of hashes and sorted sets have their value or score behind them.
+// MemberScan iterates over members as Scan does over names (HSCAN, SSCAN, ZSCAN). The reply is
+// [next cursor, members]. Unless Bare is set, each member of a hash or sorted set is followed by
+// its value or score.
 type MemberScan struct {
-	Name   Name       `told:"name"`
-	Type   Collection `told:"type"`
-	Cursor uint64     `told:"cursor"`
-	Match  string     `told:"match"` // glob; empty for all
-	Count  int64      `told:"count"`
-	Bare   bool       `told:"-"`
+	Name   Name       `inspect:"name"`
+	Type   Collection `inspect:"type"`
+	Cursor uint64     `inspect:"cursor"`
+	Match  string     `inspect:"match"` // glob; empty for all
+	Count  int64      `inspect:"count"`
+	Bare   bool       `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -192,16 +192,16 @@ func (o *MemberScan) code(c *coder) {
 	c.Bool(&o.Bare)
 }
 
-// MemberRandom answers members chosen by Seed (HRANDFIELD, SRANDMEMBER, ZRANDMEMBER): one, or with
-// Many a list of Count different ones, or of -Count that may repeat. The door makes the seed, since
-// every node must choose the same.
+// MemberRandom returns random members (HRANDFIELD, SRANDMEMBER, ZRANDMEMBER): one, or with Many an
+// array of Count distinct members or of -Count members that may repeat. The receiving node sets
+// Seed, so that all nodes choose the same members.
 type MemberRandom struct {
-	Name  Name       `told:"name"`
-	Type  Collection `told:"type"`
-	Seed  uint64     `told:"-"`
-	Count int64      `told:"count"`
-	Many  bool       `told:"-"`
-	Pairs bool       `told:"-"` // with values or scores
+	Name  Name       `inspect:"name"`
+	Type  Collection `inspect:"type"`
+	Seed  uint64     `inspect:"-"`
+	Count int64      `inspect:"count"`
+	Many  bool       `inspect:"-"`
+	Pairs bool       `inspect:"-"` // with values or scores
 }
 
 // Kind implements Op.

@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-// collectionSamples has an op of each kind of collections, with every field set.
+// collectionSamples returns one op of each collection kind, with every field set.
 func collectionSamples(name Name) []Op {
 	texts := [][]byte{[]byte("a"), []byte("b")}
 	names := []Name{name, {Key: "other"}}
@@ -32,8 +32,8 @@ func collectionSamples(name Name) []Op {
 	}
 }
 
-// What a node counts for an op before it seals an entry is never less than what the op takes.
-func TestElementsTakeNoMoreThanTheirBytesSay(t *testing.T) {
+// Sized.Bytes, with the names and the fixed fields, bounds the encoded size.
+func TestSizedBytesBoundEncoding(t *testing.T) {
 	for _, op := range collectionSamples(Name{Key: "name"}) {
 		const fixed = 60
 		known := fixed
@@ -50,7 +50,7 @@ func TestElementsTakeNoMoreThanTheirBytesSay(t *testing.T) {
 	}
 }
 
-func TestTheVersionOfATransactionIsThatOfItsNewestCommand(t *testing.T) {
+func TestSinceOfTransaction(t *testing.T) {
 	name := Name{Key: "name"}
 	for _, each := range []struct {
 		op   Op

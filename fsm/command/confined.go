@@ -2,18 +2,18 @@ package command
 
 import "github.com/coordd/coordd/fsm/internal/versions"
 
-// Confined runs a script for somebody who may not do everything. A call that is not allowed is
-// answered with an error, as in Redis, and the script goes on if it wants to.
+// Confined runs a script with the permissions of a restricted user. As in Redis, a forbidden call
+// returns an error, which the script can catch.
 type Confined struct {
-	Op       Op       `told:"command"`  // a Script
-	Names    []string `told:"names"`    // prefixes of the names that it may use; "" allows all
-	Channels []string `told:"channels"` // likewise, of channels to publish to
-	// Commands are what it may call, in lower case, unless it may call everything.
-	Commands   []string `told:"commands"`
-	AnyCommand bool     `told:"any_command"`
-	// Full refuses calls that add names or elements before the script has changed anything: the state
-	// has as many bytes as it may have. From machine version 8 on, nodes use Restricted instead.
-	Full bool `told:"full"`
+	Op       Op       `inspect:"command"`  // a Script
+	Names    []string `inspect:"names"`    // prefixes of the allowed names; "" allows all
+	Channels []string `inspect:"channels"` // prefixes of the channels that it may publish to
+	// Commands lists the allowed commands in lower case. It is ignored if AnyCommand is set.
+	Commands   []string `inspect:"commands"`
+	AnyCommand bool     `inspect:"any_command"`
+	// Full means that the state is at its size limit. Calls that add names or elements are rejected
+	// until the script has changed something. From machine version 8 on, nodes use Restricted instead.
+	Full bool `inspect:"full"`
 }
 
 // Kind implements Op.
@@ -22,7 +22,7 @@ func (Confined) Kind() Kind { return KindConfined }
 // ReadOnly implements Op.
 func (o Confined) ReadOnly() bool { return o.Op != nil && o.Op.ReadOnly() }
 
-// Bytes implements Sized: what the script takes is counted apart.
+// Bytes implements Sized. It does not include the script.
 func (o Confined) Bytes() (size int) {
 	for _, list := range [...][]string{o.Names, o.Channels, o.Commands} {
 		for _, text := range list {

@@ -5,33 +5,33 @@ import (
 	"fmt"
 )
 
-// EntrySize is what a log entry holds. The proposer that packs an entry, CheckEntry and DecodeEntry
-// all judge it by the methods here, so that nothing is sealed that its readers count otherwise.
+// EntrySize is the size of a log entry. The proposer, CheckEntry and DecodeEntry all use its
+// methods, so a leader never proposes an entry that a reader would reject.
 type EntrySize struct {
-	Commands int // all of them, those that the leader adds itself included
-	Bytes    int // encoded, with the entry's head
+	Commands int // including those that the leader adds
+	Bytes    int // encoded size, including the header
 }
 
-// MaxEntryHeadBytes is the most that AppendEntryHead appends: magic and version, term, instant,
-// number of commands.
+// MaxEntryHeadBytes bounds what AppendEntryHead appends: magic, version, term, instant and number
+// of commands.
 const MaxEntryHeadBytes = 3 + 3*binary.MaxVarintLen64
 
-// Plus is the size with so many more commands, of so many bytes together.
+// Plus returns the size after adding commands that take bytes in total.
 func (s EntrySize) Plus(commands, bytes int) EntrySize {
 	return EntrySize{s.Commands + commands, s.Bytes + bytes}
 }
 
-// Fits reports whether an entry of this size may be sealed: it has at most MaxCommandsPerEntry
+// Fits reports whether an entry of this size may be proposed: it has at most MaxCommandsPerEntry
 // commands and MaxEntryBytes bytes.
 func (s EntrySize) Fits() bool { return s.readable() && s.Bytes <= MaxEntryBytes }
 
-// readable reports whether DecodeEntry takes an entry of this size. It does not mind the bytes:
-// what the log holds was once accepted.
+// readable reports whether DecodeEntry accepts an entry of this size. It ignores Bytes, because an
+// entry that is in the log must remain readable.
 func (s EntrySize) readable() bool { return s.Commands <= MaxCommandsPerEntry }
 
-// CheckEntry reports why an encoded entry must not be proposed: it is too large, or DecodeEntry
-// would refuse it as a whole. It does not look into the payloads, since a malformed one concerns
-// only its own command.
+// CheckEntry returns an error if an encoded entry must not be proposed: it is too large, or
+// DecodeEntry would reject it. Payloads are not checked, since a malformed one affects only its own
+// command.
 func CheckEntry(data []byte) error {
 	_, count, rest, err := entryHead(data)
 	if err != nil {

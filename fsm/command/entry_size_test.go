@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// Whoever seals entries asks CheckEntry, whoever runs them DecodeEntry: they must agree at the very
-// limit.
+// The leader uses CheckEntry and the machine DecodeEntry, so they must agree exactly at the limit.
 func TestCheckEntryAgreesWithDecodeEntry(t *testing.T) {
 	for _, commands := range []int{
 		0, 1, MaxCommandsPerEntry - 1, MaxCommandsPerEntry, MaxCommandsPerEntry + 1,
@@ -22,7 +21,7 @@ func TestCheckEntryAgreesWithDecodeEntry(t *testing.T) {
 		_, err := DecodeEntry(data)
 		if checked := CheckEntry(data); (checked == nil) != (err == nil) ||
 			(err == nil) != (commands <= MaxCommandsPerEntry) {
-			t.Errorf("%d commands: CheckEntry says %v, DecodeEntry %v", commands, checked, err)
+			t.Errorf("%d commands: CheckEntry returned %v, DecodeEntry %v", commands, checked, err)
 		}
 	}
 	data := AppendEntry(nil, Entry{Commands: []Command{{Op: Expire{}}, {Op: Get{Name{Key: "k"}}}}})
@@ -36,7 +35,7 @@ func TestCheckEntryAgreesWithDecodeEntry(t *testing.T) {
 	}
 }
 
-func TestEntriesOfTheLargestSizePass(t *testing.T) {
+func TestCheckEntryAtSizeLimit(t *testing.T) {
 	empty := len(
 		AppendEntry(
 			nil,
@@ -59,12 +58,12 @@ func TestEntriesOfTheLargestSizePass(t *testing.T) {
 			t.Errorf("%d bytes more than the limit: %v", extra, err)
 		}
 		if _, err := DecodeEntry(data); err != nil {
-			t.Errorf("an entry of %d bytes that lies in a log is not read: %v", len(data), err)
+			t.Errorf("an entry of %d bytes in a log does not decode: %v", len(data), err)
 		}
 	}
 }
 
-func TestNoHeadIsLongerThanItSays(t *testing.T) {
+func TestMaxEntryHeadBytes(t *testing.T) {
 	if n := len(AppendEntryHead(nil, 1<<64-1, -1<<63, MaxCommandsPerEntry)); n > MaxEntryHeadBytes {
 		t.Errorf("a head has %d bytes", n)
 	}

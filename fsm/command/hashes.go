@@ -4,25 +4,25 @@ import "github.com/coordd/coordd/fsm/internal/versions"
 
 // FieldValue is one field of a hash with its value.
 type FieldValue struct {
-	Field []byte `told:"field"`
-	Value []byte `told:"value"`
+	Field []byte `inspect:"field"`
+	Value []byte `inspect:"value"`
 }
 
-// HashReply says in which shape a HashSet answers.
+// HashReply selects the reply format of a HashSet.
 type HashReply uint8
 
-// The shapes.
+// The formats.
 const (
 	HashReplyAdded  HashReply = 0 // how many fields are new (HSET, HSETNX)
 	HashReplyStatus HashReply = 1 // OK (HMSET)
 )
 
-// HashSet writes fields (HSET, HMSET); with IfAbsent only those that are not there (HSETNX).
+// HashSet sets fields (HSET, HMSET), or with IfAbsent only fields that do not exist (HSETNX).
 type HashSet struct {
-	Name     Name         `told:"name"`
-	Fields   []FieldValue `told:"fields"`
-	IfAbsent bool         `told:"if_absent"`
-	Reply    HashReply    `told:"-"`
+	Name     Name         `inspect:"name"`
+	Fields   []FieldValue `inspect:"fields"`
+	IfAbsent bool         `inspect:"if_absent"`
+	Reply    HashReply    `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -56,11 +56,11 @@ func (o *HashSet) code(c *coder) {
 	c.Byte((*byte)(&o.Reply), byte(HashReplyStatus))
 }
 
-// HashIncrement adds to the integer that a field spells (HINCRBY).
+// HashIncrement adds to the integer in a field (HINCRBY).
 type HashIncrement struct {
-	Name  Name   `told:"name"`
-	Field []byte `told:"field"`
-	Delta int64  `told:"delta"`
+	Name  Name   `inspect:"name"`
+	Field []byte `inspect:"field"`
+	Delta int64  `inspect:"delta"`
 }
 
 // Kind implements Op.
@@ -78,9 +78,9 @@ func (o *HashIncrement) code(c *coder) { c.name(&o.Name); c.Data(&o.Field); c.In
 
 // HashIncrementBy adds a floating-point number, given as text, to a field (HINCRBYFLOAT).
 type HashIncrementBy struct {
-	Name  Name   `told:"name"`
-	Field []byte `told:"field"`
-	Delta string `told:"delta"`
+	Name  Name   `inspect:"name"`
+	Field []byte `inspect:"field"`
+	Delta string `inspect:"delta"`
 }
 
 // Kind implements Op.

@@ -79,10 +79,10 @@ func (c *coder) hold(h *HoldRef) {
 // Numbered runs an op of a session under a request number of that session, at most once. The op is
 // one of those that change holds; the answer is the op's, or from memory what it was.
 type Numbered struct {
-	By       Credentials `told:"session"`
-	Number   uint64      `told:"number"`
-	LowWater uint64      `told:"low_water"`
-	Op       Op          `told:"command"`
+	By       Credentials `inspect:"session"`
+	Number   uint64      `inspect:"number"`
+	LowWater uint64      `inspect:"low_water"`
+	Op       Op          `inspect:"command"`
 }
 
 // Kind implements Op.
@@ -112,26 +112,26 @@ func Numberable(kind Kind) bool {
 // DEADLOCK, LIMIT.
 type HoldAcquire struct {
 	// One, or with Exclusive several: all or nothing, under one token.
-	Names []string `told:"locks"`
-	Mode  Mode     `told:"mode"`
+	Names []string `inspect:"locks"`
+	Mode  Mode     `inspect:"mode"`
 	// With Semaphore: how many of Limit.
-	Permits uint32      `told:"permits"`
-	Limit   uint32      `told:"limit"` // with Semaphore
-	By      Credentials `told:"session"`
-	Owner   string      `told:"owner"` // with a session
+	Permits uint32      `inspect:"permits"`
+	Limit   uint32      `inspect:"limit"` // with Semaphore
+	By      Credentials `inspect:"session"`
+	Owner   string      `inspect:"owner"` // with a session
 	// Without a session: the hold's own TTL.
-	TTLMilliseconds  int64 `told:"ttl_ms"`
-	WaitMilliseconds int64 `told:"wait_ms"` // 0: try
+	TTLMilliseconds  int64 `inspect:"ttl_ms"`
+	WaitMilliseconds int64 `inspect:"wait_ms"` // 0: try
 	// A hold of the same owner is counted up.
-	Reentrant bool `told:"reentrant"`
+	Reentrant bool `inspect:"reentrant"`
 	// Milliseconds after the grant; 0 for none.
-	MaxHold int64 `told:"max_hold_ms"`
+	MaxHold int64 `inspect:"max_hold_ms"`
 	// Milliseconds for which the names stay reserved when the hold ended other than by its holder's
 	// wish.
-	Delay int64 `told:"delay_ms"`
+	Delay int64 `inspect:"delay_ms"`
 	// Milliseconds after the grant for which the names stay reserved, however the hold ends.
-	AtLeast  int64  `told:"at_least_ms"`
-	Metadata []byte `told:"metadata"`
+	AtLeast  int64  `inspect:"at_least_ms"`
+	Metadata []byte `inspect:"metadata"`
 }
 
 // Kind implements Op.
@@ -158,10 +158,10 @@ func (o *HoldAcquire) code(c *coder) {
 
 // HoldRenew extends a hold without a session to now + TTL. Reply as for a grant, or NOTHELD.
 type HoldRenew struct {
-	Name string  `told:"lock"`
-	Hold HoldRef `told:"hold"`
+	Name string  `inspect:"lock"`
+	Hold HoldRef `inspect:"hold"`
 	// 0: the TTL given at acquire.
-	TTLMilliseconds int64 `told:"ttl_ms"`
+	TTLMilliseconds int64 `inspect:"ttl_ms"`
 }
 
 // Kind implements Op.
@@ -175,14 +175,14 @@ func (o *HoldRenew) code(c *coder) { c.Text(&o.Name); c.hold(&o.Hold); c.Int(&o.
 // HoldRelease ends a hold at its holder's wish; a multi-lock ends on all its names. The reply is
 // OK, or how often a reentrant hold is still held.
 type HoldRelease struct {
-	Name string  `told:"lock"`
-	Hold HoldRef `told:"hold"`
+	Name string  `inspect:"lock"`
+	Hold HoldRef `inspect:"hold"`
 	// Zero for a hold without a session.
-	By Credentials `told:"session"`
+	By Credentials `inspect:"session"`
 	// Not empty: the hold must be this owner's.
-	Owner string `told:"owner"`
+	Owner string `inspect:"owner"`
 	// Whatever the count of a reentrant hold.
-	All bool `told:"all"`
+	All bool `inspect:"all"`
 }
 
 // Kind implements Op.
@@ -202,13 +202,13 @@ func (o *HoldRelease) code(c *coder) {
 // HoldCancel withdraws an acquire, or ends its hold if the grant came first. The reply is OK in
 // every case, so it can be repeated.
 type HoldCancel struct {
-	Name   string   `told:"lock"`
-	Waiter WaiterID `told:"waiter"` // the acquire, or
+	Name   string   `inspect:"lock"`
+	Waiter WaiterID `inspect:"waiter"` // the acquire, or
 	// The owner whose acquire it is, or.
-	Owner string `told:"owner"`
+	Owner string `inspect:"owner"`
 	// The request number under which it was sent; one that has not run yet never will.
-	Number uint64      `told:"number"`
-	By     Credentials `told:"session"`
+	Number uint64      `inspect:"number"`
+	By     Credentials `inspect:"session"`
 }
 
 // Kind implements Op.
@@ -227,11 +227,11 @@ func (o *HoldCancel) code(c *coder) {
 
 // HoldDescribe changes what others see of a holder.
 type HoldDescribe struct {
-	Name     string      `told:"lock"`
-	Hold     HoldRef     `told:"hold"`
-	By       Credentials `told:"session"`
-	Owner    string      `told:"owner"`
-	Metadata []byte      `told:"metadata"`
+	Name     string      `inspect:"lock"`
+	Hold     HoldRef     `inspect:"hold"`
+	By       Credentials `inspect:"session"`
+	Owner    string      `inspect:"owner"`
+	Metadata []byte      `inspect:"metadata"`
 }
 
 // Kind implements Op.
@@ -250,14 +250,14 @@ func (o *HoldDescribe) code(c *coder) {
 
 // Check is one question of a HoldCheck.
 type Check struct {
-	Name string  `told:"lock"`
-	Hold HoldRef `told:"hold"`
+	Name string  `inspect:"lock"`
+	Hold HoldRef `inspect:"hold"`
 }
 
 // HoldCheck answers, for each pair and all at one moment, whether the hold is there (FENCE.CHECK).
 // The reply is an array of maps.
 type HoldCheck struct {
-	Checks []Check `told:"checks"`
+	Checks []Check `inspect:"checks"`
 }
 
 // Kind implements Op.
@@ -272,8 +272,8 @@ func (o *HoldCheck) code(c *coder) {
 
 // HoldOutcome tells what became of an acquire: its grant, its place, or NOTHELD.
 type HoldOutcome struct {
-	Name   string   `told:"lock"`
-	Waiter WaiterID `told:"waiter"`
+	Name   string   `inspect:"lock"`
+	Waiter WaiterID `inspect:"waiter"`
 }
 
 // Kind implements Op.
@@ -288,12 +288,12 @@ func (o *HoldOutcome) code(c *coder) { c.Text(&o.Name); c.position(&o.Waiter) }
 // waits until the holders have acknowledged the loss, or the deadline that they last had. A Redis
 // value is deleted.
 type ForceUnlock struct {
-	Name   string   `told:"lock"`
-	Waiter WaiterID `told:"waiter"` // zero: every hold
+	Name   string   `inspect:"lock"`
+	Waiter WaiterID `inspect:"waiter"` // zero: every hold
 	// For people; must not be empty.
-	Reason string `told:"reason"`
-	Actor  string `told:"actor"`
-	Now    bool   `told:"now"`
+	Reason string `inspect:"reason"`
+	Actor  string `inspect:"actor"`
+	Now    bool   `inspect:"now"`
 }
 
 // Kind implements Op.

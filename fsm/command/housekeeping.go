@@ -2,11 +2,11 @@ package command
 
 // The machine's own housekeeping, proposed by the leader.
 
-// Tick carries replicated time, and the leader's hash of the state at an index it has applied, so
-// that a machine that differs can notice.
+// Tick advances replicated time. It carries the leader's state hash at an applied index, so that a
+// machine can detect divergence.
 type Tick struct {
-	HashIndex uint64 `told:"hash_index"` // 0 when no hash is carried
-	Hash      uint64 `told:"hash"`
+	HashIndex uint64 `inspect:"hash_index"` // 0 when no hash is carried
+	Hash      uint64 `inspect:"hash"`
 }
 
 // Kind implements Op.
@@ -15,13 +15,13 @@ func (Tick) Kind() Kind { return KindTick }
 // ReadOnly implements Op.
 func (Tick) ReadOnly() bool { return false }
 
-// Each code method lists the fields of one op in the order in which they lie in the log. The order
-// and coding of a released op never change: a new field is a new kind.
+// Each code method lists the fields of one op in their order in the log. The order and encoding of
+// a released op never change: a new field requires a new kind.
 
 func (o *Tick) code(c *coder) { c.Uint(&o.HashIndex); c.Uint(&o.Hash) }
 
-// Expire ends what is due at the entry's instant, at most ExpireSlice ends; the machine judges by
-// the deadlines in its state.
+// Expire removes up to ExpireSlice items whose deadlines in the state have passed at the entry's
+// instant.
 type Expire struct{}
 
 // Kind implements Op.
@@ -32,9 +32,9 @@ func (Expire) ReadOnly() bool { return false }
 
 func (o *Expire) code(*coder) {}
 
-// ClockOffset moves the distance between replicated time and Unix time. No deadline moves with it.
+// ClockOffset sets the offset between replicated time and Unix time. It does not move any deadline.
 type ClockOffset struct {
-	Milliseconds int64 `told:"offset_ms"`
+	Milliseconds int64 `inspect:"offset_ms"`
 }
 
 // Kind implements Op.
@@ -45,11 +45,11 @@ func (ClockOffset) ReadOnly() bool { return false }
 
 func (o *ClockOffset) code(c *coder) { c.Int(&o.Milliseconds) }
 
-// Identity gives the cluster its id and name. It is the first command of a cluster; later ones with
-// another id change nothing and answer an error.
+// Identity sets the cluster's id and name. It is the first command of a cluster. A later one with a
+// different id changes nothing and returns an error.
 type Identity struct {
-	ClusterID   string `told:"cluster_id"`
-	ClusterName string `told:"cluster_name"`
+	ClusterID   string `inspect:"cluster_id"`
+	ClusterName string `inspect:"cluster_name"`
 }
 
 // Kind implements Op.
@@ -62,8 +62,8 @@ func (o *Identity) code(c *coder) { c.Text(&o.ClusterID); c.Text(&o.ClusterName)
 
 // Setting sets a replicated setting. An empty value removes it.
 type Setting struct {
-	Key   string `told:"setting"`
-	Value string `told:"value"`
+	Key   string `inspect:"setting"`
+	Value string `inspect:"value"`
 }
 
 // Kind implements Op.
@@ -77,12 +77,12 @@ func (o *Setting) code(c *coder) { c.Text(&o.Key); c.Text(&o.Value) }
 // KindRaiseVersion raises the machine version.
 const KindRaiseVersion Kind = 6
 
-// RaiseVersion makes the machine mean by the later commands of the log what this version means;
-// fsm/DESIGN.md lists the versions. A leader proposes it once every member knows the version. A
-// version that the state has already changes nothing: it never falls. A build that does not know it
-// stops. The reply is OK.
+// RaiseVersion sets the machine version for the commands that follow; fsm/DESIGN.md lists the
+// versions. The leader proposes it once every member supports the version. The version never
+// decreases, so an older one has no effect. A build that does not know the version stops. The reply
+// is OK.
 type RaiseVersion struct {
-	Version uint32 `told:"version"`
+	Version uint32 `inspect:"version"`
 }
 
 // Kind implements Op.

@@ -1,8 +1,8 @@
 package command
 
-// Delete removes names (DEL, UNLINK) and answers how many there were.
+// Delete removes names (DEL, UNLINK) and returns how many existed.
 type Delete struct {
-	Names []Name `told:"names"`
+	Names []Name `inspect:"names"`
 }
 
 // Kind implements Op.
@@ -15,9 +15,9 @@ func (o *Delete) code(c *coder) { c.names(&o.Names) }
 
 // DeleteIf removes a name under a condition (DELEX, DELIFEQ): Always, IfEqual, IfNotEqual.
 type DeleteIf struct {
-	Name      Name      `told:"name"`
-	Condition Condition `told:"condition"`
-	Operand   []byte    `told:"operand"`
+	Name      Name      `inspect:"name"`
+	Condition Condition `inspect:"condition"`
+	Operand   []byte    `inspect:"operand"`
 }
 
 // Kind implements Op.
@@ -30,7 +30,7 @@ func (o *DeleteIf) code(c *coder) { c.name(&o.Name); c.condition(&o.Condition); 
 
 // Exists counts how many of the names exist; a name given twice counts twice.
 type Exists struct {
-	Names []Name `told:"names"`
+	Names []Name `inspect:"names"`
 }
 
 // Kind implements Op.
@@ -41,9 +41,9 @@ func (Exists) ReadOnly() bool { return true }
 
 func (o *Exists) code(c *coder) { c.names(&o.Names) }
 
-// Type answers the type of a name: "string" or "none".
+// Type returns the type of a name, such as "string", or "none".
 type Type struct {
-	Name Name `told:"name"`
+	Name Name `inspect:"name"`
 }
 
 // Kind implements Op.
@@ -54,13 +54,13 @@ func (Type) ReadOnly() bool { return true }
 
 func (o *Type) code(c *coder) { c.name(&o.Name) }
 
-// ExpireKey sets a deadline (EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT) and answers 1 or 0. Condition:
-// Always, IfNoExpiry, IfExpiry, IfGreater, IfLess, or IfExpiry|… combinations as Redis allows them
-// (XX with GT or LT), kept in Conditions.
+// ExpireKey sets a deadline (EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT) and returns 1 or 0. Conditions
+// may contain IfNoExpiry, IfExpiry, IfGreater and IfLess, in the combinations that Redis allows (XX
+// with GT or LT).
 type ExpireKey struct {
-	Name       Name        `told:"name"`
-	Expiry     Expiry      `told:"expiry"` // relative or absolute
-	Conditions []Condition `told:"conditions"`
+	Name       Name        `inspect:"name"`
+	Expiry     Expiry      `inspect:"expiry"` // relative or absolute
+	Conditions []Condition `inspect:"conditions"`
 }
 
 // Kind implements Op.
@@ -75,7 +75,7 @@ func (o *ExpireKey) code(c *coder) {
 	list(c, &o.Conditions, (*coder).condition)
 }
 
-// TimeToLiveForm says what TimeToLive answers.
+// TimeToLiveForm selects what TimeToLive returns.
 type TimeToLiveForm uint8
 
 // The forms.
@@ -86,10 +86,11 @@ const (
 	DeadlineMilliseconds  TimeToLiveForm = 3 // PEXPIRETIME
 )
 
-// TimeToLive answers what is left of a name's life: -1 without a deadline, -2 without the name.
+// TimeToLive returns the remaining time of a name: -1 if it has no deadline, -2 if it does not
+// exist.
 type TimeToLive struct {
-	Name Name           `told:"name"`
-	Form TimeToLiveForm `told:"form"`
+	Name Name           `inspect:"name"`
+	Form TimeToLiveForm `inspect:"form"`
 }
 
 // Kind implements Op.
@@ -103,9 +104,9 @@ func (o *TimeToLive) code(c *coder) {
 	c.Byte((*byte)(&o.Form), byte(DeadlineMilliseconds))
 }
 
-// Persist takes a name's deadline away.
+// Persist removes a name's deadline.
 type Persist struct {
-	Name Name `told:"name"`
+	Name Name `inspect:"name"`
 }
 
 // Kind implements Op.
@@ -116,15 +117,15 @@ func (Persist) ReadOnly() bool { return false }
 
 func (o *Persist) code(c *coder) { c.name(&o.Name) }
 
-// Scan walks the names of a database in order. Cursor is 0 at first; the reply is [next cursor,
-// names]. Cursors are stable under changes: a name that is there during the whole walk is returned
-// exactly once.
+// Scan iterates over the names of a database. The first Cursor is 0, and the reply is [next cursor,
+// names]. Cursors are stable: a name that exists during the whole iteration is returned exactly
+// once.
 type Scan struct {
-	Database uint8  `told:"database"`
-	Cursor   uint64 `told:"cursor"`
-	Match    string `told:"match"` // glob; empty for all
-	Count    int64  `told:"count"`
-	OfType   string `told:"-"` // empty for all
+	Database uint8  `inspect:"database"`
+	Cursor   uint64 `inspect:"cursor"`
+	Match    string `inspect:"match"` // glob; empty for all
+	Count    int64  `inspect:"count"`
+	OfType   string `inspect:"-"` // empty for all
 }
 
 // Kind implements Op.
@@ -143,8 +144,8 @@ func (o *Scan) code(c *coder) {
 
 // Keys lists the names of a database that match a glob.
 type Keys struct {
-	Database uint8  `told:"database"`
-	Match    string `told:"match"`
+	Database uint8  `inspect:"database"`
+	Match    string `inspect:"match"`
 }
 
 // Kind implements Op.
@@ -157,7 +158,7 @@ func (o *Keys) code(c *coder) { c.Byte(&o.Database, MaxDatabases-1); c.Text(&o.M
 
 // DatabaseSize counts the names of a database.
 type DatabaseSize struct {
-	Database uint8 `told:"database"`
+	Database uint8 `inspect:"database"`
 }
 
 // Kind implements Op.
@@ -168,7 +169,7 @@ func (DatabaseSize) ReadOnly() bool { return true }
 
 func (o *DatabaseSize) code(c *coder) { c.Byte(&o.Database, MaxDatabases-1) }
 
-// Time answers Unix time as [seconds, microseconds] from the replicated clock.
+// Time returns Unix time as [seconds, microseconds] from the replicated clock.
 type Time struct{}
 
 // Kind implements Op.
@@ -179,12 +180,12 @@ func (Time) ReadOnly() bool { return true }
 
 func (o *Time) code(*coder) {}
 
-// Fence answers the fencing token of a name as an integer, or nil when it is free. With HasValue
-// only while the name holds that value.
+// Fence returns the fencing token of a name as an integer, or nil if the name is free. With
+// HasValue, it also returns nil unless the name holds Value.
 type Fence struct {
-	Name     Name   `told:"name"`
-	HasValue bool   `told:"-"`
-	Value    []byte `told:"value"`
+	Name     Name   `inspect:"name"`
+	HasValue bool   `inspect:"-"`
+	Value    []byte `inspect:"value"`
 }
 
 // Kind implements Op.
@@ -195,9 +196,9 @@ func (Fence) ReadOnly() bool { return true }
 
 func (o *Fence) code(c *coder) { c.name(&o.Name); c.Bool(&o.HasValue); c.Data(&o.Value) }
 
-// Revisions answers, for each name, a number that changes whenever the name does (for WATCH).
+// Revisions returns, for each name, a number that changes whenever the name does (for WATCH).
 type Revisions struct {
-	Names []Name `told:"names"`
+	Names []Name `inspect:"names"`
 }
 
 // Kind implements Op.

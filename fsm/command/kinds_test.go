@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Older builds cannot read a program of a later format, wherever it stands.
-func TestScriptsOfALaterFormatNeedVersion4(t *testing.T) {
+// Older builds cannot read a program of a later format, even inside a transaction.
+func TestNewerScriptFormatNeedsVersion4(t *testing.T) {
 	for format, want := range map[byte]uint32{1: 1, 2: 4} {
 		script := Script{Program: []byte{format, 0}}
 		for _, op := range []Op{script, Transaction{Ops: []Op{Get{}, script}}} {
@@ -17,8 +17,7 @@ func TestScriptsOfALaterFormatNeedVersion4(t *testing.T) {
 	}
 }
 
-// The table says of every kind what it is called, and the tags say it of every field. What is
-// secret is called nothing.
+// Every kind has a unique word and every field an inspect tag. Secrets have the tag "-".
 func TestEveryKindAndFieldIsDescribed(t *testing.T) {
 	words := map[string]Kind{}
 	for at, row := range rows {
@@ -41,15 +40,15 @@ func TestEveryKindAndFieldIsDescribed(t *testing.T) {
 		}
 		for i := range of.NumField() {
 			field := of.Field(i)
-			told, said := field.Tag.Lookup("told")
+			tag, tagged := field.Tag.Lookup("inspect")
 			secret := field.Type == reflect.TypeFor[[32]byte]()
-			if !said || told == "" || secret && told != "-" {
-				t.Errorf("%s.%s has the tag told:%q", of.Name(), field.Name, told)
+			if !tagged || tag == "" || secret && tag != "-" {
+				t.Errorf("%s.%s has the tag inspect:%q", of.Name(), field.Name, tag)
 			}
 			switch field.Type {
 			case reflect.TypeFor[Credentials](), reflect.TypeFor[HoldRef](), reflect.TypeFor[Expiry](),
 				reflect.TypeFor[Name](), reflect.TypeFor[[]Name](), reflect.TypeFor[Position](),
-				reflect.TypeFor[[]Position](): // they are told in one way everywhere
+				reflect.TypeFor[[]Position](): // inspect has a fixed format for these
 			default:
 				check(field.Type)
 			}

@@ -17,13 +17,13 @@ func (e End) pushEvent() string { return [...]string{Head: "llpush", Tail: "lrpu
 
 func (e End) popEvent() string { return [...]string{Head: "llpop", Tail: "lrpop"}[e] }
 
-// ListPush adds items to an end, one after the other, and answers the length (LPUSH, RPUSH); with
-// IfPresent only to a list that exists (LPUSHX, RPUSHX).
+// ListPush adds items to one end, in order, and returns the length (LPUSH, RPUSH). With IfPresent
+// it does not create the list (LPUSHX, RPUSHX).
 type ListPush struct {
-	Name      Name     `told:"name"`
-	Items     [][]byte `told:"items"`
-	End       End      `told:"end"`
-	IfPresent bool     `told:"if_present"`
+	Name      Name     `inspect:"name"`
+	Items     [][]byte `inspect:"items"`
+	End       End      `inspect:"end"`
+	IfPresent bool     `inspect:"if_present"`
 }
 
 // Kind implements Op.
@@ -44,10 +44,10 @@ func (o *ListPush) code(c *coder) {
 	c.Bool(&o.IfPresent)
 }
 
-// PopReply says in which shape elements that were taken out are answered.
+// PopReply selects the reply format of a pop.
 type PopReply uint8
 
-// The shapes.
+// The formats.
 const (
 	PopOne      PopReply = 0 // the element, or nil (LPOP, ZPOPMIN)
 	PopMany     PopReply = 1 // a list (LPOP with a count)
@@ -55,12 +55,12 @@ const (
 	PopNamed    PopReply = 3 // [name, [element, …]] (LMPOP, ZMPOP)
 )
 
-// ListPop takes items from an end of the first of the lists that has some.
+// ListPop removes items from one end of the first list that is not empty.
 type ListPop struct {
-	Names []Name   `told:"names"`
-	End   End      `told:"end"`
-	Count int64    `told:"count"`
-	Reply PopReply `told:"-"`
+	Names []Name   `inspect:"names"`
+	End   End      `inspect:"end"`
+	Count int64    `inspect:"count"`
+	Reply PopReply `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -78,13 +78,13 @@ func (o *ListPop) code(c *coder) {
 	c.Byte((*byte)(&o.Reply), byte(PopNamed))
 }
 
-// ListMove takes an item from one list and adds it to another, or to the same, and answers it
-// (LMOVE, RPOPLPUSH).
+// ListMove moves an item to another list, or within the same list, and returns it (LMOVE,
+// RPOPLPUSH).
 type ListMove struct {
-	From    Name `told:"from"`
-	To      Name `told:"to"`
-	FromEnd End  `told:"from_end"`
-	ToEnd   End  `told:"to_end"`
+	From    Name `inspect:"from"`
+	To      Name `inspect:"to"`
+	FromEnd End  `inspect:"from_end"`
+	ToEnd   End  `inspect:"to_end"`
 }
 
 // Kind implements Op.
@@ -100,13 +100,13 @@ func (o *ListMove) code(c *coder) {
 	c.end(&o.ToEnd)
 }
 
-// ListRange reads items from Start to End, both included and counted from the tail when negative
-// (LRANGE), or with One the item at Start (LINDEX).
+// ListRange returns the items from Start to End inclusive (LRANGE), or with One the item at Start
+// (LINDEX). Negative indexes count from the tail.
 type ListRange struct {
-	Name  Name  `told:"name"`
-	Start int64 `told:"start"`
-	End   int64 `told:"end"`
-	One   bool  `told:"-"`
+	Name  Name  `inspect:"name"`
+	Start int64 `inspect:"start"`
+	End   int64 `inspect:"end"`
+	One   bool  `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -122,16 +122,16 @@ func (o *ListRange) code(c *coder) {
 	c.Bool(&o.One)
 }
 
-// ListPosition finds items that equal Value (LPOS). Rank counts matches, from the tail when
-// negative. With Many it answers a list of at most Count places, 0 for all, and otherwise one
-// place. Within is how many items it compares, 0 for all.
+// ListPosition finds items that equal Value (LPOS). Rank selects the first match to return,
+// counting from the tail if negative. With Many the reply is an array of at most Count indexes (0
+// for all); otherwise it is one index. Within limits the items that are compared (0 for all).
 type ListPosition struct {
-	Name   Name   `told:"name"`
-	Value  []byte `told:"value"`
-	Rank   int64  `told:"rank"`
-	Count  int64  `told:"count"`
-	Within int64  `told:"within"`
-	Many   bool   `told:"-"`
+	Name   Name   `inspect:"name"`
+	Value  []byte `inspect:"value"`
+	Rank   int64  `inspect:"rank"`
+	Count  int64  `inspect:"count"`
+	Within int64  `inspect:"within"`
+	Many   bool   `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -158,9 +158,9 @@ func (o *ListPosition) code(c *coder) {
 
 // ListSet replaces an item (LSET).
 type ListSet struct {
-	Name  Name   `told:"name"`
-	Index int64  `told:"index"`
-	Value []byte `told:"value"`
+	Name  Name   `inspect:"name"`
+	Index int64  `inspect:"index"`
+	Value []byte `inspect:"value"`
 }
 
 // Kind implements Op.
@@ -176,13 +176,13 @@ func (o ListSet) elements() ([][]byte, int64) { return [][]byte{o.Value}, 0 }
 
 func (o *ListSet) code(c *coder) { c.name(&o.Name); c.Int(&o.Index); c.Data(&o.Value) }
 
-// ListInsert puts a value beside the first item that equals Pivot, and answers the length, 0
-// without the list, or -1 without the pivot (LINSERT).
+// ListInsert inserts Value next to the first item that equals Pivot (LINSERT). It returns the
+// length, 0 if the list does not exist, or -1 if the pivot is not found.
 type ListInsert struct {
-	Name  Name   `told:"name"`
-	After bool   `told:"after"`
-	Pivot []byte `told:"pivot"`
-	Value []byte `told:"value"`
+	Name  Name   `inspect:"name"`
+	After bool   `inspect:"after"`
+	Pivot []byte `inspect:"pivot"`
+	Value []byte `inspect:"value"`
 }
 
 // Kind implements Op.
@@ -203,12 +203,12 @@ func (o *ListInsert) code(c *coder) {
 	c.Data(&o.Value)
 }
 
-// ListRemove takes out items that equal Value and counts them: the first Count, the last -Count, or
-// with 0 all (LREM).
+// ListRemove removes items that equal Value and returns their number (LREM): the first Count, the
+// last -Count, or all if Count is 0.
 type ListRemove struct {
-	Name  Name   `told:"name"`
-	Count int64  `told:"count"`
-	Value []byte `told:"value"`
+	Name  Name   `inspect:"name"`
+	Count int64  `inspect:"count"`
+	Value []byte `inspect:"value"`
 }
 
 // Kind implements Op.
@@ -224,11 +224,11 @@ func (o ListRemove) elements() ([][]byte, int64) { return [][]byte{o.Value}, 0 }
 
 func (o *ListRemove) code(c *coder) { c.name(&o.Name); c.Int(&o.Count); c.Data(&o.Value) }
 
-// ListTrim keeps the items from Start to End alone (LTRIM).
+// ListTrim keeps only the items from Start to End (LTRIM).
 type ListTrim struct {
-	Name  Name  `told:"name"`
-	Start int64 `told:"start"`
-	End   int64 `told:"end"`
+	Name  Name  `inspect:"name"`
+	Start int64 `inspect:"start"`
+	End   int64 `inspect:"end"`
 }
 
 // Kind implements Op.

@@ -1,21 +1,22 @@
 package command
 
-// The first kinds of native locks. No door proposes them; see [HoldAcquire].
+// The original native lock ops. They remain for old logs; current nodes propose [HoldAcquire] and
+// its relatives.
 
-// LockAcquire takes an exclusive lock, or a place in its queue. The reply is a map: token,
-// remaining_ms, now_ms, deadline_ms, waiter when granted; a map with queued (place from 1) and
-// waiter when it waits; or a HELD error.
+// LockAcquire acquires an exclusive lock or joins its queue. A grant returns a map with token,
+// remaining_ms, now_ms, deadline_ms and waiter. A wait returns a map with queued (the position,
+// from 1) and waiter. A failed try returns a HELD error.
 type LockAcquire struct {
-	Name string `told:"lock"`
-	// Zero: the lock has a TTL of its own and its token is its owner's credential.
-	Session    SessionID `told:"session"`
-	SecretHash [32]byte  `told:"-"` // with Session
+	Name string `inspect:"lock"`
+	// If zero, the lock has its own TTL, and its token is the owner's credential.
+	Session    SessionID `inspect:"session"`
+	SecretHash [32]byte  `inspect:"-"` // with Session
 	// The owner inside the session; different owners of one session exclude each other.
-	Owner string `told:"owner"`
+	Owner string `inspect:"owner"`
 	// Without Session: the lock's own TTL.
-	TTLMilliseconds int64 `told:"ttl_ms"`
-	// 0: try; the answer is HELD when the lock is not free.
-	WaitMilliseconds int64 `told:"wait_ms"`
+	TTLMilliseconds int64 `inspect:"ttl_ms"`
+	// If 0, the op does not wait and returns HELD if the lock is not free.
+	WaitMilliseconds int64 `inspect:"wait_ms"`
 }
 
 // Kind implements Op.
@@ -36,10 +37,10 @@ func (o *LockAcquire) code(c *coder) {
 // LockRenew extends a lock without a session to now + TTL. Reply as for a granted LockAcquire, or
 // NOTHELD.
 type LockRenew struct {
-	Name  string `told:"lock"`
-	Token Token  `told:"token"`
+	Name  string `inspect:"lock"`
+	Token Token  `inspect:"token"`
 	// 0: the TTL given at acquire.
-	TTLMilliseconds int64 `told:"ttl_ms"`
+	TTLMilliseconds int64 `inspect:"ttl_ms"`
 }
 
 // Kind implements Op.
@@ -50,13 +51,13 @@ func (LockRenew) ReadOnly() bool { return false }
 
 func (o *LockRenew) code(c *coder) { c.Text(&o.Name); c.token(&o.Token); c.Int(&o.TTLMilliseconds) }
 
-// LockRelease ends a hold. The reply is OK, or NOTHELD when the name is not held with that token.
-// For a session's lock the session's secret is needed.
+// LockRelease ends a hold. The reply is OK, or NOTHELD if the name is not held with that token. A
+// session's lock requires the session's secret.
 type LockRelease struct {
-	Name       string    `told:"lock"`
-	Token      Token     `told:"token"`
-	Session    SessionID `told:"session"`
-	SecretHash [32]byte  `told:"-"`
+	Name       string    `inspect:"lock"`
+	Token      Token     `inspect:"token"`
+	Session    SessionID `inspect:"session"`
+	SecretHash [32]byte  `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -72,11 +73,11 @@ func (o *LockRelease) code(c *coder) {
 	c.Hash(&o.SecretHash)
 }
 
-// LockCancel withdraws a waiter, or releases its grant if that came first. The reply is OK in every
-// case, so it can be repeated.
+// LockCancel removes a waiter, or releases its lock if it was already granted. The reply is always
+// OK, so the op can be retried.
 type LockCancel struct {
-	Name   string   `told:"lock"`
-	Waiter WaiterID `told:"waiter"`
+	Name   string   `inspect:"lock"`
+	Waiter WaiterID `inspect:"waiter"`
 }
 
 // Kind implements Op.

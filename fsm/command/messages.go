@@ -2,12 +2,12 @@ package command
 
 import "github.com/coordd/coordd/fsm/internal/versions"
 
-// Publish sends a message to whoever has subscribed to a channel, at any node, when the entry is
-// applied (PUBLISH, SPUBLISH). It answers 0: the machine knows no subscribers.
+// Publish sends a message to the subscribers of a channel on all nodes when the entry is applied
+// (PUBLISH, SPUBLISH). It returns 0, because the machine does not know the subscribers.
 type Publish struct {
-	Channel string `told:"channel"`
-	Message []byte `told:"message"`
-	Shard   bool   `told:"shard"` // the channel is one of SSUBSCRIBE
+	Channel string `inspect:"channel"`
+	Message []byte `inspect:"message"`
+	Shard   bool   `inspect:"shard"` // a shard channel (SSUBSCRIBE)
 }
 
 // Kind implements Op.

@@ -44,13 +44,13 @@ const (
 // PoolSettings are the settings of a pool that can be altered.
 type PoolSettings struct {
 	// A place in PoolZoneRules; what they mean stands at ring.Zones.
-	Zones uint8 `told:"zones"`
+	Zones uint8 `inspect:"zones"`
 	// Milliseconds of quiet after a join before anything moves for it.
-	Debounce int64 `told:"debounce_ms"`
+	Debounce int64 `inspect:"debounce_ms"`
 	// Milliseconds after which a draining partition counts as overdue.
-	Drain int64 `told:"drain_ms"`
+	Drain int64 `inspect:"drain_ms"`
 	// How many partitions drain at once; 0: max(32, a sixteenth of the pool's).
-	Moves uint32 `told:"moves"`
+	Moves uint32 `inspect:"moves"`
 }
 
 // PoolZoneRules are the words of PoolSettings.Zones, by its value.
@@ -65,10 +65,10 @@ func (c *coder) poolSettings(s *PoolSettings) {
 
 // PoolMember names a membership, and proves that the session is the caller's.
 type PoolMember struct {
-	Pool       string    `told:"pool"`
-	Worker     string    `told:"worker"`
-	Session    SessionID `told:"session"`
-	SecretHash [32]byte  `told:"-"`
+	Pool       string    `inspect:"pool"`
+	Worker     string    `inspect:"worker"`
+	Session    SessionID `inspect:"session"`
+	SecretHash [32]byte  `inspect:"-"`
 }
 
 func (c *coder) poolMember(m *PoolMember) {
@@ -81,9 +81,9 @@ func (c *coder) poolMember(m *PoolMember) {
 // PoolCreate makes a pool. The reply is its map. The same again changes nothing; other settings for
 // the same name are refused with POOLEXISTS.
 type PoolCreate struct {
-	Pool       string       `told:"pool"`
-	Partitions uint32       `told:"partitions"`
-	Settings   PoolSettings `told:"settings"`
+	Pool       string       `inspect:"pool"`
+	Partitions uint32       `inspect:"partitions"`
+	Settings   PoolSettings `inspect:"settings"`
 }
 
 // Kind implements Op.
@@ -113,9 +113,9 @@ const (
 
 // PoolAlter changes settings of a pool. The reply is its map.
 type PoolAlter struct {
-	Pool     string       `told:"pool"`
-	Fields   PoolField    `told:"-"`
-	Settings PoolSettings `told:"settings"` // of Fields
+	Pool     string       `inspect:"pool"`
+	Fields   PoolField    `inspect:"-"`
+	Settings PoolSettings `inspect:"settings"` // of Fields
 }
 
 // Kind implements Op.
@@ -133,8 +133,8 @@ func (o *PoolAlter) code(c *coder) {
 // PoolDelete removes a pool without workers. The reply is OK, also when that incarnation has gone
 // already.
 type PoolDelete struct {
-	Pool        string   `told:"pool"`
-	Incarnation Position `told:"incarnation"`
+	Pool        string   `inspect:"pool"`
+	Incarnation Position `inspect:"incarnation"`
 }
 
 // Kind implements Op.
@@ -148,15 +148,15 @@ func (o *PoolDelete) code(c *coder) { c.Text(&o.Pool); c.position(&o.Incarnation
 // PoolJoin makes the session a member under the worker's id. The reply is the membership's map, or
 // WORKERBUSY when another live session has that id.
 type PoolJoin struct {
-	Member  PoolMember `told:"member"`
-	Weight  uint32     `told:"weight"`
-	Zone    string     `told:"zone"`
-	Address string     `told:"address"`
+	Member  PoolMember `inspect:"member"`
+	Weight  uint32     `inspect:"weight"`
+	Zone    string     `inspect:"zone"`
+	Address string     `inspect:"address"`
 	// Milliseconds for which the place is kept when the session ends.
-	Grace int64 `told:"grace_ms"`
+	Grace int64 `inspect:"grace_ms"`
 	// Take the id over from this session, whose secret the caller has.
-	Old           SessionID `told:"takeover"`
-	OldSecretHash [32]byte  `told:"-"`
+	Old           SessionID `inspect:"takeover"`
+	OldSecretHash [32]byte  `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -179,8 +179,8 @@ func (o *PoolJoin) code(c *coder) {
 // Restart it has stopped all work, owns nothing at once, and its place is kept for so many ms. The
 // reply is the membership's map.
 type PoolLeave struct {
-	Member  PoolMember `told:"member"`
-	Restart int64      `told:"restart_ms"`
+	Member  PoolMember `inspect:"member"`
+	Restart int64      `inspect:"restart_ms"`
 }
 
 // Kind implements Op.
@@ -193,15 +193,15 @@ func (o *PoolLeave) code(c *coder) { c.poolMember(&o.Member); c.Int(&o.Restart) 
 
 // Release is a partition given back, under the token with which it was owned.
 type Release struct {
-	Partition uint32 `told:"partition"`
-	Token     Token  `told:"token"`
+	Partition uint32 `inspect:"partition"`
+	Token     Token  `inspect:"token"`
 }
 
 // PoolAcknowledge says that work on partitions has stopped. What the worker does not own with that
 // token is passed over. The reply is a map: released, version.
 type PoolAcknowledge struct {
-	Member   PoolMember `told:"member"`
-	Releases []Release  `told:"releases"`
+	Member   PoolMember `inspect:"member"`
+	Releases []Release  `inspect:"releases"`
 }
 
 // Kind implements Op.
@@ -218,11 +218,11 @@ func (o *PoolAcknowledge) code(c *coder) {
 // PoolEvict makes a worker leave. With Now its partitions are given on at once and only tokens
 // protect. The reply is a map: partitions, version.
 type PoolEvict struct {
-	Pool   string `told:"pool"`
-	Worker string `told:"worker"`
-	Reason string `told:"why"`
-	Actor  string `told:"actor"`
-	Now    bool   `told:"now"`
+	Pool   string `inspect:"pool"`
+	Worker string `inspect:"worker"`
+	Reason string `inspect:"why"`
+	Actor  string `inspect:"actor"`
+	Now    bool   `inspect:"now"`
 }
 
 // Kind implements Op.
@@ -242,9 +242,9 @@ func (o *PoolEvict) code(c *coder) {
 // PoolPin makes a partition that of a worker whenever it is a member; an empty worker takes the pin
 // away. The reply is OK.
 type PoolPin struct {
-	Pool      string `told:"pool"`
-	Partition uint32 `told:"partition"`
-	Worker    string `told:"worker"`
+	Pool      string `inspect:"pool"`
+	Partition uint32 `inspect:"partition"`
+	Worker    string `inspect:"worker"`
 }
 
 // Kind implements Op.
@@ -268,7 +268,7 @@ func (o *PoolList) code(*coder) {}
 
 // PoolInfo answers the map of a pool with its workers, or NOPOOL.
 type PoolInfo struct {
-	Pool string `told:"pool"`
+	Pool string `inspect:"pool"`
 }
 
 // Kind implements Op.
@@ -282,9 +282,9 @@ func (o *PoolInfo) code(c *coder) { c.Text(&o.Pool) }
 // PoolTable answers who owns what: all of it, or, with Since of the same Incarnation, what has
 // changed after that version.
 type PoolTable struct {
-	Pool        string   `told:"pool"`
-	Since       uint64   `told:"since"`
-	Incarnation Position `told:"incarnation"`
+	Pool        string   `inspect:"pool"`
+	Since       uint64   `inspect:"since"`
+	Incarnation Position `inspect:"incarnation"`
 }
 
 // Kind implements Op.
@@ -297,7 +297,7 @@ func (o *PoolTable) code(c *coder) { c.Text(&o.Pool); c.Uint(&o.Since); c.positi
 
 // PoolAssignment answers a worker what it owns and what it is to hand over.
 type PoolAssignment struct {
-	Member PoolMember `told:"member"`
+	Member PoolMember `inspect:"member"`
 }
 
 // Kind implements Op.
@@ -310,8 +310,8 @@ func (o *PoolAssignment) code(c *coder) { c.poolMember(&o.Member) }
 
 // PoolExplain answers where a key is and why.
 type PoolExplain struct {
-	Pool string `told:"pool"`
-	Key  string `told:"key"`
+	Pool string `inspect:"pool"`
+	Key  string `inspect:"key"`
 }
 
 // Kind implements Op.

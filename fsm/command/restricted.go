@@ -2,18 +2,18 @@ package command
 
 import "github.com/coordd/coordd/fsm/internal/versions"
 
-// Restricted runs a Redis write, script or transaction for a client that is at a limit. The machine
-// runs Op and then judges its net effect. If Op has added keys or elements, it is undone and
-// answered with CodeOutOfMemory. An Op that releases something may leave a few small notes, as the
+// Restricted runs a Redis write, script or transaction for a client that has reached a limit. The
+// machine runs Op and then checks its net effect. If Op added keys or elements, it is undone and
+// fails with CodeOutOfMemory. An Op that releases something may write a few small records, as the
 // unlock scripts of lock libraries do. It needs machine version 8.
 type Restricted struct {
-	Op Op `told:"command"`
+	Op Op `inspect:"command"`
 	// Full also refuses an Op that makes existing values much longer.
-	Full bool `told:"full"`
+	Full bool `inspect:"full"`
 	// Overfull is for a state far above its limit: a release may add only what it removes.
-	Overfull bool `told:"overfull"`
+	Overfull bool `inspect:"overfull"`
 	// ReleasesOnly also refuses an Op that changes something and neither releases nor renews.
-	ReleasesOnly bool `told:"releases_only"`
+	ReleasesOnly bool `inspect:"releases_only"`
 }
 
 // Kind implements Op.

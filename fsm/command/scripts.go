@@ -7,16 +7,16 @@ import (
 
 // Watch is a name and the revision it had when it was watched.
 type Watch struct {
-	Name     Name   `told:"name"`
-	Revision uint64 `told:"revision"`
+	Name     Name   `inspect:"name"`
+	Revision uint64 `inspect:"revision"`
 }
 
-// Transaction runs ops as one (MULTI/EXEC). It answers an array of their replies, or NilArray when
-// a watched name has changed since.
+// Transaction runs ops atomically (MULTI/EXEC). It returns an array of their replies, or NilArray
+// if a watched name has changed.
 type Transaction struct {
-	Watches []Watch `told:"watches"`
-	// None of them a Transaction, or a housekeeping, session or lock op.
-	Ops []Op `told:"commands"`
+	Watches []Watch `inspect:"watches"`
+	// Must not contain a Transaction, or a housekeeping, session or lock op.
+	Ops []Op `inspect:"commands"`
 }
 
 // Kind implements Op.
@@ -37,14 +37,14 @@ func (o *Transaction) code(c *coder) {
 	list(c, &o.Ops, func(c *coder, op *Op) { c.nested(op) })
 }
 
-// Script runs a compiled script (see fsm/script) with its keys and arguments, as one.
+// Script atomically runs a compiled script (see fsm/script) with its keys and arguments.
 type Script struct {
-	Program   []byte   `told:"program_bytes"` // canonical encoding
-	Database  uint8    `told:"database"`
-	Keys      [][]byte `told:"keys"`
-	Arguments [][]byte `told:"arguments"`
-	// Refuse writes (EVAL_RO), or known to write nothing.
-	ReadsOnly bool `told:"reads_only"`
+	Program   []byte   `inspect:"program_bytes"` // canonical encoding
+	Database  uint8    `inspect:"database"`
+	Keys      [][]byte `inspect:"keys"`
+	Arguments [][]byte `inspect:"arguments"`
+	// Writes are forbidden (EVAL_RO), or the script is known not to write.
+	ReadsOnly bool `inspect:"reads_only"`
 }
 
 // Kind implements Op.
@@ -61,11 +61,11 @@ func (o *Script) code(c *coder) {
 	c.Bool(&o.ReadsOnly)
 }
 
-// ScriptLoad remembers a script's text under its SHA1 for every node (SCRIPT LOAD, and the first
-// EVAL of a text) and answers the SHA1 in hexadecimal. The cluster keeps MaxScripts texts and
-// forgets the oldest first.
+// ScriptLoad stores a script's source under its SHA1 on every node (SCRIPT LOAD, and the first EVAL
+// of a source) and returns the SHA1 in hexadecimal. The cluster keeps MaxScripts sources and evicts
+// the oldest first.
 type ScriptLoad struct {
-	Source []byte `told:"source"`
+	Source []byte `inspect:"source"`
 }
 
 // Kind implements Op.
@@ -76,10 +76,10 @@ func (ScriptLoad) ReadOnly() bool { return false }
 
 func (o *ScriptLoad) code(c *coder) { c.Data(&o.Source) }
 
-// ScriptSource answers the text with this SHA1 (lower-case hexadecimal), or nil. The door asks it
-// for EVALSHA of a text that its node has not seen.
+// ScriptSource returns the source with this SHA1 (lower-case hexadecimal), or nil. A node uses it
+// for an EVALSHA of a script that it has not cached.
 type ScriptSource struct {
-	SHA1 string `told:"sha1"`
+	SHA1 string `inspect:"sha1"`
 }
 
 // Kind implements Op.
@@ -90,9 +90,9 @@ func (ScriptSource) ReadOnly() bool { return true }
 
 func (o *ScriptSource) code(c *coder) { c.Text(&o.SHA1) }
 
-// ScriptExists answers an array of 1 or 0 for each SHA1.
+// ScriptExists returns an array with 1 or 0 for each SHA1.
 type ScriptExists struct {
-	SHA1s []string `told:"sha1s"`
+	SHA1s []string `inspect:"sha1s"`
 }
 
 // Kind implements Op.
@@ -103,7 +103,7 @@ func (ScriptExists) ReadOnly() bool { return true }
 
 func (o *ScriptExists) code(c *coder) { list(c, &o.SHA1s, func(c *coder, s *string) { c.Text(s) }) }
 
-// ScriptFlush forgets all texts.
+// ScriptFlush removes all stored sources.
 type ScriptFlush struct{}
 
 // Kind implements Op.

@@ -3,12 +3,12 @@ package command
 // SessionOpen opens a session. The reply is a map: session, ttl_ms, now_ms, deadline_ms.
 type SessionOpen struct {
 	// SHA-256 of the secret that its client keeps; zero for a node session.
-	SecretHash      [32]byte `told:"-"`
-	TTLMilliseconds int64    `told:"ttl_ms"`
-	ClientName      string   `told:"client_name"`
-	Metadata        []byte   `told:"metadata"`
-	// A node's own session: it numbers the Redis commands of its connections.
-	Node bool `told:"node"`
+	SecretHash      [32]byte `inspect:"-"`
+	TTLMilliseconds int64    `inspect:"ttl_ms"`
+	ClientName      string   `inspect:"client_name"`
+	Metadata        []byte   `inspect:"metadata"`
+	// A node's own session, which numbers the Redis commands of the node's connections.
+	Node bool `inspect:"node"`
 }
 
 // Kind implements Op.
@@ -26,10 +26,10 @@ func (o *SessionOpen) code(c *coder) {
 }
 
 // SessionKeepAlive extends a session to now + its TTL. The reply is a map: session, ttl_ms, now_ms,
-// deadline_ms. It is never answered from memory.
+// deadline_ms. A retry runs again instead of returning a stored reply.
 type SessionKeepAlive struct {
-	Session    SessionID `told:"session"`
-	SecretHash [32]byte  `told:"-"`
+	Session    SessionID `inspect:"session"`
+	SecretHash [32]byte  `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -40,11 +40,11 @@ func (SessionKeepAlive) ReadOnly() bool { return false }
 
 func (o *SessionKeepAlive) code(c *coder) { c.position(&o.Session); c.Hash(&o.SecretHash) }
 
-// SessionClose ends a session and releases what it holds. The reply is OK, also when it had ended
-// before.
+// SessionClose ends a session and releases what it holds. The reply is OK, even if the session had
+// already ended.
 type SessionClose struct {
-	Session    SessionID `told:"session"`
-	SecretHash [32]byte  `told:"-"`
+	Session    SessionID `inspect:"session"`
+	SecretHash [32]byte  `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -55,22 +55,22 @@ func (SessionClose) ReadOnly() bool { return false }
 
 func (o *SessionClose) code(c *coder) { c.position(&o.Session); c.Hash(&o.SecretHash) }
 
-// The kinds of early end, of the range of sessions.
+// The kinds for early end, in the range of sessions.
 const (
 	KindSessionOpenEarly Kind = 24
 	KindSessionEndEarly  Kind = 25
 )
 
-// SessionOpenEarly opens a session whose client agrees that it may end before its TTL has passed:
-// after EarlyMilliseconds without a renewal, if the leader finds a reason. Until then it certainly
-// lives. The reply is that of SessionOpen with early_ms, as are the replies to its renewals.
+// SessionOpenEarly opens a session that the leader may end before its TTL has passed, but only
+// after EarlyMilliseconds without a renewal. Its reply and the replies to its renewals are those of
+// SessionOpen plus early_ms.
 type SessionOpenEarly struct {
-	SecretHash      [32]byte `told:"-"`
-	TTLMilliseconds int64    `told:"ttl_ms"`
-	ClientName      string   `told:"client_name"`
-	Metadata        []byte   `told:"metadata"`
-	// MinEarlyEnd at least, the TTL at most.
-	EarlyMilliseconds int64 `told:"early_ms"`
+	SecretHash      [32]byte `inspect:"-"`
+	TTLMilliseconds int64    `inspect:"ttl_ms"`
+	ClientName      string   `inspect:"client_name"`
+	Metadata        []byte   `inspect:"metadata"`
+	// At least MinEarlyEnd, at most the TTL.
+	EarlyMilliseconds int64 `inspect:"early_ms"`
 }
 
 // Kind implements Op.
@@ -87,13 +87,13 @@ func (o *SessionOpenEarly) code(c *coder) {
 	c.Int(&o.EarlyMilliseconds)
 }
 
-// SessionEndEarly ends a session whose client agreed to that, if it has not been renewed since the
-// leader looked and has been silent for as long as it agreed to. Otherwise it changes nothing. The
+// SessionEndEarly ends a session that was opened with SessionOpenEarly, if its last renewal is
+// still the one at Renewed and is at least EarlyMilliseconds old. Otherwise it changes nothing. The
 // reply is a map: session, ended (1 or 0), why, now_ms.
 type SessionEndEarly struct {
-	Session SessionID `told:"session"`
-	// When the session was renewed last, as the leader saw it: it names the renewals that it has seen.
-	Renewed Instant `told:"renewed_ms"`
+	Session SessionID `inspect:"session"`
+	// The time of the last renewal that the leader had seen.
+	Renewed Instant `inspect:"renewed_ms"`
 }
 
 // Kind implements Op.
@@ -108,11 +108,12 @@ func (o *SessionEndEarly) code(c *coder) {
 }
 
 // SessionRenew extends a session to now + its TTL and acknowledges losses. The reply is a map:
-// session, ttl_ms, now_ms, deadline_ms, losses, losses_total. It is never answered from memory.
+// session, ttl_ms, now_ms, deadline_ms, losses, losses_total. A retry runs again instead of
+// returning a stored reply.
 type SessionRenew struct {
-	By Credentials `told:"session"`
+	By Credentials `inspect:"session"`
 	// Losses that the client has acted on.
-	Acknowledged []WaiterID `told:"acknowledged"`
+	Acknowledged []WaiterID `inspect:"acknowledged"`
 }
 
 // Kind implements Op.
@@ -126,14 +127,14 @@ func (o *SessionRenew) code(c *coder) {
 	list(c, &o.Acknowledged, func(c *coder, id *WaiterID) { c.position(id) })
 }
 
-// SessionKill makes a session end: at the deadline that it has, and until then it cannot be
-// renewed; or, with Now, at once.
+// SessionKill ends a session at its current deadline and prevents renewals until then. With Now it
+// ends the session immediately.
 type SessionKill struct {
-	Session SessionID `told:"session"`
-	// For people; must not be empty.
-	Reason string `told:"reason"`
-	Actor  string `told:"actor"` // who did it
-	Now    bool   `told:"now"`
+	Session SessionID `inspect:"session"`
+	// Human-readable; must not be empty.
+	Reason string `inspect:"reason"`
+	Actor  string `inspect:"actor"` // the operator
+	Now    bool   `inspect:"now"`
 }
 
 // Kind implements Op.
@@ -149,14 +150,14 @@ func (o *SessionKill) code(c *coder) {
 	c.Bool(&o.Now)
 }
 
-// SessionList lists sessions in the order of their ids, from after Cursor. The reply is a map:
+// SessionList lists sessions in the order of their ids, starting after Cursor. The reply is a map:
 // cursor, position, now_ms, sessions.
 type SessionList struct {
-	Cursor SessionID `told:"cursor"`
-	Count  int64     `told:"count"`
+	Cursor SessionID `inspect:"cursor"`
+	Count  int64     `inspect:"count"`
 	// Glob over client names; empty for all.
-	Match string `told:"match"`
-	Nodes bool   `told:"nodes"` // node sessions too
+	Match string `inspect:"match"`
+	Nodes bool   `inspect:"nodes"` // include node sessions
 }
 
 // Kind implements Op.
@@ -172,9 +173,9 @@ func (o *SessionList) code(c *coder) {
 	c.Bool(&o.Nodes)
 }
 
-// SessionInfo tells about one session and what it holds and waits for.
+// SessionInfo returns a session with its holds and waits.
 type SessionInfo struct {
-	Session SessionID `told:"session"`
+	Session SessionID `inspect:"session"`
 }
 
 // Kind implements Op.

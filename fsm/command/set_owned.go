@@ -2,14 +2,14 @@ package command
 
 import "github.com/coordd/coordd/fsm/internal/versions"
 
-// SetOwned is a Set with IfAbsent that its client may have sent before, without hearing the answer.
-// A name that has this very value counts as its own: it keeps its token, and the answer is that of
-// the first time.
+// SetOwned is an idempotent Set with IfAbsent, for a client that may retry after losing the reply.
+// If the name already has this value, it keeps its token, and the reply is that of a successful
+// Set.
 type SetOwned struct {
-	Name   Name     `told:"name"`
-	Value  []byte   `told:"value"`
-	Expiry Expiry   `told:"expiry"`
-	Reply  SetReply `told:"-"`
+	Name   Name     `inspect:"name"`
+	Value  []byte   `inspect:"value"`
+	Expiry Expiry   `inspect:"expiry"`
+	Reply  SetReply `inspect:"-"`
 }
 
 // Kind implements Op.

@@ -4,8 +4,8 @@ import "github.com/coordd/coordd/fsm/internal/versions"
 
 // SetAdd adds members to a set and counts the new ones (SADD).
 type SetAdd struct {
-	Name    Name     `told:"name"`
-	Members [][]byte `told:"members"`
+	Name    Name     `inspect:"name"`
+	Members [][]byte `inspect:"members"`
 }
 
 // Kind implements Op.
@@ -21,12 +21,12 @@ func (o SetAdd) elements() ([][]byte, int64) { return o.Members, 0 }
 
 func (o *SetAdd) code(c *coder) { c.name(&o.Name); c.texts(&o.Members) }
 
-// SetPop takes out members chosen by Seed, as MemberRandom chooses them (SPOP).
+// SetPop removes random members, which it chooses as MemberRandom does (SPOP).
 type SetPop struct {
-	Name  Name   `told:"name"`
-	Seed  uint64 `told:"-"`
-	Count int64  `told:"count"`
-	Many  bool   `told:"-"`
+	Name  Name   `inspect:"name"`
+	Seed  uint64 `inspect:"-"`
+	Count int64  `inspect:"count"`
+	Many  bool   `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -49,11 +49,11 @@ func (o *SetPop) code(c *coder) {
 	c.Bool(&o.Many)
 }
 
-// SetMove moves a member to another set and answers whether it was there (SMOVE).
+// SetMove moves a member to another set and returns whether it existed (SMOVE).
 type SetMove struct {
-	From   Name   `told:"from"`
-	To     Name   `told:"to"`
-	Member []byte `told:"member"`
+	From   Name   `inspect:"from"`
+	To     Name   `inspect:"to"`
+	Member []byte `inspect:"member"`
 }
 
 // Kind implements Op.
@@ -69,23 +69,23 @@ func (o SetMove) elements() ([][]byte, int64) { return [][]byte{o.Member}, 0 }
 
 func (o *SetMove) code(c *coder) { c.name(&o.From); c.name(&o.To); c.Data(&o.Member) }
 
-// Combination says which members of several sets are meant.
+// Combination is a set operation.
 type Combination uint8
 
 // The combinations.
 const (
-	Intersection Combination = 0 // those that all have
+	Intersection Combination = 0 // members of all sets
 	Union        Combination = 1
-	Difference   Combination = 2 // those that the first has and no other
+	Difference   Combination = 2 // members of only the first set
 )
 
-// SetCombine reads a combination of sets (SINTER, SUNION, SDIFF). With Counted it answers how many
-// members there are, at most Limit unless that is 0 (SINTERCARD).
+// SetCombine returns a combination of sets (SINTER, SUNION, SDIFF). With Counted it returns the
+// number of members, capped at Limit unless that is 0 (SINTERCARD).
 type SetCombine struct {
-	Names   []Name      `told:"names"`
-	How     Combination `told:"how"`
-	Counted bool        `told:"-"`
-	Limit   int64       `told:"limit"`
+	Names   []Name      `inspect:"names"`
+	How     Combination `inspect:"how"`
+	Counted bool        `inspect:"-"`
+	Limit   int64       `inspect:"limit"`
 }
 
 // Kind implements Op.
@@ -103,12 +103,12 @@ func (o *SetCombine) code(c *coder) {
 	c.Int(&o.Limit)
 }
 
-// SetStore replaces a name by a combination of sets and counts its members (SINTERSTORE and its
-// like).
+// SetStore overwrites a name with a combination of sets and returns its size (SINTERSTORE,
+// SUNIONSTORE, SDIFFSTORE).
 type SetStore struct {
-	To    Name        `told:"to"`
-	Names []Name      `told:"names"`
-	How   Combination `told:"how"`
+	To    Name        `inspect:"to"`
+	Names []Name      `inspect:"names"`
+	How   Combination `inspect:"how"`
 }
 
 // Kind implements Op.

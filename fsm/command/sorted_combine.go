@@ -2,7 +2,7 @@ package command
 
 import "github.com/coordd/coordd/fsm/internal/versions"
 
-// Aggregate says what becomes of the scores that a member has in several sorted sets.
+// Aggregate selects how a member's scores in several sorted sets are merged.
 type Aggregate uint8
 
 // The aggregates.
@@ -12,18 +12,18 @@ const (
 	ScoreMax Aggregate = 2
 )
 
-// SortedCombine reads a combination of sorted sets and sets, whose members have the score 1
-// (ZUNION, ZINTER, ZDIFF). With Counted it answers how many members there are, at most Limit unless
-// that is 0 (ZINTERCARD).
+// SortedCombine returns a combination of sorted sets and sets (ZUNION, ZINTER, ZDIFF). Members of
+// sets have the score 1. With Counted it returns the number of members, capped at Limit unless that
+// is 0 (ZINTERCARD).
 type SortedCombine struct {
-	Names []Name      `told:"names"`
-	How   Combination `told:"how"`
+	Names []Name      `inspect:"names"`
+	How   Combination `inspect:"how"`
 	// One factor for the scores of each name, or none.
-	Weights   []Score   `told:"weights"`
-	Aggregate Aggregate `told:"aggregate"`
-	Scores    bool      `told:"-"`
-	Counted   bool      `told:"-"`
-	Limit     int64     `told:"limit"`
+	Weights   []Score   `inspect:"weights"`
+	Aggregate Aggregate `inspect:"aggregate"`
+	Scores    bool      `inspect:"-"`
+	Counted   bool      `inspect:"-"`
+	Limit     int64     `inspect:"limit"`
 }
 
 // Kind implements Op.
@@ -47,14 +47,14 @@ func (o *SortedCombine) code(c *coder) {
 	c.Int(&o.Limit)
 }
 
-// SortedCombineStore replaces a name by such a combination and counts its members (ZUNIONSTORE and
-// its like).
+// SortedCombineStore overwrites a name with the result of a SortedCombine and returns its size
+// (ZUNIONSTORE, ZINTERSTORE, ZDIFFSTORE).
 type SortedCombineStore struct {
-	To        Name        `told:"to"`
-	Names     []Name      `told:"names"`
-	How       Combination `told:"how"`
-	Weights   []Score     `told:"weights"`
-	Aggregate Aggregate   `told:"aggregate"`
+	To        Name        `inspect:"to"`
+	Names     []Name      `inspect:"names"`
+	How       Combination `inspect:"how"`
+	Weights   []Score     `inspect:"weights"`
+	Aggregate Aggregate   `inspect:"aggregate"`
 }
 
 // Kind implements Op.

@@ -21,28 +21,28 @@ func (c *coder) score(v *Score) {
 
 // ScoredMember is a member with its score.
 type ScoredMember struct {
-	Score  Score  `told:"score"`
-	Member []byte `told:"member"`
+	Score  Score  `inspect:"score"`
+	Member []byte `inspect:"member"`
 }
 
-// SortedReply says in which shape a SortedAdd answers.
+// SortedReply selects the reply format of a SortedAdd.
 type SortedReply uint8
 
-// The shapes.
+// The formats.
 const (
 	SortedReplyAdded   SortedReply = 0 // how many members are new
-	SortedReplyChanged SortedReply = 1 // how many are new or have another score (CH)
-	SortedReplyScore   SortedReply = 2 // the score of the one member is increased, and answered (INCR)
+	SortedReplyChanged SortedReply = 1 // how many are new or changed their score (CH)
+	SortedReplyScore   SortedReply = 2 // increment the single member's score and return it (INCR)
 )
 
 // SortedAdd adds members or changes their scores (ZADD, ZINCRBY). Condition is Always, IfAbsent or
-// IfPresent; Only is Always, IfGreater or IfLess, of the new score against the present one.
+// IfPresent. Only is Always, IfGreater or IfLess, and compares the new score with the current one.
 type SortedAdd struct {
-	Name      Name           `told:"name"`
-	Members   []ScoredMember `told:"members"`
-	Condition Condition      `told:"condition"`
-	Only      Condition      `told:"only"`
-	Reply     SortedReply    `told:"reply"`
+	Name      Name           `inspect:"name"`
+	Members   []ScoredMember `inspect:"members"`
+	Condition Condition      `inspect:"condition"`
+	Only      Condition      `inspect:"only"`
+	Reply     SortedReply    `inspect:"reply"`
 }
 
 // Kind implements Op.
@@ -81,24 +81,24 @@ func (o *SortedAdd) code(c *coder) {
 	c.Byte((*byte)(&o.Reply), byte(SortedReplyScore))
 }
 
-// SortedBy says what a span is counted in.
+// SortedBy is the type of a span's bounds.
 type SortedBy uint8
 
-// The measures.
+// The types of bounds.
 const (
-	ByRank  SortedBy = 0 // places, counted from the end when negative
+	ByRank  SortedBy = 0 // negative ranks count from the end
 	ByScore SortedBy = 1
-	ByBytes SortedBy = 2 // the members' bytes, which says something only among equal scores (BYLEX)
+	ByBytes SortedBy = 2 // lexicographical; meaningful only among equal scores (BYLEX)
 )
 
 // Bound is one end of a span.
 type Bound struct {
-	Rank  int64  `told:"rank"`
-	Score Score  `told:"score"`
-	Bytes []byte `told:"bytes"`
-	// Beyond makes ByBytes end before (-1) or behind (1) all members.
-	Beyond int64 `told:"beyond"`
-	Open   bool  `told:"open"` // the bound itself is not meant
+	Rank  int64  `inspect:"rank"`
+	Score Score  `inspect:"score"`
+	Bytes []byte `inspect:"bytes"`
+	// With ByBytes, Beyond puts the bound before (-1) or after (1) all members.
+	Beyond int64 `inspect:"beyond"`
+	Open   bool  `inspect:"open"` // the bound is exclusive
 }
 
 func (c *coder) bound(b *Bound) {
@@ -109,15 +109,15 @@ func (c *coder) bound(b *Bound) {
 	c.Bool(&b.Open)
 }
 
-// Span is a part of a sorted set: from Min to Max, in this order or with Reverse in the other, less
-// the first Offset members, and at most Count, unless that is negative.
+// Span is a range of a sorted set from Min to Max, in descending order if Reverse is set. It skips
+// Offset members and has at most Count members, unless Count is negative.
 type Span struct {
-	By      SortedBy `told:"by"`
-	Min     Bound    `told:"min"`
-	Max     Bound    `told:"max"`
-	Reverse bool     `told:"reverse"`
-	Offset  int64    `told:"offset"`
-	Count   int64    `told:"count"`
+	By      SortedBy `inspect:"by"`
+	Min     Bound    `inspect:"min"`
+	Max     Bound    `inspect:"max"`
+	Reverse bool     `inspect:"reverse"`
+	Offset  int64    `inspect:"offset"`
+	Count   int64    `inspect:"count"`
 }
 
 func (c *coder) span(s *Span) {
@@ -131,13 +131,13 @@ func (c *coder) span(s *Span) {
 
 func (s Span) bytes() int { return 60 + len(s.Min.Bytes) + len(s.Max.Bytes) }
 
-// SortedRange reads a span (ZRANGE and its relatives), or with Counted its length (ZCOUNT,
+// SortedRange returns a span (ZRANGE and its variants), or with Counted its size (ZCOUNT,
 // ZLEXCOUNT).
 type SortedRange struct {
-	Name    Name `told:"name"`
-	Span    Span `told:"span"`
-	Scores  bool `told:"-"`
-	Counted bool `told:"-"`
+	Name    Name `inspect:"name"`
+	Span    Span `inspect:"span"`
+	Scores  bool `inspect:"-"`
+	Counted bool `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -156,12 +156,13 @@ func (o *SortedRange) code(c *coder) {
 	c.Bool(&o.Counted)
 }
 
-// SortedRank answers a member's place, or nil (ZRANK, ZREVRANK); with Score [place, score].
+// SortedRank returns a member's rank, or nil (ZRANK, ZREVRANK). With Score it returns [rank,
+// score].
 type SortedRank struct {
-	Name    Name   `told:"name"`
-	Member  []byte `told:"member"`
-	Reverse bool   `told:"reverse"`
-	Score   bool   `told:"-"`
+	Name    Name   `inspect:"name"`
+	Member  []byte `inspect:"member"`
+	Reverse bool   `inspect:"reverse"`
+	Score   bool   `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -182,10 +183,10 @@ func (o *SortedRank) code(c *coder) {
 	c.Bool(&o.Score)
 }
 
-// SortedCut takes a span out and counts it (ZREMRANGEBYSCORE and its like).
+// SortedCut removes a span and returns its size (ZREMRANGEBYSCORE and its variants).
 type SortedCut struct {
-	Name Name `told:"name"`
-	Span Span `told:"span"`
+	Name Name `inspect:"name"`
+	Span Span `inspect:"span"`
 }
 
 // Kind implements Op.
@@ -203,11 +204,11 @@ func (o SortedCut) event() string {
 
 func (o *SortedCut) code(c *coder) { c.name(&o.Name); c.span(&o.Span) }
 
-// SortedStore replaces a name by a span of a sorted set, and counts it (ZRANGESTORE).
+// SortedStore overwrites a name with a span of a sorted set and returns its size (ZRANGESTORE).
 type SortedStore struct {
-	To   Name `told:"to"`
-	From Name `told:"from"`
-	Span Span `told:"span"`
+	To   Name `inspect:"to"`
+	From Name `inspect:"from"`
+	Span Span `inspect:"span"`
 }
 
 // Kind implements Op.
@@ -221,13 +222,13 @@ func (o SortedStore) Bytes() int { return o.Span.bytes() }
 
 func (o *SortedStore) code(c *coder) { c.name(&o.To); c.name(&o.From); c.span(&o.Span) }
 
-// SortedPop takes the members with the lowest scores, or with Max the highest, from the first of
-// the sorted sets that has some (ZPOPMIN, ZMPOP, BZPOPMIN).
+// SortedPop removes the members with the lowest scores, or with Max the highest, from the first
+// sorted set that is not empty (ZPOPMIN, ZMPOP, BZPOPMIN).
 type SortedPop struct {
-	Names []Name   `told:"names"`
-	Max   bool     `told:"max"`
-	Count int64    `told:"count"`
-	Reply PopReply `told:"-"`
+	Names []Name   `inspect:"names"`
+	Max   bool     `inspect:"max"`
+	Count int64    `inspect:"count"`
+	Reply PopReply `inspect:"-"`
 }
 
 // Kind implements Op.

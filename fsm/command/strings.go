@@ -1,6 +1,6 @@
 package command
 
-// Condition says when a write takes place.
+// Condition selects when a write takes effect.
 type Condition uint8
 
 // The conditions.
@@ -23,8 +23,8 @@ type ExpiryMode uint8
 const (
 	ExpiryClear    ExpiryMode = 0 // no deadline afterwards (plain SET, GETEX PERSIST)
 	ExpiryKeep     ExpiryMode = 1 // the deadline stays (KEEPTTL, GETEX without option)
-	ExpiryRelative ExpiryMode = 2 // so many ms from the entry's instant
-	// ExpiryAbsolute is at this Unix time in ms, judged once with the clock offset in the state.
+	ExpiryRelative ExpiryMode = 2 // milliseconds after the entry's instant
+	// ExpiryAbsolute is a Unix time in milliseconds, converted once with the state's clock offset.
 	ExpiryAbsolute ExpiryMode = 3
 )
 
@@ -35,26 +35,26 @@ type Expiry struct {
 	Milliseconds int64
 }
 
-// SetReply says in which shape a Set answers.
+// SetReply selects the reply format of a Set.
 type SetReply uint8
 
-// The shapes.
+// The formats.
 const (
 	SetReplyStatus  SetReply = 0 // OK or nil
 	SetReplyInteger SetReply = 1 // 1 or 0 (SETNX)
-	SetReplyOld     SetReply = 2 // the value before, or nil (SET … GET, GETSET)
+	SetReplyOld     SetReply = 2 // the previous value, or nil (SET … GET, GETSET)
 )
 
 // Set writes a string: SET with all its options, SETNX, SETEX, PSETEX, GETSET.
 type Set struct {
-	Name  Name   `told:"name"`
-	Value []byte `told:"value"`
+	Name  Name   `inspect:"name"`
+	Value []byte `inspect:"value"`
 	// Always, IfAbsent, IfPresent, IfEqual, IfNotEqual.
-	Condition Condition `told:"condition"`
+	Condition Condition `inspect:"condition"`
 	// With IfEqual and IfNotEqual.
-	Operand []byte   `told:"operand"`
-	Expiry  Expiry   `told:"expiry"`
-	Reply   SetReply `told:"-"`
+	Operand []byte   `inspect:"operand"`
+	Expiry  Expiry   `inspect:"expiry"`
+	Reply   SetReply `inspect:"-"`
 }
 
 // Kind implements Op.
@@ -72,9 +72,9 @@ func (o *Set) code(c *coder) {
 	c.Byte((*byte)(&o.Reply), byte(SetReplyOld))
 }
 
-// Get reads a string. Virtual names (FencePrefix, FenceIfPrefix) answer tokens.
+// Get reads a string. Virtual names (FencePrefix, FenceIfPrefix) return tokens.
 type Get struct {
-	Name Name `told:"name"`
+	Name Name `inspect:"name"`
 }
 
 // Kind implements Op.
@@ -87,7 +87,7 @@ func (o *Get) code(c *coder) { c.name(&o.Name) }
 
 // GetDelete reads a string and deletes it.
 type GetDelete struct {
-	Name Name `told:"name"`
+	Name Name `inspect:"name"`
 }
 
 // Kind implements Op.
@@ -100,8 +100,8 @@ func (o *GetDelete) code(c *coder) { c.name(&o.Name) }
 
 // GetExpire reads a string and changes its deadline (GETEX).
 type GetExpire struct {
-	Name   Name   `told:"name"`
-	Expiry Expiry `told:"expiry"`
+	Name   Name   `inspect:"name"`
+	Expiry Expiry `inspect:"expiry"`
 }
 
 // Kind implements Op.
@@ -119,11 +119,11 @@ func (o GetExpire) event() string {
 
 func (o *GetExpire) code(c *coder) { c.name(&o.Name); c.expiry(&o.Expiry) }
 
-// GetRefused answers nil when there is no such name, and otherwise refuses with Text: Redis judges
-// the expiry of a GETEX only when the name exists.
+// GetRefused returns nil if the name does not exist, and otherwise the error Text. It exists
+// because Redis validates the expiry of a GETEX only if the name exists.
 type GetRefused struct {
-	Name Name   `told:"name"`
-	Text string `told:"refusal"`
+	Name Name   `inspect:"name"`
+	Text string `inspect:"refusal"`
 }
 
 // Kind implements Op.
@@ -136,9 +136,9 @@ func (o *GetRefused) code(c *coder) { c.name(&o.Name); c.Text(&o.Text) }
 
 // GetRange reads part of a string; Start and End count from the end when negative.
 type GetRange struct {
-	Name  Name  `told:"name"`
-	Start int64 `told:"start"`
-	End   int64 `told:"end"`
+	Name  Name  `inspect:"name"`
+	Start int64 `inspect:"start"`
+	End   int64 `inspect:"end"`
 }
 
 // Kind implements Op.
@@ -149,9 +149,9 @@ func (GetRange) ReadOnly() bool { return true }
 
 func (o *GetRange) code(c *coder) { c.name(&o.Name); c.Int(&o.Start); c.Int(&o.End) }
 
-// Length answers the length of a string (STRLEN).
+// Length returns the length of a string (STRLEN).
 type Length struct {
-	Name Name `told:"name"`
+	Name Name `inspect:"name"`
 }
 
 // Kind implements Op.
@@ -162,9 +162,9 @@ func (Length) ReadOnly() bool { return true }
 
 func (o *Length) code(c *coder) { c.name(&o.Name) }
 
-// MultiGet reads several strings at one moment.
+// MultiGet reads several strings atomically.
 type MultiGet struct {
-	Names []Name `told:"names"`
+	Names []Name `inspect:"names"`
 }
 
 // Kind implements Op.
@@ -175,16 +175,17 @@ func (MultiGet) ReadOnly() bool { return true }
 
 func (o *MultiGet) code(c *coder) { c.names(&o.Names) }
 
-// Pair is a name and the value it is to get.
+// Pair is a name and its new value.
 type Pair struct {
-	Name  Name   `told:"name"`
-	Value []byte `told:"value"`
+	Name  Name   `inspect:"name"`
+	Value []byte `inspect:"value"`
 }
 
-// MultiSet writes several strings as one (MSET; with IfAbsent MSETNX: all or none).
+// MultiSet writes several strings atomically (MSET). With IfAbsent it writes none if one exists
+// (MSETNX).
 type MultiSet struct {
-	Pairs    []Pair `told:"pairs"`
-	IfAbsent bool   `told:"if_absent"`
+	Pairs    []Pair `inspect:"pairs"`
+	IfAbsent bool   `inspect:"if_absent"`
 }
 
 // Kind implements Op.
@@ -198,10 +199,10 @@ func (o *MultiSet) code(c *coder) {
 	c.Bool(&o.IfAbsent)
 }
 
-// Increment adds to the integer that a string spells (INCR, DECR, INCRBY, DECRBY).
+// Increment adds to the integer in a string (INCR, DECR, INCRBY, DECRBY).
 type Increment struct {
-	Name  Name  `told:"name"`
-	Delta int64 `told:"delta"`
+	Name  Name  `inspect:"name"`
+	Delta int64 `inspect:"delta"`
 }
 
 // Kind implements Op.
@@ -212,10 +213,10 @@ func (Increment) ReadOnly() bool { return false }
 
 func (o *Increment) code(c *coder) { c.name(&o.Name); c.Int(&o.Delta) }
 
-// IncrementBy adds the floating-point number that Delta spells (INCRBYFLOAT).
+// IncrementBy adds the floating-point number in Delta (INCRBYFLOAT).
 type IncrementBy struct {
-	Name  Name   `told:"name"`
-	Delta string `told:"delta"`
+	Name  Name   `inspect:"name"`
+	Delta string `inspect:"delta"`
 }
 
 // Kind implements Op.

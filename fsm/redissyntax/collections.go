@@ -7,11 +7,11 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// What the commands of hashes, sets and sorted sets have in common.
+// Parsers that hashes, sets and sorted sets share.
 
 type parser = func(at scope, argv [][]byte) (command.Op, error)
 
-// checkCount checks how many members, fields or items one command names.
+// checkCount checks the number of members, fields or items in one command.
 func (at scope) checkCount(what string, count int) error {
 	if count > at.maxElements {
 		return errLimit("%d %s in one command are too many; the limit is %d",
@@ -20,8 +20,8 @@ func (at scope) checkCount(what string, count int) error {
 	return nil
 }
 
-// elements checks members or items: each against the limit of a value. The list is a copy, since
-// the one of the arguments is used again for the next request.
+// elements checks each member or item against the value size limit. It returns a copy of the slice,
+// because the argument slice is reused for the next request.
 func (at scope) elements(what string, texts [][]byte) ([][]byte, error) {
 	if err := at.checkCount(what, len(texts)); err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func parseSize(of command.Collection) parser {
 	}
 }
 
-// parseMember reads a command about one member, and parseMembers one about several.
+// parseMember parses a command on one member, and parseMembers a command on several.
 func parseMember(of command.Collection, form command.MemberForm) parser {
 	return membersParser(command.Members{Type: of, Form: form})
 }
@@ -80,8 +80,8 @@ func parseMemberList(of command.Collection, part command.MemberPart) parser {
 	}
 }
 
-// parseMemberScan reads HSCAN key cursor [MATCH pattern] [COUNT n] [NOVALUES], and the same of
-// other types, which have no NOVALUES.
+// parseMemberScan parses HSCAN key cursor [MATCH pattern] [COUNT n] [NOVALUES], and SSCAN and
+// ZSCAN, which lack NOVALUES.
 func parseMemberScan(of command.Collection) parser {
 	return func(at scope, argv [][]byte) (command.Op, error) {
 		key, err := name(at, argv[1])
@@ -113,7 +113,7 @@ func parseMemberScan(of command.Collection) parser {
 	}
 }
 
-// parseMemberRandom reads HRANDFIELD key [count [WITHVALUES]], and the same of other types.
+// parseMemberRandom parses HRANDFIELD key [count [WITHVALUES]], SRANDMEMBER and ZRANDMEMBER.
 func parseMemberRandom(of command.Collection, pairs string) parser {
 	return func(at scope, argv [][]byte) (command.Op, error) {
 		key, err := name(at, argv[1])

@@ -18,23 +18,23 @@ var listTable = []Command{
 		parsePush(command.Head, true)},
 	{"rpushx", -3, add | Fast | List, 1, 1, 1, "Adds items to the tail of a list that exists.",
 		parsePush(command.Tail, true)},
-	{"lpop", -2, write | List, 1, 1, 1, "Takes items from the head of a list.",
+	{"lpop", -2, write | List, 1, 1, 1, "Pops items from the head of a list.",
 		parsePop("lpop", command.Head)},
-	{"rpop", -2, write | List, 1, 1, 1, "Takes items from the tail of a list.",
+	{"rpop", -2, write | List, 1, 1, 1, "Pops items from the tail of a list.",
 		parsePop("rpop", command.Tail)},
 	{"lmpop", -4, Write | List | Counted, 0, 0, 0,
-		"Takes items from the first list that has some.", parseMultiPop},
+		"Pops items from the first list that is not empty.", parseMultiPop},
 	{"lmove", 5, add | List, 1, 2, 1, "Moves an item from one list to another.", parseMove},
 	{"rpoplpush", 3, add | List, 1, 2, 1, "Moves the last item of a list to the head of another.",
 		parseTailToHead},
 	{"llen", 2, read | List, 1, 1, 1, "Counts the items of a list.", parseSize(command.List)},
-	{"lindex", 3, ReadOnly | List, 1, 1, 1, "Answers an item.", parseIndex},
-	{"lrange", 4, ReadOnly | List, 1, 1, 1, "Answers items from one place to another.", parseItems},
+	{"lindex", 3, ReadOnly | List, 1, 1, 1, "Returns an item.", parseIndex},
+	{"lrange", 4, ReadOnly | List, 1, 1, 1, "Returns a range of items.", parseItems},
 	{"lpos", -3, ReadOnly | List, 1, 1, 1, "Finds items by their value.", parsePosition},
 	{"lset", 4, add | List, 1, 1, 1, "Replaces an item.", parseListSet},
-	{"linsert", 5, add | List, 1, 1, 1, "Adds an item beside another.", parseInsert},
+	{"linsert", 5, add | List, 1, 1, 1, "Adds an item next to another.", parseInsert},
 	{"lrem", 4, Write | List, 1, 1, 1, "Removes items by their value.", parseListRemove},
-	{"ltrim", 4, Write | List, 1, 1, 1, "Keeps items from one place to another.", parseTrim},
+	{"ltrim", 4, Write | List, 1, 1, 1, "Keeps a range of items.", parseTrim},
 }
 
 var (
@@ -43,7 +43,7 @@ var (
 		"9223372036854775807")
 )
 
-// parseAmount reads how many elements are wanted, which is no negative number.
+// parseAmount parses a non-negative number of elements.
 func parseAmount(text []byte) (int64, error) {
 	count, err := parseInteger(text)
 	if err != nil || count < 0 {
@@ -78,7 +78,7 @@ func parsePop(word string, end command.End) parser {
 	}
 }
 
-// parseMultiPop reads LMPOP numkeys key [key ...] LEFT | RIGHT [COUNT n].
+// parseMultiPop parses LMPOP numkeys key [key ...] LEFT | RIGHT [COUNT n].
 func parseMultiPop(at scope, argv [][]byte) (command.Op, error) {
 	keys, right, count, err := parsePopFrom(at, argv[1:], "left", "right")
 	if err != nil {
@@ -91,7 +91,8 @@ func parseMultiPop(at scope, argv [][]byte) (command.Op, error) {
 	return op, nil
 }
 
-// parsePopFrom reads numkeys key [key ...] FIRST | LAST [COUNT n], with the words for the two ends.
+// parsePopFrom parses numkeys key [key ...] FIRST | LAST [COUNT n], given the keywords for the two
+// ends.
 func parsePopFrom(
 	at scope,
 	argv [][]byte,
@@ -122,7 +123,7 @@ func parsePopFrom(
 	return keys, word == last, count, nil
 }
 
-// countedNames reads a number of keys, the keys, and leaves the rest.
+// countedNames parses numkeys and the keys, and returns the remaining arguments.
 func countedNames(
 	at scope,
 	argv [][]byte,
@@ -181,8 +182,8 @@ func parseIndex(at scope, argv [][]byte) (command.Op, error) {
 	return command.ListRange{Name: key, Start: index, One: true}, err
 }
 
-// parsePlaces reads a key and two places.
-func parsePlaces(
+// parseIndexRange parses a key and two indexes.
+func parseIndexRange(
 	at scope,
 	argv [][]byte,
 ) (key command.Name, start, end int64, err error) {
@@ -197,16 +198,16 @@ func parsePlaces(
 }
 
 func parseItems(at scope, argv [][]byte) (command.Op, error) {
-	key, start, end, err := parsePlaces(at, argv)
+	key, start, end, err := parseIndexRange(at, argv)
 	return command.ListRange{Name: key, Start: start, End: end}, err
 }
 
 func parseTrim(at scope, argv [][]byte) (command.Op, error) {
-	key, start, end, err := parsePlaces(at, argv)
+	key, start, end, err := parseIndexRange(at, argv)
 	return command.ListTrim{Name: key, Start: start, End: end}, err
 }
 
-// parsePosition reads LPOS key value [RANK n] [COUNT n] [MAXLEN n].
+// parsePosition parses LPOS key value [RANK n] [COUNT n] [MAXLEN n].
 func parsePosition(at scope, argv [][]byte) (command.Op, error) {
 	op := command.ListPosition{Value: argv[2], Rank: 1}
 	for i := 3; i < len(argv); i += 2 {
@@ -250,7 +251,7 @@ func takePositionOption(op *command.ListPosition, option string, text []byte) er
 	return nil
 }
 
-// errNegative is what Redis says of anything but a number that is 0 or more.
+// errNegative returns Redis' error for a value that is not a non-negative integer.
 func errNegative(option string) error {
 	return problemf("%s can't be negative", strings.ToUpper(option))
 }

@@ -10,24 +10,24 @@ func init() { register(versions.Collections, setTable) }
 var setTable = []Command{
 	{"sadd", -3, add | Fast | Set, 1, 1, 1, "Adds members to a set.", parseSetAdd},
 	{"srem", -3, write | Set, 1, 1, 1, "Removes members.", parseMemberRemove(command.MemberSet)},
-	{"sismember", 3, read | Set, 1, 1, 1, "Answers whether a member exists.",
+	{"sismember", 3, read | Set, 1, 1, 1, "Returns whether a member exists.",
 		parseMember(command.MemberSet, command.MemberExists)},
-	{"smismember", -3, read | Set, 1, 1, 1, "Answers which members exist.",
+	{"smismember", -3, read | Set, 1, 1, 1, "Returns which members exist.",
 		parseMembers(command.MemberSet, command.MemberExists)},
 	{"scard", 2, read | Set, 1, 1, 1, "Counts the members of a set.", parseSize(command.MemberSet)},
-	{"smembers", 2, ReadOnly | Set, 1, 1, 1, "Answers all members.",
+	{"smembers", 2, ReadOnly | Set, 1, 1, 1, "Returns all members.",
 		parseMemberList(command.MemberSet, command.MemberNames)},
-	{"sscan", -3, ReadOnly | Set, 1, 1, 1, "Walks the members of a set.",
+	{"sscan", -3, ReadOnly | Set, 1, 1, 1, "Scans the members of a set.",
 		parseMemberScan(command.MemberSet)},
-	{"srandmember", -2, ReadOnly | Set, 1, 1, 1, "Answers members chosen by chance.",
+	{"srandmember", -2, ReadOnly | Set, 1, 1, 1, "Returns random members.",
 		parseMemberRandom(command.MemberSet, "")},
-	{"spop", -2, write | Set, 1, 1, 1, "Takes members chosen by chance.", parseSetPop},
+	{"spop", -2, write | Set, 1, 1, 1, "Pops random members.", parseSetPop},
 	{"smove", 4, write | Set, 1, 2, 1, "Moves a member to another set.", parseSetMove},
-	{"sinter", -2, ReadOnly | Set, 1, -1, 1, "Answers the members that all sets have.",
+	{"sinter", -2, ReadOnly | Set, 1, -1, 1, "Returns the members that all sets have.",
 		parseCombine(command.Intersection)},
-	{"sunion", -2, ReadOnly | Set, 1, -1, 1, "Answers the members of any of the sets.",
+	{"sunion", -2, ReadOnly | Set, 1, -1, 1, "Returns the members of any of the sets.",
 		parseCombine(command.Union)},
-	{"sdiff", -2, ReadOnly | Set, 1, -1, 1, "Answers the members that the first set has alone.",
+	{"sdiff", -2, ReadOnly | Set, 1, -1, 1, "Returns the members that only the first set has.",
 		parseCombine(command.Difference)},
 	{"sintercard", -3, ReadOnly | Set | Counted, 0, 0, 0, "Counts the members that all sets have.",
 		parseIntersectionSize},
@@ -35,7 +35,7 @@ var setTable = []Command{
 		parseCombineStore(command.Intersection)},
 	{"sunionstore", -3, add | Set, 1, -1, 1, "Stores the members of any of the sets.",
 		parseCombineStore(command.Union)},
-	{"sdiffstore", -3, add | Set, 1, -1, 1, "Stores the members that the first set has alone.",
+	{"sdiffstore", -3, add | Set, 1, -1, 1, "Stores the members that only the first set has.",
 		parseCombineStore(command.Difference)},
 }
 
@@ -87,7 +87,7 @@ func parseCombineStore(how command.Combination) parser {
 	}
 }
 
-// parseIntersectionSize reads SINTERCARD numkeys key [key ...] [LIMIT n].
+// parseIntersectionSize parses SINTERCARD numkeys key [key ...] [LIMIT n].
 func parseIntersectionSize(at scope, argv [][]byte) (command.Op, error) {
 	if count, err := parseInteger(argv[1]); err == nil && count > int64(len(argv)-2) {
 		return nil, problemf("Number of keys can't be greater than number of args")

@@ -10,12 +10,12 @@ const combined = SortedSet | Counted
 func init() { register(versions.CompactLocks, combineTable) }
 
 var combineTable = []Command{
-	{"zunion", -3, ReadOnly | combined, 0, 0, 0, "Answers the members of any of the sorted sets.",
+	{"zunion", -3, ReadOnly | combined, 0, 0, 0, "Returns the members of any of the sorted sets.",
 		parseSortedCombine("zunion", command.Union)},
-	{"zinter", -3, ReadOnly | combined, 0, 0, 0, "Answers the members that all sorted sets have.",
+	{"zinter", -3, ReadOnly | combined, 0, 0, 0, "Returns the members that all sorted sets have.",
 		parseSortedCombine("zinter", command.Intersection)},
 	{"zdiff", -3, ReadOnly | combined, 0, 0, 0,
-		"Answers the members that the first sorted set has alone.",
+		"Returns the members that only the first sorted set has.",
 		parseSortedCombine("zdiff", command.Difference)},
 	{"zintercard", -3, ReadOnly | combined, 0, 0, 0,
 		"Counts the members that all sorted sets have.", parseSortedIntersectionSize},
@@ -24,11 +24,11 @@ var combineTable = []Command{
 	{"zinterstore", -4, add | combined, 1, 1, 1, "Stores the members that all sorted sets have.",
 		parseSortedCombineStore("zinterstore", command.Intersection)},
 	{"zdiffstore", -4, add | combined, 1, 1, 1,
-		"Stores the members that the first sorted set has alone.",
+		"Stores the members that only the first sorted set has.",
 		parseSortedCombineStore("zdiffstore", command.Difference)},
 }
 
-// sourceNames reads the number of sorted sets and their names, and leaves the rest.
+// sourceNames parses numkeys and the input keys, and returns the remaining arguments.
 func sourceNames(
 	word string, at scope, argv [][]byte,
 ) (keys []command.Name, rest [][]byte, err error) {
@@ -60,7 +60,7 @@ func parseSortedCombine(word string, how command.Combination) parser {
 	}
 }
 
-// takeAggregation reads [WEIGHTS weight [weight ...]] or [AGGREGATE SUM | MIN | MAX].
+// takeAggregation parses [WEIGHTS weight [weight ...]] or [AGGREGATE SUM | MIN | MAX].
 func takeAggregation(op *command.SortedCombine, rest [][]byte) ([][]byte, error) {
 	weights := len(op.Names) + 1
 	switch word := lower(rest[0]); {
@@ -110,7 +110,7 @@ func parseSortedCombineStore(word string, how command.Combination) parser {
 	}
 }
 
-// parseSortedIntersectionSize reads ZINTERCARD numkeys key [key ...] [LIMIT n].
+// parseSortedIntersectionSize parses ZINTERCARD numkeys key [key ...] [LIMIT n].
 func parseSortedIntersectionSize(at scope, argv [][]byte) (command.Op, error) {
 	keys, rest, err := sourceNames("zintercard", at, argv[1:])
 	if err != nil {

@@ -17,76 +17,76 @@ var sortedTable = []Command{
 	{"zadd", -4, add | Fast | SortedSet, 1, 1, 1, "Adds members with scores.", parseSortedAdd},
 	{"zincrby", 4, add | Fast | SortedSet, 1, 1, 1, "Adds to the score of a member.", parseScoreBy},
 	{"zrem", -3, write | SortedSet, 1, 1, 1, "Removes members.", parseMemberRemove(command.SortedSet)},
-	{"zscore", 3, read | SortedSet, 1, 1, 1, "Answers the score of a member.",
+	{"zscore", 3, read | SortedSet, 1, 1, 1, "Returns the score of a member.",
 		parseMember(command.SortedSet, command.MemberValue)},
-	{"zmscore", -3, read | SortedSet, 1, 1, 1, "Answers the scores of several members.",
+	{"zmscore", -3, read | SortedSet, 1, 1, 1, "Returns the scores of several members.",
 		parseMembers(command.SortedSet, command.MemberValue)},
 	{"zcard", 2, read | SortedSet, 1, 1, 1, "Counts the members of a sorted set.",
 		parseSize(command.SortedSet)},
-	{"zscan", -3, ReadOnly | SortedSet, 1, 1, 1, "Walks the members of a sorted set.",
+	{"zscan", -3, ReadOnly | SortedSet, 1, 1, 1, "Scans the members of a sorted set.",
 		parseMemberScan(command.SortedSet)},
-	{"zrandmember", -2, ReadOnly | SortedSet, 1, 1, 1, "Answers members chosen by chance.",
+	{"zrandmember", -2, ReadOnly | SortedSet, 1, 1, 1, "Returns random members.",
 		parseMemberRandom(command.SortedSet, "withscores")},
-	{"zrank", -3, read | SortedSet, 1, 1, 1, "Answers a member's place, by rising score.",
+	{"zrank", -3, read | SortedSet, 1, 1, 1, "Returns a member's rank, lowest score first.",
 		parseRank("zrank", false)},
-	{"zrevrank", -3, read | SortedSet, 1, 1, 1, "Answers a member's place, by falling score.",
+	{"zrevrank", -3, read | SortedSet, 1, 1, 1, "Returns a member's rank, highest score first.",
 		parseRank("zrevrank", true)},
 	{"zcount", 4, read | SortedSet, 1, 1, 1, "Counts the members with scores in a range.",
 		parseSpanCount(command.ByScore, asRedis)},
-	{"zlexcount", 4, read | SortedSet, 1, 1, 1, "Counts the members in a range of texts.",
+	{"zlexcount", 4, read | SortedSet, 1, 1, 1, "Counts the members in a range of names.",
 		parseSpanCount(command.ByBytes, asRedis)},
-	{"zrange", -4, ReadOnly | SortedSet, 1, 1, 1, "Answers members by place, score or text.",
+	{"zrange", -4, ReadOnly | SortedSet, 1, 1, 1, "Returns members by rank, score or name.",
 		parseRange(asRedis)},
-	{"zrevrange", -4, ReadOnly | SortedSet, 1, 1, 1, "Answers members by place, highest score first.",
+	{"zrevrange", -4, ReadOnly | SortedSet, 1, 1, 1, "Returns members by rank, highest score first.",
 		parseOldRange(command.ByRank, true, asRedis)},
-	{"zrangebyscore", -4, ReadOnly | SortedSet, 1, 1, 1, "Answers the members with scores in a range.",
+	{"zrangebyscore", -4, ReadOnly | SortedSet, 1, 1, 1, "Returns the members with scores in a range.",
 		parseOldRange(command.ByScore, false, asRedis)},
 	{"zrevrangebyscore", -4, ReadOnly | SortedSet, 1, 1, 1,
-		"Answers the members with scores in a range, highest first.",
+		"Returns the members with scores in a range, highest first.",
 		parseOldRange(command.ByScore, true, asRedis)},
-	{"zrangebylex", -4, ReadOnly | SortedSet, 1, 1, 1, "Answers the members in a range of texts.",
+	{"zrangebylex", -4, ReadOnly | SortedSet, 1, 1, 1, "Returns the members in a range of names.",
 		parseOldRange(command.ByBytes, false, asRedis)},
 	{"zrevrangebylex", -4, ReadOnly | SortedSet, 1, 1, 1,
-		"Answers the members in a range of texts, last first.",
+		"Returns the members in a range of names, last first.",
 		parseOldRange(command.ByBytes, true, asRedis)},
-	{"zrangestore", -5, add | SortedSet, 1, 2, 1, "Stores members by place, score or text.",
+	{"zrangestore", -5, add | SortedSet, 1, 2, 1, "Stores members by rank, score or name.",
 		parseRangeStore(asRedis)},
-	{"zremrangebyrank", 4, Write | SortedSet, 1, 1, 1, "Removes members by place.",
+	{"zremrangebyrank", 4, Write | SortedSet, 1, 1, 1, "Removes members by rank.",
 		parseCut(command.ByRank, asRedis)},
 	{"zremrangebyscore", 4, Write | SortedSet, 1, 1, 1, "Removes the members with scores in a range.",
 		parseCut(command.ByScore, asRedis)},
-	{"zremrangebylex", 4, Write | SortedSet, 1, 1, 1, "Removes the members in a range of texts.",
+	{"zremrangebylex", 4, Write | SortedSet, 1, 1, 1, "Removes the members in a range of names.",
 		parseCut(command.ByBytes, asRedis)},
-	{"zpopmin", -2, write | SortedSet, 1, 1, 1, "Takes the members with the lowest scores.",
+	{"zpopmin", -2, write | SortedSet, 1, 1, 1, "Pops the members with the lowest scores.",
 		parseSortedPop(false)},
-	{"zpopmax", -2, write | SortedSet, 1, 1, 1, "Takes the members with the highest scores.",
+	{"zpopmax", -2, write | SortedSet, 1, 1, 1, "Pops the members with the highest scores.",
 		parseSortedPop(true)},
 	{"zmpop", -4, Write | SortedSet | Counted, 0, 0, 0,
-		"Takes members from the first sorted set that has some.", parseSortedMultiPop},
+		"Pops members from the first sorted set that is not empty.", parseSortedMultiPop},
 }
 
-// edges says how the scores at the ends of a range are read.
-type edges bool
+// boundSyntax selects how the bounds of a score range are parsed.
+type boundSyntax bool
 
 const (
-	// asRedis leaves them to C's strtod alone, as Redis does.
-	asRedis edges = false
-	// until5 is how scripts read them until machine version 5: as any other number. So an end that
-	// was empty, or that blanks or a NUL stood in, was refused.
-	until5 edges = true
+	// asRedis accepts whatever C's strtod accepts, as Redis does.
+	asRedis boundSyntax = false
+	// beforeV5 is for scripts before machine version 5. It parses a bound like any other number, and
+	// so rejects one that is empty or contains spaces or a NUL.
+	beforeV5 boundSyntax = true
 )
 
-// earlierRanges are the parsers of scripts until machine version 5, where they differ.
+// earlierRanges holds the parsers that differ in scripts before machine version 5.
 var earlierRanges = map[string]parser{
-	"zcount":           parseSpanCount(command.ByScore, until5),
-	"zrange":           parseRange(until5),
-	"zrangebyscore":    parseOldRange(command.ByScore, false, until5),
-	"zrevrangebyscore": parseOldRange(command.ByScore, true, until5),
-	"zrangestore":      parseRangeStore(until5),
-	"zremrangebyscore": parseCut(command.ByScore, until5),
+	"zcount":           parseSpanCount(command.ByScore, beforeV5),
+	"zrange":           parseRange(beforeV5),
+	"zrangebyscore":    parseOldRange(command.ByScore, false, beforeV5),
+	"zrevrangebyscore": parseOldRange(command.ByScore, true, beforeV5),
+	"zrangestore":      parseRangeStore(beforeV5),
+	"zremrangebyscore": parseCut(command.ByScore, beforeV5),
 }
 
-// parseScore reads a score, which is not NaN and not beyond the range of its type.
+// parseScore parses a score. It rejects NaN and values outside the range of a float64.
 func parseScore(text []byte) (command.Score, error) {
 	score, err := parseDouble(text)
 	if err != nil {
@@ -95,21 +95,21 @@ func parseScore(text []byte) (command.Score, error) {
 	return score, nil
 }
 
-// parseDouble reads a number as C's strtod does. One that is too large is infinite, and an
+// parseDouble parses a number as C's strtod does. On overflow it returns an infinity and
 // strconv.ErrRange.
 func parseDouble(text []byte) (command.Score, error) {
-	spelled := string(text)
-	if strings.Contains(spelled, "0x") && !strings.Contains(spelled, "p") {
-		spelled += "p0" // which C does not ask for
+	number := string(text)
+	if strings.Contains(number, "0x") && !strings.Contains(number, "p") {
+		number += "p0" // the exponent is optional in C
 	}
-	score, err := strconv.ParseFloat(spelled, 64)
-	if math.IsNaN(score) || strings.Contains(spelled, "_") {
+	score, err := strconv.ParseFloat(number, 64)
+	if math.IsNaN(score) || strings.Contains(number, "_") {
 		return 0, errNotFloat
 	}
 	return command.Score(score), err
 }
 
-// parseSortedAdd reads ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...].
+// parseSortedAdd parses ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...].
 func parseSortedAdd(at scope, argv [][]byte) (command.Op, error) {
 	op := command.SortedAdd{}
 	next, nx, xx, gt, lt, changed, increases := 2, false, false, false, false, false, false
@@ -194,9 +194,9 @@ func parseRank(word string, reverse bool) parser {
 	}
 }
 
-// parseBound reads one end of a range.
+// parseBound parses one bound of a range.
 func parseBound(
-	by command.SortedBy, ends edges, text []byte,
+	by command.SortedBy, ends boundSyntax, text []byte,
 ) (bound command.Bound, err error) {
 	switch by {
 	case command.ByRank:
@@ -208,8 +208,8 @@ func parseBound(
 	if len(text) > 0 && text[0] == '(' {
 		bound.Open, text = true, text[1:]
 	}
-	read := parseEdge
-	if ends == until5 {
+	read := parseScoreBound
+	if ends == beforeV5 {
 		read = parseDouble
 	}
 	if bound.Score, err = read(text); err != nil && !errors.Is(err, strconv.ErrRange) {
@@ -218,9 +218,9 @@ func parseBound(
 	return bound, nil
 }
 
-// parseEdge reads the score at an end of a range, which Redis leaves to C's strtod alone: blanks
-// may stand before it, a NUL ends it, and nothing at all is 0.
-func parseEdge(text []byte) (command.Score, error) {
+// parseScoreBound parses a score bound as Redis does with strtod: leading spaces are allowed, a NUL
+// ends the number, and an empty string is 0.
+func parseScoreBound(text []byte) (command.Score, error) {
 	if text, _, _ = bytes.Cut(text, []byte{0}); len(text) == 0 {
 		return 0, nil
 	}
@@ -242,10 +242,10 @@ func parseTextBound(text []byte) (bound command.Bound, err error) {
 	return bound, nil
 }
 
-// parseSpan reads both ends. When the order is reversed, scores and texts come with the higher
-// first.
+// parseSpan parses both bounds. In reverse order, score and lexicographical ranges start with the
+// upper bound.
 func parseSpan(
-	by command.SortedBy, reverse bool, read edges, ends [][]byte,
+	by command.SortedBy, reverse bool, read boundSyntax, ends [][]byte,
 ) (command.Span, error) {
 	span := command.Span{By: by, Reverse: reverse, Count: -1}
 	var err error
@@ -261,7 +261,7 @@ func parseSpan(
 	return span, nil
 }
 
-func parseSpanCount(by command.SortedBy, ends edges) parser {
+func parseSpanCount(by command.SortedBy, ends boundSyntax) parser {
 	return func(at scope, argv [][]byte) (command.Op, error) {
 		span, err := parseSpan(by, false, ends, argv[2:])
 		if err != nil {
@@ -272,7 +272,7 @@ func parseSpanCount(by command.SortedBy, ends edges) parser {
 	}
 }
 
-func parseCut(by command.SortedBy, ends edges) parser {
+func parseCut(by command.SortedBy, ends boundSyntax) parser {
 	return func(at scope, argv [][]byte) (command.Op, error) {
 		span, err := parseSpan(by, false, ends, argv[2:])
 		if err != nil {
@@ -283,17 +283,17 @@ func parseCut(by command.SortedBy, ends edges) parser {
 	}
 }
 
-// rangeOptions are what may follow the ends of a range.
+// rangeOptions are the options that may follow the bounds of a range.
 type rangeOptions struct {
 	by            command.SortedBy
 	reverse       bool
 	limited       bool
 	offset, count int64
 	scores        bool
-	ends          edges
+	ends          boundSyntax
 }
 
-// take reads the options. With old the command says by itself what it ranges over.
+// take parses the options. If old is set, the command's name already determines the type of range.
 func (o *rangeOptions) take(options [][]byte, old bool) error {
 	for i := 0; i < len(options); i++ {
 		switch word := lower(options[i]); {
@@ -337,14 +337,14 @@ func (o *rangeOptions) span(ends [][]byte) (command.Span, error) {
 	return span, err
 }
 
-// parseRange reads ZRANGE key min max [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES].
-func parseRange(ends edges) parser {
+// parseRange parses ZRANGE key min max [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES].
+func parseRange(ends boundSyntax) parser {
 	return func(at scope, argv [][]byte) (command.Op, error) {
 		return rangeWith(rangeOptions{ends: ends}, false, at, argv)
 	}
 }
 
-func parseOldRange(by command.SortedBy, reverse bool, ends edges) parser {
+func parseOldRange(by command.SortedBy, reverse bool, ends boundSyntax) parser {
 	return func(at scope, argv [][]byte) (command.Op, error) {
 		options := rangeOptions{by: by, reverse: reverse, ends: ends}
 		return rangeWith(options, true, at, argv)
@@ -368,7 +368,7 @@ func rangeWith(
 	return command.SortedRange{Name: key, Span: span, Scores: options.scores}, err
 }
 
-func parseRangeStore(ends edges) parser {
+func parseRangeStore(ends boundSyntax) parser {
 	return func(at scope, argv [][]byte) (command.Op, error) {
 		return storeRange(rangeOptions{ends: ends}, at, argv)
 	}
@@ -409,7 +409,7 @@ func parseSortedPop(highest bool) parser {
 	}
 }
 
-// parseSortedMultiPop reads ZMPOP numkeys key [key ...] MIN | MAX [COUNT n].
+// parseSortedMultiPop parses ZMPOP numkeys key [key ...] MIN | MAX [COUNT n].
 func parseSortedMultiPop(at scope, argv [][]byte) (command.Op, error) {
 	keys, highest, count, err := parsePopFrom(at, argv[1:], "min", "max")
 	if err != nil {

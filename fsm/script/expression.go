@@ -157,7 +157,7 @@ func (t *table) lay(r *runner, e *Expression, positional int, keyed []field) {
 	}
 	t.layout = newLayout(shown, len(keyed))
 	for _, f := range keyed {
-		t.makePlace(f.key)
+		t.reserve(f.key)
 	}
 	if positional > t.layout.array {
 		t.resize(positional, len(t.layout.nodes))

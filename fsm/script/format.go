@@ -6,32 +6,32 @@ import (
 	"strings"
 )
 
-// conversion is what stands between % and the letter of string.format, as C reads it.
+// conversion holds the flags, width and precision of a string.format directive, as in C.
 type conversion struct {
 	left, plus, blank, alternate, zeros bool
-	width, precision                    int // the precision is -1 when there is none
+	width, precision                    int // precision is -1 if absent
 }
 
-// longestFormatted is the length from which on Lua leaves texts to themselves, without a precision.
-const longestFormatted = 100
+// verbatimLength is the length from which Lua copies a string unformatted if there is no precision.
+const verbatimLength = 100
 
 func readConversion(text string) conversion {
 	rest := strings.TrimLeft(text, "-+ #0")
 	flags := text[:len(text)-len(rest)]
-	width, precision, pointed := strings.Cut(rest, ".")
+	width, precision, hasPrecision := strings.Cut(rest, ".")
 	c := conversion{
 		left: strings.Contains(flags, "-"), plus: strings.Contains(flags, "+"),
 		blank: strings.Contains(flags, " "), alternate: strings.Contains(flags, "#"),
 		zeros: strings.Contains(flags, "0"), precision: -1,
 	}
 	c.width, _ = strconv.Atoi(width)
-	if pointed {
+	if hasPrecision {
 		c.precision, _ = strconv.Atoi(precision)
 	}
 	return c
 }
 
-// pad brings a text to the width. Zeros go between the sign and the digits.
+// pad pads text to the width. Zeros go between the sign and the digits.
 func (c conversion) pad(sign, text string) string {
 	missing := max(0, c.width-len(sign)-len(text))
 	switch {
@@ -55,9 +55,9 @@ func (c conversion) sign(negative bool) string {
 	return ""
 }
 
-// text counts bytes, and ends at a zero byte.
+// text formats a string. It counts bytes, not characters, and stops at a NUL byte.
 func (c conversion) text(text string) string {
-	if c.precision < 0 && len(text) >= longestFormatted {
+	if c.precision < 0 && len(text) >= verbatimLength {
 		return text
 	}
 	text, _, _ = strings.Cut(text, "\x00")
@@ -68,7 +68,7 @@ func (c conversion) text(text string) string {
 	return c.pad("", text)
 }
 
-// digits applies the precision of an integer: the least number of digits.
+// digits applies the precision of an integer, which is its minimum number of digits.
 func (c conversion) digits(sign, digits string) string {
 	if c.precision >= 0 {
 		c.zeros = false

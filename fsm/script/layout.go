@@ -5,37 +5,37 @@ import (
 	"math/bits"
 )
 
-// layout is where Lua 5.1 would keep the entries of a table: those of the keys 1 to array in a
-// list, the others in nodes. It holds no values. Only the length of a table with holes depends on
-// it, and users who test their scripts with Redis rely on what they saw there. The steps are those
-// of Lua's ltable.c, because the order of writes decides.
+// layout models where Lua 5.1 would store the entries of a table: keys 1 to array in the array
+// part, and the others in the hash part (nodes). It holds no values. Only the length of a table
+// with holes depends on it, and users who test their scripts with Redis rely on that length. The
+// algorithms follow Lua's ltable.c, because the result depends on the order of writes.
 type layout struct {
 	array  int
-	nodes  []node // none, or a power of two
-	free   int    // nodes from here on were given to keys whose own place was taken
-	moved  int    // the work of rearranging that the script has not paid for yet
-	probed int    // nodes of chains that were visited, and not paid for yet
+	nodes  []node // the length is 0 or a power of two
+	free   int    // the search for a free node continues below this index
+	moved  int    // rehashing work that is not charged yet
+	probed int    // visited chain nodes that are not charged yet
 }
 
-// node has one key, or none. The value of the key may be nil: then the place may be taken.
+// node holds at most one key. If the key's value is nil, the node can be reused.
 type node struct {
 	key  value
 	used bool
 	hash uint32
-	next int // place + 1 of the next node of the chain, 0 at its end
+	next int // index + 1 of the next node in the chain, or 0 at its end
 }
 
-// longestArray is the highest key that Lua keeps in a list.
-const longestArray = 1 << 26
+// maxArrayIndex is the highest key that Lua stores in the array part.
+const maxArrayIndex = 1 << 26
 
-// newLayout is the layout of a constructor with so many values without and with keys.
+// newLayout returns the layout of a table constructor with the given numbers of fields.
 func newLayout(positional, keyed int) layout {
 	l := layout{array: roundedSize(positional)}
 	l.makeNodes(roundedSize(keyed))
 	return l
 }
 
-// denseLayout is that of a table that was filled with the keys 1, 2, 3, … one by one.
+// denseLayout returns the layout of a table that was filled with the keys 1, 2, 3, … in order.
 func denseLayout(size int) layout {
 	if size == 0 {
 		return layout{}
@@ -43,7 +43,7 @@ func denseLayout(size int) layout {
 	return layout{array: 1 << bits.Len(uint(size-1))}
 }
 
-// roundedSize is what is left of a size in the instruction that makes a table: three bits and an
+// roundedSize rounds a size up as Lua's NEWTABLE instruction does, to a three-bit mantissa and an
 // exponent.
 func roundedSize(size int) int {
 	exponent := 0
@@ -62,17 +62,17 @@ func (l *layout) makeNodes(size int) {
 	}
 }
 
-// arrayIndex is the key as a place in a list, 0 when it has none.
+// arrayIndex returns the key as an array index, or 0 if it is not one.
 func arrayIndex(key value) int {
 	if key.kind != kindNumber || key.number != math.Trunc(key.number) ||
-		key.number < 1 || key.number > longestArray {
+		key.number < 1 || key.number > maxArrayIndex {
 		return 0
 	}
 	return int(key.number)
 }
 
-// hashOf is Lua's hash of a key. That of tables and functions depends on their address, which is
-// different in each run of Redis, too.
+// hashOf returns Lua's hash of a key. For tables and functions Lua hashes the address, which also
+// differs between runs of Redis.
 func hashOf(key value) uint32 {
 	switch key.kind {
 	case kindNumber:
@@ -91,15 +91,15 @@ func hashOf(key value) uint32 {
 	return uint32(key.number)
 }
 
-// home is where a key belongs.
-func (l *layout) home(key value, hash uint32) int {
+// mainPosition returns the node that a key hashes to.
+func (l *layout) mainPosition(key value, hash uint32) int {
 	if key.kind == kindNumber && key.number != 0 {
 		return int(hash % (uint32(len(l.nodes)-1) | 1))
 	}
 	return int(hash & uint32(len(l.nodes)-1))
 }
 
-// has reports whether a key has a place.
+// has reports whether a key has a slot.
 func (l *layout) has(key value, hash uint32) bool {
 	if i := arrayIndex(key); 0 < i && i <= l.array {
 		return true
@@ -107,7 +107,7 @@ func (l *layout) has(key value, hash uint32) bool {
 	if len(l.nodes) == 0 {
 		return false
 	}
-	for i := l.home(key, hash) + 1; i > 0; i = l.nodes[i-1].next {
+	for i := l.mainPosition(key, hash) + 1; i > 0; i = l.nodes[i-1].next {
 		l.probed++
 		if n := &l.nodes[i-1]; n.used && n.hash == hash && n.key.equals(key) {
 			return true
@@ -116,26 +116,26 @@ func (l *layout) has(key value, hash uint32) bool {
 	return false
 }
 
-// makePlace gives a key a place before its value is written. The table may be rearranged for that.
-func (t *table) makePlace(key value) {
+// reserve gives a key a slot before its value is written. It may rehash the table.
+func (t *table) reserve(key value) {
 	hash := hashOf(key)
 	for l := &t.layout; !l.has(key, hash) && !t.insert(key, hash); {
-		t.rearrange(key)
+		t.rehash(key)
 	}
 }
 
-// filled reports whether a key has a value now.
-func (t *table) filled(key value) bool { return t.get(key).kind != kindNil }
+// hasValue reports whether a key has a non-nil value.
+func (t *table) hasValue(key value) bool { return t.get(key).kind != kindNil }
 
-// insert puts a new key into the nodes. It is false when there is no room.
+// insert adds a key to the hash part. It returns false if that is full.
 func (t *table) insert(key value, hash uint32) bool {
 	l := &t.layout
 	if len(l.nodes) == 0 {
 		return false
 	}
-	home := l.home(key, hash)
-	at := &l.nodes[home]
-	if !at.used || !t.filled(at.key) {
+	main := l.mainPosition(key, hash)
+	at := &l.nodes[main]
+	if !at.used || !t.hasValue(at.key) {
 		at.key, at.hash, at.used = key, hash, true
 		return true
 	}
@@ -143,8 +143,8 @@ func (t *table) insert(key value, hash uint32) bool {
 	if free < 0 {
 		return false
 	}
-	if other := l.home(at.key, at.hash); other != home { // who is there gives way
-		for l.nodes[other].next != home+1 {
+	if other := l.mainPosition(at.key, at.hash); other != main { // move the colliding key away
+		for l.nodes[other].next != main+1 {
 			other = l.nodes[other].next - 1
 			l.probed++
 		}
@@ -158,7 +158,7 @@ func (t *table) insert(key value, hash uint32) bool {
 	return true
 }
 
-// takeFree finds a node that never had a key, from the end; -1 when there is none.
+// takeFree returns the highest node that never had a key, or -1.
 func (l *layout) takeFree() int {
 	for l.free > 0 {
 		l.free--
@@ -169,11 +169,11 @@ func (l *layout) takeFree() int {
 	return -1
 }
 
-// rearrange chooses the sizes anew, with room for one more key: the list becomes the longest of
-// which more than half is in use.
-func (t *table) rearrange(key value) {
+// rehash recomputes the sizes with room for one more key. The array part becomes the largest one
+// that is more than half full.
+func (t *table) rehash(key value) {
 	l := &t.layout
-	var counts [27]int // of the keys above 2^(i-1), up to 2^i
+	var counts [27]int // counts[i] is the number of keys in (2^(i-1), 2^i]
 	total, inArray := 1, 0
 	count := func(key value) {
 		if i := arrayIndex(key); i > 0 {
@@ -182,13 +182,13 @@ func (t *table) rearrange(key value) {
 		}
 	}
 	for i := 1; i <= l.array; i++ {
-		if key := numberOf(float64(i)); t.filled(key) {
+		if key := numberOf(float64(i)); t.hasValue(key) {
 			count(key)
 			total++
 		}
 	}
 	for i := range l.nodes {
-		if n := &l.nodes[i]; n.used && t.filled(n.key) {
+		if n := &l.nodes[i]; n.used && t.hasValue(n.key) {
 			count(n.key)
 			total++
 		}
@@ -208,28 +208,29 @@ func (t *table) rearrange(key value) {
 	t.resize(size, total-kept)
 }
 
-// resize gives the list and the nodes other sizes, and every key that has a value its place there.
+// resize sets the sizes of both parts and reinserts every key that has a value.
 func (t *table) resize(array, nodes int) {
 	l := &t.layout
 	before, old := l.array, l.nodes
 	l.array = array
 	l.makeNodes(nodes)
 	for i := array + 1; i <= before; i++ {
-		if key := numberOf(float64(i)); t.filled(key) {
-			t.makePlace(key)
+		if key := numberOf(float64(i)); t.hasValue(key) {
+			t.reserve(key)
 		}
 	}
 	for i := len(old) - 1; i >= 0; i-- {
-		if old[i].used && t.filled(old[i].key) {
-			t.makePlace(old[i].key)
+		if old[i].used && t.hasValue(old[i].key) {
+			t.reserve(old[i].key)
 		}
 	}
 }
 
-// border is the length of a table as Lua finds it: a key with a value before one without.
+// border returns the length of a table as Lua computes it: an index that has a value while the next
+// one does not.
 func (t *table) border() int {
 	l := &t.layout
-	filled := func(i int) bool { return t.filled(numberOf(float64(i))) }
+	filled := func(i int) bool { return t.hasValue(numberOf(float64(i))) }
 	low, high := 0, l.array
 	if high == 0 || filled(high) {
 		if len(l.nodes) == 0 {

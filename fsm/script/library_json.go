@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// maxJSONDepth is how deep tables and texts may nest, as in Redis.
+// maxJSONDepth is the nesting limit for encoding and decoding, as in Redis.
 const maxJSONDepth = 1000
 
 func jsonEncode(r *runner, line uint32, arguments []value) []value {
@@ -76,7 +76,7 @@ func (w *jsonWriter) string(text string) {
 	w.text.WriteByte('"')
 }
 
-// jsonEscape is how a byte is written that cannot stand for itself.
+// jsonEscape returns the escape sequence for a byte, or "" if it needs none.
 func jsonEscape(c byte) string {
 	const hex = "0123456789abcdef"
 	if i := strings.IndexByte("\"\\/\b\f\n\r\t", c); i >= 0 {
@@ -128,7 +128,7 @@ func (w *jsonWriter) table(v value, depth int) {
 	w.write("}")
 }
 
-// entries are those of a table, with the steps and the memory that it takes to list them.
+// entries returns the entries of a table and charges the steps and memory for listing them.
 func (r *runner) entries(t *table) []field {
 	count := len(t.list) + len(t.fields)
 	r.step(count)
@@ -136,8 +136,8 @@ func (r *runner) entries(t *table) []field {
 	return t.pairs()
 }
 
-// listLength is the largest key of a table that has no other keys than positive integers, and how
-// many there are. Any other table has the length -1.
+// listLength returns the largest key and the number of keys if all keys are positive integers.
+// Otherwise length is -1.
 func listLength(entries []field) (length, items int) {
 	for _, entry := range entries {
 		key := entry.key.number

@@ -17,21 +17,21 @@ func jsonDecode(r *runner, line uint32, arguments []value) []value {
 	r.weigh(len(text) / 2)
 	p := jsonReader{runner: r, line: line, text: text}
 	decoded := p.value(p.next())
-	if token := p.next(); token.is != jsonEnd {
+	if token := p.next(); token.kind != jsonEnd {
 		p.unexpected("the end", token)
 	}
 	return r.one(decoded)
 }
 
-// jsonToken is what a token is, in the words of errors; a single sign stands for itself.
+// jsonToken is a lexical token.
 type jsonToken struct {
-	is    string
-	at    int // where it begins, or where it is wrong
-	value value
-	wrong string // what is wrong with it; empty: nothing
+	kind    string
+	at      int // offset of the token or of the error
+	value   value
+	message string // error message; empty for a valid token
 }
 
-// What tokens are. Errors call them so.
+// Token types, with the names that appear in cjson's error messages.
 const (
 	jsonObjectBegin = "T_OBJ_BEGIN"
 	jsonObjectEnd   = "T_OBJ_END"
@@ -47,12 +47,12 @@ const (
 	jsonError       = "T_ERROR"
 )
 
-var jsonSigns = map[byte]string{
+var jsonPunctuation = map[byte]string{
 	'{': jsonObjectBegin, '}': jsonObjectEnd, '[': jsonArrayBegin, ']': jsonArrayEnd,
 	':': jsonColon, ',': jsonComma,
 }
 
-// jsonReader reads a text, which ends at a zero byte.
+// jsonReader parses a string. A NUL byte ends the input.
 type jsonReader struct {
 	*runner
 	line  uint32
@@ -61,7 +61,7 @@ type jsonReader struct {
 	depth int
 }
 
-// peek is the byte so many places on, and 0 behind the end.
+// peek returns the byte at the given distance, or 0 past the end.
 func (p *jsonReader) peek(ahead int) byte {
 	if p.at+ahead < len(p.text) {
 		return p.text[p.at+ahead]
@@ -70,9 +70,9 @@ func (p *jsonReader) peek(ahead int) byte {
 }
 
 func (p *jsonReader) unexpected(expected string, token jsonToken) {
-	found := token.is
-	if token.wrong != "" {
-		found = token.wrong
+	found := token.kind
+	if token.message != "" {
+		found = token.message
 	}
 	p.raise(p.line, "Expected "+expected+" but found "+found+" at character "+
 		strconv.Itoa(token.at+1))
@@ -86,55 +86,55 @@ func (p *jsonReader) next() jsonToken {
 	}
 	p.step(1 + (p.at-begin)/16)
 	c, at := p.peek(0), p.at
-	if sign, is := jsonSigns[c]; is {
+	if kind, found := jsonPunctuation[c]; found {
 		p.at++
-		return jsonToken{is: sign, at: at}
+		return jsonToken{kind: kind, at: at}
 	}
 	rest := p.text[min(p.at, len(p.text)):]
 	switch {
 	case c == 0:
-		return jsonToken{is: jsonEnd, at: at}
+		return jsonToken{kind: jsonEnd, at: at}
 	case c == '"':
 		return p.string()
 	case c == '-' || c >= '0' && c <= '9':
 		return p.number(rest)
 	case strings.HasPrefix(rest, "true"):
 		p.at += len("true")
-		return jsonToken{is: jsonBoolean, at: at, value: booleanOf(true)}
+		return jsonToken{kind: jsonBoolean, at: at, value: booleanOf(true)}
 	case strings.HasPrefix(rest, "false"):
 		p.at += len("false")
-		return jsonToken{is: jsonBoolean, at: at, value: booleanOf(false)}
+		return jsonToken{kind: jsonBoolean, at: at, value: booleanOf(false)}
 	case strings.HasPrefix(rest, "null"):
 		p.at += len("null")
-		return jsonToken{is: jsonNull, at: at, value: value{kind: kindNull}}
+		return jsonToken{kind: jsonNull, at: at, value: value{kind: kindNull}}
 	case c == '+' || isWord(rest, "inf") || isWord(rest, "nan"):
 		return p.number(rest)
 	}
-	return p.wrong("invalid token")
+	return p.errorToken("invalid token")
 }
 
 func isWord(text, word string) bool {
 	return len(text) >= len(word) && strings.EqualFold(text[:len(word)], word)
 }
 
-func (p *jsonReader) wrong(what string) jsonToken {
-	return jsonToken{is: jsonError, at: p.at, wrong: what}
+func (p *jsonReader) errorToken(what string) jsonToken {
+	return jsonToken{kind: jsonError, at: p.at, message: what}
 }
 
-// number reads what C's strtod would.
+// number parses a number as C's strtod does.
 func (p *jsonReader) number(rest string) jsonToken {
 	length := numberLength(rest)
 	number, ok := parseAsC(rest[:length])
 	if length == 0 || !ok {
-		return p.wrong("invalid number")
+		return p.errorToken("invalid number")
 	}
-	token := jsonToken{is: jsonNumber, at: p.at, value: numberOf(number)}
+	token := jsonToken{kind: jsonNumber, at: p.at, value: numberOf(number)}
 	p.step(length / 8)
 	p.at += length
 	return token
 }
 
-// numberLength is how many bytes at the beginning of a text spell a number in C.
+// numberLength returns the length of the longest prefix of text that is a number in C.
 func numberLength(text string) int {
 	at := 0
 	if at < len(text) && (text[at] == '+' || text[at] == '-') {
@@ -167,7 +167,8 @@ func numberLength(text string) int {
 	return at
 }
 
-// countDigits is the length of digits with at most one point among them; 0 without a digit.
+// countDigits returns the length of the leading digits, with at most one point among them. It
+// returns 0 if there is no digit.
 func countDigits(text, digits string) int {
 	whole := len(text) - len(strings.TrimLeft(text, digits))
 	if whole == len(text) || text[whole] != '.' {
@@ -187,7 +188,7 @@ func (p *jsonReader) string() jsonToken {
 	var text strings.Builder
 	for c := p.peek(0); c != '"'; c = p.peek(0) {
 		if c == 0 {
-			return p.wrong("unexpected end of string")
+			return p.errorToken("unexpected end of string")
 		}
 		if c != '\\' {
 			text.WriteByte(c)
@@ -197,13 +198,13 @@ func (p *jsonReader) string() jsonToken {
 		escape := p.peek(1)
 		if escape == 'u' {
 			if !p.unicode(&text) {
-				return p.wrong("invalid unicode escape code")
+				return p.errorToken("invalid unicode escape code")
 			}
 			continue
 		}
 		i := strings.IndexByte(`"\/bfnrt`, escape)
 		if i < 0 {
-			return p.wrong("invalid escape code")
+			return p.errorToken("invalid escape code")
 		}
 		text.WriteByte("\"\\/\b\f\n\r\t"[i])
 		p.at += 2
@@ -211,10 +212,10 @@ func (p *jsonReader) string() jsonToken {
 	p.at++
 	p.take(text.Len())
 	p.step((p.at - begin) / 16)
-	return jsonToken{is: jsonString, at: begin, value: stringOf(text.String())}
+	return jsonToken{kind: jsonString, at: begin, value: stringOf(text.String())}
 }
 
-// unicode reads \uXXXX, or two of them that are one character. It is false when they are none.
+// unicode parses \uXXXX or a surrogate pair. It returns false if the escape is invalid.
 func (p *jsonReader) unicode(text *strings.Builder) bool {
 	code, ok := p.hex4(2)
 	if !ok {
@@ -249,7 +250,7 @@ func (p *jsonReader) hex4(ahead int) (uint64, bool) {
 func (p *jsonReader) value(token jsonToken) value {
 	p.weigh(stepsPerConversion)
 	p.weighDigits(token.value.number)
-	switch token.is {
+	switch token.kind {
 	case jsonString, jsonNumber, jsonBoolean, jsonNull:
 		return token.value
 	case jsonObjectBegin:
@@ -272,7 +273,7 @@ func (p *jsonReader) nested(fill func(*table)) value {
 	return tableOf(t)
 }
 
-// emptyTable makes a table as "{}" does.
+// emptyTable creates a table as "{}" does.
 func (r *runner) emptyTable() *table {
 	r.take(tableBytes)
 	r.weigh(stepsPerTable)
@@ -281,19 +282,19 @@ func (r *runner) emptyTable() *table {
 
 func (p *jsonReader) object(t *table) {
 	token := p.next()
-	if token.is == jsonObjectEnd {
+	if token.kind == jsonObjectEnd {
 		return
 	}
 	for {
-		if token.is != jsonString {
+		if token.kind != jsonString {
 			p.unexpected("object key string", token)
 		}
 		key := token.value
-		if token = p.next(); token.is != jsonColon {
+		if token = p.next(); token.kind != jsonColon {
 			p.unexpected("colon", token)
 		}
 		p.write(t, key, p.value(p.next()))
-		switch token = p.next(); token.is {
+		switch token = p.next(); token.kind {
 		case jsonObjectEnd:
 			return
 		case jsonComma:
@@ -306,12 +307,12 @@ func (p *jsonReader) object(t *table) {
 
 func (p *jsonReader) array(t *table) {
 	token := p.next()
-	if token.is == jsonArrayEnd {
+	if token.kind == jsonArrayEnd {
 		return
 	}
 	for i := 1; ; i++ {
 		p.put(t, i, p.value(token))
-		switch token = p.next(); token.is {
+		switch token = p.next(); token.kind {
 		case jsonArrayEnd:
 			return
 		case jsonComma:

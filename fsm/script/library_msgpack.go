@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// maxPackDepth is how deep tables are packed. Deeper ones become nil, as in Redis.
+// maxPackDepth is the nesting limit for packing. Deeper tables become nil, as in Redis.
 const maxPackDepth = 16
 
 func msgpackPack(r *runner, line uint32, arguments []value) []value {
@@ -20,13 +20,13 @@ func msgpackPack(r *runner, line uint32, arguments []value) []value {
 	return r.one(stringOf(string(w.bytes)))
 }
 
-// packer writes values behind each other.
+// packer encodes a sequence of values.
 type packer struct {
 	*runner
 	bytes []byte
 }
 
-// head writes a type and its number or length, in so many bytes.
+// head writes a type byte, followed by a number or length of size bytes.
 func (w *packer) head(kind byte, number uint64, size int) {
 	w.take(1 + size)
 	var big [8]byte
@@ -61,7 +61,8 @@ func (w *packer) value(v value, depth int) {
 	}
 }
 
-// length writes a type with a length: in one byte when it is below a limit, else in two or four.
+// length writes a type and a length: combined in one byte if the length is below short, and
+// otherwise with a two- or four-byte length.
 func (w *packer) length(length, short int, fixed, long byte) {
 	switch {
 	case length < short:
@@ -84,7 +85,7 @@ func (w *packer) number(number float64) {
 	}
 }
 
-// integer takes as few bytes as it can.
+// integer writes n in the shortest encoding.
 func (w *packer) integer(n int64) {
 	if n >= -32 && n <= math.MaxInt8 {
 		w.head(byte(n), 0, 0)
@@ -135,8 +136,8 @@ func msgpackUnpackLimit(r *runner, line uint32, arguments []value) []value {
 	return r.unpackSome(line, r.textArgument(line, "unpack_limit", arguments, 0), limit, offset)
 }
 
-// unpackSome unpacks up to so many values from a place on; with neither limit nor place, all of
-// them. Otherwise the place to go on from comes first, and is -1 at the end.
+// unpackSome decodes up to limit values, starting at offset. If both are 0, it decodes all values.
+// Otherwise the first result is the next offset, or -1 at the end of the input.
 func (r *runner) unpackSome(line uint32, text string, limit, offset int64) []value {
 	switch {
 	case limit < 0 || offset < 0:
@@ -166,7 +167,7 @@ func (r *runner) unpackSome(line uint32, text string, limit, offset int64) []val
 	return values
 }
 
-// unpacker reads values from the front of a text.
+// unpacker decodes values from the start of a string.
 type unpacker struct {
 	*runner
 	line  uint32
@@ -175,7 +176,7 @@ type unpacker struct {
 }
 
 // maxUnpackDepth keeps nested tables from overflowing the stack. Redis fails at about this depth,
-// and the memory budget of machine versions before 8 ends earlier.
+// and machine versions before 8 exhaust their memory budget earlier.
 const maxUnpackDepth = 8000
 
 // enter begins a nested table.
@@ -195,7 +196,7 @@ func (u *unpacker) bytes(count uint64) string {
 	return taken
 }
 
-// number is the big-endian number in the next bytes.
+// number reads a big-endian number of size bytes.
 func (u *unpacker) number(size int) uint64 {
 	var big [8]byte
 	copy(big[8-size:], u.bytes(uint64(size)))

@@ -72,10 +72,10 @@ func (t *table) text(name string) value { return t.get(stringOf(name)) }
 // set writes a field and reports whether the table grew. The key is neither nil nor NaN.
 func (t *table) set(key, v value) (grew bool) {
 	if t.exact {
-		if len(t.layout.nodes) == 0 && len(t.fields) == 1 && t.filled(t.fields[0].key) {
-			t.makePlace(t.fields[0].key) // the table of one field has no layout yet
+		if len(t.layout.nodes) == 0 && len(t.fields) == 1 && t.hasValue(t.fields[0].key) {
+			t.reserve(t.fields[0].key) // the table of one field has no layout yet
 		}
-		t.makePlace(key)
+		t.reserve(key)
 	}
 	if i, found := t.place(key); found {
 		if i < len(t.list) {

@@ -5,27 +5,27 @@ import "math"
 // The additional steps of Budget.Weighted. They are part of machine version 8.
 const (
 	bytesPerStep        = 64 // of memory that is allocated
-	scannedBytesPerStep = 8  // of a text that is processed byte by byte
+	scannedBytesPerStep = 8  // of a string that is processed byte by byte
 	stepsPerBuiltin     = 2
-	stepsPerConversion  = 6 // between a number and its text
+	stepsPerConversion  = 6 // between a number and a string
 	stepsPerTable       = 8
 	stepsPerItem        = 4  // that is added to a table
 	stepsPerField       = 48 // in addition, unless it is appended to the list
 	stepsPerProbe       = 4
 )
 
-// weigh takes steps that only a weighted budget counts.
+// weigh charges steps that only a weighted budget counts.
 func (r *runner) weigh(steps int) {
 	if r.limit.Weighted {
 		r.step(steps)
 	}
 }
 
-// weighScan takes the steps of processing a text byte by byte.
+// weighScan charges for processing a string byte by byte.
 func (r *runner) weighScan(text string) { r.weigh(len(text) / scannedBytesPerStep) }
 
-// weighDigits takes the steps of an exact conversion between a number and decimal digits, which
-// needs long arithmetic when the exponent is large.
+// weighDigits charges for an exact conversion between a number and decimal digits, which needs
+// multi-precision arithmetic if the exponent is large.
 func (r *runner) weighDigits(number float64) {
 	_, exponent := math.Frexp(number)
 	if exponent = max(exponent, -exponent); exponent > 64 {
@@ -33,14 +33,14 @@ func (r *runner) weighDigits(number float64) {
 	}
 }
 
-// weighProbes takes the steps of walking the collision chains of a table. Lua's hash function is
-// weak, so they can be long.
+// weighProbes charges for traversing the collision chains of a table. Lua's hash function is weak,
+// so they can be long.
 func (r *runner) weighProbes(t *table) {
 	r.weigh(stepsPerProbe * t.layout.probed)
 	t.layout.probed = 0
 }
 
-// toText is value.toText with its steps.
+// toText calls value.toText and charges for it.
 func (r *runner) toText(v value) (string, bool) {
 	if v.kind == kindNumber {
 		r.weigh(stepsPerConversion)

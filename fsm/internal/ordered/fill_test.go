@@ -16,7 +16,8 @@ func (n *node[K, V]) nodes() int {
 	return all
 }
 
-// Names come in the order of their hashes. Splits alone fill about 68 percent of the places.
+// Names are ordered by hash, so they arrive in random order. Splits alone fill about 68% of the
+// slots.
 func TestRandomKeysFillTheNodes(t *testing.T) {
 	m, random := NewMap[int, int](cmp.Compare[int]), rand.New(rand.NewPCG(1, 2))
 	for _, key := range random.Perm(50_000) {
@@ -24,6 +25,6 @@ func TestRandomKeysFillTheNodes(t *testing.T) {
 	}
 	m.root.checkShape(t, true, true)
 	if filled := 100 * m.Len() / (m.root.nodes() * maxKeys); filled < 73 {
-		t.Errorf("%d percent of the places are filled", filled)
+		t.Errorf("%d percent of the slots are filled", filled)
 	}
 }

@@ -1,20 +1,21 @@
 package ordered
 
-// Place is where Find has found a key, or where the key belongs. It saves the search of a change
-// that follows. The zero Place is stale, as is every Place once a key has come or gone.
+// Place is a cursor: the position at which Find found a key, or at which the key belongs. It saves
+// the search in a following change. The zero Place is stale, and every Place becomes stale when a
+// key is inserted or deleted.
 type Place struct {
-	way   [maxDepth]uint8 // the place in each node from the root on
+	path  [maxDepth]uint8 // the index in each node, starting at the root
 	depth uint8           // of the last node
 	found bool
 	shape uint64 // see Map.shape
 }
 
-// Find is Get that also notes the key's place.
+// Find is like Get, and also stores the key's position in place.
 func (m *Map[K, V]) Find(key K, place *Place) (value V, found bool) {
 	place.shape = 0
 	for n, depth := m.root, 0; n != nil; depth++ {
 		at, found := m.search(n, key)
-		place.way[depth] = uint8(at)
+		place.path[depth] = uint8(at)
 		if found || n.children == nil {
 			place.depth, place.found, place.shape = uint8(depth), found, m.shape
 			if found {
@@ -27,36 +28,36 @@ func (m *Map[K, V]) Find(key K, place *Place) (value V, found bool) {
 	return value, false
 }
 
-// FindEnd is Find for a key that is likely to be above all others.
+// FindEnd is Find for a key that is probably greater than all others.
 func (m *Map[K, V]) FindEnd(key K, place *Place) {
 	n, depth := m.root, 0
 	for ; n != nil && n.children != nil; depth++ {
-		place.way[depth], n = uint8(n.count), n.children[n.count]
+		place.path[depth], n = uint8(n.count), n.children[n.count]
 	}
 	if n == nil || m.compare(key, n.keys[n.count-1]) <= 0 {
 		m.Find(key, place)
 		return
 	}
-	place.way[depth] = uint8(n.count)
+	place.path[depth] = uint8(n.count)
 	place.depth, place.found, place.shape = uint8(depth), false, m.shape
 }
 
-// SetAt is Set for the key of which Find has noted this place in this map.
+// SetAt is like Set. place must come from Find for the same key and map.
 func (m *Map[K, V]) SetAt(place *Place, key K, value V) (old V, replaced bool) {
 	if place.shape != m.shape || !place.found && m.nodeAt(place).count == maxKeys {
 		return m.Set(key, value)
 	}
-	at := int(place.way[place.depth])
+	at := int(place.path[place.depth])
 	if place.found {
-		n := m.ownWay(place, 0)
+		n := m.ownPath(place, 0)
 		old, n.values[at] = n.values[at], value
 		return old, true
 	}
-	m.ownWay(place, 1).insert(at, key, value, nil)
+	m.ownPath(place, 1).insert(at, key, value, nil)
 	return old, false
 }
 
-// DeleteAt is Delete for the key of which Find has noted this place in this map.
+// DeleteAt is like Delete. place must come from Find for the same key and map.
 func (m *Map[K, V]) DeleteAt(place *Place, key K) (old V, removed bool) {
 	if place.shape != m.shape {
 		return m.Delete(key)
@@ -66,7 +67,7 @@ func (m *Map[K, V]) DeleteAt(place *Place, key K) (old V, removed bool) {
 	}
 	n := m.nodeAt(place)
 	if n.children == nil && (n.count > minKeys || place.depth == 0 && n.count > 1) {
-		_, old = m.ownWay(place, -1).removeAt(int(place.way[place.depth]))
+		_, old = m.ownPath(place, -1).removeAt(int(place.path[place.depth]))
 		return old, true
 	}
 	return m.deleteAndMend(key), true
@@ -74,18 +75,18 @@ func (m *Map[K, V]) DeleteAt(place *Place, key K) (old V, removed bool) {
 
 func (m *Map[K, V]) nodeAt(place *Place) *node[K, V] {
 	n := m.root
-	for _, at := range place.way[:place.depth] {
+	for _, at := range place.path[:place.depth] {
 		n = n.children[at]
 	}
 	return n
 }
 
-// ownWay makes sure that the nodes down to a place may be changed, and counts so many keys more in
-// them. It answers the last one.
-func (m *Map[K, V]) ownWay(place *Place, added int) *node[K, V] {
+// ownPath makes the nodes on the path to place writable, adds added to their key counts, and
+// returns the last node.
+func (m *Map[K, V]) ownPath(place *Place, added int) *node[K, V] {
 	n := m.own(&m.root)
 	n.total += added
-	for _, at := range place.way[:place.depth] {
+	for _, at := range place.path[:place.depth] {
 		n = m.own(&n.children[at])
 		n.total += added
 	}

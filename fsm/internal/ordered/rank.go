@@ -1,6 +1,6 @@
 package ordered
 
-// Rank is the number of keys before a key, whether or not it is there.
+// Rank returns the number of keys that are less than key, which need not be in the map.
 func (m *Map[K, V]) Rank(key K) int {
 	rank := 0
 	for n := m.root; n != nil; {
@@ -20,7 +20,7 @@ func (m *Map[K, V]) Rank(key K) int {
 	return rank
 }
 
-// At finds the key that has so many before it.
+// At returns the entry with the given zero-based rank.
 func (m *Map[K, V]) At(rank int) (key K, value V, ok bool) {
 	if rank < 0 || rank >= m.length {
 		return key, value, false

@@ -15,9 +15,8 @@ func kindName(kind command.Kind) string {
 	return fmt.Sprintf("kind_%d", kind)
 }
 
-// Describe tells an op as an object that begins with its kind. The tags "told" in package command
-// say what its fields are called here, and which are left out: secrets, and what only concerns the
-// answer.
+// Describe returns an op as an object whose first field is its kind. The "inspect" struct tags in
+// package command name the other fields, and omit secrets and fields that only affect the reply.
 func Describe(op command.Op) Fields {
 	fields := Fields{{"kind", kindName(op.Kind())}}
 	if _, malformed := op.(command.Malformed); malformed {
@@ -29,7 +28,7 @@ func Describe(op command.Op) Fields {
 // fieldsOf tells the fields of an op, or of a struct in one.
 func fieldsOf(op reflect.Value) (fields Fields) {
 	for i := range op.NumField() {
-		name := op.Type().Field(i).Tag.Get("told")
+		name := op.Type().Field(i).Tag.Get("inspect")
 		if name != "-" && !meaningless(op.Interface(), name) {
 			fields = append(fields, told(name, op.Field(i), op)...)
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/coordd/coordd/ring"
 )
 
-// position writes an id, and nothing for none.
+// position formats an id. The zero id is the empty string.
 func position(p command.Position) string {
 	if p.IsZero() {
 		return ""
@@ -27,8 +27,8 @@ func nameFields(name command.Name) Fields {
 	return Fields{{"name", Text(name.Key)}, {"database", name.Database}}
 }
 
-// severalNames lists names. A single one is told as the other ops tell theirs, so that most
-// readers need no second case.
+// severalNames describes a list of names. A single name has the same fields as in single-key ops,
+// so most consumers need only one case.
 func severalNames(names []command.Name) Fields {
 	if len(names) == 1 {
 		return nameFields(names[0])
@@ -40,7 +40,7 @@ func severalNames(names []command.Name) Fields {
 	return Fields{{"names", list}}
 }
 
-// conditions by their numbers in the log.
+// conditions is indexed by the number of a condition in the log.
 var conditions = []string{
 	command.Always:     "always",
 	command.IfAbsent:   "if_absent",
@@ -68,8 +68,8 @@ func conditionNames(list []command.Condition) []string {
 	return names
 }
 
-// expiryFields tells a deadline: ttl_ms counts from the entry's instant, unix_ms is wall time;
-// keep_ttl leaves the one before.
+// expiryFields describes a deadline: ttl_ms is relative to the entry's instant, unix_ms is wall
+// time, and keep_ttl keeps the previous deadline.
 func expiryFields(expiry command.Expiry) Fields {
 	switch expiry.Mode {
 	case command.ExpiryRelative:
@@ -82,7 +82,7 @@ func expiryFields(expiry command.Expiry) Fields {
 	return nil
 }
 
-// poolSettings tells the settings that an op gives.
+// poolSettings describes the settings that an op sets.
 func poolSettings(s command.PoolSettings, given command.PoolField) (fields Fields) {
 	for _, setting := range []struct {
 		field command.PoolField

@@ -2,7 +2,7 @@ package inspect
 
 import "github.com/coordd/coordd/fsm"
 
-// poolEvent tells which pool changed, and to which version, or which worker of it.
+// poolEvent describes a pool event: the pool, and its new version or the affected worker.
 func poolEvent(event fsm.Event) Fields {
 	fields := Fields{{"pool", Text(event.Name.Key)}}
 	if event.Version != 0 {

@@ -15,26 +15,26 @@ func manyNames(count int) (names []string) {
 	return names
 }
 
-// One entry ends a lock of very many names, and another one grants them to who is next.
-func TestLocksOfAThousandNamesTakeTurns(t *testing.T) {
+// One entry releases a lock of very many names, and the next entry grants them to the first waiter.
+func TestLargeMultiLockIsGrantedInNextEntry(t *testing.T) {
 	l := raised(t)
 	by := l.credentials(80_000_000)
 	names := manyNames(command.MaxNamesPerLock)
 	l.must(hold(by, names...), waiting(by, 9000, names...), waiting(by, 9000, names[7]))
 	asked := l.index
-	outcome := func(place uint32) string {
-		id := command.WaiterID{Index: asked, Offset: place}
+	outcome := func(offset uint32) string {
+		id := command.WaiterID{Index: asked, Offset: offset}
 		return holdClass(l.m.readOne(command.HoldOutcome{Name: names[7], Waiter: id}))
 	}
-	release := func(place uint32) {
+	release := func(offset uint32) {
 		t.Helper()
-		hold := command.HoldRef{Waiter: command.WaiterID{Index: asked, Offset: place}}
+		hold := command.HoldRef{Waiter: command.WaiterID{Index: asked, Offset: offset}}
 		l.must(command.HoldRelease{Name: names[0], Hold: hold, By: by})
-		if next := outcome(place + 1); next != "queued" || !l.m.HasWork() {
+		if next := outcome(offset + 1); next != "queued" || !l.m.HasWork() {
 			t.Errorf("%s after the end of %d names, work %t", next, len(names), l.m.HasWork())
 		}
 		l.do(command.Tick{})
-		if next := outcome(place + 1); next != "granted x1" {
+		if next := outcome(offset + 1); next != "granted x1" {
 			t.Errorf("%s in the next entry", next)
 		}
 		if err := checkInvariants(l.m); err != nil {
@@ -44,13 +44,13 @@ func TestLocksOfAThousandNamesTakeTurns(t *testing.T) {
 	release(0)
 	release(1)
 	if l.m.HasWork() {
-		t.Error("there is work that never ends")
+		t.Error("the machine still has work")
 	}
 }
 
-// Whoever waits for a thousand names is not looked at once for each of them that falls free. All in
-// all that took half a second.
-func TestAWaiterForAThousandNamesIsLookedAtOnce(t *testing.T) {
+// A waiter for a thousand names is not checked once per released name, which would take half a
+// second.
+func TestLargeMultiLockWaiterIsCheckedOnce(t *testing.T) {
 	l := raised(t)
 	by, names := l.credentials(80_000_000), manyNames(command.MaxNamesPerLock)
 	l.must(hold(by, names[1:]...), hold(by, names[0]), waiting(by, 9000, names...))
@@ -60,15 +60,15 @@ func TestAWaiterForAThousandNamesIsLookedAtOnce(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	l.do(command.Tick{})
 	runtime.ReadMemStats(&after)
-	// Each look lists a thousand names.
+	// Each check allocates a list of a thousand names.
 	taken := (after.TotalAlloc - before.TotalAlloc) >> 20
 	if _, _, _, waiters := l.m.Counts(); waiters != len(names) || taken > 10 {
-		t.Errorf("%d places are left, and %d MiB of memory were taken", waiters, taken)
+		t.Errorf("%d waiters are left, and %d MiB were allocated", waiters, taken)
 	}
 }
 
-// Expire counts the names of what it ends.
-func TestExpireEndsFewLocksOfManyNames(t *testing.T) {
+// Expire counts names, not locks, against its limit.
+func TestExpireLimitCountsMultiLockNames(t *testing.T) {
 	l := raised(t)
 	const locks, each = 20, 300
 	l.fill(locks, func(i int) command.Op {

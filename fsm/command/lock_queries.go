@@ -1,10 +1,10 @@
 package command
 
-// Looking at locks, and elections.
+// Lock queries and elections.
 
-// LockInfo tells all about one name: holders, waiters, reservations.
+// LockInfo returns the holders, waiters and reservations of one name.
 type LockInfo struct {
-	Name string `told:"lock"`
+	Name string `inspect:"lock"`
 }
 
 // Kind implements Op.
@@ -15,15 +15,15 @@ func (LockInfo) ReadOnly() bool { return true }
 
 func (o *LockInfo) code(c *coder) { c.Text(&o.Name) }
 
-// LockList lists names that are held natively, reserved or waited for, in the order of SCAN, from
-// Cursor. The reply is a map: cursor, position, now_ms, locks.
+// LockList lists the names that are held natively, reserved or waited for, in SCAN order, starting
+// after Cursor. The reply is a map: cursor, position, now_ms, locks.
 type LockList struct {
-	// The last name of the page before; empty for the first page.
-	Cursor string `told:"cursor"`
-	Count  int64  `told:"count"`
-	Match  string `told:"match"` // glob; empty for all
-	// Names with a Redis value too.
-	Redis bool `told:"redis"`
+	// The last name of the previous page; empty for the first page.
+	Cursor string `inspect:"cursor"`
+	Count  int64  `inspect:"count"`
+	Match  string `inspect:"match"` // glob; empty for all
+	// Also list names that have a Redis value.
+	Redis bool `inspect:"redis"`
 }
 
 // Kind implements Op.
@@ -39,10 +39,10 @@ func (o *LockList) code(c *coder) {
 	c.Bool(&o.Redis)
 }
 
-// LockHistory lists the last holders of a name, newest first.
+// LockHistory lists the most recent holders of a name, newest first.
 type LockHistory struct {
-	Name  string `told:"lock"`
-	Count int64  `told:"count"`
+	Name  string `inspect:"lock"`
+	Count int64  `inspect:"count"`
 }
 
 // Kind implements Op.
@@ -53,15 +53,15 @@ func (LockHistory) ReadOnly() bool { return true }
 
 func (o *LockHistory) code(c *coder) { c.Text(&o.Name); c.Int(&o.Count) }
 
-// ElectionTransfer ends an exclusive hold in favour of one that waits, out of turn. The candidate
-// is a waiter, or the first with that owner id.
+// ElectionTransfer passes an exclusive hold to a chosen waiter, ahead of the queue. The waiter is
+// identified by Waiter, or is the first one whose owner id is Candidate.
 type ElectionTransfer struct {
-	Name      string      `told:"lock"`
-	Hold      HoldRef     `told:"hold"`
-	By        Credentials `told:"session"`
-	Owner     string      `told:"owner"`
-	Waiter    WaiterID    `told:"to_waiter"`
-	Candidate string      `told:"to"`
+	Name      string      `inspect:"lock"`
+	Hold      HoldRef     `inspect:"hold"`
+	By        Credentials `inspect:"session"`
+	Owner     string      `inspect:"owner"`
+	Waiter    WaiterID    `inspect:"to_waiter"`
+	Candidate string      `inspect:"to"`
 }
 
 // Kind implements Op.
@@ -79,9 +79,9 @@ func (o *ElectionTransfer) code(c *coder) {
 	c.Text(&o.Candidate)
 }
 
-// ElectionLeader tells who leads: the holder of the name and its value, or that nobody does.
+// ElectionLeader returns the holder of the name and its value, or that there is no leader.
 type ElectionLeader struct {
-	Name string `told:"lock"`
+	Name string `inspect:"lock"`
 }
 
 // Kind implements Op.

@@ -9,7 +9,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/lua"
 )
 
-// luaScript compiles a script as the Redis door does.
+// luaScript compiles a script as the Redis server does.
 func luaScript(t testing.TB, source string, keys []string, arguments ...string) command.Script {
 	t.Helper()
 	program, err := lua.Compile([]byte(source))
@@ -26,21 +26,21 @@ func luaScript(t testing.TB, source string, keys []string, arguments ...string) 
 	return op
 }
 
-// raised is a log whose machine has the newest version.
+// raised returns a log at the newest machine version.
 func raised(t testing.TB) *testLog {
 	l := newTestLog(t)
 	l.must(command.RaiseVersion{Version: NewestVersion})
 	return l
 }
 
-// What coordd alone refuses leaves no trace of the script. What Redis refuses too keeps what was
-// written before, as in Redis.
-func TestOnlyRedisErrorsLeaveHalfAScript(t *testing.T) {
+// An error that is specific to coordd undoes the whole script. An error that Redis also raises
+// keeps the earlier writes, as in Redis.
+func TestOnlyRedisErrorsKeepPartialWrites(t *testing.T) {
 	const adds = "redis.call('incrby', KEYS[1], 1); "
 	for what, c := range map[string]struct {
 		source   string
 		argument string
-		left     int64 // of the key, which is not there when it is 0
+		left     int64 // the key's final value; 0 if it must not exist
 	}{
 		"a command that coordd lacks": {adds + "return redis.call(ARGV[1], 'c', 'x')", "XADD", 0},
 		"too many steps":              {adds + "while true do end", "", 0},
@@ -92,8 +92,8 @@ func TestOnlyRedisErrorsLeaveHalfAScript(t *testing.T) {
 	}
 }
 
-// Entries from before the step keep their meaning.
-func TestAnOldLogKeepsHalfAScript(t *testing.T) {
+// Entries of the first version keep their meaning.
+func TestVersion1KeepsPartialWrites(t *testing.T) {
 	l := newTestLog(t)
 	l.do(
 		luaScript(
@@ -108,7 +108,7 @@ func TestAnOldLogKeepsHalfAScript(t *testing.T) {
 	}
 }
 
-func TestAScriptLocksAThousandNames(t *testing.T) {
+func TestScriptLocks1000Names(t *testing.T) {
 	l := raised(t)
 	var names []string
 	for i := range 1000 {
@@ -127,9 +127,9 @@ func TestAScriptLocksAThousandNames(t *testing.T) {
 	}
 }
 
-// Old logs keep the answers that their scripts got. test/compat/differential compares the new ones
-// with Redis.
-func TestScriptsAnswerAsInRedisFromVersion2(t *testing.T) {
+// Scripts in old logs keep their results. test/compat/differential compares the new results with
+// Redis.
+func TestScriptResultsMatchRedisFromVersion2(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, l *testLog, corrected bool) {
 		for source, want := range map[string][2]string{
 			"return string.format('%.2s|%05s', 'aé', 'b')": {`"aé|0000b"`, `"a\xc3|    b"`},
@@ -137,12 +137,12 @@ func TestScriptsAnswerAsInRedisFromVersion2(t *testing.T) {
 			"return tostring(tonumber('-ff', 16))":         {`"nil"`, `"1.844674407371e+19"`},
 			"local t={1,2,3} t[5]=5 t[4]=4 return #t":      {"5", "5"},
 		} {
-			answer := want[0]
+			expected := want[0]
 			if corrected {
-				answer = want[1]
+				expected = want[1]
 			}
-			if got := shown(l.do(luaScript(t, source, nil))[0]); got != answer {
-				t.Errorf("%s: %s instead of %s", source, got, answer)
+			if got := shown(l.do(luaScript(t, source, nil))[0]); got != expected {
+				t.Errorf("%s: %s instead of %s", source, got, expected)
 			}
 		}
 	})

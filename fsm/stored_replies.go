@@ -6,8 +6,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// RememberedBytes is what the reply to an op counts against command.MaxRememberedBytes of the
-// session that numbered it, at most. It is 0 for an op whose reply is not remembered.
+// RememberedBytes returns an upper bound of what the reply to op counts against the session's limit
+// command.MaxRememberedBytes. It is 0 if the reply is not kept for deduplication.
 func RememberedBytes(op command.Op, reply command.Reply) int {
 	if !memorable(op) {
 		return 0
@@ -15,8 +15,8 @@ func RememberedBytes(op command.Op, reply command.Reply) int {
 	return int(replyCost(reply))
 }
 
-// IsWindowFull reports whether a reply says that the request was not run because its session has
-// too many replies that its client has not acknowledged.
+// IsWindowFull reports whether reply means that the request did not run because its session has too
+// many unacknowledged replies.
 func IsWindowFull(reply command.Reply, session command.SessionID) bool {
 	return reply.Code == command.CodeLimit &&
 		bytes.HasPrefix(reply.Text, []byte(reply.Code.Prefix()+" session "+session.String()+" has "))
