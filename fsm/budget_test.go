@@ -13,6 +13,7 @@ import (
 )
 
 func TestBudgetAdmits10000HoldersOrWaiters(t *testing.T) {
+	t.Parallel()
 	for _, c := range libraryCases {
 		t.Run(c.name, func(t *testing.T) {
 			var spent []effort
@@ -62,6 +63,7 @@ func TestEffortsOfVersion8ArePinned(t *testing.T) {
 }
 
 func TestElementLimitsFollowTheVersion(t *testing.T) {
+	t.Parallel()
 	count := luaScript(t, "return #ARGV", nil)
 	for what, op := range map[string]func(n int) command.Op{
 		"keys": func(n int) command.Op { return command.Delete{Names: make([]command.Name, n)} },
@@ -101,6 +103,7 @@ func TestScriptCallsKeepTheElementLimitOfTheirVersion(t *testing.T) {
 
 // The first release limited a transaction only by its 1,024 commands and 256 KiB.
 func TestLargestTransactionsOfTheFirstReleaseRun(t *testing.T) {
+	t.Parallel()
 	for name, prepare := range map[string]func(*testLog) command.Op{
 		"MSET": msets(30_000),
 		"MGET": func(l *testLog) command.Op {
@@ -123,6 +126,7 @@ func TestLargestTransactionsOfTheFirstReleaseRun(t *testing.T) {
 }
 
 func TestRunawayScriptLeavesNoTrace(t *testing.T) {
+	t.Parallel()
 	for name, limit := range map[string]string{
 		"SET of 64 KB": "the limit is an effort of 250000000",
 		"LREM":         "the limit is an effort of 250000000",
@@ -160,6 +164,7 @@ func TestReadsOutsideLogAreMetered(t *testing.T) {
 }
 
 func TestEveryReplyObeysTheReplyLimit(t *testing.T) {
+	t.Parallel()
 	l := raised(t)
 	large := strings.Repeat("v", 64_000)
 	for _, line := range []string{"SADD set ", "ZADD sorted 1 ", "HSET hash f ", "SET k "} {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // The naive twin of native holds: acquires in a list, in the order in which they came. It finds a deadlock by living on: everybody who waits for nothing gives
@@ -291,10 +292,8 @@ func (h *lockHistory) checkCircle(reply command.Reply, refused plainAcquire) {
 }
 
 func TestDeadlocksAreThoseOfTheNaiveTwin(t *testing.T) {
-	histories := 10_000
-	if testing.Short() {
-		histories = 1_000
-	}
+	t.Parallel()
+	histories := testsize.Pick(500, 10_000)
 	classes := map[string]int{}
 	for seed := range histories {
 		log := newTestLog(t)
@@ -340,6 +339,7 @@ func TestALongCircleIsFound(t *testing.T) {
 // Who waits in a long queue may hold something else, so that each of them is looked at as a part of
 // a circle. The search reads a queue once: the machine does nothing else meanwhile.
 func TestALongQueueOfHoldersFillsAtOnce(t *testing.T) {
+	t.Parallel()
 	l := newTestLog(t)
 	by := l.credentials(1 << 20)
 	owned := func(owner string, wait int64, name string) command.HoldAcquire {

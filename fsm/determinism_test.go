@@ -53,6 +53,7 @@ func TestTwoMachinesAgreeAtEveryIndex(t *testing.T) {
 
 // A machine restored from a snapshot at any index goes on exactly as the one that ran from the start.
 func TestASnapshotAtEveryIndexChangesNothing(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		s := newScenario(drawn(t))
 		var snapshots [][]byte
@@ -85,6 +86,7 @@ func TestASnapshotAtEveryIndexChangesNothing(t *testing.T) {
 
 // A command that is answered "again" leaves the state as if it had not been in the entry, apart from low-water marks.
 func TestAgainLeavesNoTrace(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		s := newScenario(drawn(t))
 		other := New()

@@ -37,6 +37,7 @@ func TestS28_AnEarlyEndNeverTakesARenewedSession(t *testing.T) {
 
 // Whatever is claimed to have been seen, a session that was renewed less than its silence ago lives, and one that did not agree lives until its deadline.
 func TestS28_NoClaimEndsASessionThatRenewsOrDidNotAgree(t *testing.T) {
+	t.Parallel()
 	l := newTestLog(t)
 	session, other := l.agreed(), l.opened(10_000)
 	for range 20 {

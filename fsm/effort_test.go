@@ -12,6 +12,7 @@ import (
 // Nodes of different builds must stop a command at the same point, so the effort of each worst case
 // is pinned. A stopped command must leave no changes, and deferred work must finish in small steps.
 func TestWorstCasesDoBoundedWork(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("it fills states up to the limits")
 	}

@@ -38,6 +38,7 @@ func addPast(s *state, name string) (dropped *historyRow) {
 // Eviction order must survive a rollback, and a restore from a snapshot that was written while the
 // history changed.
 func TestFullHistoryEvictsOldestRow(t *testing.T) {
+	t.Parallel()
 	m, restored := New(), New()
 	s := m.state
 	for i := range command.MaxHistory {

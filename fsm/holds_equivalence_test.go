@@ -321,6 +321,7 @@ func (d *holdSteps) drawTarget(s *holdStep) {
 // Many commands on native holds in one entry do what the same commands do one at a time, and both do what the naive twin says: the same answers, and on each name the same
 // holders, kept places and waiters.
 func TestHoldsOfAnEntryEqualTheTwins(t *testing.T) {
+	t.Parallel()
 	classes := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		together, apart, twin := newHoldRunner(t), newHoldRunner(t), newTwinWorld()

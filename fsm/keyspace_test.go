@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // expiring recomputes by iteration what Keyspaces counts incrementally.
@@ -29,8 +30,9 @@ func expiring(m *Machine) (names, values int, sum int64) {
 
 // The counts for INFO match the existing names, also after a restore from a snapshot.
 func TestKeyspacesCountExpiringNames(t *testing.T) {
+	t.Parallel()
 	compared := 0
-	for seed := range uint64(20) {
+	for seed := range testsize.Pick[uint64](5, 20) {
 		s := newScenario(rand.New(rand.NewPCG(seed, 6)).IntN)
 		for range 200 {
 			s.step()

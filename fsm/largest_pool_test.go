@@ -14,6 +14,7 @@ import (
 // thousands of former workers with long ids, it is the largest possible row, and must fit into a
 // snapshot.
 func TestRestoreLargestPool(t *testing.T) {
+	t.Parallel()
 	l := newTestLog(t)
 	l.must(command.PoolCreate{Pool: "p", Partitions: command.MaxPoolPartitions,
 		Settings: command.PoolSettings{Debounce: 1000, Drain: 30_000}})

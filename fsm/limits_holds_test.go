@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // Every size of a native hold, one below its limit, at it, and one above: taken, taken, refused without an effect.
@@ -79,6 +80,7 @@ func TestSizesOfHoldsAtTheLimit(t *testing.T) {
 
 // Collections of native holds: one below the limit, at it, and one more.
 func TestCollectionsOfHoldsAtTheLimit(t *testing.T) {
+	t.Parallel()
 	by := command.Credentials{Session: command.SessionID{Index: 1}, Secret: scenarioSecret}
 	for what, c := range map[string]struct {
 		limit int
@@ -90,6 +92,9 @@ func TestCollectionsOfHoldsAtTheLimit(t *testing.T) {
 		"waiters of a session": {command.MaxWaitersPerSession, func(i int) command.Op { return waiting(by, 1000, fmt.Sprint("busy", i%4)) }},
 		"holds of a session":   {command.MaxLocksPerSession, func(i int) command.Op { return hold(by, fmt.Sprint("free", i)) }},
 	} {
+		if c.limit > maxQuickLimit && !testsize.Full() {
+			continue
+		}
 		l := newTestLog(t)
 		l.opened(60_000)
 		for _, key := range []string{"busy", "busy0", "busy1", "busy2", "busy3"} {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // Sizes at the limit are taken, and one more is refused without effect.
@@ -111,8 +112,12 @@ func (l *testLog) fill(n int, op func(i int) command.Op) {
 	}
 }
 
+// maxQuickLimit is the largest limit that the tests fill by default. Larger ones take seconds each.
+const maxQuickLimit = 10_000
+
 // Collections are filled to one below the limit; one more is taken, and the next is refused.
 func TestCollectionsAtTheLimit(t *testing.T) {
+	t.Parallel()
 	session := command.SessionID{Index: 1}
 	for what, c := range map[string]struct {
 		limit int
@@ -127,6 +132,9 @@ func TestCollectionsAtTheLimit(t *testing.T) {
 		"settings":             {command.MaxSettings, func(i int) command.Op { return command.Setting{Key: fmt.Sprint(i), Value: "v"} }},
 	} {
 		t.Run(what, func(t *testing.T) {
+			if c.limit > maxQuickLimit && !testsize.Full() {
+				t.Skip("set COORDD_TEST_FULL=1 to fill the largest limits")
+			}
 			l := newTestLog(t)
 			l.opened(60_000)
 			for _, key := range []string{"busy", "busy0", "busy1", "busy2", "busy3"} {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // readers acquires count shared holds of a name.
@@ -57,12 +58,13 @@ func endsOf(events []Event) (ends int) {
 // Ending many readers must not scan the others for each one, which takes seconds for 10,000, nor
 // end them all in one entry, which takes 100 ms.
 func TestManyReadersEndTogether(t *testing.T) {
-	const many = 20_000
+	t.Parallel()
+	many := testsize.Pick(3000, 20_000)
 	l := raised(t)
 	by := l.credentials(600_000)
 	l.readers(by, "forced", many, 0)
 	forced := l.bounded(command.ForceUnlock{Name: "forced", Reason: "test", Actor: "operator"})
-	if ended := l.number(forced, "ended"); ended != many {
+	if ended := l.number(forced, "ended"); ended != int64(many) {
 		t.Fatalf("%d of %d readers ended", ended, many)
 	}
 	if until := l.number(forced, "until_ms"); until <= int64(l.now) {
@@ -71,7 +73,7 @@ func TestManyReadersEndTogether(t *testing.T) {
 	again := l.bounded(command.ForceUnlock{
 		Name: "forced", Reason: "test", Actor: "operator", Now: true,
 	})
-	if ended := l.number(again, "ended"); ended != many {
+	if ended := l.number(again, "ended"); ended != int64(many) {
 		t.Fatalf("%d of %d reservations were freed", ended, many)
 	}
 	if l.m.state.forcing.len() > 0 {

@@ -114,6 +114,7 @@ func matches(answer, want string) bool {
 
 // No Redis command changes a name that is native, in whatever way it is; each cell of the table, alone, in a transaction and in a script (safety case S11).
 func TestS11_EveryRedisWriteAgainstEveryNativeState(t *testing.T) {
+	t.Parallel()
 	covered := map[string]bool{}
 	for _, row := range redisWrites {
 		covered[strings.ToLower(strings.Fields(row.line)[0])] = true

@@ -194,6 +194,7 @@ func (w *world) settled() bool {
 
 // I4, I5, I8 (checked in every entry), I6 and I10, over whatever workers and operators do.
 func TestPoolsWhateverHappens(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		settings := command.PoolSettings{Debounce: rapid.SampledFrom([]int64{0, 100, 300}).Draw(rt, "debounce"), Drain: 100, Zones: uint8(rapid.IntRange(0, 2).Draw(rt, "zones")),
 			Moves: uint32(rapid.IntRange(0, 2).Draw(rt, "moves"))}
@@ -329,6 +330,7 @@ func draw(t *rapid.T) func(int) int {
 
 // I1: a machine restored in the middle goes on alike.
 func TestI1_RestoredPoolGoesOnAlike(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w := newWorld(rt, t, 20, command.PoolSettings{Drain: 100})
 		for range 15 {

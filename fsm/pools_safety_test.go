@@ -468,6 +468,7 @@ func TestPoolsRefuse(t *testing.T) {
 
 // A pool has at most so many workers, a session is a member so often, and there are so many pools and partitions.
 func TestPoolLimits(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, t, 4, command.PoolSettings{Drain: 100, Debounce: 60_000})
 	opened := w.seal(command.SessionOpen{TTLMilliseconds: 1_000_000})[0]
 	w.sessions["w"], _ = command.ParsePosition(string(opened.Elements[1].Text))

@@ -11,6 +11,7 @@ import (
 // All routers request the table after a change. It is built once, without blocking Apply, and
 // matches its version.
 func TestPoolTableIsCachedPerVersion(t *testing.T) {
+	t.Parallel()
 	l := newTestLog(t)
 	session := l.agreed()
 	settings := command.PoolSettings{Drain: 1000}

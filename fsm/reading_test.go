@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/script"
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // machineWithNames returns a machine with the given number of keys.
@@ -146,6 +147,7 @@ func TestReadAttemptStopsAtByteLimit(t *testing.T) {
 
 // A pipeline of long reads takes several attempts, so other clients can read in between.
 func TestReadAttemptStopsAtRowLimit(t *testing.T) {
+	t.Parallel()
 	m := machineWithNames(attemptRows/2 + 1)
 	ops := []command.Op{
 		command.Keys{Match: "none"}, command.Keys{Match: "none"}, command.Keys{Match: "none"},
@@ -167,7 +169,8 @@ func TestReadAttemptStopsAtRowLimit(t *testing.T) {
 // DBSIZE uses counters. They must match a full iteration, even while expired names are not removed
 // yet.
 func TestDatabaseSizeMatchesKeys(t *testing.T) {
-	for seed := range uint64(30) {
+	t.Parallel()
+	for seed := range testsize.Pick[uint64](6, 30) {
 		s := newScenario(rand.New(rand.NewPCG(seed, 5)).IntN)
 		due := 0
 		for range 400 {

@@ -71,6 +71,7 @@ var thresholdEnds = []func(s *scenario){
 // At every threshold, a machine agrees with one restored from its snapshot, its tables are
 // consistent, and no row is left after everything has expired.
 func TestInvariantsAtEveryThreshold(t *testing.T) {
+	t.Parallel()
 	for what, fill := range thresholdFills {
 		t.Run(what, func(t *testing.T) {
 			t.Parallel()

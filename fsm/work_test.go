@@ -10,6 +10,7 @@ import (
 // DBSIZE works in a transaction for any number of keys, even if some have expired. Version 7
 // rejects repeated calls while many expired keys await removal.
 func TestDatabaseSizeInTransactionWithManyKeys(t *testing.T) {
+	t.Parallel()
 	l := atVersion(t, 7)
 	write := func(database uint8, expiry command.Expiry) {
 		for batch := range command.MaxRowsPerCommand/1000 + 1 {
@@ -75,6 +76,7 @@ func atVersion(t *testing.T, version uint32) *testLog {
 // A command that is one element above its limit is rejected entirely. Older logs keep their
 // meaning.
 func TestChangesOfManyElementsHaveLimits(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		add, line string
 		limit     int
