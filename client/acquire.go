@@ -91,7 +91,7 @@ func (s *Session) waitFor(ctx context.Context, a *acquisition) (*Held, error) {
 	request := s.numbers.begin()
 	words := a.words(s, request, "WAIT", strconv.FormatInt(max(1, patience.Milliseconds()), 10), "ASYNC")
 	answer, taken, unsure, err := s.client.ask(ctx, s.client.repeated(), words...)
-	var news *holderNews
+	var news *holderLookup
 	if taken != nil {
 		request.done()
 		s.client.observer.waiting(ctx, a.names, int(mapOf(answer).number("queued")))
@@ -101,7 +101,7 @@ func (s *Session) waitFor(ctx context.Context, a *acquisition) (*Held, error) {
 	} else {
 		s.settle(a, request, unsure, err)
 	}
-	return s.granted(a, answer, news.within(a.names[0], err))
+	return s.granted(a, answer, news.annotate(a.names[0], err))
 }
 
 // keepPlace waits for what becomes of a place in the queue. The place belongs to the session, so when the connection ends the wait goes on over the next one.

@@ -9,32 +9,33 @@ import (
 	"time"
 )
 
-// String leaves the secret out, so that it comes into no log.
+// String omits the secret so that it is never logged.
 func (c Credentials) String() string { return "session " + c.Session }
 
-// GoString leaves the secret out too.
+// GoString omits the secret so that it is never logged.
 func (c Credentials) GoString() string {
 	return fmt.Sprintf("client.Credentials{Session:%q}", c.Session)
 }
 
-// Credentials are what [Client.AdoptSession] needs to go on with the session after this process.
-// [Client.ResumeSession] keeps them in a file.
+// Credentials returns what another process needs to take over the session with
+// [Client.AdoptSession]. [Client.ResumeSession] stores the credentials in a file.
 func (s *Session) Credentials() Credentials {
 	s.known.Store(true)
 	return Credentials{Session: s.id, Secret: s.secret}
 }
 
-// MaxAdopted is how many locks a session may hold to be adopted.
+// MaxAdopted is the maximum number of locks that a session may hold when it is adopted.
 const MaxAdopted = 999
 
-// AdoptSession goes on with the session of a process that has ended, and returns the locks that it
-// holds, with their tokens. What that process still waited for is given up. A session that has
-// ended meanwhile is a [*LostError].
+// AdoptSession takes over the session of a process that has exited, and returns the locks that the
+// session holds, with their tokens. Pending acquires of that process are canceled. If the session
+// has ended, the error is a [*LostError].
 //
-// Only one process may use a session. When the one before it still runs, it loses the session: it
-// can take and release nothing from now on, and its contexts end within a third of the TTL with
-// [LossAdopted]. Until then both believe to hold the same locks, and no token tells them apart. So
-// be sure that it has ended, as [Client.ResumeSession] is.
+// Only one process may use a session. If the previous process is still running, it loses the
+// session: it cannot acquire or release locks, and its contexts are canceled with [LossAdopted]
+// within a third of the TTL. Until then both processes believe that they hold the same locks, with
+// the same tokens. The caller must therefore make sure that the previous process has exited, as
+// [Client.ResumeSession] does.
 func (c *Client) AdoptSession(ctx context.Context, credentials Credentials) (*Session, []*Held,
 	error) {
 	s := c.newSession()
@@ -65,8 +66,8 @@ func (s *Session) takeOver(ctx context.Context) ([]*Held, error) {
 		return nil, err
 	}
 	if len(info.Held) > MaxAdopted {
-		return nil, fmt.Errorf("it holds more than %d locks, and so many cannot be found again; they "+
-			"are free when its TTL has passed", MaxAdopted)
+		return nil, fmt.Errorf("it holds more than %d locks, which is too many to list; they "+
+			"are released when its TTL expires", MaxAdopted)
 	}
 	for _, wait := range info.Waiting {
 		s.withdraw(&acquisition{names: []string{wait.Name}}, wait.ID)
@@ -74,8 +75,8 @@ func (s *Session) takeOver(ctx context.Context) ([]*Held, error) {
 	return s.findHolds(ctx, info.Held)
 }
 
-// firstRenewal sends the first keepalive of this process. Losses that it tells are acknowledged:
-// the work under those locks has ended with its process.
+// firstRenewal sends this process's first keepalive. It acknowledges any losses in the reply,
+// because the work under those locks ended with the previous process.
 func (s *Session) firstRenewal(ctx context.Context) error {
 	sent := s.client.clock.now()
 	answer, _, err := s.client.request(ctx, s.client.repeated(), "SESSION.RENEW", s.id, s.secret)
@@ -85,7 +86,7 @@ func (s *Session) firstRenewal(ctx context.Context) error {
 	f := mapOf(answer)
 	s.ttl, s.early = f.span("ttl_ms"), f.span("early_ms")
 	if s.ttl <= 0 {
-		return errors.New("the answer has no ttl_ms; is this a coordd cluster?")
+		return errors.New("the reply has no ttl_ms; is this a coordd cluster?")
 	}
 	for _, loss := range f.list("losses") {
 		s.lose(loss)
@@ -93,33 +94,33 @@ func (s *Session) firstRenewal(ctx context.Context) error {
 	return s.extend(answer, sent)
 }
 
-// findHolds makes a Held of each hold that the cluster lists.
+// findHolds builds a Held for each hold that the cluster lists.
 func (s *Session) findHolds(ctx context.Context, listed []SessionHold) ([]*Held, error) {
 	found := make([]*Held, len(listed))
 	failures := make([]error, len(listed))
 	seen := map[string]bool{}
-	var asking sync.WaitGroup
-	for i, one := range listed {
-		if !seen[one.ID] { // a multi-lock is listed under each of its names
-			asking.Go(func() { found[i], failures[i] = s.findHold(ctx, one) })
+	var wg sync.WaitGroup
+	for i, h := range listed {
+		if !seen[h.ID] { // a multi-lock is listed under each of its names
+			wg.Go(func() { found[i], failures[i] = s.findHold(ctx, h) })
 		}
-		seen[one.ID] = true
+		seen[h.ID] = true
 	}
-	asking.Wait()
+	wg.Wait()
 	held := found[:0]
-	for _, one := range found {
-		if one != nil {
-			held = append(held, one)
+	for _, h := range found {
+		if h != nil {
+			held = append(held, h)
 		}
 	}
 	return held, errors.Join(failures...)
 }
 
-// findHold asks for the grant of a hold once more. One that has ended meanwhile is nil.
+// findHold fetches the grant of an existing hold. It returns nil if the hold has ended.
 func (s *Session) findHold(ctx context.Context, listed SessionHold) (*Held, error) {
 	answer, _, err := s.client.request(ctx, s.client.repeated(), "LOCK.AWAIT", listed.Name, listed.ID)
 	if hasCode(err, "NOTHELD") {
-		return nil, nil //nolint:nilnil // there is nothing, and that is no error
+		return nil, nil //nolint:nilnil // a hold that has ended is not an error
 	}
 	if err != nil {
 		return nil, refusal(listed.Name, err)
@@ -140,7 +141,7 @@ func (s *Session) findHold(ctx context.Context, listed SessionHold) (*Held, erro
 	if err != nil {
 		return nil, err
 	}
-	for range granted.count - 1 { // a reentrant hold is released once here, so it counts once
+	for range granted.count - 1 { // one Release must free a reentrant hold, so reduce its count to 1
 		if _, err := s.free(held.hold); err != nil {
 			return nil, err
 		}
@@ -148,47 +149,47 @@ func (s *Session) findHold(ctx context.Context, listed SessionHold) (*Held, erro
 	return held, nil
 }
 
-// The hold that no lock ever had: a release of it changes nothing, and tells whether the session
-// still takes this process's numbers.
+// A hold that never exists. Releasing it changes nothing, but shows whether the session still
+// accepts this process's request numbers.
 const (
 	anyLock = "adopted"
 	noHold  = "1-0"
 )
 
-// displace makes the requests of an earlier process come too late, also those that are still on
-// their way: its numbers lie below the mark from now on. This process's begin with the time, so
-// each process has numbers of its own.
+// displace makes all requests of the previous process stale, including those in flight, by raising
+// the session's low-water mark above their numbers. Request numbers start from the current time, so
+// each process has its own range.
 func (s *Session) displace(ctx context.Context) error {
 	s.numbers.last = uint64(time.Now().UnixMilli())<<20 | rand.Uint64N(1<<20)
 	for ahead := uint64(1) << 30; ; ahead *= 2 { // about a second
-		err := s.ownNumbers(ctx)
+		err := s.checkRequestNumbers(ctx)
 		if !hasCode(err, "STALE") || ahead > 1<<60 {
 			return err
 		}
-		s.numbers.last += ahead // the clock of the earlier process was ahead of this one's
+		s.numbers.last += ahead // the previous process's clock was ahead of ours
 	}
 }
 
-// ownNumbers asks whether the session takes this process's numbers: STALE says that another process
-// has adopted it.
-func (s *Session) ownNumbers(ctx context.Context) error {
+// checkRequestNumbers checks that the session accepts this process's request numbers. A STALE error
+// means that another process has adopted the session.
+func (s *Session) checkRequestNumbers(ctx context.Context) error {
 	request := s.numbers.begin()
 	defer request.done()
-	words := append([]string{"LOCK.RELEASE", anyLock, noHold, "SESSION", s.id, s.secret},
+	args := append([]string{"LOCK.RELEASE", anyLock, noHold, "SESSION", s.id, s.secret},
 		request.options()...)
-	_, _, err := s.client.request(ctx, s.client.repeated(), words...)
+	_, _, err := s.client.request(ctx, s.client.repeated(), args...)
 	if hasCode(err, "NOTHELD") {
 		return nil
 	}
 	return err
 }
 
-// checkOwner ends the session when another process has adopted it.
+// checkOwner ends the session if another process has adopted it.
 func (s *Session) checkOwner() {
-	_, patience := s.renewing()
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	_, timeout := s.renewing()
+	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
-	s.endIfAdopted(s.ownNumbers(ctx))
+	s.endIfAdopted(s.checkRequestNumbers(ctx))
 }
 
 func (s *Session) endIfAdopted(err error) {

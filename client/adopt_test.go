@@ -11,16 +11,16 @@ import (
 	"github.com/coordd/coordd/client"
 )
 
-// A process that comes after another finds what that held, with the same tokens, and can release
-// it; what the other waited for is given up.
-func TestASessionIsAdopted(t *testing.T) {
+// The adopting process finds the previous process's locks with the same tokens and can release
+// them. Pending acquires are canceled.
+func TestAdoptSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServed(t)
 		defer s.stop()
 		first, second := s.client(), s.client()
 		defer closeClient(t, second)
 		session := s.session(first, 10*time.Second)
-		job := lockIt(t, session, "job", client.MaxHold(time.Hour))
+		job := mustAcquire(t, session, "job", client.MaxHold(time.Hour))
 		pair, err := session.MultiLock([]string{"a", "b"}).Lock(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -32,11 +32,11 @@ func TestASessionIsAdopted(t *testing.T) {
 			}
 		}
 		other := s.session(second, 10*time.Second)
-		wanted := lockIt(t, other, "wanted")
+		wanted := mustAcquire(t, other, "wanted")
 		go func() { _, _ = session.Lock(t.Context(), "wanted") }()
 		time.Sleep(time.Second)
 		credentials := session.Credentials()
-		closeClient(t, first) // as a process that dies: nothing is released
+		closeClient(t, first) // simulates a crash: nothing is released
 
 		time.Sleep(5 * time.Second)
 		adopted, held, err := second.AdoptSession(t.Context(), credentials)
@@ -45,8 +45,8 @@ func TestASessionIsAdopted(t *testing.T) {
 		}
 		want := fmt.Sprintf("job %d [a b] %d twice", job.Token(), pair.Token())
 		byName := map[string]*client.Held{}
-		for _, one := range held {
-			byName[one.Name()] = one
+		for _, hold := range held {
+			byName[hold.Name()] = hold
 		}
 		if len(held) != 3 || byName["job"] == nil || byName["a"] == nil || byName["twice"] == nil {
 			t.Fatalf("found %d holds, want %s", len(held), want)
@@ -56,17 +56,17 @@ func TestASessionIsAdopted(t *testing.T) {
 			t.Errorf("found %s, want %s", got, want)
 		}
 		if left := byName["job"].Remaining(); left <= 0 || left > 10*time.Second {
-			t.Errorf("%v remain", left)
+			t.Errorf("Remaining() = %v, want a value in (0, 10s]", left)
 		}
 		if err := wanted.Release(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Minute) // the session lives on
-		for _, one := range held {
-			if err := one.Context().Err(); err != nil {
-				t.Errorf("%s was lost: %v", one.Name(), context.Cause(one.Context()))
+		time.Sleep(time.Minute) // the adopted session must stay alive
+		for _, hold := range held {
+			if err := hold.Context().Err(); err != nil {
+				t.Errorf("%s was lost: %v", hold.Name(), context.Cause(hold.Context()))
 			}
-			if err := one.Release(t.Context()); err != nil {
+			if err := hold.Release(t.Context()); err != nil {
 				t.Error(err)
 			}
 		}
@@ -81,12 +81,12 @@ func TestASessionIsAdopted(t *testing.T) {
 		var lost *client.LostError
 		if _, _, err := second.AdoptSession(t.Context(), credentials); !errors.As(err, &lost) ||
 			lost.Reason != client.LossSessionEnded {
-			t.Errorf("adopting what has ended: %v", err)
+			t.Errorf("adopting a closed session: got %v, want LossSessionEnded", err)
 		}
 	})
 }
 
-func lockIt(t *testing.T, session *client.Session, name string,
+func mustAcquire(t *testing.T, session *client.Session, name string,
 	options ...client.LockOption) *client.Held {
 	t.Helper()
 	held, err := session.Lock(t.Context(), name, options...)
@@ -96,9 +96,9 @@ func lockIt(t *testing.T, session *client.Session, name string,
 	return held
 }
 
-// Of two processes with one session the later one has it. The earlier can do nothing more with it,
-// and is told so before long.
-func TestASecondProcessDisplacesTheFirst(t *testing.T) {
+// Adoption takes the session from a running process, which cannot use it afterwards and is notified
+// promptly.
+func TestAdoptSessionDisplacesRunningProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServed(t)
 		defer s.stop()
@@ -107,8 +107,8 @@ func TestASecondProcessDisplacesTheFirst(t *testing.T) {
 		defer closeClient(t, second)
 		defer closeClient(t, third)
 		session := s.session(first, 9*time.Second)
-		job := lockIt(t, session, "job")
-		idle := lockIt(t, session, "idle")
+		job := mustAcquire(t, session, "job")
+		idle := mustAcquire(t, session, "idle")
 		credentials := session.Credentials()
 		adopted, held, err := second.AdoptSession(t.Context(), credentials)
 		if err != nil || len(held) != 2 {
@@ -121,22 +121,22 @@ func TestASecondProcessDisplacesTheFirst(t *testing.T) {
 			t.Errorf("the first process can still lock: %v", err)
 		}
 		if err := job.Release(t.Context()); err != nil {
-			t.Errorf("releasing what was lost: %v", err)
+			t.Errorf("releasing a lost lock: %v", err)
 		}
 		if held[0].Check(t.Context()) != nil || held[1].Check(t.Context()) != nil {
-			t.Error("the first process has released a lock of the second")
+			t.Error("the first process released a lock of the second")
 		}
 		<-idle.Context().Done()
 		if waited := time.Since(begin); waited > 3500*time.Millisecond {
-			t.Errorf("the first process was told after %v", waited)
+			t.Errorf("the first process was notified after %v", waited)
 		}
-		// A process that only sits there is told too.
+		// An idle process is notified too.
 		_, _, err = third.AdoptSession(t.Context(), credentials)
 		begin = time.Now()
 		<-adopted.Context().Done()
 		if waited := time.Since(begin); err != nil || waited > 3500*time.Millisecond ||
 			!errors.As(context.Cause(adopted.Context()), &lost) || lost.Reason != client.LossAdopted {
-			t.Errorf("the second process was told after %v: %v, %v", waited,
+			t.Errorf("the second process was notified after %v: %v, %v", waited,
 				context.Cause(adopted.Context()), err)
 		}
 	})

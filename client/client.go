@@ -17,7 +17,7 @@ type Client struct {
 
 	observer  *observer // nil: nobody wants to know
 	living    *living
-	questions questions
+	infoCalls infoCalls
 
 	dialing chan struct{} // holds one element while nobody connects
 	mu      sync.Mutex

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// suspendCountingClock reads CLOCK_MONOTONIC, which on macOS goes on while the machine sleeps. The
-// clock of package time does not.
+// suspendCountingClock reads CLOCK_MONOTONIC, which on macOS keeps running while the machine
+// sleeps. The monotonic clock of package time does not.
 func suspendCountingClock() time.Duration {
 	var now unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {

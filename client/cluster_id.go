@@ -9,8 +9,8 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// askClusterID is sent with the greeting of every connection.
-var askClusterID = wire.AppendRequest(nil, "INFO", "coordd")
+// clusterIDRequest is sent in the handshake of every connection.
+var clusterIDRequest = wire.AppendRequest(nil, "INFO", "coordd")
 
 // clusterIdentity is the cluster that a node belongs to. id is empty if the node has no cluster
 // yet, or if the user may not run INFO.
@@ -19,7 +19,7 @@ type clusterIdentity struct {
 	predecessors []string // the clusters that it was restored or recovered from
 }
 
-// parseClusterIdentity reads the answer to askClusterID.
+// parseClusterIdentity parses the reply to clusterIDRequest.
 func parseClusterIdentity(info wire.Value) (identity clusterIdentity) {
 	if info.Type == wire.Error {
 		return identity
@@ -35,7 +35,7 @@ func parseClusterIdentity(info wire.Value) (identity clusterIdentity) {
 	return identity
 }
 
-// clusterPin keeps a client with one cluster, because two clusters would grant the same locks.
+// clusterPin pins a client to one cluster, because two clusters would grant the same locks.
 type clusterPin struct {
 	observer *observer
 

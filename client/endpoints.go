@@ -100,7 +100,7 @@ func (e *endpoints) open(
 func (e *endpoints) greet(ctx context.Context, opened *connection, unrelated bool) error {
 	hello := &call{request: e.greeting(), answer: make(chan wire.Value, 1)}
 	opened.calls <- hello
-	info, _, err := opened.do(ctx, askClusterID)
+	info, _, err := opened.do(ctx, clusterIDRequest)
 	select {
 	case answer := <-hello.answer: // answers come in order, so it is here unless err is set
 		err = cmp.Or(serverError(answer), err)

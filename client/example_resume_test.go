@@ -10,14 +10,14 @@ import (
 	"github.com/coordd/coordd/client"
 )
 
-// A process that is started again goes on with the locks of the one before it.
+// A restarted process keeps the locks of its predecessor.
 func ExampleClient_ResumeSession() {
 	endpoint, stop := startExampleNode()
 	defer stop()
-	folder, err := os.MkdirTemp("", "coordd-example-")
+	dir, err := os.MkdirTemp("", "coordd-example-")
 	must(err)
-	defer func() { must(os.RemoveAll(folder)) }()
-	ctx, path := context.Background(), filepath.Join(folder, "session")
+	defer func() { must(os.RemoveAll(dir)) }()
+	ctx, path := context.Background(), filepath.Join(dir, "session")
 
 	for _, process := range []string{"first", "second"} {
 		cluster, err := client.Dial(ctx, client.Options{Endpoints: []string{endpoint}})

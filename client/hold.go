@@ -12,7 +12,7 @@ type hold struct {
 
 	// With the session's mutex held:
 	handles int        // Helds that were not released
-	place   int        // in the heap of max holds, from 1; 0: it is not there
+	heapPos int        // in the heap of max holds, from 1; 0: it is not there
 	loss    *LostError // what the cluster said of its end; nil while it said nothing
 }
 

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// BenchmarkOneMoreLock takes and releases a lock in a session that holds many. The cluster's side
-// is canned, so this is what the client costs.
+// BenchmarkOneMoreLock acquires and releases a lock in a session that already holds many. The
+// cluster's replies are canned, so it measures only the client.
 func BenchmarkOneMoreLock(b *testing.B) {
 	for _, options := range [][]LockOption{nil, {MaxHold(time.Hour)}} {
 		for _, held := range []int{100, 20_000} {
@@ -32,7 +32,7 @@ func BenchmarkOneMoreLock(b *testing.B) {
 	}
 }
 
-// sessionOfCannedLocks is a session that is granted every lock at once.
+// sessionOfCannedLocks returns a session that is granted every lock immediately.
 func sessionOfCannedLocks(b *testing.B) *Session {
 	b.Helper()
 	cluster := newFakeCluster()

@@ -7,21 +7,21 @@ import (
 	"time"
 )
 
-// Hooks are told what happens to a client's locks, for logs, metrics and traces. Each may be nil,
-// and costs nothing then. They are called by the goroutine that does the work, or by one of the
-// client's, several at once; so they must return soon and must not call the client.
+// Hooks are callbacks for logging, metrics and tracing. Any of them may be nil, and then has no
+// cost. They are called concurrently, from the caller's goroutine or from one of the client's, so
+// they must return quickly and must not call the client.
 type Hooks struct {
-	// Acquired is called when an acquire has ended, with a lock or without. The context is the
-	// caller's, so a trace goes on with it.
+	// Acquired is called when an acquire completes, successfully or not. It receives the caller's
+	// context, so it can continue a trace.
 	Acquired func(ctx context.Context, event AcquireEvent)
 
-	// Waiting is called when a lock is not free and a place in its queue was taken. Acquired follows.
+	// Waiting is called when an acquire is queued because the lock is held. Acquired follows.
 	Waiting func(ctx context.Context, event WaitEvent)
 
-	// Lost is called for each lock that is lost, and once more, without Names, for a session that is.
+	// Lost is called for each lost lock. For a lost session it is called once more, without Names.
 	Lost func(event LossEvent)
 
-	// Reconnected is called when the client has gone on to another connection, and when it could not.
+	// Reconnected is called when the client switches to another connection, or fails to.
 	Reconnected func(event ReconnectEvent)
 
 	// ClusterChanged is called with the two cluster IDs when the client moves to another cluster,
@@ -29,37 +29,37 @@ type Hooks struct {
 	ClusterChanged func(from, to string)
 }
 
-// AcquireEvent is an acquire that has ended.
+// AcquireEvent describes a completed acquire.
 type AcquireEvent struct {
 	Names []string
 	Began time.Time
 	Took  time.Duration
-	Token uint64 // 0 when it was refused or given up
-	Err   error  // why; nil when the lock was had
+	Token uint64 // 0 if the acquire failed or was canceled
+	Err   error  // nil if the lock was acquired
 }
 
-// WaitEvent is a place in a queue.
+// WaitEvent describes an acquire that was queued.
 type WaitEvent struct {
 	Names []string
-	Place int // from 1
+	Place int // position in the queue, starting at 1
 }
 
-// LossEvent is a lock, or a session, that was lost.
+// LossEvent describes a lost lock or session.
 type LossEvent struct {
 	Session string   // empty for a lease
-	Names   []string // none: the session, with all that it held
+	Names   []string // empty if the event is for the whole session
 	Token   uint64
 	Err     *LostError
 }
 
-// ReconnectEvent is a change of connection.
+// ReconnectEvent describes a change of connection.
 type ReconnectEvent struct {
-	From string // the endpoint that was left
-	To   string // the one that serves now; empty: none could be reached, and the client tries again
-	Err  error  // why From was left or, without To, why the others could not be reached
+	From string // the previous endpoint
+	To   string // the new endpoint; empty if none was reachable, in which case the client retries
+	Err  error  // why From was dropped or, if To is empty, why no endpoint was reachable
 }
 
-// observe combines a logger and hooks; nil when there is neither.
+// observe combines a logger and hooks. It returns nil if both are nil.
 func observe(logger *slog.Logger, hooks *Hooks) *observer {
 	if logger == nil && hooks == nil {
 		return nil
@@ -74,13 +74,13 @@ func observe(logger *slog.Logger, hooks *Hooks) *observer {
 	return o
 }
 
-// observer tells a client's logger and hooks. A nil one tells nobody.
+// observer reports events to a client's logger and hooks. A nil observer discards them.
 type observer struct {
 	logger *slog.Logger
 	hooks  Hooks
 }
 
-// acquired tells the end of an acquire.
+// acquired reports a completed acquire.
 func (o *observer) acquired(ctx context.Context, names []string, began time.Time, token uint64,
 	err error) {
 	event := AcquireEvent{Names: names, Began: began, Took: time.Since(began), Token: token, Err: err}
@@ -94,17 +94,17 @@ func (o *observer) acquired(ctx context.Context, names []string, began time.Time
 	}
 }
 
-func (o *observer) waiting(ctx context.Context, names []string, place int) {
+func (o *observer) waiting(ctx context.Context, names []string, position int) {
 	if o == nil {
 		return
 	}
-	o.logger.DebugContext(ctx, "waiting for a lock", "names", names, "place", place)
+	o.logger.DebugContext(ctx, "waiting for a lock", "names", names, "place", position)
 	if o.hooks.Waiting != nil {
-		o.hooks.Waiting(ctx, WaitEvent{Names: names, Place: place})
+		o.hooks.Waiting(ctx, WaitEvent{Names: names, Place: position})
 	}
 }
 
-// watchLoss tells a loss when it ends the context of a lock, a lease or a session.
+// watchLoss reports event if ctx, the context of a lock, lease or session, is canceled by a loss.
 func (c *Client) watchLoss(ctx context.Context, event LossEvent) {
 	o := c.observer
 	if o == nil {

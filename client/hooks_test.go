@@ -13,17 +13,16 @@ import (
 	"time"
 )
 
-// Hooks and logger are told of acquires, waits, losses and new connections, in the order in which
-// they happen.
-func TestHooksAreTold(t *testing.T) {
+// The hooks and the logger receive acquires, waits, losses and reconnects in order.
+func TestHooksReceiveEventsInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newFakeCluster()
 		var mu sync.Mutex
-		var told []string
-		tell := func(format string, arguments ...any) {
+		var events []string
+		record := func(format string, arguments ...any) {
 			mu.Lock()
 			defer mu.Unlock()
-			told = append(told, fmt.Sprintf(format, arguments...))
+			events = append(events, fmt.Sprintf(format, arguments...))
 		}
 		type key struct{}
 		var log bytes.Buffer
@@ -31,11 +30,12 @@ func TestHooksAreTold(t *testing.T) {
 			o.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			o.Hooks = &Hooks{
 				Acquired: func(ctx context.Context, e AcquireEvent) {
-					tell("acquired %v %v %t %t %v", e.Names, e.Took, e.Token != 0, e.Err != nil, ctx.Value(key{}))
+					record("acquired %v %v %t %t %v", e.Names, e.Took, e.Token != 0, e.Err != nil,
+						ctx.Value(key{}))
 				},
-				Waiting:     func(_ context.Context, e WaitEvent) { tell("waiting %v %d", e.Names, e.Place) },
-				Lost:        func(e LossEvent) { tell("lost %v %v", e.Names, e.Err.Reason) },
-				Reconnected: func(e ReconnectEvent) { tell("from %s to %s", e.From, e.To) },
+				Waiting:     func(_ context.Context, e WaitEvent) { record("waiting %v %d", e.Names, e.Place) },
+				Lost:        func(e LossEvent) { record("lost %v %v", e.Names, e.Err.Reason) },
+				Reconnected: func(e ReconnectEvent) { record("from %s to %s", e.From, e.To) },
 			}
 		})
 		defer finish(t, cluster, c)
@@ -66,8 +66,8 @@ func TestHooksAreTold(t *testing.T) {
 				"the caller's", "acquired [job] 0s false true the caller's",
 			"from a to b", "lost [job] forced",
 		}
-		if !slices.Equal(told, want) {
-			t.Errorf("told\n%s\nwant\n%s", strings.Join(told, "\n"), strings.Join(want, "\n"))
+		if !slices.Equal(events, want) {
+			t.Errorf("got\n%s\nwant\n%s", strings.Join(events, "\n"), strings.Join(want, "\n"))
 		}
 		if text := log.String(); !strings.Contains(text, `level=WARN msg="lock lost" names=[job]`) ||
 			!strings.Contains(text, "node=b") || strings.Contains(text, "acquired") {

@@ -92,7 +92,7 @@ func (c *Client) waitForLease(ctx context.Context, name string, ttl time.Duratio
 		err = &waitError{name: name, cause: context.Cause(ctx)}
 	}
 	if err != nil {
-		return nil, refusal(name, news.within(name, err))
+		return nil, refusal(name, news.annotate(name, err))
 	}
 	l, err := c.newLease(name, answer)
 	if err != nil {

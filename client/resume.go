@@ -11,24 +11,22 @@ import (
 	"time"
 )
 
-// ErrSessionInUse says that another process that runs has the session of a file.
+// ErrSessionInUse is returned if another running process uses the session file.
 var ErrSessionInUse = errors.New("another process uses the session of this file")
 
-// handOverPatience is how long a file may still be in use by the process before, which is just
-// ending.
-const handOverPatience = time.Second
+// sessionFileLockTimeout is how long to wait for an exiting process to release the session file.
+const sessionFileLockTimeout = time.Second
 
-// ResumeSession goes on with the session that an earlier process of this program has left in a
-// file, and returns the locks that it holds, with their tokens. When there is none, or it has
-// ended, it opens a new one with these options and keeps it there. So a process that is started
-// again within the session's TTL goes on where it was. What the earlier one still waited for is
-// given up.
+// ResumeSession adopts the session that a previous process stored in the file at path, and returns
+// the locks that the session holds, with their tokens. If there is no such session, or it has
+// ended, ResumeSession opens a new one with the given options and stores it in the file. A process
+// that restarts within the session's TTL therefore keeps its locks. Pending acquires of the
+// previous process are canceled.
 //
-// The file has the session's secret: it is made for this user alone (mode 0600), and one that
-// others can read is refused. It is locked for as long as the session lives here, so of two
-// processes on one machine the second gets [ErrSessionInUse]. Give each process a path of its own,
-// on a local disk. To leave the locks to the next process end with [Client.Close], without
-// [Session.Close].
+// The file contains the session's secret. It is created with mode 0600, and rejected if other users
+// can access it. It stays locked while the session is in use, so a second process on the same
+// machine gets [ErrSessionInUse]. Give each process its own path on a local disk. To pass the locks
+// to the next process, call [Client.Close] without [Session.Close].
 func (c *Client) ResumeSession(ctx context.Context, path string, options SessionOptions) (*Session,
 	[]*Held, error) {
 	file, err := openSessionFile(ctx, path)
@@ -72,43 +70,44 @@ func (c *Client) resume(ctx context.Context, file *os.File, options SessionOptio
 
 // openSessionFile opens the file and locks it.
 func openSessionFile(ctx context.Context, path string) (*os.File, error) {
-	limited, cancel := context.WithTimeout(ctx, handOverPatience)
+	lockCtx, cancel := context.WithTimeout(ctx, sessionFileLockTimeout)
 	defer cancel()
 	for attempt := 1; ; attempt++ {
 		file, err := lockSessionFile(path)
 		if err == nil {
 			return file, checkSessionFile(file)
 		}
-		if !errors.Is(err, ErrSessionInUse) || pause(limited, attempt) != nil {
+		if !errors.Is(err, ErrSessionInUse) || pause(lockCtx, attempt) != nil {
 			return nil, fmt.Errorf("session file %s: %w", path, err)
 		}
 	}
 }
 
-// sessionFile is what stands in the file.
+// sessionFile is the JSON format of the session file.
 type sessionFile struct {
 	Session string `json:"session"`
 	Secret  string `json:"secret"`
 }
 
-const longestSessionFile = 4096
+const maxSessionFileBytes = 4096
 
-// readCredentials reads what an earlier process left; nothing from a file that is new. A file of
-// another kind is refused, since it would be overwritten.
+// readCredentials reads the credentials of the previous process. They are zero if the file is new.
+// A file with any other content is rejected, because it would be overwritten.
 func readCredentials(file *os.File) (Credentials, error) {
-	text, err := io.ReadAll(io.LimitReader(file, longestSessionFile))
+	text, err := io.ReadAll(io.LimitReader(file, maxSessionFileBytes))
 	if err != nil {
 		return Credentials{}, fmt.Errorf("session file: %w", err)
 	}
-	if len(bytes.Trim(text, "\x00")) == 0 { // a machine that lost its power may leave zeros
+	if len(bytes.Trim(text, "\x00")) == 0 { // a power failure may leave zeros
 		return Credentials{}, nil
 	}
-	var left sessionFile
-	if err := json.Unmarshal(text, &left); err != nil || left.Session == "" || left.Secret == "" {
-		return Credentials{}, fmt.Errorf("session file %s: it is not a file that this client has "+
-			"written; remove it, or name another", file.Name())
+	var stored sessionFile
+	err = json.Unmarshal(text, &stored)
+	if err != nil || stored.Session == "" || stored.Secret == "" {
+		return Credentials{}, fmt.Errorf("session file %s: not a session file; "+
+			"remove it or use another path", file.Name())
 	}
-	return Credentials(left), nil
+	return Credentials(stored), nil
 }
 
 func writeCredentials(file *os.File, credentials Credentials) error {

@@ -7,10 +7,10 @@ import (
 	"os"
 )
 
-// lockSessionFile refuses: this system has no lock that would end with the process.
+// lockSessionFile always fails: this system has no file lock that is released when a process exits.
 func lockSessionFile(string) (*os.File, error) {
-	return nil, errors.New("files cannot be locked on this system; keep Session.Credentials in " +
-		"another way and use AdoptSession")
+	return nil, errors.New("file locking is not supported on this system; store " +
+		"Session.Credentials elsewhere and use AdoptSession")
 }
 
 func checkSessionFile(*os.File) error { return nil }

@@ -14,9 +14,8 @@ import (
 	"github.com/coordd/coordd/client/clienttest"
 )
 
-// A program that is started again goes on with what it held; one that is started beside it does
-// not.
-func TestASessionIsResumedFromItsFile(t *testing.T) {
+// A restarted process keeps its locks, but a concurrent process cannot take over the session.
+func TestResumeSession(t *testing.T) {
 	cluster := clienttest.Start(t)
 	path := filepath.Join(t.TempDir(), "session")
 	first := cluster.Client()
@@ -29,56 +28,56 @@ func TestASessionIsResumedFromItsFile(t *testing.T) {
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file has mode %v (%v), want 0600", info.Mode(), err)
 	}
-	job := lockIt(t, session, "job")
+	job := mustAcquire(t, session, "job")
 	second := cluster.Client()
 	if _, _, err := second.ResumeSession(t.Context(), path, client.SessionOptions{}); !errors.Is(err,
 		client.ErrSessionInUse) {
-		t.Errorf("a second process beside the first: %v", err)
+		t.Errorf("concurrent ResumeSession: got %v, want ErrSessionInUse", err)
 	}
 	if job.Context().Err() != nil {
-		t.Error("the second process has cost the first its lock")
+		t.Error("the first process lost its lock to the second")
 	}
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
 	resumed, held, err := second.ResumeSession(t.Context(), path, client.SessionOptions{})
 	if err != nil || len(held) != 1 || held[0].Token() != job.Token() || resumed.ID() != session.ID() {
-		t.Fatalf("after the first has ended: %v, %v", held, err)
+		t.Fatalf("after the first process exited: %v, %v", held, err)
 	}
 	if err := resumed.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	fresh, held, err := second.ResumeSession(t.Context(), path, client.SessionOptions{})
 	if err != nil || len(held) != 0 || fresh.ID() == session.ID() {
-		t.Errorf("after the session's end: session %v, %v, %v", fresh, held, err)
+		t.Errorf("after the session was closed: session %v, %v, %v", fresh, held, err)
 	}
 }
 
-// A file that holds something else stays as it is, and one that others can read is not used.
-func TestSessionFilesThatAreRefused(t *testing.T) {
+// A file with other content is left unchanged, and a file that others can read is not used.
+func TestResumeSessionRejectsBadFiles(t *testing.T) {
 	c := clienttest.Start(t).Client()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for name, test := range map[string]struct {
-		text, says string
-		mode       os.FileMode
+		text, wantErr string
+		mode          os.FileMode
 	}{
-		"other.conf": {"endpoints: a\n", "not a file that this client has written", 0o600},
-		"list.json":  {`["a"]`, "not a file that this client has written", 0o600},
+		"other.conf": {"endpoints: a\n", "not a session file", 0o600},
+		"list.json":  {`["a"]`, "not a session file", 0o600},
 		"open":       {"", "chmod 600", 0o644},
 	} {
-		path := filepath.Join(folder, name)
+		path := filepath.Join(dir, name)
 		if err := os.WriteFile(path, []byte(test.text), test.mode); err != nil {
 			t.Fatal(err)
 		}
 		if _, _, err := c.ResumeSession(t.Context(), path, client.SessionOptions{}); err == nil ||
-			!strings.Contains(err.Error(), test.says) {
-			t.Errorf("%s: got %v, want %q", name, err, test.says)
+			!strings.Contains(err.Error(), test.wantErr) {
+			t.Errorf("%s: got %v, want %q", name, err, test.wantErr)
 		}
 		if text, err := os.ReadFile(path); err != nil || string(text) != test.text {
 			t.Errorf("%s is now %q (%v)", name, text, err)
 		}
 	}
-	if _, _, err := c.ResumeSession(t.Context(), folder, client.SessionOptions{}); err == nil {
-		t.Error("a folder as session file")
+	if _, _, err := c.ResumeSession(t.Context(), dir, client.SessionOptions{}); err == nil {
+		t.Error("a directory was accepted as a session file")
 	}
 }

@@ -9,8 +9,7 @@ import (
 // errSharingViolation is ERROR_SHARING_VIOLATION.
 const errSharingViolation = syscall.Errno(32)
 
-// lockSessionFile opens a file that no other process can open until it is closed, or the process
-// ends in any way.
+// lockSessionFile opens a file exclusively until it is closed or the process exits.
 func lockSessionFile(path string) (*os.File, error) {
 	name, err := syscall.UTF16PtrFromString(path)
 	if err != nil {
@@ -28,5 +27,5 @@ func lockSessionFile(path string) (*os.File, error) {
 	return os.NewFile(uintptr(handle), path), nil
 }
 
-// checkSessionFile does nothing: who can read a file here is a matter of its folder's access list.
+// checkSessionFile does nothing: on Windows, the directory's ACL controls access to the file.
 func checkSessionFile(*os.File) error { return nil }

@@ -196,7 +196,7 @@ func (s *Session) look() {
 		close(s.changed)
 		s.changed = make(chan struct{})
 	}
-	over := s.holds.ending.over(now)
+	over := s.holds.ending.popExpired(now)
 	s.setAlarm(now)
 	s.mu.Unlock()
 	for _, hold := range over {

@@ -10,8 +10,8 @@ import (
 // It covers the longest debounce of a pool with default settings, which is five seconds.
 const workerStartTimeout = 10 * time.Second
 
-// enterWhenAssigned is enter, but waits while the worker is starting and may still get the
-// partition. Join returns before the cluster has assigned anything.
+// enterWhenAssigned is like enter, but waits while the worker is starting and may still get the
+// partition. Join returns before the cluster has assigned any partitions.
 func (w *Worker) enterWhenAssigned(ctx context.Context, partition int) (*heldPartition, error) {
 	for {
 		left := workerStartTimeout - time.Since(w.joined)

@@ -15,30 +15,30 @@ import (
 	"github.com/coordd/coordd/transport/peer/memnet"
 )
 
-// Options say what cluster to start. The zero value is three nodes whose data end with them.
+// Options configure a cluster. The zero value starts three nodes that keep their data in memory.
 type Options struct {
-	// Nodes is how many there are, 1 to 9; 0 means 3. One is enough unless nodes are to fail.
+	// Nodes is the number of nodes, from 1 to 9; 0 means 3. One is enough unless node failures matter.
 	Nodes int
 
-	// Directory keeps the nodes' data, so that the next start goes on where this one stops. It belongs
-	// to one process at a time. Empty: the data are kept in memory.
+	// Directory stores the nodes' data, so that the cluster can be restarted. Only one process may use
+	// it at a time. If it is empty, the data is kept in memory.
 	Directory string
 
-	// Logger gets what the nodes log; nil means nothing.
+	// Logger receives the nodes' logs. If it is nil, they are discarded.
 	Logger *slog.Logger
 
-	// Configure, if set, may change the configuration of each node, counted from 0, before it starts.
+	// Configure, if set, may change each node's configuration before it starts. node counts from 0.
 	Configure func(node int, config *raftnode.Config)
 }
 
-// Cluster is a running cluster. Its methods may be called from any goroutine.
+// Cluster is a running cluster. It is safe for concurrent use.
 type Cluster struct {
-	nodes     []*Node
-	temporary string // a folder that ends with the cluster
+	nodes   []*Node
+	tempDir string // directory that Stop removes
 }
 
-// Start starts a cluster in this process and returns when all its nodes serve. Nodes reach each
-// other in memory; their Redis doors are on free ports of the loopback interface.
+// Start starts a cluster in this process and returns when all nodes are ready. The nodes
+// communicate in memory and accept Redis clients on free loopback ports.
 func Start(ctx context.Context, options Options) (*Cluster, error) {
 	if options.Nodes == 0 {
 		options.Nodes = 3
@@ -48,9 +48,9 @@ func Start(ctx context.Context, options Options) (*Cluster, error) {
 	}
 	c := &Cluster{}
 	if err := c.start(ctx, options); err != nil {
-		atOnce, cancel := context.WithCancel(context.Background())
+		canceled, cancel := context.WithCancel(context.Background())
 		cancel()
-		return nil, errors.Join(err, c.Stop(atOnce))
+		return nil, errors.Join(err, c.Stop(canceled))
 	}
 	return c, nil
 }
@@ -58,15 +58,15 @@ func Start(ctx context.Context, options Options) (*Cluster, error) {
 func (c *Cluster) start(ctx context.Context, options Options) (err error) {
 	directory := options.Directory
 	if directory == "" {
-		if c.temporary, err = os.MkdirTemp("", "coordd-embedded-"); err != nil {
+		if c.tempDir, err = os.MkdirTemp("", "coordd-embedded-"); err != nil {
 			return err
 		}
-		directory = c.temporary
+		directory = c.tempDir
 	}
-	// The pattern is right.
-	if kept, _ := filepath.Glob(filepath.Join(directory, "node-*")); len(kept) != 0 &&
-		len(kept) != options.Nodes {
-		return fmt.Errorf("%s holds a cluster of %d nodes, not of %d", directory, len(kept),
+	// Glob fails only for a malformed pattern.
+	if existing, _ := filepath.Glob(filepath.Join(directory, "node-*")); len(existing) != 0 &&
+		len(existing) != options.Nodes {
+		return fmt.Errorf("%s holds a cluster of %d nodes, not of %d", directory, len(existing),
 			options.Nodes)
 	}
 	network := memnet.New()
@@ -99,17 +99,17 @@ func (c *Cluster) configuration(i int, options Options, directory string) raftno
 		config.Join = append(config.Join, peerAddress(other))
 	}
 	config.PeerAddress = peerAddress(i)
-	if c.temporary != "" {
+	if c.tempDir != "" {
 		config.OpenStores = store.NewMemory().Open
 	}
 	return config
 }
 
-// peerAddress is where the others find a node, in memory. It stands in the cluster's log, so it is
-// the same at each start.
+// peerAddress returns a node's address on the in-memory network. It is stored in the cluster's log,
+// so it must be the same at every start.
 func peerAddress(i int) string { return fmt.Sprintf("node-%d:7580", i+1) }
 
-// Endpoints are the addresses of the nodes' Redis doors, for client.Options.
+// Endpoints returns the nodes' Redis addresses, for client.Options.
 func (c *Cluster) Endpoints() []string {
 	endpoints := make([]string, len(c.nodes))
 	for i, node := range c.nodes {
@@ -118,26 +118,26 @@ func (c *Cluster) Endpoints() []string {
 	return endpoints
 }
 
-// Nodes are the nodes, in order.
+// Nodes returns the nodes in order.
 func (c *Cluster) Nodes() []*Node { return append([]*Node{}, c.nodes...) }
 
-// farewell bounds how long nodes may take to stop in good order. The last ones of a cluster that
-// stops as a whole have no majority left to tell that they go, so they use it up.
-const farewell = time.Second
+// stopTimeout limits graceful shutdown. When the whole cluster stops, the last nodes have no quorum
+// to announce their departure to, so they wait for the full timeout.
+const stopTimeout = time.Second
 
-// Stop ends all nodes. It takes a second at most, and less if the context ends before; what was
-// committed is safe either way.
+// Stop stops all nodes. It takes at most a second, or less if ctx is done first. Committed data is
+// safe either way.
 func (c *Cluster) Stop(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, farewell)
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
 	failures := make([]error, len(c.nodes))
-	var stopping sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, node := range c.nodes {
-		stopping.Go(func() { failures[i] = node.Stop(ctx) })
+		wg.Go(func() { failures[i] = node.Stop(ctx) })
 	}
-	stopping.Wait()
-	if c.temporary != "" {
-		failures = append(failures, os.RemoveAll(c.temporary))
+	wg.Wait()
+	if c.tempDir != "" {
+		failures = append(failures, os.RemoveAll(c.tempDir))
 	}
 	return errors.Join(failures...)
 }

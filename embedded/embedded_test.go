@@ -11,7 +11,7 @@ import (
 	"github.com/coordd/coordd/raftnode"
 )
 
-// takeLock starts a cluster, takes a lock in it and answers its token.
+// takeLock starts a cluster, acquires a lock and returns its token.
 func takeLock(t *testing.T, options embedded.Options) uint64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -44,29 +44,29 @@ func takeLock(t *testing.T, options embedded.Options) uint64 {
 	return held.Token()
 }
 
-func TestAClusterGoesOnInItsDirectory(t *testing.T) {
+func TestClusterRestartsFromDirectory(t *testing.T) {
 	t.Parallel()
-	kept := embedded.Options{Directory: t.TempDir()}
-	first := takeLock(t, kept)
-	if second := takeLock(t, kept); second <= first {
+	persistent := embedded.Options{Directory: t.TempDir()}
+	first := takeLock(t, persistent)
+	if second := takeLock(t, persistent); second <= first {
 		t.Errorf("token %d after %d", second, first)
 	}
-	kept.Nodes = 1
-	if _, err := embedded.Start(t.Context(), kept); err == nil ||
+	persistent.Nodes = 1
+	if _, err := embedded.Start(t.Context(), persistent); err == nil ||
 		!strings.Contains(err.Error(), "a cluster of 3 nodes, not of 1") {
-		t.Errorf("another number of nodes: %v", err)
+		t.Errorf("restart with a different node count: %v", err)
 	}
 }
 
-func TestANodeAlone(t *testing.T) {
+func TestSingleNode(t *testing.T) {
 	t.Parallel()
 	if token := takeLock(t, embedded.Options{Nodes: 1}); token == 0 {
 		t.Error("no token")
 	}
 }
 
-// A start that fails leaves nothing running, and says which node it was.
-func TestAStartThatFails(t *testing.T) {
+// A failed start leaves nothing running, and the error names the node.
+func TestStartFailure(t *testing.T) {
 	t.Parallel()
 	_, err := embedded.Start(t.Context(), embedded.Options{Configure: func(node int,
 		config *raftnode.Config) {
@@ -79,8 +79,8 @@ func TestAStartThatFails(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	alone := func(_ int, config *raftnode.Config) { config.BootstrapExpect = 0 }
-	if _, err := embedded.Start(ctx, embedded.Options{Configure: alone}); err == nil {
-		t.Error("nodes that found no cluster are ready")
+	noBootstrap := func(_ int, config *raftnode.Config) { config.BootstrapExpect = 0 }
+	if _, err := embedded.Start(ctx, embedded.Options{Configure: noBootstrap}); err == nil {
+		t.Error("Start succeeded although no node bootstraps the cluster")
 	}
 }

@@ -10,23 +10,23 @@ import (
 	"github.com/coordd/coordd/transport/resp"
 )
 
-// Node is one node with the door through which clients reach it.
+// Node is a Raft node together with its Redis server.
 type Node struct {
 	*raftnode.Node
 
-	door     *resp.Server
+	server   *resp.Server
 	endpoint string
 	served   chan error
 }
 
-// Open starts a node, and opens its Redis door at an address such as "127.0.0.1:7379"; port 0 takes
-// any that is free. It returns before the node serves: [raftnode.Node.WaitReady] waits until it has
-// found the others that its configuration names. The door asks for no password and does not
-// encrypt, so keep it on loopback or in a network of your own.
+// Open starts a node that accepts Redis clients at redisAddress, such as "127.0.0.1:7379". Port 0
+// selects a free port. Open returns before the node is ready; [raftnode.Node.WaitReady] waits until
+// it has found the peers in its configuration. The listener has no authentication and no
+// encryption, so keep it on loopback or in a private network.
 func Open(config raftnode.Config, redisAddress string) (*Node, error) {
 	listener, err := net.Listen("tcp", redisAddress)
 	if err != nil {
-		return nil, fmt.Errorf("the Redis door: %w", err)
+		return nil, fmt.Errorf("listen for Redis clients: %w", err)
 	}
 	n := &Node{endpoint: listener.Addr().String(), served: make(chan error, 1)}
 	if config.RedisAdvertise == "" {
@@ -35,23 +35,23 @@ func Open(config raftnode.Config, redisAddress string) (*Node, error) {
 	if n.Node, err = raftnode.Open(config); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	if n.door, err = resp.NewServer(resp.Config{Node: n.Node, Admin: n.Node,
+	if n.server, err = resp.NewServer(resp.Config{Node: n.Node, Admin: n.Node,
 		Logger: config.Logger}); err != nil {
-		atOnce, cancel := context.WithCancel(context.Background())
+		canceled, cancel := context.WithCancel(context.Background())
 		cancel()
-		return nil, errors.Join(err, listener.Close(), n.Node.Stop(atOnce))
+		return nil, errors.Join(err, listener.Close(), n.Node.Stop(canceled))
 	}
-	go func() { n.served <- n.door.Serve(listener) }()
+	go func() { n.served <- n.server.Serve(listener) }()
 	return n, nil
 }
 
-// Endpoint is the host:port of the node's Redis door, for client.Options.
+// Endpoint returns the host:port of the node's Redis listener, for client.Options.
 func (n *Node) Endpoint() string { return n.endpoint }
 
-// Stop ends the door, so that nobody waits for an answer, and then the node. What has not ended
-// with the context is cut off; what was committed is safe either way.
+// Stop shuts down the Redis server, so that no client waits for a reply, and then the node. Work
+// that has not finished when ctx is done is aborted. Committed data is safe either way.
 func (n *Node) Stop(ctx context.Context) error {
-	err := n.door.Shutdown(ctx)
+	err := n.server.Shutdown(ctx)
 	if served := <-n.served; !errors.Is(served, resp.ErrServerClosed) {
 		err = errors.Join(err, served)
 	}

@@ -7,42 +7,42 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// ActivitySeconds is for how many seconds of replicated time a node remembers what the log did.
+// ActivitySeconds is how many seconds of replicated time a node keeps activity counts for.
 const ActivitySeconds = 300
 
-// Second is what the log did in one second of replicated time.
+// Second holds the activity counts for one second of replicated time.
 type Second struct {
-	At       command.Instant // its beginning
-	Commands int             // renewals included
-	Grants   int             // names that got an owner, Redis values included
-	Releases int             // owners that gave their name back
-	Losses   int             // owners that lost it: by expiry, by force, with their session
-	Queued   int             // acquires that began to wait
-	Timeouts int             // waits that ended without a grant, because their time was over
+	At       command.Instant // start of the second
+	Commands int             // including renewals
+	Grants   int             // locks granted and Redis keys created
+	Releases int             // holds released by their owner
+	Losses   int             // holds lost by expiry, by force or with their session
+	Queued   int             // acquires that started to wait
+	Timeouts int             // waits that timed out
 }
 
-// Active is a Node that remembers what the log did lately.
+// Active is a Node that keeps counts of recent activity.
 type Active interface {
-	// Activity gives the last ActivitySeconds in which anything happened, oldest first.
+	// Activity returns the non-idle seconds among the last ActivitySeconds, oldest first.
 	Activity() []Second
 }
 
-// Activity counts what the log does, by replicated time: every node counts the same, also one that
-// reads its log anew after a restart. Its methods may be called from any goroutine.
+// Activity counts commands and events per second of replicated time, so every node reports the same
+// counts, even after it replays its log. It is safe for concurrent use.
 type Activity struct {
 	mu      sync.Mutex
 	seconds [ActivitySeconds]Second
 	newest  command.Instant
 }
 
-const aSecond = 1000 // of replicated time, in milliseconds
+const msPerSecond = 1000 // replicated time is in milliseconds
 
-// Add counts one entry.
+// Add counts one log entry.
 func (a *Activity) Add(now command.Instant, commands int, events []fsm.Event) {
-	at := now - now%aSecond
+	at := now - now%msPerSecond
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	second := &a.seconds[(at/aSecond)%ActivitySeconds]
+	second := &a.seconds[(at/msPerSecond)%ActivitySeconds]
 	if second.At != at {
 		*second = Second{At: at}
 	}
@@ -72,7 +72,7 @@ func (s *Second) count(event *fsm.Event) {
 	}
 }
 
-// IsLoss reports whether somebody lost a name that was not given back, or all names of a session.
+// IsLoss reports whether the event is the involuntary end of a hold, or the kill of a session.
 func IsLoss(event *fsm.Event) bool {
 	if event.Type != fsm.EventEnded {
 		return event.Type == fsm.EventSessionKilled
@@ -85,17 +85,17 @@ func IsLoss(event *fsm.Event) bool {
 	return true
 }
 
-// Last gives the seconds in which anything happened, oldest first.
+// Last returns the non-idle seconds among the last ActivitySeconds, oldest first.
 func (a *Activity) Last() []Second {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var last []Second
 	for back := command.Instant(ActivitySeconds - 1); back >= 0; back-- {
-		at := a.newest - back*aSecond
+		at := a.newest - back*msPerSecond
 		if at < 0 {
 			continue
 		}
-		if second := a.seconds[(at/aSecond)%ActivitySeconds]; second.At == at && second.Commands > 0 {
+		if second := a.seconds[(at/msPerSecond)%ActivitySeconds]; second.At == at && second.Commands > 0 {
 			last = append(last, second)
 		}
 	}

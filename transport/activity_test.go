@@ -27,13 +27,13 @@ func TestActivityCountsBySecond(t *testing.T) {
 	}
 }
 
-func TestActivityForgets(t *testing.T) {
+func TestActivityDropsOldSeconds(t *testing.T) {
 	var a Activity
 	for second := range command.Instant(3 * ActivitySeconds) {
 		a.Add(second*1000, 1, nil)
 	}
 	if got := a.Last(); len(got) != ActivitySeconds || got[0].At != 2*ActivitySeconds*1000 {
-		t.Errorf("%d seconds are left, from %d on", len(got), got[0].At)
+		t.Errorf("%d seconds are left, starting at %d", len(got), got[0].At)
 	}
 	a.Add(10*ActivitySeconds*1000, 1, nil) // after an outage
 	if got := a.Last(); len(got) != 1 {

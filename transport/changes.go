@@ -5,18 +5,18 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Changer is a Node that tells of every change of a name, which Events leaves out.
+// Changer is a Node that reports every change of a key, including those that Events omits.
 type Changer interface {
 	Node
 
-	// TellChanges has the events of each entry told as soon as this node has run it, in log order; nil
-	// ends that, and costs nothing. The goroutine that runs the log calls tell, so it must return at
-	// once and not change the events. A call without events says that anything may have changed,
-	// since the state was replaced by a snapshot.
+	// TellChanges registers a callback that receives the events of each entry as soon as this node has
+	// applied it, in log order. nil removes the callback and its cost. The callback runs on the
+	// goroutine that applies the log, so it must return immediately and must not modify the events. A
+	// call without events means that a snapshot replaced the state and anything may have changed.
 	//
-	// node is the session whose lanes are those of this node; see fsm.Cause.
-	TellChanges(tell func(node command.SessionID, events []fsm.Event))
+	// node is the session that owns this node's lanes; see fsm.Cause.
+	TellChanges(callback func(node command.SessionID, events []fsm.Event))
 
-	// Setting is a replicated setting as this node has it; see command.Setting.
+	// Setting returns this node's current value of a replicated setting; see command.Setting.
 	Setting(key string) string
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// A log keeps at least MaxEvents events, answers any of them from any place, and says when some are
-// gone.
+// The log keeps at least MaxEvents events, can be read from any position, and reports positions
+// that are too old.
 func TestEventLogKeepsTheLatest(t *testing.T) {
 	const entries, perEntry = 70_000, 2
 	l := NewEventLog()
@@ -34,13 +34,13 @@ func TestEventLogKeepsTheLatest(t *testing.T) {
 		}
 	}
 	if _, err := read(command.Position{Index: 10}); CodeOf(err) != command.CodeTooOld {
-		t.Errorf("events that are gone: %v", err)
+		t.Errorf("reading dropped events: got %v, want CodeTooOld", err)
 	}
 }
 
-// The holder of a Redis name is its value. A log of large ones keeps fewer, and goes on with those
-// that it has.
-func TestEventLogBoundsItsTexts(t *testing.T) {
+// The holder of a Redis key is its value. With large values the log keeps fewer events, and still
+// serves those.
+func TestEventLogIsLimitedByBytes(t *testing.T) {
 	const entries = 5000
 	l := NewEventLog()
 	holder := strings.Repeat("x", command.MaxValueBytes)
@@ -56,12 +56,12 @@ func TestEventLogBoundsItsTexts(t *testing.T) {
 	}
 	after.Index -= 2 * bytesPerChunk / command.MaxValueBytes
 	if _, err := l.Read(t.Context(), after, 1, all, false); CodeOf(err) != command.CodeTooOld {
-		t.Errorf("more than %d bytes of texts are kept: %v", MaxEventBytes, err)
+		t.Errorf("more than %d bytes of strings are kept: %v", MaxEventBytes, err)
 	}
 }
 
-// The memory of forgotten events is used again, but not while a reader may still look at them.
-func TestEventsDoNotChangeUnderAReader(t *testing.T) {
+// The memory of dropped events is reused, but not while a reader may still access them.
+func TestEventLogDoesNotReuseMemoryDuringRead(t *testing.T) {
 	l, index := NewEventLog(), uint64(0)
 	fill := func() {
 		for range MaxEvents + 2*eventsPerChunk {
@@ -83,7 +83,7 @@ func TestEventsDoNotChangeUnderAReader(t *testing.T) {
 	}
 	for i, event := range page.Events {
 		if event.Position.Index != after.Index+uint64(i)+1 {
-			t.Fatalf("event %d is that of %s", i, event.Position)
+			t.Fatalf("event %d has position %s", i, event.Position)
 		}
 	}
 	oldest := &l.chunks[0][0]
@@ -92,6 +92,6 @@ func TestEventsDoNotChangeUnderAReader(t *testing.T) {
 		l.Add(index, 0, []fsm.Event{{Type: fsm.EventLost}})
 	}
 	if oldest.Position.Index < index-2*eventsPerChunk {
-		t.Error("without a reader, the oldest chunk is not used again")
+		t.Error("without a reader, the oldest chunk is not reused")
 	}
 }

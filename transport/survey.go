@@ -5,26 +5,26 @@ import (
 	"time"
 )
 
-// Surveyor is a Node that asks every member of its cluster how it is.
+// Surveyor is a Node that can query the status of every cluster member.
 type Surveyor interface {
-	// Survey asks all members at once and gives them in the order of the configuration. It waits for
-	// a member that does not answer for about a second, and needs no leader. A node without a cluster
-	// tells of itself alone.
+	// Survey queries all members concurrently and returns them in the order of the configuration. It
+	// waits about a second for a member that does not respond, and needs no leader. A node without a
+	// cluster returns only itself.
 	Survey(ctx context.Context) []Health
 }
 
-// Health is how one member is.
+// Health is the status of one member.
 type Health struct {
 	Member
-	// Status is what it says of itself, without its lists; nil when it did not answer.
+	// Status is the member's own status without its lists, or nil if it did not respond.
 	Status *Status
-	// RoundTrip is how long the answer took.
+	// RoundTrip is the response time.
 	RoundTrip time.Duration
-	// Problem says why it did not answer; empty when it did.
+	// Problem is the reason why the member did not respond, or empty if it did.
 	Problem string
 }
 
-// Own is a node's report of itself, as it would answer another one.
+// Own returns the Health that the node with this status reports for itself.
 func (s Status) Own() Health {
 	health := Health{Member: Member{NodeID: s.NodeID, Self: true, Gossip: "unknown"}}
 	for _, member := range s.Members {

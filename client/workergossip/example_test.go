@@ -11,7 +11,7 @@ import (
 	"github.com/coordd/coordd/client/workergossip"
 )
 
-// A worker that takes part in gossip is replaced sooner when it crashes.
+// A worker that joins the gossip is replaced sooner after a crash.
 func ExampleJoin() {
 	ctx := context.Background()
 	cluster, err := client.Dial(ctx, client.Options{Endpoints: []string{"10.0.0.1:7379"}})

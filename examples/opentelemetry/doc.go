@@ -1,6 +1,6 @@
-// Command opentelemetry shows a program's locks in its metrics and traces: how long each was waited
-// for, which were refused, which were lost. telemetry.go is what a program takes over. Here the
-// data go to the terminal; a program sends them where its other data go.
+// Command opentelemetry reports a program's locks in its metrics and traces: wait times, failed
+// acquires and lost locks. Copy telemetry.go into your program. This example prints to standard
+// output; a real program uses its existing exporters.
 //
 //	go run -C examples/opentelemetry .
 package main

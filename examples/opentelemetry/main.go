@@ -28,12 +28,12 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	numbers, err := stdoutmetric.New(stdoutmetric.WithPrettyPrint())
+	measurements, err := stdoutmetric.New(stdoutmetric.WithPrettyPrint())
 	if err != nil {
 		return err
 	}
 	traces := trace.NewTracerProvider(trace.WithBatcher(spans))
-	metrics := metric.NewMeterProvider(metric.WithReader(metric.NewPeriodicReader(numbers)))
+	metrics := metric.NewMeterProvider(metric.WithReader(metric.NewPeriodicReader(measurements)))
 	defer func() { err = errors.Join(err, traces.Shutdown(ctx), metrics.Shutdown(ctx)) }()
 
 	hooks, err := lockTelemetry(traces, metrics)
@@ -53,7 +53,7 @@ func run(ctx context.Context) (err error) {
 	return work(ctx, traces, locks)
 }
 
-// work takes a lock that another holds for a while, inside a span of its own.
+// work waits for a briefly held lock, inside its own span.
 func work(ctx context.Context, traces *trace.TracerProvider, locks *client.Client) error {
 	session, err := locks.OpenSession(ctx, client.SessionOptions{})
 	if err != nil {

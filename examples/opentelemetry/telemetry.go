@@ -15,19 +15,19 @@ import (
 
 const scope = "github.com/coordd/coordd/client"
 
-// lockTelemetry makes a span of each acquire, below the caller's, and counts what happens to locks.
-// Names of locks stand in spans only: as labels of metrics they could be too many.
+// lockTelemetry records each acquire as a child span of the caller's span, and counts lock events.
+// Lock names appear only in spans, because as metric labels their cardinality could be too high.
 func lockTelemetry(traces trace.TracerProvider, metrics metric.MeterProvider) (*client.Hooks,
 	error) {
 	tracer, meter := traces.Tracer(scope), metrics.Meter(scope)
 	duration, err1 := meter.Float64Histogram("coordd.lock.acquire.duration", metric.WithUnit("s"),
-		metric.WithDescription("How long locks were asked for, by outcome."))
+		metric.WithDescription("Duration of lock acquires, by outcome."))
 	waits, err2 := meter.Int64Counter("coordd.lock.waits",
-		metric.WithDescription("Acquires that took a place in a queue."))
+		metric.WithDescription("Acquires that had to wait in a queue."))
 	losses, err3 := meter.Int64Counter("coordd.lock.losses",
-		metric.WithDescription("Locks and sessions that were lost, by reason."))
+		metric.WithDescription("Lost locks and sessions, by reason."))
 	reconnects, err4 := meter.Int64Counter("coordd.client.reconnects",
-		metric.WithDescription("Changes of connection, by success."))
+		metric.WithDescription("Reconnect attempts, by result."))
 	return &client.Hooks{
 		Acquired: func(ctx context.Context, event client.AcquireEvent) {
 			duration.Record(ctx, event.Took.Seconds(),

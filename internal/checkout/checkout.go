@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Root is the root of the checkout, also from within a module below it; empty where there is none,
-// or no Go.
+// Root returns the root of the checkout, even from a nested module. It returns "" outside a
+// checkout or if Go is not installed.
 func Root(ctx context.Context) string {
 	output, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}",
 		"github.com/coordd/coordd").Output()
@@ -17,7 +17,7 @@ func Root(ctx context.Context) string {
 	return strings.TrimSpace(string(output))
 }
 
-// Commit is the commit of a checkout, with a mark when it was changed since.
+// Commit returns the commit of a checkout, with the suffix "-dirty" if it has local changes.
 func Commit(ctx context.Context, root string) string {
 	if root == "" {
 		return "unknown"

@@ -1,2 +1,2 @@
-// Package checkout finds the sources of coordd that a command was started in.
+// Package checkout locates the coordd source tree that contains the working directory.
 package checkout

@@ -5,11 +5,11 @@ import (
 	"unicode/utf8"
 )
 
-// binaryText is a text that users chose. The log has it as a string, or as an object with its
-// base64 where it is not UTF-8.
+// binaryText is a user-supplied string. The log encodes it as a JSON string or, if it is not valid
+// UTF-8, as an object with a base64 field.
 type binaryText string
 
-type inBase64 struct {
+type base64Object struct {
 	Base64 []byte `json:"base64"`
 }
 
@@ -18,7 +18,7 @@ func (t *binaryText) UnmarshalJSON(data []byte) error {
 	if data[0] != '{' {
 		return json.Unmarshal(data, (*string)(t))
 	}
-	var object inBase64
+	var object base64Object
 	err := json.Unmarshal(data, &object)
 	*t = binaryText(object.Base64)
 	return err
@@ -29,7 +29,7 @@ func (t binaryText) MarshalJSON() ([]byte, error) {
 	if utf8.ValidString(string(t)) {
 		return json.Marshal(string(t))
 	}
-	return json.Marshal(inBase64{[]byte(t)})
+	return json.Marshal(base64Object{[]byte(t)})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.

@@ -14,7 +14,7 @@ import (
 
 const sectorBytes = 512
 
-// content is what a file holds. Zeros at the end are left out of data, which is never modified.
+// content is the content of a file. data omits trailing zeros and is never modified.
 type content struct {
 	size int64
 	data []byte
@@ -23,7 +23,7 @@ type content struct {
 // names maps the entries of a directory to inode numbers. In a change, 0 removes a name.
 type names map[string]uint64
 
-// inode is a file or a directory, as the page cache and as the disk have it.
+// inode is a file or directory, with its state in the page cache and on disk.
 type inode struct {
 	isDir           bool
 	cached, durable content
@@ -44,7 +44,8 @@ func (n inode) namesAfter(survives func() bool) names {
 	return result
 }
 
-// contentAfter mixes the cached and the durable content. It asks about the i-th of n dirty sectors.
+// contentAfter mixes the cached and the durable content. survives decides for the i-th of n dirty
+// sectors.
 func (n inode) contentAfter(survives func(i, n int) bool, sizeSurvives bool) content {
 	length := max(len(n.cached.data), len(n.durable.data))
 	cached, result := make([]byte, length), make([]byte, length)
@@ -70,9 +71,9 @@ func (n inode) contentAfter(survives func(i, n int) bool, sizeSurvives bool) con
 
 // Point is an instant at which the workload can crash.
 type Point struct {
-	// Call is the system call that would have come next, with its file; "exit" at the end.
+	// Call is the next system call and its file, or "exit" at the end.
 	Call string
-	// Notes is what the workload has given to Note so far.
+	// Notes lists the lines that the workload has passed to Note so far.
 	Notes []string
 
 	root   uint64
@@ -89,7 +90,7 @@ type crash struct {
 func always() bool { return true }
 
 // Images returns the distinct states that a crash at the point can leave: a kill, power cuts that
-// lose or tear the unsynced data in fixed ways, and as many random power cuts as are asked for.
+// lose or tear the unsynced data in fixed ways, and the given number of random power cuts.
 func (p Point) Images(random int) []Image {
 	none := func(int, int) bool { return false }
 	crashes := []crash{

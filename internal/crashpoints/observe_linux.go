@@ -18,7 +18,7 @@ type observer struct {
 	dir    string
 	root   uint64
 	inodes map[uint64]inode
-	// numbers translates the inode numbers of the file system to those of inodes.
+	// numbers maps the file system's inode numbers to keys of inodes.
 	numbers map[uint64]uint64
 	// open keeps the file system from reusing the number of a deleted file.
 	open map[uint64]*os.File
@@ -100,7 +100,7 @@ func (o *observer) visitEntries(path string, node *inode) error {
 	return nil
 }
 
-// readContent reads a file without the hole at its end: stores reserve megabytes.
+// readContent reads a file without its trailing hole, because stores preallocate megabytes.
 func readContent(file *os.File, size int64, known *content) error {
 	var end int64
 	for {

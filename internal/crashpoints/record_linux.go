@@ -96,7 +96,8 @@ func record(test, workload, scratch string, from *Point) ([]Point, error) {
 	return trace.points, nil
 }
 
-// TempDir is t.TempDir, but in memory where that is possible: opening an image takes many fsyncs.
+// TempDir is like t.TempDir, but uses memory if possible, because opening an image takes many
+// fsyncs.
 func TempDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "crashpoints-")

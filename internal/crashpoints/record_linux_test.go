@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// replaceFile replaces a file by way of a rename, with or without each of the two syncs it needs.
+// replaceFile replaces a file by renaming. The workload may omit one of the two required syncs.
 func replaceFile(dir, workload string, data []byte) error {
 	file, err := os.Create(filepath.Join(dir, "draft"))
 	if err != nil {

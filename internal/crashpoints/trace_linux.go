@@ -82,7 +82,8 @@ func wait(pid int) (thread int, status unix.WaitStatus, err error) {
 	}
 }
 
-// atSyscall records a point before a call that changes the directory, and runs that call alone.
+// atSyscall records a point before a call that changes the directory, and runs that call to
+// completion before it handles other threads.
 func (t *tracer) atSyscall(thread int) error {
 	var call syscallInfo
 	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GET_SYSCALL_INFO, uintptr(thread),
@@ -130,7 +131,7 @@ func describe(thread int, call syscallInfo, descriptor string) (name, path strin
 		return "", ""
 	}
 	text := make([]byte, 512)
-	_, _ = unix.PtracePeekData(thread, uintptr(call.args[1]), text) // may end with the mapping
+	_, _ = unix.PtracePeekData(thread, uintptr(call.args[1]), text) // may hit an unmapped page
 	text, _, _ = bytes.Cut(text, []byte{0})
 	if path = string(text); !filepath.IsAbs(path) {
 		parent, _ := os.Readlink(descriptor)

@@ -8,16 +8,15 @@ import (
 	"time"
 )
 
-// A socket that was closed a moment ago can hold its address a little longer, since a child that
-// is starting has a copy of it, or the poller is looking at it.
+// A closed socket can keep its address briefly, because a starting child process has a copy of it
+// or the network poller still uses it.
 const (
 	probes     = 20
 	probePause = 5 * time.Millisecond
 )
 
-// Probe finds out whether an address can be bound, by TCP and, if udp is set, by UDP as well. It
-// leaves nothing bound. The error is that of the net package; an address in use is told after
-// 100 ms.
+// Probe checks that an address can be bound for TCP and, if udp is set, for UDP. It leaves nothing
+// bound. Errors come from package net; an address in use is reported after 100 ms of retries.
 func Probe(address string, udp bool) error {
 	err := bind(address, udp)
 	for range probes {
@@ -30,9 +29,9 @@ func Probe(address string, udp bool) error {
 	return err
 }
 
-// bind binds an address and gives it back. On Linux no child starts meanwhile, so that none has a
-// copy of the sockets. Elsewhere the net package itself takes that lock, which must not be taken
-// twice.
+// bind binds an address and releases it. On Linux it holds ForkLock, so that no child process
+// inherits the sockets. On other systems package net takes that lock itself, and it is not
+// reentrant.
 func bind(address string, udp bool) error {
 	if runtime.GOOS == "linux" {
 		syscall.ForkLock.RLock()
@@ -42,7 +41,7 @@ func bind(address string, udp bool) error {
 	if err != nil {
 		return err
 	}
-	// What was bound a moment ago closes without an error that matters.
+	// The listener was never used, so an error from Close does not matter.
 	_ = listener.Close()
 	if !udp {
 		return nil

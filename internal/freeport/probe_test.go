@@ -7,16 +7,16 @@ import (
 	"testing"
 )
 
-// A child has copies of all sockets until it runs its program.
-func TestAProbeLeavesNothingBoundWhileChildrenStart(t *testing.T) {
+// A child process has copies of all sockets between fork and exec.
+func TestProbeLeavesNothingBoundDuringFork(t *testing.T) {
 	address, err := Address()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var starting sync.WaitGroup
+	var wg sync.WaitGroup
 	var done atomic.Bool
 	for range 4 {
-		starting.Go(func() {
+		wg.Go(func() {
 			for !done.Load() {
 				if err := exec.Command("true").Run(); err != nil {
 					t.Error(err)
@@ -32,5 +32,5 @@ func TestAProbeLeavesNothingBoundWhileChildrenStart(t *testing.T) {
 		}
 	}
 	done.Store(true)
-	starting.Wait()
+	wg.Wait()
 }

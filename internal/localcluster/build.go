@@ -12,20 +12,20 @@ import (
 	"github.com/coordd/coordd/internal/checkout"
 )
 
-var errNoCheckout = errors.New("coordd cannot be built: this is no checkout, or Go is missing")
+var errNoCheckout = errors.New("cannot build coordd: not in a checkout, or Go is missing")
 
-// Build builds coordd into a folder and returns its path. It must be called within a checkout.
-func Build(ctx context.Context, folder string) (binary string, err error) {
+// Build builds coordd into dir and returns the binary's path. It must be called within a checkout.
+func Build(ctx context.Context, dir string) (binary string, err error) {
 	root := checkout.Root(ctx)
 	if root == "" {
 		return "", errNoCheckout
 	}
-	binary = filepath.Join(folder, "coordd")
+	binary = filepath.Join(dir, "coordd")
 	return binary, BuildProgram(ctx, root, "./cmd/coordd", binary)
 }
 
-// BuildProgram builds a program of the module at root into a path, with further arguments of go
-// build.
+// BuildProgram builds a program of the module at root and writes it to path. The arguments are
+// passed to go build.
 func BuildProgram(ctx context.Context, root, program, path string, arguments ...string) error {
 	arguments = append(append([]string{"build", "-o", path}, arguments...), program)
 	build := exec.CommandContext(ctx, "go", arguments...)
@@ -36,24 +36,24 @@ func BuildProgram(ctx context.Context, root, program, path string, arguments ...
 	return nil
 }
 
-// BuildCommit builds the coordd program of a commit, which must be in the clone, into a folder and
-// returns its path.
-func BuildCommit(ctx context.Context, commit, folder string) (string, error) {
+// BuildCommit builds coordd at a commit into dir and returns the binary's path. The commit must be
+// in the local clone.
+func BuildCommit(ctx context.Context, commit, dir string) (string, error) {
 	root := checkout.Root(ctx)
 	if root == "" {
 		return "", errNoCheckout
 	}
-	sources := filepath.Join(folder, "sources-"+commit)
+	sources := filepath.Join(dir, "sources-"+commit)
 	if err := os.MkdirAll(sources, 0o755); err != nil {
 		return "", err
 	}
-	var complaint bytes.Buffer
+	var stderr bytes.Buffer
 	archive := exec.CommandContext(ctx, "git", "-C", root, "archive", "--format=tar", commit)
-	archive.Stderr = &complaint
+	archive.Stderr = &stderr
 	tar, err := archive.Output()
 	if err != nil {
 		return "", fmt.Errorf("commit %s is not in this clone (git fetch --unshallow gets it): %w: %s",
-			commit, err, bytes.TrimSpace(complaint.Bytes()))
+			commit, err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	unpack := exec.CommandContext(ctx, "tar", "-x", "-C", sources)
 	unpack.Stdin = bytes.NewReader(tar)

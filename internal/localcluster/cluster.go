@@ -13,46 +13,46 @@ import (
 	"github.com/coordd/coordd/internal/process"
 )
 
-// key is what gossip is encrypted with here: 32 bytes in base64.
+// key is the gossip encryption key: 32 bytes in base64.
 const key = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 
-// ClusterName is the name of the clusters that are founded here.
+// ClusterName is the name of every cluster that this package starts.
 const ClusterName = "local"
 
-// GossipKey is the key of their gossip.
+// GossipKey returns the gossip encryption key of these clusters.
 func GossipKey() []byte {
 	decoded, err := base64.StdEncoding.DecodeString(key)
 	if err != nil {
-		panic(err) // it stands above
+		panic(err) // key is a valid constant
 	}
 	return decoded
 }
 
-// Plan says which nodes to start.
+// Plan describes the nodes to start.
 type Plan struct {
-	// Binary is the coordd program, and Flags are further flags of its serve.
+	// Binary is the path of coordd, and Flags are extra flags for coordd serve.
 	Binary string
 	Flags  []string
-	// Folder is where the nodes have their data.
+	// Folder is the parent of the nodes' data directories.
 	Folder string
 	Nodes  int
-	// Votes has each node be a server of its own at one more port, for clients that vote.
+	// Votes makes each node listen on an extra port as an independent server for Redlock clients.
 	Votes bool
 }
 
 // Cluster is a cluster of processes.
 type Cluster struct {
-	// Nodes are those that founded it.
+	// Nodes are the initial members.
 	Nodes []*Node
-	// Gossip is where they gossip.
+	// Gossip lists their gossip addresses.
 	Gossip []string
 
-	plan  Plan
-	group *process.Group
-	made  int
+	plan    Plan
+	group   *process.Group
+	created int
 }
 
-// Found starts a cluster and waits until every node is ready. The group ends its processes.
+// Found starts a new cluster and waits until every node is ready. The group owns the processes.
 func Found(ctx context.Context, group *process.Group, plan Plan) (*Cluster, error) {
 	gossip, err := freeAddresses(plan.Nodes)
 	if err != nil {
@@ -69,7 +69,7 @@ func Found(ctx context.Context, group *process.Group, plan Plan) (*Cluster, erro
 	return c, c.Start(ctx)
 }
 
-// Newcomer prepares a node that only joins the gossip: nobody adds it to the cluster.
+// Newcomer prepares a node that joins the gossip but is not added to the cluster.
 func (c *Cluster) Newcomer() (*Node, error) {
 	gossip, err := freeAddresses(1)
 	if err != nil {
@@ -78,20 +78,20 @@ func (c *Cluster) Newcomer() (*Node, error) {
 	return c.prepare(gossip[0])
 }
 
-// prepare gives a node ports and a data directory of its own.
+// prepare allocates ports and a data directory for a node.
 func (c *Cluster) prepare(gossip string, flags ...string) (*Node, error) {
 	addresses, err := freeAddresses(4)
 	if err != nil {
 		return nil, err
 	}
-	c.made++
-	id := "n" + strconv.Itoa(c.made)
-	place := Place{
+	c.created++
+	id := "n" + strconv.Itoa(c.created)
+	layout := Place{
 		ID: id, DataDir: filepath.Join(c.plan.Folder, id),
 		Redis: addresses[0], HTTP: addresses[1], Peer: addresses[2], Gossip: gossip,
 	}
 	n := &Node{
-		Name: id, RedisAddr: place.Redis, HTTPAddr: place.HTTP, DataDir: place.DataDir, Group: c.group,
+		Name: id, RedisAddr: layout.Redis, HTTPAddr: layout.HTTP, DataDir: layout.DataDir, Group: c.group,
 	}
 	if c.plan.Votes {
 		n.VoteAddr = addresses[3]
@@ -99,12 +99,12 @@ func (c *Cluster) prepare(gossip string, flags ...string) (*Node, error) {
 	}
 	flags = append(flags, "--cluster-name", ClusterName, "--gossip-key", key)
 	n.Spec = process.Spec{
-		Name: id, Path: c.plan.Binary, Args: slices.Concat(place.Serve(c.Gossip), flags, c.plan.Flags),
+		Name: id, Path: c.plan.Binary, Args: slices.Concat(layout.Serve(c.Gossip), flags, c.plan.Flags),
 	}
 	return n, nil
 }
 
-// Start starts every node that does not run, and waits until all are ready.
+// Start starts every node that is not running, and waits until all are ready.
 func (c *Cluster) Start(ctx context.Context) error {
 	for _, n := range c.Nodes {
 		if !n.Running() {
@@ -126,7 +126,7 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// Stop ends every node in order, so that its data can be read.
+// Stop stops every node gracefully, so that its data can be read.
 func (c *Cluster) Stop() {
 	for _, n := range c.Nodes {
 		if n.Running() {
@@ -135,16 +135,16 @@ func (c *Cluster) Stop() {
 	}
 }
 
-// ErrNoLeader is returned when no node said in time that it leads.
-var ErrNoLeader = errors.New("no node says that it leads")
+// ErrNoLeader is returned if no node reports itself as the leader in time.
+var ErrNoLeader = errors.New("no node reports itself as the leader")
 
-// leaderPatience bounds the wait for a leader.
-const leaderPatience = 10 * time.Second
+// leaderTimeout limits the wait for a leader.
+const leaderTimeout = 10 * time.Second
 
-// Leader waits for a node that says that it leads, for ten seconds at most, and returns what it
-// said.
+// Leader waits up to ten seconds for a node to report itself as the leader, and returns that node
+// and its status.
 func (c *Cluster) Leader(ctx context.Context) (*Node, Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
@@ -166,34 +166,34 @@ func (c *Cluster) Term(ctx context.Context) (uint64, error) {
 	return status.Term, err
 }
 
-// Asker is a node that can be asked how it stands.
+// Asker is a node whose status can be queried.
 type Asker interface {
 	comparable
 	Status(ctx context.Context) (Status, error)
 }
 
-// Leading is the node that says that it leads, and what it says. Of several it is the one with the
-// latest term; without one it is the zero N.
-func Leading[N Asker](ctx context.Context, nodes []N) (leader N, said Status) {
+// Leading returns the node that reports itself as the leader, and its status. If several do, it
+// returns the one with the highest term; if none does, the zero N.
+func Leading[N Asker](ctx context.Context, nodes []N) (leader N, leaderStatus Status) {
 	var none N
 	for _, n := range nodes {
 		status, err := n.Status(ctx)
-		if err == nil && status.Role == Leader && (leader == none || status.Term > said.Term) {
-			leader, said = n, status
+		if err == nil && status.Role == Leader && (leader == none || status.Term > leaderStatus.Term) {
+			leader, leaderStatus = n, status
 		}
 	}
-	return leader, said
+	return leader, leaderStatus
 }
 
-// agreePatience bounds the wait for nodes that are seen after the same entry.
-const agreePatience = 20 * time.Second
+// sameStateTimeout limits the wait for all nodes to report the same applied index.
+const sameStateTimeout = 20 * time.Second
 
-// SameState reads the state hashes of all nodes until each was seen after the same log entry, which
-// it returns. Hashes that differ after one entry are an error.
+// SameState polls the state hashes of all nodes until each has reported one for the same log index,
+// and returns that index. It returns an error if two hashes differ at one index.
 func (c *Cluster) SameState(ctx context.Context) (index uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, agreePatience)
+	ctx, cancel := context.WithTimeout(ctx, sameStateTimeout)
 	defer cancel()
-	seen := map[uint64]map[string]string{} // the hash after an entry, by node
+	seen := map[uint64]map[string]string{} // state hash by applied index and node
 	for ctx.Err() == nil {
 		for _, n := range c.Nodes {
 			status, err := n.Status(ctx)
@@ -208,7 +208,7 @@ func (c *Cluster) SameState(ctx context.Context) (index uint64, err error) {
 			hashes[n.Name] = status.StateHash
 			for other, hash := range hashes {
 				if hash != status.StateHash {
-					return 0, fmt.Errorf("after entry %d the state of %s has the hash %s, that of %s has %s",
+					return 0, fmt.Errorf("state hashes differ at index %d: %s has %s, %s has %s",
 						status.AppliedIndex, n.Name, status.StateHash, other, hash)
 				}
 			}
@@ -217,5 +217,5 @@ func (c *Cluster) SameState(ctx context.Context) (index uint64, err error) {
 			}
 		}
 	}
-	return 0, fmt.Errorf("the nodes were never seen after the same entry: %w", context.Cause(ctx))
+	return 0, fmt.Errorf("the nodes never reported the same applied index: %w", context.Cause(ctx))
 }

@@ -10,40 +10,39 @@ import (
 	"github.com/coordd/coordd/internal/process"
 )
 
-// Node is one server over all its processes: it keeps its addresses and its data over Kill and
-// Start.
+// Node is a server that keeps its addresses and data across Kill and Start.
 type Node struct {
-	// Name is also the id of a coordd node.
+	// Name is also the node ID of a coordd server.
 	Name      string
 	RedisAddr string
 	// HTTPAddr is empty for a server that is not coordd.
 	HTTPAddr string
-	// VoteAddr is where the node is a server of its own; empty without [Plan.Votes].
+	// VoteAddr is the node's Redlock address. It is empty without [Plan.Votes].
 	VoteAddr string
 	DataDir  string
 
-	// Group ends the processes.
+	// Group owns the processes.
 	Group *process.Group
-	// Spec is what is started, and Further are arguments that follow those of Spec.
+	// Spec describes the process, and Further lists arguments that are appended to those of Spec.
 	Spec    process.Spec
 	Further []string
-	// Asked replaces /status for a server that is not coordd.
+	// Asked, if set, is used instead of /status, for a server that is not coordd.
 	Asked func(context.Context, *Node) (Status, error)
 
-	// Process is the present process or the last one; nil before the first start.
+	// Process is the current or most recent process. It is nil before the first start.
 	Process *process.Process
 }
 
 const (
-	startPatience = 30 * time.Second
-	stopPatience  = 10 * time.Second
-	pollInterval  = 20 * time.Millisecond
+	startTimeout = 30 * time.Second
+	stopTimeout  = 10 * time.Second
+	pollInterval = 20 * time.Millisecond
 )
 
-// Start starts the process, and does not wait until it is ready.
+// Start starts the process without waiting until it is ready.
 func (n *Node) Start() error {
 	if n.Running() {
-		return fmt.Errorf("%s already runs", n.Name)
+		return fmt.Errorf("%s is already running", n.Name)
 	}
 	spec := n.Spec
 	spec.Args = slices.Concat(spec.Args, n.Further)
@@ -55,51 +54,51 @@ func (n *Node) Start() error {
 	return nil
 }
 
-// Replace stops the node in order and starts another program, or the same one with other further
-// arguments, at its addresses and on its data.
-func (n *Node) Replace(ctx context.Context, binary string, further ...string) error {
+// Replace stops the node gracefully and restarts it with the given binary and extra arguments, at
+// the same addresses and with the same data.
+func (n *Node) Replace(ctx context.Context, binary string, extraArgs ...string) error {
 	n.Stop()
-	n.Spec.Path, n.Further = binary, further
+	n.Spec.Path, n.Further = binary, extraArgs
 	if err := n.Start(); err != nil {
 		return err
 	}
 	return n.WaitReady(ctx)
 }
 
-// Running says whether the process is there.
+// Running reports whether the process is running.
 func (n *Node) Running() bool { return n.Process != nil && n.Process.Running() }
 
-// PID is the id of the process.
+// PID returns the process ID.
 func (n *Node) PID() int { return n.Process.PID() }
 
-// Kill ends the process with SIGKILL.
+// Kill kills the process with SIGKILL.
 func (n *Node) Kill() { n.Process.Kill() }
 
-// Stop ends the process in order.
-func (n *Node) Stop() { n.Process.Stop(stopPatience) }
+// Stop stops the process gracefully.
+func (n *Node) Stop() { n.Process.Stop(stopTimeout) }
 
-// Status asks the node how it stands.
+// Status queries the node's status.
 func (n *Node) Status(ctx context.Context) (Status, error) {
-	ask := n.Asked
-	if ask == nil {
-		ask = func(ctx context.Context, n *Node) (Status, error) { return Ask(ctx, n.HTTPAddr, "", "") }
+	query := n.Asked
+	if query == nil {
+		query = func(ctx context.Context, n *Node) (Status, error) { return Ask(ctx, n.HTTPAddr, "", "") }
 	}
-	status, err := ask(ctx, n)
+	status, err := query(ctx, n)
 	if err != nil {
 		return status, fmt.Errorf("%s: %w", n.Name, err)
 	}
 	return status, nil
 }
 
-// Metrics is the text of the node's /metrics.
+// Metrics returns the text of the node's /metrics.
 func (n *Node) Metrics(ctx context.Context) (string, error) {
 	body, err := get(ctx, n.HTTPAddr, "/metrics", "", "")
 	return string(body), err
 }
 
-// WaitReady waits until the node can serve, for half a minute at most.
+// WaitReady waits up to 30 seconds until the node is ready.
 func (n *Node) WaitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()

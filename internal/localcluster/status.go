@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// Leader is the role of the node that leads.
+// Leader is the value of Status.Role on the leader.
 const Leader = "leader"
 
-// Status is what a node says about itself.
+// Status is a node's response to /status.
 type Status struct {
 	NodeID      string `json:"node_id"`
 	Role        string `json:"role"`
 	LeaderID    string `json:"leader_id"`
 	Term        uint64 `json:"term"`
 	CommitIndex uint64 `json:"commit_index"`
-	// StateHash is that of the state after the log entry AppliedIndex.
+	// StateHash is the hash of the state at AppliedIndex.
 	AppliedIndex uint64 `json:"applied_index"`
 	StateHash    string `json:"state_hash"`
 	Ready        bool   `json:"ready"`
@@ -39,20 +39,21 @@ type Member struct {
 
 var httpClient = &http.Client{Timeout: 2 * time.Second}
 
-// Ask asks the node at an HTTP address how it stands. An empty user asks without a password.
+// Ask queries the status of the node at an HTTP address. If user is empty, it does not
+// authenticate.
 func Ask(ctx context.Context, address, user, password string) (status Status, err error) {
 	body, err := get(ctx, address, "/status", user, password)
 	if err != nil {
 		return status, err
 	}
 	if err := json.Unmarshal(body, &status); err != nil {
-		return status, fmt.Errorf("/status is answered with something else than JSON: %w", err)
+		return status, fmt.Errorf("/status returned invalid JSON: %w", err)
 	}
 	return status, nil
 }
 
-// mostRead is more than any page that is read here has.
-const mostRead = 16 << 20
+// maxBodyBytes is larger than any expected response.
+const maxBodyBytes = 16 << 20
 
 func get(ctx context.Context, address, path, user, password string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
@@ -67,7 +68,7 @@ func get(ctx context.Context, address, path, user, password string) ([]byte, err
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(response.Body, mostRead))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxBodyBytes))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -1,8 +1,8 @@
-// Package pages types the commands that Markdown pages show into a shell, and compares what they
-// write with what the page says.
+// Package pages runs the shell commands in Markdown pages and compares their output with the output
+// that the page shows.
 //
-// A command is a line of a code block without a language that begins with "$ "; the lines below
-// it, up to the next command or the end of the block, are its output. Numbers, ids, secrets
-// and who leads may differ. A line "…" stands for any lines. A command must succeed, unless its
-// output begins with "coordd: " or "(error)".
+// A command is a line that starts with "$ " in a code block without a language. The lines below it,
+// up to the next command or the end of the block, are its expected output. Numbers, IDs, secrets
+// and node roles may differ. A line "…" matches any number of lines. A command must succeed unless
+// its expected output starts with "coordd: " or "(error)".
 package pages

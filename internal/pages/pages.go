@@ -6,30 +6,30 @@ import (
 	"strings"
 )
 
-// Command is one command line of a page, with what the page shows as its output.
+// Command is one command line of a page, with its expected output.
 type Command struct {
-	Line   int // of the page, from 1
+	Line   int // line number in the page, starting at 1
 	Text   string
 	Output []string
 }
 
-// anyLines stands in the output of a page for lines that it leaves out.
+// anyLines in the expected output matches any number of lines.
 const anyLines = "…"
 
-// Read finds the commands of a page.
+// Read returns the commands of a page.
 func Read(path string) ([]Command, error) {
 	source, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
 	var all []Command
-	inBlock, typed, first := false, false, 0 // first command of the block
+	inBlock, runnable, first := false, false, 0 // first is the index of the block's first command
 	for i, line := range strings.Split(string(source), "\n") {
 		text, isCommand := strings.CutPrefix(line, "$ ")
 		switch {
 		case strings.HasPrefix(line, "```"):
-			inBlock, typed, first = !inBlock, line == "```", len(all)
-		case !inBlock || !typed:
+			inBlock, runnable, first = !inBlock, line == "```", len(all)
+		case !inBlock || !runnable:
 		case isCommand:
 			all = append(all, Command{Line: i + 1, Text: text})
 		case len(all) > first:
@@ -40,7 +40,7 @@ func Read(path string) ([]Command, error) {
 	return all, nil
 }
 
-// mayFail says whether the page shows that the command is refused.
+// mayFail reports whether the expected output contains an error.
 func (c Command) mayFail() bool {
 	for _, line := range c.Output {
 		if strings.HasPrefix(line, "coordd: ") || strings.HasPrefix(line, "(error)") {
@@ -50,10 +50,10 @@ func (c Command) mayFail() bool {
 	return false
 }
 
-// What differs from run to run, and what stands in its place when lines are compared.
+// varying matches the text that differs between runs, and gives the placeholder for comparisons.
 var varying = []struct {
-	pattern *regexp.Regexp
-	same    string
+	pattern     *regexp.Regexp
+	placeholder string
 }{
 	{regexp.MustCompile(`[\w.-]+@[\w.-]+\[\d+\]`), "USER"},
 	{regexp.MustCompile(`"secret":"[^"]*"`), `"secret":""`},
@@ -64,26 +64,26 @@ var varying = []struct {
 	{regexp.MustCompile(`[ \t]+`), " "},
 }
 
-// alike is a line without what differs from run to run.
-func alike(line string) string {
-	for _, one := range varying {
-		line = one.pattern.ReplaceAllString(line, one.same)
+// normalize replaces the parts of a line that differ between runs.
+func normalize(line string) string {
+	for _, v := range varying {
+		line = v.pattern.ReplaceAllString(line, v.placeholder)
 	}
 	return strings.TrimSpace(line)
 }
 
-// matches says whether the output of a command is that of the page.
-func matches(shown, written []string) bool {
-	if len(shown) == 0 {
-		return len(written) == 0
+// matches reports whether the actual output of a command matches the expected output.
+func matches(want, got []string) bool {
+	if len(want) == 0 {
+		return len(got) == 0
 	}
-	if shown[0] == anyLines {
-		for rest := range len(written) + 1 {
-			if matches(shown[1:], written[rest:]) {
+	if want[0] == anyLines {
+		for rest := range len(got) + 1 {
+			if matches(want[1:], got[rest:]) {
 				return true
 			}
 		}
 		return false
 	}
-	return len(written) > 0 && alike(shown[0]) == alike(written[0]) && matches(shown[1:], written[1:])
+	return len(got) > 0 && normalize(want[0]) == normalize(got[0]) && matches(want[1:], got[1:])
 }

@@ -11,7 +11,7 @@ const page = "# Page\n\n```\n$ x=7\n$ echo \"token $x\"\ntoken 12\n```\n\n    $ 
 	"```console\n$ false\n```\n" +
 	"```\n$ printf 'a\\nb\\nc\\n'\n…\nc\n$ echo 'coordd: held'; false\ncoordd: held\n```\n"
 
-func typed(t *testing.T, text string, servers map[string]string) []error {
+func runPage(t *testing.T, text string, servers map[string]string) []error {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "page.md")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -22,16 +22,16 @@ func typed(t *testing.T, text string, servers map[string]string) []error {
 		t.Fatal(err)
 	}
 	shell := Shell{Dir: t.TempDir(), Env: os.Environ(), Servers: servers}
-	wrong, err := shell.Type(t.Context(), commands)
+	mismatches, err := shell.Type(t.Context(), commands)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return wrong
+	return mismatches
 }
 
-func TestAPageThatShowsWhatHappensPasses(t *testing.T) {
-	if wrong := typed(t, page, nil); wrong != nil {
-		t.Error(wrong)
+func TestMatchingPagePasses(t *testing.T) {
+	if mismatches := runPage(t, page, nil); mismatches != nil {
+		t.Error(mismatches)
 	}
 }
 
@@ -43,24 +43,24 @@ func TestEachDifferenceIsReported(t *testing.T) {
 	} {
 		text := strings.Replace(page, change[0], change[1], 1)
 		if text == page {
-			t.Fatalf("the page does not have %q", change[0])
+			t.Fatalf("the page does not contain %q", change[0])
 		}
-		if wrong := typed(t, text, nil); len(wrong) != 1 {
-			t.Errorf("%q instead of %q: reported %v", change[1], change[0], wrong)
+		if mismatches := runPage(t, text, nil); len(mismatches) != 1 {
+			t.Errorf("%q instead of %q: reported %v", change[1], change[0], mismatches)
 		}
 	}
 }
 
-func TestAServerRunsUntilThePageHasBeenTyped(t *testing.T) {
+func TestServerRunsUntilEndOfPage(t *testing.T) {
 	const server = "sh -c 'echo $$ >pid; echo ready; exec sleep 60'"
 	text := "```\n$ " + server + "\n$ kill -0 $(cat pid) && echo it runs\nit runs\n```\n"
-	wrong := typed(t, text, map[string]string{server: "ready"})
-	if wrong != nil {
-		t.Error(wrong)
+	mismatches := runPage(t, text, map[string]string{server: "ready"})
+	if mismatches != nil {
+		t.Error(mismatches)
 	}
 }
 
-func TestLinesAreAlikeButForWhatDiffersFromRunToRun(t *testing.T) {
+func TestNormalizeIgnoresVaryingText(t *testing.T) {
 	for _, pair := range [][2]string{
 		{"(integer) 71", "(integer) 1234"},
 		{"deploy  held  33     session 32-0 root@vm[31583]  9.9s",
@@ -70,11 +70,11 @@ func TestLinesAreAlikeButForWhatDiffersFromRunToRun(t *testing.T) {
 			"removed 693b9dfc-f8a1-451b-9c15-6d660229560d"},
 		{"127.0.0.1:7379  n1    follower  yes", "127.0.0.1:26079 n1 leader yes"},
 	} {
-		if a, b := alike(pair[0]), alike(pair[1]); a != b {
+		if a, b := normalize(pair[0]), normalize(pair[1]); a != b {
 			t.Errorf("%q became %q, and %q became %q", pair[0], a, pair[1], b)
 		}
 	}
-	if alike("OK") == alike("(nil)") {
-		t.Error("different words are alike")
+	if normalize("OK") == normalize("(nil)") {
+		t.Error("different words are equal after normalization")
 	}
 }

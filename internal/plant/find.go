@@ -16,9 +16,9 @@ import (
 
 // source is a file of a package.
 type source struct {
-	name   string // in the repository
+	name   string // relative to the repository root
 	text   string
-	clause int // where the package clause ends
+	clause int // offset of the end of the package clause
 	decls  []declaration
 }
 
@@ -29,23 +29,22 @@ type declaration struct {
 	words []word
 }
 
-// parsed remembers files by name and text, since a table of bugs names the same ones again and
-// again.
+// parsed caches files by name and text, because many bugs edit the same files.
 var parsed sync.Map
 
 type sources []*source
 
-// read reads the files of a package, with the edits that were made so far.
-func read(repository, folder string, edited map[string]string) (all sources, err error) {
-	paths, err := filepath.Glob(filepath.Join(repository, folder, "*.go"))
+// read parses the files of a package, including the edits made so far.
+func read(repository, dir string, edited map[string]string) (all sources, err error) {
+	paths, err := filepath.Glob(filepath.Join(repository, dir, "*.go"))
 	if err != nil || len(paths) == 0 {
-		return nil, fmt.Errorf("%s is no package: %w", folder, errors.Join(err, os.ErrNotExist))
+		return nil, fmt.Errorf("%s is not a package: %w", dir, errors.Join(err, os.ErrNotExist))
 	}
 	for _, path := range paths {
 		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
-		name := filepath.ToSlash(filepath.Join(folder, filepath.Base(path)))
+		name := filepath.ToSlash(filepath.Join(dir, filepath.Base(path)))
 		text, known := edited[name]
 		if !known {
 			content, err := os.ReadFile(path)
@@ -54,11 +53,11 @@ func read(repository, folder string, edited map[string]string) (all sources, err
 			}
 			text = string(content)
 		}
-		one, err := parse(name, text)
+		item, err := parse(name, text)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, one)
+		all = append(all, item)
 	}
 	return all, nil
 }
@@ -70,7 +69,7 @@ func parse(name, text string) (*source, error) {
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, name, text, parser.SkipObjectResolution)
 	if err != nil {
-		return nil, fmt.Errorf("after an edit it is no Go: %w", err)
+		return nil, fmt.Errorf("the edited file is not valid Go: %w", err)
 	}
 	at := func(p token.Pos) int { return files.Position(p).Offset }
 	s := &source{name: name, text: text, clause: at(file.Name.End())}
@@ -78,12 +77,12 @@ func parse(name, text string) (*source, error) {
 		start := at(node.Pos())
 		s.decls = append(s.decls, declaration{name, start, tokensOf(text[start:at(node.End())])})
 	}
-	for _, one := range file.Decls {
-		switch one := one.(type) {
+	for _, item := range file.Decls {
+		switch item := item.(type) {
 		case *ast.FuncDecl:
-			add(receiver(one)+one.Name.Name, one)
+			add(receiver(item)+item.Name.Name, item)
 		case *ast.GenDecl:
-			for _, spec := range one.Specs {
+			for _, spec := range item.Specs {
 				switch spec := spec.(type) {
 				case *ast.TypeSpec:
 					add(spec.Name.Name, spec)
@@ -97,7 +96,8 @@ func parse(name, text string) (*source, error) {
 	return s, nil
 }
 
-// receiver is the type of a method with a dot, without star and type parameters.
+// receiver returns a method's receiver type followed by a dot, without the star and type
+// parameters.
 func receiver(function *ast.FuncDecl) string {
 	if function.Recv == nil {
 		return ""
@@ -119,14 +119,14 @@ func receiver(function *ast.FuncDecl) string {
 	}
 }
 
-// word is one token, with its place in the text.
+// word is one token and its offsets in the text.
 type word struct {
 	kind       token.Token
 	text       string
 	start, end int
 }
 
-// tokensOf are the tokens of some code. Comments and the ends of lines are none.
+// tokensOf returns the tokens of some code, without comments and automatic semicolons.
 func tokensOf(text string) (words []word) {
 	file := token.NewFileSet().AddFile("", -1, len(text))
 	var s scanner.Scanner
@@ -147,18 +147,19 @@ func tokensOf(text string) (words []word) {
 	}
 }
 
-// place is where the code of an edit stands.
-type place struct {
+// match is the location of the code that an edit replaces.
+type match struct {
 	source     *source
 	start, end int
-	names      map[string]string // names that are others there
+	names      map[string]string // maps the edit's identifiers to those in the source
 }
 
-// find finds the one place of some code: as it is, or else with names that have changed since. When
-// the declaration itself has gone, the whole package is looked through.
-func (all sources) find(in string, old []word) (place, error) {
+// find returns the only match of old in the declaration named in. It tries an exact match first,
+// and then one with renamed identifiers. If the declaration does not exist, it searches the whole
+// package.
+func (all sources) find(in string, old []word) (match, error) {
 	if len(old) == 0 {
-		return place{}, errors.New("it replaces nothing")
+		return match{}, errors.New("it has no code to replace")
 	}
 	if !all.declare(in) {
 		in = ""
@@ -168,29 +169,29 @@ func (all sources) find(in string, old []word) (place, error) {
 		case len(found) == 1:
 			return found[0], nil
 		case len(found) > 1:
-			return place{}, fmt.Errorf("the code that it replaces occurs %d times, not once", len(found))
+			return match{}, fmt.Errorf("the code that it replaces occurs %d times, not once", len(found))
 		}
 	}
-	return place{}, errors.New("the code that it replaces is not there")
+	return match{}, errors.New("the code that it replaces is not there")
 }
 
 func (all sources) declare(name string) bool {
-	return slices.ContainsFunc(all, func(one *source) bool {
-		return slices.ContainsFunc(one.decls, func(d declaration) bool { return d.name == name })
+	return slices.ContainsFunc(all, func(item *source) bool {
+		return slices.ContainsFunc(item.decls, func(d declaration) bool { return d.name == name })
 	})
 }
 
-func (all sources) matches(in string, old []word, renames bool) (found []place) {
-	for _, one := range all {
-		for _, d := range one.decls {
+func (all sources) matches(in string, old []word, renames bool) (found []match) {
+	for _, item := range all {
+		for _, d := range item.decls {
 			if in != "" && d.name != in {
 				continue
 			}
 			for i := 0; i+len(old) <= len(d.words); i++ {
-				if names, same := alike(old, d.words[i:i+len(old)], renames); same {
+				if names, same := equivalent(old, d.words[i:i+len(old)], renames); same {
 					found = append(
 						found,
-						place{one, d.start + d.words[i].start, d.start + d.words[i+len(old)-1].end, names},
+						match{item, d.start + d.words[i].start, d.start + d.words[i+len(old)-1].end, names},
 					)
 				}
 			}
@@ -199,41 +200,41 @@ func (all sources) matches(in string, old []word, renames bool) (found []place) 
 	return found
 }
 
-// alike compares code. With renames a name may have become another one, the same everywhere, as
-// long as most names are as they were.
-func alike(old, there []word, renames bool) (names map[string]string, same bool) {
-	names, taken := map[string]string{}, map[string]string{}
+// equivalent compares two token sequences. If renames is set, up to half of the identifiers may
+// have been renamed consistently.
+func equivalent(old, actual []word, renames bool) (names map[string]string, same bool) {
+	names, reverse := map[string]string{}, map[string]string{}
 	renamed := 0
-	for i, one := range old {
-		other := there[i]
-		if one.kind != other.kind || one.text != other.text && (one.kind != token.IDENT || !renames) {
+	for i, item := range old {
+		other := actual[i]
+		if item.kind != other.kind || item.text != other.text && (item.kind != token.IDENT || !renames) {
 			return nil, false
 		}
-		if one.kind != token.IDENT {
+		if item.kind != token.IDENT {
 			continue
 		}
-		if known, met := names[one.text]; met && known != other.text {
+		if known, seen := names[item.text]; seen && known != other.text {
 			return nil, false
 		}
-		if known, met := taken[other.text]; met && known != one.text {
+		if known, seen := reverse[other.text]; seen && known != item.text {
 			return nil, false
 		}
-		if _, met := names[one.text]; !met && one.text != other.text {
+		if _, seen := names[item.text]; !seen && item.text != other.text {
 			renamed++
 		}
-		names[one.text], taken[other.text] = other.text, one.text
+		names[item.text], reverse[other.text] = other.text, item.text
 	}
 	return names, 2*renamed <= len(names)
 }
 
-// renamed is code with the names that the place has for its own.
-func (p place) renamed(text string) string {
+// renamed returns text with its identifiers replaced by those of the match.
+func (p match) renamed(text string) string {
 	var out strings.Builder
 	end := 0
-	for _, one := range tokensOf(text) {
-		if name, ok := p.names[one.text]; ok && one.kind == token.IDENT {
-			out.WriteString(text[end:one.start] + name)
-			end = one.end
+	for _, item := range tokensOf(text) {
+		if name, ok := p.names[item.text]; ok && item.kind == token.IDENT {
+			out.WriteString(text[end:item.start] + name)
+			end = item.end
 		}
 	}
 	return out.String() + text[end:]

@@ -9,31 +9,31 @@ import (
 	"testing"
 )
 
-// A built program in the repository stays in everybody's clone for ever.
-func TestNoBuiltProgramIsTracked(t *testing.T) {
+// A committed binary stays in every clone forever.
+func TestNoBinaryIsTracked(t *testing.T) {
 	root := filepath.Join("..", "..")
 	list, err := exec.Command("git", "-C", root, "ls-files", "-z").Output()
 	if err != nil {
-		t.Skipf("this is no git checkout: %v", err)
+		t.Skipf("not a git checkout: %v", err)
 	}
 	for name := range bytes.SplitSeq(bytes.TrimRight(list, "\x00"), []byte{0}) {
 		file, err := os.Open(filepath.Join(root, string(name)))
 		if err != nil {
-			continue // deleted and not committed yet
+			continue // deleted but not yet committed
 		}
-		begin := make([]byte, 4)
-		_, _ = io.ReadFull(file, begin)
+		header := make([]byte, 4)
+		_, _ = io.ReadFull(file, header)
 		_ = file.Close()
-		if isProgram(begin) {
-			t.Errorf("%s is a built program: git rm it", name)
+		if isExecutable(header) {
+			t.Errorf("%s is a binary: git rm it", name)
 		}
 	}
 }
 
-// isProgram knows programs for Linux, Windows and macOS by their first bytes.
-func isProgram(begin []byte) bool {
+// isExecutable recognizes Linux, Windows and macOS executables by their first bytes.
+func isExecutable(header []byte) bool {
 	for _, magic := range []string{"\x7fELF", "MZ", "\xcf\xfa\xed\xfe", "\xca\xfe\xba\xbe"} {
-		if bytes.HasPrefix(begin, []byte(magic)) {
+		if bytes.HasPrefix(header, []byte(magic)) {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package datadir
 
-// SetRetired records why the node must never run on this directory again. The first reason stays.
+// SetRetired records why the node must never run on this directory again. Only the first reason is
+// kept.
 func (d *Dir) SetRetired(reason string) error {
 	if d.Identity().Retired != "" {
 		return nil

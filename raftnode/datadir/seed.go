@@ -8,21 +8,22 @@ import (
 	"path/filepath"
 )
 
-// seedFile is the state with which the node of an empty directory founds its cluster. It is there
-// from a restore until that node has it in its stores.
+// seedFile holds the initial state of a restored cluster. It exists from the restore until the node
+// has copied the state into its stores.
 const seedFile = "seed.snapshot"
 
-// WriteSeed makes or takes an empty data directory and leaves a state there. The node that opens
-// the directory next founds a cluster with it. After an error the directory is as it was.
+// WriteSeed writes an initial state into an empty data directory, which it creates if necessary.
+// The next node that opens the directory bootstraps a cluster with that state. On error the
+// directory is unchanged.
 func WriteSeed(path string, write func(io.Writer) error) error {
-	var made []string
+	var created []string
 	for _, name := range []string{path, filepath.Join(path, lockFile)} {
 		if _, err := os.Lstat(name); errors.Is(err, os.ErrNotExist) {
-			made = append([]string{name}, made...)
+			created = append([]string{name}, created...)
 		}
 	}
 	if err := writeSeed(path, write); err != nil {
-		for _, name := range made {
+		for _, name := range created {
 			_ = os.Remove(name)
 		}
 		return explain(path, err)
@@ -45,7 +46,7 @@ func writeSeed(path string, write func(io.Writer) error) error {
 	return errors.Join(err, lock.Close())
 }
 
-// checkVacant refuses a directory that a node has used, or will.
+// checkVacant rejects a directory that a node has used or that already has a seed.
 func (d *Dir) checkVacant() error {
 	for _, name := range []string{identityFile, seedFile} {
 		if _, err := os.Lstat(d.file(name)); !errors.Is(err, os.ErrNotExist) {
@@ -53,16 +54,16 @@ func (d *Dir) checkVacant() error {
 				"name an empty directory, or move this one away", name))
 		}
 	}
-	if left, err := os.ReadDir(d.RaftDir()); err == nil && len(left) > 0 {
+	if entries, err := os.ReadDir(d.RaftDir()); err == nil && len(entries) > 0 {
 		return errors.New("it holds a Raft log; name an empty directory, or move this one away")
 	}
 	return nil
 }
 
-// writeNew writes a file under another name first, so that it is there whole or not at all.
+// writeNew writes a file atomically, by renaming a temporary file.
 func writeNew(path string, write func(io.Writer) error) error {
-	draft := path + ".tmp"
-	file, err := os.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	tmp := path + ".tmp"
+	file, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -70,25 +71,25 @@ func writeNew(path string, write func(io.Writer) error) error {
 		err = file.Sync()
 	}
 	if err = errors.Join(err, file.Close()); err == nil {
-		err = os.Rename(draft, path)
+		err = os.Rename(tmp, path)
 	}
 	if err != nil {
-		_ = os.Remove(draft)
+		_ = os.Remove(tmp)
 		return err
 	}
 	return syncDirectory(filepath.Dir(path))
 }
 
-// OpenSeed opens the state that a restore left. The error is os.ErrNotExist without one.
+// OpenSeed opens the state that a restore wrote. It returns os.ErrNotExist if there is none.
 func (d *Dir) OpenSeed() (io.ReadCloser, error) { return os.Open(d.file(seedFile)) }
 
-// HasSeed reports whether this node is to found its cluster with a state from a restore.
+// HasSeed reports whether this node must bootstrap its cluster from a restored state.
 func (d *Dir) HasSeed() bool {
 	_, err := os.Stat(d.file(seedFile))
 	return err == nil
 }
 
-// DropSeed forgets the state, once the stores have it.
+// DropSeed deletes the seed. Call it once the stores contain the state.
 func (d *Dir) DropSeed() error {
 	err := os.Remove(d.file(seedFile))
 	if errors.Is(err, os.ErrNotExist) {

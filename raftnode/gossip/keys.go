@@ -20,7 +20,7 @@ func checkKeys(keys [][]byte) error {
 	return nil
 }
 
-// keyring has the keys of a member, nil for gossip in the clear.
+// keyring returns a member's keyring, or nil if gossip is not encrypted.
 func keyring(secret []byte, accepted [][]byte) (*memberlist.Keyring, error) {
 	if len(secret) == 0 {
 		return nil, nil
@@ -31,14 +31,14 @@ func keyring(secret []byte, accepted [][]byte) (*memberlist.Keyring, error) {
 	return memberlist.NewKeyring(accepted, secret)
 }
 
-// SetKeys replaces the keys: with the first this member encrypts, and it understands all. It cannot
-// begin or end encryption, which the other members would not follow.
+// SetKeys replaces the keys. The member encrypts with the first key and decrypts with any of them.
+// SetKeys cannot turn encryption on or off, because the other members would not follow.
 func (g *Gossip) SetKeys(keys [][]byte) error {
 	if err := checkKeys(keys); err != nil {
 		return err
 	}
 	if (g.keys == nil) != (len(keys) == 0) {
-		return errors.New("gossip begins and ends to be encrypted when a node starts")
+		return errors.New("turning gossip encryption on or off requires a restart")
 	}
 	if g.keys == nil {
 		return nil
@@ -48,8 +48,8 @@ func (g *Gossip) SetKeys(keys [][]byte) error {
 			return fmt.Errorf("add a gossip key: %w", err)
 		}
 	}
-	// Each becomes the first for a moment, so that those that go lie last. The library takes only the
-	// last one out without touching what others read.
+	// Make each key primary in turn, so that the obsolete keys end up last. memberlist can remove only
+	// the last key without modifying a slice that other goroutines read.
 	for _, key := range slices.Backward(keys) {
 		if err := g.keys.UseKey(key); err != nil {
 			return fmt.Errorf("use a gossip key: %w", err)

@@ -7,17 +7,17 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// defaultMaxConnections is as many as memberlist serves push/pull requests at once.
+// defaultMaxConnections equals memberlist's limit on concurrent push/pull requests.
 const defaultMaxConnections = 128
 
-// create is memberlist.Create with a limit of incoming TCP connections. memberlist's own transport
-// accepts any number, and each takes a file descriptor until it times out.
+// create is memberlist.Create with a limit on incoming TCP connections. memberlist's own transport
+// accepts any number, and each uses a file descriptor until it times out.
 func create(settings memberlist.Config, maxConnections int) (*memberlist.Memberlist, error) {
 	config := &memberlist.NetTransportConfig{
 		BindAddrs: []string{settings.BindAddr}, BindPort: settings.BindPort, Logger: settings.Logger,
 	}
 	inner, err := memberlist.NewNetTransport(config)
-	// A free TCP port may be taken for UDP.
+	// A free TCP port may be in use for UDP.
 	for tries := 1; err != nil && settings.BindPort == 0 && tries < 10; tries++ {
 		inner, err = memberlist.NewNetTransport(config)
 	}
@@ -30,7 +30,7 @@ func create(settings memberlist.Config, maxConnections int) (*memberlist.Memberl
 	}
 	limited := &limitedTransport{
 		NetTransport: inner, streams: make(chan net.Conn),
-		places: make(chan struct{}, maxConnections), closing: make(chan struct{}),
+		permits: make(chan struct{}, maxConnections), closing: make(chan struct{}),
 		closed: make(chan struct{}),
 	}
 	go limited.admit()
@@ -47,7 +47,7 @@ type limitedTransport struct {
 	*memberlist.NetTransport
 
 	streams         chan net.Conn
-	places          chan struct{}
+	permits         chan struct{}
 	closing, closed chan struct{}
 	shutdown        sync.Once
 }
@@ -59,7 +59,7 @@ func (t *limitedTransport) StreamCh() <-chan net.Conn { return t.streams }
 func (t *limitedTransport) Shutdown() (err error) {
 	t.shutdown.Do(func() {
 		close(t.closing)
-		err = t.NetTransport.Shutdown() // it waits until admit has taken the last connection
+		err = t.NetTransport.Shutdown() // waits until admit has received the last connection
 		close(t.closed)
 	})
 	return err
@@ -78,25 +78,25 @@ func (t *limitedTransport) admit() {
 
 func (t *limitedTransport) offer(conn net.Conn) {
 	select {
-	case t.places <- struct{}{}:
+	case t.permits <- struct{}{}:
 	default:
 		_ = conn.Close()
 		return
 	}
 	select {
-	case t.streams <- &countedConn{conn, sync.OnceFunc(func() { <-t.places })}:
+	case t.streams <- &countedConn{conn, sync.OnceFunc(func() { <-t.permits })}:
 	case <-t.closing:
 		_ = conn.Close()
 	}
 }
 
-// countedConn gives its place back when it is closed.
+// countedConn releases its permit when it is closed.
 type countedConn struct {
 	net.Conn
-	leave func()
+	release func()
 }
 
 func (c *countedConn) Close() error {
-	defer c.leave()
+	defer c.release()
 	return c.Conn.Close()
 }

@@ -9,13 +9,13 @@ import (
 func TestMetaCarriesHostAndZoneIfTheyFit(t *testing.T) {
 	for length, fits := range map[int]bool{10: true, 245: false} {
 		long := strings.Repeat("x", length)
-		told := Meta{PeerAddress: long, RedisAddress: long, ClusterName: "test"}
-		want := told
-		told.Host, told.Zone = "coordd-0", "eu-west-1a"
+		meta := Meta{PeerAddress: long, RedisAddress: long, ClusterName: "test"}
+		want := meta
+		meta.Host, meta.Zone = "coordd-0", "eu-west-1a"
 		if fits {
-			want = told
+			want = meta
 		}
-		encoded, err := told.encode()
+		encoded, err := meta.encode()
 		if err != nil {
 			t.Fatal(err)
 		}

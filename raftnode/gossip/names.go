@@ -15,22 +15,22 @@ import (
 )
 
 const (
-	// nameInterval is how often a name is tried again that does not resolve.
+	// nameInterval is the retry interval for a name that does not resolve.
 	nameInterval = time.Second
-	// nameLogInterval is the least time between two lines about one name.
+	// nameLogInterval is the minimum time between two log messages about one name.
 	nameLogInterval = time.Minute
 )
 
-// names turns host names into addresses, and logs those that do not resolve. Such a name may belong
-// to a machine that starts later.
+// names resolves host names and logs those that do not resolve. Such a name may belong to a machine
+// that has not started yet.
 type names struct {
 	lookup func(host string) ([]net.IP, error)
 	logger hclog.Logger
-	told   sync.Map // when a name was last logged
+	logged sync.Map // when a name was last logged
 }
 
-// resolve splits host:port and gives the host as an IP, which is what memberlist wants.
-// Of several addresses it prefers IPv4.
+// resolve splits host:port and resolves the host to an IP address, which memberlist requires. It
+// prefers IPv4.
 func (n *names) resolve(address string) (host string, port int, err error) {
 	ips, port, err := n.resolveAll(address)
 	if err != nil {
@@ -40,7 +40,7 @@ func (n *names) resolve(address string) (host string, port int, err error) {
 	return ips[first].String(), port, nil
 }
 
-// resolveAll splits host:port and gives every address of the host, at least one.
+// resolveAll splits host:port and returns all addresses of the host, at least one.
 func (n *names) resolveAll(address string) (ips []net.IP, port int, err error) {
 	host, text, err := net.SplitHostPort(address)
 	if err != nil {
@@ -64,19 +64,19 @@ func (n *names) resolveAll(address string) (ips []net.IP, port int, err error) {
 }
 
 func (n *names) log(host string, err error) {
-	if last, told := n.told.Load(host); told && time.Since(last.(time.Time)) < nameLogInterval {
+	if last, ok := n.logged.Load(host); ok && time.Since(last.(time.Time)) < nameLogInterval {
 		return
 	}
-	n.told.Store(host, time.Now())
-	n.logger.Warn("a name does not resolve yet; it is tried again", "name", host, "error", err)
+	n.logged.Store(host, time.Now())
+	n.logger.Warn("a name does not resolve yet; retrying", "name", host, "error", err)
 }
 
-// ownAddress is what others are told until the name that they should use resolves.
+// ownAddress returns the address to advertise until the configured name resolves.
 func ownAddress(bound string) string {
 	if ip := net.ParseIP(bound); ip != nil && !ip.IsUnspecified() {
 		return bound
 	}
-	addresses, _ := net.InterfaceAddrs() // without any, loopback is left
+	addresses, _ := net.InterfaceAddrs() // on error, fall back to loopback
 	for _, address := range addresses {
 		network, ok := address.(*net.IPNet)
 		if ok && network.IP.To4() != nil && network.IP.IsGlobalUnicast() {
@@ -86,11 +86,11 @@ func ownAddress(bound string) string {
 	return "127.0.0.1"
 }
 
-// awaitName waits until the advertised name resolves. If that is another address than others were
-// told, this member leaves, and comes back under the right one: memberlist cannot change it.
+// awaitName waits until the advertised name resolves. If the result differs from the address that
+// was advertised, the member leaves and rejoins, because memberlist cannot change an address.
 func (g *Gossip) awaitName(ctx context.Context, config Config, settings memberlist.Config) {
 	left := false
-	for ; ctx.Err() == nil; rest(ctx, nameInterval) {
+	for ; ctx.Err() == nil; sleep(ctx, nameInterval) {
 		host, port, err := g.names.resolve(config.AdvertiseAddress)
 		if err != nil {
 			continue
@@ -101,7 +101,7 @@ func (g *Gossip) awaitName(ctx context.Context, config Config, settings memberli
 		if !left {
 			g.replacing.Lock()
 			defer g.replacing.Unlock()
-			_ = g.list().Leave(tellTimeout) // others believe a new address at once of one that left
+			_ = g.list().Leave(tellTimeout) // peers accept a new address immediately after a leave
 			_ = g.list().Shutdown()
 			left = true
 		}
@@ -111,12 +111,12 @@ func (g *Gossip) awaitName(ctx context.Context, config Config, settings memberli
 			g.current.Store(list)
 			return
 		}
-		g.names.logger.Warn("gossip cannot begin again under its name", "error", err)
+		g.names.logger.Warn("cannot restart gossip at the advertised address", "error", err)
 	}
 }
 
-// rest waits, unless ctx ends first.
-func rest(ctx context.Context, d time.Duration) {
+// sleep waits for d or until ctx is done.
+func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):

@@ -9,55 +9,55 @@ import (
 )
 
 const (
-	mostMarks = 8192 // that a history keeps
-	finest    = 100  // it is wrong by at most this part of the age
+	maxSamples   = 8192 // per history
+	errorDivisor = 100  // the error is at most age/errorDivisor
 )
 
-// history knows when what has a number began, for numbers that rise with time, as tokens do. It
-// keeps all of what is new, and less the longer ago it is: the error is a small part of the age.
-type history struct{ marks []mark }
+// history maps increasing numbers, such as tokens, to the time at which they were issued. It keeps
+// all recent samples and thins out older ones, so the error is a small fraction of the age.
+type history struct{ samples []sample }
 
-type mark struct {
+type sample struct {
 	number uint64
 	at     command.Instant
 }
 
-// note says that the number belongs to this moment. One that is not new says nothing.
-func (h *history) note(number uint64, at command.Instant) {
-	if len(h.marks) > 0 {
-		if last := h.marks[len(h.marks)-1]; number <= last.number || at == last.at {
+// record notes that number was issued at the given time. It ignores numbers that are not new.
+func (h *history) record(number uint64, at command.Instant) {
+	if len(h.samples) > 0 {
+		if last := h.samples[len(h.samples)-1]; number <= last.number || at == last.at {
 			return
 		}
 	}
-	if len(h.marks) == mostMarks {
+	if len(h.samples) == maxSamples {
 		h.thin()
 	}
-	h.marks = append(h.marks, mark{number, at})
+	h.samples = append(h.samples, sample{number, at})
 }
 
-// thin drops marks between two that are close to each other for their age. Some thousand remain for
-// any number of years.
+// thin drops samples whose neighbors are close together relative to their age. A few thousand
+// samples cover any number of years.
 func (h *history) thin() {
-	newest := h.marks[len(h.marks)-1]
-	kept := h.marks[:1]
-	for i := 1; i < len(h.marks)-1; i++ {
-		if next := h.marks[i+1].at; next-kept[len(kept)-1].at > (newest.at-next)/finest {
-			kept = append(kept, h.marks[i])
+	newest := h.samples[len(h.samples)-1]
+	kept := h.samples[:1]
+	for i := 1; i < len(h.samples)-1; i++ {
+		if next := h.samples[i+1].at; next-kept[len(kept)-1].at > (newest.at-next)/errorDivisor {
+			kept = append(kept, h.samples[i])
 		}
 	}
-	h.marks = append(kept, newest)
+	h.samples = append(kept, newest)
 }
 
-// when is the moment of a number; it is not known of those before the first mark.
+// when returns the time at which number was issued. It is unknown before the first sample.
 func (h *history) when(number uint64) (at command.Instant, known bool) {
-	i := sort.Search(len(h.marks), func(i int) bool { return h.marks[i].number > number })
+	i := sort.Search(len(h.samples), func(i int) bool { return h.samples[i].number > number })
 	if i == 0 {
 		return 0, false
 	}
-	return h.marks[i-1].at, true
+	return h.samples[i-1].at, true
 }
 
-// bounds are those of the buckets, in milliseconds of replicated time.
+// bounds are the upper bounds of the buckets, in milliseconds of replicated time.
 var bounds = [...]command.Instant{
 	1, 5, 20, 100, 500, 1000, 2500, 10_000, 30_000, 60_000, 300_000, 1_800_000, 7_200_000,
 }

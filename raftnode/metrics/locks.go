@@ -9,12 +9,12 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Locks counts what the log did to names, by their class. All nodes count the same, apart from what
-// came before they started. Its methods may be called from any goroutine.
+// Locks counts lock events by class of name. All nodes report the same counts, except for events
+// from before they started. It is safe for concurrent use.
 type Locks struct {
-	// Queues tells the name of each queue once for every waiter in it. It is set before the first
-	// entry.
-	Queues func(tell func(name command.Name))
+	// Queues calls yield with the name of each queue, once per waiter. It must be set before the first
+	// entry is applied.
+	Queues func(yield func(name command.Name))
 
 	mu      sync.Mutex
 	grants  history // by token
@@ -23,16 +23,16 @@ type Locks struct {
 	other   class
 }
 
-// class is what happened to the names of one class.
+// class holds the counters for the names of one class.
 type class struct {
-	grants  uint64
-	holding durations
-	waiting durations
-	ends    map[string]uint64 // of owners, by reason
-	givenUp map[string]uint64 // waits without a grant, by reason
+	grants    uint64
+	holding   durations
+	waiting   durations
+	ends      map[string]uint64 // ended holds, by reason
+	abandoned map[string]uint64 // waits that ended without a grant, by reason
 }
 
-// Add counts what one entry did, at a moment of replicated time.
+// Add counts the events of one log entry. now is the entry's replicated time.
 func (l *Locks) Add(now command.Instant, events []fsm.Event) {
 	if len(events) == 0 {
 		return
@@ -47,7 +47,7 @@ func (l *Locks) Add(now command.Instant, events []fsm.Event) {
 func (l *Locks) count(now command.Instant, event *fsm.Event) {
 	switch event.Type {
 	case fsm.EventBegan:
-		l.grants.note(uint64(event.Token), now)
+		l.grants.record(uint64(event.Token), now)
 		l.of(event.Name.Key).grants++
 	case fsm.EventEnded:
 		c := l.of(event.Name.Key)
@@ -56,13 +56,13 @@ func (l *Locks) count(now command.Instant, event *fsm.Event) {
 			c.holding.add(now - began)
 		}
 	case fsm.EventQueued:
-		l.waits.note(event.Waiter.Index, now)
+		l.waits.record(event.Waiter.Index, now)
 	case fsm.EventWaiterGranted:
 		if began, known := l.waits.when(event.Waiter.Index); known {
 			l.of(event.Name.Key).waiting.add(now - began)
 		}
 	case fsm.EventWaiterGone:
-		count(&l.of(event.Name.Key).givenUp, event.Reason)
+		count(&l.of(event.Name.Key).abandoned, event.Reason)
 	}
 }
 
@@ -73,8 +73,8 @@ func count(reasons *map[string]uint64, reason string) {
 	(*reasons)[reason]++
 }
 
-// Restored forgets when owners and waits began: the node goes on from a snapshot, which says
-// nothing about what came before it.
+// Restored discards the start times of holds and waits. Call it when the node restores a snapshot,
+// which does not contain them.
 func (l *Locks) Restored() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,22 +86,22 @@ var (
 	byReason = []string{"class", "reason"}
 
 	lockGrants = prometheus.NewDesc("coordd_lock_grants_total",
-		"Names that got an owner, Redis values included.", byClass, nil)
+		"Grants of locks and creations of Redis keys.", byClass, nil)
 	lockEnds = prometheus.NewDesc("coordd_lock_ends_total",
-		"Owners that lost a name or gave it back.", byReason, nil)
+		"Holds that ended, by reason.", byReason, nil)
 	lockHolding = prometheus.NewDesc("coordd_lock_hold_seconds",
-		"How long owners had a name.", byClass, nil)
+		"Time for which locks were held.", byClass, nil)
 	lockWaiting = prometheus.NewDesc("coordd_lock_wait_seconds",
-		"How long those waited who got a lock from its queue.", byClass, nil)
-	lockGivenUp = prometheus.NewDesc("coordd_lock_waits_given_up_total",
+		"Time that granted acquires spent in a queue.", byClass, nil)
+	lockWaitsAbandoned = prometheus.NewDesc("coordd_lock_waits_given_up_total",
 		"Waits that ended without a grant.", byReason, nil)
 	lockWaiters = prometheus.NewDesc("coordd_lock_waiters",
-		"Acquires that wait in a queue.", byClass, nil)
+		"Acquires that are waiting in a queue.", byClass, nil)
 )
 
 func (l *Locks) describe(descriptions chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		lockGrants, lockEnds, lockHolding, lockWaiting, lockGivenUp, lockWaiters,
+		lockGrants, lockEnds, lockHolding, lockWaiting, lockWaitsAbandoned, lockWaiters,
 	} {
 		descriptions <- d
 	}
@@ -117,7 +117,7 @@ func (l *Locks) collect(collected chan<- prometheus.Metric) {
 	}
 }
 
-// waiters counts who waits at present.
+// waiters counts the current waiters by class.
 func (l *Locks) waiters() map[*class]int {
 	queued := make(map[string]int)
 	if l.Queues != nil {
@@ -143,7 +143,7 @@ func (c *class) collect(name string, waiters int, to chan<- prometheus.Metric) {
 	for reason, n := range c.ends {
 		counter(lockEnds, n, name, reason)
 	}
-	for reason, n := range c.givenUp {
-		counter(lockGivenUp, n, name, reason)
+	for reason, n := range c.abandoned {
+		counter(lockWaitsAbandoned, n, name, reason)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// gathered gives the series of one metric as Prometheus reads them.
+// gathered returns the series of one metric as Prometheus would scrape them.
 func gathered(t *testing.T, m *Metrics, metric string) string {
 	t.Helper()
 	registry := prometheus.NewPedanticRegistry()
@@ -35,13 +35,13 @@ func gathered(t *testing.T, m *Metrics, metric string) string {
 		if family.GetName() != metric {
 			continue
 		}
-		for _, one := range family.GetMetric() {
+		for _, series := range family.GetMetric() {
 			var labels []string
-			for _, pair := range one.GetLabel() {
+			for _, pair := range series.GetLabel() {
 				labels = append(labels, pair.GetValue())
 			}
-			value := fmt.Sprint(one.GetCounter().GetValue() + one.GetGauge().GetValue())
-			if h := one.GetHistogram(); h != nil {
+			value := fmt.Sprint(series.GetCounter().GetValue() + series.GetGauge().GetValue())
+			if h := series.GetHistogram(); h != nil {
 				value = fmt.Sprintf("%d in %gs", h.GetSampleCount(), h.GetSampleSum())
 			}
 			lines = append(lines, strings.Join(labels, ",")+" "+value)
@@ -55,13 +55,12 @@ func event(kind fsm.EventType, name string, token uint64, reason string) fsm.Eve
 		Waiter: command.WaiterID{Index: token}, Reason: reason}
 }
 
-// Whoever is on call sees for each class of locks how long they are waited for and held, and who
-// lost one.
+// Wait times, hold times and losses are reported for each class of locks.
 func TestLocksAreCountedByClass(t *testing.T) {
 	m := New()
-	m.Locks.Queues = func(tell func(command.Name)) {
+	m.Locks.Queues = func(yield func(command.Name)) {
 		for _, name := range []string{"order:7", "order:7", "order:8", "alone"} {
-			tell(command.Name{Key: name})
+			yield(command.Name{Key: name})
 		}
 	}
 	m.Locks.Add(1000, []fsm.Event{event(fsm.EventBegan, "order:7", 10, "")})
@@ -82,15 +81,15 @@ func TestLocksAreCountedByClass(t *testing.T) {
 		"coordd_lock_waiters":              "eu/order 0\norder 3\nother 1",
 	} {
 		if got := gathered(t, m, metric); got != want {
-			t.Errorf("%s is\n%s\nnot\n%s", metric, got, want)
+			t.Errorf("%s: got\n%s\nwant\n%s", metric, got, want)
 		}
 	}
 }
 
-// Names that only machines tell apart cannot fill Prometheus, nor can text that is none.
-func TestThereAreNotTooManyClasses(t *testing.T) {
+// Generated names and invalid UTF-8 cannot create an unbounded number of series.
+func TestNumberOfClassesIsBounded(t *testing.T) {
 	m := New()
-	for i := range 3 * mostClasses {
+	for i := range 3 * maxClasses {
 		m.Locks.Add(1, []fsm.Event{event(fsm.EventBegan, fmt.Sprintf("job:%d:x", i), uint64(i), "")})
 	}
 	m.Locks.Add(1, []fsm.Event{
@@ -100,31 +99,32 @@ func TestThereAreNotTooManyClasses(t *testing.T) {
 		event(fsm.EventBegan, ":1", 1, ""),
 	})
 	lines := strings.Split(gathered(t, m, "coordd_lock_grants_total"), "\n")
-	if want := fmt.Sprintf("other %d", 2*mostClasses+4); len(lines) != mostClasses+1 ||
-		lines[mostClasses] != want {
-		t.Errorf("there are %d classes, the last is %q, not %q", len(lines), lines[len(lines)-1], want)
+	if want := fmt.Sprintf("other %d", 2*maxClasses+4); len(lines) != maxClasses+1 ||
+		lines[maxClasses] != want {
+		t.Errorf("got %d classes, the last is %q, want %q", len(lines), lines[len(lines)-1], want)
 	}
 }
 
-// A history takes little memory for millions of grants, and is wrong by a small part of the age.
-func TestAHistoryKnowsAboutWhenSomethingBegan(t *testing.T) {
+// A history needs little memory for millions of grants, and its error is a small fraction of the
+// age.
+func TestHistoryApproximatesStartTimes(t *testing.T) {
 	const entries, every = 1_000_000, 3 // ms
 	var h history
 	for i := range uint64(entries) {
-		h.note(100+i, command.Instant(i*every))
+		h.record(100+i, command.Instant(i*every))
 	}
-	if len(h.marks) > mostMarks {
-		t.Errorf("it has %d marks", len(h.marks))
+	if len(h.samples) > maxSamples {
+		t.Errorf("the history has %d samples", len(h.samples))
 	}
 	for number := uint64(100); number < 100+entries; number += 997 {
-		right := command.Instant((number - 100) * every)
-		age := entries*every - right
+		exact := command.Instant((number - 100) * every)
+		age := entries*every - exact
 		at, known := h.when(number)
-		if off := right - at; !known || off < 0 || off > age/finest+every {
-			t.Fatalf("number %d, %d ms old, is taken for %d ms older", number, age, off)
+		if off := exact - at; !known || off < 0 || off > age/errorDivisor+every {
+			t.Fatalf("number %d is %d ms old, but is reported as %d ms older", number, age, off)
 		}
 	}
 	if at, known := h.when(99); known {
-		t.Errorf("what came before the first mark is said to have begun at %d", at)
+		t.Errorf("a number before the first sample has start time %d", at)
 	}
 }

@@ -20,7 +20,7 @@ type Metrics struct {
 	LeaderChanges    counter // new leaders this node saw
 	SurplusDroppedMs counter // ms of leader time that were dropped because nothing had committed
 	Busy             counter // requests refused because too much was under way
-	BulkSlowed       counter // entries of bulk work that had to wait
+	BulkSlowed       counter // always 0; kept for compatibility
 	LongCommands     counter // commands that kept this node's machine long
 	UnknownOutcomes  counter // requests whose fate could not be told
 	Stalls           counter // writes for which this leader let another lead
@@ -57,20 +57,21 @@ func (c *counter) Load() uint64 { return c.value.Load() }
 func New() *Metrics {
 	return &Metrics{
 		apply: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "coordd_apply_seconds", Help: "How long this node's machine took to run one log entry.",
+			Name: "coordd_apply_seconds", Help: "Time to apply one log entry to the state machine.",
 			Buckets: prometheus.ExponentialBuckets(10e-6, 4, 9),
 		}),
 		commit: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "coordd_commit_seconds", Help: "How long an entry took from its sealing until this leader's machine had run it.",
+			Name:    "coordd_commit_seconds",
+			Help:    "Time from proposing a log entry until the leader has applied it.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 15),
 		}),
 		entry: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "coordd_entry_commands", Help: "Commands in a log entry that this leader sealed.",
+			Name: "coordd_entry_commands", Help: "Commands per log entry that this node proposed as leader.",
 			Buckets: prometheus.ExponentialBuckets(1, 2, 13),
 		}),
 		write: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "coordd_log_write_seconds",
-			Help:    "How long this node's disk took to make entries of the log durable.",
+			Help:    "Time to write and sync log entries to this node's disk.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 15),
 		}),
 	}
@@ -119,40 +120,60 @@ func newRow(name, help string, of func(*Metrics) *counter) row {
 }
 
 var rows = []row{
-	newRow("coordd_commands_total", "Commands run by this node's machine.", func(m *Metrics) *counter { return &m.Commands }),
-	newRow("coordd_log_entries_total", "Log entries run by this node's machine.", func(m *Metrics) *counter { return &m.Entries }),
-	newRow("coordd_sealed_entries_total", "Log entries this node sealed as leader.", func(m *Metrics) *counter { return &m.Sealed }),
-	newRow("coordd_read_rounds_total", "Rounds in which this leader proved to a majority that it leads, each for all reads that waited.", func(m *Metrics) *counter { return &m.ReadRounds }),
-	newRow("coordd_reads_total", "Read requests answered by those rounds.", func(m *Metrics) *counter { return &m.Reads }),
+	newRow("coordd_commands_total",
+		"Commands applied by this node's state machine.",
+		func(m *Metrics) *counter { return &m.Commands }),
+	newRow("coordd_log_entries_total",
+		"Log entries applied by this node's state machine.",
+		func(m *Metrics) *counter { return &m.Entries }),
+	newRow("coordd_sealed_entries_total",
+		"Log entries that this node proposed as leader.", func(m *Metrics) *counter { return &m.Sealed }),
+	newRow("coordd_read_rounds_total",
+		"Quorum checks by this leader, each of which serves all pending reads.",
+		func(m *Metrics) *counter { return &m.ReadRounds }),
+	newRow("coordd_reads_total",
+		"Read requests served after a quorum check.", func(m *Metrics) *counter { return &m.Reads }),
 	newRow("coordd_forwarded_total", "Requests this node forwarded to its leader.", func(m *Metrics) *counter { return &m.Forwarded }),
-	newRow("coordd_again_total", "Commands proposed anew without effect before.", func(m *Metrics) *counter { return &m.Again }),
-	newRow("coordd_resent_total", "Requests sent again under their own number after a failure.", func(m *Metrics) *counter { return &m.Resent }),
-	newRow("coordd_leader_changes_total", "New leaders this node has seen.", func(m *Metrics) *counter { return &m.LeaderChanges }),
+	newRow("coordd_again_total",
+		"Commands proposed again because the first proposal had no effect.",
+		func(m *Metrics) *counter { return &m.Again }),
+	newRow("coordd_resent_total",
+		"Requests resent with the same request number after a failure.",
+		func(m *Metrics) *counter { return &m.Resent }),
+	newRow("coordd_leader_changes_total",
+		"Leader changes that this node has seen.", func(m *Metrics) *counter { return &m.LeaderChanges }),
 	newRow("coordd_clock_surplus_dropped_ms_total",
 		"Deprecated: use coordd_clock_surplus_dropped_seconds_total. The same, in milliseconds.",
 		func(m *Metrics) *counter { return &m.SurplusDroppedMs }),
 	newRow("coordd_bulk_slowed_total",
-		"Entries of pipelines or long commands that were slowed for the sake of lone commands.",
+		"Deprecated: always 0, because bulk work is not throttled.",
 		func(m *Metrics) *counter { return &m.BulkSlowed }),
-	newRow("coordd_slow_commits_total", "Log entries that took this leader over 250 ms to commit.",
+	newRow("coordd_slow_commits_total", "Log entries that took over 250 ms to commit on this leader.",
 		func(m *Metrics) *counter { return &m.slowCommits }),
 	newRow("coordd_slow_log_writes_total", "Writes to this node's log that took over 100 ms.",
 		func(m *Metrics) *counter { return &m.slowWrites }),
-	newRow("coordd_long_commands_total", "Commands that kept this node's machine long.",
+	newRow("coordd_long_commands_total", "Expensive commands that this node applied.",
 		func(m *Metrics) *counter { return &m.LongCommands }),
-	newRow("coordd_busy_total", "Requests refused because too much was under way.", func(m *Metrics) *counter { return &m.Busy }),
-	newRow("coordd_unknown_outcomes_total", "Requests whose fate could not be told to their client.", func(m *Metrics) *counter { return &m.UnknownOutcomes }),
+	newRow("coordd_busy_total",
+		"Requests rejected because this node was overloaded.",
+		func(m *Metrics) *counter { return &m.Busy }),
+	newRow("coordd_unknown_outcomes_total",
+		"Requests that failed with an unknown outcome.",
+		func(m *Metrics) *counter { return &m.UnknownOutcomes }),
 	newRow("coordd_leader_stalls_total",
-		"Writes that took this leader longer than an election timeout, so that another led.",
+		"Disk writes that exceeded the election timeout and made this leader step down.",
 		func(m *Metrics) *counter { return &m.Stalls }),
-	newRow("coordd_early_elections_total", "Elections this node stood for without waiting for a timeout.", func(m *Metrics) *counter { return &m.EarlyElections }),
+	newRow("coordd_early_elections_total",
+		"Elections that this node started without waiting for the election timeout.",
+		func(m *Metrics) *counter { return &m.EarlyElections }),
 }
 
 // surplusDropped is the same in the unit that Prometheus wants.
 var surplusDropped = prometheus.NewDesc("coordd_clock_surplus_dropped_seconds_total",
-	"Time that did not count against any lease, because nothing could commit.", nil, nil)
+	"Time that did not count against leases because no entry could be committed.", nil, nil)
 
-var queuedDescription = prometheus.NewDesc("coordd_proposer_queue", "Commands that wait at this leader to be sealed.", nil, nil)
+var queuedDescription = prometheus.NewDesc("coordd_proposer_queue",
+	"Commands that are waiting to be proposed on this leader.", nil, nil)
 
 // Describe implements prometheus.Collector.
 func (m *Metrics) Describe(descriptions chan<- *prometheus.Desc) {

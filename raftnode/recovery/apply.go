@@ -9,15 +9,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// PanicError reports that the state machine panicked at a log entry. That is a bug, and every node
-// of the same build meets it at that entry, at every start.
+// PanicError reports that the state machine panicked at a log entry. This is a bug, and every node
+// of the same build hits it at that entry, on every start.
 type PanicError struct {
-	// Index is that of the entry.
+	// Index is the index of the entry.
 	Index uint64
-	// Command gives the place and kind of the command, as in "command 2 of 3 (set)". It is empty if
-	// the panic came before the first command.
+	// Command gives the position and kind of the command, as in "command 2 of 3 (set)". It is empty if
+	// the panic occurred before the first command.
 	Command string
-	// Keys are the keys and locks of the command. Error leaves them out, since clients may see it.
+	// Keys are the keys and locks of the command. Error omits them, because clients may see its text.
 	Keys []string
 	// Cause is the value of the panic, and Stack the stack at which it was raised.
 	Cause any
@@ -39,8 +39,8 @@ func Apply(machine *fsm.Machine, entry *raft.Log) (applied fsm.Draft) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			failure := &PanicError{Index: entry.Index, Cause: cause, Stack: string(debug.Stack())}
-			if place, ok := machine.InterruptedAt(); ok {
-				failure.describe(entry.Data, place)
+			if position, ok := machine.InterruptedAt(); ok {
+				failure.describe(entry.Data, position)
 			}
 			applied.Index, applied.Fatal = entry.Index, failure
 		}
@@ -48,13 +48,13 @@ func Apply(machine *fsm.Machine, entry *raft.Log) (applied fsm.Draft) {
 	return machine.ApplyDraft(entry.Index, entry.Term, entry.Data)
 }
 
-func (e *PanicError) describe(data []byte, place int) {
+func (e *PanicError) describe(data []byte, position int) {
 	entry, err := command.DecodeEntry(data)
-	if err != nil || place >= len(entry.Commands) {
+	if err != nil || position >= len(entry.Commands) {
 		return
 	}
-	op := entry.Commands[place].Op
-	e.Command = fmt.Sprintf("command %d of %d (%s)", place+1, len(entry.Commands), op.Kind().Word())
+	op := entry.Commands[position].Op
+	e.Command = fmt.Sprintf("command %d of %d (%s)", position+1, len(entry.Commands), op.Kind().Word())
 	names, _ := command.NamesOf(op)
 	for _, name := range names {
 		e.Keys = append(e.Keys, name.Key)

@@ -7,7 +7,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-func TestPanicErrorNamesCommandButKeepsKeysApart(t *testing.T) {
+func TestPanicErrorNamesCommandButOmitsKeys(t *testing.T) {
 	failure := &PanicError{Index: 9, Cause: "bug"}
 	failure.describe(command.AppendEntry(nil, command.Entry{Commands: []command.Command{
 		{Op: command.Tick{}},

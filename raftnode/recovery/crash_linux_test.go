@@ -27,8 +27,8 @@ func identityOf(n node) string {
 	return fmt.Sprint("node ", status.NodeID, " of cluster ", status.ClusterID)
 }
 
-// restoreAndServe goes through every write of identity.json, and through the start-up order in
-// which the seed becomes the first snapshot.
+// restoreAndServe exercises every write of identity.json, and the startup sequence in which the
+// seed becomes the first snapshot.
 func restoreAndServe(t *testing.T, dir string, kind store.Kind) {
 	must(t, restore(dir))
 	crashpoints.Note("restored")
@@ -54,7 +54,7 @@ func checkRestored(dir string, kind store.Kind, notes []string) (err error) {
 	}
 	defer func() { err = errors.Join(err, n.stop()) }()
 	if len(notes) > 1 && identityOf(n) != notes[1] {
-		return fmt.Errorf("it has become %s", identityOf(n))
+		return fmt.Errorf("the identity changed to %s", identityOf(n))
 	}
 	old, changed := n.holds("config", "kept"), n.holds("config", "changed")
 	switch {
@@ -63,7 +63,7 @@ func checkRestored(dir string, kind store.Kind, notes []string) (err error) {
 	case changed != nil && (len(notes) > 2 || old != nil):
 		return changed
 	case n.Status().AppliedIndex <= crashFloor:
-		return fmt.Errorf("tokens have gone back to %d", n.Status().AppliedIndex)
+		return fmt.Errorf("tokens went back to %d", n.Status().AppliedIndex)
 	}
 	if _, err := os.Stat(seed); err == nil {
 		return errors.New("the seed was not deleted")

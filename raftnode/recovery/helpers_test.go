@@ -40,7 +40,7 @@ func encode(now command.Instant, ops ...command.Op) []byte {
 	return command.AppendEntry(nil, entry)
 }
 
-// formerState is that of a cluster that has run for an hour, and has then applied some commands.
+// formerState returns the state of a cluster that ran for an hour and then applied ops.
 func formerState(ops ...command.Op) *fsm.Machine {
 	machine := fsm.New()
 	machine.Apply(500, 1, encode(command.Instant(time.Hour.Milliseconds()), ops...))
@@ -50,7 +50,7 @@ func formerState(ops ...command.Op) *fsm.Machine {
 // node is a node on real files with default settings. It must run in a synctest bubble.
 type node struct{ *raftnode.Node }
 
-// start opens a node and waits until it knows that it leads.
+// start opens a node and waits until it is the leader.
 func start(dir string, kind store.Kind) (node, error) {
 	opened, err := raftnode.Open(raftnode.Config{
 		DataDir: dir, LogStore: kind, PeerAddress: "n0:7580", Network: memnet.New().Host("n0"),
@@ -82,7 +82,7 @@ func (n node) do(op command.Op) (command.Reply, error) {
 	return replies[0], nil
 }
 
-// holds fails unless a key has a value; the empty one stands for a missing key.
+// holds returns an error unless key has the given value. An empty value means a missing key.
 func (n node) holds(key, value string) error {
 	reply, err := n.do(get(key))
 	if err == nil && string(reply.Text) != value {

@@ -20,7 +20,7 @@ func wantRefusal(t *testing.T, n node, when string) {
 	t.Helper()
 	_, err := n.do(set("free", "new", time.Second))
 	if err == nil || !strings.Contains(err.Error(), "may still hold locks") {
-		t.Errorf("%s, SET answers %v; want a refusal", when, err)
+		t.Errorf("%s, SET returned %v; want a rejection", when, err)
 	}
 }
 
@@ -49,7 +49,7 @@ func TestRestoredNodeWithDefaultsGrantsNothingForAMinute(t *testing.T) {
 		_, err = n.do(set("free", "new", time.Second))
 		must(t, err)
 		if index := n.Status().AppliedIndex; index <= plan.LastToken || plan.LastToken <= 500 {
-			t.Errorf("the log is at %d; tokens were to be above %d", index, plan.LastToken)
+			t.Errorf("the log is at %d; want tokens above %d", index, plan.LastToken)
 		}
 	})
 }
@@ -70,7 +70,7 @@ func TestRestoredKeyKeepsItsRemainingTime(t *testing.T) {
 	})
 }
 
-// An absolute expiry is converted with the Unix time of today, not with that of the backup.
+// An absolute expiry is converted with the current Unix time, not with the time of the backup.
 func TestRestoredNodeUsesCurrentUnixTime(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

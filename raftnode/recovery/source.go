@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ReadBackup reads a backup to its end. What is damaged, cut short or no backup is an error.
+// ReadBackup reads a whole backup. It fails if the input is corrupt, truncated or not a backup.
 func ReadBackup(source io.Reader) (*fsm.Machine, error) {
 	machine := fsm.New()
 	if err := machine.Restore(source); err != nil {
@@ -22,21 +22,22 @@ func ReadBackup(source io.Reader) (*fsm.Machine, error) {
 	return machine, nil
 }
 
-// Survivor is what the data directory of a stopped node knows.
+// Survivor is the state found in the data directory of a stopped node.
 type Survivor struct {
 	State *fsm.Machine
-	// Index and Term are those of its last log entry. Of several survivors the one with the highest
-	// term, and then the highest index, knows most.
+	// Index and Term identify the node's last log entry. Among several survivors, the one with the
+	// highest term, and then the highest index, is the most up to date.
 	Index, Term uint64
 }
 
-// ReadNode reads the data directory of a stopped node, or a copy, and changes nothing. Entries that
-// may not have been committed count: some client may have been told of them.
+// ReadNode reads the data directory of a stopped node, or a copy of it, without modifying it. It
+// also applies entries that are not known to be committed, because a client may have seen their
+// results.
 func ReadNode(dir string) (survivor Survivor, err error) { return readNode(dir, wholeLog) }
 
-// ReadNodeUntil is ReadNode, but applies no entry after the given index, which is the way past an
-// entry that cannot be applied. Index and Term still describe the end of the log. It fails if the
-// log ends before that index, or if the entries that lead to it have been compacted.
+// ReadNodeUntil is like ReadNode, but applies no entry after the given index. Use it to recover
+// from an entry that cannot be applied. Index and Term still describe the end of the log. It fails
+// if the log ends before that index, or if the entries up to it have been compacted.
 func ReadNodeUntil(dir string, until uint64) (Survivor, error) {
 	survivor, err := readNode(dir, until)
 	if err == nil && until > survivor.Index {
@@ -92,8 +93,8 @@ func readNode(dir string, until uint64) (survivor Survivor, err error) {
 	return survivor, replay(survivor.State, stores, begin+1, until)
 }
 
-// restoreSnapshot restores the newest snapshot that ends at or before an index, and returns where
-// it ends, or 0 if there is none.
+// restoreSnapshot restores the newest snapshot at or before the index until, and returns its index,
+// or 0 if there is none.
 func restoreSnapshot(
 	machine *fsm.Machine, stores *store.Reader, snapshots []raft.SnapshotMeta, until uint64,
 ) (end uint64, err error) {
@@ -110,8 +111,8 @@ func restoreSnapshot(
 	return 0, nil
 }
 
-// leadsToSnapshot reports whether the log has the entries from behind an index to a snapshot. A
-// crash can leave entries of another history below a snapshot that came from the leader.
+// leadsToSnapshot reports whether the log has the entries after begin up to the snapshot. A crash
+// can leave entries of a divergent history below a snapshot that came from the leader.
 func leadsToSnapshot(stores *store.Reader, begin uint64, snapshot raft.SnapshotMeta) bool {
 	if _, err := stores.Entry(begin + 1); err != nil {
 		return false

@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stoppedNode writes a directory whose entries 1 to 10 each set a key of their own, except that
-// the bad one cannot be applied. The entries up to compacted are deleted.
+// stoppedNode writes a data directory whose entries 1 to 10 each set a different key, except that
+// entry bad cannot be applied. The entries up to compacted are deleted.
 func stoppedNode(t *testing.T, bad, compacted uint64, snapshots ...uint64) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -10,44 +10,44 @@ import (
 )
 
 const (
-	// MaxTokenFloor leaves room for 2^52 more tokens before 2^53, from where on programs that take
-	// numbers for floating point misread them.
+	// MaxTokenFloor leaves room for 2^52 more tokens below 2^53, above which programs that store
+	// numbers as floating point lose precision.
 	MaxTokenFloor = 1 << 52
-	// tokenMargin lies between a floor that an operator gives and the first token. It must exceed
-	// what the former cluster granted since the largest token that was seen in a database.
+	// tokenMargin is the gap between the operator's floor and the first token. It must exceed the
+	// number of tokens that the former cluster granted after the highest one seen in a database.
 	tokenMargin = 1_000_000
-	// leastQuiet must exceed the TTL of usual Redis locks, of which the state does not know those
-	// that were taken later.
-	leastQuiet = time.Minute
+	// minQuiet must exceed the TTL of typical Redis locks, because the state does not contain the
+	// locks that were acquired after it was saved.
+	minQuiet = time.Minute
 	// clockTolerance is how far this machine's clock may be behind the cluster's.
 	clockTolerance = time.Minute
 )
 
-// Options says how a cluster takes over.
+// Options configure how a new cluster replaces the former one.
 type Options struct {
-	// TokenFloor is the largest token that is known to have been granted. 0 means that it is not
-	// known: the tokens then follow from the clock, and lie above those of any cluster that wrote
-	// fewer than 100,000 log entries a second on average.
+	// TokenFloor is the highest token known to have been granted, or 0 if that is unknown. In that
+	// case tokens are derived from the clock, and exceed those of any cluster that wrote fewer than
+	// 100,000 log entries per second on average.
 	TokenFloor uint64
-	// Quiet is for how long, from the start of the new cluster, nothing is granted. Negative means
-	// the longest lease in the state, and at least a minute.
+	// Quiet is how long the new cluster grants nothing after it starts. A negative value selects the
+	// longest lease in the state, but at least a minute.
 	Quiet time.Duration
-	// Now is this machine's clock.
+	// Now is the current time on this machine.
 	Now time.Time
 }
 
-// Plan is how the new cluster will begin.
+// Plan describes how the new cluster will start.
 type Plan struct {
-	// LastToken is the token that all new ones are above.
+	// LastToken is lower than every new token.
 	LastToken uint64
-	// Quiet is for how long nothing is granted.
+	// Quiet is how long the new cluster grants nothing.
 	Quiet time.Duration
-	// Names is how many Redis keys were taken over.
+	// Names is the number of Redis keys that were carried over.
 	Names int
 }
 
-// WriteSeed leaves in an empty data directory what its node founds a cluster with. After an error
-// the directory is as it was.
+// WriteSeed writes the initial state of the new cluster into an empty data directory. On error the
+// directory is unchanged.
 func WriteSeed(dir string, former *fsm.Machine, options Options) (Plan, error) {
 	plan := Plan{Quiet: options.Quiet}
 	var err error
@@ -56,7 +56,7 @@ func WriteSeed(dir string, former *fsm.Machine, options Options) (Plan, error) {
 	}
 	if plan.Quiet < 0 {
 		lease := time.Duration(former.LongestLease()) * time.Millisecond
-		plan.Quiet = max(leastQuiet, lease)
+		plan.Quiet = max(minQuiet, lease)
 	}
 	next, err := former.Successor(plan.LastToken, plan.Quiet.Milliseconds())
 	if err != nil {
@@ -69,7 +69,7 @@ func WriteSeed(dir string, former *fsm.Machine, options Options) (Plan, error) {
 	})
 }
 
-// lastToken is the token above which the new cluster begins.
+// lastToken returns the token above which the new cluster starts.
 func lastToken(former *fsm.Machine, options Options) (uint64, error) {
 	if options.TokenFloor > MaxTokenFloor {
 		return 0, fmt.Errorf("a token floor is at most %d", uint64(MaxTokenFloor))
@@ -79,12 +79,12 @@ func lastToken(former *fsm.Machine, options Options) (uint64, error) {
 	}
 	then := time.UnixMilli(int64(former.Now()) + former.ClockOffset())
 	if options.Now.Before(then.Add(-clockTolerance)) {
-		return 0, fmt.Errorf("this machine's clock says %s, and the state is of %s: set the clock, from "+
-			"which the first token follows, or give a token floor",
+		return 0, fmt.Errorf("this machine's clock (%s) is behind the time of the state (%s): set the "+
+			"clock, which determines the first token, or give a token floor",
 			options.Now.UTC().Format(time.RFC3339), then.UTC().Format(time.RFC3339))
 	}
 	return clockToken(former, then, options.Now), nil
 }
 
-// Above is the state of a cluster that begins with nothing but tokens above a floor.
+// Above returns an empty state whose tokens start above floor.
 func Above(floor uint64) (*fsm.Machine, error) { return fsm.New().Successor(floor+tokenMargin, 0) }

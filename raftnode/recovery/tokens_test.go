@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// stateAt is a state with the given machine version, newest token and Unix time.
+// stateAt returns a state with the given machine version, newest token and Unix time.
 func stateAt(t *testing.T, version uint32, token uint64, at time.Time) *fsm.Machine {
 	t.Helper()
 	machine := fsm.New()
@@ -22,7 +22,7 @@ func stateAt(t *testing.T, version uint32, token uint64, at time.Time) *fsm.Mach
 	return machine
 }
 
-func TestDefaultTokensAreShortOnlyWhereThatCannotLowerThem(t *testing.T) {
+func TestShortTokensAreUsedOnlyIfTokensStillIncrease(t *testing.T) {
 	then := time.Date(2030, time.March, 1, 0, 0, 0, 0, time.UTC)
 	now := then.Add(time.Hour)
 	for name, test := range map[string]struct {

@@ -7,28 +7,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// backgroundLog lets a leader write its entries while its followers do. Raft sends an entry only
-// when StoreLogs has returned, so a commit would take two writes, one after the other.
+// backgroundLog lets a leader write its entries in parallel with its followers. Raft sends an entry
+// only after StoreLogs returns, so a commit would otherwise take two sequential writes.
 //
-// Raft then counts the leader as having an entry too early. That does no harm while no answer of a
-// follower reaches Raft before await has returned, and the leader is no majority by itself.
+// Raft therefore counts the leader's copy of an entry before it is durable. That is safe as long as
+// no follower's response reaches Raft before await has returned, and the leader alone is not a
+// quorum.
 //
-// One write is under way at a time, and every other use of the stores waits for it.
+// At most one write is in progress, and every other use of the stores waits for it.
 type backgroundLog struct {
 	raft.LogStore
 	allowed atomic.Pointer[func() bool]
 	last    atomic.Pointer[backgroundWrite]
 }
 
-// backgroundWrite is one StoreLogs that has returned before the disk had its entries.
+// backgroundWrite is a StoreLogs call that returned before its entries were durable.
 type backgroundWrite struct {
-	first uint64 // index; the disk has all entries before it
+	first uint64 // index of the first entry; all earlier entries are durable
 	done  chan struct{}
 	err   error // set before done is closed
 }
 
-// await returns when the disk has the log up to an index. A failed write is the last one, so its
-// error stays.
+// await blocks until the log is durable up to index. No write follows a failed one, so its error is
+// permanent.
 func (l *backgroundLog) await(index uint64) error {
 	w := l.last.Load()
 	if w == nil || index < w.first {
@@ -38,24 +39,24 @@ func (l *backgroundLog) await(index uint64) error {
 	return w.err
 }
 
-// settle waits for the write under way.
-func (l *backgroundLog) settle() error { return l.await(1<<64 - 1) }
+// flush waits for the write in progress.
+func (l *backgroundLog) flush() error { return l.await(1<<64 - 1) }
 
-// IsMonotonic implements raft.MonotonicLogStore as the store below does.
+// IsMonotonic implements raft.MonotonicLogStore by asking the wrapped store.
 func (l *backgroundLog) IsMonotonic() bool { return isMonotonic(l.LogStore) }
 
 // StoreLog implements raft.LogStore.
 func (l *backgroundLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs implements raft.LogStore. Only commands are written in the background: another entry
-// may change who the majority is.
+// StoreLogs implements raft.LogStore. Only commands are written in the background, because other
+// entries may change the quorum.
 func (l *backgroundLog) StoreLogs(logs []*raft.Log) error {
-	if err := l.settle(); err != nil {
+	if err := l.flush(); err != nil {
 		return err
 	}
-	other := func(log *raft.Log) bool { return log.Type != raft.LogCommand }
+	notCommand := func(log *raft.Log) bool { return log.Type != raft.LogCommand }
 	allowed := l.allowed.Load()
-	if len(logs) == 0 || allowed == nil || slices.ContainsFunc(logs, other) || !(*allowed)() {
+	if len(logs) == 0 || allowed == nil || slices.ContainsFunc(logs, notCommand) || !(*allowed)() {
 		return l.LogStore.StoreLogs(logs)
 	}
 	w := &backgroundWrite{first: logs[0].Index, done: make(chan struct{})}
@@ -77,33 +78,33 @@ func (l *backgroundLog) GetLog(index uint64, log *raft.Log) error {
 
 // FirstIndex implements raft.LogStore.
 func (l *backgroundLog) FirstIndex() (uint64, error) {
-	_ = l.settle() // after a failure, the disk tells what it has
+	_ = l.flush() // after a failure, report what is on disk
 	return l.LogStore.FirstIndex()
 }
 
 // LastIndex implements raft.LogStore.
 func (l *backgroundLog) LastIndex() (uint64, error) {
-	_ = l.settle() // likewise
+	_ = l.flush() // likewise
 	return l.LogStore.LastIndex()
 }
 
 // DeleteRange implements raft.LogStore.
 func (l *backgroundLog) DeleteRange(first, last uint64) error {
-	if err := l.settle(); err != nil {
+	if err := l.flush(); err != nil {
 		return err
 	}
 	return l.LogStore.DeleteRange(first, last)
 }
 
-// settledStable keeps a node in its term until the entries that it wrote as leader are on its disk.
-type settledStable struct {
+// flushingStable keeps a node in its term until the entries that it wrote as leader are durable.
+type flushingStable struct {
 	raft.StableStore
 	log *backgroundLog
 }
 
 // SetUint64 implements raft.StableStore.
-func (s settledStable) SetUint64(key []byte, value uint64) error {
-	_ = s.log.settle() // Raft would panic; the watchdog ends the node, and AwaitEntry refuses
+func (s flushingStable) SetUint64(key []byte, value uint64) error {
+	_ = s.log.flush() // an error would make Raft panic; the watchdog and AwaitEntry report it
 	return s.StableStore.SetUint64(key, value)
 }
 

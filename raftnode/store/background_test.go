@@ -11,7 +11,7 @@ import (
 
 const slowWrite = 100 * time.Millisecond
 
-// writingInBackground has entry 1 on the disk, and the write of entry 2 under way.
+// writingInBackground returns stores in which entry 1 is durable and entry 2 is being written.
 func writingInBackground(t *testing.T, failure error) *Stores {
 	disk := NewMemory()
 	stores, err := disk.Open(Options{OnFatal: func(error) {}})
@@ -32,20 +32,20 @@ func writingInBackground(t *testing.T, failure error) *Stores {
 	return stores
 }
 
-func TestWhatWaitsForAWriteInTheBackground(t *testing.T) {
+func TestOperationsWaitForBackgroundWrite(t *testing.T) {
 	configuration := &raft.Log{Index: 3, Term: 1, Type: raft.LogConfiguration}
 	for _, c := range []struct {
 		what   string
 		do     func(*Stores) error
 		writes time.Duration
 	}{
-		{"its entry", func(s *Stores) error { return s.AwaitEntry(2) }, 1},
-		{"the next one", func(s *Stores) error { return s.Log.StoreLogs(entriesFrom(3, 3)) }, 1},
+		{"AwaitEntry", func(s *Stores) error { return s.AwaitEntry(2) }, 1},
+		{"a command", func(s *Stores) error { return s.Log.StoreLogs(entriesFrom(3, 3)) }, 1},
 		{"a configuration", func(s *Stores) error { return s.Log.StoreLog(configuration) }, 2},
 		{"a term", func(s *Stores) error { return s.Stable.SetUint64([]byte(currentTermKey), 2) }, 2},
-		{"a deletion", func(s *Stores) error { return s.Log.DeleteRange(2, 2) }, 2},
-		{"the last index", func(s *Stores) error { _, err := s.Log.LastIndex(); return err }, 1},
-		{"the end", (*Stores).Close, 1},
+		{"DeleteRange", func(s *Stores) error { return s.Log.DeleteRange(2, 2) }, 2},
+		{"LastIndex", func(s *Stores) error { _, err := s.Log.LastIndex(); return err }, 1},
+		{"Close", (*Stores).Close, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			stores, start := writingInBackground(t, nil), time.Now()
@@ -58,7 +58,7 @@ func TestWhatWaitsForAWriteInTheBackground(t *testing.T) {
 	}
 }
 
-func TestNothingFollowsAFailedWriteInTheBackground(t *testing.T) {
+func TestFailedBackgroundWriteIsPermanent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full := errors.New("the disk is full")
 		stores := writingInBackground(t, full)
@@ -66,7 +66,7 @@ func TestNothingFollowsAFailedWriteInTheBackground(t *testing.T) {
 			stores.Log.StoreLogs(entriesFrom(3, 3)), stores.AwaitEntry(2), stores.AwaitEntry(3),
 		} {
 			if !errors.Is(err, full) {
-				t.Errorf("the error is %v", err)
+				t.Errorf("got %v, want the write error", err)
 			}
 		}
 		must(t, stores.AwaitEntry(1))

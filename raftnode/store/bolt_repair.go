@@ -7,32 +7,32 @@ import (
 	"os"
 )
 
-// createBolt creates a database unless it exists. It does so under another name, because bolt
-// cannot open a file whose first write a power cut has torn. The caller syncs the directory.
+// createBolt creates a database unless it exists. It uses a temporary name, because bolt cannot
+// open a file whose first write was torn by a power cut. The caller must sync the directory.
 func createBolt(path string) error {
 	if info, err := os.Stat(path); err == nil && info.Size() > 0 {
 		return nil
 	} else if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("cannot open %s: %w", path, err)
 	}
-	draft := path + ".tmp"
-	if err := os.RemoveAll(draft); err != nil {
+	tmp := path + ".tmp"
+	if err := os.RemoveAll(tmp); err != nil {
 		return err
 	}
-	created, err := openUnchecked(draft, false)
+	created, err := openUnchecked(tmp, false)
 	if err != nil {
 		return err
 	}
 	if err := created.Close(); err != nil {
 		return err
 	}
-	return os.Rename(draft, path)
+	return os.Rename(tmp, path)
 }
 
 // rewriteMetaPages makes the newest transaction of a database durable. Its meta page is written
-// last, and is in the page cache only if the process was killed before the fsync or the fsync
-// failed. The next transaction would then overwrite pages that the disk's meta page still uses.
-// The caller holds a lock that keeps writers out.
+// last, and exists only in the page cache if the process was killed before the fsync or the fsync
+// failed. The next transaction would then overwrite pages that the meta page on disk still uses.
+// The caller must hold a lock that excludes writers.
 func rewriteMetaPages(path string) error {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

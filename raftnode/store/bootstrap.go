@@ -8,12 +8,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// firstTerm is the term of what a cluster begins with.
+// firstTerm is the term of a cluster's initial log entry or snapshot.
 const firstTerm = 1
 
-// Bootstrap writes the first configuration of a new cluster, unless a log or a snapshot is already
-// here. Unlike raft.BootstrapCluster it may be repeated after a crash in its middle, between the
-// term and the entry.
+// Bootstrap writes the first configuration of a new cluster, unless a log or snapshot already
+// exists. Unlike raft.BootstrapCluster, it can be repeated after a crash between writing the term
+// and writing the entry.
 func (s *Stores) Bootstrap(configuration raft.Configuration) error {
 	if done, err := s.beginTerm(); done || err != nil {
 		return err
@@ -30,15 +30,15 @@ func (s *Stores) Bootstrap(configuration raft.Configuration) error {
 	return nil
 }
 
-// BootstrapAt is Bootstrap for a cluster whose log goes on after the given index: what comes before
-// it is a snapshot of this state.
+// BootstrapAt is like Bootstrap, but writes state as a snapshot at the given index, so that the log
+// continues after it.
 func (s *Stores) BootstrapAt(
 	configuration raft.Configuration, index uint64, state io.WriterTo,
 ) error {
 	if done, err := s.beginTerm(); done || err != nil {
 		return err
 	}
-	_, addresses := raft.NewInmemTransport("") // writes addresses as every transport does
+	_, addresses := raft.NewInmemTransport("") // encodes addresses like any other transport
 	sink, err := s.Snapshots.Create(
 		raft.SnapshotVersionMax, index, firstTerm, configuration, index, addresses,
 	)
@@ -54,7 +54,7 @@ func (s *Stores) BootstrapAt(
 	return nil
 }
 
-// beginTerm writes the first term. It is done when a log or a snapshot is already here.
+// beginTerm writes the first term. done is true if a log or snapshot already exists.
 func (s *Stores) beginTerm() (done bool, err error) {
 	last, err := s.Log.LastIndex()
 	if err != nil || last > 0 {

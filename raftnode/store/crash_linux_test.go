@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stored is what the stores must hold after some steps.
+// stored is the expected content of the stores after some steps.
 type stored struct {
 	log map[uint64]*raft.Log
 	// stale is the index from which entries may be dropped because a snapshot contradicts them.
@@ -197,8 +197,8 @@ func sameEntry(a, b *raft.Log) bool {
 	return a != nil && b != nil && a.Term == b.Term && bytes.Equal(a.Data, b.Data)
 }
 
-// between checks what an interrupted step has left: all that the step keeps, and nothing else than
-// what was there before it or is there after it.
+// between checks the state after an interrupted step. It must contain everything that the step
+// keeps, and nothing that was not there either before or after the step.
 func (s stored) between(before, after stored) error {
 	switch s.snapshot { // the log must fit the snapshot
 	case before.snapshot:
@@ -227,8 +227,8 @@ func (s stored) between(before, after stored) error {
 	return nil
 }
 
-// checkImage opens what a crash has left after so many steps, as the tools and as a node do. Unless
-// it is empty, seen is what an earlier restart has found.
+// checkImage opens the files left by a crash after done steps, both read-only and as a node does.
+// seen, if not empty, is what an earlier restart found.
 func checkImage(dir string, kind Kind, steps []crashStep, done int, seen string) error {
 	before, after := steps[max(done-1, 0)].after, steps[min(done, len(steps)-1)].after
 	if done > 0 {
@@ -242,7 +242,7 @@ func checkImage(dir string, kind Kind, steps []crashStep, done int, seen string)
 	}
 	got, err := readStored(stores)
 	if err == nil {
-		err = errors.Join(got.between(before, after), checkNoRemains(dir),
+		err = errors.Join(got.between(before, after), checkNoPartialSnapshots(dir),
 			stores.Check(Mark{Generation: before.generation, Term: before.term}))
 	}
 	if seen != "" && got.String() != seen {
@@ -264,11 +264,11 @@ func checkImage(dir string, kind Kind, steps []crashStep, done int, seen string)
 	return errors.Join(err, again.between(got, got), stores.Close())
 }
 
-func checkNoRemains(dir string) error {
-	folder := filepath.Join(dir, "raft", snapshotDir)
-	entries, err := os.ReadDir(folder)
+func checkNoPartialSnapshots(dir string) error {
+	snapshotsDir := filepath.Join(dir, "raft", snapshotDir)
+	entries, err := os.ReadDir(snapshotsDir)
 	for _, entry := range entries {
-		if !isCompleteSnapshot(folder, entry) {
+		if !isCompleteSnapshot(snapshotsDir, entry) {
 			return fmt.Errorf("%s was not removed", entry.Name())
 		}
 	}
@@ -329,7 +329,8 @@ func TestCrashPoints(t *testing.T) {
 }
 
 // A process is killed just before a sync, and the next one crashes while or after it opens the
-// stores. What that one has read must be durable, because Raft acknowledges it without a write.
+// stores. Whatever the second process read must be durable, because Raft acknowledges it without
+// writing it again.
 func TestCrashPointsOfRestart(t *testing.T) {
 	onEachKind(t, func(t *testing.T, kind Kind) {
 		if workload, dir, ok := crashpoints.Workload(); ok {
@@ -338,7 +339,7 @@ func TestCrashPointsOfRestart(t *testing.T) {
 		}
 		t.Setenv("TMPDIR", crashpoints.TempDir(t))
 		steps := crashSteps()
-		// One kill for each kind of step and of file: the last, at which most is at stake.
+		// One kill per kind of step and of file: the last one, where the most data is at risk.
 		kills := map[string]crashpoints.Point{}
 		for _, p := range crashpoints.Record(t, "steps", nil) {
 			if done := len(p.Notes); strings.HasPrefix(p.Call, "sync ") && done < len(steps) {

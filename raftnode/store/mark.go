@@ -10,34 +10,34 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 )
 
-// Mark is what a node remembers of its stores outside of them. Whatever lies behind it is missing
-// or was put back from an older copy: the node would vote, and acknowledge, as if it had never
-// seen what the cluster counts on it to know.
+// Mark records the progress of a node's stores, and is kept outside of them. Stores that are behind
+// it are incomplete or were restored from an older copy. With them the node would vote and
+// acknowledge entries without data that the cluster relies on it to have.
 type Mark struct {
-	// Generation is written to every part of the stores with Stamp, and remembered after that.
+	// Generation is written to every part of the stores with Stamp, and recorded afterwards.
 	Generation uint64
-	// Term is one that the node has been in.
+	// Term is a term that the node has reached.
 	Term uint64
 	// Commit is a log index that the node knew to be committed.
 	Commit uint64
 }
 
-// generationKey is where each part keeps its generation, in its own table of values.
+// generationKey is the key under which each part stores its generation.
 const generationKey = "Generation"
 
-// part is one file or directory of the stores that can be put back alone.
+// part is a file or directory of the stores that could be restored separately.
 type part struct {
 	name   string
-	values numbers
+	values uint64Store
 }
 
-// numbers keeps numbers under names, beside a log or in the stable store.
-type numbers interface {
+// uint64Store is the key-value table of a log or of the stable store.
+type uint64Store interface {
 	SetUint64(key []byte, value uint64) error
 	GetUint64(key []byte) (uint64, error)
 }
 
-// generation is that of the part, 0 when it never got one.
+// generation returns the part's generation, or 0 if it has none.
 func (p part) generation() (uint64, error) {
 	generation, err := p.values.GetUint64([]byte(generationKey))
 	if err != nil && err.Error() == notFoundSentence {
@@ -46,7 +46,7 @@ func (p part) generation() (uint64, error) {
 	return generation, err
 }
 
-// Stamp gives every part of the stores a generation and returns when the disk has it.
+// Stamp durably writes a generation to every part of the stores.
 func (s *Stores) Stamp(generation uint64) error {
 	for _, p := range s.parts {
 		if err := p.values.SetUint64([]byte(generationKey), generation); err != nil {
@@ -56,7 +56,7 @@ func (s *Stores) Stamp(generation uint64) error {
 	return nil
 }
 
-// Generation is the highest one among the parts.
+// Generation returns the highest generation of any part.
 func (s *Stores) Generation() (highest uint64, err error) {
 	for _, p := range s.parts {
 		generation, err := p.generation()
@@ -68,9 +68,9 @@ func (s *Stores) Generation() (highest uint64, err error) {
 	return highest, nil
 }
 
-// Check refuses stores of which a part is missing or older than the mark says, with a
-// *ForgottenError. The zero Mark knows nothing; then only a gap between the snapshots and the log
-// is refused. It is for opening, before Raft runs.
+// Check returns a *ForgottenError if a part of the stores is missing or older than the mark. With
+// the zero Mark it only rejects a gap between the snapshots and the log. Call it after opening the
+// stores and before Raft starts.
 func (s *Stores) Check(known Mark) error {
 	for _, p := range s.parts {
 		generation, err := p.generation()
@@ -98,7 +98,7 @@ func (s *Stores) Check(known Mark) error {
 	return s.checkReach(known.Commit)
 }
 
-// checkReach wants a log and snapshots that lead without a gap up to a committed entry.
+// checkReach checks that the snapshots and the log reach the commit index without a gap.
 func (s *Stores) checkReach(commit uint64) error {
 	first, err := s.Log.FirstIndex()
 	if err != nil {
@@ -121,10 +121,10 @@ func (s *Stores) checkReach(commit uint64) error {
 	return nil
 }
 
-// ForgottenError says that a part of a node's stores is gone or older than what the node has
-// voted for and acknowledged.
+// ForgottenError reports that a part of a node's stores is missing, or lacks votes or entries that
+// the node has acknowledged.
 type ForgottenError struct {
-	// Part is the file or directory, and Sign tells what is wrong with it.
+	// Part is the file or directory, and Sign describes what is wrong with it.
 	Part, Sign string
 }
 
@@ -136,8 +136,8 @@ func (e *ForgottenError) Error() string {
 		e.Part, e.Sign)
 }
 
-// checkFiles refuses a directory without the files that every node has once it belongs to a
-// cluster. It changes nothing, so that the next start finds the same.
+// checkFiles rejects a directory that lacks a file that every cluster member has. It modifies
+// nothing, so the next start fails in the same way.
 func checkFiles(dir string) error {
 	names := []string{".", boltFile}
 	for _, name := range []string{stableFile, walDir} {
@@ -160,7 +160,7 @@ func checkFiles(dir string) error {
 	return nil
 }
 
-// syncDirectory waits until the disk has the names in a directory.
+// syncDirectory makes the entries of a directory durable.
 func syncDirectory(path string) error {
 	directory, err := os.Open(path)
 	if err != nil {
@@ -169,9 +169,9 @@ func syncDirectory(path string) error {
 	return errors.Join(directory.Sync(), directory.Close())
 }
 
-// partsOf names what the stores in a directory consist of. The log comes last.
+// partsOf lists the parts of the stores in a directory. The log comes last.
 func partsOf(dir string, log raft.LogStore, stable raft.StableStore) []part {
-	values, separate := log.(numbers)
+	values, separate := log.(uint64Store)
 	if any(log) == any(stable) || !separate {
 		return []part{{filepath.Join(dir, boltFile), stable}}
 	}

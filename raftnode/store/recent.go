@@ -7,25 +7,25 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What is kept of the log in memory: enough for followers that are a moment behind. Entries are up
-// to 4 MiB large, so their bytes count too.
+// Limits of the in-memory cache, which is sized for followers that lag slightly. An entry can have
+// 4 MiB, so the bytes are limited too.
 const (
 	recentEntries = 1024
 	recentBytes   = 16 << 20
 )
 
-// recentLog answers the newest entries from memory. The library's own cache counts entries alone,
-// and grows to gigabytes with large ones.
+// recentLog caches the newest entries in memory. The library's own cache limits only the number of
+// entries, and grows to gigabytes if they are large.
 type recentLog struct {
 	raft.LogStore
 
 	mu      sync.RWMutex
-	first   uint64     // index of the first entry kept
-	entries []raft.Log // without a gap; copies, since Raft's lie in what also holds all answers
-	bytes   int        // of their data
+	first   uint64     // index of entries[0]
+	entries []raft.Log // contiguous; copied, because Raft's are embedded in futures with all replies
+	bytes   int        // total size of their data
 }
 
-// IsMonotonic implements raft.MonotonicLogStore as the store below does.
+// IsMonotonic implements raft.MonotonicLogStore by asking the wrapped store.
 func (r *recentLog) IsMonotonic() bool { return isMonotonic(r.LogStore) }
 
 // GetLog implements raft.LogStore.
@@ -51,17 +51,17 @@ func (r *recentLog) StoreLogs(logs []*raft.Log) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, log := range logs {
-		r.keep(log)
+		r.add(log)
 	}
 	return nil
 }
 
-// keep adds an entry, and lets go of what lay at its index and behind it, and of the oldest.
-func (r *recentLog) keep(log *raft.Log) {
+// add caches an entry. It drops the entries at and after its index, and evicts the oldest ones.
+func (r *recentLog) add(log *raft.Log) {
 	if at := log.Index - r.first; log.Index < r.first || at > uint64(len(r.entries)) {
-		r.forget(0)
+		r.truncate(0)
 	} else {
-		r.forget(int(at))
+		r.truncate(int(at))
 	}
 	if len(r.entries) == 0 {
 		r.first = log.Index
@@ -75,8 +75,8 @@ func (r *recentLog) keep(log *raft.Log) {
 	}
 }
 
-// forget drops the entries from a place on.
-func (r *recentLog) forget(from int) {
+// truncate drops the cached entries from position from onwards.
+func (r *recentLog) truncate(from int) {
 	for i := range r.entries[from:] {
 		r.bytes -= len(r.entries[from+i].Data)
 	}
@@ -87,7 +87,7 @@ func (r *recentLog) forget(from int) {
 // DeleteRange implements raft.LogStore.
 func (r *recentLog) DeleteRange(first, last uint64) error {
 	r.mu.Lock()
-	r.forget(0)
+	r.truncate(0)
 	r.mu.Unlock()
 	return r.LogStore.DeleteRange(first, last)
 }

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestLargeEntriesAreNotAllKeptInMemory(t *testing.T) {
+func TestLogCacheIsLimitedByBytes(t *testing.T) {
 	log := &recentLog{LogStore: raft.NewInmemStore()}
 	for index := range uint64(400) {
 		if err := log.StoreLog(&raft.Log{Index: index + 1, Data: make([]byte, 250<<10)}); err != nil {
@@ -17,23 +17,23 @@ func TestLargeEntriesAreNotAllKeptInMemory(t *testing.T) {
 		}
 	}
 	if log.bytes > recentBytes || len(log.entries)*250<<10 != log.bytes || len(log.entries) < 50 {
-		t.Errorf("%d entries are kept, which count as %d bytes", len(log.entries), log.bytes)
+		t.Errorf("%d entries are cached and counted as %d bytes", len(log.entries), log.bytes)
 	}
 }
 
-// The leader's entries are parts of futures, which hold the answers to all their commands.
-func TestTheFuturesOfEntriesAreNotKeptInMemory(t *testing.T) {
+// The leader's entries are embedded in futures, which also hold the replies to all their commands.
+func TestLogCacheDoesNotRetainFutures(t *testing.T) {
 	type future struct {
 		entry raft.Log
-		_     [1 << 10]byte // the answers
+		_     [1 << 10]byte // the replies
 	}
 	log := &recentLog{LogStore: &sealedLog{LogStore: raft.NewInmemStore()}}
 	defer runtime.KeepAlive(log)
 	freed := make(chan struct{})
 	func() {
-		one := &future{entry: raft.Log{Index: 1, Data: []byte("data")}}
-		runtime.AddCleanup(one, func(freed chan struct{}) { close(freed) }, freed)
-		if err := log.StoreLog(&one.entry); err != nil {
+		f := &future{entry: raft.Log{Index: 1, Data: []byte("data")}}
+		runtime.AddCleanup(f, func(freed chan struct{}) { close(freed) }, freed)
+		if err := log.StoreLog(&f.entry); err != nil {
 			t.Fatal(err)
 		}
 	}()
@@ -50,21 +50,15 @@ func TestTheFuturesOfEntriesAreNotKeptInMemory(t *testing.T) {
 	}
 }
 
-// Whatever is stored, overwritten and deleted, the newest entries read as the store below has them.
-func TestTheNewestEntriesReadAsTheyWereStored(t *testing.T) {
+// After any sequence of writes, overwrites and deletions, the cache agrees with the wrapped store.
+func TestLogCacheMatchesStore(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		below := raft.NewInmemStore()
-		log := &recentLog{LogStore: below}
+		inner := raft.NewInmemStore()
+		log := &recentLog{LogStore: inner}
 		last := uint64(0)
 		for step := range rapid.IntRange(1, 40).Draw(t, "steps") {
-			if cut := rapid.Uint64Range(1, last+1).Draw(t, "from"); rapid.IntRange(
-				0,
-				4,
-			).Draw(
-				t,
-				"delete",
-			) == 0 &&
-				cut <= last {
+			cut := rapid.Uint64Range(1, last+1).Draw(t, "from")
+			if rapid.IntRange(0, 4).Draw(t, "delete") == 0 && cut <= last {
 				if err := log.DeleteRange(cut, last); err != nil {
 					t.Fatal(err)
 				}
@@ -80,22 +74,15 @@ func TestTheNewestEntriesReadAsTheyWereStored(t *testing.T) {
 			}
 			for index := uint64(1); index <= last+1; index += 1 + last/50 {
 				var got, want raft.Log
-				if gotErr, wantErr := log.GetLog(index, &got), below.GetLog(index, &want); gotErr != wantErr ||
+				if gotErr, wantErr := log.GetLog(index, &got), inner.GetLog(index, &want); gotErr != wantErr ||
 					got.Term != want.Term ||
 					got.Index != want.Index {
-					t.Fatalf(
-						"entry %d of %d reads as %+v, %v, not %+v, %v",
-						index,
-						last,
-						got,
-						gotErr,
-						want,
-						wantErr,
-					)
+					t.Fatalf("entry %d of %d: got %+v, %v; want %+v, %v",
+						index, last, got, gotErr, want, wantErr)
 				}
 			}
 			if len(log.entries) > recentEntries {
-				t.Fatalf("%d entries are kept", len(log.entries))
+				t.Fatalf("%d entries are cached", len(log.entries))
 			}
 		}
 	})

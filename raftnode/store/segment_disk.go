@@ -9,15 +9,15 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// Between two segment files that it deletes, a disk has time for the entries of others.
+// The pause between two deletions leaves disk bandwidth for log writes.
 const (
-	deletePause   = 10 * time.Millisecond
-	deleteRestFor = 4 // times as long as the last file took, if that is longer
+	deletePause       = 10 * time.Millisecond
+	deletePauseFactor = 4 // pause this many times as long as the last deletion took, if that is longer
 )
 
-// segmentDisk is a file system that knows why a segment could not be made, and that deletes files
-// later: the log waits for Delete before it takes another entry, and a disk may need longer for the
-// files of one compaction than a leader may be silent.
+// segmentDisk is a file system that records why a segment could not be created, and deletes files
+// asynchronously. The log blocks appends during Delete, and deleting the files of one compaction
+// can take longer than an election timeout.
 type segmentDisk struct {
 	types.VFS
 	logger  hclog.Logger
@@ -32,11 +32,11 @@ type segmentDisk struct {
 
 type segmentFile struct{ dir, name string }
 
-func newSegmentDisk(on types.VFS, logger hclog.Logger) *segmentDisk {
-	return &segmentDisk{VFS: on, logger: logger, closed: make(chan struct{})}
+func newSegmentDisk(vfs types.VFS, logger hclog.Logger) *segmentDisk {
+	return &segmentDisk{VFS: vfs, logger: logger, closed: make(chan struct{})}
 }
 
-// Create makes a file of a size.
+// Create implements types.VFS and records any error.
 func (d *segmentDisk) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	file, err := d.VFS.Create(dir, name, size)
 	if err != nil {
@@ -45,12 +45,13 @@ func (d *segmentDisk) Create(dir, name string, size uint64) (types.WritableFile,
 	return file, err
 }
 
-// Delete has a file deleted soon. What is left at the end, the log finds when it is opened again.
+// Delete queues a file for deletion. Files that are left at close are deleted when the log is
+// reopened.
 func (d *segmentDisk) Delete(dir, name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	select {
-	case <-d.closed: // the last reader of a segment may end after the log
+	case <-d.closed: // the last reader of a segment may outlive the log
 		return nil
 	default:
 	}
@@ -64,12 +65,12 @@ func (d *segmentDisk) Delete(dir, name string) error {
 
 func (d *segmentDisk) deleteAll() {
 	for file, more := d.next(); more; file, more = d.next() {
-		begun := time.Now()
+		start := time.Now()
 		if err := d.VFS.Delete(file.dir, file.name); err != nil {
 			d.logger.Warn("cannot delete an old segment of the log", "file", file.name, "error", err)
 		}
 		select {
-		case <-time.After(max(deletePause, deleteRestFor*time.Since(begun))):
+		case <-time.After(max(deletePause, deletePauseFactor*time.Since(start))):
 		case <-d.closed:
 			return
 		}
@@ -87,7 +88,7 @@ func (d *segmentDisk) next() (file segmentFile, more bool) {
 	return file, true
 }
 
-// close returns when no file is being deleted any more. It is called once.
+// close stops deleting and waits for the deletion in progress. It must be called only once.
 func (d *segmentDisk) close() {
 	d.mu.Lock()
 	close(d.closed)

@@ -12,27 +12,27 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// slowToDelete is a disk that deletes nothing before it may.
+// slowToDelete is a disk whose Delete blocks until unblock is closed.
 type slowToDelete struct {
 	types.VFS
-	asked sync.Once
-	begun chan struct{}
-	may   chan struct{}
+	once    sync.Once
+	started chan struct{}
+	unblock chan struct{}
 }
 
 func (d *slowToDelete) Delete(dir, name string) error {
-	d.asked.Do(func() { close(d.begun) })
-	<-d.may
+	d.once.Do(func() { close(d.started) })
+	<-d.unblock
 	return d.VFS.Delete(dir, name)
 }
 
-// A compaction deletes what may be gigabytes. Entries that come meanwhile do not wait for that, and
-// what was not deleted in time goes when the log is opened again.
-func TestEntriesDoNotWaitForFilesToBeDeleted(t *testing.T) {
+// A compaction may delete gigabytes. Appends do not wait for that, and files that were not deleted
+// before Close are deleted when the log is reopened.
+func TestAppendDoesNotWaitForSegmentDeletion(t *testing.T) {
 	const last = 40
-	folder := t.TempDir()
-	slow := &slowToDelete{VFS: fs.New(), begun: make(chan struct{}), may: make(chan struct{})}
-	log, err := openSegments(folder, segmentOptions{disk: slow})
+	dir := t.TempDir()
+	slow := &slowToDelete{VFS: fs.New(), started: make(chan struct{}), unblock: make(chan struct{})}
+	log, err := openSegments(dir, segmentOptions{disk: slow})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestEntriesDoNotWaitForFilesToBeDeleted(t *testing.T) {
 		}
 	}
 	store(1, last)
-	before := len(segmentFiles(t, folder))
+	before := len(segmentFiles(t, dir))
 	stored := make(chan struct{})
 	go func() {
 		defer close(stored)
@@ -58,19 +58,19 @@ func TestEntriesDoNotWaitForFilesToBeDeleted(t *testing.T) {
 	select {
 	case <-stored:
 	case <-time.After(10 * time.Second):
-		t.Error("an entry waits for old files to be deleted")
+		t.Error("an append waited for old files to be deleted")
 	}
-	<-slow.begun
-	close(slow.may)
+	<-slow.started
+	close(slow.unblock)
 	<-stored
 	if err := log.Close(); err != nil {
 		t.Fatal(err)
 	}
 
-	if log, err = openSegments(folder, segmentOptions{}); err != nil {
+	if log, err = openSegments(dir, segmentOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	for len(segmentFiles(t, folder)) > 2 {
+	for len(segmentFiles(t, dir)) > 2 {
 		time.Sleep(time.Millisecond)
 	}
 	if err := log.Close(); err != nil || before < 4 {
@@ -78,9 +78,9 @@ func TestEntriesDoNotWaitForFilesToBeDeleted(t *testing.T) {
 	}
 }
 
-func segmentFiles(t *testing.T, folder string) []string {
+func segmentFiles(t *testing.T, dir string) []string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(folder, "*.wal"))
+	files, err := filepath.Glob(filepath.Join(dir, "*.wal"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,9 +16,9 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// segmentBytes is the size of a segment file. Its room is taken when it begins, so that the disk
-// cannot get full before its end. With small ones a node needs little room to start, and reads
-// little again when it does; beginning another costs no more than a few writes of entries.
+// segmentBytes is the size of a segment file. It is preallocated, so the disk cannot fill up in the
+// middle of a segment. Small segments let a node start with little free space and little to reread,
+// and starting a new one costs only as much as a few appends.
 const segmentBytes = 8 << 20
 
 // segmentStore is a log of segment files.
@@ -27,7 +27,7 @@ type segmentStore struct {
 	disk *segmentDisk
 }
 
-// segmentOptions says how to open segment files. The zero value has the defaults.
+// segmentOptions configure openSegments. The zero value selects the defaults.
 type segmentOptions struct {
 	logger hclog.Logger
 	// salvage accepts a log that has lost its newest segment, so that the rest can be read.
@@ -37,40 +37,40 @@ type segmentOptions struct {
 	size int
 }
 
-// openSegments opens segment files. The library describes them in a bolt file of its own.
-func openSegments(folder string, options segmentOptions) (*segmentStore, error) {
+// openSegments opens the segment files. The library keeps their metadata in its own bolt file.
+func openSegments(dir string, options segmentOptions) (*segmentStore, error) {
 	if options.logger == nil {
 		options.logger = hclog.NewNullLogger()
 	}
 	if options.disk == nil {
 		options.disk = fs.New()
 	}
-	if err := checkBolt(filepath.Join(folder, metadb.FileName)); err != nil {
+	if err := checkBolt(filepath.Join(dir, metadb.FileName)); err != nil {
 		return nil, err
 	}
 	meta := &metadb.BoltMetaDB{}
 	disk := newSegmentDisk(notingDisk{options.disk, meta}, options.logger)
 	var log *wal.WAL
-	err := soundly(folder, func() (err error) {
-		if err := repairTail(folder, meta, options); err != nil {
+	err := soundly(dir, func() (err error) {
+		if err := repairTail(dir, meta, options); err != nil {
 			return err
 		}
-		log, err = wal.Open(folder, wal.WithLogger(options.logger),
+		log, err = wal.Open(dir, wal.WithLogger(options.logger),
 			wal.WithSegmentSize(cmp.Or(options.size, segmentBytes)),
-			wal.WithSegmentFiler(segment.NewFiler(folder, disk)), wal.WithMetaStore(meta))
+			wal.WithSegmentFiler(segment.NewFiler(dir, disk)), wal.WithMetaStore(meta))
 		return err
 	})
 	if errors.Is(err, wal.ErrCorrupt) {
-		err = &DamagedFileError{folder, err}
+		err = &DamagedFileError{dir, err}
 	}
 	if err != nil {
 		disk.close()
-		return nil, errors.Join(err, meta.Close()) // which the library leaves open, and locked
+		return nil, errors.Join(err, meta.Close()) // the library leaves meta open and locked
 	}
 	return &segmentStore{log, disk}, nil
 }
 
-// Close ends the log. Files that are still to be deleted are deleted when it is opened again.
+// Close closes the log. Files that are still queued for deletion are deleted when it is reopened.
 func (s *segmentStore) Close() error {
 	err := s.WAL.Close()
 	s.disk.close()
@@ -80,8 +80,8 @@ func (s *segmentStore) Close() error {
 // StoreLog implements raft.LogStore.
 func (s *segmentStore) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs implements raft.LogStore. The library begins the next segment after it has answered,
-// and answers the next call only that the last segment is full.
+// StoreLogs implements raft.LogStore. The library creates the next segment asynchronously. If that
+// fails, the next call reports only that the last segment is sealed, so this adds the real cause.
 func (s *segmentStore) StoreLogs(logs []*raft.Log) error {
 	err := s.WAL.StoreLogs(logs)
 	if failure := s.disk.failure.Load(); failure != nil && errors.Is(err, wal.ErrSealed) {
@@ -90,8 +90,8 @@ func (s *segmentStore) StoreLogs(logs []*raft.Log) error {
 	return err
 }
 
-// GetLog reads an entry. raft.ErrLogNotFound says that it is not there, and a *DamagedError that
-// what is there is none.
+// GetLog reads an entry. It returns raft.ErrLogNotFound if the entry does not exist, and a
+// *DamagedError if it is corrupt.
 func (s *segmentStore) GetLog(index uint64, log *raft.Log) error {
 	err := s.WAL.GetLog(index, log)
 	// A truncation can close a segment under a reader. The next attempt sees the log without it.

@@ -11,20 +11,19 @@ import (
 // snapshotName matches the directory of a snapshot: term, index and time.
 var snapshotName = regexp.MustCompile(`^\d+-\d+-\d+$`)
 
-// isCompleteSnapshot is false for what a crash leaves of a snapshot that was being written or
-// deleted.
-func isCompleteSnapshot(folder string, entry os.DirEntry) bool {
+// isCompleteSnapshot returns false for a snapshot whose creation or deletion was interrupted.
+func isCompleteSnapshot(dir string, entry os.DirEntry) bool {
 	if !entry.IsDir() || strings.HasSuffix(entry.Name(), ".tmp") {
 		return false
 	}
-	_, err := os.Stat(filepath.Join(folder, entry.Name(), "meta.json"))
+	_, err := os.Stat(filepath.Join(dir, entry.Name(), "meta.json"))
 	return !errors.Is(err, os.ErrNotExist)
 }
 
-// repairSnapshots removes the remains of snapshots, which the library would keep for ever, and
-// makes the name of a snapshot durable that was completed just before a kill.
-func repairSnapshots(folder string, kept int) error {
-	entries, err := os.ReadDir(folder)
+// repairSnapshots removes partial snapshots, which the library would keep forever. It also syncs
+// the directory, in case a snapshot was completed just before the process was killed.
+func repairSnapshots(dir string, kept int) error {
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
@@ -32,7 +31,7 @@ func repairSnapshots(folder string, kept int) error {
 	var unfinished, halfDeleted []string
 	for _, entry := range entries {
 		switch {
-		case isCompleteSnapshot(folder, entry):
+		case isCompleteSnapshot(dir, entry):
 			complete++
 		case entry.IsDir() && strings.HasSuffix(entry.Name(), ".tmp"):
 			unfinished = append(unfinished, entry.Name())
@@ -40,14 +39,14 @@ func repairSnapshots(folder string, kept int) error {
 			halfDeleted = append(halfDeleted, entry.Name())
 		}
 	}
-	// With fewer snapshots none was due for deletion: that is damage, and its state may be needed.
+	// With fewer snapshots, no deletion was due. The directory is then damaged, and may be needed.
 	if complete >= kept {
 		unfinished = append(unfinished, halfDeleted...)
 	}
 	for _, name := range unfinished {
-		if err := os.RemoveAll(filepath.Join(folder, name)); err != nil {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}
-	return syncDirectory(folder)
+	return syncDirectory(dir)
 }

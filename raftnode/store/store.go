@@ -69,7 +69,7 @@ type Stores struct {
 
 	parts      []part
 	noted      *notedSnapshots
-	weighed    *weighedLog
+	sized      *sizedLog
 	background *backgroundLog
 	watchdog   *watchdog
 	closers    []io.Closer
@@ -149,16 +149,16 @@ func assemble(
 	if err != nil {
 		return nil, errors.Join(err, closeAll(closers))
 	}
-	weighed := &weighedLog{LogStore: gapless}
-	background := &backgroundLog{LogStore: weighed}
+	sized := &sizedLog{LogStore: gapless}
+	background := &backgroundLog{LogStore: sized}
 	return &Stores{
 		Log:        &recentLog{LogStore: background},
-		Stable:     &voteKeeper{StableStore: settledStable{stable, background}},
+		Stable:     &voteKeeper{StableStore: flushingStable{stable, background}},
 		background: background,
 		Snapshots:  noted,
 		parts:      parts,
 		noted:      noted,
-		weighed:    weighed,
+		sized:      sized,
 		watchdog:   watchdog,
 		closers:    closers,
 	}, nil
@@ -289,7 +289,7 @@ func openSnapshots(options Options) (raft.SnapshotStore, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the snapshots in %s: %w", options.Dir, err)
 	}
-	return &steadySnapshots{snapshots, options.Dir}, nil
+	return &throttledSnapshots{snapshots, options.Dir}, nil
 }
 
 // SetLeads says how to learn whether this node leads. A node that does not may wait for its disk for FollowerWriteLimit. It may be called at any time.
@@ -327,12 +327,12 @@ func (s *Stores) NewestSnapshot() (index, term uint64) {
 }
 
 // LogBytes is about how many bytes the log was given behind an index since it was opened.
-func (s *Stores) LogBytes(behind uint64) int64 { return s.weighed.behind(behind) }
+func (s *Stores) LogBytes(behind uint64) int64 { return s.sized.bytesAfter(behind) }
 
 // NewestEntries is how many of the newest entries of the log have at most so many bytes together.
 // It is not ok when the log was given fewer since it was opened.
 func (s *Stores) NewestEntries(bytes int64) (entries uint64, ok bool) {
-	return s.weighed.newest(bytes)
+	return s.sized.entriesWithin(bytes)
 }
 
 // Damage is the snapshot that kept Raft from starting, nil without one.
@@ -359,7 +359,7 @@ func termIn(stable raft.StableStore) (uint64, error) {
 
 // Close closes the stores. Raft must have been shut down.
 func (s *Stores) Close() error {
-	_ = s.background.settle() // the watchdog has told of a failure
+	_ = s.background.flush() // the watchdog has told of a failure
 	return closeAll(s.closers)
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 )
 
-// A segment file is a header and frames: the entries of one write, and then a commit with their
-// checksum. Every frame begins at a multiple of eight bytes.
+// A segment file is a header followed by frames. Each write consists of its entries and a commit
+// frame with their checksum. Every frame begins at a multiple of eight bytes.
 //
 //	frame   type 1, zeros 3, length 4 (of what follows; in a commit: the checksum), …
 const (
@@ -27,9 +27,9 @@ type tail struct {
 	indexStart uint64
 }
 
-// scanTail finds the end of the complete writes in a segment. The library takes whatever is not a
-// frame for a write that a crash has torn. But a write begins only when the one before it is
-// durable, so a bad write that is followed by another means that acknowledged entries are damaged.
+// scanTail finds the end of the complete writes in a segment. The library treats anything that is
+// not a frame as a write torn by a crash. But a write starts only after the previous one is
+// durable, so a bad write that is followed by another means that acknowledged entries are corrupt.
 func scanTail(content []byte) (tail, error) {
 	var last, previous tail
 	for at := segmentHeader; ; at = last.end {
@@ -61,7 +61,7 @@ func scanTail(content []byte) (tail, error) {
 
 func damagedAt(offset int) error {
 	return fmt.Errorf(
-		"what lies at byte %d is not what was written, and there are entries behind it", offset)
+		"the data at byte %d is corrupt, and more entries follow it", offset)
 }
 
 // intact reports whether the last write matches its checksum.
@@ -75,14 +75,14 @@ func checksumMatches(write []byte) bool {
 	return crc32.Checksum(write[:commit], castagnoli) == binary.LittleEndian.Uint32(write[commit+4:])
 }
 
-// frameEnd is the offset behind the entry or index frame that begins at an offset.
+// frameEnd returns the end offset of the entry or index frame that starts at the given offset.
 func frameEnd(content []byte, at int) int {
 	length := int64(binary.LittleEndian.Uint32(content[at+4:]))
 	end := int64(at) + frameHeader + (length+frameHeader-1)/frameHeader*frameHeader
 	return int(min(end, int64(len(content))))
 }
 
-// writeEnd is where the write that begins at a place ends, 0 when none does.
+// writeEnd returns the end offset of the write that starts at from, or 0 if there is none.
 func writeEnd(content []byte, from int) int {
 	for at := from; at+frameHeader <= len(content); {
 		switch content[at] {
@@ -97,9 +97,10 @@ func writeEnd(content []byte, from int) int {
 	return 0
 }
 
-// laterWrite finds a whole write that follows the end of another, behind a place; 0 is none.
-func laterWrite(content []byte, behind int) int {
-	for at := behind; at+frameHeader <= len(content); at += frameHeader {
+// laterWrite returns the offset of an intact write that follows a commit frame at or after from, or
+// 0 if there is none.
+func laterWrite(content []byte, from int) int {
+	for at := from; at+frameHeader <= len(content); at += frameHeader {
 		if content[at] != segment.FrameCommit || content[at+1]|content[at+2]|content[at+3] != 0 {
 			continue
 		}

@@ -14,13 +14,13 @@ import (
 )
 
 // writtenKey holds, in the log's metadata, the file name of the newest segment that has entries.
-// Without it a lost segment would look like one that a crash kept from being created.
+// Without it, a lost segment would look like one whose creation was interrupted by a crash.
 const writtenKey = "NewestWrittenSegment"
 
-// repairTail brings the newest segment into a state from which raft-wal can go on after any crash.
-// It runs before the library opens the log, and may itself be interrupted at any step.
-func repairTail(folder string, meta types.MetaStore, options segmentOptions) error {
-	state, err := meta.Load(folder)
+// repairTail brings the newest segment into a state from which raft-wal can continue after any
+// crash. It runs before the library opens the log, and may itself be interrupted at any step.
+func repairTail(dir string, meta types.MetaStore, options segmentOptions) error {
+	state, err := meta.Load(dir)
 	if err != nil || len(state.Segments) == 0 {
 		return err
 	}
@@ -29,7 +29,7 @@ func repairTail(folder string, meta types.MetaStore, options segmentOptions) err
 		return nil
 	}
 	name := segment.FileName(info)
-	path := filepath.Join(folder, name)
+	path := filepath.Join(dir, name)
 	content, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("cannot read the end of the log: %w", err)
@@ -52,7 +52,7 @@ func repairTail(folder string, meta types.MetaStore, options segmentOptions) err
 			return fmt.Errorf("cannot make the end of the log durable: %w", err)
 		}
 	}
-	if err := syncDirectory(folder); err != nil {
+	if err := syncDirectory(dir); err != nil {
 		return err
 	}
 	if found.entries > 0 && !noted {

@@ -58,15 +58,15 @@ func (f hookedFile) Sync() error {
 	return f.WritableFile.Sync()
 }
 
-func openSmall(t *testing.T, folder string, disk types.VFS) *segmentStore {
+func openSmall(t *testing.T, dir string, disk types.VFS) *segmentStore {
 	t.Helper()
-	log, err := openSegments(folder, segmentOptions{disk: disk, size: smallSegment})
+	log, err := openSegments(dir, segmentOptions{disk: disk, size: smallSegment})
 	must(t, err)
 	t.Cleanup(func() { _ = log.WAL.Close() })
 	return log
 }
 
-// wantEntries checks that the log ends at last, that it can be read, and that it takes more.
+// wantEntries checks that the log ends at last, is readable and accepts another entry.
 func wantEntries(t *testing.T, log *segmentStore, last uint64) {
 	t.Helper()
 	if got, err := log.LastIndex(); got != last || err != nil {
@@ -81,7 +81,7 @@ func wantEntries(t *testing.T, log *segmentStore, last uint64) {
 	}
 }
 
-// The directories are made by the library alone, as builds without the repair left them.
+// The library alone creates the directories, so they look as builds without the repair left them.
 func TestOpenFinishesInterruptedRotation(t *testing.T) {
 	fill := func(log *wal.WAL) error {
 		return log.StoreLog(&raft.Log{Index: 4, Term: 1, Data: bytes.Repeat([]byte("x"), smallSegment)})
@@ -96,13 +96,13 @@ func TestOpenFinishesInterruptedRotation(t *testing.T) {
 		"truncation":   {seal: func(log *wal.WAL) error { return log.DeleteRange(3, 3) }, last: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			folder, image := t.TempDir(), t.TempDir()
-			log, err := wal.Open(folder, wal.WithSegmentSize(smallSegment))
+			dir, image := t.TempDir(), t.TempDir()
+			log, err := wal.Open(dir, wal.WithSegmentSize(smallSegment))
 			must(t, err)
 			must(t, log.StoreLogs(entriesFrom(1, 3)))
-			must(t, os.CopyFS(image, os.DirFS(folder)))
+			must(t, os.CopyFS(image, os.DirFS(dir)))
 			must(t, errors.Join(test.seal(log), log.Close()))
-			sealed, err := os.ReadFile(segmentFiles(t, folder)[0])
+			sealed, err := os.ReadFile(segmentFiles(t, dir)[0])
 			must(t, err)
 			if test.torn {
 				clear(sealed[1024:1536])
@@ -112,7 +112,7 @@ func TestOpenFinishesInterruptedRotation(t *testing.T) {
 			log, err = wal.Open(image)
 			must(t, err)
 			if err := log.StoreLogs(entriesFrom(test.last+1, test.last+1)); !errors.Is(err, wal.ErrSealed) {
-				t.Fatalf("raft-wal alone answers %v; the repair may have become unnecessary", err)
+				t.Fatalf("raft-wal alone returns %v; the repair may have become unnecessary", err)
 			}
 			must(t, log.Close())
 			wantEntries(t, openSmall(t, image, nil), test.last)
@@ -121,29 +121,29 @@ func TestOpenFinishesInterruptedRotation(t *testing.T) {
 }
 
 func TestCloseRightAfterFullSegment(t *testing.T) {
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for index := uint64(1); index <= 5; index++ {
-		log := openSmall(t, folder, nil)
+		log := openSmall(t, dir, nil)
 		must(t, log.StoreLog(&raft.Log{Index: index, Term: 1, Data: make([]byte, smallSegment)}))
 		must(t, log.Close())
 	}
-	wantEntries(t, openSmall(t, folder, nil), 5)
+	wantEntries(t, openSmall(t, dir, nil), 5)
 }
 
 // After a failed fsync the page cache holds data that a later fsync does not write.
 func TestOpenRewritesAndSyncsLastWrite(t *testing.T) {
-	folder, disk := t.TempDir(), newHookedDisk()
+	dir, disk := t.TempDir(), newHookedDisk()
 	var calls []string
 	disk.afterWrite = func(data []byte) { calls = append(calls, string(data)) }
 	disk.afterSync = func() { calls = append(calls, "sync") }
-	log := openSmall(t, folder, disk)
+	log := openSmall(t, dir, disk)
 	must(t, log.StoreLogs(entriesFrom(1, 3)))
 	calls = nil
 	must(t, log.StoreLogs(entriesFrom(4, 5)))
 	must(t, log.Close())
 	want := calls
 	calls = nil
-	openSmall(t, folder, disk)
+	openSmall(t, dir, disk)
 	if len(want) != 2 || !slices.Equal(calls, want) {
 		t.Errorf("open did %q, want %q", calls, want)
 	}

@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// segmentWithWrites is a segment file that was given entries, three in each write but the last,
-// which has one. Nobody closed it gracefully.
+// segmentWithWrites returns a segment file with the entries 1 to last, in writes of up to three.
 func segmentWithWrites(t *testing.T, last uint64) (dir, path string, content []byte) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "raft")
@@ -37,7 +36,7 @@ func segmentWithWrites(t *testing.T, last uint64) (dir, path string, content []b
 	return dir, files[0], content
 }
 
-// lastWrite is where the last write begins.
+// lastWrite returns the offset of the last write.
 func lastWrite(content []byte) int {
 	begin := segmentHeader
 	for end := writeEnd(content, begin); writeEnd(content, end) > 0; end = writeEnd(content, end) {
@@ -46,36 +45,36 @@ func lastWrite(content []byte) int {
 	return begin
 }
 
-// Wherever a bit of the log turns, it is read as it was stored, or said to be damaged. Only the
-// last write may be taken for one that a crash has torn.
-func TestAnEndOfTheLogWithATurnedBitHidesNoEntries(t *testing.T) {
+// After any bit flip the log is either read correctly or reported as damaged. Only the last write
+// may be mistaken for a torn write.
+func TestBitFlipInTailHidesNoEntries(t *testing.T) {
 	const last = 31
 	dir, path, content := segmentWithWrites(t, last)
 	end := len(bytes.TrimRight(content, "\x00"))
 	newest := lastWrite(content)
-	told := 0
+	detected := 0
 	for at := 0; at < end; at += 7 {
-		spoiled := bytes.Clone(content[:end+64])
-		spoiled[at] ^= 1 << (at % 8)
-		if err := os.WriteFile(path, spoiled, 0o600); err != nil {
+		corrupted := bytes.Clone(content[:end+64])
+		corrupted[at] ^= 1 << (at % 8)
+		if err := os.WriteFile(path, corrupted, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		err := openAll(dir, last)
 		switch {
 		case IsDamage(err):
-			told++
+			detected++
 		case err != nil && at >= newest && strings.Contains(err.Error(), "the log goes to 30"):
 		case err != nil:
-			t.Errorf("a bit of byte %d of %d turned: %v", at, end, err)
+			t.Errorf("bit flip in byte %d of %d: %v", at, end, err)
 		}
 	}
-	if told < end/7/4 {
-		t.Errorf("only %d of %d bits were missed", told, end)
+	if detected < end/7/4 {
+		t.Errorf("only %d bit flips in %d bytes were detected", detected, end)
 	}
 }
 
-// What a crash leaves of the last write is not damage, wherever it was torn.
-func TestATornLastWriteIsNoDamage(t *testing.T) {
+// A torn last write is not reported as damage, wherever it was torn.
+func TestTornLastWriteIsNotDamage(t *testing.T) {
 	dir, path, content := segmentWithWrites(t, 30)
 	end := len(bytes.TrimRight(content, "\x00"))
 	from := lastWrite(content)

@@ -31,27 +31,43 @@ func newGauge(name, help string, read func(transport.Status) float64) gauge {
 
 // statusGauges are read at each scrape from one Status, so they agree with each other.
 var statusGauges = []gauge{
-	newGauge("coordd_ready", "1 when this node can serve requests.", func(s transport.Status) float64 { return boolean(s.Ready) }),
-	newGauge("coordd_is_leader", "1 while this node is the leader.", func(s transport.Status) float64 { return boolean(s.Role == transport.RoleLeader) }),
-	newGauge("coordd_has_leader", "1 while this node knows a leader.", func(s transport.Status) float64 { return boolean(s.LeaderID != "") }),
-	newGauge("coordd_term", "Raft term this node is in.", func(s transport.Status) float64 { return float64(s.Term) }),
+	newGauge("coordd_ready",
+		"1 if this node can serve requests, otherwise 0.",
+		func(s transport.Status) float64 { return boolean(s.Ready) }),
+	newGauge("coordd_is_leader",
+		"1 if this node is the leader, otherwise 0.",
+		func(s transport.Status) float64 { return boolean(s.Role == transport.RoleLeader) }),
+	newGauge("coordd_has_leader",
+		"1 if this node knows a leader, otherwise 0.",
+		func(s transport.Status) float64 { return boolean(s.LeaderID != "") }),
+	newGauge("coordd_term",
+		"Current Raft term of this node.", func(s transport.Status) float64 { return float64(s.Term) }),
 	newGauge("coordd_commit_index", "Highest log index known to be committed.", func(s transport.Status) float64 { return float64(s.CommitIndex) }),
-	newGauge("coordd_applied_index", "Highest log index the state machine has run.", func(s transport.Status) float64 { return float64(s.AppliedIndex) }),
+	newGauge("coordd_applied_index",
+		"Highest log index applied to the state machine.",
+		func(s transport.Status) float64 { return float64(s.AppliedIndex) }),
 	newGauge("coordd_last_log_index", "Highest log index in this node's log.", func(s transport.Status) float64 { return float64(s.LastIndex) }),
-	newGauge("coordd_replicated_time_seconds", "Replicated time of the applied state; it stands still while nothing can commit.", func(s transport.Status) float64 { return float64(s.NowMs) / 1000 }),
+	newGauge("coordd_replicated_time_seconds",
+		"Replicated time of the applied state. It stops while no entry can be committed.",
+		func(s transport.Status) float64 { return float64(s.NowMs) / 1000 }),
 	newGauge("coordd_sessions", "Live sessions.", func(s transport.Status) float64 { return float64(s.Sessions) }),
 	newGauge("coordd_locks", "Native locks that are held.", func(s transport.Status) float64 { return float64(s.Locks) }),
-	newGauge("coordd_names", "Names in all databases.", func(s transport.Status) float64 { return float64(s.Names) }),
+	newGauge("coordd_names",
+		"Keys in all databases.", func(s transport.Status) float64 { return float64(s.Names) }),
 	newGauge("coordd_waiters", "Waiting acquires.", func(s transport.Status) float64 { return float64(s.Waiters) }),
-	newGauge("coordd_state_bytes", "Bytes of the state, about those of a snapshot.",
+	newGauge("coordd_state_bytes", "Size of the state, approximately that of a snapshot.",
 		func(s transport.Status) float64 { return float64(s.StateBytes) }),
 	newGauge("coordd_state_memory_bytes", "Estimated heap memory of the state.",
 		func(s transport.Status) float64 { return float64(s.StateMemory) }),
 	newGauge("coordd_max_state_memory_bytes",
-		"Limit of the state's memory, which is that of the smallest member; 0: none.",
+		"Memory limit of the state, which is the lowest limit of any member; 0 means no limit.",
 		func(s transport.Status) float64 { return float64(s.MaxStateMemory) }),
-	newGauge("coordd_members", "Servers of the committed configuration.", func(s transport.Status) float64 { return float64(len(s.Members)) }),
-	newGauge("coordd_voters", "Voters of the committed configuration.", func(s transport.Status) float64 { return float64(s.Voters()) }),
+	newGauge("coordd_members",
+		"Servers in the committed Raft configuration.",
+		func(s transport.Status) float64 { return float64(len(s.Members)) }),
+	newGauge("coordd_voters",
+		"Voters in the committed Raft configuration.",
+		func(s transport.Status) float64 { return float64(s.Voters()) }),
 	newGauge("coordd_start_time_seconds", "Unix time at which this node started.", startSeconds),
 }
 
@@ -69,7 +85,8 @@ func boolean(yes bool) float64 {
 	return 0
 }
 
-var buildDescription = prometheus.NewDesc("coordd_build_info", "Always 1; the labels say what was built.", []string{"version", "go_version"}, nil)
+var buildDescription = prometheus.NewDesc("coordd_build_info",
+	"Always 1; the labels identify the build.", []string{"version", "go_version"}, nil)
 
 var clusterDescription = prometheus.NewDesc("coordd_cluster_info",
 	"Always 1; the labels identify the node's cluster. Absent until the node has one.",

@@ -15,10 +15,10 @@ import (
 	"github.com/coordd/coordd/transport/httpapi/rest"
 )
 
-// deprecatedHelp begins the help text of a metric that stays only because it was released.
+// deprecatedHelp starts the help text of a metric that is kept only for compatibility.
 const deprecatedHelp = "Deprecated:"
 
-// metrics serves all metrics, or with deprecated=false those that have no successor.
+// metrics serves all metrics. The query deprecated=false omits the deprecated ones.
 func (d *door) metrics() http.Handler {
 	options := promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(d.logger.Handler(), slog.LevelWarn),
@@ -36,7 +36,7 @@ func (d *door) metrics() http.Handler {
 			current.ServeHTTP(w, r)
 		default:
 			rest.WriteProblem(w, transport.OutcomeOf(command.CodeGeneric),
-				"deprecated is true or false")
+				"deprecated must be true or false")
 		}
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-func TestAScrapeCanLeaveOutDeprecatedMetrics(t *testing.T) {
+func TestScrapeCanOmitDeprecatedMetrics(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
 		prometheus.NewGauge(prometheus.GaugeOpts{Name: "old", Help: "Deprecated: use new."}),
@@ -20,11 +20,11 @@ func TestAScrapeCanLeaveOutDeprecatedMetrics(t *testing.T) {
 	} {
 		body := get(t, handler, http.MethodGet, "/metrics"+query, nil).Body.String()
 		if strings.Contains(body, "\nold 0") != old || !strings.Contains(body, "\nnew 0") {
-			t.Errorf("/metrics%s answers:\n%s", query, body)
+			t.Errorf("/metrics%s returned:\n%s", query, body)
 		}
 	}
-	answer := get(t, handler, http.MethodGet, "/metrics?deprecated=never", nil)
-	if answer.Code != http.StatusBadRequest {
-		t.Errorf("a bad value is answered with %d", answer.Code)
+	response := get(t, handler, http.MethodGet, "/metrics?deprecated=never", nil)
+	if response.Code != http.StatusBadRequest {
+		t.Errorf("invalid value: got status %d, want 400", response.Code)
 	}
 }

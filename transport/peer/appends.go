@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errSilent is what Raft is told instead of an answer.
-var errSilent = errors.New("this leader's disk hangs, so it is silent and lets another lead")
+// errSilent is returned to Raft instead of sending a request while the leader's disk is stalled.
+var errSilent = errors.New("this leader's disk is stalled, so it sends no requests")
 
 // errDeposed is returned for a request that Raft built for a term that has ended.
 var errDeposed = errors.New("this node is no longer the leader of the request's term")
@@ -43,13 +43,13 @@ func (t *RaftTransport) sendAppend(
 	if request.Term < t.config.CurrentTerm() {
 		return errDeposed
 	}
-	// Raft sees what is left of the request, and sends the rest next.
-	request.Entries = within(request.Entries, maxAppendBytes)
-	limitCommit(request) // followers of older builds do not
-	err := askRaft(t.streams, methodAppend, t.NetworkTransport.AppendEntries,
+	// Raft sees the truncated request, and sends the remaining entries next.
+	request.Entries = limitEntries(request.Entries, maxAppendBytes)
+	limitCommit(request) // followers that run older builds do not limit it
+	err := callRaft(t.streams, methodAppend, t.NetworkTransport.AppendEntries,
 		id, target, request, response)
 	if err == nil && response.Success {
-		// Raft counts the leader too, whose own write may be under way.
+		// Raft also counts the leader, whose own write may still be in progress.
 		if err := t.config.Stored(lastCompared(request)); err != nil {
 			return fmt.Errorf("this leader could not store what it has sent: %w", err)
 		}
@@ -59,7 +59,8 @@ func (t *RaftTransport) sendAppend(
 	return errors.Join(err, t.judgeTerm(NodeID(id), response.Term))
 }
 
-// lastCompared is the index up to which a follower that accepts the request has the leader's log.
+// lastCompared returns the index up to which the log of a follower that accepts the request matches
+// the leader's.
 func lastCompared(request *raft.AppendEntriesRequest) uint64 {
 	return request.PrevLogEntry + uint64(len(request.Entries))
 }
@@ -71,11 +72,12 @@ func limitCommit(request *raft.AppendEntriesRequest) {
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, lastCompared(request))
 }
 
-// within is the first entries that have so many bytes together, but at least one.
-func within(entries []*raft.Log, most int) []*raft.Log {
+// limitEntries returns the longest prefix of entries that fits into maxBytes, but at least one
+// entry.
+func limitEntries(entries []*raft.Log, maxBytes int) []*raft.Log {
 	bytes := 0
 	for i, entry := range entries {
-		if bytes += len(entry.Data); bytes > most && i > 0 {
+		if bytes += len(entry.Data); bytes > maxBytes && i > 0 {
 			return entries[:i]
 		}
 	}

@@ -32,7 +32,7 @@ func TestFollowerCommitsOnlyComparedEntries(t *testing.T) {
 	})
 }
 
-// Followers of older builds commit whatever the request says.
+// Followers that run older builds trust the request's commit index.
 func TestLeaderSendsNoCommitIndexBeyondTheRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, _, a, b := pairOfTransports(t, answerAll)

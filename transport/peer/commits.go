@@ -6,26 +6,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// commits knows which followers have an entry and have not heard that it is committed.
+// commits tracks which followers have an entry but do not know yet that it is committed.
 type commits struct {
 	mu        sync.Mutex
-	term      uint64 // the last in which this node has led
-	awaited   uint64 // the newest entry of that term which followers are to run at once
+	term      uint64 // the last term in which this node was the leader
+	awaited   uint64 // the newest entry of that term that followers should apply immediately
 	followers map[raft.ServerID]*follower
 }
 
-// follower is what the requests of one term have shown of another node.
+// follower is a follower's progress in one term.
 type follower struct {
-	address raft.ServerAddress
-	has     uint64 // its log is the leader's up to here
-	told    uint64 // the commit index that it was sent
-	telling bool   // a notice is under way
+	address    raft.ServerAddress
+	matchIndex uint64 // its log matches the leader's up to this index
+	sentCommit uint64 // the highest commit index sent to it
+	notifying  bool   // a notification is in flight
 }
 
-// TellCommitted tells each follower that an entry is committed, as soon as the follower has it.
-// Raft tells that only with the next entry or after a pause, and a client that waits at a follower
-// would get its lock so much later. The entry must be committed, and of this term. The call never
-// blocks, and does nothing unless this node has led that term.
+// TellCommitted notifies each follower that an entry is committed, as soon as the follower has it.
+// Raft would do so only with the next entry or after a timeout, which delays the grant for a client
+// that waits at a follower. The entry must be committed and belong to the given term. The call
+// never blocks, and does nothing unless this node was the leader in that term.
 func (t *RaftTransport) TellCommitted(index, term uint64) {
 	c := &t.commits
 	c.mu.Lock()
@@ -35,11 +35,11 @@ func (t *RaftTransport) TellCommitted(index, term uint64) {
 	}
 	c.awaited = max(c.awaited, index)
 	for id, f := range c.followers {
-		t.tell(id, f)
+		t.notify(id, f)
 	}
 }
 
-// appended notes a request that a follower has accepted.
+// appended records that a follower accepted a request.
 func (t *RaftTransport) appended(
 	id raft.ServerID, address raft.ServerAddress, request *raft.AppendEntriesRequest,
 ) {
@@ -57,20 +57,20 @@ func (t *RaftTransport) appended(
 		f = &follower{}
 		c.followers[id] = f
 	}
-	f.address, f.has = address, max(f.has, lastCompared(request))
-	f.told = max(f.told, request.LeaderCommitIndex)
-	t.tell(id, f)
+	f.address, f.matchIndex = address, max(f.matchIndex, lastCompared(request))
+	f.sentCommit = max(f.sentCommit, request.LeaderCommitIndex)
+	t.notify(id, f)
 }
 
-// tell sends a notice if one is due. It is the request without entries that Raft would send later:
-// the follower compares its log with it, and commits no further than it has compared. A notice that
-// is lost is not repeated. commits.mu is held.
-func (t *RaftTransport) tell(id raft.ServerID, f *follower) {
+// notify sends a commit notification if one is due. It is the empty AppendEntries request that Raft
+// would send later: the follower checks its log against it and commits no further than the match. A
+// lost notification is not resent. commits.mu must be held.
+func (t *RaftTransport) notify(id raft.ServerID, f *follower) {
 	c := &t.commits
-	if f.telling || f.told >= c.awaited || f.has < c.awaited {
+	if f.notifying || f.sentCommit >= c.awaited || f.matchIndex < c.awaited {
 		return
 	}
-	f.telling, f.told = true, c.awaited
+	f.notifying, f.sentCommit = true, c.awaited
 	address, notice := f.address, &raft.AppendEntriesRequest{
 		Term: c.term, PrevLogEntry: c.awaited, PrevLogTerm: c.term, LeaderCommitIndex: c.awaited,
 	}
@@ -79,8 +79,8 @@ func (t *RaftTransport) tell(id raft.ServerID, f *follower) {
 		_ = t.sendAppend(id, address, notice, &raft.AppendEntriesResponse{})
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if f.telling = false; c.followers[id] == f {
-			t.tell(id, f)
+		if f.notifying = false; c.followers[id] == f {
+			t.notify(id, f)
 		}
 	}()
 }

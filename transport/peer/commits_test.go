@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestAFollowerIsToldOfACommitOnceItHasTheEntry(t *testing.T) {
+func TestFollowerIsNotifiedOfCommitOnceItHasEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		// notice is a request's term, the index and term that it compares, and its commit index.
 		type notice [4]uint64
@@ -37,12 +37,12 @@ func TestAFollowerIsToldOfACommitOnceItHasTheEntry(t *testing.T) {
 			do   func()
 			want []notice
 		}{
-			{"a node that has not led", func() { from.TellCommitted(4, 7) }, nil},
-			{"the follower lacks it", func() { send(5, 7, 4); from.TellCommitted(6, 7) }, nil},
-			{"it gets it", func() { send(6, 7, 5) }, []notice{{7, 6, 7, 6}}},
-			{"it has more", func() { send(7, 7, 6); send(8, 7, 6); from.TellCommitted(7, 7) },
+			{"the node was never the leader", func() { from.TellCommitted(4, 7) }, nil},
+			{"the follower lacks the entry", func() { send(5, 7, 4); from.TellCommitted(6, 7) }, nil},
+			{"the follower receives it", func() { send(6, 7, 5) }, []notice{{7, 6, 7, 6}}},
+			{"it has later entries", func() { send(7, 7, 6); send(8, 7, 6); from.TellCommitted(7, 7) },
 				[]notice{{7, 7, 7, 7}}},
-			{"Raft has told it", func() { send(9, 7, 8); from.TellCommitted(8, 7) }, nil},
+			{"Raft sent the commit index", func() { send(9, 7, 8); from.TellCommitted(8, 7) }, nil},
 			{"an entry of another leader", func() { from.TellCommitted(9, 8) }, nil},
 			{"it had that index in an older term", func() { send(8, 9, 7); from.TellCommitted(9, 9) }, nil},
 		} {
@@ -59,7 +59,7 @@ func TestAFollowerIsToldOfACommitOnceItHasTheEntry(t *testing.T) {
 	})
 }
 
-func TestAnEntryIsNotAcknowledgedWhileEitherDiskLacksIt(t *testing.T) {
+func TestEntryIsNotAcknowledgedUntilDurableOnBothSides(t *testing.T) {
 	upToFive := func(index uint64) error {
 		if index > 5 {
 			return errors.New("the disk is full")
@@ -78,7 +78,7 @@ func TestAnEntryIsNotAcknowledgedWhileEitherDiskLacksIt(t *testing.T) {
 						Entries: logOf(5, first, last),
 					}, &raft.AppendEntriesResponse{})
 				if (err == nil) != (last == 5) {
-					t.Errorf("side %d, entries %d to %d: the error is %v", side, first, last, err)
+					t.Errorf("side %d, entries %d to %d: got error %v", side, first, last, err)
 				}
 			}
 		})

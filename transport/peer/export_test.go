@@ -1,8 +1,8 @@
 package peer
 
-// PlayUnframed lets a port behave as in a release that has no frames for Raft, from its next
-// handshake on.
-func (p *Port) PlayUnframed(unframed bool) { p.unframed.Store(unframed) }
+// SetUnframed makes the port behave, from its next handshake on, like a release without Raft
+// frames.
+func (p *Port) SetUnframed(unframed bool) { p.unframed.Store(unframed) }
 
 // DropConnections closes every connection of the port, as a restart does.
 func (p *Port) DropConnections() {

@@ -107,12 +107,12 @@ func readPayload(reader io.Reader, size int) ([]byte, error) {
 	return payload, nil
 }
 
-// impatientReader gives a connection up when no byte came for silenceLimit.
+// impatientReader gives a connection up when no byte came for readTimeout.
 type impatientReader struct{ conn net.Conn }
 
-// Read waits at most silenceLimit.
+// Read waits at most readTimeout.
 func (r impatientReader) Read(buffer []byte) (int, error) {
-	if err := r.conn.SetReadDeadline(time.Now().Add(silenceLimit)); err != nil {
+	if err := r.conn.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
 		return 0, err
 	}
 	return r.conn.Read(buffer)
@@ -123,9 +123,10 @@ func newFrameReader(conn net.Conn) *bufio.Reader {
 	return bufio.NewReaderSize(impatientReader{conn}, 64<<10)
 }
 
-// writeAll writes encoded frames within writeLimit and the time that their bytes need.
+// writeAll writes encoded frames within writeTimeout and the time that their bytes need.
 func writeAll(conn net.Conn, encoded []byte) error {
-	if err := conn.SetWriteDeadline(time.Now().Add(writeLimit + timeFor(len(encoded)))); err != nil {
+	deadline := time.Now().Add(writeTimeout + transferTime(len(encoded)))
+	if err := conn.SetWriteDeadline(deadline); err != nil {
 		return err
 	}
 	_, err := conn.Write(encoded)

@@ -52,7 +52,7 @@ func (p *Port) greet(
 	if err != nil {
 		return Identity{}, err
 	}
-	replaced := p.meet(self, welcome.from)
+	replaced := p.checkOtherCluster(self, welcome.from)
 	if welcome.refusal != nil {
 		welcome.refusal.ByPeer = true
 		return welcome.from, welcome.refusal
@@ -82,7 +82,7 @@ func (p *Port) welcome(conn *trackedConn) (Identity, Purpose, error) {
 	}
 	greeting, refusal := decodeHello(body)
 	if refusal == nil {
-		refusal = cmp.Or(p.meet(self, greeting.from), judgeHello(self, greeting, authorizer))
+		refusal = cmp.Or(p.checkOtherCluster(self, greeting.from), judgeHello(self, greeting, authorizer))
 	}
 	offer := greeting.purpose == PurposeRaft && !p.unframed.Load()
 	welcome := verdict{refusal: refusal, from: self, framed: offer}

@@ -9,12 +9,12 @@ import (
 // errDiverged is the response to a leader that lacks a committed entry.
 var errDiverged = errors.New("the leader's log contradicts a committed entry of the follower")
 
-// checkHistory refuses a leader that would overwrite a committed entry, for the rest of its term.
+// checkHistory rejects a leader that would overwrite a committed entry, for the rest of its term.
 // Raft rules that out as long as no voter loses acknowledged data, so the library does not check
-// it. It happens when a voter is restored from a machine snapshot. The caller holds t.turn.
+// it. It happens when a voter is restored from a machine snapshot. The caller must hold t.turn.
 func (t *RaftTransport) checkHistory(request *raft.AppendEntriesRequest) error {
 	if request.Term < t.config.CurrentTerm() {
-		return nil // Raft refuses it, and tells the sender the current term
+		return nil // Raft rejects it and returns the current term
 	}
 	if t.divergedTerm != 0 && request.Term == t.divergedTerm {
 		return errDiverged

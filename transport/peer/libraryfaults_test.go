@@ -26,7 +26,7 @@ func (f fastHeartbeats) SetHeartbeatHandler(handler func(raft.RPC)) {
 
 // withoutFrames has the library read all requests, as between two releases.
 func withoutFrames(n *controlled) raft.Transport {
-	n.port.PlayUnframed(true)
+	n.port.SetUnframed(true)
 	return n.transport
 }
 

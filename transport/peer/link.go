@@ -222,7 +222,7 @@ func (l *link) rest() bool {
 func (l *link) failQueue(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.pause = min(max(2*l.pause, firstRedialPause), longestPause)
+	l.pause = min(max(2*l.pause, firstRedialPause), maxRedialPause)
 	l.retryAt, l.lastFailure = time.Now().Add(l.pause), err
 	l.failQueueLocked(err)
 }
@@ -317,7 +317,7 @@ func (l *link) take(buffer []byte) []byte {
 func (l *link) idle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.queue) == 0 && len(l.pending) == 0 && time.Since(l.lastCall) > idleLimit
+	return len(l.queue) == 0 && len(l.pending) == 0 && time.Since(l.lastCall) > idleTimeout
 }
 
 // readAnswers hands each answer to its caller until the connection ends.

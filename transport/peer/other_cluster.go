@@ -1,8 +1,9 @@
 package peer
 
-// meet reports a node of another cluster with this cluster's name to Config.OtherCluster. The
-// result is the refusal for a node whose cluster this one has replaced, and nil for any other node.
-func (p *Port) meet(self, remote Identity) *Refusal {
+// checkOtherCluster reports a node of another cluster with this cluster's name to
+// Config.OtherCluster. It returns a refusal if this cluster has replaced the node's, and nil
+// otherwise.
+func (p *Port) checkOtherCluster(self, remote Identity) *Refusal {
 	if p.config.OtherCluster == nil || remote.ClusterName != self.ClusterName ||
 		remote.ClusterID == "" || remote.ClusterID == self.ClusterID {
 		return nil

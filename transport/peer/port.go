@@ -198,7 +198,7 @@ func (p *Port) receive(raw net.Conn) (*trackedConn, Identity, Purpose, error) {
 		_ = raw.Close()
 		return nil, Identity{}, 0, err
 	}
-	_ = conn.SetDeadline(time.Now().Add(max(handshakeLimit, 2*p.timeouts.Dial)))
+	_ = conn.SetDeadline(time.Now().Add(max(handshakeTimeout, 2*p.timeouts.Dial)))
 	var remote Identity
 	var purpose Purpose
 	if err = p.security.accept(p.ctx, conn); err == nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errUnframed says that a node is of a release that takes Raft's requests only as the library
-// writes them. Nothing was sent.
-var errUnframed = errors.New("the node takes no Raft requests in frames")
+// errUnframed means that the peer runs a release that accepts Raft requests only in the library's
+// encoding. Nothing was sent.
+var errUnframed = errors.New("the node does not accept framed Raft requests")
 
-// raftConn carries requests of Raft in frames, one at a time.
+// raftConn carries framed Raft requests, one at a time.
 type raftConn struct {
 	conn   *trackedConn
 	reader *bufio.Reader
@@ -26,74 +26,74 @@ func newRaftConn(conn *trackedConn) *raftConn {
 	return &raftConn{conn: conn, reader: bufio.NewReader(conn)}
 }
 
-// send writes what the buffer holds.
+// send writes the buffer.
 func (c *raftConn) send() error {
 	_, err := c.conn.Write(c.buffer)
 	c.buffer = recycle(c.buffer)
 	return err
 }
 
-// exchange sends a request and reads the frame that answers it. The timeout is beside the time that
-// the bytes of the request need.
-func (c *raftConn) exchange(asks method, request any, timeout time.Duration) (frame, error) {
-	c.buffer = appendRaftFrame(c.buffer, frameRequest, asks, request)
-	if err := c.conn.SetDeadline(time.Now().Add(timeout + timeFor(len(c.buffer)))); err != nil {
+// exchange sends a request and reads the response frame. The transfer time of the request is added
+// to the timeout.
+func (c *raftConn) exchange(rpcMethod method, request any, timeout time.Duration) (frame, error) {
+	c.buffer = appendRaftFrame(c.buffer, frameRequest, rpcMethod, request)
+	if err := c.conn.SetDeadline(time.Now().Add(timeout + transferTime(len(c.buffer)))); err != nil {
 		return frame{}, err
 	}
 	if err := c.send(); err != nil {
 		return frame{}, err
 	}
 	f, err := readFrame(c.reader)
-	if err == nil && (f.method != asks || f.kind != frameAnswer && f.kind != frameError) {
-		err = fmt.Errorf("a frame of kind %d and method %d answers no request", f.kind, f.method)
+	if err == nil && (f.method != rpcMethod || f.kind != frameAnswer && f.kind != frameError) {
+		err = fmt.Errorf("unexpected response frame of kind %d and method %d", f.kind, f.method)
 	}
 	return f, err
 }
 
-// askRaft sends a request of Raft to another node, and fills in its response. A node of an older
-// release is asked through the library.
-func askRaft[Request, Response any](
-	s *raftStreams, asks method,
+// callRaft sends a Raft request to another node and fills in the response. For a node that runs an
+// older release it uses the library's transport.
+func callRaft[Request, Response any](
+	s *raftStreams, rpcMethod method,
 	library func(raft.ServerID, raft.ServerAddress, *Request, *Response) error,
 	id raft.ServerID, address raft.ServerAddress, request *Request, response *Response,
 ) error {
-	err := s.call(Target{NodeID: NodeID(id), Address: string(address)}, asks, request, response)
+	err := s.call(Target{NodeID: NodeID(id), Address: string(address)}, rpcMethod, request, response)
 	if errors.Is(err, errUnframed) {
 		return library(id, meant(id, address), request, response)
 	}
 	return err
 }
 
-// call sends a request. An idle connection may have ended with the other node's process, so a
-// request that fails on one is sent again on the next. Raft's requests may safely arrive twice.
-func (s *raftStreams) call(to Target, asks method, request, response any) error {
+// call sends a request. An idle connection may be dead because the peer restarted, so a request
+// that fails on one is retried on the next. Raft requests may safely be delivered twice.
+func (s *raftStreams) call(to Target, rpcMethod method, request, response any) error {
 	for {
-		c, reused, err := s.take(to)
+		c, reused, err := s.get(to)
 		if err != nil {
 			return err
 		}
-		answer, err := c.exchange(asks, request, s.port.timeouts.Request)
+		result, err := c.exchange(rpcMethod, request, s.port.timeouts.Request)
 		if err != nil && reused && !errors.Is(err, os.ErrDeadlineExceeded) {
 			_ = c.conn.Close()
 			continue
 		}
-		if err == nil && answer.kind == frameAnswer {
-			err = decodeRaft(answer.payload, response)
+		if err == nil && result.kind == frameAnswer {
+			err = decodeRaft(result.payload, response)
 		}
 		if err != nil {
 			_ = c.conn.Close()
 			return err
 		}
-		s.keep(to, c)
-		if answer.kind == frameError {
-			return errors.New(string(answer.payload))
+		s.put(to, c)
+		if result.kind == frameError {
+			return errors.New(string(result.payload))
 		}
 		return nil
 	}
 }
 
-// take gives an idle connection, or a new one.
-func (s *raftStreams) take(to Target) (c *raftConn, reused bool, err error) {
+// get returns an idle connection or opens a new one.
+func (s *raftStreams) get(to Target) (c *raftConn, reused bool, err error) {
 	s.mu.Lock()
 	unframed, idle := s.unframed[to.NodeID], s.idle[to]
 	if !unframed && len(idle) > 0 {
@@ -116,8 +116,8 @@ func (s *raftStreams) take(to Target) (c *raftConn, reused bool, err error) {
 	return newRaftConn(conn), false, nil
 }
 
-// keep puts a connection by for the next request.
-func (s *raftStreams) keep(to Target, c *raftConn) {
+// put returns a connection to the idle pool.
+func (s *raftStreams) put(to Target, c *raftConn) {
 	s.mu.Lock()
 	room := len(s.idle[to]) < raftPool && !s.ended()
 	if room {
@@ -129,8 +129,8 @@ func (s *raftStreams) keep(to Target, c *raftConn) {
 	}
 }
 
-// open dials a node for Raft. Each handshake tells anew whether the node takes frames, since it may
-// have been replaced by another release.
+// open dials a node for Raft. Every handshake determines again whether the node accepts frames,
+// because it may have been upgraded or downgraded.
 func (s *raftStreams) open(to Target, timeout time.Duration, framed bool) (*trackedConn, error) {
 	if s.ended() {
 		return nil, raft.ErrTransportShutdown
@@ -149,7 +149,7 @@ func (s *raftStreams) open(to Target, timeout time.Duration, framed bool) (*trac
 	return conn, nil
 }
 
-// serve answers the requests that another node sends in frames, until the connection ends.
+// serve handles a peer's framed requests until the connection is closed.
 func (s *raftStreams) serve(conn *trackedConn) {
 	defer func() { _ = conn.Close() }()
 	for c := newRaftConn(conn); !s.ended(); {
@@ -162,11 +162,11 @@ func (s *raftStreams) serve(conn *trackedConn) {
 			s.port.logger.Warn("a Raft connection was closed", "peer", conn.remote.NodeID, "reason", err)
 			return
 		}
-		if answer := s.handle(raft.RPC{Command: request}); answer.Error != nil {
-			text := []byte(answer.Error.Error())
+		if result := s.handle(raft.RPC{Command: request}); result.Error != nil {
+			text := []byte(result.Error.Error())
 			c.buffer = appendFrame(c.buffer, frame{kind: frameError, method: f.method, payload: text})
 		} else {
-			c.buffer = appendRaftFrame(c.buffer, frameAnswer, f.method, answer.Response)
+			c.buffer = appendRaftFrame(c.buffer, frameAnswer, f.method, result.Response)
 		}
 		if s.ended() || c.send() != nil {
 			return

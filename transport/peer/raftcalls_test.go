@@ -27,8 +27,8 @@ func serverOf(n *testNode) (raft.ServerID, raft.ServerAddress) {
 	return raft.ServerID(n.identity.NodeID), raft.ServerAddress(n.identity.Address)
 }
 
-// Either node is replaced by an older release, and by a newer one again.
-func TestRaftRequestsFollowTheReleasesOfBothNodes(t *testing.T) {
+// Each node is downgraded to an older release and upgraded again.
+func TestRaftEncodingFollowsUpgradesAndDowngrades(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, to, a, b := pairOfTransports(t, answerAll)
 		var byLibrary atomic.Bool
@@ -43,11 +43,11 @@ func TestRaftRequestsFollowTheReleasesOfBothNodes(t *testing.T) {
 			return from.AppendEntries(id, address, request, &raft.AppendEntriesResponse{})
 		}
 		for _, older := range []*testNode{nil, b, nil, a, nil} {
-			a.port.PlayUnframed(older == a)
-			b.port.PlayUnframed(older == b)
+			a.port.SetUnframed(older == a)
+			b.port.SetUnframed(older == b)
 			b.port.DropConnections()
 			for range 3 {
-				_ = heartbeat() // each connection from before fails once
+				_ = heartbeat() // each old connection fails once
 			}
 			byLibrary.Store(false)
 			var vote raft.RequestVoteResponse
@@ -68,8 +68,8 @@ func TestRaftRequestsFollowTheReleasesOfBothNodes(t *testing.T) {
 	})
 }
 
-// The late answer would count as the acknowledgement of other entries.
-func TestALateAnswerOfRaftIsNotTakenForTheNextOne(t *testing.T) {
+// A late response would be mistaken for the acknowledgement of other entries.
+func TestLateRaftResponseIsNotMatchedToNextRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, _, a, b := pairOfTransports(t, func(rpc raft.RPC) {
 			request, _ := rpc.Command.(*raft.AppendEntriesRequest)
@@ -82,30 +82,30 @@ func TestALateAnswerOfRaftIsNotTakenForTheNextOne(t *testing.T) {
 		var response raft.AppendEntriesResponse
 		request := &raft.AppendEntriesRequest{RPCHeader: header(from, a), Term: 5, PrevLogEntry: 1}
 		if err := from.AppendEntries(id, address, request, &response); err == nil {
-			t.Fatal("a request had no time limit")
+			t.Fatal("the request did not time out")
 		}
 		request.PrevLogEntry = 2
 		if err := from.AppendEntries(id, address, request, &response); err != nil ||
 			response.LastLog != 2 {
-			t.Fatalf("the second request was answered with %+v, %v", response, err)
+			t.Fatalf("the second request returned %+v, %v", response, err)
 		}
 	})
 }
 
-func TestAPortClosesWhileRaftDoesNotAnswer(t *testing.T) {
+func TestPortClosesWhileRaftIsUnresponsive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, _, a, b := pairOfTransports(t, func(raft.RPC) {})
 		id, address := serverOf(b)
 		request := &raft.AppendEntriesRequest{RPCHeader: header(from, a), Term: 5}
 		if from.AppendEntries(id, address, request, &raft.AppendEntriesResponse{}) == nil {
-			t.Fatal("a request was answered that Raft has not answered")
+			t.Fatal("the request succeeded although Raft did not respond")
 		}
 		closed := make(chan error, 1)
 		go func() { closed <- b.port.Close() }()
 		select {
 		case <-closed:
 		case <-time.After(time.Minute):
-			t.Fatal("the port waits for Raft")
+			t.Fatal("Close is blocked by Raft")
 		}
 	})
 }

@@ -9,32 +9,32 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftCoder writes a message of Raft as the payload of a frame, or reads it. One description serves
-// both directions, so that they cannot differ. Numbers are unsigned varints, and bytes follow their
-// length.
+// raftCoder encodes or decodes a Raft message as the payload of a frame. The same code serves both
+// directions, so they cannot diverge. Numbers are unsigned varints, and byte strings are prefixed
+// with their length.
 type raftCoder struct {
 	bytes   []byte // written so far, or left to read
 	reading bool
-	broken  bool // by what was read; all later fields stay zero
+	broken  bool // the input is invalid; all later fields stay zero
 }
 
-// leastEntryBytes is the size of an entry whose six fields are zero.
-const leastEntryBytes = 6
+// minEntryBytes is the encoded size of an entry whose six fields are zero.
+const minEntryBytes = 6
 
-// maxFrameEntries bounds the memory that a frame can claim. Raft allows 1,024 in one request.
+// maxFrameEntries limits the memory that a frame can allocate. Raft allows 1,024 per request.
 const maxFrameEntries = 4096
 
-var errRaftMessage = errors.New("a Raft message is cut short, or has bytes left over")
+var errRaftMessage = errors.New("a Raft message is truncated or has trailing bytes")
 
-// appendRaftFrame encodes a request or its answer behind what buffer holds.
-func appendRaftFrame(buffer []byte, kind frameKind, asks method, message any) []byte {
-	c := raftCoder{bytes: appendFrame(buffer, frame{kind: kind, method: asks})}
+// appendRaftFrame appends the frame of a request or response to buffer.
+func appendRaftFrame(buffer []byte, kind frameKind, rpcMethod method, message any) []byte {
+	c := raftCoder{bytes: appendFrame(buffer, frame{kind: kind, method: rpcMethod})}
 	c.message(message)
 	binary.BigEndian.PutUint32(c.bytes[len(buffer):], uint32(len(c.bytes)-len(buffer)-frameLengthSize))
 	return c.bytes
 }
 
-// decodeRaft fills a message, which then shares its bytes with the payload.
+// decodeRaft decodes payload into message, which then aliases payload.
 func decodeRaft(payload []byte, message any) error {
 	c := raftCoder{bytes: payload, reading: true}
 	if c.message(message); c.broken || len(c.bytes) > 0 {
@@ -43,11 +43,11 @@ func decodeRaft(payload []byte, message any) error {
 	return nil
 }
 
-// decodeRaftRequest reads the request of a frame.
+// decodeRaftRequest decodes the request in a frame.
 func decodeRaftRequest(f frame) (request any, err error) {
 	switch {
 	case f.kind != frameRequest:
-		return nil, fmt.Errorf("a frame of kind %d is no request", f.kind)
+		return nil, fmt.Errorf("a frame of kind %d is not a request", f.kind)
 	case f.method == methodAppend:
 		request = &raft.AppendEntriesRequest{}
 	case f.method == methodVote:
@@ -57,7 +57,7 @@ func decodeRaftRequest(f frame) (request any, err error) {
 	case f.method == methodTakeOver:
 		request = &raft.TimeoutNowRequest{}
 	default:
-		return nil, fmt.Errorf("method %d is none of Raft's", f.method)
+		return nil, fmt.Errorf("method %d is not a Raft method", f.method)
 	}
 	return request, decodeRaft(f.payload, request)
 }
@@ -96,7 +96,7 @@ func (c *raftCoder) message(message any) {
 	case *raft.TimeoutNowResponse:
 		c.header(&m.RPCHeader)
 	default:
-		c.broken = true // written, it is an empty payload, which no reader takes
+		c.broken = true // when encoding, this leaves an empty payload, which decoders reject
 	}
 }
 
@@ -111,7 +111,7 @@ func (c *raftCoder) header(h *raft.RPCHeader) {
 func (c *raftCoder) entries(entries *[]*raft.Log) {
 	count := c.number(uint64(len(*entries)))
 	if c.reading && count > 0 {
-		if count > uint64(min(len(c.bytes)/leastEntryBytes, maxFrameEntries)) {
+		if count > uint64(min(len(c.bytes)/minEntryBytes, maxFrameEntries)) {
 			c.broken = true
 			return
 		}
@@ -131,8 +131,8 @@ func (c *raftCoder) entries(entries *[]*raft.Log) {
 	}
 }
 
-// number writes a value, or returns the one that it has read. Callers store it only when they read:
-// Raft shares the entries of a request between goroutines.
+// number encodes value, or decodes and returns a number. Callers store the result only when
+// decoding, because Raft shares the entries of a request between goroutines.
 func (c *raftCoder) number(value uint64) (read uint64) {
 	if !c.reading {
 		c.bytes = binary.AppendUvarint(c.bytes, value)
@@ -164,7 +164,7 @@ func (c *raftCoder) flag(field *bool) {
 	}
 }
 
-// instant is Unix time in ns, and 0 for the zero time.
+// instant encodes or decodes a time as Unix nanoseconds, with 0 for the zero time.
 func (c *raftCoder) instant(field *time.Time) {
 	value := uint64(0)
 	if !field.IsZero() {

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftMessages are all that travel in frames, with nothing in them.
+// raftMessages returns a zero value of every message type that is sent in frames.
 func raftMessages() []any {
 	return []any{
 		&raft.AppendEntriesRequest{}, &raft.AppendEntriesResponse{},
@@ -21,7 +21,8 @@ func raftMessages() []any {
 	}
 }
 
-// fill gives every field a value of its own. With only, just that one of the flags is set.
+// fill gives every field a distinct value. If only is not 0, just the bool field with that number
+// is set.
 func fill(t *testing.T, value reflect.Value, next *uint64, only uint64) {
 	t.Helper()
 	*next++
@@ -48,7 +49,7 @@ func fill(t *testing.T, value reflect.Value, next *uint64, only uint64) {
 	case value.CanInt():
 		value.SetInt(int64(*next))
 	default:
-		t.Fatalf("Raft has a field of type %s now, which frames must carry", value.Type())
+		t.Fatalf("Raft has a new field of type %s, which frames must carry", value.Type())
 	}
 }
 
@@ -62,8 +63,8 @@ func payloadOf(t *testing.T, message any) []byte {
 	return f.payload
 }
 
-// A field that a later version of Raft adds fails here.
-func TestFramesCarryEveryFieldOfRaft(t *testing.T) {
+// This test fails if a new version of Raft adds a field.
+func TestFramesCarryEveryRaftField(t *testing.T) {
 	for only := range uint64(20) {
 		for i, sent := range raftMessages() {
 			fill(t, reflect.ValueOf(sent).Elem(), new(uint64), only)
@@ -75,23 +76,23 @@ func TestFramesCarryEveryFieldOfRaft(t *testing.T) {
 	}
 }
 
-func TestARaftMessageOfAnotherLengthIsRefused(t *testing.T) {
+func TestRaftMessageWithWrongLengthIsRejected(t *testing.T) {
 	for i, sent := range raftMessages() {
 		fill(t, reflect.ValueOf(sent).Elem(), new(uint64), 0)
 		payload := payloadOf(t, sent)
 		for length := range payload {
 			if decodeRaft(payload[:length], raftMessages()[i]) == nil {
-				t.Fatalf("%T is taken with %d of its %d bytes", sent, length, len(payload))
+				t.Fatalf("%T was accepted with %d of its %d bytes", sent, length, len(payload))
 			}
 		}
 		if decodeRaft(append(payload, 0), raftMessages()[i]) == nil {
-			t.Fatalf("%T is taken with a byte too many", sent)
+			t.Fatalf("%T was accepted with a trailing byte", sent)
 		}
 	}
 }
 
-// Nodes of two releases read each other's frames, so these bytes never change.
-func TestTheBytesOfRaftFramesStay(t *testing.T) {
+// Nodes of different releases read each other's frames, so these bytes must never change.
+func TestRaftFrameEncodingIsStable(t *testing.T) {
 	header := raft.RPCHeader{ProtocolVersion: 3, ID: []byte("a"), Addr: []byte("b")}
 	entry := &raft.Log{
 		Index: 7, Term: 8, Type: raft.LogNoop, AppendedAt: time.Unix(0, 9), Data: []byte("d"),
@@ -113,7 +114,7 @@ func TestTheBytesOfRaftFramesStay(t *testing.T) {
 		"":     &raft.TimeoutNowRequest{RPCHeader: header},
 	} {
 		if got := hex.EncodeToString(payloadOf(t, message)); got != "0301610162"+want {
-			t.Errorf("%T is %s, and was 0301610162%s", message, got, want)
+			t.Errorf("%T encodes as %s, want 0301610162%s", message, got, want)
 		}
 	}
 }
@@ -122,15 +123,15 @@ func FuzzRaftRequest(f *testing.F) {
 	f.Add(uint8(methodAppend), []byte{3, 1, 'a', 0, 1, 2, 3, 4, 0, 1, 7, 8, 0, 9, 0, 1, 'd'})
 	f.Add(uint8(methodAppend), []byte{3, 0, 0, 1, 2, 3, 4, 0, 0xff, 0xff, 0xff, 0xff, 0x7f})
 	f.Add(uint8(methodVote), []byte{3, 0, 0, 1, 2, 3, 0, 1})
-	f.Fuzz(func(t *testing.T, asks uint8, payload []byte) {
-		read := frame{kind: frameRequest, method: method(asks), payload: payload}
+	f.Fuzz(func(t *testing.T, rpcMethod uint8, payload []byte) {
+		read := frame{kind: frameRequest, method: method(rpcMethod), payload: payload}
 		first, err := decodeRaftRequest(read)
 		if err != nil {
 			return
 		}
 		read.payload = payloadOf(t, first)
 		if again, err := decodeRaftRequest(read); err != nil || !reflect.DeepEqual(first, again) {
-			t.Fatalf("%x reads as %+v, and once more as %+v, %v", payload, first, again, err)
+			t.Fatalf("%x decodes as %+v, but after a round trip as %+v, %v", payload, first, again, err)
 		}
 	})
 }

@@ -112,7 +112,7 @@ func (c *patientConn) SetDeadline(deadline time.Time) error {
 // Write moves the deadline for the request and its answer.
 func (c *patientConn) Write(data []byte) (int, error) {
 	if !c.deadline.IsZero() {
-		if err := c.SetDeadline(c.deadline.Add(timeFor(len(data)))); err != nil {
+		if err := c.SetDeadline(c.deadline.Add(transferTime(len(data)))); err != nil {
 			return 0, err
 		}
 	}

@@ -221,7 +221,7 @@ func (t *RaftTransport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	if err := t.maySpeak(); err != nil {
 		return err
 	}
-	err := askRaft(t.streams, methodVote, t.NetworkTransport.RequestVote,
+	err := callRaft(t.streams, methodVote, t.NetworkTransport.RequestVote,
 		id, target, request, response)
 	if err == nil && response.Granted {
 		t.config.Answered(NodeID(id), request.Term, 0)
@@ -234,7 +234,7 @@ func (t *RaftTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddre
 	if err := t.maySpeak(); err != nil {
 		return err
 	}
-	err := askRaft(t.streams, methodPreVote, t.NetworkTransport.RequestPreVote,
+	err := callRaft(t.streams, methodPreVote, t.NetworkTransport.RequestPreVote,
 		id, target, request, response)
 	return errors.Join(err, t.judgeTerm(NodeID(id), response.Term))
 }
@@ -257,7 +257,7 @@ func (t *RaftTransport) TimeoutNow(
 	late := &raft.TimeoutNowResponse{} // it may still be written to when this has returned
 	answered := make(chan error, 1)
 	go func() {
-		answered <- askRaft(t.streams, methodTakeOver, t.NetworkTransport.TimeoutNow,
+		answered <- callRaft(t.streams, methodTakeOver, t.NetworkTransport.TimeoutNow,
 			id, target, request, late)
 	}()
 	timer := time.NewTimer(t.port.timeouts.TakeOver)

@@ -5,62 +5,62 @@ import (
 	"time"
 )
 
-// Every time-out of the peer port, with what it must be longer than. Those that a cluster on far
-// links needs longer follow from its election timeout, in Timeouts.
+// The timeouts of the peer port, each with its lower bound. Those that must grow on high-latency
+// links are derived from the election timeout; see Timeouts.
 const (
-	// dialLimit is the least that a dial with its handshake may take: four round trips with TLS.
-	dialLimit = time.Second
-	// raftTimeout is the least that one Raft request may take, beside what its bytes need: longer
-	// than dialLimit, since the first request opens the connection, and than a slow fsync.
+	// minDialTimeout covers a dial and its handshake, which take four round trips with TLS.
+	minDialTimeout = time.Second
+	// raftTimeout is the minimum timeout of a Raft request, excluding transfer time. It must exceed a
+	// slow fsync, and minDialTimeout because the first request opens the connection.
 	raftTimeout = 1500 * time.Millisecond
-	// handshakeLimit is for the node that was dialled: longer than dialLimit, so that the one that
-	// dials gives up first.
-	handshakeLimit = 3 * time.Second
-	// aliveInterval is how often a side that has nothing else to say says so.
+	// handshakeTimeout applies to the accepting node. It exceeds minDialTimeout, so that the dialing
+	// node times out first.
+	handshakeTimeout = 3 * time.Second
+	// aliveInterval is how often an idle side sends a keepalive frame.
 	aliveInterval = time.Second
-	// silenceLimit is how long a connection may bring nothing: more than two aliveIntervals.
-	silenceLimit = 3 * time.Second
-	// writeLimit is how long one write may take, beside what its bytes need.
-	writeLimit = 3 * time.Second
-	// unackedTimeout is how long the kernel waits for sent bytes to be acknowledged before it ends a
-	// connection: longer than the longest round trip with a few packets lost.
+	// readTimeout is how long a connection may be silent. It must exceed two aliveIntervals.
+	readTimeout = 3 * time.Second
+	// writeTimeout limits one write, excluding transfer time.
+	writeTimeout = 3 * time.Second
+	// unackedTimeout is how long the kernel waits for sent data to be acknowledged before it closes
+	// the connection. It must exceed the longest round trip with a few lost packets.
 	unackedTimeout = 3 * time.Second
-	// idleLimit is how long a link stays connected without a call.
-	idleLimit = 30 * time.Second
-	// After a failed dial a link waits before the next one; calls fail at once meanwhile.
+	// idleTimeout is how long a link stays connected without a call.
+	idleTimeout = 30 * time.Second
+	// The backoff after a failed dial. Calls fail immediately during it.
 	firstRedialPause = 10 * time.Millisecond
-	longestPause     = 250 * time.Millisecond
+	maxRedialPause   = 250 * time.Millisecond
 	// replicationRecheck is how often replication that waits for a follower checks whether it is still
 	// needed. Raft's shutdown waits for it.
 	replicationRecheck = 50 * time.Millisecond
-	// reloadInterval is how often the files of certificates are looked at, at most.
+	// reloadInterval is the minimum time between two checks of the certificate files.
 	reloadInterval = 5 * time.Second
 )
 
-// slowestLink is the slowest link between nodes that works, in bytes a second: 2 Mbit/s.
+// slowestLink is the lowest supported bandwidth between nodes, in bytes per second: 2 Mbit/s.
 const slowestLink = 256 << 10
 
-// keepAlive lets an idle connection to a vanished machine end within about six seconds.
+// keepAlive closes an idle connection to an unreachable machine within about six seconds.
 var keepAlive = net.KeepAliveConfig{
 	Enable: true, Idle: 3 * time.Second, Interval: time.Second, Count: 3,
 }
 
-// Timeouts are those that follow from the election timeout of a cluster.
+// Timeouts are the timeouts that are derived from a cluster's election timeout.
 type Timeouts struct {
-	// Dial bounds a dial with its handshake.
+	// Dial limits a dial and its handshake.
 	Dial time.Duration
-	// Request bounds one Raft request, beside what its bytes need. It exceeds Dial.
+	// Request limits one Raft request, excluding transfer time. It exceeds Dial.
 	Request time.Duration
-	// TakeOver bounds the request to take leadership over. Raft refuses entries until it ends.
+	// TakeOver limits a leadership transfer request. Raft rejects new entries until it completes.
 	TakeOver time.Duration
 }
 
-// TimeoutsFor derives them; 0 means an election timeout of 300 ms.
+// TimeoutsFor derives the timeouts from an election timeout; 0 means 300 ms.
 func TimeoutsFor(electionTimeout time.Duration) Timeouts {
 	if electionTimeout <= 0 {
 		electionTimeout = 300 * time.Millisecond
 	}
-	dial := max(dialLimit, 4*electionTimeout)
+	dial := max(minDialTimeout, 4*electionTimeout)
 	return Timeouts{
 		Dial:     dial,
 		Request:  max(raftTimeout, dial+electionTimeout),
@@ -68,7 +68,7 @@ func TimeoutsFor(electionTimeout time.Duration) Timeouts {
 	}
 }
 
-// timeFor is how long so many bytes may need on the slowest link.
-func timeFor(bytes int) time.Duration {
+// transferTime returns how long the given number of bytes takes on the slowest supported link.
+func transferTime(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / slowestLink
 }

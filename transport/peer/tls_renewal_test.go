@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// writeSelfSigned makes a certificate, and its key, that is its own authority.
+// writeSelfSigned writes a self-signed certificate and its key. The certificate is also the CA.
 func writeSelfSigned(t *testing.T, files TLS) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -44,8 +44,7 @@ func writeSelfSigned(t *testing.T, files TLS) {
 	}
 }
 
-// A renewal that is broken leaves the certificate before it in force and is one line in the log; a
-// good one is picked up.
+// An invalid renewal keeps the previous certificate and logs one line. A valid one is loaded.
 func TestCertificatesAreRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -81,7 +80,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 		}
 		writeSelfSigned(t, files)
 		if string(later()) == first {
-			t.Error("the renewed certificate is not in force")
+			t.Error("the renewed certificate is not in use")
 		}
 	})
 }

@@ -13,47 +13,46 @@ import (
 	"github.com/coordd/coordd/client/guard/internal/recent"
 )
 
-// WritesAttribute is the attribute of a mark in which [Write] keeps the newest writes. It is
-// text, the type S.
+// WritesAttribute is the attribute of a mark in which [Write] records the most recent writes. Its
+// DynamoDB type is S (string).
 const WritesAttribute = "writes"
 
-// Mark is what a lock's mark has in its attributes: as text, empty for an attribute or an item
-// that is not there.
+// Mark holds the attributes of a lock's mark as strings. A missing attribute or item is an empty
+// string.
 type Mark struct {
 	Token  string // TokenAttribute
 	Writes string // WritesAttribute
 }
 
-// Table is what a holder does in DynamoDB, as the program's own SDK does it.
+// Table is the DynamoDB access that [Write] needs. The application implements it with its own SDK.
 type Table interface {
-	// ReadMark is a GetItem of the lock's mark, with ConsistentRead.
+	// ReadMark performs a GetItem of the lock's mark, with ConsistentRead.
 	ReadMark(ctx context.Context) (Mark, error)
 
-	// Prepare reads what the holder decides by, with ConsistentRead, and returns the function that
-	// sends one TransactWriteItems. One of its items is an Update of the lock's mark with this
-	// expression; the others are the program's own. send returns the SDK's error as it is. The SDK
-	// may send the request again by itself. An error of Prepare ends the write.
+	// Prepare reads the data that the transaction depends on, with ConsistentRead, and returns a
+	// function that sends one TransactWriteItems. One item must be an Update of the lock's mark with
+	// the given expression; the others belong to the application. send must return the SDK's error
+	// unchanged. The SDK may retry the request. An error from Prepare aborts the write.
 	Prepare(ctx context.Context, mark Expression) (send func(context.Context) error, err error)
 }
 
-// attempts bounds how often [Write] begins anew.
+// attempts is the maximum number of attempts that [Write] makes.
 const attempts = 20
 
-// Write has a transaction written once, although answers may be lost and the SDK may send it
-// again: each transaction leaves a unique text in the lock's mark, and its condition is that the
-// mark is what it was before. So the transactions of one lock come one after the other, and each
-// sees what the ones before it wrote. The holder must have entered, see [Enter]. Write begins
-// anew after a conflict. It returns
+// Write applies a transaction at most once, even if replies are lost or the SDK retries. Each
+// transaction stores a unique ID in the lock's mark and is conditional on the mark being unchanged.
+// The transactions of one lock are therefore serialized, and each sees the writes of the earlier
+// ones. The holder must have entered; see [Enter]. Write retries after a conflict. It returns
 //
-//   - a *[guard.StaleError] when a newer token has entered: nothing was written;
-//   - a *[guard.NotEnteredError] when this one has not: nothing was written;
-//   - a *[guard.UnknownError] when it could not be found out whether the transaction happened;
-//   - the error of the table: nothing was written.
+//   - a *[guard.StaleError] if a newer token has entered: nothing was written;
+//   - a *[guard.NotEnteredError] if this token has not entered: nothing was written;
+//   - a *[guard.UnknownError] if the outcome of the transaction could not be determined;
+//   - an error from the table: nothing was written.
 func Write(ctx context.Context, table Table, fence guard.Fence) error {
 	if err := fence.Validate(); err != nil {
 		return err
 	}
-	var sent []attempt // whose fate is open
+	var sent []attempt // attempts whose outcome is unknown
 	var failure error
 	for count := range attempts {
 		if count > 0 && !pause(ctx, count) {
@@ -69,28 +68,27 @@ func Write(ctx context.Context, table Table, fence guard.Fence) error {
 		if err != nil {
 			return fmt.Errorf("the attribute %s of the mark of %v: %w", WritesAttribute, fence, err)
 		}
-		fate := fates(writes, sent)
+		outcome := outcomeOf(writes, sent)
 		switch {
-		case fate == recent.Written:
+		case outcome == recent.Written:
 			return nil
-		case fate == recent.Unknown:
+		case outcome == recent.Unknown:
 			return &guard.UnknownError{Fence: fence, Cause: failure}
 		case mark.Token != fence.TokenText():
-			return Refused(fence, mark.Token) // what is still under way cannot pass either
+			return Refused(fence, mark.Token) // attempts in flight will be rejected too
 		}
-		// A refusal that is not about the moment would come again, unless it was about the mark, which
-		// has changed.
-		refused := len(sent) > 0 && sent[len(sent)-1].answered &&
+		// A permanent error would recur, unless it was caused by the mark and the mark has changed.
+		permanent := len(sent) > 0 && sent[len(sent)-1].rejected &&
 			!writes.Reaches(sent[len(sent)-1].mark)
 		sent = slices.DeleteFunc(
 			sent,
-			func(one attempt) bool { return one.answered || writes.Reaches(one.mark) },
+			func(a attempt) bool { return a.rejected || writes.Reaches(a.mark) },
 		)
-		if refused && len(sent) == 0 {
+		if permanent && len(sent) == 0 {
 			return failure
 		}
-		next, one := writes.Next()
-		expression, err := follows(fence, mark.Writes, next.String())
+		next, a := writes.Next()
+		expression, err := writesUpdate(fence, mark.Writes, next.String())
 		if err != nil {
 			return err
 		}
@@ -104,7 +102,7 @@ func Write(ctx context.Context, table Table, fence guard.Fence) error {
 		if failure = send(ctx); failure == nil {
 			return nil
 		}
-		sent = append(sent, attempt{one, !passing(failure)})
+		sent = append(sent, attempt{a, !isTransient(failure)})
 	}
 	if len(sent) > 0 {
 		return &guard.UnknownError{Fence: fence, Cause: failure}
@@ -112,37 +110,37 @@ func Write(ctx context.Context, table Table, fence guard.Fence) error {
 	return failure
 }
 
-// attempt is a transaction that was sent, and whether DynamoDB refused it for good. After a
-// conflict the network may still have a copy of it that succeeds.
+// attempt is a transaction that was sent. rejected means that DynamoDB returned a permanent error.
+// After a conflict, a duplicate of the request may still be in flight and succeed.
 type attempt struct {
 	mark     recent.Mark
-	answered bool
+	rejected bool
 }
 
-// fates is Written if one of the transactions happened, and Unknown if that can no longer be known.
-func fates(writes recent.Writes, sent []attempt) recent.Fate {
-	for _, one := range sent {
-		if fate := writes.Fate(one.mark); fate != recent.Unwritten {
-			return fate
+// outcomeOf returns Written if one of the transactions was applied, and Unknown if the recorded
+// writes do not reach back far enough to decide.
+func outcomeOf(writes recent.Writes, sent []attempt) recent.Outcome {
+	for _, a := range sent {
+		if outcome := writes.Outcome(a.mark); outcome != recent.Unwritten {
+			return outcome
 		}
 	}
 	return recent.Unwritten
 }
 
-// codeOf is the code of an error that DynamoDB answered, as those of the AWS SDK have it.
+// codeOf returns the error code of an AWS SDK error, or "" if it has none.
 func codeOf(err error) string {
-	var answered interface{ ErrorCode() string }
-	if errors.As(err, &answered) {
-		return answered.ErrorCode()
+	var apiErr interface{ ErrorCode() string }
+	if errors.As(err, &apiErr) {
+		return apiErr.ErrorCode()
 	}
 	return ""
 }
 
-// passing reports whether an error is about the moment, so that the same transaction may succeed
-// later.
-func passing(err error) bool {
+// isTransient reports whether the same transaction may succeed if it is retried.
+func isTransient(err error) bool {
 	code := codeOf(err)
-	if code == "TransactionCanceledException" { // its text has the reasons, one for each item
+	if code == "TransactionCanceledException" { // the message lists one reason per item
 		return strings.Contains(err.Error(), conflict) || strings.Contains(err.Error(), "Throttling") ||
 			strings.Contains(err.Error(), "ThroughputExceeded")
 	}
@@ -152,7 +150,7 @@ func passing(err error) bool {
 	}, code)
 }
 
-// pause waits before an attempt, and reports whether there is to be one.
+// pause backs off before a retry. It returns false if ctx is done first.
 func pause(ctx context.Context, count int) bool {
 	limit := min(200*time.Millisecond, 5*time.Millisecond<<min(count-1, 10))
 	select {
@@ -163,8 +161,9 @@ func pause(ctx context.Context, count int) bool {
 	}
 }
 
-// follows is an update of a mark that the fence's holder has entered, and that has these writes.
-func follows(fence guard.Fence, before, after string) (Expression, error) {
+// writesUpdate returns an update that replaces the mark's recent writes. It is conditional on the
+// fence's holder having entered and on the recent writes being equal to before.
+func writesUpdate(fence guard.Fence, before, after string) (Expression, error) {
 	expression, err := Entered(fence)
 	if err != nil {
 		return Expression{}, err

@@ -7,27 +7,27 @@ import (
 	"github.com/coordd/coordd/client/guard"
 )
 
-// BreakableMarks are [Marks] that cannot keep newer tokens out for as long as a request takes,
-// whatever happens: what holds them may break, as a connection does.
+// BreakableMarks are [Marks] that cannot guarantee to exclude newer tokens for the whole duration
+// of a request, for example because they depend on a connection that may break.
 type BreakableMarks interface {
 	Marks
 
-	// EnterUntil is Enter for those who want to know. The context it returns ends, with a cause,
-	// when a newer token may have been let in before leave was called. leave must be called exactly
-	// once, and returns nil if that had not happened.
+	// EnterUntil is like Enter, but reports a loss of protection. The returned context is canceled,
+	// with a cause, if a newer token may have been admitted before leave was called. leave must be
+	// called exactly once. It returns nil if the request was protected throughout.
 	EnterUntil(
 		ctx context.Context,
 		fence guard.Fence,
 	) (inside context.Context, leave func() error, err error)
 }
 
-// admission is a request that was let in.
+// admission is an admitted request.
 type admission struct {
-	inside context.Context // nil if it cannot end before the request
+	inside context.Context // nil if the protection cannot be lost
 	leave  func() error
 }
 
-// enter lets a request in by marks of either kind.
+// enter admits a request, using EnterUntil if marks supports it.
 func enter(ctx context.Context, marks Marks, fence guard.Fence) (admission, error) {
 	if breakable, ok := marks.(BreakableMarks); ok {
 		inside, leave, err := breakable.EnterUntil(ctx, fence)
@@ -37,9 +37,9 @@ func enter(ctx context.Context, marks Marks, fence guard.Fence) (admission, erro
 	return admission{nil, func() error { leave(); return nil }}, err
 }
 
-// serve has a request answered. If a newer token may have been let in meanwhile, the request's
-// context ends, and the client gets no answer instead of one that says the work was done in its
-// turn.
+// serve runs the handler. If a newer token may have been admitted in the meantime, the request's
+// context is canceled and the response is aborted, so that the client does not conclude that the
+// work was protected.
 func (a admission) serve(next http.Handler, writer http.ResponseWriter, request *http.Request) {
 	left := false
 	defer func() {
@@ -60,12 +60,12 @@ func (a admission) serve(next http.Handler, writer http.ResponseWriter, request 
 	}
 }
 
-// insideKey is that of the context's value by which the proxy finds how long a request is
-// protected.
+// insideKey is the context key under which the proxy finds the context that is canceled when a
+// request loses its protection.
 type insideKey struct{}
 
-// detached is a context that does not end with the request's client, but does with the request's
-// protection.
+// detached returns a context that is canceled when the request loses its protection, but not when
+// the client disconnects.
 func detached(ctx context.Context) (context.Context, context.CancelFunc) {
 	inside, ok := ctx.Value(insideKey{}).(context.Context)
 	ctx, end := context.WithCancelCause(context.WithoutCancel(ctx))

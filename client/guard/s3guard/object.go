@@ -149,12 +149,12 @@ var ErrForgotten = errors.New("the object does not remember whether this write h
 // error wraps [ErrForgotten] when 16 or more writes came after it, or the object was deleted or
 // written in the older format meanwhile.
 func (o Object) Wrote(put Put) (bool, error) {
-	fate := o.writes.Fate(put.mark)
-	if fate == recent.Unwritten && !o.writes.Reaches(put.mark) && o.etag != put.IfMatch {
-		fate = recent.Unknown // the object was begun anew
+	outcome := o.writes.Outcome(put.mark)
+	if outcome == recent.Unwritten && !o.writes.Reaches(put.mark) && o.etag != put.IfMatch {
+		outcome = recent.Unknown // the object was begun anew
 	}
-	if fate == recent.Unknown {
+	if outcome == recent.Unknown {
 		return false, ErrForgotten
 	}
-	return fate == recent.Written, nil
+	return outcome == recent.Written, nil
 }

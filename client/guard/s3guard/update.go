@@ -13,38 +13,39 @@ import (
 	"github.com/coordd/coordd/client/guard/internal/recent"
 )
 
-// Store is one object of a store, as the program's own SDK reaches it.
+// Store gives access to one object in an object store. The application implements it with its own
+// SDK.
 type Store interface {
-	// Read is a GetObject: the ETag and the body of one answer. If there is no object the error
-	// wraps [ErrAbsent].
+	// Read performs a GetObject and returns the ETag and body of the same response. If the object does
+	// not exist, the error must wrap [ErrAbsent].
 	Read(ctx context.Context) (etag string, body []byte, err error)
 
-	// Write is a PutObject with the put's body and condition. It returns the SDK's error as it is.
-	// The SDK may send the request again by itself.
+	// Write performs a PutObject with the body and condition of put. It must return the SDK's error
+	// unchanged. The SDK may retry the request.
 	Write(ctx context.Context, put Put) error
 }
 
-// ErrAbsent is wrapped by what Store.Read returns for an object that is not there.
-var ErrAbsent = errors.New("the object is not there")
+// ErrAbsent is wrapped by the error that Store.Read returns if the object does not exist.
+var ErrAbsent = errors.New("the object does not exist")
 
-// attempts bounds how often [Update] begins anew.
+// attempts is the maximum number of attempts that [Update] makes.
 const attempts = 20
 
-// Update reads an object, has change make the new content of the old one, and writes it if
-// nothing has changed in between; otherwise it begins anew. change may be called several times
-// and gets nil for an object that is not there. The change is applied once, also when answers are
-// lost and the SDK sends writes again. It returns
+// Update reads an object, calls change to compute the new content, and writes the result if the
+// object is unchanged; otherwise it retries. change may be called several times, and receives nil
+// if the object does not exist. The change is applied at most once, even if replies are lost or the
+// SDK retries. Update returns
 //
-//   - a *[guard.StaleError] when the object has seen a newer token: the change was not applied;
-//   - a *[guard.UnknownError] when it could not be found out whether the change was applied;
-//   - the error of change or of the store: the change was not applied.
+//   - a *[guard.StaleError] if the object has seen a newer token: the change was not applied;
+//   - a *[guard.UnknownError] if the outcome could not be determined;
+//   - an error from change or from the store: the change was not applied.
 func Update(
 	ctx context.Context, store Store, fence guard.Fence, change func(content []byte) ([]byte, error),
 ) error {
 	if err := fence.Validate(); err != nil {
 		return err
 	}
-	var sent []Put // whose fate is open
+	var sent []Put // writes whose outcome is unknown
 	var failure error
 	for attempt := range attempts {
 		if attempt > 0 && !pause(ctx, attempt) {
@@ -54,27 +55,27 @@ func Update(
 		object, err := read(ctx, store)
 		if err != nil {
 			failure = err
-			if final(err) || errors.Is(err, ErrNotGuarded) {
+			if isPermanent(err) || errors.Is(err, ErrNotGuarded) {
 				break
 			}
 			continue
 		}
-		if done, err := settled(object, sent); done || err != nil {
+		if done, err := anyApplied(object, sent); done || err != nil {
 			return unknown(fence, err, failure)
 		}
-		if len(sent) > 0 && answered(failure) {
-			sent = sent[:len(sent)-1] // it did not happen, and will not
+		if len(sent) > 0 && isRejected(failure) {
+			sent = sent[:len(sent)-1] // it was not applied and never will be
 		}
-		if final(failure) {
-			return open(fence, object, sent, failure)
+		if isPermanent(failure) {
+			return errOrUnknown(fence, object, sent, failure)
 		}
 		content, err := change(slices.Clone(object.Content))
 		if err != nil {
-			return open(fence, object, sent, err)
+			return errOrUnknown(fence, object, sent, err)
 		}
 		put, err := object.Next(fence, content)
 		if err != nil {
-			return open(fence, object, sent, err)
+			return errOrUnknown(fence, object, sent, err)
 		}
 		if failure = store.Write(ctx, put); failure == nil {
 			return nil
@@ -87,9 +88,9 @@ func Update(
 	return failure
 }
 
-// settled reports whether one of the writes happened. An error means that it can no longer be
-// known.
-func settled(object Object, sent []Put) (done bool, err error) {
+// anyApplied reports whether one of the writes was applied. An error means that the outcome cannot
+// be determined.
+func anyApplied(object Object, sent []Put) (done bool, err error) {
 	for _, put := range sent {
 		wrote, err := object.Wrote(put)
 		if wrote || err != nil {
@@ -106,9 +107,9 @@ func unknown(fence guard.Fence, err, cause error) error {
 	return &guard.UnknownError{Fence: fence, Cause: errors.Join(err, cause)}
 }
 
-// open is the error that ends an update, unless a write that was sent can still arrive: its
-// condition holds as long as the object is what it was.
-func open(fence guard.Fence, object Object, sent []Put, err error) error {
+// errOrUnknown returns err, wrapped in a [guard.UnknownError] if a write in flight can still be
+// applied because its condition matches the current object.
+func errOrUnknown(fence guard.Fence, object Object, sent []Put, err error) error {
 	for _, put := range sent {
 		if put.IfMatch == object.etag {
 			return unknown(fence, err, nil)
@@ -128,19 +129,19 @@ func read(ctx context.Context, store Store) (Object, error) {
 	return Open(etag, body)
 }
 
-// statusOf is the HTTP status of an error, as those of the AWS SDK have it, and 0 if it has none.
+// statusOf returns the HTTP status of an AWS SDK error, or 0 if it has none.
 func statusOf(err error) int {
-	var answered interface{ HTTPStatusCode() int }
-	if errors.As(err, &answered) {
-		return answered.HTTPStatusCode()
+	var httpErr interface{ HTTPStatusCode() int }
+	if errors.As(err, &httpErr) {
+		return httpErr.HTTPStatusCode()
 	}
 	return 0
 }
 
-// final reports whether an error would come again: a refusal that is not about the moment. 412
-// says that the condition does not hold, 409 that another conditional write or a deletion is
-// under way, and 404 that the object to be replaced was deleted.
-func final(err error) bool {
+// isPermanent reports whether a retry would fail with the same error. It would not after 412 (the
+// condition failed), 409 (another conditional write or a deletion is in progress) or 404 (the
+// object to replace was deleted).
+func isPermanent(err error) bool {
 	status := statusOf(err)
 	return status >= 400 && status < 500 && !slices.Contains([]int{
 		http.StatusPreconditionFailed, http.StatusConflict, http.StatusNotFound,
@@ -148,15 +149,15 @@ func final(err error) bool {
 	}, status)
 }
 
-// answered reports whether an error says that a write did not happen and never will, also if the
-// network still has a copy of it. 409 does not: the other write may be the first attempt of this
-// one.
-func answered(err error) bool {
+// isRejected reports whether err proves that a write was not applied and never will be, even if a
+// duplicate is still in flight. 409 does not prove it: the conflicting write may be an earlier
+// attempt of this one.
+func isRejected(err error) bool {
 	status := statusOf(err)
-	return final(err) || status == http.StatusPreconditionFailed || status == http.StatusNotFound
+	return isPermanent(err) || status == http.StatusPreconditionFailed || status == http.StatusNotFound
 }
 
-// pause waits before an attempt, and reports whether there is to be one.
+// pause backs off before a retry. It returns false if ctx is done first.
 func pause(ctx context.Context, attempt int) bool {
 	limit := min(200*time.Millisecond, 5*time.Millisecond<<min(attempt-1, 10))
 	select {
@@ -167,14 +168,13 @@ func pause(ctx context.Context, attempt int) bool {
 	}
 }
 
-// ErrIgnoresConditions is returned by [Check] for a store that cannot guard anything.
+// ErrIgnoresConditions is returned by [Check] if the store ignores conditional writes.
 var ErrIgnoresConditions = errors.New(
 	"the store ignores If-Match or If-None-Match, so it would accept a stale write",
 )
 
-// Check finds out whether a store keeps conditions, which some that call themselves compatible
-// with S3 do not. Call it when a program starts, with an object that is used for nothing else. It
-// writes the object.
+// Check verifies that a store enforces conditional writes, which some S3-compatible stores do not.
+// Call it at startup with an object that is used for nothing else, because Check writes it.
 func Check(ctx context.Context, store Store) error {
 	fence, err := guard.New("coordd-fence-check", 1)
 	if err != nil {
@@ -182,7 +182,7 @@ func Check(ctx context.Context, store Store) error {
 	}
 	same := func(content []byte) ([]byte, error) { return content, nil }
 	if err := Update(ctx, store, fence, same); err != nil {
-		return fmt.Errorf("checking whether the store keeps conditions: %w", err)
+		return fmt.Errorf("checking whether the store enforces conditions: %w", err)
 	}
 	object, err := read(ctx, store)
 	if err != nil {
@@ -191,9 +191,9 @@ func Check(ctx context.Context, store Store) error {
 	wrong := object
 	wrong.etag = `"00000000000000000000000000000000"`
 	absent := object
-	absent.etag = "" // which asks for an object that is not there
-	for _, pretended := range []Object{wrong, absent} {
-		put, err := pretended.Next(fence, nil)
+	absent.etag = "" // requires that the object does not exist
+	for _, outdated := range []Object{wrong, absent} {
+		put, err := outdated.Next(fence, nil)
 		if err != nil {
 			return err
 		}
@@ -202,13 +202,13 @@ func Check(ctx context.Context, store Store) error {
 			return ErrIgnoresConditions
 		}
 		if status := statusOf(err); status != 0 && status != http.StatusPreconditionFailed {
-			return fmt.Errorf("the store does not answer 412 to a condition that does not hold: %w", err)
+			return fmt.Errorf("the store does not return 412 for a failed condition: %w", err)
 		}
 		now, readErr := read(ctx, store)
 		if readErr != nil {
 			return readErr
 		}
-		if now.writes.Fate(put.mark) == recent.Written {
+		if now.writes.Outcome(put.mark) == recent.Written {
 			return ErrIgnoresConditions
 		}
 	}

@@ -13,19 +13,19 @@ import (
 	"github.com/coordd/coordd/client/guard/sqlguard"
 )
 
-// oneRow is a database with one row, which evaluates the condition that a statement has.
+// oneRow is a fake database with one row. It evaluates the token condition of a statement.
 type oneRow struct {
 	fake
 	balance, token int64
-	countsFound    bool // and not only rows that changed, which is MySQL's way
-	looks          []string
+	countsFound    bool // count matched rows; MySQL counts only changed rows
+	queries        []string
 }
 
 func (o *oneRow) Connect(context.Context) (driver.Conn, error) { return o, nil }
 
 var onToken = regexp.MustCompile("[\"`]fence[\"`] (\\S+) (?:\\$\\d+|\\?)$")
 
-// ExecContext gets the token, the balance, the key and the token again.
+// ExecContext expects the token, the balance, the key and the token again as arguments.
 func (o *oneRow) ExecContext(
 	_ context.Context, query string, args []driver.NamedValue,
 ) (driver.Result, error) {
@@ -49,12 +49,12 @@ func (o *oneRow) ExecContext(
 func (o *oneRow) QueryContext(
 	_ context.Context, query string, _ []driver.NamedValue,
 ) (driver.Rows, error) {
-	o.looks = append(o.looks, query)
+	o.queries = append(o.queries, query)
 	return &oneToken{token: o.token, left: true}, nil
 }
 
-// A holder may write its row as often as it likes, and what UpdateRow calls done is done.
-func TestAHolderWritesItsRowAgain(t *testing.T) {
+// A holder may write its row repeatedly, and UpdateRow reports success only if the row was written.
+func TestUpdateRowRepeatedlyWithSameToken(t *testing.T) {
 	for _, dialect := range []sqlguard.Dialect{
 		sqlguard.PostgreSQL, sqlguard.MySQL, sqlguard.SQLite,
 	} {
@@ -79,22 +79,18 @@ func TestAHolderWritesItsRowAgain(t *testing.T) {
 				}
 			}
 		}
-		row.looks = nil
+		row.queries = nil
 		var stale *guard.StaleError
-		if err := write(
-			33,
-			1,
-			false,
-		); !errors.As(err, &stale) || stale.Newest != 34 ||
-			row.balance != 70 {
+		err = write(33, 1, false)
+		if !errors.As(err, &stale) || stale.Newest != 34 || row.balance != 70 {
 			t.Errorf("%v: token 33 after 34: %v, and the row has %d", dialect, err, row.balance)
 		}
-		// In a MySQL transaction that has read, only a locking read shows what the update saw.
-		locks := strings.Contains(strings.Join(row.looks, ""), map[sqlguard.Dialect]string{
+		// In a MySQL transaction that has already read, only a locking read sees what the update saw.
+		locks := strings.Contains(strings.Join(row.queries, ""), map[sqlguard.Dialect]string{
 			sqlguard.MySQL: " LOCK IN SHARE MODE",
 		}[dialect])
-		if len(row.looks) != 1 || !locks {
-			t.Errorf("%v looked at the row with %q", dialect, row.looks)
+		if len(row.queries) != 1 || !locks {
+			t.Errorf("%v read the row with %q", dialect, row.queries)
 		}
 	}
 }

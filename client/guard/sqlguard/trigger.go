@@ -50,8 +50,8 @@ func (g *Guard) RowTriggerWithKey(table, column string, key ...string) ([]string
 	purpose := column + "_fence"
 	message := refusal + "the row of " + table + " has seen a newer token"
 	statements := d.create(table, trigger{
-		purpose: purpose, moment: "BEFORE", event: "UPDATE", message: message,
-		refuses: "NEW." + d.quoted(column) + " < OLD." + d.quoted(column),
+		purpose: purpose, timing: "BEFORE", event: "UPDATE", message: message,
+		rejectIf: "NEW." + d.quoted(column) + " < OLD." + d.quoted(column),
 	})
 	switch {
 	case d == MySQL.dialect:
@@ -83,7 +83,7 @@ func (g *Guard) RequireMark(table, lock string) ([]string, error) {
 	var statements []string
 	for _, event := range []string{"INSERT", "UPDATE", "DELETE"} {
 		statements = append(statements, d.create(table, trigger{
-			purpose: "mark", moment: "BEFORE", event: event, refuses: condition, message: message,
+			purpose: "mark", timing: "BEFORE", event: event, rejectIf: condition, message: message,
 		})...)
 	}
 	return statements, nil

@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// trigger is one trigger for each row of a table. It refuses the row where a condition holds,
-// after it has done something.
+// trigger describes a row-level trigger. It runs an optional statement, and then rejects the row if
+// an optional condition holds.
 type trigger struct {
-	purpose string // with the event, what tells it from the table's other triggers
-	moment  string // BEFORE or AFTER
-	event   string // INSERT, UPDATE or DELETE
-	does    string // a statement, or nothing
-	refuses string // a condition, or nothing
-	message string // the refusal's
+	purpose   string // with event, distinguishes it from the table's other triggers
+	timing    string // BEFORE or AFTER
+	event     string // INSERT, UPDATE or DELETE
+	statement string // optional SQL statement
+	rejectIf  string // optional SQL condition
+	message   string // error message for a rejected row
 }
 
-// create is the statements that create a trigger, or put it in the place of an older one. Between
-// them there is never a moment without any.
+// create returns the statements that create or replace a trigger. The table is never without the
+// trigger while they run.
 func (d *dialect) create(table string, t trigger) []string {
 	schema, bare, found := strings.Cut(table, ".")
 	if !found {
@@ -32,47 +32,47 @@ func (d *dialect) create(table string, t trigger) []string {
 	if d == PostgreSQL.dialect {
 		return d.createPostgreSQL(table, prefix, name, t)
 	}
-	// Neither MySQL nor SQLite can replace a trigger. A second one stands in while the first is made
-	// anew.
-	standIn := shortened(bare + "_" + t.purpose + "_" + strings.ToLower(t.event) + "_next")
+	// Neither MySQL nor SQLite can replace a trigger, so a temporary copy protects the table while the
+	// trigger is recreated.
+	temporary := shortened(bare + "_" + t.purpose + "_" + strings.ToLower(t.event) + "_next")
 	drop := func(name string) string { return "DROP TRIGGER IF EXISTS " + d.quoted(prefix+name) }
 	create := func(name string) string {
-		head := "CREATE TRIGGER " + d.quoted(prefix+name) + " " + t.moment + " " + t.event + " ON "
+		head := "CREATE TRIGGER " + d.quoted(prefix+name) + " " + t.timing + " " + t.event + " ON "
 		if d == SQLite.dialect {
 			return head + d.quoted(bare) + t.bodySQLite(d)
 		}
 		return head + d.quoted(table) + " FOR EACH ROW\n" + t.bodyMySQL(d)
 	}
-	return []string{drop(standIn), create(standIn), drop(name), create(name), drop(standIn)}
+	return []string{drop(temporary), create(temporary), drop(name), create(name), drop(temporary)}
 }
 
 func (t trigger) bodyMySQL(d *dialect) string {
 	body := "BEGIN "
-	if t.does != "" {
-		body += t.does + "; "
+	if t.statement != "" {
+		body += t.statement + "; "
 	}
-	if t.refuses != "" {
-		body += "IF " + t.refuses + " THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = " +
+	if t.rejectIf != "" {
+		body += "IF " + t.rejectIf + " THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = " +
 			d.text(t.message) + "; END IF; "
 	}
 	return body + "END"
 }
 
 func (t trigger) bodySQLite(d *dialect) string {
-	when, body := "", t.does
-	if t.refuses != "" {
-		when, body = " WHEN "+t.refuses, "SELECT RAISE(ABORT, "+d.text(t.message)+")"
+	when, body := "", t.statement
+	if t.rejectIf != "" {
+		when, body = " WHEN "+t.rejectIf, "SELECT RAISE(ABORT, "+d.text(t.message)+")"
 	}
 	return when + "\nBEGIN " + body + "; END"
 }
 
-// createPostgreSQL needs a function of its own. The condition is in its body, since that of a
-// trigger may not ask other tables. DO makes one transaction of dropping and creating; CREATE OR
-// REPLACE TRIGGER is of version 14.
+// createPostgreSQL creates a trigger and its function. The condition is in the function, because a
+// trigger's WHEN clause cannot query other tables. The DO block makes the drop and the create
+// atomic; CREATE OR REPLACE TRIGGER would require PostgreSQL 14.
 func (d *dialect) createPostgreSQL(table, prefix, name string, t trigger) []string {
-	answer := "NEW"
+	row := "NEW"
 	if t.event == "DELETE" {
-		answer = "OLD"
+		row = "OLD"
 	}
 	function, on := d.quoted(prefix+name), d.quoted(table)
 	body := fmt.Sprintf(`BEGIN
@@ -80,11 +80,11 @@ func (d *dialect) createPostgreSQL(table, prefix, name string, t trigger) []stri
     RAISE EXCEPTION USING ERRCODE = 'restrict_violation', MESSAGE = %s;
   END IF;
   RETURN %s;
-END`, t.refuses, d.text(t.message), answer)
+END`, t.rejectIf, d.text(t.message), row)
 	replace := fmt.Sprintf(`BEGIN
   DROP TRIGGER IF EXISTS %[1]s ON %[2]s;
   CREATE TRIGGER %[1]s %[3]s %[4]s ON %[2]s FOR EACH ROW EXECUTE FUNCTION %[5]s();
-END`, d.quoted(name), on, t.moment, t.event, function)
+END`, d.quoted(name), on, t.timing, t.event, function)
 	return []string{
 		"CREATE OR REPLACE FUNCTION " + function +
 			"() RETURNS trigger LANGUAGE plpgsql AS " + d.text(body),
@@ -92,29 +92,29 @@ END`, d.quoted(name), on, t.moment, t.event, function)
 	}
 }
 
-// refuseReplaceMySQL sees a REPLACE as what it is there: before the insert, the deletion of each
-// row that is in the way, and after the insert. Each insert begins with 0, so that a plain DELETE
-// leaves nothing behind.
+// refuseReplaceMySQL guards against REPLACE, which in MySQL fires BEFORE INSERT, then DELETE for
+// each conflicting row, then AFTER INSERT. Each insert resets the variable to 0, so that a plain
+// DELETE does not affect later inserts.
 func (d *dialect) refuseReplaceMySQL(table, column, purpose, message string) []string {
 	token := d.quoted(column)
 	before := trigger{
-		purpose: purpose, moment: "BEFORE", event: "INSERT", does: "SET @coordd_replaced = 0",
+		purpose: purpose, timing: "BEFORE", event: "INSERT", statement: "SET @coordd_replaced = 0",
 	}
 	deletes := trigger{
-		purpose: purpose, moment: "BEFORE", event: "DELETE",
-		does: "SET @coordd_replaced = GREATEST(COALESCE(@coordd_replaced, 0), OLD." + token + ")",
+		purpose: purpose, timing: "BEFORE", event: "DELETE",
+		statement: "SET @coordd_replaced = GREATEST(COALESCE(@coordd_replaced, 0), OLD." + token + ")",
 	}
 	after := trigger{
-		purpose: purpose + "_after", moment: "AFTER", event: "INSERT", message: message,
-		refuses: "NEW." + token + " < @coordd_replaced",
+		purpose: purpose + "_after", timing: "AFTER", event: "INSERT", message: message,
+		rejectIf: "NEW." + token + " < @coordd_replaced",
 	}
 	return slices.Concat(d.create(table, before), d.create(table, deletes), d.create(table, after))
 }
 
-// refuseReplaceSQLite looks for the row that is in the way, since SQLite deletes it without a
-// trigger. Before the insert it cannot be known whether the row will be replaced or, by ON
-// CONFLICT DO UPDATE, updated. So the token is kept in a row of the table of marks, and judged
-// after the insert, which an update does not reach.
+// refuseReplaceSQLite looks up the conflicting row itself, because SQLite deletes it without firing
+// a trigger. Before the insert it is unknown whether the row will be replaced or updated by ON
+// CONFLICT DO UPDATE. So the old token is saved in a row of the marks table and checked in an AFTER
+// INSERT trigger, which does not fire for an update.
 func (g *Guard) refuseReplaceSQLite(
 	table, column string, key []string, purpose, message string,
 ) []string {
@@ -123,26 +123,27 @@ func (g *Guard) refuseReplaceSQLite(
 		return d.quoted(name[strings.LastIndex(name, ".")+1:])
 	}
 	token, marks := d.quoted(column), local(g.options.Table)
-	name := fmt.Sprintf("X'%X'", "replaced row of "+table) // a blob, which equals no lock's name
+	name := fmt.Sprintf("X'%X'", "replaced row of "+table) // a blob never equals a lock name
 	var same []string
 	for _, column := range key {
 		same = append(same, d.quoted(column)+" = NEW."+d.quoted(column))
 	}
 	before := trigger{
-		purpose: purpose, moment: "BEFORE", event: "INSERT",
-		does: fmt.Sprintf("UPDATE %s SET token = COALESCE((SELECT %s FROM %s WHERE %s), 0)"+
+		purpose: purpose, timing: "BEFORE", event: "INSERT",
+		statement: fmt.Sprintf("UPDATE %s SET token = COALESCE((SELECT %s FROM %s WHERE %s), 0)"+
 			" WHERE name = %s", marks, token, local(table), strings.Join(same, " AND "), name),
 	}
 	after := trigger{
-		purpose: purpose + "_after", moment: "AFTER", event: "INSERT", message: message,
-		refuses: fmt.Sprintf("NEW.%s < (SELECT token FROM %s WHERE name = %s)", token, marks, name),
+		purpose: purpose + "_after", timing: "AFTER", event: "INSERT", message: message,
+		rejectIf: fmt.Sprintf("NEW.%s < (SELECT token FROM %s WHERE name = %s)", token, marks, name),
 	}
 	remember := fmt.Sprintf("INSERT INTO %s (name, token, advances) VALUES (%s, 0, 0)%s",
 		d.quoted(g.options.Table), name, d.ifAbsent)
 	return slices.Concat([]string{remember}, d.create(table, before), d.create(table, after))
 }
 
-// shortened keeps a name within the 63 bytes of PostgreSQL. What identifies it is at its end.
+// shortened truncates a name to PostgreSQL's limit of 63 bytes. It keeps the end, which is the
+// distinguishing part.
 func shortened(name string) string {
 	if len(name) > 63 {
 		return name[len(name)-63:]

@@ -67,23 +67,23 @@ var Omissions = []Omission{
 		`if o.Token > fence.Token() {`, `if false {`),
 	without("a write depends on what was read", "s3", s3Package, "Object.Next",
 		`put := Put{IfMatch: o.etag, mark: mark}`, `put := Put{mark: mark}`),
-	without("a writer checks for its own write", "s3", s3Package, "settled",
+	without("a writer checks for its own write", "s3", s3Package, "anyApplied",
 		`if wrote || err != nil {`, `if false {`),
 	without("each write has a unique mark", "s3", recentPackage, "Writes.Next",
 		`base64.RawURLEncoding.EncodeToString(random)`,
 		`base64.RawURLEncoding.EncodeToString(make([]byte, len(random)))`),
 	{"a transaction's token is compared", "dynamodb", []plant.Edit{
-		{Package: dynamoPackage, In: "follows",
+		{Package: dynamoPackage, In: "writesUpdate",
 			Old: `expression.Condition += " AND #fence_writes = :fence_before"`,
 			New: `expression.Condition = "#fence_writes = :fence_before"
 	delete(expression.Values, ":fence_token")`},
 		{Package: dynamoPackage, In: "Write",
 			Old: `case mark.Token != fence.TokenText():`, New: `case false:`},
 	}},
-	without("a transaction depends on the one before", "dynamodb", dynamoPackage, "follows",
+	without("a transaction depends on the one before", "dynamodb", dynamoPackage, "writesUpdate",
 		`expression.Condition += " AND #fence_writes = :fence_before"`, `_ = before`),
 	without("a sender checks for its own transaction", "dynamodb", dynamoPackage, "Write",
-		`case fate == recent.Written:`, `case false:`),
+		`case outcome == recent.Written:`, `case false:`),
 }
 
 // Try builds the campaign without the rule, runs it and returns its report, which is expected to

@@ -12,7 +12,7 @@ var crashRules = []Rule{
 		in("raftnode/store", "openBolt", `err := createBolt(path)`, `err := error(nil)`)),
 	red("S21", "snapshot-names", "The names of a snapshot's files are durable before it counts.",
 		"raftnode/store", "TestCrashPoints",
-		in("raftnode/store", "steadySnapshots.Create",
+		in("raftnode/store", "throttledSnapshots.Create",
 			`err = syncDirectory(filepath.Dir(path))`, `err = nil`)),
 	red("S21", "found-entries", "Entries that a restart finds are durable before they count.",
 		"raftnode/store", "TestCrashPointsOfRestart",

@@ -39,7 +39,7 @@ var replicationRules = []Rule{
 		in("raftnode", "Node.leadsOthers", `return len(others) > 0`,
 			`return len(others) > 0 || len(n.raft.GetConfiguration().Configuration().Servers) > 1`)),
 	red("S26", "every-entry", "A leader waits for its own write of every entry of a request.",
-		"transport/peer", "TestAnEntryIsNotAcknowledgedWhileEitherDiskLacksIt",
+		"transport/peer", "TestEntryIsNotAcknowledgedUntilDurableOnBothSides",
 		in("transport/peer", "RaftTransport.sendAppend", `t.config.Stored(lastCompared(request))`,
 			`t.config.Stored(min(lastCompared(request), request.PrevLogEntry+1))`)),
 	red("S16", "backup", "A backup at a follower waits for the leader's index.",

@@ -14,11 +14,11 @@ import (
 //go:embed assets
 var embedded embed.FS
 
-// Folder is the path below which the files of the page are served. The page itself is at /.
+// Folder is the URL path under which the console's files are served. The page itself is at /.
 const Folder = "/console/"
 
-// policy lets the page load its own files and ask its own node, and nothing else. Scripts cannot
-// make elements out of texts.
+// policy is the Content Security Policy. The page may load only its own files and call only its own
+// node. Scripts cannot create elements from strings.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
 	"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
 	"require-trusted-types-for 'script'; trusted-types 'none'"
@@ -30,15 +30,15 @@ var types = map[string]string{
 	".svg":  "image/svg+xml",
 }
 
-// asset is a file as it is served.
+// asset is a file that is ready to be served.
 type asset struct {
-	content []byte
-	kind    string
-	etag    string
+	content     []byte
+	contentType string
+	etag        string
 }
 
-// Handler serves the page and its files. The page holds nothing of the cluster, so everybody may
-// have it; what it asks for is not open.
+// Handler serves the page and its files. They contain no cluster data, so they need no
+// authentication; the API calls that the page makes do.
 func Handler() http.Handler {
 	assets := load()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -54,16 +54,15 @@ func Handler() http.Handler {
 		header.Set("Referrer-Policy", "no-referrer")
 		header.Set("Cross-Origin-Opener-Policy", "same-origin")
 		header.Set("Cross-Origin-Resource-Policy", "same-origin")
-		header.Set("Content-Type", file.kind)
-		// Browsers ask each time whether a file is still the same, so that those of two builds never
-		// mix.
+		header.Set("Content-Type", file.contentType)
+		// Browsers revalidate on every load, so that the files of two builds are never mixed.
 		header.Set("Cache-Control", "no-cache")
 		header.Set("ETag", file.etag)
 		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(file.content))
 	})
 }
 
-// load reads the embedded files, by the path at which each is served.
+// load reads the embedded files, keyed by URL path.
 func load() map[string]asset {
 	assets := map[string]asset{}
 	err := fs.WalkDir(embedded, "assets", func(name string, entry fs.DirEntry, err error) error {
@@ -80,13 +79,13 @@ func load() map[string]asset {
 			served = "/"
 		}
 		assets[served] = asset{
-			content: content, kind: types[path.Ext(name)],
+			content: content, contentType: types[path.Ext(name)],
 			etag: `"` + hex.EncodeToString(sum[:8]) + `"`,
 		}
 		return nil
 	})
 	if err != nil {
-		panic("the files of the console are part of the program: " + err.Error())
+		panic("cannot read the embedded console files: " + err.Error())
 	}
 	return assets
 }

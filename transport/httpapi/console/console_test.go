@@ -21,7 +21,7 @@ func get(t *testing.T, url string, header ...string) *httptest.ResponseRecorder 
 	return recorder
 }
 
-// eachAsset visits the files, by the path at which they are served.
+// eachAsset calls visit with the URL path and content of each file.
 func eachAsset(t *testing.T, visit func(served, content string)) {
 	t.Helper()
 	seen := 0
@@ -45,33 +45,33 @@ func eachAsset(t *testing.T, visit func(served, content string)) {
 
 func TestEveryFileIsServedSafely(t *testing.T) {
 	eachAsset(t, func(served, content string) {
-		answer := get(t, served)
-		if answer.Code != http.StatusOK || answer.Body.String() != content {
-			t.Errorf("%s: %d, %d bytes", served, answer.Code, answer.Body.Len())
+		response := get(t, served)
+		if response.Code != http.StatusOK || response.Body.String() != content {
+			t.Errorf("%s: %d, %d bytes", served, response.Code, response.Body.Len())
 		}
-		for name, wanted := range map[string]string{
+		for name, want := range map[string]string{
 			"Content-Security-Policy": "default-src 'none'", "X-Content-Type-Options": "nosniff",
 			"X-Frame-Options": "DENY", "Cache-Control": "no-cache", "Referrer-Policy": "no-referrer",
 			"Content-Type": types[path.Ext("index.html")],
 		} {
 			if name == "Content-Type" && served != "/" {
-				wanted = types[path.Ext(served)]
+				want = types[path.Ext(served)]
 			}
-			if got := answer.Header().Get(name); wanted == "" || !strings.Contains(got, wanted) {
-				t.Errorf("%s has the header %s: %q, want %q", served, name, got, wanted)
+			if got := response.Header().Get(name); want == "" || !strings.Contains(got, want) {
+				t.Errorf("%s has the header %s: %q, want %q", served, name, got, want)
 			}
 		}
-		if strings.Contains(answer.Header().Get("Content-Security-Policy"), "unsafe") {
-			t.Errorf("the policy of %s lets unsafe things pass", served)
+		if strings.Contains(response.Header().Get("Content-Security-Policy"), "unsafe") {
+			t.Errorf("the policy of %s allows unsafe sources", served)
 		}
-		etag := answer.Header().Get("ETag")
+		etag := response.Header().Get("ETag")
 		if again := get(t, served, "If-None-Match", etag); again.Code != http.StatusNotModified {
-			t.Errorf("%s is sent again to a browser that has it: %d", served, again.Code)
+			t.Errorf("%s with a matching ETag: got status %d, want 304", served, again.Code)
 		}
 	})
 	for _, missing := range []string{Folder, Folder + "index.html", Folder + "..%2fconsole.go"} {
-		if answer := get(t, missing); answer.Code != http.StatusNotFound {
-			t.Errorf("%s: %d", missing, answer.Code)
+		if response := get(t, missing); response.Code != http.StatusNotFound {
+			t.Errorf("%s: %d", missing, response.Code)
 		}
 	}
 }
@@ -83,24 +83,24 @@ var (
 		`innerHTML|outerHTML|insertAdjacentHTML|document\.write|eval\(|\bstyle="|\son[a-z]+="|<style`)
 )
 
-// The page works on a machine without the internet, and nobody else learns that it is open.
+// The page works without internet access and reveals its use to no third party.
 func TestFilesNameNoOtherHost(t *testing.T) {
 	eachAsset(t, func(served, content string) {
 		for _, found := range otherHosts.FindAllString(content, -1) {
-			if found != "http://www.w3.org/2000/svg" { // the name of a namespace
+			if found != "http://www.w3.org/2000/svg" { // an XML namespace
 				t.Errorf("%s names %s", served, found)
 			}
 		}
 		if found := unsafe.FindString(content); found != "" {
-			t.Errorf("%s has %q, which the policy forbids, or which reads texts as HTML", served, found)
+			t.Errorf("%s contains %q, which the policy forbids or which parses text as HTML", served, found)
 		}
 		for _, match := range references.FindAllStringSubmatch(content, -1) {
 			target := "/" + match[2]
 			if match[1] != "" {
 				target = path.Join(path.Dir(served), match[1])
 			}
-			if answer := get(t, target); answer.Code != http.StatusOK {
-				t.Errorf("%s refers to %s, which is not there", served, target)
+			if response := get(t, target); response.Code != http.StatusOK {
+				t.Errorf("%s refers to %s, which does not exist", served, target)
 			}
 		}
 	})

@@ -10,20 +10,20 @@ import (
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// BenchmarkAcquireAndRelease is two requests without their way over the network: by the native
-// service, and over connections to the Redis door.
+// BenchmarkAcquireAndRelease measures two requests without the network, once through the native
+// service and once through in-process connections to the Redis server.
 func BenchmarkAcquireAndRelease(b *testing.B) {
-	door, err := resp.NewServer(resp.Config{Node: transporttest.NewNode()})
+	server, err := resp.NewServer(resp.Config{Node: transporttest.NewNode()})
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer func() {
-		if err := door.Shutdown(b.Context()); err != nil {
+		if err := server.Shutdown(b.Context()); err != nil {
 			b.Error(err)
 		}
 	}()
 	for name, config := range map[string]Config{
-		"native": {Native: door.Native()}, "dialled": {Dial: door.Dial},
+		"native": {Native: server.Native()}, "dialled": {Dial: server.Dial},
 	} {
 		b.Run(name, func(b *testing.B) {
 			api := New(config)

@@ -8,9 +8,9 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-// Challenge is the header WWW-Authenticate of a refusal. To the requests of scripts it names a
-// scheme that browsers do not know, for else they would ask for a password themselves, and send it
-// from then on with every request, also with those that other sites cause.
+// Challenge returns the WWW-Authenticate header for a 401 response. For requests from scripts it
+// names a scheme that browsers do not know. Otherwise the browser would prompt for a password and
+// attach it to every later request, including cross-site ones.
 func Challenge(r *http.Request) string {
 	if strings.EqualFold(r.Header.Get("X-Requested-With"), "XMLHttpRequest") {
 		return `X-Basic realm="coordd"`
@@ -20,28 +20,28 @@ func Challenge(r *http.Request) string {
 
 var crossOrigin http.CrossOriginProtection
 
-// checkOrigin refuses changes that the page of another site made a browser ask for. Programs that
-// are no browsers pass.
+// checkOrigin rejects cross-origin browser requests that change state. Other clients are not
+// affected.
 func (a *API) checkOrigin(r *http.Request) *problem {
 	if err := crossOrigin.Check(r); err != nil {
-		return ofRow(transport.CrossOrigin, "a page of another site asked for this: %v", err)
+		return ofRow(transport.CrossOrigin, "cross-origin request rejected: %v", err)
 	}
-	if safe(r.Method) || r.Header.Get("Origin") == "" || a.guarded() || !arrivedOnLoopback(r) ||
-		namesLoopback(r.Host) {
+	if safe(r.Method) || r.Header.Get("Origin") == "" || a.requiresAuth() || !arrivedOnLoopback(r) ||
+		isRebindSafeHost(r.Host) {
 		return nil
 	}
-	// Another site can give its own name the address of this machine. Where nobody needs a password,
-	// only the name by which the browser asks tells that apart.
-	return ofRow(transport.CrossOrigin, "the page was loaded from %s, and this node serves its own "+
-		"machine alone, without passwords: open it at localhost, or set users", clipped(r.Host))
+	// With DNS rebinding, another site can point its name at this machine. Without authentication,
+	// only the Host header reveals that.
+	return ofRow(transport.CrossOrigin, "the page was loaded from %s, but this node has no users and "+
+		"serves only its own machine: open it at localhost, or configure users", clipped(r.Host))
 }
 
 func safe(method string) bool {
 	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
 }
 
-// guarded reports whether requests need credentials.
-func (a *API) guarded() bool {
+// requiresAuth reports whether requests need credentials.
+func (a *API) requiresAuth() bool {
 	return a.config.Native == nil || a.config.Native.Anonymous() == nil
 }
 
@@ -50,9 +50,9 @@ func arrivedOnLoopback(r *http.Request) bool {
 	return ok && address.IP.IsLoopback()
 }
 
-// namesLoopback reports whether the header Host is an address, which no other site can take over,
-// or a name that always means the machine itself.
-func namesLoopback(host string) bool {
+// isRebindSafeHost reports whether the Host header is an IP address or a name that always resolves
+// to this machine. No other site can control either.
+func isRebindSafeHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}

@@ -6,28 +6,28 @@ import (
 	"github.com/coordd/coordd/transport/resp"
 )
 
-// What a page of another site makes a browser send changes nothing, whoever is signed in there.
-func TestOtherSitesChangeNothing(t *testing.T) {
+// Cross-origin browser requests cannot change state.
+func TestCrossOriginWritesAreRejected(t *testing.T) {
 	s := open(t, nil)
-	const taken = `{"ttl_ms":60000}`
-	s.refuse(403, "cross_origin", "POST", "/v1/locks/job/acquire", taken,
+	const body = `{"ttl_ms":60000}`
+	s.refuse(403, "cross_origin", "POST", "/v1/locks/job/acquire", body,
 		"Sec-Fetch-Site", "cross-site", "Origin", "https://other.example")
-	s.refuse(403, "cross_origin", "POST", "/v1/locks/job/acquire", taken,
+	s.refuse(403, "cross_origin", "POST", "/v1/locks/job/acquire", body,
 		"Origin", "https://other.example")
 	s.refuse(403, "cross_origin", "DELETE", "/v1/sessions/1-0", "",
 		"Sec-Fetch-Site", "same-site", "Origin", "http://127.0.0.1:1", SecretHeader, "x")
 	s.want(200, "GET", "/v1/locks", "", "Sec-Fetch-Site", "cross-site")
-	s.want(200, "POST", "/v1/locks/job/acquire", taken,
+	s.want(200, "POST", "/v1/locks/job/acquire", body,
 		"Sec-Fetch-Site", "same-origin", "Origin", s.server.URL)
-	s.want(200, "POST", "/v1/locks/other/acquire", taken) // no browser
+	s.want(200, "POST", "/v1/locks/other/acquire", body) // not a browser
 }
 
-// A site can point its own name at this machine, and is then of the same origin for the browser.
-func TestNamesOfOtherSitesChangeNothingWithoutUsers(t *testing.T) {
-	ask := func(s *service, host string, with ...string) int {
+// A site that points its name at this machine has the same origin as far as the browser knows.
+func TestDNSRebindingIsRejectedWithoutUsers(t *testing.T) {
+	status := func(s *service, host string, headers ...string) int {
 		t.Helper()
 		request := s.request(t.Context(), "POST", "/v1/check",
-			`{"checks":[{"name":"job","hold":"1"}]}`, with...)
+			`{"checks":[{"name":"job","hold":"1"}]}`, headers...)
 		request.Host = host
 		request.Header.Set("Origin", "http://"+host)
 		response, err := s.server.Client().Do(request)
@@ -41,20 +41,20 @@ func TestNamesOfOtherSitesChangeNothingWithoutUsers(t *testing.T) {
 		"localhost:7480": 200, "127.0.0.1:7480": 200, "[::1]:7480": 200, "coordd.localhost": 200,
 		"rebound.example:7480": 403, "localhost.example": 403,
 	} {
-		if got := ask(s, host); got != want {
-			t.Errorf("a page of %s is answered with %d, want %d", host, got, want)
+		if got := status(s, host); got != want {
+			t.Errorf("Host %s: got status %d, want %d", host, got, want)
 		}
 	}
-	guarded := open(t, func(config *resp.Config) {
+	withUsers := open(t, func(config *resp.Config) {
 		config.Users = []resp.User{{Name: "ops", Passwords: []string{"two"}, Operator: true}}
 	})
-	if got := ask(guarded, "coordd.example", guarded.as("ops", "two")...); got != 200 {
-		t.Errorf("a page behind a name is answered with %d where there are users", got)
+	if got := status(withUsers, "coordd.example", withUsers.as("ops", "two")...); got != 200 {
+		t.Errorf("a host name with users configured: got status %d, want 200", got)
 	}
 }
 
-// A browser that is told of the scheme Basic asks for a password itself, and keeps it.
-func TestScriptsAreNotToldOfBasic(t *testing.T) {
+// A browser that receives a Basic challenge prompts for a password and caches it.
+func TestScriptsGetNoBasicChallenge(t *testing.T) {
 	s := open(t, func(config *resp.Config) {
 		config.Users = []resp.User{{Name: "ops", Passwords: []string{"two"}, Operator: true}}
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/coordd/coordd/transport/resp"
 )
 
-// transfers is a transport.Admin that notes to whom leadership goes.
+// transfers is a transport.Admin that records the targets of leadership transfers.
 type transfers struct {
 	transport.Admin
 
@@ -29,7 +29,7 @@ func (a *transfers) TransferLeadership(_ context.Context, to string) error {
 	return nil
 }
 
-// cluster asks for every answer about the nodes.
+// cluster calls every cluster route.
 func (s *service) cluster() {
 	s.t.Helper()
 	nodes, _ := s.want(200, "GET", "/v1/nodes", "").body["nodes"].([]any)
@@ -38,18 +38,18 @@ func (s *service) cluster() {
 	}
 	first, second := nodes[0].(map[string]any), nodes[1].(map[string]any)
 	if first["self"] != true || first["answers"] != true || first["role"] != "leader" {
-		s.t.Errorf("the node says of itself: %v", first)
+		s.t.Errorf("wrong status for the node itself: %v", first)
 	}
 	if second["answers"] != false || second["problem"] == "" || second["ready"] != false {
-		s.t.Errorf("a node that does not answer is told as %v", second)
+		s.t.Errorf("wrong status for an unreachable node: %v", second)
 	}
 	rates := s.want(200, "GET", "/v1/rates", "")
 	if seconds, _ := rates.body["seconds"].([]any); len(seconds) == 0 {
-		s.t.Errorf("nothing has happened: %v", rates.body)
+		s.t.Errorf("no activity was reported: %v", rates.body)
 	}
 	user := s.want(200, "GET", "/v1/user", "").body
 	if user["name"] != "default" || user["operator"] != true || user["password"] != false {
-		s.t.Errorf("everybody is %v", user)
+		s.t.Errorf("wrong anonymous user: %v", user)
 	}
 	s.want(204, "POST", "/v1/leadership/transfer", `{"to":"n2"}`)
 	s.want(204, "POST", "/v1/leadership/transfer", `{}`)
@@ -57,7 +57,7 @@ func (s *service) cluster() {
 	s.refuse(400, "bad_request", "POST", "/v1/leadership/transfer", `{"to":""}`)
 }
 
-func TestOnlyOperatorsHandLeadershipOver(t *testing.T) {
+func TestLeadershipTransferRequiresOperator(t *testing.T) {
 	admin := &transfers{}
 	s := open(t, func(config *resp.Config) {
 		config.Admin = admin
@@ -70,7 +70,7 @@ func TestOnlyOperatorsHandLeadershipOver(t *testing.T) {
 	s.refuse(403, "no_permission", "POST", "/v1/leadership/transfer", `{}`, s.as("app", "one")...)
 	if user := s.want(200, "GET", "/v1/user", "", s.as("app", "one")...).body; user["name"] != "app" ||
 		user["operator"] != false || user["password"] != true {
-		t.Errorf("app is told that it is %v", user)
+		t.Errorf("wrong user for app: %v", user)
 	}
 	if len(admin.to) > 0 {
 		t.Errorf("leadership went to %q", admin.to)
@@ -81,14 +81,14 @@ func TestOnlyOperatorsHandLeadershipOver(t *testing.T) {
 	}
 }
 
-// as gives the header with a user's credentials.
+// as returns the Authorization header for a user.
 func (s *service) as(name, password string) []string {
 	r := s.request(s.t.Context(), "GET", "/", "")
 	r.SetBasicAuth(name, password)
 	return []string{"Authorization", r.Header.Get("Authorization")}
 }
 
-func TestEventsOfWhatWasLost(t *testing.T) {
+func TestEventsFilteredByLost(t *testing.T) {
 	s := open(t, nil)
 	for _, name := range []string{"kept", "given", "taken"} {
 		grant := s.want(200, "POST", "/v1/locks/"+name+"/acquire", `{"ttl_ms":60000}`)
@@ -106,8 +106,8 @@ func TestEventsOfWhatWasLost(t *testing.T) {
 	}
 }
 
-// A dashboard's user sees locks and cannot take one.
-func TestAReaderOnlyReads(t *testing.T) {
+// A read-only user can list locks but cannot acquire one.
+func TestReaderCannotWrite(t *testing.T) {
 	s := open(t, func(config *resp.Config) {
 		config.Users = []resp.User{{Name: "metrics", Passwords: []string{"m"}, Reader: true}}
 	})
@@ -118,8 +118,8 @@ func TestAReaderOnlyReads(t *testing.T) {
 	s.refuse(403, "no_permission", "POST", "/v1/sessions", `{}`, reader...)
 }
 
-// Quotas hold at this door too, and what gives back goes on.
-func TestAUserAtAQuota(t *testing.T) {
+// Quotas also apply over HTTP. Renewals and releases still succeed at the limit.
+func TestQuotasApplyOverHTTP(t *testing.T) {
 	s := open(t, func(config *resp.Config) {
 		config.Users = []resp.User{
 			{

@@ -12,130 +12,129 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// dialler has the Redis door behind [Config.Dial] carry the commands of one request out, each over
-// a connection of its own.
-type dialler struct {
+// dialExecutor executes the commands of one request on the Redis server behind [Config.Dial], each
+// on its own connection.
+type dialExecutor struct {
 	dial    func(context.Context, net.Addr) (net.Conn, error)
 	request *http.Request
 }
 
-// line is one connection to the Redis door.
-type line struct {
+// respConn is one connection to the Redis server.
+type respConn struct {
 	net.Conn
 	replies *wire.Replies
 }
 
-// errNotSent says that a line broke before the Redis door had a whole command: nothing was run.
+// errNotSent means that the connection broke before the whole command was sent, so it did not run.
 var errNotSent = errors.New("the command was not sent")
 
-func (d dialler) ask(ctx context.Context, words []string) command.Reply {
-	l, refusal := d.connect(ctx)
+func (d dialExecutor) execute(ctx context.Context, words []string) command.Reply {
+	conn, refusal := d.connect(ctx)
 	if refusal != nil {
 		return *refusal
 	}
-	defer l.Close()
-	// The Redis door sees by that that nobody waits any more.
-	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	answer, err := l.exchange(words)
+	defer conn.Close()
+	// Closing the connection signals the Redis server that the client is gone.
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	reply, err := conn.exchange(words)
 	switch {
 	case errors.Is(err, errNotSent):
-		return *unserved(err)
+		return *unavailable(err)
 	case err != nil:
-		return command.Errorf(command.CodeUnknownOutcome, "the node gave no answer: %v", err)
+		return command.Errorf(command.CodeUnknownOutcome, "the node did not reply: %v", err)
 	}
-	return replyOf(answer)
+	return replyOf(reply)
 }
 
-// unserved is the answer when no command has reached the Redis door.
-func unserved(err error) *command.Reply {
+// unavailable returns the reply for a command that did not reach the Redis server.
+func unavailable(err error) *command.Reply {
 	refusal := command.Errorf(command.CodeShuttingDown,
-		"this node takes no command: %v; nothing was done; another one serves", err)
+		"this node is not accepting commands: %v; nothing was done; try another node", err)
 	return &refusal
 }
 
-// connect opens a line: version 3 of the protocol, and the user's name and password when the
-// request has them.
-func (d dialler) connect(ctx context.Context) (*line, *command.Reply) {
+// connect opens a RESP3 connection, authenticated with the request's credentials if it has any.
+func (d dialExecutor) connect(ctx context.Context) (*respConn, *command.Reply) {
 	connection, err := d.dial(ctx, address(d.request.RemoteAddr))
 	if err != nil {
-		return nil, unserved(err)
+		return nil, unavailable(err)
 	}
-	l := &line{Conn: connection, replies: wire.NewReplies(connection, wire.ReplyLimits{})}
+	conn := &respConn{Conn: connection, replies: wire.NewReplies(connection, wire.ReplyLimits{})}
 	hello := []string{"HELLO", "3"}
 	name, password, given := d.request.BasicAuth()
 	if given {
 		hello = append(hello, "AUTH", name, password)
 	}
-	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	answer, err := l.exchange(hello)
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	reply, err := conn.exchange(hello)
 	if err != nil {
-		_ = l.Close()
-		return nil, unserved(err)
+		_ = conn.Close()
+		return nil, unavailable(err)
 	}
-	if refusal := replyOf(answer); refusal.IsError() {
-		_ = l.Close()
+	if refusal := replyOf(reply); refusal.IsError() {
+		_ = conn.Close()
 		if refusal.Code == command.CodeNoAuth {
-			refusal = command.Errorf(command.CodeNoAuth, needsUser)
+			refusal = command.Errorf(command.CodeNoAuth, authRequiredMessage)
 		}
 		return nil, &refusal
 	}
-	return l, nil
+	return conn, nil
 }
 
-// exchange sends a command and reads its answer, past what is pushed. A command of which a part is
-// missing is never run, so only a whole one leaves its fate open.
-func (l *line) exchange(words []string) (wire.Value, error) {
+// exchange sends a command and reads its reply, skipping push messages. A partial command never
+// runs, so the outcome can be unknown only if the whole command was sent.
+func (conn *respConn) exchange(words []string) (wire.Value, error) {
 	request := wire.AppendRequest(nil, words...)
-	if n, err := l.Write(request); err != nil && n < len(request) {
+	if n, err := conn.Write(request); err != nil && n < len(request) {
 		return wire.Value{}, errors.Join(errNotSent, err)
 	}
 	for {
-		value, err := l.replies.Read()
+		value, err := conn.replies.Read()
 		if err != nil || value.Type != wire.Push {
 			return value, err
 		}
 	}
 }
 
-func (d dialler) follow(
+func (d dialExecutor) follow(
 	ctx context.Context,
 	words []string,
 	stream *eventStream,
 ) *command.Reply {
-	l, refusal := d.connect(ctx)
+	conn, refusal := d.connect(ctx)
 	if refusal != nil {
 		return refusal
 	}
-	defer l.Close()
-	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	answer, err := l.exchange(words)
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	reply, err := conn.exchange(words)
 	if err != nil {
-		return unserved(err)
+		return unavailable(err)
 	}
-	begun := replyOf(answer)
-	if begun.IsError() {
-		return &begun
+	subscribed := replyOf(reply)
+	if subscribed.IsError() {
+		return &subscribed
 	}
-	position, _ := begun.Lookup("position")
+	position, _ := subscribed.Lookup("position")
 	for err = stream.begin(string(position.Text)); err == nil; {
 		var push wire.Value
-		if push, err = l.replies.Read(); err != nil || len(push.Elements) < 2 {
+		if push, err = conn.replies.Read(); err != nil || len(push.Elements) < 2 {
 			continue
 		}
 		switch string(push.Elements[0].Text) {
 		case "event":
 			err = stream.write(appendMessage(nil, replyOf(push.Elements[1])))
 		case "events-lost":
-			why := push.Elements[len(push.Elements)-1].Text
-			lost := replyOf(wire.Value{Type: wire.Error, Text: why})
+			reason := push.Elements[len(push.Elements)-1].Text
+			lost := replyOf(wire.Value{Type: wire.Error, Text: reason})
 			stream.lost(string(push.Elements[1].Text), lost)
 			return nil
 		}
 	}
-	return nil // the client or the node has gone
+	return nil // the client or the node is gone
 }
 
-// replyOf is the reply that a value tells.
+// replyOf converts a RESP value to a reply.
 func replyOf(value wire.Value) command.Reply {
 	reply := command.Reply{Text: value.Text, Integer: value.Integer}
 	switch value.Type {
@@ -160,11 +159,12 @@ func replyOf(value wire.Value) command.Reply {
 	return reply
 }
 
-// codeAttribute is the key of the attribute with an error's code that the Redis door sends on
-// connections within the process.
+// codeAttribute is the RESP attribute in which the Redis server sends an error's code on in-process
+// connections.
 const codeAttribute = "code"
 
-// codeOf is the code that came with an error, else the first in the table with its first word.
+// codeOf returns the code attribute of an error or, without one, the first code in the table that
+// has the error's prefix.
 func codeOf(value wire.Value) command.Code {
 	for i := 0; i+1 < len(value.Attributes); i += 2 {
 		if string(value.Attributes[i].Text) == codeAttribute {

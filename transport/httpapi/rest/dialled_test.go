@@ -11,14 +11,14 @@ import (
 	"github.com/coordd/coordd/transport/resp"
 )
 
-// openDialled starts a service whose commands travel to the Redis door.
+// openDialled starts a service that sends its commands to the Redis server through Dial.
 func openDialled(t *testing.T, change func(*resp.Config)) *service {
 	t.Helper()
-	return openAs(t, change, func(door *resp.Server) Config { return Config{Dial: door.Dial} })
+	return openAs(t, change, func(s *resp.Server) Config { return Config{Dial: s.Dial} })
 }
 
-// Programs that give the Redis door by its Dial get the same answers.
-func TestADialledDoorServes(t *testing.T) {
+// Programs that set Config.Dial get the same responses.
+func TestDialConfigServesRequests(t *testing.T) {
 	s := openDialled(t, nil)
 	listener := s.listen(t.Context(), "/v1/events?name=job")
 	listener.next()
@@ -26,7 +26,7 @@ func TestADialledDoorServes(t *testing.T) {
 	grant := s.want(200, "POST", "/v1/locks/job/acquire", `{"session":"`+id+`"}`, with...)
 	_, began := listener.event()
 	if began["type"] != "began" || began["token"] != grant.text("token") {
-		t.Errorf("the stream told %v", began)
+		t.Errorf("unexpected event: %v", began)
 	}
 	held := s.refuse(409, "held", "POST", "/v1/locks/job/acquire", `{"ttl_ms":5000}`)
 	if details, _ := held.body["details"].(map[string]any); details["session"] != id {
@@ -36,12 +36,12 @@ func TestADialledDoorServes(t *testing.T) {
 	s.queued("job", 1)
 	s.want(204, "DELETE", "/v1/sessions/"+id, "", with...)
 	if next := <-waiting; next.status != 200 || next.text("name") != "job" {
-		t.Errorf("who waited was told %d %v", next.status, next.body)
+		t.Errorf("the waiter got %d %v", next.status, next.body)
 	}
 	s.refuse(400, "bad_request", "GET", "/v1/events?after=x", "", "Accept", "text/event-stream")
 }
 
-func TestADialledDoorHasUsers(t *testing.T) {
+func TestDialConfigAuthenticates(t *testing.T) {
 	s := openDialled(t, func(config *resp.Config) {
 		config.Users = []resp.User{{Name: "app", Passwords: []string{"one"}}}
 	})
@@ -56,7 +56,7 @@ func basic(name, password string) string {
 	return request.Header.Get("Authorization")
 }
 
-func TestADialledDoorThatStops(t *testing.T) {
+func TestDialConfigShutdown(t *testing.T) {
 	s := openDialled(t, func(config *resp.Config) { config.Node = forgetful{config.Node} })
 	lost, _ := s.listen(t.Context(), "/v1/events?after=1-0").event()
 	if lost.event != "events-lost" || lost.id != "" {
@@ -68,7 +68,7 @@ func TestADialledDoorThatStops(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m, more := listener.next(); more {
-		t.Errorf("a node that stops told %+v", m)
+		t.Errorf("event after shutdown: %+v", m)
 	}
 	s.refuse(503, "shutting_down", "GET", "/v1/locks", "")
 }
@@ -82,7 +82,7 @@ func list(t *testing.T, api *API) *httptest.ResponseRecorder {
 	return recorder
 }
 
-// silent takes a whole command, or only a part of it, and ends the connection without an answer.
+// silent reads a whole command or part of one, and closes the connection without a reply.
 func silent(whole bool) func(context.Context, net.Addr) (net.Conn, error) {
 	return func(context.Context, net.Addr) (net.Conn, error) {
 		ours, theirs := net.Pipe()
@@ -104,17 +104,18 @@ func silent(whole bool) func(context.Context, net.Addr) (net.Conn, error) {
 	}
 }
 
-// Only a command that was sent whole can have run.
-func TestWhatABrokenConnectionMeans(t *testing.T) {
+// Only a command that was sent completely can have run.
+func TestBrokenConnectionStatus(t *testing.T) {
 	for whole, want := range map[bool]int{true: 504, false: 503} {
-		if answer := list(t, New(Config{Dial: silent(whole)})); answer.Code != want {
-			t.Errorf("whole %v: %d %s, want %d", whole, answer.Code, answer.Body, want)
+		if response := list(t, New(Config{Dial: silent(whole)})); response.Code != want {
+			t.Errorf("whole %v: %d %s, want %d", whole, response.Code, response.Body, want)
 		}
 	}
 	refuses := func(context.Context, net.Addr) (net.Conn, error) {
-		return nil, errors.New("the door is closed")
+		return nil, errors.New("the server is closed")
 	}
-	if answer := list(t, New(Config{Dial: refuses})); answer.Code != http.StatusServiceUnavailable {
-		t.Errorf("without a door: %d %s", answer.Code, answer.Body)
+	response := list(t, New(Config{Dial: refuses}))
+	if response.Code != http.StatusServiceUnavailable {
+		t.Errorf("when Dial fails: %d %s", response.Code, response.Body)
 	}
 }

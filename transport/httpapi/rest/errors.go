@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/transport/native"
 )
 
-// Errors that every operation may answer, and those of operations of one kind.
+// Errors that every operation may return, and those shared by a group of operations.
 var (
 	errorsOfAll = []command.Code{
 		command.CodeGeneric, command.CodeLimit, command.CodeQuota, command.CodeNoAuth,
@@ -24,7 +24,7 @@ var (
 	errorsOfHolds = []command.Code{command.CodeNotHeld}
 )
 
-// errorsOf are what else single operations answer.
+// errorsOf lists the additional errors of individual operations.
 var errorsOf = map[string][]command.Code{
 	"getSession":     {command.CodeNoSession},
 	"killSession":    {command.CodeNoSession},
@@ -52,7 +52,7 @@ var errorsOf = map[string][]command.Code{
 	"acquirePermits": {command.CodeLocked},
 }
 
-// errors are the names of the errors that the route may answer, by their HTTP status.
+// errors returns the names of the errors that the route may return, by HTTP status.
 func (r *route) errors() map[int][]string {
 	codes := slices.Concat(errorsOfAll, errorsOf[r.id])
 	if r.field("session", inBody) != nil {
@@ -80,7 +80,7 @@ func (r *route) errors() map[int][]string {
 	return byStatus(codes)
 }
 
-// commonErrors are those of an operation without errors of its own.
+// commonErrors returns the errors of an operation that has no specific ones.
 func commonErrors() map[int][]string {
 	return byStatus(errorsOfAll, transport.CrossOrigin, transport.TooLarge,
 		transport.UnsupportedMediaType)

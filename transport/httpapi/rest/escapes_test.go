@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestTextsAreWrittenAsPackageJSONWritesThem(t *testing.T) {
+func TestAppendTextMatchesEncodingJSON(t *testing.T) {
 	texts := []string{"", "order:7", "é", "\u2028"}
 	for c := range 256 {
 		texts = append(texts, string([]byte{'a', byte(c), 'z'}))

@@ -15,12 +15,12 @@ func (s *service) join(pool, worker, id, secret string) {
 	request := s.request(s.t.Context(), "GET", "/", "")
 	words := []string{"POOL.JOIN", pool, worker, "SESSION", id, secret, "ZONE", "north",
 		"ADDRESS", "10.0.0.1:80"}
-	asker, leave, p := s.api.admit(request, words)
+	executor, leave, p := s.api.admit(request, words)
 	if p != nil {
 		s.t.Fatal(p.Message)
 	}
 	defer leave()
-	answer := asker.ask(s.t.Context(), words)
+	answer := executor.execute(s.t.Context(), words)
 	if answer.IsError() {
 		s.t.Fatalf("join: %s", answer.Text)
 	}

@@ -7,38 +7,39 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// repeatable is an acquire without a session that names its owner. It has no request number under
-// which the cluster would remember its answer, but its hold bears the owner, so a repeated request
-// finds the hold that the first one got before its answer was lost.
+// repeatable is an acquire that has an owner but no session. It has no request number under which
+// the cluster could deduplicate it. But its hold records the owner, so a retry can find the hold of
+// a first attempt whose response was lost.
 type repeatable struct {
-	asker
+	executor
 	name, owner string
 }
 
-// askOnce has a command carried out. A repeatable acquire gives what its owner has already.
-func askOnce(
+// executeIdempotent executes a command. A repeatable acquire returns the owner's existing hold, if
+// there is one.
+func executeIdempotent(
 	ctx context.Context,
-	asker asker,
+	executor executor,
 	route *route,
 	g *given,
 	words []string,
 ) command.Reply {
-	again, repeats := repeatableOf(asker, route, g)
-	if !repeats {
-		return asker.ask(ctx, words)
+	acquire, ok := repeatableOf(executor, route, g)
+	if !ok {
+		return executor.execute(ctx, words)
 	}
-	if present, found := again.grant(ctx); found {
-		return present
+	if existing, found := acquire.grant(ctx); found {
+		return existing
 	}
-	answer := asker.ask(ctx, words)
-	if present, found := again.refused(ctx, answer); found {
-		return present
+	answer := executor.execute(ctx, words)
+	if existing, found := acquire.afterConflict(ctx, answer); found {
+		return existing
 	}
 	return answer
 }
 
-// repeatableOf reports whether the request is one.
-func repeatableOf(asker asker, route *route, g *given) (repeatable, bool) {
+// repeatableOf returns the request as a repeatable acquire, if it is one.
+func repeatableOf(executor executor, route *route, g *given) (repeatable, bool) {
 	owner, _ := g.body["owner"].(string)
 	if route.answer.kind != granted || owner == "" || g.body["session"] != nil {
 		return repeatable{}, false
@@ -47,29 +48,29 @@ func repeatableOf(asker asker, route *route, g *given) (repeatable, bool) {
 	if names, _ := g.body["names"].([]any); len(names) > 0 {
 		name, _ = names[0].(string)
 	}
-	return repeatable{asker: asker, name: name, owner: owner}, name != ""
+	return repeatable{executor: executor, name: name, owner: owner}, name != ""
 }
 
-// grant is what the owner has already. Without anything, or an answer, it is false.
+// grant returns the owner's existing grant. It returns false if there is none or the lookup fails.
 func (o repeatable) grant(ctx context.Context) (command.Reply, bool) {
-	info := o.ask(ctx, []string{"LOCK.INFO", o.name})
+	info := o.execute(ctx, []string{"LOCK.INFO", o.name})
 	holders, _ := info.Lookup("holders")
 	for _, holder := range holders.Elements {
 		owner, _ := holder.Lookup("owner")
 		session, _ := holder.Lookup("session")
-		kept, _ := holder.Lookup("kept") // the hold is over, only its place is kept
+		kept, _ := holder.Lookup("kept") // the hold has ended and only its reservation remains
 		if string(owner.Text) == o.owner && len(session.Text) == 0 && len(kept.Text) == 0 {
 			waiter, _ := holder.Lookup("waiter")
-			grant := o.ask(ctx, []string{"LOCK.AWAIT", o.name, string(waiter.Text)})
+			grant := o.execute(ctx, []string{"LOCK.AWAIT", o.name, string(waiter.Text)})
 			return grant, !grant.IsError()
 		}
 	}
 	return command.Reply{}, false
 }
 
-// refused looks again when an acquire was refused because of the owner's own hold: that of a first
-// request which ran at the same time.
-func (o repeatable) refused(
+// afterConflict repeats the lookup if an acquire failed because of the owner's own hold, which a
+// concurrent first attempt acquired.
+func (o repeatable) afterConflict(
 	ctx context.Context,
 	answer command.Reply,
 ) (command.Reply, bool) {

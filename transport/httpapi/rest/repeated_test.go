@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// An acquire without a session whose answer was lost is sent again, and gets the hold that the
-// first one got: no second permit, and no refusal by its own lock.
-func TestAnAcquireWithoutASessionCanBeRepeated(t *testing.T) {
+// A retried acquire without a session returns the hold of the first attempt. It neither takes a
+// second permit nor conflicts with its own lock.
+func TestAcquireWithoutSessionIsIdempotent(t *testing.T) {
 	s := open(t, nil)
 	for path, extra := range map[string]string{
 		"/v1/locks/job/acquire":       ``,
@@ -33,16 +33,16 @@ func TestAnAcquireWithoutASessionCanBeRepeated(t *testing.T) {
 	s.want(200, "POST", "/v1/locks/job/acquire", `{"ttl_ms": 10000, "owner": "request-1"}`)
 }
 
-// A generated client takes an integer without a format for one of 32 bits, which replicated time
-// outgrows after 25 days.
+// Generated clients treat an integer without a format as 32 bits, which replicated time overflows
+// after 25 days.
 func TestEveryIntegerHas64Bits(t *testing.T) {
 	var document any
 	if err := json.Unmarshal(Document(), &document); err != nil {
 		t.Fatal(err)
 	}
 	integers := 0
-	var look func(path string, value any)
-	look = func(path string, value any) {
+	var walk func(path string, value any)
+	walk = func(path string, value any) {
 		switch value := value.(type) {
 		case map[string]any:
 			if value["type"] == "integer" {
@@ -50,16 +50,16 @@ func TestEveryIntegerHas64Bits(t *testing.T) {
 					t.Errorf("%s has the format %v", path, value["format"])
 				}
 			}
-			for key, one := range value {
-				look(path+"/"+key, one)
+			for key, child := range value {
+				walk(path+"/"+key, child)
 			}
 		case []any:
-			for _, one := range value {
-				look(path, one)
+			for _, child := range value {
+				walk(path, child)
 			}
 		}
 	}
-	look("", document)
+	walk("", document)
 	if integers < 50 {
 		t.Errorf("only %d integers were found", integers)
 	}

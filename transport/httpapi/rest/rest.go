@@ -55,7 +55,7 @@ func New(config Config) *API {
 		document: Document(),
 	}
 	if config.Native != nil {
-		a.feed = config.Native.NewFeed(keptEventBytes, appendEvent)
+		a.feed = config.Native.NewFeed(eventCacheBytes, appendEvent)
 	}
 	return a
 }
@@ -80,7 +80,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // serve answers a request, or gives the problem that is its answer.
 func (a *API) serve(w http.ResponseWriter, r *http.Request) *problem {
 	if a.config.Authorize != nil && !a.config.Authorize(r) {
-		return ofCode(command.CodeNoAuth, needsUser)
+		return ofCode(command.CodeNoAuth, authRequiredMessage)
 	}
 	if p := a.checkOrigin(r); p != nil {
 		return p
@@ -100,7 +100,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *problem {
 	if p != nil {
 		return p
 	}
-	asker, done, p := a.admit(r, words)
+	executor, done, p := a.admit(r, words)
 	if p != nil {
 		return p
 	}
@@ -115,9 +115,9 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *problem {
 	// read, so what the server reads from now on is only whether the client is still there.
 	patiently(w)
 	if streams {
-		return a.stream(w, r, g, asker)
+		return a.stream(w, r, g, executor)
 	}
-	answer := askOnce(r.Context(), asker, route, g, words)
+	answer := executeIdempotent(r.Context(), executor, route, g, words)
 	if answer.IsError() {
 		return problemOf(answer)
 	}

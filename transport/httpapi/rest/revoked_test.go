@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/transport/resp"
 )
 
-func TestStreamsAndWaitsEndWithTheirUsersPermissions(t *testing.T) {
+func TestStreamsAndWaitsEndWhenPermissionsAreRevoked(t *testing.T) {
 	ops := resp.User{Name: "ops", Passwords: []string{"o"}, Operator: true}
 	app := resp.User{Name: "app", Passwords: []string{"a"}}
 	narrowed := app
@@ -29,7 +29,7 @@ func TestStreamsAndWaitsEndWithTheirUsersPermissions(t *testing.T) {
 			queued(1)
 			stream := s.listen(ctx, "/v1/events?name=payroll", asApp...)
 
-			// A reload that changes nothing ends nothing, and must not hide the next one.
+			// A reload without changes must end nothing, and must not mask the next reload.
 			if err := s.door.SetUsers([]resp.User{ops, app}); err != nil {
 				t.Fatal(err)
 			}

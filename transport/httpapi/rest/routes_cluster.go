@@ -4,16 +4,16 @@ import (
 	"net/http"
 )
 
-// maxNodeID is the longest id of a node, in bytes.
+// maxNodeID is the maximum length of a node ID, in bytes.
 const maxNodeID = 64
 
-// clusterRoutes are about the nodes, for operators and the console.
+// clusterRoutes are the routes for operators and the console.
 var clusterRoutes = []*route{
 	{
 		method: http.MethodGet, pattern: "/v1/nodes", id: "listNodes", command: "COORDD.NODES",
 		group: "cluster",
-		summary: "Asks every member how it is, and tells what each answered. " +
-			"It needs no leader, and takes about a second when a member does not answer.",
+		summary: "Returns the status of every member. " +
+			"It needs no leader, and takes about a second if a member does not respond.",
 		answer: answer{
 			kind: listed, status: http.StatusOK, shape: nodesShape, list: "nodes", says: "all members",
 		},
@@ -21,74 +21,74 @@ var clusterRoutes = []*route{
 	{
 		method: http.MethodGet, pattern: "/v1/rates", id: "getRates", command: "COORDD.RATES",
 		group:   "cluster",
-		summary: "Tells what the cluster did in each of the last 300 seconds.",
+		summary: "Returns activity counts for each of the last 300 seconds.",
 		answer:  answer{status: http.StatusOK, shape: ratesShape, says: "seconds and their counts"},
 	},
 	{
 		method: http.MethodGet, pattern: "/v1/user", id: "getUser", command: "COORDD.WHOAMI",
 		group:   "cluster",
-		summary: "Tells whom this request acts for, and what that user may do.",
+		summary: "Returns the authenticated user and its permissions.",
 		answer:  answer{status: http.StatusOK, shape: userShape, says: "the user"},
 	},
 	{
 		method: http.MethodPost, pattern: "/v1/leadership/transfer", id: "transferLeadership",
 		command: "COORDD.TRANSFER", group: "cluster", operators: true,
-		summary: "Hands leadership of the cluster to a voter that has caught up; for operators.",
+		summary: "Transfers leadership to a voter that has caught up; for operators.",
 		fields: []field{{
 			name: "to", in: inBody, least: 1, most: maxNodeID,
-			about: "id of the node; the leader chooses when it is not given",
+			about: "id of the target node; if omitted, the leader chooses",
 		}},
-		answer: answer{kind: nothing, status: http.StatusNoContent, says: "another node leads"},
+		answer: answer{kind: nothing, status: http.StatusNoContent, says: "another node is the leader"},
 	},
 }
 
 var (
-	nodeShape = &shape{"Node", "A member, and how it is. What only its own answer could tell is " +
-		"empty, 0 or false when it does not answer.", []property{
+	nodeShape = &shape{"Node", "A member and its status. Fields that the member reports itself are " +
+		"empty, 0 or false if it does not respond.", []property{
 		{name: "node_id", about: "id of the node"},
-		{name: "voter", is: aFlag, about: "it votes"},
-		{name: "leader", is: aFlag, about: "it leads, as the node knows that was asked"},
-		{name: "self", is: aFlag, about: "it is the node that was asked"},
-		{name: "peer_address", about: "where other nodes reach it"},
-		{name: "redis_address", about: "where Redis clients reach it, empty when it is not known"},
-		{name: "http_address", about: "where HTTP clients reach it, empty when it is not known"},
-		{name: "gossip", about: "alive, suspect, dead, left or unknown, as gossip sees it"},
-		{name: "answers", is: aFlag, about: "it told its status"},
-		{name: "problem", about: "why it did not, else empty"},
-		{name: "round_trip_us", is: aNumber, about: "how long its answer took, in microseconds"},
+		{name: "voter", is: aFlag, about: "whether it is a voter"},
+		{name: "leader", is: aFlag, about: "whether the queried node sees it as the leader"},
+		{name: "self", is: aFlag, about: "whether it is the queried node"},
+		{name: "peer_address", about: "address for other nodes"},
+		{name: "redis_address", about: "address for Redis clients, empty if unknown"},
+		{name: "http_address", about: "address for HTTP clients, empty if unknown"},
+		{name: "gossip", about: "gossip state: alive, suspect, dead, left or unknown"},
+		{name: "answers", is: aFlag, about: "whether it responded"},
+		{name: "problem", about: "why it did not respond, otherwise empty"},
+		{name: "round_trip_us", is: aNumber, about: "response time, in microseconds"},
 		{name: "role", about: "leader, follower, candidate, waiting or stopped, or empty"},
-		{name: "ready", is: aFlag, about: "it can serve"},
-		{name: "ready_reason", about: "why it cannot"},
-		{name: "term", is: aNumber, about: "Raft term in which it is"},
-		{name: "commit_index", is: aNumber, about: "highest log index that it knows as committed"},
-		{name: "applied_index", is: aNumber, about: "highest log index that it has run"},
+		{name: "ready", is: aFlag, about: "whether it can serve requests"},
+		{name: "ready_reason", about: "why it is not ready"},
+		{name: "term", is: aNumber, about: "its current Raft term"},
+		{name: "commit_index", is: aNumber, about: "highest log index that it knows is committed"},
+		{name: "applied_index", is: aNumber, about: "highest log index that it has applied"},
 		{name: "last_index", is: aNumber, about: "highest index in its log"},
 		{name: "uptime_ms", is: aNumber, about: "milliseconds since it started"},
-		{name: "version", about: "of its program"},
-		{name: "host", about: "host name of its machine, empty when it is not known"},
-		{name: "zone", about: "its failure domain, empty when it is not known"},
+		{name: "version", about: "its coordd version"},
+		{name: "host", about: "host name of its machine, empty if unknown"},
+		{name: "zone", about: "its failure domain, empty if unknown"},
 	}}
 	nodesShape = &shape{"NodeList", "The members of the cluster.", []property{
 		{name: "nodes", is: objects, of: nodeShape, about: "in the order of the configuration"},
 	}}
-	secondShape = &shape{"Second", "What the log did in one second.", []property{
-		{name: "at_ms", is: aNumber, about: "replicated instant at which the second began"},
+	secondShape = &shape{"Second", "Activity counts for one second.", []property{
+		{name: "at_ms", is: aNumber, about: "start of the second in replicated time"},
 		{name: "commands", is: aNumber, about: "commands in the log, renewals included"},
-		{name: "grants", is: aNumber, about: "names that got an owner"},
-		{name: "releases", is: aNumber, about: "owners that gave a name back"},
-		{name: "losses", is: aNumber, about: "owners that lost a name: by expiry, by force, or with " +
+		{name: "grants", is: aNumber, about: "locks granted and Redis keys created"},
+		{name: "releases", is: aNumber, about: "holds released by their owner"},
+		{name: "losses", is: aNumber, about: "holds lost by expiry, by force or with " +
 			"their session"},
-		{name: "queued", is: aNumber, about: "acquires that began to wait"},
-		{name: "timeouts", is: aNumber, about: "waits that ended without a grant"},
+		{name: "queued", is: aNumber, about: "acquires that started to wait"},
+		{name: "timeouts", is: aNumber, about: "waits that timed out"},
 	}}
-	ratesShape = &shape{"Rates", "What the log did lately.", []property{
-		{name: "now_ms", is: aNumber, about: "replicated instant of the last entry"},
+	ratesShape = &shape{"Rates", "Recent activity.", []property{
+		{name: "now_ms", is: aNumber, about: "replicated time of the last entry"},
 		{name: "seconds", is: objects, of: secondShape,
-			about: "those in which anything happened, oldest first"},
+			about: "seconds with any activity, oldest first"},
 	}}
-	userShape = &shape{"User", "Whom a request acts for.", []property{
-		{name: "name", about: "name of the user; default where there are no users"},
-		{name: "operator", is: aFlag, about: "may change the cluster, and end what others hold"},
-		{name: "password", is: aFlag, about: "there are users, so requests need a name and password"},
+	userShape = &shape{"User", "The user of a request.", []property{
+		{name: "name", about: "name of the user; default if no users are configured"},
+		{name: "operator", is: aFlag, about: "may change the cluster and end others' holds"},
+		{name: "password", is: aFlag, about: "whether requests need a name and password"},
 	}}
 )

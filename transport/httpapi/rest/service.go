@@ -10,34 +10,34 @@ import (
 	"github.com/coordd/coordd/transport/native"
 )
 
-// asker carries out native commands for one request.
-type asker interface {
-	// ask gives the answer to a command, which may be an error.
-	ask(ctx context.Context, words []string) command.Reply
-	// follow tells a stream what a subscription brings, until ctx ends or nothing comes any more. It
-	// gives a refusal while nothing was written.
+// executor executes native commands for one request.
+type executor interface {
+	// execute returns the reply to a command, which may be an error.
+	execute(ctx context.Context, words []string) command.Reply
+	// follow writes a subscription's events to stream until ctx is done or the subscription ends. It
+	// returns an error reply only if nothing has been written yet.
 	follow(ctx context.Context, words []string, stream *eventStream) (refusal *command.Reply)
 }
 
-// keptEventBytes are kept of the events that streams have been told.
-const keptEventBytes = 8 << 20
+// eventCacheBytes is the size of the cache of encoded events that streams share.
+const eventCacheBytes = 8 << 20
 
-// direct has the native service of this node carry the commands out.
+// direct executes commands on this node's native service.
 type direct struct {
 	service *native.Service
 	feed    *native.Feed
 	caller  native.Caller
 }
 
-// needsUser is said to requests without credentials where there are users.
-const needsUser = "this needs the name and password of a coordd user, as HTTP basic " +
+// authRequiredMessage is the error for a request without credentials if users are configured.
+const authRequiredMessage = "this needs the name and password of a coordd user, as HTTP basic " +
 	"credentials, or a client certificate"
 
-// admit finds whom a request acts for, and whether its user may have more. leave is called after
-// its answer.
-func (a *API) admit(r *http.Request, words []string) (by asker, leave func(), p *problem) {
+// admit authenticates a request and checks the user's quota. The caller must call leave after the
+// response.
+func (a *API) admit(r *http.Request, words []string) (exec executor, leave func(), p *problem) {
 	if a.config.Native == nil {
-		return dialler{dial: a.config.Dial, request: r}, func() {}, nil
+		return dialExecutor{dial: a.config.Dial, request: r}, func() {}, nil
 	}
 	account := a.config.Native.Anonymous()
 	if name, password, given := r.BasicAuth(); given {
@@ -48,7 +48,7 @@ func (a *API) admit(r *http.Request, words []string) (by asker, leave func(), p 
 		}
 	}
 	if account == nil {
-		return nil, nil, ofCode(command.CodeNoAuth, needsUser)
+		return nil, nil, ofCode(command.CodeNoAuth, authRequiredMessage)
 	}
 	caller := native.Caller{Account: account, Address: address(r.RemoteAddr)}
 	caller, leave, refusal := a.config.Native.Enter(r.Context(), caller, argumentsOf(words))
@@ -58,7 +58,7 @@ func (a *API) admit(r *http.Request, words []string) (by asker, leave func(), p 
 	return direct{service: a.config.Native, feed: a.feed, caller: caller}, leave, nil
 }
 
-// address is that of an HTTP client, for what is kept about operators' acts.
+// address is the address of an HTTP client, for the audit records of operator actions.
 type address string
 
 var _ net.Addr = address("")
@@ -69,7 +69,7 @@ func (address) Network() string { return "http" }
 // String implements net.Addr.
 func (a address) String() string { return string(a) }
 
-func (d direct) ask(ctx context.Context, words []string) command.Reply {
+func (d direct) execute(ctx context.Context, words []string) command.Reply {
 	return d.service.Do(ctx, d.caller, argumentsOf(words))
 }
 
@@ -97,7 +97,7 @@ func (d direct) follow(
 	defer cancel()
 	var text []byte
 	after, gone := d.feed.Follow(ctx, f.After, &f.Filter, func(next func([]byte) []byte) error {
-		if d.caller.Account.Gone() { // ctx ends a moment later
+		if d.caller.Account.Gone() { // ctx is canceled slightly later
 			return context.Canceled
 		}
 		text = next(text[:0])
@@ -109,7 +109,7 @@ func (d direct) follow(
 	return nil
 }
 
-// appendEvent appends the message that tells an event.
+// appendEvent appends the stream message for an event.
 func appendEvent(to []byte, event *transport.Event) []byte {
 	return appendMessage(to, native.EventReply(event))
 }

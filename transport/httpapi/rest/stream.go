@@ -39,7 +39,7 @@ func subscription(r *http.Request, g *given) ([]string, *problem) {
 
 // stream tells events for as long as the client listens. It gives a problem only while nothing has
 // been answered.
-func (a *API) stream(w http.ResponseWriter, r *http.Request, g *given, asker asker) *problem {
+func (a *API) stream(w http.ResponseWriter, r *http.Request, g *given, executor executor) *problem {
 	words, p := subscription(r, g)
 	if p != nil {
 		return p
@@ -50,7 +50,7 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, g *given, asker ask
 	beating.Go(func() { s.beat(ctx) })
 	defer beating.Wait() // the answer must not be written to once this returns
 	defer cancel()
-	if refusal := asker.follow(ctx, words, s); refusal != nil {
+	if refusal := executor.follow(ctx, words, s); refusal != nil {
 		return problemOf(*refusal)
 	}
 	return nil

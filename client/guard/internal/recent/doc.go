@@ -1,5 +1,5 @@
-// Package recent lets a writer find out whether its own write happened, when the answer was lost.
-// Each write of a guarded object leaves a unique mark, and the object keeps the newest of them,
-// in order and counted. A mark that is not in its place was never written; one that has fallen
-// off the end is not known.
+// Package recent lets a writer determine whether its write was applied when the reply was lost.
+// Each write to a guarded object adds a unique mark. The object stores a write count and the most
+// recent marks, in order. If another mark is at a write's position, the write was not applied. If
+// the position has been dropped from the list, the outcome is unknown.
 package recent

@@ -9,35 +9,35 @@ import (
 	"strings"
 )
 
-// Kept is how many marks an object keeps: enough for the writes of others between a writer's lost
-// answer and its next look.
+// Kept is the number of marks that an object stores. It must cover the writes by others between a
+// writer's lost reply and its next read.
 const Kept = 16
 
-const markLength = 12 // of 72 random bits in base64
+const markLength = 12 // 72 random bits in base64
 
-// Writes are the newest writes of an object. The zero value is that of an object without any.
+// Writes lists the most recent writes to an object. The zero value is an object without writes.
 type Writes struct {
 	count uint64
-	marks []string // the newest first
+	marks []string // newest first
 }
 
-// Mark is a write that was sent.
+// Mark identifies one write attempt.
 type Mark struct {
 	number uint64
 	text   string
 }
 
-// Fate is what became of a write.
-type Fate int
+// Outcome says whether a write was applied.
+type Outcome int
 
-// The fates. Unknown is for a write after which so many came that the object no longer remembers.
+// The outcomes. Unknown means that later writes have pushed the write's position off the list.
 const (
-	Unwritten Fate = iota
+	Unwritten Outcome = iota
 	Written
 	Unknown
 )
 
-// Next is the writes after one more, which has a new mark.
+// Next returns the list with one more write, and the new mark of that write.
 func (w Writes) Next() (Writes, Mark) {
 	random := make([]byte, markLength*3/4)
 	_, _ = rand.Read(random) // never fails
@@ -49,26 +49,26 @@ func (w Writes) Next() (Writes, Mark) {
 	return next, mark
 }
 
-// Fate says what became of a write of this object.
-func (w Writes) Fate(mark Mark) Fate {
+// Outcome reports whether the write with the given mark was applied to this object.
+func (w Writes) Outcome(mark Mark) Outcome {
 	if mark.number == 0 || mark.number > w.count {
 		return Unwritten
 	}
-	place := w.count - mark.number
+	index := w.count - mark.number
 	switch {
-	case place >= uint64(len(w.marks)):
+	case index >= uint64(len(w.marks)):
 		return Unknown
-	case w.marks[place] == mark.text:
+	case w.marks[index] == mark.text:
 		return Written
 	}
 	return Unwritten
 }
 
-// Reaches reports whether a write came in the mark's place. If not, and the object is another all
-// the same, it was begun anew.
+// Reaches reports whether any write was applied at the mark's position. If none was but the object
+// has changed, the object was recreated.
 func (w Writes) Reaches(mark Mark) bool { return mark.number <= w.count }
 
-// Last is the mark of the newest write.
+// Last returns the mark of the most recent write.
 func (w Writes) Last() Mark {
 	if len(w.marks) == 0 {
 		return Mark{}
@@ -76,7 +76,7 @@ func (w Writes) Last() Mark {
 	return Mark{number: w.count, text: w.marks[0]}
 }
 
-// String is the count and the marks, separated by commas; [Parse] reads it.
+// String returns the count and the marks, separated by commas. [Parse] is its inverse.
 func (w Writes) String() string {
 	return strings.Join(append([]string{strconv.FormatUint(w.count, 10)}, w.marks...), ",")
 }
@@ -84,7 +84,7 @@ func (w Writes) String() string {
 // ErrText is wrapped by the errors of [Parse].
 var ErrText = errors.New("not a list of recent writes")
 
-// Parse reads what String wrote. Empty text is an object without any.
+// Parse parses the output of String. An empty string is an object without writes.
 func Parse(text string) (Writes, error) {
 	if text == "" {
 		return Writes{}, nil
@@ -92,9 +92,9 @@ func Parse(text string) (Writes, error) {
 	if len(text) > 20+Kept*(markLength+1) {
 		return Writes{}, fmt.Errorf("%w: it has %d bytes", ErrText, len(text))
 	}
-	words := strings.Split(text, ",")
-	count, err := strconv.ParseUint(words[0], 10, 63)
-	marks := words[1:]
+	fields := strings.Split(text, ",")
+	count, err := strconv.ParseUint(fields[0], 10, 63)
+	marks := fields[1:]
 	if err != nil || uint64(len(marks)) > count || len(marks) == 0 && count > 0 {
 		return Writes{}, fmt.Errorf("%w: %.60q", ErrText, text)
 	}

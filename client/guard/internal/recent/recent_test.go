@@ -5,35 +5,35 @@ import (
 	"testing"
 )
 
-func TestAWriteIsFoundInItsPlace(t *testing.T) {
+func TestOutcome(t *testing.T) {
 	before, first := Writes{}.Next()
-	if before.Fate(first) != Written || (Writes{}).Fate(first) != Unwritten {
-		t.Fatal("the first write is not told from none")
+	if before.Outcome(first) != Written || (Writes{}).Outcome(first) != Unwritten {
+		t.Fatal("the first write is not distinguished from no write")
 	}
-	_, lost := before.Next()     // was never applied
-	after, mine := before.Next() // was, in the same place
-	if after.Fate(lost) != Unwritten || after.Fate(mine) != Written || after.Last() != mine {
-		t.Error("two writes of the same place are confused")
+	_, lost := before.Next()     // never applied
+	after, mine := before.Next() // applied at the same position
+	if after.Outcome(lost) != Unwritten || after.Outcome(mine) != Written || after.Last() != mine {
+		t.Error("two writes at the same position are not distinguished")
 	}
 	for range Kept - 1 {
 		after, _ = after.Next()
 	}
-	if after.Fate(mine) != Written || after.Fate(lost) != Unwritten {
-		t.Error("a write is forgotten too early")
+	if after.Outcome(mine) != Written || after.Outcome(lost) != Unwritten {
+		t.Error("a write was dropped too early")
 	}
 	after, _ = after.Next()
-	if after.Fate(mine) != Unknown || after.Fate(lost) != Unknown {
-		t.Error("a write that is no longer remembered is not called unknown")
+	if after.Outcome(mine) != Unknown || after.Outcome(lost) != Unknown {
+		t.Error("the outcome of a dropped write is not Unknown")
 	}
 	again, err := Parse(after.String())
-	if err != nil || again.String() != after.String() || again.Fate(mine) != Unknown {
+	if err != nil || again.String() != after.String() || again.Outcome(mine) != Unknown {
 		t.Errorf("%v became %v: %v", after, again, err)
 	}
 }
 
-func TestOtherTextIsRefused(t *testing.T) {
+func TestParseRejectsInvalidText(t *testing.T) {
 	if writes, err := Parse(""); err != nil || writes.String() != "0" {
-		t.Errorf("no text: %v, %v", writes, err)
+		t.Errorf("empty text: %v, %v", writes, err)
 	}
 	for _, text := range []string{
 		"x", "-1", "1", "1,short", "0,AAAAAAAAAAAA", "1,AAAAAAAAAAAA,AAAAAAAAAAAA", "1 AAAAAAAAAAAA",

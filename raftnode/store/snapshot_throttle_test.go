@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A snapshot that goes to the disk in parts is whole, and may be closed and given up as any other.
-func TestALargeSnapshotIsWrittenInParts(t *testing.T) {
+// A snapshot that is synced in parts is complete, and can be closed and canceled like any other.
+func TestLargeSnapshotIsSyncedInParts(t *testing.T) {
 	stores, err := Open(Options{Dir: t.TempDir(), Kind: WAL, OnFatal: unexpected(t)})
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestALargeSnapshotIsWrittenInParts(t *testing.T) {
 			}
 		}
 	}
-	const parts = 3*steadyBytes/(1<<20) + 1
+	const parts = 3*snapshotSyncBytes/(1<<20) + 1
 	kept := create(7)
 	write(kept, parts)
 	for range 2 {
@@ -44,9 +44,9 @@ func TestALargeSnapshotIsWrittenInParts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	given := create(8)
-	write(given, parts)
-	if err := given.Cancel(); err != nil {
+	canceled := create(8)
+	write(canceled, parts)
+	if err := canceled.Cancel(); err != nil {
 		t.Fatal(err)
 	}
 
@@ -61,6 +61,6 @@ func TestALargeSnapshotIsWrittenInParts(t *testing.T) {
 	defer state.Close()
 	read, err := io.ReadAll(state)
 	if err != nil || !bytes.Equal(read, bytes.Repeat(part, parts)) {
-		t.Errorf("%d bytes were read back, not as they were written: %v", len(read), err)
+		t.Errorf("the %d bytes that were read differ from those written: %v", len(read), err)
 	}
 }

@@ -11,9 +11,8 @@ import (
 	"github.com/coordd/coordd/client"
 )
 
-// A wait that ends with its context says who holds the lock, and nothing of an outage: whatever was
-// waited for.
-func TestAnExpiredWaitNamesTheHolder(t *testing.T) {
+// For every kind of lock, a wait that times out names the holder and does not report an outage.
+func TestWaitTimeoutNamesHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServed(t)
 		defer s.stop()
@@ -27,8 +26,7 @@ func TestAnExpiredWaitNamesTheHolder(t *testing.T) {
 		for name, wait := range map[string]func(context.Context) error{
 			"lock": func(ctx context.Context) error { _, err := session.Lock(ctx, "job"); return err },
 			"read lock": func(ctx context.Context) error {
-				_,
-					err := session.RWLock("job").RLock(ctx)
+				_, err := session.RWLock("job").RLock(ctx)
 				return err
 			},
 			"multi-lock": func(ctx context.Context) error {
@@ -36,8 +34,7 @@ func TestAnExpiredWaitNamesTheHolder(t *testing.T) {
 				return err
 			},
 			"lease": func(ctx context.Context) error {
-				_,
-					err := c.Lease(ctx, "job", time.Second)
+				_, err := c.Lease(ctx, "job", time.Second)
 				return err
 			},
 		} {
@@ -45,7 +42,7 @@ func TestAnExpiredWaitNamesTheHolder(t *testing.T) {
 			err := wait(ctx)
 			cancel()
 			checkExpired(t, name, err, first)
-			time.Sleep(100 * time.Millisecond) // the withdrawal
+			time.Sleep(100 * time.Millisecond) // let the client cancel the waiter
 		}
 	})
 }
@@ -56,14 +53,14 @@ func checkExpired(t *testing.T, name string, err error, holder *client.Held) {
 	var unreachable *client.UnreachableError
 	if !errors.Is(err, context.DeadlineExceeded) || errors.As(err, &unreachable) ||
 		!errors.As(err, &held) {
-		t.Errorf("%s: got %v, want DeadlineExceeded with a HeldError within", name, err)
+		t.Errorf("%s: got %v, want DeadlineExceeded wrapping a HeldError", name, err)
 		return
 	}
 	if held.Name != "job" || held.Token != holder.Token() || held.Session != holder.Session().ID() ||
 		held.Metadata != "nightly" || held.Remaining <= 0 || held.Queued != 0 {
-		t.Errorf("%s: the holder is told as %+v", name, *held)
+		t.Errorf("%s: wrong holder: %+v", name, *held)
 	}
 	if text := err.Error(); !strings.Contains(text, "is held by session "+holder.Session().ID()) {
-		t.Errorf("%s: the error says %q", name, text)
+		t.Errorf("%s: unexpected message %q", name, text)
 	}
 }

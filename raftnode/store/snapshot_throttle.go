@@ -10,18 +10,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// steadyBytes is how much of a snapshot may be on its way to the disk.
-const steadyBytes = 4 << 20
+// snapshotSyncBytes is how much of a snapshot may be written before it is synced.
+const snapshotSyncBytes = 4 << 20
 
-// steadySnapshots is a store of files that writes snapshots to the disk as they come. Left to its
-// end, a snapshot would go there at once, and the entries of the log would wait for that.
-type steadySnapshots struct {
+// throttledSnapshots is a file snapshot store that syncs snapshots while they are written. A single
+// sync at the end would flush the whole snapshot at once and delay log writes.
+type throttledSnapshots struct {
 	raft.SnapshotStore
 	dir string
 }
 
-// Create begins a snapshot.
-func (s *steadySnapshots) Create(
+// Create starts a snapshot.
+func (s *throttledSnapshots) Create(
 	version raft.SnapshotVersion,
 	index, term uint64,
 	configuration raft.Configuration,
@@ -35,7 +35,7 @@ func (s *steadySnapshots) Create(
 	}
 	// The library gives the directory this name until the snapshot is complete.
 	path := filepath.Join(s.dir, snapshotDir, sink.ID()+".tmp", "state.bin")
-	// The library syncs both files of a snapshot, but not the directory that names them.
+	// The library syncs both files of a snapshot, but not their directory.
 	var state *os.File
 	if err = syncDirectory(filepath.Dir(path)); err == nil {
 		state, err = os.OpenFile(path, os.O_WRONLY, 0)
@@ -43,37 +43,40 @@ func (s *steadySnapshots) Create(
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot write a snapshot: %w", err), sink.Cancel())
 	}
-	return &steadySink{SnapshotSink: sink, state: state}, nil
+	return &throttledSink{SnapshotSink: sink, state: state}, nil
 }
 
-type steadySink struct {
+type throttledSink struct {
 	raft.SnapshotSink
 	state    *os.File
 	unsynced int
 }
 
-// Write takes the next part, and leaves the disk to others for as long as it needed itself.
-func (s *steadySink) Write(part []byte) (int, error) {
+// Write writes part. After each sync it sleeps for as long as the sync took, to leave disk
+// bandwidth for the log.
+func (s *throttledSink) Write(part []byte) (int, error) {
 	n, err := s.SnapshotSink.Write(part)
-	if s.unsynced += n; err != nil || s.unsynced < steadyBytes {
+	if s.unsynced += n; err != nil || s.unsynced < snapshotSyncBytes {
 		return n, err
 	}
 	s.unsynced = 0
-	begun := time.Now()
+	start := time.Now()
 	if err := s.state.Sync(); err != nil {
 		return n, fmt.Errorf("cannot write a snapshot: %w", err)
 	}
-	time.Sleep(time.Since(begun))
+	time.Sleep(time.Since(start))
 	return n, nil
 }
 
-// Close makes the snapshot durable. Like that of the library it may be called again.
-func (s *steadySink) Close() error { return errors.Join(s.closeState(), s.SnapshotSink.Close()) }
+// Close makes the snapshot durable. Like the library's Close, it may be called more than once.
+func (s *throttledSink) Close() error { return errors.Join(s.closeState(), s.SnapshotSink.Close()) }
 
 // Cancel removes what was written.
-func (s *steadySink) Cancel() error { return errors.Join(s.closeState(), s.SnapshotSink.Cancel()) }
+func (s *throttledSink) Cancel() error {
+	return errors.Join(s.closeState(), s.SnapshotSink.Cancel())
+}
 
-func (s *steadySink) closeState() error {
+func (s *throttledSink) closeState() error {
 	if err := s.state.Close(); !errors.Is(err, os.ErrClosed) {
 		return err
 	}

@@ -11,16 +11,15 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// Without news of the holder the error still says what happened: the wait is over, and the cluster
-// was there.
-func TestAnExpiredWaitWithoutNews(t *testing.T) {
-	// Answered: the fake cluster refuses to tell.
-	for _, fateOfQuestion := range []fate{answered, ignored, loading} {
+// If the holder is unknown, the error still reports a timeout rather than an unreachable cluster.
+func TestWaitTimeoutWithUnknownHolder(t *testing.T) {
+	// In the first case the fake cluster replies with an error.
+	for _, infoBehavior := range []fate{answered, ignored, loading} {
 		inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 			defer mustRelease(t, mustTry(t, session, "job"))
 			cluster.script(func(_ string, words []string) fate {
 				if words[0] == "LOCK.INFO" {
-					return fateOfQuestion
+					return infoBehavior
 				}
 				return answered
 			})
@@ -32,7 +31,7 @@ func TestAnExpiredWaitWithoutNews(t *testing.T) {
 				time.Since(begin) != 3*time.Second {
 				t.Errorf("after %v: %v", time.Since(begin), err)
 			}
-			want := `lock "job": the wait for it is over: context deadline exceeded`
+			want := `lock "job": stopped waiting: context deadline exceeded`
 			if !strings.HasPrefix(err.Error(), want) {
 				t.Errorf("got %q, want %q", err, want)
 			}
@@ -40,9 +39,8 @@ func TestAnExpiredWaitWithoutNews(t *testing.T) {
 	}
 }
 
-// However many wait for one name, the cluster is not asked about it by each of them when their time
-// is over.
-func TestExpiringWaitsShareTheirQuestion(t *testing.T) {
+// Waits for one name that time out together share their LOCK.INFO requests.
+func TestWaitTimeoutsShareHolderLookup(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 		defer mustRelease(t, mustTry(t, session, "job"))
 		cluster.answer("LOCK.INFO", func([]string) []byte {
@@ -60,15 +58,14 @@ func TestExpiringWaitsShareTheirQuestion(t *testing.T) {
 			})
 		}
 		waits.Wait()
-		if asked := cluster.commands("LOCK.INFO"); asked == 0 || asked > 100 {
-			t.Errorf("%d questions for 500 waits", asked)
+		if requests := cluster.commands("LOCK.INFO"); requests == 0 || requests > 100 {
+			t.Errorf("%d LOCK.INFO requests for 500 waits", requests)
 		}
 	})
 }
 
-// A plain Redis server greets a client as a node does; the first command of coordd's own tells it
-// apart.
-func TestAPlainRedisIsToldApart(t *testing.T) {
+// A plain Redis server passes the handshake; the first native command detects it.
+func TestPlainRedisServerIsDetected(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, _ *Session) {
 		for _, command := range []string{"SESSION.OPEN", "LOCK.ACQUIRE"} {
 			cluster.answer(command, func(words []string) []byte {

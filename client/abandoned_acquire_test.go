@@ -10,9 +10,9 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// A wait that is given up while its place is looked up over another connection leaves no place
-// behind.
-func TestS23_AWaitGivenUpWithoutAConnectionLeavesNoPlace(t *testing.T) {
+// Canceling an acquire while the client looks up its waiter over a new connection must remove the
+// waiter from the queue.
+func TestS23_CancelDuringReconnectRemovesWaiter(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 		defer mustRelease(t, mustTry(t, session, "job"))
 		ctx, cancel := context.WithCancel(t.Context())
@@ -39,9 +39,9 @@ func TestS23_AWaitGivenUpWithoutAConnectionLeavesNoPlace(t *testing.T) {
 	})
 }
 
-// A node can refuse to carry out an acquire again whose first answer was lost. That says nothing of
-// the first time, so it is withdrawn.
-func TestS23_ARefusalOfTheSecondTryLeavesNoHold(t *testing.T) {
+// A node can reject the retry of an acquire whose first reply was lost. The first attempt may still
+// have succeeded, so the client must cancel it.
+func TestS23_RejectedRetryLeavesNoHold(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 		tries := 0
 		cluster.script(func(_ string, words []string) fate {
@@ -52,16 +52,16 @@ func TestS23_ARefusalOfTheSecondTryLeavesNoHold(t *testing.T) {
 			return []fate{answered, cutAfter, full}[min(tries, 2)]
 		})
 		if _, err := session.TryLock(t.Context(), "job"); err == nil {
-			t.Error("the refusal was not told")
+			t.Error("TryLock succeeded, want an error")
 		}
 		time.Sleep(5 * time.Second)
 		stillHeld(t, cluster)
 	})
 }
 
-// The low-water mark does not pass an acquire that is still to be cancelled: the cluster would
-// forget what the cancel is for.
-func TestS23_TheMarkWaitsForTheCancel(t *testing.T) {
+// The low-water mark must not advance past an acquire with a pending cancel. Otherwise the cluster
+// would forget the request that the cancel refers to.
+func TestS23_LowWaterMarkWaitsForCancel(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 		refusals := 0
 		cluster.script(func(_ string, words []string) fate {
@@ -77,7 +77,7 @@ func TestS23_TheMarkWaitsForTheCancel(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := session.TryLock(ctx, "a"); err == nil {
-			t.Error("an answer came")
+			t.Error("TryLock succeeded, want a timeout")
 		}
 		for range 3 {
 			mustRelease(t, mustTry(t, session, "b"))
@@ -87,8 +87,8 @@ func TestS23_TheMarkWaitsForTheCancel(t *testing.T) {
 	})
 }
 
-// When Do has returned, the lock was given back, also when the context ended meanwhile.
-func TestDoReturnsAfterTheRelease(t *testing.T) {
+// Do releases the lock before it returns, even if the context was canceled.
+func TestDoReleasesBeforeReturning(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 		ctx, cancel := context.WithCancel(t.Context())
 		_ = session.Do(ctx, "job", func(context.Context, uint64) error {
@@ -96,14 +96,14 @@ func TestDoReturnsAfterTheRelease(t *testing.T) {
 			return nil
 		})
 		if cluster.commands("LOCK.RELEASE") != 1 {
-			t.Error("it returned while the lock was still taken")
+			t.Error("Do returned while the lock was still held")
 		}
 	})
 }
 
-// A lease that was waited for is renewed before it is handed out. When that cannot be done the lock
-// is given back at once, however long its TTL is.
-func TestS23_ALeaseThatCannotBeHandedOutIsGivenBack(t *testing.T) {
+// A lease that was granted after a wait is renewed before it is returned. If the renewal fails, the
+// lock is released immediately, whatever its TTL.
+func TestS23_LeaseIsReleasedIfFirstRenewalFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, _ *Session) {
 		cluster.script(func(_ string, words []string) fate {
 			if words[0] == "LOCK.RENEW" {
@@ -112,15 +112,15 @@ func TestS23_ALeaseThatCannotBeHandedOutIsGivenBack(t *testing.T) {
 			return answered
 		})
 		if _, err := c.Lease(t.Context(), "job", time.Hour); err == nil {
-			t.Error("it was handed out")
+			t.Error("Lease succeeded, want an error")
 		}
 		time.Sleep(5 * time.Second)
 		stillHeld(t, cluster)
 	})
 }
 
-// A leader whose transfer is not answered has stopped its work, so it must not lead on.
-func TestS23_ATransferWithoutAnAnswerResigns(t *testing.T) {
+// A leader stops its work before a transfer, so it must resign if the transfer gets no reply.
+func TestS23_TransferTimeoutResigns(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, session *Session) {
 		cluster.answer("ELECTION.CANDIDATES", func([]string) []byte {
 			return append(wire.AppendArrayHeader(nil, 1), appendPairs("owner", "node-2")...)
@@ -138,15 +138,15 @@ func TestS23_ATransferWithoutAnAnswerResigns(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := leadership.Transfer(ctx, "node-2"); err == nil {
-			t.Error("an answer came")
+			t.Error("Transfer succeeded, want a timeout")
 		}
 		time.Sleep(5 * time.Second)
 		stillHeld(t, cluster)
 	})
 }
 
-// An owner that was refused a lock may ask for it again.
-func TestARefusedOwnerMayAskAgain(t *testing.T) {
+// An owner whose TryLock failed may try again.
+func TestOwnerCanRetryAfterHeldError(t *testing.T) {
 	inBubble(t, func(t *testing.T, _ *fakeCluster, _ *Client, session *Session) {
 		first := mustTry(t, session, "job")
 		var held *HeldError

@@ -7,8 +7,9 @@ import (
 	"github.com/coordd/coordd/raftnode/datadir"
 )
 
-// learnJoiners asks the other empty nodes whether they only want to join. A node that founds a
-// cluster alone first waits for word of an existing one, and such nodes may start meanwhile.
+// learnJoiners asks the other empty nodes whether they only want to join. A node that bootstraps a
+// single-node cluster first waits to discover an existing cluster, and such nodes may start in the
+// meantime.
 func (f *Founding) learnJoiners(ctx context.Context) {
 	view := f.view()
 	if view.Expect != 1 || view.Notes.Promise != nil {
@@ -21,7 +22,7 @@ func (f *Founding) learnJoiners(ctx context.Context) {
 	}
 }
 
-// withoutJoiners drops the empty nodes that do not want to found a cluster.
+// withoutJoiners drops the empty nodes that do not want to bootstrap a cluster.
 func (f *Founding) withoutJoiners(seen []Sighting) []Sighting {
 	return slices.DeleteFunc(slices.Clone(seen), func(s Sighting) bool {
 		_, joins := f.joiners.Load(string(s.NodeID))
@@ -30,7 +31,7 @@ func (f *Founding) withoutJoiners(seen []Sighting) []Sighting {
 }
 
 // HasOtherVoters asks a node of another cluster whether that cluster has a voter besides the node
-// itself. It is false if the node does not answer.
+// itself. It returns false if the node does not reply.
 func (f *Founding) HasOtherVoters(ctx context.Context, seen Sighting) bool {
 	node := datadir.Member{NodeID: string(seen.NodeID), Address: seen.PeerAddress}
 	for _, reply := range f.callAll(ctx, askJoin, []datadir.Member{node}) {

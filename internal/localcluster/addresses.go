@@ -6,15 +6,16 @@ import (
 	"github.com/coordd/coordd/internal/freeport"
 )
 
-// Place is where a node listens and has its data.
+// Place holds a node's ID, data directory and listen addresses.
 type Place struct {
 	ID, DataDir               string
 	Redis, HTTP, Peer, Gossip string
-	// PeerAdvertise and GossipAdvertise are where other nodes reach it; empty is where it listens.
+	// PeerAdvertise and GossipAdvertise are the addresses that other nodes dial. They default to the
+	// listen addresses.
 	PeerAdvertise, GossipAdvertise string
 }
 
-// Serve are the arguments with which coordd starts a node there. It joins the gossip of others.
+// Serve returns the coordd arguments that start the node. join lists gossip addresses to contact.
 func (p Place) Serve(join []string) []string {
 	arguments := []string{
 		"serve", "--node-id", p.ID, "--data-dir", p.DataDir, "--join", strings.Join(join, ","),
@@ -30,7 +31,7 @@ func (p Place) Serve(join []string) []string {
 	return arguments
 }
 
-// freeAddresses are addresses on loopback at which nobody listens.
+// freeAddresses returns unused loopback addresses.
 func freeAddresses(count int) ([]string, error) {
 	addresses := make([]string, count)
 	for i := range addresses {
