@@ -32,7 +32,7 @@ func TestDocsConnectWithTLS(t *testing.T) {
 	caFile := filepath.Join(t.TempDir(), "ca.pem")
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw})
 	must(os.WriteFile(caFile, ca, 0o600))
-	node := clustertest.Start(t, clustertest.Options{Nodes: 1}).Node(0)
+	node := clustertest.Start(t, clustertest.Options{Nodes: 1, Founded: true}).Node(0)
 	server, err := resp.NewServer(resp.Config{
 		Node: node, Admin: node, Logger: slog.New(slog.DiscardHandler), TLS: web.TLS,
 		Users: []resp.User{{Name: "app", Passwords: []string{"secret"}}},

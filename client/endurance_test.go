@@ -12,13 +12,16 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 var (
-	enduranceSessions = flag.Int("sessions", 100, "how many sessions TestSessionsSurviveLeaderChanges has")
-	enduranceReal     = flag.Bool("real-time", false, "run it in real time, which is as hard as the machine is busy; otherwise in a bubble")
-	enduranceChanges  = flag.Int("leader-changes", 20, "how many leaders lose their office in it")
-	enduranceSpan     = flag.Duration("span", 2*time.Minute, "within how long")
+	enduranceSessions = flag.Int("sessions", testsize.Pick(20, 100),
+		"how many sessions TestSessionsSurviveLeaderChanges has")
+	enduranceReal = flag.Bool("real-time", false,
+		"run it in real time, which is as hard as the machine is busy; otherwise in a bubble")
+	enduranceChanges = flag.Int("leader-changes", 20, "how many leaders lose their office in it")
+	enduranceSpan    = flag.Duration("span", 2*time.Minute, "within how long")
 )
 
 const enduranceTTL = 2 * time.Second

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/embedded"
+	"github.com/coordd/coordd/raftnode"
 )
 
 // startExampleNode runs a cluster of one node in this process and tells its endpoint. The examples
@@ -14,7 +15,11 @@ import (
 func startExampleNode() (endpoint string, stop func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	cluster, err := embedded.Start(ctx, embedded.Options{Nodes: 1})
+	// On a new port the node need not wait to hear from an earlier cluster, so it starts sooner.
+	newPort := func(_ int, config *raftnode.Config) {
+		config.Network, config.PeerAddress, config.Join = nil, "127.0.0.1:0", nil
+	}
+	cluster, err := embedded.Start(ctx, embedded.Options{Nodes: 1, Configure: newPort})
 	must(err)
 	return cluster.Endpoints()[0], func() { must(cluster.Stop(context.Background())) }
 }

@@ -47,8 +47,24 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	// Shutdown of memberlist does not wait for a probe that is under way, which ends a moment later.
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).triggerFunc"))
+	goleak.VerifyTestMain(m,
+		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).triggerFunc"),
+		goleak.Cleanup(func(exitCode int) {
+			_ = os.RemoveAll(buildDir)
+			os.Exit(exitCode)
+		}))
 }
+
+// buildDir holds the coordd binary. It is empty if no test has built one.
+var buildDir string
+
+// buildCoordd builds coordd once for all tests and returns the binary's path.
+var buildCoordd = sync.OnceValues(func() (binary string, err error) {
+	if buildDir, err = os.MkdirTemp("", "coordd-workergossip-"); err != nil {
+		return "", err
+	}
+	return localcluster.Build(context.Background(), buildDir)
+})
 
 // runWorker serves until its standard input ends.
 func runWorker(text string) error {
@@ -91,7 +107,7 @@ func newStage(t *testing.T) *stage {
 		t.Skip("it starts processes and waits for sessions to end")
 	}
 	folder := t.TempDir()
-	binary, err := localcluster.Build(t.Context(), folder)
+	binary, err := buildCoordd()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,6 +202,7 @@ func (s *stage) told() map[string]string {
 // A worker that is killed is replaced soon after EarlyEnd when its session agreed to that and gossip misses it; when it did not agree, or gossip does not hear it because it has another key, its
 // partitions wait for its TTL. It comes back each time under the same id.
 func TestHowSoonAKilledWorkerIsReplaced(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	survivor := s.join("survivor", client.SessionOptions{TTL: ttl}, nil, nil)
 	key, other := localcluster.GossipKey(), []byte(strings.Repeat("x", 32))
@@ -240,6 +257,7 @@ func (l *losses) OnRevoked(ctx context.Context, _ int, _ uint64) {
 
 // Every node declares a worker dead that lives, because its gossip has ended without a word. Its keepalives get through, so it keeps its session, its partitions and its tokens.
 func TestAFalseDeathTakesNothing(t *testing.T) {
+	t.Parallel()
 	s := newStage(t)
 	gossip, err := Join(Config{ClusterName: localcluster.ClusterName, Nodes: s.nodes.Gossip, Key: localcluster.GossipKey(), ListenAddress: "127.0.0.1:0"})
 	if err != nil {

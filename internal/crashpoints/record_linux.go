@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // The environment of the child process, and its descriptor for notes.
@@ -113,9 +115,11 @@ func TempDir(t *testing.T) string {
 
 // Check writes each image of each point to a directory and calls check on it. It ends the test at
 // the first error, and returns the number of images. Equal images with equal notes count once.
+// Unless the full repetition counts were requested, it checks only every third point, counted from
+// the last, and no random power cuts.
 func Check(t *testing.T, points []Point, check func(p Point, dir string) error) (images int) {
 	t.Helper()
-	random := 3
+	random, stride := testsize.Pick(0, 3), testsize.Pick(3, 1)
 	if testing.Short() {
 		random = 0
 	}
@@ -126,6 +130,9 @@ func Check(t *testing.T, points []Point, check func(p Point, dir string) error) 
 	seen := map[key]bool{}
 	dir := filepath.Join(TempDir(t), "image")
 	for i, point := range points {
+		if (len(points)-1-i)%stride != 0 {
+			continue
+		}
 		for _, image := range point.Images(random) {
 			id := key{image.sum, len(point.Notes)}
 			if seen[id] {

@@ -79,6 +79,7 @@ func TestKeysAreReplacedMemberByMember(t *testing.T) {
 }
 
 func TestNodesFindEachOtherAndNoticeChanges(t *testing.T) {
+	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
 	a := start(t, "a", func(c *Config) { c.SecretKey = key })
 	seeded := func(c *Config) { c.SecretKey, c.Seeds = key, []string{a.Address()} }

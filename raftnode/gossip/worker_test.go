@@ -39,6 +39,7 @@ func awaitWorkers(t *testing.T, g *Gossip, want ...string) {
 
 // A worker is seen by the nodes, never as one of them, and its silence is told from its leave.
 func TestWorkersAreSeenApartFromNodes(t *testing.T) {
+	t.Parallel()
 	a := start(t, "a", nil)
 	b := start(t, "b", func(c *Config) { c.Seeds = []string{a.Address()} })
 	leaves, dies := startWorker(t, "1-0", a), startWorker(t, "2-0", a)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/internal/crashpoints"
+	"github.com/coordd/coordd/internal/testsize"
 	"github.com/hashicorp/raft"
 )
 
@@ -350,11 +351,15 @@ func TestCrashPointsOfRestart(t *testing.T) {
 				kills[steps[done].name+": "+file] = p
 			}
 		}
-		var points, images int
-		for _, name := range slices.Sorted(maps.Keys(kills)) {
+		var points, restarts, images int
+		for i, name := range slices.Sorted(maps.Keys(kills)) {
+			if i%testsize.Pick(3, 1) != 0 {
+				continue
+			}
+			restarts++
 			kill := kills[name]
 			restart := crashpoints.Record(t, "restart", &kill)
-			if testing.Short() {
+			if testing.Short() || !testsize.Full() {
 				restart = restart[len(restart)-1:]
 			}
 			points += len(restart)
@@ -366,6 +371,6 @@ func TestCrashPointsOfRestart(t *testing.T) {
 				return nil
 			})
 		}
-		t.Logf("%s: %d crash points in %d restarts, %d images", kind, points, len(kills), images)
+		t.Logf("%s: %d crash points in %d restarts, %d images", kind, points, restarts, images)
 	})
 }

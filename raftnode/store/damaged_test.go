@@ -15,6 +15,7 @@ import (
 
 // A log whose end was torn off, or lost to zeros, at whatever place, or that has other bytes somewhere, is read as it was stored, or not at all; and whoever reads it is told that it is damaged.
 func TestATornFileIsSaidToBeDamaged(t *testing.T) {
+	t.Parallel()
 	const last = 300
 	whole := filepath.Join(t.TempDir(), "raft")
 	stores, err := Open(Options{Dir: whole, Kind: Bolt, OnFatal: unexpected(t)})

@@ -50,6 +50,7 @@ func held() *raft.Log {
 }
 
 func TestAnEntryOfWhichABitTurnedIsRefused(t *testing.T) {
+	t.Parallel()
 	onEachKind(t, func(t *testing.T, kind Kind) {
 		for what, turn := range map[string]func(*raft.Log){
 			"its data":       func(l *raft.Log) { l.Data[3] ^= 0x10 },

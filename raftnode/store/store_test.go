@@ -38,6 +38,7 @@ func onEachKind(t *testing.T, test func(t *testing.T, kind Kind)) {
 }
 
 func TestStoresKeepWhatTheyWereGiven(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []Kind{Bolt, WAL} {
 		t.Run(string(kind), func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "raft")
@@ -319,6 +320,7 @@ func TestTheNamesOfNewStoresAreDurable(t *testing.T) {
 
 // Whatever part of a long log goes, in how many steps ever, exactly that part is gone.
 func TestLongRangesAreDeletedInSteps(t *testing.T) {
+	t.Parallel()
 	const entries = 3*deleteStep + 7
 	for _, part := range []struct{ first, last uint64 }{
 		{1, 2*deleteStep + 3}, {0, deleteStep}, {5, entries}, {deleteStep, entries}, {1, entries}, {7, 7},

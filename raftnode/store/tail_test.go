@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/coordd/coordd/internal/testsize"
 )
 
 // segmentWithWrites returns a segment file with the entries 1 to last, in writes of up to three.
@@ -48,6 +50,7 @@ func lastWrite(content []byte) int {
 // After any bit flip the log is either read correctly or reported as damaged. Only the last write
 // may be mistaken for a torn write.
 func TestBitFlipInTailHidesNoEntries(t *testing.T) {
+	t.Parallel()
 	const last = 31
 	dir, path, content := segmentWithWrites(t, last)
 	end := len(bytes.TrimRight(content, "\x00"))
@@ -75,10 +78,11 @@ func TestBitFlipInTailHidesNoEntries(t *testing.T) {
 
 // A torn last write is not reported as damage, wherever it was torn.
 func TestTornLastWriteIsNotDamage(t *testing.T) {
+	t.Parallel()
 	dir, path, content := segmentWithWrites(t, 30)
 	end := len(bytes.TrimRight(content, "\x00"))
 	from := lastWrite(content)
-	for at := from; at < end; at += 3 {
+	for at := from; at < end; at += testsize.Pick(9, 3) {
 		for what, torn := range map[string][]byte{
 			"its end is missing": append(bytes.Clone(content[:at]), make([]byte, 4096)...),
 			"its middle is missing": append(append(bytes.Clone(content[:from]),

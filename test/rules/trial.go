@@ -137,7 +137,8 @@ func (b *bench) run(ctx context.Context, binary, folder, test string) (rule.End,
 	}
 	command := exec.CommandContext(ctx, binary, arguments...)
 	command.Dir = filepath.Join(b.repository, folder)
-	command.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(binary))
+	// Some planted bugs are only found with the full repetition counts.
+	command.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(binary), "COORDD_TEST_FULL=1")
 	command.WaitDelay = time.Second
 	output := &tail{}
 	command.Stdout, command.Stderr = output, output

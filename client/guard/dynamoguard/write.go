@@ -87,7 +87,7 @@ func Write(ctx context.Context, table Table, fence guard.Fence) error {
 		if permanent && len(sent) == 0 {
 			return failure
 		}
-		next, a := writes.Next()
+		next, writeMark := writes.Next()
 		expression, err := writesUpdate(fence, mark.Writes, next.String())
 		if err != nil {
 			return err
@@ -102,7 +102,7 @@ func Write(ctx context.Context, table Table, fence guard.Fence) error {
 		if failure = send(ctx); failure == nil {
 			return nil
 		}
-		sent = append(sent, attempt{a, !isTransient(failure)})
+		sent = append(sent, attempt{writeMark, !isTransient(failure)})
 	}
 	if len(sent) > 0 {
 		return &guard.UnknownError{Fence: fence, Cause: failure}
