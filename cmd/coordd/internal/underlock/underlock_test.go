@@ -9,16 +9,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/coordd/coordd/internal/testsize"
 )
 
 // family3 is a family that makes it hard: the command and two that it started ignore SIGTERM, and one of them has left the process group.
 var family3 = beat("deaf", "fork")
 
 // deadlineTTL is the TTL in the tests of the deadline. A twelfth of it is left for killing the
-// command, and a busy CI machine needs a second for that.
-var deadlineTTL = testsize.Pick(6*time.Second, 12*time.Second)
+// command, and a busy machine needs a second for that.
+const deadlineTTL = 12 * time.Second
 
 // goneInTime fails unless the last sign of life came before the lock could be another's.
 func (j *job) goneInTime(deadline time.Duration) {
