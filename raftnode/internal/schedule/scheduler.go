@@ -15,9 +15,9 @@ const (
 	MaxCommands = 8 * request.MaxNumbered
 	// maxKeepalives is the same for keepalives.
 	maxKeepalives = 4 * MaxCommands
-	// quantum is the credit that a waiting request earns per batch. A request of the largest weight
-	// is ahead of all new ones after about 40 batches.
-	quantum = 128
+	// quantum is the credit that a waiting request earns per batch. A full pipeline is ahead of new
+	// requests after about ten batches, which is longer than the backlog that the forwarders allow.
+	quantum = 64
 )
 
 // Scheduler holds the requests of one leader term. It is not safe for concurrent use.
