@@ -1,12 +1,11 @@
 package rule
 
-// Case is a way in which a lock service breaks its guarantees (S), or an invariant of worker
-// pools (I).
+// Case is a failure mode of a lock service (S) or an invariant of worker pools (I).
 type Case struct {
 	ID, Says string
 }
 
-// Cases lists them all. Tests are named after them, and rules stand against them.
+// Cases lists all cases. Test names and rules refer to them by ID.
 var Cases = []Case{
 	{"S1", "An emptied machine at a dead voter's address votes as that voter."},
 	{"S2", "An entry commits in another term than the one that stamped it."},

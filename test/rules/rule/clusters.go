@@ -7,15 +7,14 @@ import (
 	"github.com/coordd/coordd/internal/plant"
 )
 
-// ClusterBug is a planted bug that whole clusters must find, judged from outside:
-// test/jepsen-lite hunts for them.
+// ClusterBug is a planted bug that test/jepsen-lite must detect by observing a whole cluster.
 type ClusterBug struct {
 	Name  string
-	About string // what it does
+	About string // the bug's effect
 	Edits []plant.Edit
 }
 
-// ClusterBugs are those that whole clusters must find.
+// ClusterBugs returns all such bugs.
 func ClusterBugs() []ClusterBug {
 	return slices.Concat(clusterBugs, waitBugs)
 }
@@ -191,7 +190,7 @@ late = true`))},
 Path: path,`))},
 }
 
-// without takes out rules of the table, by their ids.
+// without returns the edits that remove the rules with the given IDs.
 func without(ids ...string) (edits []plant.Edit) {
 	for _, id := range ids {
 		at := slices.IndexFunc(allRules, func(one Rule) bool { return one.ID() == id })

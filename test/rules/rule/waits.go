@@ -2,8 +2,8 @@ package rule
 
 import "slices"
 
-// waitBugs are those that refuse, delay or forget somebody who could have had a lock, permits, a
-// leadership or a partition. None of them gives a lock to two.
+// waitBugs refuse, delay or forget a client that could have had a lock, permits, leadership or a
+// partition. None of them violates mutual exclusion.
 var waitBugs = []ClusterBug{
 	{"release-wakes-nobody", "a lock that is given back rests until somebody else asks for it",
 		in("fsm", "effects.vacate",
