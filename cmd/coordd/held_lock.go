@@ -108,7 +108,7 @@ func (p *permits) Set(text string) error {
 		return errors.New("this is not of the form N/M, such as 1/4 for one of four permits")
 	}
 	if m < 1 || m > maxPermits || n < 1 || n > m {
-		return errors.New("M must be between 1 and 65535, and N between 1 and M")
+		return errors.New("in N/M, M must be between 1 and 65535, and N between 1 and M")
 	}
 	p.count, p.limit = n, m
 	return nil

@@ -13,8 +13,9 @@ const (
 	// AcceptsParts is a flag in the first byte of a frame. The leader then returns each result soon
 	// after it is known. A leader that does not know the flag does nothing; see RejectedFlag.
 	AcceptsParts = 0x40
-	// MaxOps and MaxBytes limit a frame, unless its only request is larger.
-	MaxOps   = 2048
+	// MaxOps limits a frame, unless its only request is larger.
+	MaxOps = 2048
+	// MaxBytes limits a frame in the same way.
 	MaxBytes = 1 << 20
 )
 

@@ -17,7 +17,7 @@ func TestKeepAliveReportsExpiredSession(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer listener.Close()
+	defer func() { _ = listener.Close() }()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	client := beside.NewClient([]string{listener.Addr().String()}, 0)

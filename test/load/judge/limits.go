@@ -17,6 +17,8 @@ const (
 	MemoryMiB = 2048
 )
 
+// Limits of earlier releases.
+//
 // Deprecated: These have no effect. Latency ratios are only printed, and [LongestGap] applies to
 // every load.
 const (
