@@ -45,6 +45,7 @@ func awaitAllVoters(t *testing.T, c *clustertest.Cluster) {
 }
 
 func TestAutoReplaceEachNodeInTurn(t *testing.T) {
+	skipAddressChangeUnderRace(t)
 	options := clustertest.Options{Configure: autoReplace}
 	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
 		c.Do(0, lease("job", "A", time.Hour))
@@ -62,6 +63,7 @@ func TestAutoReplaceEachNodeInTurn(t *testing.T) {
 }
 
 func TestAutoReplaceTwoOfFive(t *testing.T) {
+	skipAddressChangeUnderRace(t)
 	options := clustertest.Options{Nodes: 5, Configure: autoReplace}
 	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
 		loseDisk(t, c, 0)
@@ -100,6 +102,7 @@ func TestNoAutoReplace(t *testing.T) {
 // The replacement is interrupted while the new node catches up: by a change of leader, and by the
 // loss of the new node's disk.
 func TestAutoReplaceResumes(t *testing.T) {
+	skipAddressChangeUnderRace(t)
 	for name, interrupt := range map[string]func(*testing.T, *clustertest.Cluster){
 		"new leader": func(_ *testing.T, c *clustertest.Cluster) {
 			leader := c.AwaitLeader(-1)
@@ -149,6 +152,7 @@ func TestSurveyShowsHostAndZoneWithoutGossip(t *testing.T) {
 // The new node is lost again as soon as the leader has proposed a step. The two other voters must
 // still be a majority.
 func TestAutoReplaceSurvivesLossAfterEachStep(t *testing.T) {
+	skipAddressChangeUnderRace(t)
 	for name, reached := range map[string]func(m transport.Member, oldID, newID string) bool{
 		"added":    func(m transport.Member, _, id string) bool { return m.NodeID == id },
 		"demoted":  func(m transport.Member, id, _ string) bool { return m.NodeID == id && !m.Voter },

@@ -61,17 +61,17 @@ func addressOf(c *clustertest.Cluster, nodeID string) string {
 // raceDetector is set in builds with it.
 var raceDetector bool
 
-// moves skips a test in which a leader learns the new address of a member. Raft then replaces the
-// record of the member while the goroutine that sends to it reads the id in it, which is the same
-// text before and after.
-func moves(t *testing.T) {
+// skipAddressChangeUnderRace is for tests in which a leader changes a member's address. Raft then
+// replaces its record of the member while a replication goroutine reads the ID in it without the
+// lock. The ID is the same before and after, but the race detector reports it.
+func skipAddressChangeUnderRace(t *testing.T) {
 	if raceDetector {
 		t.Skip("hashicorp/raft replaces an address while it reads the id beside it")
 	}
 }
 
 func TestNodesReturnWithOtherAddresses(t *testing.T) {
-	moves(t)
+	skipAddressChangeUnderRace(t)
 	for name, to := range map[string]map[int]string{
 		"all at once":               {0: "m0:7580", 1: "m1:7580", 2: "m2:7580"},
 		"all, with those of others": {0: "n1:7580", 1: "n2:7580", 2: "n0:7580"},
@@ -108,7 +108,7 @@ func TestNodesReturnWithOtherAddresses(t *testing.T) {
 // While there is a leader the others go by the configuration. The node that moved is let in as soon
 // as the leader has found it at its new address and no longer at the old one.
 func TestMoveMember(t *testing.T) {
-	moves(t)
+	skipAddressChangeUnderRace(t)
 	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
 		leader := c.AwaitLeader(-1)
 		id := c.Node(c.Follower()).Status().NodeID
@@ -167,7 +167,7 @@ func TestNodeOnCopiedDirectoryStops(t *testing.T) {
 // An address that was only renamed costs nothing: the node is reached at the old one until the
 // configuration has the new one.
 func TestAddressChangesToHostName(t *testing.T) {
-	moves(t)
+	skipAddressChangeUnderRace(t)
 	c := clustertest.Start(t, clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()})
 	named := c.Follower()
 	c.StopNode(named)
