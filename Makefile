@@ -34,7 +34,7 @@ test: ## run all tests of this module
 
 .PHONY: race
 race: ## run the short tests under the race detector
-	GORACE=atexit_sleep_ms=0 go test -race -short ./...
+	GORACE=atexit_sleep_ms=0 go test -race -short -cpu 1 ./...
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZ_TIME (5m)

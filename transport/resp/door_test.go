@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -131,7 +132,9 @@ func request(line string) string {
 
 func (g *guest) read() (wire.Value, error) {
 	g.t.Helper()
-	if err := g.conn.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	// A pipe refuses a deadline once the server has closed it. Read then reports the close.
+	err := g.conn.SetReadDeadline(time.Now().Add(patience))
+	if err != nil && !errors.Is(err, io.ErrClosedPipe) {
 		g.t.Fatal(err)
 	}
 	return g.replies.Read()

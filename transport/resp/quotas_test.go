@@ -166,13 +166,12 @@ func TestConnectionQuota(t *testing.T) {
 		second.want("AUTH few x", "+OK")
 		second.want("AUTH few x", "+OK")
 		third.wantPrefix("AUTH few x", "-QUOTA the user few has 2 connections")
-		if _, err := third.read(); err == nil {
-			t.Error("a connection that was refused stays open")
-		}
+		third.wantClosed()
 		all.want("PING", "+PONG")
 		second.want("RESET", "+RESET")
 		d.dial().want("AUTH few x", "+OK")
 		few.conn.Close()
+		synctest.Wait() // until the server has seen the close
 		d.dial().want("AUTH few x", "+OK")
 	})
 }

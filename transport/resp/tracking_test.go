@@ -222,14 +222,16 @@ func TestRedirectedTracking(t *testing.T) {
 	listener.do("SUBSCRIBE __redis__:invalidate")
 	reader.want("CLIENT TRACKING ON REDIRECT "+id, "+OK")
 	reader.want("CLIENT GETREDIR", ":"+id)
-	reader.do("GET a")
-	writer.do("SET a 1")
-	if got := show(listener.next()); got != `["message" "__redis__:invalidate" ["a"]]` {
-		t.Errorf("got push %s", got)
-	}
+	// The gap comes before the first write. A snapshot that covers a later entry may hide published
+	// messages, so it disconnects the listener.
 	reader.do("GET a")
 	d.node.Replace()
 	if got := show(listener.next()); got != `["message" "__redis__:invalidate" nil]` {
+		t.Errorf("got push %s", got)
+	}
+	reader.do("GET a")
+	writer.do("SET a 1")
+	if got := show(listener.next()); got != `["message" "__redis__:invalidate" ["a"]]` {
 		t.Errorf("got push %s", got)
 	}
 	reader.do("HELLO 3")
