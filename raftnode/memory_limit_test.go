@@ -34,7 +34,8 @@ func TestSmallestMemoryLimitCounts(t *testing.T) {
 			t.Fatal("the limit of node 2 does not hold at node 0")
 		}
 	}
-	if notices := c.Node(0).Status().Notices; len(notices) != 1 {
+	// A follower passes on the leader's reply before it has applied the entry itself.
+	if notices := c.Node(c.AwaitLeader(-1)).Status().Notices; len(notices) != 1 {
 		t.Errorf("the status of a full node has the notices %q", notices)
 	}
 	c.StopNode(2)
