@@ -81,7 +81,8 @@ func directoryWithACopy(t *testing.T, kind store.Kind) (config raftnode.Config, 
 	c := clustertest.Start(t, clustertest.Options{
 		Nodes: 1, Loopback: true, Founded: true, LogStore: kind,
 		Configure: func(_ int, config *raftnode.Config) {
-			config.SnapshotThreshold, config.TrailingLogs = 20, 20
+			// The log must be too short to lead from one snapshot to the next.
+			config.SnapshotThreshold, config.TrailingLogs = 20, 5
 			config.SnapshotInterval = 10 * time.Millisecond
 		},
 	})
