@@ -11,8 +11,6 @@ import (
 const (
 	maxRequestOps  = 512
 	maxRequestCost = 1024
-	// maxScriptsPerName bounds the entries that a request needs if each script grants the same name.
-	maxScriptsPerName = 16
 )
 
 // prefix returns how many of the first ops travel together. It is 0 if the first one is too large
@@ -37,15 +35,15 @@ func (f *Forwarder) prefix(r *request.Request) int {
 }
 
 // sharingAnEntry returns how many of the first commands fit into one request by their cost and by
-// the names that they write, but at least one.
+// the names that they overwrite, but at least one. Scripts on one name travel together, because
+// most only renew it. The leader returns the rest of a request whose scripts each grant it anew.
 func sharingAnEntry(profiles []command.Profile) int {
 	var written request.WriteSet
 	cost := 0
 	for i := range min(len(profiles), maxRequestOps) {
 		p := &profiles[i]
-		overwrites := p.Overwrites || p.MayOverwrite && i >= maxScriptsPerName
 		cost += p.Cost
-		if p.UnlistedWrites || cost > maxRequestCost || overwrites && written.ContainsAny(p.Writes) {
+		if p.UnlistedWrites || cost > maxRequestCost || p.Overwrites && written.ContainsAny(p.Writes) {
 			return max(i, 1)
 		}
 		written.Add(p.Writes)

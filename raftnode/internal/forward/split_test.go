@@ -25,7 +25,7 @@ func TestRequestNeedsAboutOneEntry(t *testing.T) {
 		"increments":             {ops{increment, increment, increment}, 3},
 		"an increment, then SET": {ops{increment, set("a")}, 1},
 		"a few scripts":          {ops{script("", "a"), script("", "b"), script("", "a")}, 3},
-		"scripts on one name":    {many(script("", "a")), maxScriptsPerName},
+		"scripts on one name":    {many(script("", "a")), maxReservedBytes / valueReplyBytes},
 		"no keys, last":          {ops{set("a"), script("")}, 1},
 		"no keys, first":         {ops{script(""), set("a")}, 1},
 		"acquires":               {many(acquire), maxRequestCost / command.ProfileOf(acquire).Cost},

@@ -19,8 +19,8 @@ const (
 	// TooLarge means that a command does not fit into a log entry, or the reply to a read not into a
 	// frame. Nothing was changed.
 	TooLarge Outcome = 5
-	// Deferred is NotProposed because the last command with a reply was slow. It is sent only from
-	// command.VersionCapacity on.
+	// Deferred is NotProposed because the last command with a reply was slow, or the request has
+	// needed many entries. It is sent only from command.VersionCapacity on.
 	Deferred Outcome = 6
 )
 

@@ -18,6 +18,9 @@ const (
 	// quantum is the credit that a waiting request earns per batch. A full pipeline is ahead of new
 	// requests after about ten batches, which is longer than the backlog that the forwarders allow.
 	quantum = 64
+	// maxEntriesPerRequest is how many entries may answer parts of one request. Its node's low-water
+	// mark cannot pass it meanwhile.
+	maxEntriesPerRequest = 16
 )
 
 // Scheduler holds the requests of one leader term. It is not safe for concurrent use.
@@ -42,6 +45,7 @@ type Scheduler struct {
 type item struct {
 	request.Request
 	replies     []command.Reply // to the first commands
+	entries     int             // that had some of its commands
 	inFlight    bool            // some of its commands are in a batch
 	windowFull  bool            // the cluster cannot store more replies for its node
 	finished    bool            // Done was called
@@ -165,6 +169,7 @@ func (s *Scheduler) Start(b *Batch, now time.Duration) {
 	for _, slot := range b.slots {
 		if !slot.item.inFlight {
 			slot.item.inFlight = true
+			slot.item.entries++
 			b.items = append(b.items, slot.item)
 		}
 	}
@@ -201,7 +206,8 @@ func (s *Scheduler) Applied(b *Batch, report Report, now time.Duration) (again i
 			s.finish(it, request.Done)
 		case it.windowFull:
 			s.finish(it, request.NotProposed) // its node resends it with a higher low-water mark
-		case it == cause && len(it.replies) > 0 && laneOf(it).ordered() && s.AllowLarge:
+		case (it == cause || it.entries >= maxEntriesPerRequest) && len(it.replies) > 0 &&
+			laneOf(it).ordered() && s.AllowLarge:
 			// The rest might wait here for minutes, and exhaust the numbers of its node meanwhile.
 			// The commands of a lane run in order, so none of the rest has run.
 			s.finish(it, request.Deferred)

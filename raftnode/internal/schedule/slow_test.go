@@ -174,3 +174,22 @@ func TestLargeCommandsAlternateWithOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestThatNeedsManyEntriesIsDeferred(t *testing.T) {
+	s := Scheduler{MaxInFlight: 1, AllowLarge: true}
+	var result request.Result
+	r := optest.Numbered(1, slices.Repeat([]command.Op{optest.Script("", "a")}, 100)...)
+	r.Done = func(done request.Result) { result = done }
+	s.Add(r, 0)
+	for s.Queued() > 0 {
+		b := s.Next(0, command.EntrySize{})
+		s.Start(b, 0)
+		replies := slices.Repeat([]command.Reply{command.Again()}, b.Len())
+		replies[0] = command.OK() // each script grants the name, so one runs per entry
+		s.Applied(b, Report{Replies: replies}, 0)
+	}
+	if result.Outcome != request.Deferred || len(result.Replies) != maxEntriesPerRequest {
+		t.Errorf("got outcome %d after %d replies, want Deferred after %d",
+			result.Outcome, len(result.Replies), maxEntriesPerRequest)
+	}
+}
