@@ -24,6 +24,7 @@ const (
 	EventSessionKilled EventType = 13 // a session can be renewed no more
 	EventPublished     EventType = 14 // a message was sent to a channel; see Event.Message
 	EventFilled        EventType = 15 // a list or sorted set got so many elements: Version
+	EventPopEnded      EventType = 16 // a blocking pop was served, or removed with its session
 
 	EventPoolChanged EventType = 32 // a pool has another Version; with Reason deleted there is no such pool any more
 	EventPoolWorker  EventType = 33 // a pool's worker, the Holder, has joined, left or been lost: Reason
@@ -62,6 +63,8 @@ func (t EventType) String() string {
 		return "published"
 	case EventFilled:
 		return "filled"
+	case EventPopEnded:
+		return "pop_ended"
 	case EventPoolChanged:
 		return "pool_changed"
 	case EventPoolWorker:
@@ -89,7 +92,9 @@ const (
 
 // OfOwners reports that the event is about owners, and those who wait to be. The others are for
 // clients of Redis that wait for a message or an element.
-func (t EventType) OfOwners() bool { return t != EventPublished && t != EventFilled }
+func (t EventType) OfOwners() bool {
+	return t != EventPublished && t != EventFilled && t != EventPopEnded
+}
 
 // Event is something that an entry did, as a value. The node wakes waiters by it, and the log inspector prints it.
 type Event struct {

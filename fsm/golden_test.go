@@ -130,6 +130,7 @@ func goldenLog(t *testing.T) []byte {
 	}
 	s.seal(command.SessionOpenEarly{SecretHash: scenarioSecret, TTLMilliseconds: 80_000, EarlyMilliseconds: 2000})
 	s.fillHoldTables()
+	s.seal(blockingPop("golden:queue"), blockingPop("golden:queue"), push("golden:queue", "a"))
 	s.fillEveryTable(s.fillPoolTables())
 	var log []byte
 	for _, entry := range s.entries {
@@ -226,6 +227,8 @@ func goldenOps(t *testing.T) []command.Op {
 	ops = append(ops, goldenCapacityOps()...)
 	ops = append(ops, goldenHoldOps(session)...)
 	ops = append(ops, goldenCollectionOps()...)
+	ops = append(ops, blockingPop("golden:jobs"), push("golden:jobs", "a"),
+		command.PopFinish{Waiter: command.WaiterID{Index: 1}, Discard: true})
 	owned := command.SetOwned{
 		Name: name("golden:owned"), Value: []byte("a long random value"),
 		Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 90_000},

@@ -49,6 +49,9 @@ func (g *goneWaiters) reply(name string, id command.WaiterID) (reply command.Rep
 func (m *Machine) WaiterOutcome(name string, id command.WaiterID) (reply command.Reply, done bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
+	if pop, isPop := m.state.pops.get(id); isPop {
+		return command.OK(), pop.served() // command.PopFinish has the reply
+	}
 	if m.state.waiters.has(waiterKey{keyOf(command.Name{Key: name}), id}) {
 		return command.Reply{}, false
 	}

@@ -131,6 +131,8 @@ func registerCollections() {
 	writes((*effects).listInsert)
 	writes((*effects).listRemove)
 	writes((*effects).listTrim)
+	writes((*effects).popWait)
+	writes((*effects).popFinish)
 
 	writes((*effects).setAdd)
 	writes((*effects).setPop)

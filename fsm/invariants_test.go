@@ -42,6 +42,7 @@ func checkInvariants(m *Machine) error {
 	}
 	c.hints(s)
 	c.collections(s)
+	c.pops(s)
 	c.expect(len(s.journal.steps) == 0 && !s.journal.recording, "the journal still records")
 	return c.problem
 }

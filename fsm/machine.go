@@ -190,6 +190,7 @@ func (m *Machine) run(entry command.Entry, replies []command.Reply) error {
 	m.entry.memory = s.memoryUsage()
 	m.grantPending()
 	m.grantPools()
+	m.returnUnclaimedPops()
 	for i, c := range entry.Commands {
 		m.running = i + 1
 		if tick, ok := c.Op.(command.Tick); ok {
@@ -296,5 +297,8 @@ func (m *Machine) Queues(tell func(name command.Name)) {
 
 func (s *state) nextDeadline() (command.Instant, bool) {
 	key, _, ok := s.deadlines.first()
+	if pop, _, served := s.popDeadlines.first(); served && (!ok || pop.at < key.at) {
+		return pop.at, true
+	}
 	return key.at, ok
 }

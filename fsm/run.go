@@ -86,6 +86,7 @@ func (m *Machine) runCommand(c command.Command, place uint32) command.Reply {
 		m.remember(c, e, reply)
 		return reply
 	}
+	e.servePops()
 	e.settle()
 	e.countWork()
 	if e.grantsTwice() || e.crowded {

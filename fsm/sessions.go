@@ -148,6 +148,7 @@ func (e *effects) noteEnd(id command.SessionID, session sessionRecord, reason st
 // allowance is left over: a session with 100,000 locks must not stop the machine for one entry (safety case S37).
 func (e *effects) giveBack(id command.SessionID, allowance int) int {
 	s := e.m.state
+	allowance = e.dropSessionPops(id, allowance)
 	for ; allowance > 0; allowance-- {
 		belonging, ok := s.firstBelonging(id)
 		if !ok {
@@ -233,7 +234,7 @@ func (m *Machine) WaitingNodeSessions(clientName string) (ids []command.SessionI
 	sessions := m.state.sessions.tree.Copy()
 	m.mu.Unlock()
 	sessions.Scan(func(id command.SessionID, r *row[sessionRecord]) bool {
-		if r.value.node && r.value.clientName == clientName && r.value.waiters > 0 {
+		if r.value.node && r.value.clientName == clientName && (r.value.waiters > 0 || m.hasPops(id)) {
 			ids = append(ids, id)
 		}
 		return true

@@ -85,8 +85,10 @@ func (e *effects) setMove(op command.SetMove) command.Reply {
 	e.removeMember(&from, op.Member)
 	e.storeCollection(fromKey, from)
 	to = e.beginCollection(toKey, to, command.MemberSet)
-	e.putMember(&to, op.Member, nil)
-	e.storeCollection(toKey, to)
+	// An unchanged destination must not fail a WATCH. Earlier versions gave it a new revision.
+	if e.putMember(&to, op.Member, nil) || !e.m.state.atLeast(versions.Capacity) {
+		e.storeCollection(toKey, to)
+	}
 	return command.Integer(1)
 }
 

@@ -31,6 +31,7 @@ func samples() []Op {
 			[]string{"a:", "b:"}, []string{"c:"}, []string{"get", "set"}, true, true,
 		},
 		Restricted{Transaction{nil, []Op{Get{name}}}, true, true, true},
+		PopWait{ListPop{[]Name{name}, Tail, 2, PopNamed}}, PopFinish{position, true},
 		ScriptLoad{[]byte("return 1")}, ScriptSource{"abc"}, ScriptExists{[]string{"abc", "def"}}, ScriptFlush{},
 	}...)
 	list = append(list, collectionSamples(name)...)

@@ -26,6 +26,8 @@ func (g opGenerator) inner(outer Kind) Op {
 			return !Numberable(op.Kind())
 		case KindConfined:
 			return op.Kind() != KindScript
+		case KindPopWait:
+			return op.Kind() != KindListPop && op.Kind() != KindListMove && op.Kind() != KindSortedPop
 		case KindRestricted:
 			return !Nestable(op.Kind()) && op.Kind() != KindTransaction
 		}
