@@ -34,29 +34,19 @@ func (n *Node) prefersLocalRead(r *request.Request, continued bool) bool {
 // readLocally answers the first ops from this node's state, as many as a client should get at once.
 func (n *Node) readLocally(ctx context.Context, r request.Request) ([]command.Reply, error) {
 	began := n.config.Clock.Monotonic()
-	probe := request.New(request.Reads, r.Lane, command.SessionList{Count: 1, Nodes: true})
-	replies, err := n.reads.Do(ctx, probe)
+	clock, err := n.catchUp(ctx, r.Lane)
 	if err != nil {
 		return nil, err
-	}
-	text, _ := replies[0].Lookup("position")
-	clock, _ := replies[0].Lookup("now_ms")
-	position, err := command.ParsePosition(string(text.Text))
-	if err != nil {
-		return nil, forward.ErrReplyTooLarge
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
 	defer cancel()
 	defer context.AfterFunc(n.running, cancel)()
-	if n.progress.WaitIndex(ctx, position.Index) != nil {
-		return nil, errBehind
-	}
 	query := &fsm.Query{Ops: r.Ops}
 	options := fsm.Manner{Bytes: leader.MaxReadBytes, Yield: runtime.Gosched}
 	for {
 		// The leader's clock advances meanwhile, and the rest of a lease must not be overstated.
 		elapsed := (n.config.Clock.Monotonic() - began).Milliseconds() + 1
-		outcome := n.machine.Answer(query, command.Instant(clock.Integer).Add(elapsed), options)
+		outcome := n.machine.Answer(query, clock.Add(elapsed), options)
 		if outcome.Wait == 0 {
 			return outcome.Replies, nil
 		}
@@ -64,4 +54,36 @@ func (n *Node) readLocally(ctx context.Context, r request.Request) ([]command.Re
 			return nil, errBehind
 		}
 	}
+}
+
+// catchUp waits until this node has applied the leader's position, and returns the leader's clock
+// at that position.
+func (n *Node) catchUp(ctx context.Context, lane uint64) (command.Instant, error) {
+	probe := request.New(request.Reads, lane, command.SessionList{Count: 1, Nodes: true})
+	replies, err := n.reads.Do(ctx, probe)
+	if err != nil {
+		return 0, err
+	}
+	text, _ := replies[0].Lookup("position")
+	clock, _ := replies[0].Lookup("now_ms")
+	position, err := command.ParsePosition(string(text.Text))
+	if err != nil {
+		return 0, forward.ErrReplyTooLarge
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
+	defer cancel()
+	defer context.AfterFunc(n.running, cancel)()
+	if n.progress.WaitIndex(ctx, position.Index) != nil {
+		return 0, errBehind
+	}
+	return command.Instant(clock.Integer), nil
+}
+
+// Sync implements transport.Syncer.
+func (n *Node) Sync(ctx context.Context) error {
+	if route, _ := n.leadership.route(); route.term != nil {
+		return nil // a leader answers a command after it has applied it
+	}
+	_, err := n.catchUp(ctx, 0)
+	return err
 }

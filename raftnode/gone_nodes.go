@@ -27,7 +27,7 @@ type absence struct {
 func (n *Node) watchGoneNodes(ctx context.Context, term *leader.Term) {
 	absences := map[peer.NodeID]*absence{}
 	for ; ctx.Err() == nil; syncutil.Sleep(ctx, goneInterval) {
-		if _, _, _, waiters := n.machine.Counts(); waiters == 0 {
+		if _, _, _, waiters := n.machine.Counts(); waiters+n.machine.WaitingPops() == 0 {
 			clear(absences)
 			continue
 		}

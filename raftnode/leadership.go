@@ -31,6 +31,8 @@ type leadership struct {
 	observed chan raft.Observation
 	looks    chan struct{}
 
+	connectivity *connectivity
+
 	mu      sync.Mutex
 	current route
 	changed chan struct{} // closed when current changes
@@ -44,7 +46,7 @@ type leadership struct {
 func newLeadership(node *Node) *leadership {
 	return &leadership{
 		node: node, notices: make(chan bool), observed: make(chan raft.Observation, 64), looks: make(chan struct{}, 1), changed: make(chan struct{}), ended: make(chan struct{}),
-		vacant: time.Now(),
+		vacant: time.Now(), connectivity: newConnectivity(node.config.timeouts().cutOff),
 	}
 }
 
@@ -69,6 +71,7 @@ func (l *leadership) set(next route) {
 		l.vacant = time.Now()
 	}
 	l.current = next
+	l.connectivity.update(next.known())
 	close(l.changed)
 	l.changed = make(chan struct{})
 }

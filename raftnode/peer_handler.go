@@ -53,6 +53,8 @@ func (h *peerHandler) ForwardInParts(
 		respond(h.node.statusAnswer())
 	case classQuestion:
 		respond(h.node.answerQuestion(payload[1:]))
+	case classCutOff:
+		respond(h.node.cutOffAnswer(peer.NodeID(payload[1:])))
 	case classPast:
 		respond(h.node.pastAnswer(from))
 	default:

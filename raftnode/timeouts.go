@@ -44,6 +44,9 @@ type timeouts struct {
 	// orphaned is how long there must be no leader before members are dialled at addresses that no
 	// leader has confirmed: longer than an election.
 	orphaned time.Duration
+	// cutOff is how long there must be no leader before a node ends its clients' subscriptions and
+	// waits: several elections.
+	cutOff time.Duration
 	// gone is how long a member may be silent before its clients lose their places in queues: far
 	// longer than an election or a pause of its process.
 	gone time.Duration
@@ -65,8 +68,13 @@ func (c Config) timeouts() timeouts {
 		transfer:  transfer,
 		refusal:   max(leader.CommitTimeout, 3*transfer),
 		orphaned:  max(time.Second, 4*election),
+		cutOff:    max(3*time.Second, 10*election),
 		gone:      max(5*time.Second, 16*election),
 		stall:     election,
 		disk:      max(store.FollowerWriteLimit, 8*election),
 	}
 }
+
+// silent is how long a member must not have responded to the leader before it has surely ended its
+// standing requests. It needs a few election timeouts to notice that it has no leader.
+func (t timeouts) silent() time.Duration { return t.cutOff * 3 / 2 }

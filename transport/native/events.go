@@ -59,6 +59,9 @@ func (s *Service) Subscribe(who Caller, argv [][]byte) (Following, *command.Repl
 		refusal := Refusal(errStopping())
 		return Following{}, &refusal
 	}
+	if refusal := s.CutOff(); refusal != nil {
+		return Following{}, refusal
+	}
 	if refusal := who.Account.permits("EVENTS.SUBSCRIBE", argv); refusal != nil {
 		return Following{}, refusal
 	}

@@ -66,17 +66,16 @@ func (s *Service) NewFeed(
 // function that appends the next events to a slice. send must block until the client has accepted
 // them, so that little is buffered for a slow client.
 //
-// Follow returns when ctx ends, send fails or the service stops. It returns an error if the node
-// has discarded the events after the returned position.
+// Follow returns when ctx ends, send fails, the service stops or the node is cut off. It returns an
+// error if the node has discarded the events after the returned position.
 func (f *Feed) Follow(
 	ctx context.Context,
 	after command.Position,
 	filter *EventFilter,
 	send func(next func(to []byte) []byte) error,
 ) (last command.Position, err error) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := f.service.standing(ctx)
 	defer cancel()
-	defer context.AfterFunc(f.service.stopping, cancel)()
 	sub := f.subscribe(after, filter)
 	defer sub.unsubscribe()
 	for err == nil && sub.await(ctx) {

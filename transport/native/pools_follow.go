@@ -71,7 +71,8 @@ func (f *FollowedPool) wait(
 	}
 	waitCtx, cancel := context.WithTimeout(ctx, milliseconds(f.Block))
 	defer cancel()
-	defer context.AfterFunc(s.stopping, cancel)()
+	waitCtx, end := s.standing(waitCtx)
+	defer end()
 	follower := s.FollowPool(f.Table)
 	table, err := follower.Next(waitCtx)
 	switch gone := client.Gone(); {

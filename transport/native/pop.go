@@ -7,64 +7,153 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Pop blocks until one of several keys has an element, like BLPOP. Clients of one node are served
-// in FIFO order; there is no order between nodes.
+// Pop blocks until one of several keys has an element, like BLPOP. From machine version 8 on, the
+// log holds the queue, and all clients are served in the order of their arrival. Before that, only
+// the clients of one node are.
 type Pop struct {
 	Op      command.Op // removes an element, or replies nil if there is none
 	Names   []command.Name
 	Timeout time.Duration // 0 for none
+	// Unblocked ends the wait like the timeout when it is closed. It may be nil.
+	Unblocked <-chan struct{}
 }
 
 // Option implements Wait.
 func (*Pop) Option() string { return "TIMEOUT" }
 
 func (p *Pop) wait(ctx context.Context, s *Service, lane uint64, client Client) command.Reply {
-	waiter := s.popQueue.join(p.Names)
-	defer s.popQueue.leave(waiter)
-	reply := s.execute(s.killed, lane, p.Op)
-	if !reply.IsNil() {
-		return reply
+	ctx, cancel := s.standing(ctx)
+	defer cancel()
+	waiting, expire := context.WithCancel(ctx)
+	defer expire()
+	if p.Timeout > 0 {
+		defer time.AfterFunc(p.Timeout, expire).Stop()
 	}
-	if client.Listen() != nil {
-		return errGone()
+	if p.Unblocked != nil {
+		go func() {
+			select {
+			case <-p.Unblocked:
+				expire()
+			case <-waiting.Done():
+			}
+		}()
 	}
-	s.waiting.Add(1)
-	defer s.waiting.Add(-1)
-	reply = p.await(ctx, s, lane, waiter)
-	if client.Gone() {
+	w := popWait{Pop: p, service: s, lane: lane, client: client, standing: ctx, waiting: waiting}
+	if s.ordersPops() {
+		return w.inLog()
+	}
+	return w.atNode()
+}
+
+// ordersPops caches a positive result, because the machine version never decreases.
+func (s *Service) ordersPops() bool {
+	if !s.popsOrdered.Load() && s.node.Status().MachineVersion >= command.SinceOf(command.PopWait{}) {
+		s.popsOrdered.Store(true)
+	}
+	return s.popsOrdered.Load()
+}
+
+// popWait is one call of a Pop.
+type popWait struct {
+	*Pop
+	service  *Service
+	lane     uint64
+	client   Client
+	standing context.Context // ends when the client has gone, or the node cannot serve it
+	waiting  context.Context // also ends at the timeout
+}
+
+func (w *popWait) execute(op command.Op) command.Reply {
+	// A disconnect must not interrupt this, because the reply may have a waiter to remove.
+	return w.service.execute(w.service.killed, w.lane, op)
+}
+
+// block runs await while the client counts as blocked. It returns false if the client has gone.
+func (w *popWait) block(await func()) bool {
+	if w.client.Listen() != nil {
+		return false
+	}
+	w.service.waiting.Add(1)
+	defer w.service.waiting.Add(-1)
+	await()
+	return !w.client.Gone()
+}
+
+// interrupted returns the error for a wait that the node has ended.
+func (w *popWait) interrupted() command.Reply {
+	if w.service.stopping.Err() != nil {
+		return Refusal(errStopping())
+	}
+	return errCutOff()
+}
+
+// inLog queues the pop in the log. If the waiter is lost with the node's session, or its elements
+// were not fetched in time, it queues again.
+func (w *popWait) inLog() command.Reply {
+	for {
+		reply := w.execute(command.PopWait{Op: w.Op})
+		waiter, waits := WaiterOf(reply)
+		if !waits {
+			return reply
+		}
+		var err error
+		if !w.block(func() { _, err = w.service.node.Await(w.waiting, "", waiter) }) {
+			w.discard(waiter)
+			return errGone()
+		}
+		if w.standing.Err() != nil && w.service.stopping.Err() == nil {
+			w.discard(waiter)
+			return w.interrupted()
+		}
+		reply = w.execute(command.PopFinish{Waiter: waiter})
+		switch {
+		case reply.IsError():
+			w.discard(waiter) // in case PopFinish has not run
+			return reply
+		case !reply.IsNil():
+			return reply
+		case w.standing.Err() != nil || err != nil && w.waiting.Err() == nil:
+			return w.interrupted()
+		case w.waiting.Err() != nil:
+			return reply
+		}
+	}
+}
+
+// discard removes a waiter whose client will get no element.
+func (w *popWait) discard(waiter command.WaiterID) {
+	w.service.inBackground(func(ctx context.Context, lane uint64) {
+		w.service.commit(ctx, lane, command.PopFinish{Waiter: waiter, Discard: true})
+	})
+}
+
+// atNode retries the pop whenever one of its keys gets an element.
+func (w *popWait) atNode() command.Reply {
+	waiter := w.service.popQueue.join(w.Names)
+	defer w.service.popQueue.leave(waiter)
+	reply := w.execute(w.Op)
+	if reply.IsNil() && !w.block(func() { reply = w.retry(waiter) }) {
 		return errGone()
 	}
 	return reply
 }
 
-func (p *Pop) await(
-	ctx context.Context,
-	s *Service,
-	lane uint64,
-	waiter *popWaiter,
-) command.Reply {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(s.stopping, cancel)()
-	var expired <-chan time.Time
-	if p.Timeout > 0 {
-		timer := time.NewTimer(p.Timeout)
-		defer timer.Stop()
-		expired = timer.C
-	}
+func (w *popWait) retry(waiter *popWaiter) command.Reply {
+	_, moves := w.Op.(command.ListMove)
 	for {
 		select {
 		case <-waiter.woken:
-		case <-expired:
+		case <-w.waiting.Done():
+			if w.standing.Err() != nil {
+				return w.interrupted()
+			}
 			return command.NilArray()
-		case <-ctx.Done():
-			return Refusal(errStopping())
 		}
-		// Keep waiting if the key has meanwhile changed its type or become a lock.
-		reply := s.execute(s.killed, lane, p.Op)
-		switch {
-		case reply.IsNil(), reply.Code == command.CodeWrongType, reply.Code == command.CodeLocked:
-		default:
+		// Keep waiting if a source has meanwhile changed its type or become a lock.
+		reply := w.execute(w.Op)
+		unusable := reply.Code == command.CodeWrongType || reply.Code == command.CodeLocked
+		if !reply.IsNil() && (moves || !unusable) {
+			waiter.passOn = reply.IsError() || len(w.Names) > 1
 			return reply
 		}
 	}

@@ -11,7 +11,8 @@ import (
 )
 
 // popQueue wakes clients that are blocked on empty keys. Each new element wakes the client that has
-// waited longest. Its pop changes the key again if elements are left for others.
+// waited longest. Its pop changes the key again if elements are left for others. It serves only
+// clusters whose machine version has no command.PopWait.
 type popQueue struct {
 	service *Service
 
@@ -24,6 +25,8 @@ type popQueue struct {
 type popWaiter struct {
 	names []command.Name
 	woken chan struct{} // capacity 1
+	// passOn means that the client may not have taken the element that woke it.
+	passOn bool
 }
 
 // wakePage is the number of events read from the node at once.
@@ -58,12 +61,10 @@ func (q *popQueue) leave(s *popWaiter) {
 			delete(q.waiters, name)
 		}
 	}
-	select {
-	case <-s.woken:
+	if s.passOn || len(s.woken) > 0 {
 		for _, name := range s.names {
 			q.wake(name)
 		}
-	default:
 	}
 	if len(q.waiters) == 0 && q.cancel != nil {
 		q.cancel()

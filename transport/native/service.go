@@ -28,6 +28,7 @@ type Service struct {
 	authFailures authFailures
 	stateLimit   stateLimit
 	popQueue     popQueue
+	popsOrdered  atomic.Bool // see ordersPops
 	ledger       *ledger
 	changes      changeListeners
 
@@ -37,6 +38,7 @@ type Service struct {
 	surveyor      transport.Surveyor
 	activity      transport.Active
 	changer       transport.Changer
+	connector     transport.Connector
 
 	leaseRefusals   leaseRefusals
 	overQuota       atomic.Int64
@@ -60,6 +62,7 @@ func New(node transport.Node, users []User, logger *slog.Logger) *Service {
 	s.surveyor, _ = node.(transport.Surveyor)
 	s.activity, _ = node.(transport.Active)
 	s.changer, _ = node.(transport.Changer)
+	s.connector, _ = node.(transport.Connector)
 	s.popQueue.service = s
 	accounts := newAccounts(users, s.ledger, nil)
 	s.setQuotas(users, accounts)

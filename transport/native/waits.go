@@ -75,7 +75,11 @@ func (a *Acquisition) wait(
 		return errGone()
 	case err == nil:
 		return reply
-	case s.cancelWait(lane, a, waiter):
+	case s.stopping.Err() == nil && ctx.Err() == nil: // the node is cut off
+		if a.Number.Number == 0 {
+			s.inBackground(func(ctx context.Context, lane uint64) { s.cancelWait(ctx, lane, a, waiter) })
+		}
+	case s.cancelWait(s.killed, lane, a, waiter):
 		return command.Errorf(command.CodeShuttingDown,
 			"the wait for %q ended because this node is stopping; another one serves", name)
 	}
@@ -91,9 +95,8 @@ func (s *Service) await(
 ) (command.Reply, error) {
 	s.waiting.Add(1)
 	defer s.waiting.Add(-1)
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := s.standing(ctx)
 	defer cancel()
-	defer context.AfterFunc(s.stopping, cancel)()
 	return s.Outcome(ctx, name, waiter)
 }
 
@@ -114,7 +117,7 @@ func (s *Service) Outcome(
 // abandon cancels the waiter of a disconnected client, unless the client can retry the request.
 func (s *Service) abandon(lane uint64, a *Acquisition, waiter command.WaiterID) {
 	if a.Number.Number == 0 {
-		s.cancelWait(lane, a, waiter)
+		s.cancelWait(s.killed, lane, a, waiter)
 	}
 }
 
@@ -133,23 +136,14 @@ const (
 )
 
 // cancelWait cancels a waiter and retries until that is committed, so that no grant is left without
-// a client. It returns false once the wait and its grant would have expired anyway, or on Kill.
-func (s *Service) cancelWait(lane uint64, a *Acquisition, waiter command.WaiterID) bool {
+// a client. It returns false once the wait and its grant would have expired anyway, or ctx ends.
+func (s *Service) cancelWait(
+	ctx context.Context, lane uint64, a *Acquisition, waiter command.WaiterID,
+) bool {
 	timeout := milliseconds(a.Op.WaitMilliseconds+a.Op.TTLMilliseconds) + time.Minute
-	ctx, cancel := context.WithTimeout(s.killed, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	op := command.HoldCancel{Name: a.Op.Names[0], Waiter: waiter, By: a.Op.By}
-	for pause := minCancelBackoff; ; pause = min(2*pause, maxCancelBackoff) {
-		replies, err := s.node.Execute(ctx, lane, []command.Op{op})
-		if len(replies) == 1 && !replies[0].IsError() {
-			return true
-		}
-		s.logger.Debug("cancelling a waiter failed; trying again",
-			"lock", op.Name, "waiter", waiter, "pause", pause, "error", err)
-		if !sleep(ctx, pause) {
-			return false
-		}
-	}
+	return s.commit(ctx, lane, command.HoldCancel{Name: a.Op.Names[0], Waiter: waiter, By: a.Op.By})
 }
 
 // sleep waits for d, and returns false if ctx ends first.
@@ -201,7 +195,8 @@ func (f *Following) Option() string {
 func (f *Following) wait(ctx context.Context, s *Service, _ uint64, client Client) command.Reply {
 	ctx, cancel := context.WithTimeout(ctx, milliseconds(f.BlockMs))
 	defer cancel()
-	defer context.AfterFunc(s.stopping, cancel)()
+	ctx, end := s.standing(ctx)
+	defer end()
 	if f.BlockMs > 0 {
 		if client.Listen() != nil {
 			return errGone()
@@ -211,6 +206,9 @@ func (f *Following) wait(ctx context.Context, s *Service, _ uint64, client Clien
 	page, err := s.node.Events(ctx, f.After, f.Count, f.Filter.Wants, f.BlockMs > 0)
 	if err != nil {
 		return Refusal(err)
+	}
+	if refusal := s.CutOff(); refusal != nil && f.BlockMs > 0 && len(page.Events) == 0 {
+		return *refusal
 	}
 	rows := make([]command.Reply, len(page.Events))
 	for i := range page.Events {

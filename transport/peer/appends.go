@@ -48,6 +48,7 @@ func (t *RaftTransport) sendAppend(
 	limitCommit(request) // followers that run older builds do not limit it
 	err := callRaft(t.streams, methodAppend, t.NetworkTransport.AppendEntries,
 		id, target, request, response)
+	t.silences.record(id, request.Term, err == nil)
 	if err == nil && response.Success {
 		// Raft also counts the leader, whose own write may still be in progress.
 		if err := t.config.Stored(lastCompared(request)); err != nil {

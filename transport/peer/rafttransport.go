@@ -78,6 +78,7 @@ type RaftTransport struct {
 	screened  chan raft.RPC
 	turn      chan struct{} // full while a request is screened, or with Raft
 	hearing   sync.Mutex    // Heard is told of one leader at a time
+	silences  silences
 	commits   commits
 	closed    chan struct{}
 	once      sync.Once

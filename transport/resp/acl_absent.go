@@ -7,10 +7,10 @@ import "strings"
 // unknown name is an error, because a mistyped "-name" would leave a command allowed.
 var absentFromCoordd = strings.Fields(`
 	@bitmap @geo @hyperloglog @stream acl|genpass acl|log append bgrewriteaof bgsave bitcount
-	bitfield bitfield_ro bitop bitpos client|pause client|unblock client|unpause
+	bitfield bitfield_ro bitop bitpos client|pause client|unpause
 	cluster|addslotsrange cluster|bumpepoch cluster|count-failure-reports cluster|delslotsrange
 	cluster|flushslots cluster|saveconfig cluster|set-config-epoch copy debug dump failover fcall
-	fcall_ro flushall flushdb function function|delete function|dump function|flush function|help
+	fcall_ro function function|delete function|dump function|flush function|help
 	function|kill function|list function|load function|restore function|stats geoadd geodist geohash
 	geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
 	getbit latency|graph lcs lolwut memory|malloc-stats memory|purge migrate module|load

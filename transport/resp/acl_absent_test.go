@@ -9,7 +9,7 @@ import (
 func TestRulesAboutAbsentCommandsHaveNoEffect(t *testing.T) {
 	want, _ := allowedCommands([]string{"+@all", "-del"})
 	got, err := allowedCommands([]string{
-		"+@all", "-FLUSHALL", "-@stream", "-del", "-debug", "-client|pause", "+xadd",
+		"+@all", "-SHUTDOWN", "-@stream", "-del", "-debug", "-client|pause", "+xadd",
 	})
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %d commands (%v), want %d", len(got), err, len(want))

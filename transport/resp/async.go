@@ -60,6 +60,7 @@ func (c *connection) beside(run func(ctx context.Context)) {
 		defer cancel()
 		defer stop()
 		defer c.endOnPanic()
+		defer c.disconnectIfCutOff(ctx)()
 		run(ctx)
 	}()
 }
@@ -76,4 +77,17 @@ func (c *connection) push(kind string, values ...command.Reply) {
 		}
 		return to
 	})
+}
+
+// disconnectIfCutOff closes the connection if the node is cut off before the returned function is
+// called. Pushes would stop without any sign to the client.
+func (c *connection) disconnectIfCutOff(ctx context.Context) (stop func()) {
+	connected := c.server.native.Connected()
+	unregister := context.AfterFunc(connected, c.Disconnect)
+	return func() {
+		// The request may have noticed first, and returned.
+		if unregister() && connected.Err() != nil && ctx.Err() == nil {
+			c.Disconnect()
+		}
+	}
 }

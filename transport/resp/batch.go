@@ -93,11 +93,17 @@ func (c *connection) carryOut() {
 	c.batch = batch{}
 	answers := c.newReplyWriter(slots)
 	var failure error
+	changesCache := c.changesCache(ops)
 	switch {
 	case len(ops) == 1 && fastPath != nil: // a retry would reorder a longer batch
 		answers.replies, failure = fastPath.Run(ops, c.execute)
+	case changesCache:
+		answers.replies, failure = c.execute(ops)
 	case len(ops) > 0:
 		failure = c.stream(ops, answers.deliver)
+	}
+	if changesCache {
+		c.sendOwnInvalidations()
 	}
 	answers.finish(failure)
 	if c.tracker != nil {

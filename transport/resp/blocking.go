@@ -139,7 +139,7 @@ func (c *connection) pop(parse blockingParser, argv [][]byte) {
 		if move, is := op.(command.ListMove); is {
 			names = []command.Name{move.From}
 		}
-		c.waitFor(&native.Pop{Op: op, Names: names, Timeout: timeout})
+		c.waitForPop(&native.Pop{Op: op, Names: names, Timeout: timeout})
 	}
 }
 

@@ -1,6 +1,11 @@
 package resp
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+
+	"github.com/coordd/coordd/fsm"
+)
 
 // Blocked clients get one item each, in arrival order. A pop in a transaction does not block.
 func TestBlockingPopsAreServedInOrder(t *testing.T) {
@@ -29,4 +34,86 @@ func TestBlockingPopsAreServedInOrder(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", each.send, got, each.want)
 		}
 	}
+}
+
+// atBothVersions runs a test with the queue at the node and with the queue in the log.
+func atBothVersions(t *testing.T, test func(*testing.T, *door)) {
+	for _, version := range []uint32{fsm.NewestVersion - 1, fsm.NewestVersion} {
+		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
+			t.Parallel()
+			d := openDoor(t, nil)
+			d.raiseVersion(version)
+			test(t, d)
+		})
+	}
+}
+
+// block sends a command on a new connection, and returns when it waits.
+func (d *door) block(line string) (g *guest, id int64) {
+	d.t.Helper()
+	g, before := d.dial(), d.server.native.Waiting()
+	id = g.do("CLIENT ID").Integer
+	g.send(request(line))
+	eventually(d.t, line+" waits", func() bool { return d.server.native.Waiting() > before })
+	return g, id
+}
+
+func (g *guest) wantNext(want string) {
+	g.t.Helper()
+	if got := show(g.next()); got != want {
+		g.t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestOverlappingPopsLeaveNoElement(t *testing.T) {
+	atBothVersions(t, func(t *testing.T, d *door) {
+		d.block("BLPOP high low 0")
+		d.block("BLPOP high 0")
+		d.block("BLPOP low 0")
+		g := d.dial()
+		g.want("MULTI", "+OK")
+		g.want("RPUSH low l", "+QUEUED")
+		g.want("RPUSH high h", "+QUEUED")
+		g.want("EXEC", "[:1 :1]")
+		eventually(t, "both lists are empty", func() bool { return g.do("EXISTS high low").Integer == 0 })
+	})
+}
+
+func TestBlockedMoveToWrongTypeFails(t *testing.T) {
+	atBothVersions(t, func(_ *testing.T, d *door) {
+		g := d.dial()
+		g.want("SET text v", "+OK")
+		mover, _ := d.block("BRPOPLPUSH q text 0")
+		next, _ := d.block("BLPOP q 0")
+		g.want("RPUSH q x", ":1")
+		mover.wantNext("-WRONGTYPE Operation against a key holding the wrong kind of value")
+		next.wantNext(`["q" "x"]`)
+	})
+}
+
+func TestClientUnblock(t *testing.T) {
+	atBothVersions(t, func(_ *testing.T, d *door) {
+		g := d.dial()
+		for reason, want := range map[string]string{
+			"": "nil", " ERROR": "-UNBLOCKED client unblocked via CLIENT UNBLOCK",
+		} {
+			waiter, id := d.block("BLPOP q 0")
+			g.want(fmt.Sprint("CLIENT UNBLOCK ", id, reason), ":1")
+			g.want("RPUSH q x", ":1")
+			g.want("LPOP q", `"x"`)
+			waiter.wantNext(want)
+			g.want(fmt.Sprint("CLIENT UNBLOCK ", id), ":0")
+		}
+	})
+}
+
+func TestDisconnectedWaiterTakesNoElement(t *testing.T) {
+	atBothVersions(t, func(t *testing.T, d *door) {
+		gone, _ := d.block("BLPOP q 0")
+		next, _ := d.block("BLPOP q 0")
+		gone.conn.Close()
+		eventually(t, "the waiter has left", func() bool { return d.server.native.Waiting() == 1 })
+		d.dial().want("RPUSH q x", ":1")
+		next.wantNext(`["q" "x"]`)
+	})
 }

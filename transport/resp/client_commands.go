@@ -19,6 +19,9 @@ func clientRows() []*row {
 	kill := sub("kill", -3, "address | ID id | ADDR address | USER name | SKIPME yes|no ...",
 		"Closes connections; for operators.", (*connection).clientKill)
 	kill.forOperators = true
+	unblock := sub("unblock", -3, "id [TIMEOUT|ERROR]",
+		"Ends the blocking pop of a connection to this node.", (*connection).clientUnblock)
+	unblock.inMulti = refusedInMulti
 	return []*row{container("client", "connection", "@slow @connection", "Tells about connections and changes them.",
 		sub("caching", 3, "YES|NO", "Says whether the client keeps what the next command reads.",
 			(*connection).clientCaching),
@@ -42,6 +45,7 @@ func clientRows() []*row {
 			"Has the client told when names change that it has read.", (*connection).clientTracking),
 		sub("trackinginfo", 2, "", "Tells what CLIENT TRACKING was sent.",
 			(*connection).clientTrackingInfo),
+		unblock,
 	)}
 }
 
@@ -149,6 +153,9 @@ func (c *connection) describe(now time.Time) string {
 	flags, last := "N", "NULL"
 	if a.channels+a.patterns+a.shardChannel > 0 {
 		flags = "P"
+	}
+	if pop := c.blocked.Load(); pop != nil && pop.queued.Load() {
+		flags = "b"
 	}
 	if tracking != "" {
 		flags = strings.TrimPrefix(flags, "N") + tracking

@@ -159,6 +159,20 @@ func (c *connection) trackReads(r *row, op command.Op, argv [][]byte) {
 	}
 }
 
+// changesCache reports whether ops may change a key that this client has cached.
+func (c *connection) changesCache(ops []command.Op) bool {
+	return c.tracker != nil && slices.ContainsFunc(ops, func(op command.Op) bool {
+		return !op.ReadOnly() && c.tracker.InvalidatedBy(command.NamesOf(op))
+	})
+}
+
+// sendOwnInvalidations must precede the reply to such a change. A follower gets that reply from the
+// leader before it applies the change, and the client would meanwhile read its old value.
+func (c *connection) sendOwnInvalidations() {
+	syncer := c.server.optional.syncer
+	c.tracker.Sync(syncer == nil || syncer.Sync(c.ctx) == nil)
+}
+
 // trackingFlags returns the tracking flags of CLIENT LIST, and the ID of the client that receives
 // the invalidations: 0 for this one, -1 without tracking. Any goroutine may call it.
 func (c *connection) trackingFlags() (flags string, redirect int64) {

@@ -23,7 +23,9 @@ func clusterRows() []*row {
 				c.reply(refusal)
 				return
 			}
-			handle(c, argv)
+			if name == "info" || !c.refuseIfCutOff() {
+				handle(c, argv)
+			}
 		})
 	}
 	refused := func(name string, arity int, why string) *row {

@@ -101,7 +101,8 @@ func TestConnectionCommands(t *testing.T) {
 		{"COMMAND GETKEYS ping a", "-ERR The command has no key arguments"},
 		{"COMMAND GETKEYS lock.acquire a px 100", `["a"]`},
 		{"COMMAND INFO foo get", `[nil ["get" :2 [+readonly +fast] :1 :1 :1 [+@read +@string +@fast] [] [] []]]`},
-		{"FLUSHALL", "-ERR FLUSHALL is refused: it would end every lock of every team at once; delete names with DEL"},
+		{"FLUSHALL", "-ERR FLUSHALL is refused: it would end the locks of all clients at once; " +
+			"delete keys with DEL, or start a test cluster with --allow-flush"},
 		{"RENAME a b", "-ERR RENAME is refused: it would bring an old fencing token onto a name; SET the new name and DEL the old one in a transaction"},
 		{"PUBLISH a b", ":0"},
 		{"HELP NOSUCH", "-ERR there is no command 'nosuch'; HELP lists all"},
@@ -202,8 +203,9 @@ func TestEveryRowIsComplete(t *testing.T) {
 			if each.handle != nil || each.children != nil {
 				ways++
 			}
-			// In a transaction these do not wait, and do not count who listens.
-			other := strings.Contains(each.flags, "blocking") || strings.HasSuffix(name, "publish")
+			// In a transaction these do not wait, do not count who listens, or are refused.
+			other := strings.Contains(each.flags, "blocking") || strings.HasSuffix(name, "publish") ||
+				strings.HasPrefix(name, "flush")
 			if ways != 1 && (!other || each.parse == nil) {
 				t.Errorf("%s is carried out in %d ways", each.fullName(), ways)
 			}

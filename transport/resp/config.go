@@ -30,6 +30,12 @@ type Config struct {
 	// such a name succeeds again while the name still has its value, if that has at least 16 bytes.
 	SameOwner []string
 
+	// ReplicaRole makes every node but the leader report the role of a replica in INFO, ROLE and
+	// HELLO. It still accepts writes. By default every node reports that of a master.
+	ReplicaRole bool
+	// AllowFlush lets operators run FLUSHDB and FLUSHALL, which delete the locks of all Redis clients.
+	AllowFlush bool
+
 	// Deprecated: NoBulkBackoff has no effect.
 	NoBulkBackoff bool
 

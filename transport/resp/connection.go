@@ -81,6 +81,8 @@ type connection struct {
 	queuedForAll atomic.Int64 // commands queued in MULTI; -1 outside
 	requestBytes atomic.Int64 // of the buffer for requests
 
+	blocked atomic.Pointer[blockedPop] // nil unless it is in a blocking pop
+
 	masterName atomic.Pointer[string] // what it asked SENTINEL for; other goroutines read it
 }
 

@@ -92,7 +92,7 @@ func (c *connection) hello(argv [][]byte) {
 		bulk("proto"), command.Integer(int64(c.protocol)),
 		bulk("id"), command.Integer(c.id),
 		bulk("mode"), bulk("standalone"),
-		bulk("role"), bulk("master"),
+		bulk("role"), bulk(c.server.helloRole()),
 		bulk("modules"), command.Array(),
 	))
 }

@@ -23,7 +23,7 @@ func (c *connection) handle(argv [][]byte) {
 	if c.user != nil && c.user.Gone() {
 		c.become(nil)
 	}
-	if c.user != nil || r.withoutAuth {
+	if (c.user != nil || r.withoutAuth) && r.name != "reset" {
 		c.server.monitors.show(c, r, argv)
 	}
 	forbidden := c.accessRefusal(r, argv) // by the names that the client knows

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/resp/internal/stats"
 )
 
@@ -16,12 +15,8 @@ func infoRows() []*row {
 		{name: "info", arity: -1, flags: "loading stale", categories: "@slow @dangerous", group: "server", usage: "[section ...]", handle: (*connection).info,
 			summary: "Tells about this node, as Redis' INFO does, and about its cluster."},
 		{name: "role", arity: 1, flags: "noscript loading stale fast", categories: "@admin @fast @dangerous", group: "server", handle: (*connection).role,
-			summary: "Answers master: every node takes every command."},
+			summary: "Returns master, or slave at a follower with --redis-replica-role."},
 	}
-}
-
-func (c *connection) role([][]byte) {
-	c.reply(command.Array(bulk("master"), command.Integer(int64(c.server.config.Node.Status().CommitIndex)), command.Array()))
 }
 
 // infoSection is a part of INFO.
@@ -138,15 +133,6 @@ func statsInfo(s *Server) []string {
 		fmt.Sprintf("tracking_total_keys:%d", tracking.Keys),
 		fmt.Sprintf("tracking_total_items:%d", tracking.Items),
 		fmt.Sprintf("tracking_total_prefixes:%d", tracking.Prefixes),
-	}
-}
-
-func replicationInfo(s *Server) []string {
-	return []string{
-		"role:master",
-		"connected_slaves:0",
-		"master_failover_state:no-failover",
-		fmt.Sprintf("master_repl_offset:%d", s.config.Node.Status().CommitIndex),
 	}
 }
 

@@ -10,6 +10,7 @@ type optional struct {
 	changer  transport.Changer
 	counter  transport.Counter
 	streamer transport.Streamer
+	syncer   transport.Syncer
 	mover    transport.Mover
 }
 
@@ -19,6 +20,7 @@ func optionalOf(config Config) (o optional) {
 	o.changer, _ = config.Node.(transport.Changer)
 	o.counter, _ = config.Node.(transport.Counter)
 	o.streamer, _ = config.Node.(transport.Streamer)
+	o.syncer, _ = config.Node.(transport.Syncer)
 	o.mover, _ = config.Admin.(transport.Mover)
 	return o
 }

@@ -22,7 +22,23 @@ const RedlockPrefix = "redlock:"
 // node that replaces another at that address must use the same endpoint. Otherwise it would lose
 // the earlier votes, and a lock could have two holders.
 func (s *Server) ServeRedlock(listener net.Listener, endpoint string) error {
-	return s.serve(listener, RedlockPrefix+endpoint+":")
+	prefix := RedlockPrefix + endpoint + ":"
+	s.endpoints.Store(prefix, true)
+	return s.serve(listener, prefix)
+}
+
+// withoutEndpoint removes the prefix of one of this server's endpoints from a channel. A script may
+// get its channel in KEYS, as Redisson's unlock does, and so publish to the prefixed name.
+func (s *Server) withoutEndpoint(channel string) string {
+	if !strings.HasPrefix(channel, RedlockPrefix) {
+		return channel
+	}
+	for prefix := range s.endpoints.Range {
+		if rest, found := strings.CutPrefix(channel, prefix.(string)); found {
+			return rest
+		}
+	}
+	return channel
 }
 
 // prefixKeys returns the arguments of a request with its keys in the endpoint's namespace.

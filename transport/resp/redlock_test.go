@@ -6,6 +6,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/coordd/coordd/fsm"
 )
 
 // endpoints starts Redlock endpoints on the server and returns a client of each.
@@ -107,5 +109,26 @@ func TestRedlockEndpointsTrackOwnKeys(t *testing.T) {
 			t.Errorf("got push %s", got)
 		}
 		voters[0].want("PING", "+PONG")
+	}
+}
+
+func TestRedlockScriptPublishesToChannelInKeys(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	d.raiseVersion(fsm.NewestVersion)
+	clients := d.endpoints("n1:7", "n2:7")
+	clients[0].want("SUBSCRIBE unlocked", `["subscribe" "unlocked" :1]`)
+	clients[0].want("PING", `["pong" ""]`)
+	clients[1].doArguments("EVAL", "return redis.call('publish', KEYS[1], 0)", "1", "unlocked")
+	if got := show(clients[0].next()); got != `["message" "unlocked" "0"]` {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestSameOwnerAppliesAtRedlockEndpoints(t *testing.T) {
+	t.Parallel()
+	g := openSameOwner(t).endpoints("n1:7")[0]
+	for range 2 {
+		g.want("SET job:1 "+randomValue+" NX PX 30000", "+OK")
 	}
 }

@@ -1,9 +1,9 @@
 package resp
 
 import (
-	"slices"
 	"strings"
 
+	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 )
 
@@ -16,12 +16,13 @@ var sinceOwned = command.SinceOf(command.SetOwned{})
 
 // withSameOwner converts SET NX to SetOwned for keys that match Config.SameOwner. The choice is
 // recorded in the log, because the nodes' configurations may differ.
-func (s *Server) withSameOwner(op command.Op) command.Op {
+func (c *connection) withSameOwner(op command.Op) command.Op {
 	set, is := op.(command.Set)
-	if !is || set.Condition != command.IfAbsent || len(set.Value) < minOwnerBytes ||
-		!slices.ContainsFunc(s.config.SameOwner, func(prefix string) bool {
-			return strings.HasPrefix(set.Name.Key, prefix)
-		}) || !s.supportsSetOwned() {
+	if !is || set.Condition != command.IfAbsent || len(set.Value) < minOwnerBytes {
+		return op
+	}
+	key := strings.TrimPrefix(set.Name.Key, c.endpoint)
+	if !fsm.StartsWithAny(key, c.server.config.SameOwner) || !c.server.supportsSetOwned() {
 		return op
 	}
 	return command.SetOwned{

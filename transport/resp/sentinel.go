@@ -22,7 +22,9 @@ func sentinelRows() []*row {
 						"CONFIG GET, and so knows that this is a server; open another"))
 					return
 				}
-				handle(c, argv)
+				if name == "ckquorum" || name == "myid" || !c.refuseIfCutOff() {
+					handle(c, argv)
+				}
 			},
 		}
 	}

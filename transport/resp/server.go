@@ -29,6 +29,7 @@ type Server struct {
 	// being patient: everything gives up. Both are those of the native service.
 	stopping, killed context.Context
 
+	endpoints sync.Map // has the key prefixes of the Redlock endpoints as keys
 	renewers  renewers
 	pubsub    *pubsub.Service
 	announcer announcer

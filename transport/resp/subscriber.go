@@ -9,6 +9,7 @@ import (
 func (s *Server) newPubSub() *pubsub.Service {
 	config := pubsub.Config{
 		Node: s.config.Node, KeyEvents: redisEvents,
+		Connected: s.native.Connected, Channel: s.withoutEndpoint,
 		EventClasses: func() string { return string(s.keyspaceClasses()) },
 		// A connection starts each goroutine and is counted itself, so Shutdown cannot miss one.
 		Stopping: s.stopping, Go: s.connections.Go, Logger: s.config.Logger,

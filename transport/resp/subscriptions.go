@@ -77,6 +77,7 @@ func (c *connection) acknowledge(kind string, channel command.Reply, count int64
 	raw = wire.AppendBulk(raw, kind)
 	raw = appendReply(raw, c.protocol, channel)
 	c.replyRaw(wire.AppendInteger(raw, count))
+	c.batch.slots[len(c.batch.slots)-1].muted = false // CLIENT REPLY does not apply to pushes
 }
 
 // listen has messages come, or come no more, once the acknowledgement is on its way. What was sent
@@ -108,6 +109,9 @@ func (c *connection) unsubscribeAll() {
 func subscriber(kind string, of func(*subscriptions) *[]string) func(*connection, [][]byte) {
 	return func(c *connection, argv [][]byte) {
 		list := of(&c.channels)
+		if c.refuseIfCutOff() {
+			return
+		}
 		if !hasRoomForChannels(*list, argv[1:]) {
 			c.reply(command.Errorf(command.CodeLimit,
 				"a connection subscribes to at most %d channels, with %d bytes of names",

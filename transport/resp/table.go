@@ -142,7 +142,7 @@ func keyRows() []*row {
 				if known.Flags.Since() > 1 {
 					op = command.WithSeed(op, rand.Uint64())
 				}
-				op = c.server.withSameOwner(op)
+				op = c.withSameOwner(op)
 				return op, reply, ok
 			},
 		})

@@ -68,6 +68,16 @@ func (c *connection) shard() []topologyNode {
 	return all
 }
 
+// refuseIfCutOff answers the request with an error if this node is cut off from its cluster, so that
+// the client asks another one.
+func (c *connection) refuseIfCutOff() bool {
+	refusal := c.server.native.CutOff()
+	if refusal != nil {
+		c.reply(*refusal)
+	}
+	return refusal != nil
+}
+
 // isUp relies on gossip. Listing a node that is down only costs a client time.
 func isUp(member transport.Member) bool { return member.Gossip == "alive" }
 

@@ -12,7 +12,11 @@ func (c *connection) waitFor(w native.Wait) {
 	if c.dropped || c.closing {
 		return
 	}
-	reply := c.server.native.Await(c.ctx, c.lane, w, listening{c})
+	c.endWait(c.server.native.Await(c.ctx, c.lane, w, listening{c}))
+}
+
+// endWait answers a request that has waited.
+func (c *connection) endWait(reply command.Reply) {
 	switch {
 	case c.dropped:
 	case reply.IsError() && !isDefinite(reply.Code):

@@ -61,7 +61,8 @@ func (w *Waiters) unregister(id command.WaiterID, signal chan struct{}) {
 func (w *Waiters) notify(events []fsm.Event) {
 	for i := range events {
 		event := &events[i]
-		if event.Type == fsm.EventWaiterGranted || event.Type == fsm.EventWaiterGone {
+		switch event.Type {
+		case fsm.EventWaiterGranted, fsm.EventWaiterGone, fsm.EventPopEnded:
 			w.mu.Lock()
 			for _, signal := range w.signals[event.Waiter] {
 				syncutil.Signal(signal)

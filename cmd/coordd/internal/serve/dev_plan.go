@@ -29,7 +29,7 @@ func reserveDevPorts(flags *devFlags) (plans []plan, err error) {
 		return nil, err
 	}
 	for i := range flags.nodes.Value {
-		plans = append(plans, plan{node: raftnode.DefaultConfig()})
+		plans = append(plans, plan{node: raftnode.DefaultConfig(), allowFlush: true})
 		p := &plans[i]
 		if p.redis, err = listen("--redis-port", devAddress(flags, flags.redisPort, i)); err != nil {
 			return plans, err

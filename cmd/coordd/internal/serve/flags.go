@@ -43,6 +43,7 @@ type serveFlags struct {
 	gossipKeys                      gossipKeys
 	insecure                        bool
 	sameOwner                       options.List
+	allowFlush, replicaRole         bool
 	maxStateMemory                  options.Text
 	maxStateBytes                   uint64
 
@@ -175,6 +176,10 @@ func (f *serveFlags) declareEngine(set *options.Set) {
 	f.sameOwner = options.List{Placeholder: "PREFIX,…"}
 	set.Var(&f.sameOwner, "same-owner",
 		"prefixes of keys whose owner may repeat SET … NX and get OK again; * means all keys")
+	set.BoolVar(&f.allowFlush, "allow-flush", false,
+		"let operators delete all Redis keys with FLUSHDB and FLUSHALL; for test clusters")
+	set.BoolVar(&f.replicaRole, "redis-replica-role", false,
+		"report followers as replicas in INFO, ROLE and HELLO, for clients that look for one master")
 	f.logs.Declare(set, "info")
 }
 

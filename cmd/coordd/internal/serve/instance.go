@@ -32,6 +32,8 @@ type plan struct {
 	// certificates lists the files whose expiry is a metric; nil: none.
 	certificates func() []certificateFile
 	sameOwner    []string // prefixes of names; see resp.Config
+	// allowFlush and replicaRole are those of resp.Config.
+	allowFlush, replicaRole bool
 	// maxStateBytes is the state size at which growing commands are refused; 0 means no limit.
 	maxStateBytes int64
 	connections   resources.Connections
@@ -107,6 +109,7 @@ func (i *instance) startServers(p plan) error {
 		Node: i.node, Admin: i.node, Users: p.access.load().users, TLS: p.access.redisTLS(),
 		Version: build.Version, SameOwner: p.sameOwner, MaxStateBytes: p.maxStateBytes,
 		Logger: p.logger, MaxClients: p.connections.Redis,
+		AllowFlush: p.allowFlush, ReplicaRole: p.replicaRole,
 	})
 	if err != nil {
 		return err

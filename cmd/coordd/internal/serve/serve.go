@@ -114,7 +114,7 @@ func (f *serveFlags) plan(logger *slog.Logger) (plan, error) {
 	}
 	p := plan{
 		access: &liveAccess{}, certificates: f.certificates, sameOwner: f.sameOwners(),
-		logger:        logger,
+		logger: logger, allowFlush: f.allowFlush, replicaRole: f.replicaRole,
 		maxStateBytes: int64(min(f.maxStateBytes, math.MaxInt64)),
 	}
 	p.access.current.Store(&access)

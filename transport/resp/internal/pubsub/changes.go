@@ -22,6 +22,8 @@ type changeQueue struct {
 	users   int                // trackers, plus one while keyspace events are enabled
 	stop    context.CancelFunc // of dispatchChanges
 
+	dispatching sync.Mutex // keeps the changes in order between goroutines that send them
+
 	mu      sync.Mutex
 	pending []change
 	bytes   int
@@ -121,21 +123,29 @@ func (s *Service) dispatchChanges(ctx context.Context) {
 	for {
 		select {
 		case <-s.changes.ready:
-			changes, gap := s.changes.drain()
-			if gap {
-				s.tracking.invalidateAll()
-				s.disconnect(mayMatchKeyEvents)
-			}
-			s.tracking.invalidateChanged(changes)
-			s.publishKeyEvents(ctx, changes)
+			s.dispatchPending(ctx)
 		case now := <-ticker.C:
-			if !lag.upToDate(s.config.Node.Status(), now) {
-				s.tracking.invalidateAll()
+			status := s.config.Node.Status()
+			if !lag.upToDate(status, now) {
+				s.tracking.invalidateAll(status.LeaderID == "")
 			}
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// dispatchPending sends the invalidations and keyspace events for all queued changes.
+func (s *Service) dispatchPending(ctx context.Context) {
+	s.changes.dispatching.Lock()
+	defer s.changes.dispatching.Unlock()
+	changes, gap := s.changes.drain()
+	if gap {
+		s.tracking.invalidateAll(true)
+		s.disconnect(fellBehind, mayMatchKeyEvents)
+	}
+	s.tracking.invalidateChanged(changes)
+	s.publishKeyEvents(ctx, changes)
 }
 
 // lagDetector detects a node that has no leader or applies committed entries too late.

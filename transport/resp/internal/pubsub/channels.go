@@ -59,6 +59,25 @@ func (s *Service) SetSubscribed(sub Subscriber, kind Kind, subscribed bool, name
 		s.stopReader = nil
 	}
 	s.enableKeyEvents(s.keyTopics > 0)
+	if subscribed {
+		s.watchConnectivity(sub)
+	}
+}
+
+// watchConnectivity arranges for all subscribers to be disconnected when the node is cut off. Other
+// nodes rely on this when they count subscribers without this one. The caller holds mu.
+func (s *Service) watchConnectivity(added Subscriber) {
+	connected := s.config.Connected()
+	if connected.Err() != nil {
+		added.Disconnect()
+	}
+	if connected == s.watched {
+		return
+	}
+	s.watched = connected
+	context.AfterFunc(connected, func() {
+		s.disconnect("this node has no leader", func(Kind, string) bool { return true })
+	})
 }
 
 func (s *Service) position() command.Position {
@@ -73,20 +92,22 @@ func (s *Service) readMessages(ctx context.Context, after command.Position) {
 		after = page.Next
 		if err != nil && ctx.Err() == nil { // the node has discarded the next event
 			after = s.position()
-			s.disconnect(func(Kind, string) bool { return true })
+			s.disconnect(fellBehind, func(Kind, string) bool { return true })
 		}
 		if len(page.Events) == 0 && err == nil {
 			return // the node has stopped, so Events would not block again
 		}
 		for i := range page.Events {
 			channel, payload, shard := page.Events[i].Message()
-			s.publish(ctx, channel, payload, shard)
+			s.publish(ctx, s.config.Channel(channel), payload, shard)
 		}
 	}
 }
 
+const fellBehind = "this node has fallen behind the published messages"
+
 // disconnect closes the subscribers of the channels and patterns that have lost messages.
-func (s *Service) disconnect(lost func(Kind, string) bool) {
+func (s *Service) disconnect(reason string, lost func(Kind, string) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	affected := map[Subscriber]bool{}
@@ -101,8 +122,7 @@ func (s *Service) disconnect(lost func(Kind, string) bool) {
 		sub.Disconnect()
 	}
 	if len(affected) > 0 {
-		s.config.Logger.Warn("this node has fallen behind the published messages; "+
-			"its subscribers were disconnected", "subscribers", len(affected))
+		s.config.Logger.Warn(reason+"; its subscribers were disconnected", "subscribers", len(affected))
 	}
 }
 

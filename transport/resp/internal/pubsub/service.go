@@ -36,6 +36,10 @@ type Config struct {
 	KeyEvents func(*fsm.Event) string
 	// EventClasses returns the letters that notify-keyspace-events enables.
 	EventClasses func() string
+	// Connected works like [transport.Connector.Connected].
+	Connected func() context.Context
+	// Channel returns the name that subscribers know for the channel of a published message.
+	Channel func(published string) string
 
 	Stopping context.Context // ends the goroutines of the Service
 	Go       func(func())    // starts one of them
@@ -53,6 +57,7 @@ type Service struct {
 	subscribers [kinds]map[string]map[Subscriber]bool // by channel or pattern
 	keyTopics   int                                   // names that may match keyspace events
 	stopReader  context.CancelFunc                    // nil without subscribers
+	watched     context.Context                       // see watchConnectivity
 }
 
 // New returns a Service without subscribers.

@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -62,6 +63,8 @@ func withService(t *testing.T, test func(*testing.T, *fixture)) {
 				f.watching = watch != nil
 				node.TellChanges(watch)
 			},
+			Connected:    context.Background,
+			Channel:      func(published string) string { return published },
 			KeyEvents:    func(*fsm.Event) string { return "$set" },
 			EventClasses: func() string { return "$K" },
 		})
@@ -170,4 +173,24 @@ func TestLagDetector(t *testing.T) {
 		}
 		now = now.Add(maxApplyLag / 2)
 	}
+}
+
+func TestLagFlushesOnlyClientsThatCacheValues(t *testing.T) {
+	withService(t, func(t *testing.T, f *fixture) {
+		reader, locker, broadcast := newRecorder(), newRecorder(), newRecorder()
+		for sub, byScript := range map[*recorder]bool{reader: false, locker: true} {
+			tracker := f.Track(sub, 0, TrackingOptions{})
+			tracker.BeginRead("a", byScript)
+			tracker.EndBatch()
+		}
+		f.Track(broadcast, 0, TrackingOptions{Broadcast: true}) // it reads on another connection
+		f.tracking.invalidateAll(false)
+		reader.want(t, "[]")
+		locker.want(t, "")
+		broadcast.want(t, "[]")
+		f.tracking.invalidateAll(true)
+		reader.want(t, "")
+		locker.want(t, "[]")
+		broadcast.want(t, "[]")
+	})
 }

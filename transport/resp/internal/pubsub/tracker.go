@@ -2,8 +2,10 @@ package pubsub
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
 )
 
 // TrackingOptions are the options of CLIENT TRACKING ON.
@@ -25,6 +27,7 @@ type Tracker struct {
 	keys           map[string]*trackedKey // by the client's name for the key
 	inFlight       []*trackedKey          // read by the current batch
 	redirectBroken bool
+	readByCommand  bool // since the last flush, a read-only command was tracked
 	flushed        bool // the client has flushed its cache and read nothing since
 	flushPending   bool // it must flush again after the replies of the current batch
 }
@@ -111,7 +114,7 @@ func (t *Tracker) BeginRead(key string, byScript bool) {
 	table := &t.service.tracking
 	table.mu.Lock()
 	defer table.mu.Unlock()
-	t.flushed = false
+	t.flushed, t.readByCommand = false, t.readByCommand || !byScript
 	k := t.keys[key]
 	if k == nil {
 		k = &trackedKey{tracker: t, key: key, source: source, index: -1}
@@ -155,6 +158,56 @@ func (t *Tracker) EndBatch() {
 	if t.flushPending {
 		t.flushPending, t.flushed = false, true
 		t.send()
+	}
+}
+
+// cachesValues reports whether the client may have cached a value. In broadcast mode it may have
+// read one on another connection.
+func (t *Tracker) cachesValues() bool { return t.readByCommand || t.options.Broadcast }
+
+// flush invalidates the client's whole cache, unless that is known to be empty.
+func (t *Tracker) flush() {
+	if t.flushed && !t.options.Broadcast {
+		return
+	}
+	t.flushed, t.flushPending, t.readByCommand = true, len(t.inFlight) > 0, false
+	for _, k := range t.keys {
+		if !k.inFlight {
+			t.service.tracking.remove(k)
+		}
+	}
+	t.send()
+}
+
+// InvalidatedBy reports whether the client's own write to keys would invalidate a cached value.
+// listed is false if the write may change any key.
+func (t *Tracker) InvalidatedBy(keys []command.Name, listed bool) bool {
+	table := &t.service.tracking
+	table.mu.Lock()
+	defer table.mu.Unlock()
+	switch {
+	case t.options.NoLoop || !t.cachesValues():
+		return false
+	case !listed:
+		return t.options.Broadcast || len(t.keys) > 0
+	}
+	return slices.ContainsFunc(keys, func(name command.Name) bool {
+		key, _ := t.sub.ClientKey(name.Key)
+		covers := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
+		cached := func(k *trackedKey) bool { return k.tracker == t && k.byCommand }
+		return slices.ContainsFunc(t.options.Prefixes, covers) ||
+			slices.ContainsFunc(table.readers[name.Key], cached)
+	})
+}
+
+// Sync sends the invalidations for all changes that the node has applied. If the node may not have
+// applied the client's last write, upToDate is false, and the client flushes its cache.
+func (t *Tracker) Sync(upToDate bool) {
+	t.service.dispatchPending(t.service.config.Stopping)
+	if !upToDate {
+		t.service.tracking.mu.Lock()
+		defer t.service.tracking.mu.Unlock()
+		t.flush()
 	}
 }
 

@@ -146,20 +146,17 @@ func (t *Tracker) broadcast(prefix string, changes []change) {
 	}
 }
 
-// invalidateAll makes every client flush its cache, because changes may have been missed.
-func (table *trackingTable) invalidateAll() {
+// invalidateAll makes clients flush their caches, because changes are late or may have been missed.
+//
+// Changes that are only late need no flush at a client whose scripts alone have read. It caches no
+// value, and rueidislock would answer by extending all of its locks, which prolongs the lag until
+// they expire.
+func (table *trackingTable) invalidateAll(missed bool) {
 	table.mu.Lock()
 	defer table.mu.Unlock()
 	for _, t := range table.trackers {
-		if t.flushed {
-			continue
+		if missed || t.cachesValues() {
+			t.flush()
 		}
-		t.flushed, t.flushPending = true, len(t.inFlight) > 0
-		for _, k := range t.keys {
-			if !k.inFlight {
-				table.remove(k)
-			}
-		}
-		t.send()
 	}
 }
