@@ -91,6 +91,9 @@ func TestCutOffNodeEndsStandingRequests(t *testing.T) {
 		} {
 			d.dial().want(line, cutOffError)
 		}
+		if master := show(d.dial().do("SENTINEL master mymaster")); !strings.Contains(master, "s_down") {
+			t.Errorf("the master is not flagged as down: %s", master)
+		}
 
 		c.Rejoin(follower)
 		c.AwaitReady(follower)

@@ -22,9 +22,7 @@ func sentinelRows() []*row {
 						"CONFIG GET, and so knows that this is a server; open another"))
 					return
 				}
-				if name == "ckquorum" || name == "myid" || !c.refuseIfCutOff() {
-					handle(c, argv)
-				}
+				handle(c, argv)
 			},
 		}
 	}
@@ -69,6 +67,9 @@ func masterNames(status transport.Status) []string {
 }
 
 func (c *connection) masterAddress(argv [][]byte) {
+	if c.refuseIfCutOff() {
+		return
+	}
 	if name := string(argv[2]); len(name) <= command.MaxNameBytes {
 		c.masterName.Store(&name)
 	}
@@ -97,7 +98,11 @@ func (p topologyNode) instance(name, flags string, more ...string) command.Reply
 func (c *connection) sentinelMaster(name string) command.Reply {
 	nodes := c.shard()
 	others := strconv.Itoa(len(nodes) - 1)
-	return nodes[0].instance(name, "master",
+	flags := "master"
+	if c.server.native.CutOff() != nil {
+		flags = "s_down,master" // the client then asks another node
+	}
+	return nodes[0].instance(name, flags,
 		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0",
 		"config-epoch", "1", "num-slaves", others, "num-other-sentinels", others,
 		"quorum", strconv.Itoa(c.server.config.Node.Status().Voters()/2+1),
