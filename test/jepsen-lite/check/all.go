@@ -109,6 +109,16 @@ var checkers = []Checker{
 			"that restarts in time keeps its partitions",
 	},
 	{
+		Name: "queue-clients", Check: queueClients,
+		About: "no element is delivered twice, a connected subscriber misses no message, and no " +
+			"client keeps waiting at a node that has lost the cluster",
+	},
+	{
+		Name: "queue-log", NeedsLog: true, Check: queueLog,
+		About: "blocking pops are served in order, and an element is lost only with the connection " +
+			"that it was sent to",
+	},
+	{
 		Name: "agreement", Always: true, NeedsLog: true, Check: agreement,
 		About: "nodes that applied the same entries have the same state",
 	},

@@ -128,6 +128,10 @@ func (a Assignment) run(ctx context.Context, writer *history.Writer, clock *bent
 	if around.HTTP, err = a.overHTTP(); err != nil {
 		return err
 	}
+	around.Redis = workload.Redis{Addresses: a.Endpoints, User: a.User, Password: a.Password}
+	if around.Redis.TLS, err = a.TLS.Config(); err != nil {
+		return err
+	}
 	var acting sync.WaitGroup
 	for _, name := range a.Workloads {
 		chosen, err := workload.Find(name)

@@ -90,6 +90,11 @@ var All = []Workload{
 		},
 	},
 	{
+		Name: "queues", Actors: 4, Act: queueActor,
+		About:    "RPUSH and BLPOP on one list, PUBLISH and SUBSCRIBE on one channel",
+		Checkers: []string{"queue-clients", "queue-log"},
+	},
+	{
 		Name: "counter", Actors: 2, Act: counterActor,
 		About:    "INCR: each at most once, and none that was acknowledged is missing",
 		Checkers: []string{"exclusion-log", "linearizable", "exactly-once"},

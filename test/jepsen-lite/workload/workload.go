@@ -54,6 +54,7 @@ type Surroundings struct {
 	Writer  *history.Writer
 	Store   *store.Client
 	HTTP    HTTP
+	Redis   Redis
 	// Clock is what Cluster measures leases with; nil is the true one.
 	Clock *bent.Clock
 	// TTL is that of sessions and leases.
