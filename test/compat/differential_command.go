@@ -61,6 +61,11 @@ func (c *comparison) run(ctx context.Context, s *setup) error {
 	if err != nil {
 		return err
 	}
+	differing, err := c.compareScenarios(ctx, s, oracle.Address, subject)
+	if err != nil {
+		return err
+	}
+	report.Differing += differing
 	return c.report(s, report, time.Since(began))
 }
 

@@ -99,7 +99,7 @@ func (k *killLeader) startWorkers(s *setup, servers *cluster.Cluster, clients []
 func addressFor(client foreign.Client, servers *cluster.Cluster) string {
 	var addresses []string
 	switch client.Reach {
-	case foreign.EveryNode:
+	case foreign.EveryNode, foreign.OneMaster:
 		for _, node := range servers.Nodes {
 			addresses = append(addresses, node.RedisAddr)
 		}

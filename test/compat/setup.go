@@ -29,6 +29,7 @@ type setup struct {
 	// snapshotEntries and logStore are flags of coordd serve.
 	snapshotEntries int
 	logStore        string
+	replicaRole     bool
 	module          string
 	work            string
 
@@ -41,6 +42,7 @@ const wholeLog = 1 << 30
 
 func newSetup(set *flag.FlagSet, out io.Writer) *setup {
 	s := &setup{out: out}
+	set.BoolVar(&s.replicaRole, "redis-replica-role", false, "start coordd with this flag")
 	set.StringVar(&s.against, "against", "coordd",
 		"what to start: coordd (three nodes behind haproxy), or as a control redis (one redis-server) "+
 			"or redis-replica (one with a replica that takes over)")
@@ -125,8 +127,11 @@ func (s *setup) start(ctx context.Context) (*cluster.Cluster, error) {
 	return servers, nil
 }
 
-// storeFlags adds the log store to flags of coordd serve, if one is chosen.
+// storeFlags adds the log store and the replica role to flags of coordd serve, if they are chosen.
 func (s *setup) storeFlags(flags ...string) []string {
+	if s.replicaRole {
+		flags = append(flags, "--redis-replica-role")
+	}
 	if s.logStore == "" {
 		return flags
 	}
@@ -148,6 +153,8 @@ func (s *setup) lacks(client foreign.Client) string {
 		return "a redis-server is neither a cluster nor a Sentinel"
 	case client.Reach > foreign.EveryNode && (!s.fence() || s.address != ""):
 		return "it needs a coordd that this command starts"
+	case client.Reach == foreign.OneMaster && !s.replicaRole:
+		return "it needs --redis-replica-role"
 	}
 	return ""
 }

@@ -33,6 +33,8 @@ const (
 	EveryVote
 	// BadLine is one address, from which the answer to each first SET … NX gets lost.
 	BadLine
+	// OneMaster is EveryNode for clients that need the nodes to run with --redis-replica-role.
+	OneMaster
 )
 
 // Client is one foreign lock client.

@@ -31,6 +31,10 @@ var redissonClients = []Client{
 	fragile(structured("redisson-latch", Java, "Redisson", "latch", "redisson")),
 	topology("cluster-redisson", Java, "Redisson", "cluster", "redisson"),
 	topology("sentinel-redisson", Java, "Redisson", "Sentinel", "redisson"),
+	{
+		Name: "replicated-redisson", Language: Java, Library: "Redisson", What: "replicated",
+		Package: "redisson", Reach: OneMaster, Topology: true, ComparesHolder: true, Structured: true,
+	},
 }
 
 var javaClients = slices.Concat(redissonClients, olderRedisson(), []Client{

@@ -18,6 +18,7 @@ final class Libraries {
     add("redisson-lock", "", RedissonLocks.over(RedissonLocks.Server.SINGLE, "lock"));
     add("cluster-redisson", "", RedissonLocks.over(RedissonLocks.Server.CLUSTER, "lock"));
     add("sentinel-redisson", "", RedissonLocks.over(RedissonLocks.Server.SENTINEL, "lock"));
+    add("replicated-redisson", "", RedissonLocks.over(RedissonLocks.Server.REPLICATED, "lock"));
     for (String kind : new String[] {"fenced", "spin", "multi"}) {
       add("redisson-" + kind, "", RedissonLocks.over(RedissonLocks.Server.SINGLE, kind));
     }

@@ -8,20 +8,25 @@ import org.redisson.config.Config;
 /** Redisson's locks, whose holder is a thread of a client. */
 record RedissonLocks(RedissonClient client, String kind, int owner) implements Library {
   /** How Redisson is configured to reach the server. */
-  enum Server { SINGLE, CLUSTER, SENTINEL }
+  enum Server { SINGLE, CLUSTER, SENTINEL, REPLICATED }
 
   static Library.Opener over(Server server, String kind) {
-    return (servers, owner) -> new RedissonLocks(connect(server, servers[0]), kind, owner);
+    return (servers, owner) -> new RedissonLocks(connect(server, servers), kind, owner);
   }
 
-  static RedissonClient connect(Server server, String address) {
+  static RedissonClient connect(Server server, String... addresses) {
     Config config = new Config();
-    String url = "redis://" + address;
+    String url = "redis://" + addresses[0];
     switch (server) {
       case SINGLE -> config.useSingleServer().setAddress(url);
       case CLUSTER -> config.useClusterServers().addNodeAddress(url);
       case SENTINEL ->
           config.useSentinelServers().setMasterName("mymaster").addSentinelAddress(url);
+      case REPLICATED -> {
+        for (String address : addresses) {
+          config.useReplicatedServers().addNodeAddress("redis://" + address);
+        }
+      }
     }
     return Redisson.create(config);
   }
