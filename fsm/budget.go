@@ -28,6 +28,8 @@ const (
 	// maxScriptMemoryBytes bounds what one script allocates for strings and tables. Nothing is
 	// freed while it runs.
 	maxScriptMemoryBytes = 32 << 20
+	// maxScriptCallDepth bounds recursion, and with it the stack of the interpreter.
+	maxScriptCallDepth = 1000
 	// maxWriteReplyBytes bounds the reply to a request that writes. The reply is remembered for a
 	// retry, and must fit into one frame between nodes.
 	maxWriteReplyBytes = 4 << 20
@@ -40,7 +42,7 @@ func (s *state) scriptBudget() script.Budget {
 	case s.atLeast(versions.Capacity):
 		return script.Budget{
 			Steps: math.MaxInt32, Calls: math.MaxInt32, Bytes: maxScriptMemoryBytes,
-			Depth: script.WholeBudget.Depth, Whole: true, Weighted: true,
+			Depth: maxScriptCallDepth, Whole: true, Weighted: true, Extended: true,
 		}
 	case s.atLeast(versions.BoundedWork):
 		return script.WholeBudget

@@ -101,6 +101,9 @@ var sizeCases = []sizedCase{
 	{"ZADD", 100_000, func(l *testLog, n int) command.Op {
 		return l.redisOp("ZADD from" + counting(n, " %[1]d %[1]d"))
 	}},
+	{"RENAME", 200_000, func(l *testLog, n int) command.Op {
+		return onCollection("SADD", n, "RENAME from to")(l)
+	}},
 	{"LINSERT at the head", 200_000, func(l *testLog, n int) command.Op {
 		return onCollection("RPUSH", n, "LINSERT from BEFORE 0 new")(l)
 	}},
@@ -132,6 +135,33 @@ var runawayScripts = map[string]string{
 	"cjson":            "cjson.decode(cjson.encode(ARGV))",
 	"cjson of spaces":  "t[1] = t[1] or string.rep(' ', 1e5) .. 1 cjson.decode(t[1])",
 	"cmsgpack":         "cmsgpack.unpack(cmsgpack.pack(ARGV))",
+	"calls":            "local function f(a) return a end for j = 1, 100 do f(j) end",
+	"tail calls":       "local function f(n) if n > 0 then return f(n - 1) end end f(100)",
+	"recursion":        "local function f(n) return n < 2 and n or f(n - 1) + f(n - 2) end f(12)",
+	"deep recursion":   "local function f(n) return n > 0 and (f(n - 1)) end f(900)",
+	"closures":         "t[1] = function() return i end",
+	"varargs":          "t.f = t.f or function(...) return ... end t.f(t.f(t.f(t.f(unpack(ARGV)))))",
+	"growing varargs":  "local function f(n, ...) return n > 0 and f(n - 1, n, ...) end f(300)",
+	"pcall":            "pcall(type, i)",
+	"caught errors":    "pcall(error, t)",
+	"deep errors":      "local function f(n) return n > 0 and f(n - 1) or -t end pcall(f, 900)",
+	"failing handler":  "xpcall(error, error)",
+	"next":             "for _ in next, ARGV do end",
+	"find":             "KEYS[1]:find('vvx')",
+	"short matches":    "('a1'):match('(%a)(%d)')",
+	"backtracking":     "KEYS[1]:sub(1, 30):match('(.*)(.*)(.*)x')",
+	"long set":         "KEYS[1]:sub(1, 30):match('[^' .. ('a'):rep(1000) .. ']*x')",
+	"gmatch":           "for _ in KEYS[1]:gmatch('.') do end",
+	"gsub":             "KEYS[1]:gsub('.', '')",
+	"gsub with calls":  "KEYS[1]:gsub('.', string.upper)",
+	"integer powers":   "t[1] = 1.1 ^ 2047",
+	"small powers":     "t[1] = 1.1 ^ 2",
+	"real powers":      "t[1] = i ^ 0.3",
+	"fmod":             "math.fmod(1e308, 3e-308)",
+	"sort":             "table.sort(ARGV)",
+	"struct":           "struct.unpack('>I4d', struct.pack('>I4d', i, i))",
+	"bit":              "bit.bxor(i, bit.lshift(i, 3))",
+	"RENAME":           "redis.call('SADD', i, i) redis.call('RENAME', i, i + 1)",
 	"PING":             "redis.call('PING')",
 	"failing calls":    "redis.pcall('INCRBY', 'k', 'x')",
 	"GET":              "redis.call('GET', i)",

@@ -252,6 +252,8 @@ func goldenCapacityOps() []command.Op {
 		sortedSetOf("golden:leaky", 12), leaky, large,
 		command.RaiseVersion{Version: NewestVersion}, command.Expire{},
 		sortedSetOf("golden:leaky", 12), large,
+		sortedSetOf("golden:from", 3),
+		command.Rename{From: name("golden:from"), To: name("golden:to")}, goldenExtendedScript(),
 		command.Setting{Key: MemoryLimitSetting, Value: "1"},
 		setNX("golden:full", "v", 9000), leaky,
 		command.Setting{Key: MemoryLimitSetting, Value: "1000000000"},

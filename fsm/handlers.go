@@ -28,6 +28,7 @@ func registerKeys() {
 	writes((*effects).deleteIf)
 	writes((*effects).expireKey)
 	writes((*effects).persist)
+	writes((*effects).rename)
 
 	reads(func(v *view, op command.Get) command.Reply { return v.value(op.Name) }, oneRow)
 	reads((*view).multiGet, func(_ *state, op command.MultiGet) int { return len(op.Names) }).

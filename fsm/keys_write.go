@@ -11,6 +11,7 @@ import (
 //
 //	grants (a new owner, a new token): setString, when the name comes into being or its value becomes a different one: SET and its relatives, GETSET,
 //	    MSET, MSETNX, and INCR, DECR, INCRBY, DECRBY, INCRBYFLOAT on an absent name
+//	    and rename, always, for the destination
 //	refreshes (owner and token stay): setString with the same value; alterString: the INCR family on a present name, EXPIRE and its relatives, PERSIST, GETEX
 //	ends: end: DEL, UNLINK, DELEX, DELIFEQ, GETDEL, and any deadline in the past
 

@@ -88,6 +88,8 @@ var redisWrites = []struct{ line, answer string }{
 	{"UNLINK k", "-LOCKED…"}, {"DELEX k", "-LOCKED…"}, {"DELEX k IFEQ OPAQUE", "0"}, {"DELEX k IFNE other", "-LOCKED…"}, {"DELIFEQ k OPAQUE", "0"}, {"EXPIRE k 0", "-LOCKED…"},
 	{"EXPIRE k 9 NX", "-LOCKED…"}, {"PEXPIRE k 9", "-LOCKED…"}, {"EXPIREAT k 9", "-LOCKED…"}, {"PEXPIREAT k 9", "-LOCKED…"}, {"PERSIST k", "-LOCKED…"},
 
+	{"RENAME k other", "-LOCKED…"}, {"RENAMENX k other", "-LOCKED…"}, {"RENAME k k", "-LOCKED…"},
+
 	// What names a member, or asks for a free field, is answered as if there were none.
 	{"HSETNX k f v", "0"}, {"HDEL k f", "0"}, {"SREM k m", "0"}, {"ZREM k m", "0"},
 	{"HSET k f v", "-LOCKED…"}, {"HMSET k f v", "-LOCKED…"}, {"HINCRBY k f 1", "-LOCKED…"},

@@ -246,7 +246,9 @@ func (s *scenario) readOp() command.Op {
 
 func (s *scenario) writeOp() command.Op {
 	name := s.name()
-	switch s.pick(14) {
+	switch s.pick(15) {
+	case 10:
+		return command.Rename{From: name, To: s.name(), IfAbsent: s.pick(3) == 0}
 	case 0:
 		return command.GetDelete{Name: name}
 	case 1:

@@ -23,6 +23,7 @@ func samples() []Op {
 		MultiSet{[]Pair{{name, []byte("v")}}, true}, Increment{name, -1}, IncrementBy{name, "1.5"}, Delete{[]Name{name}},
 		DeleteIf{name, IfNotEqual, []byte("x")}, Exists{[]Name{name}}, Type{name},
 		ExpireKey{name, Expiry{ExpiryRelative, 10}, []Condition{IfExpiry, IfGreater}}, TimeToLive{name, DeadlineMilliseconds}, Persist{name},
+		Rename{name, name, true},
 		Scan{3, 17, "a*", 10, "string"}, Keys{3, "*"}, DatabaseSize{3}, Time{}, Fence{name, true, []byte("me")}, Revisions{[]Name{name}},
 		Transaction{[]Watch{{name, 5}}, []Op{Get{name}, Script{[]byte("p"), 1, [][]byte{[]byte("k")}, nil, true}}},
 		Script{[]byte("program"), 3, [][]byte{[]byte("k")}, [][]byte{[]byte("a"), []byte("b")}, true},

@@ -50,6 +50,7 @@ const (
 	KindRevisions    Kind = 86
 	KindGetRefused   Kind = 87
 	KindSetOwned     Kind = 88
+	KindRename       Kind = 120
 
 	// 192-255: collections.
 	KindCollectionSize     Kind = 192

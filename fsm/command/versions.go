@@ -28,6 +28,12 @@ func SinceOf(op Op) uint32 {
 	version := max(versions.Initial, row.since)
 	if script, is := op.(Script); is && len(script.Program) > 0 && script.Program[0] > 1 {
 		version = versions.CompactLocks // the first version that reads program format 2
+		if script.Program[0] > 2 {
+			version = versions.Capacity
+		}
+	}
+	if confined, is := op.(Confined); is && confined.Op != nil {
+		version = max(version, SinceOf(confined.Op))
 	}
 	if transaction, is := op.(Transaction); is {
 		for _, inner := range transaction.Ops {

@@ -1,5 +1,7 @@
 package script
 
+import "math/bits"
+
 // Builtin numbers the library functions. The numbers are part of the log format and never reused; a new one needs a new format version, so that builds
 // which do not know it stop instead of answering otherwise.
 type Builtin uint32
@@ -20,7 +22,7 @@ const (
 	Unpack   Builtin = 19
 	Error    Builtin = 20
 	Assert   Builtin = 21
-	Next     Builtin = 22 // of one argument only
+	Next     Builtin = 22 // with a key only from machine version 8 on
 
 	StringSub     Builtin = 32
 	StringLen     Builtin = 33
@@ -50,7 +52,15 @@ const (
 	MsgpackUnpack      Builtin = 97
 	MsgpackUnpackOne   Builtin = 98
 	MsgpackUnpackLimit Builtin = 99
+
+	// Those from here on are for extended programs; see extendedLibrary.
+	firstExtended Builtin = 128
+	ipairsNext    Builtin = 133
+	lastBuiltin   Builtin = 255
 )
+
+// Extended reports whether only an extended program may name the function.
+func (b Builtin) Extended() bool { return b >= firstExtended }
 
 // implementation is how a builtin is named in programs and in error texts, and what it does.
 type implementation struct {
@@ -64,7 +74,7 @@ var library []implementation
 
 // The library by number and by full name.
 var (
-	builtins       [MsgpackUnpackLimit + 1]implementation
+	builtins       [lastBuiltin + 1]implementation
 	builtinsByName = map[string]Builtin{}
 )
 
@@ -108,9 +118,58 @@ func init() {
 		{MsgpackUnpackOne, "cmsgpack.unpack_one", msgpackUnpackOne},
 		{MsgpackUnpackLimit, "cmsgpack.unpack_limit", msgpackUnpackLimit},
 	}
+	library = append(library, extendedLibrary()...)
 	for _, each := range library {
 		builtins[each.id] = each
 		builtinsByName[each.name] = each.id
+	}
+}
+
+// extendedLibrary lists the functions that came with format version 3. Their numbers are part of
+// the log format too.
+func extendedLibrary() []implementation {
+	return []implementation{
+		{128, "pcall", pcallBuiltin},
+		{129, "xpcall", xpcallBuiltin},
+		{130, "select", selectBuiltin},
+		{131, "pairs", pairsBuiltin},
+		{132, "ipairs", ipairsBuiltin},
+		{ipairsNext, "(iterator of ipairs)", ipairsNextBuiltin},
+		{134, "rawequal", rawEqual},
+		{135, "rawget", rawGet},
+		{136, "rawset", rawSet},
+
+		{144, "string.find", stringFind},
+		{145, "string.match", stringMatch},
+		{146, "string.gmatch", stringGMatch},
+		{147, "string.gsub", stringGSub},
+		{148, "string.byte", stringByte},
+		{149, "string.char", stringChar},
+
+		{160, "table.sort", tableSort},
+		{161, "table.maxn", tableMaxN},
+
+		{168, "math.pow", mathPow},
+		{169, "math.sqrt", mathSqrt},
+		{170, "math.fmod", mathFMod},
+		{171, "math.modf", mathModF},
+
+		{184, "struct.pack", structPack},
+		{185, "struct.unpack", structUnpack},
+		{186, "struct.size", structSize},
+
+		{192, "bit.tobit", bitUnary("tobit", func(a uint32) uint32 { return a })},
+		{193, "bit.bnot", bitUnary("bnot", func(a uint32) uint32 { return ^a })},
+		{194, "bit.bswap", bitUnary("bswap", bits.ReverseBytes32)},
+		{195, "bit.band", bitFold("band", func(a, b uint32) uint32 { return a & b })},
+		{196, "bit.bor", bitFold("bor", func(a, b uint32) uint32 { return a | b })},
+		{197, "bit.bxor", bitFold("bxor", func(a, b uint32) uint32 { return a ^ b })},
+		{198, "bit.lshift", bitShift("lshift", func(a uint32, n int) uint32 { return a << n })},
+		{199, "bit.rshift", bitShift("rshift", func(a uint32, n int) uint32 { return a >> n })},
+		{200, "bit.arshift", bitShift("arshift", shiftSigned)},
+		{201, "bit.rol", bitShift("rol", bits.RotateLeft32)},
+		{202, "bit.ror", bitShift("ror", rotateRight)},
+		{203, "bit.tohex", bitToHex},
 	}
 }
 

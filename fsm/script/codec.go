@@ -13,8 +13,9 @@ import (
 // The format versions, which are the first byte of an encoded program. A program has the first one
 // that knows everything in it, so that scripts mean the same to every build that can run them.
 const (
-	formatVersion = 1
-	formatLater   = 2 // with the library functions from JSONEncode on
+	formatVersion  = 1
+	formatLater    = 2 // with the library functions from JSONEncode on
+	formatExtended = 3 // see Program.Extended
 )
 
 // ErrMalformed is returned for bytes that are not a canonical program. Every machine refuses them alike.
@@ -51,11 +52,11 @@ func Decode(data []byte) (*Program, error) {
 	if len(data) == 0 || len(data) > command.MaxProgramBytes {
 		return nil, ErrMalformed
 	}
-	if data[0] < formatVersion || data[0] > formatLater {
+	if data[0] < formatVersion || data[0] > formatExtended {
 		return nil, &UnknownVersionError{data[0]}
 	}
 	r := coder{Coder: canonical.Coder{Bytes: data[1:]}}
-	var program Program
+	program := Program{Extended: data[0] == formatExtended}
 	r.program(&program)
 	if r.Failed || len(r.Bytes) > 0 || r.version() != data[0] || program.Validate() != nil {
 		return nil, ErrMalformed
@@ -71,9 +72,14 @@ type coder struct {
 	nodes int
 	lines []*uint32
 	later bool // something came with formatLater
+
+	extended bool
 }
 
 func (c *coder) version() byte {
+	if c.extended {
+		return formatExtended
+	}
 	if c.later {
 		return formatLater
 	}
@@ -83,11 +89,18 @@ func (c *coder) version() byte {
 func (c *coder) program(p *Program) {
 	c.meaning(p)
 	c.trace(&p.Trace)
+	for i := range p.Closures {
+		canonical.List(c, &p.Closures[i].Names, func(c *coder, name *string) { c.Text(name) })
+	}
 }
 
 func (c *coder) meaning(p *Program) {
 	c.Uint32(&p.Slots)
-	canonical.List(c, &p.Functions, (*coder).function)
+	if c.extended = p.Extended; c.extended {
+		canonical.List(c, &p.Closures, (*coder).closure)
+	} else {
+		canonical.List(c, &p.Functions, (*coder).function)
+	}
 	c.block(&p.Main)
 }
 
@@ -112,6 +125,14 @@ func (c *coder) trace(t *Trace) {
 func (c *coder) function(f *Function) {
 	c.Uint32(&f.FirstSlot)
 	c.Uint32(&f.Parameters)
+	c.block(&f.Body)
+}
+
+func (c *coder) closure(f *Closure) {
+	c.Uint32(&f.Slots)
+	c.Uint32(&f.Parameters)
+	c.Bool(&f.ArgTable)
+	canonical.List(c, &f.Captures, func(c *coder, slot *uint32) { c.Uint32(slot) })
 	c.block(&f.Body)
 }
 
@@ -154,7 +175,7 @@ func (c *coder) block(statements *[]Statement) {
 }
 
 func (c *coder) statement(s *Statement) {
-	c.Byte((*byte)(&s.Op), byte(Call))
+	c.Byte((*byte)(&s.Op), byte(GenericFor))
 	canonical.List(c, &s.Slots, func(c *coder, slot *uint32) { c.Uint32(slot) })
 	c.expressions(&s.Targets)
 	c.expressions(&s.Expressions)
@@ -189,7 +210,7 @@ func (c *coder) expressions(list *[]Expression) {
 }
 
 func (c *coder) expression(e *Expression) {
-	c.Byte((*byte)(&e.Op), byte(First))
+	c.Byte((*byte)(&e.Op), byte(Varargs))
 	switch shape := shapes[e.Op]; {
 	case shape.place:
 		c.Uint32(&e.Place)

@@ -1,9 +1,10 @@
 // Package script holds the compiled form of a Redis script and runs it inside the replicated machine.
 // It is an implementation detail of coordd, and is public only for compatibility.
 //
-// A door parses an EVAL once and compiles it to a [Program] (package transport/resp/lua does that). The program's bytes travel in the log with KEYS and
-// ARGV, and every machine runs it with [Run]: a small evaluator of exactly that part of Lua 5.1 which lock scripts use. There are no closures, metatables,
-// coroutines, string patterns or ways to load code, so a program is a tree of bounded size and depth without recursion.
+// The Redis port parses an EVAL once and compiles it to a [Program] (package transport/resp/lua
+// does that). The program's bytes travel in the log with KEYS and ARGV, and every machine runs it
+// with [Run], an evaluator of Lua 5.1 without metatables, coroutines or ways to load code. A
+// program is a tree of bounded size and depth.
 //
 // Everything is pure and deterministic: no clock, no randomness, no goroutine, no unordered iteration, and only those floating-point operations that
 // give the same bits on every processor. A run is limited by a [Budget]; going beyond it is an error reply, the same one everywhere. As with Redis, what

@@ -17,7 +17,7 @@ func (r *runner) value(e *Expression) value {
 	case Arguments:
 		return tableOf(r.arguments)
 	case Variable:
-		return r.slots[e.Place]
+		return *r.variable(e.Place)
 	case Global:
 		r.raise(e.Line, "Script attempted to access nonexistent global variable '"+e.Text+"'")
 	case Index:
@@ -27,12 +27,12 @@ func (r *runner) value(e *Expression) value {
 	case And, Or:
 		return r.logical(e)
 	case Equal, NotEqual:
-		left, right := r.value(&e.Operands[0]), r.value(&e.Operands[1])
+		left, right := r.operands(e)
 		r.stepText(left, right)
 		return booleanOf(left.equals(right) == (e.Op == Equal))
 	case Less, LessEqual, Greater, GreaterEqual:
 		return r.compare(e)
-	case Add, Subtract, Multiply, Divide, Modulo:
+	case Add, Subtract, Multiply, Divide, Modulo, Power:
 		return r.arithmetic(e)
 	case Negate:
 		return r.negate(e)
@@ -46,7 +46,11 @@ func (r *runner) value(e *Expression) value {
 		if Builtin(e.Place) == JSONNull {
 			return value{kind: kindNull}
 		}
-		return value{kind: kindFunction, number: float64(e.Place)}
+		return builtinOf(Builtin(e.Place))
+	case MakeClosure:
+		return r.makeClosure(e)
+	case Varargs:
+		return first(r.varargs)
 	case First:
 		return r.value(&e.Operands[0])
 	default:
@@ -74,26 +78,47 @@ func (r *runner) values(list []Expression) []value {
 	for i := range list[:last] {
 		values = append(values, r.value(&list[i]))
 	}
-	if list[last].Op.IsCall() {
-		r.step(1)
-		return append(values, r.call(&list[last])...)
+	if list[last].Op.IsMultiple() {
+		return append(values, r.multiple(&list[last])...)
 	}
 	return append(values, r.value(&list[last]))
 }
 
-// index reads a field. A string has the fields of the string library, which are not values here, so any other name is nil.
+// multiple evaluates a call or "..." to all its values.
+func (r *runner) multiple(e *Expression) []value {
+	r.step(1)
+	if e.Op == Varargs {
+		r.step(len(r.varargs))
+		return r.varargs
+	}
+	return r.call(e)
+}
+
+// operands evaluates the two operands of an expression.
+func (r *runner) operands(e *Expression) (left, right value) {
+	left, right = r.value(&e.Operands[0]), r.value(&e.Operands[1])
+	r.reread(&e.Operands[0], &left)
+	return left, right
+}
+
+// stringMethod returns the function of the string library with this name, or nil.
+func (r *runner) stringMethod(name string) value {
+	if id, found := builtinsByName["string."+name]; found && (r.limit.Extended || !id.Extended()) {
+		return builtinOf(id)
+	}
+	return value{}
+}
+
+// index reads a field. A string has the fields of the string library.
 func (r *runner) index(e *Expression) value {
-	object, key := r.value(&e.Operands[0]), r.value(&e.Operands[1])
+	object, key := r.operands(e)
 	switch object.kind {
 	case kindTable:
 		r.stepLong(key)
 		return object.table.get(key)
 	case kindString:
 		r.weighScan(key.text)
-		if id, found := builtinsByName["string."+key.text]; found && key.kind == kindString {
-			return value{kind: kindFunction, number: float64(id)}
-		}
-		return value{}
+		return r.stringMethod(key.text)
 	}
 	r.raise(e.Line, "attempt to index "+r.describe(&e.Operands[0], object))
 	return value{}
@@ -124,9 +149,8 @@ func (r *runner) construct(e *Expression) value {
 			r.weigh(stepsPerItem)
 			r.weighScan(k.text)
 			keyed = append(keyed, field{k, r.value(item)})
-		case i+2 == len(e.Operands) && item.Op.IsCall():
-			r.step(1)
-			results := r.call(item)
+		case i+2 == len(e.Operands) && item.Op.IsMultiple():
+			results := r.multiple(item)
 			r.take(entryBytes * len(results))
 			t.list = append(t.list, results...)
 		default:
@@ -152,7 +176,7 @@ func (t *table) lay(r *runner, e *Expression, positional int, keyed []field) {
 	}
 	shown := len(e.Operands)/2 - len(keyed)
 	if last := len(e.Operands) - 1; last > 0 && e.Operands[last-1].Op == Positional &&
-		e.Operands[last].Op.IsCall() {
+		e.Operands[last].Op.IsMultiple() {
 		shown--
 	}
 	t.layout = newLayout(shown, len(keyed))
@@ -162,61 +186,4 @@ func (t *table) lay(r *runner, e *Expression, positional int, keyed []field) {
 	if positional > t.layout.array {
 		t.resize(positional, len(t.layout.nodes))
 	}
-}
-
-// call runs any call and gives all its results.
-func (r *runner) call(e *Expression) []value {
-	switch e.Op {
-	case CallBuiltin:
-		return r.callBuiltin(Builtin(e.Place), e.Line, r.values(e.Operands))
-	case CallFunction:
-		return r.callFunction(&r.program.Functions[e.Place], e.Operands)
-	case CallMethod:
-		return r.callMethod(e)
-	}
-	callee := r.value(&e.Operands[0])
-	arguments := r.values(e.Operands[1:])
-	if callee.kind != kindFunction {
-		r.raise(e.Line, "attempt to call "+r.describe(&e.Operands[0], callee))
-	}
-	return r.callBuiltin(Builtin(callee.number), e.Line, arguments)
-}
-
-// callFunction runs a local function. Its variables have slots of their own, and nothing recurses, so there is nothing to save.
-func (r *runner) callFunction(f *Function, operands []Expression) []value {
-	arguments := r.values(operands)
-	for i := range f.Parameters {
-		r.slots[f.FirstSlot+i] = value{}
-		if int(i) < len(arguments) {
-			r.slots[f.FirstSlot+i] = arguments[i]
-		}
-	}
-	if r.budget.Depth--; r.budget.Depth < 0 {
-		r.stop("nested calls")
-	}
-	caller := r.function
-	r.function = f
-	result := r.block(f.Body)
-	r.function = caller
-	r.budget.Depth++
-	return result.values
-}
-
-// callMethod runs object:name(…), which only strings have.
-func (r *runner) callMethod(e *Expression) []value {
-	object := r.value(&e.Operands[0])
-	if object.kind != kindString && object.kind != kindTable {
-		r.raise(e.Line, "attempt to index "+r.describe(&e.Operands[0], object))
-	}
-	var method value
-	if object.kind == kindTable {
-		method = object.table.text(e.Text)
-	} else if id, found := builtinsByName["string."+e.Text]; found {
-		method = value{kind: kindFunction, number: float64(id)}
-	}
-	arguments := append([]value{object}, r.values(e.Operands[1:])...)
-	if method.kind != kindFunction {
-		r.raise(e.Line, "attempt to call method '"+e.Text+"' (a "+method.kind.String()+" value)")
-	}
-	return r.callBuiltin(Builtin(method.number), e.Line, arguments)
 }

@@ -60,12 +60,11 @@ func (c conversion) text(text string) string {
 	if c.precision < 0 && len(text) >= verbatimLength {
 		return text
 	}
-	text, _, _ = strings.Cut(text, "\x00")
 	if c.precision >= 0 {
 		text = text[:min(len(text), c.precision)]
 	}
 	c.zeros = false
-	return c.pad("", text)
+	return c.pad("", cString(text))
 }
 
 // digits applies the precision of an integer, which is its minimum number of digits.

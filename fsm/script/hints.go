@@ -53,6 +53,9 @@ func appendPlaces(names, items [][]byte, places []int) [][]byte {
 
 // Analyse finds out what is known about the program. lookup answers what a command of that name, in any letter case, is like.
 func (p *Program) Analyse(lookup func(name string) (CommandInfo, bool)) Hints {
+	if p.Extended {
+		return Hints{ReadOnly: p.onlyReads(lookup)}
+	}
 	a := &analyser{lookup: lookup, definitions: make([]*Expression, p.Slots), changed: make([]bool, p.Slots), hints: Hints{ReadOnly: true, KeysKnown: true}}
 	visitBlocks := func(visit func([]Statement)) {
 		for i := range p.Functions {

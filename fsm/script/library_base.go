@@ -7,6 +7,14 @@ import (
 
 // badArgument ends the script as Lua's argument checks do. position counts from 0.
 func (r *runner) badArgument(line uint32, function string, position int, text string) {
+	if r.limit.Extended && r.site != nil {
+		function = r.calledAs(function)
+		if r.site.Op == CallMethod {
+			if position--; position == -1 {
+				r.raise(line, "calling '"+function+"' on bad self ("+text+")")
+			}
+		}
+	}
 	r.raise(line, "bad argument #"+strconv.Itoa(position+1)+" to '"+function+"' ("+text+")")
 }
 
@@ -35,6 +43,11 @@ func (r *runner) optionalNumber(line uint32, function string, arguments []value,
 		return otherwise
 	}
 	return r.numberArgument(line, function, arguments, position)
+}
+
+// intArgument converts an argument to C's int.
+func (r *runner) intArgument(line uint32, function string, arguments []value, position int) int {
+	return int(int32(toInteger(r.numberArgument(line, function, arguments, position))))
 }
 
 func (r *runner) textArgument(line uint32, function string, arguments []value, position int) string {
@@ -111,6 +124,9 @@ func printed(v value) string {
 	case kindTable:
 		return "table: 0x0"
 	case kindFunction:
+		if v.number >= firstClosure {
+			return "function: 0x0"
+		}
 		return "function: builtin: 0x0"
 	case kindNull:
 		return "userdata: (nil)"
@@ -123,6 +139,9 @@ func typeBuiltin(r *runner, line uint32, arguments []value) []value {
 	return r.one(stringOf(r.anyArgument(line, "type", arguments).kind.String()))
 }
 
+// maxResults is the number of values that the stack of a library function holds in Lua.
+const maxResults = 8000
+
 func unpackBuiltin(r *runner, line uint32, arguments []value) []value {
 	t := r.tableArgument(line, "unpack", arguments, 0)
 	from := toInteger(r.optionalNumber(line, "unpack", arguments, 1, 1))
@@ -130,8 +149,7 @@ func unpackBuiltin(r *runner, line uint32, arguments []value) []value {
 	if from > to {
 		return nil
 	}
-	const most = 8000 // as many as Lua's stack holds
-	if from < -1<<53 || to > 1<<53 || to-from >= most {
+	if from < -1<<53 || to > 1<<53 || to-from >= maxResults {
 		r.raise(line, "too many results to unpack")
 	}
 	count := int(to - from + 1)
@@ -144,24 +162,6 @@ func unpackBuiltin(r *runner, line uint32, arguments []value) []value {
 	return values
 }
 
-// errorBuiltin ends the script. A text gets the place in front unless the level is 0; a table with the field err is an error of Redis.
-func errorBuiltin(r *runner, line uint32, arguments []value) []value {
-	var cause value
-	if len(arguments) > 0 {
-		cause = arguments[0]
-	}
-	level := r.optionalNumber(line, "error", arguments, 1, 1)
-	switch {
-	case cause.kind == kindTable:
-		text, _ := cause.table.text("err").toText()
-		r.raiseReply(line, []byte(text))
-	case level > 0 && (cause.kind == kindString || cause.kind == kindNumber):
-		r.raise(line, printed(cause))
-	}
-	r.raiseReply(line, []byte("ERR "+printed(cause)))
-	return nil
-}
-
 func assertBuiltin(r *runner, line uint32, arguments []value) []value {
 	if r.anyArgument(line, "assert", arguments).truthy() {
 		return arguments
@@ -170,6 +170,9 @@ func assertBuiltin(r *runner, line uint32, arguments []value) []value {
 	if len(arguments) > 1 && arguments[1].kind != kindNil {
 		text = r.textArgument(line, "assert", arguments, 1)
 	}
+	if r.limit.Extended {
+		text = cString(text)
+	}
 	r.raise(line, text)
 	return nil
 }
@@ -177,6 +180,9 @@ func assertBuiltin(r *runner, line uint32, arguments []value) []value {
 // nextBuiltin gives the first entry of a table, which scripts ask for to learn whether there is one.
 func nextBuiltin(r *runner, line uint32, arguments []value) []value {
 	t := r.tableArgument(line, "next", arguments, 0)
+	if r.limit.Extended {
+		return r.next(line, t, first(arguments[1:]))
+	}
 	if len(arguments) > 1 && arguments[1].kind != kindNil {
 		r.raise(line, "next with a key is not supported")
 	}

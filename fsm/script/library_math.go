@@ -31,3 +31,32 @@ func extreme(r *runner, line uint32, function string, arguments []value, better 
 	}
 	return r.one(numberOf(best))
 }
+
+func mathPow(r *runner, line uint32, arguments []value) []value {
+	exponent := r.numberArgument(line, "pow", arguments, 1) // Redis checks the second one first
+	return r.one(numberOf(r.power(r.numberArgument(line, "pow", arguments, 0), exponent)))
+}
+
+// mathSqrt is the same everywhere, because IEEE 754 requires a correctly rounded square root.
+func mathSqrt(r *runner, line uint32, arguments []value) []value {
+	return r.one(numberOf(math.Sqrt(r.numberArgument(line, "sqrt", arguments, 0))))
+}
+
+// mathFMod has an exact result. math.Mod subtracts once for each bit of the quotient.
+func mathFMod(r *runner, line uint32, arguments []value) []value {
+	divisor := r.numberArgument(line, "fmod", arguments, 1)
+	dividend := r.numberArgument(line, "fmod", arguments, 0)
+	_, high := math.Frexp(dividend)
+	_, low := math.Frexp(divisor)
+	r.step(max(high-low, 0) / 2)
+	return r.one(numberOf(math.Mod(dividend, divisor)))
+}
+
+func mathModF(r *runner, line uint32, arguments []value) []value {
+	number := r.numberArgument(line, "modf", arguments, 0)
+	whole, fraction := math.Trunc(number), 0.0
+	if !math.IsInf(number, 0) {
+		fraction = number - whole
+	}
+	return append(r.list(2), numberOf(whole), numberOf(math.Copysign(fraction, number)))
+}

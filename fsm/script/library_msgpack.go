@@ -78,6 +78,8 @@ func (w *packer) number(number float64) {
 	switch {
 	case number >= math.MinInt64 && number < -math.MinInt64 && number == math.Trunc(number):
 		w.integer(int64(number))
+	case number != number && w.limit.Extended:
+		w.head(0xcb, doubleBits(number), 8)
 	case float64(float32(number)) == number:
 		w.head(0xca, uint64(math.Float32bits(float32(number))), 4)
 	default:
@@ -262,9 +264,9 @@ func (u *unpacker) pairs(length uint64) value {
 		v := u.value()
 		switch {
 		case key.kind == kindNil:
-			u.raiseReply(u.line, []byte("ERR table index is nil"))
+			u.raisePlain(u.line, "table index is nil")
 		case key.number != key.number:
-			u.raiseReply(u.line, []byte("ERR table index is NaN"))
+			u.raisePlain(u.line, "table index is NaN")
 		}
 		u.weighScan(key.text)
 		u.write(t, key, v)

@@ -47,7 +47,10 @@ func (r *runner) callRedis(arguments []value) (reply command.Reply, problem stri
 	}
 	size := 0
 	for _, argument := range arguments {
-		size += len(argument.text)
+		// One long string can be passed many times.
+		if size += len(argument.text); size > r.limit.Bytes && r.limit.Weighted {
+			r.stop("bytes of memory")
+		}
 	}
 	r.argv, r.argument = r.argv[:0], slices.Grow(r.argument[:0], size)
 	for _, argument := range arguments {
@@ -57,6 +60,7 @@ func (r *runner) callRedis(arguments []value) (reply command.Reply, problem stri
 		case kindNumber:
 			text = formatNumber(argument.number, 17)
 		default:
+			r.weigh(size / bytesPerStep) // the caller charges only for calls that it receives
 			return reply, "Lua redis lib command arguments must be strings or integers"
 		}
 		start := len(r.argument)

@@ -89,6 +89,7 @@ func stringFormat(r *runner, line uint32, arguments []value) []value {
 		}
 		specification, verb, after := cutVerb(rest)
 		format = after
+		r.weigh(len(specification) / 4)
 		if verb != '%' || r.limit.Whole && specification != "" {
 			used++
 		}
@@ -135,7 +136,8 @@ func (r *runner) formatOne(line uint32, specification string, verb byte, argumen
 	if r.limit.Whole && position >= len(arguments) {
 		r.badArgument(line, "format", position, "no value")
 	}
-	if !strings.ContainsRune(FormatVerbs[:len(FormatVerbs)-1], rune(verb)) || verb == 0 {
+	extended := r.limit.Extended && strings.IndexByte(extendedFormatVerbs, verb) >= 0
+	if !extended && !strings.ContainsRune(FormatVerbs[:len(FormatVerbs)-1], rune(verb)) || verb == 0 {
 		r.raise(line, "invalid option '%"+specification+strings.TrimRight(string(rune(verb)), "\x00")+"' to 'format'")
 	}
 	width, precision, _ := strings.Cut(strings.TrimLeft(specification, "-+ #0"), ".")
@@ -144,6 +146,9 @@ func (r *runner) formatOne(line uint32, specification string, verb byte, argumen
 	}
 	if position >= len(arguments) {
 		r.badArgument(line, "format", position, "no value")
+	}
+	if extended {
+		return r.formatExtended(line, readConversion(specification), verb, arguments, position)
 	}
 	if r.limit.Whole {
 		return r.formatAsC(line, readConversion(specification), verb, arguments, position)

@@ -96,5 +96,32 @@ func (r *runner) round(s *Statement, key, item value) outcome {
 
 // loopTable evaluates the argument of ipairs or pairs.
 func (r *runner) loopTable(s *Statement, function string) *table {
-	return r.tableArgument(s.Line, function, r.values(s.Expressions), 0)
+	arguments := r.values(s.Expressions)
+	r.site = nil
+	return r.tableArgument(s.Line, function, arguments, 0)
+}
+
+// genericFor calls an iterator until its first result is nil.
+func (r *runner) genericFor(s *Statement) outcome {
+	var loop [3]value // iterator, state, control value
+	copy(loop[:], r.values(s.Expressions))
+	if loop[0].kind != kindFunction {
+		r.raise(s.Line, "attempt to call a "+loop[0].kind.String()+" value")
+	}
+	r.weigh(stepsPerCall)
+	site, mark := &Expression{Line: s.Line, Text: "(for generator)"}, len(r.room)
+	for {
+		r.step(1 + len(s.Slots)/4)
+		results := r.invoke(site, loop[0], append(r.list(2), loop[1], loop[2]))
+		if loop[2] = first(results); loop[2].kind == kindNil {
+			return outcome{}
+		}
+		r.assignLocals(s.Slots, results)
+		r.release(mark)
+		if result := r.block(s.Blocks[0]); result.flow == flowReturn {
+			return result
+		} else if result.flow == flowBreak {
+			return outcome{}
+		}
+	}
 }

@@ -8,8 +8,8 @@ func (r *runner) describe(e *Expression, v value) string {
 	name := ""
 	switch e.Op {
 	case Variable:
-		name = "local '" + r.program.Trace.Names[e.Place] + "'"
-		if r.function != nil && e.Place < r.function.FirstSlot {
+		name = "local '" + r.names[e.Place] + "'"
+		if r.function != nil && e.Place < r.function.FirstSlot || r.slots[e.Place].kind == kindCaptured {
 			name = "upvalue" + name[len("local"):]
 		}
 	case Index:
@@ -31,7 +31,7 @@ func (r *runner) describe(e *Expression, v value) string {
 }
 
 func (r *runner) arithmetic(e *Expression) value {
-	left, right := r.value(&e.Operands[0]), r.value(&e.Operands[1])
+	left, right := r.operands(e)
 	a, okA := r.toNumber(left)
 	b, okB := r.toNumber(right)
 	if !okA {
@@ -49,6 +49,8 @@ func (r *runner) arithmetic(e *Expression) value {
 		return numberOf(float64(a * b))
 	case Divide:
 		return numberOf(a / b)
+	case Power:
+		return numberOf(r.power(a, b))
 	}
 	return numberOf(modulo(a, b))
 }
@@ -76,7 +78,7 @@ func (r *runner) length(e *Expression) value {
 
 // compare orders two numbers or two strings; nothing else, and no mixture, has an order.
 func (r *runner) compare(e *Expression) value {
-	left, right := r.value(&e.Operands[0]), r.value(&e.Operands[1])
+	left, right := r.operands(e)
 	switch {
 	case left.kind == kindNumber && right.kind == kindNumber:
 		a, b := left.number, right.number
@@ -89,11 +91,15 @@ func (r *runner) compare(e *Expression) value {
 	if e.Op == Greater || e.Op == GreaterEqual { // Lua turns these round
 		left, right = right, left
 	}
-	if left.kind == right.kind {
-		r.raise(e.Line, "attempt to compare two "+left.kind.String()+" values")
-	}
-	r.raise(e.Line, "attempt to compare "+left.kind.String()+" with "+right.kind.String())
+	r.raise(e.Line, cannotCompare(left, right))
 	return value{}
+}
+
+func cannotCompare(left, right value) string {
+	if left.kind == right.kind {
+		return "attempt to compare two " + left.kind.String() + " values"
+	}
+	return "attempt to compare " + left.kind.String() + " with " + right.kind.String()
 }
 
 // concat evaluates all operands and then joins them from the right, so the last pair that does not fit is the one named.
@@ -108,6 +114,11 @@ func (r *runner) concat(e *Expression) value {
 	for i := len(operands) - 1; i >= 0; i-- {
 		part, ok := r.toText(operands[i])
 		if !ok {
+			if r.limit.Extended && i == len(operands)-1 {
+				if _, ok := operands[i-1].toText(); !ok {
+					i-- // of the last two, Lua names the left one
+				}
+			}
 			r.raise(e.Line, "attempt to concatenate "+r.describe(&e.Operands[i], operands[i]))
 		}
 		parts[i] = part

@@ -15,12 +15,40 @@ const (
 	MaxNameBytes = 256  // a local variable's name
 )
 
+// Limits that take the place of MaxSlots and MaxFunctions in an extended program.
+const (
+	MaxFrameSlots = 1000 // local and captured variables of one function
+	MaxClosures   = 1000 // function definitions
+)
+
 // Program is a compiled script. Whoever builds one uses Validate or Decode before running it. It is not changed afterwards and may be shared.
 type Program struct {
 	Slots     uint32 // how many local variables there are; each has a slot of its own
 	Functions []Function
 	Main      []Statement
 	Trace     Trace
+
+	// Extended marks a program that needs machine version 8. Only such a program may have Closures,
+	// GenericFor, the expressions from Power on and extended library functions. It has no Functions,
+	// and Slots and Trace.Names cover only the variables of Main.
+	Extended bool
+	Closures []Closure
+}
+
+// Closure is a function definition in an extended program. Each call has its own slots, of which
+// the parameters are the first.
+type Closure struct {
+	Slots      uint32
+	Parameters uint32
+	// ArgTable puts the extra arguments into a table in the slot after the parameters (Lua's "arg").
+	ArgTable bool
+	// Captures are the slots that refer to variables of the enclosing function, in the order of the
+	// operands of MakeClosure.
+	Captures []uint32
+	Body     []Statement
+	Names    []string // of the slots; part of the trace
+
+	nodes int // statements and expressions in Body; set by Validate
 }
 
 // Trace is what error texts need and the meaning of a program does not.
@@ -63,13 +91,14 @@ const (
 	Return     StatementOp = 9
 	Break      StatementOp = 10
 	Call       StatementOp = 11 // one expression, which is a call
+	GenericFor StatementOp = 12 // slots; iterator, state and control value; block
 )
 
 // Expression is one expression; Op says which fields it has.
 type Expression struct {
 	Op       ExpressionOp
 	Line     uint32 // with Raises
-	Place    uint32 // the slot of Variable, the index of CallFunction, the Builtin of BuiltinValue and CallBuiltin
+	Place    uint32 // the slot, the index of the Function or Closure, or the Builtin
 	Number   float64
 	Text     string
 	Operands []Expression
@@ -114,19 +143,28 @@ const (
 	CallFunction ExpressionOp = 32 // Operands are the arguments
 	CallMethod   ExpressionOp = 33 // object:Text(…); the first operand is the object
 	CallValue    ExpressionOp = 34 // the first operand is what is called
-	First        ExpressionOp = 35 // a call in parentheses: only its first result counts
+	First        ExpressionOp = 35 // a call or Varargs in parentheses: only its first result counts
+	Power        ExpressionOp = 36
+	MakeClosure  ExpressionOp = 37 // Operands are the captured variables
+	Varargs      ExpressionOp = 38
 )
 
 // IsCall reports whether the expression is a call, which may give any number of values.
 func (op ExpressionOp) IsCall() bool { return op >= CallBuiltin && op <= CallValue }
 
+// IsMultiple reports whether the expression may give any number of values at the end of a list.
+func (op ExpressionOp) IsMultiple() bool { return op.IsCall() || op == Varargs }
+
 // Raises reports whether evaluating the expression itself can fail, so that its line is kept.
 func (op ExpressionOp) Raises() bool {
-	return op.IsCall() || op == Global || op == Index || op >= Negate && op <= Length || op >= Concat && op <= Modulo || op >= Less && op <= Table
+	return op.IsCall() || op == Global || op == Index || op == Power ||
+		op >= Negate && op <= Length || op >= Concat && op <= Modulo || op >= Less && op <= Table
 }
 
 // Raises reports whether the statement itself can fail, so that its line is kept.
-func (op StatementOp) Raises() bool { return op >= NumericFor && op <= TableFor }
+func (op StatementOp) Raises() bool {
+	return op >= NumericFor && op <= TableFor || op == GenericFor
+}
 
 // Caller runs one Redis command for a script. Arguments come with the command's name first; there is at least one. They are overwritten by the next call,
 // so whoever keeps one copies it. An Again reply ends the script at once.
@@ -156,6 +194,11 @@ type Budget struct {
 	// arguments, so that the steps alone bound the time of a run. A run beyond the budget fails with
 	// a LIMIT error.
 	Weighted bool
+
+	// Extended selects the language of machine version 8. It admits extended programs, and gives all
+	// programs next with a key, the levels of error, and the whole string library. It requires Whole
+	// and Weighted.
+	Extended bool
 }
 
 // DefaultBudget is the budget of every machine. It is part of the replicated contract: another one would give other replies.

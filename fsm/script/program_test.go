@@ -113,9 +113,9 @@ func (l *callLog) Call(argv [][]byte) command.Reply {
 func TestDecodeRefuses(t *testing.T) {
 	good := compareAndDelete().Encode()
 	var unknown *script.UnknownVersionError
-	_, err := script.Decode(append([]byte{3}, good[1:]...))
-	if !errors.As(err, &unknown) || unknown.Version != 3 {
-		t.Errorf("version 3: %v", err)
+	_, err := script.Decode(append([]byte{4}, good[1:]...))
+	if !errors.As(err, &unknown) || unknown.Version != 4 {
+		t.Errorf("version 4: %v", err)
 	}
 	for name, data := range map[string][]byte{
 		"nothing":            nil,
@@ -173,6 +173,9 @@ func TestDecodeRefuses(t *testing.T) {
 func FuzzDecodeProgram(f *testing.F) {
 	f.Add(compareAndDelete().Encode())
 	f.Add([]byte{1, 0, 0, 0})
+	for _, source := range extendedSamples {
+		f.Add(compile(f, source).Encode())
+	}
 	for _, example := range []int{1, 2, 3, 5, 8, 13, 21, 34} {
 		f.Add(rapid.Custom(func(t *rapid.T) *script.Program { return programs(t) }).Example(example).Encode())
 	}
@@ -184,6 +187,8 @@ func FuzzDecodeProgram(f *testing.F) {
 		if !bytes.Equal(program.Encode(), data) {
 			t.Fatalf("%q decodes, but encoded again it is %q", data, program.Encode())
 		}
-		script.Run(program, [][]byte{[]byte("k")}, [][]byte{[]byte("1")}, &callLog{}, script.DefaultBudget)
+		for _, budget := range []script.Budget{script.DefaultBudget, extendedBudget} {
+			script.Run(program, [][]byte{[]byte("k")}, [][]byte{[]byte("1")}, &callLog{}, budget)
+		}
 	})
 }

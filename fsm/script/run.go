@@ -23,10 +23,15 @@ func Run(program *Program, keys, arguments [][]byte, caller Caller, budget Budge
 func RunWhole(
 	program *Program, keys, arguments [][]byte, caller Caller, budget Budget,
 ) (reply command.Reply, refused bool) {
+	if program.Extended && !budget.Extended {
+		return command.Errorf(command.CodeGeneric, "the script needs machine version %d; nothing of it "+
+			"was done", command.VersionCapacity), true
+	}
 	r := runners.Get().(*runner)
 	defer r.rest()
 	r.program, r.caller, r.budget, r.limit, r.replyBytes = program, caller, budget, budget, budget.Bytes
-	r.slots = slices.Grow(r.slots[:0], int(program.Slots))[:program.Slots]
+	r.mainSlots = slices.Grow(r.mainSlots[:0], int(program.Slots))[:program.Slots]
+	r.frame = frame{slots: r.mainSlots, names: program.Trace.Names}
 	r.toldAt = budget.Steps
 	r.inputs(keys, arguments)
 	defer func() {
@@ -34,12 +39,17 @@ func RunWhole(
 		case nil:
 		case *stopped:
 			reply, refused = cause.reply, cause.refused
+		case *scriptError:
+			reply = r.uncaught(cause)
 		default:
 			panic(cause)
 		}
 		r.tellSteps()
 	}()
 	result := r.block(program.Main)
+	if r.tail != nil {
+		result.values = r.callClosure(0, r.takeTail(), result.values)
+	}
 	if result.flow != flowReturn || len(result.values) == 0 {
 		return command.Nil(), false
 	}
@@ -75,10 +85,26 @@ type runner struct {
 	budget     Budget // what is left
 	limit      Budget
 	replyBytes int
-	slots      []value
+	mainSlots  []value
 	keys       *table
 	arguments  *table
 	function   *Function // the one that runs, nil for the main program
+
+	frame    // of the closure that runs, or else of the main program
+	calls    []activeCall
+	closures []*closure
+	cells    []value // captured variables
+	held     int     // bytes of the budget that active calls return when they end
+
+	// site is the call of the library function that runs. Error messages take its name from there.
+	site *Expression
+	// returning is the last expression that was the only operand of a return statement.
+	returning *Expression
+	// tail is the closure that the function which is returning calls in its place.
+	tail *closure
+	// raised is the error that is unwinding the stack. It is nil for everything that pcall must not
+	// catch.
+	raised *scriptError
 
 	room     []value  // for lists of values, given out from the front
 	argv     [][]byte // of the Redis command that runs
@@ -87,10 +113,13 @@ type runner struct {
 
 // rest lets go of everything the run has made and keeps its memory for another.
 func (r *runner) rest() {
-	clear(r.slots)
+	clear(r.mainSlots)
 	clear(r.room)
 	clear(r.argv)
-	*r = runner{slots: r.slots[:0], room: r.room[:0], argv: r.argv[:0], argument: r.argument[:0]}
+	*r = runner{
+		mainSlots: r.mainSlots[:0], calls: r.calls[:0], room: r.room[:0], argv: r.argv[:0],
+		argument: r.argument[:0],
+	}
 	if cap(r.room) <= maxRoomKept && cap(r.argv) <= maxRoomKept &&
 		cap(r.argument) <= maxArgumentKept {
 		runners.Put(r)
@@ -227,6 +256,7 @@ const (
 func (r *runner) stop(resource string) {
 	limits := map[string]int{
 		"steps": r.limit.Steps, "bytes of memory": r.limit.Bytes, "bytes of reply": r.limit.Bytes, "Redis commands": r.limit.Calls, "nested calls": r.limit.Depth,
+		"nested pattern items": maxMatchDepth,
 	}
 	left := "what it wrote before stays written"
 	if r.limit.Whole {
@@ -239,17 +269,6 @@ func (r *runner) stop(resource string) {
 	text := fmt.Sprintf("%s the script needs more than the %d %s that a script may use; %s",
 		code.Prefix(), limits[resource], resource, left)
 	panic(&stopped{r.failure([]byte(text), 0), true})
-}
-
-// raise ends the run as an error of the script: Lua puts the place in front of the text.
-func (r *runner) raise(line uint32, text string) {
-	text = "ERR user_script:" + strconv.FormatUint(uint64(line), 10) + ": " + text
-	panic(&stopped{reply: r.failure([]byte(text), line)})
-}
-
-// raiseReply ends the run with an error of Redis, as redis.call does.
-func (r *runner) raiseReply(line uint32, text []byte) {
-	panic(&stopped{reply: r.failure(text, line)})
 }
 
 // failure adds which script it was, and where.
@@ -296,7 +315,12 @@ func (r *runner) statement(s *Statement) outcome {
 		return r.arrayFor(s)
 	case TableFor:
 		return r.tableFor(s)
+	case GenericFor:
+		return r.genericFor(s)
 	case Return:
+		if len(s.Expressions) == 1 {
+			r.returning = &s.Expressions[0]
+		}
 		return outcome{flowReturn, r.values(s.Expressions)}
 	case Break:
 		return outcome{flow: flowBreak}
@@ -333,6 +357,10 @@ func (r *runner) assign(targets, expressions []Expression) {
 		}
 	}
 	values := r.values(expressions)
+	if t := &targets[0]; t.Op == Index && len(targets) == 1 {
+		r.reread(&t.Operands[0], &evaluated[0].object)
+		r.reread(&t.Operands[1], &evaluated[0].key)
+	}
 	for i := len(targets) - 1; i >= 0; i-- {
 		var v value
 		if i < len(values) {
@@ -340,7 +368,7 @@ func (r *runner) assign(targets, expressions []Expression) {
 		}
 		switch t := &targets[i]; t.Op {
 		case Variable:
-			r.slots[t.Place] = v
+			*r.variable(t.Place) = v
 		case Index:
 			r.setIndex(t, evaluated[i], v)
 		case Global:

@@ -14,7 +14,7 @@ type shape struct {
 const anyNumber = math.MaxInt
 
 // shapes is indexed by ExpressionOp.
-var shapes = [First + 1]shape{
+var shapes = [Varargs + 1]shape{
 	Number:       {number: true},
 	Text:         {text: true},
 	Variable:     {place: true},
@@ -44,12 +44,15 @@ var shapes = [First + 1]shape{
 	CallMethod:   {text: true, least: 1, most: anyNumber},
 	CallValue:    {least: 1, most: anyNumber},
 	First:        {least: 1, most: 1},
+	Power:        {least: 2, most: 2},
+	MakeClosure:  {place: true, most: anyNumber},
 }
 
 // validator checks that Run can run a program: every place is there, every statement has its parts, nothing recurses.
 type validator struct {
 	program  *Program
-	callable int // functions below this index may be called here
+	callable int    // functions below this index may be called here
+	slots    uint32 // of the function that is checked
 	loops    int
 	depth    int
 	nodes    int
@@ -58,7 +61,11 @@ type validator struct {
 
 // Validate reports why a program cannot be run, or nil.
 func (p *Program) Validate() error {
-	v := &validator{program: p}
+	v := &validator{program: p, slots: p.Slots}
+	if p.Extended {
+		return v.extended()
+	}
+	v.require(len(p.Closures) == 0, "closures in a program that is not extended")
 	switch {
 	case p.Slots > MaxSlots:
 		return fmt.Errorf("the script has %d local variables; the limit is %d", p.Slots, MaxSlots)
@@ -81,6 +88,40 @@ func (p *Program) Validate() error {
 	v.callable = len(p.Functions)
 	v.block(p.Main)
 	return v.problem
+}
+
+// extended is Validate for an extended program.
+func (v *validator) extended() error {
+	p := v.program
+	if len(p.Closures) > MaxClosures {
+		return fmt.Errorf("the script has %d functions; the limit is %d", len(p.Closures), MaxClosures)
+	}
+	v.require(len(p.Functions) == 0, "a function with fixed slots in an extended program")
+	for i := range p.Closures {
+		f, before := &p.Closures[i], v.nodes
+		v.require(f.Parameters < f.Slots || f.Parameters == f.Slots && !f.ArgTable,
+			"a parameter has no slot")
+		for _, slot := range f.Captures {
+			v.require(slot < f.Slots, "a captured variable has no slot")
+		}
+		v.frame(f.Slots, f.Names, f.Body)
+		if nodes := v.nodes - before; f.nodes != nodes { // a valid program may be shared
+			f.nodes = nodes
+		}
+	}
+	v.frame(p.Slots, p.Trace.Names, p.Main)
+	return v.problem
+}
+
+// frame checks a body that has its own slots.
+func (v *validator) frame(slots uint32, names []string, body []Statement) {
+	v.require(slots <= MaxFrameSlots, "a function has too many variables")
+	v.require(uint64(len(names)) == uint64(slots), "a variable has no name")
+	for _, name := range names {
+		v.require(len(name) <= MaxNameBytes, "the name of a variable is too long")
+	}
+	v.slots = slots
+	v.block(body)
 }
 
 func (v *validator) require(condition bool, text string) {
@@ -118,8 +159,9 @@ func (v *validator) statement(s *Statement) {
 	v.require(statementShape(s.Op, counts), "a statement lacks parts or has too many")
 	v.require(s.Op != Break || v.loops > 0, "a break outside of a loop")
 	v.require(s.Op != Call || len(s.Expressions) == 1 && s.Expressions[0].Op.IsCall(), "a statement that is no call")
+	v.require(s.Op != GenericFor || v.program.Extended, "an unknown statement")
 	for _, slot := range s.Slots {
-		v.require(slot < v.program.Slots, "a local variable has no slot")
+		v.require(slot < v.slots, "a local variable has no slot")
 	}
 	for i := range s.Targets {
 		op := s.Targets[i].Op
@@ -127,7 +169,7 @@ func (v *validator) statement(s *Statement) {
 	}
 	v.expressions(s.Targets, false)
 	v.expressions(s.Expressions, false)
-	loop := s.Op >= While && s.Op <= TableFor
+	loop := s.Op >= While && s.Op <= TableFor || s.Op == GenericFor
 	if loop {
 		v.loops++
 	}
@@ -156,6 +198,8 @@ func statementShape(op StatementOp, counts [4]int) bool {
 		return slots == 1 && targets == 0 && (expressions == 2 || expressions == 3) && blocks == 1
 	case ArrayFor, TableFor:
 		return slots >= 1 && slots <= 2 && targets == 0 && blocks == 1
+	case GenericFor:
+		return slots > 0 && targets == 0 && expressions > 0 && blocks == 1
 	case Return:
 		return slots == 0 && targets == 0 && blocks == 0
 	case Break:
@@ -179,7 +223,7 @@ func (v *validator) expressions(list []Expression, positional bool) {
 }
 
 func (v *validator) expression(e *Expression) {
-	if e.Op < Nil || e.Op > First {
+	if e.Op < Nil || e.Op > Varargs || e.Op > First && !v.program.Extended {
 		v.require(false, "an unknown expression")
 		return
 	}
@@ -187,16 +231,25 @@ func (v *validator) expression(e *Expression) {
 	v.require(len(e.Operands) >= shape.least && len(e.Operands) <= shape.most, "an expression lacks operands or has too many")
 	switch e.Op {
 	case Variable:
-		v.require(e.Place < v.program.Slots, "a variable has no slot")
+		v.require(e.Place < v.slots, "a variable has no slot")
 	case CallFunction:
 		v.require(uint64(e.Place) < uint64(v.callable), "a call of a function that is not defined before")
 	case CallBuiltin, BuiltinValue:
-		found := e.Place < uint32(len(builtins)) && builtins[e.Place].run != nil
+		found := e.Place < uint32(len(builtins)) && builtins[e.Place].run != nil &&
+			(v.program.Extended || !Builtin(e.Place).Extended())
 		v.require(found, "a library function that is not there")
+	case MakeClosure:
+		closures := v.program.Closures
+		v.require(uint64(e.Place) < uint64(len(closures)) &&
+			len(closures[e.Place].Captures) == len(e.Operands), "a closure that is not there")
+		for i := range e.Operands {
+			v.require(e.Operands[i].Op == Variable, "a capture of something other than a variable")
+		}
 	case Table:
 		v.require(len(e.Operands)%2 == 0, "a table with half a field")
 	case First:
-		v.require(len(e.Operands) == 1 && e.Operands[0].Op.IsCall(), "parentheses around something else than a call")
+		v.require(len(e.Operands) == 1 && e.Operands[0].Op.IsMultiple(),
+			"parentheses around something else than a call")
 	}
 	v.expressions(e.Operands, e.Op == Table)
 }

@@ -13,6 +13,10 @@ const (
 	kindTable
 	kindFunction
 	kindNull // cjson.null, which is not nil
+
+	// These two occur only in slots. The number is an index into runner.cells.
+	kindShared   // a local variable that a closure has captured
+	kindCaptured // a variable of an enclosing function
 )
 
 // String is the type's name in Lua.
@@ -20,7 +24,8 @@ func (k kind) String() string {
 	return [...]string{"nil", "boolean", "number", "string", "table", "function", "userdata"}[k]
 }
 
-// value is one Lua value. number also holds a boolean (0 or 1) and a function (its Builtin).
+// value is one Lua value. number also holds a boolean (0 or 1) and a function (its Builtin, or
+// firstClosure plus an index into runner.closures).
 type value struct {
 	kind   kind
 	number float64
@@ -31,6 +36,8 @@ type value struct {
 func numberOf(n float64) value { return value{kind: kindNumber, number: n} }
 func stringOf(s string) value  { return value{kind: kindString, text: s} }
 func tableOf(t *table) value   { return value{kind: kindTable, table: t} }
+
+func builtinOf(id Builtin) value { return value{kind: kindFunction, number: float64(id)} }
 
 func booleanOf(yes bool) value {
 	if yes {
@@ -88,4 +95,12 @@ func toInteger(number float64) int64 {
 		return math.MinInt64
 	}
 	return int64(number)
+}
+
+// toUnsigned is C's conversion to unsigned long as x86-64 performs it.
+func toUnsigned(number float64) uint64 {
+	if number >= 1<<63 {
+		return uint64(toInteger(number-(1<<63))) ^ 1<<63
+	}
+	return uint64(toInteger(number))
 }

@@ -12,6 +12,14 @@ const (
 	stepsPerItem        = 4  // that is added to a table
 	stepsPerField       = 48 // in addition, unless it is appended to the list
 	stepsPerProbe       = 4
+
+	stepsPerCall        = 6   // of a closure, without its arguments and slots
+	stepsPerClosure     = 6   // that is created
+	stepsPerCatch       = 60  // of an error by pcall
+	stepsPerUnwoundCall = 100 // that a caught error ends
+	stepsPerMultiply    = 12  // of two extended-precision numbers
+	stepsPerMatcher     = 24  // that is created
+	matchesPerStep      = 3   // bytes or pattern items that the pattern matcher compares
 )
 
 // weigh charges steps that only a weighted budget counts.
@@ -48,8 +56,9 @@ func (r *runner) toText(v value) (string, bool) {
 	return v.toText()
 }
 
-// callBuiltin runs a library function.
-func (r *runner) callBuiltin(id Builtin, line uint32, arguments []value) []value {
+// callBuiltin runs a library function. site is the call; see runner.site.
+func (r *runner) callBuiltin(id Builtin, site *Expression, arguments []value) []value {
+	r.site = site
 	r.weigh(stepsPerBuiltin + len(arguments)/2)
-	return builtins[id].run(r, line, arguments)
+	return builtins[id].run(r, site.Line, arguments)
 }

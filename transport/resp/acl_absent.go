@@ -14,7 +14,7 @@ var absentFromCoordd = strings.Fields(`
 	function|kill function|list function|load function|restore function|stats geoadd geodist geohash
 	geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
 	getbit latency|graph lcs lolwut memory|malloc-stats memory|purge migrate module|load
-	module|loadex module|unload move pfadd pfcount pfdebug pfmerge pfselftest psync rename renamenx
+	module|loadex module|unload move pfadd pfcount pfdebug pfmerge pfselftest psync
 	replconf replicaof restore restore-asking save script|debug setbit setrange shutdown slaveof
 	sort sort_ro swapdb sync xack xadd xautoclaim xclaim xdel xgroup xgroup|create
 	xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|help xgroup|setid xinfo

@@ -102,7 +102,7 @@ func TestConnectionCommands(t *testing.T) {
 		{"COMMAND GETKEYS lock.acquire a px 100", `["a"]`},
 		{"COMMAND INFO foo get", `[nil ["get" :2 [+readonly +fast] :1 :1 :1 [+@read +@string +@fast] [] [] []]]`},
 		{"FLUSHALL", "-ERR FLUSHALL is refused: it would end every lock of every team at once; delete names with DEL"},
-		{"RENAME a b", "-ERR RENAME is refused: it would bring an old fencing token onto a name; SET the new name and DEL the old one in a transaction"},
+		{"RENAME nowhere b", "-ERR no such key"},
 		{"PUBLISH a b", ":0"},
 		{"HELP NOSUCH", "-ERR there is no command 'nosuch'; HELP lists all"},
 		{"HELP session.renew", `[+SESSION.RENEW id secret [ACK waiter ...] +    Extends a session, and with it all it holds; answers the losses that its client has not acknowledged. A connection that sends this waits for locks with ASYNC only.]`},

@@ -6,8 +6,6 @@ func refusedRows() []*row {
 	sentences := []struct{ name, sentence string }{
 		{"flushall", "FLUSHALL is refused: it would end every lock of every team at once; delete names with DEL"},
 		{"flushdb", "FLUSHDB is refused: it would end every lock of the database at once; delete names with DEL"},
-		{"rename", "RENAME is refused: it would bring an old fencing token onto a name; SET the new name and DEL the old one in a transaction"},
-		{"renamenx", "RENAMENX is refused: it would bring an old fencing token onto a name; SET the new name and DEL the old one in a transaction"},
 		{"copy", "COPY is refused: it would bring an old fencing token onto a name; SET the new name"},
 		{"move", "MOVE is refused: it would bring an old fencing token onto a name; SET the name in the other database"},
 		{"restore", "RESTORE is refused: it would bring an old fencing token onto a name; SET the name"},

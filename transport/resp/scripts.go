@@ -104,9 +104,9 @@ func copies(list [][]byte) [][]byte { return append([][]byte{}, list...) }
 // works on every node, also after a failover. A script of a transaction is remembered only if the transaction takes place, by an op inside it.
 func (c *connection) scriptByText(source []byte) (*scripts.Script, command.Reply, bool) {
 	if c.planning != nil {
-		return c.planning.scriptByText(c.server.scripts, source)
+		return c.planning.scriptByText(c.compile, source)
 	}
-	compiled, refusal, ok := c.server.scripts.Compile(source)
+	compiled, refusal, ok := c.compile(source)
 	if !ok {
 		return nil, refusal, false
 	}
@@ -155,7 +155,7 @@ func (c *connection) scriptBySHA1(name []byte) (*scripts.Script, command.Reply, 
 
 // parseScriptLoad has the cluster remember a script's text; this node keeps it compiled.
 func (c *connection) parseScriptLoad(argv [][]byte) (command.Op, command.Reply, bool) {
-	compiled, refusal, ok := c.server.scripts.Compile(argv[2])
+	compiled, refusal, ok := c.compile(argv[2])
 	switch {
 	case !ok:
 		return nil, refusal, false

@@ -243,9 +243,9 @@ func (p *plan) script(sum [sha1.Size]byte) *scripts.Script {
 
 // scriptByText compiles a script of the transaction and lets the transaction itself tell the cluster its text.
 func (p *plan) scriptByText(
-	cache *scripts.Cache, source []byte,
+	compile func([]byte) (*scripts.Script, command.Reply, bool), source []byte,
 ) (*scripts.Script, command.Reply, bool) {
-	compiled, refusal, ok := cache.Compile(source)
+	compiled, refusal, ok := compile(source)
 	if !ok || compiled.Replicated.Load() {
 		return compiled, refusal, ok
 	}

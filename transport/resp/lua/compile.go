@@ -24,8 +24,20 @@ func Compile(source []byte) (*script.Program, error) {
 	return program, err
 }
 
-// CompileFlags is Compile for callers that heed the flags of the first line.
+// CompileFlags is Compile for callers that heed the flags of the first line. The program is
+// extended (see script.Program) only if it has to be, so that older clusters run all that they can.
 func CompileFlags(source []byte) (program *script.Program, flags Flags, err error) {
+	if program, flags, err = CompileBasic(source); err == nil {
+		return program, flags, nil
+	}
+	return compile(source, true)
+}
+
+// CompileBasic is CompileFlags for machine versions before 8. It refuses a script that needs an
+// extended program.
+func CompileBasic(source []byte) (*script.Program, Flags, error) { return compile(source, false) }
+
+func compile(source []byte, extended bool) (program *script.Program, flags Flags, err error) {
 	if len(source) > command.MaxScriptBytes {
 		return nil, flags, plainError("a script of %d bytes is too long; the limit is %d", len(source), command.MaxScriptBytes)
 	}
@@ -37,7 +49,7 @@ func CompileFlags(source []byte) (program *script.Program, flags Flags, err erro
 	if problem != nil {
 		return nil, flags, problem
 	}
-	if program, problem = compileChunk(chunk); problem != nil {
+	if program, problem = compileChunk(chunk, extended); problem != nil {
 		return nil, flags, problem
 	}
 	program.Trace.SHA1 = sha1.Sum(source)
@@ -114,8 +126,8 @@ func parseText(text string) (chunk []ast.Stmt, problem *Error) {
 }
 
 // compileChunk turns the syntax tree into a program.
-func compileChunk(chunk []ast.Stmt) (program *script.Program, problem *Error) {
-	c := &compiler{program: &script.Program{}}
+func compileChunk(chunk []ast.Stmt, extended bool) (program *script.Program, problem *Error) {
+	c := &compiler{program: &script.Program{Extended: extended}, frame: &frame{hasVarargs: true}}
 	defer func() {
 		switch cause := recover().(type) {
 		case nil:
@@ -126,7 +138,7 @@ func compileChunk(chunk []ast.Stmt) (program *script.Program, problem *Error) {
 		}
 	}()
 	c.program.Main = c.scoped(chunk)
-	c.program.Slots = uint32(len(c.program.Trace.Names))
+	c.program.Slots, c.program.Trace.Names = uint32(len(c.frame.names)), c.frame.names
 	return c.program, nil
 }
 
@@ -134,6 +146,7 @@ func compileChunk(chunk []ast.Stmt) (program *script.Program, problem *Error) {
 type compiler struct {
 	program *script.Program
 	scope   *scope
+	frame   *frame
 	loops   int // around the statement, within its function
 	depth   int
 }
@@ -146,6 +159,7 @@ type scope struct {
 
 // symbol is what a local name stands for: a variable, a finished function, or one whose body is being read.
 type symbol struct {
+	frame    *frame // that has the slot
 	slot     uint32
 	function bool
 	index    uint32
@@ -164,16 +178,15 @@ func (c *compiler) find(name string) (symbol, bool) {
 
 // declare makes a variable with a slot of its own.
 func (c *compiler) declare(line int, name string) uint32 {
-	slot := len(c.program.Trace.Names)
-	if slot >= script.MaxSlots {
+	if !c.program.Extended && len(c.frame.names) >= script.MaxSlots {
 		refuse(line, "the script has more than %d local variables", script.MaxSlots)
 	}
 	if len(name) > script.MaxNameBytes {
 		refuse(line, "the name of a local variable is longer than %d bytes", script.MaxNameBytes)
 	}
-	c.program.Trace.Names = append(c.program.Trace.Names, name)
-	c.scope.symbols[name] = symbol{slot: uint32(slot)}
-	return uint32(slot)
+	slot := c.frame.addSlot(line, name)
+	c.scope.symbols[name] = symbol{frame: c.frame, slot: slot}
+	return slot
 }
 
 func (c *compiler) push() { c.scope = &scope{c.scope, map[string]symbol{}} }

@@ -14,7 +14,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/lua"
 )
 
-// TestRefusals: whatever is outside the language is refused with the construct and its line.
+// TestRefusals: whatever machine versions 1 to 7 lack is refused with the construct and its line.
 func TestRefusals(t *testing.T) {
 	at := func(line, text string) string {
 		return "Error compiling script (new function): user_script:" + line + ": " + text
@@ -55,7 +55,7 @@ func TestRefusals(t *testing.T) {
 		strings.Repeat(" ", command.MaxScriptBytes+1):                  "a script of 65537 bytes is too long; the limit is 65536",
 		"#!lua flags=bogus\n":                                          "Unexpected flag in script shebang: bogus",
 	} {
-		_, err := lua.Compile([]byte(source))
+		_, _, err := lua.CompileBasic([]byte(source))
 		var refused *lua.Error
 		if !errors.As(err, &refused) || err.Error() != want {
 			t.Errorf("%.60q\n got %v\nwant %v", source, err, want)

@@ -1,8 +1,10 @@
 package lua
 
 import (
+	"math"
 	"strings"
 
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/redissyntax"
 	"github.com/coordd/coordd/fsm/script"
 	"github.com/yuin/gopher-lua/ast"
@@ -24,6 +26,9 @@ func (c *compiler) list(expressions []ast.Expr) []script.Expression {
 
 // adjusted keeps only the first result of a call that stands in parentheses.
 func adjusted(source ast.Expr, compiled script.Expression) script.Expression {
+	if varargs, ok := source.(*ast.Comma3Expr); ok && varargs.AdjustRet {
+		return script.Expression{Op: script.First, Operands: []script.Expression{compiled}}
+	}
 	call, ok := source.(*ast.FuncCallExpr)
 	if !ok || !call.AdjustRet || compiled.Op == script.CallBuiltin && givesOneValue(script.Builtin(compiled.Place)) {
 		return compiled
@@ -39,7 +44,7 @@ func givesOneValue(id script.Builtin) bool {
 		script.MsgpackUnpack, script.MsgpackUnpackOne, script.MsgpackUnpackLimit:
 		return false
 	}
-	return true
+	return !id.Extended()
 }
 
 // expression compiles one expression.
@@ -86,9 +91,11 @@ func (c *compiler) anyExpression(expression ast.Expr) script.Expression {
 	case *ast.RelationalOpExpr:
 		return c.binary(e.Operator, e.Lhs, e.Rhs)
 	case *ast.FunctionExpr:
-		unsupported(e.Line(), "functions as values")
+		c.requireExtended(e.Line(), "functions as values")
+		return c.closure(e, e.ParList.Names)
 	case *ast.Comma3Expr:
-		unsupported(e.Line(), "'...'")
+		c.requireExtended(e.Line(), "'...'")
+		return c.varargs(e.Line())
 	}
 	unsupported(expression.Line(), "this expression")
 	return script.Expression{}
@@ -108,7 +115,7 @@ func (c *compiler) name(e *ast.IdentExpr) script.Expression {
 		if found.function {
 			unsupported(e.Line(), "the function '"+e.Value+"' as a value")
 		}
-		return script.Expression{Op: script.Variable, Place: found.slot}
+		return c.variable(e.Line(), e.Value, found)
 	}
 	switch e.Value {
 	case "KEYS":
@@ -117,7 +124,7 @@ func (c *compiler) name(e *ast.IdentExpr) script.Expression {
 		return script.Expression{Op: script.Arguments}
 	}
 	if id, found := script.LookupBuiltin(e.Value); found {
-		return script.Expression{Op: script.BuiltinValue, Place: uint32(id)}
+		return c.builtin(e.Line(), e.Value, id)
 	}
 	if c.isLibrary(e.Value) {
 		unsupported(e.Line(), "'"+e.Value+"' as a value")
@@ -126,6 +133,13 @@ func (c *compiler) name(e *ast.IdentExpr) script.Expression {
 		unsupported(e.Line(), "'"+e.Value+"'")
 	}
 	return script.Expression{Op: script.Global, Text: e.Value}
+}
+
+func (c *compiler) builtin(line int, name string, id script.Builtin) script.Expression {
+	if id.Extended() {
+		c.requireExtended(line, "'"+name+"'")
+	}
+	return script.Expression{Op: script.BuiltinValue, Place: uint32(id)}
 }
 
 // redisGlobals are the names that Redis gives to scripts. Any other is an error at run time, as in Redis; these would work there, so
@@ -145,6 +159,15 @@ func (c *compiler) isLibrary(name string) bool {
 // libraryConstants are the fields of modules that are numbers.
 var libraryConstants = map[string]float64{
 	"redis.LOG_DEBUG": 0, "redis.LOG_VERBOSE": 1, "redis.LOG_NOTICE": 2, "redis.LOG_WARNING": 3,
+}
+
+// extendedConstants are further fields of modules. Scripts test for the functions of Lua 5.2, as in
+// "table.unpack or unpack".
+var extendedConstants = map[string]script.Expression{
+	"math.huge":    {Op: script.Number, Number: math.Inf(1)},
+	"math.pi":      {Op: script.Number, Number: math.Pi},
+	"table.pack":   {Op: script.Nil},
+	"table.unpack": {Op: script.Nil},
 }
 
 // field compiles object.name and object[key].
@@ -168,11 +191,14 @@ func (c *compiler) libraryField(e *ast.AttrGetExpr, library string) script.Expre
 	if number, found := libraryConstants[name]; found {
 		return script.Expression{Op: script.Number, Number: number}
 	}
+	if constant, found := extendedConstants[name]; found && c.program.Extended {
+		return constant
+	}
 	id, found := script.LookupBuiltin(name)
 	if !found {
 		unsupported(e.Line(), "'"+clip(name)+"'")
 	}
-	return script.Expression{Op: script.BuiltinValue, Place: uint32(id)}
+	return c.builtin(e.Line(), name, id)
 }
 
 // table compiles a constructor.
@@ -196,8 +222,8 @@ func (c *compiler) table(e *ast.TableExpr) script.Expression {
 func (c *compiler) call(e *ast.FuncCallExpr) script.Expression {
 	if e.Func == nil {
 		operands := append([]script.Expression{c.expression(e.Receiver)}, c.list(e.Args)...)
-		if strings.Contains(unsupportedStringMethods, " "+e.Method+" ") {
-			unsupported(e.Line(), "the method '"+e.Method+"'")
+		if strings.Contains(laterStringMethods, " "+e.Method+" ") {
+			c.requireExtended(e.Line(), "the method '"+e.Method+"'")
 		}
 		return script.Expression{Op: script.CallMethod, Line: lineOf(e.Receiver), Text: e.Method, Operands: operands}
 	}
@@ -218,8 +244,8 @@ func (c *compiler) call(e *ast.FuncCallExpr) script.Expression {
 	return script.Expression{Op: script.CallValue, Line: lineOf(e.Func), Operands: append([]script.Expression{callee}, arguments...)}
 }
 
-// unsupportedStringMethods are those that Lua's strings have and scripts here have not.
-const unsupportedStringMethods = " byte char dump find gfind gmatch gsub match "
+// laterStringMethods are those that Lua's strings have and machine versions before 8 lack.
+const laterStringMethods = " byte char dump find gfind gmatch gsub match "
 
 // checkCall writes a constant command in lower case and refuses one that coordd does not have. Under redis.pcall it is left to the run, since the
 // script is prepared for its error.
@@ -231,7 +257,7 @@ func (c *compiler) checkCall(e *ast.FuncCallExpr, call *script.Expression) {
 	first := &call.Operands[0]
 	switch id {
 	case script.RedisCall, script.RedisPCall:
-		if id == script.RedisCall && !redissyntax.KnownInScript([]byte(first.Text)) {
+		if id == script.RedisCall && !c.hasCommand([]byte(first.Text)) {
 			refuse(e.Line(), "coordd does not have the Redis command '%s' in scripts", firstLine(clip(first.Text)))
 		}
 		first.Text = lowerASCII(first.Text)
@@ -240,7 +266,12 @@ func (c *compiler) checkCall(e *ast.FuncCallExpr, call *script.Expression) {
 	}
 }
 
-// checkFormat refuses a constant format that Redis would take and coordd would not.
+func (c *compiler) hasCommand(name []byte) bool {
+	older := redissyntax.Scripting{Version: command.VersionCapacity - 1}
+	return redissyntax.KnownInScript(name) && (c.program.Extended || !older.Lacks(name))
+}
+
+// checkFormat refuses a constant format that machine versions before 8 would not take.
 func (c *compiler) checkFormat(e *ast.FuncCallExpr, format string) {
 	for {
 		_, rest, found := strings.Cut(format, "%")
@@ -252,7 +283,7 @@ func (c *compiler) checkFormat(e *ast.FuncCallExpr, format string) {
 			return
 		}
 		if strings.IndexByte("aAceEgGoqu", rest[0]) >= 0 {
-			unsupported(e.Line(), "'%"+rest[:1]+"' in string.format")
+			c.requireExtended(e.Line(), "'%"+rest[:1]+"' in string.format")
 		}
 		format = rest[1:]
 	}

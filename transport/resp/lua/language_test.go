@@ -14,9 +14,9 @@ import (
 
 var record = flag.Bool("record", false, "write the replies of a real Redis to testdata")
 
-// evaluate compiles and runs a script as the door and the machine do.
+// evaluate compiles and runs a script as the first machine version does.
 func evaluate(m *memory, source string, keys, arguments []string) command.Reply {
-	program, flags, err := lua.CompileFlags([]byte(source))
+	program, flags, err := lua.CompileBasic([]byte(source))
 	if err != nil {
 		return command.Errorf(command.CodeGeneric, "%s", err)
 	}

@@ -7,6 +7,7 @@ import (
 
 var binaryOps = map[string]script.ExpressionOp{
 	"+": script.Add, "-": script.Subtract, "*": script.Multiply, "/": script.Divide, "%": script.Modulo,
+	"^":  script.Power,
 	"==": script.Equal, "~=": script.NotEqual, "<": script.Less, "<=": script.LessEqual, ">": script.Greater, ">=": script.GreaterEqual,
 }
 
@@ -14,6 +15,9 @@ func (c *compiler) binary(operator string, left, right ast.Expr) script.Expressi
 	op, found := binaryOps[operator]
 	if !found {
 		unsupported(left.Line(), "the operator '"+operator+"'")
+	}
+	if op == script.Power {
+		c.requireExtended(left.Line(), "the operator '^'")
 	}
 	return script.Expression{Op: op, Line: endLine(right), Operands: []script.Expression{c.expression(left), c.expression(right)}}
 }

@@ -47,7 +47,8 @@ func (c *compiler) statement(statement ast.Stmt) []script.Statement {
 		}
 		return one(script.Statement{Op: script.Break})
 	case *ast.FuncDefStmt:
-		unsupported(line, "functions that are not local")
+		c.requireExtended(line, "functions that are not local")
+		return one(c.functionStatement(s))
 	case *ast.GotoStmt: // Lua 5.1 has none, so "goto" is a name there
 		refuse(line, "'=' expected near '%s'", clip(s.Label))
 	case *ast.LabelStmt:
@@ -62,9 +63,12 @@ func one(statement script.Statement) []script.Statement { return []script.Statem
 // local declares variables after their values have been compiled, so that a value may use an outer variable of the same name.
 func (c *compiler) local(s *ast.LocalAssignStmt) []script.Statement {
 	if len(s.Names) == 1 && len(s.Exprs) == 1 {
-		if function, ok := s.Exprs[0].(*ast.FunctionExpr); ok {
+		switch function, ok := s.Exprs[0].(*ast.FunctionExpr); {
+		case ok && !c.program.Extended:
 			c.function(s.Names[0], function)
 			return nil
+		case ok && s.LastLine() != 0: // the parser sets it for "local function f" only
+			return c.localFunction(s.Names[0], function)
 		}
 	}
 	values := c.list(s.Exprs)
@@ -75,14 +79,17 @@ func (c *compiler) local(s *ast.LocalAssignStmt) []script.Statement {
 	return one(statement)
 }
 
-// function compiles a local function. It may use outer variables, for they keep their slots, but not itself and not the loops around it.
+// function compiles a local function of a program that is not extended. It may use outer variables,
+// for they keep their slots, but not itself and not the loops around it.
 func (c *compiler) function(name string, function *ast.FunctionExpr) {
 	line := function.Line()
 	if function.ParList.HasVargs {
 		unsupported(line, "functions with '...'")
 	}
 	c.scope.symbols[name] = symbol{function: true, open: true}
-	compiled := script.Function{FirstSlot: uint32(len(c.program.Trace.Names)), Parameters: uint32(len(function.ParList.Names))}
+	compiled := script.Function{
+		FirstSlot: uint32(len(c.frame.names)), Parameters: uint32(len(function.ParList.Names)),
+	}
 	loops := c.loops
 	c.loops = 0
 	c.push()
@@ -125,7 +132,7 @@ func (c *compiler) assignedName(e *ast.IdentExpr) script.Expression {
 	case local && found.function:
 		unsupported(e.Line(), "an assignment to the function '"+e.Value+"'")
 	case local:
-		return script.Expression{Op: script.Variable, Place: found.slot}
+		return c.variable(e.Line(), e.Value, found)
 	}
 	return script.Expression{Op: script.Global, Line: lineOf(e), Text: e.Value}
 }
@@ -182,17 +189,21 @@ func (c *compiler) numericFor(s *ast.NumberForStmt) script.Statement {
 	return script.Statement{Op: script.NumericFor, Line: line, Slots: []uint32{slot}, Expressions: bounds, Blocks: c.loop(s.Stmts)}
 }
 
-// genericFor knows ipairs and pairs.
+// genericFor has statements of their own for the usual loops over ipairs and pairs.
 func (c *compiler) genericFor(s *ast.GenericForStmt) script.Statement {
 	op := c.iterator(s)
 	if op == 0 {
-		unsupported(s.Line(), "a 'for … in' over anything but ipairs(…) or pairs(…)")
+		c.requireExtended(s.Line(), "a 'for … in' over anything but ipairs(…) or pairs(…)")
 	}
 	if len(s.Names) > 2 {
-		unsupported(s.Line(), "a 'for … in' with more than two variables")
+		c.requireExtended(s.Line(), "a 'for … in' with more than two variables")
 	}
-	call := s.Exprs[0].(*ast.FuncCallExpr)
-	out := script.Statement{Op: op, Line: lineOf(call), Expressions: c.list(call.Args)}
+	out := script.Statement{Op: op, Line: lineOf(s.Exprs[0])}
+	if op == 0 || len(s.Names) > 2 {
+		out.Op, out.Expressions = script.GenericFor, c.list(s.Exprs)
+	} else {
+		out.Expressions = c.list(s.Exprs[0].(*ast.FuncCallExpr).Args)
+	}
 	c.push()
 	defer c.pop()
 	for _, name := range s.Names {

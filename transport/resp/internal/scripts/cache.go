@@ -30,6 +30,8 @@ type Script struct {
 	Program    []byte      // canonical encoding
 	ReadOnly   bool        // it never writes, whatever its arguments are
 	Replicated atomic.Bool // the state has its source, or the source has been proposed
+	// Unsupported says why machine versions before 8 cannot run the script. It is nil if they can.
+	Unsupported error
 
 	compareAndDelete bool
 	leadingSet       []script.Expression // see leadingSet
@@ -71,10 +73,14 @@ func (c *Cache) Compile(source []byte) (compiled *Script, refusal command.Reply,
 	if err != nil {
 		return nil, command.Errorf(command.CodeGeneric, "%s", err), false
 	}
-	return &Script{
+	compiled = &Script{
 		SHA1: sum, Program: program.Encode(), ReadOnly: flags.NoWrites || lua.Analyse(program).ReadOnly,
 		compareAndDelete: isCompareAndDelete(program), leadingSet: leadingSet(program),
-	}, refusal, true
+	}
+	if program.Extended {
+		_, _, compiled.Unsupported = lua.CompileBasic(source)
+	}
+	return compiled, refusal, true
 }
 
 // Add makes a script available to Lookup, and evicts the least recently used ones if necessary.
