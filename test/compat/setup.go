@@ -149,7 +149,7 @@ func (s *setup) lacks(client foreign.Client) string {
 	case client.Reach > foreign.EveryNode && (!s.fence() || s.address != ""):
 		return "it needs a coordd that this command starts"
 	}
-	return ""
+	return client.MissingGem()
 }
 
 // prepare prepares the languages of the clients and returns those that can be

@@ -32,7 +32,7 @@ func TestGenerateIsDecidedBySeedAndNumber(t *testing.T) {
 }
 
 func TestGenerateTouchesOnlyItsOwnNames(t *testing.T) {
-	named := []string{"MGET", "DEL", "UNLINK", "EXISTS", "TOUCH", "WATCH"}
+	named := []string{"MGET", "DEL", "UNLINK", "EXISTS", "TOUCH", "WATCH", "RENAME", "RENAMENX"}
 	for number := range uint64(3000) {
 		for _, step := range Generate(1, number).Steps {
 			for _, command := range step.Commands {

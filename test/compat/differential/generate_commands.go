@@ -144,7 +144,9 @@ func (g *generator) expire(name, key, time string) Command {
 
 // keyCommand makes the commands on names.
 func (g *generator) keyCommand() Command {
-	switch g.IntN(9) {
+	switch g.IntN(12) {
+	case 9, 10, 11:
+		return Command{Args: []string{g.pick("RENAME", "RENAME", "RENAMENX"), g.key(), g.key()}}
 	case 0, 1:
 		return Command{Args: append([]string{"DEL"}, g.someKeys()...)}
 	case 2:

@@ -12,6 +12,8 @@ import (
 // what other sequences loaded changes nothing.
 func (g *generator) script() Command {
 	switch dice := g.IntN(100); {
+	case dice < 20:
+		return g.luaProgram()
 	case dice < 72:
 		script := g.newScript()
 		return Command{Args: append([]string{g.pick("EVAL", "EVAL", "EVAL", "EVAL", "EVAL_RO", "eval"), script.text}, g.scriptArguments(script.shape)...), Mask: script.shape.mask}

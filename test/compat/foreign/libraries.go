@@ -13,6 +13,7 @@ var goClients = []Client{
 	guarded("redislock", Go, "redislock", "", "github.com/bsm/redislock"),
 	structured("rueidislock", Go, "rueidislock", "", "github.com/redis/rueidis"),
 	structured("valkeylock", Go, "valkeylock", "", "github.com/valkey-io/valkey-go"),
+	fragile(structured("valkeyrie", Go, "valkeyrie's Redis store", "", "github.com/kvtools/redis")),
 	guarded("goredis", Go, "go-redis", "SET NX", "github.com/redis/go-redis/v9"),
 	topology("cluster-goredis", Go, "go-redis", "cluster", "github.com/redis/go-redis/v9"),
 	topology("sentinel-goredis", Go, "go-redis", "Sentinel", "github.com/redis/go-redis/v9"),
@@ -34,6 +35,7 @@ var redissonClients = []Client{
 }
 
 var javaClients = slices.Concat(redissonClients, olderRedisson(), []Client{
+	fragile(structured("redisson-rate-limiter", Java, "Redisson", "rate limiter", "redisson")),
 	guarded("jedis", Java, "Jedis", "SET NX", "jedis"),
 	topology("cluster-jedis", Java, "Jedis", "cluster", "jedis"),
 	topology("sentinel-jedis", Java, "Jedis", "Sentinel", "jedis"),
@@ -92,6 +94,7 @@ var otherClients = []Client{
 	guarded("redis-rb", Ruby, "redis-rb", "SET NX", "ruby-redis"),
 	topology("cluster-redis-rb", Ruby, "redis-rb", "cluster", "ruby-redis"),
 	topology("sentinel-redis-rb", Ruby, "redis-rb", "Sentinel", "ruby-redis"),
+	fragile(structured(uniqueJobs, Ruby, uniqueJobs, "until_executed", uniqueJobs)),
 	structured("rslock", Rust, "rslock", "", "rslock"),
 	resends("redis-rb", Ruby, "redis-rb", "ruby-redis"),
 }

@@ -7,10 +7,11 @@ import (
 	"regexp"
 )
 
-// unlisted holds the versions of packages that no manifest pins: those from Debian 12, and the
-// older Redisson.
+// unlisted holds the versions of packages that no manifest pins: those from Debian 12, the
+// older Redisson, and a gem.
 var unlisted = map[string]string{
 	"php-redis": "5.3.7", "php-symfony-lock": "5.4", "ruby-redis": "4.8.0", redisson3: "3.45.0",
+	uniqueJobs: "7.1.33",
 }
 
 const redisson3 = "redisson-3"

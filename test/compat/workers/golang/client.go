@@ -103,6 +103,7 @@ var clients = map[string]func(address string) (lockClient, error){
 	"redislock":        foreign(newRedislock),
 	"rueidislock":      newRueidislock,
 	"valkeylock":       newValkeylock,
+	"valkeyrie":        newValkeyrie,
 	"goredis":          foreign(newGoRedis),
 	"cluster-goredis":  foreign(newGoRedisCluster),
 	"sentinel-goredis": foreign(newGoRedisSentinel),

@@ -63,13 +63,15 @@ def connect(client, address)
 end
 
 client, address = ARGV
+unique_jobs = client == 'sidekiq-unique-jobs'
+require_relative 'unique_jobs' if unique_jobs
 locks = nil
 $stdout.sync = true
-puts 'ready alone brief fluent'
+puts "ready alone brief #{unique_jobs ? 'hidden fixed silent' : 'fluent'}"
 while (line = $stdin.gets)
   owner, verb, *arguments = line.chomp.split("\t")
   begin
-    locks ||= Locks.new(connect(client, address))
+    locks ||= unique_jobs ? UniqueJobs.new(address) : Locks.new(connect(client, address))
     answer = locks.public_send(verb, *arguments)
   rescue StandardError => e
     answer = ['error', "#{e.class}: #{e.message.tr("\t\n", '  ')}"]

@@ -28,6 +28,7 @@ final class Libraries {
     add("redisson-permit", "hidden", RedissonSemaphores::permits);
     add("redisson-semaphore", "hidden unguarded fixed unending", RedissonSemaphores::semaphore);
     add("redisson-latch", "hidden unguarded fixed unending", RedissonSemaphores::latch);
+    add("redisson-rate-limiter", "hidden unguarded fixed brief", RedissonSemaphores::rateLimiter);
     add("jedis", "brief", PlainLocks::jedis);
     add("cluster-jedis", "brief", PlainLocks::jedisCluster);
     add("sentinel-jedis", "brief", PlainLocks::jedisSentinel);

@@ -2,10 +2,12 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.redisson.api.RCountDownLatch;
 import org.redisson.api.RPermitExpirableSemaphore;
+import org.redisson.api.RRateLimiter;
 import org.redisson.api.RSemaphore;
+import org.redisson.api.RateType;
 import org.redisson.api.RedissonClient;
 
-/** Redisson's semaphores with one permit, and its latch. */
+/** Redisson's semaphores and rate limiter with one permit, and its latch. */
 final class RedissonSemaphores {
   private RedissonSemaphores() {}
 
@@ -43,6 +45,20 @@ final class RedissonSemaphores {
       semaphore.trySetPermits(1);
       return semaphore.tryAcquire(Duration.ofMillis(waitMs))
           ? new Unowned(name, semaphore::release) : null;
+    };
+  }
+
+  /** One permit for each TTL. A client that would wait sets the rate; a single attempt uses it. */
+  static Library rateLimiter(String[] servers, int owner) {
+    RedissonClient client = connect(servers);
+    return (name, ttlMs, waitMs) -> {
+      RRateLimiter limiter = client.getRateLimiter(name);
+      Duration interval = Duration.ofMillis(ttlMs);
+      if (!limiter.trySetRate(RateType.OVERALL, 1, interval)
+          && waitMs > 0 && limiter.getConfig().getRateInterval() != ttlMs) {
+        limiter.setRate(RateType.OVERALL, 1, interval);
+      }
+      return limiter.tryAcquire() ? new Unowned(name, () -> limiter.release(1)) : null;
     };
   }
 
