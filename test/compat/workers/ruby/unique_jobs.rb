@@ -22,11 +22,10 @@ class UniqueJobs
   end
 
   def acquire(name, ttl_ms)
-    queue = "#{name}:#{Process.pid}"
-    pushed = UniqueJob.set(queue: queue, lock_ttl: Integer(ttl_ms) / 1000).perform_async(name)
+    pushed = UniqueJob.set(queue: name, lock_ttl: Integer(ttl_ms) / 1000).perform_async(name)
     return ['contended'] unless pushed
 
-    @job = Sidekiq.load_json(Sidekiq.redis { |redis| redis.rpop("queue:#{queue}") })
+    @job = Sidekiq.load_json(Sidekiq.redis { |redis| redis.rpop("queue:#{name}") })
     ['held', @job.fetch('lock_digest'), '']
   end
   alias try acquire
