@@ -156,7 +156,7 @@ func (s *setup) lacks(client foreign.Client) string {
 	case client.Reach == foreign.OneMaster && !s.replicaRole:
 		return "it needs --redis-replica-role"
 	}
-	return ""
+	return client.MissingGem()
 }
 
 // prepare prepares the languages of the clients and returns those that can be

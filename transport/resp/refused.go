@@ -4,8 +4,6 @@ package resp
 // "unknown command", so that whoever sends them learns what to do. Every other command is unknown, in Redis' words.
 func refusedRows() []*row {
 	sentences := []struct{ name, sentence string }{
-		{"rename", "RENAME is refused: it would bring an old fencing token onto a name; SET the new name and DEL the old one in a transaction"},
-		{"renamenx", "RENAMENX is refused: it would bring an old fencing token onto a name; SET the new name and DEL the old one in a transaction"},
 		{"copy", "COPY is refused: it would bring an old fencing token onto a name; SET the new name"},
 		{"move", "MOVE is refused: it would bring an old fencing token onto a name; SET the name in the other database"},
 		{"restore", "RESTORE is refused: it would bring an old fencing token onto a name; SET the name"},
