@@ -15,5 +15,6 @@
 //
 // Where to begin: [New] and [Table.Owner] for a ring in a program of your own, [Table.Next] and [Diff] to change it, [Table.Explain] to see why a key is where it
 // is. Members may have weights and zones ([Zones]), partitions may be pinned ([Pin]), and [Pace] says which moves may begin when not all of them should at
-// once. DESIGN.md beside this file has the algorithm, its measured figures, and the roads not taken.
+// once. [Table.Balance] levels measured load instead of the number of partitions.
+// DESIGN.md beside this file has the algorithm, its measured figures, and the rejected designs.
 package ring

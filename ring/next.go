@@ -151,6 +151,12 @@ func (c *change) apportion() {
 	} else {
 		apportionByWeight(len(t.owners), shares)
 	}
+	c.setRoom(shares)
+}
+
+// setRoom compares each member's quota with what it holds.
+func (c *change) setRoom(shares []share) {
+	t := c.table
 	c.room = make([]int, len(shares))
 	for slot := range shares {
 		c.room[slot] = shares[slot].quota - shares[slot].held
