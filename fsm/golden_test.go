@@ -129,6 +129,7 @@ func goldenLog(t *testing.T) []byte {
 		s.step()
 	}
 	s.seal(command.SessionOpenEarly{SecretHash: scenarioSecret, TTLMilliseconds: 80_000, EarlyMilliseconds: 2000})
+	s.fillPolicyTables()
 	s.fillHoldTables()
 	s.fillEveryTable(s.fillPoolTables())
 	var log []byte
@@ -225,6 +226,7 @@ func goldenOps(t *testing.T) []command.Op {
 	ops = append(ops, goldenPoolOps(session)...)
 	ops = append(ops, goldenCapacityOps()...)
 	ops = append(ops, goldenHoldOps(session)...)
+	ops = append(ops, goldenPolicyOps(session)...)
 	ops = append(ops, goldenCollectionOps()...)
 	owned := command.SetOwned{
 		Name: name("golden:owned"), Value: []byte("a long random value"),

@@ -161,6 +161,10 @@ func registerPools() {
 	writes((*effects).acknowledgePartitions)
 	writes((*effects).evict)
 	writes((*effects).pin)
+	writes((*effects).createPoolWithPolicy)
+	writes((*effects).alterPoolWithPolicy)
+	writes((*effects).readyPartitions)
+	writes((*effects).reportLoads)
 	reads(func(v *view, _ command.PoolList) command.Reply { return v.listPools() }, oneRow).
 		upfrontFixed(poolRows)
 	reads((*view).poolInfo, oneRow).upfrontFixed(poolRows)

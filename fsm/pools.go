@@ -71,7 +71,7 @@ func (p *pool) settle() {
 	if due {
 		p.retargetAll()
 	}
-	if due || len(lost)+len(over) > 0 || s.poolsWait.has(p.name) {
+	if due || len(lost)+len(over) > 0 || s.poolsWait.has(p.name) || p.hasWarmupTimeout() {
 		p.advance()
 	}
 }

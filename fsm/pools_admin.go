@@ -131,6 +131,8 @@ func (e *effects) deletePool(op command.PoolDelete) command.Reply {
 	for _, pinned := range s.pinsOf(op.Pool) {
 		s.pins.remove(pinned)
 	}
+	p.removeLoads()
+	s.policies.remove(op.Pool)
 	s.targets.remove(op.Pool)
 	s.poolsWait.remove(op.Pool)
 	s.pools.remove(op.Pool)

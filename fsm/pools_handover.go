@@ -39,16 +39,19 @@ func (p *pool) retargetOrphans() {
 	p.retarget(members)
 }
 
-func (p *pool) retarget(members []ring.Member) {
-	s := p.e.m.state
-	var pins []ring.Pin
-	s.pins.from(pinKey{pool: p.name}, func(k pinKey, worker string) bool {
+func (p *pool) pins() (pins []ring.Pin) {
+	p.e.m.state.pins.from(pinKey{pool: p.name}, func(k pinKey, worker string) bool {
 		if k.pool == p.name {
 			pins = append(pins, ring.Pin{Partition: int(k.partition), ID: worker})
 		}
 		return k.pool == p.name
 	})
-	next, err := p.target().Next(members, pins...)
+	return pins
+}
+
+func (p *pool) retarget(members []ring.Member) {
+	s := p.e.m.state
+	next, err := p.nextTarget(members, p.pins())
 	if err != nil {
 		return // limits were checked when workers joined and pins were set; the old target stays a target
 	}
@@ -82,6 +85,7 @@ func (p *pool) advance() {
 				continue
 			}
 			p.setPart(partition, partRecord{owner: ids[slot], token: s.token()})
+			p.observe(PoolGrant, 1, 0)
 			owned[crew.bySlot[slot]]++
 		case slot != ring.None && part.owner == ids[slot]:
 			owned[crew.bySlot[slot]]++
@@ -99,6 +103,7 @@ func (p *pool) advance() {
 			}
 		}
 	}
+	waiting, owners = p.warmUp(waiting, owners, underway)
 	for _, i := range ring.Pace(owners, underway, owned, p.moves()) {
 		part := p.part(waiting[i])
 		part.draining = max(1, s.now)
@@ -219,6 +224,9 @@ func (e *effects) acknowledgePartitions(op command.PoolAcknowledge) command.Repl
 		if part.owner == op.Member.Worker && part.token == r.Token {
 			p.setPart(int(r.Partition), partRecord{token: part.token})
 			released++
+			if part.draining != 0 {
+				p.observe(PoolHandover, 1, e.m.state.now-part.draining)
+			}
 		}
 	}
 	if released > 0 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/ring"
 )
 
@@ -28,17 +29,33 @@ func (v *view) poolInfo(op command.PoolInfo) command.Reply {
 type census struct {
 	owned, draining, overdue, free, waiting int64
 	ofWorker                                map[string]*workerCensus
+
+	preparing int64          // those of waiting whose next owner is not ready yet
+	hottest   []hotPartition // by falling load
 }
 
-type workerCensus struct{ owned, draining, target int64 }
+type workerCensus struct{ owned, draining, target, preparing, load int64 }
 
-func (v *view) census(name string, record poolRecord) census {
+func (s *state) census(
+	name string, record poolRecord, partitions func(yield func(int, partRecord) bool),
+) census {
 	n := census{ofWorker: map[string]*workerCensus{}}
-	for id := range v.s.workersOf(name) {
+	for id := range s.workersOf(name) {
 		n.ofWorker[id] = &workerCensus{}
 	}
-	target, _ := v.s.targets.get(name)
-	for partition, part := range v.partitionsOf(name, record) {
+	for _, r := range s.preparationsOf(name) {
+		if r.until != 0 {
+			n.preparing++
+			n.ofWorker[r.worker].preparing++
+		}
+	}
+	// A read may switch to a copy of the state while it lists the partitions, so s is not used then.
+	target, _ := s.targets.get(name)
+	loads, now := s.loadsOf(name, record), s.now
+	for partition, part := range partitions {
+		if loads != nil {
+			n.noteLoad(partition, part.owner, loads[partition].Value())
+		}
 		should := ""
 		if slot := target.table.OwnerOf(partition); slot != ring.None {
 			should = target.table.Member(slot).ID
@@ -57,7 +74,7 @@ func (v *view) census(name string, record poolRecord) census {
 		case part.draining != 0:
 			n.draining++
 			w.draining++
-			if part.draining.Add(record.settings.Drain) <= v.s.now {
+			if part.draining.Add(record.settings.Drain) <= now {
 				n.overdue++
 			}
 		case part.owner != should:
@@ -117,7 +134,7 @@ func partitionsIn(
 
 // poolReply is the map of a pool, with its workers if they are asked for.
 func (v *view) poolReply(name string, r poolRecord, workers bool) command.Reply {
-	n := v.census(name, r)
+	n := v.s.census(name, r, v.partitionsOf(name, r))
 	reply := command.Map(
 		text("name"), text(name),
 		text("incarnation"), text(r.incarnation.String()),
@@ -136,14 +153,28 @@ func (v *view) poolReply(name string, r poolRecord, workers bool) command.Reply 
 		text("waiting"), command.Integer(n.waiting),
 		text("overdue"), command.Integer(n.overdue),
 	)
+	extended := v.s.atLeast(versions.Capacity)
+	if extended {
+		reply.Elements = append(reply.Elements, policyFields(v.s.policyOf(name))...)
+		reply.Elements = append(reply.Elements, text("preparing"), command.Integer(n.preparing))
+	}
 	if !workers {
 		return reply
 	}
 	var list []command.Reply
 	for id, w := range v.s.workersOf(name) {
-		list = append(list, workerReply(id, w, *n.ofWorker[id]))
+		worker := workerReply(id, w, *n.ofWorker[id])
+		if extended {
+			worker.Elements = append(worker.Elements,
+				text("preparing"), command.Integer(n.ofWorker[id].preparing),
+				text("load"), command.Integer(n.ofWorker[id].load))
+		}
+		list = append(list, worker)
 	}
 	reply.Elements = append(reply.Elements, text("workers"), command.Array(list...))
+	if extended {
+		reply.Elements = append(reply.Elements, text("hottest"), n.hottestReply())
+	}
 	return reply
 }
 
@@ -212,7 +243,7 @@ func (v *view) assignment(op command.PoolAssignment) command.Reply {
 			draining = append(draining, command.Integer(int64(partition)))
 		}
 	}
-	return command.Map(
+	reply := command.Map(
 		text("name"), text(op.Member.Pool),
 		text("incarnation"), text(record.incarnation.String()),
 		text("partitions"), command.Integer(int64(record.partitions)),
@@ -225,6 +256,17 @@ func (v *view) assignment(op command.PoolAssignment) command.Reply {
 		text("owned"), command.Array(owned...),
 		text("draining"), command.Array(draining...),
 	)
+	return v.withPolicy(reply, op.Member.Pool, v.preparationsFor(op.Member))
+}
+
+// withPolicy adds to an assignment or a table what workers need to know of the pool's policy. The
+// replies of a pool without a policy stay short.
+func (v *view) withPolicy(reply command.Reply, pool string, preparing command.Reply) command.Reply {
+	if v.s.policies.has(pool) || len(preparing.Elements) > 0 {
+		reply.Elements = append(reply.Elements, text("preparing"), preparing,
+			text("report_ms"), command.Integer(v.s.policyOf(pool).Report))
+	}
+	return reply
 }
 
 // poolTable tells a router who owns what.
@@ -240,7 +282,7 @@ func (v *view) poolTable(op command.PoolTable) command.Reply {
 	} else {
 		table = v.changesOf(op.Pool, record, since)
 	}
-	return command.Map(
+	reply := command.Map(
 		text("name"), text(op.Pool),
 		text("incarnation"), text(record.incarnation.String()),
 		text("partitions"), command.Integer(int64(record.partitions)),
@@ -251,6 +293,7 @@ func (v *view) poolTable(op command.PoolTable) command.Reply {
 		text("workers"), table.workers,
 		text("changes"), table.changes,
 	)
+	return v.withPolicy(reply, op.Pool, v.preparationsSince(op.Pool, since))
 }
 
 func (s *state) roster(pool string) (roster []command.Reply) {

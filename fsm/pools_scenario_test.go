@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/ring"
 )
 
@@ -15,6 +16,9 @@ func (s *scenario) poolOp() command.Op {
 	if !there || s.pick(30) == 0 {
 		return command.PoolCreate{Pool: pool, Partitions: uint32([]int{1, 3, 70}[s.pick(3)]), Settings: command.PoolSettings{Zones: uint8(s.pick(3)), Debounce: int64(s.pick(3) * 100),
 			Drain: 100, Moves: uint32(s.pick(3))}}
+	}
+	if s.machine.state.atLeast(versions.Capacity) && s.pick(3) == 0 {
+		return s.policyOp(member, record)
 	}
 	switch s.pick(12) {
 	case 0:
@@ -101,6 +105,7 @@ func goldenPoolOps(session command.SessionID) []command.Op {
 
 // pools says what in the tables of pools contradicts the rest.
 func (c *consistency) pools(s *state) {
+	c.policies(s)
 	memberships, waiting := 0, 0
 	s.pools.all(func(name string, r poolRecord) bool {
 		memberships += c.pool(s, name, r)

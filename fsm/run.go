@@ -15,6 +15,7 @@ type effects struct {
 	op       command.Op // that writes, of those in a transaction or script the last
 	inScript bool
 	events   int // of the entry, before this command
+	observed int // likewise
 	changes  ownershipChanges
 	keyed    keyedNames
 	freed    []nameKey        // names whose next waiter is to be granted when the command is done
@@ -41,6 +42,7 @@ func (m *Machine) begin(position command.Position, request command.Request) *eff
 	e := &m.effects
 	e.m, e.position, e.request, e.inScript, e.events = m, position, request, false, len(m.entry.events)
 	e.lane, e.op, e.inTransaction = 0, nil, false
+	e.observed = len(m.entry.observed)
 	e.freed, e.acquires, e.acquired, e.briefly = e.freed[:0], command.WaiterID{}, "", false
 	e.changes.reset()
 	e.keyed = keyedNames{room: e.keyed.room[:0]}
@@ -55,6 +57,7 @@ func (e *effects) takeBack() {
 	e.m.state.rollBack()
 	clear(e.m.entry.events[e.events:])
 	e.m.entry.events = e.m.entry.events[:e.events]
+	e.m.entry.observed = e.m.entry.observed[:e.observed]
 }
 
 // view reads as the running command does.

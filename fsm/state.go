@@ -48,6 +48,7 @@ type state struct {
 	versions  *table[uint32, uint64]           // machine version -> log index at which it was raised
 	earlyEnds *table[command.SessionID, int64] // live session that agreed to an early end -> how long it must be silent before, in ms
 	poolTables
+	policyTables
 	collectionTables
 
 	version   uint32      // the newest of versions
@@ -103,6 +104,7 @@ func newState() *state {
 	})
 	s.versions = newVersionTable(s)
 	s.poolTables = newPoolTables(j)
+	s.policyTables = newPolicyTables(j)
 	s.collectionTables = newCollectionTables(j)
 	s.narrowSearches()
 	s.names.watch = s.counts.name
@@ -132,6 +134,7 @@ func (s *state) tables() []anyTable {
 		[]anyTable{s.earlyEnds, s.versions, s.forcing},
 		s.poolTables.list(),
 		s.collectionTables.list(),
+		s.policyTables.list(),
 	)
 }
 

@@ -103,7 +103,7 @@ func copyRows[K comparable, V any](to, from *table[K, V]) {
 	})
 }
 
-// inheritPools recreates the pools of another state, with their pins.
+// inheritPools recreates the pools of another state, with their pins and policies.
 func (e *effects) inheritPools(old *state) (err error) {
 	old.pools.all(func(name string, record poolRecord) bool {
 		e.position.Offset++
@@ -116,6 +116,7 @@ func (e *effects) inheritPools(old *state) (err error) {
 		return err == nil
 	})
 	copyRows(e.m.state.pins, old.pins)
+	copyRows(e.m.state.policies, old.policies)
 	return err
 }
 

@@ -342,6 +342,14 @@ func PoolOf(op Op) (pool string, ok bool) {
 		return op.Pool, true
 	case PoolPin:
 		return op.Pool, true
+	case PoolCreateWithPolicy:
+		return op.Create.Pool, true
+	case PoolAlterWithPolicy:
+		return op.Alter.Pool, true
+	case PoolReady:
+		return op.Member.Pool, true
+	case PoolReport:
+		return op.Member.Pool, true
 	case PoolInfo:
 		return op.Pool, true
 	case PoolTable:

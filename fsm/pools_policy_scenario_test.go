@@ -1,0 +1,115 @@
+package fsm
+
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/ring"
+)
+
+// policyOp makes up an op of warm hand-overs or load reports.
+func (s *scenario) policyOp(member command.PoolMember, record poolRecord) command.Op {
+	state := s.machine.state
+	if w, ok := state.workers.get(workerKey{member.Pool, member.Worker}); ok {
+		member.Session = w.session
+	}
+	switch s.pick(3) {
+	case 0:
+		policy := command.PoolPolicy{
+			Warmup: int64(s.pick(3) * 300), Balance: command.PoolBalance(s.pick(2)),
+			Report: int64(s.pick(3) * 50),
+		}
+		return command.PoolAlterWithPolicy{
+			Alter: command.PoolAlter{Pool: member.Pool}, Fields: command.AllPolicyFields, Policy: policy,
+		}
+	case 1:
+		ready := command.PoolReady{Member: member}
+		for partition, part := range state.partitionsOf(member.Pool, record) {
+			ready.Partitions = append(ready.Partitions,
+				command.Release{Partition: uint32(partition), Token: part.token})
+		}
+		return ready
+	}
+	report := command.PoolReport{Member: member}
+	for partition := range record.partitions + 1 {
+		report.Loads = append(report.Loads,
+			command.PartitionLoad{Partition: partition, Load: uint64(1000 / (1 + partition))})
+	}
+	return report
+}
+
+// goldenPolicyOps has each op of warm hand-overs and load reports.
+func goldenPolicyOps(session command.SessionID) []command.Op {
+	member := command.PoolMember{Pool: "warm", Worker: "w1", Session: session, SecretHash: scenarioSecret}
+	other := member
+	other.Worker = "w2"
+	create := command.PoolCreate{Pool: "warm", Partitions: 4, Settings: command.PoolSettings{Drain: 100}}
+	policy := command.PoolPolicy{Warmup: 900, Balance: command.BalanceLoad, Report: 200, Tolerance: 5}
+	return []command.Op{
+		command.PoolCreateWithPolicy{Create: create, Policy: policy},
+		command.PoolJoin{Member: member, Weight: 1, Address: "a:1"},
+		command.PoolJoin{Member: other, Weight: 1},
+		command.PoolReport{Member: member, Loads: []command.PartitionLoad{{Partition: 2, Load: 60}}},
+		command.PoolReady{Member: other, Partitions: []command.Release{{Partition: 1, Token: 1}}},
+		command.PoolAssignment{Member: other}, command.PoolTable{Pool: "warm"},
+		command.PoolAlterWithPolicy{
+			Alter:  command.PoolAlter{Pool: "warm", Fields: command.PoolMoves},
+			Fields: command.PolicyTolerance, Policy: command.PoolPolicy{Tolerance: 20},
+		},
+		command.PoolInfo{Pool: "warm"},
+	}
+}
+
+// fillPolicyTables leaves a policy, loads, and preparations that the loads have caused.
+func (s *scenario) fillPolicyTables() {
+	const name = "loaded"
+	s.seal(command.SessionOpen{SecretHash: scenarioSecret, TTLMilliseconds: 70_000},
+		command.PoolCreateWithPolicy{
+			Create: command.PoolCreate{Pool: name, Partitions: 8, Settings: command.PoolSettings{Drain: 100}},
+			Policy: command.PoolPolicy{Warmup: 60_000, Balance: command.BalanceLoad, Report: 100},
+		})
+	session := command.SessionID{Index: s.index}
+	var joins, reports []command.Op
+	for i, id := range []string{"idle", "busy"} {
+		member := command.PoolMember{Pool: name, Worker: id, Session: session, SecretHash: scenarioSecret}
+		report := command.PoolReport{Member: member}
+		for partition := range uint32(8) {
+			report.Loads = append(report.Loads,
+				command.PartitionLoad{Partition: partition, Load: uint64(100 + i*int(partition))})
+		}
+		joins, reports = append(joins, command.PoolJoin{Member: member, Weight: 1}), append(reports, report)
+	}
+	s.seal(joins...)
+	for range 4 {
+		s.now += 100
+		s.seal(reports...)
+	}
+}
+
+// policies checks the tables of warm hand-overs and loads against the rest of the state.
+func (c *consistency) policies(s *state) {
+	s.policies.all(func(name string, r policyRecord) bool {
+		c.expect(s.pools.has(name) && r.PoolPolicy != command.PoolPolicy{}, "policy %s: %+v", name, r)
+		return true
+	})
+	s.loads.all(func(k chunkKey, loads []loadRecord) bool {
+		chunk, _ := s.partitions.get(k)
+		c.expect(s.policyOf(k.pool).Report > 0 && len(loads) == len(chunk.parts), "loads of %+v", k)
+		return true
+	})
+	s.preparations.all(func(k preparationKey, r preparationRecord) bool {
+		w, member := s.workers.get(workerKey{k.pool, r.worker})
+		target, exists := s.targets.get(k.pool)
+		if !member || !exists || w.state != workerActive {
+			c.expect(false, "%s prepares %+v and is not an active worker", r.worker, k)
+			return true
+		}
+		chunk, _ := s.partitions.get(chunkKey{k.pool, k.partition / chunkPartitions})
+		part, slot := chunk.parts[k.partition%chunkPartitions], target.table.OwnerOf(int(k.partition))
+		c.expect(slot != ring.None && target.table.Member(slot).ID == r.worker && part.owner != r.worker,
+			"%s prepares %+v and is not its next owner", r.worker, k)
+		if r.until != 0 {
+			c.expect(part.draining == 0, "%+v drains before %s is ready", k, r.worker)
+			c.deadlines[preparation{int(k.partition), r}.deadline(k.pool)] = none{}
+		}
+		return true
+	})
+}
