@@ -81,14 +81,20 @@ func (o *options) incarnation(argument []byte) command.Position {
 func CreatePool(argv [][]byte) (command.Op, *command.Reply) {
 	o := poolOptions("POOL.CREATE", argv, 2)
 	var given command.PoolField
+	var policy command.PoolPolicy
+	var policyGiven command.PolicyField
 	partitions := uint64(command.DefaultPartitions)
 	op := command.PoolCreate{Pool: string(argv[1]), Settings: command.PoolSettings{Debounce: command.DefaultDebounce, Drain: command.DefaultDrain}}
 	for o.more() {
-		if !o.number("partitions", 1, command.MaxPoolPartitions, &partitions) && !o.poolSettings(&op.Settings, &given) {
+		if !o.number("partitions", 1, command.MaxPoolPartitions, &partitions) &&
+			!o.poolSettings(&op.Settings, &given) && !o.poolPolicy(&policy, &policyGiven) {
 			o.unknown()
 		}
 	}
 	op.Partitions = uint32(partitions)
+	if policyGiven != 0 {
+		return command.PoolCreateWithPolicy{Create: op, Policy: policy}, o.problem()
+	}
 	return op, o.problem()
 }
 
@@ -96,12 +102,17 @@ func CreatePool(argv [][]byte) (command.Op, *command.Reply) {
 func AlterPool(argv [][]byte) (command.Op, *command.Reply) {
 	o := poolOptions("POOL.ALTER", argv, 2)
 	op := command.PoolAlter{Pool: string(argv[1])}
+	var policy command.PoolPolicy
+	var given command.PolicyField
 	for o.more() {
 		if is(o.left[0], "partitions") {
 			o.fail(errorf("POOL.ALTER cannot change PARTITIONS: every key would be in another one; make another pool"))
-		} else if !o.poolSettings(&op.Settings, &op.Fields) {
+		} else if !o.poolSettings(&op.Settings, &op.Fields) && !o.poolPolicy(&policy, &given) {
 			o.unknown()
 		}
+	}
+	if given != 0 {
+		return command.PoolAlterWithPolicy{Alter: op, Fields: given, Policy: policy}, o.problem()
 	}
 	return op, o.problem()
 }
@@ -119,7 +130,12 @@ func PoolInfo(argv [][]byte) (command.Op, *command.Reply) {
 
 // ExplainKey reads POOL.EXPLAIN.
 func ExplainKey(argv [][]byte) (command.Op, *command.Reply) {
-	o := poolOptions("POOL.EXPLAIN", argv, 3)
+	return keyOfPool("POOL.EXPLAIN", argv)
+}
+
+// keyOfPool reads a command that asks where a key is.
+func keyOfPool(name string, argv [][]byte) (command.Op, *command.Reply) {
+	o := poolOptions(name, argv, 3)
 	if len(argv[2]) > command.MaxValueBytes {
 		o.check(refuseLimit("a key of %d bytes is too long; the limit is %d", len(argv[2]), command.MaxValueBytes))
 	}

@@ -59,10 +59,15 @@ func LeavePool(argv [][]byte) (command.Op, *command.Reply) {
 // AcknowledgePartitions reads POOL.ACK.
 func AcknowledgePartitions(argv [][]byte) (command.Op, *command.Reply) {
 	o, member := poolMember("POOL.ACK", argv)
-	op := command.PoolAcknowledge{Member: member}
+	return command.PoolAcknowledge{Member: member, Releases: o.partitionTokens()}, o.problem()
+}
+
+// partitionTokens reads the remaining arguments as pairs of a partition and its token.
+func (o *options) partitionTokens() (list []command.Release) {
 	pairs := o.left
 	if len(pairs)%2 != 0 || len(pairs)/2 > command.MaxReleases {
-		o.fail(errorf("POOL.ACK takes pairs of a partition and its token, %d at most", command.MaxReleases))
+		o.fail(errorf("%s takes pairs of a partition and its token, %d at most", o.command,
+			command.MaxReleases))
 	}
 	for ; len(pairs) > 0 && !o.failed; pairs = pairs[2:] {
 		partition := o.partition(pairs[0])
@@ -70,9 +75,9 @@ func AcknowledgePartitions(argv [][]byte) (command.Op, *command.Reply) {
 		if err != nil || token == 0 {
 			o.fail(errorf("%q is not a fencing token; give the number that POOL.ASSIGNMENT answered", clipped(pairs[1])))
 		}
-		op.Releases = append(op.Releases, command.Release{Partition: partition, Token: command.Token(token)})
+		list = append(list, command.Release{Partition: partition, Token: command.Token(token)})
 	}
-	return op, o.problem()
+	return list
 }
 
 // Assignment reads POOL.ASSIGNMENT.

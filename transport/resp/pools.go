@@ -15,6 +15,7 @@ func poolRows() []*row {
 			usage: usage, summary: summary,
 		})
 	}
+	const policy = " [WARMUP ms] [BALANCE count|load] [REPORT ms] [TOLERANCE percent]"
 	watch := of("pool.watch", -2, reads, "name [SINCE version INCARNATION incarnation]",
 		"Tells who owns what, and pushes what changes from then on.")
 	watch.handle = (*connection).watchPool
@@ -22,11 +23,11 @@ func poolRows() []*row {
 	unwatch.handle = (*connection).unwatchPool
 	return []*row{
 		of("pool.create", -2, writes,
-			"name [PARTITIONS n] [ZONES ignored|apart|even] [DEBOUNCE ms] [DRAIN ms] [MOVES n]",
+			"name [PARTITIONS n] [ZONES ignored|apart|even] [DEBOUNCE ms] [DRAIN ms] [MOVES n]"+policy,
 			"Makes a pool of partitions for workers to share; how many never changes. "+
 				"The same again changes nothing."),
 		of("pool.alter", -2, administers,
-			"name [ZONES ignored|apart|even] [DEBOUNCE ms] [DRAIN ms] [MOVES n]",
+			"name [ZONES ignored|apart|even] [DEBOUNCE ms] [DRAIN ms] [MOVES n]"+policy,
 			"Changes settings of a pool; for operators."),
 		of("pool.delete", 3, administers, "name incarnation",
 			"Removes a pool that has no workers; for operators."),
@@ -34,6 +35,8 @@ func poolRows() []*row {
 		of("pool.info", 2, reads, "name",
 			"Tells a pool, its workers and how its partitions are shared out."),
 		of("pool.explain", 3, reads, "name key", "Tells who owns a key, with which token, and why."),
+		of("pool.owner", 3, reads, "name key",
+			"Returns the partition of a key, and its owner's ID, address and token."),
 		of("pool.pin", 4, administers, "name partition worker",
 			"Makes a partition a worker's whenever it is there; an empty worker takes that back; "+
 				"for operators."),
@@ -52,6 +55,12 @@ func poolRows() []*row {
 			"name worker SESSION id secret partition token [partition token ...]",
 			"Gives partitions back on which work has stopped; each counts only under the token "+
 				"with which the worker owns it."),
+		of("pool.ready", -8, writes,
+			"name worker SESSION id secret partition token [partition token ...]",
+			"Reports that the next owner has prepared partitions, so that their hand-over can begin."),
+		of("pool.report", -8, writes,
+			"name worker SESSION id secret partition load [partition load ...]",
+			"Reports the load of partitions that the worker owns, in units of work per minute."),
 		of("pool.assignment", 6, reads, "name worker SESSION id secret",
 			"Tells a worker what it owns, with which tokens, and what of it to hand over."),
 		of("pool.table", -2, blocks,

@@ -6,15 +6,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/resp"
 )
 
 // join makes a session a worker of a pool. There is no route for it.
 func (s *service) join(pool, worker, id, secret string) {
 	s.t.Helper()
+	s.native("POOL.JOIN", pool, worker, "SESSION", id, secret, "ZONE", "north",
+		"ADDRESS", "10.0.0.1:80")
+}
+
+// native runs a native command, which must succeed.
+func (s *service) native(words ...string) {
+	s.t.Helper()
 	request := s.request(s.t.Context(), "GET", "/", "")
-	words := []string{"POOL.JOIN", pool, worker, "SESSION", id, secret, "ZONE", "north",
-		"ADDRESS", "10.0.0.1:80"}
 	executor, leave, p := s.api.admit(request, words)
 	if p != nil {
 		s.t.Fatal(p.Message)
@@ -22,7 +28,7 @@ func (s *service) join(pool, worker, id, secret string) {
 	defer leave()
 	answer := executor.execute(s.t.Context(), words)
 	if answer.IsError() {
-		s.t.Fatalf("join: %s", answer.Text)
+		s.t.Fatalf("%s: %s", words[0], answer.Text)
 	}
 }
 
@@ -53,6 +59,10 @@ func (s *service) pools(id string, with []string) {
 	same := s.want(200, "GET", fmt.Sprintf("/v1/pools/orders/table?since=%d&incarnation=%s&block_ms=1", whole.number("version"), made.text("incarnation")), "")
 	if workers, there := same.body["workers"]; same.body["delta"] != true || workers != nil || !there {
 		s.t.Errorf("what is new since then: %v", same.body)
+	}
+	owner := s.want(200, "GET", "/v1/pools/orders/owner?key=a%2Fb", "")
+	if owner.text("address") != "10.0.0.1:80" || owner.text("token") != row["token"] {
+		s.t.Errorf("the owner: %v", owner.body)
 	}
 	e := s.want(200, "GET", "/v1/pools/orders/explain?key=a%2Fb", "")
 	if e.text("owner") != "w1" || e.text("state") != "owned" || e.text("token") != row["token"] || !strings.Contains(e.text("text"), `"a/b"`) {
@@ -86,6 +96,39 @@ func TestWrongPoolRequests(t *testing.T) {
 	s.refuse(400, "bad_request", "DELETE", "/v1/pools/p", "")
 	s.refuse(400, "bad_request", "GET", "/v1/pools/p/table?since=4", "")
 	s.refuse(410, "no_worker", "POST", "/v1/pools/p/evict", `{"worker":"w","reason":"r"}`)
+}
+
+func TestPoolPolicyAndLoad(t *testing.T) {
+	s := open(t, nil)
+	raise := []command.Op{command.RaiseVersion{Version: command.VersionCapacity}}
+	if _, err := s.node.Execute(t.Context(), s.node.OpenLane(), raise); err != nil {
+		t.Fatal(err)
+	}
+	s.refuse(400, "bad_request", "PUT", "/v1/pools/p", `{"balance":"evenly"}`)
+	s.refuse(400, "bad_request", "PUT", "/v1/pools/p", `{"report_ms":99}`)
+	made := s.want(200, "PUT", "/v1/pools/p",
+		`{"partitions":4,"debounce_ms":0,"warmup_ms":60000,"balance":"load"}`)
+	if made.number("warmup_ms") != 60000 || made.number("report_ms") != 10000 {
+		t.Errorf("created: %v", made.body)
+	}
+	altered := s.want(200, "POST", "/v1/pools/p/alter", `{"tolerance":25}`)
+	if altered.number("tolerance") != 25 || altered.text("balance") != "load" {
+		t.Errorf("altered: %v", altered.body)
+	}
+	id, with := s.session()
+	s.join("p", "w1", id, with[1])
+	s.native("POOL.REPORT", "p", "w1", "SESSION", id, with[1], "1", "30", "2", "70", "3", "0")
+	s.join("p", "w2", id, with[1])
+	info := s.want(200, "GET", "/v1/pools/p", "")
+	const hottest = "[map[load:70 partition:2 worker:w1] map[load:30 partition:1 worker:w1]]"
+	if fmt.Sprint(info.body["hottest"]) != hottest || info.number("preparing") != 2 ||
+		!strings.Contains(fmt.Sprint(info.body["workers"]), "load:100") {
+		t.Errorf("info: %v", info.body)
+	}
+	table := s.want(200, "GET", "/v1/pools/p/table", "")
+	if next := fmt.Sprint(table.body["preparing"]); strings.Count(next, "worker:w2") != 2 {
+		t.Errorf("the next owners are %s", next)
+	}
 }
 
 // What changes a pool is for operators; making one and looking is not.

@@ -23,6 +23,26 @@ var (
 		{name: "debounce_ms", in: inBody, kind: number, option: "DEBOUNCE", most: command.MaxDebounce, about: "quiet after a join before anything moves, 1000 when it is not given"},
 		{name: "drain_ms", in: inBody, kind: number, option: "DRAIN", least: command.MinDrain, most: command.MaxDrain, about: "how long a hand-over may take before it is overdue, 30000 when it is not given"},
 		{name: "moves", in: inBody, kind: number, option: "MOVES", most: command.MaxPoolPartitions, about: "how many partitions are handed over at the same time; 0, or nothing: a sixteenth, and 32 at least"},
+		{
+			name: "warmup_ms", in: inBody, kind: number, option: "WARMUP", most: command.MaxWarmup,
+			about: "how long the next owner may prepare before a partition moves; by default 0, " +
+				"which turns warm hand-overs off",
+		},
+		{
+			name: "balance", in: inBody, kind: choice,
+			words: map[string][]string{"count": {"BALANCE", "count"}, "load": {"BALANCE", "load"}},
+			about: "whether workers get equal numbers of partitions (the default) or equal load",
+		},
+		{
+			name: "report_ms", in: inBody, kind: number, option: "REPORT", most: command.MaxReport,
+			about: "time between load reports, at least 100; by default 0, which means 10000 if " +
+				"balance is load, and otherwise no reports",
+		},
+		{
+			name: "tolerance", in: inBody, kind: number, option: "TOLERANCE", least: 1,
+			most:  command.MaxTolerance,
+			about: "by how many percent a worker's load may exceed its share; by default 10",
+		},
 	}
 	fIncarnation = field{
 		name: "incarnation", in: inQuery, pattern: idPattern,
@@ -71,6 +91,16 @@ var poolRoutes = []*route{
 			about: "the key",
 		}},
 		answer: answer{status: http.StatusOK, shape: explanationShape, says: "where the key is"}},
+	{
+		method: http.MethodGet, pattern: "/v1/pools/{name}/owner", id: "getKeyOwner",
+		command: "POOL.OWNER", group: "pools",
+		summary: "Returns the partition of a key, and its owner's ID, address and token.",
+		fields: []field{fPool, {
+			name: "key", in: inQuery, required: true, most: maxKeyBytes, bounded: true,
+			about: "the key",
+		}},
+		answer: answer{status: http.StatusOK, shape: keyOwnerShape, says: "the key's owner"},
+	},
 	{method: http.MethodPost, pattern: "/v1/pools/{name}/pin", id: "pinPartition", command: "POOL.PIN", group: "pools", operators: true,
 		summary: "Makes a partition a worker's whenever that is a member; for operators.",
 		fields: []field{fPool, {name: "partition", in: inBody, kind: number, required: true, most: command.MaxPoolPartitions - 1, about: "number of the partition"},

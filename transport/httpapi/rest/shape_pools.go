@@ -15,6 +15,39 @@ var (
 	pPartState   = property{name: "state", is: aWord, words: []string{"free", "owned", "draining"}, about: "draining: the owner is to hand it over"}
 )
 
+// Properties that a cluster has from machine version 8 on.
+var (
+	pWarmup = property{name: "warmup_ms", is: aNumber, rare: true,
+		about: "how long the next owner may prepare, 0 without warm hand-overs"}
+	pBalance = property{name: "balance", rare: true, about: "count or load"}
+	pReport  = property{name: "report_ms", is: aNumber, rare: true,
+		about: "time between load reports, 0 for none"}
+	pTolerance = property{name: "tolerance", is: aNumber, rare: true,
+		about: "by how many percent a worker's load may exceed its share"}
+	pPreparing = property{name: "preparing", is: aNumber, rare: true,
+		about: "partitions whose next owner is preparing"}
+	pWorkerLoad = property{name: "load", is: aNumber, rare: true,
+		about: "reported load of its partitions, in units of work per minute"}
+	pHottest = property{name: "hottest", is: objects, rare: true,
+		about: "up to ten partitions by falling load; empty without reports",
+		of: &shape{"HotPartition", "A partition with its reported load.", []property{
+			pPartition, {name: "worker", about: "ID of its owner, empty for none"},
+			{name: "load", is: aNumber, about: "units of work per minute"},
+		}}}
+	pNextOwners = property{name: "preparing", is: rowsOrNull, rare: true,
+		about: "warm hand-overs that began after version from",
+		of: &shape{"NextOwner", "A partition that a worker is asked to prepare.", []property{
+			pPartition, pWorkerID,
+		}}}
+)
+
+var pPartition = property{name: "partition", is: aNumber, about: "number of the partition"}
+
+var keyOwnerShape = &shape{"KeyOwner", "The partition of a key, and its owner.", []property{
+	{name: "pool", about: "name of the pool"}, pIncarnation, pVersion, pPartition, pOwnerID,
+	pAddress, pPartToken, pPartState,
+}}
+
 var (
 	poolProperties = []property{
 		pPool, pIncarnation, pPartitions,
@@ -28,7 +61,8 @@ var (
 		{name: "owned", is: aNumber, about: "partitions that have an owner, draining ones included"}, pDraining,
 		{name: "free", is: aNumber, about: "partitions that nobody owns"},
 		{name: "waiting", is: aNumber, about: "partitions that are to move when it is their turn"},
-		{name: "overdue", is: aNumber, about: "partitions that drain for longer than drain_ms"}}
+		{name: "overdue", is: aNumber, about: "partitions that drain for longer than drain_ms"},
+		pWarmup, pBalance, pReport, pTolerance, pPreparing}
 	poolShape     = &shape{"Pool", "A pool of partitions that workers share.", poolProperties}
 	poolListShape = &shape{"PoolList", "The pools.", []property{{name: "pools", is: objects, of: poolShape, about: "in no order that means anything"}}}
 	workerShape   = &shape{"Worker", "A member of a pool.", []property{
@@ -37,17 +71,20 @@ var (
 		{name: "state", about: "active, leaving or reserved"},
 		{name: "until_ms", is: aNumber, about: "replicated instant until which the place of a reserved one is kept, 0 for none"},
 		{name: "owned", is: aNumber, about: "partitions that it owns"}, pDraining,
-		{name: "target", is: aNumber, about: "partitions that it should own"}, pSince}}
-	poolInfoShape = &shape{"PoolInfo", "A pool with its workers.", join(poolProperties, []property{{name: "workers", is: objects, of: workerShape, about: "in order of their ids"}})}
-	memberShape   = &shape{"PoolMember", "A member of a pool, for those who route to it.", []property{pWorkerID, pZone, pAddress}}
-	ownedShape    = &shape{"Partition", "Who owns a partition.", []property{{name: "partition", is: aNumber, about: "its number"}, pOwnerID, pPartToken, pPartState}}
+		{name: "target", is: aNumber, about: "partitions that it should own"}, pSince,
+		pPreparing, pWorkerLoad}}
+	poolInfoShape = &shape{"PoolInfo", "A pool with its workers.", join(poolProperties, []property{{name: "workers", is: objects, of: workerShape, about: "in order of their ids"},
+		pHottest})}
+	memberShape = &shape{"PoolMember", "A member of a pool, for those who route to it.", []property{pWorkerID, pZone, pAddress}}
+	ownedShape  = &shape{"Partition", "Who owns a partition.", []property{{name: "partition", is: aNumber, about: "its number"}, pOwnerID, pPartToken, pPartState}}
 
 	poolTableShape = &shape{"PoolTable", "Who owns what. A whole table lists the partitions that were ever granted; all others are free with token 0.", []property{
 		pPool, pIncarnation, pPartitions,
 		{name: "from", is: aNumber, about: "apply it only on this version; 0: it is whole"}, pVersion,
 		{name: "delta", is: aFlag, about: "it has only what changed since from"}, pNow,
 		{name: "workers", is: rowsOrNull, of: memberShape, about: "all members, or null: they are the same as before"},
-		{name: "changes", is: rowsOrNull, of: ownedShape, about: "partitions"}}}
+		{name: "changes", is: rowsOrNull, of: ownedShape, about: "partitions"},
+		pNextOwners, pReport}}
 	explanationShape = &shape{"Explanation", "Where a key is, and why.", []property{
 		{name: "pool", about: "name of the pool"}, pIncarnation, pVersion,
 		{name: "partition", is: aNumber, about: "the key's"}, pOwnerID, pAddress, pPartToken, pPartState,

@@ -64,8 +64,13 @@ func told(name string, field, op reflect.Value) Fields {
 		return Fields{{"token", value.Token}, {"waiter", position(value.Waiter)}}
 	case command.Expiry:
 		return expiryFields(value)
-	case command.PoolMember:
+	case command.PoolMember, command.PoolCreate, command.PoolAlter:
 		return fieldsOf(field)
+	case command.PoolPolicy:
+		if altered, some := op.Interface().(command.PoolAlterWithPolicy); some {
+			return poolPolicy(value, altered.Fields)
+		}
+		return poolPolicy(value, command.AllPolicyFields)
 	case command.PoolSettings:
 		if altered, some := op.Interface().(command.PoolAlter); some {
 			return poolSettings(value, altered.Fields)
