@@ -153,6 +153,16 @@ func (handler) OnRevoked(ctx context.Context, partition int, token uint64) {
 	// Flush the partition's state. The partition moves after this returns.
 }
 
+func (handler) OnPrepare(ctx context.Context, partition int, from client.Member) {
+	// Fill caches, from the database or from the worker at from.Address. Do not write.
+}
+
+func (handler) OnDiscard(partition int) {
+	// The partition will not come after all. Drop what OnPrepare has loaded.
+}
+
+var _ client.PoolPreparer = handler{}
+
 func forward(ctx context.Context, router *client.Router, key string,
 	send func(ctx context.Context, address, incarnation, key string) error,
 ) error {

@@ -32,6 +32,15 @@ const (
 	ZonesEven    ZoneRule = "even"    // each zone gets its share, and each worker its share of that
 )
 
+// BalanceRule says what the workers of a pool get equal amounts of.
+type BalanceRule string
+
+// The balance rules.
+const (
+	BalanceCount BalanceRule = "count" // partitions
+	BalanceLoad  BalanceRule = "load"  // reported load; see [Worker.AddLoad]
+)
+
 // PoolSettings are those of a pool. The zero value of every field means the cluster's default.
 type PoolSettings struct {
 	// Partitions is into how many parts the keys fall, 1 to 65536 (default 4096). It never changes: every key would be elsewhere. Twenty or more for each worker keep the shares within 5 % of each other.
@@ -48,6 +57,24 @@ type PoolSettings struct {
 
 	// Moves is how many partitions may be handed over at once; default the larger of 32 and a sixteenth of all.
 	Moves int
+
+	// Warmup turns warm hand-overs on, and is how long the next owner may prepare before a partition
+	// moves anyway; at most an hour. See [PoolPreparer].
+	//
+	// It and the following settings need machine version 8. If all four are zero, Create accepts an
+	// existing pool whatever it has for them.
+	Warmup time.Duration
+
+	// Balance is the balance rule; default BalanceCount.
+	Balance BalanceRule
+
+	// Report is the time between a worker's load reports, 100 ms to an hour. The default is 10 s with
+	// BalanceLoad, and otherwise no reports.
+	Report time.Duration
+
+	// Tolerance is by how many percent a worker's load may exceed its share before partitions move,
+	// 1 to 200; default 10.
+	Tolerance int
 }
 
 func (s PoolSettings) words() (words []string) {
@@ -65,6 +92,18 @@ func (s PoolSettings) words() (words []string) {
 	}
 	if s.Moves != 0 {
 		words = append(words, "MOVES", strconv.Itoa(s.Moves))
+	}
+	if s.Warmup != 0 {
+		words = append(words, "WARMUP", milliseconds(s.Warmup))
+	}
+	if s.Balance != "" {
+		words = append(words, "BALANCE", string(s.Balance))
+	}
+	if s.Report != 0 {
+		words = append(words, "REPORT", milliseconds(s.Report))
+	}
+	if s.Tolerance != 0 {
+		words = append(words, "TOLERANCE", strconv.Itoa(s.Tolerance))
 	}
 	return words
 }
@@ -122,6 +161,16 @@ type PoolInfo struct {
 	Waiting     int // that are to be handed over when their turn comes
 	Overdue     int // that have been handed over for longer than Settings.Drain
 	Workers     []WorkerInfo
+
+	Preparing int            // those of Waiting whose next owner is preparing
+	Hottest   []HotPartition // up to ten, by falling load; empty without load reports
+}
+
+// HotPartition is a partition with its reported load.
+type HotPartition struct {
+	Partition int
+	Worker    string // its owner; empty if it has none
+	Load      int64  // units of work per minute
 }
 
 // Settled reports whether every partition has the owner that it should have.
@@ -139,6 +188,9 @@ type WorkerInfo struct {
 	Owned             int // partitions it owns
 	Draining          int // of these, those it is to hand over
 	Target            int // partitions it should own
+
+	Preparing int   // partitions that it is preparing to take over
+	Load      int64 // reported load of its partitions, in units of work per minute
 }
 
 func poolInfoOf(answer wire.Value) PoolInfo {
@@ -146,10 +198,29 @@ func poolInfoOf(answer wire.Value) PoolInfo {
 	info := PoolInfo{Name: f.text("name"), Incarnation: f.text("incarnation"), Partitions: int(f.number("partitions")), Version: f.number("version"), Owned: int(f.number("owned")),
 		Draining: int(f.number("draining")), Free: int(f.number("free")), Waiting: int(f.number("waiting")), Overdue: int(f.number("overdue"))}
 	info.Settings = PoolSettings{Partitions: info.Partitions, Zones: ZoneRule(f.text("zones")), Debounce: f.span("debounce_ms"), Drain: f.span("drain_ms"), Moves: int(f.number("moves"))}
+	info.Preparing = int(f.number("preparing"))
+	info.Settings.readPolicy(answer)
+	for _, one := range f.list("hottest") {
+		hot := mapOf(one)
+		info.Hottest = append(info.Hottest, HotPartition{
+			Partition: int(hot.number("partition")), Worker: hot.text("worker"), Load: hot.number("load"),
+		})
+	}
 	for _, one := range f.list("workers") {
 		w := mapOf(one)
 		info.Workers = append(info.Workers, WorkerInfo{ID: w.text("worker"), Zone: w.text("zone"), Address: w.text("address"), Session: w.text("session"), Epoch: w.text("epoch"), State: w.text("state"),
-			Weight: int(w.number("weight")), Owned: int(w.number("owned")), Draining: int(w.number("draining")), Target: int(w.number("target"))})
+			Weight: int(w.number("weight")), Owned: int(w.number("owned")), Draining: int(w.number("draining")), Target: int(w.number("target")),
+			Preparing: int(w.number("preparing")), Load: w.number("load")})
 	}
 	return info
+}
+
+// readPolicy reads the settings for warm-up and load. They stay zero for a pool that uses neither,
+// so that its settings equal those that it was created with.
+func (s *PoolSettings) readPolicy(answer wire.Value) {
+	f := mapOf(answer)
+	s.Warmup, s.Report = f.span("warmup_ms"), f.span("report_ms")
+	if s.Report > 0 {
+		s.Balance, s.Tolerance = BalanceRule(f.text("balance")), int(f.number("tolerance"))
+	}
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/coordd/coordd/ring"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -80,6 +81,9 @@ type tableUpdate struct {
 	staffed       bool // members are told
 	members       []Member
 	changes       []change
+
+	nextOwners     []string // workers that were asked to prepare a partition
+	reportInterval time.Duration
 }
 
 // tableUpdateOf reads a table map, and refuses one that no cluster of this protocol sends.
@@ -94,6 +98,10 @@ func tableUpdateOf(answer wire.Value) (tableUpdate, error) {
 		for at := 0; at+2 < len(workers.Elements); at += 3 {
 			u.members = append(u.members, Member{ID: string(workers.Elements[at].Text), Zone: string(workers.Elements[at+1].Text), Address: string(workers.Elements[at+2].Text)})
 		}
+	}
+	u.reportInterval = f.span("report_ms")
+	for pairs := f.list("preparing"); len(pairs) >= 2; pairs = pairs[2:] {
+		u.nextOwners = append(u.nextOwners, string(pairs[1].Text))
 	}
 	rows := f.list("changes")
 	for at := 0; at+3 < len(rows); at += 4 {

@@ -37,6 +37,10 @@ type WorkerConfig struct {
 	// Takeover ends the membership of an earlier process under the same id, with the Credentials that it left behind, instead of waiting for the end of its session. That process must be
 	// dead: otherwise it may believe in its partitions until its next keepalive, and only tokens protect what it writes.
 	Takeover Credentials
+
+	// ManualLoad stops [Worker.Do] from counting each call as one unit of load, for a worker that
+	// measures its work and calls [Worker.AddLoad].
+	ManualLoad bool
 }
 
 // Credentials prove that a worker is the successor of another. They are as secret as a password.
@@ -81,6 +85,11 @@ type Worker struct {
 	leaving    bool                    // the cluster has been told; only the worker's goroutine looks at it
 	prepared   chan struct{}           // see pending; nil while no call waits
 	err        error                   // set before done is closed
+
+	preparing      map[int]*preparation
+	readies        []string // pairs of partition and token for POOL.READY
+	reportInterval time.Duration
+	reportChanged  chan struct{} // has capacity 1
 }
 
 // parting is how a worker wants to end.
@@ -101,6 +110,7 @@ func (p *Pool) Join(ctx context.Context, config WorkerConfig, handler PoolHandle
 		handler = noHandler{}
 	}
 	w := &Worker{pool: p, config: config, handler: handler, done: make(chan struct{}), wake: make(chan struct{}, 1), held: map[int]*heldPartition{}, released: map[int]uint64{}}
+	w.preparing, w.reportChanged = map[int]*preparation{}, make(chan struct{}, 1)
 	w.ctx, w.end = context.WithCancelCause(p.client.ctx)
 	var err error
 	if w.router, err = p.router(ctx, w.hear); err == nil {
@@ -140,6 +150,14 @@ func (w *Worker) Credentials() Credentials {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return Credentials{Session: w.session.id, Secret: w.session.secret}
+}
+
+// Session returns the session of the current membership. Its Remaining says how long the worker's
+// partitions are safe without a renewal. The worker closes it, and opens another when it is lost.
+func (w *Worker) Session() *Session {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.session
 }
 
 // Done is closed when the worker has ended: it serves nothing, and its handler has returned from everything.
@@ -184,7 +202,7 @@ func (w *Worker) enroll(ctx context.Context, predecessor Credentials) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.session, w.epoch, w.partitions = session, f.text("epoch"), int(f.number("partitions"))
-	w.stale, w.returns = true, nil
+	w.stale, w.returns, w.readies = true, nil, nil
 	return nil
 }
 
@@ -333,6 +351,9 @@ func (w *Worker) enter(partition int) (*heldPartition, error) {
 	h := w.held[partition]
 	if h != nil && h.serves() && w.session.err() == nil {
 		h.working++
+		if !w.config.ManualLoad {
+			h.load++
+		}
 		w.mu.Unlock()
 		return h, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"time"
 )
 
 // phase is where a partition is on its way through a worker.
@@ -25,6 +26,9 @@ type heldPartition struct {
 	revoked bool // it is to end as soon as it is prepared
 	working int  // so many calls of Do are under way
 	idle    chan struct{}
+
+	load    float64 // work since counted
+	counted time.Time
 }
 
 // serves reports whether work may begin.
@@ -35,10 +39,12 @@ func (w *Worker) assign(partition int, token uint64) {
 	h := &heldPartition{number: partition, token: token, idle: make(chan struct{})}
 	h.ctx, h.end = context.WithCancelCause(w.session.ctx)
 	w.held[partition] = h
+	waitForPreparation := w.endPreparation(partition)
 	w.serving.Go(func() {
+		waitForPreparation()
 		w.handler.OnAssigned(h.ctx, partition, token)
 		w.mu.Lock()
-		h.phase = phaseServing
+		h.phase, h.load, h.counted = phaseServing, 0, time.Now()
 		w.signalPrepared()
 		if h.revoked {
 			w.beginEnd(h)
@@ -96,7 +102,10 @@ func (w *Worker) hear(update tableUpdate) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	concerned := update.whole || update.staffed && !slices.ContainsFunc(update.members, func(m Member) bool { return m.ID == w.config.ID })
+	concerned = concerned || update.reportInterval != w.reportInterval ||
+		slices.Contains(update.nextOwners, w.config.ID)
 	for _, row := range update.changes {
+		concerned = concerned || w.preparing[row.partition] != nil
 		h := w.held[row.partition]
 		mine := row.owner == w.config.ID
 		switch {

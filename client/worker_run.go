@@ -83,10 +83,17 @@ func (w *Worker) loseAll(cause error) {
 	for _, h := range w.held {
 		w.lose(h, cause)
 	}
+	for _, p := range w.preparing {
+		p.end(cause)
+	}
 }
 
 // serve keeps what the worker serves equal to what the cluster says, until the membership ends, and tells why it did.
 func (w *Worker) serve() error {
+	reporting, stopReporting := context.WithCancel(w.session.ctx)
+	defer stopReporting()
+	report := w.words("POOL.REPORT")
+	w.serving.Go(func() { w.reportLoads(reporting, report) })
 	attempt := 0
 	for {
 		err := w.settle()
@@ -136,6 +143,7 @@ func (w *Worker) settle() error {
 	if err := w.depart(); err != nil {
 		return err
 	}
+	w.reportReady()
 	w.mu.Lock()
 	stale := w.stale
 	w.stale = false
@@ -242,7 +250,8 @@ func (w *Worker) obey(answer wire.Value) error {
 			w.revoke(w.held[int(partition)])
 		}
 	}
-	return nil
+	w.setReportInterval(f.span("report_ms"))
+	return w.obeyPreparations(f.list("preparing"))
 }
 
 // membershipEnded tells why the session is no worker any more.
