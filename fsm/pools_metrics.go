@@ -48,6 +48,8 @@ type PoolStats struct {
 	// CountImbalance and LoadImbalance are the highest ratio of what a worker owns to its share, by
 	// partitions and by reported load. They are 0 if there is nothing to compare.
 	CountImbalance, LoadImbalance float64
+	// Load is the reported load of all workers, in units of work per minute.
+	Load int64
 }
 
 // Pools describes every pool. It reads a copy of the state, so it does not delay Apply.
@@ -73,9 +75,8 @@ func (s *state) poolStats(name string, record poolRecord) PoolStats {
 		Moving: n.draining + n.waiting, Preparing: n.preparing, Draining: n.draining,
 		Overdue: n.overdue,
 	}
-	var load int64
 	for id, w := range s.workersOf(name) {
-		load += n.ofWorker[id].load
+		stats.Load += n.ofWorker[id].load
 		switch w.state {
 		case workerActive:
 			stats.Active++
@@ -88,7 +89,7 @@ func (s *state) poolStats(name string, record poolRecord) PoolStats {
 	target, _ := s.targets.get(name)
 	stats.CountImbalance = n.imbalance(target.table, stats.Partitions,
 		func(w *workerCensus) int64 { return w.owned })
-	stats.LoadImbalance = n.imbalance(target.table, load,
+	stats.LoadImbalance = n.imbalance(target.table, stats.Load,
 		func(w *workerCensus) int64 { return w.load })
 	return stats
 }

@@ -135,6 +135,7 @@ func newNode(config Config) *Node {
 		started:  make(chan struct{}), raftEnded: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	n.metrics.Locks.Queues = n.machine.Queues
+	n.metrics.Pools.Stats = n.machine.Pools
 	address := config.PeerAdvertise
 	setDefault(&address, config.PeerAddress)
 	n.reached.Store(&address)

@@ -109,3 +109,39 @@ groups:
         annotations:
           summary: "a certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddcertificateends
+      # Pools are judged by the leader's view, because a node that is cut off has an old one.
+      - alert: CoorddPoolPartitionsUnowned
+        expr: >-
+          max by (job, pool) (
+            coordd_pool_unowned_partitions and on (job, instance) coordd_is_leader == 1) > 0
+          and on (job, pool) max_over_time(coordd_pool_workers{state="active"}[1d]) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} partitions of pool {{ $labels.pool }} have no owner"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolpartitionsunowned
+      - alert: CoorddPoolHandoverOverdue
+        expr: >-
+          max by (job, pool) (
+            coordd_pool_overdue_partitions and on (job, instance) coordd_is_leader == 1) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "a worker of pool {{ $labels.pool }} does not hand over its partitions"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolhandoveroverdue
+      - alert: CoorddPoolWarmupTimeouts
+        expr: max by (job, pool) (increase(coordd_pool_warmup_timeouts_total[15m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "partitions of pool {{ $labels.pool }} moved before their next owner was ready"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolwarmuptimeouts
+      - alert: CoorddPoolImbalanced
+        expr: >-
+          max by (job, pool) (coordd_pool_imbalance_ratio{measure="load"}
+            and on (job, instance) coordd_is_leader == 1) > 1.5
+          and on (job, pool) max by (job, pool) (coordd_pool_load) > 1000
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "a worker of pool {{ $labels.pool }} has {{ $value | humanize }} times its share"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddpoolimbalanced

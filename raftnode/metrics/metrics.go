@@ -27,6 +27,7 @@ type Metrics struct {
 	EarlyElections   counter // elections this node stood for because its leader's process had visibly died
 
 	Locks Locks // what happened to locks, by their class
+	Pools Pools
 
 	queued atomic.Int64
 	apply  prometheus.Histogram
@@ -187,6 +188,7 @@ func (m *Metrics) Describe(descriptions chan<- *prometheus.Desc) {
 	m.entry.Describe(descriptions)
 	m.write.Describe(descriptions)
 	m.Locks.describe(descriptions)
+	m.Pools.describe(descriptions)
 }
 
 // Collect implements prometheus.Collector.
@@ -202,4 +204,5 @@ func (m *Metrics) Collect(collected chan<- prometheus.Metric) {
 	m.entry.Collect(collected)
 	m.write.Collect(collected)
 	m.Locks.collect(collected)
+	m.Pools.collect(collected)
 }

@@ -34,6 +34,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	users := w.use(ctx)
+	users.Go(func() { w.usePool(ctx) })
 	defer users.Wait()
 	defer stop()
 	checkMetrics(t, targets[0])
@@ -53,6 +54,10 @@ func TestAlertsAndDashboard(t *testing.T) {
 		}
 	}
 
+	w.breakPools()
+	p.awaitAlert("CoorddPoolWarmupTimeouts")
+	p.awaitAlert("CoorddPoolHandoverOverdue")
+	p.awaitAlert("CoorddPoolPartitionsUnowned")
 	w.tryPasswords()
 	p.awaitAlert("CoorddWrongPasswords")
 	w.refuseRenewal()
@@ -60,6 +65,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 	w.fill()
 	p.awaitAlert("CoorddStateNearlyFull")
 	p.awaitAlert("CoorddStateMemoryNearlyFull")
+	p.awaitAlert("CoorddPoolImbalanced")
 	w.changeLeaders()
 	p.awaitAlert("CoorddLeaderChangesOften")
 	w.slowDown(func() bool {

@@ -97,6 +97,7 @@ func (r *Replica) apply(log *raft.Log) any {
 	r.Progress.Publish(applied.Index, applied.Now)
 	r.Waiters.notify(applied.Events)
 	r.Events.Add(applied.Index, applied.Now, applied.Events)
+	r.Metrics.Pools.Add(applied.Pools, applied.Events)
 	r.Activity.Add(applied.Now, len(applied.Replies), applied.Events)
 	r.Metrics.Locks.Add(applied.Now, applied.Events)
 	lock := handedOver(applied.Events)

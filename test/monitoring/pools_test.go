@@ -1,0 +1,71 @@
+package monitoring
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	coordd "github.com/coordd/coordd/client"
+)
+
+// usePool runs a healthy pool in which a second worker joins and leaves, until ctx ends.
+func (w *world) usePool(ctx context.Context) {
+	cluster, err := coordd.Dial(ctx, coordd.Options{Endpoints: []string{w.cluster.Nodes[0].RedisAddr}})
+	if err != nil {
+		w.t.Error(err)
+		return
+	}
+	defer func() { _ = cluster.Close() }()
+	pool := cluster.Pool("healthy")
+	_, err = pool.Create(ctx, coordd.PoolSettings{
+		Partitions: 8, Debounce: -1, Warmup: time.Minute, Report: 200 * time.Millisecond,
+	})
+	var first *coordd.Worker
+	if err == nil {
+		first, err = pool.Join(ctx, coordd.WorkerConfig{ID: "first"}, nil)
+	}
+	if err != nil {
+		w.t.Error(err)
+		return
+	}
+	for ctx.Err() == nil {
+		second, err := pool.Join(ctx, coordd.WorkerConfig{ID: "second"}, nil)
+		for partition := range 8 {
+			first.AddLoad(partition, 0.1)
+		}
+		time.Sleep(300 * time.Millisecond)
+		if err == nil {
+			_ = second.Leave(ctx) // it fails while the test takes the cluster down
+		}
+	}
+}
+
+// breakPools leaves a pool whose only worker is absent, and one with an overloaded worker that does
+// not hand over to a worker that does not prepare.
+func (w *world) breakPools() {
+	w.t.Helper()
+	c, err := dial(w.cluster.Nodes[0].RedisAddr)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer func() { _ = c.socket.Close() }()
+	opened, _ := c.do("SESSION.OPEN PX 600000")
+	id, _ := opened.Lookup("session")
+	secret, _ := opened.Lookup("secret")
+	do := func(commands ...string) {
+		w.t.Helper()
+		for _, command := range commands {
+			command = strings.Replace(command, "SESSION", fmt.Sprintf("SESSION %s %s", id.Text, secret.Text), 1)
+			if reply, err := c.do(command); err != nil || reply.Err() != nil {
+				w.t.Fatalf("%s: %v, %v", command, err, reply.Err())
+			}
+		}
+		time.Sleep(2 * time.Second) // for a scrape
+	}
+	do("POOL.CREATE absent PARTITIONS 4 DEBOUNCE 0", "POOL.JOIN absent a SESSION",
+		"POOL.CREATE stuck PARTITIONS 4 DEBOUNCE 0 DRAIN 100 WARMUP 100 REPORT 1000",
+		"POOL.JOIN stuck a SESSION")
+	do("POOL.LEAVE absent a SESSION RESTART 600000",
+		"POOL.REPORT stuck a SESSION 0 5000", "POOL.JOIN stuck b SESSION")
+}
