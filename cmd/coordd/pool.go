@@ -20,6 +20,7 @@ var poolCommand = options.Command{
 		"[ls] [flags]", "show POOL [--table] [--wide] [flags]", "explain POOL KEY [flags]",
 		"create POOL [--partitions N] [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]", "alter POOL [--zones RULE] [--debounce D] [--drain D] [--moves N] [flags]",
 		"drain POOL WORKER --reason TEXT [--timeout D] [flags]", "evict POOL WORKER --reason TEXT [--now] [flags]", "pin POOL PARTITION WORKER|--off [flags]", "delete POOL [--incarnation ID] [flags]",
+		"work POOL [flags] -- COMMAND [ARGUMENT…]",
 	},
 	Details: `A pool has a fixed number of partitions. A key always maps to the same partition. A
 partition has at most one owner at a time, and its own fencing token. Partitions move
@@ -32,9 +33,15 @@ drain makes a worker hand over its partitions one by one and leave, and waits un
 does the same without waiting. With --now its partitions are reassigned at once: the worker may
 briefly keep using them, so only fencing tokens prevent conflicts. Both are logged with the user
 and the reason. pin assigns a partition to a worker whenever that worker is a member. If users
-are configured, all actions except ls, show, explain and create require an operator.`,
+are configured, all actions except ls, show, explain, create and work require an operator.
+
+With --warmup, the next owner of a partition prepares while the current one still serves. With
+--balance load, partitions move until the workers' reported loads are even, and show lists the
+hottest partitions. work runs a program in any language as a worker; see coordd pool work --help.`,
 	Examples: []options.Example{
 		{Line: "coordd pool create orders", Says: "4096 partitions"},
+		{Line: "coordd pool alter orders --warmup 30s --balance load",
+			Says: "warm up before a move, and level the load"},
 		{Line: "coordd pool show orders", Says: "who owns how much, and what moves"},
 		{Line: "coordd pool explain orders customer-4711", Says: "which worker serves a key, and why"},
 		{Line: "coordd pool drain orders worker-3 --reason 'kernel update'", Says: "empty a worker before it is stopped"},
@@ -45,7 +52,9 @@ are configured, all actions except ls, show, explain and create require an opera
 }
 
 // poolActions are the words that coordd pool takes first.
-var poolActions = []string{"ls", "show", "explain", "create", "alter", "drain", "evict", "pin", "delete"}
+var poolActions = []string{
+	"ls", "show", "explain", "create", "alter", "drain", "evict", "pin", "delete", "work",
+}
 
 // poolRequest is what the command line of pool asks for.
 type poolRequest struct {
@@ -66,6 +75,7 @@ type poolSettings struct {
 	debounce   options.Duration
 	drain      options.Duration
 	moves      options.Number
+	policy     poolPolicy
 }
 
 func (s *poolSettings) declare(set *options.Set) {
@@ -82,6 +92,7 @@ func (s *poolSettings) declare(set *options.Set) {
 	set.Var(&s.drain, "drain", "create, alter: how long a hand-over may take before it is overdue; 30s unless given")
 	set.Var(&s.moves, "moves", "create, alter: how many partitions are handed over at the same time; 0: a sixteenth of them, and 32 at least")
 	set.WithoutVariables("partitions", "zones", "debounce", "drain", "moves")
+	s.policy.declare(set)
 }
 
 // words are the options of POOL.CREATE and POOL.ALTER that were given.
@@ -96,10 +107,13 @@ func (s *poolSettings) words(set *options.Set) (words []string) {
 	add("debounce", "DEBOUNCE", fmt.Sprint(s.debounce.Value.Milliseconds()))
 	add("drain", "DRAIN", fmt.Sprint(s.drain.Value.Milliseconds()))
 	add("moves", "MOVES", s.moves.String())
-	return words
+	return append(words, s.policy.words(set)...)
 }
 
 func runPool(ctx context.Context, env *cli.Env, arguments []string) error {
+	if len(arguments) > 0 && arguments[0] == "work" {
+		return runPoolWork(env, arguments[1:])
+	}
 	r := &poolRequest{query: newQuery(env, poolCommand), incarnation: options.Text{Placeholder: "ID"}}
 	r.settings.declare(r.Set)
 	r.reason = options.Text{Placeholder: "TEXT"}
@@ -134,7 +148,7 @@ type poolAction struct {
 }
 
 func (r *poolRequest) actions() map[string]poolAction {
-	changeable := []string{"zones", "debounce", "drain", "moves"}
+	changeable := append([]string{"zones", "debounce", "drain", "moves"}, poolPolicyFlags...)
 	return map[string]poolAction{
 		"ls":      {do: r.list},
 		"show":    {operands: []string{"POOL"}, flags: []string{"table", "wide"}, do: r.showPool},
@@ -145,6 +159,7 @@ func (r *poolRequest) actions() map[string]poolAction {
 		"evict":   {operands: []string{"POOL", "WORKER"}, flags: []string{"reason", "now"}, do: r.evict},
 		"pin":     {operands: []string{"POOL", "PARTITION", "WORKER"}, flags: []string{"off"}, do: r.pin},
 		"delete":  {operands: []string{"POOL"}, flags: []string{"incarnation"}, do: r.delete},
+		"work":    {operands: []string{"POOL"}}, // for completion; runPoolWork runs it
 	}
 }
 
@@ -154,6 +169,9 @@ func (r *poolRequest) run(ctx context.Context, name string, words []string) erro
 	action, known := actions[name]
 	if !known {
 		return unknownWord("action", name, poolActions, "coordd pool --help")
+	}
+	if action.do == nil {
+		return errPoolWorkUsage()
 	}
 	wanted := len(action.operands)
 	if name == "pin" && r.off {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
@@ -37,7 +38,9 @@ func settingsLine(pool pools.Pool) string {
 	if pool.Moves > 0 {
 		moves = strconv.FormatInt(pool.Moves, 10)
 	}
-	return fmt.Sprintf("zones %s, debounce %s, drain %s, moves %s", pool.Zones, span(ms(pool.DebounceMs)), span(ms(pool.DrainMs)), moves)
+	line := fmt.Sprintf("zones %s, debounce %s, drain %s, moves %s", pool.Zones,
+		span(ms(pool.DebounceMs)), span(ms(pool.DrainMs)), moves)
+	return strings.Join(append([]string{line}, policyPhrases(pool)...), ", ")
 }
 
 func ms(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

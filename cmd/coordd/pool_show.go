@@ -70,6 +70,7 @@ func (r *poolRequest) showPool(ctx context.Context, words []string) error {
 		if len(view.Workers) > 0 {
 			text += "\n" + workerBars(view.Pool, paint)
 		}
+		text += policyReport(view.Pool, paint)
 		if r.wide && len(view.Workers) > 0 {
 			text += "\n" + workerDetails(view.Pool, paint)
 		}

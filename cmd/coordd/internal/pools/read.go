@@ -26,6 +26,21 @@ type Pool struct {
 	Overdue       int   `json:"overdue"`
 	// Workers are there only when one pool was asked for.
 	Workers []Worker `json:"workers,omitempty"`
+
+	// A cluster has the following from machine version 8 on.
+	WarmupMs  int64          `json:"warmup_ms"`
+	Balance   string         `json:"balance,omitempty"`
+	ReportMs  int64          `json:"report_ms"`
+	Tolerance int            `json:"tolerance,omitempty"`
+	Preparing int            `json:"preparing"`
+	Hottest   []HotPartition `json:"hottest,omitempty"`
+}
+
+// HotPartition is a partition with its reported load, in units of work per minute.
+type HotPartition struct {
+	Partition int    `json:"partition"`
+	Worker    string `json:"worker"`
+	Load      int64  `json:"load"`
 }
 
 // Moving is how many partitions change hands, or are to.
@@ -57,6 +72,8 @@ type Worker struct {
 	Draining      int   `json:"draining"`
 	Target        int   `json:"target"`
 	MemberMs      int64 `json:"member_ms"`
+	Preparing     int   `json:"preparing"`
+	Load          int64 `json:"load"` // units of work per minute
 }
 
 // Gives is how many of its partitions others are to have: those that drain, or what it has beyond its target. Partitions that it gives and gets at the same time cancel out.
@@ -107,12 +124,20 @@ func ReadPool(value wire.Value) Pool {
 		Name: f.text("name"), Incarnation: f.text("incarnation"), Partitions: f.count("partitions"), Zones: f.text("zones"), DebounceMs: f.number("debounce_ms"),
 		DrainMs: f.number("drain_ms"), Moves: f.number("moves"), Version: f.number("version"), RebalanceInMs: f.distance("rebalance_ms", now), WorkersTotal: f.count("workers_total"),
 		Owned: f.count("owned"), Draining: f.count("draining"), Free: f.count("free"), Waiting: f.count("waiting"), Overdue: f.count("overdue"),
+		WarmupMs: f.number("warmup_ms"), Balance: f.text("balance"), ReportMs: f.number("report_ms"),
+		Tolerance: f.count("tolerance"), Preparing: f.count("preparing"),
+	}
+	for _, element := range f.list("hottest") {
+		hot := fields{element}
+		pool.Hottest = append(pool.Hottest,
+			HotPartition{hot.count("partition"), hot.text("worker"), hot.number("load")})
 	}
 	for _, element := range f.list("workers") {
 		w := fields{element}
 		pool.Workers = append(pool.Workers, Worker{
 			ID: w.text("worker"), Epoch: w.text("epoch"), Session: w.text("session"), Zone: w.text("zone"), Weight: w.number("weight"), Address: w.text("address"), State: w.text("state"),
 			ReservedForMs: w.distance("until_ms", now), Owned: w.count("owned"), Draining: w.count("draining"), Target: w.count("target"), MemberMs: max(0, now-w.number("since_ms")),
+			Preparing: w.count("preparing"), Load: w.number("load"),
 		})
 	}
 	return pool

@@ -21,6 +21,7 @@ type program struct {
 	arguments   []string // with the program's name first
 	environment []string
 	attributes  *syscall.SysProcAttr
+	streams     []uintptr // nil: those of this process
 }
 
 // start starts a child and tells every change of it and of the orphans that this process adopts, until there is none left. Their number is freed only when it was
@@ -57,8 +58,11 @@ func forkAsFound(what program) (pid int, err error) {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGTTOU) // what is caught here has its default in the child; Reset would leave it ignored
 		defer signal.Ignore(syscall.SIGTTOU)
 	}
+	if what.streams == nil {
+		what.streams = []uintptr{0, 1, 2}
+	}
 	return syscall.ForkExec(what.path, what.arguments, &syscall.ProcAttr{
-		Env: what.environment, Files: []uintptr{0, 1, 2}, Sys: what.attributes,
+		Env: what.environment, Files: what.streams, Sys: what.attributes,
 	})
 }
 

@@ -138,8 +138,10 @@ func (k *Keeper) begin(lock Lock, environment []string) (*watch, error) {
 	if urgency, _ := k.job.Schedule.judge(lock.Left()); urgency != calm || lock.Lost().Err() != nil {
 		return nil, &LostError{Reason: reasonOf(lock)}
 	}
+	streams, started := streamsOf(lock)
+	defer started()
 	pid, changes, err := start(program{
-		path: k.job.Path, arguments: k.job.Arguments, environment: environment,
+		path: k.job.Path, arguments: k.job.Arguments, environment: environment, streams: streams,
 		attributes: commandAttributes(k.job.Schedule.OnLost != Ignore),
 	})
 	if err != nil {

@@ -23,6 +23,8 @@ type watch struct {
 	gone   bool
 	warned bool
 	deaf   bool // something of the family cannot be sent a signal
+
+	finishedAt time.Duration // when a Piped lock was first seen to be finished, on the boot clock
 }
 
 // ending is an end that the command did not choose.
@@ -124,6 +126,8 @@ func (w *watch) reasonToEnd(urgency urgency) error {
 		return errAbandoned
 	case w.exited && !w.family.gone():
 		return errLeftBehind
+	case w.lingers(BootClock()):
+		return errLingers
 	}
 	return nil
 }
@@ -189,6 +193,7 @@ func (w *watch) obey(one word, open bool) {
 		w.words = nil
 		interrupt(w.lock)
 	case one.verb != passSignal:
+	case (signal == syscall.SIGTERM || signal == syscall.SIGINT) && drains(w.lock):
 	case forGroup(signal):
 		if signal == syscall.SIGTERM || signal == syscall.SIGINT {
 			interrupt(w.lock)

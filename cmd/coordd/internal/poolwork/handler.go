@@ -1,0 +1,148 @@
+package poolwork
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/coordd/coordd/client"
+)
+
+var _ client.PoolPreparer = (*Member)(nil)
+
+// awaited names a reply that the command owes. token is 0 for a preparation.
+type awaited struct {
+	partition int
+	token     uint64
+}
+
+// OnPrepare implements client.PoolPreparer.
+func (m *Member) OnPrepare(ctx context.Context, partition int, from client.Member) {
+	m.ask(awaited{partition: partition}, ctx.Done(), notice{
+		Type: "prepare", Partition: partition, Owner: &from.ID, Address: &from.Address,
+	})
+}
+
+// OnDiscard implements client.PoolPreparer.
+func (m *Member) OnDiscard(partition int) { m.send(notice{Type: "discard", Partition: partition}) }
+
+// OnAssigned implements client.PoolHandler.
+func (m *Member) OnAssigned(ctx context.Context, partition int, token uint64) {
+	m.owned.Add(1)
+	context.AfterFunc(ctx, func() {
+		if cause := context.Cause(ctx); !errors.Is(cause, client.ErrHandedOver) {
+			m.lose(cause)
+		}
+	})
+	m.send(notice{Type: "assigned", Partition: partition, Token: token})
+}
+
+// OnRevoked implements client.PoolHandler. The partition is handed over when it returns, so it
+// waits until the command has released the partition or is gone, even if the context has ended.
+func (m *Member) OnRevoked(_ context.Context, partition int, token uint64) {
+	m.ask(awaited{partition, token}, nil, notice{Type: "revoked", Partition: partition, Token: token})
+	m.owned.Add(-1)
+}
+
+// ask sends a message and waits for the reply, until cancel is closed or the command is gone.
+func (m *Member) ask(reply awaited, cancel <-chan struct{}, message notice) {
+	replied := make(chan struct{})
+	m.mu.Lock()
+	m.awaiting[reply] = replied
+	m.mu.Unlock()
+	m.send(message)
+	select {
+	case <-replied:
+	case <-cancel:
+	case <-m.gone:
+	}
+	m.answer(reply)
+}
+
+// answer ends the wait for a reply. It returns false if the reply is not awaited.
+func (m *Member) answer(reply awaited) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	replied, found := m.awaiting[reply]
+	if found {
+		delete(m.awaiting, reply)
+		close(replied)
+	}
+	return found
+}
+
+func (m *Member) send(message notice) {
+	select {
+	case m.outbox <- message:
+	case <-m.gone:
+	}
+}
+
+// write passes messages to the command, and closes its input when the worker has ended.
+func (m *Member) write(first joined) {
+	defer m.input.Close()
+	lines := json.NewEncoder(m.input)
+	// A command that has closed its input never releases a partition, like one that ignores it.
+	_ = lines.Encode(first)
+	pass := func(message notice) {
+		// After a loss, the client may join again before the command is gone.
+		if m.session.Context().Err() == nil || message.Type != "assigned" {
+			_ = lines.Encode(message)
+		}
+	}
+	for {
+		select {
+		case message := <-m.outbox:
+			pass(message)
+		case <-m.gone:
+			return
+		case <-m.worker.Done():
+			for len(m.outbox) > 0 {
+				pass(<-m.outbox)
+			}
+			return
+		}
+	}
+}
+
+// read handles the command's messages.
+func (m *Member) read() {
+	readLines(m.output, func(line []byte, err error) {
+		if err == nil {
+			err = m.handle(line)
+		}
+		if err != nil {
+			fmt.Fprintf(m.stderr, "coordd: ignoring the command's output %.80q: %v\n", line, err)
+		}
+	})
+	m.finish() // it cannot release anything any more
+}
+
+func (m *Member) handle(line []byte) error {
+	r, err := parseRequest(line)
+	if err != nil {
+		return err
+	}
+	if partitions := m.worker.Router().Partitions(); r.Partition != nil &&
+		(*r.Partition < 0 || *r.Partition >= partitions) {
+		return fmt.Errorf("the pool has partitions 0 to %d", partitions-1)
+	}
+	switch r.Type {
+	case "ready":
+		m.answer(awaited{partition: *r.Partition}) // it may have crossed "assigned" or "discard"
+	case "released":
+		if r.token == 0 || !m.answer(awaited{*r.Partition, r.token}) {
+			return errors.New("the partition was not revoked with that token")
+		}
+	case "load":
+		m.worker.AddLoad(*r.Partition, *r.Load)
+	case "lookup":
+		route := m.worker.Router().Lookup(*r.Key)
+		m.send(notice{
+			Type: "owner", Key: r.Key, Partition: route.Partition,
+			Owner: &route.Owner.ID, Address: &route.Owner.Address,
+		})
+	}
+	return nil
+}
