@@ -10,6 +10,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/clients"
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
+	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
 // command is one subcommand.
@@ -50,6 +51,13 @@ func main() {
 func dispatch(ctx context.Context, arguments []string) int {
 	if len(arguments) == 1 && arguments[0] == "client" {
 		if err := clients.Serve(os.Stdin, os.Stdout); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return exitInvalid
+		}
+		return exitValid
+	}
+	if len(arguments) == 2 && arguments[0] == workload.PoolCommandWord {
+		if err := workload.ServePoolCommand(arguments[1], os.Stdin, os.Stdout, os.Stderr); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return exitInvalid
 		}

@@ -39,6 +39,12 @@ func planFlags(set *flag.FlagSet, plan *run.Plan) {
 		"number of partitions of the pool workload; 0 means 64")
 	set.DurationVar(&plan.Pool.EarlyEnd, "early-end", plan.Pool.EarlyEnd, "let the sessions of the "+
 		"pool workload end after this long without a renewal, if gossip has lost their workers too")
+	set.BoolVar(&plan.Pool.Warmup, "warmup", plan.Pool.Warmup,
+		"give the pool workload warm hand-overs")
+	set.BoolVar(&plan.Pool.BalanceLoad, "balance-load", plan.Pool.BalanceLoad,
+		"let the pool workload report skewed load and balance by it")
+	set.BoolVar(&plan.Pool.Commands, "command-workers", plan.Pool.Commands, "add workers under "+
+		"\"coordd pool work\" to the pool workload, and kill and pause their processes")
 	set.StringVar(&plan.LogStore, "log-store", plan.LogStore, "bolt or wal")
 	set.IntVar(&plan.SnapshotEntries, "snapshot-entries", plan.SnapshotEntries,
 		"number of log entries between snapshots")

@@ -74,6 +74,7 @@ type logged struct {
 	Worker     json.RawMessage `json:"worker"`
 	Partitions int             `json:"partitions"`
 	Debounce   int64           `json:"debounce_ms"`
+	Warmup     int64           `json:"warmup_ms"`
 	Grace      int64           `json:"grace_ms"`
 	Weight     int             `json:"weight"`
 
@@ -126,6 +127,7 @@ func (a *logged) command() grants.Command {
 		IfAbsent: a.Condition == "if_absent" && a.Database == 0, Delay: a.Delay, AtLeast: a.AtLeast,
 		Candidate: a.ToWaiter, Pool: optional(a.Pool), Worker: optional(a.Worker),
 		Partitions: a.Partitions, Debounce: a.Debounce, Grace: a.Grace, Weight: a.Weight, Reply: reply,
+		Warmup: a.Warmup,
 	}
 	if a.Session != "" {
 		converted.Bound = a.Session

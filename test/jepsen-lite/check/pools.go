@@ -45,7 +45,8 @@ func atMostOneOwner(run *Run) Result {
 	if run.Log.compacted() {
 		says += "; the begin of the log was compacted away, so what workers were told could not be looked for"
 	}
-	return found("", "ownerships in the log", len(ledger.Granted), says, violations)
+	result := found("", "ownerships in the log", len(ledger.Granted), says, violations)
+	return poolFeaturesOf(run).annotate(result)
 }
 
 // isTaken reports whether a line is a write that the store took.

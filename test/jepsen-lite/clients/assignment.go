@@ -38,6 +38,8 @@ type Assignment struct {
 	// nil: they do not.
 	Pool   workload.PoolPlan `json:"pool,omitzero"`
 	Gossip *Gossip           `json:"gossip,omitempty"`
+	// Coordd is the program that runs command workers.
+	Coordd string `json:"coordd,omitempty"`
 	// Think is how long an actor of fenced-register thinks at most between reading and writing; 0 is workload.DefaultThink.
 	Think time.Duration `json:"think_ns,omitempty"`
 	// Registers is how many registers fenced-register has; 0 is workload.DefaultRegisters.
@@ -113,7 +115,7 @@ func (a Assignment) run(ctx context.Context, writer *history.Writer, clock *bent
 	}
 	around := &workload.Surroundings{
 		Process: a.Process, Cluster: cluster, Clock: clock, Writer: writer, Store: &store.Client{Address: a.Store}, TTL: a.TTL, Think: a.Think, Registers: a.Registers, Patience: a.Patience, Start: a.Start, Seed: a.Seed,
-		Pool: a.Pool,
+		Pool: a.Pool, Commands: workload.CommandSetup{Coordd: a.Coordd, Endpoints: a.Endpoints},
 	}
 	if a.Gossip != nil {
 		gossip, err := workergossip.Join(workergossip.Config{

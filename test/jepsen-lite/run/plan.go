@@ -110,6 +110,10 @@ func (p Plan) poolFaults() (faults []error) {
 		faults = append(faults, fmt.Errorf("--partitions is %d; it lies between 1 and %d",
 			count, mostPartitions))
 	}
+	if p.Pool.Commands && (len(p.Endpoints) > 0 || p.isGuarded() || p.TTL < time.Second) {
+		faults = append(faults, errors.New("--command-workers needs a TTL of at least 1s, and nodes "+
+			"that the harness starts without TLS and passwords"))
+	}
 	early := p.Pool.EarlyEnd
 	if early != 0 && (early < client.MinEarlyEnd || early > p.TTL) {
 		faults = append(faults, fmt.Errorf("--early-end is %v; it lies between %v and the TTL, %v",

@@ -43,6 +43,7 @@ func (p Place) Again(plan Plan) string {
 	add(plan.TTL != defaults.TTL, "--ttl", plan.TTL.String())
 	add(plan.Pool.Partitions != 0, "--partitions", strconv.Itoa(plan.Pool.Partitions))
 	add(plan.Pool.EarlyEnd != 0, "--early-end", plan.Pool.EarlyEnd.String())
+	words = append(words, plan.poolSwitches()...)
 	add(plan.LogStore != defaults.LogStore, "--log-store", plan.LogStore)
 	add(plan.SnapshotEntries != defaults.SnapshotEntries,
 		"--snapshot-entries", strconv.Itoa(plan.SnapshotEntries))
@@ -76,4 +77,18 @@ func quoted(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// poolSwitches returns the flags without a value that turn on features of the pool workload.
+func (p Plan) poolSwitches() (flags []string) {
+	if p.Pool.Warmup {
+		flags = append(flags, "--warmup")
+	}
+	if p.Pool.BalanceLoad {
+		flags = append(flags, "--balance-load")
+	}
+	if p.Pool.Commands {
+		flags = append(flags, "--command-workers")
+	}
+	return flags
 }

@@ -254,13 +254,17 @@ func (r *run) startCluster(ctx context.Context) error {
 	return nil
 }
 
-// guard makes certificates and passwords if a nemesis renews them.
-func (r *run) guard() (*access.Access, error) {
-	wanted := slices.ContainsFunc(r.plan.Nemeses, func(name string) bool {
+// isGuarded reports whether a nemesis needs a cluster with TLS and passwords.
+func (p Plan) isGuarded() bool {
+	return slices.ContainsFunc(p.Nemeses, func(name string) bool {
 		chosen, err := nemesis.Find(name)
 		return err == nil && chosen.Guarded
 	})
-	if !wanted {
+}
+
+// guard makes certificates and passwords if a nemesis renews them.
+func (r *run) guard() (*access.Access, error) {
+	if !r.plan.isGuarded() {
 		return nil, nil
 	}
 	return access.New(filepath.Join(r.place.Out, DataFolder, "access"), nemesis.ClusterName)
@@ -289,7 +293,7 @@ func (r *run) startClients(ctx context.Context) error {
 		Program: r.place.Program, Group: r.group, Writer: r.writer, Tracker: r.tracker, Endpoints: func(place int) []string { return endpoints[place] },
 		Order: clients.Assignment{
 			Store: r.store.Address, Workloads: r.plan.Workloads, TTL: r.plan.TTL, Start: history.Now(), Seed: r.plan.Seed, User: r.plan.User, Password: r.plan.Password,
-			Pool: r.plan.Pool,
+			Pool: r.plan.Pool, Coordd: r.place.Binary,
 		},
 	}
 	if r.plan.Pool.EarlyEnd != 0 {

@@ -26,6 +26,9 @@ const (
 	OpRouted   = "routed"   // a note: a router, Holder, says that ID owns the partition with Token, by version Number of its table
 	OpEnded    = "ended"    // a note: a worker ended although nobody had asked it to
 	OpServed   = "served"   // a note: the worker ID served a router's request under Token
+
+	// OpHarmed is a note: a command worker is ended, and Value says how.
+	OpHarmed = "harmed"
 )
 
 const (
@@ -52,6 +55,11 @@ type PoolPlan struct {
 	// EarlyEnd is the time without a renewal after which the sessions of workers agree to end, if the
 	// nodes' gossip misses them too. 0: they do not, and take no part in the gossip.
 	EarlyEnd time.Duration `json:"early_end_ns,omitempty"`
+	// Warmup turns warm hand-overs on, and BalanceLoad balancing by load.
+	Warmup      bool `json:"warmup,omitempty"`
+	BalanceLoad bool `json:"balance_load,omitempty"`
+	// Commands adds a worker under "coordd pool work" to each client process.
+	Commands bool `json:"commands,omitempty"`
 }
 
 // Count is how many partitions the pool has.
@@ -71,6 +79,13 @@ func PoolPartition(key string) (partition int, ok bool) {
 func poolActor(ctx context.Context, a *Actor) {
 	switch a.number {
 	case 0:
+		var commands sync.WaitGroup
+		defer commands.Wait()
+		if a.Pool.Commands {
+			const number = -1 // no other actor has it
+			runner := NewActor(a.Surroundings, a.workload, number)
+			commands.Go(func() { runner.runCommands(ctx, commandWorkerPrefix+a.Process) })
+		}
 		a.lookUpOwners(ctx)
 	case 1:
 		a.workAs(ctx, fmt.Sprintf("pool/%s", a.Process), 0)
@@ -164,8 +179,7 @@ func (m *membership) join(ctx context.Context, grace time.Duration) bool {
 	limit, cancel := context.WithTimeout(ctx, a.patience()) // ends with the actor, since an id may be in use for long
 	defer cancel()
 	pool := a.Cluster.Pool(PoolName)
-	settings := client.PoolSettings{Partitions: a.Pool.Count(), Debounce: poolDebounce}
-	if _, err := pool.Create(limit, settings); err != nil {
+	if _, err := pool.Create(limit, a.Pool.settings()); err != nil {
 		return false
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
@@ -174,7 +188,7 @@ func (m *membership) join(ctx context.Context, grace time.Duration) bool {
 	}
 	config := client.WorkerConfig{
 		ID: m.id, Address: listener.Addr().String(), Grace: grace,
-		Session: client.SessionOptions{TTL: a.TTL},
+		Session: client.SessionOptions{TTL: a.TTL}, ManualLoad: true,
 	}
 	if a.Gossip != nil && m.id != staticWorker { // gossip tells of one worker for each process
 		config.Gossip, config.Session.EarlyEnd = a.Gossip, a.Pool.EarlyEnd
@@ -188,6 +202,9 @@ func (m *membership) join(ctx context.Context, grace time.Duration) bool {
 	}
 	m.keys = keysOf(a.Pool.Count(), m.worker.Partition)
 	m.serve(listener)
+	if a.Pool.BalanceLoad {
+		go m.addLoad()
+	}
 	return true
 }
 

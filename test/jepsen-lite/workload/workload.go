@@ -62,6 +62,8 @@ type Surroundings struct {
 	// gossip; nil for none.
 	Pool   PoolPlan
 	Gossip client.WorkerGossip
+	// Commands is used if Pool.Commands is set.
+	Commands CommandSetup
 	// Think is how long an actor of fenced-register thinks at most between reading and writing; 0 is DefaultThink.
 	Think time.Duration
 	// Registers is how many it has; 0 is DefaultRegisters.

@@ -46,6 +46,7 @@ type Command struct {
 	Pool, Worker string
 	Partitions   int
 	Debounce     int64
+	Warmup       int64
 	Grace        int64
 	Weight       int
 
@@ -84,6 +85,7 @@ const (
 	sessionKeep  = "session_keepalive"
 	sessionRenew = "session_renew"
 	poolCreate   = "pool_create"
+	poolPolicy   = "pool_create_with_policy"
 	poolAlter    = "pool_alter"
 	poolJoin     = "pool_join"
 	poolLeave    = "pool_leave"

@@ -3,10 +3,14 @@ package grants
 // pool holds the workers of a pool and the owners of its partitions.
 type pool struct {
 	debounce int64
-	pinned   bool
-	workers  map[string]*worker
-	owners   map[int]Assignment
-	parts    int
+	// warmup is the timeout of a preparation, and moved the time of the last change of the table or
+	// rebalance. A worker may own nothing until an expiry has run at moved + warmup.
+	warmup, moved int64
+	warmedUp      bool
+	pinned        bool
+	workers       map[string]*worker
+	owners        map[int]Assignment
+	parts         int
 	// changed is the time of the last membership or settings change. settled reports that the
 	// rebalance due after it has run.
 	changed  int64
@@ -66,11 +70,16 @@ func (j *Judge) judgePools(entry Entry, commands []indexed) {
 					change.Pool, entry.Index, part.Partition, part.Owner, p.away)
 			}
 			p.owners[part.Partition] = part
+			p.moved, p.warmedUp = entry.NowMS, false
 		}
 	}
 	ended := expiredAll(commands)
 	for _, id := range sortedKeys(j.pools) {
 		p := j.pools[id]
+		if !p.settled {
+			p.moved, p.warmedUp = entry.NowMS, false
+		}
+		p.warmedUp = p.warmedUp || p.warmup == 0 || ended && p.moved+p.warmup <= entry.NowMS
 		p.settled = p.settled || ended && p.changed+p.debounce <= entry.NowMS
 		j.judgeShares(entry, id, p)
 	}
@@ -128,8 +137,8 @@ func (j *Judge) applyCommand(now int64, c *Command) {
 	}
 	p := j.pool(c.Pool)
 	switch c.Kind {
-	case poolCreate:
-		p.parts, p.debounce = c.Partitions, c.Debounce
+	case poolCreate, poolPolicy:
+		p.parts, p.debounce, p.warmup = c.Partitions, c.Debounce, max(p.warmup, c.Warmup)
 	case poolAlter:
 		p.debounce = max(p.debounce, c.Debounce)
 		p.markChanged(now, "")
@@ -235,6 +244,9 @@ func (p *pool) unowned() map[int]bool {
 
 // idleWorkers returns the workers that own nothing although their share is at least one partition.
 func (p *pool) idleWorkers() map[string]bool {
+	if !p.warmedUp {
+		return nil
+	}
 	idle := map[string]bool{}
 	total := 0
 	for id, w := range p.workers {

@@ -115,3 +115,13 @@ func TestReservationEndsWhenReturnedWorkerLeaves(t *testing.T) {
 		t.Error("the reservation survived the worker's leave")
 	}
 }
+
+func TestNewcomerMayBeIdleOnlyDuringWarmup(t *testing.T) {
+	waiting := func(warmup int64) *logBuilder {
+		w := poolLog{begin()}
+		w.entry(one(Command{Kind: poolPolicy, Pool: "p", Partitions: 4, Debounce: 100, Warmup: warmup}))
+		return w.joins("a", 1).owners("a", "a", "a", "a").joins("b", 1).waits(8).logBuilder
+	}
+	checkLog(t, "within the warm-up", waiting(60_000), "")
+	checkLog(t, "after the warm-up", waiting(100), "worker b has owned nothing")
+}
