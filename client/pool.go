@@ -209,7 +209,8 @@ func poolInfoOf(answer wire.Value) PoolInfo {
 	for _, one := range f.list("workers") {
 		w := mapOf(one)
 		info.Workers = append(info.Workers, WorkerInfo{ID: w.text("worker"), Zone: w.text("zone"), Address: w.text("address"), Session: w.text("session"), Epoch: w.text("epoch"), State: w.text("state"),
-			Weight: int(w.number("weight")), Owned: int(w.number("owned")), Draining: int(w.number("draining")), Target: int(w.number("target")),
+			Weight: int(w.number("weight")), Owned: int(w.number("owned")),
+			Draining: int(w.number("draining")), Target: int(w.number("target")),
 			Preparing: int(w.number("preparing")), Load: w.number("load")})
 	}
 	return info

@@ -126,7 +126,8 @@ func longestGap(workers []*client.Worker, change func()) (longest time.Duration)
 // The times are those of a synctest bubble, so they do not depend on the machine.
 func TestWarmHandoverServesWhileNextOwnerLoads(t *testing.T) {
 	for warmup, wantGap := range map[time.Duration]bool{0: true, time.Minute: false} {
-		withPolicy(t, client.PoolSettings{Warmup: warmup, Moves: 4}, func(t *testing.T, pool *client.Pool) {
+		settings := client.PoolSettings{Warmup: warmup, Moves: 4}
+		withPolicy(t, settings, func(t *testing.T, pool *client.Pool) {
 			world := newOwners(t)
 			first := join(t, pool, client.WorkerConfig{ID: "a"}, newWarmer(world, "a", time.Second))
 			settled(t, pool, world)
@@ -150,7 +151,8 @@ func TestWarmHandoverServesWhileNextOwnerLoads(t *testing.T) {
 }
 
 func TestPreparationIsInterruptedOrDiscarded(t *testing.T) {
-	withPolicy(t, client.PoolSettings{Warmup: time.Hour, Moves: 4}, func(t *testing.T, pool *client.Pool) {
+	settings := client.PoolSettings{Warmup: time.Hour, Moves: 4}
+	withPolicy(t, settings, func(t *testing.T, pool *client.Pool) {
 		world := newOwners(t)
 		first := join(t, pool, client.WorkerConfig{ID: "a"}, &watcher{world: world, name: "a"})
 		settled(t, pool, world)

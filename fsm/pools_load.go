@@ -66,7 +66,8 @@ func (e *effects) reportLoads(op command.PoolReport) command.Reply {
 	if interval > 0 {
 		accepted = p.addSamples(op, interval/4)
 	}
-	if accepted > 0 && policy.Balance == command.BalanceLoad && policy.balanced.Add(interval) <= s.now {
+	due := policy.Balance == command.BalanceLoad && policy.balanced.Add(interval) <= s.now
+	if due && accepted > 0 {
 		policy.balanced = s.now
 		s.policies.put(p.name, policy)
 		if next := p.balanced(p.target()); next != p.target() {
@@ -172,7 +173,9 @@ func (n *census) noteLoad(partition int, owner string, load uint64) {
 		return
 	}
 	n.hottest = append(n.hottest, hotPartition{partition, owner, load})
-	slices.SortStableFunc(n.hottest, func(a, b hotPartition) int { return cmp.Compare(b.load, a.load) })
+	slices.SortStableFunc(n.hottest, func(a, b hotPartition) int {
+		return cmp.Compare(b.load, a.load)
+	})
 	n.hottest = n.hottest[:min(len(n.hottest), command.HottestListed)]
 }
 

@@ -38,10 +38,14 @@ func (s *scenario) policyOp(member command.PoolMember, record poolRecord) comman
 
 // goldenPolicyOps has each op of warm hand-overs and load reports.
 func goldenPolicyOps(session command.SessionID) []command.Op {
-	member := command.PoolMember{Pool: "warm", Worker: "w1", Session: session, SecretHash: scenarioSecret}
+	member := command.PoolMember{
+		Pool: "warm", Worker: "w1", Session: session, SecretHash: scenarioSecret,
+	}
 	other := member
 	other.Worker = "w2"
-	create := command.PoolCreate{Pool: "warm", Partitions: 4, Settings: command.PoolSettings{Drain: 100}}
+	create := command.PoolCreate{
+		Pool: "warm", Partitions: 4, Settings: command.PoolSettings{Drain: 100},
+	}
 	policy := command.PoolPolicy{Warmup: 900, Balance: command.BalanceLoad, Report: 200, Tolerance: 5}
 	return []command.Op{
 		command.PoolCreateWithPolicy{Create: create, Policy: policy},
@@ -63,19 +67,24 @@ func (s *scenario) fillPolicyTables() {
 	const name = "loaded"
 	s.seal(command.SessionOpen{SecretHash: scenarioSecret, TTLMilliseconds: 70_000},
 		command.PoolCreateWithPolicy{
-			Create: command.PoolCreate{Pool: name, Partitions: 8, Settings: command.PoolSettings{Drain: 100}},
+			Create: command.PoolCreate{
+				Pool: name, Partitions: 8, Settings: command.PoolSettings{Drain: 100},
+			},
 			Policy: command.PoolPolicy{Warmup: 60_000, Balance: command.BalanceLoad, Report: 100},
 		})
 	session := command.SessionID{Index: s.index}
 	var joins, reports []command.Op
 	for i, id := range []string{"idle", "busy"} {
-		member := command.PoolMember{Pool: name, Worker: id, Session: session, SecretHash: scenarioSecret}
+		member := command.PoolMember{
+			Pool: name, Worker: id, Session: session, SecretHash: scenarioSecret,
+		}
 		report := command.PoolReport{Member: member}
 		for partition := range uint32(8) {
 			report.Loads = append(report.Loads,
 				command.PartitionLoad{Partition: partition, Load: uint64(100 + i*int(partition))})
 		}
-		joins, reports = append(joins, command.PoolJoin{Member: member, Weight: 1}), append(reports, report)
+		joins = append(joins, command.PoolJoin{Member: member, Weight: 1})
+		reports = append(reports, report)
 	}
 	s.seal(joins...)
 	for range 4 {

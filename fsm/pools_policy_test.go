@@ -195,7 +195,9 @@ func TestPolicyIsCheckedAndCompared(t *testing.T) {
 	}
 	for _, bad := range []command.PoolPolicy{{Warmup: -1}, {Report: 99}, {Tolerance: 201}} {
 		reply := w.seal(command.PoolAlterWithPolicy{
-			Alter:  command.PoolAlter{Pool: w.pool, Fields: command.PoolMoves, Settings: command.PoolSettings{Moves: 7}},
+			Alter: command.PoolAlter{
+				Pool: w.pool, Fields: command.PoolMoves, Settings: command.PoolSettings{Moves: 7},
+			},
 			Fields: command.AllPolicyFields, Policy: bad,
 		})[0]
 		if !reply.IsError() || w.record().settings.Moves != 0 {

@@ -171,11 +171,20 @@ func (b *balancer) choose(from *bearer, excess, room int64) (index int, fits boo
 // displace moves a large partition to a member that has no room for it, but can make room by
 // giving away small ones. It returns false if no such move is a clear improvement.
 func (b *balancer) displace(from *bearer) bool {
+	// With different shares, the relatively emptiest member may be too small for the partition.
+	candidates := []*bearer{
+		slices.MinFunc(b.members, func(x, y *bearer) int {
+			return cmp.Compare(x.fill(x.bulk), y.fill(y.bulk))
+		}),
+		slices.MinFunc(b.members, func(x, y *bearer) int {
+			return cmp.Compare(x.bulk-x.share, y.bulk-y.share)
+		}),
+	}
 	var to *bearer
 	index, best := 0, from.fill(from.bulk-max(from.slack, from.noise))
 	for i := len(from.movable) - 1; i >= 0 && b.loadOf(from.movable[i]) > from.slack; i-- {
 		load := b.loadOf(from.movable[i])
-		for _, m := range b.members {
+		for _, m := range candidates {
 			if worse := max(from.fill(from.bulk-load), m.fill(m.bulk+load)); worse < best {
 				to, index, best = m, i, worse
 			}

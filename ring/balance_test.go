@@ -185,7 +185,8 @@ func TestNextScaledKeepsTheBalance(t *testing.T) {
 		t.Errorf("the same members moved %d partitions", countMoves(table, same))
 	}
 	if left, _ := table.NextScaled(members[1:]); countMoves(table, left) != table.Held(0) {
-		t.Errorf("a member with %d partitions left, and %d moved", table.Held(0), countMoves(table, left))
+		t.Errorf("a member with %d partitions left, and %d moved",
+			table.Held(0), countMoves(table, left))
 	}
 	joined, _ := table.NextScaled(append(members, Member{ID: "x", Weight: 1}))
 	slot, _ := joined.Slot("x")
@@ -208,7 +209,8 @@ func TestBalanceConverges(t *testing.T) {
 		}
 		for range 3 {
 			var members []Member
-			for _, id := range rapid.SliceOfNDistinct(rapid.IntRange(0, 9), 1, 8, rapid.ID).Draw(t, "ids") {
+			ids := rapid.SliceOfNDistinct(rapid.IntRange(0, 9), 1, 8, rapid.ID)
+			for _, id := range ids.Draw(t, "ids") {
 				weight := rapid.SampledFrom([]uint32{1, 1, 3, MaxWeight}).Draw(t, "weight")
 				members = append(members, Member{fmt.Sprint(id), fmt.Sprint(id % 3), weight})
 			}
@@ -245,5 +247,27 @@ func TestBalanceGoldenVector(t *testing.T) {
 	}
 	if got := xxhash.Sum64(all.Bytes()); got != 0x8357ca1089f15d61 {
 		t.Errorf("the digest is %#x", got)
+	}
+}
+
+// Balance runs inside the state machine, so its largest case must stay short.
+func BenchmarkBalanceLargestTable(b *testing.B) {
+	var ids []string
+	for i := range 1024 {
+		ids = append(ids, fmt.Sprint(i))
+	}
+	table, _ := Empty(WithPartitions(MaxPartitions))
+	table, _ = table.Next(Equal(ids...))
+	values := make([]uint64, MaxPartitions)
+	for p := range values {
+		values[p] = 1000 + mix(uint64(p))%1000*uint64(1+table.OwnerOf(p)%2)
+	}
+	loads := steadyLoads(values...)
+	for _, tolerance := range []int{1, 10, 200} {
+		b.Run(fmt.Sprint("tolerance ", tolerance), func(b *testing.B) {
+			for b.Loop() {
+				table.Balance(loads, BalanceOptions{Tolerance: tolerance})
+			}
+		})
 	}
 }

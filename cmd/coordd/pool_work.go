@@ -128,7 +128,9 @@ func errPoolWorkUsage() error {
 }
 
 // join joins the pool, in the keeper.
-func (r *poolWorkRequest) join(ctx context.Context, env *cli.Env) (underlock.Lock, []string, error) {
+func (r *poolWorkRequest) join(
+	ctx context.Context, env *cli.Env,
+) (underlock.Lock, []string, error) {
 	if r.previous != nil && r.previous.Final() != nil {
 		// Not wrapped, because outlast would take a loss for an outage and try again.
 		return nil, nil, cli.Fail(cli.ExitLost,

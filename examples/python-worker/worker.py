@@ -46,7 +46,8 @@ class Database:
         self.db.executescript("""
             PRAGMA synchronous = OFF;
             CREATE TABLE IF NOT EXISTS parts (part INTEGER PRIMARY KEY, token INT, version INT);
-            CREATE TABLE IF NOT EXISTS views (page TEXT PRIMARY KEY, part INT, count INT, version INT);
+            CREATE TABLE IF NOT EXISTS views (
+                page TEXT PRIMARY KEY, part INT, count INT, version INT);
             CREATE INDEX IF NOT EXISTS changes ON views (part, version);
         """)
 

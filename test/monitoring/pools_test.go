@@ -53,10 +53,11 @@ func (w *world) breakPools() {
 	opened, _ := c.do("SESSION.OPEN PX 600000")
 	id, _ := opened.Lookup("session")
 	secret, _ := opened.Lookup("secret")
+	session := fmt.Sprintf("SESSION %s %s", id.Text, secret.Text)
 	do := func(commands ...string) {
 		w.t.Helper()
 		for _, command := range commands {
-			command = strings.Replace(command, "SESSION", fmt.Sprintf("SESSION %s %s", id.Text, secret.Text), 1)
+			command = strings.Replace(command, "SESSION", session, 1)
 			if reply, err := c.do(command); err != nil || reply.Err() != nil {
 				w.t.Fatalf("%s: %v, %v", command, err, reply.Err())
 			}

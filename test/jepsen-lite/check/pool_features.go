@@ -76,7 +76,7 @@ func (f poolFeatures) annotate(result Result) Result {
 	add(f.warms, f.ready, "%d partitions were prepared in time", f.ready)
 	add(f.balances, f.rebalances, "at least %d of %d load reports changed the pool",
 		f.rebalances, f.reports)
-	add(f.harmed > 0, f.commandGrants, "%d ownerships were those of commands, which were ended %d times",
-		f.commandGrants, f.harmed)
+	add(f.harmed > 0, f.commandGrants,
+		"%d ownerships were those of commands, which were ended %d times", f.commandGrants, f.harmed)
 	return result
 }

@@ -115,7 +115,8 @@ func (c poolCommand) handle(m commandMessage) (replies []commandMessage) {
 	case "revoked":
 		delete(c.owned, m.Partition)
 		c.tell(history.Event{Op: OpRevoked, Key: key, Token: m.Token, Until: history.Now()})
-		replies = append(replies, commandMessage{Type: "released", Partition: m.Partition, Token: m.Token})
+		replies = append(replies,
+			commandMessage{Type: "released", Partition: m.Partition, Token: m.Token})
 	}
 	return replies
 }

@@ -115,7 +115,9 @@ func (a *Actor) relay(output io.Reader, started chan<- commandStart) {
 }
 
 // harm applies one of commandFaults.
-func (a *Actor) harm(ctx context.Context, id string, front int, of commandStart, gone <-chan struct{}) {
+func (a *Actor) harm(
+	ctx context.Context, id string, front int, of commandStart, gone <-chan struct{},
+) {
 	fault := commandFaults[a.Random.IntN(len(commandFaults))]
 	a.Record.Note(history.Event{Op: OpHarmed, Key: PoolName, Holder: id, Value: fault})
 	signal := func(pid int, signal syscall.Signal) {

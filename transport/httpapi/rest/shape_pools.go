@@ -73,10 +73,14 @@ var (
 		{name: "owned", is: aNumber, about: "partitions that it owns"}, pDraining,
 		{name: "target", is: aNumber, about: "partitions that it should own"}, pSince,
 		pPreparing, pWorkerLoad}}
-	poolInfoShape = &shape{"PoolInfo", "A pool with its workers.", join(poolProperties, []property{{name: "workers", is: objects, of: workerShape, about: "in order of their ids"},
-		pHottest})}
-	memberShape = &shape{"PoolMember", "A member of a pool, for those who route to it.", []property{pWorkerID, pZone, pAddress}}
-	ownedShape  = &shape{"Partition", "Who owns a partition.", []property{{name: "partition", is: aNumber, about: "its number"}, pOwnerID, pPartToken, pPartState}}
+	poolInfoShape = &shape{"PoolInfo", "A pool with its workers.", join(poolProperties, []property{
+		{name: "workers", is: objects, of: workerShape, about: "in order of their ids"}, pHottest,
+	})}
+	memberShape = &shape{"PoolMember", "A member of a pool, for those who route to it.",
+		[]property{pWorkerID, pZone, pAddress}}
+	ownedShape = &shape{"Partition", "Who owns a partition.", []property{
+		{name: "partition", is: aNumber, about: "its number"}, pOwnerID, pPartToken, pPartState,
+	}}
 
 	poolTableShape = &shape{"PoolTable", "Who owns what. A whole table lists the partitions that were ever granted; all others are free with token 0.", []property{
 		pPool, pIncarnation, pPartitions,
