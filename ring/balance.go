@@ -125,7 +125,7 @@ func (b *balancer) relieveAbove(slacks int64) {
 	})
 	slices.SortStableFunc(b.queue, compareRoom)
 	for i := 0; i < len(b.queue); i++ { // displace appends to the queue
-		b.relieve(b.queue[i], slacks)
+		b.relieve(b.queue[i])
 	}
 }
 
@@ -133,20 +133,24 @@ func compareRoom(a, b *bearer) int { return cmp.Compare(a.room(), b.room()) }
 
 // relieve moves partitions away from a member until it is near its share, or near the load of the
 // large partitions that it has to keep.
-func (b *balancer) relieve(from *bearer, slacks int64) {
+func (b *balancer) relieve(from *bearer) {
 	slices.SortFunc(from.movable, func(p, q uint16) int {
 		return cmp.Or(cmp.Compare(b.loadOf(p), b.loadOf(q)), cmp.Compare(p, q))
 	})
-	goal, stuck := from.share+from.slack, false
+	goal, stuck, initial := from.share+from.slack, false, from.load
 	for from.load > goal && from.held > 1 && b.movesLeft > 0 {
 		to := slices.MaxFunc(b.members, compareRoom)
 		i, fits := b.choose(from, from.load-goal, to.room())
 		switch {
 		case !stuck && from.bulk > goal && (!fits || b.loadOf(from.movable[i]) <= from.slack):
 			// Giving away small partitions cannot be enough.
-			if stuck = !b.displace(from); stuck {
-				goal = from.bulk + slacks*from.slack
+			if b.displace(from) {
+				continue
 			}
+			if from.load == initial && from.load <= from.bulk+2*from.slack {
+				return // it is within the tolerance of what it has to keep
+			}
+			goal, stuck = from.bulk+from.slack, true
 		case fits:
 			b.move(from, i, to)
 		default:

@@ -155,6 +155,23 @@ func TestBalanceSeparatesHotPartitionsUnlessPinned(t *testing.T) {
 	}
 }
 
+// A member that cannot get near its share does not give away small partitions for a negligible gain
+// whenever another member is relieved.
+func TestBalanceLeavesOwnerOfHotPartitionAlone(t *testing.T) {
+	table := tableOfWorkers(t, 4, 400)
+	values := make([]uint64, 400)
+	for slot, load := range []uint64{2, 30, 10, 10} {
+		for p := range table.PartitionsOf(slot) {
+			values[p] = load
+		}
+	}
+	values[slices.Collect(table.PartitionsOf(0))[0]] = 3000
+	next := table.Balance(steadyLoads(values...), BalanceOptions{Tolerance: 10, MaxMoves: 400})
+	if next.Held(0) != 100 || next.Held(1) == 100 {
+		t.Errorf("the members hold %d and %d partitions", next.Held(0), next.Held(1))
+	}
+}
+
 func TestBalanceWaitsForSamplesOfEveryPartition(t *testing.T) {
 	table := tableOfWorkers(t, 2, 8)
 	values := make([]uint64, 8)
