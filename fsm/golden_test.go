@@ -129,6 +129,7 @@ func goldenLog(t *testing.T) []byte {
 		s.step()
 	}
 	s.seal(command.SessionOpenEarly{SecretHash: scenarioSecret, TTLMilliseconds: 80_000, EarlyMilliseconds: 2000})
+	s.fillPolicyTables()
 	s.fillHoldTables()
 	s.seal(blockingPop("golden:queue"), blockingPop("golden:queue"), push("golden:queue", "a"))
 	s.fillEveryTable(s.fillPoolTables())
@@ -226,6 +227,7 @@ func goldenOps(t *testing.T) []command.Op {
 	ops = append(ops, goldenPoolOps(session)...)
 	ops = append(ops, goldenCapacityOps()...)
 	ops = append(ops, goldenHoldOps(session)...)
+	ops = append(ops, goldenPolicyOps(session)...)
 	ops = append(ops, goldenCollectionOps()...)
 	ops = append(ops, blockingPop("golden:jobs"), push("golden:jobs", "a"),
 		command.PopFinish{Waiter: command.WaiterID{Index: 1}, Discard: true})

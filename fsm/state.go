@@ -48,6 +48,7 @@ type state struct {
 	versions  *table[uint32, uint64]           // machine version -> log index at which it was raised
 	earlyEnds *table[command.SessionID, int64] // live session that agreed to an early end -> how long it must be silent before, in ms
 	poolTables
+	policyTables
 	collectionTables
 	popTables
 
@@ -104,6 +105,7 @@ func newState() *state {
 	})
 	s.versions = newVersionTable(s)
 	s.poolTables = newPoolTables(j)
+	s.policyTables = newPolicyTables(j)
 	s.collectionTables = newCollectionTables(j)
 	s.popTables = newPopTables(j)
 	s.narrowSearches()
@@ -135,6 +137,7 @@ func (s *state) tables() []anyTable {
 		s.poolTables.list(),
 		s.collectionTables.list(),
 		s.popTables.list(),
+		s.policyTables.list(),
 	)
 }
 
