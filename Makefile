@@ -109,6 +109,12 @@ rules: ## take out each rule against a safety case, and demand that its test fai
 pages: ## type the commands of every documentation page, and compare what happens
 	go run ./test/pages $(ARGS)
 
+.PHONY: reference
+reference: ## generate the reference pages of settings, commands, metrics, errors, routes and limits
+	go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/coordd/internal/serve ./transport/resp \
+		./transport/httpapi/rest ./test/pages -rewrite-pages
+	go test -vet=off -count=1 ./test/limits -update
+
 .PHONY: workers
 workers: ## twenty worker processes share a pool while they and the leader are killed
 	go run ./test/jepsen-lite pools $(ARGS)

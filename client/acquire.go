@@ -205,7 +205,8 @@ func grantOf(answer wire.Value, names []string) (grant, error) {
 		permits: int(f.number("permits")), limit: int(f.number("limit")), untilMs: f.number("until_ms"), waited: f.span("waited_ms"),
 	}
 	if g.token == 0 || g.waiter == "" {
-		return grant{}, errors.New("the answer has no token or waiter; is this a coordd cluster, of a version that this client knows?")
+		return grant{}, errors.New(
+			"the reply has no token or waiter; is this a coordd cluster of a supported version?")
 	}
 	return g, nil
 }

@@ -53,7 +53,9 @@ func (c *Client) Check(ctx context.Context, holds ...Hold) (checked []Checked, e
 		checked = append(checked, Checked{Name: f.text("name"), Valid: f.flag("valid"), State: f.text("state"), Mode: Mode(f.text("mode")), Token: f.token("token"), Remaining: f.span("remaining_ms")})
 	}
 	if len(checked) != len(holds) {
-		return nil, fmt.Errorf("the cluster answered %d checks to a question about %d holds; is it of a version that this client knows?", len(checked), len(holds))
+		return nil, fmt.Errorf(
+			"the cluster returned %d results for %d holds; is its version supported by this client?",
+			len(checked), len(holds))
 	}
 	return checked, nil
 }

@@ -147,7 +147,7 @@ func (c *connection) alive() bool {
 	}
 }
 
-var errRetired = errors.New("left for another endpoint")
+var errRetired = errors.New("switched to another endpoint")
 
 // retire lets the connection end once the requests under way have been answered or given up.
 func (c *connection) retire() {
@@ -221,7 +221,7 @@ func (c *connection) gather(buffer []byte, next *call) []byte {
 	}
 }
 
-var errUnasked = errors.New("the node sent an answer that nothing had asked for")
+var errUnasked = errors.New("the node sent an unexpected reply")
 
 func (c *connection) read() {
 	replies := wire.NewReplies(c.socket, wire.ReplyLimits{})

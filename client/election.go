@@ -119,7 +119,7 @@ func (l *Leadership) Proclaim(ctx context.Context, value string) error {
 func (l *Leadership) Resign(ctx context.Context) error { return l.Release(ctx) }
 
 // ErrNoCandidate says that nobody of that name waits to lead.
-var ErrNoCandidate = errors.New("no candidate of that name waits")
+var ErrNoCandidate = errors.New("no candidate with that name is waiting")
 
 // Transfer hands the leadership to a candidate out of turn: to the one with that id or, failing that, the first of that name. Stop the work of a leader before: the context ends before the
 // cluster is asked. When nobody of that name waits the error is ErrNoCandidate and the leader leads on, unless the candidate went away in that very moment: then the leadership is resigned.

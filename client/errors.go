@@ -44,7 +44,7 @@ type UnreachableError struct {
 func (e *UnreachableError) Error() string {
 	fate := "nothing was sent"
 	if e.Sent {
-		fate = "whether it took effect is not known"
+		fate = "it may or may not have taken effect"
 	}
 	return fmt.Sprintf("no answer after %d attempts (%s): %v", e.Attempts, fate, e.Cause)
 }
@@ -80,6 +80,9 @@ type HeldError struct {
 // Error implements error.
 func (e *HeldError) Error() string {
 	text := fmt.Sprintf("lock %q is held by %s", e.Name, e.Holder)
+	if e.Holder == "another" { // the cluster did not name the holder
+		text += " client"
+	}
 	if e.Reserved != "" {
 		return fmt.Sprintf("lock %q is reserved (%s) for %v more; %d waiting", e.Name, e.Reserved, e.Until, e.Queued)
 	}
@@ -138,19 +141,19 @@ func (e *LostError) reason() string {
 	case LossUnrenewed:
 		text = "no keepalive was answered in time"
 	case LossSessionEnded:
-		text = "the cluster does not know the session any more"
+		text = "the session has expired or was closed"
 	case LossKilled:
 		text = "the session was ended by an operator"
 	case LossForced:
-		text = "its hold was ended by force"
+		text = "it was force-unlocked"
 	case LossMaxHold:
-		text = "it was held for as long as its max hold allows"
+		text = "it reached its maximum hold time"
 	case LossExpired:
-		text = "its time was over"
+		text = "its TTL expired"
 	case LossAdopted:
 		text = "another process has adopted the session"
 	case LossReassigned:
-		text = "it was given on at once"
+		text = "it was granted to the next holder immediately"
 	default:
 		text = strings.ReplaceAll(string(e.Reason), "_", " ")
 	}

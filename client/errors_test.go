@@ -68,13 +68,27 @@ func TestDetailsThatCannotBeRead(t *testing.T) {
 
 func TestLossesSayHow(t *testing.T) {
 	for want, loss := range map[string]*LostError{
-		`session 8-0 and every lock it held are lost: no keepalive was answered in time`:              {Session: "8-0", Reason: LossUnrenewed},
-		`session 8-0 and every lock it held are lost: the session was ended by an operator: stuck`:    {Session: "8-0", Reason: LossKilled, Why: "stuck"},
-		`lock "job" (token 7) is lost: its hold was ended by force by ann: stuck`:                     {Name: "job", Token: 7, Reason: LossForced, Actor: "ann", Why: "stuck"},
-		`lock "job" (token 7) is lost: it was held for as long as its max hold allows`:                {Name: "job", Token: 7, Reason: LossMaxHold},
-		`lock "job" (token 7) is lost: its time was over`:                                             {Name: "job", Token: 7, Reason: LossExpired},
-		`session 8-0 and every lock it held are lost: the cluster does not know the session any more`: {Session: "8-0", Reason: LossSessionEnded},
-		`lock "job" (token 7) is lost: handed on by fate`:                                             {Name: "job", Token: 7, Reason: "handed_on", Actor: "fate"},
+		`session 8-0 and every lock it held are lost: no keepalive was answered in time`: {
+			Session: "8-0", Reason: LossUnrenewed,
+		},
+		`session 8-0 and every lock it held are lost: the session was ended by an operator: stuck`: {
+			Session: "8-0", Reason: LossKilled, Why: "stuck",
+		},
+		`lock "job" (token 7) is lost: it was force-unlocked by ann: stuck`: {
+			Name: "job", Token: 7, Reason: LossForced, Actor: "ann", Why: "stuck",
+		},
+		`lock "job" (token 7) is lost: it reached its maximum hold time`: {
+			Name: "job", Token: 7, Reason: LossMaxHold,
+		},
+		`lock "job" (token 7) is lost: its TTL expired`: {
+			Name: "job", Token: 7, Reason: LossExpired,
+		},
+		`session 8-0 and every lock it held are lost: the session has expired or was closed`: {
+			Session: "8-0", Reason: LossSessionEnded,
+		},
+		`lock "job" (token 7) is lost: handed on by fate`: {
+			Name: "job", Token: 7, Reason: "handed_on", Actor: "fate",
+		},
 	} {
 		if loss.Error() != want || !errors.Is(fmt.Errorf("x: %w", loss), ErrLost) {
 			t.Errorf("got %q, want %q", loss, want)

@@ -114,7 +114,8 @@ func (h *Held) Release(ctx context.Context) error {
 	case <-h.released:
 		return h.failure
 	case <-ctx.Done():
-		return fmt.Errorf("releasing lock %q (token %d): it goes on in the background: %w", h.Name(), h.Token(), context.Cause(ctx))
+		return fmt.Errorf("releasing lock %q (token %d): the release continues in the background: %w",
+			h.Name(), h.Token(), context.Cause(ctx))
 	}
 }
 

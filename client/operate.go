@@ -44,7 +44,8 @@ func (c *Client) ForceUnlock(ctx context.Context, name string, force Force) (For
 	return Forced{Ended: int(f.number("ended")), FreesIn: f.distance("until_ms", f.number("now_ms"))}, nil
 }
 
-var errNoReason = errors.New("a reason is required: it is kept in the history and told to the holder")
+var errNoReason = errors.New(
+	"a reason is required: it is recorded in the history and shown to the holder")
 
 // SessionInfo is what the cluster knows of a session.
 type SessionInfo struct {

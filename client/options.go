@@ -93,7 +93,8 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	var faults []error
 	if len(o.Endpoints) == 0 {
-		faults = append(faults, errors.New("Endpoints is empty; give the host:port of at least one node's Redis door"))
+		faults = append(faults, errors.New(
+			"Endpoints is empty; give the host:port of at least one node's Redis port"))
 	}
 	if o.Dialer == nil {
 		for _, endpoint := range o.Endpoints {

@@ -21,7 +21,7 @@ type Pipe struct {
 // NewPipe makes a pipe. Both ends may be used at once: a dial waits until somebody accepts it.
 func NewPipe() *Pipe { return &Pipe{waiting: make(chan net.Conn), closed: make(chan struct{})} }
 
-var errPipeClosed = errors.New("nobody serves the pipe any more")
+var errPipeClosed = errors.New("the other end of the pipe is closed")
 
 // Dial connects; whatever the endpoint is called, the pipe has one.
 func (p *Pipe) Dial(ctx context.Context, _ string) (net.Conn, error) {

@@ -12,7 +12,7 @@ import (
 // maxEarly bounds the pushes of one connection that came before the answers that tell what they are for.
 const maxEarly = 4 * maxInFlight
 
-var errEarly = errors.New("the node pushed more grants than were asked for")
+var errEarly = errors.New("the node pushed more grants than were requested")
 
 // places are the places in queues that one connection was told of. What becomes of each is pushed on the same connection, before or after the answer that
 // names the waiter, so a push that nobody expects is kept as long as some answer is still to come.

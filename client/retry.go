@@ -59,8 +59,8 @@ func (c *Client) withoutCommand(command string, err error) error {
 		!strings.HasPrefix(refused.Text, "ERR unknown command") {
 		return err
 	}
-	return fmt.Errorf("%s does not know the command %s: it is a Redis server and no coordd node, or "+
-		"a node older than this client: %w", c.endpoints.current(), command, err)
+	return fmt.Errorf("%s does not know the command %s: it is a Redis server, or a coordd node "+
+		"that is older than this client: %w", c.endpoints.current(), command, err)
 }
 
 // persist makes attempts until one is answered for good.

@@ -97,7 +97,7 @@ func (s *Session) opened(answer wire.Value, sent time.Duration) error {
 	s.id, s.secret, s.ttl = fields.text("session"), fields.text("secret"), fields.span("ttl_ms")
 	s.early = fields.span("early_ms")
 	if s.id == "" || s.secret == "" || s.ttl <= 0 {
-		return errors.New("the answer has no session, secret or ttl_ms; is this a coordd cluster?")
+		return errors.New("the reply has no session, secret or ttl_ms; is this a coordd cluster?")
 	}
 	return s.extend(answer, sent)
 }
@@ -107,7 +107,7 @@ func (s *Session) extend(answer wire.Value, sent time.Duration) error {
 	committed, hasNow := number(answer, "now_ms")
 	end, hasEnd := number(answer, "deadline_ms")
 	if !hasNow || !hasEnd {
-		return errors.New("the answer has no now_ms or deadline_ms")
+		return errors.New("the reply has no now_ms or deadline_ms")
 	}
 	defer s.look()
 	s.mu.Lock()

@@ -76,7 +76,7 @@ func TestPlainRedisServerIsDetected(t *testing.T) {
 		_, sessionErr := c.OpenSession(t.Context(), SessionOptions{})
 		_, leaseErr := c.TryLease(t.Context(), "job", time.Second)
 		for _, err := range []error{sessionErr, leaseErr} {
-			if err == nil || !strings.Contains(err.Error(), "it is a Redis server and no coordd node") ||
+			if err == nil || !strings.Contains(err.Error(), "it is a Redis server, or a coordd node") ||
 				!hasCode(err, "ERR") {
 				t.Errorf("got %v", err)
 			}

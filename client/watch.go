@@ -59,7 +59,8 @@ type GapError struct {
 
 // Error implements error.
 func (e *GapError) Error() string {
-	return fmt.Sprintf("the events after %s are not remembered any more (the oldest position is %s): list the locks and watch from that list's position", e.From, e.Oldest)
+	return fmt.Sprintf("the events after %s are no longer retained (the oldest position is %s): "+
+		"list the locks and watch from that list's position", e.From, e.Oldest)
 }
 
 // Watch yields events until the context ends, over a connection of its own. When that breaks the watch goes on at another node where it was, without a gap and without

@@ -26,6 +26,8 @@ func (h *hashHistory) check(tick command.Tick, now uint64) error {
 	if slot.index != tick.HashIndex || slot.hash == tick.Hash {
 		return nil
 	}
-	return fmt.Errorf("this node's state differs from its leader's at log index %d (hash %016x here, %016x there): it must not serve; keep its data directory for analysis, remove the node and add it anew with an empty directory",
+	return fmt.Errorf("this node's state differs from its leader's at log index %d (hash %016x "+
+		"here, %016x there): it must not serve; keep its data directory for analysis, remove the "+
+		"node, and add it again with an empty directory",
 		tick.HashIndex, slot.hash, tick.Hash)
 }

@@ -143,7 +143,7 @@ func (m *Machine) execute(e *effects, op command.Op) command.Reply {
 	}
 	if malformed, is := op.(command.Malformed); is {
 		return command.Errorf(command.CodeMalformed,
-			"the bytes of a command of kind %d do not decode; nothing was done", malformed.Of)
+			"a command of kind %d cannot be decoded; nothing was done", malformed.Of)
 	}
 	if write := handlerOf(op).write; write != nil {
 		e.op = op

@@ -151,13 +151,14 @@ func (s *state) readSnapshot(r io.Reader) error {
 	tail := in.read(8)
 	switch {
 	case in.err != nil || binary.LittleEndian.Uint64(tail) != sum:
-		return errors.New("its hash is not that of its content: it is damaged or cut short")
+		return errors.New("its checksum does not match, so it is damaged or cut short")
 	case !in.atEnd():
-		return errors.New("something follows its end")
+		return errors.New("unexpected data follows its end")
 	case s.version > NewestVersion:
 		return unknownVersion(s.version)
 	case s.sum != rowSum:
-		return errors.New("its rows do not add up to what its header says: the build that wrote it means something else by them")
+		return errors.New(
+			"its rows do not match its header, so the build that wrote it is incompatible")
 	}
 	s.history.sortByAge()
 	return nil
@@ -259,7 +260,7 @@ func (h *hashingReader) uint() uint64 {
 func (h *hashingReader) framed() []byte {
 	n := h.uint()
 	if h.err == nil && n > maxRowBytes {
-		h.err = errors.New("a row is longer than any row can be")
+		h.err = errors.New("a row exceeds the maximum size")
 	}
 	if h.err != nil {
 		return nil

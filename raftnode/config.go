@@ -190,7 +190,7 @@ func setDefault[T comparable](field *T, value T) {
 func (c Config) Validate() error {
 	c = c.withDefaults()
 	return errors.Join(
-		check(c.DataDir != "", "DataDir is empty: name a directory that belongs to this node alone"),
+		check(c.DataDir != "", "DataDir is empty: set it to a directory that only this node uses"),
 		check(len(c.ClusterName) <= peer.MaxClusterNameLength, "ClusterName has %d bytes; at most %d are allowed", len(c.ClusterName), peer.MaxClusterNameLength),
 		check(len(c.NodeID) <= peer.MaxNodeIDLength, "NodeID has %d bytes; at most %d are allowed", len(c.NodeID), peer.MaxNodeIDLength),
 		check(zoneForm.MatchString(c.Zone),
@@ -201,17 +201,22 @@ func (c Config) Validate() error {
 		checkAddress("GossipAdvertise", c.GossipAdvertise, false),
 		checkJoin(c.Join),
 		c.checkGossipKeys(),
-		check(c.BootstrapExpect >= 0 && c.BootstrapExpect <= maxBootstrapExpect, "BootstrapExpect is %d; it must lie between 0 and %d", c.BootstrapExpect, maxBootstrapExpect),
+		check(c.BootstrapExpect >= 0 && c.BootstrapExpect <= maxBootstrapExpect,
+			"BootstrapExpect is %d; it must be between 0 and %d", c.BootstrapExpect, maxBootstrapExpect),
 		check(c.TokenFloor <= recovery.MaxTokenFloor,
 			"TokenFloor is %d; it must be at most %d", c.TokenFloor, uint64(recovery.MaxTokenFloor)),
 		check(c.LogStore == store.Bolt || c.LogStore == store.WAL, "LogStore %q is unknown; choose %q or %q", c.LogStore, store.Bolt, store.WAL),
-		check(c.RaftTimeout >= minRaftTimeout, "RaftTimeout is %s; below %s a busy machine loses its leader for nothing", c.RaftTimeout, minRaftTimeout),
-		check(c.EntriesInFlight >= 1 && c.EntriesInFlight <= maxEntriesInFlight, "EntriesInFlight is %d; it must lie between 1 and %d", c.EntriesInFlight, maxEntriesInFlight),
+		check(c.RaftTimeout >= minRaftTimeout,
+			"RaftTimeout is %s; it must be at least %s, or a busy machine causes needless elections",
+			c.RaftTimeout, minRaftTimeout),
+		check(c.EntriesInFlight >= 1 && c.EntriesInFlight <= maxEntriesInFlight,
+			"EntriesInFlight is %d; it must be between 1 and %d", c.EntriesInFlight, maxEntriesInFlight),
 		check(c.SnapshotInterval >= minSnapshotPause, "SnapshotInterval is %s; it must be at least %s", c.SnapshotInterval, minSnapshotPause),
 		check(c.LeaderHold > 0 && c.OutcomeHold > 0, "LeaderHold and OutcomeHold must not be negative"),
 		check(c.MachineVersion <= fsm.NewestVersion,
-			"MachineVersion is %d; this build knows %d at most", c.MachineVersion, fsm.NewestVersion),
-		check(c.NodeSessionTTL >= minNodeSessionTTL, "NodeSessionTTL is %s; below %s a slow election would cost the clients of this node their connections", c.NodeSessionTTL, minNodeSessionTTL),
+			"MachineVersion is %d; this build supports at most %d", c.MachineVersion, fsm.NewestVersion),
+		check(c.NodeSessionTTL >= minNodeSessionTTL, "NodeSessionTTL is %s; it must be at least %s, "+
+			"or a slow election disconnects this node's clients", c.NodeSessionTTL, minNodeSessionTTL),
 	)
 }
 

@@ -29,7 +29,8 @@ func (n *Node) contested(err error, peerAddress string) {
 	now := n.config.Clock.Monotonic() + 1 // never 0
 	if last := time.Duration(n.contestTold.Load()); last == 0 || now-last > contestedPause {
 		n.contestTold.Store(int64(now))
-		n.log.Error("another member of the gossip uses this node's id; it is not believed, since the configuration names this node", "error", err)
+		n.log.Error("another gossip member uses this node's ID; ignoring it, because the Raft "+
+			"configuration lists this node", "error", err)
 	}
 }
 

@@ -114,7 +114,7 @@ func (n *Node) findCluster(ctx context.Context) (err error) {
 		err = n.foundCluster(ctx)
 	}
 	if _, exists := errors.AsType[*bootstrap.ExistsError](err); exists && !n.seeded {
-		n.log.Warn("the data directory is new, and the cluster exists: this node asks to join it",
+		n.log.Warn("the data directory is new and the cluster exists; asking to join it",
 			"cluster", n.config.ClusterName)
 		n.joins.Store(true)
 	}
@@ -204,7 +204,8 @@ func (n *Node) toAdd() string {
 // tellCluster lets gossip tell the cluster's id. It may wait for others to hear it, so it runs beside the node's start.
 func (n *Node) tellCluster() {
 	if err := n.gossip.SetMeta(n.gossipMeta()); err != nil {
-		n.log.Warn("gossip does not tell the cluster's id yet, so new nodes may not find the cluster through this one", "error", err)
+		n.log.Warn("cannot announce the cluster ID by gossip yet, so new nodes may not find the "+
+			"cluster through this node", "error", err)
 	}
 }
 
@@ -247,12 +248,14 @@ func (n *Node) bootstrapIfFounder() error {
 	if known.Bootstrapped {
 		hasState, err := n.stores.HasState()
 		if err == nil && !hasState {
-			err = errors.New("the data directory says that this node founded its cluster, but its Raft log is gone: replace the node, with an empty data directory")
+			err = errors.New("this node bootstrapped its cluster, but its Raft log is gone: replace " +
+				"the node with one that has an empty data directory")
 		}
 		return errors.Join(err, n.dir.DropSeed())
 	}
 	if known.Promise == nil {
-		return errors.New("the data directory names this node a founder without its promise; it was changed by hand or damaged")
+		return errors.New(
+			"the data directory has an incomplete bootstrap record; it was edited or is damaged")
 	}
 	var configuration raft.Configuration
 	for _, member := range known.Promise.Members {

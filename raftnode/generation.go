@@ -52,7 +52,7 @@ func (n *Node) markGeneration() error {
 // older.
 func (n *Node) markEnd() {
 	if err := n.markGeneration(); err != nil {
-		n.log.Warn("the data directory does not remember how far this node has come", "error", err)
+		n.log.Warn("cannot record this node's progress in the data directory", "error", err)
 	}
 }
 
@@ -61,7 +61,7 @@ func (n *Node) keepMark(ctx context.Context) {
 	for syncutil.Sleep(ctx, markInterval); ctx.Err() == nil; syncutil.Sleep(ctx, markInterval) {
 		mark := datadir.RaftMark{Term: n.raft.CurrentTerm(), Commit: n.raft.AppliedIndex()}
 		if err := n.dir.NoteRaft(mark); err != nil {
-			n.log.Warn("the data directory does not remember how far this node has come", "error", err)
+			n.log.Warn("cannot record this node's progress in the data directory", "error", err)
 		}
 	}
 }

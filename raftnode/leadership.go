@@ -219,7 +219,8 @@ func (l *leadership) watchFlapping() {
 		return
 	}
 	if oldest := l.changes[len(l.changes)-flapCount]; now.Sub(oldest) < flapWindow {
-		l.node.log.Warn("leaders change too often: look at the disks, the load and the network between the nodes", "changes", flapCount, "within", now.Sub(oldest))
+		l.node.log.Warn("the leader changes too often; check disk latency, CPU load and the network "+
+			"between the nodes", "changes", flapCount, "within", now.Sub(oldest))
 	}
 	l.changes = l.changes[len(l.changes)-flapCount+1:]
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/coordd/coordd/transport/peer"
 )
 
 // hclog makes a logger of the kind that Raft and gossip want, which writes to the node's slog.Logger, at Info and above.
@@ -49,7 +51,20 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 			arguments = append(slices.Clone(arguments), "failures_since_last_line", skipped)
 		}
 	}
+	if afterLeaderChange(message, arguments) {
+		level = hclog.Info
+	}
 	s.logger.Log(context.Background(), slogLevel(level), message, printable(arguments)...)
+}
+
+// afterLeaderChange reports whether a line of Raft only says that this node has stopped leading.
+// Raft logs such lines as errors, but every leadership transfer causes them.
+func afterLeaderChange(message string, arguments []any) bool {
+	return strings.HasPrefix(message, "peer has newer term") ||
+		slices.ContainsFunc(arguments, func(argument any) bool {
+			err, isError := argument.(error)
+			return isError && peer.IsDeposed(err)
+		})
 }
 
 // printable replaces hclog's formatted values by their text.

@@ -142,7 +142,7 @@ func (n *Node) versionOf(
 	}
 	agreed, width := binary.Uvarint(answer)
 	if width <= 0 {
-		why := fmt.Sprintf("member %s runs an older build, which knows version %d",
+		why := fmt.Sprintf("member %s runs an older build, which supports version %d",
 			server.ID, fsm.OldestVersion)
 		return fsm.OldestVersion, heldBack{why, true}
 	}
@@ -151,7 +151,8 @@ func (n *Node) versionOf(
 }
 
 func heldBackByChoice(id raft.ServerID, version uint32) heldBack {
-	why := fmt.Sprintf("member %s agrees to version %d at most, by its configuration or its build",
+	why := fmt.Sprintf(
+		"member %s accepts at most version %d, because of --machine-version or its build",
 		id, version)
 	return heldBack{why, true}
 }

@@ -106,7 +106,7 @@ func (n *Node) administerOnce(ctx context.Context, request adminRequest) error {
 func (n *Node) administerThere(ctx context.Context, leader peer.Target, request adminRequest) error {
 	payload, err := json.Marshal(request)
 	if err != nil {
-		return transport.Errorf(command.CodeGeneric, "the request cannot be written: %v", err)
+		return transport.Errorf(command.CodeGeneric, "cannot encode the request: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
@@ -122,7 +122,9 @@ func (n *Node) administerThere(ctx context.Context, leader peer.Target, request 
 		return nil // the leader has closed the connection of a node that is no member any more
 	}
 	if err != nil {
-		return transport.Errorf(command.CodeUnknownOutcome, "the leader was asked and did not answer (%v); look at the members, and repeat the request if need be", err)
+		return transport.Errorf(command.CodeUnknownOutcome,
+			"the leader did not answer (%v); check coordd members, and repeat the request if necessary",
+			err)
 	}
 	if outcome.Text != "" {
 		return transport.Errorf(outcome.Code, "%s", outcome.Text)
@@ -146,7 +148,8 @@ func (n *Node) wasRemoved(ctx context.Context) bool {
 func (n *Node) serveAdmin(payload []byte, respond func([]byte)) {
 	var request adminRequest
 	if err := json.Unmarshal(payload, &request); err != nil {
-		respondAdmin(respond, transport.Errorf(command.CodeMalformed, "the request does not decode: %v", err))
+		respondAdmin(respond,
+			transport.Errorf(command.CodeMalformed, "cannot decode the request: %v", err))
 		return
 	}
 	if route, _ := n.leadership.route(); route.term == nil {
@@ -216,11 +219,11 @@ func (n *Node) addHere(ctx context.Context, request adminRequest) error {
 	switch {
 	case known && string(server.Address) != target.Address:
 		return transport.Errorf(command.CodeGeneric,
-			"node %s is a member at %s already; if it is reached at %s now, move it there",
+			"node %s is already a member at %s; if its address is now %s, use coordd members move",
 			server.ID, server.Address, target.Address)
 	case known && server.Suffrage == raft.Voter && !request.Voter:
 		return transport.Errorf(command.CodeGeneric,
-			"node %s is a voter; remove it to take its vote away", server.ID)
+			"node %s is a voter; to make it a non-voter, remove it and add an empty node", server.ID)
 	case !known:
 		if err := n.addNonvoter(ctx, target); err != nil {
 			return err
@@ -294,7 +297,9 @@ func (n *Node) awaitAnswer(ctx context.Context, target peer.Target) error {
 			return nil
 		}
 		if syncutil.Sleep(ctx, 50*time.Millisecond); ctx.Err() != nil {
-			return transport.Errorf(command.CodeBusy, "node %s was not added, because it does not answer yet (%v); start it with an address of this cluster in its list to join, and ask again", target, err)
+			return transport.Errorf(command.CodeBusy, "node %s was not added, because it does not "+
+				"answer yet (%v); start it with --join and an address of this cluster, and retry", target,
+				err)
 		}
 	}
 }
@@ -319,7 +324,8 @@ func (n *Node) awaitCaughtUp(ctx context.Context, target peer.Target) error {
 			text = fmt.Sprintf("it lags %d entries behind", behind)
 		}
 		if syncutil.Sleep(ctx, 50*time.Millisecond); ctx.Err() != nil {
-			return transport.Errorf(command.CodeBusy, "node %s was added as a non-voter and has not caught up yet (%s); start it if it does not run, and ask again", target.NodeID, text)
+			return transport.Errorf(command.CodeBusy, "node %s was added as a non-voter and has not "+
+				"caught up yet (%s); make sure that it is running, and retry", target.NodeID, text)
 		}
 	}
 }
@@ -335,7 +341,7 @@ func (n *Node) removeHere(ctx context.Context, nodeID string) error {
 				"no member has the id %s; nothing was removed", nodeID)
 		case len(remaining) == 0:
 			return transport.Errorf(command.CodeGeneric,
-				"node %s is the only voter; a cluster cannot do without one", nodeID)
+				"node %s is the only voter and cannot be removed", nodeID)
 		case server.Suffrage == raft.Voter:
 			if err := n.checkQuorum(ctx, "removing node "+nodeID, remaining); err != nil {
 				return err
@@ -348,7 +354,7 @@ func (n *Node) removeHere(ctx context.Context, nodeID string) error {
 			return err
 		}
 		return transport.Errorf(command.CodeNoLeader,
-			"node %s has handed leadership over before it is removed; ask again", nodeID)
+			"node %s has transferred leadership so that it can be removed; retry", nodeID)
 	})
 }
 

@@ -271,14 +271,15 @@ func (n *Node) awaitShown(ctx context.Context, nodeID, address string) error {
 			return errOtherAddress(nodeID, shown, address)
 		case ctx.Err() != nil:
 			return transport.Errorf(command.CodeUnknownOutcome,
-				"node %s was moved to %s and does not answer there any more", nodeID, address)
+				"node %s was moved to %s, but has stopped responding there", nodeID, address)
 		}
 	}
 }
 
 func errOtherAddress(nodeID, shown, address string) error {
-	return transport.Errorf(command.CodeGeneric, "node %s says that it is reached at %s; "+
-		"restart it with --advertise-peer-addr %s", nodeID, shown, address)
+	return transport.Errorf(command.CodeGeneric,
+		"node %s advertises the address %s; restart it with --advertise-peer-addr %s", nodeID, shown,
+		address)
 }
 
 // readdress changes the address of a member in the configuration, as leader. Another member may

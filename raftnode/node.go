@@ -114,7 +114,7 @@ var (
 // Status().Ready tells. An error leaves nothing open. Errors of the network stay in the chain, so that a port in use can be told.
 func Open(config Config) (*Node, error) {
 	if err := config.Validate(); err != nil {
-		return nil, fmt.Errorf("the configuration of the node cannot be used: %w", err)
+		return nil, fmt.Errorf("invalid node configuration: %w", err)
 	}
 	n := newNode(config.withDefaults())
 	if err := n.open(); err != nil {
@@ -284,7 +284,7 @@ func (n *Node) fatal(err error) {
 	if !n.failure.CompareAndSwap(nil, &failure{err}) {
 		return
 	}
-	n.log.Error("this node stops", "reason", err)
+	n.log.Error("stopping after a fatal error", "reason", err)
 	n.cancel()
 	go func() {
 		n.beginRaftEnd() // not waited for: a disk that hangs never lets it end
@@ -306,7 +306,7 @@ func (n *Node) Err() error {
 func (n *Node) refusal() error {
 	if err := n.Err(); err != nil {
 		return transport.Errorf(command.CodeShuttingDown,
-			"this node cannot go on (%v); nothing was proposed; use another node", err)
+			"this node has failed (%v); nothing was proposed; use another node", err)
 	}
 	if n.stopping.Load() || n.running.Err() != nil {
 		return forward.ErrStopping()

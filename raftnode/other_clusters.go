@@ -129,8 +129,8 @@ func (n *Node) contactOtherClusters(ctx context.Context) {
 		asked[seen] = true
 		calls.Go(func() {
 			if n.founding.Load().HasOtherVoters(ctx, seen) && n.foundedAlone() {
-				n.retire(fmt.Sprintf("this node founded cluster %s alone, but cluster %s has the same "+
-					"name and several members, among them %s at %s",
+				n.retire(fmt.Sprintf("this node bootstrapped cluster %s alone, but cluster %s has the "+
+					"same name and several members, among them %s at %s",
 					n.clusterID(), seen.ClusterID, seen.NodeID, seen.PeerAddress))
 			}
 		})
@@ -147,7 +147,8 @@ func (n *Node) listedNonMembers() []string {
 // retire stops this node and keeps its data directory from starting again.
 func (n *Node) retire(reason string) {
 	if err := n.dir.SetRetired(reason); err != nil {
-		n.log.Error("the data directory is not marked as retired; do not start it again", "error", err)
+		n.log.Error("cannot mark the data directory as retired; do not start a node with it again",
+			"error", err)
 	}
 	n.fatal(errRetired(reason))
 }

@@ -82,7 +82,7 @@ func TestLoneFounderStopsWhenItsFormerClusterReturns(t *testing.T) {
 		c.Restart(1)
 		c.Restart(2)
 		c.AwaitReady(1)
-		wantRetired(t, c, 0, "founded cluster")
+		wantRetired(t, c, 0, "bootstrapped cluster")
 		if got := c.Do(1, get("job"))[0]; string(got.Text) != "A" {
 			t.Errorf("job holds %q", got.Text)
 		}

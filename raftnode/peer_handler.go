@@ -85,7 +85,7 @@ func (h *peerHandler) LostLeader(_ peer.NodeID, question peer.LostLeaderQuestion
 func (h *peerHandler) Bootstrap(ctx context.Context, from peer.Identity, payload []byte) ([]byte, error) {
 	founding := h.node.founding.Load()
 	if founding == nil {
-		return nil, errors.New("this node is starting; ask again")
+		return nil, errors.New("this node is starting; retry")
 	}
 	return founding.Handle(ctx, from, payload)
 }
@@ -106,7 +106,7 @@ func (o *peerObserver) DialFailed(_ peer.Target, _ peer.Purpose, _ bool, err err
 		return
 	}
 	if _, due := o.node.nameless.note(unknown.Name, time.Now()); due {
-		o.node.log.Warn("a name does not resolve yet; it is tried again",
+		o.node.log.Warn("a name does not resolve yet; retrying",
 			"name", unknown.Name, "error", err)
 	}
 }

@@ -24,7 +24,7 @@ func (n *Node) checkQuiet() error {
 	now := n.progress.Instant()
 	if left := time.Duration(until-int64(now)) * time.Millisecond; left > 0 {
 		refusal := transport.Errorf(command.CodeNoLeader,
-			"this cluster took over from another, whose clients may still hold locks; it grants "+
+			"this cluster was restored from another, whose clients may still hold locks; it grants "+
 				"nothing for %s more; retry then", max(left.Round(time.Second), time.Second))
 		refusal.ForClients = true
 		return refusal

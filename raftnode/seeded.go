@@ -47,7 +47,7 @@ func (n *Node) foundFromSeed(ctx context.Context) error {
 	n.listenForCluster(ctx, 0) // the listed nodes are expected to be gone
 	_, err := n.founding.Load().Run(ctx)
 	if _, exists := errors.AsType[*bootstrap.ExistsError](err); exists {
-		return fmt.Errorf("this node was to found a cluster with a restored state, but nodes of another "+
+		return fmt.Errorf("this node has a restored state for a new cluster, but nodes of another "+
 			"cluster %q still run; stop them and start this node again", n.config.ClusterName)
 	}
 	return err
@@ -67,8 +67,8 @@ func (n *Node) checkTokenFloor(index uint64) error {
 	if index > n.config.TokenFloor {
 		return nil
 	}
-	return fmt.Errorf("this cluster's tokens have reached %d, which is not above the token floor %d; "+
-		"it was founded without that floor. Stop it and found it anew from one of its data "+
-		"directories: coordd recover DIR --data-dir NEW --token-floor %d",
+	return fmt.Errorf("this cluster's tokens have reached %d, which is not above the token floor "+
+		"%d, because it was bootstrapped without that floor. Stop it and create a new cluster from "+
+		"one of its data directories: coordd recover DIR --data-dir NEW --token-floor %d",
 		index, n.config.TokenFloor, n.config.TokenFloor)
 }

@@ -24,7 +24,7 @@ func (n *Node) stallChanged() {
 	if !n.mustYield() {
 		return
 	}
-	n.log.Warn("a write to this leader's disk hangs, so another node is asked to lead",
+	n.log.Warn("a write to the leader's disk is stalled; transferring leadership to another node",
 		"since", n.timeouts.stall)
 	n.metrics.Stalls.Add(1)
 	go n.askToTakeOver(n.running)
@@ -46,7 +46,7 @@ func (n *Node) askToTakeOver(ctx context.Context) {
 	request := &raft.TimeoutNowRequest{RPCHeader: n.transport.Header()}
 	id, address := raft.ServerID(target.NodeID), raft.ServerAddress(target.Address)
 	if err := n.transport.TimeoutNow(id, address, request, &raft.TimeoutNowResponse{}); err != nil {
-		n.log.Debug("the other node does not take over", "node", target.NodeID, "error", err)
+		n.log.Debug("the leadership transfer failed", "node", target.NodeID, "error", err)
 	}
 }
 

@@ -127,17 +127,21 @@ func roleOf(state raft.RaftState) transport.Role {
 // notReady says why the node does not serve; empty when it does.
 func (n *Node) notReady(status transport.Status) string {
 	if err := n.Err(); err != nil {
-		return "this node cannot go on: " + err.Error()
+		return "this node has failed: " + err.Error()
 	}
 	switch route, _ := n.leadership.route(); {
 	case n.stopping.Load() || n.running.Err() != nil:
 		return "this node is stopping"
 	case status.ClusterID == "" && n.seeded:
-		return "this node is about to found a cluster with a restored state"
+		return "this node is about to bootstrap a cluster with a restored state"
 	case status.ClusterID == "" && !n.joins.Load():
-		return fmt.Sprintf("this node waits until exactly %d nodes of cluster %q see each other, to found it", n.config.BootstrapExpect, n.config.ClusterName)
+		return fmt.Sprintf(
+			"this node waits until exactly %d nodes of cluster %q see each other, to bootstrap it",
+			n.config.BootstrapExpect, n.config.ClusterName)
 	case status.ClusterID == "":
-		return fmt.Sprintf("this node looks for cluster %q; name one of its nodes in the list to join", n.config.ClusterName)
+		return fmt.Sprintf(
+			"this node is looking for cluster %q; give the address of one of its nodes with --join",
+			n.config.ClusterName)
 	case len(status.Members) == 0:
 		return n.toAdd()
 	case !route.known():

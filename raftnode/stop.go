@@ -52,7 +52,7 @@ func (n *Node) handOver(ctx context.Context) {
 		return
 	}
 	if err := n.transferHere(ctx, ""); err != nil {
-		n.log.Warn("leadership could not be handed over; the others will elect a leader", "error", err)
+		n.log.Warn("the leadership transfer failed; the other nodes will elect a leader", "error", err)
 	}
 }
 

@@ -22,7 +22,7 @@ const surveyTimeout = time.Second
 func (n *Node) statusAnswer() []byte {
 	answer, err := json.Marshal(n.Status().Own().Status)
 	if err != nil {
-		n.log.Error("the status cannot be written as JSON", "error", err)
+		n.log.Error("cannot encode the status as JSON", "error", err)
 		return nil
 	}
 	return answer

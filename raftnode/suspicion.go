@@ -133,7 +133,8 @@ func (n *Node) suspect(ctx context.Context) {
 		if n.majorityLost(ctx, lost) && n.stillLost(lost) {
 			n.suspicion.standing(lost.term)
 			n.metrics.EarlyElections.Add(1)
-			n.log.Info("the leader's process has died; this node stands for election at once", "leader", string(lost.leader), "term", lost.term)
+			n.log.Info("the leader's process has died; starting an election immediately", "leader",
+				string(lost.leader), "term", lost.term)
 			if err := n.transport.StandNow(ctx); err != nil {
 				n.log.Warn("the early election could not be started", "error", err)
 			}
@@ -179,7 +180,7 @@ func (n *Node) standInstead(ctx context.Context, rival candidacy) {
 		return
 	}
 	n.metrics.EarlyElections.Add(1)
-	n.log.Info("a candidate lacks entries; this node stands for election instead",
+	n.log.Info("a candidate is missing log entries; starting an election on this node instead",
 		"candidate", string(rival.node), "term", rival.term)
 	if err := n.transport.StandNow(ctx); err != nil {
 		n.log.Warn("the early election could not be started", "error", err)

@@ -31,7 +31,7 @@ func (n *Node) lagOf(ctx context.Context, target peer.Target) (uint64, error) {
 	}
 	index, width := binary.Uvarint(answer)
 	if width <= 0 {
-		return 0, fmt.Errorf("node %s did not tell how far its log goes", target.NodeID)
+		return 0, fmt.Errorf("node %s did not report its last log index", target.NodeID)
 	}
 	return subtract(n.raft.LastIndex(), index), nil
 }
@@ -66,7 +66,7 @@ func (n *Node) transferHere(ctx context.Context, nodeID string) error {
 	select {
 	case err = <-done:
 	case <-timer.C:
-		err = fmt.Errorf("it did not end in %s", n.timeouts.transfer)
+		err = fmt.Errorf("it timed out after %s", n.timeouts.transfer)
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
@@ -75,7 +75,8 @@ func (n *Node) transferHere(ctx context.Context, nodeID string) error {
 		return forward.ErrNoLeader()
 	}
 	if err != nil {
-		return transport.Errorf(command.CodeBusy, "leadership was not handed to %s: %v; retry", target.NodeID, err)
+		return transport.Errorf(command.CodeBusy, "leadership was not transferred to %s: %v; retry",
+			target.NodeID, err)
 	}
 	return nil
 }
@@ -94,7 +95,7 @@ func (n *Node) successor(ctx context.Context, nodeID string) (peer.Target, error
 		lag, err := n.lagOf(ctx, other)
 		switch {
 		case err != nil:
-			reason = fmt.Sprintf("%s cannot be asked: %v", other.NodeID, err)
+			reason = fmt.Sprintf("%s cannot be reached: %v", other.NodeID, err)
 		case lag > transferLag:
 			reason = fmt.Sprintf("%s lags %d entries behind", other.NodeID, lag)
 		default:
@@ -104,5 +105,6 @@ func (n *Node) successor(ctx context.Context, nodeID string) (peer.Target, error
 	if _, known := n.find(nodeID); nodeID != "" && !known {
 		reason = fmt.Sprintf("%s is not a member", nodeID)
 	}
-	return peer.Target{}, transport.Errorf(command.CodeGeneric, "leadership cannot be handed over: %s", reason)
+	return peer.Target{}, transport.Errorf(command.CodeGeneric,
+		"leadership cannot be transferred: %s", reason)
 }

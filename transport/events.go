@@ -154,7 +154,8 @@ func (l *EventLog) look(after command.Position, wait bool) (knownEvents, <-chan 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if after.Compare(l.floor) < 0 {
-		told := command.Errorf(command.CodeTooOld, "events after %s are no longer here; begin anew with a list and go on from its position", after).
+		told := command.Errorf(command.CodeTooOld, "events after %s are no longer retained; list the "+
+			"locks again and continue from the position of that list", after).
 			With(new(command.Details).Text("oldest", l.floor.String()))
 		text := string(told.Text[len(command.CodeTooOld.Prefix())+1:])
 		return knownEvents{}, nil, &Error{Code: command.CodeTooOld, Text: text}

@@ -58,70 +58,92 @@ type Outcome struct {
 // Outcomes is the one error table, in order of the codes. [HTTPOutcomes] continues it.
 var Outcomes = []Outcome{
 	{command.CodeNone, "ok", true, 200, RetryNever, "No error."},
-	{command.CodeGeneric, "bad_request", true, 400, RetryNever, "The request is wrong; its text says how."},
+	{command.CodeGeneric, "bad_request", true, 400, RetryNever,
+		"The request is invalid. The message says why."},
 	{command.CodeWrongType, "wrong_type", true, 409, RetryNever,
-		"The name holds a value of another type than the command is for."},
+		"The key holds a value of the wrong type for this command."},
 	{command.CodeLocked, "locked", true, 409, RetryLater,
 		"A Redis command cannot change a native lock."},
-	{command.CodeHeld, "held", true, 409, RetryLater, "The lock is held; the text says by whom and for how long."},
-	{command.CodeNotHeld, "not_held", true, 409, RetryNever, "The lock is not held with that token: it was lost or released before."},
-	{command.CodeNoSession, "no_session", true, 410, RetryReopen, "The session is unknown or has ended; what it held is lost."},
+	{command.CodeHeld, "held", true, 409, RetryLater,
+		"Another client holds the lock. The message says which one, and for how long."},
+	{command.CodeNotHeld, "not_held", true, 409, RetryNever,
+		"The lock is not held with that token. It has expired, or was released or revoked."},
+	{command.CodeNoSession, "no_session", true, 410, RetryReopen,
+		"The session is unknown or has ended, and its locks are lost."},
 	{command.CodeBadSecret, "bad_secret", true, 403, RetryNever, "The secret does not belong to that session."},
 	{command.CodeStaleRequest, "stale_request", true, 409, RetryNever,
-		"The request number is at or below the client's low-water mark; it was not run."},
-	{command.CodeLimit, "limit", true, 429, RetryLater, "A limit was reached; nothing was changed."},
+		"The client has already acknowledged this request number, so the request was not run."},
+	{command.CodeLimit, "limit", true, 429, RetryLater,
+		"The request exceeds a limit. Nothing was changed."},
 	{command.CodeReserved, "reserved", true, 403, RetryNever, "Names that begin with \"coordd:\" cannot be written."},
-	{command.CodeExecAbort, "exec_abort", true, 400, RetryNever, "The transaction was discarded because one of its commands was wrong."},
-	{command.CodeNoScript, "no_script", true, 404, RetryNever, "The cluster does not know a script of that SHA1; send its text with EVAL."},
-	{command.CodeMalformed, "malformed", true, 400, RetryNever, "The bytes of the command do not decode."},
+	{command.CodeExecAbort, "exec_abort", true, 400, RetryNever,
+		"The transaction was discarded because one of its commands was invalid."},
+	{command.CodeNoScript, "no_script", true, 404, RetryNever,
+		"No script with that SHA1 is cached. Send the script with EVAL."},
+	{command.CodeMalformed, "malformed", true, 400, RetryNever, "The command could not be decoded."},
 	{command.CodeWaitTimeout, "wait_timeout", true, 408, RetryLater,
-		"The lock did not become free within the wait."},
+		"The wait timed out before the lock became free."},
 	{command.CodeCancelled, "cancelled", true, 409, RetryLater, "The wait was cancelled."},
-	{command.CodeNoLeader, "no_leader", true, 503, RetryLater, "No leader was found in time; nothing was proposed."},
+	{command.CodeNoLeader, "no_leader", true, 503, RetryLater,
+		"The node found no leader in time. The request was not run."},
 	{command.CodeUnknownOutcome, "unknown_outcome", false, 504, RetryIdentical,
-		"The command was proposed, and its outcome is unknown."},
+		"The request was sent to the leader, and may or may not have taken effect."},
 	{command.CodeNoAuth, "no_auth", true, 401, RetryNever, "The connection has not authenticated."},
-	{command.CodeWrongPassword, "wrong_password", true, 401, RetryNever, "User or password is wrong."},
-	{command.CodeShuttingDown, "shutting_down", true, 503, RetryLater, "This node is stopping; another one serves."},
-	{command.CodeBusy, "busy", true, 429, RetryLater, "Too much is under way at this node; nothing was proposed."},
+	{command.CodeWrongPassword, "wrong_password", true, 401, RetryNever,
+		"The user name or password is wrong."},
+	{command.CodeShuttingDown, "shutting_down", true, 503, RetryLater,
+		"This node is stopping. Use another node."},
+	{command.CodeBusy, "busy", true, 429, RetryLater,
+		"This node is overloaded. The request was not run."},
 	{command.CodeConflict, "conflict", true, 409, RetryNever,
 		"The name is in use with another mode, limit or number of permits."},
-	{command.CodeDeadlock, "deadlock", true, 409, RetryLater, "The wait would close a cycle of owners that wait for each other; give back what you hold, and try again."},
+	{command.CodeDeadlock, "deadlock", true, 409, RetryLater,
+		"Waiting would cause a deadlock. Release your locks, and try again."},
 	{command.CodeNoCandidate, "no_candidate", true, 404, RetryLater,
-		"No candidate of that name waits for the lock."},
+		"No candidate with that name is waiting in the election."},
 	{command.CodeTooOld, "too_old", true, 410, RetryNever,
-		"The position is older than this node's events; read a list and continue from its position."},
+		"The events after this position are no longer retained. Read a list, and continue from its " +
+			"position."},
 	{command.CodeNoPool, "no_pool", true, 404, RetryNever,
-		"There is no such pool, or another one has its name."},
+		"The pool does not exist, or was deleted and created again."},
 	{command.CodePoolExists, "pool_exists", true, 409, RetryNever, "A pool of that name exists with other settings."},
 	{command.CodePoolBusy, "pool_busy", true, 409, RetryLater, "The pool still has workers."},
 	{command.CodeNoWorker, "no_worker", true, 410, RetryNever,
-		"The session is not, or no longer, that worker of the pool; stop its work and join again."},
-	{command.CodeWorkerBusy, "worker_busy", true, 409, RetryLater, "Another live session has the worker's id; the text says for how long at least."},
+		"The session is not that worker of the pool. Stop its work, and join again."},
+	{command.CodeWorkerBusy, "worker_busy", true, 409, RetryLater,
+		"Another live session uses this worker ID. The message says for how long."},
 	{command.CodeNoPermission, "no_permission", true, 403, RetryNever,
-		"The user may not do this, or not with this name."},
-	{command.CodeNoProtocol, "no_protocol", true, 400, RetryNever, "HELLO asked for a version of the protocol other than 2 and 3."},
+		"The user has no permission for this command or this name."},
+	{command.CodeNoProtocol, "no_protocol", true, 400, RetryNever,
+		"HELLO asked for a protocol version other than 2 or 3."},
 	{command.CodeNotBusy, "not_busy", true, 409, RetryNever,
-		"There is no script to end; scripts are bounded."},
+		"No script is running that could be killed."},
 	{command.CodeOutOfMemory, "out_of_memory", true, 507, RetryLater,
-		"The cluster has as much state as it may have; releases, renewals and deletions go on."},
+		"The state has reached its size or memory limit. Releases, renewals and deletions still work."},
 	{command.CodeQuota, "quota", true, 429, RetryLater,
-		"The user has as much of this node as it may; releases and renewals go on."},
+		"The user has reached a quota or rate limit on this node. Releases and renewals still work."},
 }
 
 // What only an HTTP door says, of a request that has not become a command, or of an answer that could not be told. No reply carries it, so it has no number and no first word.
 var (
-	NotFound             = Outcome{Name: "not_found", Definite: true, Status: 404, Retry: RetryNever, Meaning: "There is no such path."}
-	MethodNotAllowed     = Outcome{Name: "method_not_allowed", Definite: true, Status: 405, Retry: RetryNever, Meaning: "The path takes other methods; the header Allow lists them."}
-	TooLarge             = Outcome{Name: "too_large", Definite: true, Status: 413, Retry: RetryNever, Meaning: "The body of the request is too large; nothing of it was carried out."}
-	UnsupportedMediaType = Outcome{Name: "unsupported_media_type", Definite: true, Status: 415, Retry: RetryNever, Meaning: "The body of the request is not marked as JSON."}
-	Internal             = Outcome{Name: "internal", Definite: false, Status: 500, Retry: RetryIdentical, Meaning: "The answer could not be written; what was asked for may have happened."}
+	NotFound = Outcome{Name: "not_found", Definite: true, Status: 404, Retry: RetryNever,
+		Meaning: "There is no such path."}
+	MethodNotAllowed = Outcome{Name: "method_not_allowed", Definite: true, Status: 405,
+		Retry:   RetryNever,
+		Meaning: "The path does not support this method. The Allow header lists its methods."}
+	TooLarge = Outcome{Name: "too_large", Definite: true, Status: 413, Retry: RetryNever,
+		Meaning: "The request body is too large. The request was not run."}
+	UnsupportedMediaType = Outcome{Name: "unsupported_media_type", Definite: true, Status: 415,
+		Retry: RetryNever, Meaning: "The Content-Type of the request is not application/json."}
+	Internal = Outcome{Name: "internal", Definite: false, Status: 500,
+		Retry:   RetryIdentical,
+		Meaning: "The response could not be encoded. The request may have taken effect."}
 )
 
 // CrossOrigin refuses what the page of another site made a browser ask for.
 var CrossOrigin = Outcome{
 	Name: "cross_origin", Definite: true, Status: 403, Retry: RetryNever,
-	Meaning: "A page of another site made the browser ask for this.",
+	Meaning: "The request came from a web page of another origin.",
 }
 
 // HTTPOutcomes continues the table with what only the HTTP doors say.
@@ -134,5 +156,6 @@ func OutcomeOf(code command.Code) Outcome {
 	if i, found := slices.BinarySearchFunc(Outcomes, code, func(o Outcome, code command.Code) int { return int(o.Code) - int(code) }); found {
 		return Outcomes[i]
 	}
-	return Outcome{Code: code, Name: "unknown_code", Definite: false, Status: 500, Retry: RetryIdentical, Meaning: "This build does not know the code."}
+	return Outcome{Code: code, Name: "unknown_code", Definite: false, Status: 500,
+		Retry: RetryIdentical, Meaning: "This version of coordd does not know the error code."}
 }

@@ -46,14 +46,15 @@ func Cluster(cluster Asker) Verify {
 		}
 		answer, err := cluster.Do(ctx, "FENCE", fence.lock)
 		if err != nil {
-			return fmt.Errorf("asking the cluster for the token of lock %q: %w", fence.lock, err)
+			return fmt.Errorf("querying the cluster for the token of lock %q: %w", fence.lock, err)
 		}
 		current, ok := answer.Int()
 		switch {
 		case answer.Type == wire.Nil:
 			return &StaleError{Fence: fence}
 		case !ok || current <= 0:
-			return fmt.Errorf("the answer to FENCE %q is not a token; is this a coordd cluster?", fence.lock)
+			return fmt.Errorf("the reply to FENCE %q is not a token; is this a coordd cluster?",
+				fence.lock)
 		case uint64(current) != fence.token:
 			return &StaleError{Fence: fence, Newest: uint64(current)}
 		}

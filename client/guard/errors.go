@@ -23,20 +23,22 @@ type StaleError struct {
 // Error implements error.
 func (e *StaleError) Error() string {
 	if e.Younger {
-		return fmt.Sprintf("token %d of lock %q comes from a cluster that is younger than what the lock"+
-			" protects: token %d was seen here, from a cluster before it; "+wayOut,
+		return fmt.Sprintf("token %d of lock %q comes from a new cluster: the guard has stored token "+
+			"%d from an earlier cluster; "+wayOut,
 			e.Fence.token, e.Fence.lock, e.Newest, e.Newest)
 	}
 	if e.Newest == 0 {
-		return fmt.Sprintf("token %d of lock %q is stale: nobody holds the lock now; stop this work and take the lock again", e.Fence.token, e.Fence.lock)
+		return fmt.Sprintf("token %d of lock %q is stale: the lock is not held; stop this work and "+
+			"acquire the lock again", e.Fence.token, e.Fence.lock)
 	}
-	return fmt.Sprintf("token %d of lock %q is stale: token %d was seen, so the lock has passed on; stop this work and take the lock again",
+	return fmt.Sprintf("token %d of lock %q is stale: token %d was seen, so the lock has a newer "+
+		"holder; stop this work and acquire the lock again",
 		e.Fence.token, e.Fence.lock, e.Newest)
 }
 
 // wayOut is what to do about a younger cluster, with the floor that its tokens need.
-const wayOut = "stop the cluster and let a new one take over, with higher tokens: " +
-	"coordd recover OLD-DIR --data-dir NEW-DIR --token-floor %d (of all marks, take the largest)"
+const wayOut = "stop the cluster and replace it with one that has higher tokens: coordd recover " +
+	"OLD-DIR --data-dir NEW-DIR --token-floor %d (use the highest token of all guards)"
 
 // Is makes errors.Is(err, ErrStale) true.
 func (e *StaleError) Is(target error) bool { return target == ErrStale }
@@ -49,7 +51,8 @@ type NotEnteredError struct {
 
 // Error implements error.
 func (e *NotEnteredError) Error() string {
-	return fmt.Sprintf("token %d of lock %q has not entered here, the mark is %d; call Enter once after the lock was granted", e.Fence.token, e.Fence.lock, e.Newest)
+	return fmt.Sprintf("token %d of lock %q is not the stored token, which is %d; call Enter once "+
+		"after the lock was granted", e.Fence.token, e.Fence.lock, e.Newest)
 }
 
 // UnknownError says that a write was sent and not answered. Whether it happened can only be seen
@@ -61,8 +64,8 @@ type UnknownError struct {
 
 // Error implements error.
 func (e *UnknownError) Error() string {
-	return fmt.Sprintf("the write under %v was not answered, so it may have happened or not; "+
-		"read what is there before going on: %v", e.Fence, e.Cause)
+	return fmt.Sprintf("the write under %v got no reply, so it may or may not have taken effect; "+
+		"read the data before you continue: %v", e.Fence, e.Cause)
 }
 
 // Unwrap gives the cause.

@@ -71,7 +71,7 @@ func (f Fence) Validate() error {
 	case !utf8.ValidString(f.lock) || strings.Contains(f.lock, "\x00"):
 		return fmt.Errorf("%w: the lock's name %.60q is not text (UTF-8 without zero bytes)", ErrInvalid, f.lock)
 	case f.token == 0:
-		return fmt.Errorf("%w: lock %q has token 0, which no grant has", ErrInvalid, f.lock)
+		return fmt.Errorf("%w: lock %q has token 0, which is never granted", ErrInvalid, f.lock)
 	case f.token > MaxToken:
 		return fmt.Errorf("%w: lock %q has token %d; the limit is %d", ErrInvalid, f.lock, f.token, uint64(MaxToken))
 	}

@@ -28,7 +28,7 @@ func TestExplainDetectsYoungerCluster(t *testing.T) {
 		t.Fatalf("got %#v", explained)
 	}
 	message := explained.Error()
-	if !strings.Contains(message, "younger") || strings.Contains(message, "take the lock") ||
+	if !strings.Contains(message, "new cluster") || strings.Contains(message, "acquire the") ||
 		!strings.Contains(message, "--token-floor 900000") {
 		t.Errorf("unexpected message: %s", message)
 	}

@@ -48,7 +48,7 @@ func runCLI(ctx context.Context, env *cli.Env, arguments []string) error {
 	set.StopAtOperand = true
 	s := &cliSession{env: env, database: options.Number{AtMost: command.MaxDatabases - 1}}
 	s.reach.declare(set)
-	set.Var(&s.database, "n", "database")
+	set.Var(&s.database, "n", "number of the database, 0 to 15")
 	raw := set.Bool("raw", false, "print replies without formatting")
 	asJSON := set.Bool("json", false, "write each reply as a line of JSON")
 	for _, name := range []string{"n", "raw", "json"} {
@@ -59,7 +59,7 @@ func runCLI(ctx context.Context, env *cli.Env, arguments []string) error {
 		return err
 	}
 	if *raw && *asJSON {
-		return options.Usagef("--raw and --json exclude each other")
+		return options.Usagef("--raw and --json cannot be used together")
 	}
 	s.write = replyWriter(*raw, *asJSON)
 	defer s.disconnect()

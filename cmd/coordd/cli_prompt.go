@@ -103,7 +103,7 @@ func lines(ctx context.Context, from io.Reader) iter.Seq2[string, error] {
 	}
 }
 
-var errUnbalanced = errors.New("unbalanced quotes; close each \" or ' and put a blank after it")
+var errUnbalanced = errors.New("unbalanced quotes; close each \" or ' and put a space after it")
 
 // splitLine splits a line into arguments by Redis' rules for inline commands, which the codec knows.
 func splitLine(line string) ([]string, error) {

@@ -34,6 +34,9 @@ func TestPagesShowWhatHappens(t *testing.T) {
 			if _, err := exec.LookPath("curl"); err != nil && needsCurl {
 				t.Skip("curl is not installed")
 			}
+			if _, err := exec.LookPath("python3"); err != nil && one.page == "docs/http.md" {
+				t.Skip("python3 is not installed")
+			}
 			commands, err := pages.Read(filepath.Join("..", "..", filepath.FromSlash(one.page)))
 			if err != nil {
 				t.Fatal(err)
@@ -71,6 +74,7 @@ func addressesOf(t *testing.T, cluster devReady) *strings.Replacer {
 	t.Helper()
 	pairs := []string{
 		"127.0.0.1:7480", cluster.Nodes[0].HTTP, "127.0.0.1:7680", cluster.Nodes[0].Gossip,
+		"127.0.0.1:7481", cluster.Nodes[1].HTTP, "127.0.0.1:7482", cluster.Nodes[2].HTTP,
 	}
 	for _, address := range []string{
 		"127.0.0.1:7390", "127.0.0.1:7490", "127.0.0.1:7590", "127.0.0.1:7690",

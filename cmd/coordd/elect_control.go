@@ -176,7 +176,7 @@ func (l *leading) waits(candidate string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("no candidate %q waits to lead", candidate)
+	return fmt.Errorf("no candidate %q is waiting", candidate)
 }
 
 // tellCandidate tells the process behind a control socket to hand over.

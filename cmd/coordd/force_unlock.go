@@ -41,7 +41,8 @@ func runForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 	q.reasonFlag(&reason)
 	now := q.Bool("now", false,
 		"grant the lock to the next waiter at once; only fencing tokens prevent conflicts")
-	q.Var(&hold, "hold", "only this hold, of a lock that several share; coordd lock-info shows the ids")
+	q.Var(&hold, "hold",
+		"end only this hold of a shared lock or semaphore; coordd lock-info shows the IDs")
 	q.WithoutVariables("now", "hold")
 	words, done, err := q.operands(arguments, 1, 1, "the name of a lock")
 	if done || err != nil {
@@ -59,7 +60,8 @@ func runForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 			return err
 		}
 		return q.show(forcedView{words[0], forced.Ended, forced.FreesIn.Milliseconds()}, func() string {
-			return fmt.Sprintf("%s of %s ended; %s\n", counted(forced.Ended, "hold"), printable(words[0]), freedIn("the next one gets it", forced.FreesIn))
+			return fmt.Sprintf("%s of %s ended; %s\n", counted(forced.Ended, "hold"), printable(words[0]),
+				freedIn("the next waiter gets the lock", forced.FreesIn))
 		})
 	})
 }

@@ -96,7 +96,9 @@ func startOnAFullDisk(t *testing.T, logStore string) {
 	if !errors.As(err, &exit) || exit.ExitCode() != 73 {
 		t.Errorf("on a full disk it ends with %v, want exit code 73:\n%s", err, output)
 	}
-	for _, want := range []string{"data directory " + node.data, "KiB are free and 16384 are needed to start", "the disk is full, make room and start again"} {
+	for _, want := range []string{"data directory " + node.data,
+		"KiB are free and 16384 are needed to start",
+		"the disk is full, free some space and start again"} {
 		if !strings.Contains(string(output), want) {
 			t.Errorf("on a full disk it does not say %q:\n%s", want, output)
 		}

@@ -14,7 +14,7 @@ import (
 
 var inspectCommand = options.Command{
 	Name:    "inspect",
-	Summary: "show what a stopped node's log and snapshots hold",
+	Summary: "show the log and snapshots of a stopped node",
 	Usage:   []string{"log DIR [--json] [--no-apply]", "snapshot DIR [--json]"},
 	Details: `DIR is the data directory of a stopped node, or a copy. Nothing in it is changed.
 log shows every entry with its commands, their replies, and which ownerships began and ended. snapshot shows the state of the newest snapshot.

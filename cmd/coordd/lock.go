@@ -44,8 +44,7 @@ cannot be run or was not found.`,
 		{Line: "coordd lock nightly-report -- ./report.sh", Says: "one at a time, in the order of arrival"},
 		{Line: "coordd lock deploy --wait 5m -- ./deploy.sh production", Says: "give up after five minutes"},
 		{Line: "coordd lock nightly-report --skip-if-held --at-least 50s -- ./report.sh",
-			Says: "for cron on several machines whose clocks differ by less than 50 s: one run per " +
-				"minute, however short the job"},
+			Says: "run a cron job once a minute across machines whose clocks differ by less than 50 s"},
 		{Line: "coordd lock disk-a disk-b -- ./copy.sh", Says: "both or none"},
 		{Line: "coordd lock index --shared -- ./read.sh",
 			Says: "share with other readers, and exclude writers"},
@@ -147,7 +146,7 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 	case len(names) > 1 && (r.shared || r.permits.limit > 0):
 		return nil, false, options.Usagef("several names are taken exclusively: leave out --shared and --permits")
 	case r.shared && r.permits.limit > 0:
-		return nil, false, options.Usagef("--shared and --permits exclude each other: a lock has readers or permits")
+		return nil, false, options.Usagef("--shared and --permits cannot be used together")
 	}
 	r.names, r.command = names, command
 	return r, false, errors.Join(checkLockNames(names...), r.tenure.check())

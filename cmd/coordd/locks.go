@@ -28,7 +28,7 @@ LEFT is how long the lock stays held without a renewal. QUEUED is the number of 
 func runLocks(ctx context.Context, env *cli.Env, arguments []string) error {
 	q := newQuery(env, locksCommand)
 	list := client.ListOptions{Count: 1000}
-	q.BoolVar(&list.All, "all", false, "also keys of database 0 that Redis clients have set")
+	q.BoolVar(&list.All, "all", false, "include the Redis keys of database 0")
 	q.WithoutVariables("all")
 	words, done, err := q.operands(arguments, 0, 1, "")
 	if done || err != nil {
@@ -48,6 +48,9 @@ func runLocks(ctx context.Context, env *cli.Env, arguments []string) error {
 			rows.Row(table.Plain(printable(info.Name)), stateCell(info), modeCell(info), tokenCell(info.Token), holderCell(info), leftCell(info), number(info.Queued))
 		}
 		return q.show(views, func() string {
+			if len(views) == 0 && !list.All {
+				return "no native lock is held, reserved or waited for; --all includes Redis keys\n"
+			}
 			if len(views) == 0 {
 				return "nothing is held, reserved or waited for\n"
 			}
@@ -131,8 +134,9 @@ var historyCommand = options.Command{
 	Name:    "history",
 	Summary: "show the past holders of a lock",
 	Usage:   []string{"NAME [flags]"},
-	Details: `Newest first; the cluster keeps the last 32 of each lock, and 100,000 in all. ENDED says how the hold ended: released, closed (its session was closed),
-session_ended (its session was not renewed), killed (its session, by an operator), expired, max_hold, forced (by an operator), transferred, cancelled.`,
+	Details: `The newest hold comes first. The cluster keeps 32 for each lock, and 100,000 in total.
+ENDED says how the hold ended: released, expired, closed (its session was closed), session_ended
+(its session expired), max_hold, transferred, cancelled, or forced or killed (by an operator).`,
 	Examples: []options.Example{
 		{Line: "coordd history nightly-report",
 			Says: "past holders, their durations, and how each hold ended"},

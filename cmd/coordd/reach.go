@@ -36,10 +36,12 @@ func (r *reach) declare(set *options.Set) {
 		"file with the CA certificates to trust (PEM); implies --tls")
 	set.StringVar(&r.cert, "tls-cert", "",
 		"file with the client certificate, if the cluster requires one; implies --tls")
-	set.StringVar(&r.key, "tls-key", "", "file with the key of that certificate")
+	set.StringVar(&r.key, "tls-key", "", "file with the private key of --tls-cert")
 	// The usual names would be those of the server's certificate, which a client on the same machine must not take for its own.
 	set.Variable("tls-cert", "COORDD_CLIENT_CERT")
 	set.Variable("tls-key", "COORDD_CLIENT_KEY")
+	set.Group("Connection", "endpoints", "user", "password", "tls", "tls-ca FILE", "tls-cert FILE",
+		"tls-key FILE")
 }
 
 // dialOptions turns the flags into what package endpoint wants.

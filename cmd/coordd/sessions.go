@@ -13,7 +13,7 @@ import (
 
 var sessionsCommand = options.Command{
 	Name:    "sessions",
-	Summary: "list the sessions that hold locks; show one; end one",
+	Summary: "list, inspect or end sessions",
 	Usage:   []string{"[list] [PATTERN] [flags]", "info ID [flags]", "kill ID --reason TEXT [--now] [flags]"},
 	Details: `A session belongs to a process that holds or waits for locks, and keeps them all with
 one keepalive. PATTERN is a glob for its client's name.
@@ -118,7 +118,7 @@ func listSessions(ctx context.Context, q *query, cluster *client.Client, list cl
 	}
 	return q.show(views, func() string {
 		if len(views) == 0 {
-			return "there is no session\n"
+			return "no sessions\n"
 		}
 		return rows.String()
 	})
@@ -178,7 +178,7 @@ func killSession(ctx context.Context, q *query, cluster *client.Client, id, reas
 		return err
 	}
 	return q.show(killedView{id, freesIn.Milliseconds()}, func() string {
-		return fmt.Sprintf("session %s is ended; %s\n", id, freedIn("what it holds is free", freesIn))
+		return fmt.Sprintf("session %s is ended; %s\n", id, freedIn("its locks are free", freesIn))
 	})
 }
 

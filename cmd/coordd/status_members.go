@@ -112,8 +112,19 @@ func (h *memberHealth) read(row wire.Value) {
 	case field("answers").Integer != 0:
 		h.setStatus(field("ready").Integer != 0, text("ready_reason"), text("host"), text("zone"))
 	case !strings.Contains(text("problem"), "older build"): // such a member has answered
-		h.State, h.Reason = memberDown, text("problem")
+		h.State, h.Reason = memberDown, dialCause(text("problem"))
 	}
+}
+
+// dialCause shortens the message of a failed connection attempt to its cause, such as "connection
+// refused". The rest repeats the member's ID and address. Other messages are returned unchanged.
+func dialCause(problem string) string {
+	if _, cause, found := strings.Cut(problem, ": dial tcp "); found {
+		if _, cause, found = strings.Cut(cause, ": "); found {
+			return strings.TrimPrefix(cause, "connect: ")
+		}
+	}
+	return problem
 }
 
 func healthTable(env *cli.Env, members []memberHealth) string {

@@ -41,3 +41,16 @@ func TestCheckHealthReportsSecondCluster(t *testing.T) {
 		t.Error("a node of another cluster in gossip is not reported")
 	}
 }
+
+func TestDialCause(t *testing.T) {
+	const call = "call to peer n1@[::1]:7580 (not sent): dial [::1]:7580: "
+	for problem, want := range map[string]string{
+		call + "dial tcp [::1]:7580: connect: connection refused": "connection refused",
+		call + "dial tcp [::1]:7580: i/o timeout":                 "i/o timeout",
+		call + "handshake: EOF":                                   call + "handshake: EOF",
+	} {
+		if got := dialCause(problem); got != want {
+			t.Errorf("dialCause(%q) = %q, want %q", problem, got, want)
+		}
+	}
+}

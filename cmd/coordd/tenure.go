@@ -35,7 +35,7 @@ func (u *tenure) declare(set *options.Set) {
 	u.onLost = options.Choice{Value: string(underlock.Term), Of: []string{string(underlock.Term), string(underlock.Kill), string(underlock.Ignore)}}
 	u.grace = options.Duration{AtMost: longestTTL, AllowNothing: true}
 	set.Var(&u.ttl, "ttl",
-		"time for which the lock survives without a renewal; renewed every third of it")
+		"how long the lock lasts without a renewal; it is renewed every third of this time")
 	set.Var(&u.onLost, "on-lost", "what to do with the command if the lock is lost")
 	set.Var(&u.grace, "grace",
 		"time between SIGTERM and SIGKILL, at most half the TTL; by default a sixth of it, at most 5s")
@@ -50,8 +50,8 @@ func (u *tenure) check() error {
 		return options.Usagef("--grace %s leaves too little of --ttl %s for renewals; it may be half of it at most", u.grace.Value, u.ttl.Value)
 	}
 	if u.restart && u.onLost.Value == string(underlock.Ignore) {
-		return options.Usagef("--restart and --on-lost=ignore exclude each other: " +
-			"a command that goes on without the lock is not run again")
+		return options.Usagef("--restart and --on-lost=ignore cannot be used together: a command " +
+			"that continues without the lock is not restarted")
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 
 var transferCommand = options.Command{
 	Name:    "transfer",
-	Summary: "hand leadership to another node",
+	Summary: "transfer Raft leadership to another node",
 	Usage:   []string{"[NODE-ID] [flags]"},
 	Details: `The leader hands over to an up-to-date voter: the named one, or one of its choice. A
 node does this automatically when it stops.`,

@@ -33,7 +33,7 @@ func runVersion(_ context.Context, env *cli.Env, arguments []string) error {
 		line += " revision " + build.Revision
 	}
 	if build.Modified {
-		line += ", with changes that are not committed"
+		line += ", with uncommitted changes"
 	}
 	_, err := fmt.Fprintln(env.Stdout, line)
 	return err

@@ -1,7 +1,6 @@
 package pages
 
 import (
-	"os"
 	"regexp"
 	"strings"
 )
@@ -16,25 +15,19 @@ type Command struct {
 // anyLines in the expected output matches any number of lines.
 const anyLines = "…"
 
-// Read returns the commands of a page.
+// Read returns the commands of a page's shell sessions, and commands that write the files which
+// those sessions use.
 func Read(path string) ([]Command, error) {
-	source, err := os.ReadFile(path)
+	blocks, err := ReadBlocks(path)
 	if err != nil {
 		return nil, err
 	}
 	var all []Command
-	inBlock, runnable, first := false, false, 0 // first is the index of the block's first command
-	for i, line := range strings.Split(string(source), "\n") {
-		text, isCommand := strings.CutPrefix(line, "$ ")
-		switch {
-		case strings.HasPrefix(line, "```"):
-			inBlock, runnable, first = !inBlock, line == "```", len(all)
-		case !inBlock || !runnable:
-		case isCommand:
-			all = append(all, Command{Line: i + 1, Text: text})
-		case len(all) > first:
-			last := &all[len(all)-1]
-			last.Output = append(last.Output, line)
+	for _, block := range blocks {
+		if block.UsedBy(blocks) {
+			all = append(all, WriteFile(block.Line, block.File, block.Text))
+		} else if block.IsSession() {
+			all = append(all, block.Commands()...)
 		}
 	}
 	return all, nil

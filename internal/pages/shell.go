@@ -20,6 +20,10 @@ type Shell struct {
 	Servers map[string]string
 }
 
+// StopAtEnd is a shell command. After a command that ends with "&", it makes the shell stop that
+// process at the end of the page.
+const StopAtEnd = `servers="$servers $!"`
+
 // serverStartSeconds is how long a server may take to become ready.
 const serverStartSeconds = 60
 
@@ -66,7 +70,7 @@ func (s Shell) script(resultDir string, commands []Command) string {
 	for i, cmd := range commands {
 		out := filepath.Join(resultDir, fmt.Sprint(i))
 		if ready, isServer := s.Servers[cmd.Text]; isServer {
-			fmt.Fprintf(&script, ": >%[2]s; %[1]s >%[2]s 2>&1 &\nservers=\"$servers $!\"\n", cmd.Text, out)
+			fmt.Fprintf(&script, ": >%[2]s; %[1]s >%[2]s 2>&1 &\n%[3]s\n", cmd.Text, out, StopAtEnd)
 			fmt.Fprintf(&script, "tries=0; until grep -q '%s' %s; do tries=$((tries+1)); "+
 				"if [ $tries -gt %d ]; then cat %s; exit 1; fi; sleep 0.1; done\n",
 				ready, out, serverStartSeconds*10, out)

@@ -61,13 +61,16 @@ func Decide(view View) Step {
 	}
 	if stranger, ok := wordOfCluster(view); ok {
 		return Step{Action: Refuse, Reason: fmt.Sprintf(
-			"cluster %q exists already: node %s at %s belongs to it (id %s). This node founds no second one; start it with --join and without --bootstrap-expect, or under another cluster name",
+			"cluster %q exists already: node %s at %s belongs to it (id %s). This node will not "+
+				"bootstrap a second one; start it with --join and without --bootstrap-expect, or with "+
+				"another cluster name",
 			view.Notes.ClusterName, stranger.NodeID, stranger.PeerAddress, stranger.ClusterID)}
 	}
 	if members := promised(view); members != nil {
 		if !slices.Contains(members, view.Self) {
 			return Step{Action: Refuse, Reason: fmt.Sprintf(
-				"this node promised to found a cluster with %s, but it is now %s; start it under the address of the promise, or empty its data directory",
+				"this node agreed to bootstrap a cluster with %s, but it is now %s; start it at its "+
+					"original address, or empty its data directory",
 				describe(members), describe([]datadir.Member{view.Self}))}
 		}
 		if members[0] == view.Self {
@@ -78,17 +81,20 @@ func Decide(view View) Step {
 	candidates := candidates(view)
 	switch {
 	case view.Expect < 1:
-		return Step{Action: Refuse, Reason: "this node was not started to found a cluster"}
+		return Step{Action: Refuse, Reason: "this node was not started with --bootstrap-expect"}
 	case len(candidates) > view.Expect:
 		return Step{Action: Refuse, Reason: fmt.Sprintf(
-			"%d nodes want to found cluster %q, but %d are expected: %s. Stop those that do not belong, or start them with --join once the cluster stands",
+			"%d nodes want to bootstrap cluster %q, but %d are expected: %s. Stop the extra nodes, or "+
+				"start them with --join once the cluster is running",
 			len(candidates), view.Notes.ClusterName, view.Expect, describe(candidates))}
 	case len(candidates) < view.Expect:
-		return Step{Action: Wait, Reason: fmt.Sprintf("%d of %d nodes are here: %s", len(candidates), view.Expect, describe(candidates))}
+		return Step{Action: Wait, Reason: fmt.Sprintf("found %d of %d nodes: %s", len(candidates),
+			view.Expect, describe(candidates))}
 	case candidates[0] == view.Self:
 		return Step{Action: Gather, Members: candidates}
 	}
-	return Step{Action: Wait, Members: candidates, Reason: fmt.Sprintf("node %s asks for the promises", candidates[0].NodeID)}
+	return Step{Action: Wait, Members: candidates, Reason: fmt.Sprintf(
+		"node %s coordinates the bootstrap", candidates[0].NodeID)}
 }
 
 // Agree says whether a node may promise to found a cluster with these members when their founder asks it to. The empty reason is yes.
@@ -97,13 +103,14 @@ func Agree(view View, founder peer.NodeID, members []datadir.Member) (reason str
 		return fmt.Sprintf("node %s belongs to cluster %s already", view.Self.NodeID, view.Notes.ClusterID)
 	}
 	if len(members) == 0 || !ordered(members) || members[0].NodeID != string(founder) {
-		return fmt.Sprintf("node %s is not the lowest of the members it names", founder)
+		return fmt.Sprintf("node %s does not have the lowest ID of the proposed members", founder)
 	}
 	if own := promised(view); own != nil {
 		if slices.Equal(own, members) {
 			return ""
 		}
-		return fmt.Sprintf("node %s has promised to found a cluster with %s; to found another, empty its data directory", view.Self.NodeID, describe(own))
+		return fmt.Sprintf("node %s has agreed to bootstrap a cluster with %s; to bootstrap another, "+
+			"empty its data directory", view.Self.NodeID, describe(own))
 	}
 	step := Decide(view)
 	if step.Action != Wait && step.Action != Gather || !slices.Equal(step.Members, members) {

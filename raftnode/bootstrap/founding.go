@@ -80,11 +80,13 @@ type Founding struct {
 func New(config Config) (*Founding, error) {
 	switch {
 	case config.Notes == nil || config.Caller == nil:
-		return nil, errors.New("founding needs a place for promises and a way to call other nodes")
+		return nil, errors.New(
+			"bootstrapping needs storage for agreements and a way to call other nodes")
 	case config.Expect < 0 || config.Expect > maxMembers:
-		return nil, fmt.Errorf("%d nodes cannot found a cluster; 1 to %d can", config.Expect, maxMembers)
+		return nil,
+			fmt.Errorf("%d nodes cannot bootstrap a cluster; use 1 to %d", config.Expect, maxMembers)
 	case config.Self.NodeID == "" || config.Self.Address == "":
-		return nil, errors.New("founding needs the node's own id and peer address")
+		return nil, errors.New("bootstrapping needs the node's own ID and peer address")
 	}
 	if config.Discover == nil {
 		config.Discover = func() []Sighting { return nil }
@@ -175,7 +177,7 @@ func firstOf(sentences ...string) string {
 // say logs a sentence when it is another than the last.
 func (f *Founding) say(sentence string) {
 	if sentence != "" && sentence != f.lastWord {
-		f.config.Logger.Info("founding the cluster", "state", sentence)
+		f.config.Logger.Info("bootstrapping the cluster", "state", sentence)
 	}
 	f.lastWord = sentence
 }
@@ -232,7 +234,8 @@ func (f *Founding) askAll(ctx context.Context, q question, members []datadir.Mem
 		if reply.err == nil && bound {
 			refusal = firstOf(refusal, reply.answer.Reason, "node "+reply.member.NodeID+" does not agree")
 		}
-		f.config.Logger.Debug("a founding node does not agree yet", "node", reply.member.NodeID, "reason", reply.answer.Reason, "error", reply.err)
+		f.config.Logger.Debug("a node has not agreed to the bootstrap yet", "node", reply.member.NodeID,
+			"reason", reply.answer.Reason, "error", reply.err)
 	}
 	return agreed, refusal
 }
@@ -306,7 +309,7 @@ func (f *Founding) Handle(_ context.Context, from peer.Identity, payload []byte)
 		}
 		said.Yes = err == nil
 	default:
-		return nil, fmt.Errorf("the founding question %q is not known here", m.Question)
+		return nil, fmt.Errorf("unknown bootstrap request %q", m.Question)
 	}
 	notes := f.config.Notes.Identity()
 	said.ClusterID, said.Promise = notes.ClusterID, notes.Promise

@@ -390,7 +390,7 @@ func TestS22_FourNodesOfThreeAreRefusedWithASentence(t *testing.T) {
 			}()
 		}
 		for range 4 {
-			if err := <-refusals; err == nil || !strings.Contains(err.Error(), "4 nodes want to found") {
+			if err := <-refusals; err == nil || !strings.Contains(err.Error(), "4 nodes want to bootstrap") {
 				t.Fatalf("refusal: %v", err)
 			}
 		}
@@ -432,7 +432,7 @@ func TestMessagesOutsideTheLimitsAreRefused(t *testing.T) {
 	for payload, sentence := range map[string]string{
 		"":                                    "malformed",
 		`{"version":2,"question":"cluster"}`:  "version 2",
-		`{"version":1,"question":"else"}`:     "not known here",
+		`{"version":1,"question":"else"}`:     "unknown bootstrap request",
 		strings.Repeat("x", maxMessageSize+1): "exceeds",
 		fmt.Sprintf(`{"version":1,"question":"agree","members":[%s]}`, strings.Join(many, ",")): "65 members",
 	} {

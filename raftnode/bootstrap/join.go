@@ -91,13 +91,14 @@ type Configuration struct {
 // answerJoin says whether a node's id is new to this member's cluster.
 func (f *Founding) answerJoin(id string) (said answer) {
 	if f.config.Configuration == nil {
-		return answer{Reason: "this node cannot tell who is a member"}
+		return answer{Reason: "this node cannot read the list of members"}
 	}
 	configuration := f.config.Configuration()
 	for _, known := range configuration.Known {
 		if known == id {
 			return answer{Known: true, Reason: fmt.Sprintf(
-				"node %s is or was a member of this cluster, but its data directory is empty; what it voted for and acknowledged is lost. Remove it, and start the machine with a new id", id)}
+				"node %s is or was a member of this cluster, but its data directory is empty, so its "+
+					"votes and log are lost. Remove it, and start the node with a new id", id)}
 		}
 	}
 	if len(configuration.Voters) == 0 {

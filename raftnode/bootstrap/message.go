@@ -53,17 +53,20 @@ type answer struct {
 // parse reads a message of another node.
 func parse(payload []byte) (message, error) {
 	if len(payload) > maxMessageSize {
-		return message{}, fmt.Errorf("a founding message of %d bytes exceeds %d", len(payload), maxMessageSize)
+		return message{},
+			fmt.Errorf("a bootstrap message of %d bytes exceeds %d", len(payload), maxMessageSize)
 	}
 	var m message
 	if err := json.Unmarshal(payload, &m); err != nil {
-		return message{}, fmt.Errorf("a founding message is malformed: %w", err)
+		return message{}, fmt.Errorf("a bootstrap message is malformed: %w", err)
 	}
 	if m.Version != messageVersion {
-		return message{}, fmt.Errorf("founding messages of version %d are not known here; start the same coordd on all nodes", m.Version)
+		return message{}, fmt.Errorf("bootstrap messages of version %d are not supported; run the "+
+			"same version of coordd on all nodes", m.Version)
 	}
 	if len(m.Members) > maxMembers {
-		return message{}, fmt.Errorf("a founding message names %d members; %d are allowed", len(m.Members), maxMembers)
+		return message{}, fmt.Errorf("a bootstrap message lists %d members; the limit is %d",
+			len(m.Members), maxMembers)
 	}
 	return m, nil
 }

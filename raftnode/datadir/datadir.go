@@ -84,7 +84,7 @@ func prepare(path string) error {
 	}
 	if info.Mode().Perm()&0o077 != 0 {
 		if err := os.Chmod(path, 0o700); err != nil {
-			return fmt.Errorf("others can read it, and that cannot be changed: %w", err)
+			return fmt.Errorf("other users can read it, and its permissions cannot be changed: %w", err)
 		}
 	}
 	return checkFree(path)
@@ -118,7 +118,8 @@ func (d *Dir) begin(options Options) error {
 	}
 	switch {
 	case identity.ClusterName != options.ClusterName:
-		return fmt.Errorf("it belongs to a node of cluster %q, not of %q; name the right directory or the right cluster", identity.ClusterName, options.ClusterName)
+		return fmt.Errorf("it belongs to a node of cluster %q, not of %q; correct the data directory "+
+			"or the cluster name", identity.ClusterName, options.ClusterName)
 	case options.NodeID != "" && identity.NodeID != options.NodeID:
 		return fmt.Errorf("it belongs to node %s, not to %s; a node keeps its id as long as its data directory", identity.NodeID, options.NodeID)
 	}
@@ -133,7 +134,8 @@ func (d *Dir) begin(options Options) error {
 // firstIdentity is the identity of an empty directory.
 func (d *Dir) firstIdentity(options Options) (Identity, error) {
 	if left, err := os.ReadDir(d.RaftDir()); err == nil && len(left) > 0 {
-		return Identity{}, fmt.Errorf("it holds a Raft log but no %s; it was copied or cleaned in part, replace this node by one with an empty data directory", identityFile)
+		return Identity{}, fmt.Errorf("it contains a Raft log but no %s, so it was partly copied or "+
+			"deleted; replace this node with one that has an empty data directory", identityFile)
 	}
 	if _, err := os.Stat(d.file(seedFile + ".tmp")); err == nil {
 		return Identity{}, errors.New("a restore into it was interrupted; run that again first")
@@ -164,10 +166,11 @@ func (d *Dir) RaftDir() string { return d.file(raftDir) }
 func (d *Dir) SetClusterID(id string) error {
 	return d.change(func(identity *Identity) error {
 		if id == "" {
-			return errors.New("a cluster id is not empty")
+			return errors.New("the cluster ID must not be empty")
 		}
 		if identity.ClusterID != "" && identity.ClusterID != id {
-			return fmt.Errorf("node %s belongs to cluster %s and cannot join %s; a node with an empty data directory can", identity.NodeID, identity.ClusterID, id)
+			return fmt.Errorf("node %s belongs to cluster %s and cannot join %s; to join it, use an "+
+				"empty data directory", identity.NodeID, identity.ClusterID, id)
 		}
 		identity.ClusterID = id
 		return nil
@@ -181,10 +184,12 @@ func (d *Dir) SetPromise(promise Promise) error {
 			return nil
 		}
 		if identity.Promise != nil {
-			return fmt.Errorf("node %s has promised to found a cluster with %v and promises once; to found another, empty its data directory", identity.NodeID, identity.Promise.Members)
+			return fmt.Errorf("node %s has already agreed to bootstrap a cluster with %v; to bootstrap "+
+				"another, empty its data directory", identity.NodeID, identity.Promise.Members)
 		}
 		if identity.ClusterID != "" {
-			return fmt.Errorf("node %s belongs to cluster %s and founds no other", identity.NodeID, identity.ClusterID)
+			return fmt.Errorf("node %s belongs to cluster %s and cannot bootstrap another",
+				identity.NodeID, identity.ClusterID)
 		}
 		kept := Identity{Promise: &promise}.clone()
 		identity.Promise = kept.Promise
@@ -196,10 +201,11 @@ func (d *Dir) SetPromise(promise Promise) error {
 func (d *Dir) SetFounded(clusterID string) error {
 	return d.change(func(identity *Identity) error {
 		if identity.Promise == nil {
-			return errors.New("a node cannot found a cluster that it has not promised to found")
+			return errors.New("a node cannot bootstrap a cluster before it has agreed to")
 		}
 		if clusterID == "" || identity.ClusterID != "" && identity.ClusterID != clusterID {
-			return fmt.Errorf("node %s belongs to cluster %q and cannot found %q", identity.NodeID, identity.ClusterID, clusterID)
+			return fmt.Errorf("node %s belongs to cluster %q and cannot bootstrap %q", identity.NodeID,
+				identity.ClusterID, clusterID)
 		}
 		identity.ClusterID, identity.Founder = clusterID, true
 		return nil
@@ -210,7 +216,8 @@ func (d *Dir) SetFounded(clusterID string) error {
 func (d *Dir) SetBootstrapped() error {
 	return d.change(func(identity *Identity) error {
 		if !identity.Founder {
-			return errors.New("only the founder writes the first configuration")
+			return errors.New(
+				"only the node that coordinates the bootstrap writes the first configuration")
 		}
 		identity.Bootstrapped = true
 		return nil
@@ -254,7 +261,7 @@ func explain(path string, err error) error {
 	advice := ""
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		advice = "; the disk is full, make room and start again"
+		advice = "; the disk is full, free some space and start again"
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
 		advice = "; this user must own the directory"
 	case errors.Is(err, syscall.EROFS):

@@ -54,22 +54,23 @@ func TestIdentityOutlivesTheProcess(t *testing.T) {
 
 func TestPromiseAndClusterNeverChange(t *testing.T) {
 	dir := open(t, Options{Path: t.TempDir(), ClusterName: "test", NodeID: "n1"})
-	wantError(t, dir.SetFounded("c1"), "has not promised")
-	wantError(t, dir.SetBootstrapped(), "only the founder")
+	wantError(t, dir.SetFounded("c1"), "before it has agreed")
+	wantError(t, dir.SetBootstrapped(), "only the node that coordinates")
 	if err := dir.SetPromise(Promise{Members: []Member{{"n1", "a:1"}}}); err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, dir.SetPromise(Promise{Members: []Member{{"n2", "a:1"}}}), "promises once")
+	wantError(t, dir.SetPromise(Promise{Members: []Member{{"n2", "a:1"}}}), "has already agreed")
 	if err := dir.SetClusterID("c1"); err != nil {
 		t.Fatal(err)
 	}
 	wantError(t, dir.SetClusterID("c2"), "cannot join c2")
-	wantError(t, dir.SetFounded("c2"), "cannot found")
+	wantError(t, dir.SetFounded("c2"), "cannot bootstrap")
 	joined := open(t, Options{Path: t.TempDir(), ClusterName: "test"})
 	if err := joined.SetClusterID("c1"); err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, joined.SetPromise(Promise{Members: []Member{{"n1", "a:1"}}}), "founds no other")
+	wantError(t, joined.SetPromise(Promise{Members: []Member{{"n1", "a:1"}}}),
+		"cannot bootstrap another")
 }
 
 func TestSecondProcessIsKeptOut(t *testing.T) {
@@ -123,7 +124,7 @@ func TestBadDirectoriesAreExplained(t *testing.T) {
 	headless := filepath.Join(base, "headless")
 	write(t, headless, filepath.Join(raftDir, "raft.db"), "log")
 	_, err = Open(Options{Path: headless, ClusterName: "test"})
-	wantError(t, err, "holds a Raft log but no identity.json")
+	wantError(t, err, "contains a Raft log but no identity.json")
 }
 
 func write(t *testing.T, dir, name, text string) {
@@ -139,14 +140,14 @@ func write(t *testing.T, dir, name, text string) {
 
 func TestErrorsOfTheFileSystemSayWhatToDo(t *testing.T) {
 	for cause, advice := range map[error]string{
-		syscall.ENOSPC: "make room",
-		syscall.EDQUOT: "make room",
+		syscall.ENOSPC: "free some space",
+		syscall.EDQUOT: "free some space",
 		syscall.EACCES: "must own",
 		syscall.EROFS:  "read-only",
 	} {
 		wantError(t, explain("/d", &os.PathError{Op: "write", Path: "/d/x", Err: cause}), advice)
 	}
-	wantError(t, explain("/d", enoughFree(leastFreeBytes-1)), "make room")
+	wantError(t, explain("/d", enoughFree(leastFreeBytes-1)), "free some space")
 	if err := enoughFree(leastFreeBytes); err != nil {
 		t.Fatal(err)
 	}

@@ -107,20 +107,23 @@ func readIdentity(path string) (identity Identity, found bool, err error) {
 		return Identity{}, false, err
 	}
 	if info.Size() > maxIdentitySize {
-		return Identity{}, false, fmt.Errorf("%s has %d bytes, which no node writes", path, info.Size())
+		return Identity{}, false, fmt.Errorf("%s has %d bytes, which is too large", path, info.Size())
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return Identity{}, false, err
 	}
 	if err := json.Unmarshal(text, &identity); err != nil {
-		return Identity{}, false, fmt.Errorf("%s is damaged (%w); replace this node by one with an empty data directory", path, err)
+		return Identity{}, false, fmt.Errorf(
+			"%s is damaged (%w); replace this node with one that has an empty data directory", path, err)
 	}
 	switch {
 	case identity.FormatVersion > FormatVersion:
-		return Identity{}, false, fmt.Errorf("%s was written by a newer coordd (format %d, this one knows %d); start that one", path, identity.FormatVersion, FormatVersion)
+		return Identity{}, false, fmt.Errorf("%s was written by a newer coordd (format %d, this "+
+			"build supports %d); run the newer version", path, identity.FormatVersion, FormatVersion)
 	case identity.FormatVersion < 1 || !nodeIDForm.MatchString(identity.NodeID) || identity.ClusterName == "":
-		return Identity{}, false, fmt.Errorf("%s is damaged; replace this node by one with an empty data directory", path)
+		return Identity{}, false, fmt.Errorf(
+			"%s is damaged; replace this node with one that has an empty data directory", path)
 	}
 	return identity, true, nil
 }

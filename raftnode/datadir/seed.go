@@ -50,12 +50,13 @@ func writeSeed(path string, write func(io.Writer) error) error {
 func (d *Dir) checkVacant() error {
 	for _, name := range []string{identityFile, seedFile} {
 		if _, err := os.Lstat(d.file(name)); !errors.Is(err, os.ErrNotExist) {
-			return errors.Join(err, fmt.Errorf("it holds %s, so it belongs to a node; "+
-				"name an empty directory, or move this one away", name))
+			return errors.Join(err, fmt.Errorf(
+				"it contains %s, so it belongs to a node; use an empty directory, or move this one away",
+				name))
 		}
 	}
 	if entries, err := os.ReadDir(d.RaftDir()); err == nil && len(entries) > 0 {
-		return errors.New("it holds a Raft log; name an empty directory, or move this one away")
+		return errors.New("it contains a Raft log; use an empty directory, or move this one away")
 	}
 	return nil
 }

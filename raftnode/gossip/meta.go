@@ -44,13 +44,16 @@ func encodeFields(version byte, fields []*string) ([]byte, error) {
 	encoded := []byte{version}
 	for _, field := range fields {
 		if len(*field) > 255 {
-			return nil, fmt.Errorf("%.32q… is longer than 255 bytes and cannot be told by gossip", *field)
+			return nil,
+				fmt.Errorf("%.32q… is longer than 255 bytes, the limit for gossip metadata", *field)
 		}
 		encoded = append(encoded, byte(len(*field)))
 		encoded = append(encoded, *field...)
 	}
 	if len(encoded) > maxMetaSize {
-		return nil, fmt.Errorf("what the member tells of itself takes %d bytes; gossip carries %d, use shorter names", len(encoded), maxMetaSize)
+		return nil, fmt.Errorf(
+			"the member's gossip metadata has %d bytes, and the limit is %d; use shorter names",
+			len(encoded), maxMetaSize)
 	}
 	return encoded, nil
 }
@@ -70,12 +73,12 @@ func decodeMeta(encoded []byte) (meta Meta, err error) {
 // decodeFields reads what encodeFields wrote.
 func decodeFields(version byte, encoded []byte, fields []*string) error {
 	if len(encoded) == 0 || len(encoded) > maxMetaSize || encoded[0] != version {
-		return errors.New("a gossip member tells nothing that is understood here")
+		return errors.New("the metadata of a gossip member has an unknown format")
 	}
 	rest := encoded[1:]
 	for _, field := range fields {
 		if len(rest) == 0 || len(rest) <= int(rest[0]) {
-			return errors.New("what a gossip member tells is cut short")
+			return errors.New("the metadata of a gossip member is truncated")
 		}
 		end := 1 + int(rest[0]) // as a byte, 1 + 255 would be 0
 		*field, rest = string(rest[1:end]), rest[end:]

@@ -111,7 +111,7 @@ func decodeMember(encoded []byte) (told Member, err error) {
 	if isWorker(encoded) {
 		told.Worker, err = decodeWorker(encoded)
 		if err == nil && told.Worker.ClusterName == "" {
-			err = errors.New("a worker tells no cluster name")
+			err = errors.New("a worker announces no cluster name")
 		}
 		return told, err
 	}

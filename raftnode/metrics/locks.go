@@ -94,7 +94,7 @@ var (
 	lockWaiting = prometheus.NewDesc("coordd_lock_wait_seconds",
 		"Time that granted acquires spent in a queue.", byClass, nil)
 	lockWaitsAbandoned = prometheus.NewDesc("coordd_lock_waits_given_up_total",
-		"Waits that ended without a grant.", byReason, nil)
+		"Waits that ended without a grant, such as by a timeout, by reason.", byReason, nil)
 	lockWaiters = prometheus.NewDesc("coordd_lock_waiters",
 		"Acquires that are waiting in a queue.", byClass, nil)
 )

@@ -62,7 +62,7 @@ func New() *Metrics {
 		}),
 		commit: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "coordd_commit_seconds",
-			Help:    "Time from proposing a log entry until the leader has applied it.",
+			Help:    "Commit latency: time from proposing a log entry until the leader has applied it.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 15),
 		}),
 		entry: prometheus.NewHistogram(prometheus.HistogramOpts{
@@ -71,7 +71,7 @@ func New() *Metrics {
 		}),
 		write: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "coordd_log_write_seconds",
-			Help:    "Time to write and sync log entries to this node's disk.",
+			Help:    "Disk latency: time to write and fsync log entries on this node.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 15),
 		}),
 	}
@@ -143,7 +143,7 @@ var rows = []row{
 	newRow("coordd_leader_changes_total",
 		"Leader changes that this node has seen.", func(m *Metrics) *counter { return &m.LeaderChanges }),
 	newRow("coordd_clock_surplus_dropped_ms_total",
-		"Deprecated: use coordd_clock_surplus_dropped_seconds_total. The same, in milliseconds.",
+		"Deprecated: coordd_clock_surplus_dropped_seconds_total in milliseconds.",
 		func(m *Metrics) *counter { return &m.SurplusDroppedMs }),
 	newRow("coordd_bulk_slowed_total",
 		"Deprecated: always 0, because bulk work is not throttled.",
@@ -152,7 +152,8 @@ var rows = []row{
 		func(m *Metrics) *counter { return &m.slowCommits }),
 	newRow("coordd_slow_log_writes_total", "Writes to this node's log that took over 100 ms.",
 		func(m *Metrics) *counter { return &m.slowWrites }),
-	newRow("coordd_long_commands_total", "Expensive commands that this node applied.",
+	newRow("coordd_long_commands_total",
+		"Commands that kept this node's state machine busy for a long time.",
 		func(m *Metrics) *counter { return &m.LongCommands }),
 	newRow("coordd_busy_total",
 		"Requests rejected because this node was overloaded.",
@@ -170,7 +171,7 @@ var rows = []row{
 
 // surplusDropped is the same in the unit that Prometheus wants.
 var surplusDropped = prometheus.NewDesc("coordd_clock_surplus_dropped_seconds_total",
-	"Time that did not count against leases because no entry could be committed.", nil, nil)
+	"Time that did not count against TTLs because no entry could be committed.", nil, nil)
 
 var queuedDescription = prometheus.NewDesc("coordd_proposer_queue",
 	"Commands that are waiting to be proposed on this leader.", nil, nil)

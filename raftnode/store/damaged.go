@@ -19,7 +19,9 @@ type DamagedFileError struct {
 
 // Error implements error.
 func (e *DamagedFileError) Error() string {
-	return fmt.Sprintf("%s is damaged (%v); the disk may be failing: remove the node and add it anew with an empty directory on another one. Nothing that the cluster acknowledged is lost as long as most nodes have theirs", e.Path, e.Cause)
+	return fmt.Sprintf("%s is damaged (%v); the disk may be failing: remove the node, and add it "+
+		"again with an empty data directory on another disk. No acknowledged write is lost while a "+
+		"majority of the nodes is intact", e.Path, e.Cause)
 }
 
 // IsDamage says whether an error tells of a file, or of an entry, that is not what was stored.

@@ -50,7 +50,7 @@ func (l *gaplessLog) makeRoom(first uint64) error {
 	defer l.mu.Unlock()
 	if first <= l.void {
 		if err := l.LogStore.DeleteRange(first, l.void); err != nil {
-			return fmt.Errorf("cannot delete log entries %d to %d, which others take the place of: %w", first, l.void, err)
+			return fmt.Errorf("cannot delete the superseded log entries %d to %d: %w", first, l.void, err)
 		}
 	}
 	l.void = 0

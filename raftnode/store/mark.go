@@ -80,10 +80,10 @@ func (s *Stores) Check(known Mark) error {
 		switch {
 		case generation >= known.Generation:
 		case generation == 0:
-			return &ForgottenError{p.name, "is new, though this node has had one before"}
+			return &ForgottenError{p.name, "is new, but this node had an earlier one"}
 		default:
 			return &ForgottenError{p.name, fmt.Sprintf(
-				"is older than the rest: it is of generation %d, and generation %d was the last",
+				"is older than the rest of the directory: it has generation %d, and the latest is %d",
 				generation, known.Generation)}
 		}
 	}
@@ -132,7 +132,7 @@ type ForgottenError struct {
 func (e *ForgottenError) Error() string {
 	return fmt.Sprintf("%s %s. This node does not start, because it could help to grant a lock "+
 		"that another client holds. Put the whole data directory back as it was when the node last "+
-		"ran; or remove the node from the cluster, and start it anew with an empty data directory",
+		"ran; or remove the node from the cluster, and start it with an empty data directory",
 		e.Part, e.Sign)
 }
 

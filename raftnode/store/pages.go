@@ -93,7 +93,7 @@ func (p *pageCheck) newestMeta() (newest metaPage, err error) {
 
 func (p *pageCheck) counts(meta metaPage, size uint64) (metaPage, error) {
 	if size < smallestPages || size > largestPages {
-		return meta, errors.New("no meta page is whole")
+		return meta, errors.New("no meta page is valid")
 	}
 	p.pageSize = size
 	return meta, nil
@@ -120,7 +120,7 @@ func (p *pageCheck) meta(at uint64) (meta metaPage, pageSize uint64, err error) 
 // page reads a page with all that belongs to it, which nobody may have named before.
 func (p *pageCheck) page(id uint64) (raw []byte, flags uint16, err error) {
 	if id < 2 || id >= uint64(len(p.seen)) {
-		return nil, 0, fmt.Errorf("page %d lies outside of the file, which has %d", id, len(p.seen))
+		return nil, 0, fmt.Errorf("page %d is outside the file, which has %d pages", id, len(p.seen))
 	}
 	header := make([]byte, pageHeader)
 	if _, err := p.file.ReadAt(header, int64(id*p.pageSize)); err != nil {
@@ -129,11 +129,11 @@ func (p *pageCheck) page(id uint64) (raw []byte, flags uint16, err error) {
 	word := binary.NativeEndian
 	last := id + uint64(word.Uint32(header[12:]))
 	if found := word.Uint64(header); found != id || last >= uint64(len(p.seen)) {
-		return nil, 0, fmt.Errorf("page %d is none", id)
+		return nil, 0, fmt.Errorf("page %d has an invalid header", id)
 	}
 	for at := id; at <= last; at++ {
 		if p.seen[at] {
-			return nil, 0, fmt.Errorf("page %d belongs to two others", at)
+			return nil, 0, fmt.Errorf("page %d is referenced twice", at)
 		}
 		p.seen[at] = true
 	}
@@ -147,7 +147,7 @@ func (p *pageCheck) page(id uint64) (raw []byte, flags uint16, err error) {
 func (p *pageCheck) checkFreeList(id uint64) error {
 	_, flags, err := p.page(id)
 	if err == nil && flags != freeListPage {
-		err = fmt.Errorf("page %d should list free pages and does not", id)
+		err = fmt.Errorf("page %d is not a free list page", id)
 	}
 	return err
 }
@@ -164,7 +164,7 @@ func (p *pageCheck) checkTree(id uint64) error {
 	case branchPage:
 		err = p.checkBranch(raw)
 	default:
-		err = errors.New("it is no page of a tree")
+		err = errors.New("it is not a branch or leaf page")
 	}
 	if err != nil {
 		return fmt.Errorf("page %d: %w", id, err)
@@ -182,13 +182,13 @@ type element struct {
 func elements(raw []byte, sizes func(raw []byte) (position, key, value uint64)) (all []element, err error) {
 	count := uint64(binary.NativeEndian.Uint16(raw[10:]))
 	if pageHeader+count*elementSize > uint64(len(raw)) {
-		return nil, errors.New("it has more elements than room")
+		return nil, errors.New("its elements do not fit into it")
 	}
 	for i := range count {
 		rest := raw[pageHeader+i*elementSize:]
 		position, keySize, valueSize := sizes(rest)
 		if position+keySize+valueSize > uint64(len(rest)) {
-			return nil, fmt.Errorf("element %d reaches behind it", i)
+			return nil, fmt.Errorf("element %d extends beyond its end", i)
 		}
 		key := rest[position : position+keySize]
 		if i > 0 && bytes.Compare(all[i-1].key, key) >= 0 {
@@ -205,7 +205,7 @@ func (p *pageCheck) checkBranch(raw []byte) error {
 		return uint64(word.Uint32(raw)), uint64(word.Uint32(raw[4:])), 0
 	})
 	if err == nil && len(all) == 0 {
-		err = errors.New("it leads nowhere")
+		err = errors.New("it is a branch without children")
 	}
 	for _, one := range all {
 		if err == nil {
@@ -232,14 +232,14 @@ func (p *pageCheck) checkLeaf(raw []byte) error {
 // checkBucket looks at the bucket that a leaf holds or names.
 func (p *pageCheck) checkBucket(value []byte) error {
 	if len(value) < bucketHeader {
-		return errors.New("a bucket is cut off")
+		return errors.New("a bucket is truncated")
 	}
 	if root := binary.NativeEndian.Uint64(value); root != 0 {
 		return p.checkTree(root)
 	}
 	inside := value[bucketHeader:]
 	if len(inside) < pageHeader || binary.NativeEndian.Uint16(inside[8:]) != leafPage {
-		return errors.New("a small bucket is none")
+		return errors.New("an inline bucket is invalid")
 	}
 	return p.checkLeaf(inside)
 }

@@ -62,7 +62,7 @@ func OpenReadOnly(dir string) (*Reader, error) {
 func (r *Reader) openDatabase(name string) error {
 	path := filepath.Join(r.dir, name)
 	if _, err := os.Stat(path); err != nil {
-		return fmt.Errorf("%s holds no log of a node: %w", r.dir, err)
+		return fmt.Errorf("%s contains no Raft log: %w", r.dir, err)
 	}
 	stable, err := openBolt(path, true)
 	if err != nil {
@@ -195,7 +195,7 @@ func (r *Reader) OpenSnapshot(id string) (raft.SnapshotMeta, io.ReadCloser, erro
 	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
 	_, err = io.Copy(sum, state)
 	if err == nil && !bytes.Equal(sum.Sum(nil), file.CRC) {
-		err = fmt.Errorf("snapshot %s is damaged: its checksum does not fit", id)
+		err = fmt.Errorf("snapshot %s is damaged: its checksum does not match", id)
 	}
 	if err == nil {
 		_, err = state.Seek(0, io.SeekStart)

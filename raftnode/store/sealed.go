@@ -26,7 +26,9 @@ type DamagedError struct {
 
 // Error implements error.
 func (e *DamagedError) Error() string {
-	return fmt.Sprintf("entry %d of this node's log is damaged, %s; the disk may be failing: remove the node and add it anew with an empty directory on another one", e.Index, e.Sign)
+	return fmt.Sprintf("entry %d of this node's log is damaged, %s; the disk may be failing: "+
+		"remove the node, and add it again with an empty data directory on another disk", e.Index,
+		e.Sign)
 }
 
 // sealMark begins every seal. An entry whose mark has lost a bit counts as one without a seal; its other bytes are then sound.
@@ -75,7 +77,7 @@ func (l *sealedLog) GetLog(index uint64, log *raft.Log) error {
 	if log.Index == index && seal == string(sealOf(log)) {
 		return nil
 	}
-	damage := &DamagedError{index, "its checksum does not fit"}
+	damage := &DamagedError{index, "its checksum does not match"}
 	l.fatal(damage)
 	return damage
 }

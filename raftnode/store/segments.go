@@ -85,7 +85,7 @@ func (s *segmentStore) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raf
 func (s *segmentStore) StoreLogs(logs []*raft.Log) error {
 	err := s.WAL.StoreLogs(logs)
 	if failure := s.disk.failure.Load(); failure != nil && errors.Is(err, wal.ErrSealed) {
-		return fmt.Errorf("cannot begin another segment of the log: %w", *failure)
+		return fmt.Errorf("cannot start a new segment of the log: %w", *failure)
 	}
 	return err
 }

@@ -95,14 +95,15 @@ func Open(options Options) (*Stores, error) {
 		}
 	}
 	if err := os.MkdirAll(options.Dir, 0o700); err != nil {
-		return nil, fmt.Errorf("cannot make the store directory: %w", err)
+		return nil, fmt.Errorf("cannot create the store directory: %w", err)
 	}
 	kind, err := settleKind(options.Dir, options.Kind)
 	if err != nil {
 		return nil, err
 	}
 	if kind != options.Kind && options.Kind != "" {
-		options.Logger.Info("the log keeps the kind that it began with", "directory", options.Dir,
+		options.Logger.Info("the existing log keeps its storage engine; ignoring --log-store",
+			"directory", options.Dir,
 			"kind", kind)
 	}
 	log, stable, closers, err := openLog(options, kind)
@@ -117,7 +118,7 @@ func Open(options Options) (*Stores, error) {
 	err = errors.Join(options.sync(options.Dir), options.sync(filepath.Dir(options.Dir)))
 	if err != nil {
 		return nil, errors.Join(
-			fmt.Errorf("cannot make the names of the stores durable: %w", err),
+			fmt.Errorf("cannot sync the store directory: %w", err),
 			closeAll(closers),
 		)
 	}
@@ -279,7 +280,7 @@ func openUnchecked(path string, readOnly bool) (*boltStore, error) {
 // openSnapshots opens the snapshot files. Their directory is made here, because the library would make it readable by all.
 func openSnapshots(options Options) (raft.SnapshotStore, error) {
 	if err := os.MkdirAll(filepath.Join(options.Dir, snapshotDir), 0o700); err != nil {
-		return nil, fmt.Errorf("cannot make the snapshot directory: %w", err)
+		return nil, fmt.Errorf("cannot create the snapshot directory: %w", err)
 	}
 	err := repairSnapshots(filepath.Join(options.Dir, snapshotDir), options.SnapshotsKept)
 	if err != nil {

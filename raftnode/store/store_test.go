@@ -155,7 +155,8 @@ func checkReader(t *testing.T, dir string) {
 
 func TestReaderFindsDamage(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := OpenReadOnly(dir); err == nil || !strings.Contains(err.Error(), "holds no log") {
+	if _, err := OpenReadOnly(dir); err == nil || !strings.Contains(err.Error(),
+		"contains no Raft log") {
 		t.Fatalf("an empty directory: %v", err)
 	}
 	stores, err := Open(Options{Dir: dir, OnFatal: unexpected(t)})

@@ -88,7 +88,9 @@ func (w *watchdog) guard(what string, write func() error) error {
 	timer.Stop()
 	close(ended)
 	if err != nil {
-		w.fatal(fmt.Errorf("%s failed; this node must stop, since it could not tell what its log holds: %w", what, err))
+		w.fatal(fmt.Errorf(
+			"%s failed; this node must stop, because the contents of its log are uncertain: %w", what,
+			err))
 	}
 	return err
 }
@@ -124,8 +126,9 @@ func endedWithin(ended <-chan struct{}, most time.Duration) bool {
 }
 
 func hanging(what string, limit time.Duration) error {
-	return fmt.Errorf("%s has been hanging for %v; this node must stop, since Raft can do nothing "+
-		"while its disk hangs", what, limit)
+	return fmt.Errorf(
+		"%s has been hanging for %v; this node must stop, because Raft cannot work without its disk",
+		what, limit)
 }
 
 // watchedLog is a LogStore whose writes stand under a watchdog.

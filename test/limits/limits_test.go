@@ -46,7 +46,7 @@ func TestPageMatchesCode(t *testing.T) {
 		}
 		right := parts[1] + " " + format(name, value) + " " + parts[2]
 		if right != line && !*update {
-			t.Errorf("run with -update; the page has\n%s\nand the code\n%s", line, right)
+			t.Errorf("run \"make reference\"; the page has\n%s\nand the code\n%s", line, right)
 		}
 		return right
 	})

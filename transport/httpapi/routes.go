@@ -27,21 +27,21 @@ type Route struct {
 
 // Routes is every path about the node itself. All of them take GET and HEAD only.
 var Routes = []Route{
-	{Path: "/livez", Open: true, Purpose: "200 while the process serves", handler: (*door).live},
+	{Path: "/livez", Open: true, Purpose: "200 while the process is running", handler: (*door).live},
 	{
 		Path: "/readyz", Open: true, handler: (*door).ready,
-		Purpose: "200 when this node can serve requests, 503 and why otherwise",
+		Purpose: "200 if this node can serve requests, otherwise 503 with the reason",
 	},
 	{
 		Path: "/metrics", Purpose: "Prometheus metrics", handler: (*door).metrics,
 		command: "info", allOf: true,
 	},
 	{
-		Path: "/status", Purpose: "how this node sees itself and the cluster, as JSON",
+		Path: "/status", Purpose: "the status of this node and its cluster, as JSON",
 		handler: (*door).status, command: "coordd.status",
 	},
-	{Path: "/version", Purpose: "what was built, as JSON", handler: (*door).version},
-	{Path: "/", Open: true, Purpose: "the console, a page for people", handler: (*door).console},
+	{Path: "/version", Purpose: "the version and build, as JSON", handler: (*door).version},
+	{Path: "/", Open: true, Purpose: "the web console", handler: (*door).console},
 }
 
 // door is what the handlers share. It never changes after it was made.
@@ -106,8 +106,8 @@ func (d *door) authorized(next http.Handler) http.Handler {
 		if !d.config.Authorize(r) {
 			w.Header().Set("WWW-Authenticate", rest.Challenge(r))
 			rest.WriteProblem(w, transport.OutcomeOf(command.CodeNoAuth),
-				"this path needs the name and password of a coordd user, as HTTP basic credentials, or a "+
-					"client certificate")
+				"authenticate with the HTTP basic credentials of a coordd user, or with a client "+
+					"certificate")
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -135,7 +135,7 @@ func (d *door) permitted(route Route, next http.Handler) http.Handler {
 			return
 		}
 		rest.WriteProblem(w, transport.OutcomeOf(command.CodeNoPermission),
-			"this path tells more than the user "+account.Name+" may know")
+			"this path shows information that the user "+account.Name+" has no permission to read")
 	})
 }
 
@@ -190,16 +190,16 @@ func (d *door) unknown(w http.ResponseWriter, r *http.Request) {
 		}
 		paths = append(paths, route.Path)
 	}
-	rest.WriteProblem(w, transport.NotFound, "there is no such path; there are "+strings.Join(paths,
-		" ")+"; "+d.whereLocksAre())
+	rest.WriteProblem(w, transport.NotFound,
+		"there is no such path; the paths are "+strings.Join(paths, " ")+"; "+d.whereLocksAre())
 }
 
 // whereLocksAre helps those who look for locks on the wrong path.
 func (d *door) whereLocksAre() string {
 	if !d.config.locks() {
-		return "locks are taken at the Redis port"
+		return "use the Redis port for locks"
 	}
-	return "locks are taken below /v1, see " + rest.DocumentPath
+	return "the lock API is under /v1, see " + rest.DocumentPath
 }
 
 func writeText(w http.ResponseWriter, status int, text string) {

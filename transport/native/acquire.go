@@ -57,11 +57,12 @@ func (a *Acquisition) check(o *options) {
 	sessionless := a.Op.By.Session.IsZero()
 	switch {
 	case sessionless && a.Op.TTLMilliseconds == 0:
-		o.fail(errorf("%s needs PX with the lock's time to live, or SESSION id secret", o.command))
+		o.fail(errorf("%s needs either PX with a TTL in milliseconds, or SESSION id secret", o.command))
 	case !sessionless && a.Op.TTLMilliseconds != 0:
 		o.fail(errorf("%s takes PX or SESSION, not both: a session's lock lives as long as its session", o.command))
 	case a.Async && (sessionless || a.Op.WaitMilliseconds == 0):
-		o.fail(errorf("%s takes ASYNC only together with SESSION and WAIT: the waiter belongs to the session, whatever becomes of the connection", o.command))
+		o.fail(errorf("%s takes ASYNC only together with SESSION and WAIT, because the wait must "+
+			"outlive the connection", o.command))
 	case a.Op.Reentrant && (a.Op.Owner == "" || a.Number.Number == 0):
 		o.fail(errorf("%s takes REENTRANT only together with OWNER and REQUEST, so that a retry is not counted twice", o.command))
 	}
@@ -93,7 +94,8 @@ func CountedNames(argv [][]byte) (names [][]byte, ok bool) {
 func AcquireSet(database uint8, argv [][]byte) (*Acquisition, *command.Reply) {
 	names, ok := CountedNames(argv)
 	if !ok || len(names) > command.MaxNamesPerLock {
-		return nil, refuse("LOCK.MACQUIRE takes the number of its names, 1 to %d, and then so many names", command.MaxNamesPerLock)
+		return nil, refuse("LOCK.MACQUIRE takes a count from 1 to %d, followed by that many names",
+			command.MaxNamesPerLock)
 	}
 	a := &Acquisition{}
 	for _, name := range names {
@@ -107,7 +109,8 @@ func AcquirePermits(database uint8, argv [][]byte) (*Acquisition, *command.Reply
 	a := &Acquisition{Op: command.HoldAcquire{Names: []string{string(argv[1])}, Mode: command.Semaphore, Permits: 1}}
 	limit, err := strconv.ParseUint(string(argv[2]), 10, 32)
 	if err != nil || limit < 1 || limit > command.MaxPermits {
-		return nil, refuse("SEMAPHORE.ACQUIRE takes how many permits there are in all, 1 to %d, not %q", command.MaxPermits, clipped(argv[2]))
+		return nil, refuse("SEMAPHORE.ACQUIRE takes the total number of permits, 1 to %d, not %q",
+			command.MaxPermits, clipped(argv[2]))
 	}
 	a.Op.Limit = uint32(limit)
 	return a.parse(database, "SEMAPHORE.ACQUIRE", argv[3:], func(o *options) bool {
@@ -125,7 +128,7 @@ func Campaign(database uint8, argv [][]byte) (*Acquisition, *command.Reply) {
 	value, said := "", false
 	_, refusal := a.parse(database, name, argv[2:], func(o *options) bool {
 		if is(o.left[0], "px") {
-			o.fail(errorf("%s needs SESSION id secret: a leader is known by its session", name))
+			o.fail(errorf("%s needs SESSION id secret, because leadership belongs to a session", name))
 			return true
 		}
 		took := o.text("value", "a value", command.MaxHoldMetadataBytes, &value)

@@ -56,7 +56,7 @@ func parseSession(id []byte) (command.SessionID, *command.Reply) {
 func parseWaiter(argument []byte) (command.WaiterID, *command.Reply) {
 	id, err := command.ParsePosition(clipped(argument))
 	if err != nil || id.IsZero() {
-		return id, refuse("%q is not the id of an acquire such as 812-3", clipped(argument))
+		return id, refuse("%q is not a waiter ID such as 812-3", clipped(argument))
 	}
 	return id, nil
 }
@@ -69,7 +69,9 @@ func parseHold(argument []byte) (command.HoldRef, *command.Reply) {
 	if id, err := command.ParsePosition(clipped(argument)); err == nil && !id.IsZero() {
 		return command.HoldRef{Waiter: id}, nil
 	}
-	return command.HoldRef{}, refuse("%q is not a fencing token or the id of an acquire; give the token or the waiter that the grant answered", clipped(argument))
+	return command.HoldRef{}, refuse(
+		"%q is not a fencing token or a waiter ID; use the token or waiter field of the grant",
+		clipped(argument))
 }
 
 // parseMilliseconds reads a duration between two limits.
@@ -85,7 +87,9 @@ func parseMilliseconds(option string, argument []byte, least, most int64) (int64
 func checkLockName(database uint8, name []byte) *command.Reply {
 	switch {
 	case database != 0:
-		return refuse("native locks live in database 0 and this connection has chosen %d; send SELECT 0 first", database)
+		return refuse(
+			"native locks are in database 0, and this connection has selected %d; send SELECT 0 first",
+			database)
 	case len(name) == 0:
 		return refuse("a lock needs a name")
 	case len(name) > command.MaxNameBytes:

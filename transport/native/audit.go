@@ -9,6 +9,6 @@ const auditedBytes = 512
 func (s *Service) Audit(who Caller, name string, arguments [][]byte) {
 	text := bytes.ToValidUTF8(bytes.Join(arguments, []byte(" ")), []byte("?"))
 	text = text[:min(len(text), auditedBytes)]
-	s.logger.Info("an operator's command", "part", "audit", "user", who.Account.Name,
+	s.logger.Info("operator command", "part", "audit", "user", who.Account.Name,
 		"client", who.Address.String(), "command", name, "arguments", string(text))
 }

@@ -30,7 +30,7 @@ func (s *Service) Refused(name, from string) {
 	if _, known := s.accounts.Load().byName[name]; !known {
 		name = "(unknown)"
 	}
-	s.logger.Warn("a client gave a wrong name or password",
+	s.logger.Warn("authentication failed: wrong user name or password",
 		"user", name, "client", from, "others_since_last_line", f.unlogged)
 	f.logged, f.unlogged = time.Now(), 0
 }

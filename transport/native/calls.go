@@ -52,7 +52,7 @@ func (s *Service) Read(
 		refusal := OnlyReads(strings.ToLower(name))
 		return Call{}, &refusal
 	case len(argv) < row.minArgs:
-		return Call{}, refuse("%s lacks an argument; see HELP %s", name, name)
+		return Call{}, refuse("%s is missing an argument; see HELP %s", name, name)
 	}
 	if refusal := who.Account.permits(name, argv); refusal != nil {
 		return Call{}, refusal

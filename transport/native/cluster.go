@@ -25,7 +25,7 @@ func (t task) wait(ctx context.Context, s *Service, _ uint64, _ Client) command.
 func parseNodes(request) (Call, *command.Reply) {
 	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
 		if s.surveyor == nil {
-			return command.Errorf(command.CodeGeneric, "this node cannot ask the others")
+			return command.Errorf(command.CodeGeneric, "this node cannot query the other members")
 		}
 		var rows []command.Reply
 		for _, health := range s.surveyor.Survey(ctx) {
@@ -73,7 +73,7 @@ func healthReply(health transport.Health) command.Reply {
 func parseRates(request) (Call, *command.Reply) {
 	return Call{Wait: task(func(_ context.Context, s *Service) command.Reply {
 		if s.activity == nil {
-			return command.Errorf(command.CodeGeneric, "this node does not count what the log does")
+			return command.Errorf(command.CodeGeneric, "this node does not record activity counts")
 		}
 		var rows []command.Reply
 		for _, second := range s.activity.Activity() {
@@ -111,7 +111,7 @@ func parseTransfer(r request) (Call, *command.Reply) {
 	case 1:
 	case 2:
 		if to = string(r.argv[1]); to == "" {
-			return Call{}, refuse("the node id is empty; the leader chooses when none is given")
+			return Call{}, refuse("the node ID is empty; omit it to let the leader choose")
 		}
 	default:
 		return Call{}, refuse("COORDD.TRANSFER takes one node id at most")
@@ -128,13 +128,14 @@ func parseTransfer(r request) (Call, *command.Reply) {
 // is empty. The caller must be an operator. Its errors are those of transport.Admin.
 func (s *Service) TransferLeadership(ctx context.Context, who Caller, to string) error {
 	if s.Admin == nil {
-		return transport.Errorf(command.CodeGeneric, "this node cannot change its cluster")
+		return transport.Errorf(command.CodeGeneric,
+			"this node does not support cluster administration")
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	err := s.Admin.TransferLeadership(ctx, to)
 	if err == nil || CodeOf(err) == command.CodeUnknownOutcome {
-		s.logger.Warn("an operator handed leadership over", "to", to, "by", who.actor(), "error", err)
+		s.logger.Warn("an operator transferred leadership", "to", to, "by", who.actor(), "error", err)
 	}
 	return err
 }

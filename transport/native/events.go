@@ -112,7 +112,8 @@ func (f *EventFilter) option(o *options) bool {
 		return false
 	}
 	if len(f.Names)+len(f.Prefixes)+len(f.Sessions) > MaxEventFilters {
-		o.check(refuseLimit("%d names, prefixes and sessions are the limit of one follower", MaxEventFilters))
+		o.check(refuseLimit("an event stream can filter by at most %d names, prefixes and sessions",
+			MaxEventFilters))
 	}
 	return true
 }

@@ -61,7 +61,7 @@ func Cancel(database uint8, argv [][]byte) (command.Op, *command.Reply) {
 	}
 	switch {
 	case op.Waiter.IsZero() && op.Owner == "" && op.Number == 0:
-		o.fail(errorf("LOCK.CANCEL needs the acquire that it withdraws: its waiter id, OWNER owner or NUMBER n; see HELP LOCK.CANCEL"))
+		o.fail(errorf("LOCK.CANCEL needs a waiter ID, OWNER owner or NUMBER n; see HELP LOCK.CANCEL"))
 	case op.By.Session.IsZero() && op.Waiter.IsZero():
 		o.fail(errorf("LOCK.CANCEL takes OWNER and NUMBER only together with SESSION"))
 	}
@@ -109,7 +109,8 @@ func Await(database uint8, argv [][]byte) (Awaited, *command.Reply) {
 		}
 	}
 	if a.Async && a.TimeoutMs != 0 {
-		o.fail(errorf("LOCK.AWAIT takes TIMEOUT or ASYNC, not both: with ASYNC the end of the wait is pushed, whenever it comes"))
+		o.fail(errorf(
+			"LOCK.AWAIT takes TIMEOUT or ASYNC, not both: ASYNC returns at once and pushes the result"))
 	}
 	return a, o.problem()
 }
@@ -160,7 +161,8 @@ func Transfer(database uint8, argv [][]byte) (command.Op, *command.Reply) {
 	case op.Waiter.IsZero() && (op.Candidate == "" || len(op.Candidate) > command.MaxOwnerBytes):
 		o.fail(errorf("ELECTION.TRANSFER needs TO with a candidate's waiter id or owner; see HELP ELECTION.TRANSFER"))
 	case op.By.Session.IsZero():
-		o.fail(errorf("ELECTION.TRANSFER needs SESSION id secret: only the leader gives its leadership away"))
+		o.fail(errorf(
+			"ELECTION.TRANSFER needs SESSION id secret: only the leader can transfer leadership"))
 	}
 	number.check(o, op.By)
 	return number.Wrap(op.By, op), o.problem()

@@ -52,7 +52,7 @@ func History(database uint8, argv [][]byte) (command.Op, *command.Reply) {
 func Check(database uint8, argv [][]byte) (command.Op, *command.Reply) {
 	pairs := argv[1:]
 	if len(pairs)%2 != 0 || len(pairs)/2 > command.MaxChecks {
-		return nil, refuse("FENCE.CHECK takes pairs of a name and a hold, %d at most", command.MaxChecks)
+		return nil, refuse("FENCE.CHECK takes 1 to %d pairs of a name and a hold", command.MaxChecks)
 	}
 	var op command.HoldCheck
 	for ; len(pairs) > 0; pairs = pairs[2:] {

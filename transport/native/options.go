@@ -51,7 +51,7 @@ func (o *options) values(name string, count int, take func(values [][]byte)) boo
 	}
 	switch {
 	case slices.Contains(o.seen, name):
-		o.fail(errorf("%s: %s stands there twice; see HELP %s", o.command, clipped(o.left[0]), o.command))
+		o.fail(errorf("%s: %s is given twice; see HELP %s", o.command, clipped(o.left[0]), o.command))
 	case len(o.left) <= count && count == 1:
 		o.fail(errNoValue(o.command, o.left[0]))
 	case len(o.left) <= count:
@@ -142,6 +142,8 @@ func (n Numbering) check(o *options, by command.Credentials) {
 	case n.Number == 0 && n.LowWater != 0:
 		o.fail(errorf("%s takes LOW only together with REQUEST", o.command))
 	case n.Number != 0 && by.Session.IsZero():
-		o.fail(errorf("%s takes REQUEST only together with SESSION: the number is one of that session", o.command))
+		o.fail(errorf(
+			"%s takes REQUEST only together with SESSION, because request numbers belong to a session",
+			o.command))
 	}
 }

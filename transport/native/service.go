@@ -173,7 +173,7 @@ func (r contextClient) Listen() error { return r.ctx.Err() }
 func (r contextClient) Gone() bool { return r.ctx.Err() != nil }
 
 func errStopping() error {
-	return transport.Errorf(command.CodeShuttingDown, "this node is stopping; another one serves")
+	return transport.Errorf(command.CodeShuttingDown, "this node is stopping; use another node")
 }
 
 // CodeOf returns the code of a node's error, or CodeUnknownOutcome if it has none.

@@ -15,7 +15,8 @@ func OpenSession(argv [][]byte, secretHash [32]byte) (command.Op, *command.Reply
 		case o.milliseconds("px", "PX", command.MinSessionTTL, command.MaxSessionTTL, &op.TTLMilliseconds), o.milliseconds("early", "EARLY", command.MinEarlyEnd, command.MaxSessionTTL, &early), o.text("name", "a client name", command.MaxClientNameBytes, &op.ClientName):
 		case o.values("meta", 1, func(values [][]byte) {
 			if op.Metadata = values[0]; len(op.Metadata) > command.MaxMetadataBytes {
-				o.check(refuseLimit("metadata of %d bytes are too long; the limit is %d", len(op.Metadata), command.MaxMetadataBytes))
+				o.check(refuseLimit("metadata of %d bytes is too long; the limit is %d", len(op.Metadata),
+					command.MaxMetadataBytes))
 			}
 		}):
 		default:
@@ -26,7 +27,8 @@ func OpenSession(argv [][]byte, secretHash [32]byte) (command.Op, *command.Reply
 		return op, o.problem()
 	}
 	if early > op.TTLMilliseconds {
-		o.fail(errorf("SESSION.OPEN: EARLY %d is beyond the session's time to live of %d ms", early, op.TTLMilliseconds))
+		o.fail(errorf("SESSION.OPEN: EARLY %d exceeds the session's TTL of %d ms", early,
+			op.TTLMilliseconds))
 	}
 	return command.SessionOpenEarly{SecretHash: op.SecretHash, TTLMilliseconds: op.TTLMilliseconds, ClientName: op.ClientName, Metadata: op.Metadata, EarlyMilliseconds: early}, o.problem()
 }
@@ -103,7 +105,7 @@ func KillSession(argv [][]byte, actor string) (command.SessionKill, *command.Rep
 		}
 	}
 	if op.Reason == "" {
-		o.fail(errorf("SESSION.KILL needs REASON text: it is what the session's client is told"))
+		o.fail(errorf("SESSION.KILL needs REASON text: it is shown to the session's client"))
 	}
 	return op, o.problem()
 }

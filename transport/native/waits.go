@@ -38,7 +38,7 @@ func (s *Service) Await(ctx context.Context, lane uint64, w Wait, client Client)
 
 // errGone is the reply for a client that has disconnected.
 func errGone() command.Reply {
-	return command.Errorf(command.CodeUnknownOutcome, "the client has gone")
+	return command.Errorf(command.CodeUnknownOutcome, "the client has disconnected")
 }
 
 // Option implements Wait.
@@ -77,10 +77,10 @@ func (a *Acquisition) wait(
 		return reply
 	case s.cancelWait(lane, a, waiter):
 		return command.Errorf(command.CodeShuttingDown,
-			"the wait for %q ended because this node is stopping; another one serves", name)
+			"the wait for %q ended because this node is stopping; use another node", name)
 	}
 	return command.Errorf(command.CodeUnknownOutcome,
-		"the wait for %q could not be withdrawn, so it may still end with a grant", name)
+		"the wait for %q could not be cancelled, so the lock may still be granted", name)
 }
 
 // await blocks until a waiter's outcome is known, ctx ends or the service stops.
@@ -106,7 +106,7 @@ func (s *Service) Outcome(
 	reply, err := s.node.Await(ctx, name, waiter)
 	if reply.Code == command.CodeNotHeld { // the wait ended some time ago
 		reply = command.Errorf(command.CodeWaitTimeout,
-			"the wait for %q is over and nothing is held", name)
+			"the wait for %q has ended without a grant", name)
 	}
 	return reply, err
 }
@@ -144,7 +144,7 @@ func (s *Service) cancelWait(lane uint64, a *Acquisition, waiter command.WaiterI
 		if len(replies) == 1 && !replies[0].IsError() {
 			return true
 		}
-		s.logger.Debug("cancelling a waiter failed; trying again",
+		s.logger.Debug("cancelling a waiter failed; retrying",
 			"lock", op.Name, "waiter", waiter, "pause", pause, "error", err)
 		if !sleep(ctx, pause) {
 			return false

@@ -13,6 +13,9 @@ var errSilent = errors.New("this leader's disk is stalled, so it sends no reques
 // errDeposed is returned for a request that Raft built for a term that has ended.
 var errDeposed = errors.New("this node is no longer the leader of the request's term")
 
+// IsDeposed reports whether a request failed only because this node has stopped leading its term.
+func IsDeposed(err error) bool { return errors.Is(err, errDeposed) }
+
 // AppendEntries sends entries or a heartbeat. When a request other than a heartbeat fails, the call
 // returns only once the follower responds again or Raft has stopped replicating to it.
 func (t *RaftTransport) AppendEntries(

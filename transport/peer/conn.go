@@ -38,7 +38,7 @@ func (p *Port) track(raw net.Conn) (*trackedConn, error) {
 		return nil, ErrClosed
 	}
 	if limit := p.config.MaxConnections; len(p.conns) >= limit {
-		p.logger.Warn("the peer port holds as many connections as it may; one was closed",
+		p.logger.Warn("the peer port has reached its connection limit; closed a connection",
 			"limit", limit, "address", raw.RemoteAddr())
 		return nil, refuse(RefusedBusy, "the port holds %d connections", limit)
 	}

@@ -10,7 +10,7 @@ var (
 	// ErrClosed: the port was closed.
 	ErrClosed = errors.New("peer port is closed")
 	// ErrOverloaded: too much is already waiting for this peer; nothing was sent.
-	ErrOverloaded = errors.New("too many calls wait for this peer")
+	ErrOverloaded = errors.New("too many calls are queued for this peer")
 	// ErrTooLarge: the frame exceeds MaxFrameSize; nothing was sent.
 	ErrTooLarge = fmt.Errorf("frame exceeds %d bytes", MaxFrameSize)
 )
@@ -28,7 +28,7 @@ type CallError struct {
 func (e *CallError) Error() string {
 	fate := "not sent"
 	if e.Sent {
-		fate = "sent, fate unknown"
+		fate = "sent, outcome unknown"
 	}
 	return fmt.Sprintf("call to peer %s (%s): %v", e.Target, fate, e.Err)
 }

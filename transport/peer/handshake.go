@@ -114,7 +114,8 @@ func judgeHello(self Identity, greeting hello, authorizer Authorizer) *Refusal {
 		return refusal
 	}
 	if greeting.meant != self.NodeID && (greeting.meant != "" || greeting.purpose != PurposeBootstrap) {
-		return refuse(RefusedWrongNode, "node %s was meant, but %s answers at %s", greeting.meant, self.NodeID, self.Address)
+		return refuse(RefusedWrongNode, "expected node %s, but found node %s at %s", greeting.meant,
+			self.NodeID, self.Address)
 	}
 	return asRefusal(authorizer.AuthorizeInbound(greeting.from, greeting.purpose))
 }
@@ -125,7 +126,8 @@ func judgeAnswer(self, remote Identity, target Target, purpose Purpose, authoriz
 		return refusal
 	}
 	if remote.NodeID != target.NodeID && (target.NodeID != "" || purpose != PurposeBootstrap) {
-		return refuse(RefusedWrongNode, "node %s was meant, but %s answers at %s", target.NodeID, remote.NodeID, target.Address)
+		return refuse(RefusedWrongNode, "expected node %s, but found node %s at %s", target.NodeID,
+			remote.NodeID, target.Address)
 	}
 	return asRefusal(authorizer.AuthorizeOutbound(remote, purpose))
 }
@@ -134,7 +136,7 @@ func judgeAnswer(self, remote Identity, target Target, purpose Purpose, authoriz
 func judgeIdentity(self, remote Identity, purpose Purpose) *Refusal {
 	switch {
 	case remote.NodeID == "" || remote.ClusterName == "":
-		return refuse(RefusedMalformed, "the handshake names no node or no cluster")
+		return refuse(RefusedMalformed, "the handshake has no node ID or no cluster name")
 	case remote.ClusterName != self.ClusterName:
 		return refuse(RefusedClusterName, "cluster %q and cluster %q are different clusters", self.ClusterName, remote.ClusterName)
 	case remote.NodeID == self.NodeID:
@@ -146,7 +148,8 @@ func judgeIdentity(self, remote Identity, purpose Purpose) *Refusal {
 		return refuse(RefusedClusterID, "node %s (cluster id %q) and node %s (cluster id %q) share no cluster yet; an emptied node must join under a new id",
 			self.NodeID, self.ClusterID, remote.NodeID, remote.ClusterID)
 	case self.ClusterID != remote.ClusterID:
-		return refuse(RefusedClusterID, "cluster ids %s and %s differ: two clusters were founded under the name %q",
+		return refuse(RefusedClusterID,
+			"cluster ids %s and %s differ: two clusters were bootstrapped with the name %q",
 			self.ClusterID, remote.ClusterID, self.ClusterName)
 	}
 	return nil
@@ -183,7 +186,8 @@ func readMessage(conn io.Reader) ([]byte, error) {
 		return nil, refuse(RefusedMalformed, "the other side does not speak the peer protocol; is this really a peer port?")
 	}
 	if version := header[len(handshakeMagic)]; version != handshakeVersion {
-		return nil, refuse(RefusedVersion, "peer protocol versions %d and %d do not work together", handshakeVersion, version)
+		return nil, refuse(RefusedVersion, "peer protocol versions %d and %d are incompatible",
+			handshakeVersion, version)
 	}
 	length := binary.BigEndian.Uint16(header[len(handshakeMagic)+1:])
 	if length > maxHandshakeBody {
@@ -205,10 +209,10 @@ func decodeHello(body []byte) (hello, *Refusal) {
 	h := hello{purpose: Purpose(reader.octet()), meant: NodeID(reader.text(MaxNodeIDLength))}
 	h.from = reader.identity()
 	if !reader.complete() {
-		return hello{}, refuse(RefusedMalformed, "the handshake breaks a limit or is cut short")
+		return hello{}, refuse(RefusedMalformed, "the handshake is too large or truncated")
 	}
 	if h.purpose < PurposeRaft || h.purpose > PurposeBootstrap {
-		return hello{}, refuse(RefusedMalformed, "%s is not known here", h.purpose)
+		return hello{}, refuse(RefusedMalformed, "%s is unknown to this node", h.purpose)
 	}
 	return h, nil
 }
@@ -231,7 +235,7 @@ func decodeVerdict(body []byte) (verdict, error) {
 	v := verdict{from: reader.identity()}
 	reason := reader.text(maxReasonLength)
 	if !reader.complete() {
-		return verdict{}, refuse(RefusedMalformed, "the answer to the handshake breaks a limit or is cut short")
+		return verdict{}, refuse(RefusedMalformed, "the handshake response is too large or truncated")
 	}
 	if code != 0 {
 		v.refusal = &Refusal{Code: code, Reason: reason}

@@ -168,7 +168,8 @@ func (p *Port) acceptAll() {
 		case p.handshakes <- struct{}{}:
 			p.running.Go(func() { p.admit(conn) })
 		default:
-			p.logger.Warn("too many peer connections wait for their handshake; one was closed", "from", conn.RemoteAddr())
+			p.logger.Warn("too many peer handshakes are pending; closed a connection", "from",
+				conn.RemoteAddr())
 			_ = conn.Close()
 		}
 	}

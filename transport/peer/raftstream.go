@@ -57,7 +57,8 @@ func (p *Port) offerRaft(conn *trackedConn) {
 		_ = conn.Close()
 	case streams.accepted <- conn:
 	default:
-		p.logger.Warn("Raft does not take its connections; one was closed", "peer", conn.remote.NodeID)
+		p.logger.Warn("Raft is not accepting connections; closed a connection", "peer",
+			conn.remote.NodeID)
 		_ = conn.Close()
 	}
 }

@@ -212,7 +212,7 @@ func (t *RaftTransport) maySpeak() error {
 	case <-t.config.Recalled:
 		return nil
 	default:
-		return errors.New("this node does not know yet whether it has forgotten a vote")
+		return errors.New("this node is still checking whether its data directory is up to date")
 	}
 }
 
@@ -267,6 +267,6 @@ func (t *RaftTransport) TimeoutNow(
 		*response = *late
 		return err
 	case <-timer.C:
-		return fmt.Errorf("node %s does not say in time whether it takes over", id)
+		return fmt.Errorf("node %s did not confirm the leadership transfer in time", id)
 	}
 }

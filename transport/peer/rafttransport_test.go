@@ -281,7 +281,8 @@ func TestRaftRequestsAreScreened(t *testing.T) {
 			change(request)
 			return from.RequestVote(id, address, request, &raft.RequestVoteResponse{})
 		}
-		if err := ask(func(r *raft.RequestVoteRequest) { r.Term = math.MaxUint64 }); err == nil || !strings.Contains(err.Error(), "speaks of term") {
+		if err := ask(func(r *raft.RequestVoteRequest) { r.Term = math.MaxUint64 }); err == nil ||
+			!strings.Contains(err.Error(), "sent term") {
 			t.Fatalf("a forged term: %v", err)
 		}
 		if err := ask(func(r *raft.RequestVoteRequest) { r.ID = nil }); err == nil || !strings.Contains(err.Error(), "name its sender") {
@@ -295,12 +296,13 @@ func TestRaftRequestsAreScreened(t *testing.T) {
 			t.Fatalf("%d refused requests reached Raft", reached)
 		}
 		b.roster.Set(peer.Members{Addresses: members(a, b)})
-		if err := ask(func(*raft.RequestVoteRequest) {}); reached != 1 || err == nil || !strings.Contains(err.Error(), "speaks of term") {
+		if err := ask(func(*raft.RequestVoteRequest) {}); reached != 1 || err == nil ||
+			!strings.Contains(err.Error(), "sent term") {
 			t.Fatalf("an answer with a forged term: %v (reached %d)", err, reached)
 		}
 		huge := &raft.InstallSnapshotRequest{RPCHeader: header(from, a), Term: math.MaxUint64, Size: 1 << 20}
 		err := from.InstallSnapshot(id, address, huge, &raft.InstallSnapshotResponse{}, strings.NewReader(strings.Repeat("x", 1<<20)))
-		if err == nil || !strings.Contains(err.Error(), "speaks of term") {
+		if err == nil || !strings.Contains(err.Error(), "sent term") {
 			t.Fatalf("a refused snapshot: %v", err)
 		}
 	})

@@ -135,7 +135,8 @@ func (t *RaftTransport) hasAlready(request *raft.InstallSnapshotRequest) *raft.I
 	if request.LastLogIndex > committed && (term == 0 || term != request.LastLogTerm) {
 		return nil
 	}
-	t.config.Logger.Info("a snapshot is not installed, since this node has everything in it", "snapshot", request.LastLogIndex, "committed", committed)
+	t.config.Logger.Info("skipping a snapshot, because this node already has all its entries",
+		"snapshot", request.LastLogIndex, "committed", committed)
 	return &raft.InstallSnapshotResponse{Term: current, Success: true}
 }
 
@@ -155,7 +156,7 @@ func (t *RaftTransport) answer(rpc raft.RPC, response raft.RPCResponse) {
 func (t *RaftTransport) judge(rpc raft.RPC) error {
 	request, ok := rpc.Command.(raft.WithRPCHeader)
 	if !ok {
-		return fmt.Errorf("a request of type %T is not known here", rpc.Command)
+		return fmt.Errorf("unknown request type %T", rpc.Command)
 	}
 	header := request.GetRPCHeader()
 	sender := NodeID(header.ID)
@@ -172,7 +173,7 @@ func (t *RaftTransport) judge(rpc raft.RPC) error {
 // judgeTerm refuses terms that no honest cluster reaches.
 func (t *RaftTransport) judgeTerm(sender NodeID, term uint64) error {
 	if current := t.config.CurrentTerm(); term > current && term-current > maxTermJump {
-		return fmt.Errorf("node %s speaks of term %d, but the term here is %d", sender, term, current)
+		return fmt.Errorf("node %s sent term %d, but the current term is %d", sender, term, current)
 	}
 	return nil
 }

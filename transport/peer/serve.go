@@ -21,7 +21,7 @@ const (
 )
 
 // errUnexpected ends a connection whose peer breaks the protocol.
-var errUnexpected = errors.New("the peer sent a frame that its connection is not for")
+var errUnexpected = errors.New("the peer sent a frame of the wrong kind for this connection")
 
 // serving answers the requests of one accepted connection.
 type serving struct {
@@ -129,7 +129,7 @@ func (s *serving) answerBootstrap(ctx context.Context, f frame) {
 	select {
 	case s.bootstraps <- struct{}{}:
 	default:
-		s.respond(f, nil, fmt.Errorf("more than %d founding messages at once", maxBootstrapCalls))
+		s.respond(f, nil, fmt.Errorf("more than %d concurrent bootstrap messages", maxBootstrapCalls))
 		return
 	}
 	s.port.running.Go(func() {

@@ -134,7 +134,8 @@ func (s *security) current() (*tls.Config, error) {
 		}
 		if s.fault != err.Error() {
 			s.fault = err.Error()
-			s.logger.Error("node certificates stay as they were, because a file is at fault", "error", err)
+			s.logger.Error("a certificate file is invalid; keeping the previous node certificates",
+				"error", err)
 		}
 		return s.config, nil
 	}
@@ -166,7 +167,7 @@ func (s *security) load() (*tls.Config, error) {
 	}
 	authorities := x509.NewCertPool()
 	if !authorities.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("peer TLS: %s holds no certificate", s.files.CAFile)
+		return nil, fmt.Errorf("peer TLS: %s contains no certificate", s.files.CAFile)
 	}
 	verify := func(state tls.ConnectionState) error { return s.verify(state, authorities) }
 	return &tls.Config{
@@ -183,7 +184,7 @@ func (s *security) load() (*tls.Config, error) {
 // verify checks the other side's chain and role.
 func (s *security) verify(state tls.ConnectionState, authorities *x509.CertPool) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("the other side shows no certificate")
+		return errors.New("the peer presented no certificate")
 	}
 	leaf := state.PeerCertificates[0]
 	intermediates := x509.NewCertPool()
@@ -196,12 +197,15 @@ func (s *security) verify(state tls.ConnectionState, authorities *x509.CertPool)
 		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	if err != nil {
-		return fmt.Errorf("the other side's certificate is not signed by an authority of %s: %w", s.files.CAFile, err)
+		return fmt.Errorf("the peer's certificate is not signed by an authority of %s: %w",
+			s.files.CAFile, err)
 	}
 	for _, uri := range leaf.URIs {
 		if uri.String() == s.role {
 			return nil
 		}
 	}
-	return fmt.Errorf("the other side's certificate (%s) does not carry the URI %s of a node of this cluster", leaf.Subject, s.role)
+	return fmt.Errorf(
+		"the peer's certificate (%s) does not carry the URI %s of a node of this cluster", leaf.Subject,
+		s.role)
 }

@@ -16,7 +16,8 @@ const maxAsyncWaits = command.MaxWaitersPerSession
 // session: it stays when the connection ends.
 func (c *connection) runAsync(call native.Call, argumentBytes int) {
 	if c.asyncWaits.Load() >= maxAsyncWaits {
-		c.reply(command.Errorf(command.CodeLimit, "%d acquires of this connection wait, which is the limit", maxAsyncWaits))
+		c.reply(command.Errorf(command.CodeLimit,
+			"this connection already has %d waiting acquires, which is the limit", maxAsyncWaits))
 		return
 	}
 	var waiter command.WaiterID

@@ -14,33 +14,41 @@ func clientRows() []*row {
 	sub := func(name string, arity int, usage, summary string, handle func(*connection, [][]byte)) *row {
 		return &row{name: name, arity: arity, flags: flags, categories: categories, group: "connection", usage: usage, summary: summary, handle: handle}
 	}
-	reply := sub("reply", 3, "ON|OFF|SKIP", "Switches replies to this connection.", (*connection).clientReply)
+	reply := sub("reply", 3, "ON|OFF|SKIP", "Turns replies on this connection on or off.",
+		(*connection).clientReply)
 	reply.inMulti = refusedInMulti
 	kill := sub("kill", -3, "address | ID id | ADDR address | USER name | SKIPME yes|no ...",
 		"Closes connections; for operators.", (*connection).clientKill)
 	kill.forOperators = true
-	return []*row{container("client", "connection", "@slow @connection", "Tells about connections and changes them.",
-		sub("caching", 3, "YES|NO", "Says whether the client keeps what the next command reads.",
+	return []*row{container("client", "connection", "@slow @connection",
+		"Inspects and manages connections.",
+		sub("caching", 3, "YES|NO", "Sets whether the client caches the keys of the next command.",
 			(*connection).clientCaching),
 		sub("capa", -3, "capability [capability ...]",
-			"With CONCURRENT, numbered acquires and releases need not wait for each other.",
+			"Declares capabilities. CONCURRENT lets numbered acquires and releases run in any order.",
 			(*connection).clientCapa),
-		sub("getname", 2, "", "Answers the connection's name.", (*connection).clientGetName),
-		sub("getredir", 2, "", "Answers which client is told what has changed.",
+		sub("getname", 2, "", "Returns the connection's name.", (*connection).clientGetName),
+		sub("getredir", 2, "",
+			"Returns the ID of the client that receives this connection's invalidations.",
 			func(c *connection, _ [][]byte) { c.reply(command.Integer(c.redirect())) }),
-		sub("id", 2, "", "Answers the connection's id.", func(c *connection, _ [][]byte) { c.reply(command.Integer(c.id)) }),
-		sub("info", 2, "", "Tells about this connection.", func(c *connection, _ [][]byte) { c.replyText(c.describe(time.Now()) + "\n") }),
+		sub("id", 2, "", "Returns the connection's ID.",
+			func(c *connection, _ [][]byte) { c.reply(command.Integer(c.id)) }),
+		sub("info", 2, "", "Describes this connection.",
+			func(c *connection, _ [][]byte) { c.replyText(c.describe(time.Now()) + "\n") }),
 		kill,
-		sub("list", -2, "[TYPE normal|pubsub] [ID id ...]", "Tells about all connections of this node.", (*connection).clientList),
-		sub("no-evict", 3, "ON|OFF", "Changes nothing: no connection is evicted.", answerOnOff),
-		sub("no-touch", 3, "ON|OFF", "Changes nothing: reads do not change names.", answerOnOff),
+		sub("list", -2, "[TYPE normal|pubsub] [ID id ...]", "Lists the connections of this node.",
+			(*connection).clientList),
+		sub("no-evict", 3, "ON|OFF", "Has no effect: connections are never evicted.", answerOnOff),
+		sub("no-touch", 3, "ON|OFF", "Has no effect: coordd does not track key accesses.", answerOnOff),
 		reply,
-		sub("setinfo", 4, "LIB-NAME|LIB-VER value", "Names the client's library or its version.", (*connection).clientSetInfo),
-		sub("setname", 3, "name", "Names the connection.", (*connection).clientSetName),
+		sub("setinfo", 4, "LIB-NAME|LIB-VER value", "Sets the name or version of the client library.",
+			(*connection).clientSetInfo),
+		sub("setname", 3, "name", "Sets the name of the connection.", (*connection).clientSetName),
 		sub("tracking", -3,
 			"ON|OFF [REDIRECT id] [BCAST] [PREFIX prefix ...] [OPTIN] [OPTOUT] [NOLOOP]",
-			"Has the client told when names change that it has read.", (*connection).clientTracking),
-		sub("trackinginfo", 2, "", "Tells what CLIENT TRACKING was sent.",
+			"Turns invalidation messages for client-side caching on or off.",
+			(*connection).clientTracking),
+		sub("trackinginfo", 2, "", "Returns the tracking settings of this connection.",
 			(*connection).clientTrackingInfo),
 	)}
 }

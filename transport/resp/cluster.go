@@ -38,7 +38,7 @@ func clusterRows() []*row {
 		}
 	}
 	const noSlotIndex = "coordd does not index keys by slot; use SCAN"
-	const useMembers = "the members of a coordd cluster are changed with COORDD.MEMBERS"
+	const useMembers = "use COORDD.MEMBERS to change the members of a coordd cluster"
 	return []*row{
 		ok("asking", "Has no effect: no slot is ever moved."),
 		ok("readonly", "Has no effect: reads are linearizable on every node."),
@@ -65,7 +65,7 @@ func clusterRows() []*row {
 			refused("getkeysinslot", 4, noSlotIndex),
 			refused("addslots", -3, useMembers),
 			refused("delslots", -3, useMembers),
-			refused("failover", -2, "leadership is handed over with COORDD.TRANSFER"),
+			refused("failover", -2, "use COORDD.TRANSFER to transfer leadership"),
 			refused("forget", 3, useMembers),
 			refused("meet", -4, useMembers),
 			refused("replicate", 3, useMembers),

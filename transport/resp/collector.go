@@ -29,7 +29,7 @@ func counter(name, help string, read func(*Stats) int64) statsMetric {
 var statsMetrics = []statsMetric{
 	gauge("coordd_redis_clients", "Open connections to the Redis port.",
 		func(s *Stats) int64 { return int64(s.Clients) }),
-	gauge("coordd_redis_blocked_clients", "Connections blocked in an acquire.",
+	gauge("coordd_redis_blocked_clients", "Connections that are blocked waiting for a lock.",
 		func(s *Stats) int64 { return s.Blocked }),
 	gauge("coordd_redis_request_buffer_bytes", "Size of the request buffers.",
 		func(s *Stats) int64 { return s.RequestBytes }),
@@ -70,7 +70,7 @@ var statsMetrics = []statsMetric{
 var (
 	quotaLabels = []string{"user", "what"}
 	quotaUsed   = prometheus.NewDesc("coordd_quota_used",
-		"Quota usage per user on this node.", quotaLabels, nil)
+		"Quota usage per user on this node. The label what names the quota.", quotaLabels, nil)
 	quotaLimit = prometheus.NewDesc("coordd_quota_limit",
 		"Quota limit per user on this node; for requests, per second.", quotaLabels, nil)
 )

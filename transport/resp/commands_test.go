@@ -104,12 +104,14 @@ func TestConnectionCommands(t *testing.T) {
 		{"FLUSHALL", "-ERR FLUSHALL is refused: it would end every lock of every team at once; delete names with DEL"},
 		{"RENAME a b", "-ERR RENAME is refused: it would bring an old fencing token onto a name; SET the new name and DEL the old one in a transaction"},
 		{"PUBLISH a b", ":0"},
-		{"HELP NOSUCH", "-ERR there is no command 'nosuch'; HELP lists all"},
-		{"HELP session.renew", `[+SESSION.RENEW id secret [ACK waiter ...] +    Extends a session, and with it all it holds; answers the losses that its client has not acknowledged. A connection that sends this waits for locks with ASYNC only.]`},
+		{"HELP NOSUCH", "-ERR there is no command 'nosuch'; send HELP for a list"},
+		{"HELP session.renew", "[+SESSION.RENEW id secret [ACK waiter ...] +    Renews a session with " +
+			"all its locks, and returns the lost locks that are not yet acknowledged. A connection that " +
+			"sends this command can wait for locks only with ASYNC.]"},
 		{"RESET a", "-ERR wrong number of arguments for 'reset' command"},
 		{"RESET", "+RESET"},
 		{"CLIENT GETNAME", "nil"},
-		{"COORDD.TRANSFER", "-ERR this node cannot change its cluster"},
+		{"COORDD.TRANSFER", "-ERR this node does not support cluster administration"},
 	} {
 		client.want(each.request, each.reply)
 	}

@@ -110,12 +110,12 @@ func (c Config) withDefaults() Config {
 func (c Config) validate() error {
 	var faults []error
 	if c.Node == nil {
-		faults = append(faults, errors.New("the Redis door needs a node"))
+		faults = append(faults, errors.New("the Redis server needs a node"))
 	}
 	faults = append(faults, validateUsers(c.Users))
 	if c.IdleTimeout < 0 {
 		faults = append(faults,
-			fmt.Errorf("an idle timeout of %s is negative; 0 means never", c.IdleTimeout))
+			fmt.Errorf("the idle timeout %s is negative; use 0 for no timeout", c.IdleTimeout))
 	}
 	return errors.Join(faults...)
 }

@@ -156,7 +156,8 @@ func (c *connection) serve() {
 	defer c.net.Close()
 	defer c.cancel()
 	if err := c.handshake(); err != nil {
-		c.server.config.Logger.Debug("a TLS handshake at the Redis door failed", "client", c.net.RemoteAddr(), "error", err)
+		c.server.config.Logger.Debug("TLS handshake failed on the Redis port", "client",
+			c.net.RemoteAddr(), "error", err)
 		tellPlainClient(err)
 		return
 	}
@@ -186,7 +187,7 @@ func (c *connection) tellUnread() {
 		return
 	}
 	c.server.counters.unread.Add(1)
-	c.server.config.Logger.Info("a client did not read what it was sent; its connection was closed",
+	c.server.config.Logger.Info("closed the connection of a client that did not read its replies",
 		"client", c.net.RemoteAddr(), "id", c.id, "reason", err)
 }
 

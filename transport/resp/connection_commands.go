@@ -10,20 +10,23 @@ func connectionRows() []*row {
 	const flags, categories, group = "noscript loading stale fast", "@fast @connection", "connection"
 	return []*row{
 		{name: "hello", arity: -1, flags: flags + " no_auth allow_busy", categories: categories, group: group, withoutAuth: true, handle: (*connection).hello,
-			usage: "[protover [AUTH username password] [SETNAME clientname]]", summary: "Chooses the protocol version and tells about the server."},
+			usage:   "[protover [AUTH username password] [SETNAME clientname]]",
+			summary: "Selects the protocol version and describes the server."},
 		{name: "auth", arity: -2, flags: flags + " no_auth allow_busy", categories: categories, group: group, withoutAuth: true, handle: (*connection).auth,
 			usage: "[username] password", summary: "Authenticates the connection."},
 		{name: "ping", arity: -1, flags: "fast", categories: categories, group: group, whileSubscribed: true, handle: (*connection).ping,
-			usage: "[message]", summary: "Answers PONG or the message."},
+			usage: "[message]", summary: "Returns PONG, or the given message."},
 		{name: "echo", arity: 2, flags: "loading stale fast", categories: categories, group: group, handle: func(c *connection, argv [][]byte) {
 			c.reply(command.Bulk(argv[1]))
-		}, usage: "message", summary: "Answers the message."},
+		}, usage: "message", summary: "Returns the message."},
 		{name: "quit", arity: -1, flags: flags + " no_auth allow_busy", categories: categories, group: group, withoutAuth: true, whileSubscribed: true,
 			inMulti: atOnceInMulti, handle: (*connection).quit, summary: "Closes the connection."},
 		{name: "reset", arity: 1, flags: flags + " no_auth allow_busy", categories: categories, group: group, withoutAuth: true, whileSubscribed: true,
-			inMulti: atOnceInMulti, handle: (*connection).reset, summary: "Makes the connection as it was at first."},
+			inMulti: atOnceInMulti, handle: (*connection).reset,
+			summary: "Resets the connection to its initial state."},
 		{name: "select", arity: 2, flags: "loading stale fast", categories: categories, group: group, handle: (*connection).selectDatabase,
-			usage: "index", summary: "Chooses one of the databases 0 to 15. Native locks live in database 0."},
+			usage:   "index",
+			summary: "Selects one of the databases 0 to 15. Native locks are in database 0."},
 	}
 }
 

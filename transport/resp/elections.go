@@ -18,18 +18,18 @@ func electionRows() []*row {
 		one("election.campaign", -2,
 			" blocking",
 			"name [VALUE text] "+sessionOptions,
-			"Takes part in an election: wins it, or waits for its turn; OWNER is the "+
-				"candidate's name, VALUE what a leader says."),
+			"Becomes the leader of an election, or joins its queue. OWNER names the candidate, and "+
+				"VALUE is published while it leads."),
 		one("election.proclaim", -5, "",
 			"name hold VALUE text SESSION id secret [OWNER owner] [REQUEST n [LOW m]]",
-			"Changes what the leader says."),
-		reads("election.leader", "name", "Answers who leads, or plainly that nobody does."),
-		reads("election.candidates", "name", "Lists who waits for the leadership, in order."),
+			"Changes the value that the leader publishes."),
+		reads("election.leader", "name", "Returns the current leader, or nil if there is none."),
+		reads("election.candidates", "name", "Lists the waiting candidates in queue order."),
 		one("election.resign", -3, "",
 			"name hold SESSION id secret [OWNER owner] [REQUEST n [LOW m]]",
-			"Gives the leadership to the next candidate."),
+			"Gives up leadership, so that the next candidate leads."),
 		one("election.transfer", -5, "",
 			"name hold TO candidate SESSION id secret [OWNER owner] [REQUEST n [LOW m]]",
-			"Gives the leadership to one candidate, out of turn: by waiter id or owner."),
+			"Transfers leadership to a waiting candidate, given by its waiter ID or owner."),
 	}
 }

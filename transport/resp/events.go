@@ -21,14 +21,14 @@ func eventRows() []*row {
 	}
 	const filters = "[NAME name | PREFIX prefix | SESSION id ...] [LOST]"
 	subscribe := one("events.subscribe", -2, "", "position|$ "+filters,
-		"Pushes what happens to locks and sessions after a position; RESP3 only.")
+		"Pushes the lock and session events after a position. It needs RESP3.")
 	subscribe.handle = (*connection).subscribeEvents
 	unsubscribe := one("events.unsubscribe", 1, "", "", "Ends the subscription to events.")
 	unsubscribe.handle = (*connection).unsubscribeEvents
 	return []*row{
 		one("events.read", -2, " blocking", "position|$ "+filters+" [COUNT n] [BLOCK ms]",
-			"Answers what happened to locks and sessions after a position, and where to go on; "+
-				"LOST: only what nobody gave back. BLOCK waits for the first event."),
+			"Returns the lock and session events after a position, and the next position. LOST selects "+
+				"holds that ended without a release. BLOCK waits for the first event."),
 		subscribe, unsubscribe,
 	}
 }
@@ -40,7 +40,7 @@ func (c *connection) subscribeEvents(argv [][]byte) {
 		c.reply(*refusal)
 		return
 	case c.protocol != wire.RESP3:
-		c.reply(errorf("EVENTS.SUBSCRIBE pushes, which RESP2 cannot tell from answers; send HELLO 3, or use EVENTS.READ"))
+		c.reply(errorf("EVENTS.SUBSCRIBE needs RESP3; send HELLO 3 first, or use EVENTS.READ"))
 		return
 	}
 	c.unfollow()

@@ -12,7 +12,7 @@ func (c *connection) help(argv [][]byte) {
 		name := strings.ToLower(string(joinWords(argv[1:])))
 		r := findFull([]byte(name))
 		if r == nil {
-			c.reply(errorf("there is no command '%.128s'; HELP lists all", name))
+			c.reply(errorf("there is no command '%.128s'; send HELP for a list", name))
 			return
 		}
 		c.reply(helpOf(r))
@@ -26,7 +26,8 @@ func (c *connection) help(argv [][]byte) {
 		}
 		groups[r.group] = append(groups[r.group], strings.ToUpper(r.name))
 	}
-	lines := []command.Reply{command.Status("HELP command explains one command. Native locks stand in the groups session, lock, election and events.")}
+	lines := []command.Reply{command.Status("Send HELP <command> for details. The groups session, " +
+		"lock, election and events are for native locks.")}
 	for _, group := range order {
 		lines = append(lines, command.Status(group+": "+strings.Join(groups[group], " ")))
 	}

@@ -73,18 +73,18 @@ func TestSharedLocksAndPermitsOverTheWire(t *testing.T) {
 	client.wantPrefix("SEMAPHORE.ACQUIRE pool 5 PX 1000", "-HELD ")
 	client.wantPrefix("SEMAPHORE.ACQUIRE pool 6 PX 1000", "-CONFLICT ")
 	for line, reply := range map[string]string{
-		"SEMAPHORE.ACQUIRE pool 0 PX 1000":                       `-ERR SEMAPHORE.ACQUIRE takes how many permits there are in all, 1 to 65535, not "0"`,
+		"SEMAPHORE.ACQUIRE pool 0 PX 1000":                       "-ERR SEMAPHORE.ACQUIRE takes the total",
 		"SEMAPHORE.ACQUIRE pool 5 PERMITS 6 PX 1000":             `-ERR SEMAPHORE.ACQUIRE: "permits" takes a number from 1 to 5, not "6"`,
 		"LOCK.MACQUIRE 2 a PX 1000":                              "-HELD ",
-		"LOCK.MACQUIRE 2 a b":                                    "-ERR LOCK.MACQUIRE needs PX",
-		"LOCK.MACQUIRE 65 a PX 1000":                             "-ERR LOCK.MACQUIRE takes the number of its names",
-		"LOCK.ACQUIRE x PX 100 PX 100":                           "-ERR LOCK.ACQUIRE: PX stands there twice",
+		"LOCK.MACQUIRE 2 a b":                                    "-ERR LOCK.MACQUIRE needs either PX",
+		"LOCK.MACQUIRE 65 a PX 1000":                             "-ERR LOCK.MACQUIRE takes a count",
+		"LOCK.ACQUIRE x PX 100 PX 100":                           "-ERR LOCK.ACQUIRE: PX is given twice",
 		"LOCK.ACQUIRE x PX 100 ASYNC":                            "-ERR LOCK.ACQUIRE takes ASYNC only together with SESSION and WAIT",
 		"LOCK.ACQUIRE x PX 100 REQUEST 1":                        "-ERR LOCK.ACQUIRE takes REQUEST only together with SESSION",
 		"LOCK.ACQUIRE x SESSION " + owner + " LOW 3":             "-ERR LOCK.ACQUIRE takes LOW only together with REQUEST",
 		"LOCK.ACQUIRE x SESSION " + owner + " OWNER o REENTRANT": "-ERR LOCK.ACQUIRE takes REENTRANT only together with OWNER and REQUEST",
 		"FENCE.CHECK pool":                                       "-ERR wrong number of arguments",
-		"FENCE.CHECK pool 1 x":                                   "-ERR FENCE.CHECK takes pairs",
+		"FENCE.CHECK pool 1 x":                                   "-ERR FENCE.CHECK takes 1 to 512 pairs",
 		"LOCK.CANCEL x OWNER o":                                  "-ERR LOCK.CANCEL takes OWNER and NUMBER only together with SESSION",
 		"LOCK.FORCE x NOW WAITER 1-1":                            "-ERR LOCK.FORCE needs REASON",
 		"ELECTION.CAMPAIGN e PX 1000":                            "-ERR ELECTION.CAMPAIGN needs SESSION",
@@ -218,7 +218,7 @@ func TestEventsAreOrderedAndResumable(t *testing.T) {
 	d := openDoor(t, nil)
 	client, follower := d.dial(), d.dial().hello3()
 	start := textField(t, client.do("LOCK.LIST"), "position")
-	client.wantPrefix("EVENTS.SUBSCRIBE $", "-ERR EVENTS.SUBSCRIBE pushes, which RESP2 cannot tell from answers")
+	client.wantPrefix("EVENTS.SUBSCRIBE $", "-ERR EVENTS.SUBSCRIBE needs RESP3")
 	follower.do("EVENTS.SUBSCRIBE " + start + " NAME job NAME other")
 	owner := client.session("PX 60000")
 	held := client.grant("LOCK.ACQUIRE job SESSION " + owner + " OWNER ann META v1")

@@ -14,9 +14,9 @@ import (
 func infoRows() []*row {
 	return []*row{
 		{name: "info", arity: -1, flags: "loading stale", categories: "@slow @dangerous", group: "server", usage: "[section ...]", handle: (*connection).info,
-			summary: "Tells about this node, as Redis' INFO does, and about its cluster."},
+			summary: "Returns information about this node and its cluster, in the format of Redis."},
 		{name: "role", arity: 1, flags: "noscript loading stale fast", categories: "@admin @fast @dangerous", group: "server", handle: (*connection).role,
-			summary: "Answers master: every node takes every command."},
+			summary: "Returns master, because every node accepts every command."},
 	}
 }
 

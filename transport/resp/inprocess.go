@@ -10,7 +10,7 @@ import (
 )
 
 // errTooManyClients is what Dial says when MaxClients was reached.
-var errTooManyClients = errors.New("the Redis door has as many clients as it may have")
+var errTooManyClients = errors.New("the node has reached its limit of client connections")
 
 // Dial connects to the door from within the process, for another door of the same node. Everything holds that holds for a client of the network, except that
 // there is no TLS, since there is no network: users authenticate, and operators are told apart from others. client is for whom the caller acts; what operators

@@ -14,26 +14,25 @@ func inquiryRows() []*row {
 	}
 	check := reads("fence.check", -3, true,
 		"name hold [name hold ...]",
-		"Tells, for each hold and all at one moment, whether it is the present one: by its "+
-			"token, a permit by its waiter id.")
+		"Checks whether holds are current, all at the same instant. Give a token, or the waiter ID "+
+			"of a semaphore permit.")
 	check.lastKey, check.keyStep = -1, 2
 	force := reads("lock.force", -4, true,
 		"name REASON text [WAITER waiter] [NOW]",
-		"Ends every hold of a name, or one; for operators. The next grant waits for the "+
-			"holders' acknowledgement or last deadline, unless NOW leaves only the tokens as "+
-			"protection.")
+		"Revokes a lock from all its holders, or from one; for operators. The next grant waits until "+
+			"they acknowledge or their deadlines pass. With NOW it does not wait, and only fencing "+
+			"tokens protect the data.")
 	force.flags, force.categories = "admin write noscript", "@admin @write @slow @dangerous"
 	return []*row{
 		check, force,
 		reads("lock.info", 2, true, "name",
-			"Tells who holds a name, who waits for it, and until when it is reserved."),
+			"Returns the holders and waiters of a lock, and until when it is reserved."),
 		reads("lock.list", -1, false,
 			"[CURSOR cursor] [COUNT n] [MATCH glob] [ALL]",
-			"Lists the names that are held natively, reserved or waited for; ALL lists those "+
-				"with Redis values too."),
+			"Lists the native locks that are held, reserved or waited for. ALL includes Redis keys."),
 		reads("lock.history", -2, true,
 			"name [COUNT n]",
-			"Lists the last holders of a name: token, owner, how long they waited and held it, "+
-				"and why that ended."),
+			"Lists the previous holders of a lock, with their tokens, wait and hold times, and why "+
+				"each hold ended."),
 	}
 }

@@ -27,32 +27,31 @@ func lockRows() []*row {
 		return r
 	}
 	several := blocks("lock.macquire", -4, "count name [name ...] "+acquireOptions,
-		"Takes several locks as one, all or nothing: one fencing token, one place in all their "+
-			"queues. What ends one of them ends all.")
+		"Acquires several locks atomically, with one fencing token. If one of them ends, all end.")
 	several.flags += " movablekeys"
 	several.firstKey, several.lastKey, several.keyStep, several.keys = 0, 0, 0, countedKeys
 	return []*row{
 		blocks("lock.acquire", -2, "name [SHARED] "+acquireOptions,
-			"Takes a lock, for so long or as long as the session lives, and answers its fencing "+
-				"token; WAIT takes a place in the queue, first in, first out."),
+			"Acquires a lock for a TTL or for the life of a session, and returns its fencing token. "+
+				"WAIT joins the first-in, first-out queue."),
 		several,
 		blocks("semaphore.acquire", -3, "name limit [PERMITS n] "+acquireOptions,
-			"Takes permits of a semaphore that has so many in all. Check them with FENCE.CHECK and "+
-				"their waiter id, never with a high-water mark of tokens."),
+			"Acquires permits of a semaphore that has limit permits in total. Tokens do not order "+
+				"permits, so check them with FENCE.CHECK and their waiter ID."),
 		blocks("lock.await", -3, "name waiter [TIMEOUT ms | ASYNC]",
-			"Answers what became of an acquire that waits: its grant, the error that ended it, or "+
-				"after TIMEOUT its place."),
-		one("lock.renew", -3, "name hold [PX ms]", "Extends a lock that was taken with PX."),
+			"Returns the result of a waiting acquire: its grant, its error, or its queue position "+
+				"after TIMEOUT."),
+		one("lock.renew", -3, "name hold [PX ms]", "Extends a lock that was acquired with PX."),
 		one("lock.release", -3,
 			"name hold [SESSION id secret [OWNER owner]] [ALL] [REQUEST n [LOW m]]",
-			"Gives a lock back, or one of the times that a reentrant owner has it; a session's lock "+
-				"needs its session. A hold is named by its token or its waiter id."),
+			"Releases a lock, or decrements the count of a reentrant owner. The hold is a token or a "+
+				"waiter ID. A lock of a session needs SESSION."),
 		one("lock.cancel", -3, "name <waiter | OWNER owner | NUMBER n> [SESSION id secret]",
-			"Withdraws an acquire, or ends its hold if the grant came first. Repeat it until it is "+
-				"answered."),
+			"Cancels a waiting acquire, or releases the lock if it was already granted. Retry it until "+
+				"you get a reply."),
 		one("lock.meta", -4,
 			"name hold text [SESSION id secret [OWNER owner]] [REQUEST n [LOW m]]",
-			"Changes what others see of a holder."),
+			"Replaces the metadata of a hold."),
 	}
 }
 

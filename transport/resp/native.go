@@ -10,9 +10,9 @@ import (
 // insteadOfWaiting suggests, for each blocking option, an alternative on a connection that carries
 // keepalives and so must not block.
 var insteadOfWaiting = map[string]string{
-	"WAIT":    "add ASYNC, or wait on a connection of its own, or try without WAIT",
-	"TIMEOUT": "ask without TIMEOUT, or on a connection of its own",
-	"BLOCK":   "subscribe or watch, or wait on a connection of its own",
+	"WAIT":    "add ASYNC, wait on a separate connection, or omit WAIT",
+	"TIMEOUT": "omit TIMEOUT, or use a separate connection",
+	"BLOCK":   "subscribe or watch instead, or wait on a separate connection",
 }
 
 // nativeRow completes the row of a command that package native parses.
@@ -38,8 +38,8 @@ func calls(name string) func(*connection, [][]byte) {
 			c.run(call.Op, sizeOf(argv), finisherOf(call))
 		case c.carriesKeepalives && call.Wait.Option() != "":
 			option := call.Wait.Option()
-			c.reply(errorf("%s with %s is refused on a connection that has sent SESSION.RENEW: "+
-				"while it waits no keepalive could pass and the session would end; %s",
+			c.reply(errorf("%s with %s is refused on a connection that has sent SESSION.RENEW, because "+
+				"it would block the keepalives and the session would expire; %s",
 				name, option, insteadOfWaiting[option]))
 		default:
 			c.waitFor(call.Wait)

@@ -107,15 +107,18 @@ func TestWrongNativeRequests(t *testing.T) {
 		{"SESSION.OPEN PX 86400001", `-ERR PX takes milliseconds from 500 to 86400000, not "86400001"`},
 		{"SESSION.OPEN PX soon", `-ERR PX takes milliseconds from 500 to 86400000, not "soon"`},
 		{"SESSION.OPEN EARLY 999", `-ERR EARLY takes milliseconds from 1000 to 86400000, not "999"`},
-		{"SESSION.OPEN EARLY 10001", "-ERR SESSION.OPEN: EARLY 10001 is beyond the session's time to live of 10000 ms"},
+		{"SESSION.OPEN EARLY 10001",
+			"-ERR SESSION.OPEN: EARLY 10001 exceeds the session's TTL of 10000 ms"},
 		{"SESSION.OPEN FOO x", `-ERR SESSION.OPEN does not know "FOO" here; see HELP SESSION.OPEN`},
 		{"SESSION.OPEN NAME " + strings.Repeat("n", 257), "-LIMIT a client name of 257 bytes is too long; the limit is 256"},
-		{"SESSION.OPEN META " + strings.Repeat("m", 4097), "-LIMIT metadata of 4097 bytes are too long; the limit is 4096"},
+		{"SESSION.OPEN META " + strings.Repeat("m", 4097),
+			"-LIMIT metadata of 4097 bytes is too long; the limit is 4096"},
 		{"SESSION.RENEW x y", `-ERR "x" is not a session id such as 812-3`},
 		{"SESSION.RENEW 0-0 y", `-ERR "0-0" is not a session id such as 812-3`},
 		{`SESSION.CLOSE 1-0 ""`, "-ERR the secret of session 1-0 is empty"},
 		{"SESSION.RENEW 1-0", "-ERR wrong number of arguments for 'session.renew' command"},
-		{"LOCK.ACQUIRE job", "-ERR LOCK.ACQUIRE needs PX with the lock's time to live, or SESSION id secret"},
+		{"LOCK.ACQUIRE job",
+			"-ERR LOCK.ACQUIRE needs either PX with a TTL in milliseconds, or SESSION id secret"},
 		{"LOCK.ACQUIRE job PX 1000 SESSION 1-0 s", "-ERR LOCK.ACQUIRE takes PX or SESSION, not both: a session's lock lives as long as its session"},
 		{"LOCK.ACQUIRE job PX 49", `-ERR PX takes milliseconds from 50 to 86400000, not "49"`},
 		{"LOCK.ACQUIRE job PX 1000 WAIT -1", `-ERR WAIT takes milliseconds from 0 to 86400000, not "-1"`},
@@ -126,13 +129,17 @@ func TestWrongNativeRequests(t *testing.T) {
 		{`LOCK.ACQUIRE "" PX 1000`, "-ERR a lock needs a name"},
 		{"LOCK.ACQUIRE " + strings.Repeat("n", 4097) + " PX 1000",
 			"-LIMIT a name of 4097 bytes is too long; the limit is 4096"},
-		{"LOCK.RENEW job x", `-ERR "x" is not a fencing token or the id of an acquire; give the token or the waiter that the grant answered`},
-		{"LOCK.RENEW job 0", `-ERR "0" is not a fencing token or the id of an acquire; give the token or the waiter that the grant answered`},
+		{"LOCK.RENEW job x",
+			`-ERR "x" is not a fencing token or a waiter ID; use the token or waiter field of the grant`},
+		{"LOCK.RENEW job 0",
+			`-ERR "0" is not a fencing token or a waiter ID; use the token or waiter field of the grant`},
 		{"LOCK.RENEW job 1 FOO 2", `-ERR LOCK.RENEW does not know "FOO" here; see HELP LOCK.RENEW`},
 		{"LOCK.RELEASE job 1 SESSION 1-0", "-ERR LOCK.RELEASE: SESSION needs an id and a secret; see HELP LOCK.RELEASE"},
 		{"SELECT 3", "+OK"},
-		{"LOCK.ACQUIRE job PX 1000", "-ERR native locks live in database 0 and this connection has chosen 3; send SELECT 0 first"},
-		{"LOCK.RELEASE job 1", "-ERR native locks live in database 0 and this connection has chosen 3; send SELECT 0 first"},
+		{"LOCK.ACQUIRE job PX 1000",
+			"-ERR native locks are in database 0, and this connection has selected 3; send SELECT 0 first"},
+		{"LOCK.RELEASE job 1",
+			"-ERR native locks are in database 0, and this connection has selected 3; send SELECT 0 first"},
 		{"SELECT 0", "+OK"},
 	} {
 		client.want(each.request, each.reply)
@@ -255,7 +262,8 @@ func TestShutdownCancelsWaits(t *testing.T) {
 	if err := d.server.Shutdown(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if got := show(waiter.next()); got != `-LOADING the wait for "job" ended because this node is stopping; another one serves` {
+	if got := show(waiter.next()); got != `-LOADING the wait for "job" ended because this node is `+
+		"stopping; use another node" {
 		t.Error(got)
 	}
 	waiter.wantClosed()
@@ -320,7 +328,8 @@ func TestOperatorCommands(t *testing.T) {
 	admin.err = transport.Errorf(command.CodeNoLeader, "there is no leader")
 	operator.want("COORDD.TRANSFER", "-LOADING there is no leader")
 	admin.err = context.DeadlineExceeded
-	operator.wantPrefix("COORDD.TRANSFER", "-UNKNOWN the change was begun and its fate is not known; look at COORDD.STATUS: ")
+	operator.wantPrefix("COORDD.TRANSFER",
+		"-UNKNOWN the change was started and its outcome is unknown; check COORDD.STATUS: ")
 	if status := string(team.do("COORDD.STATUS").Text); !strings.Contains(status, `"role":"leader"`) || !strings.Contains(status, `"members":[{"node_id":`) {
 		t.Error(status)
 	}

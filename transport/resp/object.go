@@ -38,8 +38,8 @@ func objectRows() []*row {
 		container(
 			"memory", "server", slow, "Inspects memory use.",
 			sub("doctor", 2, "", "Returns a readable memory report.", func(c *connection, _ [][]byte) {
-				c.replyText("coordd keeps everything in memory and evicts nothing. Its limits are in " +
-					"docs/operations.md, and its memory in INFO memory and the metrics.\n")
+				c.replyText("coordd keeps everything in memory and evicts nothing. See INFO memory for " +
+					"its current use, and docs/operations/deploy.md for its limits.\n")
 			}),
 			sub("stats", 2, "", "Returns this node's memory statistics.", (*connection).memoryStats),
 			usage,

@@ -17,13 +17,14 @@ func operatorRows() []*row {
 	const flags, categories, group = "admin noscript", "@admin @slow @dangerous", "coordd"
 	member := container("coordd.members", group, categories, "Changes the members of the cluster; for operators.",
 		&row{name: "add", arity: -4, flags: flags, categories: categories, group: group, usage: "node-id peer-address [NONVOTER]", handle: (*connection).addMember,
-			summary: "Adds a node; it becomes a voter once it has caught up, unless NONVOTER is given.", inMulti: refusedInMulti},
+			summary: "Adds a node. It becomes a voter once it has caught up, unless NONVOTER is given.",
+			inMulti: refusedInMulti},
 		&row{name: "remove", arity: 3, flags: flags, categories: categories, group: group, usage: "node-id", handle: (*connection).removeMember,
-			summary: "Takes a node out of the cluster.", inMulti: refusedInMulti},
+			summary: "Removes a node from the cluster.", inMulti: refusedInMulti},
 		&row{
 			name: "move", arity: 4, flags: flags, categories: categories, group: group,
 			usage: "node-id peer-address", handle: (*connection).moveMember,
-			summary: "Changes the address of a member, which must answer at the new one.",
+			summary: "Changes the peer address of a member, which must respond at the new address.",
 			inMulti: refusedInMulti,
 		},
 	)
@@ -38,21 +39,22 @@ func operatorRows() []*row {
 	}
 	return []*row{
 		{name: "coordd.status", arity: 1, flags: "loading stale", categories: "@slow", group: group, handle: (*connection).status,
-			summary: "Answers, as JSON, how this node sees itself and the cluster."},
-		inquiry("coordd.nodes", "Asks every member how it is, and tells what each answered."),
-		inquiry("coordd.rates", "Tells what the log did in each of the last 300 seconds."),
-		inquiry("coordd.whoami", "Tells whom this connection acts for, and what that user may do."),
+			summary: "Returns the status of this node and its cluster as JSON."},
+		inquiry("coordd.nodes", "Returns the status of every member. It works without a leader."),
+		inquiry("coordd.rates", "Returns activity counts for each of the last 300 seconds."),
+		inquiry("coordd.whoami", "Returns the user of this connection and its permissions."),
 		member,
 		{
 			name: "coordd.backup", arity: 1, flags: flags, categories: categories, group: group,
 			forOperators: true,
 			handle:       (*connection).backUp, inMulti: refusedInMulti,
-			summary: "Answers the next piece of a backup, and an empty one at its end; for operators.",
+			summary: "Returns the next chunk of a backup, or an empty chunk at its end; for operators.",
 		},
 		{
 			name: "coordd.transfer", arity: -1, flags: flags, categories: categories, group: group,
 			usage: "[node-id]", handle: (*connection).transfer, forOperators: true,
-			summary: "Hands leadership to a voter; for operators.", inMulti: refusedInMulti,
+			summary: "Transfers Raft leadership to another voter; for operators.",
+			inMulti: refusedInMulti,
 		},
 	}
 }
@@ -62,7 +64,7 @@ func (c *connection) status([][]byte) {
 	status.Notices = append(status.Notices, c.server.redlockDetector.notices(time.Now())...)
 	text, err := json.Marshal(c.user.Status(status))
 	if err != nil {
-		c.reply(errorf("the status cannot be written as JSON: %s", err))
+		c.reply(errorf("cannot encode the status as JSON: %s", err))
 		return
 	}
 	c.reply(command.Bulk(text))
@@ -113,7 +115,7 @@ func (c *connection) transfer(argv [][]byte) {
 // unknown: an operator looks, and no client resends it.
 func (c *connection) operate(name string, change func(ctx context.Context) error) {
 	if c.server.config.Admin == nil && c.user.Operator {
-		c.reply(errorf("this node cannot change its cluster"))
+		c.reply(errorf("this node does not support cluster administration"))
 		return
 	}
 	if !c.mayOperate(name) {
@@ -142,7 +144,8 @@ func (c *connection) mayOperate(name string) bool {
 
 func operatorError(err error) string {
 	if native.CodeOf(err) == command.CodeUnknownOutcome {
-		return command.CodeUnknownOutcome.Prefix() + " the change was begun and its fate is not known; look at COORDD.STATUS: " + err.Error()
+		return command.CodeUnknownOutcome.Prefix() +
+			" the change was started and its outcome is unknown; check COORDD.STATUS: " + err.Error()
 	}
 	return err.Error()
 }

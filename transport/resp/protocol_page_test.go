@@ -11,25 +11,19 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	doc "github.com/coordd/coordd/internal/pages"
 	"github.com/coordd/coordd/transport"
 )
 
 var rewritePages = flag.Bool("rewrite-pages", false,
-	"write docs/protocol/errors.md, which comes from the error table")
+	"write the reference pages of commands and errors")
 
 const pages = "../../docs/protocol/"
 
 // The page about errors is written from the table that the server itself uses.
-func TestErrorsPageIsThatOfTheTable(t *testing.T) {
-	if *rewritePages {
-		if err := os.WriteFile(pages+"errors.md", []byte(errorsPage()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	written, err := os.ReadFile(pages + "errors.md")
-	if err != nil || string(written) != errorsPage() {
-		t.Errorf("docs/protocol/errors.md is not what the table says (%v); run: "+
-			"go test ./transport/resp -run ErrorsPage -rewrite-pages", err)
+func TestReferenceOfErrors(t *testing.T) {
+	if err := doc.Sync(pages+"errors.md", errorsPage(), *rewritePages); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -60,18 +54,21 @@ func TestProtocolPagesSpellCommandsAsTheTable(t *testing.T) {
 	}
 }
 
-const errorsHead = `# Errors
+var errorsHead = strings.ReplaceAll(`# Errors
 
-Written from the server's error table. The code is that of the HTTP API, the word in capitals
-begins a Redis error.
+A Redis error starts with a prefix, as in 'HELD …'. An HTTP error has a status and a JSON body with
+the field 'code'. Programs should test the prefix or the code, because messages may change.
 
-After %s the command may have taken effect. All other errors are
-*definite*: nothing happened. Retry later, same-request only with the same session and request
-number, and new-session in a new session, since everything that the old one held is lost.
+After %s, the request may have taken effect. Every other error is
+*definite*, which means that the request had no effect. The column Retry, which is the field 'retry'
+over HTTP, says whether to send the request again:
 
-| code | HTTP, retry | meaning |
-| --- | --- | --- |
-`
+- 'never': The same request would fail again.
+- 'later': Retry after a pause.
+- 'same-request': Retry only with the same session and [request number](README.md#exactly-once).
+- 'new-session': Open a new session first. The locks of the old session are lost.
+
+`, "'", "`") + doc.Header("Redis prefix", "HTTP status", "HTTP code", "Retry", "Meaning")
 
 func errorsPage() string {
 	outcomes := slices.Concat(transport.Outcomes, transport.HTTPOutcomes)
@@ -87,9 +84,8 @@ func errorsPage() string {
 		if outcome.Code == command.CodeNone && outcome.Definite && outcome.Status == http.StatusOK {
 			continue // no error
 		}
-		fmt.Fprintf(&page, "| %s | %d, %s | %s |\n",
-			strings.TrimSpace(outcome.Name+" "+outcome.Code.Prefix()),
-			outcome.Status, outcome.Retry, outcome.Meaning)
+		page.WriteString(doc.Row(doc.Code(outcome.Code.Prefix()), fmt.Sprint(outcome.Status),
+			doc.Code(outcome.Name), fmt.Sprint(outcome.Retry), doc.Text(outcome.Meaning)))
 	}
 	return page.String()
 }

@@ -23,20 +23,27 @@ func scriptRows() []*row {
 		return &row{name: name, arity: arity, flags: "noscript", categories: categories, group: group, usage: usage, summary: summary, handle: handle}
 	}
 	return []*row{
-		run("eval", flags, "script numkeys [key ...] [arg ...]", "Runs a script as one command.", false, false),
-		run("evalsha", flags, "sha1 numkeys [key ...] [arg ...]", "Runs a script that the cluster remembers as one command.", true, false),
-		run("eval_ro", readOnlyFlags, "script numkeys [key ...] [arg ...]", "Runs a script that must not write.", false, true),
-		run("evalsha_ro", readOnlyFlags, "sha1 numkeys [key ...] [arg ...]", "Runs a script that the cluster remembers and that must not write.", true, true),
+		run("eval", flags, "script numkeys [key ...] [arg ...]", "Runs a Lua script atomically.", false,
+			false),
+		run("evalsha", flags, "sha1 numkeys [key ...] [arg ...]",
+			"Runs a cached script, given by its SHA1.", true, false),
+		run("eval_ro", readOnlyFlags, "script numkeys [key ...] [arg ...]", "Runs a read-only script.",
+			false, true),
+		run("evalsha_ro", readOnlyFlags, "sha1 numkeys [key ...] [arg ...]",
+			"Runs a cached read-only script, given by its SHA1.", true, true),
 		container("script", group, categories, "Keeps scripts for EVALSHA.",
-			&row{name: "load", arity: 3, flags: "noscript", categories: categories, group: group, usage: "script", summary: "Compiles and keeps a script and answers its SHA1.",
+			&row{name: "load", arity: 3, flags: "noscript", categories: categories, group: group,
+				usage: "script", summary: "Compiles and caches a script, and returns its SHA1.",
 				parse: func(c *connection, _ uint8, argv [][]byte) (command.Op, command.Reply, bool) {
 					return c.parseScriptLoad(argv)
 				}},
-			sub("exists", -3, "sha1 [sha1 ...]", "Tells which scripts the cluster remembers.", (*connection).scriptExists),
-			sub("flush", -2, "[ASYNC|SYNC]", "Forgets all scripts.", (*connection).scriptFlush),
-			sub("kill", 2, "", "Answers NOTBUSY: scripts are bounded, so none has to be killed.", func(c *connection, _ [][]byte) {
-				c.reply(command.Errorf(command.CodeNotBusy, "No scripts in execution right now."))
-			}),
+			sub("exists", -3, "sha1 [sha1 ...]", "Returns whether scripts are cached.",
+				(*connection).scriptExists),
+			sub("flush", -2, "[ASYNC|SYNC]", "Empties the script cache.", (*connection).scriptFlush),
+			sub("kill", 2, "", "Returns NOTBUSY, because every script ends within its work budget.",
+				func(c *connection, _ [][]byte) {
+					c.reply(command.Errorf(command.CodeNotBusy, "No scripts in execution right now."))
+				}),
 		),
 	}
 }

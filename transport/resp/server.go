@@ -92,7 +92,7 @@ type Stats struct {
 }
 
 // ErrServerClosed is what Serve returns after Shutdown.
-var ErrServerClosed = errors.New("the Redis door is closed")
+var ErrServerClosed = errors.New("the Redis server is closed")
 
 // NewServer makes a door. It fails when the configuration is wrong and then names every fault.
 func NewServer(config Config) (*Server, error) {
@@ -154,10 +154,12 @@ func (s *Server) serve(listener net.Listener, endpoint string) error {
 		}
 		var temporary interface{ Temporary() bool }
 		if !errors.As(err, &temporary) || !temporary.Temporary() {
-			return fmt.Errorf("the Redis door cannot accept connections on %s: %w", listener.Addr(), err)
+			return fmt.Errorf("the Redis server cannot accept connections on %s: %w", listener.Addr(),
+				err)
 		}
 		pause = min(max(2*pause, 5*time.Millisecond), time.Second)
-		s.config.Logger.Warn("accepting a connection failed; trying again", "address", listener.Addr(), "pause", pause, "error", err)
+		s.config.Logger.Warn("accepting a connection failed; retrying", "address", listener.Addr(),
+			"pause", pause, "error", err)
 		select {
 		case <-time.After(pause):
 		case <-s.stopping.Done():

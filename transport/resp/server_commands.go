@@ -21,16 +21,22 @@ func serverRows() []*row {
 	for _, child := range container("command", "server", "@slow @connection", "",
 		&row{name: "count", arity: 2, flags: "loading stale", categories: "@slow @connection", group: "server", summary: "Counts the commands.",
 			handle: func(c *connection, _ [][]byte) { c.reply(command.Integer(int64(len(commandsSorted)))) }},
-		&row{name: "docs", arity: -2, flags: "loading stale", categories: "@slow @connection", group: "server", usage: "[name ...]", summary: "Documents commands.", handle: (*connection).commandDocs},
-		&row{name: "getkeys", arity: -4, flags: "loading stale", categories: "@slow @connection", group: "server", usage: "command [argument ...]", summary: "Finds the keys of a command.", handle: (*connection).commandGetKeys},
+		&row{name: "docs", arity: -2, flags: "loading stale", categories: "@slow @connection",
+			group: "server", usage: "[name ...]", summary: "Returns the documentation of commands.",
+			handle: (*connection).commandDocs},
+		&row{name: "getkeys", arity: -4, flags: "loading stale", categories: "@slow @connection",
+			group: "server", usage: "command [argument ...]", summary: "Returns the keys of a command.",
+			handle: (*connection).commandGetKeys},
 		&row{
 			name: "getkeysandflags", arity: -4, flags: "loading stale",
 			categories: "@slow @connection", group: "server", usage: "command [argument ...]",
-			summary: "Finds the keys of a command and tells what it does to them.",
+			summary: "Returns the keys of a command with their access flags.",
 			handle:  (*connection).commandGetKeysAndFlags,
 		},
 		&row{name: "info", arity: -2, flags: "loading stale", categories: "@slow @connection", group: "server", usage: "[name ...]", summary: "Describes commands.", handle: (*connection).commandInfo},
-		&row{name: "list", arity: 2, flags: "loading stale", categories: "@slow @connection", group: "server", summary: "Lists the commands' names.", handle: (*connection).commandList},
+		&row{name: "list", arity: 2, flags: "loading stale", categories: "@slow @connection",
+			group: "server", summary: "Lists the names of all commands.",
+			handle: (*connection).commandList},
 	).children {
 		all.children = append(all.children, child)
 	}
@@ -39,24 +45,28 @@ func serverRows() []*row {
 		{name: "help", arity: -1, flags: "loading stale fast", categories: "@fast @connection", group: "server", usage: "[command]", handle: (*connection).help,
 			summary: "Lists the commands, or explains one."},
 		container("config", "server", slow, "Shows settings.",
-			&row{name: "get", arity: -3, flags: config, categories: slow, group: "server", usage: "pattern [pattern ...]", summary: "Answers settings whose names match.", handle: (*connection).configGet},
+			&row{name: "get", arity: -3, flags: config, categories: slow, group: "server",
+				usage:   "pattern [pattern ...]",
+				summary: "Returns the settings whose names match a pattern.",
+				handle:  (*connection).configGet},
 			&row{
 				name: "set", arity: -4, flags: config, categories: slow, group: "server",
 				usage: "notify-keyspace-events classes", forOperators: true,
-				summary: "Says which events of keys are published, in the whole cluster; for operators.",
+				summary: "Selects the keyspace events that the whole cluster publishes; for operators.",
 				handle:  (*connection).configSet,
 			},
 			&row{
 				name: "resetstat", arity: 2, flags: config, categories: slow, group: "server",
 				forOperators: true, handle: (*connection).resetStatistics,
-				summary: "Has INFO count anew; for operators. The metrics go on.",
+				summary: "Resets the counters of INFO, but not the Prometheus metrics; for operators.",
 			},
 			refuseConfig("rewrite", "CONFIG REWRITE is refused: coordd does not change its config file"),
 		),
 		{name: "wait", arity: 3, flags: "noscript", categories: "@slow @connection", group: "generic", usage: "numreplicas timeout", handle: (*connection).wait,
-			summary: "Answers how many other voters hold every write answered here, which never has to be waited for."},
+			summary: "Returns the number of other voters that have all acknowledged writes. It never " +
+				"blocks."},
 		{name: "waitaof", arity: 4, flags: "noscript", categories: "@slow @connection", group: "generic", usage: "numlocal numreplicas timeout", handle: (*connection).waitAOF,
-			summary: "Answers how many disks hold every write answered here, which never has to be waited for."},
+			summary: "Returns the number of disks that have all acknowledged writes. It never blocks."},
 	}
 }
 

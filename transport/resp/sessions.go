@@ -16,23 +16,21 @@ func sessionRows() []*row {
 	return []*row{
 		one("open", -1, writes,
 			"[PX ms] [EARLY ms] [NAME name] [META metadata]",
-			"Opens a session and answers its id, its secret, its time to live and its deadline. "+
-				"It ends when SESSION.RENEW stays away for so long; with EARLY already when it "+
-				"stays away for that time and the leader has a reason to doubt its client, such "+
-				"as the gossip."),
+			"Opens a session, and returns its ID, secret, TTL and deadline. The session expires if it "+
+				"is not renewed within the TTL. With EARLY, it may expire after that shorter time if "+
+				"gossip reports its client as dead."),
 		one("renew", -3, writes,
 			"id secret [ACK waiter ...]",
-			"Extends a session, and with it all it holds; answers the losses that its client "+
-				"has not acknowledged. A connection that sends this waits for locks with ASYNC "+
-				"only."),
-		one("close", 3, writes, "id secret", "Ends a session and releases all it holds."),
+			"Renews a session with all its locks, and returns the lost locks that are not yet "+
+				"acknowledged. A connection that sends this command can wait for locks only with ASYNC."),
+		one("close", 3, writes, "id secret", "Closes a session and releases all its locks."),
 		one("list", -1, reads,
 			"[CURSOR cursor] [COUNT n] [MATCH glob] [ALL]",
-			"Lists the sessions whose client names match; ALL lists those of nodes too."),
-		one("info", 2, reads, "id", "Tells what a session holds and waits for."),
+			"Lists the sessions whose client names match a pattern. ALL includes the sessions of nodes."),
+		one("info", 2, reads, "id", "Returns the locks that a session holds and waits for."),
 		one("kill", -4, administers,
 			"id REASON text [NOW]",
-			"Ends a session; for operators. It is renewed no more and ends at the deadline that "+
-				"it has, or with NOW at once, which leaves only the tokens as protection."),
+			"Stops a session from being renewed, so that it expires at its deadline; for operators. "+
+				"NOW ends it immediately, and only fencing tokens protect the data."),
 	}
 }

@@ -146,6 +146,9 @@ func keyRows() []*row {
 				return op, reply, ok
 			},
 		})
+		if known.Name == "fence" { // Redis does not document it
+			rows[len(rows)-1].usage = "key [value]"
+		}
 		if known.Flags&redissyntax.Messages != 0 {
 			rows[len(rows)-1].handle = publisher(known)
 		}

@@ -13,15 +13,18 @@ func transactionRows() []*row {
 	const group = "transactions"
 	return []*row{
 		{name: "multi", arity: 1, flags: "noscript loading stale fast allow_busy", categories: "@fast @transaction", group: group, inMulti: atOnceInMulti,
-			handle: (*connection).multi, summary: "Begins a transaction: commands wait for EXEC."},
+			handle:  (*connection).multi,
+			summary: "Starts a transaction. Commands are queued until EXEC."},
 		{name: "exec", arity: 1, flags: "noscript loading stale skip_slowlog", categories: "@slow @transaction", group: group, inMulti: atOnceInMulti,
-			handle: (*connection).exec, summary: "Runs the commands since MULTI as one, in one log entry."},
+			handle:  (*connection).exec,
+			summary: "Runs the queued commands atomically, in one log entry."},
 		{name: "discard", arity: 1, flags: "noscript loading stale fast allow_busy", categories: "@fast @transaction", group: group, inMulti: atOnceInMulti,
-			handle: (*connection).discard, summary: "Forgets the commands since MULTI."},
+			handle: (*connection).discard, summary: "Discards the queued commands."},
 		{name: "watch", arity: -2, flags: "noscript loading stale fast allow_busy", categories: "@fast @transaction", group: group, inMulti: atOnceInMulti,
-			firstKey: 1, lastKey: -1, keyStep: 1, handle: (*connection).watch, usage: "key [key ...]", summary: "Lets EXEC do nothing if one of the names changes before it."},
+			firstKey: 1, lastKey: -1, keyStep: 1, handle: (*connection).watch, usage: "key [key ...]",
+			summary: "Makes EXEC fail if one of the keys changes before it."},
 		{name: "unwatch", arity: 1, flags: "noscript loading stale fast allow_busy", categories: "@fast @transaction", group: group,
-			handle: (*connection).unwatch, summary: "Forgets what WATCH said."},
+			handle: (*connection).unwatch, summary: "Stops watching all keys."},
 	}
 }
 
@@ -69,15 +72,16 @@ func (c *connection) enqueue(r *row, argv [][]byte) {
 	switch {
 	case len(q.commands) >= command.MaxElementsPerRequest:
 		c.reject(command.Errorf(command.CodeLimit,
-			"a transaction holds at most %d commands; send several", command.MaxElementsPerRequest))
+			"a transaction has at most %d commands; split it", command.MaxElementsPerRequest))
 		return
 	case q.bytes+size > command.MaxRequestBytes:
 		c.reject(command.Errorf(command.CodeLimit,
-			"a transaction holds at most %d bytes; send several", command.MaxRequestBytes))
+			"a transaction has at most %d bytes; split it", command.MaxRequestBytes))
 		return
 	case !c.reserveForQueue(q.bytes + size + len(q.commands)*queuedCommandBytes):
-		c.reject(command.Errorf(command.CodeLimit, "the open transactions of this node hold %d bytes "+
-			"together, which is the limit; retry later", maxSharedQueueBytes))
+		c.reject(command.Errorf(command.CodeLimit,
+			"the open transactions of this node have reached their limit of %d bytes; retry later",
+			maxSharedQueueBytes))
 		return
 	}
 	copied := make([][]byte, len(argv))
@@ -130,7 +134,7 @@ func (c *connection) watch(argv [][]byte) {
 	watched, size := len(c.watches.entries)+len(names), c.watches.bytes+bytesOfNames(names)
 	if watched > command.MaxElementsPerRequest || size > command.MaxRequestBytes {
 		c.reply(command.Errorf(command.CodeLimit,
-			"%d watched names of %d bytes are too many; the limit is %d names and %d bytes",
+			"%d watched keys of %d bytes are too many; the limit is %d keys and %d bytes",
 			watched, size, command.MaxElementsPerRequest, command.MaxRequestBytes))
 		return
 	}
@@ -148,7 +152,7 @@ func (w *watches) take(names []command.Name, reply command.Reply) command.Reply 
 		if reply.IsError() {
 			return reply
 		}
-		return errorf("the node answered WATCH with something that are no revisions; EXEC will do nothing")
+		return errorf("the node returned an invalid reply to WATCH; EXEC will do nothing")
 	}
 	if w.names == nil {
 		w.names = make(map[command.Name]bool, len(names))

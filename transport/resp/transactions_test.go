@@ -182,14 +182,14 @@ func TestTransactionsAreBounded(t *testing.T) {
 			}
 		}
 	}
-	client.want("PING", "-LIMIT a transaction holds at most 100000 commands; send several")
+	client.want("PING", "-LIMIT a transaction has at most 100000 commands; split it")
 	client.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 
 	client.want("MULTI", "+OK")
 	value := strings.Repeat("v", command.MaxValueBytes)
 	for i := range command.MaxRequestBytes / command.MaxValueBytes {
 		reply := show(client.doArguments("SET", fmt.Sprint("k", i), value))
-		refused := strings.HasPrefix(reply, "-LIMIT a transaction holds at most 4194304 bytes")
+		refused := strings.HasPrefix(reply, "-LIMIT a transaction has at most 4194304 bytes")
 		if i < 63 && reply != "+QUEUED" || i == 63 && !refused {
 			t.Fatalf("value %d: %s", i, reply)
 		}

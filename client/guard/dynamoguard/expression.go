@@ -71,7 +71,7 @@ const conflict = "TransactionConflict"
 // ErrConflict says that a transaction met another one with the same item. Nothing was written.
 // Send it again after a pause; the lock is not lost.
 var ErrConflict = errors.New(
-	"another transaction was at work with the same item; send this one again after a pause")
+	"another transaction was using the same item; retry after a pause")
 
 // Cancelled is the error for one item of a cancelled transaction, by the code of its cancellation
 // reason and the number found in its token's attribute: nil for an item that was in order,
@@ -104,7 +104,9 @@ func Refused(fence guard.Fence, found string) error {
 	case seen.Token() > fence.Token():
 		return &guard.StaleError{Fence: fence, Newest: seen.Token()}
 	case seen.Token() == fence.Token():
-		return fmt.Errorf("a condition failed that was not about the token: the item has token %d of lock %q", seen.Token(), fence.Lock())
+		return fmt.Errorf(
+			"a condition other than the token check failed: the item has token %d of lock %q",
+			seen.Token(), fence.Lock())
 	}
 	return &guard.NotEnteredError{Fence: fence, Newest: seen.Token()}
 }

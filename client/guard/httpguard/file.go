@@ -55,7 +55,8 @@ func (f *File) Close() error {
 func (f *File) load() error {
 	info, err := os.Stat(f.path)
 	if err == nil && info.Size() > maxFileBytes {
-		return fmt.Errorf("marks file %s has %d bytes; that is no file of marks", f.path, info.Size())
+		return fmt.Errorf("marks file %s has %d bytes, which is too large for a marks file", f.path,
+			info.Size())
 	}
 	content, err := os.ReadFile(f.path)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -70,7 +71,8 @@ func (f *File) load() error {
 		number++
 		fence, err := parseLine(string(line))
 		if err != nil {
-			return fmt.Errorf("marks file %s, line %d: %w; restore it from a copy, or remove it when no holder of an older token is left", f.path, number, err)
+			return fmt.Errorf("marks file %s, line %d: %w; restore it from a copy, or remove it once "+
+				"no former holder is running", f.path, number, err)
 		}
 		if g, found := f.gates[fence.Lock()]; !found || g.newest < fence.Token() {
 			f.gates[fence.Lock()] = &gate{newest: fence.Token()}

@@ -141,7 +141,8 @@ func (g *Guard) admit(writer http.ResponseWriter, request *http.Request) (admiss
 	return admitted, g.options.Verify.Explain(ctx, err)
 }
 
-var errNoToken = errors.New("this needs the fencing token of the lock that protects it, in the header " + TokenHeader)
+var errNoToken = errors.New(
+	"this request needs the fencing token of the resource's lock in the header " + TokenHeader)
 
 // badRequest is an error that the client has to correct.
 type badRequest struct{ error }
@@ -169,7 +170,7 @@ func (g *Guard) fenceOf(request *http.Request) (guard.Fence, error) {
 func single(request *http.Request, name string) (string, error) {
 	values := request.Header.Values(name)
 	if len(values) != 1 {
-		return "", fmt.Errorf("header %s must be sent exactly once, and came %d times", name, len(values))
+		return "", fmt.Errorf("header %s must be sent exactly once, not %d times", name, len(values))
 	}
 	return values[0], nil
 }

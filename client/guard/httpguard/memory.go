@@ -87,7 +87,9 @@ func (m *Memory) mark(fence guard.Fence) (*gate, error) {
 		return g, nil
 	}
 	if !found && len(m.gates) >= m.maxLocks {
-		return nil, fmt.Errorf("marks of %d locks are kept already, and none may be forgotten; raise the limit", m.maxLocks)
+		return nil, fmt.Errorf(
+			"the guard already stores the tokens of %d locks and cannot evict any; raise the limit",
+			m.maxLocks)
 	}
 	if m.remember != nil {
 		if err := m.remember(fence); err != nil {

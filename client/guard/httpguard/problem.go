@@ -33,7 +33,7 @@ func problemOf(err error) Problem {
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &stale):
-		p := problem(http.StatusPreconditionFailed, "stale-token", "The lock has passed to another holder", err)
+		p := problem(http.StatusPreconditionFailed, "stale-token", "The lock has a newer holder", err)
 		p.Lock, p.Token = stale.Fence.Lock(), stale.Fence.TokenText()
 		if stale.Newest > 0 {
 			p.Newest = strconv.FormatUint(stale.Newest, 10)
@@ -42,11 +42,12 @@ func problemOf(err error) Problem {
 	case errors.Is(err, errNoToken):
 		return problem(http.StatusPreconditionRequired, "no-token", "A fencing token is required", err)
 	case errors.As(err, &bad):
-		return problem(http.StatusBadRequest, "bad-token", "The fencing headers cannot be understood", err)
+		return problem(http.StatusBadRequest, "bad-token", "The fencing headers are invalid", err)
 	case errors.As(err, &large):
 		return problem(http.StatusRequestEntityTooLarge, "too-large", "The body is too large", fmt.Errorf("the limit of this guard is %d bytes", large.Limit))
 	case errors.Is(err, context.DeadlineExceeded):
-		return problem(http.StatusServiceUnavailable, "busy", "Requests with an older token are still at work", err)
+		return problem(http.StatusServiceUnavailable, "busy",
+			"Requests with an older token are still running", err)
 	}
 	return problem(http.StatusServiceUnavailable, "unavailable", "The token cannot be checked now", err)
 }

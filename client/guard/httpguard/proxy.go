@@ -40,7 +40,9 @@ func NewProxy(upstream *url.URL, g *Guard, options ProxyOptions) (http.Handler, 
 			request.SetXForwarded()
 		},
 		ErrorHandler: func(writer http.ResponseWriter, _ *http.Request, err error) {
-			problem(http.StatusBadGateway, "no-answer", "The upstream did not answer; whether it did what was asked is not known", err).write(writer)
+			problem(http.StatusBadGateway, "no-answer",
+				"The upstream did not respond; the request may or may not have taken effect",
+				err).write(writer)
 		},
 	}
 	return g.Wrap(http.HandlerFunc(func(writer http.ResponseWriter, request *http.Request) {

@@ -58,7 +58,8 @@ const (
 // Open reads an object from its ETag and body, both of one and the same answer to a GetObject. An ETag that is missing or weak cannot be the ground of a condition and is an error.
 func Open(etag string, body []byte) (Object, error) {
 	if etag == "" || strings.HasPrefix(etag, "W/") {
-		return Object{}, fmt.Errorf("the ETag %q cannot be compared exactly, so no write can depend on it", etag)
+		return Object{}, fmt.Errorf(
+			"the ETag %q is weak or invalid, so it cannot be used in a conditional write", etag)
 	}
 	line, content, found := bytes.Cut(body[:min(len(body), maxLine)], []byte("\n"))
 	if !found {
@@ -141,7 +142,7 @@ func (o Object) NextCurrent(fence guard.Fence, content []byte) (Put, error) {
 }
 
 // ErrForgotten is returned by [Object.Wrote] when the object no longer remembers.
-var ErrForgotten = errors.New("the object does not remember whether this write happened")
+var ErrForgotten = errors.New("the object no longer records whether this write took effect")
 
 // Wrote reports whether a write of this object happened, also when others have written since. It
 // is to be asked of an object that was read after the write: SDKs send a write again when its

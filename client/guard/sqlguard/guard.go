@@ -65,7 +65,8 @@ func New(dialect Dialect, options Options) (*Guard, error) {
 	case options.MaxAttempts < 0:
 		return nil, errors.New("MaxAttempts must not be negative")
 	case options.Isolation == sql.LevelReadUncommitted:
-		return nil, errors.New("READ UNCOMMITTED is refused: decisions would rest on what others may yet take back")
+		return nil, errors.New(
+			"READ UNCOMMITTED is refused: the transaction could read data that is later rolled back")
 	}
 	if options.Retriable == nil {
 		options.Retriable = dialect.retriable

@@ -41,7 +41,8 @@ func markStatements(d *dialect, options Options) statements {
 }
 
 // errNoMark says that a lock had no mark when the transaction looked for it. It does not leave the package: callers add the row and begin anew.
-var errNoMark = errors.New("the lock has no mark, although it was just added; does somebody delete marks?")
+var errNoMark = errors.New("the lock's row is missing, although it was just inserted; does " +
+	"another program delete rows of the table?")
 
 // Advance moves the mark of a lock to the fence's token, in a transaction of the caller's own; the rule is "not older than seen". It must be the first statement
 // of the transaction: what was read before may be older than the mark. After any error the transaction must be rolled back. The lock must have a mark, see
@@ -146,7 +147,7 @@ func (g *Guard) hold(ctx context.Context, tx *sql.Tx, fence guard.Fence) (newest
 		}
 		// The same holder has entered since the update looked.
 	}
-	return 0, fmt.Errorf("the mark of %v changed while it was looked at; try again", fence)
+	return 0, fmt.Errorf("the mark of %v changed while it was being read; try again", fence)
 }
 
 // entersAlone reports whether the transaction has to write into the mark, which a trigger will look for.

@@ -77,7 +77,7 @@ func (g *Guard) UpdateRow(ctx context.Context, db Querier, fence guard.Fence, ro
 		// entered by this holder from elsewhere, since the update looked for it.
 		entered = seen == token
 	}
-	return fmt.Errorf("the row of %s changes faster than it can be looked at; try again", row.Table)
+	return fmt.Errorf("the row of %s keeps changing while it is being read; try again", row.Table)
 }
 
 func (g *Guard) updateRow(row Row, token int64) (query string, args []any) {

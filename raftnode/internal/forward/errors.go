@@ -8,8 +8,8 @@ import (
 
 // ErrReplyTooLarge ends a read whose reply does not fit into a frame between nodes.
 var ErrReplyTooLarge = transport.Errorf(command.CodeLimit,
-	"the reply is too large to come from another node; the limit is %d MiB; read at the leader, "+
-		"or less at a time", peer.MaxFrameSize>>20)
+	"the reply is too large to forward between nodes; the limit is %d MiB; read less at a time, or "+
+		"connect to the leader", peer.MaxFrameSize>>20)
 
 // ErrStopping returns the error for a request to a node that is shutting down.
 func ErrStopping() *transport.Error {
@@ -24,7 +24,8 @@ func ErrNoLeader() *transport.Error {
 
 func errUnknown() *transport.Error {
 	return transport.Errorf(command.CodeUnknownOutcome,
-		"the command was proposed and its outcome is unknown; it may have taken effect, or may yet")
+		"the command was proposed and its outcome is unknown; it may have taken effect, or may still "+
+			"do so")
 }
 
 func errRequestTooLarge() *transport.Error {

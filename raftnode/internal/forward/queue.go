@@ -33,7 +33,8 @@ func (f *Forwarder) enqueue(c *call) error {
 	if f.class != request.Keepalives && f.waitingOps+len(c.Ops) > maxWaitingOps {
 		f.Metrics.Busy.Add(1)
 		return transport.Errorf(command.CodeBusy,
-			"%d commands wait at this node; nothing was proposed; retry after a pause", f.waitingOps)
+			"this node's request queue is full (%d commands); nothing was proposed; retry after a pause",
+			f.waitingOps)
 	}
 	if f.numbers != nil {
 		c.weight += f.replySizes.sum(c.Profiles) / request.BytesPerWeight

@@ -87,8 +87,9 @@ func (s *Session) keepAlive(ctx context.Context, session command.SessionID) {
 		case err != nil:
 			timer.Reset(s.ttl / 20)
 		case reply.Code == command.CodeNoSession:
-			s.log.Warn("the node session is gone; clients with unfinished commands lose their "+
-				"connections", "session", session.String())
+			s.log.Warn(
+				"the node's session has ended; closing the connections that have unfinished commands",
+				"session", session.String())
 			s.commands.sessionChecked(session, false)
 			return
 		default:

@@ -79,7 +79,7 @@ func readRequest(class request.Class, data []byte) (r decoded, rest []byte, err 
 			return r, nil, err
 		case isMalformed:
 			r.rejection = command.Errorf(command.CodeMalformed,
-				"the bytes of a command of kind %d do not decode; nothing was done", malformed.Of)
+				"a command of kind %d cannot be decoded; nothing was done", malformed.Of)
 		}
 		if i == 0 {
 			first = one

@@ -140,7 +140,7 @@ func passBarrier(ctx context.Context, config *Config) error {
 			return fmt.Errorf("barrier of term %d: %w", config.Term, err)
 		}
 	case <-time.After(CommitTimeout):
-		return fmt.Errorf("barrier of term %d did not pass within %s", config.Term, CommitTimeout)
+		return fmt.Errorf("barrier of term %d did not commit within %s", config.Term, CommitTimeout)
 	case <-ctx.Done():
 		// Raft never resolves a barrier that is still queued when it stops, so give it time to commit,
 		// or to fail with the leader's lease.
@@ -148,7 +148,7 @@ func passBarrier(ctx context.Context, config *Config) error {
 		return ctx.Err()
 	}
 	if _, leads := config.Leads(config.Term); !leads {
-		return fmt.Errorf("term %d ended before its barrier had passed", config.Term)
+		return fmt.Errorf("term %d ended before its barrier was committed", config.Term)
 	}
 	// Barriers and the first entry of a term never reach the state machine, so without this a read
 	// would wait for their index forever.

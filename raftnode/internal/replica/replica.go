@@ -132,7 +132,7 @@ func (r *Replica) logPanic(err error) {
 	if failure, ok := errors.AsType[*recovery.PanicError](err); ok {
 		r.Logger.Error("the state machine panicked", "index", failure.Index,
 			"command", failure.Command, "keys", failure.Keys, "panic", fmt.Sprint(failure.Cause),
-			"remedy", fmt.Sprintf("start a build that fixes this bug, or found a new cluster with "+
+			"remedy", fmt.Sprintf("start a build that fixes this bug, or start a new cluster with "+
 				"coordd recover DIR --data-dir NEW --until %d", failure.Index-1),
 			"stack", failure.Stack)
 	}

@@ -108,13 +108,14 @@ func (r *route) read(w http.ResponseWriter, request *http.Request, path argument
 	}
 	// What a page of another site can send without asking is never JSON, so this also keeps those away.
 	if media, _, _ := strings.Cut(request.Header.Get("Content-Type"), ";"); !strings.EqualFold(strings.TrimSpace(media), "application/json") {
-		return nil, ofRow(transport.UnsupportedMediaType, "send the header Content-Type: application/json, and a JSON object as the body; {} when there is nothing to say")
+		return nil, ofRow(transport.UnsupportedMediaType, "send the header Content-Type: "+
+			"application/json, and a JSON object as the body; use {} if there are no fields")
 	}
 	raw, err := io.ReadAll(http.MaxBytesReader(w, request.Body, maxBodyBytes))
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
-		return nil, ofRow(transport.TooLarge, "a body has at most %d bytes", maxBodyBytes)
+		return nil, ofRow(transport.TooLarge, "the body exceeds the limit of %d bytes", maxBodyBytes)
 	case err != nil:
 		return nil, ofCode(command.CodeGeneric, "the body could not be read: %v", err)
 	}
@@ -143,10 +144,11 @@ func (r *route) readBody(raw []byte) (map[string]any, *problem) {
 		}
 		name := key.(string) // what stands before a colon is a string, or Token fails
 		if r.field(name, inBody) == nil {
-			return nil, ofCode(command.CodeGeneric, "%q is no field of this request; there are %s", clipped(name), r.fieldNames(inBody))
+			return nil, ofCode(command.CodeGeneric, "unknown field %q; this request accepts %s",
+				clipped(name), r.fieldNames(inBody))
 		}
 		if _, twice := body[name]; twice {
-			return nil, ofCode(command.CodeGeneric, "%q stands there twice", name)
+			return nil, ofCode(command.CodeGeneric, "%q is given twice", name)
 		}
 		var value any
 		if err := decoder.Decode(&value); err != nil {
@@ -158,7 +160,7 @@ func (r *route) readBody(raw []byte) (map[string]any, *problem) {
 		return nil, malformed(err)
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return nil, malformed(errors.New("something follows it"))
+		return nil, malformed(errors.New("more data follows the object"))
 	}
 	return body, nil
 }
@@ -174,7 +176,8 @@ func (r *route) readQuery(raw string) (map[string]any, *problem) {
 		f := r.field(name, inQuery)
 		switch {
 		case f == nil:
-			return nil, ofCode(command.CodeGeneric, "%q is no parameter of this request; there are %s", clipped(name), r.fieldNames(inQuery))
+			return nil, ofCode(command.CodeGeneric, "unknown parameter %q; this request accepts %s",
+				clipped(name), r.fieldNames(inQuery))
 		case f.kind == texts:
 			all := make([]any, len(list))
 			for i, one := range list {
@@ -182,7 +185,7 @@ func (r *route) readQuery(raw string) (map[string]any, *problem) {
 			}
 			query[name] = all
 		case len(list) > 1:
-			return nil, ofCode(command.CodeGeneric, "%q stands there twice", name)
+			return nil, ofCode(command.CodeGeneric, "%q is given twice", name)
 		case f.kind == number:
 			query[name] = json.Number(list[0])
 		case f.kind == flag && (list[0] == "true" || list[0] == "false"):
@@ -249,7 +252,8 @@ func (r *route) checkPresence(g *given) *problem {
 		}
 	}
 	if len(r.one) > 0 && len(present) != 1 {
-		return ofCode(command.CodeGeneric, "give one of %s; there are %d of them", strings.Join(r.one, ", "), len(present))
+		return ofCode(command.CodeGeneric, "give exactly one of %s; the request has %d of them",
+			strings.Join(r.one, ", "), len(present))
 	}
 	if r.field("session", inBody) == nil {
 		return nil
@@ -260,7 +264,7 @@ func (r *route) checkPresence(g *given) *problem {
 			"session needs the session's secret, in the header %s", SecretHeader)
 	case !named && g.secret != "":
 		return ofCode(command.CodeBadSecret,
-			"the header %s is there and the field session is not: say whose secret it is",
+			"the header %s needs the field session",
 			SecretHeader)
 	}
 	return nil
@@ -275,7 +279,7 @@ func (f *field) wordsOf(value any, g *given) (words []string, wrong string) {
 		yes, ok := value.(bool)
 		switch {
 		case !ok:
-			return nil, "is true or false"
+			return nil, "must be true or false"
 		case yes:
 			return []string{f.option}, ""
 		}
@@ -284,7 +288,7 @@ func (f *field) wordsOf(value any, g *given) (words []string, wrong string) {
 		name, _ := value.(string)
 		words, ok := f.words[name]
 		if !ok {
-			return nil, "is one of " + strings.Join(f.choices(), ", ")
+			return nil, "must be one of " + strings.Join(f.choices(), ", ")
 		}
 		return words, ""
 	case texts, countedAll, allAfter:
@@ -295,7 +299,7 @@ func (f *field) wordsOf(value any, g *given) (words []string, wrong string) {
 		encoded, _ := value.(string)
 		decoded, err := base64.RawURLEncoding.DecodeString(encoded)
 		if err != nil {
-			return nil, "is what the page before answered as cursor"
+			return nil, "must be the cursor of the previous page"
 		}
 		if len(decoded) == 0 {
 			return nil, ""
@@ -305,9 +309,9 @@ func (f *field) wordsOf(value any, g *given) (words []string, wrong string) {
 	one, ok := value.(string)
 	switch {
 	case !ok:
-		return nil, "is a string"
+		return nil, "must be a string"
 	case f.bounded && int64(len(one)) > f.most:
-		return nil, "has at most " + strconv.FormatInt(f.most, 10) + " bytes"
+		return nil, "must have at most " + strconv.FormatInt(f.most, 10) + " bytes"
 	case f.kind == sessionID:
 		return []string{f.option, one, g.secret}, ""
 	case f.option == "":
@@ -320,7 +324,8 @@ func (f *field) numberWords(value any) (words []string, wrong string) {
 	given, ok := value.(json.Number)
 	n, err := wholeNumberOf(string(given))
 	if !ok || err != nil || n < uint64(f.least) || n > uint64(f.most) {
-		return nil, "is a whole number from " + strconv.FormatInt(f.least, 10) + " to " + strconv.FormatInt(f.most, 10)
+		return nil, "must be a whole number from " +
+			strconv.FormatInt(f.least, 10) + " to " + strconv.FormatInt(f.most, 10)
 	}
 	digits := strconv.FormatUint(n, 10)
 	if f.option == "" {
@@ -348,7 +353,8 @@ func wholeNumberOf(text string) (uint64, error) {
 func (f *field) textsWords(value any) (words []string, wrong string) {
 	list, ok := value.([]any)
 	if !ok || int64(len(list)) < f.least || int64(len(list)) > f.most {
-		return nil, "is an array of strings, " + strconv.FormatInt(f.least, 10) + " to " + strconv.FormatInt(f.most, 10) + " of them"
+		return nil, "must be an array of strings, " +
+			strconv.FormatInt(f.least, 10) + " to " + strconv.FormatInt(f.most, 10) + " of them"
 	}
 	switch {
 	case f.kind == countedAll:
@@ -359,7 +365,7 @@ func (f *field) textsWords(value any) (words []string, wrong string) {
 	for _, each := range list {
 		one, ok := each.(string)
 		if !ok {
-			return nil, "is an array of strings"
+			return nil, "must be an array of strings"
 		}
 		if f.kind == texts {
 			words = append(words, f.option)
@@ -372,14 +378,15 @@ func (f *field) textsWords(value any) (words []string, wrong string) {
 func (f *field) pairWords(value any) (words []string, wrong string) {
 	list, ok := value.([]any)
 	if !ok || int64(len(list)) < f.least || int64(len(list)) > f.most {
-		return nil, "is an array of objects with name and hold, " + strconv.FormatInt(f.least, 10) + " to " + strconv.FormatInt(f.most, 10) + " of them"
+		return nil, "must be an array of objects with name and hold, " +
+			strconv.FormatInt(f.least, 10) + " to " + strconv.FormatInt(f.most, 10) + " of them"
 	}
 	for _, each := range list {
 		pair, _ := each.(map[string]any)
 		name, okName := pair["name"].(string)
 		hold, okHold := pair["hold"].(string)
 		if len(pair) != 2 || !okName || !okHold {
-			return nil, "is an array of objects with the strings name and hold, and nothing else"
+			return nil, "must be an array of objects with the strings name and hold, and nothing else"
 		}
 		words = append(words, name, hold)
 	}

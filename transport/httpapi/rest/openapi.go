@@ -41,8 +41,9 @@ func Document() []byte {
 			"title":   "coordd",
 			"version": "1",
 			"summary": "A lock service: leases, fencing tokens, queues, elections, worker pools.",
-			"description": "Each operation is one native command (docs/protocol); this is its translation to JSON. Fencing tokens are strings of digits. " +
-				"Instants (*_ms named now, deadline, until, since, at) are replicated time, not that of a calendar: they count by their distance to now_ms of the same answer.",
+			"description": "Each operation corresponds to one native command (docs/protocol). Fencing " +
+				"tokens are strings of digits. The fields now_ms, deadline_ms, until_ms, since_ms and " +
+				"at_ms are cluster time, not Unix time: compare them with now_ms of the same response.",
 		},
 		"paths":    paths,
 		"security": []any{object{}, object{"basic": []any{}}},
@@ -51,9 +52,10 @@ func Document() []byte {
 			object{"name": "pools"}, object{"name": "events"}, object{"name": "cluster"},
 		},
 		"components": object{
-			"schemas":         schemas,
-			"securitySchemes": object{"basic": object{"type": "http", "scheme": "basic", "description": "Name and password of a coordd user, where there are users."}},
-			"responses":       errorResponses(),
+			"schemas": schemas,
+			"securitySchemes": object{"basic": object{"type": "http", "scheme": "basic",
+				"description": "The name and password of a coordd user, if the cluster has users."}},
+			"responses": errorResponses(),
 		},
 	}
 	var text bytes.Buffer
@@ -265,8 +267,9 @@ func (r *route) responses(schemas object) object {
 	if r.streams {
 		eventShape.addTo(schemas)
 		content := responses[strconv.Itoa(r.answer.status)].(object)["content"].(object)
-		content["text/event-stream"] = object{"schema": object{"type": "string", "description": "messages whose id is the event's position and whose data is an Event; a message of the event type " +
-			"events-lost says that the position is gone: begin anew with the lists, and go on from their position"}}
+		content["text/event-stream"] = object{"schema": object{"type": "string",
+			"description": "server-sent events, each with its position as id and an Event as data; " +
+				"after the event type events-lost, read the lists again and continue from their position"}}
 	}
 	return responses
 }
@@ -284,7 +287,7 @@ func errorResponse(names []string) object {
 // errorResponses are the responses that operations share.
 func errorResponses() object {
 	responses := object{"Problem": object{
-		"description": "An error. definite: nothing happened and nothing will.",
+		"description": "An error. If definite is true, the request had no effect.",
 		"content":     object{ProblemType: object{"schema": reference("Problem")}},
 	}}
 	for status, names := range commonErrors() {
@@ -350,17 +353,22 @@ func problemSchema() object {
 	}
 	slices.Sort(codes)
 	return object{
-		"type": "object", "description": "An error, in the form of RFC 9457. What each code means stands in docs/protocol/errors.md.",
+		"type": "object", "description": "An error in the format of RFC 9457. " +
+			"docs/protocol/errors.md explains each code.",
 		"required": []any{"title", "status", "code", "definite", "retry", "message"},
 		"properties": object{
-			"title":    object{"type": "string", "description": "what errors of this code mean"},
-			"status":   object{"type": "integer", "format": wholeNumber, "description": "the HTTP status"},
-			"code":     object{"type": "string", "enum": codes, "description": "for programs"},
-			"definite": object{"type": "boolean", "description": "true: nothing happened and nothing will; false: it may have happened, or may yet"},
+			"title":  object{"type": "string", "description": "what errors of this code mean"},
+			"status": object{"type": "integer", "format": wholeNumber, "description": "the HTTP status"},
+			"code":   object{"type": "string", "enum": codes, "description": "for programs"},
+			"definite": object{"type": "boolean", "description": "true if the request had no effect; " +
+				"false if it may have taken effect, or may still do so"},
 			"retry": object{"type": "string", "enum": []any{transport.RetryNever, transport.RetryLater, transport.RetryIdentical, transport.RetryReopen},
-				"description": "when the request may be sent again: never; later; same-request: only under the same session and request number; new-session"},
-			"message": object{"type": "string", "description": "what happened, to what, and what to do, for people"},
-			"details": object{"type": "object", "description": "what programs may need, by code; may be missing"},
+				"description": "when to retry: never, later, same-request (only with the same session " +
+					"and request number) or new-session"},
+			"message": object{"type": "string",
+				"description": "a human-readable description of the error"},
+			"details": object{"type": "object",
+				"description": "optional machine-readable details, which depend on the code"},
 		},
 	}
 }

@@ -56,8 +56,8 @@ func ofRow(outcome transport.Outcome, format string, values ...any) *problem {
 // problemOf makes the problem of an error that a native command was answered with.
 func problemOf(reply command.Reply) *problem {
 	if reply.Code == command.CodeUnknownOutcome {
-		return ofCode(reply.Code, "the command may have run or may run yet; send it again under the "+
-			"same session and request number, or look before you do")
+		return ofCode(reply.Code, "the command may have run or may still run; resend it with the "+
+			"same session and request number, or check its effect before you retry")
 	}
 	sentence, details := splitDetails(string(reply.Text))
 	_, rest, _ := strings.Cut(sentence, " ") // behind the first word, which stands for the code

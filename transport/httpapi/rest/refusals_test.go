@@ -107,7 +107,8 @@ func TestLimitsOfNumbers(t *testing.T) {
 					secret = nil
 				}
 				got := s.do(method, path, body, secret...)
-				refusedHere := got.status == 400 && strings.HasPrefix(got.text("message"), f.name+" is a whole number")
+				refusedHere := got.status == 400 && strings.HasPrefix(got.text("message"),
+					f.name+" must be a whole number")
 				if refusedHere == good || good && got.status == 400 {
 					t.Errorf("%s %s %s with %s %s: %d %v", method, path, body, f.name, value, got.status, got.body)
 				}
@@ -176,13 +177,19 @@ func TestMalformedRequests(t *testing.T) {
 	id, with := s.session()
 	const path = "/v1/locks/job/acquire"
 	for body, says := range map[string]string{
-		``: "does not begin with {", `[]`: "does not begin with {", `{`: "not one JSON object", `{"ttl_ms":5000} {}`: "something follows", `{"ttl_ms":5000,}`: "not one JSON object",
-		`{"ttl":5000}`: `"ttl" is no field`, `{"ttl_ms":5000,"ttl_ms":6000}`: "stands there twice", `{"ttl_ms":"5000"}`: "ttl_ms is a whole number", `{"ttl_ms":null}`: "give one of",
-		`{"ttl_ms":5000,"async":"yes"}`: "async is true or false", `{"ttl_ms":5000,"mode":"half"}`: "mode is one of exclusive, shared", `{"ttl_ms":5000,"meta":7}`: "meta is a string",
-		`{}`: "give one of session, ttl_ms", `{"ttl_ms":5000,"session":"1-0"}`: "give one of session, ttl_ms", "{\"ttl_ms\":5000,\"meta\":\"\xff\"}": "not UTF-8",
-		`{"ttl_ms":1e3000}`: "ttl_ms is a whole number",
-		`{"ttl_ms":5000.5}`: "ttl_ms is a whole number",
-		`{"ttl_ms":-5e3}`:   "ttl_ms is a whole number",
+		``: "does not begin with {", `[]`: "does not begin with {", `{`: "not one JSON object",
+		`{"ttl_ms":5000} {}`: "more data follows", `{"ttl_ms":5000,}`: "not one JSON object",
+		`{"ttl":5000}`: `unknown field "ttl"`, `{"ttl_ms":5000,"ttl_ms":6000}`: "is given twice",
+		`{"ttl_ms":"5000"}`: "ttl_ms must be a whole number", `{"ttl_ms":null}`: "give exactly one of",
+		`{"ttl_ms":5000,"async":"yes"}`:       "async must be true or false",
+		`{"ttl_ms":5000,"mode":"half"}`:       "mode must be one of exclusive, shared",
+		`{"ttl_ms":5000,"meta":7}`:            "meta must be a string",
+		`{}`:                                  "give exactly one of session, ttl_ms",
+		`{"ttl_ms":5000,"session":"1-0"}`:     "give exactly one of session, ttl_ms",
+		"{\"ttl_ms\":5000,\"meta\":\"\xff\"}": "not UTF-8",
+		`{"ttl_ms":1e3000}`:                   "ttl_ms must be a whole number",
+		`{"ttl_ms":5000.5}`:                   "ttl_ms must be a whole number",
+		`{"ttl_ms":-5e3}`:                     "ttl_ms must be a whole number",
 	} {
 		if got := s.refuse(400, "bad_request", "POST", path, body); !strings.Contains(got.text("message"), says) {
 			t.Errorf("%s: %q does not say %q", body, got.text("message"), says)

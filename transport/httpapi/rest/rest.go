@@ -131,8 +131,8 @@ func (a *API) enter(waits bool) (leave func(), p *problem) {
 	select {
 	case a.running <- struct{}{}:
 	default:
-		return nil, ofCode(command.CodeBusy, "%d requests are under way at this node's HTTP door, "+
-			"which is the limit; nothing was done; retry after a pause", maxRunning)
+		return nil, ofCode(command.CodeBusy, "this node is already handling %d HTTP requests, which "+
+			"is the limit; nothing was done; retry after a pause", maxRunning)
 	}
 	if !waits {
 		return func() { <-a.running }, nil
@@ -142,8 +142,9 @@ func (a *API) enter(waits bool) (leave func(), p *problem) {
 		return func() { <-a.waiting; <-a.running }, nil
 	default:
 		<-a.running
-		return nil, ofCode(command.CodeBusy, "%d requests wait at this node's HTTP door, which is "+
-			"the limit; nothing was done; retry after a pause, or ask without waiting", maxWaiting)
+		return nil, ofCode(command.CodeBusy, "this node already has %d waiting HTTP requests, which "+
+			"is the limit; nothing was done; retry after a pause, or send the request without waiting",
+			maxWaiting)
 	}
 }
 

@@ -56,7 +56,8 @@ func find(method string, escapedPath string) (*route, arguments, *problem) {
 		found, ok, err := match(r.pattern, escapedPath)
 		switch {
 		case err != nil:
-			return nil, nil, ofCode(command.CodeGeneric, "the path %q is not percent-encoded as a path must be: %v", escapedPath, err)
+			return nil, nil, ofCode(command.CodeGeneric, "the path %q has invalid percent-encoding: %v",
+				escapedPath, err)
 		case ok && (r.method == method || r.method == http.MethodGet && method == http.MethodHead):
 			return r, found, nil
 		case ok && !slices.Contains(allowed, r.method):
@@ -65,7 +66,8 @@ func find(method string, escapedPath string) (*route, arguments, *problem) {
 	}
 	if len(allowed) == 0 {
 		return nil, nil, ofRow(transport.NotFound,
-			"there is no such path; /openapi.json lists those that there are. A name is one segment: write / in it as %%2F, and it cannot be empty")
+			"there is no such path; /openapi.json lists all paths. A name in a path must not be empty, "+
+				"and a / in it is written as %%2F")
 	}
 	slices.Sort(allowed)
 	p := ofRow(transport.MethodNotAllowed, "this path takes %s", strings.Join(allowed, " and "))

@@ -11,27 +11,32 @@ const maxFilters = 256
 const maxBlock = 60_000
 
 var fFilters = []field{
-	{name: "name", in: inQuery, kind: texts, option: "NAME", most: maxFilters, about: "only of this lock; may stand there many times"},
-	{name: "prefix", in: inQuery, kind: texts, option: "PREFIX", most: maxFilters, about: "only of locks that begin so; may stand there many times"},
+	{name: "name", in: inQuery, kind: texts, option: "NAME", most: maxFilters,
+		about: "only events of this lock; may be repeated"},
+	{name: "prefix", in: inQuery, kind: texts, option: "PREFIX", most: maxFilters,
+		about: "only events of locks with this prefix; may be repeated"},
 	{
 		name: "session", in: inQuery, kind: texts, option: "SESSION", pattern: idPattern,
-		most: maxFilters, about: "only of this session; may stand there many times",
+		most: maxFilters, about: "only events of this session; may be repeated",
 	},
 	{
 		name: "lost", in: inQuery, kind: flag, option: "LOST",
-		about: "only what ended without a release",
+		about: "only holds that ended without a release",
 	},
 }
 
 var fAfter = field{
 	name: "after", in: inQuery, fallback: "$", pattern: afterPattern,
-	about: "a position: that of the last event, page or list seen; $, or nothing, for now",
+	about: "position of the last event, page or list that you have seen; $ or empty starts now",
 }
 
 var eventRoutes = []*route{
 	{method: http.MethodGet, pattern: "/v1/events", id: "readEvents", command: "EVENTS.READ", group: "events", streams: true,
-		summary: "Answers what happened to locks and sessions after a position, as a page; or, to clients that accept text/event-stream, goes on as server-sent events.",
-		fields: append([]field{fAfter, fCount, {name: "block_ms", in: inQuery, kind: number, option: "BLOCK", most: maxBlock, about: "wait for the first event for so long, in milliseconds"}},
+		summary: "Returns a page of the lock and session events after a position. If the client " +
+			"accepts text/event-stream, it streams server-sent events instead.",
+		fields: append([]field{fAfter, fCount, {name: "block_ms", in: inQuery, kind: number,
+			option: "BLOCK", most: maxBlock,
+			about: "how long to wait for the first event, in milliseconds"}},
 			fFilters...),
 		answer: answer{status: http.StatusOK, shape: eventPageShape, says: "a page, or a stream"}},
 }

@@ -30,8 +30,8 @@ type direct struct {
 }
 
 // authRequiredMessage is the error for a request without credentials if users are configured.
-const authRequiredMessage = "this needs the name and password of a coordd user, as HTTP basic " +
-	"credentials, or a client certificate"
+const authRequiredMessage = "authenticate with the HTTP basic credentials of a coordd user, or " +
+	"with a client certificate"
 
 // admit authenticates a request and checks the user's quota. The caller must call leave after the
 // response.
@@ -44,7 +44,7 @@ func (a *API) admit(r *http.Request, words []string) (exec executor, leave func(
 		if account = a.config.Native.Authenticate([]byte(name), []byte(password)); account == nil {
 			a.config.Native.Refused(name, r.RemoteAddr)
 			return nil, nil, ofCode(command.CodeWrongPassword,
-				"the HTTP basic credentials are not those of a coordd user")
+				"the user name or password in the HTTP basic credentials is wrong")
 		}
 	}
 	if account == nil {

@@ -118,7 +118,7 @@ func (r *Requests) Settle() int {
 }
 
 // ErrAhead says that Extend has read ahead as much as it may. More comes with Fill.
-var ErrAhead = errors.New("enough requests are read ahead")
+var ErrAhead = errors.New("the read-ahead buffer is full")
 
 // Extend reads once from the source as Fill does, but leaves every argument handed out before
 // intact, so that it can watch for the end of a connection, from another goroutine, while its

@@ -31,14 +31,14 @@ var ExitMeanings = []struct {
 	Meaning string
 }{
 	{ExitOK, "done"},
-	{ExitFailure, "failed; for cli: the reply was an error; for check: not all are current"},
+	{ExitFailure, "failure; for cli, the reply was an error; for check, a token is not current"},
 	{ExitUsage, "the command line is wrong"},
 	{ExitUnreachable, "no endpoint answers, or the cluster has no leader"},
-	{ExitInternal, "the node cannot continue: a hanging disk, a state that differs from the " +
-		"leader's, a removed member, a bug; for lock and elect: the lock was lost"},
+	{ExitInternal, "fatal error in a node (stalled disk, diverged state, removal from the cluster, " +
+		"or a bug); for lock and elect, the lock was lost"},
 	{ExitCannotCreate, "the data directory or a port cannot be used"},
-	{ExitTemporary, "busy, or the lock is taken; nothing was done, try again"},
-	{ExitConfig, "the environment, the config file or a combination of settings is wrong"},
+	{ExitTemporary, "the lock is held, or the node is busy; nothing was done, so you can retry"},
+	{ExitConfig, "the environment, the config file or a combination of settings is invalid"},
 	{ExitCannotRun, "lock and elect: the command cannot be run"},
 	{ExitNotFound, "lock and elect: the command was not found"},
 }

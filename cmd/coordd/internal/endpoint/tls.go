@@ -18,7 +18,7 @@ func ClientTLS(authorityFile, certificateFile, keyFile string) (*tls.Config, err
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s holds no certificate in PEM form", authorityFile)
+			return nil, fmt.Errorf("%s contains no PEM certificate", authorityFile)
 		}
 	}
 	if certificateFile != "" || keyFile != "" {

@@ -276,7 +276,7 @@ func TestWrongDirectoriesAreNamed(t *testing.T) {
 	for path, want := range map[string]string{
 		filepath.Join(empty, "none"): "there is no data directory",
 		file:                         "is not a directory",
-		empty:                        "holds no log of a node",
+		empty:                        "contains no Raft log",
 	} {
 		if _, err := Open(path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", path, err, want)

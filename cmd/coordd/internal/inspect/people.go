@@ -36,7 +36,7 @@ func remarks(record Record) string {
 		remarks += "  (not known to be committed)"
 	}
 	if !record.TermMatched {
-		remarks += "  (sealed in another term: nothing was run)"
+		remarks += "  (proposed in another term: nothing was run)"
 	}
 	switch {
 	case record.ApplyError != "":

@@ -1,6 +1,7 @@
 package options
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"io"
@@ -17,9 +18,11 @@ func (s *Set) WriteHelp(w io.Writer) {
 	if s.Command.Details != "" {
 		fmt.Fprintf(&text, "\n%s\n", strings.TrimSpace(s.Command.Details))
 	}
-	if len(s.names()) > 0 {
-		text.WriteString("\nFlags:\n")
-		s.VisitAll(func(f *flag.Flag) { s.writeFlag(&text, f) })
+	for _, topic := range s.Topics() {
+		fmt.Fprintf(&text, "\n%s:\n", cmp.Or(topic.Title, "Flags"))
+		for _, f := range topic.Flags {
+			writeFlag(&text, f)
+		}
 	}
 	if len(s.Command.Examples) > 0 {
 		text.WriteString("\nExamples:\n")
@@ -31,23 +34,39 @@ func (s *Set) WriteHelp(w io.Writer) {
 	_, _ = io.WriteString(w, text.String())
 }
 
-func (s *Set) writeFlag(text *strings.Builder, f *flag.Flag) {
-	fmt.Fprintf(text, "  --%s", f.Name)
-	if !isSwitch(f) {
-		fmt.Fprintf(text, " %s", placeholder(f))
+// helpColumns is the width at which the descriptions of flags are wrapped.
+const helpColumns = 100
+
+func writeFlag(text *strings.Builder, f Flag) {
+	dashes := "--"
+	if len(f.Name) == 1 {
+		dashes = "-"
 	}
-	fmt.Fprintf(text, "\n        %s", f.Usage)
-	if f.DefValue != "" && f.DefValue != "false" && f.DefValue != "0" && f.DefValue != "0s" {
-		fmt.Fprintf(text, " (default %s)", f.DefValue)
+	fmt.Fprintf(text, "  %s\n", strings.TrimSpace(dashes+f.Name+" "+f.Placeholder))
+	words := strings.Fields(f.Usage)
+	if f.Default != "" {
+		words = append(words, "(default "+f.Default+")")
 	}
-	if variable := s.variable(f.Name); s.Environment && variable != "" {
-		fmt.Fprintf(text, " [%s]", variable)
+	if f.Variable != "" {
+		words = append(words, "["+f.Variable+"]")
 	}
-	text.WriteByte('\n')
+	const indent = "       "
+	line := indent
+	for _, word := range words {
+		if line != indent && len(line)+1+len(word) > helpColumns {
+			text.WriteString(line + "\n")
+			line = indent
+		}
+		line += " " + word
+	}
+	text.WriteString(line + "\n")
 }
 
 // placeholder stands for a flag's value in help and errors.
-func placeholder(f *flag.Flag) string {
+func (s *Set) placeholder(f *flag.Flag) string {
+	if given, found := s.placeholders[f.Name]; found {
+		return given
+	}
 	if kind, ok := f.Value.(interface{ Kind() string }); ok && kind.Kind() != "" {
 		return kind.Kind()
 	}

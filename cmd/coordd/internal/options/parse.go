@@ -85,7 +85,7 @@ func (s *Set) parseFlag(arguments []string) (rest []string, err error) {
 	case isSwitch(declared):
 		value = "true"
 	case len(rest) == 0:
-		return nil, Usagef("--%s needs a value: --%s %s", name, name, placeholder(declared))
+		return nil, Usagef("--%s needs a value: --%s %s", name, name, s.placeholder(declared))
 	default:
 		value, rest = rest[0], rest[1:]
 	}

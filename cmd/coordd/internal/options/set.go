@@ -38,6 +38,9 @@ type Set struct {
 	commanded  map[string]bool   // flags that the command line set
 	fromShell  map[string]bool   // flags that the environment set
 	fileForbid map[string]bool   // flags that a config file must not set
+
+	groups       []group
+	placeholders map[string]string // flag name -> placeholder, where Group has given one
 }
 
 // New starts a set of flags for a subcommand.
@@ -45,7 +48,7 @@ func New(command Command) *Set {
 	flags := flag.NewFlagSet(command.Name, flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	return &Set{
-		FlagSet: flags, Command: command,
+		FlagSet: flags, Command: command, placeholders: map[string]string{},
 		variables: map[string]string{}, commanded: map[string]bool{}, fromShell: map[string]bool{}, fileForbid: map[string]bool{},
 	}
 }

@@ -55,7 +55,7 @@ func (c certificateFile) expiry() (expires time.Time, err error) {
 		}
 	}
 	if expires.IsZero() {
-		return expires, errors.New(c.path + " holds no certificate")
+		return expires, errors.New(c.path + " contains no certificate")
 	}
 	return expires, nil
 }
@@ -97,7 +97,8 @@ type expiryCollector struct {
 
 func newExpiryCollector(files func() []certificateFile) *expiryCollector {
 	return &expiryCollector{files, prometheus.NewDesc("coordd_certificate_expiry_timestamp_seconds",
-		"Earliest expiry of the certificates in the file, in Unix time.", []string{"flag"}, nil)}
+		"Earliest expiry of the certificates in the file that the flag names, in Unix time.",
+		[]string{"flag"}, nil)}
 }
 
 // Describe implements prometheus.Collector.

@@ -58,7 +58,7 @@ func RunConfig(_ context.Context, env *cli.Env, arguments []string) error {
 	}
 	flags.warn(logger)
 	newExpiryWarner(logger).check(flags.certificates())
-	fmt.Fprintf(env.Stdout, "the settings are right: cluster %s, data in %s, %d users\n",
+	fmt.Fprintf(env.Stdout, "the settings are valid: cluster %s, data in %s, %d users\n",
 		config.ClusterName, config.DataDir, len(auth.users))
 	return nil
 }

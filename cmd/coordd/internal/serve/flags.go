@@ -67,6 +67,7 @@ func declareServe(set *options.Set) *serveFlags {
 	f.declareSecurity(set)
 	f.declareEngine(set)
 	set.BoolVar(&f.asJSON, "json", false, "print the addresses and readiness to stdout as JSON lines")
+	groupServeFlags(set)
 	return f
 }
 
@@ -79,14 +80,14 @@ func (f *serveFlags) declareCluster(set *options.Set) {
 		"ID of this node, for an empty data directory; random by default")
 	set.StringVar(&f.dataDir, "data-dir", "",
 		"directory for this node's data; required, and must not be shared")
-	set.Var(&f.join, "join", "nodes to contact at start: their gossip addresses, or with "+
-		"--gossip-addr off their peer addresses")
+	set.Var(&f.join, "join", "gossip addresses of other nodes to contact at startup; with "+
+		"--gossip-addr off, their peer addresses")
 	set.StringVar(&f.zone, "zone", "", "failure domain of this node, such as its availability "+
 		"zone; coordd status warns when the quorum depends on one")
 	set.BoolVar(&f.autoReplace, "auto-replace", false,
 		"replace a member when an empty node starts at its peer address; set it on every node")
-	set.Uint64Var(&f.tokenFloor, "token-floor", 0, "largest token that guards have seen from a "+
-		"previous cluster; a new cluster starts a million above it. Set it on every initial node")
+	set.Uint64Var(&f.tokenFloor, "token-floor", 0, "highest token that guards have stored from a "+
+		"previous cluster; a new cluster starts a million above it; set it on every initial node")
 	set.Var(&f.bootstrapExpect, "bootstrap-expect", "bootstrap a new cluster once exactly this many "+
 		"empty nodes see each other; without it, wait to be added")
 }
@@ -96,19 +97,22 @@ func (f *serveFlags) declareAddresses(set *options.Set) {
 		*target = options.Text{Value: address, Placeholder: "HOST:PORT", Check: check}
 		set.Var(target, name, what)
 	}
-	listen(&f.redisAddr, "redis-addr", "127.0.0.1:7379", "where Redis clients connect",
+	listen(&f.redisAddr, "redis-addr", "127.0.0.1:7379",
+		"address of the Redis port, for Redis clients, the Go client and the command line",
 		options.CheckAddress)
 	listen(&f.httpAddr, "http-addr", "127.0.0.1:7480",
-		"where health, readiness and metrics are served, or off", checkAddressOrOff)
-	listen(&f.peerAddr, "peer-addr", "127.0.0.1:7580", "where other nodes connect",
+		"address of the HTTP API, the console, health checks and metrics, or off", checkAddressOrOff)
+	listen(&f.peerAddr, "peer-addr", "127.0.0.1:7580",
+		"address of the peer port, which carries Raft traffic between nodes",
 		options.CheckAddress)
 	listen(&f.gossipAddr, "gossip-addr", "127.0.0.1:7680",
-		"where nodes find each other (TCP and UDP), or off", checkAddressOrOff)
+		"address for discovering nodes and detecting failures (TCP and UDP), or off", checkAddressOrOff)
 	listen(&f.redlockAddr, "redlock-endpoints", off,
-		"where Redlock clients connect that vote among the nodes, or off", checkAddressOrOff)
+		"address of an extra Redis port for Redlock clients that list every node, or off",
+		checkAddressOrOff)
 	f.shutdownDelay = options.Duration{AtMost: time.Hour}
 	set.Var(&f.shutdownDelay, "shutdown-delay", "how long a stopping node reports that it is not "+
-		"ready before it closes its ports, so that load balancers can notice")
+		"ready before it closes its ports, so that load balancers stop sending it clients")
 	listen(&f.advertiseRedisAddr, "advertise-redis-addr", "",
 		"address to advertise instead of --redis-addr", options.CheckAddress)
 	listen(&f.advertiseHTTPAddr, "advertise-http-addr", "",
@@ -129,12 +133,13 @@ func (f *serveFlags) declareSecurity(set *options.Set) {
 	set.Var(&f.users, "user", "a user that may use locks; may be repeated. Prefer --users-file, "+
 		"because other users of the machine can see arguments")
 	set.Var(&f.operators, "operator",
-		"a user that may also change members and transfer leadership; may be repeated")
+		"a user that may also force-unlock, take backups and change the cluster; may be repeated")
 	// COORDD_USER is taken: it holds the client's user name.
 	set.Variable("user", "COORDD_SERVE_USER")
 	set.Variable("operator", "COORDD_SERVE_OPERATOR")
 	set.StringVar(&f.usersFile, "users-file", "",
-		"file with one line per user: \"user NAME:PASSWORD\", or likewise operator or reader")
+		"file with users, their permissions and their quotas; a user is a line \"user "+
+			"NAME:PASSWORD\", or the same with operator or reader")
 	set.StringVar(&f.tlsCert, "tls-cert", "", "certificate of the Redis and HTTP ports (PEM)")
 	set.StringVar(&f.tlsKey, "tls-key", "", "private key of --tls-cert")
 	set.StringVar(&f.tlsClientCA, "tls-client-ca", "",
@@ -143,7 +148,7 @@ func (f *serveFlags) declareSecurity(set *options.Set) {
 		"certificate of this node for the peer port (PEM)")
 	set.StringVar(&f.peerTLSKey, "peer-tls-key", "", "private key of --peer-tls-cert")
 	set.StringVar(&f.peerCA, "peer-tls-ca", "",
-		"CAs that sign node certificates and nothing else (PEM)")
+		"CAs that sign the peer certificates (PEM); they must sign nothing else")
 	set.Var(&f.gossipKeys, "gossip-key",
 		"32 random bytes in base64 that encrypt gossip; further keys are also accepted, for key rotation")
 	set.BoolVar(&f.insecure, "insecure", false,
@@ -162,7 +167,8 @@ func (f *serveFlags) declareEngine(set *options.Set) {
 	set.Var(&f.logStore, "log-store",
 		"storage engine of the Raft log; an existing data directory keeps its engine")
 	set.Var(&f.electionTimeout, "election-timeout",
-		"how long a follower waits for its leader; must exceed the usual worst fsync time")
+		"how long a follower waits for its leader before it starts an election; it must exceed the "+
+			"slowest normal fsync")
 	set.Var(&f.snapshotEntries, "snapshot-entries", "log entries between snapshots; 0 means 8192")
 	set.Var(&f.trailingEntries, "trailing-entries", "log entries kept after a snapshot; 0 means 8192")
 	set.Uint64Var(&f.maxStateBytes, "max-state-bytes", 0,
@@ -174,7 +180,8 @@ func (f *serveFlags) declareEngine(set *options.Set) {
 		"highest machine version that this node accepts; 0 means the newest it supports")
 	f.sameOwner = options.List{Placeholder: "PREFIX,…"}
 	set.Var(&f.sameOwner, "same-owner",
-		"prefixes of keys whose owner may repeat SET … NX and get OK again; * means all keys")
+		"key prefixes for which a repeated SET NX with the same value returns OK, so that retries "+
+			"succeed; * means all keys")
 	f.logs.Declare(set, "info")
 }
 

@@ -64,6 +64,8 @@ type instance struct {
 
 	redisAddress, httpAddress string // as bound; httpAddress is empty if HTTP is off
 
+	metrics *prometheus.Registry // nil if HTTP is off
+
 	stopping atomic.Bool
 	serving  sync.WaitGroup
 	// failed receives the first fatal error.
@@ -124,6 +126,7 @@ func (i *instance) startServers(p plan) error {
 		registry.MustRegister(newExpiryCollector(p.certificates))
 	}
 	httpapi.RegisterMetrics(registry, i, build)
+	i.metrics = registry
 	i.http = httpapi.NewServer(httpapi.Config{
 		Node: i, Metrics: registry, Build: build, Authorize: i.authorize(p.access),
 		Native: i.redis.Native(), TLS: p.access.httpTLS(), Logger: p.logger,

@@ -47,8 +47,8 @@ func (p *plan) limitResources(maxStateMemory string, nodes int) {
 
 func declareMaxStateMemory(set *options.Set, value *options.Text) {
 	*value = options.Text{Value: auto, Placeholder: "SIZE", Check: checkMaxStateMemory}
-	set.Var(value, "max-state-memory", "state memory at which requests that add to it get OOM, such "+
-		"as 512MiB, or off; auto is about a third of the available memory")
+	set.Var(value, "max-state-memory", "memory limit of the state, such as 512MiB, or off; at the "+
+		"limit, new keys and locks are refused with OOM; auto is about a third of the available memory")
 }
 
 func checkMaxStateMemory(text string) error {

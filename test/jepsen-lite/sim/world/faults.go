@@ -587,7 +587,7 @@ func (w *world) ended(place int, reason error) {
 	switch sentence := reason.Error(); {
 	case strings.Contains(sentence, "has been hanging for"):
 		w.count("ended by its disk")
-	case strings.Contains(sentence, "leadership transfer that does not end"):
+	case strings.Contains(sentence, "leadership transfer does not finish"):
 		w.count("ended by a stuck transfer")
 	default:
 		w.violate(nodeEnds, "node %d could not go on: %v", place, reason)
