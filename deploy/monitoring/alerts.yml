@@ -1,4 +1,4 @@
-# What to do about each: https://github.com/coordd/coordd/blob/main/docs/alerts.md
+# Runbook: https://github.com/coordd/coordd/blob/main/docs/alerts.md
 groups:
   - name: coordd
     rules:
@@ -7,7 +7,7 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }} has no leader: nothing is granted"
+          summary: "{{ $labels.job }} has no leader, so no lock can be granted"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddnoleader
       - alert: CoorddTwoClusters
         expr: >-
@@ -22,14 +22,14 @@ groups:
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is down or cannot be scraped"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddnodedown
       - alert: CoorddNodeNotReady
         expr: coordd_ready == 0 and on (job) max by (job) (coordd_has_leader) == 1
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} runs and cannot serve"
+          summary: "{{ $labels.instance }} is running but not ready"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddnodenotready
       - alert: CoorddOneNodeFromStanding
         expr: >-
@@ -38,13 +38,13 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }} cannot lose another node"
+          summary: "{{ $labels.job }} loses its quorum if one more node fails"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddonenodefromstanding
       - alert: CoorddLeaderChangesOften
         expr: max by (job) (increase(coordd_leader_changes_total[15m])) > 5
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.job }} had {{ $value | printf \"%.0f\" }} leaders in 15 minutes"
+          summary: "{{ $labels.job }} had {{ $value | printf \"%.0f\" }} leader changes in 15 min"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddleaderchangesoften
       - alert: CoorddSlowDisk
         expr: >-
@@ -53,7 +53,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to write to its log"
+          summary: "p99 disk latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddslowdisk
       - alert: CoorddSlowCommits
         expr: >-
@@ -62,7 +62,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }} needs {{ $value | humanizeDuration }} to commit"
+          summary: "p99 commit latency of {{ $labels.job }} is {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddslowcommits
       - alert: CoorddWorkRefused
         expr: >-
@@ -70,7 +70,7 @@ groups:
           (increase(coordd_redis_connections_rejected_total[5m])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.job }} refuses requests or connections, since it has too many"
+          summary: "{{ $labels.job }} is overloaded and refuses requests or connections"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddworkrefused
       - alert: CoorddLeaseRequestRefused
         expr: sum by (job, limit) (increase(coordd_lease_refusals_total[5m])) > 0
@@ -82,7 +82,7 @@ groups:
         expr: sum by (job) (increase(coordd_unknown_outcomes_total[5m])) > 10
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.job }} could not tell clients what became of their requests"
+          summary: "{{ $labels.job }} failed requests with an unknown outcome"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddoutcomesunknown
       - alert: CoorddStateNearlyFull
         expr: coordd_state_bytes > 0.8 * (coordd_max_state_bytes > 0)
@@ -101,11 +101,11 @@ groups:
         expr: sum by (job) (increase(coordd_wrong_passwords_total[5m])) > 10
         labels: {severity: ticket}
         annotations:
-          summary: "somebody tries wrong passwords at {{ $labels.job }}"
+          summary: "{{ $labels.job }} has many failed logins"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddwrongpasswords
       - alert: CoorddCertificateEnds
         expr: coordd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: ticket}
         annotations:
-          summary: "a certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddcertificateends
