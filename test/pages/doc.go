@@ -8,4 +8,8 @@
 // the system's programs. The README must build coordd itself. The other pages use that binary and a
 // fresh "coordd dev". On Linux everything runs in a new network namespace, so that the default
 // ports are free. The exit status is 1 if a page is wrong.
+//
+// On Linux, the config files of the pages on deployment and security are also tried, on simulated
+// machines (scenarios.go). That needs ip, unshare, curl and haproxy. The tests of this package
+// check that every other code block is run by some test, or says why it is not.
 package main

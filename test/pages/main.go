@@ -102,7 +102,11 @@ type runner struct {
 // page runs the commands of a page and returns their number and the mismatches.
 func (t *runner) page(ctx context.Context, name string) (count int, wrong []error, err error) {
 	commands, err := pages.Read(name)
-	if err != nil || len(commands) == 0 {
+	if err != nil {
+		return 0, nil, err
+	}
+	more, err := scenarioCommands(name)
+	if commands = append(commands, more...); err != nil || len(commands) == 0 {
 		return 0, nil, err
 	}
 	if name != readme && t.program == "" {
@@ -173,6 +177,9 @@ func (t *runner) environment(ctx context.Context, home string) []string {
 		path = append([]string{t.program}, path...)
 	}
 	environment := []string{"HOME=" + home, "LANG=C.UTF-8", "no_proxy=127.0.0.1"}
+	if flags := os.Getenv("GOFLAGS"); flags != "" { // they are part of the key of the build cache
+		environment = append(environment, "GOFLAGS="+flags)
+	}
 	for _, name := range []string{"GOROOT", "GOCACHE", "GOMODCACHE"} {
 		value, err := exec.CommandContext(ctx, "go", "env", name).Output()
 		if err != nil {

@@ -11,6 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// isolated is true where pages run in their own network namespace, and may use any address.
+const isolated = true
+
 // insideVariable is set in the process that runs inside the network namespace.
 const insideVariable = "COORDD_PAGES_NETWORK"
 

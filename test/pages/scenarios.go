@@ -1,0 +1,164 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/coordd/coordd/internal/pages"
+)
+
+// scenario runs the blocks of a page that are not shell sessions, such as config files, by doing
+// what the text around them says. Its commands run after those of the page, in the same shell.
+type scenario struct {
+	uses     func(pages.Block) bool
+	commands func(used []pages.Block) []pages.Command
+}
+
+var scenarios = map[string]scenario{
+	"docs/operations/deploy.md": {usedByDeploy, deploy},
+	"docs/operations/secure.md": {usedBySecure, secure},
+}
+
+// scenarioCommands returns the commands of the page's scenario, if it has one.
+func scenarioCommands(page string) ([]pages.Command, error) {
+	s, found := scenarios[page]
+	if !found || !isolated {
+		return nil, nil
+	}
+	blocks, err := pages.ReadBlocks(page)
+	if err != nil {
+		return nil, err
+	}
+	var used []pages.Block
+	for _, block := range blocks {
+		if block.NotRun == "" && s.uses(block) {
+			used = append(used, block)
+		}
+	}
+	return s.commands(used), nil
+}
+
+// script collects commands, and attributes them to a line of the page.
+type script struct {
+	line     int
+	commands []pages.Command
+}
+
+// run adds a command for each line of the text. Each must succeed.
+func (s *script) run(text string) {
+	for line := range strings.Lines(strings.ReplaceAll(text, "\\\n", "")) {
+		s.commands = append(s.commands, pages.Command{Line: s.line, Text: strings.TrimSpace(line)})
+	}
+}
+
+func (s *script) write(name, text string) {
+	s.commands = append(s.commands, pages.WriteFile(s.line, name, text))
+}
+
+// await adds a command that waits until a condition holds, and shows a log if it never does.
+func (s *script) await(condition, log string) {
+	s.run(fmt.Sprintf("timeout 60 sh -c 'until %s; do sleep 0.1; done' || { cat %s; false; }",
+		condition, log))
+}
+
+func usedByDeploy(b pages.Block) bool {
+	return b.Language == "haproxy" ||
+		b.Section == "Start three nodes" && (b.Language == "toml" || b.Language == "sh")
+}
+
+var ownAddress = regexp.MustCompile(`(?m)^([a-z]+-addr = ")10\.0\.0\.1:`)
+
+// deploy starts the three machines of the page, with their addresses on the loopback interface of
+// this network namespace. A directory stands for each machine's root, and a shell function for
+// systemctl.
+func deploy(blocks []pages.Block) []pages.Command {
+	var s script
+	eachMachine := func(do func(address string, paths *strings.Replacer)) {
+		for _, address := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"} {
+			s.run("machine=" + address)
+			do(address, strings.NewReplacer("/etc/", address+"/etc/", "/var/", address+"/var/"))
+		}
+	}
+	s.run(`systemctl() { coordd serve --config $machine/etc/coordd/coordd.toml >$machine/log 2>&1 & ` +
+		pages.StopAtEnd + `; }`)
+	for _, block := range blocks {
+		s.line = block.Line
+		switch {
+		case block.Language == "toml":
+			eachMachine(func(address string, paths *strings.Replacer) {
+				config := ownAddress.ReplaceAllString(paths.Replace(block.Text), "${1}"+address+":")
+				s.run("ip address replace $machine dev lo\n" +
+					"mkdir -p $machine/etc/coordd && cp users certs/$machine/* $machine/etc/coordd")
+				s.write(address+"/etc/coordd/coordd.toml", config)
+				s.run(`sed -i "s|CONTENTS OF gossip-key|$(cat gossip-key)|" $machine/etc/coordd/*.toml` +
+					"\nchmod 600 $machine/etc/coordd/*")
+			})
+		case block.Language == "haproxy":
+			loadBalancer(&s, block.Text)
+		case strings.Contains(block.Text, "systemctl"):
+			eachMachine(func(_ string, paths *strings.Replacer) { s.run(paths.Replace(block.Text)) })
+			eachMachine(func(address string, _ *strings.Replacer) {
+				s.await("curl -sf --cacert certs/ca.pem https://"+address+":7480/readyz", address+"/log")
+			})
+		default:
+			const password = "=$(sed -n 's/^operator ops://p' users)"
+			s.run(strings.ReplaceAll(block.Text, "=PASSWORD", password))
+			s.run("coordd lock deployed -- true")
+		}
+	}
+	return s.commands
+}
+
+// loadBalancer starts HAProxy as a fourth machine, waits until its health checks pass for all
+// nodes, and takes a lock through it under the name that the page has put into the certificates.
+func loadBalancer(s *script, config string) {
+	config = strings.NewReplacer(
+		"bind :", "bind 10.0.0.9:", "/etc/haproxy/coordd-ca.pem", "certs/ca.pem").Replace(config)
+	s.write("haproxy.cfg", config+"listen stats\n mode http\n bind 127.0.0.1:8404\n stats uri /\n")
+	s.run("ip address replace 10.0.0.9 dev lo\n" +
+		"haproxy -db -f haproxy.cfg >haproxy.log 2>&1 & " + pages.StopAtEnd)
+	s.await(`[ $(curl -s "http://127.0.0.1:8404/;csv" | grep -c L7OK) = 3 ]`, "haproxy.log")
+	s.run("echo 10.0.0.9 locks.example.com >hosts\n" +
+		"unshare --mount sh -c 'mount --bind hosts /etc/hosts && " +
+		"coordd lock balanced --endpoints locks.example.com:7379 --wait 30s -- true'")
+}
+
+var (
+	usersFile   = regexp.MustCompile(`^((hashed )?(user|operator|reader|limit) .*\n)+$`)
+	aclCommands = regexp.MustCompile(`^(ACL .*\n)+$`)
+)
+
+func usedBySecure(b pages.Block) bool {
+	return usersFile.MatchString(b.Text) || aclCommands.MatchString(b.Text)
+}
+
+// secure starts a node with all the page's lines of a users file, and sends it the ACL commands.
+func secure(blocks []pages.Block) []pages.Command {
+	var s script
+	var users string
+	for _, block := range blocks {
+		if usersFile.MatchString(block.Text) {
+			users, s.line = users+block.Text, block.Line
+		}
+	}
+	s.write("page-users", users)
+	s.run("chmod 600 page-users\n" +
+		"coordd serve --data-dir secured --bootstrap-expect 1 --users-file page-users " +
+		"--redis-addr 127.0.0.1:7395 --http-addr 127.0.0.1:7495 --peer-addr 127.0.0.1:7595 " +
+		"--gossip-addr off >secured.log 2>&1 & " + pages.StopAtEnd)
+	s.await("curl -sf http://127.0.0.1:7495/readyz", "secured.log")
+	s.run("export COORDD_ENDPOINTS=127.0.0.1:7395 COORDD_PASSWORD=PASSWORD\n" +
+		"coordd cli --user billing SET billing:1 me\n" +
+		"coordd cli --user billing SET other me 2>&1 | grep NOPERM")
+	for _, block := range blocks {
+		if aclCommands.MatchString(block.Text) {
+			s.line = block.Line
+			for line := range strings.Lines(block.Text) {
+				s.write("command", line)
+				s.run("coordd cli --user ops <command")
+			}
+		}
+	}
+	return s.commands
+}
