@@ -19,7 +19,7 @@ func TestThePageHasTheExitCodesOfTheHelp(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, got, _ := strings.Cut(string(page), "## Exit codes\n\n")
-	want := "| code | meaning |\n| --- | --- |\n"
+	want := "| Code | Meaning |\n| --- | --- |\n"
 	for _, row := range cli.ExitMeanings {
 		want += fmt.Sprintf("| %d | %s |\n", row.Code, row.Meaning)
 	}

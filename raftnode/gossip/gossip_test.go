@@ -202,7 +202,7 @@ func TestBadConfigurationsAreExplained(t *testing.T) {
 	taken := start(t, "a", nil)
 	for sentence, change := range map[string]func(*Config){
 		"must have 32": func(c *Config) { c.SecretKey = []byte("short") },
-		"gossip carries 512": func(c *Config) {
+		"the limit is 512": func(c *Config) {
 			c.Meta.HTTPAddress, c.Meta.RedisAddress = strings.Repeat("h", 250), strings.Repeat("r", 250)
 		},
 		"longer than 255":        func(c *Config) { c.Meta.PeerAddress = strings.Repeat("p", 256) },
