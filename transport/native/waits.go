@@ -144,7 +144,7 @@ func (s *Service) cancelWait(lane uint64, a *Acquisition, waiter command.WaiterI
 		if len(replies) == 1 && !replies[0].IsError() {
 			return true
 		}
-		s.logger.Debug("cancelling a waiter failed; retrying",
+		s.logger.Debug("cancelling a waiter failed; trying again",
 			"lock", op.Name, "waiter", waiter, "pause", pause, "error", err)
 		if !sleep(ctx, pause) {
 			return false

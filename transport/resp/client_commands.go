@@ -20,9 +20,8 @@ func clientRows() []*row {
 	kill := sub("kill", -3, "address | ID id | ADDR address | USER name | SKIPME yes|no ...",
 		"Closes connections; for operators.", (*connection).clientKill)
 	kill.forOperators = true
-	return []*row{container("client", "connection", "@slow @connection",
-		"Inspects and manages connections.",
-		sub("caching", 3, "YES|NO", "Sets whether the client caches the keys of the next command.",
+	return []*row{container("client", "connection", "@slow @connection", "Tells about connections and changes them.",
+		sub("caching", 3, "YES|NO", "Says whether the client keeps what the next command reads.",
 			(*connection).clientCaching),
 		sub("capa", -3, "capability [capability ...]",
 			"Declares capabilities. CONCURRENT lets numbered acquires and releases run in any order.",

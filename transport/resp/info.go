@@ -16,7 +16,7 @@ func infoRows() []*row {
 		{name: "info", arity: -1, flags: "loading stale", categories: "@slow @dangerous", group: "server", usage: "[section ...]", handle: (*connection).info,
 			summary: "Returns information about this node and its cluster, in the format of Redis."},
 		{name: "role", arity: 1, flags: "noscript loading stale fast", categories: "@admin @fast @dangerous", group: "server", handle: (*connection).role,
-			summary: "Returns master, because every node accepts every command."},
+			summary: "Answers master: every node takes every command."},
 	}
 }
 

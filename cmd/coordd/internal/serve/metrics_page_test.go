@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/pages"
 )
@@ -73,6 +74,7 @@ func TestReferenceOfMetrics(t *testing.T) {
 }
 
 // nodeRegistry starts a node as coordd serve does, and returns the registry behind its /metrics.
+// The node has a pool, because only a metric with a value shows its type.
 func nodeRegistry(t *testing.T) *prometheus.Registry {
 	set := options.New(Command)
 	flags := declareServe(set)
@@ -96,6 +98,17 @@ func nodeRegistry(t *testing.T) *prometheus.Registry {
 			t.Error(err)
 		}
 	})
+	if err := node.waitReady(t.Context(), func(string) {}); err != nil {
+		t.Fatal(err)
+	}
+	cluster, err := client.Dial(t.Context(), client.Options{Endpoints: []string{node.redisAddress}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = cluster.Close() }()
+	if _, err := cluster.Do(t.Context(), "POOL.CREATE", "pool", "PARTITIONS", "8"); err != nil {
+		t.Fatal(err)
+	}
 	return node.metrics
 }
 
@@ -146,7 +159,7 @@ func describeMetrics(t *testing.T, registry *prometheus.Registry) map[string]met
 	return metrics
 }
 
-// kindByName returns the type of a metric that has no value on an idle node, by the naming
+// kindByName returns the type of a metric that has no value in nodeRegistry, by the naming
 // conventions of Prometheus.
 func kindByName(t *testing.T, name string) string {
 	switch {
