@@ -152,7 +152,7 @@ func (n *Node) versionOf(
 
 func heldBackByChoice(id raft.ServerID, version uint32) heldBack {
 	why := fmt.Sprintf(
-		"member %s accepts at most version %d, because of --machine-version or its build",
+		"member %s agrees to version %d at most, because of --machine-version or its build",
 		id, version)
 	return heldBack{why, true}
 }
