@@ -1,4 +1,5 @@
 package wire
 
 // NeedsTLS is the error that a TLS port sends to a plaintext client.
-const NeedsTLS = "ERR this port requires TLS: connect with TLS (coordd: --tls or --tls-ca FILE)"
+const NeedsTLS = "ERR this port speaks TLS and the client does not: connect with TLS " +
+	"(coordd: --tls or --tls-ca FILE)"
