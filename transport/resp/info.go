@@ -13,7 +13,7 @@ import (
 func infoRows() []*row {
 	return []*row{
 		{name: "info", arity: -1, flags: "loading stale", categories: "@slow @dangerous", group: "server", usage: "[section ...]", handle: (*connection).info,
-			summary: "Tells about this node, as Redis' INFO does, and about its cluster."},
+			summary: "Returns information about this node and its cluster, in the format of Redis."},
 		{name: "role", arity: 1, flags: "noscript loading stale fast", categories: "@admin @fast @dangerous", group: "server", handle: (*connection).role,
 			summary: "Returns master, or slave at a follower with --redis-replica-role."},
 	}
