@@ -247,6 +247,7 @@ func (e *effects) wrote(name command.Name, reason string) {
 	cause := Cause{Gone: reason}
 	if reason != ReasonExpired {
 		cause.Op, cause.Node, cause.Lane = e.op, e.request.Session, e.lane
+		cause.Member = e.member
 	}
 	e.newEvent(EventChanged, name).Cause = cause
 }

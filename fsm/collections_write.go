@@ -78,6 +78,7 @@ func (e *effects) putMember(record *nameRecord, member, value []byte) (added boo
 	s := e.m.state
 	key := memberKeyOf(record.parts.id, member)
 	s.meter.count(effortOfWrite + effortOfBytes(len(member)+len(value)))
+	e.member = key.hash
 	old, exists := s.members.get(key)
 	if exists && bytes.Equal(old.value, value) {
 		return false
@@ -93,6 +94,7 @@ func (e *effects) putMember(record *nameRecord, member, value []byte) (added boo
 // alterMember changes the value of a member and keeps its token.
 func (e *effects) alterMember(key memberKey, member memberRecord, value []byte) {
 	e.m.state.meter.count(effortOfWrite + effortOfBytes(len(key.member)))
+	e.member = key.hash
 	e.m.state.members.put(key, memberRecord{value, member.token})
 }
 

@@ -117,6 +117,9 @@ type Cause struct {
 	// Node and Lane are whose command it was: that of a lane of the node with this session.
 	Node command.SessionID
 	Lane uint64
+	// Member is the xxhash of the last member that Op wrote, or 0. The bytes in Op must not be read,
+	// because a script reuses them for its next call.
+	Member uint64
 }
 
 // of adds what an acquire says about itself.

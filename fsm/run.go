@@ -13,6 +13,7 @@ type effects struct {
 	request  command.Request
 	lane     uint64     // of the command
 	op       command.Op // that writes, of those in a transaction or script the last
+	member   uint64     // hash of the last member that op wrote; 0 for none
 	inScript bool
 	events   int // of the entry, before this command
 	changes  ownershipChanges
@@ -146,7 +147,7 @@ func (m *Machine) execute(e *effects, op command.Op) command.Reply {
 			"the bytes of a command of kind %d do not decode; nothing was done", malformed.Of)
 	}
 	if write := handlerOf(op).write; write != nil {
-		e.op = op
+		e.op, e.member = op, 0
 		return write(e, op)
 	}
 	return command.Errorf(command.CodeMalformed, "a command of kind %d cannot stand here", op.Kind())

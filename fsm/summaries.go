@@ -1,0 +1,105 @@
+package fsm
+
+import "github.com/coordd/coordd/fsm/command"
+
+// NameSummary describes a name of database 0 that is held, reserved or waited for.
+type NameSummary struct {
+	Name string
+	// Kind is the mode of a native lock, the type of a Redis key as TYPE reports it, or "reserved".
+	Kind     string
+	Native   bool
+	Token    command.Token
+	Deadline command.Instant // 0 for none
+	Holders  int             // native holders, or the elements of a collection; 1 for a string
+	Queued   int
+	Value    []byte // of a string; it must not be modified
+
+	// These describe the oldest native hold.
+	Since   command.Instant
+	Hold    command.WaiterID
+	Session command.SessionID
+	Client  string
+
+	state *state
+	parts *parts
+}
+
+// Members returns the first members of a hash, set or sorted set, at most limit.
+func (n *NameSummary) Members(limit int) (members []string) {
+	if n.parts == nil {
+		return nil
+	}
+	n.state.members.from(memberKey{collection: n.parts.id}, func(key memberKey, _ memberRecord) bool {
+		if key.collection != n.parts.id || len(members) == limit {
+			return false
+		}
+		members = append(members, key.member)
+		return true
+	})
+	return members
+}
+
+// HasMember reports whether a hash, set or sorted set has the member.
+func (n *NameSummary) HasMember(member string) (found bool) {
+	if n.parts != nil {
+		_, found = n.state.members.get(memberKeyOf(n.parts.id, []byte(member)))
+	}
+	return found
+}
+
+// SummarizeNames calls yield for every name of database 0, in no particular order. It reads a
+// frozen copy of the state, so it does not block Apply. The pointer is valid only during the call,
+// but the summary may be copied. It returns the log index and the time of that state.
+func (m *Machine) SummarizeNames(yield func(*NameSummary)) (index uint64, now command.Instant) {
+	s := m.frozenState()
+	v := &view{s: s, clock: s.now, live: m, frozen: true}
+	var summary NameSummary
+	v.eachName(nameKey{}, func(key nameKey, stored *nameRecord) bool {
+		if record := v.judge(key, *stored); !record.absent() {
+			v.summarize(&summary, key, &record)
+			yield(&summary)
+		}
+		return true
+	})
+	return s.index, s.now
+}
+
+func (v *view) summarize(n *NameSummary, key nameKey, record *nameRecord) {
+	*n = NameSummary{
+		Name: key.key, Token: record.token, Deadline: record.deadline, Queued: int(record.queued),
+		state: v.s,
+	}
+	switch {
+	case record.isCollection():
+		n.Kind, n.Holders, n.parts = record.typeName(), int(record.parts.size), record.parts
+	case record.isRedis():
+		n.Kind, n.Holders, n.Value = record.typeName(), 1, record.value
+	case record.holding == holdingHolds:
+		lock := v.s.lock(key)
+		hold, _ := v.s.acquires.get(record.waiter)
+		session, _ := v.s.sessions.get(record.session)
+		n.Kind, n.Native, n.Holders = v.modeOf(*record, lock), true, int(lock.live)
+		n.Since, n.Hold = hold.since, record.waiter
+		n.Session, n.Client = record.session, session.clientName
+	default:
+		n.Kind, n.Native = "reserved", true
+	}
+}
+
+// ClientSessions counts the live sessions of clients. Unlike Counts, it omits those of nodes.
+func (m *Machine) ClientSessions() (count int) {
+	s := m.frozenState()
+	s.sessions.from(command.SessionID{}, func(_ command.SessionID, session sessionRecord) bool {
+		if !session.node && !session.ended(s.now) {
+			count++
+		}
+		return true
+	})
+	return count
+}
+
+func (m *Machine) frozenState() *state {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.freeze()
+}
