@@ -12,6 +12,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/datadir"
 	"github.com/coordd/coordd/raftnode/gossip"
@@ -64,6 +65,8 @@ type Node struct {
 	waiters    replica.Waiters
 	events     *transport.EventLog
 	activity   *transport.Activity
+	recorder   *inspection.Recorder
+	locations  locations
 	leadership *leadership
 	suspicion  *suspicion
 
@@ -135,6 +138,7 @@ func newNode(config Config) *Node {
 		started:  make(chan struct{}), raftEnded: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	n.metrics.Locks.Queues = n.machine.Queues
+	n.recorder = n.newRecorder()
 	address := config.PeerAdvertise
 	setDefault(&address, config.PeerAddress)
 	n.reached.Store(&address)

@@ -53,6 +53,8 @@ func (h *peerHandler) ForwardInParts(
 		respond(h.node.statusAnswer())
 	case classQuestion:
 		respond(h.node.answerQuestion(payload[1:]))
+	case classInspection:
+		h.node.serveInspection(payload[1:], respond)
 	case classPast:
 		respond(h.node.pastAnswer(from))
 	default:

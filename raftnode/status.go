@@ -161,6 +161,8 @@ func (n *Node) caughtUp(ctx context.Context, index uint64) {
 			n.fatal(err)
 			return
 		}
-		n.isReady.Store(true)
+		if !n.isReady.Swap(true) {
+			n.tasks.Go(func() { n.recordHistory(n.running) })
+		}
 	})
 }

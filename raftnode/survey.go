@@ -46,6 +46,9 @@ func (n *Node) Survey(ctx context.Context) []transport.Health {
 		asking.Go(func() { all[i] = n.healthOf(ctx, member) })
 	}
 	asking.Wait()
+	for i := range all {
+		n.locations.remember(&all[i].Member)
+	}
 	return all
 }
 

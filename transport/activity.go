@@ -33,6 +33,7 @@ type Activity struct {
 	mu      sync.Mutex
 	seconds [ActivitySeconds]Second
 	newest  command.Instant
+	total   Second
 }
 
 const msPerSecond = 1000 // replicated time is in milliseconds
@@ -48,9 +49,18 @@ func (a *Activity) Add(now command.Instant, commands int, events []fsm.Event) {
 	}
 	a.newest = max(a.newest, at)
 	second.Commands += commands
+	a.total.Commands += commands
 	for i := range events {
 		second.count(&events[i])
+		a.total.count(&events[i])
 	}
+}
+
+// Total returns the counts of all entries that were added. Its At is 0.
+func (a *Activity) Total() Second {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.total
 }
 
 func (s *Second) count(event *fsm.Event) {

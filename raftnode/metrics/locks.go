@@ -47,7 +47,10 @@ func (l *Locks) Add(now command.Instant, events []fsm.Event) {
 func (l *Locks) count(now command.Instant, event *fsm.Event) {
 	switch event.Type {
 	case fsm.EventBegan:
-		l.grants.record(uint64(event.Token), now)
+		// A reader may join with an old token, which would give all tokens since then a wrong time.
+		if len(l.grants.samples) > 0 || event.Mode != command.Shared.String() {
+			l.grants.record(uint64(event.Token), now)
+		}
 		l.of(event.Name.Key).grants++
 	case fsm.EventEnded:
 		c := l.of(event.Name.Key)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/transport"
 )
 
@@ -20,6 +21,7 @@ type Node struct {
 	machine  *fsm.Machine
 	events   *transport.EventLog
 	activity transport.Activity
+	recorder *inspection.Recorder
 	started  time.Time
 	frozen   bool
 	added    atomic.Int64 // ms, by Advance
@@ -52,6 +54,7 @@ func NewFrozenNode() *Node { return newNode(true) }
 
 func newNode(frozen bool) *Node {
 	n := &Node{machine: fsm.New(), events: transport.NewEventLog(), started: time.Now(), frozen: frozen, applied: make(chan struct{}), gone: map[command.WaiterID]string{}}
+	n.recorder = n.newRecorder()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.apply(
@@ -111,6 +114,7 @@ func (n *Node) apply(ops ...command.Op) []command.Reply {
 			n.gone[event.Waiter] = event.Reason
 		}
 	}
+	n.recorder.Origins.Apply(outcome.Now, command.SessionID{}, outcome.Events)
 	n.events.Add(n.index, outcome.Now, outcome.Events)
 	n.activity.Add(outcome.Now, len(outcome.Replies), outcome.Events)
 	n.announce()

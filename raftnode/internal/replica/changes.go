@@ -34,10 +34,14 @@ func (f *ChangeFeed) publish(events []fsm.Event) bool {
 	if subscriber == nil {
 		return false
 	}
-	session := command.SessionID{}
-	if opened := f.session.Load(); opened != nil {
-		session = *opened
-	}
-	(*subscriber)(session, events)
+	(*subscriber)(f.ownSession(), events)
 	return true
+}
+
+// ownSession returns zero until the node has opened a session.
+func (f *ChangeFeed) ownSession() command.SessionID {
+	if opened := f.session.Load(); opened != nil {
+		return *opened
+	}
+	return command.SessionID{}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/raftnode/metrics"
 	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/coordd/coordd/transport"
@@ -24,6 +25,7 @@ type Replica struct {
 	Changes  *ChangeFeed
 	Events   *transport.EventLog
 	Activity *transport.Activity
+	Origins  *inspection.Origins
 	Metrics  *metrics.Metrics
 	Logger   *slog.Logger
 	// OnConfiguration receives each committed configuration.
@@ -94,6 +96,7 @@ func (r *Replica) apply(log *raft.Log) any {
 		applied = fsm.Draft{Applied: applied.Applied} // the replies are shared now
 		shared = true
 	}
+	r.Origins.Apply(applied.Now, r.Changes.ownSession(), applied.Events)
 	r.Progress.Publish(applied.Index, applied.Now)
 	r.Waiters.notify(applied.Events)
 	r.Events.Add(applied.Index, applied.Now, applied.Events)
@@ -157,6 +160,7 @@ func (r *Replica) Restore(source io.ReadCloser) error {
 	}
 	r.Changes.publish(nil)
 	r.Metrics.Locks.Restored()
+	r.Origins.Reset()
 	r.Progress.reset(r.Machine.AppliedIndex(), r.Machine.Now())
 	r.Waiters.notifyAll()
 	r.Events.Restart(r.Machine.AppliedIndex())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/hashicorp/raft"
 )
 
@@ -15,6 +16,7 @@ func TestPanicInApplyStopsNodeAndLogsIndex(t *testing.T) {
 	var logged bytes.Buffer
 	var failures []error
 	r := &Replica{
+		Origins: new(inspection.Origins),
 		Machine: &fsm.Machine{}, // has no state, so it panics
 		Logger:  slog.New(slog.NewTextHandler(&logged, nil)),
 		OnFatal: func(err error) { failures = append(failures, err) },
