@@ -13,6 +13,7 @@ type Acquisition struct {
 	Async  bool // the wait goes on beside the caller, who is told how it ended
 
 	ticket *Ticket
+	caller Caller
 }
 
 // Wrapped is the op as it goes to the node.

@@ -141,6 +141,7 @@ func acquire(parse func(uint8, [][]byte) (*Acquisition, *command.Reply)) parser 
 		case a.Async:
 			return Call{Op: a.Wrapped(), Beside: a.Op.Names[0]}, nil
 		}
+		a.caller = r.who
 		return Call{Wait: a}, nil
 	}
 }

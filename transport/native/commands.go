@@ -46,6 +46,8 @@ var commands = map[string]spec{
 	"LOCK.INFO":         {2, roleReader, addsNothing, firstName, onLock(Info)},
 	"LOCK.HISTORY":      {2, roleReader, addsNothing, firstName, onLock(History)},
 	"LOCK.LIST":         {1, roleReader, addsNothing, noNames, parseLockList},
+	"LOCK.INSPECT":      {2, roleReader, addsNothing, firstName, parseInspect},
+	"LOCK.TOP":          {1, roleReader, addsNothing, noNames, parseTop},
 	"LOCK.FORCE":        {4, roleOperator, addsNothing, firstName, parseForce},
 	"FENCE.CHECK":       {3, roleReader, addsNothing, pairedNames, onLock(Check)},
 
@@ -59,8 +61,8 @@ var commands = map[string]spec{
 	"SESSION.OPEN":  {1, roleUser, addsSession, noNames, parseOpen},
 	"SESSION.RENEW": {3, roleUser, givesBack, noNames, parseRenew},
 	"SESSION.CLOSE": {3, roleUser, givesBack, noNames, parseClose},
-	"SESSION.LIST":  {1, roleReader, addsNothing, noNames, plain(ListSessions)},
-	"SESSION.INFO":  {2, roleReader, addsNothing, noNames, filtered(SessionInfo)},
+	"SESSION.LIST":  {1, roleReader, addsNothing, noNames, parseSessionList},
+	"SESSION.INFO":  {2, roleReader, addsNothing, noNames, parseSessionInfo},
 	"SESSION.KILL":  {4, roleOperator, addsNothing, noNames, parseKill},
 
 	"EVENTS.READ":      {2, roleReader, addsNothing, noNames, parseEventsRead},
@@ -68,6 +70,7 @@ var commands = map[string]spec{
 
 	"COORDD.NODES":    {1, roleReader, addsNothing, noNames, parseNodes},
 	"COORDD.RATES":    {1, roleReader, addsNothing, noNames, parseRates},
+	"COORDD.METRICS":  {1, roleReader, addsNothing, noNames, parseMetrics},
 	"COORDD.WHOAMI":   {1, roleReader, addsNothing, noNames, parseWhoAmI},
 	"COORDD.TRANSFER": {1, roleOperator, addsNothing, noNames, parseTransfer},
 

@@ -13,6 +13,7 @@
 //	accounts.go, rights.go, quotas.go, ledger.go: users, their rights and their usage
 //	waits.go     blocking commands, and clients that disconnect meanwhile
 //	cluster.go   node health, log activity, leadership transfer
+//	observe.go, origins.go, lock_inspect.go, lock_top.go, metrics.go: inspection for operators
 //	feed.go      event subscriptions; pools_follow.go: pool subscriptions
 //
 // Parsers return a nil error reply for valid arguments. An op may alias its arguments until it is

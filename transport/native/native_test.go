@@ -39,12 +39,14 @@ var good = []string{
 	"POOL.JOIN p w SESSION 1-0 s WEIGHT 2 ZONE z ADDRESS a GRACE 9 TAKEOVER 1-1 t",
 	"POOL.LEAVE p w SESSION 1-0 s RESTART 9", "POOL.ASSIGNMENT p w SESSION 1-0 s",
 	"POOL.TABLE p SINCE 3 INCARNATION 1-0 BLOCK 9",
+	"LOCK.INSPECT job", "LOCK.TOP BY name DESC KIND hash CONTENDED MATCH * CURSOR 1,2:a COUNT 9",
+	"SESSION.LIST ORIGINS", "SESSION.INFO 1-0 ORIGINS", "COORDD.METRICS WINDOW 3600000",
 	"COORDD.NODES", "COORDD.RATES", "COORDD.WHOAMI", "COORDD.TRANSFER n2",
 }
 
 // fixed are the commands whose number of arguments the doors check.
 var fixed = map[string]bool{
-	"LOCK.INFO": true, "SESSION.INFO": true, "SESSION.CLOSE": true, "ELECTION.LEADER": true,
+	"LOCK.INFO": true, "LOCK.INSPECT": true, "SESSION.CLOSE": true, "ELECTION.LEADER": true,
 	"ELECTION.CANDIDATES": true, "POOL.DELETE": true, "POOL.LIST": true, "POOL.INFO": true,
 	"POOL.EXPLAIN": true, "POOL.PIN": true, "POOL.ASSIGNMENT": true,
 	"COORDD.NODES": true, "COORDD.RATES": true, "COORDD.WHOAMI": true,

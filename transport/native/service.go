@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/transport"
 )
 
@@ -37,6 +38,10 @@ type Service struct {
 	surveyor      transport.Surveyor
 	activity      transport.Active
 	changer       transport.Changer
+	inspector     inspection.Node
+	recorder      *inspection.Recorder
+
+	scanning chan struct{} // held during a scan of all names
 
 	leaseRefusals   leaseRefusals
 	overQuota       atomic.Int64
@@ -64,6 +69,7 @@ func New(node transport.Node, users []User, logger *slog.Logger) *Service {
 	accounts := newAccounts(users, s.ledger, nil)
 	s.setQuotas(users, accounts)
 	s.accounts.Store(accounts)
+	s.inspect()
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.killed, s.kill = context.WithCancel(context.Background())
 	return s
@@ -108,6 +114,10 @@ type Caller struct {
 	Address net.Addr // recorded with operator actions
 	// Ticket is the request's ticket from Admit. The reply to a call that acquires something ends it.
 	Ticket *Ticket
+	// Client is recorded as the origin of sessions and holds. If it is nil, the origin consists of
+	// Account, Address and Agent, which is the client's library.
+	Client *inspection.Client
+	Agent  string
 }
 
 // actor identifies the caller in logs and lock histories.
@@ -151,7 +161,9 @@ func (s *Service) do(ctx context.Context, who Caller, argv [][]byte) command.Rep
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.killed, cancel)()
-	return call.Answered(s.execute(ctx, lane, call.Op))
+	reply := s.execute(ctx, lane, call.Op)
+	s.Observe(who, call.Op, &reply)
+	return call.Answered(reply)
 }
 
 // execute runs one op on the node. After an error with CodeUnknownOutcome it may have been applied.

@@ -65,7 +65,11 @@ func CloseSession(argv [][]byte) (command.SessionClose, *command.Reply) {
 
 // ListSessions reads SESSION.LIST.
 func ListSessions(argv [][]byte) (command.Op, *command.Reply) {
-	op := command.SessionList{}
+	op, _, refusal := listSessions(argv)
+	return op, refusal
+}
+
+func listSessions(argv [][]byte) (op command.SessionList, origins bool, refusal *command.Reply) {
 	count := uint64(DefaultCount)
 	o := &options{command: "SESSION.LIST", left: argv[1:]}
 	for o.more() {
@@ -73,12 +77,14 @@ func ListSessions(argv [][]byte) (command.Op, *command.Reply) {
 		case o.waiter("cursor", &op.Cursor), o.number("count", 1, command.MaxListCount, &count), o.text("match", "a pattern", command.MaxClientNameBytes, &op.Match):
 		case o.flag("all"):
 			op.Nodes = true
+		case o.flag("origins"):
+			origins = true
 		default:
 			o.unknown()
 		}
 	}
 	op.Count = int64(count)
-	return op, o.problem()
+	return op, origins, o.problem()
 }
 
 // SessionInfo reads SESSION.INFO.

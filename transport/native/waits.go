@@ -58,6 +58,7 @@ func (a *Acquisition) wait(
 	// A disconnect must not interrupt this, because cancelling needs the waiter's ID.
 	reply := s.execute(s.killed, lane, a.Wrapped())
 	a.ticket.settle(reply)
+	s.observeAcquire(a.caller, &a.Op, &reply)
 	waiter, waits := WaiterOf(reply)
 	if !waits {
 		return reply

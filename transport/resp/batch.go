@@ -20,7 +20,8 @@ type batch struct {
 // slot is the answer to one request, or the place of it.
 type slot struct {
 	answer   answer
-	op       int // index of the op whose reply is the answer; -1 when there is none
+	op       int        // index of the op whose reply is the answer; -1 when there is none
+	source   command.Op // that op
 	finish   finisher
 	after    func() // runs when the answer has been appended, not when the op's fate is unknown; may be nil
 	usesLane bool   // finish has the node run something, which it can only when the batch is over
@@ -58,7 +59,7 @@ func (c *connection) run(op command.Op, argumentBytes int, finish finisher) {
 	c.batch.ops = append(c.batch.ops, op)
 	c.batch.bytes += argumentBytes
 	c.batch.long = c.batch.long || hasUnboundedReply(op)
-	c.add(slot{op: len(c.batch.ops) - 1, finish: finish})
+	c.add(slot{op: len(c.batch.ops) - 1, source: op, finish: finish})
 }
 
 // runUnanswered has an op run with the batch that answers no request. finish sees its reply, or that it was not run.
@@ -96,6 +97,7 @@ func (c *connection) carryOut() {
 	switch {
 	case len(ops) == 1 && fastPath != nil: // a retry would reorder a longer batch
 		answers.replies, failure = fastPath.Run(ops, c.execute)
+		c.countScriptConflict(ops[0], answers.replies)
 	case len(ops) > 0:
 		failure = c.stream(ops, answers.deliver)
 	}
@@ -121,6 +123,7 @@ func (c *connection) settle(s *slot, at int, replies []command.Reply, failure er
 	switch {
 	case at < len(replies):
 		s.answer.reply = replies[at]
+		c.server.native.Observe(native.Caller{Client: c.client}, s.source, &s.answer.reply)
 	case mustDrop(failure):
 		c.closing = true
 		return false

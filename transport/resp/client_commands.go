@@ -92,6 +92,7 @@ func (c *connection) clientSetName(argv [][]byte) {
 		return
 	}
 	c.setName(argv[2])
+	c.publishClient()
 	c.reply(command.OK())
 }
 
@@ -123,6 +124,7 @@ func (c *connection) clientSetInfo(argv [][]byte) {
 		c.about.libraryVersion = string(argv[3])
 	}
 	c.about.mu.Unlock()
+	c.publishClient()
 	c.reply(command.OK())
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp/internal/pubsub"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -48,6 +49,7 @@ type connection struct {
 	database uint8
 	user     *native.Account   // nil: not authenticated
 	bounds   *command.Confined // of its scripts; nil: none
+	client   *inspection.Client
 	quota    quota
 	batch    batch
 	overlap  overlap
@@ -127,6 +129,7 @@ func (c *connection) become(u *native.Account) {
 
 // tellAbout publishes for CLIENT LIST what the serving goroutine changed.
 func (c *connection) tellAbout() {
+	defer c.publishClient()
 	c.about.mu.Lock()
 	defer c.about.mu.Unlock()
 	c.about.database = c.database
@@ -161,6 +164,8 @@ func (c *connection) serve() {
 		return
 	}
 	c.lane = c.server.config.Node.OpenLane()
+	c.publishClient()
+	defer c.withdrawClient()
 	for {
 		broken := c.takeRequests()
 		c.advance()

@@ -23,6 +23,12 @@ func inquiryRows() []*row {
 			"holders' acknowledgement or last deadline, unless NOW leaves only the tokens as "+
 			"protection.")
 	force.flags, force.categories = "admin write noscript", "@admin @write @slow @dangerous"
+	top := reads("lock.top", -1, false,
+		"[BY since|deadline|name|kind|queued|conflicts|contention] [DESC] [KIND kind] [CONTENDED] "+
+			"[MATCH glob] [CURSOR cursor] [COUNT n]",
+		"Lists locks and Redis keys in a chosen order, by default those held longest first. It "+
+			"visits all names.")
+	top.categories = "@read @slow"
 	return []*row{
 		check, force,
 		reads("lock.info", 2, true, "name",
@@ -31,6 +37,10 @@ func inquiryRows() []*row {
 			"[CURSOR cursor] [COUNT n] [MATCH glob] [ALL]",
 			"Lists the names that are held natively, reserved or waited for; ALL lists those "+
 				"with Redis values too."),
+		reads("lock.inspect", 2, true, "name",
+			"Returns LOCK.INFO with the content of a Redis key, and the client, user and address of "+
+				"each holder and waiter."),
+		top,
 		reads("lock.history", -2, true,
 			"name [COUNT n]",
 			"Lists the last holders of a name: token, owner, how long they waited and held it, "+

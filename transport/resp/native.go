@@ -72,5 +72,7 @@ func (c *connection) renew(call native.Call, argumentBytes int) {
 
 // caller identifies the connection's client to package native.
 func (c *connection) caller() native.Caller {
-	return native.Caller{Account: c.user, Address: c.net.RemoteAddr(), Ticket: c.quota.ticket}
+	return native.Caller{
+		Account: c.user, Address: c.net.RemoteAddr(), Ticket: c.quota.ticket, Client: c.client,
+	}
 }

@@ -41,6 +41,11 @@ func operatorRows() []*row {
 			summary: "Answers, as JSON, how this node sees itself and the cluster."},
 		inquiry("coordd.nodes", "Asks every member how it is, and tells what each answered."),
 		inquiry("coordd.rates", "Tells what the log did in each of the last 300 seconds."),
+		nativeRow(row{
+			name: "coordd.metrics", arity: -1, flags: "loading noscript stale", categories: "@slow",
+			group: group, usage: "[WINDOW ms]",
+			summary: "Returns the resources of every member, and rates and commit latency over time.",
+		}),
 		inquiry("coordd.whoami", "Tells whom this connection acts for, and what that user may do."),
 		member,
 		{

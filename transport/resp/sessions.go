@@ -27,9 +27,10 @@ func sessionRows() []*row {
 				"only."),
 		one("close", 3, writes, "id secret", "Ends a session and releases all it holds."),
 		one("list", -1, reads,
-			"[CURSOR cursor] [COUNT n] [MATCH glob] [ALL]",
-			"Lists the sessions whose client names match; ALL lists those of nodes too."),
-		one("info", 2, reads, "id", "Tells what a session holds and waits for."),
+			"[CURSOR cursor] [COUNT n] [MATCH glob] [ALL] [ORIGINS]",
+			"Lists the sessions whose client names match; ALL lists those of nodes too. ORIGINS "+
+				"adds the user and address of each."),
+		one("info", -2, reads, "id [ORIGINS]", "Tells what a session holds and waits for."),
 		one("kill", -4, administers,
 			"id REASON text [NOW]",
 			"Ends a session; for operators. It is renewed no more and ends at the deadline that "+

@@ -47,6 +47,12 @@ func (s *service) cluster() {
 	if seconds, _ := rates.body["seconds"].([]any); len(seconds) == 0 {
 		s.t.Errorf("no activity was reported: %v", rates.body)
 	}
+	metrics := s.want(200, "GET", "/v1/metrics?window_ms=3600000", "")
+	s.expect(metrics, "60000", "step_ms")
+	s.expect(metrics, lookup(nodes[1], "node_id"), "missing_nodes", 0)
+	s.refuse(400, "bad_request", "GET", "/v1/metrics?window_ms=1000", "")
+	s.want(200, "GET", "/v1/top", "")
+	s.want(200, "GET", "/v1/locks/book/inspect", "")
 	user := s.want(200, "GET", "/v1/user", "").body
 	if user["name"] != "default" || user["operator"] != true || user["password"] != false {
 		s.t.Errorf("wrong anonymous user: %v", user)

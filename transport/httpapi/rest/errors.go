@@ -5,14 +5,13 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/native"
 )
 
 // Errors that every operation may return, and those shared by a group of operations.
 var (
 	errorsOfAll = []command.Code{
 		command.CodeGeneric, command.CodeLimit, command.CodeQuota, command.CodeNoAuth,
-		command.CodeWrongPassword,
+		command.CodeWrongPassword, command.CodeNoPermission,
 		command.CodeNoLeader, command.CodeShuttingDown, command.CodeBusy, command.CodeUnknownOutcome,
 	}
 	errorsOfSessions = []command.Code{command.CodeNoSession, command.CodeBadSecret}
@@ -66,9 +65,6 @@ func (r *route) errors() map[int][]string {
 	}
 	if r.id == "transfer" {
 		codes = append(codes, errorsOfHolds...)
-	}
-	if r.operators || !native.Looks(r.command) {
-		codes = append(codes, command.CodeNoPermission)
 	}
 	switch {
 	case r.inBody():

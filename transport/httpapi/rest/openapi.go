@@ -333,6 +333,8 @@ func (p *property) schema() object {
 		return object{"type": "string", "enum": p.words}
 	case rowsOrNull:
 		return object{"type": []any{"array", "null"}, "items": reference(p.of.name)}
+	case anObject:
+		return reference(p.of.name)
 	case objects:
 		return object{"type": "array", "items": reference(p.of.name)}
 	}

@@ -43,7 +43,7 @@ func appendProperty(to []byte, value command.Reply, p *property) []byte {
 		if !value.IsNil() {
 			return appendRows(to, value.Elements, p.of)
 		}
-	case objects:
+	case objects, anObject:
 		return appendPlain(to, value, p.of)
 	}
 	return appendPlain(to, value, nil)

@@ -50,7 +50,7 @@ func (a *API) admit(r *http.Request, words []string) (exec executor, leave func(
 	if account == nil {
 		return nil, nil, ofCode(command.CodeNoAuth, authRequiredMessage)
 	}
-	caller := native.Caller{Account: account, Address: address(r.RemoteAddr)}
+	caller := native.Caller{Account: account, Address: address(r.RemoteAddr), Agent: r.UserAgent()}
 	caller, leave, refusal := a.config.Native.Enter(r.Context(), caller, argumentsOf(words))
 	if refusal != nil {
 		return nil, nil, problemOf(*refusal)

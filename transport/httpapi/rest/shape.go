@@ -31,6 +31,7 @@ const (
 	aCursor         // where a list goes on: an opaque text, empty at the end
 	aWord           // one of some words, which the native protocol tells by its number
 	rowsOrNull      // an array of objects, which the native protocol tells as one flat array of their values; or null
+	anObject
 )
 
 // find gives the property of that name, or nil.
@@ -101,7 +102,7 @@ var (
 		{name: "losses", is: objects, of: lossShape, about: "the first 64 losses that are not acknowledged, oldest first"},
 		{name: "losses_total", is: aNumber, about: "how many there are"}}}
 	sessionProperties = []property{
-		pSession, pClient, pTTL, pNow, pDeadline, pRemaining, pEarly,
+		pSession, pClient, pTTL, pNow, pDeadline, pRemaining, pEarly, pOrigin,
 		{name: "holds_total", is: aNumber, about: "how many locks it holds"},
 		{name: "waits_total", is: aNumber, about: "how many it waits for"},
 		{name: "losses_total", is: aNumber, about: "losses that are not acknowledged"},

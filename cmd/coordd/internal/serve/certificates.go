@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/coordd/coordd/internal/inspection"
 )
 
 const (
@@ -58,6 +60,18 @@ func (c certificateFile) expiry() (expires time.Time, err error) {
 		return expires, errors.New(c.path + " holds no certificate")
 	}
 	return expires, nil
+}
+
+// expiries returns a function that reads the expiry of each readable file.
+func expiries(files func() []certificateFile) func() []inspection.Certificate {
+	return func() (all []inspection.Certificate) {
+		for _, file := range files() {
+			if expires, err := file.expiry(); err == nil {
+				all = append(all, inspection.Certificate{Flag: file.flag, Expires: expires})
+			}
+		}
+		return all
+	}
 }
 
 // expiryWarner logs certificates that expire soon. It is not safe for concurrent use.

@@ -111,6 +111,9 @@ func (i *instance) startServers(p plan) error {
 	if err != nil {
 		return err
 	}
+	if p.certificates != nil {
+		i.node.Inspection().Recorder().SetCertificates(expiries(p.certificates))
+	}
 	i.serve("redis", func() error { return i.redis.Serve(p.redis) })
 	if p.redlock != nil {
 		i.serve("redlock", func() error { return i.redis.ServeRedlock(p.redlock, p.endpoint()) })

@@ -1,0 +1,122 @@
+package native
+
+import (
+	"context"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
+)
+
+// collectionTypes are the Redis types that have a size.
+var collectionTypes = [...]command.Collection{
+	command.Hash, command.MemberSet, command.SortedSet, command.List,
+}
+
+// parseInspect parses LOCK.INSPECT.
+func parseInspect(r request) (Call, *command.Reply) {
+	if refusal := checkLockName(r.database, r.argv[1]); refusal != nil {
+		return Call{}, refusal
+	}
+	name := string(r.argv[1])
+	return inspectionCall(func(ctx context.Context, s *Service) command.Reply {
+		return s.inspectLock(ctx, r.who.Account, name)
+	}), nil
+}
+
+// inspectLock returns LOCK.INFO, with the content of a Redis key and the origin of every holder and
+// waiter.
+func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) command.Reply {
+	// The type is not known yet. Asking for all of them keeps the content consistent with the token.
+	name := command.Name{Key: key}
+	ops := []command.Op{command.LockInfo{Name: key}, command.Get{Name: name}}
+	// Below their machine version there are no collections, and their ops would wait for it.
+	hasCollections := s.node.Status().MachineVersion >= command.SinceOf(command.MemberScan{})
+	for _, of := range collectionTypes {
+		if !hasCollections {
+			break
+		}
+		ops = append(ops, command.CollectionSize{Name: name, Type: of})
+		if of != command.List {
+			ops = append(ops, command.MemberScan{Name: name, Type: of, Count: command.MaxListed})
+		}
+	}
+	replies, read, refusal := s.readWithMoment(ctx, ops...)
+	if refusal != nil {
+		return *refusal
+	}
+	info := replies[0]
+	var content keyContent
+	var lookup originLookup
+	if mode, _ := info.Lookup("mode"); string(mode.Text) == "redis" {
+		content = contentOf(replies[1], replies[2:])
+		subject := inspection.Subject{Key: []byte(key), Token: command.Token(numberIn(info, "token"))}
+		lookup.add(&info, subject)
+		for i := range content.members {
+			subject.Member = content.hashes[i]
+			lookup.add(&content.members[i], subject)
+		}
+	}
+	since := int64(0)
+	for _, field := range []string{"holders", "waiters"} {
+		rows := rowsIn(info, field)
+		for i := range rows {
+			lookup.addNative(&rows[i])
+			if began := numberIn(rows[i], "since_ms"); field == "holders" && (i == 0 || began < since) {
+				since = began
+			}
+		}
+	}
+	setField(&info, "since_ms", command.Integer(since))
+	setField(&info, "type", text(content.typeName))
+	setField(&info, "value", shown(content.value))
+	setField(&info, "members_total", command.Integer(content.size))
+	setField(&info, "members", command.Array(content.members...))
+	missing := lookup.complete(ctx, s, viewer, read)
+	setField(&info, "missing_nodes", missing)
+	return info
+}
+
+// keyContent is the value of a Redis key, or its first members.
+type keyContent struct {
+	typeName string
+	value    []byte
+	size     int64
+	members  []command.Reply
+	hashes   []uint64 // of the members' full names
+}
+
+// contentOf reads the replies to GET, and to the size and scan of each of collectionTypes.
+func contentOf(value command.Reply, collections []command.Reply) keyContent {
+	if value.Type == command.ReplyBulk {
+		return keyContent{typeName: "string", value: value.Text}
+	}
+	if len(collections) == 0 {
+		return keyContent{}
+	}
+	for i, of := range collectionTypes {
+		if size := collections[2*i]; size.Type == command.ReplyInteger && size.Integer > 0 {
+			content := keyContent{typeName: of.String(), size: size.Integer}
+			if of != command.List && len(collections[2*i+1].Elements) == 2 {
+				content.addMembers(of, collections[2*i+1].Elements[1].Elements)
+			}
+			return content
+		}
+	}
+	return keyContent{}
+}
+
+func (c *keyContent) addMembers(of command.Collection, scanned []command.Reply) {
+	width := 2
+	if of == command.MemberSet {
+		width = 1
+	}
+	for ; len(scanned) >= width && len(c.members) < command.MaxListed; scanned = scanned[width:] {
+		var value []byte
+		if width == 2 {
+			value = scanned[1].Text
+		}
+		c.hashes = append(c.hashes, inspection.HashMember(scanned[0].Text))
+		c.members = append(c.members,
+			command.Map(text("member"), shown(scanned[0].Text), text("value"), shown(value)))
+	}
+}

@@ -1,0 +1,193 @@
+package native
+
+import (
+	"context"
+	"slices"
+
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
+)
+
+// maxShownBytes is how much of a Redis value or member is shown as its holder.
+const maxShownBytes = 256
+
+// inspectionCall returns a call that runs an inspection, if the node supports that.
+func inspectionCall(run task) Call {
+	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
+		if s.inspector == nil {
+			return command.Errorf(command.CodeGeneric, "this node does not support inspection")
+		}
+		return run(ctx, s)
+	})}
+}
+
+// originLookup collects the rows of a reply, and then adds each one's origin.
+type originLookup struct {
+	subjects []inspection.Subject
+	rows     []*command.Reply
+}
+
+// add registers a map, which must not move before complete has been called.
+func (l *originLookup) add(row *command.Reply, subject inspection.Subject) {
+	l.subjects, l.rows = append(l.subjects, subject), append(l.rows, row)
+}
+
+// addNative registers a holder, waiter or session by the IDs in its map.
+func (l *originLookup) addNative(row *command.Reply) {
+	for _, field := range []string{"session", "waiter"} {
+		if id := positionIn(*row, field); !id.IsZero() {
+			l.add(row, inspection.Subject{ID: id})
+			return
+		}
+	}
+}
+
+// complete asks all members. It adds "origin" to each row whose client is known and visible to the
+// viewer, and sets "since_ms" of Redis keys. It returns the IDs of the members that did not report.
+func (l *originLookup) complete(
+	ctx context.Context, s *Service, viewer *Account, read inspection.Moment,
+) (missing command.Reply) {
+	if len(l.subjects) == 0 {
+		return command.Array()
+	}
+	reports := s.inspector.Gather(ctx, &inspection.Query{Read: read, Subjects: l.subjects})
+	for i, finding := range inspection.Merge(l.subjects, reports) {
+		row := l.rows[i]
+		if finding.Since != 0 && l.subjects[i].Member == 0 {
+			setField(row, "since_ms", command.Integer(int64(finding.Since)))
+		}
+		if client := finding.Client; client != nil && s.maySee(viewer, client.User) {
+			setField(row, "origin", command.Map(
+				text("name"), text(client.Name),
+				text("library"), text(client.Library),
+				text("user"), text(client.User),
+				text("address"), text(client.Address),
+				text("node_id"), text(finding.NodeID),
+				text("renewed"), command.Bool(finding.Renewed),
+			))
+		}
+	}
+	return missingNodes(reports)
+}
+
+func missingNodes(reports []inspection.Report) command.Reply {
+	var ids []command.Reply
+	for i := range reports {
+		if reports[i].Missing {
+			ids = append(ids, text(reports[i].NodeID))
+		}
+	}
+	return command.Array(ids...)
+}
+
+// maySee reports whether the viewer may see a user's clients and quotas. That requires access to
+// every name that the user has access to, so tenants do not see each other even on a shared name.
+func (s *Service) maySee(viewer *Account, user string) bool {
+	if viewer.UsesAll() || viewer.Name == user {
+		return true
+	}
+	other := s.Account(user)
+	return other != nil && len(other.rights.Names) > 0 &&
+		!slices.ContainsFunc(other.rights.Names, func(prefix string) bool {
+			return !fsm.StartsWithAny(prefix, viewer.rights.Names)
+		})
+}
+
+// setField replaces or adds a field of a map.
+func setField(row *command.Reply, name string, value command.Reply) {
+	for i := 0; i+1 < len(row.Elements); i += 2 {
+		if string(row.Elements[i].Text) == name {
+			row.Elements[i+1] = value
+			return
+		}
+	}
+	row.Elements = append(slices.Clip(row.Elements), text(name), value)
+}
+
+func numberIn(row command.Reply, field string) int64 {
+	value, _ := row.Lookup(field)
+	return value.Integer
+}
+
+// positionIn returns zero if the field is missing or empty.
+func positionIn(row command.Reply, field string) command.Position {
+	value, _ := row.Lookup(field)
+	position, _ := command.ParsePosition(string(value.Text))
+	return position
+}
+
+// rowsIn returns the elements of an array in a map. Changes to them change the map.
+func rowsIn(reply command.Reply, field string) []command.Reply {
+	value, _ := reply.Lookup(field)
+	return value.Elements
+}
+
+func shown(value []byte) command.Reply {
+	return command.Bulk(value[:min(len(value), maxShownBytes)])
+}
+
+// readWithMoment runs read-only ops, and also returns the state that the last of them has seen. If
+// the first op fails, its error is returned as the refusal.
+func (s *Service) readWithMoment(
+	ctx context.Context, ops ...command.Op,
+) (replies []command.Reply, read inspection.Moment, refusal *command.Reply) {
+	probe := command.SessionList{Count: 1, Nodes: true}
+	replies, err := s.node.Execute(ctx, s.node.OpenLane(), append(ops, probe))
+	if err != nil {
+		failure := Refusal(err)
+		return nil, read, &failure
+	}
+	if replies[0].IsError() {
+		return nil, read, &replies[0]
+	}
+	last := replies[len(ops)]
+	read.Index = positionIn(last, "position").Index
+	read.Now = command.Instant(numberIn(last, "now_ms"))
+	return replies[:len(ops)], read, nil
+}
+
+// parseSessionList parses SESSION.LIST.
+func parseSessionList(r request) (Call, *command.Reply) {
+	op, origins, refusal := listSessions(r.argv)
+	if refusal != nil || !origins {
+		return Call{Op: op}, refusal
+	}
+	return sessionsWithOrigins(r.who.Account, op), nil
+}
+
+// parseSessionInfo parses SESSION.INFO.
+func parseSessionInfo(r request) (Call, *command.Reply) {
+	call, refusal := filtered(SessionInfo)(r)
+	origins := false
+	o := &options{command: "SESSION.INFO", left: r.argv[2:]}
+	o.check(refusal)
+	for o.more() {
+		if origins = o.flag("origins"); !origins {
+			o.unknown()
+		}
+	}
+	if o.problem() != nil || !origins {
+		return call, o.problem()
+	}
+	return sessionsWithOrigins(r.who.Account, call.Op), nil
+}
+
+// sessionsWithOrigins runs a SessionList or SessionInfo op, and adds the sessions' origins.
+func sessionsWithOrigins(viewer *Account, op command.Op) Call {
+	return inspectionCall(func(ctx context.Context, s *Service) command.Reply {
+		replies, read, refusal := s.readWithMoment(ctx, op)
+		if refusal != nil {
+			return *refusal
+		}
+		reply := viewer.filterRows(replies[0])
+		var lookup originLookup
+		lookup.addNative(&reply)
+		sessions := rowsIn(reply, "sessions")
+		for i := range sessions {
+			lookup.addNative(&sessions[i])
+		}
+		lookup.complete(ctx, s, viewer, read)
+		return reply
+	})
+}
