@@ -51,12 +51,16 @@ type holderView struct {
 	RemainingMs int64  `json:"remaining_ms"`
 	MaxHoldMs   int64  `json:"max_hold_ms,omitempty"`
 	Kept        string `json:"kept,omitempty"`
+
+	Origin *originView `json:"origin,omitempty"`
 }
 
 type waiterView struct {
 	partyView
 	Place     int   `json:"place"`
 	WaitingMs int64 `json:"waiting_ms"`
+
+	Origin *originView `json:"origin,omitempty"`
 }
 
 type pastHolderView struct {
@@ -87,7 +91,8 @@ func viewOfLock(info client.LockInfo) lockView {
 }
 
 func viewOfWaiter(w client.Waiter) waiterView {
-	return waiterView{partyView{w.Session, w.Owner, w.Client, w.ID, w.Mode, w.Permits, w.Metadata}, w.Place, w.Waiting.Milliseconds()}
+	party := partyView{w.Session, w.Owner, w.Client, w.ID, w.Mode, w.Permits, w.Metadata}
+	return waiterView{partyView: party, Place: w.Place, WaitingMs: w.Waiting.Milliseconds()}
 }
 
 func viewOfPast(p client.PastHolder) pastHolderView {

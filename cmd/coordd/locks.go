@@ -71,7 +71,9 @@ var lockInfoCommand = options.Command{
 	Usage:   []string{"NAME [flags]"},
 	Details: `A free name is not an error. A reserved name has no holder but cannot be acquired yet:
 during the lock-delay of its last holder, for the time requested with --at-least, until a holder
-has confirmed that it lost the lock, or during a handover.`,
+has confirmed that it lost the lock, or during a handover.
+For a Redis key, it shows the value or the fields, and the client that wrote each. A client is
+unknown if the node that served it is down or has restarted, until the client renews its lock.`,
 	Examples: []options.Example{
 		{Line: "coordd lock-info deploy", Says: "the holder, the time of the grant, and the waiters"},
 		{Line: "coordd lock-info deploy --json", Says: "for programs"},
@@ -85,38 +87,43 @@ func runLockInfo(ctx context.Context, env *cli.Env, arguments []string) error {
 		return err
 	}
 	return q.ask(ctx, func(cluster *client.Client) error {
-		info, err := cluster.Info(ctx, words[0])
+		info, err := inspectLock(ctx, cluster, words[0])
 		if err != nil {
 			return err
 		}
-		return q.show(viewOfLock(info), func() string { return lockText(env, info) })
+		return q.show(viewOfDetails(info), func() string { return lockText(env, info) })
 	})
 }
 
 // lockText tells all about a lock.
-func lockText(env *cli.Env, info client.LockInfo) string {
+func lockText(env *cli.Env, details client.LockDetails) string {
+	info := details.LockInfo
 	head := table.New(env.Color(), "NAME", "STATE", "MODE", "TOKEN", "LEFT", "QUEUED")
 	head.Row(table.Plain(printable(info.Name)), stateCell(info), modeCell(info), tokenCell(info.Token), leftCell(info), number(info.Queued))
 	text := head.String()
 	if len(info.Holders) > 0 {
 		holders := table.New(env.Color(), "HOLDER", "HOLD", "TOKEN", "SESSION", "OWNER", "HELD", "WAITED",
-			"LEFT", "KEPT", "ABOUT")
+			"LEFT", "KEPT", "USER", "ADDRESS", "ABOUT")
 		for _, h := range info.Holders {
+			user, address := originCells(details.Origins[h.ID])
 			holders.Row(partyCell(h.Client, h.Session), table.Plain(h.ID), tokenCell(h.Token), table.Plain(h.Session), table.Plain(printable(h.Owner)), table.Plain(span(h.Held)),
-				table.Plain(span(h.Waited)), spanCell(h.Remaining), table.Bad(h.Kept), table.Plain(printable(h.Metadata)))
+				table.Plain(span(h.Waited)), spanCell(h.Remaining), table.Bad(h.Kept),
+				user, address, table.Plain(printable(h.Metadata)))
 		}
 		text += "\n" + holders.String()
 	}
 	if len(info.Waiters) > 0 {
 		waiters := table.New(env.Color(), "PLACE", "WAITER", "ID", "SESSION", "OWNER", "MODE", "WAITING",
-			"ABOUT")
+			"USER", "ADDRESS", "ABOUT")
 		for _, w := range info.Waiters {
+			user, address := originCells(details.Origins[w.ID])
 			waiters.Row(number(w.Place), partyCell(w.Client, w.Session), table.Plain(w.ID), table.Plain(w.Session), table.Plain(printable(w.Owner)), table.Plain(string(w.Mode)),
-				table.Plain(span(w.Waiting)), table.Plain(printable(w.Metadata)))
+				table.Plain(span(w.Waiting)), user, address, table.Plain(printable(w.Metadata)))
 		}
 		text += "\n" + waiters.String()
 	}
-	return text + more(len(info.Holders), info.HoldersAll, "holders") + more(len(info.Waiters), info.Queued, "waiters")
+	return text + more(len(info.Holders), info.HoldersAll, "holders") +
+		more(len(info.Waiters), info.Queued, "waiters") + keyText(env, details)
 }
 
 // more says what a list leaves out.
