@@ -48,3 +48,14 @@ export async function onPage(browser, url, visit, options = {}) {
   await page.close();
   assert.deepEqual(faults, []);
 }
+
+/**
+ * @param {Page} page
+ * @param {string} name
+ * @param {string} password
+ */
+export async function signIn(page, name, password) {
+  await page.getByLabel('User name').fill(name);
+  await page.getByLabel('Password').fill(password);
+  await page.getByRole('button', { name: 'Sign in' }).click();
+}

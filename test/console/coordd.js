@@ -14,6 +14,12 @@ const program = process.env.COORDD ?? 'coordd';
  */
 
 /**
+ * Runs a subcommand to its end.
+ * @param {string[]} words
+ */
+export const coordd = (...words) => run(program, words);
+
+/**
  * Starts coordd, which says with a line of JSON when it is ready.
  * @param {string[]} words
  * @param {(line: any) => boolean} ready

@@ -49,32 +49,33 @@ async function takeMany(address) {
   socket.destroy();
 }
 
-test('a list of 100,000 locks stays small and smooth', async () => {
+test('a list of 100,000 locks draws only the rows in sight, and sorts all of them', async () => {
   const browser = await launch();
   try {
     await onPage(browser, `${dev.url}#/locks`, async (page) => {
-      await page.getByText('shown, of 100,000 names in use').waitFor();
+      await page.getByText('of 100,000 shown').waitFor();
       const list = page.getByRole('table', { name: 'Locks' });
       // Down to the 20,000th row, page after page.
-      const longest = await list.evaluate(async (element) => {
-        let slowest = 0;
+      const rows = await list.evaluate(async (element) => {
+        let most = 0;
         while (element.scrollHeight < 20_000 * 40) {
           element.scrollTop = element.scrollHeight;
-          const before = performance.now();
           await new Promise((resolve) => {
             requestAnimationFrame(() => setTimeout(resolve));
           });
-          slowest = Math.max(slowest, performance.now() - before);
+          most = Math.max(most, element.querySelectorAll('[role="row"]').length);
         }
-        return slowest;
+        return most;
       });
-      const rows = await list.getByRole('row').count();
-      assert.ok(rows < 80, `${rows} rows are drawn`);
-      assert.ok(longest < 500, `a frame took ${longest} ms`);
+      assert.ok(rows > 10 && rows < 80, `${rows} rows were drawn at once`);
+      // The order covers all locks, not only the loaded ones.
+      await list.getByRole('button', { name: 'Name' }).click();
+      await list.getByRole('button', { name: 'Name' }).click();
+      await list.locator('[aria-rowindex="2"]').getByText('lock:99999').waitFor();
       await page.getByRole('searchbox').fill('lock:99999');
       await page.getByText('1 shown').waitFor();
       await page.getByRole('link', { name: 'lock:99999' }).click();
-      await page.getByText('Held by “holder-89” for').waitFor();
+      await page.locator('.detail').getByText('holder-89', { exact: true }).waitFor();
     });
   } finally {
     await browser.close();

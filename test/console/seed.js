@@ -4,6 +4,9 @@
 
 const long = '600000'; // ms
 
+/** @param {number} thread */
+export const redissonField = (thread) => `8743c9c0-0795-4907-87fd-6c719a6b4586:${thread}`;
+
 /** A name that is dangerous where names are read as HTML. */
 export const hostile = '<img src=x onerror=alert(1)>';
 
@@ -41,7 +44,7 @@ export async function seed(cli) {
   }
   await cli('LOCK.ACQUIRE', 'import', ...third);
   // Workers that join within this time share the partitions at once, however slow the machine is.
-  await cli('POOL.CREATE', 'orders', 'PARTITIONS', '1024', 'DEBOUNCE', '5000');
+  await cli('POOL.CREATE', 'orders', 'DEBOUNCE', '5000');
   for (const [i, name] of ['orders-0', 'orders-1', 'orders-2'].entries()) {
     await join(cli, name, 'abc'[i]);
   }

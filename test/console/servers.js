@@ -43,8 +43,9 @@ async function freePort() {
  * @param {string} folder for their data
  * @param {number} count
  * @param {string[]} [more] settings of each
+ * @param {{name?: string, randomIDs?: boolean}} [options] by default, the IDs are s1, s2 and so on
  */
-export async function startServers(folder, count, more = []) {
+export async function startServers(folder, count, more = [], options = {}) {
   const nodes = [];
   for (let i = 0; i < count; i++) {
     const [redis, http, peer, gossip] = [
@@ -52,9 +53,10 @@ export async function startServers(folder, count, more = []) {
     nodes.push({ redis, http, peer, gossip });
   }
   const founders = nodes.map(({ gossip }) => gossip).join(',');
-  const name = `c${Date.now()}`;
+  const name = options.name ?? `c${Date.now()}`;
   return Promise.all(nodes.map(async (node, i) => {
-    const words = ['serve', '--cluster-name', name, '--node-id', `s${i + 1}`,
+    const words = ['serve', '--cluster-name', name, '--zone', `zone-${'abc'[i % 3]}`,
+      ...(options.randomIDs ? [] : ['--node-id', `s${i + 1}`]),
       '--data-dir', join(folder, `${name}-${i}`), '--bootstrap-expect', String(count),
       '--redis-addr', node.redis, '--http-addr', node.http, '--peer-addr', node.peer,
       '--gossip-addr', node.gossip, ...(count > 1 ? ['--join', founders] : []), ...more];
@@ -62,7 +64,6 @@ export async function startServers(folder, count, more = []) {
       start(words, (line) => line.event === until);
     let running = await launch('ready');
     return {
-      id: `s${i + 1}`,
       url: `http://${node.http}/`,
       redis: node.redis,
       kill: () => running.kill(),

@@ -1,13 +1,14 @@
 // What people see when a cluster has no leader, a node is gone, or they may not do something.
 
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { commands } from './coordd.js';
-import { launch, onPage } from './browser.js';
+import { commands, coordd } from './coordd.js';
+import { launch, onPage, signIn } from './browser.js';
+import { dial } from './redis.js';
 import { open } from './seed.js';
 import { startServers } from './servers.js';
 
@@ -35,23 +36,77 @@ test('a lost leader and a lost node are told, and the page recovers by itself', 
       const warning = page.locator('#banner');
 
       await third.kill();
-      await warning.getByText('works, but s3 does not answer').waitFor();
+      await warning.getByText('is degraded: node s3 is not responding').waitFor();
+      await warning.getByText(`It runs on ${hostname()} (${third.redis}, zone-c).`).waitFor();
       await second.kill();
       await warning.getByText('has no leader').waitFor();
-      await warning.getByText('s2 and s3 do not answer, and 2 of 3 nodes are needed').waitFor();
+      await warning.getByText('needs 2 of 3 nodes, and nodes s2 and s3 are not').waitFor();
+      await page.getByRole('link', { name: 'Nodes' }).click();
+      const dead = page.getByRole('table', { name: 'Nodes' }).locator('[data-key="s3"]');
+      await dead.getByText('Connection refused.').waitFor();
+      await page.getByRole('table', { name: 'Resources' }).getByText('s1').waitFor();
+      await page.getByRole('link', { name: 'Locks' }).click();
+      await page.getByText('Unavailable while the cluster has no leader.').waitFor();
 
       await first.kill();
-      await warning.getByText('This node does not answer').waitFor();
+      await warning.getByText('This node is not responding').waitFor();
       const other = warning.getByRole('link', { name: 's2' });
       assert.equal(await other.getAttribute('href'), second.url);
 
       await Promise.all([first.again(), second.again(), third.again()]);
       await warning.getByRole('paragraph').waitFor({ state: 'detached' });
       await page.getByRole('link', { name: 'job', exact: true }).click();
-      await page.getByText('Held by “me” for').waitFor();
+      await page.getByText(/Held by “me”/).waitFor();
     });
   } finally {
     await Promise.all(servers.map((server) => server.kill()));
+  }
+});
+
+test('a holder whose node has died is identified again by its next renewal', async () => {
+  const servers = await startServers(folder, 3);
+  const client = { name: 'cron-1', library: 'redis-py' };
+  try {
+    const first = await dial(servers[2].redis, client);
+    await first.send('SET', 'job', 'me', 'NX', 'PX', '600000');
+    first.close();
+    await onPage(browser, `${servers[0].url}#/locks/job`, async (page) => {
+      const detail = page.getByRole('region', { name: 'Details' });
+      await detail.getByText(first.address).waitFor();
+      await servers[2].kill();
+      await detail.getByText('It may have connected through s3').waitFor();
+      await detail.getByText(/Held by “me” for/).waitFor();
+      const second = await dial(servers[1].redis, client);
+      await second.send('PEXPIRE', 'job', '600000');
+      second.close();
+      await detail.getByRole('heading', { name: 'Renewed by' }).waitFor();
+      await detail.getByText(second.address).waitFor();
+    });
+  } finally {
+    await Promise.all(servers.map((server) => server.kill()));
+  }
+});
+
+test('the overview warns about a certificate and a quota that are running out', async () => {
+  const users = join(folder, 'users');
+  await writeFile(users, 'operator ops:one\nuser app:two\nlimit app locks 1\n', { mode: 0o600 });
+  await coordd('cert', '--dir', folder, '--cluster-name', 'old', '--days', '3', '127.0.0.1');
+  const file = (/** @type {string} */ name) => join(folder, '127.0.0.1', name);
+  const [server] = await startServers(folder, 1, ['--users-file', users,
+    '--peer-tls-cert', file('node.pem'), '--peer-tls-key', file('node.key'),
+    '--peer-tls-ca', file('nodes-ca.pem')], { name: 'old' });
+  try {
+    await commands(server.redis, 'app', 'two')('SET', 'job', 'me');
+    await onPage(browser, server.url, async (page) => {
+      await signIn(page, 'ops', 'one');
+      await page.getByText(/--peer-tls-cert of node s1 expires in [23] d/).waitFor();
+      await page.getByText('User app uses 1 of 1 locks on node s1.').waitFor();
+      await page.getByRole('link', { name: 'Nodes' }).click();
+      await page.getByRole('table', { name: 'Quotas' }).getByText('1 of 1').waitFor();
+      await page.getByRole('table', { name: 'Resources' }).getByText(/used, .*B free/).waitFor();
+    });
+  } finally {
+    await server.kill();
   }
 });
 
@@ -62,19 +117,14 @@ test('users sign in, and only operators take locks away', async () => {
   await cli('LOCK.ACQUIRE', 'job', ...await open(cli, 'worker'));
   try {
     await onPage(browser, `${server.url}#/locks/job`, async (page) => {
-      const signIn = async (/** @type {string} */ name, /** @type {string} */ password) => {
-        await page.getByLabel('Name').fill(name);
-        await page.getByLabel('Password').fill(password);
-        await page.getByRole('button', { name: 'Sign in' }).click();
-      };
-      await signIn('app', 'two');
-      await page.getByText('The name or the password is wrong.').waitFor();
-      await signIn('app', 'one');
+      await signIn(page, 'app', 'two');
+      await page.getByText('Wrong user name or password.').waitFor();
+      await signIn(page, 'app', 'one');
       const force = page.getByRole('button', { name: 'Force unlock…' });
       await force.waitFor();
       assert.ok(await force.isDisabled(), 'a user who is no operator');
       await page.getByRole('button', { name: 'Sign out' }).click();
-      await signIn('ops', 'geheim-ü');
+      await signIn(page, 'ops', 'geheim-ü');
       await force.waitFor();
       assert.ok(await force.isEnabled(), 'an operator');
       const kept = await page.evaluate(() => [localStorage.length, sessionStorage.length,

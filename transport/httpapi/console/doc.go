@@ -1,5 +1,5 @@
 // Package console is the web UI for operators. It shows a cluster's nodes, locks, sessions, pools,
-// events and rates, and offers administrative actions.
+// events and resources, and offers administrative actions.
 // It is an implementation detail of coordd, and is public only for compatibility.
 //
 // The files in assets are served as they are, without a build step: HTML, CSS and JavaScript
@@ -8,6 +8,7 @@
 //	main.js      the layout: navigation, sign-in and cluster warnings
 //	views/       a module for each view
 //	cluster.js   polls the nodes; verdict.js summarizes the cluster's health
+//	chart.js     draws charts and bars; table.js draws sortable tables
 //	api.js       sends requests; credentials.js holds the user's credentials
 //	dom.js       builds elements without parsing HTML; list.js renders a window of a long list
 //

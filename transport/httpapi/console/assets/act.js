@@ -17,7 +17,7 @@ import { say } from './notices.js';
 
 /** @param {unknown} error */
 const undone = (error) => (error instanceof Refusal && error.code !== 'unknown_outcome'
-  ? 'Nothing was done.' : '');
+  ? 'Nothing was changed.' : '');
 
 /**
  * Asks, does it, and says what came of it. A failure is told in the dialog, which stays.
@@ -30,7 +30,7 @@ export function perform(act) {
   const cancel = el('button', { type: 'button' }, 'Cancel');
   const form = el('form', { method: 'dialog' },
     el('h2', { id: 'act-title' }, act.title), el('p', {}, act.text),
-    act.reason && el('label', {}, 'Reason, for the history',
+    act.reason && el('label', {}, 'Reason (recorded in the history)',
       el('input', { name: 'reason', required: true, maxlength: 200, autocomplete: 'off' })),
     act.now && el('label', { class: 'choice' }, el('input', { type: 'checkbox', name: 'now' }),
       el('span', {}, el('strong', {}, act.now.label), ' ', act.now.text)),

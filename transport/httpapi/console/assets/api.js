@@ -1,6 +1,7 @@
 // Requests to the node that served the page.
 
 import { authorize } from './credentials.js';
+import { sentence } from './format.js';
 
 /** A node that was asked and refused, with a sentence for people. */
 export class Refusal extends Error {
@@ -9,7 +10,7 @@ export class Refusal extends Error {
    * @param {{code?: string, message?: string, title?: string, details?: any}} problem
    */
   constructor(status, problem) {
-    super(problem.message || problem.title || `the node answered with status ${status}`);
+    super(problem.message || problem.title || `the node responded with status ${status}`);
     this.status = status;
     this.code = problem.code ?? '';
     this.details = problem.details ?? {};
@@ -28,8 +29,8 @@ export function path(texts, ...values) {
   return values.reduce((all, value, i) => {
     if (value === '.' || value === '..') {
       throw new Refusal(400, {
-        message: 'Browsers cannot ask for a name of dots alone. ' +
-          `Type: coordd cli LOCK.INFO ${value}`,
+        message: 'Browsers cannot request a name that consists only of dots. ' +
+          `Run: coordd lock-info ${value}`,
       });
     }
     return all + encodeURIComponent(value) + texts[i + 1];
@@ -69,7 +70,7 @@ async function ask(method, where, options = {}) {
     text = await answer.text();
   } catch (error) {
     options.signal?.throwIfAborted();
-    throw new Silence('The node did not answer.', { cause: error });
+    throw new Silence('The node did not respond.', { cause: error });
   }
   const json = text.startsWith('{') ? JSON.parse(text) : null;
   if (!answer.ok) {
@@ -99,19 +100,13 @@ export const post = (where, body) => ask('POST', where, { body, patience: 40_000
  */
 export function explain(error) {
   if (error instanceof Refusal && error.code === 'no_permission') {
-    return 'Your user may not do this. Sign in as an operator.';
+    return 'Your user does not have permission for this.';
   }
   if (error instanceof Refusal && error.code === 'no_leader') {
-    return 'The cluster has no leader at the moment.';
+    return 'Unavailable while the cluster has no leader.';
   }
   if (error instanceof Refusal && error.code === 'unknown_outcome') {
-    return 'It is not known whether this was done. Look before you repeat it.';
+    return 'The outcome is unknown. Check the current state before you retry.';
   }
   return error instanceof Error ? sentence(error.message) : String(error);
-}
-
-/** @param {string} text */
-function sentence(text) {
-  const whole = text.charAt(0).toUpperCase() + text.slice(1);
-  return /[.!?]$/.test(whole) ? whole : `${whole}.`;
 }

@@ -65,10 +65,11 @@ export class Cluster extends EventTarget {
   /** @param {AbortSignal} [signal] */
   async look(signal) {
     try {
-      const [status, user, { nodes }] = await Promise.all([
-        get('status', {}, signal, 5000), get('v1/user', {}, signal, 5000),
-        get('v1/nodes', {}, signal, 5000),
-      ]);
+      const read = () => Promise.all(['status', 'v1/user', 'v1/nodes']
+        .map((where) => get(where, {}, signal, 5000)));
+      // A single timeout may be the fault of a busy browser or a laptop that has slept.
+      const [status, user, { nodes }] = await read().catch((error) =>
+        (error instanceof Silence && !this.silent ? read() : Promise.reject(error)));
       heard(status.now_ms, false);
       Object.assign(this, { status, user, nodes, trouble: null, answeredAt: Date.now() });
     } catch (error) {

@@ -1,7 +1,8 @@
 // The last events of the cluster, read in pages. When there are more than anybody reads, some are
 // left out.
 
-import { get, Refusal } from './api.js';
+import { explain, get, Refusal } from './api.js';
+import { plain } from './format.js';
 import { repeat } from './repeat.js';
 
 /**
@@ -25,13 +26,15 @@ const pause = 1000;
 const backlogs = [4000, 800, 160]; // log entries to begin with where the whole log is too much
 const pagesAtOnce = 4;
 
-/** It sends "change" when there are new events. */
+/** It sends "change" when there are new events, and when reading fails or resumes. */
 export class Feed extends EventTarget {
   /** @type {Event[]} newest first */
   events = [];
   /** Whether some were left out. */
   gaps = false;
   after = '';
+  /** Why events cannot be read at the moment, or empty. */
+  trouble = '';
 
   /**
    * @param {Record<string, string | boolean>} filter of /v1/events
@@ -45,6 +48,7 @@ export class Feed extends EventTarget {
   }
 
   async read() {
+    let trouble = '';
     try {
       if (this.after === '') {
         await this.begin();
@@ -59,7 +63,13 @@ export class Feed extends EventTarget {
       if (error instanceof Refusal && error.code === 'too_old') {
         this.after = error.details.oldest ?? '$';
         this.gaps = this.events.length > 0;
-      } // every other trouble is told by the frame, and the next look goes on here
+      } else { // the next attempt continues at the same position
+        trouble = `Events are paused, and the console is reconnecting. ${explain(error)}`;
+      }
+    }
+    if (trouble !== this.trouble && !this.signal.aborted) {
+      this.trouble = trouble;
+      this.dispatchEvent(new CustomEvent('change'));
     }
   }
 
@@ -114,15 +124,27 @@ export const isLoss = (event) => event.type === 'session_killed' ||
 
 /** @type {Record<string, string>} */
 const types = {
-  began: 'taken', ended: 'ended', queued: 'waits', waiter_granted: 'wait over',
-  waiter_gone: 'gave up', reserved: 'reserved', vacant: 'free', described: 'described',
-  lost: 'loss told', acknowledged: 'loss known', session_ended: 'session over',
-  session_killed: 'session ended', pool_changed: 'pool changed', pool_worker: 'worker',
+  began: 'Acquired', ended: 'Released', queued: 'Queued', waiter_granted: 'Granted to waiter',
+  waiter_gone: 'Left the queue', reserved: 'Reserved', vacant: 'Free',
+  described: 'Metadata changed', lost: 'Holder notified', acknowledged: 'Loss acknowledged',
+  session_ended: 'Session ended', session_killed: 'Session killed', pool_changed: 'Pool changed',
+  pool_worker: 'Worker changed',
 };
 
+/** @type {Record<string, string>} */
+const losses = { expired: 'Expired', session_ended: 'Expired', forced: 'Force-unlocked' };
+
 /**
- * What happened, in a word or two.
+ * A short label for what happened.
  * @param {Event} event
  */
 export const eventWord = (event) => (isLoss(event) && event.type === 'ended'
-  ? 'lost' : types[event.type] ?? event.type);
+  ? losses[event.reason] ?? 'Lost' : types[event.type] ?? plain(event.type));
+
+/**
+ * The holder in an event. For a Redis collection, events contain only its type.
+ * @param {Event} event
+ */
+export const eventHolder = ({ holder, mode }) =>
+  (mode === '' && /^a (hash|z?set|list)$/.test(holder)
+    ? `Redis ${holder.slice(2)}` : plain(holder));

@@ -35,7 +35,8 @@ export function duration(ms) {
   if (hours < 48) {
     return both(hours, 'h', minutes % 60, 'min');
   }
-  return both(Math.floor(hours / 24), 'd', hours % 24, 'h');
+  const days = Math.floor(hours / 24);
+  return days < 10 ? both(days, 'd', hours % 24, 'h') : `${count(days)} days`;
 }
 
 /**
@@ -48,10 +49,36 @@ const both = (large, unit, rest, restUnit) =>
   `${large} ${unit}${rest === 0 ? '' : ` ${rest} ${restUnit}`}`;
 
 /**
- * A rate for each second.
+ * A rate or another measurement, with one decimal if it is small.
  * @param {number} n
  */
-export const rate = (n) => (n < 10 && n > 0 ? n.toFixed(1) : count(Math.round(n)));
+export const rate = (n) => (n > 0 && n < 0.05 ? '<\u00a00.1' : rounded(n));
+
+/** @param {number} n */
+const rounded = (n) => count(n < 10 ? Math.round(10 * n) / 10 : Math.round(n));
+
+/** @param {number} microseconds */
+export const latency = (microseconds) => (microseconds < 1e6
+  ? `${rate(microseconds / 1e3)} ms` : `${rounded(microseconds / 1e6)} s`);
+
+/** @param {number} n */
+export function bytes(n) {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, n)) / 10));
+  return `${rounded(n / 1024 ** power)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
+}
+
+/** @param {number} fraction */
+export const percent = (fraction) => `${rate(100 * fraction)}%`;
+
+/**
+ * Capitalizes a message and ends it with a period.
+ * @param {string} text
+ * @param {string} [end] replaces the period
+ */
+export function sentence(text, end = '.') {
+  const whole = text.charAt(0).toUpperCase() + text.slice(1);
+  return /[.!?]$/.test(whole) ? whole : whole + end;
+}
 
 /** @param {Date} at */
 export function timeOfDay(at) {
@@ -81,18 +108,18 @@ export const shortID = (id) =>
 /** @type {Record<string, string>} */
 const reasons = {
   released: 'released',
-  closed: 'its session was closed',
-  session_ended: 'its session ran out',
-  killed: 'an operator ended its session',
-  expired: 'its time ran out',
-  max_hold: 'it was held for its longest time',
-  forced: 'forced by an operator',
-  transferred: 'handed over',
+  closed: 'session closed',
+  session_ended: 'session expired',
+  killed: 'session ended',
+  expired: 'expired',
+  max_hold: 'maximum hold time reached',
+  forced: 'force-unlocked',
+  transferred: 'transferred',
   cancelled: 'cancelled',
   deleted: 'deleted',
   overwritten: 'overwritten',
-  timeout: 'the wait was over',
-  ended_early: 'its client had gone',
+  timeout: 'timed out',
+  ended_early: 'client unreachable',
 };
 
 /**

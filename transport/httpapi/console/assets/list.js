@@ -3,18 +3,29 @@
 import { explain } from './api.js';
 import { el, show } from './dom.js';
 import { Pages } from './pages.js';
-import { repeat } from './repeat.js';
+import { repeat, repeatCostly } from './repeat.js';
+import { ariaSort, clickedOrder, sortButton } from './table.js';
+
+/**
+ * @typedef {object} Column
+ * @property {string} title
+ * @property {boolean} sortable
+ * @property {boolean} [descending] whether the first click sorts in descending order
+ * @property {string} [hint]
+ */
 
 /**
  * @template R
  * @typedef {object} Options
  * @property {string} label what the list shows
  * @property {string} kind its class, which has the widths of the columns
- * @property {string[]} columns
- * @property {(cursor: string, signal: AbortSignal) => Promise<import('./pages.js').Page<R>>} load
+ * @property {Column[]} columns
+ * @property {import('./table.js').Order} order the initial one
+ * @property {(order: import('./table.js').Order, cursor: string, signal: AbortSignal) =>
+ *   Promise<import('./pages.js').Page<R>>} load
  * @property {(row: R) => (import('./dom.js').Child)[]} cells the first one is the link's text
  * @property {(row: R) => string} href
- * @property {(loaded: number, complete: boolean) => string} sum says how much there is
+ * @property {(loaded: number, total: number) => string} sum says how much there is
  * @property {string} empty what to say when there is nothing
  */
 
@@ -28,8 +39,10 @@ export class List {
   constructor(options) {
     this.options = options;
     this.space = el('div', { class: 'space', role: 'rowgroup', 'data-keep': true });
-    this.head = el('div', { class: 'row head', role: 'row' }, options.columns.map((title) =>
-      el('span', { role: 'columnheader' }, title)));
+    this.order = options.order;
+    this.head = el('div', { class: 'row head', role: 'row' });
+    this.head.addEventListener('click', (event) => this.sort(event));
+    this.drawHead();
     this.scroller = el('div', { class: `list ${options.kind}`, role: 'table',
       'aria-label': options.label }, el('div', { role: 'rowgroup', class: 'heads' }, this.head),
     this.space);
@@ -47,12 +60,31 @@ export class List {
     this.scroller.addEventListener('keydown', (event) => this.move(event));
     new ResizeObserver(() => this.draw()).observe(this.scroller);
     const { signal } = this.controller;
-    repeat(refreshPause, signal, () => this.refresh());
+    repeatCostly(refreshPause, signal, () => this.refresh());
     repeat(tick, signal, () => this.draw());
   }
 
   newPages() {
-    return new Pages((cursor) => this.options.load(cursor, this.controller.signal));
+    const { order } = this;
+    return new Pages((cursor) => this.options.load(order, cursor, this.controller.signal));
+  }
+
+  /** @param {MouseEvent} event */
+  sort(event) {
+    const order = clickedOrder(event, this.order,
+      (column) => this.options.columns[column].descending ?? false);
+    if (order) {
+      this.order = order;
+      this.drawHead();
+      this.restart();
+    }
+  }
+
+  drawHead() {
+    show(this.head, this.options.columns.map(({ title, sortable, hint }, i) => el('span', {
+      role: 'columnheader', 'data-title': title, 'aria-sort': ariaSort(this.order, i), title: hint,
+      class: !sortable && 'fixed',
+    }, sortable ? sortButton(title, i) : title)));
   }
 
   /** Begins anew, as after another search. */
@@ -73,7 +105,8 @@ export class List {
   }
 
   async more() {
-    if (!this.loading && !this.pages.complete && this.pages.pages.length > 0) {
+    // After a failure, the next refresh decides when to try again.
+    if (!this.loading && !this.trouble && !this.pages.complete && this.pages.pages.length > 0) {
       this.loading = true;
       await this.attempt(() => this.pages.more());
       this.loading = false;
@@ -152,16 +185,16 @@ export class List {
     const link = href(row);
     element.classList.toggle('chosen', link === location.hash);
     show(element, cells(row).map((cell, column) => el('span',
-      { role: 'cell', 'data-title': columns[column] },
+      { role: 'cell', 'data-title': columns[column].title },
       column === 0 ? el('a', { href: link }, cell) : cell)));
   }
 
   drawSum() {
-    const { rows, complete, pages } = this.pages;
+    const { rows, complete, pages, total } = this.pages;
     const [first, last] = this.window();
     const waiting = pages.length === 0 || !complete && rows.length < last - first;
     const text = rows.length === 0 && complete
-      ? this.options.empty : this.options.sum(rows.length, complete);
+      ? this.options.empty : this.options.sum(rows.length, total);
     this.foot.classList.toggle('failure', this.trouble !== '');
     show(this.foot, this.trouble || (waiting ? 'Loading…' : text));
   }

@@ -8,7 +8,8 @@ import { signInPage, userOf } from './signin.js';
 import { verdict } from './verdict.js';
 import { events } from './views/events.js';
 import { locks } from './views/locks.js';
-import { nodeLink, overview } from './views/overview.js';
+import { nodeLink, nodes } from './views/nodes.js';
+import { overview } from './views/overview.js';
 import { pools } from './views/pools.js';
 import { sessions } from './views/sessions.js';
 
@@ -21,7 +22,7 @@ import { sessions } from './views/sessions.js';
  */
 
 /** @type {Record<string, (cluster: Cluster, query: URLSearchParams) => View>} */
-const views = { '': overview, locks, sessions, pools, events };
+const views = { '': overview, locks, sessions, pools, nodes, events };
 
 const cluster = new Cluster();
 /** @type {{name: string, view: View} | null} */
@@ -48,7 +49,10 @@ function place() {
   } catch {
     // An address that was cut off chooses nothing.
   }
-  return { name: name in views ? name : '', chosen: decoded, query: new URLSearchParams(query) };
+  return {
+    name: Object.hasOwn(views, name) ? name : '', chosen: decoded,
+    query: new URLSearchParams(query),
+  };
 }
 
 function navigate() {
@@ -95,12 +99,13 @@ function warning() {
     return [];
   }
   const { level, title, text } = verdict(cluster);
-  if (level === 'good' || open?.name === '' && cluster.status) {
+  if (level === 'good' || open?.name === '' && cluster.status && !cluster.silent) {
     return [];
   }
-  const others = cluster.nodes.filter((node) => !node.self && node.http_address !== '');
+  const known = cluster.nodes.filter((node) => !node.self && node.http_address !== '');
+  const others = known.some((node) => node.answers) ? known.filter((node) => node.answers) : known;
   return [el('p', { class: `banner ${level}` }, el('strong', {}, `${title}.`), ` ${text}`,
-    cluster.trouble !== null && others.length > 0 && [' Other nodes: ',
+    cluster.trouble !== null && others.length > 0 && [' Open another node: ',
       ...others.flatMap((node, i) => [i > 0 && ', ', nodeLink(node)]), '.'])];
 }
 

@@ -2,7 +2,8 @@
 
 /**
  * @template R
- * @typedef {{cursor: string, rows: R[], next: string}} Page next is empty at the end
+ * @typedef {{cursor: string, rows: R[], next: string, total: number}} Page next is empty at the
+ *   end; total counts the rows of all pages
  */
 
 /**
@@ -14,6 +15,7 @@ export class Pages {
   pages = [];
   /** @type {R[]} the rows of all pages */
   rows = [];
+  total = 0;
 
   /** @param {(cursor: string) => Promise<Page<R>>} load */
   constructor(load) {
@@ -62,6 +64,7 @@ export class Pages {
     if (pages !== this.pages) {
       return; // the list was begun anew
     }
+    this.total = fresh[0].total;
     // The later pages stay if they still go on where these end.
     const rest = pages[to]?.cursor === cursor ? pages.slice(to) : [];
     this.pages = [...pages.slice(0, from), ...fresh, ...rest];

@@ -19,6 +19,23 @@ export async function repeat(pause, signal, run) {
   }
 }
 
+const maxCostlyPause = 15_000;
+
+/**
+ * Like repeat, but pauses longer after a slow run. An open console then keeps a node with millions
+ * of keys busy for only a small part of the time.
+ * @param {number} pause the minimum, in milliseconds
+ * @param {AbortSignal} signal
+ * @param {() => Promise<void>} run must not fail
+ */
+export function repeatCostly(pause, signal, run) {
+  return repeat(pause, signal, async () => {
+    const began = performance.now();
+    await run();
+    await sleep(Math.min(5 * (performance.now() - began), maxCostlyPause) - pause, signal);
+  });
+}
+
 /**
  * @param {number} ms
  * @param {AbortSignal} signal

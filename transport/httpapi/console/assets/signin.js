@@ -12,9 +12,9 @@ export function signInPage(cluster) {
   const button = el('button', { type: 'submit', class: 'main' }, 'Sign in');
   const form = /** @type {HTMLFormElement} */ (el('form', { class: 'signin' },
     el('h1', {}, 'Sign in'),
-    el('p', {}, 'This cluster has users. The password stays in this tab, and is forgotten when ' +
-      'you leave or reload the page.'),
-    el('label', {}, 'Name', el('input',
+    el('p', {}, 'Sign in as a coordd user. The password is not stored, so you must enter it ' +
+      'again after a reload.'),
+    el('label', {}, 'User name', el('input',
       { name: 'name', autocomplete: 'username', required: true, autocapitalize: 'none' })),
     el('label', {}, 'Password', el('input',
       { name: 'password', type: 'password', autocomplete: 'current-password', required: true })),
@@ -28,7 +28,7 @@ export function signInPage(cluster) {
     button.toggleAttribute('disabled', false);
     if (cluster.wantsUser) {
       signOut();
-      show(failure, 'The name or the password is wrong.');
+      show(failure, 'Wrong user name or password.');
     }
   });
   return form;
@@ -42,6 +42,6 @@ export function userOf(cluster) {
   if (!cluster.user?.password) {
     return [];
   }
-  return [el('span', {}, plain(cluster.user.name), cluster.operator ? '' : ' (looks on)'),
+  return [el('span', {}, plain(cluster.user.name), cluster.operator ? ' (operator)' : ''),
     signedIn() && el('button', { type: 'button', 'data-act': 'leave' }, 'Sign out')];
 }

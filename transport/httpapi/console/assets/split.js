@@ -14,8 +14,9 @@ const typing = 250; // a search begins so long after the last key, in millisecon
  * @param {string} options.search what one can search for
  * @param {import('./dom.js').Child[]} [options.filters] other choices, which begin the list anew
  * @param {Omit<import('./list.js').Options<R>, 'load'>} options.list
- * @param {(match: string, cursor: string, signal: AbortSignal) =>
- *   Promise<import('./pages.js').Page<R>>} options.load gives a page of what matches
+ * @param {(search: string, order: import('./table.js').Order, cursor: string,
+ *   signal: AbortSignal) => Promise<import('./pages.js').Page<R>>} options.load returns a page of
+ *   matching rows
  * @param {(chosen: string, into: HTMLElement, signal: AbortSignal) => void} options.detail draws
  *   the details, until the signal
  */
@@ -26,7 +27,7 @@ export function split(options) {
   }));
   const detail = el('section', { class: 'detail', 'aria-label': 'Details' });
   const list = new List({ ...options.list,
-    load: (cursor, signal) => options.load(pattern(search.value), cursor, signal) });
+    load: (order, cursor, signal) => options.load(search.value, order, cursor, signal) });
   const filters = el('div', { class: 'filters' }, search, options.filters ?? []);
   const element = el('div', { class: 'split' },
     el('section', { class: 'pane' },
@@ -64,7 +65,7 @@ export function split(options) {
  * The pattern of a search: a text stands anywhere in a name, and * and ? are wildcards.
  * @param {string} text
  */
-function pattern(text) {
+export function pattern(text) {
   if (/[*?]/.test(text)) {
     return text.replace(/[[\]\\]/g, '\\$&');
   }

@@ -1,7 +1,9 @@
-// Says in a sentence how the cluster is, and what that means for those who use it.
+// Summarizes the cluster's health, and what it means for clients.
 
 import { explain } from './api.js';
-import { counted, duration, shortID } from './format.js';
+import { counted, duration, plain, sentence, shortID } from './format.js';
+
+/** @typedef {import('./cluster.js').NodeHealth} NodeHealth */
 
 /**
  * @typedef {object} Verdict
@@ -10,6 +12,8 @@ import { counted, duration, shortID } from './format.js';
  * @property {string} text
  */
 
+const and = new Intl.ListFormat('en');
+
 /**
  * @param {import('./cluster.js').Cluster} cluster
  * @returns {Verdict}
@@ -17,44 +21,50 @@ import { counted, duration, shortID } from './format.js';
 export function verdict(cluster) {
   const { status, nodes } = cluster;
   if (cluster.silent) {
-    return silence(cluster.answeredAt);
+    return unreachable(cluster.answeredAt);
   }
   if (cluster.trouble && !cluster.wantsUser) {
-    return { level: 'bad', title: 'This node does not serve', text: explain(cluster.trouble) };
+    return { level: 'bad', title: 'Cluster status unavailable', text: explain(cluster.trouble) };
   }
-  const name = status?.cluster_name || 'The cluster';
+  const name = plain(status?.cluster_name || 'The cluster');
   const voters = nodes.filter((node) => node.voter);
   if (voters.length === 0) {
-    return { level: 'bad', title: 'This node has no cluster yet', text: reason(status) };
+    return { level: 'bad', title: 'This node has not joined a cluster', text: reason(status) };
   }
-  const dead = voters.filter((node) => !node.answers);
-  const needed = Math.floor(voters.length / 2) + 1;
-  const spare = voters.length - dead.length - needed;
+  const down = nodes.filter((node) => !node.answers);
+  const quorum = Math.floor(voters.length / 2) + 1;
+  const spare = voters.filter((node) => node.answers).length - quorum;
+  const locations = down.map((node) => location(node, down.length === 1)).join('');
   if (!status.leader_id || spare < 0) {
-    return noLeader(name, voters, dead, needed);
-  }
-  if (dead.length > 0) {
     return {
-      level: 'warn',
-      title: `${name} works, but ${list(dead)} ${dead.length === 1 ? 'does' : 'do'} not answer`,
-      text: spare === 0
-        ? 'If another node fails, locks stop. Bring it back or replace it.'
-        : `${counted(spare, 'more node')} may fail before locks stop.`,
+      level: 'bad', title: `${name} has no leader`,
+      text: 'Locks cannot be acquired, renewed or released. ' + (spare >= 0
+        ? `An election is in progress. ${locations}`
+        : `A quorum needs ${quorum} of ${voters.length} nodes, and ${are(down)} not responding. ` +
+          locations),
+    };
+  }
+  if (down.length > 0) {
+    return {
+      level: 'warn', title: `${name} is degraded: ${are(down)} not responding`,
+      text: locations + (spare === 0
+        ? 'Locks still work, but one more failure would lose the quorum.'
+        : `Locks still work, and the cluster tolerates ${counted(spare, 'more failure')}.`),
     };
   }
   const unready = nodes.filter((node) => !node.ready);
   if (unready.length > 0) {
     return {
-      level: 'warn', title: `${name} works, but ${list(unready)} cannot serve`,
+      level: 'warn', title: `${name} is degraded: ${are(unready)} not ready`,
       text: reason(unready[0]),
     };
   }
   return {
     level: 'good', title: `${name} is healthy`,
-    text: `${shortID(status.leader_id)} leads. ` + (voters.length === 1
-      ? 'It is the only node: if it fails, locks stop.'
-      : `All ${nodes.length} nodes answer. Locks go on if ${counted(spare, 'node')} ` +
-        `${spare === 1 ? 'fails' : 'fail'}.`),
+    text: `The leader is ${shortID(status.leader_id)}. ` + (nodes.length === 1
+      ? 'It is the only node, so locks stop working if it fails.'
+      : `All ${nodes.length} nodes are ready, and the cluster tolerates ` +
+        `${counted(spare, 'failure')}.`),
   };
 }
 
@@ -62,37 +72,28 @@ export function verdict(cluster) {
  * @param {number} answeredAt
  * @returns {Verdict}
  */
-function silence(answeredAt) {
-  const since = answeredAt ? `The last answer came ${duration(Date.now() - answeredAt)} ago. ` : '';
+function unreachable(answeredAt) {
+  const last = answeredAt ? `The data shown is ${duration(Date.now() - answeredAt)} old. ` : '';
   return {
-    level: 'bad', title: 'This node does not answer',
-    text: `${since}The page asks again every two seconds. The cluster may be well without it.`,
+    level: 'bad', title: 'This node is not responding',
+    text: `${last}The rest of the cluster may be healthy. The console keeps trying to reconnect.`,
   };
 }
+
+/** @param {NodeHealth[]} nodes */
+const are = (nodes) => (nodes.length === 1 ? `node ${shortID(nodes[0].node_id)} is`
+  : `nodes ${and.format(nodes.map((node) => shortID(node.node_id)))} are`);
 
 /**
- * @param {string} name
- * @param {import('./cluster.js').NodeHealth[]} voters
- * @param {import('./cluster.js').NodeHealth[]} dead
- * @param {number} needed
- * @returns {Verdict}
+ * @param {NodeHealth} node
+ * @param {boolean} only whether the title names just this node
  */
-function noLeader(name, voters, dead, needed) {
-  const enough = voters.length - dead.length >= needed;
-  return {
-    level: 'bad', title: `${name} has no leader`,
-    text: 'No lock can be taken, renewed or released. ' + (enough
-      ? 'An election is under way.'
-      : `${list(dead)} ${dead.length === 1 ? 'does' : 'do'} not answer, and ${needed} of ` +
-        `${voters.length} nodes are needed.`),
-  };
+function location(node, only) {
+  const address = node.redis_address || node.peer_address;
+  const [place, ...more] = [node.host, address, node.zone].filter(Boolean).map(plain);
+  return `${only ? 'It' : shortID(node.node_id)} runs on ${place}` +
+    (more.length > 0 ? ` (${more.join(', ')}). ` : '. ');
 }
-
-/** @param {import('./cluster.js').NodeHealth[]} nodes */
-const list = (nodes) => nodes.map((node) => shortID(node.node_id)).join(' and ');
 
 /** @param {{ready_reason?: string}} node */
-function reason(node) {
-  const text = node?.ready_reason || 'it does not say why';
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
-}
+const reason = (node) => sentence(node?.ready_reason || 'the node reports no reason');

@@ -3,6 +3,7 @@
 import { explain } from './api.js';
 import { el, show } from './dom.js';
 import { repeat } from './repeat.js';
+import { sorted } from './table.js';
 
 const pause = 2000;
 const tick = 1000;
@@ -19,7 +20,7 @@ export function watched(into, signal, look, page) {
   let known;
   let trouble = '';
   const draw = () => show(into,
-    trouble !== '' && el('p', { class: 'failure', role: 'status', 'data-key': 'trouble' }, trouble),
+    el('p', { class: 'failure', role: 'status' }, trouble),
     ...(known ? page(known) : [trouble === '' && el('p', { class: 'sum' }, 'Loading…')]));
   const again = async () => {
     try {
@@ -34,5 +35,6 @@ export function watched(into, signal, look, page) {
   };
   repeat(pause, signal, again);
   repeat(tick, signal, draw);
+  addEventListener(sorted, draw, { signal });
   return { again, draw };
 }

@@ -2,8 +2,9 @@
 
 import { wallTime } from '../clock.js';
 import { el, show } from '../dom.js';
-import { eventWord, Feed, isLoss } from '../feed.js';
+import { eventHolder, eventWord, Feed, isLoss } from '../feed.js';
 import { count, plain, reasonText, timeOfDay } from '../format.js';
+import { note, table } from '../table.js';
 
 const most = 300; // events drawn
 const typing = 250;
@@ -15,15 +16,15 @@ const typing = 250;
 export function events(_cluster, query) {
   const controller = new AbortController();
   const search = /** @type {HTMLInputElement} */ (el('input', {
-    type: 'search', placeholder: 'Names that begin with', 'aria-label': 'Names that begin with',
+    type: 'search', placeholder: 'Filter by name prefix', 'aria-label': 'Filter by name prefix',
     autocomplete: 'off', spellcheck: 'false', maxlength: 4096, value: query.get('prefix'),
   }));
   const losses = /** @type {HTMLInputElement} */ (el('input', { type: 'checkbox' }));
   const paused = /** @type {HTMLInputElement} */ (el('input', { type: 'checkbox' }));
-  const body = el('div', { class: 'stream' });
-  const element = el('div', { class: 'events' }, el('div', { class: 'heading' },
+  const body = el('div', { class: 'stack' });
+  const element = el('div', { class: 'page events' }, el('div', { class: 'heading' },
     el('h1', {}, 'Events'), el('div', { class: 'filters' }, search,
-      el('label', { class: 'choice' }, losses, 'Only losses'),
+      el('label', { class: 'choice' }, losses, 'Expired or lost only'),
       el('label', { class: 'choice' }, paused, 'Pause'))), body);
   /** @type {Feed} */
   let feed;
@@ -61,46 +62,42 @@ export function events(_cluster, query) {
 function page(feed, losses) {
   const all = feed.events;
   return [
-    feed.gaps && el('p', { class: 'sum', 'data-key': 'gaps' },
-      'There are more events than can be read here, so some are left out. Search for a name.'),
-    all.length === 0 ? el('p', { class: 'sum', 'data-key': 'none' },
-      losses ? 'Nothing was lost lately.' : 'Nothing has happened lately.')
-      : el('ol', { 'data-key': 'all' }, all.slice(0, most).map(line)),
-    all.length > most && el('p', { class: 'sum', 'data-key': 'more' },
-      `and ${count(all.length - most)} before`),
+    el('p', { class: 'failure', role: 'status' }, feed.trouble),
+    feed.gaps && note('Some events were skipped because there are too many. Filter by name.'),
+    all.length > 0 ? eventTable('Events', all.slice(0, most)) : !feed.trouble &&
+      note(losses ? 'No lock has expired or been lost recently.' : 'No recent events.'),
+    all.length > most && note(`${count(all.length - most)} older events are not shown.`),
   ];
 }
 
 /**
- * An event in a list.
- * @param {import('../feed.js').Event} event
+ * @param {string} label
+ * @param {import('../feed.js').Event[]} list
  */
-export function line(event) {
-  const pool = event.type.startsWith('pool_');
-  const where = pool ? 'pools' : 'locks';
-  return el('li', { 'data-key': event.position, class: isLoss(event) ? 'bad' : null },
-    el('time', {}, timeOfDay(wallTime(event.at_ms))),
-    el('b', {}, eventWord(event)),
-    event.name
-      ? el('a', { href: `#/${where}/${encodeURIComponent(event.name)}` }, plain(event.name))
-      : el('a', { href: `#/sessions/${event.session}` }, `session ${event.session}`),
-    el('span', {}, ...about(event)));
+export function eventTable(label, list) {
+  const rows = list.map((event) => {
+    const view = event.type.startsWith('pool_') ? 'pools' : 'locks';
+    const href = event.name ? `#/${view}/${encodeURIComponent(event.name)}`
+      : `#/sessions/${event.session}`;
+    return {
+      key: event.position,
+      cells: [
+        el('time', {}, timeOfDay(wallTime(event.at_ms))),
+        el('span', { class: isLoss(event) && 'state bad' }, eventWord(event)),
+        el('a', { href, class: 'name' }, plain(event.name || `session ${event.session}`)),
+        el('span', { class: 'long-text' }, details(event)),
+      ],
+    };
+  });
+  return el('div', { class: 'stream' }, table(label, ['Time', 'Event', 'Name', 'Details'], rows));
 }
 
 /** @param {import('../feed.js').Event} event */
-function about(event) {
-  const parts = [];
-  if (event.holder) {
-    parts.push(plain(event.holder));
-  }
-  if (event.type === 'began') {
-    parts.push(`token ${event.token}`);
-  }
-  if (event.reason) {
-    parts.push(reasonText(event.reason));
-  }
-  if (event.actor) {
-    parts.push(`by ${plain(event.actor)}: “${plain(event.why)}”`);
-  }
-  return [parts.join(' · ')];
+function details(event) {
+  const reason = reasonText(event.reason);
+  return [
+    eventHolder(event), event.type === 'began' && `token ${event.token}`,
+    reason !== eventWord(event).toLowerCase() && reason,
+    event.actor && `by ${plain(event.actor)}: “${plain(event.why)}”`,
+  ].filter(Boolean).join(' · ');
 }

@@ -1,16 +1,21 @@
-// One lock: who has it, who waits, who had it before, and taking it away.
+// One lock: its holders, its queue and its history.
 
 import { get, path, post } from '../api.js';
 import { perform } from '../act.js';
-import { heard, now, wallTime } from '../clock.js';
+import { heard, wallTime } from '../clock.js';
 import { el, onAct } from '../dom.js';
 import { Feed } from '../feed.js';
 import { count, counted, duration, plain, reasonText, timeOfDay } from '../format.js';
+import {
+  elapsed, isRedissonField, kindText, originCells, originFacts, remaining, unknownOrigin,
+} from '../holders.js';
 import { pastValues } from '../past.js';
 import { watched } from '../watched.js';
-import { facts, table } from '../table.js';
+import { facts, note, section, table } from '../table.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
+/** @typedef {import('../types.js').Lock} Lock */
+/** @typedef {import('../types.js').Party} Party */
 
 /**
  * @param {Cluster} cluster
@@ -19,21 +24,16 @@ import { facts, table } from '../table.js';
  * @param {AbortSignal} signal
  */
 export function lock(cluster, name, into, signal) {
-  /** @type {{token: string, holder: string}} the holder of a Redis value, which only lists tell */
-  let value = { token: '', holder: '' };
-  const look = async () => {
+  const load = async () => {
     const [info, { history }] = await Promise.all([
-      get(path`locks/${name}`, {}, signal), get(path`locks/${name}/history`, {}, signal),
+      get(path`locks/${name}/inspect`, {}, signal), get(path`locks/${name}/history`, {}, signal),
     ]);
     heard(info.now_ms);
-    if (info.mode === 'redis' && info.token !== value.token) {
-      value = { token: info.token, holder: await redisHolder(name, signal) };
-    }
-    return { info, history, holder: value.holder };
+    return { info, history };
   };
   const feed = new Feed({ name }, signal);
-  const seen = watched(into, signal, look, ({ history, ...known }) => page(cluster, name,
-    { ...known, history: history.concat(pastValues(feed.events)) }));
+  const seen = watched(into, signal, load, ({ info, history }) =>
+    page(cluster, name, info, history.concat(pastValues(feed.events))));
   feed.addEventListener('change', seen.draw, { signal });
   onAct(into, {
     force: async ({ waiter, mode }) => {
@@ -44,169 +44,197 @@ export function lock(cluster, name, into, signal) {
 }
 
 /**
- * @param {string} name
- * @param {AbortSignal} signal
- */
-async function redisHolder(name, signal) {
-  const match = name.replace(/[[\]\\*?]/g, '\\$&');
-  let cursor = '';
-  do {
-    const page = await get('v1/locks', { all: true, count: 1000, match, cursor }, signal);
-    if (page.locks.length > 0) {
-      return page.locks[0].holder;
-    }
-    ({ cursor } = page);
-  } while (cursor !== '');
-  return '';
-}
-
-/**
  * @param {Cluster} cluster
  * @param {string} name
- * @param {{info: any, history: any[], holder: string}} known
+ * @param {Lock} info
+ * @param {any[]} history
  */
-function page(cluster, name, { info, history, holder }) {
+function page(cluster, name, info, history) {
   const free = info.state === 'free';
   return [
     el('h2', { class: 'name' }, plain(name)),
-    el('p', { class: 'lead' }, summary(info, holder)),
-    !free && el('p', {}, el('button',
+    el('p', { class: 'lead' }, summary(info)),
+    info.state === 'held' && facts(factsOf(info)),
+    info.mode === 'redis' && keyClient(info),
+    info.members.length > 0 && members(info),
+    info.holders.length > 0 && holders(cluster, info),
+    info.waiters.length > 0 && waiters(info),
+    !free && el('p', { 'data-key': 'force' }, el('button',
       { type: 'button', class: 'danger', 'data-act': 'force', 'data-mode': info.mode,
         disabled: !cluster.operator },
       'Force unlock…'),
-    !cluster.operator && el('small', {}, ' for operators')),
-    facts(factsOf(info)),
-    info.holders.length > 0 && holders(cluster, info),
-    info.waiters.length > 0 && waiters(info),
-    el('section', { 'data-key': 'history' }, el('h3', {}, 'History'), past(history)),
+    !cluster.operator && el('small', {}, ' Only operators can do this.')),
+    section('h3', 'History', past(history)),
   ];
 }
 
-/**
- * @param {any} info
- * @param {string} holder
- */
-function summary(info, holder) {
-  const queue = info.queued === 0 ? ''
-    : ` ${count(info.queued)} ${info.queued === 1 ? 'waits' : 'wait'}.`;
-  if (info.state === 'free') {
-    return 'Nobody holds it.';
-  }
-  if (info.state === 'reserved') {
-    return `Nobody gets it yet: ${reserved[info.reserved] ?? plain(info.reserved)}.${queue}`;
-  }
-  const end = info.deadline_ms ? `for ${duration(Math.max(0, info.deadline_ms - now()))} more`
-    : 'without an end';
-  const who = info.mode === 'redis' ? `“${plain(holder)}”`
-    : info.holders_total === 1 ? whoIs(info.holders[0]) : counted(info.holders_total, 'holder');
-  return `Held by ${who} ${end}.${queue}`;
-}
-
 /** @type {Record<string, string>} */
-const reserved = {
-  delay: 'its holder ended without a release, and asked for a delay',
-  floor: 'it was granted for a least time',
-  unacknowledged: 'its former holder has not confirmed that it has stopped',
-  handover: 'it is being handed over',
+const reservations = {
+  delay: 'the last holder did not release it, and its lock delay is running',
+  floor: 'its minimum hold time has not passed',
+  unacknowledged: 'the last holder has not confirmed that it has stopped',
+  handover: 'it is being granted to the next waiter',
 };
 
-/** @param {any} holder */
-const whoIs = (holder) => plain(holder.client || (holder.session ? `session ${holder.session}`
-  : `lock ${holder.waiter}`)) + (holder.owner ? ` (${plain(holder.owner)})` : '');
+/** @param {Lock} info */
+function summary(info) {
+  const queue = info.queued > 0 ? ` ${count(info.queued)} waiting.` : '';
+  if (info.state === 'free') {
+    return 'This lock is free.';
+  }
+  if (info.state === 'reserved') {
+    return `Reserved: ${reservations[info.reserved] ?? plain(info.reserved)}.${queue}`;
+  }
+  const age = info.since_ms ? ` for ${elapsed(info.since_ms)}` : '';
+  return `Held by ${heldBy(info)}${age}.${queue}`;
+}
+
+/** @param {Lock} info */
+const redissonFields = (info) =>
+  info.members.filter(({ member }) => info.type === 'hash' && isRedissonField(member));
+
+/** @param {Lock} info */
+function heldBy(info) {
+  if (info.mode !== 'redis') {
+    return info.holders_total === 1 ? partyName(info.holders[0])
+      : counted(info.holders_total, 'holder');
+  }
+  const fields = redissonFields(info);
+  if (fields.length > 1) {
+    return counted(fields.length, 'Redisson thread');
+  }
+  const origin = fields[0]?.origin ?? info.origin;
+  const value = info.value || fields[0]?.member;
+  return plain(origin?.name || origin?.address || (value ? `“${value}”` : 'a Redis client'));
+}
+
+/** @param {Pick<Party, 'client' | 'session' | 'owner' | 'waiter' | 'origin'>} party */
+function partyName({ client, session, owner, waiter, origin }) {
+  const name = client || origin?.name ||
+    (session ? `session ${session}` : origin?.address ?? `hold ${waiter}`);
+  return plain(owner && owner !== name ? `${name} (${owner})` : name);
+}
 
 /**
- * @param {any} info
+ * @param {Lock} info
  * @returns {[string, import('../dom.js').Child][]}
  */
 function factsOf(info) {
-  /** @type {[string, import('../dom.js').Child][]} */
-  const all = [['Token', info.token], ['Kind', info.mode === 'redis' ? 'Redis value' : info.mode]];
-  if (info.limit > 0) {
-    all.push(['Permits', `${count(info.used)} of ${count(info.limit)}`]);
-  }
-  return info.state === 'free' ? [] : all;
+  return [
+    ['Type', kindText(info.type || info.mode, redissonFields(info)[0]?.member)],
+    ['Fencing token', info.token],
+    ['Acquired', info.since_ms ? timeOfDay(wallTime(info.since_ms)) : 'Before the nodes restarted'],
+    ['Expires in', remaining(info.deadline_ms)],
+    ['Permits in use', info.limit > 0 && `${count(info.used)} of ${count(info.limit)}`],
+    ['Items', info.type === 'list' && count(info.members_total)],
+    ['Value', info.value && el('code', {}, plain(info.value))],
+  ];
 }
+
+/** @param {Lock} info */
+function keyClient({ origin, missing_nodes: missing }) {
+  return section('h3', origin?.renewed ? 'Renewed by' : 'Acquired by',
+    origin ? facts(originFacts(origin)) : note(unknownOrigin(missing)));
+}
+
+/** @param {Lock} info */
+function members(info) {
+  const fields = redissonFields(info);
+  const shown = fields.length > 0 ? fields : info.members;
+  const [title, ...columns] = fields.length > 0
+    ? ['Holders', 'Redisson ID and thread', 'Hold count']
+    : info.type === 'hash' ? ['Fields', 'Field', 'Value'] : ['Members', 'Member', 'Score'];
+  const rows = shown.map(({ member, value, origin }) => ({
+    key: member,
+    cells: [el('code', {}, plain(member)), plain(value), plain(origin?.name ?? ''),
+      ...(origin ? originCells(origin) : ['', ''])],
+  }));
+  return section('h3', title, table(title, [...columns, 'Client name', 'User', 'Address'], rows),
+    omitted(info.members_total - info.members.length));
+}
+
+/** @param {number} n */
+const omitted = (n) => n > 0 && note(`${count(n)} more not shown.`);
 
 /**
  * @param {Cluster} cluster
- * @param {any} info
+ * @param {Lock} info
  */
 function holders(cluster, info) {
   const several = info.holders_total > 1;
-  return el('section', { 'data-key': 'holders' }, el('h3', {}, several ? 'Holders' : 'Holder'),
-    table('Holders', ['Who', 'Held for', 'Ends in', 'Says', ...(several ? [''] : [])],
-      info.holders.map((/** @type {any} */ holder) => ({
+  return section('h3', several ? 'Holders' : 'Holder',
+    table('Holders', ['Client', 'User', 'Address', 'Held for', 'Metadata', ''],
+      info.holders.map((holder) => ({
         key: holder.waiter,
         cells: [
-          sessionLink(holder), duration(Math.max(0, now() - holder.since_ms)),
-          duration(Math.max(0, holder.deadline_ms - now())), plain(holder.meta) || '–',
-          ...(several ? [cluster.operator && el('button',
-            { type: 'button', 'data-act': 'force', 'data-waiter': holder.waiter }, 'End…')] : []),
+          partyLink(holder), ...originCells(holder.origin), elapsed(holder.since_ms),
+          plain(holder.meta),
+          several && cluster.operator && el('button',
+            { type: 'button', 'data-act': 'force', 'data-waiter': holder.waiter }, 'End hold…'),
         ],
-      }))));
-}
-
-/** @param {any} one */
-function sessionLink(one) {
-  return one.session ? el('a', { href: `#/sessions/${one.session}` }, whoIs(one)) : whoIs(one);
-}
-
-/** @param {any} info */
-function waiters(info) {
-  const hidden = info.queued - info.waiters.length;
-  return el('section', { 'data-key': 'queue' }, el('h3', {}, 'Queue'),
-    table('Queue', ['Who', 'Place', 'Waits for', 'Gives up in'],
-      info.waiters.map((/** @type {any} */ waiter) => ({
-        key: waiter.waiter,
-        cells: [sessionLink(waiter), count(waiter.queued),
-          duration(Math.max(0, now() - waiter.since_ms)),
-          duration(Math.max(0, waiter.deadline_ms - now()))],
       }))),
-    hidden > 0 && el('p', { class: 'sum' }, `and ${count(hidden)} more`));
+    omitted(info.holders_total - info.holders.length),
+    info.holders.some((holder) => !holder.origin) && note(unknownOrigin(info.missing_nodes)));
+}
+
+/** @param {Party} party */
+const partyLink = (party) => (party.session
+  ? el('a', { href: `#/sessions/${party.session}` }, partyName(party)) : partyName(party));
+
+/** @param {Lock} info */
+function waiters(info) {
+  return section('h3', 'Queue',
+    table('Queue', ['Client', 'Position', 'User', 'Address', 'Waiting for', 'Times out in'],
+      info.waiters.map((waiter) => ({
+        key: waiter.waiter,
+        cells: [partyLink(waiter), count(waiter.queued), ...originCells(waiter.origin),
+          elapsed(waiter.since_ms), remaining(waiter.deadline_ms)],
+      }))),
+    omitted(info.queued - info.waiters.length));
 }
 
 /** @param {any[]} history */
 function past(history) {
   if (history.length === 0) {
-    return el('p', { class: 'sum' }, 'The cluster remembers nobody who had it before.');
+    return note('No previous holders.');
   }
-  return table('History', ['Ended', 'Who', 'Token', 'Held for', 'Why it ended'],
-    history.sort((a, b) => b.ended_ms - a.ended_ms).map((one) => ({
+  history.sort((a, b) => b.ended_ms - a.ended_ms);
+  return table('History', ['Holder', 'Ended', 'Token', 'Held for', 'Reason'],
+    history.slice(0, 32).map((one) => ({
       key: `${one.token} ${one.waiter}`,
       class: one.actor ? 'bad' : '',
-      cells: [timeOfDay(wallTime(one.ended_ms)), whoHad(one), one.token,
+      cells: [one.value === undefined ? partyName(one) : one.value,
+        timeOfDay(wallTime(one.ended_ms)), one.token,
         isNaN(one.held_ms) ? '–' : duration(one.held_ms),
-        [reasonText(one.reason), one.actor && ` – ${plain(one.actor)}: “${plain(one.why)}”`]],
+        el('span', { class: 'long-text' }, reasonText(one.reason),
+          one.actor && ` by ${plain(one.actor)}: “${plain(one.why)}”`)],
     })));
 }
 
-/** @param {any} one */
-const whoHad = (one) => (one.value === undefined ? whoIs(one) : `“${plain(one.value)}”`);
-
 /**
  * @param {string} name
- * @param {boolean} redis whether a Redis client has it, which nobody can tell
- * @param {string} [waiter] one hold alone
+ * @param {boolean} redis whether it is a Redis key, whose holder cannot be notified
+ * @param {string} [waiter] ends only this hold
  */
 function force(name, redis, waiter) {
   return perform({
     title: `Force unlock ${plain(name)}?`,
-    text: redis ? 'The lock is free at once. Its holder is a Redis client, which does not ' +
-      'learn of it and may still work. Only fencing tokens protect.'
-      : 'Its holder is told, and must stop. The next one gets the lock when the holder has ' +
-        'confirmed that, or when its time is over.',
+    text: redis ? 'The key is deleted immediately. Its holder is not notified and may keep ' +
+      'working, so only fencing tokens protect your data.'
+      : 'The holder is told to stop. The next waiter gets the lock when the holder confirms, or ' +
+        'when its lease expires.',
     reason: true,
     now: redis ? undefined : {
       label: 'Do not wait for the holder.',
-      text: 'Both may work at the same time then. Only fencing tokens protect.',
+      text: 'Two clients may then work at the same time, so only fencing tokens protect your data.',
     },
     button: 'Force unlock',
-    run: async ({ reason, now: atOnce }) => {
+    run: async ({ reason, now: immediately }) => {
       const answer = await post(path`locks/${name}/force-unlock`,
-        { reason, now: atOnce, ...(waiter && { waiter }) });
+        { reason, now: immediately, ...(waiter && { waiter }) });
       const rest = answer.until_ms - answer.now_ms;
-      return `${counted(answer.ended, 'hold')} of ${plain(name)} ended.` + (answer.until_ms > 0
-        ? ` The next grant comes within ${duration(rest)}.` : '');
+      return `Ended ${counted(answer.ended, 'hold')} of ${plain(name)}.` + (answer.until_ms > 0
+        ? ` It can be acquired again within ${duration(rest)}.` : '');
     },
   });
 }

@@ -1,85 +1,87 @@
-// All names in use, and who has them.
+// All locks and Redis keys, sorted and filtered by the node.
 
 import { get } from '../api.js';
-import { heard, now } from '../clock.js';
+import { heard } from '../clock.js';
 import { el } from '../dom.js';
-import { count, duration, plain } from '../format.js';
-import { split } from '../split.js';
+import { count, plain } from '../format.js';
+import { heldFor, holderText, kindText, lockPath, originCells, remaining } from '../holders.js';
+import { pattern, split } from '../split.js';
 import { lock } from './lock.js';
 
-/** @typedef {import('../cluster.js').Cluster} Cluster */
-
 const pageSize = 500;
-const scanned = 10; // pages to look through for one page of names with a queue
+
+/** by is the node's name for the order. A reversed one lists the longest time first. */
+const columns = [
+  { title: 'Name', by: 'name' },
+  { title: 'Type', by: 'kind' },
+  { title: 'Holder' },
+  { title: 'User' },
+  { title: 'Address' },
+  { title: 'Held for', by: 'since', reversed: true, descending: true },
+  { title: 'Expires in', by: 'deadline' },
+  { title: 'Waiters', by: 'queued', descending: true },
+  { title: 'Conflicts', by: 'conflicts', descending: true,
+    hint: 'Attempts in the last five minutes that found the lock held' },
+];
+
+const kinds = {
+  '': 'All types', native: 'Native locks', semaphore: 'Semaphores', shared: 'Shared locks',
+  redis: 'All Redis keys', string: 'Redis strings', hash: 'Redis hashes',
+};
 
 /**
- * @param {Cluster} cluster
+ * Reads a page of /v1/top.
+ * @param {Record<string, string | number | boolean>} query
+ * @param {AbortSignal} signal
+ * @returns {Promise<import('../types.js').TopPage>}
+ */
+export async function top(query, signal) {
+  const page = await get('v1/top', query, signal);
+  heard(page.now_ms);
+  return page;
+}
+
+/**
+ * @param {import('../cluster.js').Cluster} cluster
  * @param {URLSearchParams} query
  */
 export function locks(cluster, query) {
-  const queued = /** @type {HTMLInputElement} */ (el('input', { type: 'checkbox' }));
-  queued.checked = query.has('queued');
+  const contended = /** @type {HTMLInputElement} */ (el('input', { type: 'checkbox' }));
+  contended.checked = query.has('contended') || query.has('queued');
+  const kind = /** @type {HTMLSelectElement} */ (el('select', { 'aria-label': 'Type' },
+    Object.entries(kinds).map(([value, label]) => el('option', { value }, label))));
+  const first = contended.checked ? 'conflicts' : 'since';
   const view = split({
     title: 'Locks',
     home: '#/locks',
-    search: 'Search names',
-    filters: [el('label', { class: 'choice' }, queued, 'With a queue')],
+    search: 'Filter by name',
+    filters: [kind, el('label', { class: 'choice' }, contended, 'Contended only')],
     detail: (name, into, signal) => lock(cluster, name, into, signal),
-    load: (match, cursor, signal) => load(match, cursor, queued.checked, signal),
+    load: async (search, order, cursor, signal) => {
+      const { by = 'name', reversed = false } = columns[order.column];
+      const page = await top({
+        by, desc: order.descending !== reversed, contended: contended.checked, cursor,
+        count: pageSize, ...(search && { match: pattern(search) }),
+        ...(kind.value && { kind: kind.value }),
+      }, signal);
+      return { cursor, rows: page.locks, next: page.cursor, total: page.total };
+    },
     list: {
       label: 'Locks',
       kind: 'locks',
-      columns: ['Name', 'Holder', 'Token', 'Ends in', 'Waiting'],
-      href: (row) => `#/locks/${encodeURIComponent(row.name)}`,
-      cells: (row) => [plain(row.name), holder(row), row.token, remaining(row),
-        row.queued > 0 ? count(row.queued) : ''],
-      empty: 'No lock is held, and no name is in use.',
-      sum: (loaded, complete) => (complete ? `${count(loaded)} shown`
-        : `${count(loaded)} shown, of ${count(cluster.status?.names ?? loaded)} names in use. ` +
-          'More come as you scroll.'),
+      columns: columns.map((column) => ({ ...column, sortable: column.by !== undefined })),
+      order: { column: columns.findIndex(({ by }) => by === first), descending: true },
+      href: (row) => lockPath(row.name),
+      cells: (row) => [
+        plain(row.name), kindText(row.kind, row.holder), holderText(row),
+        ...originCells(row.origin), heldFor(row),
+        row.kind === 'free' ? '–' : remaining(row.deadline_ms),
+        row.queued > 0 ? count(row.queued) : '', row.conflicts > 0 ? count(row.conflicts) : '',
+      ],
+      empty: 'No locks or keys found.',
+      sum: (loaded, total) => (loaded >= total ? `${count(loaded)} shown`
+        : `${count(loaded)} of ${count(total)} shown. Scroll to load more.`),
     },
   });
   return { ...view, title: 'Locks' };
-}
-
-/**
- * @param {string} match
- * @param {string} cursor
- * @param {boolean} queued
- * @param {AbortSignal} signal
- */
-async function load(match, cursor, queued, signal) {
-  /** @type {any[]} */
-  let rows = [];
-  let next = cursor;
-  for (let i = 0; i < scanned; i++) {
-    const page = await get('v1/locks',
-      { all: true, count: queued ? 1000 : pageSize, match, cursor: next },
-      signal);
-    heard(page.now_ms);
-    next = page.cursor;
-    rows = rows.concat(page.locks.filter((/** @type {any} */ row) => !queued || row.queued > 0));
-    if (next === '' || rows.length > 0 && !queued || rows.length >= pageSize) {
-      break;
-    }
-  }
-  return { cursor, rows, next };
-}
-
-/** @param {any} row */
-function holder(row) {
-  if (row.state === 'reserved') {
-    return el('em', {}, 'reserved');
-  }
-  const who = plain(row.client || row.holder);
-  return row.holders_total > 1 ? `${who} and ${count(row.holders_total - 1)} more` : who;
-}
-
-/** @param {any} row */
-export function remaining(row) {
-  if (!row.deadline_ms) {
-    return 'no end';
-  }
-  const left = row.deadline_ms - now();
-  return left < 1000 ? 'under 1 s' : duration(left);
 }

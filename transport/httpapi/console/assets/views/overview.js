@@ -1,159 +1,183 @@
-// How the cluster is: its nodes, its rates, and what was lost lately.
+// The cluster's health, its activity, and the locks that need attention.
 
-import { get, post } from '../api.js';
-import { perform } from '../act.js';
+import { get } from '../api.js';
 import { chart } from '../chart.js';
-import { now } from '../clock.js';
 import { el, onAct, show } from '../dom.js';
 import { Feed } from '../feed.js';
-import { count, duration, plain, shortID } from '../format.js';
-import { repeat } from '../repeat.js';
-import { table } from '../table.js';
+import { bytes, count, latency, rate } from '../format.js';
+import { heldFor, holderText, kindText, lockLink } from '../holders.js';
+import { Polled } from '../polled.js';
+import { memoryUsage, warnings } from '../resources.js';
+import { note, section, table } from '../table.js';
 import { verdict } from '../verdict.js';
-import { line } from './events.js';
+import { eventTable } from './events.js';
+import { top } from './locks.js';
+import { nodeTable } from './nodes.js';
 
-/** @typedef {import('../cluster.js').Cluster} Cluster */
+/** @typedef {import('../types.js').Metrics} Metrics */
+/** @typedef {import('../types.js').TopPage} TopPage */
 
-const lossesShown = 6;
+const rowsShown = 5;
+const minute = 60_000;
+const windows = { '5 min': 5 * minute, '1 hour': 60 * minute, '6 hours': 360 * minute };
 
-/** @param {Cluster} cluster */
+/** @param {import('../cluster.js').Cluster} cluster */
 export function overview(cluster) {
   const controller = new AbortController();
   const { signal } = controller;
-  const element = el('div', { class: 'overview' });
-  const feed = new Feed({ lost: true }, signal);
-  /** @type {any[]} */
-  let seconds = [];
-  const draw = () => show(element, ...page(cluster, seconds, feed));
-  repeat(2000, signal, async () => {
-    try {
-      ({ seconds } = await get('v1/rates', {}, signal));
-    } catch {
-      // The verdict tells what is wrong, and the charts stand still.
+  const element = el('div', { class: 'page' });
+  let period = windows['5 min'];
+  const draw = () => {
+    if (!cluster.status) {
+      show(element, note('Loading…'));
+      return;
     }
-    draw();
-  });
+    const { level, title, text } = verdict(cluster);
+    show(element,
+      el('section', { class: `verdict ${level}` }, el('h1', {}, title), el('p', {}, text)),
+      warningList(metrics.value),
+      numbers(metrics.value, oldest.trouble ? undefined : oldest.value),
+      nodeTable(cluster, false),
+      el('div', { class: 'pair' }, contendedList(contended), oldestList(oldest)),
+      activity(metrics, period),
+      losses(feed));
+  };
+  /** @type {Polled<Metrics>} */
+  const metrics = new Polled(2500, signal,
+    () => get('v1/metrics', { window_ms: period }, signal), draw);
+  const oldest = new Polled(3000, signal, () => top({ count: rowsShown }, signal), draw);
+  const contended = new Polled(3000, signal,
+    () => top({ count: rowsShown, by: 'contention', desc: true, contended: true }, signal), draw);
+  const feed = new Feed({ lost: true }, signal);
   cluster.addEventListener('change', draw, { signal });
   feed.addEventListener('change', draw, { signal });
-  onAct(element, { lead: ({ id = '' }) => lead(cluster, id) });
+  onAct(element, {
+    period({ ms }) {
+      period = Number(ms);
+      metrics.refresh();
+    },
+  });
   draw();
   return { element, title: 'Overview', go() {}, stop: () => controller.abort() };
 }
 
-/**
- * @param {Cluster} cluster
- * @param {any[]} seconds
- * @param {Feed} feed
- */
-function page(cluster, seconds, feed) {
-  if (!cluster.status) {
-    return [el('p', { class: 'sum' }, 'Loading…')];
+/** @param {Metrics | undefined} metrics */
+function warningList(metrics) {
+  const all = warnings(metrics?.nodes ?? []);
+  const items = all.slice(0, rowsShown).map(({ level, text }) =>
+    el('li', { class: level }, text, ' ', el('a', { href: '#/nodes' }, 'Details')));
+  if (all.length > rowsShown) {
+    items.push(el('li', { class: 'warn' }, `${count(all.length - rowsShown)} more warnings. `,
+      el('a', { href: '#/nodes' }, 'Details')));
   }
-  const { level, title, text } = verdict(cluster);
-  return [
-    el('section', { class: `verdict ${level}`, 'data-key': 'verdict' },
-      el('h1', {}, title), el('p', {}, text)),
-    numbers(cluster.status),
-    rates(seconds),
-    el('section', { 'data-key': 'nodes' }, el('h2', {}, 'Nodes'), nodes(cluster)),
-    losses(feed),
+  return el('ul', { class: 'warnings', 'aria-label': 'Warnings' }, items);
+}
+
+/**
+ * @param {Metrics | undefined} metrics
+ * @param {TopPage | undefined} locks
+ */
+function numbers(metrics, locks) {
+  const nodes = metrics?.nodes ?? [];
+  const point = metrics?.points.findLast((one) => one.commits > 0 &&
+    one.end_unix_ms >= metrics.end_unix_ms - metrics.step_ms);
+  const disks = nodes.filter((node) => node.disk_total_bytes > 0);
+  const limited = nodes.length > 0 && nodes[0].max_state_memory_bytes > 0;
+  /** @type {[string, string | false | undefined, string][]} */
+  const all = [
+    ['Keys and locks', locks && count(locks.total), '#/locks'],
+    ['Waiters', locks && count(locks.queued), '#/locks?contended'],
+    ['Sessions', metrics && count(metrics.sessions), '#/sessions'],
+    ['Commit latency p99', point && latency(point.commit_p99_us), '#/nodes'],
+    [limited ? `Memory (${Math.round(100 * memoryUsage(nodes[0]))}% of limit)` : 'State memory',
+      nodes.length > 0 && bytes(nodes[0].state_memory_bytes), '#/nodes'],
+    ['Lowest free disk',
+      disks.length > 0 && bytes(Math.min(...disks.map((node) => node.disk_free_bytes))), '#/nodes'],
   ];
-}
-
-/** @param {any} status */
-function numbers(status) {
-  /** @type {[string, number, string][]} */
-  const all = [['Names taken', status.names, '#/locks'],
-    ['Waiting', status.waiters, '#/locks?queued'],
-    ['Sessions of clients and nodes', status.sessions, '#/sessions']];
-  return el('ul', { class: 'numbers', 'data-key': 'numbers' }, all.map(([what, n, href]) =>
-    el('li', {}, el('a', { href }, el('strong', {}, count(n)), ' ', el('span', {}, what)))));
-}
-
-/** @param {any[]} seconds */
-function rates(seconds) {
-  const at = now();
-  /** @param {string} field */
-  const of = (field) => seconds.map((second) => ({ at_ms: second.at_ms, count: second[field] }));
-  return el('section', { class: 'rates', 'data-key': 'rates', 'aria-label': 'Rates' },
-    chart('Locks taken', 'locks', of('grants'), at),
-    chart('Commands', 'commands', of('commands'), at),
-    chart('Began to wait', 'waits', of('queued'), at),
-    chart('Locks lost', 'losses', of('losses'), at, true));
-}
-
-/** @param {Cluster} cluster */
-function nodes(cluster) {
-  const newest = Math.max(...cluster.nodes.map((node) => node.commit_index));
-  const columns = ['Node', 'Role', 'State', 'Behind', 'Answers in', 'Up for', 'Version', 'Host',
-    ''];
-  return table('Nodes', columns, cluster.nodes.map((node) => ({
-    key: node.node_id,
-    class: node.answers ? (node.ready ? '' : 'warn') : 'bad',
-    cells: [
-      nodeLink(node),
-      node.leader ? el('strong', {}, 'leader') : node.voter ? 'follower' : 'no vote',
-      stateOf(node),
-      node.answers ? count(newest - node.applied_index) : '–',
-      node.self ? 'this node' : node.answers ? `${(node.round_trip_us / 1000).toFixed(1)} ms` : '–',
-      node.answers ? duration(node.uptime_ms) : '–',
-      node.answers ? plain(node.version) : '–',
-      plain([node.host, node.zone].filter(Boolean).join(', ') || '–'),
-      cluster.operator && node.answers && node.voter && !node.leader &&
-        el('button', { type: 'button', 'data-act': 'lead', 'data-id': node.node_id },
-          'Make leader'),
-    ],
-  })));
-}
-
-/** @param {import('../cluster.js').NodeHealth} node */
-function stateOf(node) {
-  if (!node.answers) {
-    return el('span', { class: 'state bad' }, 'does not answer',
-      el('small', {}, ` ${node.problem}`));
-  }
-  return node.ready ? el('span', { class: 'state good' }, 'ready')
-    : el('span', { class: 'state warn' }, 'cannot serve', el('small', {}, ` ${node.ready_reason}`));
+  return el('ul', { class: 'numbers' }, all.map(([label, value, href]) =>
+    el('li', {}, el('a', { href }, el('strong', {}, value || '–'), ' ', el('span', {}, label)))));
 }
 
 /**
- * A node's name, with the way to its own console.
- * @param {import('../cluster.js').NodeHealth} node
+ * A short list of locks, with a link to the full one.
+ * @param {string} title
+ * @param {string} href
+ * @param {Polled<TopPage>} source
+ * @param {string} empty
+ * @param {string[]} columns after the name
+ * @param {(row: import('../types.js').TopLock) => string[]} cells
  */
-export function nodeLink(node) {
-  const name = shortID(node.node_id);
-  const address = `${location.protocol}//${node.http_address}/`;
-  if (node.self || node.http_address === '' || !URL.canParse(address)) {
-    return el('span', { title: node.node_id }, name);
-  }
-  return el('a', { href: address, title: `the console at ${node.http_address}` }, name);
+function lockList(title, href, source, empty, columns, cells) {
+  const rows = source.value?.locks.map((row) =>
+    ({ key: row.name, cells: [lockLink(row.name), ...cells(row)] }));
+  return el('section', { class: 'top-locks' },
+    el('div', { class: 'title' }, el('h2', {}, title),
+      el('a', { href, 'aria-label': `Show all: ${title}` }, 'Show all')),
+    source.trouble ? el('p', { class: 'failure' }, source.trouble)
+      : rows?.length ? table(title, ['Name', ...columns], rows) : note(rows ? empty : 'Loading…'));
+}
+
+/** @param {Polled<TopPage>} source */
+const contendedList = (source) => lockList('Most contended', '#/locks?contended', source,
+  'No client has found a lock held in the last five minutes.',
+  ['Holder', 'Waiters', 'Conflicts'],
+  (row) => [holderText(row), count(row.queued), count(row.conflicts)]);
+
+/** @param {Polled<TopPage>} source */
+const oldestList = (source) => lockList('Held longest', '#/locks', source, 'No locks are held.',
+  ['Holder', 'Type', 'Held for'],
+  (row) => [holderText(row), kindText(row.kind, row.holder), heldFor(row)]);
+
+/**
+ * @param {string} title
+ * @param {'commands' | 'grants' | 'conflicts' | 'losses'} field
+ * @returns {import('../chart.js').Chart}
+ */
+const perSecond = (title, field) => ({
+  title, format: rate, unit: '/s', least: 1, bad: field === 'losses',
+  lines: [{ value: (point) => 1000 * point[field] / point.span_ms }],
+});
+
+/** @type {import('../chart.js').Chart[]} */
+const charts = [
+  {
+    title: 'Commit latency', format: latency, least: 1000,
+    lines: [
+      { label: 'p99', value: (point) => (point.commits > 0 ? point.commit_p99_us : NaN) },
+      { label: 'p50', value: (point) => (point.commits > 0 ? point.commit_p50_us : NaN) },
+    ],
+  },
+  perSecond('Locks acquired', 'grants'),
+  perSecond('Lock conflicts', 'conflicts'),
+  perSecond('Commands', 'commands'),
+  perSecond('Locks expired or lost', 'losses'),
+  {
+    title: 'State memory', format: bytes, least: 2048, binary: true,
+    lines: [{ value: (point) => point.state_memory_bytes }],
+  },
+];
+
+/**
+ * @param {Polled<Metrics>} metrics
+ * @param {number} period in milliseconds
+ */
+function activity({ value, trouble }, period) {
+  return el('section', {},
+    el('div', { class: 'title' }, el('h2', {}, 'Activity'),
+      el('div', { class: 'segments', role: 'group', 'aria-label': 'Period' },
+        Object.entries(windows).map(([label, ms]) => el('button', {
+          type: 'button', 'data-act': 'period', 'data-ms': ms, 'aria-pressed': `${ms === period}`,
+        }, label)))),
+    el('p', { class: 'failure' }, trouble),
+    value ? el('div', { class: 'charts' }, charts.map((spec) => chart(spec, value)))
+      : !trouble && note('Loading…'));
 }
 
 /** @param {Feed} feed */
 function losses(feed) {
-  const lost = feed.events.slice(0, lossesShown);
-  return el('section', { 'data-key': 'losses' },
-    el('h2', {}, 'Lost lately'),
-    lost.length === 0
-      ? el('p', { class: 'sum' }, 'No lock was taken from its holder, and none ran out.')
-      : el('div', { class: 'stream' }, el('ol', {}, lost.map(line))),
-    el('p', {}, el('a', { href: '#/events' }, 'All events')));
+  const title = 'Recently expired or force-unlocked';
+  return section('h2', title,
+    feed.events.length > 0 ? eventTable(title, feed.events.slice(0, rowsShown))
+      : note(feed.trouble || 'No lock has expired or been force-unlocked recently.'),
+    el('p', {}, el('a', { href: '#/events' }, 'Show all events')));
 }
-
-/**
- * @param {Cluster} cluster
- * @param {string} id
- */
-async function lead(cluster, id) {
-  await perform({
-    title: `Make ${shortID(id)} the leader?`,
-    text: 'Requests wait for the moment that this takes. Nothing is lost.',
-    button: 'Hand over',
-    run: async () => {
-      await post('v1/leadership/transfer', { to: id });
-      return `${shortID(id)} leads now.`;
-    },
-  });
-  cluster.look();
-}
-

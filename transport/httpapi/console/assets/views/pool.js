@@ -1,176 +1,214 @@
-// One pool: the ring of its partitions, and its workers.
+// One pool: each worker's share, the partitions that are moving, and the owner of a key.
 
-import { get, path } from '../api.js';
-import { heard, now } from '../clock.js';
-import { el } from '../dom.js';
-import { count, counted, duration, plain } from '../format.js';
-import { repeat } from '../repeat.js';
-import { colour, Ring } from '../ring.js';
-import { table } from '../table.js';
+import { explain, get, path, post } from '../api.js';
+import { perform } from '../act.js';
+import { bar } from '../chart.js';
+import { heard } from '../clock.js';
+import { el, onAct, show } from '../dom.js';
+import { count, counted, duration, percent, plain, rate, sentence } from '../format.js';
+import { elapsed, remaining } from '../holders.js';
+import { facts, note, section, table } from '../table.js';
 import { watched } from '../watched.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
+/** @typedef {import('../types.js').Pool} Pool */
+/** @typedef {import('../types.js').Worker} Worker */
+/** @typedef {{partition: number, owner: string, state: string}} Partition */
 
-const patience = 10_000; // how long to wait for a change of the table, in milliseconds
-const pause = 250; // at least, between two changes
+const partitionsListed = 12;
 
 /**
- * @param {Cluster} _cluster
+ * @param {Cluster} cluster
  * @param {string} name
  * @param {HTMLElement} into
  * @param {AbortSignal} signal
  */
-export function pool(_cluster, name, into, signal) {
-  const ring = new Ring();
-  const middle = el('p', { class: 'middle' });
-  const about = el('div', { class: 'about' });
-  into.append(el('div', { class: 'drawing' }, ring.element, middle), about);
-  const partitions = new Partitions(name, signal);
-  const colours = new Colours();
-  const seen = watched(about, signal, async () => {
+export function pool(cluster, name, into, signal) {
+  const body = el('div', { class: 'stack' });
+  into.append(body, keyLookup(name, signal));
+  const load = async () => {
+    /** @type {Pool} */
     const info = await get(path`pools/${name}`, {}, signal);
     heard(info.now_ms);
-    return info;
-  }, (info) => {
-    middle.replaceChildren(el('strong', {}, count(info.partitions)), ' partitions');
-    return page(info, colours);
+    /** @type {{changes?: Partition[] | null}} */
+    const { changes } = info.draining > 0 ? await get(path`pools/${name}/table`, {}, signal) : {};
+    return { info, draining: (changes ?? []).filter(({ state }) => state === 'draining') };
+  };
+  let filter = '';
+  const seen = watched(body, signal, load, ({ info, draining }) => [
+    el('div', {}, el('h2', { class: 'name' }, plain(info.name)), el('p', {}, summary(info))),
+    workers(cluster, info, filter),
+    info.draining + info.waiting > 0 && moving(info, draining),
+    hottest(info),
+  ]);
+  body.addEventListener('input', (event) => {
+    filter = /** @type {HTMLInputElement} */ (event.target).value.toLowerCase();
+    seen.draw();
   });
-  repeat(pause, signal, async () => {
-    if (await partitions.follow()) {
-      ring.show(partitions.cells, colours.of(partitions.workers),
-        `Who owns the partitions of ${plain(name)}; the table says the same`);
+  onAct(body, {
+    evict: async ({ worker = '' }) => {
+      await evict(name, worker);
       seen.again();
-    }
+    },
   });
-  about.addEventListener('pointerover', (event) => ring.choose(workerAt(event.target)));
-  about.addEventListener('pointerleave', () => ring.choose(''));
 }
 
-/** @param {EventTarget | null} target */
-const workerAt = (target) => (target instanceof Element
-  ? target.closest('tbody tr')?.getAttribute('data-key') ?? '' : '');
-
-/** Gives each worker a colour, which it keeps. */
-class Colours {
-  /** @type {Map<string, string>} */
-  all = new Map();
-
-  /** @param {string[]} workers */
-  of(workers) {
-    for (const worker of workers) {
-      if (!this.all.has(worker)) {
-        this.all.set(worker, colour(this.all.size));
-      }
-    }
-    return this.all;
-  }
-}
-
-/** Who owns each partition, kept up with what changes. */
-class Partitions {
-  /** @type {import('../ring.js').Cell[]} */
-  cells = [];
-  /** @type {string[]} */
-  workers = [];
-  version = 0;
-  incarnation = '';
-
-  /**
-   * @param {string} name
-   * @param {AbortSignal} signal
-   */
-  constructor(name, signal) {
-    this.name = name;
-    this.signal = signal;
-  }
-
-  /** Waits for a change, and reports whether there was one. */
-  async follow() {
-    try {
-      /** @type {Record<string, string | number>} */
-      const known = this.version > 0
-        ? { since: this.version, incarnation: this.incarnation, block_ms: patience } : {};
-      const change = await get(path`pools/${this.name}/table`, known, this.signal, 2 * patience);
-      const news = change.version !== this.version || change.incarnation !== this.incarnation;
-      this.take(change);
-      return news;
-    } catch {
-      this.version = 0; // the table is read whole next time; what is wrong is told beside it
-      await new Promise((resolve) => {
-        setTimeout(resolve, 1000);
-      });
-      return false;
-    }
-  }
-
-  /** @param {any} change */
-  take(change) {
-    if (!change.delta) {
-      this.cells = Array.from({ length: change.partitions }, () => ({ owner: '', state: 'free' }));
-    }
-    for (const { partition, owner, state } of change.changes ?? []) {
-      this.cells[partition] = { owner, state };
-    }
-    if (change.workers) {
-      this.workers = change.workers.map((/** @type {any} */ worker) => worker.worker).sort();
-    }
-    ({ version: this.version, incarnation: this.incarnation } = change);
-  }
-}
-
-/**
- * @param {any} info
- * @param {Colours} colours
- */
-function page(info, colours) {
-  colours.of(info.workers.map((/** @type {any} */ worker) => worker.worker).sort());
+/** @param {Pool} info */
+function summary(info) {
+  const moves = info.draining + info.waiting;
   return [
-    el('h2', { class: 'name' }, plain(info.name)),
-    el('p', { class: 'lead' }, summary(info)),
-    info.workers.length > 0 && table('Workers',
-      ['Worker', 'Owns', 'Should own', 'Hands over', 'State', 'Member for'],
-      info.workers.map((/** @type {any} */ worker) => ({
-        key: worker.worker,
-        class: worker.state === 'active' ? '' : 'warn',
-        cells: [
-          [swatch(colours.all.get(worker.worker) ?? ''), ' ',
-            el('a', { href: `#/sessions/${worker.session}` }, plain(worker.worker)),
-            worker.zone && el('small', {}, ` zone ${plain(worker.zone)}`)],
-          count(worker.owned), count(worker.target), worker.draining ? count(worker.draining) : '–',
-          state(worker), duration(Math.max(0, now() - worker.since_ms)),
-        ],
-      }))),
+    `${counted(info.workers_total, 'worker')} ${info.workers_total === 1 ? 'owns' : 'own'} ` +
+      `${count(info.owned)} of ${count(info.partitions)} partitions. `,
+    moves > 0 ? `${counted(moves, 'partition is', 'partitions are')} moving.`
+      : info.free === 0 && 'No partitions are moving.',
+    info.overdue > 0 && el('strong', { class: 'state bad' },
+      ` ${counted(info.overdue, 'handover has', 'handovers have')} taken longer than ` +
+      `${duration(info.drain_ms)}.`),
   ];
 }
 
-/** @param {string} fill */
-function swatch(fill) {
-  const element = el('span', { class: 'swatch' });
-  element.style.background = fill;
-  return element;
+/**
+ * @param {Cluster} cluster
+ * @param {Pool} info
+ * @param {string} filter in lower case
+ */
+function workers(cluster, info, filter) {
+  const loads = info.workers.some((worker) => worker.load !== undefined);
+  const scale = Math.max(1, ...info.workers.map(({ owned, target }) => Math.max(owned, target)));
+  const rows = info.workers.filter(({ worker, zone, address }) =>
+    `${worker}\n${zone}\n${address}`.toLowerCase().includes(filter)).map((worker) => ({
+    key: worker.worker,
+    class: worker.state === 'active' ? '' : 'warn',
+    values: [worker.worker, worker.zone, worker.owned, worker.target,
+      ...(loads ? [worker.load ?? 0] : []), worker.state, -worker.since_ms],
+    cells: [
+      [el('a', { href: `#/sessions/${worker.session}` }, plain(worker.worker)),
+        worker.address && el('small', {}, ` ${plain(worker.address)}`)],
+      plain(worker.zone || '–'), share(worker, info.partitions, scale), count(worker.target),
+      ...(loads ? [worker.load === undefined ? '–' : rate(worker.load)] : []),
+      stateOf(worker), elapsed(worker.since_ms),
+      cluster.operator && el('button', {
+        type: 'button', 'data-act': 'evict', 'data-worker': worker.worker,
+        'aria-label': `Evict ${plain(worker.worker)}`,
+      }, 'Evict…'),
+    ],
+  }));
+  const label = 'Filter by worker, zone or address';
+  return el('section', { class: 'workers' },
+    el('div', { class: 'title' }, el('h3', {}, 'Workers'),
+      el('input', { type: 'search', placeholder: label, 'aria-label': label, 'data-keep': true })),
+    rows.length === 0 ? note('No workers found.') : table('Workers',
+      ['Worker', 'Zone', 'Share', 'Target', ...(loads ? ['Load'] : []), 'State', 'Member for', ''],
+      rows),
+    rows.length > 0 && el('p', { class: 'legend' }, el('span', { class: 'key owned' }, 'Owned'),
+      el('span', { class: 'key warn' }, 'Handing over'),
+      el('span', { class: 'key target' }, 'Target')));
 }
 
-/** @param {any} worker */
-function state(worker) {
+/**
+ * @param {Worker} worker
+ * @param {number} partitions of the pool
+ * @param {number} scale the number of partitions that fills a bar
+ */
+function share({ owned, draining, target }, partitions, scale) {
+  const kept = (owned - draining) / scale;
+  return [`${count(owned)} (${percent(owned / partitions)})`,
+    bar([{ class: 'owned', to: kept }, { class: 'warn', from: kept, to: owned / scale }],
+      target / scale)];
+}
+
+/** @param {Worker} worker */
+function stateOf(worker) {
   if (worker.state === 'reserved') {
-    return `gone; its place is kept for ${duration(Math.max(0, worker.until_ms - now()))}`;
+    return ['Offline', el('small', {}, ` Its share is kept for ${remaining(worker.until_ms)}.`)];
   }
-  return worker.state;
+  return worker.state === 'active' ? 'Active' : 'Leaving';
 }
 
-/** @param {any} info */
-function summary(info) {
-  const moving = info.draining + info.waiting;
-  const owns = info.workers_total === 1 ? 'owns' : 'own';
-  const parts = [`${counted(info.workers_total, 'worker')} ${owns} ` +
-    `${count(info.owned)} of ${count(info.partitions)} partitions.`];
-  if (info.overdue > 0) {
-    parts.push(`${counted(info.overdue, 'hand-over')} ${info.overdue === 1 ? 'takes' : 'take'} ` +
-      `longer than ${duration(info.drain_ms)}: look at the workers that hand over.`);
-  } else if (moving > 0) {
-    parts.push(`${count(moving)} move to another worker.`);
-  } else if (info.free === 0) {
-    parts.push('Nothing moves.');
+/**
+ * @param {Pool} info
+ * @param {Partition[]} draining
+ */
+function moving(info, draining) {
+  const byOwner = Map.groupBy(draining, ({ owner }) => owner);
+  const rows = info.workers.filter((one) => one.owned !== one.target || one.draining > 0)
+    .map(({ worker, owned, target }) => {
+      const numbers = (byOwner.get(worker) ?? []).map(({ partition }) => partition);
+      const more = numbers.length - partitionsListed;
+      return {
+        key: worker,
+        cells: [plain(worker), owned === target ? 'None'
+          : `${owned > target ? 'Gives up' : 'Receives'} ${count(Math.abs(target - owned))}`,
+        el('span', { class: 'long-text' }, numbers.slice(0, partitionsListed).join(', ') || '–',
+          more > 0 && ` and ${count(more)} more`)],
+      };
+    });
+  return section('h3', 'Moving partitions',
+    note(`${count(info.draining)} being handed over now, ${count(info.waiting)} queued.`),
+    rows.length > 0 &&
+      table('Moving partitions', ['Worker', 'Net change', 'Partitions being handed over'], rows));
+}
+
+/** @param {Pool} info */
+function hottest({ hottest: partitions }) {
+  if (!partitions?.length) {
+    return false;
   }
-  return parts.join(' ');
+  const scale = Math.max(...partitions.map(({ load }) => load)) || 1;
+  return section('h3', 'Hottest partitions',
+    table('Hottest partitions', ['Partition', 'Worker', 'Load'],
+      partitions.map(({ partition, worker, load }) => ({
+        key: String(partition),
+        values: [partition, worker, load],
+        cells: [partition, plain(worker || '–'),
+          [rate(load), bar([{ class: 'owned', to: load / scale }])]],
+      }))));
+}
+
+/**
+ * @param {string} name of the pool
+ * @param {AbortSignal} signal
+ */
+function keyLookup(name, signal) {
+  const key = /** @type {HTMLInputElement} */ (el('input', {
+    required: true, placeholder: 'Key', 'aria-label': 'Key', autocomplete: 'off',
+    autocapitalize: 'none', spellcheck: 'false',
+  }));
+  const form = el('form', { class: 'lookup' }, key, el('button', { type: 'submit' }, 'Look up'));
+  const result = el('div', { class: 'result', role: 'status' });
+  form.addEventListener('submit', async (event) => {
+    event.preventDefault();
+    try {
+      const found = await get(path`pools/${name}/explain`, { key: key.value }, signal);
+      show(result, facts([['Partition', String(found.partition)],
+        ['Owner', plain(found.owner || 'None')], ['Address', plain(found.address)],
+        ['Fencing token', found.token],
+        ['Moving to', found.target !== found.owner && plain(found.target)]]),
+      note(sentence(plain(found.text))));
+    } catch (error) {
+      show(result, el('p', { class: 'failure' }, explain(error)));
+    }
+  });
+  return section('h3', 'Find the owner of a key', form, result);
+}
+
+/**
+ * @param {string} name of the pool
+ * @param {string} worker
+ */
+function evict(name, worker) {
+  return perform({
+    title: `Evict ${plain(worker)} from ${plain(name)}?`,
+    text: 'The worker drains its partitions, hands them over to the others, and leaves the pool.',
+    reason: true,
+    now: {
+      label: 'Do not wait for the worker to drain.',
+      text: 'It may still be working, so only fencing tokens protect your data.',
+    },
+    button: 'Evict worker',
+    run: async ({ reason, now }) => {
+      const answer = await post(path`pools/${name}/evict`, { worker, reason, now });
+      return `Evicting ${plain(worker)}, which had ${counted(answer.partitions, 'partition')}.`;
+    },
+  });
 }

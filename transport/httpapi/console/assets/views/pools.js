@@ -13,7 +13,7 @@ export function pools(cluster) {
   const controller = new AbortController();
   const menu = el('div', { class: 'menu' });
   const detail = el('section', { class: 'pool', 'aria-label': 'Pool' });
-  const element = el('div', { class: 'pools' }, el('h1', {}, 'Pools'), menu, detail);
+  const element = el('div', { class: 'page' }, el('h1', {}, 'Pools'), menu, detail);
   let shown = new AbortController();
   let chosen = '';
   let drawn = '';
@@ -25,7 +25,7 @@ export function pools(cluster) {
     shown.abort();
     shown = new AbortController();
     drawn = name;
-    const body = el('div');
+    const body = el('div', { class: 'stack' });
     detail.replaceChildren(body);
     if (name !== '') {
       pool(cluster, name, body, shown.signal);
@@ -60,8 +60,8 @@ export function pools(cluster) {
  */
 function choices(all, chosen) {
   if (all.length === 0) {
-    return el('p', { class: 'sum' }, 'There is no pool. Workers that share keys make one: ' +
-      'coordd pool create NAME.');
+    return el('p', { class: 'sum' }, 'There are no pools. To create one, run ',
+      el('code', {}, 'coordd pool create NAME'), '.');
   }
   return el('ul', { class: 'choices' }, all.sort((a, b) => (a.name < b.name ? -1 : 1)).map((one) =>
     el('li', { 'data-key': one.name }, el('a', {

@@ -1,14 +1,34 @@
-// One session: what it holds and waits for, and ending it.
+// One session: its client, its locks and its pools.
 
 import { get, path, post, Refusal } from '../api.js';
 import { perform } from '../act.js';
-import { heard, now } from '../clock.js';
+import { heard } from '../clock.js';
 import { el, onAct } from '../dom.js';
 import { count, duration, plain } from '../format.js';
-import { facts, table } from '../table.js';
+import { elapsed, lockLink, originFacts, remaining } from '../holders.js';
+import { facts, note, section, table } from '../table.js';
 import { watched } from '../watched.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
+/** @typedef {import('../types.js').Worker & {pool: string}} Membership */
+
+const maxPools = 32; // each costs a request
+
+/**
+ * Returns the workers of all pools. A pool that cannot be read is left out, so that a user without
+ * access to pools can still list sessions.
+ * @param {AbortSignal} signal
+ * @returns {Promise<Membership[]>}
+ */
+export async function memberships(signal) {
+  /** @type {{pools: {name: string}[]}} */
+  const { pools } = await get('v1/pools', {}, signal).catch(() => ({ pools: [] }));
+  /** @type {PromiseSettledResult<import('../types.js').Pool>[]} */
+  const results = await Promise.allSettled(
+    pools.slice(0, maxPools).map(async ({ name }) => get(path`pools/${name}`, {}, signal)));
+  return results.flatMap((result) => (result.status === 'rejected' ? []
+    : result.value.workers.map((worker) => ({ ...worker, pool: result.value.name }))));
+}
 
 /**
  * @param {Cluster} cluster
@@ -17,21 +37,21 @@ import { watched } from '../watched.js';
  * @param {AbortSignal} signal
  */
 export function session(cluster, id, into, signal) {
-  const look = async () => {
+  const load = async () => {
     try {
-      const info = await get(path`sessions/${id}`, {}, signal);
+      const info = await get(path`sessions/${id}`, { origins: true }, signal);
       heard(info.now_ms);
-      return info;
+      return { info, pools: (await memberships(signal)).filter((one) => one.session === id) };
     } catch (error) {
       if (error instanceof Refusal && error.code === 'no_session') {
-        return { over: true };
+        return { info: null, pools: [] };
       }
       throw error;
     }
   };
-  const seen = watched(into, signal, look, (info) => (info.over
-    ? [el('h2', {}, `Session ${plain(id)}`), el('p', { class: 'lead' }, 'It is over.')]
-    : page(cluster, info)));
+  const seen = watched(into, signal, load, ({ info, pools }) => (info ? page(cluster, info, pools)
+    : [el('h2', {}, `Session ${plain(id)}`),
+      el('p', { class: 'lead' }, 'This session has ended.')]));
   onAct(into, {
     end: async ({ name = '' }) => {
       await end(id, name);
@@ -43,48 +63,52 @@ export function session(cluster, id, into, signal) {
 /**
  * @param {Cluster} cluster
  * @param {any} info
+ * @param {Membership[]} pools
  */
-function page(cluster, info) {
-  const name = plain(info.client) || `Session ${info.session}`;
-  const left = duration(Math.max(0, info.deadline_ms - now()));
+function page(cluster, info, pools) {
+  const name = plain(info.client || info.origin?.name || `Session ${info.session}`);
+  const left = remaining(info.deadline_ms);
   return [
     el('h2', { class: 'name' }, name),
     el('p', { class: 'lead' }, info.killed
-      ? `An operator has ended it: “${plain(info.killed)}”. What it holds ends within ${left}.`
-      : `It ends in ${left} unless its client renews it.`),
-    !info.killed && el('p', {}, el('button', { type: 'button', class: 'danger', 'data-act': 'end',
-      'data-name': name, disabled: !cluster.operator }, 'End session…'),
-    !cluster.operator && el('small', {}, ' for operators')),
-    facts([['Session', info.session], ['Time to live', duration(info.ttl_ms)],
-      ['Losses not confirmed', count(info.losses_total)],
-      ...(info.meta ? [/** @type {[string, string]} */ (['Says', plain(info.meta)])] : [])]),
-    el('section', { 'data-key': 'holds' }, el('h3', {}, 'Holds'), held(info)),
-    info.waits.length > 0 && el('section', { 'data-key': 'waits' }, el('h3', {}, 'Waits for'),
-      table('Waits', ['Name', 'Place', 'Gives up in'],
+      ? `An operator ended this session: “${plain(info.killed)}”. Its locks expire in ${left}.`
+      : `Expires in ${left} unless its client renews it.`),
+    facts([['Session', info.session], ['TTL', duration(info.ttl_ms)], ...originFacts(info.origin),
+      ['Unacknowledged lost locks', info.losses_total > 0 && count(info.losses_total)],
+      ['Metadata', plain(info.meta)]]),
+    section('h3', 'Locks', held(info), info.holds_total > info.holds.length &&
+      note(`${count(info.holds_total - info.holds.length)} more not shown.`)),
+    info.waits.length > 0 && section('h3', 'Waiting for',
+      table('Waiting for', ['Name', 'Position', 'Times out in'],
         info.waits.map((/** @type {any} */ wait) => ({
-          key: wait.waiter,
-          cells: [lockLink(wait.name), count(wait.queued),
-            duration(Math.max(0, wait.deadline_ms - now()))],
+          key: `${wait.waiter} ${wait.name}`,
+          cells: [lockLink(wait.name), count(wait.queued), remaining(wait.deadline_ms)],
         })))),
+    pools.length > 0 && section('h3', 'Pools', table('Pools', ['Pool', 'Worker', 'Partitions'],
+      pools.map(({ pool, worker, owned }) => ({
+        key: `${pool} ${worker}`,
+        cells: [el('a', { href: `#/pools/${encodeURIComponent(pool)}` }, plain(pool)),
+          plain(worker), count(owned)],
+      })))),
+    !info.killed && el('p', { 'data-key': 'end' }, el('button', {
+      type: 'button', class: 'danger', 'data-act': 'end', 'data-name': name,
+      disabled: !cluster.operator,
+    }, 'End session…'), !cluster.operator && el('small', {}, ' Only operators can do this.')),
   ];
 }
 
 /** @param {any} info */
 function held(info) {
   if (info.holds.length === 0) {
-    return el('p', { class: 'sum' }, 'It holds no lock.');
+    return note('This session holds no locks.');
   }
-  const hidden = info.holds_total - info.holds.length;
-  return el('div', {}, table('Holds', ['Name', 'Token', 'Held for', 'Owner'],
+  return table('Locks held', ['Name', 'Held for', 'Token', 'Owner'],
     info.holds.map((/** @type {any} */ hold) => ({
       key: `${hold.waiter} ${hold.name}`,
-      cells: [lockLink(hold.name), hold.token, duration(Math.max(0, now() - hold.since_ms)),
-        plain(hold.owner) || '–'],
-    }))), hidden > 0 && el('p', { class: 'sum' }, `and ${count(hidden)} more`));
+      values: [hold.name, -hold.since_ms],
+      cells: [lockLink(hold.name), elapsed(hold.since_ms), hold.token, plain(hold.owner)],
+    })));
 }
-
-/** @param {string} name */
-const lockLink = (name) => el('a', { href: `#/locks/${encodeURIComponent(name)}` }, plain(name));
 
 /**
  * @param {string} id
@@ -93,19 +117,18 @@ const lockLink = (name) => el('a', { href: `#/locks/${encodeURIComponent(name)}`
 function end(id, name) {
   return perform({
     title: `End the session of ${name}?`,
-    text: 'It can renew nothing any more. All its locks end when its time is over, so that its ' +
-      'client has stopped by then.',
+    text: 'The session can no longer be renewed. Its locks are released when its TTL expires, ' +
+      'which gives its client time to stop.',
     reason: true,
     now: {
-      label: 'End its locks at once.',
-      text: 'Its client may still work then. Only fencing tokens protect.',
+      label: 'Release its locks immediately.',
+      text: 'Its client may still be working, so only fencing tokens protect your data.',
     },
     button: 'End session',
-    run: async ({ reason, now: atOnce }) => {
-      const answer = await post(path`sessions/${id}/kill`, { reason, now: atOnce });
+    run: async ({ reason, now: immediately }) => {
+      const answer = await post(path`sessions/${id}/kill`, { reason, now: immediately });
       const rest = answer.at_ms - answer.now_ms;
-      return `The session of ${name} ends` + (rest > 0 ? ` within ${duration(rest)}.` : ' now.');
+      return `The session of ${name} ${rest > 0 ? `ends within ${duration(rest)}` : 'has ended'}.`;
     },
   });
 }
-

@@ -1,0 +1,153 @@
+// The parts of the HTTP API's responses that the console uses. /openapi.json describes them fully.
+
+/**
+ * @typedef {object} Origin the connection through which a lock was taken
+ * @property {string} name
+ * @property {string} library
+ * @property {string} user
+ * @property {string} address
+ * @property {string} node_id
+ * @property {boolean} renewed
+ */
+
+/**
+ * @typedef {object} TopLock a row of /v1/top
+ * @property {string} name
+ * @property {string} kind
+ * @property {string} token
+ * @property {number} since_ms
+ * @property {number} deadline_ms
+ * @property {number} queued
+ * @property {number} conflicts
+ * @property {number} holders_total
+ * @property {string} holder
+ * @property {string} session
+ * @property {Origin} [origin]
+ */
+
+/**
+ * @typedef {object} TopPage
+ * @property {string} cursor
+ * @property {number} now_ms
+ * @property {number} total
+ * @property {number} queued
+ * @property {TopLock[]} locks
+ */
+
+/**
+ * @typedef {object} Party a holder or waiter of a native lock
+ * @property {string} waiter
+ * @property {string} session
+ * @property {string} client
+ * @property {string} owner
+ * @property {string} meta
+ * @property {number} since_ms
+ * @property {number} deadline_ms
+ * @property {number} queued
+ * @property {Origin} [origin]
+ */
+
+/**
+ * @typedef {object} Lock from /v1/locks/{name}/inspect
+ * @property {string} state
+ * @property {string} mode
+ * @property {string} type
+ * @property {string} token
+ * @property {string} value
+ * @property {string} reserved
+ * @property {number} now_ms
+ * @property {number} since_ms
+ * @property {number} deadline_ms
+ * @property {number} limit
+ * @property {number} used
+ * @property {number} queued
+ * @property {number} holders_total
+ * @property {number} members_total
+ * @property {Party[]} holders
+ * @property {Party[]} waiters
+ * @property {{member: string, value: string, origin?: Origin}[]} members
+ * @property {string[]} missing_nodes
+ * @property {Origin} [origin]
+ */
+
+/**
+ * @typedef {object} Session a row of /v1/sessions
+ * @property {string} session
+ * @property {string} client
+ * @property {number} ttl_ms
+ * @property {number} deadline_ms
+ * @property {number} holds_total
+ * @property {number} waits_total
+ * @property {Origin} [origin]
+ */
+
+/**
+ * @typedef {object} Worker
+ * @property {string} worker
+ * @property {string} session
+ * @property {string} zone
+ * @property {string} address
+ * @property {string} state
+ * @property {number} owned
+ * @property {number} draining
+ * @property {number} target
+ * @property {number} since_ms
+ * @property {number} until_ms
+ * @property {number} [load]
+ */
+
+/**
+ * @typedef {object} Pool from /v1/pools/{name}
+ * @property {string} name
+ * @property {number} now_ms
+ * @property {number} partitions
+ * @property {number} owned
+ * @property {number} draining
+ * @property {number} waiting
+ * @property {number} overdue
+ * @property {number} free
+ * @property {number} drain_ms
+ * @property {number} workers_total
+ * @property {Worker[]} workers
+ * @property {{partition: number, worker: string, load: number}[]} [hottest]
+ */
+
+/**
+ * @typedef {object} Resources one node's use of its machine
+ * @property {string} node_id
+ * @property {number} state_memory_bytes
+ * @property {number} max_state_memory_bytes
+ * @property {number} process_memory_bytes
+ * @property {number} disk_free_bytes
+ * @property {number} disk_total_bytes
+ * @property {number} disk_sync_p99_us
+ * @property {number} connections
+ * @property {{flag: string, expires_unix_ms: number}[]} certificates
+ * @property {{user: string, resource: string, used: number, limit: number}[]} quotas
+ */
+
+/**
+ * @typedef {object} Point
+ * @property {number} end_unix_ms
+ * @property {number} span_ms
+ * @property {number} commands
+ * @property {number} grants
+ * @property {number} queued
+ * @property {number} losses
+ * @property {number} conflicts
+ * @property {number} commits
+ * @property {number} commit_p50_us
+ * @property {number} commit_p99_us
+ * @property {number} state_memory_bytes
+ */
+
+/**
+ * @typedef {object} Metrics from /v1/metrics
+ * @property {number} step_ms
+ * @property {number} end_unix_ms
+ * @property {number} sessions
+ * @property {Resources[]} nodes
+ * @property {Point[]} points
+ */
+
+export {};
