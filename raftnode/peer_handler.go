@@ -55,6 +55,8 @@ func (h *peerHandler) ForwardInParts(
 		respond(h.node.answerQuestion(payload[1:]))
 	case classCutOff:
 		respond(h.node.cutOffAnswer(peer.NodeID(payload[1:])))
+	case classInspection:
+		h.node.serveInspection(payload[1:], respond)
 	case classPast:
 		respond(h.node.pastAnswer(from))
 	default:

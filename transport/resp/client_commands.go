@@ -103,6 +103,7 @@ func (c *connection) clientSetName(argv [][]byte) {
 		return
 	}
 	c.setName(argv[2])
+	c.publishClient()
 	c.reply(command.OK())
 }
 
@@ -134,6 +135,7 @@ func (c *connection) clientSetInfo(argv [][]byte) {
 		c.about.libraryVersion = string(argv[3])
 	}
 	c.about.mu.Unlock()
+	c.publishClient()
 	c.reply(command.OK())
 }
 

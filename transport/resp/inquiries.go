@@ -23,6 +23,12 @@ func inquiryRows() []*row {
 			"they acknowledge or their deadlines pass. With NOW it does not wait, and only fencing "+
 			"tokens protect the data.")
 	force.flags, force.categories = "admin write noscript", "@admin @write @slow @dangerous"
+	top := reads("lock.top", -1, false,
+		"[BY since|deadline|name|kind|queued|conflicts|contention] [DESC] [KIND kind] [CONTENDED] "+
+			"[MATCH glob] [CURSOR cursor] [COUNT n]",
+		"Lists locks and Redis keys in a chosen order, by default those held longest first. It "+
+			"visits all names.")
+	top.categories = "@read @slow"
 	return []*row{
 		check, force,
 		reads("lock.info", 2, true, "name",
@@ -30,6 +36,10 @@ func inquiryRows() []*row {
 		reads("lock.list", -1, false,
 			"[CURSOR cursor] [COUNT n] [MATCH glob] [ALL]",
 			"Lists the native locks that are held, reserved or waited for. ALL includes Redis keys."),
+		reads("lock.inspect", 2, true, "name",
+			"Returns LOCK.INFO with the content of a Redis key, and the client, user and address of "+
+				"each holder and waiter."),
+		top,
 		reads("lock.history", -2, true,
 			"name [COUNT n]",
 			"Lists the previous holders of a lock, with their tokens, wait and hold times, and why "+

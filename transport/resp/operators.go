@@ -42,6 +42,11 @@ func operatorRows() []*row {
 			summary: "Returns the status of this node and its cluster as JSON."},
 		inquiry("coordd.nodes", "Returns the status of every member. It works without a leader."),
 		inquiry("coordd.rates", "Returns activity counts for each of the last 300 seconds."),
+		nativeRow(row{
+			name: "coordd.metrics", arity: -1, flags: "loading noscript stale", categories: "@slow",
+			group: group, usage: "[WINDOW ms]",
+			summary: "Returns the resources of every member, and rates and commit latency over time.",
+		}),
 		inquiry("coordd.whoami", "Returns the user of this connection and its permissions."),
 		member,
 		{

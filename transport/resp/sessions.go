@@ -25,9 +25,10 @@ func sessionRows() []*row {
 				"acknowledged. A connection that sends this command can wait for locks only with ASYNC."),
 		one("close", 3, writes, "id secret", "Closes a session and releases all its locks."),
 		one("list", -1, reads,
-			"[CURSOR cursor] [COUNT n] [MATCH glob] [ALL]",
-			"Lists the sessions whose client names match a pattern. ALL includes the sessions of nodes."),
-		one("info", 2, reads, "id", "Returns the locks that a session holds and waits for."),
+			"[CURSOR cursor] [COUNT n] [MATCH glob] [ALL] [ORIGINS]",
+			"Lists the sessions whose client names match a pattern. ALL includes the sessions of nodes, "+
+				"and ORIGINS adds the user and address of each."),
+		one("info", -2, reads, "id [ORIGINS]", "Returns the locks that a session holds and waits for."),
 		one("kill", -4, administers,
 			"id REASON text [NOW]",
 			"Stops a session from being renewed, so that it expires at its deadline; for operators. "+

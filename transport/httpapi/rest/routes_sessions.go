@@ -84,10 +84,11 @@ var sessionRoutes = []*route{
 		fields: []field{fCursor, fCount,
 			{name: "match", in: inQuery, option: "MATCH", about: "glob pattern for client names"},
 			{name: "all", in: inQuery, kind: flag, option: "ALL",
-				about: "include the sessions of nodes"}},
+				about: "include the sessions of nodes"},
+			fOrigins},
 		answer: answer{status: http.StatusOK, shape: sessionListShape, says: "a page of sessions"}},
 	{method: http.MethodGet, pattern: "/v1/sessions/{id}", id: "getSession", command: "SESSION.INFO", group: "sessions",
-		summary: "Returns the locks that a session holds and waits for.", fields: []field{fID},
+		summary: "Returns the locks that a session holds and waits for.", fields: []field{fID, fOrigins},
 		answer: answer{status: http.StatusOK, shape: sessionInfoShape, says: "the session"}},
 	{
 		method: http.MethodPost, pattern: "/v1/sessions/{id}/renew",

@@ -15,7 +15,8 @@ func groupServeFlags(set *options.Set) {
 	set.Group("TLS and encryption",
 		"tls-cert FILE", "tls-key FILE", "tls-client-ca FILE",
 		"peer-tls-cert FILE", "peer-tls-key FILE", "peer-tls-ca FILE", "gossip-key")
-	set.Group("Redis compatibility", "same-owner", "redlock-endpoints")
+	set.Group("Redis compatibility",
+		"same-owner", "redlock-endpoints", "redis-replica-role", "allow-flush")
 	set.Group("Memory limits", "max-state-memory", "max-state-bytes BYTES")
 	set.Group("Raft and storage",
 		"election-timeout", "log-store", "snapshot-entries", "trailing-entries")
