@@ -235,7 +235,9 @@ func goldenOps(t *testing.T) []command.Op {
 	return append(ops, owned, again, goldenRecords(), command.Confined{
 		Op: script, Names: []string{"other:"}, Channels: []string{""}, Commands: []string{"get", "del"},
 	}, command.Confined{Op: script, Names: []string{"golden:"}, AnyCommand: true, Full: true},
-		goldenRange(),
+		goldenRange(), goldenUsers(0), goldenUsers(0), goldenUsers(1),
+		command.GlobConfined{Op: script, Names: []string{"*{other}"}, AnyCommand: true},
+		command.GlobConfined{Op: script, Names: []string{"g?lden:*"}, AnyCommand: true},
 		command.Restricted{Op: setNX("golden:refused", "v", 9000), Full: true, Overfull: true},
 		command.Restricted{Op: command.Delete{Names: []command.Name{owned.Name}}, ReleasesOnly: true})
 }

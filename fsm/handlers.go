@@ -58,6 +58,8 @@ func registerScripts() {
 	reads((*view).runScript, oneRow).upfrontFixed(scriptRows).unboundedIf(always)
 	writes((*effects).runConfined)
 	reads((*view).runConfined, oneRow).upfrontFixed(scriptRows).unboundedIf(always)
+	writes((*effects).runGlobConfined)
+	reads((*view).runGlobConfined, oneRow).upfrontFixed(scriptRows).unboundedIf(always)
 	writes(func(e *effects, op command.ScriptLoad) command.Reply { return e.m.state.loadScript(op) })
 	writes(func(e *effects, _ command.ScriptFlush) command.Reply { return e.m.state.flushScripts() })
 	reads(func(v *view, op command.ScriptSource) command.Reply { return v.s.scriptSource(op) }, oneRow)
@@ -73,6 +75,7 @@ func registerHousekeeping() {
 	writes(func(e *effects, op command.Identity) command.Reply { return e.m.state.setIdentity(op) })
 	writes((*effects).setSetting)
 	writes((*effects).raiseVersion)
+	writes((*effects).changeUsers)
 }
 
 func registerSessionsAndHolds() {

@@ -12,7 +12,7 @@ func TestEveryKindHasAHandler(t *testing.T) {
 	for _, op := range goldenOps(t) {
 		writes, reads := handlerOf(op).write != nil, handlerOf(op).read != nil
 		switch op.(type) {
-		case command.Transaction, command.Script, command.Confined:
+		case command.Transaction, command.Script, command.Confined, command.GlobConfined:
 			if !writes || !reads {
 				t.Errorf("%s lacks a handler: writes %t, reads %t", op.Kind().Word(), writes, reads)
 			}

@@ -31,6 +31,8 @@ func (s *state) beyondLimits(op command.Op) *command.Reply {
 			tooMany("watched names", len(op.Watches), s.maxElements()))
 	case command.MemberRandom:
 		return tooMany("members in one answer", int(-op.Count), command.MaxScanCount)
+	case command.GlobConfined:
+		return s.beyondLimits(command.Confined(op))
 	case command.Confined:
 		texts := len(op.Names) + len(op.Channels) + len(op.Commands)
 		return firstProblem(s.beyondLimits(op.Op),

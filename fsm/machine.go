@@ -43,6 +43,8 @@ type Applied struct {
 	Events      []Event
 	Long        []int // places of the commands that did the work of 64 plain ones, or more
 	Fatal       error // the node must stop, with this sentence: going on would make its state another one
+
+	UsersChanged bool // see Machine.Users
 }
 
 // entryContext is what lasts for one entry.
@@ -62,6 +64,8 @@ type entryContext struct {
 	swept    int     // places in queues that were given up before its first command
 	crowded  nameKey // the name that was last found with too many ended holds for one entry
 	memory   Usage   // of the state before the entry
+
+	usersChanged bool
 
 	reusable bool // whoever got the events is done with them
 }
@@ -85,7 +89,7 @@ func (c *entryContext) reset() {
 	} else {
 		c.events = make([]Event, 0, len(c.events))
 	}
-	c.reusable, c.fatal = false, nil
+	c.reusable, c.fatal, c.usersChanged = false, nil, false
 	c.crowded, c.long, c.longWork, c.told, c.swept = nameKey{}, nil, 0, 0, 0
 }
 
@@ -155,7 +159,7 @@ func (m *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	if applied.TermMatched {
 		applied.Fatal = m.run(entry, applied.Replies)
 		applied.Events, applied.grants = m.entry.events, slices.Clone(m.entry.grants)
-		applied.Long = m.entry.long
+		applied.Long, applied.UsersChanged = m.entry.long, m.entry.usersChanged
 		m.gone.notice(applied.Events)
 	} else {
 		m.entry.events = nil // those of the entry before may still be in use

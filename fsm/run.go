@@ -129,6 +129,8 @@ func (m *Machine) execute(e *effects, op command.Op) command.Reply {
 			return e.runScript(op)
 		case command.Confined:
 			return e.runConfined(op)
+		case command.GlobConfined:
+			return e.runGlobConfined(op)
 		}
 		if e.m.state.atLeast(versions.BoundedWork) {
 			if problem := e.work.charge(e.m.state, op); problem != nil {

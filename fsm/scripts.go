@@ -59,7 +59,7 @@ type scriptCaller struct {
 	redissyntax.Scripting // has Lacks, which makes this a script.Lacking
 
 	run    func(command.Op) command.Reply
-	within *command.Confined // nil: it may do everything
+	within *confinement // nil: it may do everything
 	work   *work
 	meter  *meter
 }
@@ -86,7 +86,7 @@ func (c *scriptCaller) Call(argv [][]byte) command.Reply {
 		return reply
 	}
 	if c.within != nil {
-		if refusal := checkAccess(c.within, op); refusal != nil {
+		if refusal := checkAccess(c.within, op, c.meter); refusal != nil {
 			return *refusal
 		}
 	}
@@ -98,7 +98,7 @@ func (c *scriptCaller) Call(argv [][]byte) command.Reply {
 // nothing: the script was written for a server that would have gone on.
 func (e *effects) runScript(op command.Script) command.Reply { return e.runWithin(op, nil) }
 
-func (e *effects) runWithin(op command.Script, within *command.Confined) command.Reply {
+func (e *effects) runWithin(op command.Script, within *confinement) command.Reply {
 	program, err := e.m.programs.decode(op.Program)
 	if err != nil {
 		var unknown *script.UnknownVersionError
@@ -141,7 +141,7 @@ func (e *effects) runWithin(op command.Script, within *command.Confined) command
 // runScript runs a script that only reads, outside the log.
 func (v *view) runScript(op command.Script) command.Reply { return v.runWithin(op, nil) }
 
-func (v *view) runWithin(op command.Script, within *command.Confined) command.Reply {
+func (v *view) runWithin(op command.Script, within *confinement) command.Reply {
 	program, err := v.programs.decode(op.Program)
 	if err != nil {
 		return badProgram(err)

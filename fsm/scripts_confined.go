@@ -8,13 +8,46 @@ import (
 	"github.com/coordd/coordd/fsm/redissyntax"
 )
 
+// confinement is the permissions of a script's user.
+type confinement struct {
+	command.Confined
+	globs bool // Names and Channels are patterns instead of prefixes
+}
+
 // runConfined runs a script with the permissions of a restricted user.
 func (e *effects) runConfined(op command.Confined) command.Reply {
-	return e.runWithin(op.Op.(command.Script), &op)
+	return e.runWithin(op.Op.(command.Script), &confinement{Confined: op})
 }
 
 func (v *view) runConfined(op command.Confined) command.Reply {
-	return v.runWithin(op.Op.(command.Script), &op)
+	return v.runWithin(op.Op.(command.Script), &confinement{Confined: op})
+}
+
+func (e *effects) runGlobConfined(op command.GlobConfined) command.Reply {
+	return e.runWithin(op.Op.(command.Script), &confinement{command.Confined(op), true})
+}
+
+func (v *view) runGlobConfined(op command.GlobConfined) command.Reply {
+	return v.runWithin(op.Op.(command.Script), &confinement{command.Confined(op), true})
+}
+
+// allows reports whether one of the prefixes or patterns matches text. Patterns cost effort.
+func (c *confinement) allows(allowed []string, text string, m *meter) bool {
+	if !c.globs {
+		return StartsWithAny(text, allowed)
+	}
+	return slices.ContainsFunc(allowed, func(pattern string) bool {
+		matches, steps := globSteps(pattern, text)
+		m.count(effort(steps) * effortOfMatching)
+		return matches
+	})
+}
+
+func (c *confinement) allowsAllNames() bool {
+	if c.globs {
+		return slices.Contains(c.Names, "*")
+	}
+	return slices.Contains(c.Names, "")
 }
 
 // forbidden returns Redis' error for a call that the script's user is not permitted to make.
@@ -25,16 +58,16 @@ func forbidden(what string) command.Reply {
 
 // mayCall reports whether a script may call a command. It allows unknown commands, which fail with
 // their own error.
-func mayCall(within *command.Confined, name []byte) bool {
+func mayCall(within *confinement, name []byte) bool {
 	known := redissyntax.Lookup(name)
 	return within.AnyCommand || known == nil || slices.Contains(within.Commands, known.Name)
 }
 
 // checkAccess returns an error reply if op uses names or channels that the script may not use. An
 // op that lists all names requires access to all names.
-func checkAccess(within *command.Confined, op command.Op) *command.Reply {
+func checkAccess(within *confinement, op command.Op, m *meter) *command.Reply {
 	if publish, is := op.(command.Publish); is {
-		if !StartsWithAny(publish.Channel, within.Channels) {
+		if !within.allows(within.Channels, publish.Channel, m) {
 			refusal := forbidden("access a channel")
 			return &refusal
 		}
@@ -42,9 +75,9 @@ func checkAccess(within *command.Confined, op command.Op) *command.Reply {
 	}
 	names, listed := command.NamesOf(op)
 	_, counts := op.(command.DatabaseSize)
-	allowed := listed || counts || slices.Contains(within.Names, "")
+	allowed := listed || counts || within.allowsAllNames()
 	for _, name := range names {
-		allowed = allowed && StartsWithAny(underlying(name).Key, within.Names)
+		allowed = allowed && within.allows(within.Names, underlying(name).Key, m)
 	}
 	if allowed {
 		return nil
@@ -63,7 +96,7 @@ func StartsWithAny(text string, prefixes []string) bool {
 // confinedCaller returns the function that runs a script's calls. In a full state, the first call
 // that changes something must not add a name or an element. Later calls may, as in Redis; otherwise
 // an unlock script could not write its completion marker.
-func (e *effects) confinedCaller(within *command.Confined) func(command.Op) command.Reply {
+func (e *effects) confinedCaller(within *confinement) func(command.Op) command.Reply {
 	if within == nil || !within.Full {
 		return func(called command.Op) command.Reply { return e.m.execute(e, called) }
 	}

@@ -40,6 +40,7 @@ func (m *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
 	e := next.begin(command.Position{Index: index}, command.Request{})
 	copyRows(s.versions, old.versions)
 	copyRows(s.settings, old.settings)
+	copyRows(s.users, old.users)
 	copyRows(s.scripts, old.scripts)
 	copyRows(s.scriptAges, old.scriptAges)
 	old.names.all(func(key nameKey, record nameRecord) bool {

@@ -210,7 +210,7 @@ func (c *coder) inner(op *Op, allowed func(Kind) bool) {
 // Nestable reports whether ops of the kind may stand inside a transaction.
 func Nestable(kind Kind) bool {
 	return kind >= KindSet && kind < KindTransaction ||
-		kind >= KindScript && kind <= KindConfined ||
+		kind >= KindScript && kind <= KindConfined || kind == KindGlobConfined ||
 		kind >= KindCollectionSize && kind <= lastRedisKind
 }
 

@@ -30,6 +30,11 @@ func samples() []Op {
 			Script{[]byte("program"), 3, [][]byte{[]byte("k")}, nil, true},
 			[]string{"a:", "b:"}, []string{"c:"}, []string{"get", "set"}, true, true,
 		},
+		GlobConfined{Script{Program: []byte("p")}, []string{"*a*"}, []string{"c"}, nil, true, false},
+		ChangeUsers{3, []User{{
+			"app", false, true, false, true, [][32]byte{secret}, [][32]byte{{4}},
+			[]string{"a:*"}, []string{"c"}, true, []string{"+@all"}, 1, 2, 3, 4, 5,
+		}}, []string{"old"}},
 		Restricted{Transaction{nil, []Op{Get{name}}}, true, true, true},
 		ScriptLoad{[]byte("return 1")}, ScriptSource{"abc"}, ScriptExists{[]string{"abc", "def"}}, ScriptFlush{},
 	}...)

@@ -23,8 +23,10 @@ func (Confined) Kind() Kind { return KindConfined }
 func (o Confined) ReadOnly() bool { return o.Op != nil && o.Op.ReadOnly() }
 
 // Bytes implements Sized. It does not include the script.
-func (o Confined) Bytes() (size int) {
-	for _, list := range [...][]string{o.Names, o.Channels, o.Commands} {
+func (o Confined) Bytes() int { return bytesOfTexts(o.Names, o.Channels, o.Commands) }
+
+func bytesOfTexts(lists ...[]string) (size int) {
+	for _, list := range lists {
 		for _, text := range list {
 			size += len(text) + 3
 		}
@@ -44,6 +46,26 @@ func (o *Confined) code(c *coder) {
 func init() {
 	introduce(versions.CompactLocks, "confined", anywhere[Confined], dependsOnParts, confinedProfile,
 		noEvents)
+	introduce(versions.Capacity, "glob_confined", anywhere[GlobConfined], dependsOnParts,
+		func(o GlobConfined, p Profile) Profile { return p.wrapping(o.Op) }, noEvents)
 }
 
 func confinedProfile(o Confined, p Profile) Profile { return p.wrapping(o.Op) }
+
+// KindGlobConfined is the kind of GlobConfined.
+const KindGlobConfined Kind = 361
+
+// GlobConfined is a Confined whose Names and Channels are glob patterns instead of prefixes. It
+// needs machine version 8.
+type GlobConfined Confined
+
+// Kind implements Op.
+func (GlobConfined) Kind() Kind { return KindGlobConfined }
+
+// ReadOnly implements Op.
+func (o GlobConfined) ReadOnly() bool { return Confined(o).ReadOnly() }
+
+// Bytes implements Sized. It does not include the script.
+func (o GlobConfined) Bytes() int { return Confined(o).Bytes() }
+
+func (o *GlobConfined) code(c *coder) { (*Confined)(o).code(c) }

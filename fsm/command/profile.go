@@ -118,6 +118,8 @@ func targetHash(op Op) uint64 {
 		return targetHash(op.Op)
 	case Confined:
 		return targetHash(op.Op)
+	case GlobConfined:
+		return targetHash(op.Op)
 	case Transaction:
 		sum := uint64(0)
 		for _, inner := range op.Ops {

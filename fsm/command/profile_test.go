@@ -24,7 +24,7 @@ func (g opGenerator) inner(outer Kind) Op {
 		switch outer {
 		case KindNumbered:
 			return !Numberable(op.Kind())
-		case KindConfined:
+		case KindConfined, KindGlobConfined:
 			return op.Kind() != KindScript
 		case KindRestricted:
 			return !Nestable(op.Kind()) && op.Kind() != KindTransaction
