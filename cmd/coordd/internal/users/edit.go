@@ -81,7 +81,7 @@ func (s Sources) replace(names []string, with func(found []resp.User) ([]string,
 // userOfLine returns the user that a line of a valid users file refers to.
 func userOfLine(line string) (name string, ok bool) {
 	line = strings.TrimSpace(line)
-	if text, ok := strings.CutPrefix(line, "limit "); ok {
+	if word, text := cutWord(line); word == "limit" {
 		limit, err := parseLimit(text)
 		return limit.user, err == nil
 	}
@@ -111,7 +111,7 @@ func linesOfUser(user resp.User) (lines []string, err error) {
 	limit := func(kind string, values ...string) {
 		for len(values) > 0 {
 			end := 1 // a value that could be read as a comment begins a new line
-			for end < len(values) && !strings.HasPrefix(values[end], "#") {
+			for end < len(values) && !resemblesComment(values[end]) {
 				end++
 			}
 			lines = append(lines, "limit "+user.Name+" "+kind+" "+strings.Join(values[:end], " "))

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"unicode"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/transport/resp"
@@ -33,7 +34,7 @@ func readFile(path string) (users []resp.User, limits []userLimit, err error) {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		if text, ok := strings.CutPrefix(line, "limit "); ok {
+		if word, text := cutWord(line); word == "limit" {
 			limit, err := parseLimit(text)
 			if err != nil {
 				return nil, nil, options.Configf("--users-file %s line %d is not %v", path, i+1, err)
@@ -50,15 +51,22 @@ func readFile(path string) (users []resp.User, limits []userLimit, err error) {
 	return users, limits, nil
 }
 
+// cutWord splits a line at its first white space, which may be a tab or a no-break space.
+func cutWord(line string) (word, rest string) {
+	if at := strings.IndexFunc(line, unicode.IsSpace); at >= 0 {
+		return line[:at], strings.TrimSpace(line[at:])
+	}
+	return line, ""
+}
+
 // parseUserLine parses "ROLE NAME:PASSWORD" or "hashed ROLE NAME:HASH". Its error describes the
 // expected form.
 func parseUserLine(line string) (resp.User, error) {
-	role, text, _ := strings.Cut(line, " ")
+	role, text := cutWord(line)
 	hashed := role == "hashed"
 	if hashed {
-		role, text, _ = strings.Cut(strings.TrimSpace(text), " ")
+		role, text = cutWord(text)
 	}
-	text = strings.TrimSpace(text)
 	if role != "user" && role != "operator" && role != "reader" || CheckFlag(text) != nil {
 		return resp.User{}, errors.New(`"user NAME:PASSWORD", or the same with "operator" or "reader"`)
 	}

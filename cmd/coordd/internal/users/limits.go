@@ -1,6 +1,7 @@
 package users
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -43,15 +44,34 @@ var quotas = map[string]func(quota *resp.Quota) *int{
 // allChannels is a limit without a value, because the empty prefix cannot be written.
 const allChannels = "allchannels"
 
+// limitWords splits what follows the word "limit", and removes a comment. A separate # begins one,
+// except as the first value, where ACL SETUSER may have written it. A word such as #general may be
+// a prefix or begin a comment. It is kept and returned as unclear, but the ordinary words after it
+// are dropped, because a comment must not grant anything.
+func limitWords(text string) (words []string, unclear string) {
+	for i, word := range strings.Fields(text) {
+		switch {
+		case i < 3:
+		case word == "#":
+			return words, unclear
+		case resemblesComment(word):
+			unclear = cmp.Or(unclear, word)
+		case unclear != "":
+			continue
+		}
+		words = append(words, word)
+	}
+	return words, unclear
+}
+
+func resemblesComment(word string) bool {
+	return strings.HasPrefix(word, "#") || strings.HasPrefix(word, "//") ||
+		strings.HasPrefix(word, ";")
+}
+
 // parseLimit parses what follows the word "limit". Its error describes the expected form.
 func parseLimit(text string) (userLimit, error) {
-	words := strings.Fields(text)
-	// A separate # begins a comment, except as the first value, where ACL SETUSER may have written it.
-	if len(words) > 3 {
-		if comment := slices.Index(words[3:], "#"); comment >= 0 {
-			words = words[:3+comment]
-		}
-	}
+	words, _ := limitWords(text)
 	switch {
 	case len(words) == 2 && words[1] == allChannels:
 		return userLimit{words[0], "channels", []string{""}}, nil

@@ -3,7 +3,9 @@ package users
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 )
@@ -17,6 +19,9 @@ func (s Sources) Warn(logger *slog.Logger) {
 	if err != nil {
 		return // readFile reports it
 	}
+	if users, err := s.Read(); err == nil && len(users) == 0 {
+		logger.Warn("the users file names no user, so clients need no password", "file", s.File)
+	}
 	for i, line := range strings.Split(content, "\n") {
 		if reason := ambiguityOf(strings.TrimSpace(line)); reason != "" {
 			logger.Warn("a line of the users file may not mean what you intend",
@@ -26,33 +31,55 @@ func (s Sources) Warn(logger *slog.Logger) {
 }
 
 // ambiguityOf explains how a valid line of the users file differs from its likely intention, or
-// returns "". Such lines keep their literal meaning, because a guess could grant more. The result
+// returns "". Such lines get their narrowest meaning, because a guess could grant more. The result
 // never quotes a password.
 func ambiguityOf(line string) string {
-	text, isLimit := strings.CutPrefix(line, "limit ")
-	if !isLimit {
+	word, text := cutWord(line)
+	if word != "limit" {
 		user, err := parseUserLine(line)
-		password := strings.Join(user.Passwords, "")
-		if err == nil && (strings.Contains(password, " #") || strings.Contains(password, "\t#")) {
-			return "the password includes # and the text after it; put comments on their own lines"
+		if err != nil {
+			return ""
 		}
-		return ""
+		return ambiguityOfUser(user.Name, strings.Join(user.Passwords, ""))
 	}
 	limit, err := parseLimit(text)
 	if err != nil || limit.kind != "names" && limit.kind != "channels" {
 		return ""
 	}
-	for i, prefix := range limit.values {
+	if _, unclear := limitWords(text); unclear != "" {
+		return fmt.Sprintf("%q is read as a prefix, and ordinary words after it are ignored; a comment "+
+			"begins with # and a space, and such a prefix belongs on its own line", unclear)
+	}
+	for _, prefix := range limit.values {
 		switch {
-		case strings.HasSuffix(prefix, "*"):
-			return fmt.Sprintf("the * in %q is not a wildcard; write the prefix without it", prefix)
+		case strings.Contains(prefix, "*"):
+			return fmt.Sprintf("the * in %q is not a wildcard; write the prefix without it, or set "+
+				"patterns with coordd users", prefix)
 		case strings.Contains(prefix, ","):
 			return fmt.Sprintf("the comma in %q is part of the prefix; separate prefixes with "+
 				"spaces", prefix)
-		case i > 0 && strings.HasPrefix(prefix, "#"):
-			return fmt.Sprintf("%q and the words after it are prefixes; a comment begins with # "+
-				"and a space", prefix)
+		case strings.ContainsAny(prefix, quotes) || strings.ContainsFunc(prefix, isInvisible):
+			return fmt.Sprintf("quotes and invisible characters are part of the prefix %+q", prefix)
 		}
+	}
+	return ""
+}
+
+const quotes = `"'“”‘’`
+
+func isInvisible(r rune) bool { return !unicode.IsPrint(r) }
+
+func ambiguityOfUser(name, password string) string {
+	words := strings.Fields(password)
+	switch {
+	case len(words) > 1 && slices.ContainsFunc(words[1:], resemblesComment):
+		return "the password includes #, // or ; and the text after it; put comments on their own lines"
+	case strings.TrimSpace(name) != name || strings.TrimSpace(password) != password:
+		return "the spaces beside the colon are part of the name or the password"
+	case strings.IndexAny(name, quotes) == 0 || strings.IndexAny(password, quotes) == 0:
+		return "quotes are part of the name or the password"
+	case strings.ContainsFunc(name+password, isInvisible):
+		return "the name or the password includes an invisible character"
 	}
 	return ""
 }
