@@ -81,6 +81,14 @@ differential: ## compare random command sequences byte for byte with redis-serve
 upgrade: ## replace nodes of the first release one by one, and back, under load
 	go run -C test/compat . upgrade
 
+.PHONY: rolling
+rolling: ## count failed calls in an upgrade from each release and back, without retries
+	go run -C test/compat . rolling
+
+.PHONY: wipe
+wipe: ## wipe each node in turn under load; the cluster replaces it by itself
+	go run -C test/compat . wipe
+
 .PHONY: openapi
 openapi: ## hold the HTTP API against its OpenAPI document
 	go run -C test/compat . openapi

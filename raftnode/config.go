@@ -91,9 +91,13 @@ type Config struct {
 	// NodeSessionTTL is how long the cluster keeps the answers of a node that cannot be reached. 0 means 60 s; at least 2 s.
 	NodeSessionTTL time.Duration
 	// MachineVersion is the newest machine version that this node agrees to. The cluster raises its
-	// version, for ever, once every member agrees; until then any member can go back to an older
-	// build. 0 means the newest that this build knows.
+	// version, for ever, when every member agrees and the upgrade is finalized; until then any member
+	// can go back to an older build. 0 means the newest that this build knows.
 	MachineVersion uint32
+	// FinalizeAfter is how long this node must have run before an upgrade is finalized without a call
+	// of FinalizeUpgrade. The cluster waits for the times of all members. 0 means 24 hours, and a
+	// negative value no time at all. A new cluster begins with the newest version in any case.
+	FinalizeAfter time.Duration
 	// MaxStateMemory is how many bytes of heap the state may take before requests that add to it are
 	// refused with CodeOutOfMemory. The smallest limit of all members counts. The process needs about
 	// 2.5 times as much, for snapshots and garbage. 0 means that this node sets no limit.
@@ -130,6 +134,7 @@ const (
 	DefaultLeaderHold      = 900 * time.Millisecond
 	DefaultOutcomeHold     = 10 * time.Second
 	DefaultNodeSessionTTL  = 60 * time.Second
+	DefaultFinalizeAfter   = 24 * time.Hour
 	defaultSnapshotEntries = 8192
 	minSnapshotPause       = 10 * time.Millisecond
 	minRaftTimeout         = 50 * time.Millisecond
@@ -163,6 +168,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.OutcomeHold, DefaultOutcomeHold)
 	setDefault(&c.NodeSessionTTL, DefaultNodeSessionTTL)
 	setDefault(&c.MachineVersion, fsm.NewestVersion)
+	setDefault(&c.FinalizeAfter, DefaultFinalizeAfter)
 	if c.Clock == nil {
 		c.Clock = newSystemClock()
 	}

@@ -56,7 +56,8 @@ func (n *Node) startRaft() error {
 		Activity: n.activity, Changes: &n.changes, Metrics: n.metrics, Logger: n.log,
 		OnConfiguration: n.configured, OnApplied: n.config.OnApplied,
 		OnAwaited: n.transport.TellCommitted, OnFatal: n.fatal,
-		OnRestored: func() { n.quiet.begin(n.machine.QuietUntil()) },
+		OnUsersChanged: n.users.signal,
+		OnRestored:     func() { n.quiet.begin(n.machine.QuietUntil()) },
 	}
 	if n.config.AroundMachine != nil {
 		machine = n.config.AroundMachine(machine)

@@ -31,32 +31,54 @@ func (n *Node) prefersLocalRead(r *request.Request, continued bool) bool {
 	return route.known() && route.term == nil
 }
 
-// readLocally answers the first ops from this node's state, as many as a client should get at once.
-func (n *Node) readLocally(ctx context.Context, r request.Request) ([]command.Reply, error) {
-	began := n.config.Clock.Monotonic()
-	probe := request.New(request.Reads, r.Lane, command.SessionList{Count: 1, Nodes: true})
+// Sync implements transport.Syncer.
+func (n *Node) Sync(ctx context.Context) error {
+	if err := n.refusal(); err != nil {
+		return err
+	}
+	_, err := n.awaitLeaderState(ctx, n.OpenLane())
+	return err
+}
+
+// awaitLeaderState waits until this node has applied what the leader has, and returns the leader's
+// clock at the time when it was asked.
+func (n *Node) awaitLeaderState(ctx context.Context, lane uint64) (command.Instant, error) {
+	probe := request.New(request.Reads, lane, command.SessionList{Count: 1, Nodes: true})
 	replies, err := n.reads.Do(ctx, probe)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
 	text, _ := replies[0].Lookup("position")
 	clock, _ := replies[0].Lookup("now_ms")
 	position, err := command.ParsePosition(string(text.Text))
 	if err != nil {
-		return nil, forward.ErrReplyTooLarge
+		return 0, forward.ErrReplyTooLarge
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
 	defer cancel()
 	defer context.AfterFunc(n.running, cancel)()
 	if n.progress.WaitIndex(ctx, position.Index) != nil {
-		return nil, errBehind
+		return 0, errBehind
 	}
+	return command.Instant(clock.Integer), nil
+}
+
+// readLocally answers the first ops from this node's state, as many as a client should get at once.
+func (n *Node) readLocally(ctx context.Context, r request.Request) ([]command.Reply, error) {
+	began := n.config.Clock.Monotonic()
+	clock, err := n.awaitLeaderState(ctx, r.Lane)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
+	defer cancel()
+	defer context.AfterFunc(n.running, cancel)()
 	query := &fsm.Query{Ops: r.Ops}
 	options := fsm.Manner{Bytes: leader.MaxReadBytes, Yield: runtime.Gosched}
 	for {
 		// The leader's clock advances meanwhile, and the rest of a lease must not be overstated.
 		elapsed := (n.config.Clock.Monotonic() - began).Milliseconds() + 1
-		outcome := n.machine.Answer(query, command.Instant(clock.Integer).Add(elapsed), options)
+		outcome := n.machine.Answer(query, clock.Add(elapsed), options)
 		if outcome.Wait == 0 {
 			return outcome.Replies, nil
 		}

@@ -27,6 +27,7 @@ const (
 	actionRemove   adminAction = "remove"
 	actionMove     adminAction = "move"
 	actionTransfer adminAction = "transfer"
+	actionFinalize adminAction = "finalize"
 )
 
 // adminRequest is one wish of an operator, on its way to the leader.
@@ -184,6 +185,8 @@ func (n *Node) administerHere(ctx context.Context, request adminRequest) error {
 		return n.moveHere(ctx, request.NodeID, request.Address)
 	case actionTransfer:
 		return n.transferHere(ctx, request.NodeID)
+	case actionFinalize:
+		return n.finalizeHere(ctx)
 	}
 	return transport.Errorf(command.CodeGeneric, "the action %q is unknown to this version of coordd", string(request.Action))
 }

@@ -90,6 +90,9 @@ type Node struct {
 	quiet       quiet
 	failure     atomic.Pointer[failure]
 
+	startedMonotonic time.Duration
+	users            userWatch
+
 	versions versionWatch
 	// questionHandler is what Answer was given.
 	questionHandler atomic.Pointer[func([]byte) []byte]
@@ -143,6 +146,8 @@ func newNode(config Config) *Node {
 	n.running, n.cancel = context.WithCancel(context.Background())
 	n.met = newHandshakeSightings(n.timeouts.gone)
 	n.host, _ = os.Hostname() // it is only reported
+	n.startedMonotonic = config.Clock.Monotonic()
+	n.users.changed = make(chan struct{}, 1)
 	n.changing = make(chan struct{}, 1)
 	n.recalled = make(chan struct{})
 	n.openRaft = sync.OnceFunc(func() { close(n.recalled) })
@@ -244,6 +249,8 @@ func (n *Node) live() {
 	n.tasks.Go(func() { n.keepLogShort(n.running) })
 	n.tasks.Go(func() { n.watchVersions(n.running) })
 	n.tasks.Go(func() { n.watchMemory(n.running) })
+	n.tasks.Go(func() { n.users.deliver(n.running) })
+	n.tasks.Go(func() { n.compareUsers(n.running) })
 	n.tasks.Go(func() { n.learnPast(n.running) })
 	n.tasks.Go(func() { n.followMoves(n.running) })
 	n.tasks.Go(func() { n.followPlace(n.running) })

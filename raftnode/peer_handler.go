@@ -49,6 +49,8 @@ func (h *peerHandler) ForwardInParts(
 		respond(h.node.machineVersionAnswer())
 	case classMemoryLimit:
 		respond(h.node.memoryLimitAnswer())
+	case classUsers:
+		respond(h.node.usersAnswer())
 	case classStatus:
 		respond(h.node.statusAnswer())
 	case classQuestion:

@@ -22,11 +22,15 @@ func (n *Node) Status() transport.Status {
 		StartedAt: n.startedAt, Version: n.config.Version, DataDirectory: n.config.DataDir, Gossip: n.gossipers(), Workers: n.gossipWorkers(),
 	}
 	status.Host, status.Zone = n.host, n.config.Zone
-	status.MachineVersion, status.VersionHeldBack = n.machine.Version(), n.versions.reason().why
+	status.MachineVersion, status.NewestMachineVersion = n.machine.Version(), fsm.NewestVersion
+	if held := n.versions.reason(); status.MachineVersion < fsm.NewestVersion {
+		status.VersionHeldBack, status.FinalizesInMs = held.why, held.finalizesIn.Milliseconds()
+	}
 	status.StateBytes, status.Predecessors = n.machine.StateBytes(), n.machine.Predecessors()
 	memory := n.StateMemory()
 	status.StateMemory, status.MaxStateMemory = memory.Used, memory.Limit
 	status.Notices = memoryNotices(memory)
+	n.users.addTo(&status)
 	status.Sessions, status.Locks, status.Names, status.Waiters = n.machine.Counts()
 	if engine := n.engine(); engine != nil {
 		n.addRaft(&status, engine)
@@ -161,6 +165,7 @@ func (n *Node) caughtUp(ctx context.Context, index uint64) {
 			n.fatal(err)
 			return
 		}
+		n.users.caughtUp()
 		n.isReady.Store(true)
 	})
 }

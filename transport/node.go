@@ -95,6 +95,13 @@ type Mover interface {
 	MoveMember(ctx context.Context, nodeID, peerAddress string) error
 }
 
+// Finalizer is an Admin that can end an upgrade.
+type Finalizer interface {
+	// FinalizeUpgrade raises the machine version now, after which older builds cannot run. It fails
+	// if a member holds the version back, and does nothing if the version is the newest.
+	FinalizeUpgrade(ctx context.Context) error
+}
+
 // Role is what a node is in its term.
 type Role string
 
@@ -177,10 +184,18 @@ type Status struct {
 	Members       []Member  `json:"members"`
 	Version       string    `json:"version"`
 	DataDirectory string    `json:"data_dir,omitempty"`
-	// MachineVersion is what the commands of the log mean now. It rises once every member agrees.
+	// MachineVersion is what the commands of the log mean now. It rises when an upgrade is finalized.
 	MachineVersion uint32 `json:"machine_version,omitempty"`
-	// VersionHeldBack says which member keeps it from rising, and why; empty when none does.
+	// VersionHeldBack says why it does not rise; empty when it is the newest.
 	VersionHeldBack string `json:"machine_version_held_back,omitempty"`
+	// NewestMachineVersion is the newest one that this node's build can run.
+	NewestMachineVersion uint32 `json:"newest_machine_version,omitempty"`
+	// FinalizesInMs is the time until an upgrade is finalized without an operator. It is 0 unless the
+	// upgrade waits for nothing else.
+	FinalizesInMs int64 `json:"finalizes_in_ms,omitempty"`
+	// UsersDifferFrom lists the members whose users files and flags define other users than this
+	// node's do.
+	UsersDifferFrom []string `json:"users_differ_from,omitempty"`
 	// Host is the host name of the node's machine, and Zone the failure domain that it was given.
 	Host string `json:"host,omitempty"`
 	Zone string `json:"zone,omitempty"`

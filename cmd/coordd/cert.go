@@ -116,14 +116,18 @@ func (r *certRequest) issue() (instructions string, err error) {
 			return "", err
 		}
 	}
-	return fmt.Sprintf(`Certificates for %s are in %s, for %d days. In the configuration of each node:
+	return fmt.Sprintf(`Certificates for %s are in %s, for %d days.
+Copy the files of each node to its /etc/coordd, and add this to its configuration:
 
-tls-cert = "server.pem"
-tls-key = "server.key"
-peer-tls-cert = "node.pem"
-peer-tls-key = "node.key"
-peer-tls-ca = "%s.pem"
+cluster-name = %q
+tls-cert = "/etc/coordd/server.pem"
+tls-key = "/etc/coordd/server.key"
+peer-tls-cert = "/etc/coordd/node.pem"
+peer-tls-key = "/etc/coordd/node.key"
+peer-tls-ca = "/etc/coordd/%s.pem"
 
+For a cluster with another name, run this command again with --cluster-name.
 Clients trust %s.pem.
-`, strings.Join(r.hosts, ", "), r.dir, r.days.Value, nodesAuthority, clientsAuthority), nil
+`, strings.Join(r.hosts, ", "), r.dir, r.days.Value, r.clusterName, nodesAuthority,
+		clientsAuthority), nil
 }

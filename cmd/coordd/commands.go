@@ -37,6 +37,8 @@ func init() {
 		{"status", statusCommand.Summary, runStatus},
 		{"members", membersCommand.Summary, runMembers},
 		{"transfer", transferCommand.Summary, runTransfer},
+		{"users", usersCommand.Summary, runUsers},
+		{"upgrade", upgradeCommand.Summary, runUpgrade},
 		{"backup", backupCommand.Summary, runBackup},
 		{"restore", restore.Command.Summary, restore.Run},
 		{"recover", restore.RecoverCommand.Summary, restore.RunRecover},

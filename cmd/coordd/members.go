@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
@@ -96,19 +97,10 @@ func runMembers(ctx context.Context, env *cli.Env, arguments []string) error {
 func administer(
 	ctx context.Context, env *cli.Env, where *reach, done string, request ...string,
 ) error {
-	conn, err := where.dial(ctx)
-	if err != nil {
+	if _, err := where.do(ctx, request...); err != nil {
 		return err
 	}
-	defer conn.Close()
-	reply, err := conn.Do(ctx, request...)
-	if err != nil {
-		return err
-	}
-	if refusal := reply.Err(); refusal != nil {
-		return replyFailure(refusal)
-	}
-	_, err = fmt.Fprintln(env.Stdout, done)
+	_, err := fmt.Fprintln(env.Stdout, done)
 	return err
 }
 
@@ -130,8 +122,24 @@ func listMembers(ctx context.Context, env *cli.Env, where *reach, asJSON bool) e
 	if asJSON {
 		return writeIndented(env, status.Members)
 	}
-	_, err = fmt.Fprint(env.Stdout, memberTable(env, status.Members))
+	if _, err = fmt.Fprint(env.Stdout, memberTable(env, status.Members)); err != nil {
+		return err
+	}
+	_, err = fmt.Fprint(env.Stderr, waitingNodes(status)) // scripts take each row for a member
 	return err
+}
+
+// waitingNodes names the running nodes of this cluster that are not members.
+func waitingNodes(status *transport.Status) (text string) {
+	for _, node := range status.Gossip {
+		isNode := func(m transport.Member) bool { return m.NodeID == node.NodeID }
+		if node.State == "alive" && node.ClusterID == status.ClusterID && len(status.Members) > 0 &&
+			!slices.ContainsFunc(status.Members, isNode) {
+			text += fmt.Sprintf("a node waits to be added: coordd members add %s %s\n",
+				printable(node.NodeID), printable(node.PeerAddress))
+		}
+	}
+	return text
 }
 
 func memberTable(env *cli.Env, members []transport.Member) string {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm/command"
 )
@@ -39,6 +40,8 @@ func (r *reach) connect(ctx context.Context, name string) (*client.Client, error
 func unreachable(err error) error {
 	var answered *client.ServerError
 	switch {
+	case errors.As(err, &answered) && strings.Contains(answered.Error(), "it grants nothing for"):
+		return cli.Fail(cli.ExitUnreachable, errors.New(answered.Text)) // the wait after a restore
 	case errors.Is(err, client.ErrNoLeader):
 		return cli.Fail(cli.ExitUnreachable, fmt.Errorf("the cluster has no leader: %w. Check with "+
 			"coordd status that a majority of nodes is running and connected", err))
@@ -74,7 +77,9 @@ func clusterFailure(err error) error {
 // withAdvice says what helps against a refusal, where that is known.
 func withAdvice(refused *client.ServerError, err error) error {
 	switch refused.Code {
-	case "NOAUTH", "WRONGPASS":
+	case "NOAUTH":
+		return errors.New(endpoint.NeedsPassword)
+	case "WRONGPASS":
 		return fmt.Errorf("%w (give --user and --password, or COORDD_USER and COORDD_PASSWORD)", err)
 	case "NOPERM":
 		return fmt.Errorf("%w (this is for operators: see --operator of coordd serve)", err)

@@ -9,6 +9,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // reach is the flags of every subcommand that talks to a cluster.
@@ -64,6 +65,20 @@ func (r *reach) dial(ctx context.Context) (*endpoint.Conn, error) {
 		return nil, err
 	}
 	return endpoint.DialAny(ctx, r.endpoints.Values, dialOptions)
+}
+
+// do sends one command to the first endpoint that answers. An error reply is returned as an error.
+func (r *reach) do(ctx context.Context, request ...string) (wire.Value, error) {
+	conn, err := r.dial(ctx)
+	if err != nil {
+		return wire.Value{}, err
+	}
+	defer func() { _ = conn.Close() }()
+	reply, err := conn.Do(ctx, request...)
+	if err == nil && reply.Err() != nil {
+		err = replyFailure(reply.Err())
+	}
+	return reply, err
 }
 
 // replyFailure turns an error reply into an error with its exit code: without a leader there is no cluster to be had, and having too

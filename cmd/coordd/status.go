@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -147,6 +148,11 @@ func unreachableUnlessOne(answers []nodeAnswer) error {
 			return nil
 		}
 	}
+	for _, answer := range answers {
+		if _, refused := errors.AsType[*endpoint.RefusedError](answer.err); refused {
+			return cli.Fail(cli.ExitUnreachable, errors.New("no endpoint accepted the credentials"))
+		}
+	}
 	return cli.Fail(cli.ExitUnreachable, fmt.Errorf("none of the %d endpoints responded; set the "+
 		"cluster's address with --endpoints or COORDD_ENDPOINTS", len(answers)))
 }
@@ -178,26 +184,29 @@ func statusTable(env *cli.Env, answers []nodeAnswer, problems []string) string {
 	return clusterLine(answers) + text + versionLine(answers)
 }
 
-// versionLine tells the machine version, and which member keeps it from rising.
+// versionLine tells the machine version, and why it does not rise. It prefers the leader's view.
 func versionLine(answers []nodeAnswer) string {
-	version, heldBack := uint32(0), ""
+	var best *transport.Status
 	for _, answer := range answers {
 		s := answer.Status
-		if s == nil || s.MachineVersion == 0 { // a build of before there were versions
-			continue
+		if s == nil || s.MachineVersion == 0 || len(s.Members) == 0 {
+			continue // a build without versions, or a node outside the cluster
 		}
-		version = max(version, s.MachineVersion)
-		if heldBack == "" || s.Role == transport.RoleLeader {
-			heldBack = s.VersionHeldBack
+		if best == nil || s.MachineVersion > best.MachineVersion ||
+			s.MachineVersion == best.MachineVersion && s.VersionHeldBack != "" &&
+				(best.VersionHeldBack == "" || s.Role == transport.RoleLeader) {
+			best = s
 		}
 	}
 	switch {
-	case version == 0:
+	case best == nil:
 		return ""
-	case heldBack == "":
-		return fmt.Sprintf("machine version %d\n", version)
+	case best.VersionHeldBack == "":
+		return fmt.Sprintf("machine version %d\n", best.MachineVersion)
 	}
-	return fmt.Sprintf("machine version %d; it does not rise because %s\n", version, heldBack)
+	return fmt.Sprintf("machine version %[1]d; it does not rise because %[2]s; until it rises, the "+
+		"cluster has only the features and the lower limits of version %[1]d\n",
+		best.MachineVersion, best.VersionHeldBack)
 }
 
 // clusterLine names the clusters that answered; more than one means that the endpoints do not belong together.

@@ -16,6 +16,8 @@
 //	restart       all three nodes are killed under load; nothing acknowledged is missing
 //	kill-all      all nodes are killed 200 times during large writes
 //	upgrade       nodes of the first release are replaced one by one, and back, under load
+//	rolling       failed calls in an upgrade from each release and back, without retries
+//	wipe          each node loses its disk in turn, and is replaced automatically
 //	pause         all nodes are stopped for longer than every lease; none ends early
 //	failover      how long clients pause when the leader dies
 //	batching      how many commands share one log entry or one read round

@@ -27,6 +27,8 @@ var commands = []command{
 	{"restart", "all nodes are killed under load; nothing acknowledged may be missing", restartCommand},
 	{"kill-all", "all nodes are killed 200 times during large writes", killAllCommand},
 	{"upgrade", "the released build is replaced by this one, and back, node by node", upgradeCommand},
+	{"rolling", "failed calls in an upgrade and a rollback, without retries", rollingCommand},
+	{"wipe", "each node loses its disk in turn, and is replaced automatically", wipeCommand},
 	{"pause", "all nodes are stopped for three times the leases' TTL; no lease may end early", pauseCommand},
 	{"failover", "how long clients pause when the leader dies", failoverCommand},
 	{"batching", "how many commands share one log entry or read round", batchingCommand},

@@ -22,8 +22,8 @@ const releasedCommit = "18a9a77"
 // own.
 const upgradeFleet = "redsync-goredis,redislock,goredis"
 
-// upgrade performs three rolling replacements under load: from the released build to this one with
-// the machine version pinned, back to the released build, and finally to this build.
+// upgrade performs three rolling replacements under load: from the released build to this one,
+// back to the released build, and to this build again. Then it finalizes the upgrade.
 type upgrade struct {
 	killLeader
 	released, current string
@@ -107,16 +107,15 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup, servers *cluster.Clu
 	defer cancel()
 	for _, phase := range []struct {
 		what, binary string
-		flags        []string
 		version      uint32 // the expected machine version
 	}{
-		{"this build, version held back", u.current, []string{"--machine-version", "1"}, 1},
-		{"the released build again", u.released, nil, 0},
-		{"this build", u.current, nil, fsm.NewestVersion},
+		{"this build", u.current, fsm.OldestVersion},
+		{"the released build again", u.released, 0},
+		{"this build again", u.current, fsm.OldestVersion},
 	} {
 		for _, node := range servers.Nodes {
 			u.replaced = append(u.replaced, time.Now())
-			if err := node.Replace(ctx, phase.binary, phase.flags...); err != nil {
+			if err := node.Replace(ctx, phase.binary); err != nil {
 				return err
 			}
 			index, err := servers.SameState(ctx)
@@ -132,6 +131,9 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup, servers *cluster.Clu
 		if err := awaitVersion(ctx, servers, phase.version); err != nil {
 			return fmt.Errorf("all nodes run %s: %w", phase.what, err)
 		}
+	}
+	if err := finalize(ctx, servers); err != nil {
+		return err
 	}
 	// The version upgrade must leave all nodes in the same state too.
 	if err := sleepUntil(ctx, time.Now().Add(2*time.Second)); err != nil {

@@ -68,6 +68,14 @@ var statusGauges = []gauge{
 	newGauge("coordd_voters",
 		"Voters in the committed Raft configuration.",
 		func(s transport.Status) float64 { return float64(s.Voters()) }),
+	newGauge("coordd_machine_version", "Machine version of the applied state.",
+		func(s transport.Status) float64 { return float64(s.MachineVersion) }),
+	newGauge("coordd_newest_machine_version",
+		"Newest machine version of this build; it is higher until an upgrade is finalized.",
+		func(s transport.Status) float64 { return float64(s.NewestMachineVersion) }),
+	newGauge("coordd_users_differing_members",
+		"Members whose users file and flags define other users than those of this node.",
+		func(s transport.Status) float64 { return float64(len(s.UsersDifferFrom)) }),
 	newGauge("coordd_start_time_seconds", "Unix time at which this node started.", startSeconds),
 }
 

@@ -6,6 +6,8 @@ import (
 	"crypto/subtle"
 	"maps"
 	"slices"
+
+	"github.com/coordd/coordd/fsm/command"
 )
 
 // User configures a client identity.
@@ -19,6 +21,10 @@ type User struct {
 	Rights
 	// Quota needs a node that is a [transport.Changer], except for connections and requests.
 	Quota Quota
+	// Disabled keeps the user from authenticating.
+	Disabled bool
+	// Deleted means that the user has no account. Clients must still authenticate if there is no other.
+	Deleted bool
 }
 
 // Account is a user as the service holds it. It keeps only the hashes of passwords.
@@ -27,9 +33,10 @@ type Account struct {
 	Operator bool
 	Reader   bool
 
-	rights Rights
-	hashes [][sha256.Size]byte
-	usage  *usage // nil for the anonymous account
+	disabled bool
+	rights   Rights
+	hashes   [][sha256.Size]byte
+	usage    *usage // nil for the anonymous account
 
 	// valid ends when the user is removed or its rights change. Accounts that SetUsers replaces
 	// without such a change share it with their successors.
@@ -53,7 +60,7 @@ func (a *Account) Context(parent context.Context) (ctx context.Context, cancel c
 // inherit shares the validity of the previous account, which may be nil, if their rights are equal.
 func (a *Account) inherit(previous *Account) {
 	if previous != nil && a.Operator == previous.Operator && a.Reader == previous.Reader &&
-		a.rights.equal(previous.rights) {
+		a.disabled == previous.disabled && a.rights.equal(previous.rights) {
 		a.valid, a.revoke = previous.valid, previous.revoke
 		return
 	}
@@ -69,8 +76,9 @@ type accounts struct {
 	anonymous *Account // for unauthenticated clients; nil if there are users
 }
 
-// newAccounts creates accounts that keep their usage from previous, which may be nil.
-func newAccounts(users []User, ledger *ledger, previous *accounts) *accounts {
+// newAccounts creates accounts that keep their usage from previous, which may be nil. If previous
+// is outdated, an account that loses a password does not continue its predecessor.
+func newAccounts(users []User, ledger *ledger, previous *accounts, outdated bool) *accounts {
 	a := &accounts{byName: map[string]*Account{}}
 	if previous == nil {
 		previous = &accounts{}
@@ -80,18 +88,26 @@ func newAccounts(users []User, ledger *ledger, previous *accounts) *accounts {
 		a.anonymous.inherit(previous.anonymous)
 	}
 	for _, user := range users {
-		account := &Account{
-			Name: user.Name, Operator: user.Operator, Reader: user.Reader,
-			rights: user.withDefaults(), usage: &usage{name: user.Name, ledger: ledger},
+		if user.Deleted {
+			continue
 		}
-		account.inherit(previous.byName[user.Name])
-		if previous.byName[user.Name] != nil {
-			account.usage = previous.byName[user.Name].usage
+		account := &Account{
+			Name: user.Name, Operator: user.Operator, Reader: user.Reader, disabled: user.Disabled,
+			rights: user.withDefaults(), usage: &usage{name: user.Name, ledger: ledger},
 		}
 		account.hashes = append(account.hashes, user.Hashes...)
 		for _, password := range user.Passwords {
 			account.hashes = append(account.hashes, sha256.Sum256([]byte(password)))
 		}
+		before := previous.byName[user.Name]
+		if before != nil {
+			account.usage = before.usage
+			lost := func(hash [sha256.Size]byte) bool { return !slices.Contains(account.hashes, hash) }
+			if outdated && slices.ContainsFunc(before.hashes, lost) {
+				before = nil
+			}
+		}
+		account.inherit(before)
 		a.byName[user.Name] = account
 	}
 	return a
@@ -100,7 +116,7 @@ func newAccounts(users []User, ledger *ledger, previous *accounts) *accounts {
 // Open reports whether clients need no password.
 func (s *Service) Open() bool { return s.accounts.Load().open() }
 
-func (a *accounts) open() bool { return len(a.byName) == 0 }
+func (a *accounts) open() bool { return a.anonymous != nil }
 
 // Anonymous returns the account of unauthenticated clients, or nil if they must authenticate.
 func (s *Service) Anonymous() *Account { return s.accounts.Load().anonymous }
@@ -122,7 +138,7 @@ func (s *Service) Authenticate(name, password []byte) *Account {
 	for _, hash := range candidates {
 		matches |= subtle.ConstantTimeCompare(given[:], hash[:])
 	}
-	if found == nil || matches == 0 {
+	if found == nil || matches == 0 || found.disabled {
 		return nil
 	}
 	return found
@@ -149,6 +165,7 @@ func (s *Service) Users() (users []User) {
 		account := a.byName[name]
 		users = append(users, User{
 			Name: name, Operator: account.Operator, Reader: account.Reader, Rights: account.rights,
+			Disabled: account.disabled,
 		})
 	}
 	return users
@@ -156,11 +173,37 @@ func (s *Service) Users() (users []User) {
 
 // SetUsers replaces the users. It returns the names of those that were removed or whose rights
 // changed.
-func (s *Service) SetUsers(users []User) (gone map[string]bool) {
+func (s *Service) SetUsers(users []User) (gone map[string]bool) { return s.setUsers(users, false) }
+
+// CorrectUsers is SetUsers for users that replace outdated ones. A user that loses a password is
+// also gone, because its clients may have authenticated after the password was removed.
+func (s *Service) CorrectUsers(users []User) (gone map[string]bool) {
+	return s.setUsers(users, true)
+}
+
+// AwaitUsers waits until the node knows the cluster's current users. A node that has just started
+// accepts users that have been removed meanwhile, so that operators can inspect it without a leader.
+// It returns an error reply if the account must not use the cluster.
+func (s *Service) AwaitUsers(ctx context.Context, who *Account) *command.Reply {
+	if s.userKeeper == nil || s.Open() {
+		return nil
+	}
+	if err := s.userKeeper.AwaitUsers(ctx); err != nil {
+		refusal := Refusal(err)
+		return &refusal
+	}
+	if who.Gone() {
+		refusal := command.Errorf(command.CodeNoAuth, "Authentication required.")
+		return &refusal
+	}
+	return nil
+}
+
+func (s *Service) setUsers(users []User, outdated bool) (gone map[string]bool) {
 	s.setting.Lock()
 	defer s.setting.Unlock()
 	previous := s.accounts.Load()
-	now := newAccounts(users, s.ledger, previous)
+	now := newAccounts(users, s.ledger, previous, outdated)
 	s.setQuotas(users, now)
 	s.accounts.Store(now)
 	return previous.revokeChanged(now)
@@ -170,6 +213,9 @@ func (s *Service) SetUsers(users []User) (gone map[string]bool) {
 func (s *Service) setQuotas(users []User, a *accounts) {
 	needsLedger := false
 	for _, user := range users {
+		if user.Deleted {
+			continue
+		}
 		var quota *tally
 		if user.Quota != (Quota{}) {
 			all := user.Quota.tally()

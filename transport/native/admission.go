@@ -14,10 +14,17 @@ func (s *Service) Enter(
 	who Caller,
 	argv [][]byte,
 ) (admitted Caller, leave func(), refusal *command.Reply) {
+	name := strings.ToUpper(string(argv[0]))
+	// Operators need the inquiries about the node itself while there is no leader.
+	if !strings.HasPrefix(name, "COORDD.") || !Looks(name) {
+		if refusal := s.AwaitUsers(ctx, who.Account); refusal != nil {
+			return who, nil, refusal
+		}
+	}
 	if !who.Account.HasQuota() {
 		return who, func() {}, nil
 	}
-	demand := DemandOf(strings.ToUpper(string(argv[0])), argv)
+	demand := DemandOf(name, argv)
 	if demand == (Demand{}) {
 		return who, func() {}, nil
 	}

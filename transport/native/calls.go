@@ -206,7 +206,7 @@ func parseClose(r request) (Call, *command.Reply) {
 func parseEventsRead(r request) (Call, *command.Reply) {
 	f, refusal := ReadEvents(r.argv, r.service.node.Status().AppliedIndex)
 	if !r.who.Account.UsesAll() {
-		f.Filter.within = r.who.Account.rights.Names
+		f.Filter.within = r.who.Account
 	}
 	return Call{Wait: &f}, refusal
 }

@@ -15,7 +15,7 @@ type EventFilter struct {
 	Sessions        []command.SessionID
 	Lost            bool // of these, only those by which somebody lost something
 
-	within []string // prefixes of the names that the follower may use; nil: all
+	within *Account // whose names the follower may see; nil: all
 }
 
 // Following is what EVENTS.READ and EVENTS.SUBSCRIBE ask for.
@@ -64,7 +64,7 @@ func (s *Service) Subscribe(who Caller, argv [][]byte) (Following, *command.Repl
 	}
 	f, refusal := SubscribeEvents(argv, s.node.Status().AppliedIndex)
 	if !who.Account.UsesAll() {
-		f.Filter.within = who.Account.rights.Names
+		f.Filter.within = who.Account
 	}
 	return f, refusal
 }
@@ -119,8 +119,7 @@ func (f *EventFilter) option(o *options) bool {
 
 // Wants reports whether the filter lets an event through.
 func (f *EventFilter) Wants(event *fsm.Event) bool {
-	hidden := f.within != nil && event.Name.Key != "" &&
-		!fsm.StartsWithAny(event.Name.Key, f.within)
+	hidden := f.within != nil && event.Name.Key != "" && !f.within.Uses(event.Name.Key)
 	if hidden || !event.Type.OfOwners() || f.Lost && !transport.IsLoss(event) {
 		return false
 	}

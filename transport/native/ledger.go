@@ -17,6 +17,10 @@ type ledger struct {
 	// claims are sessions, native holds and waits by ID. IDs are unique across all three.
 	claims map[command.Position]claim
 
+	// sync waits until the node has applied what it has answered; nil if it does so before it answers.
+	sync     func(context.Context) error
+	answered map[uint64]answeredLane // see unapplied.go
+
 	// early holds the resource kind, or ended, for IDs whose events arrived before their reply. It is
 	// filled only while requests are pending. When it is full it replaces earlyOld.
 	pending         int
@@ -36,7 +40,7 @@ const ended = -1
 const maxEarly = 1 << 14
 
 func newLedger() *ledger {
-	l := &ledger{lanes: map[uint64]*usage{}}
+	l := &ledger{lanes: map[uint64]*usage{}, answered: map[uint64]answeredLane{}}
 	l.reset()
 	return l
 }
@@ -185,7 +189,7 @@ func (l *ledger) applyEvents(node command.SessionID, events []fsm.Event) {
 		switch {
 		case event.Type == fsm.EventChanged && event.Cause.Op != nil:
 			if writer = nil; event.Cause.Node == node {
-				writer = l.lanes[event.Cause.Lane]
+				writer = l.ownerOf(event.Cause.Lane)
 			}
 		case event.Type == fsm.EventBegan && native:
 			l.update(event.Waiter, locks)

@@ -71,6 +71,9 @@ type usage struct {
 	used        tally
 	pending     tally     // admitted, outcome not yet known
 	nextRequest time.Time // state of the rate limiter
+	// answered counts the keys that answered Redis requests may have created, and applied those of
+	// them whose requests this node is known to have applied.
+	answered, applied int64
 }
 
 // Ticket reserves quota for a request until its outcome is known. A nil ticket reserves nothing.
@@ -101,34 +104,51 @@ const quotaPollInterval = 5 * time.Millisecond
 func (a *Account) HasQuota() bool { return a.usage != nil && a.usage.quota.Load() != nil }
 
 // Admit reserves quota for a request, or returns an error reply if it would exceed a limit. The
-// caller must end the ticket.
+// caller must end the ticket. Near the quota of locks, it waits up to QuotaPatience for the node
+// to catch up, but no longer, because the request may be a renewal.
 func (a *Account) Admit(demand Demand) (*Ticket, *command.Reply) {
+	return a.admit(demand, func(sync func(context.Context) error) error {
+		ctx, cancel := context.WithTimeout(context.Background(), QuotaPatience)
+		defer cancel()
+		return sync(ctx)
+	})
+}
+
+// syncRunner calls ledger.sync with the context that suits a request.
+type syncRunner func(sync func(context.Context) error) error
+
+func (a *Account) admit(demand Demand, run syncRunner) (*Ticket, *command.Reply) {
 	if !a.HasQuota() || demand == (Demand{}) {
 		return nil, nil
 	}
-	return a.usage.admit(demand.tally())
+	return a.usage.admit(demand.tally(), run)
 }
 
-// AdmitSoon is like Admit, but retries for QuotaPatience or until ctx ends.
+// AdmitSoon is like Admit, but retries for QuotaPatience or until ctx ends. It waits for the node
+// to catch up for as long as a read would, which outlasts an election.
 func (a *Account) AdmitSoon(ctx context.Context, demand Demand) (*Ticket, *command.Reply) {
-	ctx, cancel := context.WithTimeout(ctx, QuotaPatience)
+	retries, cancel := context.WithTimeout(ctx, QuotaPatience)
 	defer cancel()
+	run := func(sync func(context.Context) error) error { return sync(ctx) }
 	for {
-		ticket, refusal := a.Admit(demand)
-		if refusal == nil || !sleep(ctx, quotaPollInterval) {
+		ticket, refusal := a.admit(demand, run)
+		if refusal == nil || !sleep(retries, quotaPollInterval) {
 			return ticket, refusal
 		}
 	}
 }
 
 // admit checks and reserves atomically, so that concurrent requests cannot exceed a limit together.
-func (u *usage) admit(demand tally) (*Ticket, *command.Reply) {
+func (u *usage) admit(demand tally, run syncRunner) (*Ticket, *command.Reply) {
 	quota := u.quota.Load()
 	if quota == nil {
 		return nil, nil
 	}
 	u.ledger.mu.Lock()
 	defer u.ledger.mu.Unlock()
+	if refusal := u.awaitApplied(demand[locks], quota[locks], run); refusal != nil {
+		return nil, refusal
+	}
 	for kind, limit := range quota {
 		if kind != requests && limit > 0 && demand[kind] > 0 &&
 			u.used[kind]+u.pending[kind]+demand[kind] > limit {

@@ -19,6 +19,8 @@ type Rights struct {
 	// Commands are the allowed commands in lower case. Subcommands are listed as client|list, without
 	// their container command.
 	Commands []string
+	// NamePatterns and ChannelPatterns are glob patterns that allow more than Names and Channels.
+	NamePatterns, ChannelPatterns []string
 }
 
 // matchAll holds the empty prefix, which matches every name.
@@ -31,7 +33,7 @@ func (r Rights) withDefaults() Rights {
 		slices.Sort(r.Commands)
 	}
 	if r.Channels == nil {
-		r.Channels = r.Names
+		r.Channels, r.ChannelPatterns = r.Names, r.NamePatterns
 	}
 	if r.Names == nil {
 		r.Names = matchAll
@@ -44,10 +46,12 @@ func (r Rights) withDefaults() Rights {
 
 func (r Rights) equal(other Rights) bool {
 	return slices.Equal(r.Names, other.Names) && slices.Equal(r.Channels, other.Channels) &&
+		slices.Equal(r.NamePatterns, other.NamePatterns) &&
+		slices.Equal(r.ChannelPatterns, other.ChannelPatterns) &&
 		(r.Commands == nil) == (other.Commands == nil) && slices.Equal(r.Commands, other.Commands)
 }
 
-// Rights returns the account's rights. Only Commands can be nil.
+// Rights returns the account's rights. Names and Channels are never nil.
 func (a *Account) Rights() Rights { return a.rights }
 
 // Bounded reports whether the account's rights restrict its role.
@@ -62,19 +66,31 @@ func (a *Account) usesAllChannels() bool { return slices.Contains(a.rights.Chann
 
 // Uses reports whether the account may use a name. A derived name counts as its underlying name.
 func (a *Account) Uses(name string) bool {
-	return fsm.StartsWithAny(fsm.Underlying(name), a.rights.Names)
+	name = fsm.Underlying(name)
+	return fsm.StartsWithAny(name, a.rights.Names) || matchesAny(name, a.rights.NamePatterns)
+}
+
+// UsesAllOf reports whether the account may use every name with a prefix.
+func (a *Account) UsesAllOf(prefix string) bool {
+	return fsm.StartsWithAny(fsm.Underlying(prefix), a.rights.Names)
+}
+
+func matchesAny(text string, patterns []string) bool {
+	return slices.ContainsFunc(patterns, func(p string) bool { return fsm.Matches(p, text) })
 }
 
 // Hears reports whether the account may publish and subscribe to a channel.
 func (a *Account) Hears(channel string) bool {
-	return fsm.StartsWithAny(channel, a.rights.Channels)
+	return fsm.StartsWithAny(channel, a.rights.Channels) ||
+		matchesAny(channel, a.rights.ChannelPatterns)
 }
 
 // HearsAllOf reports whether the account may subscribe to every channel that a pattern matches,
-// judging by the pattern's literal prefix.
+// judging by the pattern's literal prefix or, as in Redis, by its being one of the account's own.
 func (a *Account) HearsAllOf(pattern string) bool {
 	if at := strings.IndexAny(pattern, `*?[\`); at >= 0 {
-		pattern = pattern[:at]
+		return fsm.StartsWithAny(pattern[:at], a.rights.Channels) ||
+			slices.Contains(a.rights.ChannelPatterns, pattern)
 	}
 	return a.Hears(pattern)
 }

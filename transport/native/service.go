@@ -37,6 +37,7 @@ type Service struct {
 	surveyor      transport.Surveyor
 	activity      transport.Active
 	changer       transport.Changer
+	userKeeper    transport.UserKeeper
 
 	leaseRefusals   leaseRefusals
 	overQuota       atomic.Int64
@@ -60,8 +61,12 @@ func New(node transport.Node, users []User, logger *slog.Logger) *Service {
 	s.surveyor, _ = node.(transport.Surveyor)
 	s.activity, _ = node.(transport.Active)
 	s.changer, _ = node.(transport.Changer)
+	s.userKeeper, _ = node.(transport.UserKeeper)
+	if syncer, ok := node.(transport.Syncer); ok {
+		s.ledger.sync = syncer.Sync
+	}
 	s.popQueue.service = s
-	accounts := newAccounts(users, s.ledger, nil)
+	accounts := newAccounts(users, s.ledger, nil, false)
 	s.setQuotas(users, accounts)
 	s.accounts.Store(accounts)
 	s.stopping, s.stop = context.WithCancel(context.Background())

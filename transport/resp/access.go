@@ -48,6 +48,21 @@ func (c *connection) accessRefusal(r *row, argv [][]byte) *command.Reply {
 	return &refusal
 }
 
+// outdatedUserRefusal returns an error reply unless the node is known to have the cluster's current
+// users. Commands that do not involve the cluster are exempt, as they are while Redis loads.
+func (c *connection) outdatedUserRefusal(r *row) *command.Reply {
+	if c.usersCurrent || c.user == nil || r.group == "connection" {
+		return nil
+	}
+	writes := r.changes && !r.forOperators || r.name == "exec"
+	if strings.Contains(r.flags, "loading") && !writes {
+		return nil
+	}
+	refusal := c.server.native.AwaitUsers(c.ctx, c.user)
+	c.usersCurrent = refusal == nil
+	return refusal
+}
+
 // checkAccess returns the first permission that the user lacks for a request.
 func checkAccess(u *native.Account, r *row, argv [][]byte) denial {
 	if !r.withoutAuth && !u.Runs(r.fullName()) || revealsAnyKey[r.fullName()] && !u.UsesAll() {
@@ -67,13 +82,14 @@ func checkAccess(u *native.Account, r *row, argv [][]byte) denial {
 		return denial{}
 	}
 	keys := native.NamesIn(strings.ToUpper(r.name), argv)
+	permitted := u.Uses
 	if r.fullName() == "client|tracking" {
-		keys = trackedPrefixes(argv)
+		keys, permitted = trackedPrefixes(argv), u.UsesAllOf
 	} else if keys == nil {
 		keys, _ = r.keysOf(argv) // the command itself reports malformed arguments
 	}
 	for _, key := range keys {
-		if !u.Uses(string(key)) {
+		if !permitted(string(key)) {
 			return denial{"key", string(key)}
 		}
 	}
@@ -184,6 +200,14 @@ func (c *connection) confined(script command.Script) command.Op {
 		within = *c.bounds
 	}
 	within.Op, within.Full = script, full
+	if rights := c.user.Rights(); len(rights.NamePatterns)+len(rights.ChannelPatterns) > 0 {
+		within.Names = globsOf(rights.Names, rights.NamePatterns)
+		within.Channels = globsOf(rights.Channels, rights.ChannelPatterns)
+		for i, pattern := range within.Names {
+			within.Names[i] = globEscaper.Replace(c.endpoint) + pattern
+		}
+		return command.GlobConfined(within)
+	}
 	if c.endpoint != "" && c.bounds != nil {
 		within.Names = make([]string, len(c.bounds.Names))
 		for i, prefix := range c.bounds.Names {

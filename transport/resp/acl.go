@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -33,12 +34,12 @@ func aclRows() []*row {
 		forOperators(sub("list", 2, "", "Lists the users and their permissions; for operators.",
 			func(c *connection, _ [][]byte) {
 				c.replyUsers(func(user native.User) string {
-					flags := "on"
-					if c.server.native.Open() {
-						flags += " nopass"
-					}
-					return strings.Join([]string{"user", user.Name, flags, patterns("~", user.Names),
-						patterns("&", user.Channels), commandRules(user)}, " ")
+					rules := slices.Concat([]string{"user", user.Name}, c.userFlags(user), []string{
+						accessRules("~", user.Names, user.NamePatterns),
+						cmp.Or(accessRules("&", user.Channels, user.ChannelPatterns), "resetchannels"),
+						commandRules(user),
+					})
+					return strings.Join(slices.DeleteFunc(rules, func(r string) bool { return r == "" }), " ")
 				})
 			})),
 		forOperators(sub("users", 2, "", "Lists the users' names; for operators.",
@@ -48,14 +49,14 @@ func aclRows() []*row {
 		sub("whoami", 2, "", "Returns the connection's user.", func(c *connection, _ [][]byte) {
 			c.reply(bulk(c.user.Name))
 		}),
-		changing(sub("deluser", -3, "name [name ...]", "Removes users of this node; for operators.",
-			withUserStore(aclDeleteUser))),
+		changing(sub("deluser", -3, "name [name ...]", "Removes users on all nodes; for operators.",
+			withUsers(aclDeleteUser))),
 		changing(sub("load", 2, "", "Reloads this node's users file; for operators.",
-			withUserStore(aclLoad))),
+			withUsers(aclLoad))),
 		changing(sub("save", 2, "",
-			"Does nothing, as changes are saved immediately; for operators.", withUserStore(aclSave))),
+			"Does nothing, as changes are saved immediately; for operators.", withUsers(aclSave))),
 		changing(sub("setuser", -3, "name [rule ...]",
-			"Creates or changes a user of this node; for operators.", withUserStore(aclSetUser))),
+			"Creates or changes a user on all nodes; for operators.", withUsers(aclSetUser))),
 	)}
 }
 
@@ -78,14 +79,14 @@ func commandRules(user native.User) string {
 	return strings.Join(rules, " ")
 }
 
-// patterns returns the ACL patterns for key or channel prefixes.
-func patterns(sign string, prefixes []string) string {
-	escape := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
-	rules := make([]string, len(prefixes))
-	for i, prefix := range prefixes {
-		rules[i] = sign + escape.Replace(prefix) + "*"
+func (c *connection) userFlags(user native.User) []string {
+	switch {
+	case user.Disabled:
+		return []string{"off"}
+	case c.server.native.Open():
+		return []string{"on", "nopass"}
 	}
-	return strings.Join(rules, " ")
+	return []string{"on"}
 }
 
 // aclDryRun checks whether a user may send a request, without running it.
@@ -145,16 +146,12 @@ func (c *connection) aclGetUser(argv [][]byte) {
 		c.reply(command.Nil())
 		return
 	}
-	flags := []command.Reply{bulk("on")}
-	if c.server.native.Open() {
-		flags = append(flags, bulk("nopass"))
-	}
 	fields := []command.Reply{
-		bulk("flags"), command.Array(flags...),
+		bulk("flags"), bulks(c.userFlags(users[at])),
 		bulk("passwords"), command.Array(),
 		bulk("commands"), bulk(commandRules(users[at])),
-		bulk("keys"), bulk(patterns("~", users[at].Names)),
-		bulk("channels"), bulk(patterns("&", users[at].Channels)),
+		bulk("keys"), bulk(accessRules("~", users[at].Names, users[at].NamePatterns)),
+		bulk("channels"), bulk(accessRules("&", users[at].Channels, users[at].ChannelPatterns)),
 		bulk("selectors"), command.Array(),
 	}
 	var quotas []command.Reply

@@ -1,6 +1,9 @@
 package resp
 
 import (
+	"errors"
+	"slices"
+
 	"github.com/coordd/coordd/fsm/command"
 )
 
@@ -17,49 +20,91 @@ type UserStore interface {
 	Load() error
 }
 
-// SetUserStore lets operators change users. Without a store, ACL is read-only.
+// SetUserStore lets operators change the users of this node. While Config.ReplicateUsers is in
+// effect, only Load is called.
 func (s *Server) SetUserStore(store UserStore) { s.userStore.Store(&store) }
 
-// withUserStore returns the handler of a command that needs the store.
-func withUserStore(
-	change func(c *connection, store UserStore, argv [][]byte) (command.Reply, error),
-) func(*connection, [][]byte) {
+var errNoUsers = errors.New("users cannot be changed here: the node needs --users-file and an " +
+	"operator")
+
+// withUsers returns the handler of a command that changes users.
+func withUsers(change func(c *connection, argv [][]byte) (command.Reply, error)) handler {
 	return func(c *connection, argv [][]byte) {
-		store := c.server.userStore.Load()
-		if store == nil || c.server.native.Open() {
-			c.reply(errorf("users cannot be changed here: the node needs --users-file and an operator"))
+		if c.server.native.Open() {
+			c.reply(errorf("%s", errNoUsers))
 			return
 		}
 		c.carryOut() // earlier requests run with the old permissions
-		reply, err := change(c, *store, argv)
-		if err != nil {
-			reply = errorf("%s", err)
-		}
-		c.reply(reply)
+		c.replyUserChange(change(c, argv))
 	}
 }
 
-func aclSetUser(_ *connection, store UserStore, argv [][]byte) (command.Reply, error) {
-	return command.OK(), store.Update(string(argv[2]), func(user *User) error {
-		return applyRules(user, argv[3:])
-	})
+func (s *Server) loadUserStore() (UserStore, error) {
+	if store := s.userStore.Load(); store != nil {
+		return *store, nil
+	}
+	return nil, errNoUsers
 }
 
-func aclDeleteUser(c *connection, store UserStore, argv [][]byte) (command.Reply, error) {
-	var names []string
-	for _, name := range argv[2:] {
-		if string(name) == c.user.Name {
-			return errorf("an operator cannot delete itself, so that one is always left"), nil
-		}
-		names = append(names, string(name))
+func aclSetUser(c *connection, argv [][]byte) (command.Reply, error) {
+	name, rules := string(argv[2]), argv[3:]
+	reply, err := c.changeUsers(c.setUser(newDraft(name), rules, false))
+	if !errors.Is(err, errUsersNotStored) {
+		return reply, err
+	}
+	store, err := c.server.loadUserStore()
+	if err != nil {
+		return reply, err
+	}
+	return command.OK(), store.Update(name, func(user *User) error { return applyRules(user, rules) })
+}
+
+func aclDeleteUser(c *connection, argv [][]byte) (command.Reply, error) {
+	names, err := c.otherUsers(argv[2:])
+	if err != nil {
+		return command.Reply{}, err
+	}
+	reply, err := c.changeUsers(c.deleteUsers(names))
+	if !errors.Is(err, errUsersNotStored) {
+		return reply, err
+	}
+	store, err := c.server.loadUserStore()
+	if err != nil {
+		return reply, err
 	}
 	deleted, err := store.Delete(names)
 	return command.Integer(int64(deleted)), err
 }
 
-func aclLoad(_ *connection, store UserStore, _ [][]byte) (command.Reply, error) {
+// otherUsers returns the names of users to delete, which must not include the connection's own.
+func (c *connection) otherUsers(arguments [][]byte) ([]string, error) {
+	names := userNames(arguments)
+	if slices.Contains(names, c.user.Name) {
+		return nil, errors.New("an operator cannot delete itself, so that one is always left")
+	}
+	return names, nil
+}
+
+func userNames(arguments [][]byte) []string {
+	names := make([]string, len(arguments))
+	for i, name := range arguments {
+		names[i] = string(name)
+	}
+	return names
+}
+
+func aclLoad(c *connection, _ [][]byte) (command.Reply, error) {
+	store, err := c.server.loadUserStore()
+	if err != nil {
+		return command.Reply{}, err
+	}
 	return command.OK(), store.Load()
 }
 
 // aclSave does nothing, because every change is stored before its reply is sent.
-func aclSave(*connection, UserStore, [][]byte) (command.Reply, error) { return command.OK(), nil }
+func aclSave(c *connection, _ [][]byte) (command.Reply, error) {
+	if _, err := c.server.loadUserStore(); err != nil && !c.server.config.ReplicateUsers {
+		return command.Reply{}, err
+	}
+	return command.OK(), nil
+}

@@ -6,91 +6,96 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/native"
 )
 
 // userDraft is a user that ACL SETUSER is changing. An empty list allows nothing here, as in Redis,
 // whereas in a User it allows everything.
 type userDraft struct {
-	on                        bool
-	hashes                    [][sha256.Size]byte
-	names, channels, commands []string
-	explicitChannels          bool // if false, the key prefixes also apply to channels
+	command.User
+	anyPassword bool // nopass
 }
+
+// anyName is the pattern that matches every name and channel.
+const anyName = "*"
+
+// maxWithdrawn is how many removed passwords a user remembers. A tool that was written for Redis
+// sends each change to every node, so the same removal arrives several times.
+const maxWithdrawn = 4
 
 // ruleWords are the rules that take no value.
 var ruleWords = map[string]func(*userDraft){
-	"on":            func(d *userDraft) { d.on = true },
-	"off":           func(d *userDraft) { d.on = false },
-	"reset":         func(d *userDraft) { *d = userDraft{commands: []string{"-@all"}} },
-	"resetpass":     func(d *userDraft) { d.hashes = nil },
-	"nopass":        func(d *userDraft) { d.hashes = nil },
-	"resetkeys":     func(d *userDraft) { d.names = nil },
-	"allkeys":       func(d *userDraft) { d.names = []string{""} },
-	"resetchannels": func(d *userDraft) { d.channels, d.explicitChannels = nil, true },
-	"allchannels":   func(d *userDraft) { d.channels, d.explicitChannels = []string{""}, true },
-	"allcommands":   func(d *userDraft) { d.commands = []string{"+@all"} },
-	"nocommands":    func(d *userDraft) { d.commands = []string{"-@all"} },
+	"on":            func(d *userDraft) { d.Disabled = false },
+	"off":           func(d *userDraft) { d.Disabled = true },
+	"reset":         (*userDraft).reset,
+	"resetpass":     func(d *userDraft) { d.Hashes, d.anyPassword = nil, false },
+	"nopass":        func(d *userDraft) { d.Hashes, d.anyPassword = nil, true },
+	"resetkeys":     func(d *userDraft) { d.Names = nil },
+	"allkeys":       func(d *userDraft) { d.Names = []string{anyName} },
+	"resetchannels": func(d *userDraft) { d.Channels, d.OwnChannels = nil, true },
+	"allchannels":   func(d *userDraft) { d.Channels, d.OwnChannels = []string{anyName}, true },
+	"allcommands":   func(d *userDraft) { d.Commands = []string{"+@all"} },
+	"nocommands":    func(d *userDraft) { d.Commands = []string{"-@all"} },
+
+	// These concern features that coordd lacks.
+	"clearselectors":        func(*userDraft) {},
+	"sanitize-payload":      func(*userDraft) {},
+	"skip-sanitize-payload": func(*userDraft) {},
+}
+
+// quotaRules are the rules of the form NAME=COUNT.
+var quotaRules = map[string]func(*command.User) *uint32{
+	"connections": func(u *command.User) *uint32 { return &u.MaxConnections },
+	"sessions":    func(u *command.User) *uint32 { return &u.MaxSessions },
+	"locks":       func(u *command.User) *uint32 { return &u.MaxLocks },
+	"waiters":     func(u *command.User) *uint32 { return &u.MaxWaiters },
+	"requests":    func(u *command.User) *uint32 { return &u.MaxRequests },
 }
 
 // mayBeSecret reports whether a rule is a password, or is unknown and so may be a mistyped one.
 func mayBeSecret(rule []byte) bool {
-	return ruleWords[strings.ToLower(string(rule))] == nil &&
-		strings.IndexAny(string(rule), "~&+-") != 0
+	word := strings.ToLower(string(rule))
+	setting, _, assigns := strings.Cut(word, "=")
+	return ruleWords[word] == nil && strings.IndexAny(word, "~&+-") != 0 &&
+		(!assigns || setting != "role" && quotaRules[setting] == nil)
 }
 
-// applyRules applies the rules of ACL SETUSER. It refuses what a User cannot express, because an
-// approximation would grant more than was requested. The role and the quota do not change.
-func applyRules(user *User, rules [][]byte) error {
-	d := draftOf(user)
+// newDraft returns a user that may do nothing, as a new one in Redis.
+func newDraft(name string) *userDraft {
+	d := &userDraft{User: command.User{Name: name}}
+	d.reset()
+	return d
+}
+
+// editOf returns a draft that shares no memory with user.
+func editOf(user command.User) *userDraft {
+	user.Hashes, user.Withdrawn = slices.Clone(user.Hashes), slices.Clone(user.Withdrawn)
+	user.Names, user.Channels = slices.Clone(user.Names), slices.Clone(user.Channels)
+	user.Commands = slices.Clone(user.Commands)
+	return &userDraft{User: user}
+}
+
+// reset keeps the role and the quotas, which Redis does not have.
+func (d *userDraft) reset() {
+	d.Disabled, d.Hashes, d.anyPassword = true, nil, false
+	d.Names, d.Channels, d.OwnChannels, d.Commands = nil, nil, false, []string{"-@all"}
+}
+
+// applyAll applies the rules of ACL SETUSER in order.
+func (d *userDraft) applyAll(rules [][]byte) error {
 	for i, rule := range rules {
 		if err := d.apply(string(rule)); err != nil {
 			return fmt.Errorf("rule %d of ACL SETUSER: %w", i+1, err)
 		}
 	}
-	switch {
-	case !d.on:
-		return errors.New("a user must be 'on'; ACL DELUSER removes one")
-	case len(d.hashes) == 0:
-		return errors.New("a user needs a password, as in >PASSWORD")
-	case len(d.names) == 0:
-		return errors.New("a user needs names, as in ~billing:* or allkeys")
-	case d.explicitChannels && len(d.channels) == 0:
-		return errors.New("a user needs channels after resetchannels, as in &billing:*")
-	}
-	user.Passwords, user.Hashes = nil, d.hashes
-	user.Names, user.Channels, user.Commands = d.names, d.channels, d.commands
-	if d.names[0] == "" {
-		if user.Names = nil; slices.Contains(d.channels, "") {
-			user.Channels = nil
-		}
-	}
-	if slices.Equal(d.commands, []string{"+@all"}) {
-		user.Commands = nil
+	if d.anyPassword {
+		return errors.New("a user needs a password, as in >PASSWORD; coordd has no nopass users")
 	}
 	return nil
-}
-
-// draftOf makes the implicit permissions of a user explicit. A new user has none.
-func draftOf(user *User) *userDraft {
-	d := &userDraft{
-		on: len(user.Passwords)+len(user.Hashes) > 0, hashes: slices.Clone(user.Hashes),
-		names: slices.Clone(user.Names), channels: slices.Clone(user.Channels),
-		explicitChannels: len(user.Channels) > 0, commands: []string{"-@all"},
-	}
-	for _, password := range user.Passwords {
-		d.hashes = append(d.hashes, sha256.Sum256([]byte(password)))
-	}
-	if d.on && len(d.names) == 0 {
-		d.names = []string{""}
-	}
-	if d.on && (len(user.Commands) == 0 || strings.HasPrefix(user.Commands[0], "-")) {
-		d.commands = []string{"+@all"}
-	}
-	for _, rule := range user.Commands {
-		d.addCommand(rule)
-	}
-	return d
 }
 
 // apply applies one rule. Its errors do not quote the rule, which may be a password.
@@ -111,29 +116,57 @@ func (d *userDraft) apply(rule string) error {
 			return errors.New("the hash of a password has 64 hexadecimal digits")
 		}
 		return d.setHash([sha256.Size]byte(hash), sign == '#')
+	case '%':
+		if access, pattern, _ := strings.Cut(value, "~"); pattern != "" &&
+			(strings.EqualFold(access, "rw") || strings.EqualFold(access, "wr")) {
+			return addPattern(&d.Names, pattern)
+		}
 	case '~':
-		return addPrefix(&d.names, value)
+		return addPattern(&d.Names, value)
 	case '&':
-		d.explicitChannels = true
-		return addPrefix(&d.channels, value)
+		d.OwnChannels = true
+		return addPattern(&d.Channels, value)
 	case '+', '-':
 		d.addCommand(rule)
 		_, err := allowedCommands([]string{rule})
 		return err
 	}
-	return errRule
+	return d.assign(strings.ToLower(rule))
 }
 
 var errRule = errors.New("there is no such rule; coordd has no selectors, %R~ or %W~")
 
+// assign applies coordd's own rules: role=ROLE and QUOTA=COUNT.
+func (d *userDraft) assign(rule string) error {
+	switch setting, value, assigns := strings.Cut(rule, "="); {
+	case assigns && setting == "role":
+		if value != "operator" && value != "user" && value != "reader" {
+			return errors.New("the role is operator, user or reader")
+		}
+		d.Operator, d.Reader = value == "operator", value == "reader"
+	case assigns && quotaRules[setting] != nil:
+		count, err := strconv.ParseUint(value, 10, 32)
+		if err != nil || count > native.MaxQuota {
+			return fmt.Errorf("a quota is a number up to %d, or 0 for none", native.MaxQuota)
+		}
+		*quotaRules[setting](&d.User) = uint32(count)
+	default:
+		return errRule
+	}
+	return nil
+}
+
 func (d *userDraft) setHash(hash [sha256.Size]byte, valid bool) error {
-	if !valid && !slices.Contains(d.hashes, hash) {
+	if !valid && !slices.Contains(d.Hashes, hash) && !slices.Contains(d.Withdrawn, hash) {
 		return errors.New("the user does not have that password")
 	}
-	d.hashes = slices.DeleteFunc(d.hashes, func(other [sha256.Size]byte) bool { return other == hash })
+	same := func(other [sha256.Size]byte) bool { return other == hash }
+	d.Hashes, d.Withdrawn = slices.DeleteFunc(d.Hashes, same), slices.DeleteFunc(d.Withdrawn, same)
 	if valid {
-		d.hashes = append(d.hashes, hash)
+		d.Hashes, d.anyPassword = append(d.Hashes, hash), false
+		return nil
 	}
+	d.Withdrawn = append(d.Withdrawn[max(0, len(d.Withdrawn)+1-maxWithdrawn):], hash)
 	return nil
 }
 
@@ -141,39 +174,20 @@ func (d *userDraft) setHash(hash [sha256.Size]byte, valid bool) error {
 func (d *userDraft) addCommand(rule string) {
 	rule = strings.ToLower(rule)
 	what := strings.TrimLeft(rule, "+-")
-	d.commands = append(slices.DeleteFunc(d.commands, func(earlier string) bool {
+	d.Commands = append(slices.DeleteFunc(d.Commands, func(earlier string) bool {
 		return what == "@all" || strings.TrimLeft(earlier, "+-") == what
 	}), rule)
 }
 
-// addPrefix adds the prefix of the pattern PREFIX*. The empty prefix replaces all others.
-func addPrefix(prefixes *[]string, pattern string) error {
-	prefix, ok := prefixOfPattern(pattern)
+// addPattern adds a pattern of names or channels. anyName replaces all others.
+func addPattern(patterns *[]string, pattern string) error {
 	switch {
-	case !ok:
-		return errors.New(
-			"permissions are by prefix: a pattern must end with * and have no other wildcard")
-	case prefix == "":
-		*prefixes = []string{""}
-	case slices.Contains(*prefixes, ""):
+	case pattern == anyName:
+		*patterns = []string{anyName}
+	case slices.Contains(*patterns, anyName):
 		return errors.New("the user already has access to all; begin with resetkeys or resetchannels")
-	case !slices.Contains(*prefixes, prefix):
-		*prefixes = append(*prefixes, prefix)
+	case !slices.Contains(*patterns, pattern):
+		*patterns = append(*patterns, pattern)
 	}
 	return nil
-}
-
-// prefixOfPattern is the inverse of patterns.
-func prefixOfPattern(pattern string) (string, bool) {
-	var prefix []byte
-	for i := 0; i < len(pattern); i++ {
-		switch pattern[i] {
-		case '*', '?', '[':
-			return string(prefix), pattern[i:] == "*"
-		case '\\':
-			i = min(i+1, len(pattern)-1)
-		}
-		prefix = append(prefix, pattern[i])
-	}
-	return "", false
 }

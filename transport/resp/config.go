@@ -22,6 +22,10 @@ type Config struct {
 	// Users may connect with a password. When there is none, nobody needs one and everybody is an operator, so such a door belongs on loopback.
 	Users []User
 	TLS   *tls.Config // nil: no TLS
+	// ReplicateUsers lets operators change users for the whole cluster, through the log. It needs a
+	// Node that is a transport.UserKeeper, and machine version 8; otherwise the ACL commands use the
+	// UserStore. Users that the log defines replace those in Users with or without this setting.
+	ReplicateUsers bool
 
 	Version      string // of coordd, for INFO and HELLO
 	RedisVersion string // what INFO and HELLO claim to be compatible with; clients choose commands by it. Default 7.2.4

@@ -48,6 +48,9 @@ type connection struct {
 	database uint8
 	user     *native.Account   // nil: not authenticated
 	bounds   *command.Confined // of its scripts; nil: none
+
+	usersCurrent bool // see outdatedUserRefusal
+
 	quota    quota
 	batch    batch
 	overlap  overlap
@@ -164,7 +167,7 @@ func (c *connection) serve() {
 	for {
 		broken := c.takeRequests()
 		c.advance()
-		c.quota.endTickets()
+		c.quota.endTickets(c.lane)
 		if c.dropped || c.flush() != nil {
 			return
 		}
@@ -253,7 +256,7 @@ func (c *connection) takeRequests() (broken bool) {
 		c.enclosing = nil
 		if c.batch.full() {
 			c.carryOut()
-			c.quota.endTickets()
+			c.quota.endTickets(c.lane)
 			_ = c.flush() // the next batch may take long; a failure is noted in dropped
 		}
 	}

@@ -26,6 +26,10 @@ func (c *connection) handle(argv [][]byte) {
 	if c.user != nil || r.withoutAuth {
 		c.server.monitors.show(c, r, argv)
 	}
+	if refusal := c.outdatedUserRefusal(r); refusal != nil {
+		c.refuse(argv[0], *refusal)
+		return
+	}
 	forbidden := c.accessRefusal(r, argv) // by the names that the client knows
 	if c.endpoint != "" {
 		own, refusal := c.prefixKeys(r, argv)

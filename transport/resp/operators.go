@@ -43,6 +43,12 @@ func operatorRows() []*row {
 		inquiry("coordd.rates", "Tells what the log did in each of the last 300 seconds."),
 		inquiry("coordd.whoami", "Tells whom this connection acts for, and what that user may do."),
 		member,
+		usersRow(),
+		{
+			name: "coordd.finalize", arity: 1, flags: flags, categories: categories, group: group,
+			handle: (*connection).finalize, forOperators: true, inMulti: refusedInMulti,
+			summary: "Finalizes an upgrade, which then cannot be rolled back; for operators.",
+		},
 		{
 			name: "coordd.backup", arity: 1, flags: flags, categories: categories, group: group,
 			forOperators: true,
@@ -91,6 +97,16 @@ func (c *connection) moveMember(argv [][]byte) {
 			return transport.Errorf(command.CodeGeneric, "this node cannot move members")
 		}
 		return mover.MoveMember(ctx, nodeID, address)
+	})
+}
+
+func (c *connection) finalize([][]byte) {
+	c.operate("coordd.finalize", func(ctx context.Context) error {
+		finalizer := c.server.optional.finalizer
+		if finalizer == nil {
+			return transport.Errorf(command.CodeGeneric, "this node cannot finalize upgrades")
+		}
+		return finalizer.FinalizeUpgrade(ctx)
 	})
 }
 

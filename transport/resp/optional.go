@@ -5,12 +5,14 @@ import "github.com/coordd/coordd/transport"
 // optional holds the optional interfaces of Config.Node and Config.Admin. A field is nil if its
 // interface is not implemented.
 type optional struct {
-	asker    transport.Asker
-	backer   transport.Backer
-	changer  transport.Changer
-	counter  transport.Counter
-	streamer transport.Streamer
-	mover    transport.Mover
+	asker     transport.Asker
+	backer    transport.Backer
+	changer   transport.Changer
+	counter   transport.Counter
+	streamer  transport.Streamer
+	users     transport.UserKeeper
+	mover     transport.Mover
+	finalizer transport.Finalizer
 }
 
 func optionalOf(config Config) (o optional) {
@@ -20,5 +22,7 @@ func optionalOf(config Config) (o optional) {
 	o.counter, _ = config.Node.(transport.Counter)
 	o.streamer, _ = config.Node.(transport.Streamer)
 	o.mover, _ = config.Admin.(transport.Mover)
+	o.users, _ = config.Node.(transport.UserKeeper)
+	o.finalizer, _ = config.Admin.(transport.Finalizer)
 	return o
 }

@@ -122,7 +122,7 @@ func (c *connection) admit(demand native.Demand, waits bool) *command.Reply {
 	ticket, refusal := c.user.Admit(demand)
 	if refusal != nil && waits && len(c.batch.ops) > 0 {
 		c.carryOut() // the batch may release quota
-		c.quota.endTickets()
+		c.quota.endTickets(c.lane)
 		ticket, refusal = c.user.Admit(demand)
 	}
 	if refusal != nil && waits && !c.quota.waited {
@@ -139,9 +139,9 @@ func (c *connection) admit(demand native.Demand, waits bool) *command.Reply {
 }
 
 // endTickets is called when the outcome of a batch is known.
-func (q *quota) endTickets() {
+func (q *quota) endTickets(lane uint64) {
 	for _, ticket := range q.tickets {
-		ticket.End()
+		ticket.EndAnswered(lane)
 	}
 	clear(q.tickets)
 	q.tickets = q.tickets[:0]
@@ -149,7 +149,7 @@ func (q *quota) endTickets() {
 
 // releaseQuotas is called when the connection ends.
 func (c *connection) releaseQuotas() {
-	c.quota.endTickets()
+	c.quota.endTickets(c.lane)
 	c.server.native.Connect(context.Background(), c.lane, nil) // anonymous clients have no quota
 }
 

@@ -11,7 +11,7 @@ func (r *row) withoutSecrets(argv [][]byte) [][]byte {
 	switch {
 	case r.name == "auth":
 		isSecret = func(i int) bool { return i > 0 }
-	case r.name == "setuser":
+	case r.name == "setuser" || r.parent != nil && r.fullName() == "coordd.users|set":
 		isSecret = func(i int) bool { return i > 2 && mayBeSecret(argv[i]) }
 	case r.name == "hello":
 		isSecret = func(i int) bool { return i > 1 && (is(argv[i-1], "auth") || is(argv[i-2], "auth")) }

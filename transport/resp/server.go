@@ -52,6 +52,7 @@ type Server struct {
 	encodePermits               semaphore
 
 	httpLogged   atomic.Int64 // Unix time in s of the last log line about an HTTP request
+	users        serverUsers
 	userStore    atomic.Pointer[UserStore]
 	lastClientID atomic.Int64
 	turningAway  atomic.Int32
@@ -124,6 +125,7 @@ func NewServer(config Config) (*Server, error) {
 	s.largeRequests, s.keysLimiter = newSemaphore(largeRequests), newKeysLimiter()
 	s.encodePermits = newEncodePermits()
 	s.largeBatches = newSemaphore(maxLargeBatches)
+	s.watchUsers()
 	return s, nil
 }
 

@@ -37,7 +37,7 @@ type Clock interface {
 	Wall() time.Time
 }
 
-// Config is what a term needs from its node. Every field is required.
+// Config is what a term needs from its node. Every field but Founding is required.
 type Config struct {
 	Term     uint64
 	Log      Log
@@ -48,6 +48,8 @@ type Config struct {
 	Metrics  *metrics.Metrics
 	// Identity is proposed first if the state has none.
 	Identity command.Identity
+	// Founding returns the ops that follow Identity in that entry. It may be nil.
+	Founding func(context.Context) []command.Op
 	// MaxInFlight is how many entries may be proposed and not yet applied.
 	MaxInFlight int
 
@@ -104,10 +106,15 @@ func Start(ctx context.Context, config Config) (*Term, error) {
 	if !unix.known() {
 		return nil, fmt.Errorf("term %d ended before a majority reported its clocks", config.Term)
 	}
-	t := newTerm(ctx, config, unix)
+	var opening []command.Op
 	if id, _ := config.Machine.Identity(); id == "" {
-		t.proposer.opening = append(t.proposer.opening, config.Identity)
+		opening = append(opening, config.Identity)
+		if config.Founding != nil {
+			opening = append(opening, config.Founding(ctx)...)
+		}
 	}
+	t := newTerm(ctx, config, unix)
+	t.proposer.opening = opening
 	t.proposer.opening = append(t.proposer.opening, command.ClockOffset{})
 	t.Go(t.proposer.run)
 	t.Go(t.reader.run)

@@ -32,6 +32,8 @@ type Replica struct {
 	OnApplied func(index, term uint64, entry []byte, applied fsm.Applied)
 	// OnAwaited is called for an entry that followers should apply without delay.
 	OnAwaited func(index, term uint64)
+	// OnUsersChanged is called when the users of the state may have changed.
+	OnUsersChanged func()
 	// OnRestored is called after a snapshot has replaced the state.
 	OnRestored func()
 	// OnFatal receives the error that halts the state machine.
@@ -83,8 +85,11 @@ func (r *Replica) apply(log *raft.Log) any {
 	}
 	took := time.Since(start)
 	// Otherwise followers would start a long entry only with the next one, which a client awaits.
-	if unblocksClients(applied.Events) || len(applied.Long) > 0 {
+	if unblocksClients(applied.Events) || len(applied.Long) > 0 || applied.UsersChanged {
 		r.OnAwaited(log.Index, log.Term)
+	}
+	if applied.UsersChanged {
+		r.OnUsersChanged()
 	}
 	shared := len(applied.Events) > 0 && r.Changes.publish(applied.Events)
 	r.Metrics.Applied(len(applied.Replies), time.Since(start))
@@ -160,6 +165,7 @@ func (r *Replica) Restore(source io.ReadCloser) error {
 	r.Progress.reset(r.Machine.AppliedIndex(), r.Machine.Now())
 	r.Waiters.notifyAll()
 	r.Events.Restart(r.Machine.AppliedIndex())
+	r.OnUsersChanged()
 	r.OnRestored()
 	return nil
 }

@@ -27,6 +27,8 @@ type Cluster struct {
 	Binary string
 	// replicated is true for a redis-server with a replica.
 	replicated bool
+	// strictProxy selects strictProxyConfig.
+	strictProxy bool
 }
 
 // StartCoordd founds a cluster and puts the load balancer in front of its nodes.
@@ -38,6 +40,22 @@ func StartCoordd(
 		return nil, err
 	}
 	cluster := &Cluster{Cluster: *nodes, IsCoordd: true, Binary: plan.Binary}
+	return cluster, cluster.startProxy(ctx, group, plan.Folder)
+}
+
+// StartWithoutRetries is StartCoordd with a load balancer that follows /readyz and never tries a
+// second node. It fails if haproxy is not installed.
+func StartWithoutRetries(
+	ctx context.Context, group *process.Group, plan localcluster.Plan,
+) (*Cluster, error) {
+	if _, err := exec.LookPath("haproxy"); err != nil {
+		return nil, fmt.Errorf("haproxy is not installed (Debian: apt-get install haproxy): %w", err)
+	}
+	nodes, err := localcluster.Found(ctx, group, plan)
+	if err != nil {
+		return nil, err
+	}
+	cluster := &Cluster{Cluster: *nodes, IsCoordd: true, Binary: plan.Binary, strictProxy: true}
 	return cluster, cluster.startProxy(ctx, group, plan.Folder)
 }
 

@@ -34,6 +34,22 @@ backend nodes
     default-server check inter 250ms fall 2 rise 1
 %s`
 
+// strictProxyConfig sends connections to the nodes that are ready, and never tries a second node.
+const strictProxyConfig = `global
+    nbthread 1
+defaults
+    mode tcp
+    timeout connect 2s
+    timeout check 2s
+    timeout client 1h
+    timeout server 1h
+    retries 0
+listen nodes
+    bind %s
+    option httpchk GET /readyz
+    default-server check inter 250ms fall 2 rise 2
+%s`
+
 // ProxyMissing explains, when haproxy is not installed, what then happens.
 func ProxyMissing() string {
 	if _, err := exec.LookPath("haproxy"); err == nil {
@@ -59,10 +75,18 @@ func (c *Cluster) startProxy(ctx context.Context, group *process.Group, folder s
 		servers.WriteString(mastersOnly)
 	}
 	for _, node := range c.Nodes {
-		fmt.Fprintf(&servers, "    server %s %s\n", node.Name, node.RedisAddr)
+		fmt.Fprintf(&servers, "    server %s %s", node.Name, node.RedisAddr)
+		if _, port, _ := net.SplitHostPort(node.HTTPAddr); c.strictProxy {
+			servers.WriteString(" port " + port)
+		}
+		servers.WriteString("\n")
+	}
+	config := proxyConfig
+	if c.strictProxy {
+		config = strictProxyConfig
 	}
 	configPath := filepath.Join(folder, "haproxy.cfg")
-	if err := os.WriteFile(configPath, fmt.Appendf(nil, proxyConfig, address, servers.String()), 0o644); err != nil {
+	if err := os.WriteFile(configPath, fmt.Appendf(nil, config, address, servers.String()), 0o644); err != nil {
 		return err
 	}
 	child, err := group.Start(process.Spec{Name: "haproxy", Path: path, Args: []string{"-db", "-f", configPath}})

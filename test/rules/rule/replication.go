@@ -49,6 +49,6 @@ var replicationRules = []Rule{
 	red("S10", "absent", "A member that does not respond holds the machine version back.",
 		"raftnode", "TestS10_AbsentMemberHoldsMachineVersionBack",
 		in("raftnode", "Node.versionOf",
-			`return fsm.OldestVersion, heldBack{why: fmt.Sprintf("member %s does not answer", server.ID)}`,
-			`return fsm.NewestVersion, heldBack{why: fmt.Sprintf("member %s does not answer", server.ID)}`)),
+			`return memberVersion{fsm.OldestVersion, held,`,
+			`return memberVersion{fsm.NewestVersion, held,`)),
 }

@@ -27,6 +27,10 @@ type Options struct {
 	Database int         // 0 to 15
 }
 
+// NeedsPassword replaces Redis' long explanation of how to authenticate with HELLO.
+const NeedsPassword = "NOAUTH a password is required " +
+	"(give --user and --password, or COORDD_USER and COORDD_PASSWORD)"
+
 // RefusedError is an endpoint that answered and refused the greeting, for example for want of a password. Other endpoints of the cluster would too.
 type RefusedError struct {
 	Endpoint string
@@ -37,7 +41,9 @@ type RefusedError struct {
 func (e *RefusedError) Error() string {
 	advice := ""
 	switch e.Reply.Code() {
-	case "NOAUTH", "WRONGPASS":
+	case "NOAUTH":
+		return e.Endpoint + " refused: " + NeedsPassword
+	case "WRONGPASS":
 		advice = " (give --user and --password, or COORDD_USER and COORDD_PASSWORD)"
 	}
 	return fmt.Sprintf("%s refused: %s%s", e.Endpoint, string(e.Reply), advice)

@@ -1,14 +1,10 @@
 package serve
 
 import (
-	"crypto/sha256"
-	"crypto/subtle"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net/http"
 	"os"
-	"slices"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/transport/resp"
@@ -68,34 +64,4 @@ func readCertPool(path string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("%s holds no certificate in PEM form", path)
 	}
 	return pool, nil
-}
-
-// authorize applies the rules of the Redis port to an HTTP request: it needs a verified certificate
-// if those are required, and a valid name and password if there are users.
-func (a access) authorize(r *http.Request) bool {
-	if a.requiresCertificate() && (r.TLS == nil || len(r.TLS.VerifiedChains) == 0) {
-		return false
-	}
-	if len(a.users) == 0 {
-		return true
-	}
-	name, password, given := r.BasicAuth()
-	return given && a.checkPassword(name, password)
-}
-
-// checkPassword verifies credentials in constant time.
-func (a access) checkPassword(name, password string) bool {
-	given := sha256.Sum256([]byte(password))
-	known := 0
-	for _, user := range a.users {
-		hashes := slices.Clone(user.Hashes)
-		for _, plain := range user.Passwords {
-			hashes = append(hashes, sha256.Sum256([]byte(plain)))
-		}
-		for _, expected := range hashes {
-			sameName := subtle.ConstantTimeCompare([]byte(user.Name), []byte(name))
-			known |= sameName & subtle.ConstantTimeCompare(expected[:], given[:])
-		}
-	}
-	return known == 1
 }

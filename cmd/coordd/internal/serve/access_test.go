@@ -3,7 +3,6 @@ package serve
 import (
 	"bufio"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"io"
 	"net"
@@ -18,7 +17,6 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/transport/httpapi"
 	"github.com/coordd/coordd/transport/httpapi/rest"
-	"github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -324,12 +322,3 @@ func (r accessRow) isFor(name string) bool {
 
 // isContainer reports whether a command has subcommands, which have rows of their own.
 func isContainer(name string) bool { return name == "command" }
-
-func TestHTTPAcceptsHashedPassword(t *testing.T) {
-	hashes := [][sha256.Size]byte{sha256.Sum256([]byte("x"))}
-	a := access{users: []resp.User{{Name: "app", Hashes: hashes}}}
-	if !a.checkPassword("app", "x") || a.checkPassword("app", "y") || a.checkPassword("app", "") ||
-		a.checkPassword("ops", "x") {
-		t.Error("a hashed password is not checked correctly")
-	}
-}

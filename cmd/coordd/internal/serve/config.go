@@ -2,7 +2,11 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
@@ -16,7 +20,7 @@ var ConfigCommand = options.Command{
 	Usage:   []string{"check --config FILE [flags of serve]"},
 	Details: `Reads the settings as coordd serve does, from flags, environment and file,
 and every file that they name: users, certificates and keys. It opens no port and
-no data directory. The exit code is 78 if a setting is invalid.`,
+changes no file. The exit code is 78 if a setting is invalid.`,
 	Examples: []options.Example{
 		{Line: "coordd config check --config /etc/coordd.toml", Says: "before a restart"},
 	},
@@ -49,7 +53,11 @@ func RunConfig(_ context.Context, env *cli.Env, arguments []string) error {
 	}
 	if config.TLS != nil {
 		if err := peer.CheckTLS(*config.TLS, config.ClusterName); err != nil {
-			return options.Configf("%v", err)
+			advice := ""
+			if strings.Contains(err.Error(), peer.RoleURI(config.ClusterName)) {
+				advice = "; create it with coordd cert --cluster-name " + config.ClusterName
+			}
+			return options.Configf("%v%s", err, advice)
 		}
 	}
 	logger, err := flags.logs.Logger(env.Stderr)
@@ -57,8 +65,18 @@ func RunConfig(_ context.Context, env *cli.Env, arguments []string) error {
 		return err
 	}
 	flags.warn(logger)
+	if config.BootstrapExpect == 0 && len(config.Join) == 0 && isUnused(config.DataDir) {
+		logger.Warn("this node would never become ready, because its data directory is empty and it " +
+			"has neither bootstrap-expect, to found a cluster, nor join, to find one")
+	}
 	newExpiryWarner(logger).check(flags.certificates())
 	fmt.Fprintf(env.Stdout, "the settings are right: cluster %s, data in %s, %d users\n",
 		config.ClusterName, config.DataDir, len(auth.users))
 	return nil
+}
+
+// isUnused reports whether a data directory is missing or empty.
+func isUnused(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return len(entries) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist))
 }

@@ -18,7 +18,7 @@ const off = "off"
 // serveFlags are the settings of coordd serve, from flags, environment and config file.
 type serveFlags struct {
 	config   string
-	warnings []string // about the config file
+	warnings []string // about the config file and the environment
 
 	clusterName, nodeID string
 	dataDir             string
@@ -44,12 +44,13 @@ type serveFlags struct {
 	insecure                        bool
 	sameOwner                       options.List
 	maxStateMemory                  options.Text
-	maxStateBytes                   uint64
+	maxStateBytes                   byteSize
 
 	logStore                         options.Choice
 	electionTimeout                  options.Duration
 	snapshotEntries, trailingEntries options.Number
 	machineVersion                   options.Number
+	finalizeAfter                    options.Duration
 	logs                             cli.LogFlags
 	asJSON                           bool
 }
@@ -165,13 +166,18 @@ func (f *serveFlags) declareEngine(set *options.Set) {
 		"how long a follower waits for its leader; must exceed the usual worst fsync time")
 	set.Var(&f.snapshotEntries, "snapshot-entries", "log entries between snapshots; 0 means 8192")
 	set.Var(&f.trailingEntries, "trailing-entries", "log entries kept after a snapshot; 0 means 8192")
-	set.Uint64Var(&f.maxStateBytes, "max-state-bytes", 0,
-		"snapshot size at which this node rejects requests that add to the state; 0 means no limit")
+	set.Var(&f.maxStateBytes, "max-state-bytes", "snapshot size at which this node rejects requests "+
+		"that add to the state, such as 100MiB; 0 means no limit")
 	declareMaxStateMemory(set, &f.maxStateMemory)
 	set.Bool("no-bulk-backoff", false, "deprecated; has no effect")
 	f.machineVersion = options.Number{AtMost: int(fsm.NewestVersion)}
 	set.Var(&f.machineVersion, "machine-version",
 		"highest machine version that this node accepts; 0 means the newest it supports")
+	f.finalizeAfter = options.Duration{
+		Value: raftnode.DefaultFinalizeAfter, AtMost: 10 * 365 * 24 * time.Hour,
+	}
+	set.Var(&f.finalizeAfter, "finalize-after", "how long this node runs before an upgrade is "+
+		"finalized without coordd upgrade finalize; until then it can be rolled back")
 	f.sameOwner = options.List{Placeholder: "PREFIX,…"}
 	set.Var(&f.sameOwner, "same-owner",
 		"prefixes of keys whose owner may repeat SET … NX and get OK again; * means all keys")

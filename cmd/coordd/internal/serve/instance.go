@@ -106,7 +106,7 @@ func (i *instance) startServers(p plan) error {
 	i.redis, err = resp.NewServer(resp.Config{
 		Node: i.node, Admin: i.node, Users: p.access.load().users, TLS: p.access.redisTLS(),
 		Version: build.Version, SameOwner: p.sameOwner, MaxStateBytes: p.maxStateBytes,
-		Logger: p.logger, MaxClients: p.connections.Redis,
+		Logger: p.logger, MaxClients: p.connections.Redis, ReplicateUsers: true,
 	})
 	if err != nil {
 		return err
@@ -133,13 +133,18 @@ func (i *instance) startServers(p plan) error {
 	return nil
 }
 
-// authorize returns the HTTP authentication check. Failures are counted with those of the Redis
-// port.
+// authorize returns the HTTP authentication check, which has the rules and the users of the Redis
+// port: a request needs a verified certificate if those are required, and a valid name and password
+// if there are users. Failures are counted with those of the Redis port.
 func (i *instance) authorize(live *liveAccess) func(*http.Request) bool {
+	service := i.redis.Native()
 	return func(r *http.Request) bool {
-		ok := live.authorize(r)
-		if name, _, given := r.BasicAuth(); given && !ok {
-			i.redis.Native().Refused(name, r.RemoteAddr)
+		name, password, given := r.BasicAuth()
+		certified := !live.load().requiresCertificate() || r.TLS != nil && len(r.TLS.VerifiedChains) > 0
+		ok := certified &&
+			(service.Open() || given && service.Authenticate([]byte(name), []byte(password)) != nil)
+		if given && !ok {
+			service.Refused(name, r.RemoteAddr)
 		}
 		return ok
 	}

@@ -154,6 +154,7 @@ func (f *serveFlags) nodeConfig(redis, http string) (raftnode.Config, error) {
 	config.HTTPAdvertise = cmp.Or(f.advertiseHTTPAddr.Value, http)
 	config.LogStore, config.RaftTimeout = store.Kind(f.logStore.Value), f.electionTimeout.Value
 	config.MachineVersion = uint32(f.machineVersion.Value)
+	config.FinalizeAfter = cmp.Or(f.finalizeAfter.Value, -1) // 0 would be the default there
 	config.SnapshotThreshold = uint64(f.snapshotEntries.Value)
 	config.TrailingLogs = uint64(f.trailingEntries.Value)
 	config.SnapshotInterval = 0 // derived from the threshold

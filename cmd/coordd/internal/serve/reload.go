@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
-	"net/http"
 	"os"
 	"os/signal"
 	"slices"
@@ -28,9 +27,6 @@ func (a *liveAccess) load() access {
 	}
 	return *a.current.Load()
 }
-
-// authorize reports whether an HTTP request is authenticated.
-func (a *liveAccess) authorize(r *http.Request) bool { return a.load().authorize(r) }
 
 // redisTLS is for the Redis port; nil without TLS.
 func (a *liveAccess) redisTLS() *tls.Config {
@@ -180,8 +176,8 @@ func (r *reloader) prepare() (flags *serveFlags, next access, err error) {
 	return flags, next, err
 }
 
-// usersStore lets the Redis ACL commands edit the users file. The file remains the only record of
-// users, so neither a reload nor a restart undoes a change.
+// usersStore lets ACL LOAD read the users file. Below machine version 8, where the log cannot hold
+// users, it also lets the other ACL commands edit that file.
 type usersStore struct{ *reloader }
 
 // Load implements resp.UserStore.

@@ -77,3 +77,27 @@ func parseMemorySize(text string) (int64, error) {
 	}
 	return number * unit, nil
 }
+
+// byteSize is a flag that takes a number of bytes, or a size with a unit.
+type byteSize uint64
+
+// String implements flag.Value.
+func (b *byteSize) String() string { return strconv.FormatUint(uint64(*b), 10) }
+
+// Set implements flag.Value.
+func (b *byteSize) Set(text string) error {
+	if number, err := strconv.ParseUint(text, 0, 64); err == nil {
+		*b = byteSize(number)
+		return nil
+	}
+	size, err := parseMemorySize(text)
+	if err != nil {
+		return errors.New("it must be a number of bytes, or a size of at least 1MiB, such as 512MiB " +
+			"or 4GiB")
+	}
+	*b = byteSize(size)
+	return nil
+}
+
+// Kind is the placeholder in help.
+func (*byteSize) Kind() string { return "SIZE" }

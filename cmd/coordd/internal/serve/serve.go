@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"os"
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
@@ -77,7 +78,7 @@ func (f *serveFlags) complete(set *options.Set) error {
 			return err
 		}
 	}
-	f.warnings = set.Warnings
+	f.warnings = append(set.MisspeltVariables(os.Environ()), set.Warnings...)
 	return f.check()
 }
 
@@ -101,9 +102,6 @@ func (f *serveFlags) plan(logger *slog.Logger) (plan, error) {
 		return plan{}, err
 	}
 	f.warn(logger)
-	if f.usersFile != "" && len(access.users) == 0 {
-		logger.Warn("the users file names no user, so clients need no password", "file", f.usersFile)
-	}
 	if err := probe("--peer-addr", f.peerAddr.Value, false); err != nil {
 		return plan{}, err
 	}
@@ -115,7 +113,7 @@ func (f *serveFlags) plan(logger *slog.Logger) (plan, error) {
 	p := plan{
 		access: &liveAccess{}, certificates: f.certificates, sameOwner: f.sameOwners(),
 		logger:        logger,
-		maxStateBytes: int64(min(f.maxStateBytes, math.MaxInt64)),
+		maxStateBytes: int64(min(uint64(f.maxStateBytes), math.MaxInt64)),
 	}
 	p.access.current.Store(&access)
 	if p.redis, err = listen("--redis-addr", f.redisAddr.Value); err != nil {

@@ -1,0 +1,107 @@
+package resp
+
+import (
+	"context"
+	"crypto/sha256"
+	"sync"
+	"testing"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/transporttest"
+)
+
+// startingNode learns of the users in the log only when a client makes it catch up.
+type startingNode struct {
+	*transporttest.Node
+	pending []command.User
+
+	mu      sync.Mutex
+	applied []command.User
+	changed func(starting bool)
+}
+
+func (n *startingNode) Users() ([]command.User, uint64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.applied, uint64(len(n.applied))
+}
+
+func (n *startingNode) AwaitUsers(context.Context) error {
+	n.mu.Lock()
+	n.applied = n.pending
+	n.mu.Unlock()
+	n.changed(true)
+	return nil
+}
+
+func (n *startingNode) WatchUsers(changed func(bool))   { n.changed = changed }
+func (*startingNode) Sync(context.Context) error        { return nil }
+func (*startingNode) ReportUsers(transport.UsersReport) {}
+
+func (*startingNode) AskUsers(context.Context) (map[string]transport.UsersReport, bool) {
+	return nil, true
+}
+
+func TestStartingNodeDoesNotServeOutdatedUser(t *testing.T) {
+	t.Parallel()
+	valid := command.User{
+		Name: "app", Hashes: [][32]byte{sha256.Sum256([]byte("old"))}, Names: []string{anyName},
+		Commands: []string{"+@all"},
+	}
+	disabled, rotated := valid, valid
+	disabled.Disabled, rotated.Hashes = true, [][32]byte{sha256.Sum256([]byte("new"))}
+	for what, c := range map[string]struct {
+		stored command.User
+		writes int64
+	}{
+		"unchanged": {valid, 1}, "disabled": {disabled, 0}, "new password": {rotated, 0},
+		"deleted": {command.User{Name: "app", Deleted: true}, 0},
+	} {
+		node := &startingNode{Node: transporttest.NewFrozenNode(), pending: []command.User{c.stored}}
+		d := openDoorOver(t, node.Node, func(config *Config) {
+			config.Node, config.Users = node, []User{{Name: "app", Passwords: []string{"old"}}}
+		})
+		client := d.dial()
+		client.want("AUTH app old", "+OK")
+		client.send("SET job me\r\n")
+		if c.writes > 0 {
+			client.next()
+		} else {
+			client.wantClosed()
+		}
+		d.shutDown()
+		exists := command.Exists{Names: []command.Name{{Key: "job"}}}
+		replies, err := node.Execute(t.Context(), node.OpenLane(), []command.Op{exists})
+		if err != nil || replies[0].Integer != c.writes {
+			t.Errorf("%s: EXISTS returns %+v, %v; want %d", what, replies, err, c.writes)
+		}
+		if d.server.native.Open() {
+			t.Errorf("%s: the server needs no password any more", what)
+		}
+	}
+}
+
+func TestEquivalentConfiguredUsersHaveOneDigest(t *testing.T) {
+	base := User{Name: "app", Passwords: []string{"a", "b"}, Names: []string{"x:", "y:"}}
+	same := User{
+		Name: "app", Passwords: []string{"a"}, Hashes: [][32]byte{sha256.Sum256([]byte("b"))},
+		Names: []string{"y:", "x:"},
+	}
+	if digestOf(&base) != digestOf(&same) {
+		t.Error("the order of prefixes, or hashing a password, changes the digest")
+	}
+	for what, change := range map[string]func(*User){
+		"password": func(u *User) { u.Passwords = []string{"a"} },
+		"role":     func(u *User) { u.Reader = true },
+		"names":    func(u *User) { u.Names = nil },
+		"channels": func(u *User) { u.Channels = []string{"c"} },
+		"commands": func(u *User) { u.Commands = []string{"get"} },
+		"quota":    func(u *User) { u.Quota.Locks = 1 },
+	} {
+		other := base
+		if change(&other); digestOf(&base) == digestOf(&other) {
+			t.Errorf("another %s does not change the digest", what)
+		}
+	}
+}
