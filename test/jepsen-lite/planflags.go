@@ -48,6 +48,8 @@ func planFlags(set *flag.FlagSet, plan *run.Plan) {
 	set.DurationVar(&plan.Calm, "calm", plan.Calm, "pause between faults")
 	set.BoolVar(&plan.Failpoints, "failpoints", plan.Failpoints, "build coordd with the tag "+
 		"failpoints, for the nemeses clock-*, crash-* and *-suspend")
+	set.StringVar(&plan.OldBinary, "old-coordd", plan.OldBinary,
+		"a coordd program of an earlier release, which careless-operator tries to add")
 	set.StringVar(&plan.Mutant, "mutant", plan.Mutant, "plant a bug; see jepsen-lite list")
 	set.StringVar(&plan.Network, "network", plan.Network, "proxies, on any system; or namespaces, "+
 		"one for each node and client process with a firewall between them, as root on Linux")
@@ -81,7 +83,7 @@ func outsideFlags(set *flag.FlagSet, plan *run.Plan) {
 // localOnlyFlags apply only to nodes that the harness starts.
 var localOnlyFlags = map[string]bool{
 	"nodes": true, "log-store": true, "snapshot-entries": true, "compact": true,
-	"failpoints": true, "coordd": true,
+	"failpoints": true, "coordd": true, "old-coordd": true,
 }
 
 // adaptToExternal adjusts a plan for an external cluster, and returns the given flags that do not

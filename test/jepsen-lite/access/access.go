@@ -9,10 +9,11 @@ import (
 	"sync"
 )
 
-// The names of the two users.
+// The names of the users.
 const (
 	harness = "harness"
 	clients = "clients"
+	spare   = "spare"
 )
 
 // Access manages the certificate and user files of one run's nodes. A nil *Access stands for nodes
@@ -79,6 +80,9 @@ func (a *Access) Login() (user, password string) {
 	return harness, a.harness
 }
 
+// SpareLogin returns the credentials of a user that only nemeses use, and may remove.
+func (a *Access) SpareLogin() (user, password string) { return spare, a.harness }
+
 // ClientLogin returns the clients' newest credentials, or empty strings without authentication.
 func (a *Access) ClientLogin() (user, password string) {
 	if a == nil {
@@ -108,6 +112,7 @@ func (a *Access) DropPasswords() error {
 func (a *Access) writeUsers() error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "operator %s:%s\n", harness, a.harness)
+	fmt.Fprintf(&text, "user %s:%s\n", spare, a.harness)
 	for _, password := range a.passwords {
 		fmt.Fprintf(&text, "operator %s:%s\n", clients, password) // clients also force-release locks
 	}

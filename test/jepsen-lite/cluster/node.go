@@ -42,13 +42,16 @@ type Node struct {
 var ErrDown = errors.New("the process does not run")
 
 // Start starts the process, without waiting until it serves, and lets others dial it. Further flags may follow those of the cluster.
-func (n *Node) Start(flags ...string) error {
+func (n *Node) Start(flags ...string) error { return n.StartBinary(n.cluster.Binary(), flags...) }
+
+// StartBinary is Start with another coordd program.
+func (n *Node) StartBinary(binary string, flags ...string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.running() {
 		return fmt.Errorf("%s already runs", n.Name)
 	}
-	spec := process.Spec{Name: n.Name, Path: n.cluster.config.Binary, Args: append(n.arguments(), flags...)}
+	spec := process.Spec{Name: n.Name, Path: binary, Args: append(n.arguments(), flags...)}
 	if n.cluster.config.Failpoints {
 		spec.Env = append(spec.Env, failpointsVariable+"="+n.ordersFile())
 	}

@@ -79,6 +79,14 @@ type Env struct {
 	// Round is how much longer than usual the nodes' agreement on an entry may take while the fault lasts, as far as the nemesis knows: it sets it, and who calls it begins with 0.
 	Round time.Duration
 
+	// OldBinary is a coordd program whose machine version is lower; empty if there is none.
+	OldBinary string
+	// Witness is the only node that keeps its whole log for the checkers; nil if all do.
+	Witness *cluster.Node
+	// Scratch is a folder for the data of further clusters.
+	Scratch string
+
+	mistakes []mistake       // that the careless operator has yet to make
 	balloons []string        // files that fill disks
 	broken   []*cluster.Node // their disks fail
 	absent   []*cluster.Node // were removed from the cluster and not added again yet
@@ -161,7 +169,7 @@ func specific() []Nemesis {
 	return slices.Concat(
 		processNemeses, partitionNemeses, linkNemeses, adminNemeses, operatorNemeses, renewalNemeses,
 		diskNemeses, rotNemeses, rogueNemeses, clockNemeses, crashNemeses, clientClockNemeses,
-		suspendNemeses,
+		suspendNemeses, carelessNemeses,
 	)
 }
 

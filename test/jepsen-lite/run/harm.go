@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -23,6 +24,10 @@ const quiet = time.Second
 func (r *run) choose(host nemesis.Host) {
 	r.env = &nemesis.Env{Host: host, Writer: r.writer, Cluster: r.cluster, Net: r.net, Tracker: r.tracker, Random: rand.New(rand.NewPCG(r.plan.Seed, 3)), TTL: r.plan.TTL, Disks: r.disks, Hold: r.plan.Hold, Workloads: r.plan.Workloads}
 	r.env.Access, r.env.Gossiping = r.access, r.plan.Pool.EarlyEnd != 0
+	r.env.OldBinary, r.env.Scratch = r.plan.OldBinary, filepath.Join(r.place.Out, DataFolder)
+	if r.plan.Compact {
+		r.env.Witness = r.cluster.Nodes()[0]
+	}
 	for _, name := range r.plan.Nemeses {
 		chosen, err := nemesis.Find(name)
 		if err == nil {

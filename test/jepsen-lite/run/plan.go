@@ -38,6 +38,8 @@ type Plan struct {
 	StopEarly bool `json:"stop_early,omitempty"`
 	// Mutant is the name of the bug that was planted; empty for none.
 	Mutant string `json:"mutant,omitempty"`
+	// OldBinary is a coordd program of an earlier release, which careless-operator tries to add.
+	OldBinary string `json:"old_coordd,omitempty"`
 	// Failpoints builds coordd with the tag failpoints.
 	Failpoints bool `json:"failpoints,omitempty"`
 	// Endpoints are the Redis ports of a cluster that runs already, and HTTPEndpoints its HTTP

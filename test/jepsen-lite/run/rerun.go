@@ -49,6 +49,7 @@ func (p Place) Again(plan Plan) string {
 	add(plan.Hold != defaults.Hold, "--hold", plan.Hold.String())
 	add(plan.Calm != defaults.Calm, "--calm", plan.Calm.String())
 	add(plan.InNamespaces(), "--network", plan.Network)
+	add(plan.OldBinary != "", "--old-coordd", plan.OldBinary)
 	add(plan.Mutant != "", "--mutant", plan.Mutant)
 	for _, one := range []struct {
 		set  bool

@@ -84,7 +84,7 @@ func pr() []Run {
 		{3, "pause-leader,pause-one,pause-late-read", nil},
 		{3, "pause-all,pause-holder,pause-stale-ack,bridge", nil},
 		{3, "flapping,resets,delay,disorder,loss", nil},
-		{3, "transfer,membership,wipe", nil},
+		{3, "transfer,membership,wipe,careless-operator", nil},
 		{3, "forget,move-one,move-all,renew-passwords,renew-certificates", bolt},
 		{3, "kill-one,isolate-one,narrow,kill-leader", compact},
 		{3, "disk-full,disk-full-majority,disk-slow", nil},
