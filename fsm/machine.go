@@ -44,7 +44,8 @@ type Applied struct {
 	Long        []int // places of the commands that did the work of 64 plain ones, or more
 	Fatal       error // the node must stop, with this sentence: going on would make its state another one
 
-	Pools []PoolObservation // for metrics
+	Pools        []PoolObservation // for metrics
+	UsersChanged bool              // see Machine.Users
 }
 
 // entryContext is what lasts for one entry.
@@ -65,7 +66,8 @@ type entryContext struct {
 	crowded  nameKey // the name that was last found with too many ended holds for one entry
 	memory   Usage   // of the state before the entry
 
-	observed []PoolObservation
+	observed     []PoolObservation
+	usersChanged bool
 
 	reusable bool // whoever got the events is done with them
 }
@@ -89,7 +91,7 @@ func (c *entryContext) reset() {
 	} else {
 		c.events = make([]Event, 0, len(c.events))
 	}
-	c.reusable, c.fatal, c.observed = false, nil, nil
+	c.reusable, c.fatal, c.observed, c.usersChanged = false, nil, nil, false
 	c.crowded, c.long, c.longWork, c.told, c.swept = nameKey{}, nil, 0, 0, 0
 }
 
@@ -160,6 +162,7 @@ func (m *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 		applied.Fatal = m.run(entry, applied.Replies)
 		applied.Events, applied.grants = m.entry.events, slices.Clone(m.entry.grants)
 		applied.Long, applied.Pools = m.entry.long, m.entry.observed
+		applied.UsersChanged = m.entry.usersChanged
 		m.gone.notice(applied.Events)
 	} else {
 		m.entry.events = nil // those of the entry before may still be in use

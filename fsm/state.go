@@ -51,6 +51,7 @@ type state struct {
 	policyTables
 	collectionTables
 	popTables
+	users *table[string, command.User]
 
 	version   uint32      // the newest of versions
 	counts    counts      // follows the tables, and is not coded
@@ -108,6 +109,7 @@ func newState() *state {
 	s.policyTables = newPolicyTables(j)
 	s.collectionTables = newCollectionTables(j)
 	s.popTables = newPopTables(j)
+	s.users = newUserTable(j)
 	s.narrowSearches()
 	s.names.watch = s.counts.name
 	s.sessions.watch = s.counts.session
@@ -138,6 +140,7 @@ func (s *state) tables() []anyTable {
 		s.collectionTables.list(),
 		s.popTables.list(),
 		s.policyTables.list(),
+		[]anyTable{s.users},
 	)
 }
 

@@ -57,7 +57,8 @@ func (n *Node) startRaft() error {
 		Origins:         &n.recorder.Origins,
 		OnConfiguration: n.configured, OnApplied: n.config.OnApplied,
 		OnAwaited: n.transport.TellCommitted, OnFatal: n.fatal,
-		OnRestored: func() { n.quiet.begin(n.machine.QuietUntil()) },
+		OnUsersChanged: n.users.signal,
+		OnRestored:     func() { n.quiet.begin(n.machine.QuietUntil()) },
 	}
 	if n.config.AroundMachine != nil {
 		machine = n.config.AroundMachine(machine)

@@ -16,7 +16,7 @@ import (
 const classQuestion frameClass = 9
 
 // classCutOff asks the leader whether a member, whose ID follows, is cut off from it.
-const classCutOff frameClass = 20
+const classCutOff frameClass = 21
 
 // Answer implements transport.Asker.
 func (n *Node) Answer(answer func(question []byte) []byte) { n.questionHandler.Store(&answer) }

@@ -39,6 +39,7 @@ type Service struct {
 	surveyor      transport.Surveyor
 	activity      transport.Active
 	changer       transport.Changer
+	userKeeper    transport.UserKeeper
 	connector     transport.Connector
 	inspector     inspection.Node
 	recorder      *inspection.Recorder
@@ -68,8 +69,12 @@ func New(node transport.Node, users []User, logger *slog.Logger) *Service {
 	s.activity, _ = node.(transport.Active)
 	s.changer, _ = node.(transport.Changer)
 	s.connector, _ = node.(transport.Connector)
+	s.userKeeper, _ = node.(transport.UserKeeper)
+	if syncer, ok := node.(transport.Syncer); ok {
+		s.ledger.sync = syncer.Sync
+	}
 	s.popQueue.service = s
-	accounts := newAccounts(users, s.ledger, nil)
+	accounts := newAccounts(users, s.ledger, nil, false)
 	s.setQuotas(users, accounts)
 	s.accounts.Store(accounts)
 	s.inspect()

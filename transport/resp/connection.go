@@ -50,6 +50,9 @@ type connection struct {
 	user     *native.Account   // nil: not authenticated
 	bounds   *command.Confined // of its scripts; nil: none
 	client   *inspection.Client
+
+	usersCurrent bool // see outdatedUserRefusal
+
 	quota    quota
 	batch    batch
 	overlap  overlap
@@ -172,7 +175,7 @@ func (c *connection) serve() {
 	for {
 		broken := c.takeRequests()
 		c.advance()
-		c.quota.endTickets()
+		c.quota.endTickets(c.lane)
 		if c.dropped || c.flush() != nil {
 			return
 		}
@@ -261,7 +264,7 @@ func (c *connection) takeRequests() (broken bool) {
 		c.enclosing = nil
 		if c.batch.full() {
 			c.carryOut()
-			c.quota.endTickets()
+			c.quota.endTickets(c.lane)
 			_ = c.flush() // the next batch may take long; a failure is noted in dropped
 		}
 	}

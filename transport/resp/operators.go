@@ -49,6 +49,12 @@ func operatorRows() []*row {
 		}),
 		inquiry("coordd.whoami", "Returns the user of this connection and its permissions."),
 		member,
+		usersRow(),
+		{
+			name: "coordd.finalize", arity: 1, flags: flags, categories: categories, group: group,
+			handle: (*connection).finalize, forOperators: true, inMulti: refusedInMulti,
+			summary: "Finalizes an upgrade, which then cannot be rolled back; for operators.",
+		},
 		{
 			name: "coordd.backup", arity: 1, flags: flags, categories: categories, group: group,
 			forOperators: true,
@@ -98,6 +104,16 @@ func (c *connection) moveMember(argv [][]byte) {
 			return transport.Errorf(command.CodeGeneric, "this node cannot move members")
 		}
 		return mover.MoveMember(ctx, nodeID, address)
+	})
+}
+
+func (c *connection) finalize([][]byte) {
+	c.operate("coordd.finalize", func(ctx context.Context) error {
+		finalizer := c.server.optional.finalizer
+		if finalizer == nil {
+			return transport.Errorf(command.CodeGeneric, "this node cannot finalize upgrades")
+		}
+		return finalizer.FinalizeUpgrade(ctx)
 	})
 }
 

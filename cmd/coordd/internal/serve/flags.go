@@ -18,7 +18,7 @@ const off = "off"
 // serveFlags are the settings of coordd serve, from flags, environment and config file.
 type serveFlags struct {
 	config   string
-	warnings []string // about the config file
+	warnings []string // about the config file and the environment
 
 	clusterName, nodeID string
 	dataDir             string
@@ -45,12 +45,13 @@ type serveFlags struct {
 	sameOwner                       options.List
 	allowFlush, replicaRole         bool
 	maxStateMemory                  options.Text
-	maxStateBytes                   uint64
+	maxStateBytes                   byteSize
 
 	logStore                         options.Choice
 	electionTimeout                  options.Duration
 	snapshotEntries, trailingEntries options.Number
 	machineVersion                   options.Number
+	finalizeAfter                    options.Duration
 	logs                             cli.LogFlags
 	asJSON                           bool
 }
@@ -172,13 +173,18 @@ func (f *serveFlags) declareEngine(set *options.Set) {
 			"slowest normal fsync")
 	set.Var(&f.snapshotEntries, "snapshot-entries", "log entries between snapshots; 0 means 8192")
 	set.Var(&f.trailingEntries, "trailing-entries", "log entries kept after a snapshot; 0 means 8192")
-	set.Uint64Var(&f.maxStateBytes, "max-state-bytes", 0,
-		"snapshot size at which this node rejects requests that add to the state; 0 means no limit")
+	set.Var(&f.maxStateBytes, "max-state-bytes", "snapshot size at which this node rejects requests "+
+		"that add to the state, such as 100MiB; 0 means no limit")
 	declareMaxStateMemory(set, &f.maxStateMemory)
 	set.Bool("no-bulk-backoff", false, "deprecated; has no effect")
 	f.machineVersion = options.Number{AtMost: int(fsm.NewestVersion)}
 	set.Var(&f.machineVersion, "machine-version",
 		"highest machine version that this node accepts; 0 means the newest it supports")
+	f.finalizeAfter = options.Duration{
+		Value: raftnode.DefaultFinalizeAfter, AtMost: 10 * 365 * 24 * time.Hour,
+	}
+	set.Var(&f.finalizeAfter, "finalize-after", "how long this node runs before an upgrade is "+
+		"finalized without coordd upgrade finalize; until then it can be rolled back")
 	f.sameOwner = options.List{Placeholder: "PREFIX,…"}
 	set.Var(&f.sameOwner, "same-owner",
 		"key prefixes for which a repeated SET NX with the same value returns OK, so that retries "+
