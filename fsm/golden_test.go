@@ -129,6 +129,7 @@ func goldenLog(t *testing.T) []byte {
 		s.step()
 	}
 	s.seal(command.SessionOpenEarly{SecretHash: scenarioSecret, TTLMilliseconds: 80_000, EarlyMilliseconds: 2000})
+	s.fillMoveTable()
 	s.fillHoldTables()
 	s.fillEveryTable(s.fillPoolTables())
 	var log []byte
@@ -226,6 +227,7 @@ func goldenOps(t *testing.T) []command.Op {
 	ops = append(ops, goldenCapacityOps()...)
 	ops = append(ops, goldenHoldOps(session)...)
 	ops = append(ops, goldenCollectionOps()...)
+	ops = append(ops, goldenMoveOps()...)
 	owned := command.SetOwned{
 		Name: name("golden:owned"), Value: []byte("a long random value"),
 		Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 90_000},

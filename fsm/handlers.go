@@ -14,6 +14,7 @@ func init() {
 	registerSessionsAndHolds()
 	registerCollections()
 	registerPools()
+	registerMoves()
 }
 
 func registerKeys() {

@@ -123,6 +123,12 @@ func (m *Machine) execute(e *effects, op command.Op) command.Reply {
 	if problem := e.m.state.beyondLimits(op); problem != nil {
 		return *problem
 	}
+	if problem := m.state.moveRefusal(op); problem != nil {
+		if e.inScript {
+			e.refusal = problem
+		}
+		return *problem
+	}
 	if op.ReadOnly() {
 		switch op := op.(type) {
 		case command.Script:

@@ -49,6 +49,7 @@ type state struct {
 	earlyEnds *table[command.SessionID, int64] // live session that agreed to an early end -> how long it must be silent before, in ms
 	poolTables
 	collectionTables
+	moves *table[string, moveRecord]
 
 	version   uint32      // the newest of versions
 	counts    counts      // follows the tables, and is not coded
@@ -104,6 +105,7 @@ func newState() *state {
 	s.versions = newVersionTable(s)
 	s.poolTables = newPoolTables(j)
 	s.collectionTables = newCollectionTables(j)
+	s.moves = newMoveTable(j)
 	s.narrowSearches()
 	s.names.watch = s.counts.name
 	s.sessions.watch = s.counts.session
@@ -132,6 +134,7 @@ func (s *state) tables() []anyTable {
 		[]anyTable{s.earlyEnds, s.versions, s.forcing},
 		s.poolTables.list(),
 		s.collectionTables.list(),
+		[]anyTable{s.moves},
 	)
 }
 

@@ -42,6 +42,7 @@ func (m *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
 	copyRows(s.settings, old.settings)
 	copyRows(s.scripts, old.scripts)
 	copyRows(s.scriptAges, old.scriptAges)
+	s.inheritMoves(old)
 	old.names.all(func(key nameKey, record nameRecord) bool {
 		if _, ended := old.lifeOf(record); record.isRedis() && !ended {
 			e.store(key, nameRecord{

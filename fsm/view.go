@@ -126,6 +126,9 @@ func (v *view) rowsOf(op command.Op) int {
 }
 
 func (v *view) answer(op command.Op) command.Reply {
+	if problem := v.s.moveRefusal(op); problem != nil {
+		return *problem
+	}
 	if read := handlerOf(op).read; read != nil {
 		return read(v, op)
 	}

@@ -31,6 +31,9 @@ func samples() []Op {
 			[]string{"a:", "b:"}, []string{"c:"}, []string{"get", "set"}, true, true,
 		},
 		Restricted{Transaction{nil, []Op{Get{name}}}, true, true, true},
+		MoveCreate{"shop", "redis://r:6379", 3, []string{"a:", "b:"}}, MoveInfo{"shop"},
+		MoveBegin{"shop"}, MovePut{"shop", 7, 5000, Delete{[]Name{name}}},
+		MoveFlip{"shop", 7, 9, SideCoordd}, MoveDelete{"shop", 7},
 		ScriptLoad{[]byte("return 1")}, ScriptSource{"abc"}, ScriptExists{[]string{"abc", "def"}}, ScriptFlush{},
 	}...)
 	list = append(list, collectionSamples(name)...)

@@ -26,6 +26,8 @@ func (g opGenerator) inner(outer Kind) Op {
 			return !Numberable(op.Kind())
 		case KindConfined:
 			return op.Kind() != KindScript
+		case KindMovePut:
+			return !Puttable(op.Kind())
 		case KindRestricted:
 			return !Nestable(op.Kind()) && op.Kind() != KindTransaction
 		}

@@ -61,7 +61,7 @@ func (s *Service) Read(
 		refusal := s.RefuseFull()
 		return Call{}, &refusal
 	}
-	if row.role == roleOperator {
+	if row.role == roleOperator && name != "MOVE.PUT" { // one per key, with its value
 		s.Audit(who, strings.ToLower(name), argv[1:])
 	}
 	call, refusal := row.parse(request{service: s, who: who, database: database, argv: argv})

@@ -71,6 +71,13 @@ var commands = map[string]spec{
 	"COORDD.WHOAMI":   {1, roleReader, addsNothing, noNames, parseWhoAmI},
 	"COORDD.TRANSFER": {1, roleOperator, addsNothing, noNames, parseTransfer},
 
+	"MOVE.CREATE": {5, roleOperator, addsNothing, noNames, parseMoveCreate},
+	"MOVE.INFO":   {1, roleReader, addsNothing, noNames, plain(parseMoveInfo)},
+	"MOVE.BEGIN":  {2, roleOperator, addsNothing, noNames, plain(parseMoveBegin)},
+	"MOVE.PUT":    {6, roleOperator, addsNothing, movedKey, parseMovePut},
+	"MOVE.FLIP":   {5, roleOperator, addsNothing, noNames, plain(parseMoveFlip)},
+	"MOVE.DELETE": {3, roleOperator, addsNothing, noNames, plain(parseMoveDelete)},
+
 	"POOL.CREATE":     {2, roleUser, addsPoolState, firstName, plain(CreatePool)},
 	"POOL.ALTER":      {2, roleOperator, addsNothing, firstName, onPool(AlterPool, "changed a pool")},
 	"POOL.DELETE":     {3, roleOperator, addsNothing, firstName, onPool(DeletePool, "deleted a pool")},

@@ -40,6 +40,8 @@ var good = []string{
 	"POOL.LEAVE p w SESSION 1-0 s RESTART 9", "POOL.ASSIGNMENT p w SESSION 1-0 s",
 	"POOL.TABLE p SINCE 3 INCARNATION 1-0 BLOCK 9",
 	"COORDD.NODES", "COORDD.RATES", "COORDD.WHOAMI", "COORDD.TRANSFER n2",
+	"MOVE.CREATE m redis://r 3 a: b:", "MOVE.INFO m", "MOVE.BEGIN m", "MOVE.PUT m 7 900 SET a:1 v",
+	"MOVE.FLIP m 7 9 coordd", "MOVE.DELETE m 7",
 }
 
 // fixed are the commands whose number of arguments the doors check.
@@ -48,6 +50,8 @@ var fixed = map[string]bool{
 	"ELECTION.CANDIDATES": true, "POOL.DELETE": true, "POOL.LIST": true, "POOL.INFO": true,
 	"POOL.EXPLAIN": true, "POOL.PIN": true, "POOL.ASSIGNMENT": true,
 	"COORDD.NODES": true, "COORDD.RATES": true, "COORDD.WHOAMI": true,
+	"MOVE.BEGIN": true, "MOVE.FLIP": true, "MOVE.DELETE": true,
+	"MOVE.CREATE": true, // a further word is a further prefix
 }
 
 func TestEveryOptionIsRead(t *testing.T) {

@@ -176,13 +176,15 @@ var unconfined = command.Confined{Names: []string{""}, Channels: []string{""}, A
 // confined restricts a script to the user's permissions, and keeps it from growing a full state.
 func (c *connection) confined(script command.Script) command.Op {
 	full := !script.ReadsOnly && c.mustNotGrow() && !c.server.supportsRestricted()
-	if c.bounds == nil && (!full || c.server.config.Node.Status().MachineVersion < sinceConfined) {
+	unbounded := c.bounds == nil && c.scriptPrefixes == nil
+	if unbounded && (!full || c.server.config.Node.Status().MachineVersion < sinceConfined) {
 		return script
 	}
 	within := unconfined
 	if c.bounds != nil {
 		within = *c.bounds
 	}
+	within = c.withinScriptPrefixes(within)
 	within.Op, within.Full = script, full
 	if c.endpoint != "" && c.bounds != nil {
 		within.Names = make([]string, len(c.bounds.Names))

@@ -44,6 +44,8 @@ type connection struct {
 	following   context.CancelFunc            // ends the subscription to events; nil when there is none
 	poolWatches map[string]context.CancelFunc // by pool: ends its watch
 
+	scriptPrefixes []string // set by MOVE.CONFINE
+
 	protocol wire.Protocol
 	database uint8
 	user     *native.Account   // nil: not authenticated

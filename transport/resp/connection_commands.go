@@ -168,6 +168,7 @@ func (c *connection) reset([][]byte) {
 	c.unsubscribeAll()
 	c.stopTracking()
 	c.probing = probing{}
+	c.scriptPrefixes = nil
 	c.carriesKeepalives = false
 	c.become(c.server.native.Anonymous())
 	c.setName(nil)

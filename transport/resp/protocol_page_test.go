@@ -37,7 +37,7 @@ func TestErrorsPageIsThatOfTheTable(t *testing.T) {
 func TestProtocolPagesSpellCommandsAsTheTable(t *testing.T) {
 	command := regexp.MustCompile("(?m)^- `([A-Z.]+)( [^`]*)?`:")
 	shown := map[string]string{}
-	for _, file := range []string{"README.md", "pools.md"} {
+	for _, file := range []string{"README.md", "pools.md", "moves.md"} {
 		page, err := os.ReadFile(pages + file)
 		if err != nil {
 			t.Fatal(err)

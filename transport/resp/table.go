@@ -79,6 +79,7 @@ func init() {
 		keyRows(), blockingRows(), connectionRows(), clientRows(), serverRows(), infoRows(),
 		transactionRows(), scriptRows(), subscriptionRows(), pubsubRows(), clusterRows(),
 		sentinelRows(),
+		moveRows(),
 		objectRows(), slowLogRows(), latencyRows(), monitorRows(), aclRows(),
 		sessionRows(), lockRows(), inquiryRows(), electionRows(), eventRows(), operatorRows(), poolRows(), refusedRows(),
 	}
