@@ -33,6 +33,8 @@ func init() {
 		{"sessions", sessionsCommand.Summary, runSessions},
 		{"force-unlock", forceUnlockCommand.Summary, runForceUnlock},
 		{"pool", poolCommand.Summary, runPool},
+		{"move", moveCommand.Summary, runMove},
+		{"proxy", proxyCommand.Summary, runProxy},
 		{"cli", cliCommand.Summary, runCLI},
 		{"status", statusCommand.Summary, runStatus},
 		{"members", membersCommand.Summary, runMembers},

@@ -108,6 +108,7 @@ var actions = map[string][]string{
 	"config":     {"check"},
 	"sessions":   {"list", "info", "kill"},
 	"pool":       poolActions,
+	"move":       moveActions,
 	"elect":      {"campaign", "observe", "resign", "transfer"},
 	"inspect":    {"log", "snapshot"},
 	"completion": {"bash", "zsh", "fish"},

@@ -103,6 +103,12 @@ groups:
         annotations:
           summary: "somebody tries wrong passwords at {{ $labels.job }}"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddwrongpasswords
+      - alert: CoorddMoveBypassed
+        expr: sum by (job, move) (increase(coordd_proxy_bypassed_writes_total[15m])) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "a client bypasses the proxies of move {{ $labels.move }}"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddmovebypassed
       - alert: CoorddCertificateEnds
         expr: coordd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: ticket}

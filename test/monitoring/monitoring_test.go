@@ -53,6 +53,15 @@ func TestAlertsAndDashboard(t *testing.T) {
 		}
 	}
 
+	proxyJob, bypass := w.startMove()
+	p.configure(targets, w.guardedJob()+proxyJob)
+	p.reload()
+	for i := 0; i < 120 && !p.fired["CoorddMoveBypassed"]; i++ {
+		bypass()
+		time.Sleep(500 * time.Millisecond)
+		p.poll()
+	}
+	p.awaitAlert("CoorddMoveBypassed")
 	w.tryPasswords()
 	p.awaitAlert("CoorddWrongPasswords")
 	w.refuseRenewal()

@@ -1,0 +1,220 @@
+package mover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// Mover acts on one move.
+type Mover struct {
+	Record  move.Record
+	Cluster *client.Client
+	// Coordd has the credentials for the nodes at Endpoints.
+	Coordd    move.Server
+	Endpoints []string
+	Redis     move.Server
+	// Window is how far back findings of proxies count.
+	Window time.Duration
+	// Allow lists hosts, addresses, users and client names that may bypass the proxies.
+	Allow []string
+	// MaxPause bounds the time for which an attempt stops requests on moved names. A third of it is
+	// for the proxies to pause, the rest for the last changes.
+	MaxPause time.Duration
+	// Out receives a line for each step, and Progress one per second during long steps.
+	Out, Progress io.Writer
+}
+
+// RetryError is a failed attempt that has left the serving side unchanged.
+type RetryError struct{ Err error }
+
+// Error implements error.
+func (e *RetryError) Error() string { return e.Err.Error() + ". Nothing moved" }
+
+// Unwrap returns the cause.
+func (e *RetryError) Unwrap() error { return e.Err }
+
+func (m *Mover) printf(format string, arguments ...any) {
+	fmt.Fprintf(m.Out, format+"\n", arguments...)
+}
+
+func (m *Mover) dialRedis(ctx context.Context) (*move.Conn, map[string]string, error) {
+	server := m.Redis
+	server.Name = m.Record.Label() + "mover"
+	return move.DialSource(ctx, server)
+}
+
+func (m *Mover) dial(ctx context.Context, side move.Side) (*move.Conn, error) {
+	if side == move.Redis {
+		conn, _, err := m.dialRedis(ctx)
+		return conn, err
+	}
+	server := m.Coordd
+	server.Database = m.Record.Database
+	conn, _, err := server.DialAny(ctx, wire.RESP3, m.Endpoints, 0)
+	return conn, err
+}
+
+// begin starts an attempt, which invalidates all earlier ones, and returns the record at its start.
+func (m *Mover) begin(ctx context.Context) (move.Record, error) {
+	reply, err := m.Cluster.Do(ctx, "MOVE.BEGIN", m.Record.Name)
+	record := move.ParseRecord(reply)
+	if err == nil && record.Created != m.Record.Created {
+		err = fmt.Errorf("move %s was created again in the meantime", m.Record.Name)
+	}
+	return record, err
+}
+
+// Finish deletes the move. If Redis serves it, copies that an attempt has left in coordd are
+// deleted first, because they would become ordinary keys.
+func (m *Mover) Finish(ctx context.Context) error {
+	proxies, err := m.proxies(ctx)
+	switch {
+	case err != nil:
+		return err
+	case len(proxies) > 0:
+		return &RetryError{fmt.Errorf("%s still running, such as %s; point the programs at %s and "+
+			"stop the proxies first", count(len(proxies), "proxy is", "proxies are"), proxies[0].ID,
+			m.Record.Side.Title())}
+	}
+	record, err := m.begin(ctx)
+	if err != nil {
+		return err
+	}
+	switch record.Side {
+	case move.Unknown:
+		return errNoSide(record)
+	case move.Redis:
+		conn, err := m.dial(ctx, move.Coordd)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		if err := m.clear(ctx, &coorddStore{conn, record}, func() error { return nil }); err != nil {
+			return err
+		}
+	}
+	attempt := strconv.FormatInt(record.Attempt, 10)
+	if _, err := m.Cluster.Do(ctx, "MOVE.DELETE", record.Name, attempt); err != nil {
+		return err
+	}
+	m.printf("%s is finished; its names stay in %s.", record.Name, record.Side.Title())
+	_, err = m.Cluster.Do(ctx, "DEL", record.ReportsKey())
+	return err
+}
+
+func errNoSide(record move.Record) error {
+	return fmt.Errorf("move %[1]s has no side since a restore; name the one that served last with "+
+		"coordd move resolve %[1]s redis|coordd", record.Name)
+}
+
+// Resolve gives a restored move its side, without copying anything.
+func (m *Mover) Resolve(ctx context.Context, side move.Side) error {
+	a, err := m.newAttempt(ctx, move.Unknown, side)
+	if err != nil {
+		return err
+	}
+	defer a.close(ctx)
+	if _, err := a.underPause(ctx, func(context.Context) error { return nil }); err != nil {
+		return err
+	}
+	m.printf("%s is served by %s.", m.Record.Name, side.Title())
+	return nil
+}
+
+// OldAccess is the evidence that programs cannot reach Redis past the proxies any more.
+type OldAccess struct {
+	// LockedOut is the operator's word for it. Otherwise Redis must refuse User and Password.
+	LockedOut      bool
+	User, Password string
+}
+
+// Take makes coordd serve the move.
+func (m *Mover) Take(ctx context.Context, old OldAccess) error {
+	if done, err := m.precheck(ctx, move.Coordd, false); done || err != nil {
+		return err
+	}
+	if !old.LockedOut {
+		if err := m.checkOldAccess(ctx, old); err != nil {
+			return &RetryError{err}
+		}
+		m.printf("Redis refuses the old password")
+	}
+	record, err := m.switchSide(ctx, move.Redis, move.Coordd)
+	if err == nil {
+		m.printf("%[1]s is served by coordd from token %[2]d. To return: coordd move back %[1]s",
+			record.Name, record.Since)
+	}
+	return err
+}
+
+// Back makes Redis serve the move. withoutTokens accepts that clients lose their fencing tokens.
+func (m *Mover) Back(ctx context.Context, withoutTokens bool) error {
+	if done, err := m.precheck(ctx, move.Redis, withoutTokens); done || err != nil {
+		return err
+	}
+	_, err := m.switchSide(ctx, move.Coordd, move.Redis)
+	if err == nil {
+		m.printf("%s is served by Redis, which has no fencing tokens.", m.Record.Name)
+	}
+	return err
+}
+
+// precheck refuses a switch that the status forbids. done means that the side is the wanted one.
+func (m *Mover) precheck(ctx context.Context, to move.Side, withoutTokens bool) (bool, error) {
+	switch m.Record.Side {
+	case to:
+		m.printf("%s is already served by %s.", m.Record.Name, to.Title())
+		return true, nil
+	case move.Unknown:
+		return false, errNoSide(m.Record)
+	}
+	status, err := m.Status(ctx)
+	if err != nil {
+		return false, &RetryError{err}
+	}
+	stops := 0
+	for _, check := range status.Checks {
+		if check.Blocks == BlocksTake && to == move.Coordd ||
+			check.Blocks == BlocksBack && to == move.Redis && !withoutTokens ||
+			check.Blocks == BlocksBoth {
+			m.printf("%s", check)
+			stops++
+		}
+	}
+	if stops > 0 {
+		return false, &RetryError{errors.New(count(stops, "check has", "checks have") + " failed")}
+	}
+	return false, nil
+}
+
+func (m *Mover) checkOldAccess(ctx context.Context, old OldAccess) error {
+	server := m.Redis
+	server.User, server.Password, server.Database = old.User, old.Password, 0
+	server.Name = ""
+	conn, err := server.Dial(ctx, wire.RESP2)
+	if err == nil {
+		conn.Close()
+		return errors.New("the old password still works in Redis, so a program that starts later " +
+			"could bypass the proxies; retire it first")
+	}
+	if reply, _ := errors.AsType[wire.ReplyError](err); reply.Code() == "WRONGPASS" ||
+		reply.Code() == "NOAUTH" {
+		return nil
+	}
+	return fmt.Errorf("cannot check the old password: %w", err)
+}
+
+func count(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return strconv.Itoa(n) + " " + many
+}

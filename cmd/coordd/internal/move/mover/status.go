@@ -1,0 +1,267 @@
+package mover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+)
+
+// Status is the state of a move and the conditions of a switch.
+type Status struct {
+	move.Record
+	Proxies []Proxy `json:"proxies"`
+	// ObservedSeconds is the age of the oldest report, or the window if that is shorter.
+	ObservedSeconds int64   `json:"observed_seconds"`
+	Checks          []Check `json:"checks"`
+}
+
+// Proxy is a proxy that has a session.
+type Proxy struct {
+	ID    string `json:"id"`
+	RunID string `json:"redis_run_id"` // of the Redis process that it uses
+}
+
+// Blocks says which switches a check prevents.
+type Blocks string
+
+// The values of Blocks.
+const (
+	BlocksNone Blocks = ""
+	BlocksTake Blocks = "take"
+	BlocksBack Blocks = "back" // unless the operator gives up fencing tokens
+	BlocksBoth Blocks = "both"
+)
+
+// Check is one condition of a switch.
+type Check struct {
+	Blocks Blocks `json:"blocks"`
+	Text   string `json:"text"`
+}
+
+// String returns the check's line.
+func (c Check) String() string {
+	switch c.Blocks {
+	case BlocksNone:
+		return "ok    " + c.Text
+	case BlocksBack:
+		return "note  " + c.Text
+	}
+	return "STOP  " + c.Text
+}
+
+// String formats the status for a terminal.
+func (s Status) String() string {
+	served := "served by " + s.Side.Title()
+	if s.Side == move.Unknown {
+		served = "no side since a restore"
+	}
+	text := fmt.Sprintf("%s: %s; %s, observed for %s\n", s.Name, served,
+		count(len(s.Proxies), "proxy", "proxies"), time.Duration(s.ObservedSeconds)*time.Second)
+	for _, check := range s.Checks {
+		text += check.String() + "\n"
+	}
+	return text
+}
+
+// Stopped reports whether a line of the status says STOP.
+func (s Status) Stopped() bool {
+	return slices.ContainsFunc(s.Checks, func(c Check) bool {
+		return c.Blocks == BlocksTake || c.Blocks == BlocksBoth
+	})
+}
+
+func (s *Status) add(blocks Blocks, format string, arguments ...any) {
+	s.Checks = append(s.Checks, Check{blocks, fmt.Sprintf(format, arguments...)})
+}
+
+// Status checks the conditions of a switch. It changes nothing.
+func (m *Mover) Status(ctx context.Context) (status Status, err error) {
+	status.Record = m.Record
+	if status.Proxies, err = m.proxies(ctx); err != nil {
+		return status, err
+	}
+	if status.Side == move.Unknown {
+		status.add(BlocksBoth, "%v", errNoSide(m.Record))
+	}
+	if len(status.Proxies) == 0 && status.Side == move.Redis {
+		status.add(BlocksTake, "no proxy is running; start them with coordd proxy %s", m.Record.Name)
+	}
+	if err := m.checkReports(ctx, &status); err != nil {
+		return status, err
+	}
+	if err := m.checkRedis(ctx, &status); err != nil {
+		status.add(BlocksBoth, "%v", err)
+	}
+	return status, ctx.Err()
+}
+
+func (m *Mover) proxies(ctx context.Context) ([]Proxy, error) {
+	proxies := []Proxy{}
+	label := m.Record.Label()
+	for session, err := range m.Cluster.Sessions(ctx, client.ListOptions{
+		Match: label + "*", Count: 1000,
+	}) {
+		if err != nil {
+			return nil, err
+		}
+		proxies = append(proxies, Proxy{strings.TrimPrefix(session.Client, label), session.Metadata})
+	}
+	return proxies, nil
+}
+
+// checkRunIDs returns an error unless all proxies use the given Redis process.
+func checkRunIDs(proxies []Proxy, runID string) error {
+	for _, proxy := range proxies {
+		if proxy.RunID != runID {
+			return fmt.Errorf("proxy %s uses another Redis process than this command, as after a "+
+				"failover", proxy.ID)
+		}
+	}
+	return nil
+}
+
+func (m *Mover) checkReports(ctx context.Context, status *Status) error {
+	reports, err := move.ReadReports(ctx, m.Cluster, m.Record)
+	if err != nil {
+		return err
+	}
+	commands, scripts := map[string]int64{}, map[string]int64{}
+	findings := map[string]move.Finding{}
+	for id, report := range reports {
+		running := slices.ContainsFunc(status.Proxies, func(p Proxy) bool { return p.ID == id })
+		if !running && time.Since(report.Written) > m.Window {
+			continue
+		}
+		observed := min(time.Since(report.Started), m.Window)
+		status.ObservedSeconds = max(status.ObservedSeconds, int64(observed.Seconds()))
+		maps.Copy(commands, report.Commands)
+		maps.Copy(scripts, report.Scripts)
+		for key, finding := range report.Findings {
+			if time.Since(finding.Last) <= m.Window && finding.Last.After(findings[key].Last) {
+				findings[key] = finding
+			}
+		}
+	}
+	unsupported := false
+	for _, key := range slices.Sorted(maps.Keys(findings)) {
+		finding := findings[key]
+		blocks, advice := BlocksTake, ""
+		switch finding.Kind {
+		case move.TokensUsed:
+			blocks, advice = BlocksBack, "; coordd move back needs --without-tokens"
+		case move.UnknownScript:
+			known, err := m.Cluster.Do(ctx, "SCRIPT", "EXISTS", finding.Subject)
+			if err != nil {
+				return err
+			}
+			if len(known.Elements) == 1 && known.Elements[0].Integer == 1 {
+				continue
+			}
+			unsupported = true
+		case move.Unsupported:
+			unsupported = true
+		}
+		status.add(blocks, "%s (%s ago)%s", finding.Text,
+			max(0, time.Since(finding.Last)).Round(time.Second), advice)
+	}
+	if !unsupported {
+		status.add(BlocksNone, "%s and %s seen on moved names; all run on coordd",
+			count(len(commands), "command", "commands"), count(len(scripts), "script", "scripts"))
+		status.add(BlocksNone, "no request mixes moved and other names")
+	}
+	return nil
+}
+
+func (m *Mover) checkRedis(ctx context.Context, status *Status) error {
+	redis, info, err := m.dialRedis(ctx)
+	if err != nil {
+		return err
+	}
+	defer redis.Close()
+	if err := checkRunIDs(status.Proxies, info["run_id"]); err != nil {
+		return err
+	}
+	bypassing, err := m.bypassing(ctx, redis)
+	if err != nil {
+		return err
+	}
+	const listed = 10
+	for _, c := range bypassing[:min(len(bypassing), listed)] {
+		status.add(BlocksTake, "a connection bypasses the proxies: %s, user %s, name %q, last command %s",
+			c.Address, c.User, c.Name, c.LastCommand)
+	}
+	if more := len(bypassing) - listed; more > 0 {
+		status.add(BlocksTake, "%s the proxies", count(more, "more bypasses", "more bypass"))
+	}
+	if len(bypassing) == 0 {
+		status.add(BlocksNone, "no connection to Redis bypasses the proxies")
+	}
+	return m.checkClocks(ctx, redis)
+}
+
+// bypassing lists the connections that have no label and are not allowed. A proxy labels a
+// connection just after it has opened or authenticated it, so only one that stays without counts.
+func (m *Mover) bypassing(ctx context.Context, redis *move.Conn) (found []move.Client, err error) {
+	const looks, interval = 3, 200 * time.Millisecond
+	var suspects map[string]bool
+	for look := 1; ; look++ {
+		clients, err := redis.Clients(ctx)
+		if err != nil {
+			return nil, err
+		}
+		found = slices.DeleteFunc(clients, func(c move.Client) bool {
+			return strings.HasPrefix(c.Name, m.Record.Label()) || m.allowed(c) ||
+				look > 1 && !suspects[c.ID]
+		})
+		if len(found) == 0 || look == looks {
+			return found, nil
+		}
+		suspects = map[string]bool{}
+		for _, c := range found {
+			suspects[c.ID] = true
+		}
+		time.Sleep(interval)
+	}
+}
+
+func (m *Mover) allowed(c move.Client) bool {
+	host, _, _ := net.SplitHostPort(c.Address)
+	return slices.ContainsFunc(m.Allow, func(allowed string) bool {
+		return slices.Contains([]string{host, c.Address, "user=" + c.User, "name=" + c.Name}, allowed)
+	})
+}
+
+// maxClockDifference bounds the error of times that scripts have stored in values.
+const maxClockDifference = 100 * time.Millisecond
+
+func (m *Mover) checkClocks(ctx context.Context, redis *move.Conn) error {
+	read := func() (time.Time, error) {
+		reply, err := redis.Do(ctx, "TIME")
+		return parseTime(reply), err
+	}
+	before, err := read()
+	if err != nil {
+		return err
+	}
+	reply, err := m.Cluster.Do(ctx, "TIME")
+	if err != nil {
+		return err
+	}
+	after, err := read()
+	if err != nil {
+		return err
+	}
+	coordd := parseTime(reply)
+	if difference := max(before.Sub(coordd), coordd.Sub(after)); difference > maxClockDifference {
+		return fmt.Errorf("the clocks of Redis and coordd differ by %s, and scripts may store times; "+
+			"the limit is %s", difference.Round(time.Millisecond), maxClockDifference)
+	}
+	return nil
+}

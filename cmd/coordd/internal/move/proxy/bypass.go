@@ -1,0 +1,103 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// watchBypass reports writes to moved keys in Redis while coordd serves them.
+func (p *Proxy) watchBypass(ctx context.Context) {
+	for ; ctx.Err() == nil; sleep(ctx, retryInterval) {
+		if side, _ := p.gate.state(); side != move.Coordd {
+			continue
+		}
+		err := p.trackRedis(ctx)
+		p.metrics.watchingBypass.Set(0)
+		if err != nil && ctx.Err() == nil {
+			p.Logger.Warn("cannot watch Redis for clients that bypass the proxies", "error", err)
+			sleep(ctx, pollInterval)
+		}
+	}
+}
+
+// trackRedis returns nil when coordd has stopped serving.
+func (p *Proxy) trackRedis(ctx context.Context) error {
+	conn, err := p.Redis.Dial(ctx, wire.RESP3)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := conn.Track(ctx, p.Record.Prefixes...); err != nil {
+		return err
+	}
+	p.metrics.watchingBypass.Set(1)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	changed := make(chan []string)
+	go func() {
+		for ctx.Err() == nil {
+			push, err := conn.Replies.Read()
+			if err != nil {
+				cancel(err)
+			}
+			keys, _ := move.Changed(push) // a flush creates no key
+			select {
+			case changed <- keys:
+			case <-ctx.Done():
+			}
+		}
+	}()
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case keys := <-changed:
+			if err := p.checkWritten(ctx, keys); err != nil {
+				return err
+			}
+		case <-time.After(pollInterval):
+		}
+		if side, _ := p.gate.state(); side != move.Coordd {
+			return nil
+		}
+	}
+}
+
+// checkWritten reports the keys that exist although no switch is at work. A switch deletes and
+// writes moved keys itself, and leftovers of a failed one expire, so a change alone proves nothing.
+func (p *Proxy) checkWritten(ctx context.Context, keys []string) error {
+	permit, _ := p.gate.enter()
+	if permit == nil {
+		return nil
+	}
+	p.gate.leave(permit) // a slow Redis must not delay a switch
+	const sampled = 100
+	keys = keys[:min(len(keys), sampled)]
+	if permit.side != move.Coordd || len(keys) == 0 {
+		return nil
+	}
+	guard := []string{"EXISTS", p.Record.GuardKey()}
+	questions := [][]string{guard}
+	for _, key := range keys {
+		questions = append(questions, []string{"EXISTS", key})
+	}
+	var replies []wire.Value
+	err := p.control.use(ctx, func(conn *move.Conn) (err error) {
+		replies, err = conn.Pipeline(ctx, append(questions, guard)...)
+		return err
+	})
+	if err != nil || !permit.certain() || replies[0].Integer+replies[len(replies)-1].Integer > 0 {
+		return err
+	}
+	if at := slices.IndexFunc(replies[1:], func(v wire.Value) bool { return v.Integer > 0 }); at >= 0 {
+		p.metrics.bypassed.Inc()
+		text := fmt.Sprintf("a client wrote %.200q in Redis while coordd served it", keys[at])
+		p.found(move.Bypass, "", text)
+	}
+	return nil
+}

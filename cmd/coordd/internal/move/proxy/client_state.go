@@ -1,0 +1,226 @@
+package proxy
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"sync/atomic"
+
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// clientState mirrors what Redis knows about a connection. Commands that change it wait for Redis'
+// reply, because the routing of the next request depends on whether they succeeded.
+type clientState struct {
+	authenticated      bool
+	user, password     string
+	credentialsChecked bool
+	database           int
+	name               string // as the client knows it
+	caching            caching
+
+	// CLIENT REPLY is carried out by the proxy, which must see every reply.
+	repliesOff, skipNext bool
+	muted                bool // for the current request
+
+	// The goroutines of upstreams read these.
+	resp3, monitoring atomic.Bool
+}
+
+// caching mirrors CLIENT TRACKING.
+type caching struct {
+	on, optIn bool
+	// exception is CLIENT CACHING for the current request, and nextException for the next.
+	exception, nextException bool
+}
+
+// applies reports whether the client may cache the reply to the current request. Invalidations
+// would have to come from whichever side serves.
+func (c caching) applies() bool { return c.on && c.optIn == c.exception }
+
+func (s *clientState) protocol() wire.Protocol {
+	if s.resp3.Load() {
+		return wire.RESP3
+	}
+	return wire.RESP2
+}
+
+func (s *clientState) setProtocol(protocol wire.Protocol) { s.resp3.Store(protocol == wire.RESP3) }
+
+func (c *connection) beginRequest() {
+	c.muted, c.skipNext = c.repliesOff || c.skipNext, false
+	if c.tx == nil {
+		c.caching.exception, c.caching.nextException = c.caching.nextException, false
+	}
+}
+
+// identify names the Redis connection as one of this move's proxies, and so learns whether it is
+// authenticated.
+func (c *connection) identify() error {
+	setName := words("CLIENT", "SETNAME", c.proxy.Record.Label()+c.name)
+	var accepted atomic.Bool
+	err := c.send(c.redis, setName, expectation{hidden: true, edit: func(reply []byte) []byte {
+		accepted.Store(!bytes.HasPrefix(reply, []byte("-NOAUTH")))
+		if bytes.HasPrefix(reply, []byte("-ERR max number")) ||
+			bytes.HasPrefix(reply, []byte("-DENIED")) {
+			_ = c.appendOutput(reply) // Redis says why it closes the connection
+			c.cancel()
+		}
+		return reply
+	}})
+	if err == nil {
+		err = c.drain()
+	}
+	c.authenticated = accepted.Load()
+	c.requests.Unauthenticated = !c.authenticated
+	return err
+}
+
+// change sends a command to Redis and calls apply if it succeeds.
+func (c *connection) change(argv [][]byte, apply func()) error {
+	c.proxy.metrics.other.Inc()
+	reply, err := c.call(c.redis, argv, expectation{})
+	if err == nil && !isError(reply) {
+		apply()
+	}
+	return err
+}
+
+// login is change for a command that may authenticate.
+func (c *connection) login(argv [][]byte, apply func()) error {
+	if err := c.change(argv, apply); err != nil {
+		return err
+	}
+	c.credentialsChecked = false
+	return c.identify()
+}
+
+func (c *connection) auth(argv [][]byte) error {
+	return c.login(argv, func() {
+		c.user, c.password = "", string(argv[len(argv)-1])
+		if len(argv) == 3 {
+			c.user = string(argv[1])
+		}
+	})
+}
+
+func (c *connection) hello(argv [][]byte) error {
+	argv = slices.Clone(argv)
+	user, password, name := c.user, c.password, c.name
+	for i := 2; i < len(argv); i++ {
+		switch {
+		case is(argv, i, "auth") && i+2 < len(argv):
+			user, password = string(argv[i+1]), string(argv[i+2])
+			i += 2
+		case is(argv, i, "setname") && i+1 < len(argv):
+			i++
+			name = string(argv[i])
+			argv[i] = []byte(c.proxy.Record.Label() + name)
+		}
+	}
+	return c.login(argv, func() {
+		c.user, c.password, c.name = user, password, name
+		if len(argv) > 1 {
+			c.resp3.Store(is(argv, 1, "3"))
+		}
+	})
+}
+
+func (c *connection) selectDatabase(argv [][]byte) error {
+	return c.change(argv, func() { c.database, _ = strconv.Atoi(string(argv[1])) })
+}
+
+func (c *connection) reset(argv [][]byte) error {
+	c.muted = c.muted && len(argv) > 1
+	return c.login(argv, func() {
+		c.user, c.password, c.name, c.database = "", "", "", 0
+		c.caching, c.repliesOff = caching{}, false
+		c.endTransaction()
+		c.setProtocol(wire.RESP2)
+		c.monitoring.Store(false)
+		c.subscriptions.reset()
+	})
+}
+
+func (c *connection) monitor(argv [][]byte) error {
+	if c.monitoring.Load() && len(argv) == 1 {
+		return nil // Redis does not answer
+	}
+	return c.send(c.redis, argv, expectation{edit: func(reply []byte) []byte {
+		c.monitoring.Store(c.monitoring.Load() || !isError(reply))
+		return reply
+	}})
+}
+
+func (c *connection) replicate([][]byte) error {
+	return c.refuse("ERR coordd proxy does not pass replication on; connect to Redis itself")
+}
+
+func (c *connection) clientCommand(argv [][]byte) error {
+	switch {
+	case is(argv, 1, "getname"):
+		return c.send(c.redis, argv, expectation{edit: c.withoutLabel})
+	case is(argv, 1, "reply") && len(argv) == 3 && c.authenticated:
+		return c.clientReply(argv)
+	case is(argv, 1, "tracking"):
+		return c.change(argv, func() { c.caching = c.proxy.parseTracking(argv) })
+	case is(argv, 1, "caching"):
+		c.caching.nextException = true
+	}
+	return c.pass(c.withLabel(argv))
+}
+
+// withLabel keeps the move's label in front of a name that CLIENT SETNAME gives.
+func (c *connection) withLabel(argv [][]byte) [][]byte {
+	invalid := func(r rune) bool { return r < '!' || r > '~' }
+	if len(argv) != 3 || !is(argv, 1, "setname") || bytes.ContainsFunc(argv[2], invalid) {
+		return argv
+	}
+	if c.authenticated {
+		c.name = string(argv[2])
+	}
+	return [][]byte{argv[0], argv[1], []byte(c.proxy.Record.Label() + string(argv[2]))}
+}
+
+// withoutLabel edits the reply to CLIENT GETNAME.
+func (c *connection) withoutLabel(reply []byte) []byte {
+	labelled, _ := cutBulk(reply)
+	name, found := bytes.CutPrefix(labelled, []byte(c.proxy.Record.Label()))
+	switch {
+	case !found:
+		return reply
+	case len(name) == 0:
+		return wire.AppendNil(nil, c.protocol())
+	}
+	return wire.AppendBulk(nil, name)
+}
+
+func (c *connection) clientReply(argv [][]byte) error {
+	switch {
+	case is(argv, 2, "on"):
+		c.repliesOff, c.muted = false, false
+		return c.answer(replyOK)
+	case is(argv, 2, "off"):
+		c.repliesOff = true
+	case is(argv, 2, "skip"):
+		c.skipNext = true
+	default:
+		return c.pass(argv)
+	}
+	return nil
+}
+
+// parseTracking reads a CLIENT TRACKING that Redis has accepted.
+func (p *Proxy) parseTracking(argv [][]byte) caching {
+	state := caching{on: is(argv, 2, "on")}
+	prefixes, overlaps := false, false
+	for i := 3; i < len(argv); i++ {
+		state.optIn = state.optIn || is(argv, i, "optin")
+		if is(argv, i, "prefix") {
+			i++
+			prefixes, overlaps = true, overlaps || p.mayMatch(string(argv[i]))
+		}
+	}
+	state.on = state.on && (overlaps || !prefixes)
+	return state
+}

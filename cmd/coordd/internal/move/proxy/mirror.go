@@ -1,0 +1,206 @@
+package proxy
+
+import (
+	"context"
+	"maps"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// mirror keeps a client's subscriptions in coordd, on a connection of its own that it reopens.
+type mirror struct {
+	c    *connection
+	wake chan struct{}
+
+	mu sync.Mutex
+	// wanted says of each subscription whether it matches moved channels only.
+	wanted map[subscription]bool
+	// The state of the present connection.
+	sent     map[subscription]bool
+	awaited  []subscription // of the requests without a reply; the zero value for a PING
+	failures map[subscription]string
+	changed  chan struct{} // closed and replaced when a reply has arrived
+}
+
+func (c *connection) newMirror() *mirror {
+	m := &mirror{
+		c: c, wake: make(chan struct{}, 1), changed: make(chan struct{}),
+		wanted: map[subscription]bool{}, sent: map[subscription]bool{},
+		failures: map[subscription]string{},
+	}
+	server := c.coorddServer()
+	c.helpers.Go(func() {
+		for ; c.ctx.Err() == nil; sleep(c.ctx, retryInterval) {
+			conn, avoid, err := c.proxy.dialNode(c.ctx, server, wire.RESP3)
+			if err != nil {
+				sleep(c.ctx, pollInterval/2)
+				continue
+			}
+			if m.serve(conn); c.ctx.Err() == nil {
+				avoid()
+				m.disconnected()
+			}
+		}
+	})
+	return m
+}
+
+// add returns the subscriptions that are new.
+func (m *mirror) add(subscriptions []subscription, movedOnly bool) map[subscription]bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	added := map[subscription]bool{}
+	for _, s := range subscriptions {
+		if _, known := m.wanted[s]; !known {
+			m.wanted[s], added[s] = movedOnly, true
+		}
+	}
+	notify(m.wake)
+	return added
+}
+
+// remove ends the matching subscriptions. m may be nil.
+func (m *mirror) remove(matches func(subscription) bool) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.wanted, func(s subscription, _ bool) bool { return matches(s) })
+	notify(m.wake)
+}
+
+// removeNames is remove for a list.
+func (m *mirror) removeNames(family string, names [][]byte) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, name := range names {
+		delete(m.wanted, subscription{family, string(name)})
+	}
+	notify(m.wake)
+}
+
+// progress returns a channel to wait for until coordd has answered the subscriptions. It then
+// returns nil, and coordd's error if it has refused one.
+func (m *mirror) progress(subscriptions []subscription) (changed <-chan struct{}, failure string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	outstanding := map[subscription]bool{}
+	for _, s := range m.awaited {
+		outstanding[s] = true
+	}
+	for _, s := range subscriptions {
+		if !m.sent[s] || outstanding[s] {
+			return m.changed, ""
+		}
+		if text := m.failures[s]; text != "" {
+			failure = text
+		}
+	}
+	return nil, failure
+}
+
+// disconnected closes a client that may have missed a message, as coordd itself would. That
+// holds also while Redis serves, because a switch may come before the mirror is back.
+func (m *mirror) disconnected() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for s := range m.sent {
+		if m.wanted[s] {
+			m.c.cancel()
+		}
+	}
+	clear(m.sent)
+	clear(m.failures)
+	m.awaited = nil
+}
+
+// serve returns when the connection has failed or the client has gone.
+func (m *mirror) serve(conn *move.Conn) {
+	ctx, cancel := context.WithCancel(m.c.ctx)
+	context.AfterFunc(ctx, func() { conn.Close() })
+	var reader sync.WaitGroup
+	defer reader.Wait()
+	defer cancel()
+	reader.Go(func() {
+		defer cancel()
+		for {
+			_ = conn.SetReadDeadline(time.Now().Add(pollInterval + coorddTimeout))
+			value, err := conn.Replies.Read()
+			if err != nil {
+				return
+			}
+			if m.receive(value) != nil {
+				m.c.cancel()
+			}
+		}
+	})
+	for ping := false; ctx.Err() == nil; {
+		if _, err := conn.Write(m.requests(ping)); err != nil {
+			return
+		}
+		select {
+		case <-m.wake:
+			ping = false
+		case <-time.After(pollInterval):
+			ping = true
+		case <-ctx.Done():
+		}
+	}
+}
+
+// requests returns the commands that make the connection's subscriptions the wanted ones. Each has
+// exactly one reply.
+func (m *mirror) requests(ping bool) (requests []byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for s := range m.sent {
+		if _, wanted := m.wanted[s]; !wanted {
+			delete(m.sent, s)
+			m.awaited = append(m.awaited, s)
+			requests = wire.AppendRequest(requests, s.family+"unsubscribe", s.name)
+		}
+	}
+	for s := range m.wanted {
+		if !m.sent[s] {
+			m.sent[s] = true
+			m.awaited = append(m.awaited, s)
+			requests = wire.AppendRequest(requests, s.family+"subscribe", s.name)
+		}
+	}
+	if ping || len(requests) == 0 {
+		m.awaited = append(m.awaited, subscription{})
+		requests = wire.AppendRequest(requests, "PING")
+	}
+	return requests
+}
+
+func (m *mirror) receive(value wire.Value) error {
+	if parts := value.Elements; value.Type == wire.Push && len(parts) >= 3 {
+		if family, isMessage := strings.CutSuffix(string(parts[0].Text), "message"); isMessage {
+			if channel := parts[len(parts)-2].Text; !m.c.proxy.Record.Covers(string(channel)) {
+				return nil
+			}
+			return m.c.forward(subscription{family, string(parts[1].Text)}, value)
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.awaited) == 0 {
+		return nil
+	}
+	if delete(m.failures, m.awaited[0]); value.Type == wire.Error {
+		m.failures[m.awaited[0]] = string(value.Text)
+	}
+	m.awaited = m.awaited[1:]
+	close(m.changed)
+	m.changed = make(chan struct{})
+	return nil
+}

@@ -1,0 +1,131 @@
+package proxy
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+)
+
+// The limits keep a report within the size of one value in coordd.
+const (
+	maxCounted      = 200 // commands, and scripts
+	maxFindings     = 32
+	maxFindingBytes = 200
+
+	reportInterval = 10 * time.Second
+	// findingLogInterval is the minimum time between two log lines about one finding.
+	findingLogInterval = time.Minute
+)
+
+// observations collects the proxy's report.
+type observations struct {
+	mu     sync.Mutex
+	report move.Report
+	logged map[string]time.Time
+	// urgent is notified when the report has news that a switch must know.
+	urgent chan struct{}
+}
+
+func newObservations() *observations {
+	return &observations{
+		report: move.Report{
+			Started: time.Now(), Commands: map[string]int64{}, Scripts: map[string]int64{},
+			Findings: map[string]move.Finding{},
+		},
+		logged: map[string]time.Time{}, urgent: make(chan struct{}, 1),
+	}
+}
+
+// count adds a request to a map of the report.
+func (o *observations) count(counts map[string]int64, key string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if counts[key] > 0 || len(counts) < maxCounted {
+		if counts[key]++; counts[key] == 1 {
+			notify(o.urgent)
+		}
+	}
+}
+
+// found records a finding, and logs it now and then.
+func (p *Proxy) found(kind move.FindingKind, subject, text string) {
+	o := p.observed
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	key, now := string(kind)+" "+subject, time.Now()
+	if _, known := o.report.Findings[key]; !known && len(o.report.Findings) >= maxFindings {
+		key = string(kind) // each kind keeps one place
+	}
+	text = strings.ToValidUTF8(text[:min(len(text), maxFindingBytes)], "?")
+	if now.Sub(o.report.Findings[key].Last) > time.Second {
+		notify(o.urgent)
+	}
+	o.report.Findings[key] = move.Finding{Kind: kind, Subject: subject, Text: text, Last: now}
+	if kind != move.TokensUsed && now.Sub(o.logged[key]) > findingLogInterval {
+		o.logged[key] = now
+		p.Logger.Warn(text, "finding", kind)
+	}
+}
+
+// resolved removes a finding.
+func (o *observations) resolved(kind move.FindingKind, subject string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	key := string(kind) + " " + subject
+	if _, known := o.report.Findings[key]; known {
+		delete(o.report.Findings, key)
+		delete(o.logged, key)
+		notify(o.urgent)
+	}
+}
+
+func (o *observations) encode() ([]byte, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.report.Written = time.Now()
+	return json.Marshal(o.report)
+}
+
+// writeReports keeps the proxy's report in coordd up to date. It writes only under a permit, so
+// that a proxy of a finished move leaves nothing behind.
+func (p *Proxy) writeReports(ctx context.Context, cluster *client.Client) {
+	pruned, failed := false, false
+	for ; ctx.Err() == nil; sleep(ctx, retryInterval) {
+		if _, waiting := p.gate.state(); waiting != "" {
+			continue
+		}
+		report, err := p.observed.encode()
+		if err == nil {
+			_, err = cluster.Do(ctx, "HSET", p.Record.ReportsKey(), p.ID, string(report))
+		}
+		if err != nil {
+			if !failed && ctx.Err() == nil {
+				p.Logger.Warn("cannot write the proxy's report", "error", err)
+			}
+			failed = true
+			sleep(ctx, pollInterval)
+			continue
+		}
+		failed, pruned = false, pruned || p.pruneReports(ctx, cluster) == nil
+		select {
+		case <-p.observed.urgent:
+		case <-time.After(reportInterval):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (p *Proxy) pruneReports(ctx context.Context, cluster *client.Client) error {
+	reports, err := move.ReadReports(ctx, cluster, p.Record)
+	for proxy, report := range reports {
+		if err == nil && time.Since(report.Written) > move.ReportLifetime {
+			_, err = cluster.Do(ctx, "HDEL", p.Record.ReportsKey(), proxy)
+		}
+	}
+	return err
+}

@@ -1,0 +1,85 @@
+package proxy
+
+import (
+	"sync"
+	"time"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+)
+
+// permit is one shared hold of the move's lock. The side cannot change while it lasts.
+type permit struct {
+	remaining func() time.Duration // for which the hold is certain
+	side      move.Side
+	since     int64 // identifies the period between two switches
+	uses      int   // requests that await their replies; guarded by gate.mu
+	unused    chan struct{}
+}
+
+// certain reports whether no switch can have begun since the permit was granted.
+func (p *permit) certain() bool { return p.remaining() > 0 }
+
+// gate hands out the current permit to requests.
+type gate struct {
+	mu      sync.Mutex
+	current *permit       // nil while requests must wait
+	opened  chan struct{} // closed when current is set
+	reason  string        // why current is nil
+	side    move.Side     // of the last permit
+}
+
+// enter returns the current permit, which the caller must pass to leave. If there is none, it
+// returns a channel that is closed when there may be one.
+func (g *gate) enter() (*permit, <-chan struct{}) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.current == nil {
+		return nil, g.opened
+	}
+	g.current.uses++
+	return g.current, nil
+}
+
+func (g *gate) leave(p *permit) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if p.uses--; p.uses == 0 && g.current != p {
+		notify(p.unused)
+	}
+}
+
+func (g *gate) open(p *permit) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.current == nil {
+		close(g.opened)
+	}
+	g.current, g.side = p, p.side
+}
+
+// close makes new requests wait. The reason is shown to those that wait in vain.
+func (g *gate) close(reason string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.current != nil || g.opened == nil {
+		g.opened = make(chan struct{})
+	}
+	g.current, g.reason = nil, reason
+}
+
+// inUse reports whether requests under the permit await their replies.
+func (g *gate) inUse(p *permit) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return p.uses > 0
+}
+
+// state returns the side of the last permit, and why requests wait, or "" if they do not.
+func (g *gate) state() (side move.Side, reason string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.current != nil {
+		return g.side, ""
+	}
+	return g.side, g.reason
+}

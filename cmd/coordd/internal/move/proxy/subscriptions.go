@@ -1,0 +1,197 @@
+package proxy
+
+import (
+	"bytes"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// subscription is a channel or a pattern.
+type subscription struct {
+	family string // "" for channels, "p" for patterns, "s" for shard channels
+	name   string
+}
+
+// subscriptionChange is a request such as SUBSCRIBE, which Redis answers once per subscription.
+type subscriptionChange struct {
+	family string
+	adds   bool
+	left   int // confirmations to come; 0 at first for a request that ends all of a family
+}
+
+// subscriptions has what Redis has confirmed to the client. Every subscription is made in Redis,
+// whose confirmations therefore have the right counts. Those that can match moved channels are also
+// made in coordd, by the mirror.
+type subscriptions struct {
+	mu        sync.Mutex
+	confirmed map[string]map[string]bool // by family
+	mirror    *mirror                    // nil until needed; used by the client's goroutine
+}
+
+func (s *subscriptions) active() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.confirmed) > 0
+}
+
+func (s *subscriptions) reset() {
+	s.mu.Lock()
+	s.confirmed = nil
+	s.mu.Unlock()
+	s.mirror.remove(func(subscription) bool { return true })
+}
+
+func (c *connection) subscribe(argv [][]byte) error {
+	start := strings.TrimSuffix(strings.ToLower(string(argv[0])), "subscribe")
+	family, removes := strings.CutSuffix(start, "un")
+	mirror := c.subscriptions.mirror
+	switch {
+	case !removes && c.authenticated:
+		if err := c.mirrorSubscriptions(family, argv[1:]); err != nil {
+			return c.finish(err)
+		}
+	case removes && len(argv) == 1:
+		mirror.remove(func(s subscription) bool { return s.family == family })
+	case removes:
+		mirror.removeNames(family, argv[1:])
+	}
+	c.proxy.metrics.other.Inc()
+	change := &subscriptionChange{family: family, adds: !removes, left: len(argv) - 1}
+	return c.send(c.redis, argv, expectation{change: change})
+}
+
+// mirrorSubscriptions subscribes in coordd before Redis confirms, so that no switch can come
+// between the confirmation and a message. A pattern that also matches other channels does not
+// depend on coordd.
+func (c *connection) mirrorSubscriptions(family string, names [][]byte) error {
+	var wanted []subscription
+	required := false
+	for _, name := range names {
+		start, partial := string(name), false
+		if at := strings.IndexAny(start, `*?[\`); family == "p" && at >= 0 {
+			start, partial = start[:at], c.proxy.mayMatch(start[:at])
+		}
+		moved := c.proxy.Record.Covers(start)
+		if required = required || moved; moved || partial {
+			wanted = append(wanted, subscription{family, string(name)})
+		}
+	}
+	if len(wanted) == 0 {
+		return nil
+	}
+	if c.subscriptions.mirror == nil {
+		c.subscriptions.mirror = c.newMirror()
+	}
+	mirror := c.subscriptions.mirror
+	added := mirror.add(wanted, required)
+	if _, waiting := c.proxy.gate.state(); !required && waiting != "" {
+		return nil
+	}
+	if err := c.last.flush(); err != nil {
+		return err
+	}
+	for timeout := time.After(c.proxy.PermitWait); ; {
+		changed, failure := mirror.progress(wanted)
+		if changed == nil && failure == "" {
+			return nil
+		}
+		if changed != nil && c.await(changed, timeout) {
+			continue
+		}
+		if !required || c.ctx.Err() != nil {
+			return c.ctx.Err()
+		}
+		mirror.remove(func(s subscription) bool { return added[s] })
+		if changed == nil {
+			return refusal(failure)
+		}
+		return c.unavailable("coordd did not confirm the subscription")
+	}
+}
+
+// confirm passes on one confirmation from Redis, and reports whether it is the request's last.
+func (c *connection) confirm(change *subscriptionChange, reply []byte) (last bool, err error) {
+	_, rest := pushKind(reply)
+	name, _ := cutBulk(rest)
+	s := &c.subscriptions
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.confirmed == nil {
+		s.confirmed = map[string]map[string]bool{}
+	}
+	names := s.confirmed[change.family]
+	if change.left == 0 {
+		change.left = max(1, len(names))
+	}
+	switch {
+	case change.adds && names == nil:
+		s.confirmed[change.family] = map[string]bool{string(name): true}
+	case change.adds:
+		names[string(name)] = true
+	default:
+		if delete(names, string(name)); len(names) == 0 {
+			delete(s.confirmed, change.family)
+		}
+	}
+	change.left--
+	return change.left == 0, c.appendOutput(reply)
+}
+
+// forward passes on a message from coordd if the client knows that it has the subscription. A RESP2
+// client would otherwise take the message for a reply.
+func (c *connection) forward(of subscription, message wire.Value) error {
+	if c.output.Waiting() > maxMessageBytes {
+		return wire.ErrOutputFull
+	}
+	s := &c.subscriptions
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.confirmed[of.family][of.name] {
+		return nil
+	}
+	return c.output.Push(func(to []byte) []byte { return wire.AppendValue(to, c.protocol(), message) })
+}
+
+// isMessage reports whether a value from Redis is not the reply to a request.
+func (c *connection) isMessage(value []byte) bool {
+	switch value[0] {
+	case '>':
+		return true
+	case '+': // MONITOR begins each line with the time
+		return '0' <= value[1] && value[1] <= '9' && c.monitoring.Load()
+	case '*':
+		kind, _ := pushKind(value)
+		return bytes.HasSuffix(kind, []byte("message")) && !c.resp3.Load() && c.subscriptions.active()
+	}
+	return false
+}
+
+func isConfirmation(value []byte) bool {
+	kind, _ := pushKind(value)
+	return bytes.HasSuffix(kind, []byte("subscribe"))
+}
+
+// pushKind returns the first element of an encoded push or array, and the bytes after it.
+func pushKind(value []byte) (kind, rest []byte) {
+	if value[0] != '>' && value[0] != '*' {
+		return nil, nil
+	}
+	_, elements, _ := bytes.Cut(value, []byte("\r\n"))
+	return cutBulk(elements)
+}
+
+// cutBulk returns the string at the start of whole encoded values, or nil if there is none.
+func cutBulk(values []byte) (text, rest []byte) {
+	header, rest, _ := bytes.Cut(values, []byte("\r\n"))
+	if len(header) == 0 || header[0] != '$' {
+		return nil, nil
+	}
+	size, _ := wire.ParseInteger(header[1:])
+	if size < 0 {
+		return nil, rest
+	}
+	return rest[:size], rest[size+2:]
+}

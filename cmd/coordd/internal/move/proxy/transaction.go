@@ -1,0 +1,315 @@
+package proxy
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// transaction follows a connection from MULTI to EXEC. Redis queues every command, which has no
+// effect yet and gives the client Redis' own replies. If coordd is to run the transaction, EXEC
+// discards it in Redis and sends a copy.
+type transaction struct {
+	// The goroutine of the Redis upstream sets these.
+	opened, failed atomic.Bool
+
+	moved   *usage      // nil while no command uses a moved name
+	other   string      // describes the first command that only Redis can run
+	copies  [][][]byte  // of the commands, until other is set
+	queued  int         // commands that Redis has been sent
+	selects map[int]int // databases of SELECT commands, by position
+	aborted bool        // the proxy has refused a command
+}
+
+// watchState mirrors WATCH.
+type watchState struct {
+	other string // describes a watched key that is not moved
+	moved *usage
+	// at and since say where and when moved keys were watched. If either differs at EXEC, the
+	// transaction fails as if a key had changed.
+	at    *upstream
+	since int64
+	lost  bool
+	// stale is a connection to coordd that still has watches which the client has ended.
+	stale *upstream
+}
+
+// neutral has the commands that may share a transaction with moved names.
+var neutral = map[string]bool{
+	"ping": true, "echo": true, "time": true, "unwatch": true, "wait": true,
+}
+
+func (c *connection) multi(argv [][]byte) error {
+	tx := new(transaction)
+	c.tx = tx
+	c.proxy.metrics.other.Inc()
+	return c.send(c.redis, argv, expectation{edit: func(reply []byte) []byte {
+		tx.opened.Store(!isError(reply))
+		return reply
+	}})
+}
+
+func (c *connection) inTransaction(name string, argv [][]byte) error {
+	tx := c.tx
+	use, err := c.classify(argv)
+	if err != nil {
+		return err
+	}
+	// If Redis has refused MULTI, it runs commands at once, and these would have no permit.
+	special := use != nil || handlers[name] != nil || name == "exec" && c.watch.moved != nil
+	if special && !tx.opened.Load() {
+		if err := c.drain(); err != nil {
+			return err
+		}
+		if !tx.opened.Load() {
+			c.tx, c.skipNext = nil, c.muted && !c.repliesOff
+			return c.handle(argv)
+		}
+	}
+	switch {
+	case name == "exec":
+		return c.exec(argv)
+	case name == "discard" && len(argv) == 1:
+		c.endTransaction()
+		return c.pass(argv)
+	case name == "reset":
+		return c.reset(argv)
+	case name == "multi" && len(argv) == 1, name == "watch" && len(argv) > 1:
+		return c.pass(argv) // Redis refuses them without queuing
+	case use != nil:
+		return c.queueMoved(use, argv)
+	case changesReplies(name, argv):
+		tx.aborted = true
+		return c.refuse("ERR Command not allowed inside a transaction")
+	case name == "client":
+		argv = c.withLabel(argv)
+	case name == "script":
+		c.noteScriptLoad(argv)
+	case name == "select" && len(argv) == 2:
+		if tx.selects == nil {
+			tx.selects = map[int]int{}
+		}
+		tx.selects[tx.queued], _ = strconv.Atoi(string(argv[1]))
+	}
+	if tx.other == "" && !neutral[name] {
+		tx.other, tx.copies = describe(name, argv), nil
+	}
+	c.proxy.metrics.other.Inc()
+	return c.queue(argv)
+}
+
+// changesReplies reports whether a command changes the connection in a way that the proxy cannot
+// follow from within the reply to EXEC.
+func changesReplies(name string, argv [][]byte) bool {
+	switch name {
+	case "auth", "hello", "monitor", "sync", "psync", "replconf":
+		return true
+	case "client":
+		return is(argv, 1, "reply") || is(argv, 1, "tracking")
+	}
+	return handlers[name] != nil && strings.HasSuffix(name, "subscribe")
+}
+
+// describe names a command and its first key.
+func describe(name string, argv [][]byte) string {
+	if names, _ := move.NamesOf(name, argv); len(names) > 0 {
+		return fmt.Sprintf("%.60q", names[0])
+	}
+	return strings.ToUpper(name)
+}
+
+func (c *connection) queue(argv [][]byte) error {
+	tx := c.tx
+	tx.keep(argv)
+	tx.queued++
+	return c.send(c.redis, argv, expectation{edit: func(reply []byte) []byte {
+		if isError(reply) {
+			tx.failed.Store(true)
+		}
+		return reply
+	}})
+}
+
+func (tx *transaction) keep(argv [][]byte) {
+	if tx.other != "" {
+		return
+	}
+	kept := make([][]byte, len(argv))
+	for i, argument := range argv {
+		kept[i] = bytes.Clone(argument)
+	}
+	tx.copies = append(tx.copies, kept)
+}
+
+func (c *connection) queueMoved(use *usage, argv [][]byte) error {
+	tx := c.tx
+	argv, err := c.observe(use, argv)
+	if err != nil {
+		tx.aborted = true
+		return c.finish(err)
+	}
+	if tx.moved == nil {
+		tx.moved = &usage{command: "multi", example: use.example}
+	}
+	tx.moved.tokens = tx.moved.tokens || use.tokens
+	if use.unsupported != "" {
+		tx.moved.unsupported = use.unsupported
+	}
+	if use.command == "fence" { // Redis does not know it
+		tx.keep(argv)
+		return c.answer(wire.AppendStatus(nil, "QUEUED"))
+	}
+	return c.queue(argv)
+}
+
+func (c *connection) endTransaction() {
+	c.tx = nil
+	c.endWatches()
+}
+
+func (c *connection) endWatches() {
+	stale := c.watch.stale
+	if c.watch.at != nil && c.watch.at == c.coordd {
+		stale = c.coordd
+	}
+	c.watch = watchState{stale: stale}
+}
+
+func (c *connection) exec(argv [][]byte) error {
+	tx, watch := c.tx, c.watch
+	use := tx.moved
+	if use == nil && watch.moved != nil {
+		use = &usage{command: "multi", example: watch.moved.example}
+	}
+	defer c.endTransaction()
+	if len(argv) > 1 {
+		return c.pass(argv) // Redis aborts the transaction
+	}
+	if use != nil {
+		if err := c.drain(); err != nil {
+			return err
+		}
+	}
+	switch {
+	case tx.aborted || use != nil && tx.failed.Load():
+		return c.abort(wire.AppendError(nil,
+			"EXECABORT Transaction discarded because of previous errors."))
+	case use == nil:
+		c.proxy.metrics.other.Inc()
+		return c.execInRedis(tx, argv, nil)
+	case tx.other != "":
+		use.mixesWith(tx.other)
+	case watch.other != "":
+		use.mixesWith("the watched key " + watch.other)
+	}
+	permit, to, err := c.admit(use)
+	if text, refused := errors.AsType[refusal](err); refused {
+		return c.abort(wire.AppendError(nil,
+			"EXECABORT Transaction discarded because of: "+strings.TrimPrefix(string(text), "ERR ")))
+	} else if err != nil {
+		return err
+	}
+	switch {
+	case watch.moved != nil && (watch.lost || watch.at != to || watch.since != permit.since):
+		c.proxy.gate.leave(permit)
+		return c.abort(wire.AppendNilArray(nil, c.protocol()))
+	case to == c.redis:
+		return c.execInRedis(tx, argv, permit)
+	}
+	return c.execInCoordd(tx, argv, permit)
+}
+
+// abort discards the transaction and its watches in Redis, and answers EXEC.
+func (c *connection) abort(reply []byte) error {
+	if err := c.send(c.redis, words("DISCARD"), expectation{hidden: true}); err != nil {
+		return err
+	}
+	return c.answer(reply)
+}
+
+func (c *connection) execInRedis(tx *transaction, exec [][]byte, permit *permit) error {
+	if tx.selects == nil {
+		return c.send(c.redis, exec, expectation{permit: permit})
+	}
+	reply, err := c.call(c.redis, exec, expectation{permit: permit})
+	if err != nil {
+		return err
+	}
+	results, err := wire.NewReplies(bytes.NewReader(reply), move.Unlimited).Read()
+	for i, result := range results.Elements {
+		if database, selects := tx.selects[i]; selects && result.Type != wire.Error {
+			c.database = database
+		}
+	}
+	return err
+}
+
+func (c *connection) execInCoordd(tx *transaction, exec [][]byte, permit *permit) error {
+	err := c.clearStaleWatches(c.coordd)
+	for _, argv := range append([][][]byte{words("MULTI")}, tx.copies...) {
+		if err == nil {
+			err = c.send(c.coordd, argv, expectation{hidden: true})
+		}
+	}
+	if err != nil {
+		c.proxy.gate.leave(permit)
+		return err
+	}
+	if err := c.send(c.coordd, exec, expectation{permit: permit}); err != nil {
+		return err
+	}
+	c.watch.at = nil // EXEC ends the watches
+	return c.send(c.redis, words("DISCARD"), expectation{hidden: true})
+}
+
+func (c *connection) clearStaleWatches(to *upstream) error {
+	if c.watch.stale != to {
+		return nil
+	}
+	c.watch.stale = nil
+	return c.send(to, words("UNWATCH"), expectation{hidden: true})
+}
+
+func (c *connection) watchKeys(argv [][]byte) error {
+	use, err := c.classify(argv)
+	switch {
+	case err != nil:
+		return err
+	case use == nil:
+		if len(argv) > 1 {
+			c.watch.other = describe("watch", argv)
+		}
+		return c.pass(argv)
+	}
+	if _, err := c.observe(use, argv); err != nil {
+		return c.finish(err)
+	}
+	watch := &c.watch
+	first := watch.moved == nil
+	watch.moved = use
+	permit, to, err := c.admit(use)
+	if err != nil {
+		watch.lost = true // a pipelined EXEC must not run unguarded
+		return c.finish(err)
+	}
+	watch.lost = watch.lost || !first && (watch.at != to || watch.since != permit.since)
+	watch.at, watch.since = to, permit.since
+	if err := c.clearStaleWatches(to); err != nil {
+		c.proxy.gate.leave(permit)
+		return err
+	}
+	return c.send(to, argv, expectation{permit: permit})
+}
+
+func (c *connection) unwatch(argv [][]byte) error {
+	if len(argv) == 1 {
+		c.endWatches()
+	}
+	return c.pass(argv)
+}

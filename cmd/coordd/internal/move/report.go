@@ -1,0 +1,67 @@
+package move
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/coordd/coordd/client"
+)
+
+// ReportLifetime is how long the report of a stopped proxy is kept.
+const ReportLifetime = 7 * 24 * time.Hour
+
+// Report is what one proxy has observed on moved names since it started. It contains no values.
+type Report struct {
+	Started time.Time `json:"started"`
+	Written time.Time `json:"written"`
+	// Commands counts requests by command, and Scripts by script hash.
+	Commands map[string]int64 `json:"commands"`
+	Scripts  map[string]int64 `json:"scripts"`
+	// Findings has the last example of each kind of finding.
+	Findings map[string]Finding `json:"findings"`
+}
+
+// FindingKind says what a finding stands in the way of.
+type FindingKind string
+
+// The kinds of findings.
+const (
+	// Unsupported is a request that would fail while coordd serves.
+	Unsupported FindingKind = "unsupported"
+	// UnknownScript is a script of which the proxy knows only the hash, which is the Subject.
+	UnknownScript FindingKind = "unknown_script"
+	// Bypass is a write to Redis while coordd served.
+	Bypass FindingKind = "bypass"
+	// TokensUsed is a request for a fencing token, which would fail while Redis serves.
+	TokensUsed FindingKind = "tokens"
+)
+
+// Finding is an observation that may prevent a switch.
+type Finding struct {
+	Kind    FindingKind `json:"kind"`
+	Subject string      `json:"subject"` // groups findings of one kind
+	Text    string      `json:"text"`
+	Last    time.Time   `json:"last"`
+}
+
+// ReadReports returns the reports of running and recently stopped proxies, by proxy.
+func ReadReports(
+	ctx context.Context, cluster *client.Client, record Record,
+) (map[string]Report, error) {
+	reply, err := cluster.Do(ctx, "HGETALL", record.ReportsKey())
+	if err != nil {
+		return nil, err
+	}
+	reports := map[string]Report{}
+	for i := 0; i+1 < len(reply.Elements); i += 2 {
+		var report Report
+		proxy := string(reply.Elements[i].Text)
+		if err := json.Unmarshal(reply.Elements[i+1].Text, &report); err != nil {
+			return nil, fmt.Errorf("the report of proxy %q in %s: %w", proxy, record.ReportsKey(), err)
+		}
+		reports[proxy] = report
+	}
+	return reports, nil
+}

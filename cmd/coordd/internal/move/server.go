@@ -1,0 +1,125 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// dialTimeout bounds connecting to one address, including the TLS handshake and the greeting.
+const dialTimeout = 3 * time.Second
+
+// Server says how to reach Redis or a coordd node.
+type Server struct {
+	Address        string
+	TLS            *tls.Config // nil for plain text
+	User, Password string      // both empty for no AUTH
+	Database       int
+	Name           string // for CLIENT SETNAME; may be empty
+}
+
+// ParseURL parses redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS. Its errors
+// do not repeat the URL, which may contain a password.
+func ParseURL(text string) (Server, error) {
+	parsed, err := url.Parse(text)
+	if err != nil || parsed.Hostname() == "" || parsed.RawQuery != "" ||
+		parsed.Scheme != "redis" && parsed.Scheme != "rediss" {
+		return Server{}, errors.New(
+			"a Redis URL has the form redis://HOST:PORT/DATABASE, or rediss://… for TLS")
+	}
+	server := Server{Address: net.JoinHostPort(parsed.Hostname(), cmp.Or(parsed.Port(), "6379"))}
+	if parsed.Scheme == "rediss" {
+		server.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
+	}
+	server.User = parsed.User.Username()
+	server.Password, _ = parsed.User.Password()
+	if path := strings.TrimPrefix(parsed.Path, "/"); path != "" {
+		if server.Database, err = strconv.Atoi(path); err != nil || server.Database < 0 {
+			return Server{}, errors.New("the path of a Redis URL is the number of a database")
+		}
+	}
+	return server, nil
+}
+
+// URL returns the server's URL without credentials.
+func (s Server) URL() string {
+	text := "redis://" + s.Address
+	if s.TLS != nil {
+		text = "rediss://" + s.Address
+	}
+	if s.Database != 0 {
+		text += "/" + strconv.Itoa(s.Database)
+	}
+	return text
+}
+
+// Open connects without sending anything.
+func (s Server) Open(ctx context.Context) (net.Conn, error) {
+	dialer := &net.Dialer{Timeout: dialTimeout}
+	if s.TLS == nil {
+		return dialer.DialContext(ctx, "tcp", s.Address)
+	}
+	return (&tls.Dialer{NetDialer: dialer, Config: s.TLS}).DialContext(ctx, "tcp", s.Address)
+}
+
+// Dial connects, authenticates, and selects the protocol and the database. A refusal by the server
+// is a wire.ReplyError.
+func (s Server) Dial(ctx context.Context, protocol wire.Protocol) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	raw, err := s.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	conn := &Conn{Conn: raw, Replies: wire.NewReplies(raw, Unlimited)}
+	hello := []string{"HELLO", strconv.Itoa(int(protocol))}
+	if s.User != "" || s.Password != "" {
+		hello = append(hello, "AUTH", cmp.Or(s.User, "default"), s.Password)
+	}
+	if s.Name != "" {
+		hello = append(hello, "SETNAME", s.Name)
+	}
+	greeting := [][]string{hello}
+	if s.Database != 0 {
+		greeting = append(greeting, []string{"SELECT", strconv.Itoa(s.Database)})
+	}
+	if _, err := conn.Pipeline(ctx, greeting...); err != nil {
+		conn.Close()
+		if strings.HasPrefix(err.Error(), "ERR unknown command") { // it repeats the password
+			err = wire.ReplyError("ERR no HELLO command; a move needs Redis 6 or later")
+		}
+		return nil, fmt.Errorf("%s: %w", s.Address, err)
+	}
+	return conn, nil
+}
+
+// DialAny tries the addresses in turn, beginning at first, and returns the index of the one that
+// answered. It stops at a refusal, because the other nodes of a cluster would refuse too.
+func (s Server) DialAny(
+	ctx context.Context, protocol wire.Protocol, addresses []string, first int,
+) (conn *Conn, index int, err error) {
+	for i := range addresses {
+		index = (first + i) % len(addresses)
+		s.Address = addresses[index]
+		if conn, err = s.Dial(ctx, protocol); err == nil || Refused(err) || ctx.Err() != nil {
+			break
+		}
+	}
+	return conn, index, err
+}
+
+// Refused reports whether a server has rejected the credentials or the user's rights.
+func Refused(err error) bool {
+	reply, _ := errors.AsType[wire.ReplyError](err)
+	code := reply.Code()
+	return code == "NOAUTH" || code == "WRONGPASS" || code == "NOPERM"
+}

@@ -1,0 +1,314 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/assess"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/mover"
+	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/cmd/coordd/internal/table"
+)
+
+var moveCommand = options.Command{
+	Name:    "move",
+	Summary: "move locks from Redis to coordd, or back, while they are held",
+	Usage: []string{
+		"assess REDIS-URL [--watch D] [flags]",
+		"create NAME --redis URL [--prefix P]… [--redisson P]… [flags]",
+		"status [NAME] [flags]",
+		"take NAME --old-password-file FILE|--locked-out [flags]",
+		"back NAME [--without-tokens] [flags]",
+		"finish NAME [flags]",
+		"resolve NAME redis|coordd [flags]",
+	},
+	Details: `assess lists the prefixes of locks in a Redis and says whether coordd can serve them. It
+only reads, and needs no cluster. create records the prefixes to move; Redis keeps serving them.
+Start coordd proxy, and give your programs its address and a new Redis password.
+
+status shows what would prevent a switch. take copies the keys while they are in use, pauses
+requests on them briefly, and makes coordd serve them. back does the reverse. A failed attempt
+changes nothing and exits with 75. finish deletes the record once no proxy runs, which ends the way
+back. resolve names the serving side after coordd was restored from a backup.
+
+If users are configured, all actions except assess and status require an operator.`,
+	Examples: []options.Example{
+		{Line: "coordd move assess rediss://shop.example:6379 --watch 60s", Says: "find the locks"},
+		{
+			Line: "coordd move create shop --redis rediss://shop.example:6379 --prefix lock:",
+			Says: "record what is to move",
+		},
+		{Line: "coordd move take shop --old-password-file old", Says: "switch to coordd"},
+		{Line: "coordd move back shop", Says: "switch back to Redis"},
+	},
+}
+
+var moveActions = []string{"assess", "create", "status", "take", "back", "finish", "resolve"}
+
+// moveRequest is the command line of "coordd move".
+type moveRequest struct {
+	*query
+	redis                     redisFlags
+	watch, window, maxPause   options.Duration
+	sample, rate              options.Number
+	prefixes, redisson, allow options.List
+	oldPasswordFile, oldUser  string
+	lockedOut, withoutTokens  bool
+}
+
+// moveAction describes an action's operands and the flags that only some actions have.
+type moveAction struct {
+	operands []string
+	flags    []string
+	do       func(ctx context.Context, words []string) error
+}
+
+func (r *moveRequest) declare() {
+	r.redis.declare(r.Set, "create: the Redis primary; otherwise another address of it")
+	r.watch = options.Duration{AtLeast: time.Second, AtMost: time.Hour, AllowNothing: true}
+	r.sample = options.Number{Value: 100_000, AtLeast: 1, AtMost: 1 << 30}
+	r.rate = options.Number{Value: 5000, AtLeast: 100, AtMost: 1_000_000}
+	r.prefixes = options.List{Whole: true, Placeholder: "PREFIX"}
+	r.redisson = options.List{Whole: true, Placeholder: "PREFIX"}
+	r.allow = options.List{Placeholder: "CLIENT"}
+	r.window = options.Duration{
+		Value: 24 * time.Hour, AtLeast: time.Second, AtMost: move.ReportLifetime,
+	}
+	r.maxPause = options.Duration{
+		Value: 1500 * time.Millisecond, AtLeast: 300 * time.Millisecond, AtMost: time.Minute,
+	}
+	r.Var(&r.watch, "watch", "assess: also observe commands with MONITOR for this long")
+	r.Var(&r.sample, "sample", "assess: stop the scan after this many keys")
+	r.Var(&r.rate, "rate", "assess: keys to scan per second")
+	r.Var(&r.prefixes, "prefix", "create: move the keys and channels with this prefix; repeatable")
+	r.Var(&r.redisson, "redisson",
+		"create: like --prefix, with the names that Redisson derives from its locks; repeatable")
+	r.Var(&r.allow, "allow", "status, take: a HOST, HOST:PORT, user=NAME or name=NAME that may stay "+
+		"connected to Redis because it uses no moved name; repeatable")
+	r.Var(&r.window, "window", "status, take, back: how far back the proxies' findings count")
+	r.Var(&r.maxPause, "max-pause", "take, back, resolve: give up if locks would pause for longer")
+	r.StringVar(&r.oldPasswordFile, "old-password-file", "",
+		"take: file with the password that programs used before, which Redis must refuse")
+	r.StringVar(&r.oldUser, "old-user", "", "take: the user of that password, if not the default one")
+	r.BoolVar(&r.lockedOut, "locked-out", false,
+		"take: instead of an old password, affirm that programs cannot bypass the proxies")
+	r.BoolVar(&r.withoutTokens, "without-tokens", false,
+		"back: go on although clients use fencing tokens, which Redis does not have")
+	for _, action := range r.actions() {
+		r.WithoutVariables(slices.DeleteFunc(slices.Clone(action.flags), func(flag string) bool {
+			return flag == "json"
+		})...)
+	}
+}
+
+func (r *moveRequest) actions() map[string]moveAction {
+	name := []string{"NAME"}
+	return map[string]moveAction{
+		"assess": {[]string{"REDIS-URL"}, []string{"watch", "sample", "rate", "json"}, r.assess},
+		"create": {name, []string{"redis", "prefix", "redisson"}, r.create},
+		"status": {name, []string{"redis", "allow", "window", "json"}, r.status},
+		"take": {name, []string{
+			"redis", "allow", "window", "max-pause", "old-password-file", "old-user", "locked-out",
+		}, r.take},
+		"back":    {name, []string{"redis", "window", "max-pause", "without-tokens"}, r.back},
+		"finish":  {name, nil, r.finish},
+		"resolve": {[]string{"NAME", "redis|coordd"}, []string{"redis", "max-pause"}, r.resolve},
+	}
+}
+
+func runMove(ctx context.Context, env *cli.Env, arguments []string) error {
+	r := &moveRequest{query: newQuery(env, moveCommand)}
+	r.declare()
+	words, done, err := r.operands(arguments, 1, 3, "an action")
+	if done || err != nil {
+		return err
+	}
+	name, words, actions := words[0], words[1:], r.actions()
+	action, known := actions[name]
+	if !known {
+		return unknownWord("action", name, moveActions, "coordd move --help")
+	}
+	if name == "status" && len(words) == 0 {
+		action.operands, action.do = nil, r.list
+	}
+	if len(words) != len(action.operands) || slices.Contains(words, "") {
+		return options.Usagef("the form is coordd move %s; see coordd move --help",
+			usageOf(name, action.operands))
+	}
+	for _, other := range actions {
+		for _, flag := range other.flags {
+			if r.Given(flag) && !slices.Contains(action.flags, flag) {
+				return options.Usagef("--%s does not belong to coordd move %s; see coordd move --help",
+					flag, name)
+			}
+		}
+	}
+	return action.do(ctx, words)
+}
+
+func (r *moveRequest) assess(ctx context.Context, words []string) error {
+	server, err := r.redis.server(words[0])
+	if err != nil {
+		return err
+	}
+	result, err := assess.Run(ctx, server, assess.Options{
+		Sample: r.sample.Value, Rate: r.rate.Value, Watch: r.watch.Value, Progress: r.env.Stderr,
+	})
+	if err != nil {
+		return err
+	}
+	return r.show(result, func() string { return result.Text(r.env.Color()) })
+}
+
+func (r *moveRequest) create(ctx context.Context, words []string) error {
+	prefixes := slices.Clone(r.prefixes.Values)
+	for _, prefix := range r.redisson.Values {
+		prefixes = append(prefixes, move.RedissonPrefixes(prefix)...)
+	}
+	if r.redis.url.Value == "" || len(prefixes) == 0 {
+		return options.Usagef("coordd move create needs --redis, and --prefix or --redisson; " +
+			"coordd move assess suggests them")
+	}
+	server, err := r.redis.server(r.redis.url.Value)
+	if err != nil {
+		return err
+	}
+	conn, _, err := move.DialSource(ctx, server)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	prefixes = move.Minimal(prefixes)
+	if _, err := conn.Clients(ctx); err != nil {
+		return fmt.Errorf("a switch needs %w", err)
+	}
+	if err := conn.Track(ctx, prefixes...); err != nil {
+		return fmt.Errorf("a switch needs CLIENT TRACKING at Redis: %w", err)
+	}
+	return r.ask(ctx, func(cluster *client.Client) error {
+		reply, err := cluster.Do(ctx, append([]string{
+			"MOVE.CREATE", words[0], server.URL(), strconv.Itoa(server.Database),
+		}, prefixes...)...)
+		if err != nil && strings.Contains(err.Error(), "unknown command") {
+			return errors.New("this cluster is too old for moves; upgrade all its nodes first")
+		}
+		if record := move.ParseRecord(reply); err == nil {
+			fmt.Fprintf(r.env.Stdout, "%[1]s is served by %[2]s. Next: coordd proxy %[1]s\n",
+				record.Name, record.Side.Title())
+		}
+		return err
+	})
+}
+
+func (r *moveRequest) list(ctx context.Context, _ []string) error {
+	return r.ask(ctx, func(cluster *client.Client) error {
+		reply, err := cluster.Do(ctx, "MOVE.INFO")
+		if err != nil {
+			return err
+		}
+		records := []move.Record{}
+		rows := table.New(r.env.Color(), "MOVE", "SERVED BY", "REDIS", "PREFIXES")
+		for _, each := range reply.Elements {
+			record := move.ParseRecord(each)
+			records = append(records, record)
+			rows.Row(table.Plain(record.Name), table.Plain(record.Side.Title()),
+				table.Plain(record.Redis), table.Plain(strconv.Itoa(len(record.Prefixes))))
+		}
+		return r.show(records, rows.String)
+	})
+}
+
+// withMover reads a move's record and calls do.
+func (r *moveRequest) withMover(
+	ctx context.Context, name string, do func(*mover.Mover) error,
+) error {
+	cluster, err := r.where.connect(ctx, caller())
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	record, err := move.Read(ctx, cluster, name)
+	if err != nil {
+		return clusterFailure(err)
+	}
+	redis, err := r.redis.serverOf(record)
+	if err != nil {
+		return err
+	}
+	own, err := r.where.dialOptions(0)
+	if err != nil {
+		return err
+	}
+	err = do(&mover.Mover{
+		Record: record, Cluster: cluster, Redis: redis, Endpoints: r.where.endpoints.Values,
+		Coordd: move.Server{TLS: own.TLS, User: own.User, Password: own.Password},
+		Window: r.window.Value, Allow: r.allow.Values, MaxPause: r.maxPause.Value,
+		Out: r.env.Stdout, Progress: r.env.Stderr,
+	})
+	refused, _ := errors.AsType[*client.ServerError](err)
+	if _, retry := errors.AsType[*mover.RetryError](err); retry &&
+		(refused == nil || refused.Code != "NOPERM") {
+		return cli.Fail(cli.ExitTemporary, err)
+	}
+	return clusterFailure(err)
+}
+
+func (r *moveRequest) status(ctx context.Context, words []string) error {
+	return r.withMover(ctx, words[0], func(m *mover.Mover) error {
+		status, err := m.Status(ctx)
+		if err != nil {
+			return err
+		}
+		return r.show(status, status.String)
+	})
+}
+
+func (r *moveRequest) take(ctx context.Context, words []string) error {
+	old := mover.OldAccess{LockedOut: r.lockedOut, User: r.oldUser}
+	if r.lockedOut == (r.oldPasswordFile != "") {
+		return options.Usagef("a program that connects to Redis later would bypass the proxies; give " +
+			"either --old-password-file with the password that Redis now refuses, or --locked-out if a " +
+			"firewall or narrowed rights keep programs out")
+	}
+	if !r.lockedOut {
+		password, err := os.ReadFile(r.oldPasswordFile)
+		if err != nil {
+			return options.Configf("--old-password-file: %v", err)
+		}
+		old.Password = strings.TrimRight(string(password), "\r\n")
+	}
+	return r.withMover(ctx, words[0], func(m *mover.Mover) error { return m.Take(ctx, old) })
+}
+
+func (r *moveRequest) back(ctx context.Context, words []string) error {
+	return r.withMover(ctx, words[0], func(m *mover.Mover) error {
+		return m.Back(ctx, r.withoutTokens)
+	})
+}
+
+func (r *moveRequest) finish(ctx context.Context, words []string) error {
+	return r.withMover(ctx, words[0], func(m *mover.Mover) error { return m.Finish(ctx) })
+}
+
+func (r *moveRequest) resolve(ctx context.Context, words []string) error {
+	side := move.Side(words[1])
+	if side != move.Redis && side != move.Coordd {
+		return options.Usagef("the side is redis or coordd, not %q", words[1])
+	}
+	return r.withMover(ctx, words[0], func(m *mover.Mover) error {
+		if m.Record.Side != move.Unknown {
+			return fmt.Errorf("%s is served by %s; resolve is for a move that has no side since a "+
+				"restore", m.Record.Name, m.Record.Side.Title())
+		}
+		return m.Resolve(ctx, side)
+	})
+}

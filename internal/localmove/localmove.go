@@ -1,0 +1,156 @@
+package localmove
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/internal/freeport"
+	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/process"
+)
+
+// restricted are the commands that ElastiCache does not offer.
+var restricted = []string{
+	"bgrewriteaof", "bgsave", "config", "debug", "migrate", "replicaof", "save", "slaveof",
+	"shutdown", "sync", "psync",
+}
+
+// Server is a process that listens for Redis clients.
+type Server struct {
+	Address string
+	// HTTP is the address of a proxy's health checks and metrics.
+	HTTP    string
+	Process *process.Process
+
+	group *process.Group
+	spec  process.Spec
+}
+
+// URL returns the server's address as "coordd move" takes it.
+func (s *Server) URL() string { return "redis://" + s.Address }
+
+// Start starts the process, also after it has ended, and waits until it accepts connections.
+func (s *Server) Start(ctx context.Context) (err error) {
+	if s.Process, err = s.group.Start(s.spec); err != nil {
+		return err
+	}
+	for {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", s.Address)
+		if err == nil {
+			return conn.Close()
+		}
+		select {
+		case <-s.Process.Exited():
+			return fmt.Errorf("%s has exited:\n%s", s.spec.Name, s.Process.LogTail(10))
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}
+
+// StartRedis starts a redis-server without ElastiCache's restricted commands and without
+// persistence. "ADDRESS_PORT" in the extra settings stands for its port.
+func StartRedis(
+	ctx context.Context, group *process.Group, name string, settings ...string,
+) (*Server, error) {
+	path, err := exec.LookPath("redis-server")
+	if err != nil {
+		return nil, fmt.Errorf("install redis-server (Debian: apt-get install redis-server): %w", err)
+	}
+	address, err := freeport.Address()
+	if err != nil {
+		return nil, err
+	}
+	_, port, _ := strings.Cut(address, ":")
+	arguments := []string{"--port", port, "--bind", "127.0.0.1", "--save", ""}
+	for _, command := range restricted {
+		arguments = append(arguments, "--rename-command", command, "")
+	}
+	for _, setting := range settings {
+		arguments = append(arguments, strings.ReplaceAll(setting, "ADDRESS_PORT", port))
+	}
+	redis := &Server{
+		Address: address, group: group, spec: process.Spec{Name: name, Path: path, Args: arguments},
+	}
+	return redis, redis.Start(ctx)
+}
+
+// Move runs the commands of one move.
+type Move struct {
+	Name   string
+	Binary string
+	Group  *process.Group
+	// Endpoints is the value of --endpoints, and Flags are further flags of every command.
+	Endpoints string
+	Flags     []string
+}
+
+// Endpoints returns the value of --endpoints for a cluster.
+func Endpoints(cluster *localcluster.Cluster) string {
+	var addresses []string
+	for _, node := range cluster.Nodes {
+		addresses = append(addresses, node.RedisAddr)
+	}
+	return strings.Join(addresses, ",")
+}
+
+// Arguments returns the command line of "coordd move ACTION".
+func (m Move) Arguments(action string, flags ...string) []string {
+	return slices.Concat([]string{"move", action, m.Name, "--endpoints", m.Endpoints}, m.Flags, flags)
+}
+
+// Run runs "coordd move ACTION" and returns what it printed. An error includes that text, and wraps
+// an *exec.ExitError if the command failed.
+func (m Move) Run(ctx context.Context, action string, flags ...string) (string, error) {
+	command := exec.CommandContext(ctx, m.Binary, m.Arguments(action, flags...)...)
+	output, err := command.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("coordd move %s: %w\n%s", action, err, output)
+	}
+	return string(output), err
+}
+
+// StartProxy starts a proxy. It may not have its permit yet.
+func (m Move) StartProxy(ctx context.Context, name string, flags ...string) (*Server, error) {
+	address, err := freeport.Address()
+	if err != nil {
+		return nil, err
+	}
+	web, err := freeport.Address()
+	if err != nil {
+		return nil, err
+	}
+	proxy := &Server{Address: address, HTTP: web, group: m.Group, spec: process.Spec{
+		Name: name, Path: m.Binary, Args: slices.Concat([]string{
+			"proxy", m.Name, "--endpoints", m.Endpoints, "--listen", address, "--listen-http", web,
+		}, m.Flags, flags),
+	}}
+	return proxy, proxy.Start(ctx)
+}
+
+// Switch runs take or back until an attempt succeeds, and returns what that one printed. It allows
+// long pauses, for busy machines.
+func (m Move) Switch(ctx context.Context, action string, flags ...string) (string, error) {
+	const temporary, attempts = 75, 10
+	flags = append(flags, "--max-pause", "15s")
+	if action == "take" && !slices.Contains(flags, "--old-password-file") {
+		flags = append(flags, "--locked-out")
+	}
+	for attempt := 1; ; attempt++ {
+		command := exec.CommandContext(ctx, m.Binary, m.Arguments(action, flags...)...)
+		output, err := command.CombinedOutput()
+		if err == nil {
+			return string(output), nil
+		}
+		if command.ProcessState.ExitCode() != temporary || attempt == attempts {
+			return string(output), fmt.Errorf("coordd move %s: %w\n%s", action, err, output)
+		}
+		time.Sleep(200 * time.Millisecond)
+	}
+}
