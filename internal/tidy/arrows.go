@@ -73,6 +73,7 @@ var rooms = []room{
 			"internal/forgery",
 			"internal/freeport",
 			"internal/localcluster",
+			"internal/localmove",
 			"internal/plant",
 			"internal/process",
 			"test/rules/rule",

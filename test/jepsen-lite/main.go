@@ -25,6 +25,7 @@ func commands() []command {
 		{"suite", "pr|matrix|nightly|release [flags]", "many runs, with a ledger that --resume continues", suiteCommand},
 		{"pools", "[flags]", "run, for a worker pool of 20 processes and 4,096 partitions", poolsCommand},
 		{"compare", "[flags]", "the same faults for coordd, etcd, Redlock and a Redis primary with a replica; or, with --recovery, how long they pause", compareCommand},
+		{"move", "[flags]", "switch locks between Redis and coordd under faults", moveCommand},
 		{"mutants", "[flags]", "plant bugs, and demand that they are found", mutantsCommand},
 		{"matrix", "[flags] LEDGER…", "print what ledgers show, as a table, or write it into a document", matrixCommand},
 		{"replay", "DIR", "judge the history of a run again", replayCommand},
