@@ -32,7 +32,7 @@ var rowOverhead = [...]int64{
 	24: 148, 25: 68, 26: 172, 27: 96 + 40*chunkPartitions, 28: 100, 29: 80, 30: 52,
 	32: 108, 33: 104, 34: 76, 35: 40, 36: 132, 37: 112, 38: 76, 39: 64,
 	40: 108, 41: 112, 42: 96 + 32*chunkPartitions,
-	45: 260,
+	45: 260, 48: 132,
 }
 
 // overheadOf is rowOverhead for any table.

@@ -52,6 +52,7 @@ type state struct {
 	collectionTables
 	popTables
 	users *table[string, command.User]
+	moves *table[string, moveRecord]
 
 	version   uint32      // the newest of versions
 	counts    counts      // follows the tables, and is not coded
@@ -110,6 +111,7 @@ func newState() *state {
 	s.collectionTables = newCollectionTables(j)
 	s.popTables = newPopTables(j)
 	s.users = newUserTable(j)
+	s.moves = newMoveTable(j)
 	s.narrowSearches()
 	s.names.watch = s.counts.name
 	s.sessions.watch = s.counts.session
@@ -141,6 +143,7 @@ func (s *state) tables() []anyTable {
 		s.popTables.list(),
 		s.policyTables.list(),
 		[]anyTable{s.users},
+		[]anyTable{s.moves},
 	)
 }
 

@@ -28,6 +28,8 @@ func (g opGenerator) inner(outer Kind) Op {
 			return op.Kind() != KindScript
 		case KindPopWait:
 			return op.Kind() != KindListPop && op.Kind() != KindListMove && op.Kind() != KindSortedPop
+		case KindMovePut:
+			return !Puttable(op.Kind())
 		case KindRestricted:
 			return !Nestable(op.Kind()) && op.Kind() != KindTransaction
 		}

@@ -42,6 +42,8 @@ var good = []string{
 	"LOCK.INSPECT job", "LOCK.TOP BY name DESC KIND hash CONTENDED MATCH * CURSOR 1,2:a COUNT 9",
 	"SESSION.LIST ORIGINS", "SESSION.INFO 1-0 ORIGINS", "COORDD.METRICS WINDOW 3600000",
 	"COORDD.NODES", "COORDD.RATES", "COORDD.WHOAMI", "COORDD.TRANSFER n2",
+	"MOVE.CREATE m redis://r 3 a: b:", "MOVE.INFO m", "MOVE.BEGIN m", "MOVE.PUT m 7 900 SET a:1 v",
+	"MOVE.FLIP m 7 9 coordd", "MOVE.DELETE m 7",
 }
 
 // fixed are the commands whose number of arguments the doors check.
@@ -50,6 +52,8 @@ var fixed = map[string]bool{
 	"ELECTION.CANDIDATES": true, "POOL.DELETE": true, "POOL.LIST": true, "POOL.INFO": true,
 	"POOL.EXPLAIN": true, "POOL.PIN": true, "POOL.ASSIGNMENT": true,
 	"COORDD.NODES": true, "COORDD.RATES": true, "COORDD.WHOAMI": true,
+	"MOVE.BEGIN": true, "MOVE.FLIP": true, "MOVE.DELETE": true,
+	"MOVE.CREATE": true, // a further word is a further prefix
 }
 
 func TestEveryOptionIsRead(t *testing.T) {

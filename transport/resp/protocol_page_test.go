@@ -31,7 +31,7 @@ func TestReferenceOfErrors(t *testing.T) {
 func TestProtocolPagesSpellCommandsAsTheTable(t *testing.T) {
 	command := regexp.MustCompile("(?m)^- `([A-Z.]+)( [^`]*)?`:")
 	shown := map[string]string{}
-	for _, file := range []string{"README.md", "pools.md"} {
+	for _, file := range []string{"README.md", "pools.md", "moves.md"} {
 		page, err := os.ReadFile(pages + file)
 		if err != nil {
 			t.Fatal(err)
