@@ -70,5 +70,8 @@ func (s *Set) placeholder(f *flag.Flag) string {
 	if kind, ok := f.Value.(interface{ Kind() string }); ok && kind.Kind() != "" {
 		return kind.Kind()
 	}
+	if strings.HasSuffix(f.Name, "dir") {
+		return "DIR"
+	}
 	return "VALUE"
 }

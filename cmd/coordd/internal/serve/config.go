@@ -18,7 +18,7 @@ var ConfigCommand = options.Command{
 and every file that they name: users, certificates and keys. It opens no port and
 no data directory. The exit code is 78 if a setting is invalid.`,
 	Examples: []options.Example{
-		{Line: "coordd config check --config /etc/coordd.toml", Says: "before a restart"},
+		{Line: "coordd config check --config /etc/coordd/coordd.toml", Says: "before a restart"},
 	},
 }
 

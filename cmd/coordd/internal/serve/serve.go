@@ -27,7 +27,7 @@ Listening beyond loopback requires users, certificates or --insecure.`,
 	Examples: []options.Example{
 		{Line: "coordd serve --data-dir ./n1 --bootstrap-expect 1",
 			Says: "a single-node cluster, for testing"},
-		{Line: "coordd serve --config /etc/coordd.toml", Says: "all settings from a file"},
+		{Line: "coordd serve --config /etc/coordd/coordd.toml", Says: "all settings from a file"},
 		{Line: "coordd serve --data-dir ./n4 --join 127.0.0.1:7680",
 			Says: "a node that waits for coordd members add"},
 	},
