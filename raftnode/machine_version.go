@@ -142,7 +142,7 @@ func (n *Node) versionOf(
 	}
 	agreed, width := binary.Uvarint(answer)
 	if width <= 0 {
-		why := fmt.Sprintf("member %s runs an older build, which supports version %d",
+		why := fmt.Sprintf("member %s runs an older build, which knows version %d",
 			server.ID, fsm.OldestVersion)
 		return fsm.OldestVersion, heldBack{why, true}
 	}
@@ -151,8 +151,7 @@ func (n *Node) versionOf(
 }
 
 func heldBackByChoice(id raft.ServerID, version uint32) heldBack {
-	why := fmt.Sprintf(
-		"member %s agrees to version %d at most, because of --machine-version or its build",
+	why := fmt.Sprintf("member %s agrees to version %d at most, by its configuration or its build",
 		id, version)
 	return heldBack{why, true}
 }

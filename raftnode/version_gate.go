@@ -75,6 +75,6 @@ func (n *Node) awaitVersion(ctx context.Context, version uint32) {
 func (n *Node) unsupported(op command.Op) command.Reply {
 	return command.Errorf(command.CodeGeneric,
 		"the command needs machine version %d, and the cluster has version %d; nothing was done; "+
-			"\"coordd status\" shows which member must be upgraded",
+			"\"coordd status\" says which member holds it back",
 		command.SinceOf(op), n.machine.Version())
 }

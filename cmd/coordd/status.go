@@ -197,7 +197,7 @@ func versionLine(answers []nodeAnswer) string {
 	case heldBack == "":
 		return fmt.Sprintf("machine version %d\n", version)
 	}
-	return fmt.Sprintf("machine version %d; it cannot be raised because %s\n", version, heldBack)
+	return fmt.Sprintf("machine version %d; it does not rise because %s\n", version, heldBack)
 }
 
 // clusterLine names the clusters that answered; more than one means that the endpoints do not belong together.

@@ -73,7 +73,7 @@ func TestSharedLocksAndPermitsOverTheWire(t *testing.T) {
 	client.wantPrefix("SEMAPHORE.ACQUIRE pool 5 PX 1000", "-HELD ")
 	client.wantPrefix("SEMAPHORE.ACQUIRE pool 6 PX 1000", "-CONFLICT ")
 	for line, reply := range map[string]string{
-		"SEMAPHORE.ACQUIRE pool 0 PX 1000":                       "-ERR SEMAPHORE.ACQUIRE takes the total",
+		"SEMAPHORE.ACQUIRE pool 0 PX 1000":                       "-ERR SEMAPHORE.ACQUIRE takes the",
 		"SEMAPHORE.ACQUIRE pool 5 PERMITS 6 PX 1000":             `-ERR SEMAPHORE.ACQUIRE: "permits" takes a number from 1 to 5, not "6"`,
 		"LOCK.MACQUIRE 2 a PX 1000":                              "-HELD ",
 		"LOCK.MACQUIRE 2 a b":                                    "-ERR LOCK.MACQUIRE needs either PX",

@@ -57,8 +57,9 @@ func join(lists ...[]property) []property {
 
 // Properties that many shapes have.
 var (
-	pName   = property{name: "name", about: "name of the lock"}
-	pMode   = property{name: "mode", about: "exclusive, shared, semaphore, multi, redis for a Redis value, or empty"}
+	pName = property{name: "name", about: "name of the lock"}
+	pMode = property{name: "mode",
+		about: "exclusive, shared, semaphore, multi, redis for a Redis value, or empty"}
 	pToken  = property{name: "token", is: aToken, about: "fencing token of the grant"}
 	pWaiter = property{name: "waiter",
 		about: "ID of the acquire, which identifies its queue position and then its hold"}
@@ -70,12 +71,13 @@ var (
 		about: "cluster time of the response; compare the other times with it"}
 	pDeadline = property{name: "deadline_ms", is: aNumber,
 		about: "cluster time at which this expires, 0 for never"}
-	pRemaining = property{name: "remaining_ms", is: aNumber, about: "milliseconds until deadline_ms, 0 for no deadline"}
-	pUntil     = property{name: "until_ms", is: aNumber, about: "cluster time, 0 for none"}
-	pSince     = property{name: "since_ms", is: aNumber, about: "cluster time at which this began"}
-	pQueued    = property{name: "queued", is: aNumber, about: "position in the queue, starting at 1"}
-	pPermits   = property{name: "permits", is: aNumber, about: "permits of a semaphore, else 1"}
-	pLimit     = property{name: "limit", is: aNumber,
+	pRemaining = property{name: "remaining_ms", is: aNumber,
+		about: "milliseconds until deadline_ms, 0 for no deadline"}
+	pUntil   = property{name: "until_ms", is: aNumber, about: "cluster time, 0 for none"}
+	pSince   = property{name: "since_ms", is: aNumber, about: "cluster time at which this began"}
+	pQueued  = property{name: "queued", is: aNumber, about: "position in the queue, starting at 1"}
+	pPermits = property{name: "permits", is: aNumber, about: "permits of a semaphore, else 1"}
+	pLimit   = property{name: "limit", is: aNumber,
 		about: "total permits of the semaphore, else 0"}
 	pCount  = property{name: "count", is: aNumber, about: "how often a reentrant owner holds it"}
 	pReason = property{name: "reason", about: "why it ended"}
