@@ -165,10 +165,10 @@ func (n *Node) versionOf(ctx context.Context, server raft.Server) memberVersion 
 		wait:   time.Duration(fields[2]) * time.Millisecond,
 	}
 	member.held = heldBack{certain: true, why: fmt.Sprintf(
-		"member %s agrees to version %d at most, because of --machine-version or its build",
+		"member %s agrees to version %d at most, by its configuration or its build",
 		server.ID, member.agreed)}
 	if len(answer) == 0 {
-		member.held.why = fmt.Sprintf("member %s runs an older build, which supports version %d",
+		member.held.why = fmt.Sprintf("member %s runs an older build, which knows version %d",
 			server.ID, fsm.OldestVersion)
 	}
 	return member

@@ -204,7 +204,7 @@ func versionLine(answers []nodeAnswer) string {
 	case best.VersionHeldBack == "":
 		return fmt.Sprintf("machine version %d\n", best.MachineVersion)
 	}
-	return fmt.Sprintf("machine version %[1]d; it cannot be raised because %[2]s; until then, the "+
+	return fmt.Sprintf("machine version %[1]d; it does not rise because %[2]s; until it rises, the "+
 		"cluster has only the features and the lower limits of version %[1]d\n",
 		best.MachineVersion, best.VersionHeldBack)
 }
