@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -14,16 +15,25 @@ import (
 
 const (
 	zipfKeys          = 100_000
-	reportInterval    = time.Second
-	requestsPerWorker = 1000 // per second
+	requestsPerReport = 1000 // for the mean worker
 	phaseIntervals    = 30   // to converge, and then again under steady load
+)
+
+var (
+	reportInterval = flag.Duration("report", time.Second,
+		"balance: the report interval; a longer one needs fewer requests per second")
+	onlyWorkers = flag.Int("workers", 0, "balance: measure only this many workers, not 8 and 50")
 )
 
 // measureBalance sends requests for Zipf-distributed keys to pools that balance by load.
 func measureBalance(ctx context.Context, endpoints []string) error {
 	fmt.Print("| workers | Zipf exponent | hottest partition | busiest worker by count | by load | " +
 		"partitions moved | moved afterwards |\n| --- | --- | --- | --- | --- | --- | --- |\n")
-	for _, workers := range []int{8, 50} {
+	sizes := []int{8, 50}
+	if *onlyWorkers > 0 {
+		sizes = []int{*onlyWorkers}
+	}
+	for _, workers := range sizes {
 		for _, exponent := range []float64{1.01, 1.2} {
 			if err := balanceOnce(ctx, endpoints, workers, exponent); err != nil {
 				return err
@@ -35,7 +45,7 @@ func measureBalance(ctx context.Context, endpoints []string) error {
 
 func balanceOnce(ctx context.Context, endpoints []string, workers int, exponent float64) error {
 	f, err := newFleet(ctx, endpoints, fmt.Sprint("zipf-", workers, "-", exponent),
-		client.PoolSettings{Balance: client.BalanceLoad, Report: reportInterval})
+		client.PoolSettings{Balance: client.BalanceLoad, Report: *reportInterval})
 	if err != nil {
 		return err
 	}
@@ -83,16 +93,16 @@ type phase struct {
 // sendZipf sends requests for phaseIntervals report intervals. Requests that wait for a hand-over
 // do not delay those of later ticks.
 func (f *fleet) sendZipf(ctx context.Context, zipf *rand.Zipf, workers int) (phase, error) {
-	const tick = 10 * time.Millisecond
+	const ticks = 100 // per report interval
 	p := phase{byPartition: make([]int64, f.router.Partitions())}
 	grants := f.grants.Load()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var running sync.WaitGroup
 	begun := time.Now()
-	for at := time.Duration(0); at < phaseIntervals*reportInterval && ctx.Err() == nil; at += tick {
-		time.Sleep(time.Until(begun.Add(at)))
-		keys := make([]string, workers*requestsPerWorker/int(time.Second/tick))
+	for tick := time.Duration(0); tick < phaseIntervals*ticks && ctx.Err() == nil; tick++ {
+		time.Sleep(time.Until(begun.Add(*reportInterval * tick / ticks)))
+		keys := make([]string, workers*requestsPerReport/ticks)
 		for i := range keys {
 			keys[i] = fmt.Sprint("key-", zipf.Uint64())
 			p.byPartition[f.router.Partition(keys[i])]++

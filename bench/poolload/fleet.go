@@ -75,6 +75,7 @@ func (f *fleet) join(
 		}
 		w = &worker{fleet: f, loadTime: loadTime}
 		config := client.WorkerConfig{ID: fmt.Sprint("worker-", number)}
+		config.Session.TTL = time.Minute // the load of this process must not end sessions
 		if w.Worker, err = c.Pool(f.pool.Name()).Join(ctx, config, w); err != nil {
 			return nil, err
 		}

@@ -21,7 +21,7 @@ func main() {
 	flag.Parse()
 	measure := map[string]measurement{"warmup": measureWarmup, "balance": measureBalance}[flag.Arg(0)]
 	if measure == nil || flag.NArg() != 1 {
-		fmt.Fprintln(os.Stderr, "usage: poolload [--coordd FILE] warmup|balance")
+		fmt.Fprintln(os.Stderr, "usage: poolload [flags] warmup|balance")
 		os.Exit(64)
 	}
 	if err := run(*binary, measure); err != nil {
