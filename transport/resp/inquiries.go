@@ -24,10 +24,9 @@ func inquiryRows() []*row {
 			"protection.")
 	force.flags, force.categories = "admin write noscript", "@admin @write @slow @dangerous"
 	top := reads("lock.top", -1, false,
-		"[BY since|deadline|name|kind|queued|conflicts|contention] [DESC] [KIND kind] [CONTENDED] "+
-			"[MATCH glob] [CURSOR cursor] [COUNT n]",
-		"Lists locks and Redis keys in a chosen order, by default those held longest first. It "+
-			"visits all names.")
+		"[BY order] [DESC] [KIND kind] [CONTENDED] [MATCH glob] [CURSOR cursor] [COUNT n]",
+		"Lists locks and Redis keys, ordered by since (the default), deadline, name, kind, queued, "+
+			"conflicts or contention. It visits all names.")
 	top.categories = "@read @slow"
 	return []*row{
 		check, force,
