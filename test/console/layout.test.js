@@ -42,6 +42,7 @@ before(async () => {
     '--peer-tls-cert', file('node.pem'), '--peer-tls-key', file('node.key'),
     '--peer-tls-ca', file('nodes-ca.pem')], { name: 'prod', randomIDs: true });
   const cli = commands(servers[0].redis, 'ops', 'one');
+  browser = await launch();
   await traffic(async () => {
     await seed(cli);
     await sleep(1000 * Number(process.env.WARMUP ?? 0));
@@ -59,7 +60,6 @@ before(async () => {
     nodes: ['#/nodes', 'Limit of 5,000 per second'],
     events: ['#/events', 'Acquired'],
   };
-  browser = await launch();
 });
 
 after(async () => {

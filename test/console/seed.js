@@ -2,7 +2,7 @@
 
 /** @typedef {(...words: string[]) => Promise<any>} Cli */
 
-const long = '600000'; // ms
+const long = '3600000'; // ms
 
 /** @param {number} thread */
 export const redissonField = (thread) => `8743c9c0-0795-4907-87fd-6c719a6b4586:${thread}`;

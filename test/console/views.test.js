@@ -234,6 +234,24 @@ test('events come as they happen, and resume after status 503', () =>
     await page.getByText('No lock has expired or been lost recently.').waitFor();
   }));
 
+test('the last events are found after a burst and a quiet period', () =>
+  visit('#/pools', async (page) => {
+    // Entries 1 to 7,000 have an event each, and the later ones have none.
+    await page.route('**/status', async (route) =>
+      route.fulfill({ json: { ...await (await route.fetch()).json(), applied_index: 10_000 } }));
+    await page.route('**/v1/events?*', (route) => {
+      const after = parseInt(new URL(route.request().url()).searchParams.get('after') ?? '');
+      const events = Array.from({ length: Math.min(1000, 7000 - after) }, (_, i) => ({
+        position: `${after + i + 1}-0`, name: `job:${after + i + 1}`, type: 'began', at_ms: 1,
+        token: '1', mode: '', holder: '', reason: '',
+      }));
+      return route.fulfill({ json: { events, position: events.at(-1)?.position ?? `${after}-0` } });
+    });
+    await page.getByRole('link', { name: 'Events' }).click();
+    await page.getByRole('link', { name: 'job:7000' }).waitFor();
+    await page.unrouteAll({ behavior: 'wait' });
+  }));
+
 test('leadership is handed over', () => visit('#/nodes', async (page) => {
   const nodes = page.getByRole('table', { name: 'Nodes' }).locator('tbody tr');
   const row = nodes.filter({ hasText: 'Follower' }).first();

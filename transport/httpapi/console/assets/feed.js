@@ -23,7 +23,8 @@ import { repeat } from './repeat.js';
 const kept = 2000;
 const pageSize = 1000;
 const pause = 1000;
-const backlogs = [4000, 800, 160]; // log entries to begin with where the whole log is too much
+const enough = 300; // events to start with
+const maxProbes = 12;
 const pagesAtOnce = 4;
 
 /** It sends "change" when there are new events, and when reading fails or resumes. */
@@ -73,22 +74,32 @@ export class Feed extends EventTarget {
     }
   }
 
-  /** Reads as much of what happened last as one page holds. */
+  /**
+   * Reads the most recent events. The API only reads forward, so this searches for a position after
+   * which there are enough events, but less than a page.
+   */
   async begin() {
-    const { applied_index: last } = await get('status', {}, this.signal);
-    for (const backlog of [last, ...backlogs]) {
-      const page = await this.ask(`${Math.max(0, last - backlog)}-0`).catch((error) => {
+    let { applied_index: late } = await get('status', {}, this.signal);
+    let early = 0;
+    let best = { position: '$', events: [] };
+    for (let i = 0; i < maxProbes && best.events.length < enough; i++) {
+      const index = i === 0 ? 0 : Math.ceil((early + late) / 2);
+      const page = await this.ask(`${index}-0`).catch((error) => {
         if (error instanceof Refusal && error.code === 'too_old') {
           return this.ask(error.details.oldest);
         }
         throw error;
       });
-      if (page.events.length < pageSize) {
-        this.take(page);
-        return;
+      if (page.events.length === pageSize) {
+        early = parseInt(page.events[0].position);
+      } else {
+        [best, late] = [page, index];
+      }
+      if (late - early <= 1) {
+        break;
       }
     }
-    this.after = '$';
+    this.take(best);
   }
 
   /** Reads one page, and reports whether there may be more. */

@@ -116,6 +116,9 @@ onAct(who, {
   },
 });
 part('skip').addEventListener('click', () => main.focus());
-addEventListener('hashchange', navigate);
+addEventListener('hashchange', () => {
+  navigate();
+  show(banner, ...warning());
+});
 cluster.addEventListener('change', heed);
 cluster.watch(new AbortController().signal);
