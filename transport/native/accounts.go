@@ -23,7 +23,7 @@ type User struct {
 	Quota Quota
 	// Disabled keeps the user from authenticating.
 	Disabled bool
-	// Deleted means that the user has no account. Clients must still authenticate if there is no other.
+	// Deleted means that the user has no account. It keeps authentication on even as the only user.
 	Deleted bool
 }
 
@@ -182,8 +182,8 @@ func (s *Service) CorrectUsers(users []User) (gone map[string]bool) {
 }
 
 // AwaitUsers waits until the node knows the cluster's current users. A node that has just started
-// accepts users that have been removed meanwhile, so that operators can inspect it without a leader.
-// It returns an error reply if the account must not use the cluster.
+// accepts users that have been removed meanwhile, so that operators can inspect it without a
+// leader. It returns an error reply if the account must not use the cluster.
 func (s *Service) AwaitUsers(ctx context.Context, who *Account) *command.Reply {
 	if s.userKeeper == nil || s.Open() {
 		return nil

@@ -28,8 +28,8 @@ func TestLockQuotaCountsRequestsThatAreAppliedLater(t *testing.T) {
 		if refusal == nil && lane%2 == 0 { // the other requests find their key taken
 			granted++
 			name := command.Name{Key: fmt.Sprint(lane)}
-			unapplied = append(unapplied,
-				fsm.Event{Type: fsm.EventChanged, Cause: fsm.Cause{Op: command.Set{}, Node: node, Lane: lane}},
+			cause := fsm.Cause{Op: command.Set{}, Node: node, Lane: lane}
+			unapplied = append(unapplied, fsm.Event{Type: fsm.EventChanged, Cause: cause},
 				fsm.Event{Type: fsm.EventBegan, Name: name})
 		}
 		ticket.EndAnswered(lane)

@@ -13,6 +13,7 @@ import (
 func aclRows() []*row {
 	const categories, group = "@admin @slow @dangerous", "server"
 	sub := subcommands("admin noscript loading stale", categories, group)
+	harmless := subcommands("noscript loading stale", "@slow", group)
 	forOperators := func(r *row) *row {
 		r.forOperators = true
 		return r
@@ -23,7 +24,7 @@ func aclRows() []*row {
 	}
 	return []*row{container(
 		"acl", group, categories, "Inspects and changes users and their permissions.",
-		sub("cat", -2, "[category]", "Lists the categories of commands, or the commands of one.",
+		harmless("cat", -2, "[category]", "Lists the categories of commands, or the commands of one.",
 			(*connection).aclCategories),
 		sub("dryrun", -4, "name command [argument ...]",
 			"Checks whether a user may run a command; only operators may check other users.",
@@ -46,7 +47,7 @@ func aclRows() []*row {
 			func(c *connection, _ [][]byte) {
 				c.replyUsers(func(user native.User) string { return user.Name })
 			})),
-		sub("whoami", 2, "", "Returns the connection's user.", func(c *connection, _ [][]byte) {
+		harmless("whoami", 2, "", "Returns the connection's user.", func(c *connection, _ [][]byte) {
 			c.reply(bulk(c.user.Name))
 		}),
 		changing(sub("deluser", -3, "name [name ...]", "Removes users on all nodes; for operators.",

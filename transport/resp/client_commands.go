@@ -19,6 +19,10 @@ func clientRows() []*row {
 	kill := sub("kill", -3, "address | ID id | ADDR address | USER name | SKIPME yes|no ...",
 		"Closes connections; for operators.", (*connection).clientKill)
 	kill.forOperators = true
+	admin := func(r *row) *row {
+		r.categories = "@admin @slow @dangerous @connection"
+		return r
+	}
 	return []*row{container("client", "connection", "@slow @connection", "Tells about connections and changes them.",
 		sub("caching", 3, "YES|NO", "Says whether the client keeps what the next command reads.",
 			(*connection).clientCaching),
@@ -30,9 +34,10 @@ func clientRows() []*row {
 			func(c *connection, _ [][]byte) { c.reply(command.Integer(c.redirect())) }),
 		sub("id", 2, "", "Answers the connection's id.", func(c *connection, _ [][]byte) { c.reply(command.Integer(c.id)) }),
 		sub("info", 2, "", "Tells about this connection.", func(c *connection, _ [][]byte) { c.replyText(c.describe(time.Now()) + "\n") }),
-		kill,
-		sub("list", -2, "[TYPE normal|pubsub] [ID id ...]", "Tells about all connections of this node.", (*connection).clientList),
-		sub("no-evict", 3, "ON|OFF", "Changes nothing: no connection is evicted.", answerOnOff),
+		admin(kill),
+		admin(sub("list", -2, "[TYPE normal|pubsub] [ID id ...]",
+			"Tells about all connections of this node.", (*connection).clientList)),
+		admin(sub("no-evict", 3, "ON|OFF", "Changes nothing: no connection is evicted.", answerOnOff)),
 		sub("no-touch", 3, "ON|OFF", "Changes nothing: reads do not change names.", answerOnOff),
 		reply,
 		sub("setinfo", 4, "LIB-NAME|LIB-VER value", "Names the client's library or its version.", (*connection).clientSetInfo),

@@ -3,6 +3,7 @@ package resp
 import (
 	"context"
 	"encoding/json"
+	"strings"
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -65,7 +66,12 @@ func operatorRows() []*row {
 
 func (c *connection) status([][]byte) {
 	status := c.server.config.Node.Status()
-	status.Notices = append(status.Notices, c.server.redlockDetector.notices(time.Now())...)
+	for _, notice := range c.server.redlockDetector.notices(time.Now()) {
+		if !c.user.UsesAll() { // the lock may be another user's
+			notice, _, _ = strings.Cut(notice, " (client ")
+		}
+		status.Notices = append(status.Notices, notice)
+	}
 	text, err := json.Marshal(c.user.Status(status))
 	if err != nil {
 		c.reply(errorf("the status cannot be written as JSON: %s", err))

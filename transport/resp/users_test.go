@@ -3,8 +3,11 @@ package resp
 import (
 	"context"
 	"crypto/sha256"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
@@ -102,6 +105,41 @@ func TestEquivalentConfiguredUsersHaveOneDigest(t *testing.T) {
 		other := base
 		if change(&other); digestOf(&base) == digestOf(&other) {
 			t.Errorf("another %s does not change the digest", what)
+		}
+	}
+}
+
+func TestDangerousCategoryMatchesRedis(t *testing.T) {
+	for _, category := range []string{"-@dangerous", "-@admin"} {
+		allowed, _ := allowedCommands([]string{"+@all", category})
+		for name, want := range map[string]bool{
+			"client|list": false, "client|kill": false, "client|id": true, "acl|whoami": true,
+		} {
+			if slices.Contains(allowed, name) != want {
+				t.Errorf("%s allows %s: %t", category, name, !want)
+			}
+		}
+	}
+}
+
+func TestStatusHidesLockOfRedlockNoticeFromLimitedUser(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, func(config *Config) {
+		config.Users = []User{
+			{Name: "all", Passwords: []string{"p"}},
+			{Name: "few", Passwords: []string{"p"}, Names: []string{"few:"}},
+		}
+	})
+	detector := &d.server.redlockDetector
+	detector.warn("client", "payroll")
+	detector.warned = time.Now()
+	for user, want := range map[string]bool{"all": true, "few": false} {
+		client := d.dial()
+		client.want("AUTH "+user+" p", "+OK")
+		client.send("COORDD.STATUS\r\n")
+		status := string(client.next().Text)
+		if !strings.Contains(status, "Redlock") || strings.Contains(status, "payroll") != want {
+			t.Errorf("the user %s sees %s", user, status)
 		}
 	}
 }
