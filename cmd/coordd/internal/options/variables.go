@@ -23,7 +23,9 @@ func (s *Set) MisspeltVariables(environ []string) (warnings []string) {
 		if !ours || s.Lookup(strings.ToLower(name)) != nil {
 			continue
 		}
-		if meant := Suggest(name, known); meant != "" && meant != name {
+		// Suggest assumes that a word is wrong, and so finds a match for almost any short one.
+		meant := Suggest(name, known)
+		if meant != "" && meant != name && distance(name, meant) <= max(1, len(name)/4) {
 			warnings = append(warnings, fmt.Sprintf("the environment variable %s has no effect; "+
 				"did you mean %s?", variable, variablePrefix+meant))
 		}

@@ -43,6 +43,10 @@ func readFile(path string) (users []resp.User, limits []userLimit, err error) {
 			continue
 		}
 		user, err := parseUserLine(line)
+		if word, _ := cutWord(line); err != nil && strings.ContainsFunc(word, isInvisible) {
+			return nil, nil, options.Configf("--users-file %s line %d has an invisible character, such "+
+				"as a terminal's color code, in its first word", path, i+1)
+		}
 		if err != nil {
 			return nil, nil, options.Configf("--users-file %s line %d is not %v", path, i+1, err)
 		}

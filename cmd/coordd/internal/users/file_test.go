@@ -34,6 +34,7 @@ func TestReadFile(t *testing.T) {
 		{"hashed user app:secret", resp.User{}, "sha256sum"},
 		{"hashed app:" + digits, resp.User{}, long[10:]},
 		{"reader prom", resp.User{}, long[10:]},
+		{"\x1b[32muser app:secret", resp.User{}, "invisible character"},
 		{"admin app:secret", resp.User{}, long[10:]},
 	} {
 		path := filepath.Join(t.TempDir(), "users")
