@@ -33,6 +33,9 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 	if strings.Contains(message, "memberlist: Conflicting address for") {
 		return // it says so of a node that has moved, too; package gossip tells of a copy
 	}
+	if strings.Contains(message, `discarding stream with unacceptable label ""`) {
+		return // a TCP health check, which sends nothing; every node sends its cluster's name
+	}
 	peer := ""
 	if from, another := anotherKey(message); another {
 		peer, message = "gossip of "+from, "a gossip member has another key: compare --gossip-key"

@@ -41,3 +41,15 @@ func TestDeadMemberIsLoggedOncePerMinute(t *testing.T) {
 		}
 	})
 }
+
+func TestTCPHealthCheckOfGossipPortIsNotLogged(t *testing.T) {
+	var log strings.Builder
+	sink := &slogSink{logger: slog.New(slog.NewTextHandler(&log, nil))}
+	for _, label := range []string{`""`, `"other"`} {
+		sink.Accept("gossip", hclog.Error,
+			"memberlist: discarding stream with unacceptable label "+label)
+	}
+	if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "other") {
+		t.Errorf("want one line about the other cluster, got:\n%s", &log)
+	}
+}

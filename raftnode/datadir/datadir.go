@@ -256,7 +256,8 @@ func explain(path string, err error) error {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		advice = "; the disk is full, make room and start again"
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		advice = "; this user must own the directory"
+		advice = "; this user must own the directory, so if it is the root of a volume, use a " +
+			"directory inside it"
 	case errors.Is(err, syscall.EROFS):
 		advice = "; the file system is read-only"
 	case errors.Is(err, syscall.ENOTDIR):
