@@ -24,9 +24,10 @@ func wipeCommand(*flag.FlagSet) func(context.Context, *setup) error {
 		if err != nil {
 			return err
 		}
-		servers, err := cluster.StartCoordd(ctx, s.group, localcluster.Plan{
+		servers, err := cluster.StartWithoutRetries(ctx, s.group, localcluster.Plan{
 			Binary: binary, Folder: s.work, Nodes: 3,
-			Flags: s.storeFlags("--auto-replace", "--snapshot-entries", "500", "--trailing-entries", "500"),
+			Flags: s.storeFlags("--auto-replace",
+				"--snapshot-entries", "500", "--trailing-entries", "500"),
 		})
 		if err != nil {
 			return err

@@ -86,7 +86,8 @@ func (c *Cluster) startProxy(ctx context.Context, group *process.Group, folder s
 		config = strictProxyConfig
 	}
 	configPath := filepath.Join(folder, "haproxy.cfg")
-	if err := os.WriteFile(configPath, fmt.Appendf(nil, config, address, servers.String()), 0o644); err != nil {
+	content := fmt.Appendf(nil, config, address, servers.String())
+	if err := os.WriteFile(configPath, content, 0o644); err != nil {
 		return err
 	}
 	child, err := group.Start(process.Spec{Name: "haproxy", Path: path, Args: []string{"-db", "-f", configPath}})
