@@ -23,6 +23,10 @@ func clientRows() []*row {
 	unblock := sub("unblock", -3, "id [TIMEOUT|ERROR]",
 		"Ends the blocking pop of a connection to this node.", (*connection).clientUnblock)
 	unblock.inMulti = refusedInMulti
+	admin := func(r *row) *row {
+		r.categories = "@admin @slow @dangerous @connection"
+		return r
+	}
 	return []*row{container("client", "connection", "@slow @connection", "Tells about connections and changes them.",
 		sub("caching", 3, "YES|NO", "Says whether the client keeps what the next command reads.",
 			(*connection).clientCaching),
@@ -37,10 +41,11 @@ func clientRows() []*row {
 			func(c *connection, _ [][]byte) { c.reply(command.Integer(c.id)) }),
 		sub("info", 2, "", "Describes this connection.",
 			func(c *connection, _ [][]byte) { c.replyText(c.describe(time.Now()) + "\n") }),
-		kill,
-		sub("list", -2, "[TYPE normal|pubsub] [ID id ...]", "Lists the connections of this node.",
-			(*connection).clientList),
-		sub("no-evict", 3, "ON|OFF", "Has no effect: connections are never evicted.", answerOnOff),
+		admin(kill),
+		admin(sub("list", -2, "[TYPE normal|pubsub] [ID id ...]", "Lists the connections of this node.",
+			(*connection).clientList)),
+		admin(sub("no-evict", 3, "ON|OFF", "Has no effect: connections are never evicted.",
+			answerOnOff)),
 		sub("no-touch", 3, "ON|OFF", "Has no effect: coordd does not track key accesses.", answerOnOff),
 		reply,
 		sub("setinfo", 4, "LIB-NAME|LIB-VER value", "Sets the name or version of the client library.",
@@ -52,7 +57,7 @@ func clientRows() []*row {
 			(*connection).clientTracking),
 		sub("trackinginfo", 2, "", "Returns the tracking settings of this connection.",
 			(*connection).clientTrackingInfo),
-		unblock,
+		admin(unblock),
 	)}
 }
 
