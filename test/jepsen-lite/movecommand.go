@@ -72,7 +72,7 @@ func buildForMove(ctx context.Context, path string, flags ...string) error {
 }
 
 func findMoveBugs(ctx context.Context, plan move.Plan, names []string) (check.Verdict, error) {
-	const cycles = 5
+	const cycles = 15 // the first violation ends a run
 	verdict, planted := check.Valid, 0
 	for _, bug := range move.Bugs {
 		if !slices.Contains(names, "all") && !slices.Contains(names, bug.Name) {

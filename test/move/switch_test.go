@@ -198,3 +198,25 @@ func TestSwitchNeedsAllProxiesAtOneRedis(t *testing.T) {
 	f.switchTo("take")
 	f.client().expect("GET lock:a", "me")
 }
+
+func TestMoveOfAnotherDatabase(t *testing.T) {
+	f := newFixture(t, localcluster.Plan{})
+	f.run("create", "--redis", f.redis.URL()+"/3", "--prefix", "lock:")
+	f.startProxy()
+	c := f.client()
+	c.expect("SET lock:n 100", "OK", "MULTI", "OK", "SELECT 3", "QUEUED", "EXEC", "[OK]")
+	f.onBothSides(func(round string) {
+		c.expect("INCR lock:n", round, "SELECT 0", "OK", "GET lock:n", "100", "SELECT 3", "OK")
+	})
+}
+
+func TestClientSideCachingBlocksTake(t *testing.T) {
+	f := newMove(t)
+	c := f.client()
+	c.expect("HELLO 3", "[server redis…", "CLIENT TRACKING ON OPTIN", "OK", "GET lock:a", "nil")
+	f.switchTo("take")
+	c.expect("GET lock:a", "nil", "CLIENT CACHING YES", "OK",
+		"GET lock:a", "-ERR coordd proxy: a client caches…")
+	f.switchTo("back")
+	f.awaitStatus("STOP  a client caches the moved name")
+}

@@ -35,6 +35,7 @@ type request struct {
 	command string
 	groups  []*group
 	inMulti bool
+	script  string // the hash of the last one
 	// compared is set when a script has read a key, so that a later DEL is a conditional release.
 	compared bool
 }
@@ -196,6 +197,7 @@ func (w *watcher) observeScript(name string, script []byte, touched []*group) {
 	if !strings.Contains(name, "sha") {
 		hash = w.compile(script)
 	}
+	w.script.script = hash
 	verdict, compiled := w.verdicts[hash]
 	for _, g := range touched {
 		g.noteScript(hash)
@@ -219,6 +221,10 @@ func (w *watcher) observeCall(name string, argv [][]byte) {
 	}
 	claims, _ := effectOf(name, argv)
 	for _, g := range w.touch(r, name, names, argv) {
+		if g.noteScript(r.script); len(r.groups) > 0 && g != r.groups[0] {
+			g.commands++ // a name that the script has computed
+			g.locked = g.locked || move.IsPublish(name) && r.groups[0].locked
+		}
 		g.claimed = g.claimed || claims
 		g.locked = g.locked || r.compared && (name == "del" || name == "unlink") && g.claimed
 		g.redisson = g.redisson || name == "hincrby" && len(argv) > 2 && redissonHolder.Match(argv[2])

@@ -70,13 +70,6 @@ func (s Status) String() string {
 	return text
 }
 
-// Stopped reports whether a line of the status says STOP.
-func (s Status) Stopped() bool {
-	return slices.ContainsFunc(s.Checks, func(c Check) bool {
-		return c.Blocks == BlocksTake || c.Blocks == BlocksBoth
-	})
-}
-
 func (s *Status) add(blocks Blocks, format string, arguments ...any) {
 	s.Checks = append(s.Checks, Check{blocks, fmt.Sprintf(format, arguments...)})
 }
