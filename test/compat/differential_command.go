@@ -19,7 +19,7 @@ type comparison struct {
 	seed, first, sequences uint64
 	lanes                  int
 	replyTimeout           time.Duration
-	show                   bool
+	show, proxy            bool
 }
 
 func differentialCommand(set *flag.FlagSet) func(context.Context, *setup) error {
@@ -30,6 +30,7 @@ func differentialCommand(set *flag.FlagSet) func(context.Context, *setup) error 
 	set.IntVar(&c.lanes, "lanes", 8, "how many sequences to run at once")
 	set.DurationVar(&c.replyTimeout, "reply-timeout", 5*time.Second, "when a reply counts as missing")
 	set.BoolVar(&c.show, "show", false, "print the sequences and run nothing")
+	set.BoolVar(&c.proxy, "proxy", false, "compare a redis-server behind coordd proxy instead")
 	return c.run
 }
 
@@ -47,6 +48,9 @@ func (c *comparison) run(ctx context.Context, s *setup) error {
 	oracle, err := cluster.StartRedis(ctx, s.group, s.work, "oracle")
 	if err != nil {
 		return err
+	}
+	if c.proxy {
+		return c.throughProxy(ctx, s, oracle.Address)
 	}
 	subject, err := s.start(ctx)
 	if err != nil {

@@ -20,6 +20,8 @@
 //	failover      how long clients pause when the leader dies
 //	batching      how many commands share one log entry or one read round
 //	growth        how the cost of commands grows with collections, beside redis-server
+//	move          libraries hold, renew and wait while coordd move switches both ways
+//	assess        coordd move assess names the libraries
 //	differential  random command sequences, byte for byte against redis-server
 //	openapi       the HTTP API is what openapi.json says, also to generated clients
 //

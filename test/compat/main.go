@@ -32,6 +32,8 @@ var commands = []command{
 	{"batching", "how many commands share one log entry or read round", batchingCommand},
 	{"growth", "how costs grow with collections, beside redis-server", growthCommand},
 	{"openapi", "the HTTP API is what openapi.json says, also to generated clients", openapiCommand},
+	{"move", "libraries hold, renew and wait while coordd move switches both ways", moveCommand},
+	{"assess", "coordd move assess names the libraries", assessCommand},
 	{"differential", "random command sequences, byte for byte against redis-server", differentialCommand},
 }
 

@@ -20,7 +20,10 @@ func scaleCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 		"holders; the first releases are the most expensive, and the rest is deleted")
 	lease := set.Duration("lease", 0,
 		"the lease that watchdogs renew; by default 9 s, and 12 s more for each 1,000 holders")
+	moving := set.Bool("moving", false,
+		"run through coordd proxy while the locks move between Redis and coordd")
 	return func(ctx context.Context, s *setup) error {
+		s.moving = *moving
 		sizes, err := parseSizes(*list)
 		if err != nil {
 			return err
@@ -65,13 +68,9 @@ func runScale(ctx context.Context, s *setup, suites []foreign.Suite, runs []scal
 	if err != nil {
 		return err
 	}
-	servers, err := s.start(ctx)
+	addresses, finish, err := scaleServers(ctx, s, suites)
 	if err != nil {
 		return err
-	}
-	addresses := []string{servers.Address}
-	for _, node := range servers.Nodes {
-		addresses = append(addresses, node.RedisAddr)
 	}
 	count := tally{}
 	for _, run := range runs {
@@ -107,7 +106,7 @@ func runScale(ctx context.Context, s *setup, suites []foreign.Suite, runs []scal
 			program.Close()
 		}
 	}
-	return count.end(s)
+	return errors.Join(finish(), count.end(s))
 }
 
 // scaleRun is a run of all suites at one size.

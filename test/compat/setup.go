@@ -26,6 +26,7 @@ type setup struct {
 	address string
 	binary  string
 	keep    bool
+	moving  bool // scale --moving
 	// snapshotEntries and logStore are flags of coordd serve.
 	snapshotEntries int
 	logStore        string

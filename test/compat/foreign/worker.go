@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/internal/localmove"
 	"github.com/coordd/coordd/internal/process"
 	"github.com/coordd/coordd/test/compat/lines"
 )
@@ -26,6 +27,8 @@ type Order struct {
 	// TTL and Loops are those of a campaign.
 	TTL   time.Duration
 	Loops int
+	// Move, if set, makes it a scenario across both switches of that move.
+	Move *localmove.Move
 }
 
 // Worker is one running worker and what it has said.
@@ -53,6 +56,10 @@ func (w *Workshop) Start(
 	if order.Duration > 0 {
 		spec.Args = append(spec.Args, "--mode", "campaign", "--loops", strconv.Itoa(order.Loops),
 			"--duration", order.Duration.String(), "--ttl", order.TTL.String())
+	}
+	if m := order.Move; m != nil {
+		spec.Args = append(spec.Args, "--mode", "switches", "--move", m.Name, "--coordd", m.Binary,
+			"--endpoints", m.Endpoints)
 	}
 	if program := w.interpreter(client); program != nil {
 		spec.Args = append(append(spec.Args, "--"), program...)

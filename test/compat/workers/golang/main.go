@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/coordd/coordd/internal/localmove"
 )
 
 // order is what this process is to do.
@@ -20,6 +22,8 @@ type order struct {
 	fence                 bool
 	// program and its arguments run a library of another language.
 	program []string
+	// move is what the mode "switches" switches.
+	move localmove.Move
 }
 
 func main() {
@@ -27,7 +31,10 @@ func main() {
 	flag.StringVar(&o.client, "client", "", "which client to run")
 	flag.StringVar(&o.address, "address", "",
 		"the address to give to it; some take several, separated by commas")
-	flag.StringVar(&o.mode, "mode", "scenario", "scenario, campaign or scale")
+	flag.StringVar(&o.mode, "mode", "scenario", "scenario, campaign, scale or switches")
+	flag.StringVar(&o.move.Name, "move", "", "the move to switch")
+	flag.StringVar(&o.move.Binary, "coordd", "", "the program that switches it")
+	flag.StringVar(&o.move.Endpoints, "endpoints", "", "the cluster that has it")
 	names := flag.String("names", "", "the names of the locks, separated by commas")
 	flag.DurationVar(&o.duration, "duration", 10*time.Second, "how long a campaign goes on")
 	flag.DurationVar(&o.ttl, "ttl", 3*time.Second,
@@ -73,6 +80,12 @@ func (o order) run() error {
 		return err
 	}
 	defer second.Close()
+	if o.mode == "switches" {
+		if !runSwitches(client, second, o.names[0], o.move) {
+			return fmt.Errorf("%s failed across a switch", o.client)
+		}
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	s := &scenario{first: client, second: second, name: o.names[0], fence: o.fence}
