@@ -235,7 +235,7 @@ func (r *moveRequest) withMover(
 	if err != nil {
 		return err
 	}
-	defer cluster.Close()
+	defer func() { _ = cluster.Close() }()
 	record, err := move.Read(ctx, cluster, name)
 	if err != nil {
 		return clusterFailure(err)

@@ -101,14 +101,14 @@ func runProxy(ctx context.Context, env *cli.Env, arguments []string) error {
 	if err != nil {
 		return err
 	}
-	defer listener.Close()
+	defer func() { _ = listener.Close() }()
 	if flags.httpAddr != "" {
 		web, err := net.Listen("tcp", string(flags.httpAddr))
 		if err != nil {
 			return cli.Fail(cli.ExitCannotCreate, fmt.Errorf("--listen-http: %w", err))
 		}
 		server := &http.Server{Handler: p.Handler(), ReadHeaderTimeout: 10 * time.Second}
-		defer server.Close()
+		defer func() { _ = server.Close() }()
 		go func() { _ = server.Serve(web) }()
 	}
 	fmt.Fprintf(env.Stdout, "proxy for %s is listening on %s\n", config.Record.Name, listener.Addr())
@@ -152,7 +152,7 @@ func (f *proxyFlags) record(
 ) (record move.Record, err error) {
 	cluster, err := f.where.connect(ctx, "coordd-proxy")
 	if err == nil {
-		defer cluster.Close()
+		defer func() { _ = cluster.Close() }()
 		record, err = move.Read(ctx, cluster, name)
 		err = clusterFailure(err)
 	}

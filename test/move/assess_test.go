@@ -30,7 +30,7 @@ func TestAssessFindsLocksAndOnlyReads(t *testing.T) {
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer command.Process.Kill()
+	defer func() { _ = command.Process.Kill() }()
 	must(bufio.NewReader(progress).ReadString('\n'))(t)
 	eventually(t, "cmd=monitor", func() string { return c.do("CLIENT LIST") })
 	const release = `"if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end"`
@@ -38,9 +38,6 @@ func TestAssessFindsLocksAndOnlyReads(t *testing.T) {
 		"EVAL "+release+" 1 cron:daily secret-value", "nil",
 		"MULTI", "OK", "SET dedupe:1 1 NX EX 60", "QUEUED", "SET cart:1 x", "QUEUED", "EXEC", "[OK OK]",
 		"SET job:1 1 NX EX 60", "OK", "SETBIT job:2 1 1", "0")
-	eventually(t, " omem=0 ", func() string {
-		return regexp.MustCompile(`.*cmd=monitor`).FindString(c.do("CLIENT LIST"))
-	})
 	if err := command.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

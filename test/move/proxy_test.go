@@ -97,6 +97,21 @@ func TestScriptsFollowTheSwitch(t *testing.T) {
 	})
 }
 
+// Behind a load balancer, a client's SCRIPT LOAD may reach another proxy than its EVALSHA.
+func TestScriptKnownToOneProxyDoesNotBlockTake(t *testing.T) {
+	f := newMove(t)
+	const script = `"return redis.call('incr', KEYS[1])"`
+	call := "EVALSHA " + direct(t, f.redis.Address, "SCRIPT LOAD "+script) + " 1 lock:n"
+	first := f.client()
+	first.expect(call, "-NOSCRIPT…", call, "1")
+	f.awaitStatus("the text of script")
+	f.startProxy()
+	f.client().expect("EVAL "+script+" 1 lock:n", "2")
+	f.awaitStatus("all run on coordd")
+	f.switchTo("take")
+	first.expect(call, "3")
+}
+
 func TestSubscribersAndBlockedClientsFollowTheSwitch(t *testing.T) {
 	f := newMove(t)
 	publisher, old, current, blocked := f.client(), f.client(), f.client(), f.client()

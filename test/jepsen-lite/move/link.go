@@ -70,7 +70,7 @@ func reset(l *link) {
 }
 
 func (l *link) close() {
-	l.listener.Close()
+	_ = l.listener.Close()
 	l.set(reset)
 	l.set(heal)
 }

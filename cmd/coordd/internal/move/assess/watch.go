@@ -3,9 +3,7 @@ package assess
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,8 +14,11 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// maxLag is how far the observation may fall behind. Redis buffers what is not read yet.
-const maxLag = time.Second
+const (
+	// maxLag is how far the observation may fall behind. Redis buffers what is not read yet.
+	maxLag      = time.Second
+	quitTimeout = 10 * time.Second
+)
 
 // watcher interprets the output of MONITOR.
 type watcher struct {
@@ -52,20 +53,23 @@ func (w *watcher) run(
 	if _, err := conn.Do(ctx, "MONITOR"); err != nil {
 		return 0, fmt.Errorf("MONITOR: %w", err)
 	}
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	w.verdicts, w.transactions = map[string]error{}, map[string]*request{}
 	began := time.Now()
-	_ = conn.SetReadDeadline(began.Add(length))
+	// An interrupt ends the observation, not the assessment. The reply to QUIT follows all lines.
+	ctx, cancel := context.WithTimeout(ctx, length)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		_ = conn.SetDeadline(time.Now().Add(quitTimeout))
+		_, _ = conn.Write([]byte("QUIT\r\n")) // the read reports a failure
+	})()
 	var least time.Duration // the smallest delay seen, which includes the clocks' difference
 	for first := true; ; first = false {
 		reply, err := conn.Replies.Read()
-		switch {
-		case errors.Is(err, os.ErrDeadlineExceeded):
-			return length, nil
-		case ctx.Err() != nil:
-			return time.Since(began), nil // an interrupt ends the observation, not the assessment
-		case err != nil:
+		if err != nil {
 			return 0, fmt.Errorf("MONITOR: %w", err)
+		}
+		if string(reply.Text) == "OK" {
+			return min(time.Since(began), length), nil
 		}
 		line, ok := parseLine(reply.Text)
 		if !ok {

@@ -37,7 +37,7 @@ func (p *Proxy) keepPermit(ctx context.Context) {
 			k.fail(ctx, err)
 		}
 	}
-	defer k.cluster.Close()
+	defer func() { _ = k.cluster.Close() }()
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
 	helpers.Go(func() { k.watchQueue(ctx) })

@@ -27,6 +27,8 @@ type observations struct {
 	mu     sync.Mutex
 	report move.Report
 	logged map[string]time.Time
+	// unshared has scripts that are still to be loaded into coordd.
+	unshared [][]byte
 	// urgent is notified when the report has news that a switch must know.
 	urgent chan struct{}
 }
@@ -84,6 +86,32 @@ func (o *observations) resolved(kind move.FindingKind, subject string) {
 	}
 }
 
+// share has a script loaded into coordd. A client behind a load balancer may send the text to one
+// proxy and only the hash to the others, which would block a switch.
+func (o *observations) share(source []byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.unshared) < maxCounted {
+		o.unshared = append(o.unshared, source)
+		notify(o.urgent)
+	}
+}
+
+func (o *observations) loadScripts(ctx context.Context, cluster *client.Client) error {
+	o.mu.Lock()
+	sources := o.unshared
+	o.mu.Unlock()
+	for _, source := range sources {
+		if _, err := cluster.Do(ctx, "SCRIPT", "LOAD", string(source)); err != nil {
+			return err
+		}
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.unshared = o.unshared[len(sources):]
+	return nil
+}
+
 func (o *observations) encode() ([]byte, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -102,6 +130,9 @@ func (p *Proxy) writeReports(ctx context.Context, cluster *client.Client) {
 		report, err := p.observed.encode()
 		if err == nil {
 			_, err = cluster.Do(ctx, "HSET", p.Record.ReportsKey(), p.ID, string(report))
+		}
+		if err == nil {
+			err = p.observed.loadScripts(ctx, cluster)
 		}
 		if err != nil {
 			if !failed && ctx.Err() == nil {

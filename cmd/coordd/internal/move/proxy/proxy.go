@@ -77,7 +77,7 @@ func (p *Proxy) Serve(ctx context.Context, listener net.Listener) error {
 
 	defer clients.Wait()
 	defer p.eachConnection((*connection).stopReading)
-	defer context.AfterFunc(ctx, func() { listener.Close() })()
+	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
 	for {
 		accepted, err := listener.Accept()
 		switch {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/fsm/command"
@@ -20,6 +21,7 @@ const (
 type script struct {
 	source []byte       // nil if a client has only been asked for it
 	check  func() error // why coordd would refuse it
+	shared *atomic.Bool // it has been queued for coordd's script cache
 }
 
 // scriptCache remembers the texts of scripts, which Redis does not return.
@@ -42,7 +44,10 @@ func (s *scriptCache) learn(source []byte) (hash string, learned script) {
 		learned.check = func() error { return err }
 	} else {
 		text := slices.Clone(source)
-		learned = script{text, sync.OnceValue(func() error { return move.CheckScript(text) })}
+		learned = script{
+			source: text, shared: new(atomic.Bool),
+			check: sync.OnceValue(func() error { return move.CheckScript(text) }),
+		}
 	}
 	s.store(hash, learned)
 	return hash, learned
@@ -117,6 +122,9 @@ func (c *connection) observeScript(use *usage, argv [][]byte) ([][]byte, error) 
 		if known.check == nil && side != move.Coordd {
 			p.found(move.UnknownScript, hash, fmt.Sprintf(
 				"the text of script %.40q is unknown; load it with coordd cli SCRIPT LOAD", hash))
+			if now, _ := p.scripts.lookup(hash, false); now.check != nil { // another client was quicker
+				p.observed.resolved(move.UnknownScript, hash)
+			}
 		}
 	}
 	p.observed.count(p.observed.report.Scripts, hash)
@@ -124,6 +132,8 @@ func (c *connection) observeScript(use *usage, argv [][]byte) ([][]byte, error) 
 		if err := known.check(); err != nil {
 			use.unsupported = fmt.Sprintf("script %.8s does not run on coordd: %v", hash, err)
 			use.command += " " + hash[:8] // a finding of its own
+		} else if !known.shared.Swap(true) {
+			p.observed.share(known.source)
 		}
 	}
 	return argv, nil
