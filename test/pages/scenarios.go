@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/coordd/coordd/internal/pages"
@@ -18,6 +19,7 @@ type scenario struct {
 var scenarios = map[string]scenario{
 	"docs/operations/deploy.md": {usedByDeploy, deploy},
 	"docs/operations/secure.md": {usedBySecure, secure},
+	"docs/workers.md":           {usedByWorkers, workers},
 }
 
 // scenarioCommands returns the commands of the page's scenario, if it has one.
@@ -130,7 +132,8 @@ var (
 )
 
 func usedBySecure(b pages.Block) bool {
-	return usersFile.MatchString(b.Text) || aclCommands.MatchString(b.Text)
+	return usersFile.MatchString(b.Text) || aclCommands.MatchString(b.Text) ||
+		b.Section == "Change users" && b.Language == "sh"
 }
 
 // secure starts a node with all the page's lines of a users file, and sends it the ACL commands.
@@ -160,5 +163,34 @@ func secure(blocks []pages.Block) []pages.Command {
 			}
 		}
 	}
+	s.run("export COORDD_USER=ops")
+	for _, block := range blocks {
+		if block.Language == "sh" {
+			s.line = block.Line
+			s.run(block.Text)
+		}
+	}
+	return s.commands
+}
+
+func usedByWorkers(b pages.Block) bool { return b.Language == "sh" || b.Language == "python" }
+
+// workers runs the page's Python worker until it owns the key that the page looks up.
+func workers(blocks []pages.Block) []pages.Command {
+	var s script
+	var lookup string
+	for _, block := range slices.Backward(blocks) { // the page shows the program last
+		s.line = block.Line
+		switch text := strings.TrimSpace(block.Text); {
+		case block.Language == "python":
+			s.write("worker.py", block.Text)
+		case strings.HasPrefix(text, "curl "):
+			lookup = text
+		default:
+			s.run(text + " >worker.log 2>&1 & " + pages.StopAtEnd)
+		}
+	}
+	s.write("lookup.sh", lookup+"\n")
+	s.await("sh lookup.sh | grep -q worker-0", "worker.log")
 	return s.commands
 }

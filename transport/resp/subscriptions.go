@@ -26,7 +26,7 @@ func subscriptionRows() []*row {
 	} {
 		rows = append(rows,
 			make(kind.prefix+"subscribe", -2, kind.what+" ["+kind.what+" ...]",
-				"Has messages pushed to the client.", subscriber(kind.prefix+"subscribe", kind.list)),
+				"Subscribes to messages.", subscriber(kind.prefix+"subscribe", kind.list)),
 			make(kind.prefix+"unsubscribe", -1, "["+kind.what+" ...]", "Ends subscriptions.", unsubscriber(kind.prefix+"unsubscribe", kind.list)))
 	}
 	return rows
