@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"os"
 	"slices"
 
 	"github.com/bsm/redislock"
@@ -29,6 +30,25 @@ func nodes(
 	}
 	addresses, err := leaderFirst(ctx, place.coordd)
 	return place.coordd, addresses, err
+}
+
+// findNodes is nodes or previousNodes.
+type findNodes func(context.Context, *plan, *workplace) (*cluster.Cluster, []string, error)
+
+// previousNodes is nodes for the previous release.
+func previousNodes(
+	ctx context.Context, p *plan, place *workplace,
+) (*cluster.Cluster, []string, error) {
+	older, there := *p, *place
+	older.coordd, there.coordd = p.previous, place.previous
+	if _, err := os.Stat(p.previous); err != nil && place.previous == nil {
+		if older.coordd, err = localcluster.BuildCommit(ctx, p.previous, place.folder); err != nil {
+			return nil, nil, err
+		}
+	}
+	servers, addresses, err := nodes(ctx, &older, &there)
+	place.previous = servers
+	return servers, addresses, err
 }
 
 // startCluster starts a new cluster of three processes.
@@ -64,13 +84,15 @@ func leaderFirst(ctx context.Context, servers *cluster.Cluster) ([]string, error
 	return addresses, nil
 }
 
-// startCoordd measures a Redis client on coordd.
-func startCoordd(ctx context.Context, p *plan, place *workplace) (system, error) {
-	servers, addresses, err := nodes(ctx, p, place)
-	if err != nil {
-		return nil, err
+// redislockOn measures a Redis client on coordd.
+func redislockOn(nodes findNodes) func(context.Context, *plan, *workplace) (system, error) {
+	return func(ctx context.Context, p *plan, place *workplace) (system, error) {
+		servers, addresses, err := nodes(ctx, p, place)
+		if err != nil {
+			return nil, err
+		}
+		return served(servers.Nodes, redislockCycle(p, addresses)), nil
 	}
-	return served(servers.Nodes, redislockCycle(p, addresses)), nil
 }
 
 // redislockCycle spreads clients over the addresses.
@@ -102,7 +124,7 @@ func dial(ctx context.Context, addresses []string, at int) (*client.Client, erro
 
 // nativeAt measures the Go client, with a connection and a session on each of the given nodes. Node
 // 0 is the leader.
-func nativeAt(at ...int) func(context.Context, *plan, *workplace) (system, error) {
+func nativeAt(nodes findNodes, at ...int) func(context.Context, *plan, *workplace) (system, error) {
 	return func(ctx context.Context, p *plan, place *workplace) (system, error) {
 		servers, addresses, err := nodes(ctx, p, place)
 		if err != nil {

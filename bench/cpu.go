@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -12,6 +14,17 @@ import (
 type cpuTime struct {
 	Servers time.Duration `json:"servers_ns"`
 	Clients time.Duration `json:"clients_ns"`
+	// Each has the shares of Servers. On separate machines, the busiest one limits the rate.
+	Each []time.Duration `json:"each_server_ns"`
+}
+
+// eachServer lists the servers' times, the busiest first.
+func (t cpuTime) eachServer() string {
+	var texts []string
+	for _, spent := range slices.Backward(slices.Sorted(slices.Values(t.Each))) {
+		texts = append(texts, microseconds(spent))
+	}
+	return strings.Join(texts, ", ")
 }
 
 // String is how a line of progress shows it.
@@ -34,7 +47,10 @@ func watchCPU(servers []int, warmUp, duration time.Duration) cpuWatch {
 		before := usedBy(servers)
 		time.Sleep(duration)
 		after := usedBy(servers)
-		watch.spent <- cpuTime{after.Servers - before.Servers, after.Clients - before.Clients}
+		for i := range after.Each {
+			after.Each[i] -= before.Each[i]
+		}
+		watch.spent <- cpuTime{after.Servers - before.Servers, after.Clients - before.Clients, after.Each}
 	}()
 	return watch
 }
@@ -46,13 +62,17 @@ func (w cpuWatch) per(sample *sample) cpuTime {
 		return cpuTime{}
 	}
 	cycles := time.Duration(sample.Cycles)
-	return cpuTime{spent.Servers / cycles, spent.Clients / cycles}
+	for i := range spent.Each {
+		spent.Each[i] /= cycles
+	}
+	return cpuTime{spent.Servers / cycles, spent.Clients / cycles, spent.Each}
 }
 
 func usedBy(servers []int) cpuTime {
 	total := cpuTime{Clients: usedByProcess(os.Getpid())}
 	for _, id := range servers {
-		total.Servers += usedByProcess(id)
+		used := usedByProcess(id)
+		total.Servers, total.Each = total.Servers+used, append(total.Each, used)
 	}
 	return total
 }

@@ -45,8 +45,8 @@ type sample struct {
 // PerSecond is the rate of cycles.
 func (s *sample) PerSecond() float64 { return float64(s.Cycles) / s.Elapsed.Seconds() }
 
-// load lets clients run cycles at once, and measures those that began after
-// the warm-up and ended before the time was over.
+// load lets clients run cycles at once, and measures those that end after the warm-up and before
+// the time is over. Ignoring those that began earlier would understate short turns.
 func load(
 	ctx context.Context, clients crowd, warmUp, duration time.Duration, run cycle,
 ) (*sample, error) {
@@ -98,7 +98,7 @@ func one(
 		err := run(ctx)
 		answered := time.Now()
 		switch {
-		case sent.Before(begin) || answered.After(end):
+		case answered.Before(begin) || answered.After(end):
 		case err != nil:
 			errors++
 			if firstError == nil {

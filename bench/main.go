@@ -27,6 +27,7 @@ type plan struct {
 	logStore string
 	proxy    bool
 	coordd   string
+	previous string // a commit, or the path of a program
 	json     string
 	docs     string
 
@@ -96,13 +97,16 @@ func parse(args []string) (*plan, error) {
 		"how many clients work at once, each with a lock of its own, separated by commas")
 	hot := set.String("one-lock", "16,64",
 		"how many clients want one lock at once, separated by commas; empty: none")
-	set.IntVar(&p.rounds, "rounds", 3, "how often each number is measured; the table has the medians")
-	set.DurationVar(&p.cell, "duration", 3*time.Second, "how long each measurement takes")
-	set.DurationVar(&p.warmUp, "warm-up", 500*time.Millisecond, "load before each measurement that is not counted")
+	set.IntVar(&p.rounds, "rounds", 15, "how many turns each system gets; the table has the medians")
+	set.DurationVar(&p.cell, "duration", 600*time.Millisecond, "how long each turn takes")
+	set.DurationVar(&p.warmUp, "warm-up", 200*time.Millisecond,
+		"load before each turn that is not counted")
 	set.StringVar(&p.logStore, "log-store", "wal",
 		"how coordd and raft store their logs: bolt or wal")
 	set.BoolVar(&p.proxy, "proxy", false, "lead the clients of coordd through haproxy instead of spreading them over the nodes")
 	set.StringVar(&p.coordd, "coordd", "", "use this coordd program instead of building one from the repository")
+	set.StringVar(&p.previous, "previous", "50b6563",
+		"the commit, or the path of the coordd program, that the systems …-previous run")
 	set.StringVar(&p.json, "json", "", "also write every measurement to this file as JSON")
 	set.StringVar(&p.docs, "docs", "",
 		"also write the table and a plot into the documentation below this folder")

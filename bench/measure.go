@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"runtime"
 	"slices"
@@ -57,7 +58,8 @@ func measure(ctx context.Context, p *plan, place *workplace) (*results, error) {
 	}
 	for round := range p.rounds {
 		for _, clients := range p.crowds {
-			for _, name := range p.systems {
+			for _, turn := range rand.Perm(len(p.systems)) { // so that no system always follows another
+				name := p.systems[turn]
 				if systems[name] == nil {
 					continue
 				}
@@ -70,7 +72,7 @@ func measure(ctx context.Context, p *plan, place *workplace) (*results, error) {
 				if err != nil {
 					return nil, fmt.Errorf("%s with %s clients: %w", name, clients, err)
 				}
-				fmt.Fprintf(place.out, "round %d: %-12s %-13s %8.0f cycles/s  p50 %9s  p99 %9s  %s  "+
+				fmt.Fprintf(place.out, "round %d: %-15s %-13s %8.0f cycles/s  p50 %9s  p99 %9s  %s  "+
 					"%d errors %s\n", round+1, name, clients, sample.PerSecond(), short(sample.P50),
 					short(sample.P99), perCycle, sample.Errors, sample.FirstError)
 				r.Measurements = append(r.Measurements,
@@ -87,21 +89,20 @@ func short(d time.Duration) string { return fmt.Sprintf("%.2f ms", float64(d.Mic
 func (r *results) write(out io.Writer, path string) error {
 	fmt.Fprintf(out, "\nMedians of %d rounds of %v; %d CPUs for clients and servers together; log store %s.\n\n", r.plan.rounds, r.plan.cell, r.CPUs, r.LogStore)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "clients\tsystem\tcycles/s\tp50\tp99\tCPU/cycle: servers\tclients\terrors\tcoordd is")
+	fmt.Fprintln(table, "clients\tsystem\tcycles/s\tp50\tp99\tCPU/cycle: each server\tclients\terrors\tcoordd is")
 	for _, clients := range r.plan.crowds {
-		coordd, _ := r.median("coordd", clients)
 		for _, name := range r.plan.systems {
 			row, found := r.median(name, clients)
 			if !found {
 				continue
 			}
 			times := ""
-			if coordd.PerSecond > 0 && name != "coordd" {
-				times = fmt.Sprintf("%.2f x", coordd.PerSecond/row.PerSecond)
+			if value, found := r.compare("coordd", name, clients); found && name != "coordd" {
+				times = value.String()
 			}
 			fmt.Fprintf(table, "%s\t%s\t%.0f\t%s\t%s\t%s\t%s\t%d\t%s\n",
 				clients, name, row.PerSecond, short(row.P50), short(row.P99),
-				microseconds(row.CPU.Servers), microseconds(row.CPU.Clients), row.Errors, times)
+				row.CPU.eachServer(), microseconds(row.CPU.Clients), row.Errors, times)
 		}
 	}
 	table.Flush()

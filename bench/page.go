@@ -55,7 +55,7 @@ func (r *results) page() string {
 	if ratios := r.ratios(); len(ratios) > 0 {
 		b.WriteString("\n")
 		for _, one := range ratios {
-			fmt.Fprintf(&b, "- %s\n", one)
+			b.WriteString(one + "\n")
 		}
 	}
 	return b.String()
@@ -77,42 +77,6 @@ func thousands(rate float64) string {
 		text = text[:at] + "," + text[at:]
 	}
 	return text
-}
-
-// ratios compares medians of this run.
-func (r *results) ratios() (lines []string) {
-	rate := func(m measurement) float64 { return m.PerSecond }
-	p50 := func(m measurement) float64 { return m.P50.Seconds() }
-	for _, one := range []struct {
-		clients        crowd
-		ours, theirs   string
-		of             func(measurement) float64
-		format, beside string
-	}{
-		{crowd{256, false}, "native", "coordd", rate,
-			"With 256 clients, the Go client makes %.2f times the cycles of %s", "`bsm/redislock`"},
-		{crowd{256, false}, "native", "etcd", rate,
-			"With 256 clients, the Go client makes %.1f times the cycles of %s", "etcd"},
-		{crowd{256, false}, "coordd", "redis", rate,
-			"With 256 clients, `bsm/redislock` makes %.2f times the cycles that it makes on %s",
-			"one Redis"},
-		{crowd{256, false}, "coordd", "redlock", rate,
-			"With 256 clients, `bsm/redislock` makes %.1f times the cycles of %s", "Redlock"},
-		{crowd{1, false}, "native", "raft", p50,
-			"One client waits %.2f times as long as for two entries of %s", "Raft alone"},
-		{crowd{1, false}, "native", "etcd", p50, "One client waits %.2f times as long as on %s",
-			"etcd"},
-		{crowd{16, true}, "native", "raft", rate,
-			"One lock changes hands %.2f times as often as %s takes entries, one after the other",
-			"Raft alone"},
-	} {
-		ours, found := r.median(one.ours, one.clients)
-		theirs, beside := r.median(one.theirs, one.clients)
-		if found && beside {
-			lines = append(lines, fmt.Sprintf(one.format, one.of(ours)/one.of(theirs), one.beside))
-		}
-	}
-	return lines
 }
 
 // Dimensions of the plot, in pixels.

@@ -37,15 +37,15 @@ func TestPageHasMediansAndRatios(t *testing.T) {
 		"| cycles/s, p50 / p99 in ms | 256 | 16, one lock |\n| --- | --- | --- |",
 		"| coordd, Go client | 12,345, 1.5 / 12.0 | 12,345, 1.5 / 12.0 |",
 		"| Raft alone | 999, 1.5 / 12.0 |",
-		"the Go client makes 1.23 times the cycles of `bsm/redislock`",
-		"0.50 times the cycles that it makes on one Redis",
-		"One lock changes hands 12.36 times as often",
+		"| Go client / `bsm/redislock` on one Redis | 256 | 0.62 ±0 % |",
+		"| `bsm/redislock`: coordd / one Redis | 256 | 0.50 ±0 % |",
+		"| Go client / Raft alone | 16, one lock | 12.36 ±0 % |",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q:\n%s", want, page)
 		}
 	}
-	if strings.Contains(page, "| etcd") || strings.Contains(page, "on etcd") {
+	if strings.Contains(page, "| etcd") || strings.Contains(page, "/ etcd") {
 		t.Errorf("a skipped system has a row or a ratio:\n%s", page)
 	}
 }

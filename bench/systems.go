@@ -20,7 +20,8 @@ type workplace struct {
 	group  *process.Group
 	folder string
 	out    io.Writer
-	coordd *cluster.Cluster // nil until it is needed
+	// The clusters of this build and of the previous release; nil until they are needed.
+	coordd, previous *cluster.Cluster
 }
 
 // subfolder is a new one, for a system that shares its names of folders with another.
@@ -64,15 +65,20 @@ type entry struct {
 }
 
 var entries = []entry{
-	{"native", "coordd, Go client", false, nativeAt(0, 1, 2, 1)},
-	{"native-one", "coordd, one session at a follower", false, nativeAt(1)},
-	{"coordd", "coordd, `bsm/redislock`", false, startCoordd},
+	{"native", "coordd, Go client", false, nativeAt(nodes, 0, 1, 2, 1)},
+	{"native-one", "coordd, one session at a follower", false, nativeAt(nodes, 1)},
+	{"coordd", "coordd, `bsm/redislock`", false, redislockOn(nodes)},
+	{"coordd-shared", "coordd, shared connections", false, startCoorddShared},
 	{"etcd", "etcd, `concurrency.Mutex`", false, startEtcd},
 	{"redis", "one Redis, `bsm/redislock`", false, startRedis},
+	{"redis-shared", "one Redis, shared connections", false, startRedisShared},
+	{"redis-wait", "Redis with two replicas and `WAIT`", false, startReplicatedRedis},
 	{"redlock", "Redlock on three Redis, `redsync`", false,
 		redsyncOn("redlock", fsyncEverySecond...)},
 	{"raft", "Raft alone", false, startRaft},
 	{"disk", "`fdatasync` alone", false, startDisk},
+	{"native-previous", "previous release, Go client", true, nativeAt(previousNodes, 0, 1, 2, 1)},
+	{"coordd-previous", "previous release, `bsm/redislock`", true, redislockOn(previousNodes)},
 	{"redsync-sync", "Redlock, fsync", true,
 		redsyncOn("redsync-sync", "--appendonly", "yes", "--appendfsync", "always")},
 	{"redsync", "Redlock, memory only", true, redsyncOn("redsync")},

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/coordd/coordd/test/compat/cluster"
+)
+
+var errNotReplicated = errors.New("no replica has acknowledged the lock")
+
+// startReplicatedRedis measures what ElastiCache users run: a primary and two replicas without
+// persistence. An acquire waits for one replica.
+func startReplicatedRedis(ctx context.Context, p *plan, place *workplace) (system, error) {
+	if err := needsRedis(); err != nil {
+		return nil, err
+	}
+	primary, err := cluster.StartRedis(ctx, place.group, place.folder, "primary",
+		"--repl-diskless-sync-delay", "0")
+	if err != nil {
+		return nil, err
+	}
+	servers := primary.Nodes
+	host, port, _ := net.SplitHostPort(primary.Address)
+	for number := range 2 {
+		replica, err := cluster.StartRedis(ctx, place.group, place.folder,
+			"replica-"+strconv.Itoa(number+1), "--replicaof", host, port)
+		if err != nil {
+			return nil, err
+		}
+		servers = append(servers, replica.Nodes...)
+	}
+	pool, release := connect(primary.Address, p), redis.NewScript(compareAndDelete)
+	return served(servers, func(ctx context.Context, _ int, lock string) error {
+		owner := rand.Text()
+		for {
+			held, err := acquireAndWait(ctx, pool, lock, owner)
+			if err != nil {
+				return err
+			}
+			if held {
+				return release.Run(ctx, pool, []string{lock}, owner).Err()
+			}
+			time.Sleep(pollInterval)
+		}
+	}), nil
+}
+
+// acquireAndWait uses a pipeline, because WAIT covers only the writes of its own connection.
+func acquireAndWait(ctx context.Context, pool *redis.Client, lock, owner string) (bool, error) {
+	pipeline := pool.Pipeline()
+	set := pipeline.SetNX(ctx, lock, owner, lockTTL)
+	wait := pipeline.Do(ctx, "WAIT", 1, 2000)
+	if _, err := pipeline.Exec(ctx); err != nil && !errors.Is(err, redis.Nil) {
+		return false, err
+	}
+	if replicas, _ := wait.Int(); set.Val() && replicas == 0 {
+		return false, errNotReplicated
+	}
+	return set.Val(), nil
+}
