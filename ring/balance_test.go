@@ -260,7 +260,7 @@ func TestBalanceGoldenVector(t *testing.T) {
 			table, _ = table.NextScaled(Equal("worker-1", "worker-2", "worker-3", "worker-9"))
 		}
 		encoded, _ := table.AppendBinary(nil)
-		fmt.Fprint(&all, encoded, loads)
+		fmt.Fprintf(&all, "%v %v", encoded, loads)
 	}
 	if got := xxhash.Sum64(all.Bytes()); got != 0x8357ca1089f15d61 {
 		t.Errorf("the digest is %#x", got)
