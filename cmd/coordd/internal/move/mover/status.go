@@ -254,7 +254,8 @@ func (m *Mover) checkClocks(ctx context.Context, redis *move.Conn) error {
 	coordd := parseTime(reply)
 	if difference := max(before.Sub(coordd), coordd.Sub(after)); difference > maxClockDifference {
 		return fmt.Errorf("the clocks of Redis and coordd differ by %s, and scripts may store times; "+
-			"the limit is %s", difference.Round(time.Millisecond), maxClockDifference)
+			"the limit is %s (after a stall, coordd corrects its clock within a minute)",
+			difference.Round(time.Millisecond), maxClockDifference)
 	}
 	return nil
 }
