@@ -120,7 +120,7 @@ func partyCell(clientName, session string) table.Cell {
 	case session != "":
 		return table.Plain("session " + session)
 	}
-	return table.Plain("nobody's session")
+	return table.Plain("(no session)")
 }
 
 // span writes a time: to the millisecond below a second, to the tenth below ten, and in its two largest units above.
