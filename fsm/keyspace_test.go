@@ -28,6 +28,16 @@ func expiring(m *Machine) (names, values int, sum int64) {
 	return names, values, sum
 }
 
+// hasExpiredValue also finds a value whose name DBSIZE counts, because a native waiter reserves it.
+func hasExpiredValue(s *state) (found bool) {
+	s.names.all(func(key nameKey, record nameRecord) bool {
+		_, ended := s.lifeOf(record)
+		found = ended && record.isRedis() && key.database == 0
+		return !found
+	})
+	return found
+}
+
 // The counts for INFO match the existing names, also after a restore from a snapshot.
 func TestKeyspacesCountExpiringNames(t *testing.T) {
 	t.Parallel()
@@ -40,7 +50,7 @@ func TestKeyspacesCountExpiringNames(t *testing.T) {
 			got := m.Keyspaces()[0]
 			names, values, left := expiring(m)
 			sizes, _ := m.Read(m.Now(), []command.Op{command.DatabaseSize{}})
-			if int(sizes[0].Integer) != got.Names {
+			if int(sizes[0].Integer) != got.Names || hasExpiredValue(m.state) {
 				continue // an expired name is not removed yet
 			}
 			compared++

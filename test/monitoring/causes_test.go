@@ -3,8 +3,10 @@ package monitoring
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -332,7 +334,14 @@ func (w *world) exceedConnectionLimit() {
 		}
 		open = append(open, socket)
 	}
-	time.Sleep(time.Second)
+	// The node accepts in order, so it refuses the last connection once it has accepted the others.
+	last := open[len(open)-1]
+	if err := last.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+		w.t.Fatal(err)
+	}
+	if _, err := last.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
+		w.t.Fatal("the node has not refused a connection beyond its limit")
+	}
 	for _, socket := range open {
 		socket.Close()
 	}

@@ -13,8 +13,8 @@ func flushRows() []*row {
 		return &row{
 			name: name, arity: -1, forOperators: true, flags: "write noscript", group: "server", usage: "[ASYNC|SYNC]",
 			categories: "@keyspace @write @slow @dangerous",
-			summary: "Deletes the keys of " + what + "; for operators, with --allow-flush.",
-			handle:  (*connection).flushKeys,
+			summary:    "Deletes the keys of " + what + "; for operators, with --allow-flush.",
+			handle:     (*connection).flushKeys,
 			parse: func(*connection, uint8, [][]byte) (command.Op, command.Reply, bool) {
 				return nil, errorf("%s is refused in a transaction", strings.ToUpper(name)), false
 			},
