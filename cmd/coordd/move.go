@@ -59,6 +59,7 @@ type moveRequest struct {
 	*query
 	redis                     redisFlags
 	watch, window, maxPause   options.Duration
+	maxClockDifference        options.Duration
 	sample, rate              options.Number
 	prefixes, redisson, allow options.List
 	oldPasswordFile, oldUser  string
@@ -86,6 +87,11 @@ func (r *moveRequest) declare() {
 	r.maxPause = options.Duration{
 		Value: 1500 * time.Millisecond, AtLeast: 300 * time.Millisecond, AtMost: time.Minute,
 	}
+	r.maxClockDifference = options.Duration{
+		Value: 100 * time.Millisecond, AtLeast: time.Millisecond, AtMost: time.Hour,
+	}
+	r.Var(&r.maxClockDifference, "max-clock-difference",
+		"status, take, back: how far the clocks may differ; it matters only if scripts store TIME")
 	r.Var(&r.watch, "watch", "assess: also observe commands with MONITOR for this long")
 	r.Var(&r.sample, "sample", "assess: stop the scan after this many keys")
 	r.Var(&r.rate, "rate", "assess: keys to scan per second")
@@ -111,15 +117,17 @@ func (r *moveRequest) declare() {
 }
 
 func (r *moveRequest) actions() map[string]moveAction {
+	const clocks = "max-clock-difference"
 	name := []string{"NAME"}
 	return map[string]moveAction{
 		"assess": {[]string{"REDIS-URL"}, []string{"watch", "sample", "rate", "json"}, r.assess},
 		"create": {name, []string{"redis", "prefix", "redisson"}, r.create},
-		"status": {name, []string{"redis", "allow", "window", "json"}, r.status},
+		"status": {name, []string{"redis", "allow", "window", clocks, "json"}, r.status},
 		"take": {name, []string{
 			"redis", "allow", "window", "max-pause", "old-password-file", "old-user", "locked-out",
+			clocks,
 		}, r.take},
-		"back":    {name, []string{"redis", "window", "max-pause", "without-tokens"}, r.back},
+		"back":    {name, []string{"redis", "window", "max-pause", clocks, "without-tokens"}, r.back},
 		"finish":  {name, nil, r.finish},
 		"resolve": {[]string{"NAME", "redis|coordd"}, []string{"redis", "max-pause"}, r.resolve},
 	}
@@ -252,7 +260,7 @@ func (r *moveRequest) withMover(
 		Record: record, Cluster: cluster, Redis: redis, Endpoints: r.where.endpoints.Values,
 		Coordd: move.Server{TLS: own.TLS, User: own.User, Password: own.Password},
 		Window: r.window.Value, Allow: r.allow.Values, MaxPause: r.maxPause.Value,
-		Out: r.env.Stdout, Progress: r.env.Stderr,
+		MaxClockDifference: r.maxClockDifference.Value, Out: r.env.Stdout, Progress: r.env.Stderr,
 	})
 	refused, _ := errors.AsType[*client.ServerError](err)
 	if _, retry := errors.AsType[*mover.RetryError](err); retry &&

@@ -135,10 +135,10 @@ func (m Move) StartProxy(ctx context.Context, name string, flags ...string) (*Se
 }
 
 // Switch runs take or back until an attempt succeeds, and returns what that one printed. It allows
-// long pauses, for busy machines.
+// long pauses and a clock that has fallen behind in a stall, for busy machines.
 func (m Move) Switch(ctx context.Context, action string, flags ...string) (string, error) {
 	const temporary, attempts = 75, 10
-	flags = append(flags, "--max-pause", "15s")
+	flags = append(flags, "--max-pause", "15s", "--max-clock-difference", "2s")
 	if action == "take" && !slices.Contains(flags, "--old-password-file") {
 		flags = append(flags, "--locked-out")
 	}

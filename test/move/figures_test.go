@@ -47,10 +47,6 @@ func TestFiguresOfPause(t *testing.T) {
 			c.expect(pairs...)
 		}
 		for _, action := range []string{"take", "back", "take", "back", "take", "back"} {
-			for began := time.Now(); strings.Contains(f.run("status"), "clocks") &&
-				time.Since(began) < 2*time.Minute; {
-				time.Sleep(time.Second)
-			}
 			done, began := make(chan string, 1), time.Now()
 			go func() {
 				output, err := f.Switch(t.Context(), action)

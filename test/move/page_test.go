@@ -37,7 +37,7 @@ func TestPageShowsWhatHappens(t *testing.T) {
 			text = strings.TrimSuffix(text, " &")
 			shell.Servers[text] = "permit granted"
 		case strings.HasPrefix(text, "coordd move take"), strings.HasPrefix(text, "coordd move back"):
-			text += " --max-pause 30s" // for a busy machine
+			text += " --max-pause 30s --max-clock-difference 2s" // for a busy machine
 		}
 		commands[i].Text = strings.ReplaceAll(text, "$!", "$servers")
 	}

@@ -107,6 +107,9 @@ func (f *fixture) switchTo(action string, flags ...string) string {
 // fails runs an action that must exit with a code and print a text.
 func (f *fixture) fails(code int, text, action string, flags ...string) {
 	f.t.Helper()
+	if action == "take" || action == "back" { // a busy machine may stall coordd's clock
+		flags = append(flags, "--max-clock-difference", "2s")
+	}
 	output, err := f.Run(f.t.Context(), action, flags...)
 	exit, _ := errors.AsType[*exec.ExitError](err)
 	if exit == nil || exit.ExitCode() != code || !strings.Contains(output, text) {

@@ -220,3 +220,20 @@ func TestClientSideCachingBlocksTake(t *testing.T) {
 	f.switchTo("back")
 	f.awaitStatus("STOP  a client caches the moved name")
 }
+
+// A stopped leader drops the time, so coordd's clock is then behind by less than it corrects.
+func TestLaggingClockStopsASwitchUnlessAllowed(t *testing.T) {
+	f := newMove(t)
+	node := f.cluster.Nodes[0].Process
+	eventually(t, "STOP  the clocks of Redis and coordd differ", func() string {
+		if err := node.Suspend(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(800 * time.Millisecond)
+		if err := node.Resume(); err != nil {
+			t.Fatal(err)
+		}
+		return f.run("status")
+	})
+	f.switchTo("take")
+}

@@ -19,7 +19,8 @@ import (
 
 const (
 	proxyCount = 3
-	// clockOffset puts coordd's wall clock ahead of Redis', by less than a switch tolerates.
+	// clockOffset puts coordd's wall clock ahead of Redis', by less than a switch
+	// tolerates by default.
 	clockOffset = 80 * time.Millisecond
 	// roundTimeout is how long a switch may take to succeed, with all its attempts.
 	roundTimeout = 2 * time.Minute
@@ -208,7 +209,7 @@ func (r *run) action() string {
 
 // startMover starts an attempt to change the side.
 func (r *run) startMover() (*process.Process, error) {
-	flags := []string{"--max-pause", "3s"}
+	flags := []string{"--max-pause", "3s", "--max-clock-difference", "2s"} // faults stall the clock
 	if !r.taken {
 		// Late requests are reported as bypasses, and a dead proxy's connections may outlive it.
 		flags = append(flags, "--locked-out", "--window", "1s", "--allow", "127.0.0.1")

@@ -28,6 +28,8 @@ type Mover struct {
 	// MaxPause bounds the time for which an attempt stops requests on moved names. A third of it is
 	// for the proxies to pause, the rest for the last changes.
 	MaxPause time.Duration
+	// MaxClockDifference bounds the error of times that scripts have stored in values.
+	MaxClockDifference time.Duration
 	// Out receives a line for each step, and Progress one per second during long steps.
 	Out, Progress io.Writer
 }

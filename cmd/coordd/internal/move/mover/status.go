@@ -231,9 +231,6 @@ func (m *Mover) allowed(c move.Client) bool {
 	})
 }
 
-// maxClockDifference bounds the error of times that scripts have stored in values.
-const maxClockDifference = 100 * time.Millisecond
-
 func (m *Mover) checkClocks(ctx context.Context, redis *move.Conn) error {
 	read := func() (time.Time, error) {
 		reply, err := redis.Do(ctx, "TIME")
@@ -252,10 +249,10 @@ func (m *Mover) checkClocks(ctx context.Context, redis *move.Conn) error {
 		return err
 	}
 	coordd := parseTime(reply)
-	if difference := max(before.Sub(coordd), coordd.Sub(after)); difference > maxClockDifference {
+	if difference := max(before.Sub(coordd), coordd.Sub(after)); difference > m.MaxClockDifference {
 		return fmt.Errorf("the clocks of Redis and coordd differ by %s, and scripts may store times; "+
-			"the limit is %s (after a stall, coordd corrects its clock within a minute)",
-			difference.Round(time.Millisecond), maxClockDifference)
+			"after a stall, coordd transfer sets coordd's clock anew, or raise --max-clock-difference",
+			difference.Round(time.Millisecond))
 	}
 	return nil
 }
