@@ -89,7 +89,8 @@ func short(d time.Duration) string { return fmt.Sprintf("%.2f ms", float64(d.Mic
 func (r *results) write(out io.Writer, path string) error {
 	fmt.Fprintf(out, "\nMedians of %d rounds of %v; %d CPUs for clients and servers together; log store %s.\n\n", r.plan.rounds, r.plan.cell, r.CPUs, r.LogStore)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "clients\tsystem\tcycles/s\tp50\tp99\tCPU/cycle: each server\tclients\terrors\tcoordd is")
+	_, _ = fmt.Fprintln(table,
+		"clients\tsystem\tcycles/s\tp50\tp99\tCPU/cycle: each server\tclients\terrors\tcoordd is")
 	for _, clients := range r.plan.crowds {
 		for _, name := range r.plan.systems {
 			row, found := r.median(name, clients)

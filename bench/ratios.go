@@ -44,7 +44,7 @@ func studentT(freedom int) float64 {
 	return 1.96 + 2.37/float64(freedom) + 3.3/float64(freedom*freedom)
 }
 
-// compare returns the rate of one system relative to another. It is false unless both were measured.
+// compare returns the rate of one system relative to another. It is false unless both have run.
 func (r *results) compare(ours, theirs string, clients crowd) (ratio, bool) {
 	rates := map[int]float64{}
 	for _, m := range r.Measurements {

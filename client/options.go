@@ -94,7 +94,7 @@ func (o Options) withDefaults() (Options, error) {
 	var faults []error
 	if len(o.Endpoints) == 0 {
 		faults = append(faults, errors.New(
-			"Endpoints is empty; give the host:port of at least one node's Redis port"))
+			"the option Endpoints is empty; give the host:port of at least one node's Redis port"))
 	}
 	if o.Dialer == nil {
 		for _, endpoint := range o.Endpoints {

@@ -80,7 +80,8 @@ func TestPushServesOldestPopBeforeNextCommand(t *testing.T) {
 	l := raised(t)
 	first, second := l.queuePop(blockingPop("q")), l.queuePop(blockingPop("other", "q"))
 	third := l.queuePop(blockingPop("q"))
-	replies := l.must(push("q", "a", "b"), command.ListPop{Names: namesOfKeys([]string{"q"}), Count: 1})
+	pop := command.ListPop{Names: namesOfKeys([]string{"q"}), Count: 1}
+	replies := l.must(push("q", "a", "b"), pop)
 	if got := shown(replies[0]) + " " + shown(replies[1]); got != "2 nil" {
 		t.Errorf("RPUSH and LPOP returned %s", got)
 	}

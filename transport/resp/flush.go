@@ -11,7 +11,8 @@ import (
 func flushRows() []*row {
 	one := func(name, what string) *row {
 		return &row{
-			name: name, arity: -1, forOperators: true, flags: "write noscript", group: "server", usage: "[ASYNC|SYNC]",
+			name: name, arity: -1, forOperators: true, flags: "write noscript",
+			group: "server", usage: "[ASYNC|SYNC]",
 			categories: "@keyspace @write @slow @dangerous",
 			summary:    "Deletes the keys of " + what + "; for operators, with --allow-flush.",
 			handle:     (*connection).flushKeys,

@@ -68,8 +68,8 @@ func (c *connection) shard() []topologyNode {
 	return all
 }
 
-// refuseIfCutOff answers the request with an error if this node is cut off from its cluster, so that
-// the client asks another one.
+// refuseIfCutOff answers the request with an error if this node is cut off from its cluster, so
+// that the client asks another one.
 func (c *connection) refuseIfCutOff() bool {
 	refusal := c.server.native.CutOff()
 	if refusal != nil {

@@ -59,8 +59,8 @@ func queueLog(run *Run) Result {
 		m.violations = append(m.violations, fmt.Sprintf("%d elements were popped and not received, but "+
 			"only %d pops lost their connection", len(undelivered), unknown))
 	}
-	says := fmt.Sprintf("%d elements pushed, %d waiters served, %d elements went to a connection that "+
-		"broke", m.pushed, m.served, len(undelivered))
+	says := fmt.Sprintf("%d elements pushed, %d waiters served, %d elements went to a "+
+		"connection that broke", m.pushed, m.served, len(undelivered))
 	return found("", of, m.served, says, m.violations)
 }
 

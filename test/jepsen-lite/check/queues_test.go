@@ -70,7 +70,9 @@ func TestQueueClientsFindsViolations(t *testing.T) {
 			history.Event{Type: history.Note, Op: workload.OpMessage, Holder: "t", Value: value})
 	}
 	got := strings.Join(queueClients(run).Violations, "; ")
-	for _, want := range []string{"delivered twice", "message 3 of p after message 1", "s heard nothing"} {
+	for _, want := range []string{
+		"delivered twice", "message 3 of p after message 1", "s heard nothing",
+	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q in it", got, want)
 		}

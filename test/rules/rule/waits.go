@@ -91,6 +91,6 @@ p.retargetOrphans()`),
 				`w.state != workerLeaving`, `w.state == workerActive`))},
 	{"waiter-is-not-woken", "a node does not tell its clients when their waits are over",
 		in(replica, "Waiters.notify",
-			`if event.Type == fsm.EventWaiterGranted || event.Type == fsm.EventWaiterGone {`,
-			`if event.Type == fsm.EventWaiterGone {`)},
+			`case fsm.EventWaiterGranted, fsm.EventWaiterGone, fsm.EventPopEnded:`,
+			`case fsm.EventWaiterGone, fsm.EventPopEnded:`)},
 }
