@@ -1,6 +1,6 @@
-.PHONY: all test clients shipped scale kill-leader mixed restart kill-all pause failover batching growth upgrade openapi differential move assess
+.PHONY: all test clients shipped scale kill-leader mixed restart kill-all pause failover batching growth upgrade openapi differential move assess rolling wipe
 
-COMMANDS := clients shipped scale mixed restart kill-all pause failover batching growth upgrade openapi differential move assess
+COMMANDS := clients shipped scale mixed restart kill-all pause failover batching growth upgrade openapi differential move assess rolling wipe
 
 # Who works while leaders are killed: as many at a time as two processors bear.
 GROUPS := redisson-lock,redisson-fair,redisson-read-write,redisson-fenced,redisson-spin,redisson-multi,redisson-permit \

@@ -30,6 +30,9 @@ func main() {
 	}
 }
 
+// moving is a page whose commands need a prepared redis-server. Package test/move runs them.
+const moving = "docs/moving.md"
+
 func run(ctx context.Context, names []string) error {
 	if inside, err := isolateNetwork(ctx); err != nil || !inside {
 		return err
@@ -41,7 +44,7 @@ func run(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		names = append(names, readme)
 		for _, name := range files {
-			if name != readme && filepath.Ext(name) == ".md" {
+			if name != readme && name != moving && filepath.Ext(name) == ".md" {
 				names = append(names, name)
 			}
 		}
