@@ -138,7 +138,7 @@ func recordScripts(
 	if err != nil {
 		return err
 	}
-	defer monitor.Close()
+	defer func() { _ = monitor.Close() }()
 	if _, err := monitor.Do("MONITOR"); err != nil {
 		return err
 	}
