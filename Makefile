@@ -81,6 +81,14 @@ differential: ## compare random command sequences byte for byte with redis-serve
 upgrade: ## replace nodes of the first release one by one, and back, under load
 	go run -C test/compat . upgrade
 
+.PHONY: rolling
+rolling: ## count failed calls in an upgrade from each release and back, without retries
+	go run -C test/compat . rolling
+
+.PHONY: wipe
+wipe: ## wipe each node in turn under load; the cluster replaces it by itself
+	go run -C test/compat . wipe
+
 .PHONY: openapi
 openapi: ## hold the HTTP API against its OpenAPI document
 	go run -C test/compat . openapi
@@ -108,6 +116,12 @@ rules: ## take out each rule against a safety case, and demand that its test fai
 .PHONY: pages
 pages: ## type the commands of every documentation page, and compare what happens
 	go run ./test/pages $(ARGS)
+
+.PHONY: reference
+reference: ## generate the reference pages of settings, commands, metrics, errors, routes and limits
+	go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/coordd/internal/serve ./transport/resp \
+		./transport/httpapi/rest ./test/pages -rewrite-pages
+	go test -vet=off -count=1 ./test/limits -update
 
 .PHONY: workers
 workers: ## twenty worker processes share a pool while they and the leader are killed

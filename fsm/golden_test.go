@@ -129,6 +129,8 @@ func goldenLog(t *testing.T) []byte {
 		s.step()
 	}
 	s.seal(command.SessionOpenEarly{SecretHash: scenarioSecret, TTLMilliseconds: 80_000, EarlyMilliseconds: 2000})
+	s.fillPolicyTables()
+	s.fillMoveTable()
 	s.fillHoldTables()
 	s.seal(blockingPop("golden:queue"), blockingPop("golden:queue"), push("golden:queue", "a"))
 	s.fillEveryTable(s.fillPoolTables())
@@ -226,9 +228,11 @@ func goldenOps(t *testing.T) []command.Op {
 	ops = append(ops, goldenPoolOps(session)...)
 	ops = append(ops, goldenCapacityOps()...)
 	ops = append(ops, goldenHoldOps(session)...)
+	ops = append(ops, goldenPolicyOps(session)...)
 	ops = append(ops, goldenCollectionOps()...)
 	ops = append(ops, blockingPop("golden:jobs"), push("golden:jobs", "a"),
 		command.PopFinish{Waiter: command.WaiterID{Index: 1}, Discard: true})
+	ops = append(ops, goldenMoveOps()...)
 	owned := command.SetOwned{
 		Name: name("golden:owned"), Value: []byte("a long random value"),
 		Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 90_000},
@@ -238,7 +242,9 @@ func goldenOps(t *testing.T) []command.Op {
 	return append(ops, owned, again, goldenRecords(), command.Confined{
 		Op: script, Names: []string{"other:"}, Channels: []string{""}, Commands: []string{"get", "del"},
 	}, command.Confined{Op: script, Names: []string{"golden:"}, AnyCommand: true, Full: true},
-		goldenRange(),
+		goldenRange(), goldenUsers(0), goldenUsers(0), goldenUsers(1),
+		command.GlobConfined{Op: script, Names: []string{"*{other}"}, AnyCommand: true},
+		command.GlobConfined{Op: script, Names: []string{"g?lden:*"}, AnyCommand: true},
 		command.Restricted{Op: setNX("golden:refused", "v", 9000), Full: true, Overfull: true},
 		command.Restricted{Op: command.Delete{Names: []command.Name{owned.Name}}, ReleasesOnly: true})
 }
@@ -255,6 +261,8 @@ func goldenCapacityOps() []command.Op {
 		sortedSetOf("golden:leaky", 12), leaky, large,
 		command.RaiseVersion{Version: NewestVersion}, command.Expire{},
 		sortedSetOf("golden:leaky", 12), large,
+		sortedSetOf("golden:from", 3),
+		command.Rename{From: name("golden:from"), To: name("golden:to")}, goldenExtendedScript(),
 		command.Setting{Key: MemoryLimitSetting, Value: "1"},
 		setNX("golden:full", "v", 9000), leaky,
 		command.Setting{Key: MemoryLimitSetting, Value: "1000000000"},

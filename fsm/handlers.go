@@ -14,6 +14,7 @@ func init() {
 	registerSessionsAndHolds()
 	registerCollections()
 	registerPools()
+	registerMoves()
 }
 
 func registerKeys() {
@@ -28,6 +29,7 @@ func registerKeys() {
 	writes((*effects).deleteIf)
 	writes((*effects).expireKey)
 	writes((*effects).persist)
+	writes((*effects).rename)
 
 	reads(func(v *view, op command.Get) command.Reply { return v.value(op.Name) }, oneRow)
 	reads((*view).multiGet, func(_ *state, op command.MultiGet) int { return len(op.Names) }).
@@ -58,6 +60,8 @@ func registerScripts() {
 	reads((*view).runScript, oneRow).upfrontFixed(scriptRows).unboundedIf(always)
 	writes((*effects).runConfined)
 	reads((*view).runConfined, oneRow).upfrontFixed(scriptRows).unboundedIf(always)
+	writes((*effects).runGlobConfined)
+	reads((*view).runGlobConfined, oneRow).upfrontFixed(scriptRows).unboundedIf(always)
 	writes(func(e *effects, op command.ScriptLoad) command.Reply { return e.m.state.loadScript(op) })
 	writes(func(e *effects, _ command.ScriptFlush) command.Reply { return e.m.state.flushScripts() })
 	reads(func(v *view, op command.ScriptSource) command.Reply { return v.s.scriptSource(op) }, oneRow)
@@ -73,6 +77,7 @@ func registerHousekeeping() {
 	writes(func(e *effects, op command.Identity) command.Reply { return e.m.state.setIdentity(op) })
 	writes((*effects).setSetting)
 	writes((*effects).raiseVersion)
+	writes((*effects).changeUsers)
 }
 
 func registerSessionsAndHolds() {
@@ -163,6 +168,10 @@ func registerPools() {
 	writes((*effects).acknowledgePartitions)
 	writes((*effects).evict)
 	writes((*effects).pin)
+	writes((*effects).createPoolWithPolicy)
+	writes((*effects).alterPoolWithPolicy)
+	writes((*effects).readyPartitions)
+	writes((*effects).reportLoads)
 	reads(func(v *view, _ command.PoolList) command.Reply { return v.listPools() }, oneRow).
 		upfrontFixed(poolRows)
 	reads((*view).poolInfo, oneRow).upfrontFixed(poolRows)

@@ -13,8 +13,10 @@ type effects struct {
 	request  command.Request
 	lane     uint64     // of the command
 	op       command.Op // that writes, of those in a transaction or script the last
+	member   uint64     // hash of the last member that op wrote; 0 for none
 	inScript bool
 	events   int // of the entry, before this command
+	observed int // likewise
 	changes  ownershipChanges
 	keyed    keyedNames
 	freed    []nameKey        // names whose next waiter is to be granted when the command is done
@@ -41,6 +43,7 @@ func (m *Machine) begin(position command.Position, request command.Request) *eff
 	e := &m.effects
 	e.m, e.position, e.request, e.inScript, e.events = m, position, request, false, len(m.entry.events)
 	e.lane, e.op, e.inTransaction = 0, nil, false
+	e.observed = len(m.entry.observed)
 	e.freed, e.acquires, e.acquired, e.briefly = e.freed[:0], command.WaiterID{}, "", false
 	e.changes.reset()
 	e.keyed = keyedNames{room: e.keyed.room[:0]}
@@ -55,6 +58,7 @@ func (e *effects) takeBack() {
 	e.m.state.rollBack()
 	clear(e.m.entry.events[e.events:])
 	e.m.entry.events = e.m.entry.events[:e.events]
+	e.m.entry.observed = e.m.entry.observed[:e.observed]
 }
 
 // view reads as the running command does.
@@ -124,12 +128,20 @@ func (m *Machine) execute(e *effects, op command.Op) command.Reply {
 	if problem := e.m.state.beyondLimits(op); problem != nil {
 		return *problem
 	}
+	if problem := m.state.moveRefusal(op); problem != nil {
+		if e.inScript {
+			e.refusal = problem
+		}
+		return *problem
+	}
 	if op.ReadOnly() {
 		switch op := op.(type) {
 		case command.Script:
 			return e.runScript(op)
 		case command.Confined:
 			return e.runConfined(op)
+		case command.GlobConfined:
+			return e.runGlobConfined(op)
 		}
 		if e.m.state.atLeast(versions.BoundedWork) {
 			if problem := e.work.charge(e.m.state, op); problem != nil {
@@ -144,10 +156,10 @@ func (m *Machine) execute(e *effects, op command.Op) command.Reply {
 	}
 	if malformed, is := op.(command.Malformed); is {
 		return command.Errorf(command.CodeMalformed,
-			"the bytes of a command of kind %d do not decode; nothing was done", malformed.Of)
+			"a command of kind %d cannot be decoded; nothing was done", malformed.Of)
 	}
 	if write := handlerOf(op).write; write != nil {
-		e.op = op
+		e.op, e.member = op, 0
 		return write(e, op)
 	}
 	return command.Errorf(command.CodeMalformed, "a command of kind %d cannot stand here", op.Kind())

@@ -48,8 +48,11 @@ type state struct {
 	versions  *table[uint32, uint64]           // machine version -> log index at which it was raised
 	earlyEnds *table[command.SessionID, int64] // live session that agreed to an early end -> how long it must be silent before, in ms
 	poolTables
+	policyTables
 	collectionTables
 	popTables
+	users *table[string, command.User]
+	moves *table[string, moveRecord]
 
 	version   uint32      // the newest of versions
 	counts    counts      // follows the tables, and is not coded
@@ -104,8 +107,11 @@ func newState() *state {
 	})
 	s.versions = newVersionTable(s)
 	s.poolTables = newPoolTables(j)
+	s.policyTables = newPolicyTables(j)
 	s.collectionTables = newCollectionTables(j)
 	s.popTables = newPopTables(j)
+	s.users = newUserTable(j)
+	s.moves = newMoveTable(j)
 	s.narrowSearches()
 	s.names.watch = s.counts.name
 	s.sessions.watch = s.counts.session
@@ -135,6 +141,9 @@ func (s *state) tables() []anyTable {
 		s.poolTables.list(),
 		s.collectionTables.list(),
 		s.popTables.list(),
+		s.policyTables.list(),
+		[]anyTable{s.users},
+		[]anyTable{s.moves},
 	)
 }
 

@@ -40,8 +40,10 @@ func (m *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
 	e := next.begin(command.Position{Index: index}, command.Request{})
 	copyRows(s.versions, old.versions)
 	copyRows(s.settings, old.settings)
+	copyRows(s.users, old.users)
 	copyRows(s.scripts, old.scripts)
 	copyRows(s.scriptAges, old.scriptAges)
+	s.inheritMoves(old)
 	old.names.all(func(key nameKey, record nameRecord) bool {
 		if _, ended := old.lifeOf(record); record.isRedis() && !ended {
 			e.store(key, nameRecord{
@@ -103,7 +105,7 @@ func copyRows[K comparable, V any](to, from *table[K, V]) {
 	})
 }
 
-// inheritPools recreates the pools of another state, with their pins.
+// inheritPools recreates the pools of another state, with their pins and policies.
 func (e *effects) inheritPools(old *state) (err error) {
 	old.pools.all(func(name string, record poolRecord) bool {
 		e.position.Offset++
@@ -116,6 +118,7 @@ func (e *effects) inheritPools(old *state) (err error) {
 		return err == nil
 	})
 	copyRows(e.m.state.pins, old.pins)
+	copyRows(e.m.state.policies, old.policies)
 	return err
 }
 

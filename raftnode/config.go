@@ -91,9 +91,13 @@ type Config struct {
 	// NodeSessionTTL is how long the cluster keeps the answers of a node that cannot be reached. 0 means 60 s; at least 2 s.
 	NodeSessionTTL time.Duration
 	// MachineVersion is the newest machine version that this node agrees to. The cluster raises its
-	// version, for ever, once every member agrees; until then any member can go back to an older
-	// build. 0 means the newest that this build knows.
+	// version, for ever, when every member agrees and the upgrade is finalized; until then any member
+	// can go back to an older build. 0 means the newest that this build knows.
 	MachineVersion uint32
+	// FinalizeAfter is how long this node must have run before an upgrade is finalized without a call
+	// of FinalizeUpgrade. The cluster waits for the times of all members. 0 means 24 hours, and a
+	// negative value no time at all. A new cluster begins with the newest version in any case.
+	FinalizeAfter time.Duration
 	// MaxStateMemory is how many bytes of heap the state may take before requests that add to it are
 	// refused with CodeOutOfMemory. The smallest limit of all members counts. The process needs about
 	// 2.5 times as much, for snapshots and garbage. 0 means that this node sets no limit.
@@ -130,6 +134,7 @@ const (
 	DefaultLeaderHold      = 900 * time.Millisecond
 	DefaultOutcomeHold     = 10 * time.Second
 	DefaultNodeSessionTTL  = 60 * time.Second
+	DefaultFinalizeAfter   = 24 * time.Hour
 	defaultSnapshotEntries = 8192
 	minSnapshotPause       = 10 * time.Millisecond
 	minRaftTimeout         = 50 * time.Millisecond
@@ -163,6 +168,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.OutcomeHold, DefaultOutcomeHold)
 	setDefault(&c.NodeSessionTTL, DefaultNodeSessionTTL)
 	setDefault(&c.MachineVersion, fsm.NewestVersion)
+	setDefault(&c.FinalizeAfter, DefaultFinalizeAfter)
 	if c.Clock == nil {
 		c.Clock = newSystemClock()
 	}
@@ -190,7 +196,7 @@ func setDefault[T comparable](field *T, value T) {
 func (c Config) Validate() error {
 	c = c.withDefaults()
 	return errors.Join(
-		check(c.DataDir != "", "DataDir is empty: name a directory that belongs to this node alone"),
+		check(c.DataDir != "", "DataDir is empty: set it to a directory that only this node uses"),
 		check(len(c.ClusterName) <= peer.MaxClusterNameLength, "ClusterName has %d bytes; at most %d are allowed", len(c.ClusterName), peer.MaxClusterNameLength),
 		check(len(c.NodeID) <= peer.MaxNodeIDLength, "NodeID has %d bytes; at most %d are allowed", len(c.NodeID), peer.MaxNodeIDLength),
 		check(zoneForm.MatchString(c.Zone),
@@ -201,17 +207,22 @@ func (c Config) Validate() error {
 		checkAddress("GossipAdvertise", c.GossipAdvertise, false),
 		checkJoin(c.Join),
 		c.checkGossipKeys(),
-		check(c.BootstrapExpect >= 0 && c.BootstrapExpect <= maxBootstrapExpect, "BootstrapExpect is %d; it must lie between 0 and %d", c.BootstrapExpect, maxBootstrapExpect),
+		check(c.BootstrapExpect >= 0 && c.BootstrapExpect <= maxBootstrapExpect,
+			"BootstrapExpect is %d; it must be between 0 and %d", c.BootstrapExpect, maxBootstrapExpect),
 		check(c.TokenFloor <= recovery.MaxTokenFloor,
 			"TokenFloor is %d; it must be at most %d", c.TokenFloor, uint64(recovery.MaxTokenFloor)),
 		check(c.LogStore == store.Bolt || c.LogStore == store.WAL, "LogStore %q is unknown; choose %q or %q", c.LogStore, store.Bolt, store.WAL),
-		check(c.RaftTimeout >= minRaftTimeout, "RaftTimeout is %s; below %s a busy machine loses its leader for nothing", c.RaftTimeout, minRaftTimeout),
-		check(c.EntriesInFlight >= 1 && c.EntriesInFlight <= maxEntriesInFlight, "EntriesInFlight is %d; it must lie between 1 and %d", c.EntriesInFlight, maxEntriesInFlight),
+		check(c.RaftTimeout >= minRaftTimeout,
+			"RaftTimeout is %s; it must be at least %s, or a busy machine causes needless elections",
+			c.RaftTimeout, minRaftTimeout),
+		check(c.EntriesInFlight >= 1 && c.EntriesInFlight <= maxEntriesInFlight,
+			"EntriesInFlight is %d; it must be between 1 and %d", c.EntriesInFlight, maxEntriesInFlight),
 		check(c.SnapshotInterval >= minSnapshotPause, "SnapshotInterval is %s; it must be at least %s", c.SnapshotInterval, minSnapshotPause),
 		check(c.LeaderHold > 0 && c.OutcomeHold > 0, "LeaderHold and OutcomeHold must not be negative"),
 		check(c.MachineVersion <= fsm.NewestVersion,
-			"MachineVersion is %d; this build knows %d at most", c.MachineVersion, fsm.NewestVersion),
-		check(c.NodeSessionTTL >= minNodeSessionTTL, "NodeSessionTTL is %s; below %s a slow election would cost the clients of this node their connections", c.NodeSessionTTL, minNodeSessionTTL),
+			"MachineVersion is %d; this build supports at most %d", c.MachineVersion, fsm.NewestVersion),
+		check(c.NodeSessionTTL >= minNodeSessionTTL, "NodeSessionTTL is %s; it must be at least %s, "+
+			"or a slow election disconnects this node's clients", c.NodeSessionTTL, minNodeSessionTTL),
 	)
 }
 

@@ -8,10 +8,7 @@ import (
 	"github.com/coordd/coordd/transport"
 )
 
-var (
-	_ transport.Connector = (*Node)(nil)
-	_ transport.Syncer    = (*Node)(nil)
-)
+var _ transport.Connector = (*Node)(nil)
 
 // connectivity has the context of transport.Connector.
 type connectivity struct {

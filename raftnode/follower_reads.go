@@ -31,34 +31,18 @@ func (n *Node) prefersLocalRead(r *request.Request, continued bool) bool {
 	return route.known() && route.term == nil
 }
 
-// readLocally answers the first ops from this node's state, as many as a client should get at once.
-func (n *Node) readLocally(ctx context.Context, r request.Request) ([]command.Reply, error) {
-	began := n.config.Clock.Monotonic()
-	clock, err := n.catchUp(ctx, r.Lane)
-	if err != nil {
-		return nil, err
+// Sync implements transport.Syncer.
+func (n *Node) Sync(ctx context.Context) error {
+	if err := n.refusal(); err != nil {
+		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
-	defer cancel()
-	defer context.AfterFunc(n.running, cancel)()
-	query := &fsm.Query{Ops: r.Ops}
-	options := fsm.Manner{Bytes: leader.MaxReadBytes, Yield: runtime.Gosched}
-	for {
-		// The leader's clock advances meanwhile, and the rest of a lease must not be overstated.
-		elapsed := (n.config.Clock.Monotonic() - began).Milliseconds() + 1
-		outcome := n.machine.Answer(query, clock.Add(elapsed), options)
-		if outcome.Wait == 0 {
-			return outcome.Replies, nil
-		}
-		if n.progress.WaitInstant(ctx, outcome.Wait) != nil {
-			return nil, errBehind
-		}
-	}
+	_, err := n.awaitLeaderState(ctx, n.OpenLane())
+	return err
 }
 
-// catchUp waits until this node has applied the leader's position, and returns the leader's clock
-// at that position.
-func (n *Node) catchUp(ctx context.Context, lane uint64) (command.Instant, error) {
+// awaitLeaderState waits until this node has applied what the leader has, and returns the leader's
+// clock at the time when it was asked.
+func (n *Node) awaitLeaderState(ctx context.Context, lane uint64) (command.Instant, error) {
 	probe := request.New(request.Reads, lane, command.SessionList{Count: 1, Nodes: true})
 	replies, err := n.reads.Do(ctx, probe)
 	if err != nil {
@@ -79,11 +63,27 @@ func (n *Node) catchUp(ctx context.Context, lane uint64) (command.Instant, error
 	return command.Instant(clock.Integer), nil
 }
 
-// Sync implements transport.Syncer.
-func (n *Node) Sync(ctx context.Context) error {
-	if route, _ := n.leadership.route(); route.term != nil {
-		return nil // a leader answers a command after it has applied it
+// readLocally answers the first ops from this node's state, as many as a client should get at once.
+func (n *Node) readLocally(ctx context.Context, r request.Request) ([]command.Reply, error) {
+	began := n.config.Clock.Monotonic()
+	clock, err := n.awaitLeaderState(ctx, r.Lane)
+	if err != nil {
+		return nil, err
 	}
-	_, err := n.catchUp(ctx, 0)
-	return err
+	ctx, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
+	defer cancel()
+	defer context.AfterFunc(n.running, cancel)()
+	query := &fsm.Query{Ops: r.Ops}
+	options := fsm.Manner{Bytes: leader.MaxReadBytes, Yield: runtime.Gosched}
+	for {
+		// The leader's clock advances meanwhile, and the rest of a lease must not be overstated.
+		elapsed := (n.config.Clock.Monotonic() - began).Milliseconds() + 1
+		outcome := n.machine.Answer(query, clock.Add(elapsed), options)
+		if outcome.Wait == 0 {
+			return outcome.Replies, nil
+		}
+		if n.progress.WaitInstant(ctx, outcome.Wait) != nil {
+			return nil, errBehind
+		}
+	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/coordd/coordd/transport/peer"
 )
 
 // hclog makes a logger of the kind that Raft and gossip want, which writes to the node's slog.Logger, at Info and above.
@@ -33,6 +35,9 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 	if strings.Contains(message, "memberlist: Conflicting address for") {
 		return // it says so of a node that has moved, too; package gossip tells of a copy
 	}
+	if strings.Contains(message, `discarding stream with unacceptable label ""`) {
+		return // a TCP health check, which sends nothing; every node sends its cluster's name
+	}
 	peer := ""
 	if from, another := anotherKey(message); another {
 		peer, message = "gossip of "+from, "a gossip member has another key: compare --gossip-key"
@@ -49,7 +54,20 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 			arguments = append(slices.Clone(arguments), "failures_since_last_line", skipped)
 		}
 	}
+	if afterLeaderChange(message, arguments) {
+		level = hclog.Info
+	}
 	s.logger.Log(context.Background(), slogLevel(level), message, printable(arguments)...)
+}
+
+// afterLeaderChange reports whether a line of Raft only says that this node has stopped leading.
+// Raft logs such lines as errors, but every leadership transfer causes them.
+func afterLeaderChange(message string, arguments []any) bool {
+	return strings.HasPrefix(message, "peer has newer term") ||
+		slices.ContainsFunc(arguments, func(argument any) bool {
+			err, isError := argument.(error)
+			return isError && peer.IsDeposed(err)
+		})
 }
 
 // printable replaces hclog's formatted values by their text.

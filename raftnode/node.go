@@ -12,6 +12,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/datadir"
 	"github.com/coordd/coordd/raftnode/gossip"
@@ -64,6 +65,8 @@ type Node struct {
 	waiters    replica.Waiters
 	events     *transport.EventLog
 	activity   *transport.Activity
+	recorder   *inspection.Recorder
+	locations  locations
 	leadership *leadership
 	suspicion  *suspicion
 
@@ -90,6 +93,9 @@ type Node struct {
 	quiet       quiet
 	failure     atomic.Pointer[failure]
 
+	startedMonotonic time.Duration
+	users            userWatch
+
 	versions versionWatch
 	// questionHandler is what Answer was given.
 	questionHandler atomic.Pointer[func([]byte) []byte]
@@ -114,7 +120,7 @@ var (
 // Status().Ready tells. An error leaves nothing open. Errors of the network stay in the chain, so that a port in use can be told.
 func Open(config Config) (*Node, error) {
 	if err := config.Validate(); err != nil {
-		return nil, fmt.Errorf("the configuration of the node cannot be used: %w", err)
+		return nil, fmt.Errorf("invalid node configuration: %w", err)
 	}
 	n := newNode(config.withDefaults())
 	if err := n.open(); err != nil {
@@ -135,6 +141,8 @@ func newNode(config Config) *Node {
 		started:  make(chan struct{}), raftEnded: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	n.metrics.Locks.Queues = n.machine.Queues
+	n.metrics.Pools.Stats = n.machine.Pools
+	n.recorder = n.newRecorder()
 	address := config.PeerAdvertise
 	setDefault(&address, config.PeerAddress)
 	n.reached.Store(&address)
@@ -143,6 +151,8 @@ func newNode(config Config) *Node {
 	n.running, n.cancel = context.WithCancel(context.Background())
 	n.met = newHandshakeSightings(n.timeouts.gone)
 	n.host, _ = os.Hostname() // it is only reported
+	n.startedMonotonic = config.Clock.Monotonic()
+	n.users.changed = make(chan struct{}, 1)
 	n.changing = make(chan struct{}, 1)
 	n.recalled = make(chan struct{})
 	n.openRaft = sync.OnceFunc(func() { close(n.recalled) })
@@ -244,6 +254,8 @@ func (n *Node) live() {
 	n.tasks.Go(func() { n.keepLogShort(n.running) })
 	n.tasks.Go(func() { n.watchVersions(n.running) })
 	n.tasks.Go(func() { n.watchMemory(n.running) })
+	n.tasks.Go(func() { n.users.deliver(n.running) })
+	n.tasks.Go(func() { n.compareUsers(n.running) })
 	n.tasks.Go(func() { n.learnPast(n.running) })
 	n.tasks.Go(func() { n.followMoves(n.running) })
 	n.tasks.Go(func() { n.followPlace(n.running) })
@@ -284,7 +296,7 @@ func (n *Node) fatal(err error) {
 	if !n.failure.CompareAndSwap(nil, &failure{err}) {
 		return
 	}
-	n.log.Error("this node stops", "reason", err)
+	n.log.Error("stopping after a fatal error", "reason", err)
 	n.cancel()
 	go func() {
 		n.beginRaftEnd() // not waited for: a disk that hangs never lets it end
@@ -306,7 +318,7 @@ func (n *Node) Err() error {
 func (n *Node) refusal() error {
 	if err := n.Err(); err != nil {
 		return transport.Errorf(command.CodeShuttingDown,
-			"this node cannot go on (%v); nothing was proposed; use another node", err)
+			"this node has failed (%v); nothing was proposed; use another node", err)
 	}
 	if n.stopping.Load() || n.running.Err() != nil {
 		return forward.ErrStopping()

@@ -22,11 +22,15 @@ func (n *Node) Status() transport.Status {
 		StartedAt: n.startedAt, Version: n.config.Version, DataDirectory: n.config.DataDir, Gossip: n.gossipers(), Workers: n.gossipWorkers(),
 	}
 	status.Host, status.Zone = n.host, n.config.Zone
-	status.MachineVersion, status.VersionHeldBack = n.machine.Version(), n.versions.reason().why
+	status.MachineVersion, status.NewestMachineVersion = n.machine.Version(), fsm.NewestVersion
+	if held := n.versions.reason(); status.MachineVersion < fsm.NewestVersion {
+		status.VersionHeldBack, status.FinalizesInMs = held.why, held.finalizesIn.Milliseconds()
+	}
 	status.StateBytes, status.Predecessors = n.machine.StateBytes(), n.machine.Predecessors()
 	memory := n.StateMemory()
 	status.StateMemory, status.MaxStateMemory = memory.Used, memory.Limit
 	status.Notices = memoryNotices(memory)
+	n.users.addTo(&status)
 	status.Sessions, status.Locks, status.Names, status.Waiters = n.machine.Counts()
 	if engine := n.engine(); engine != nil {
 		n.addRaft(&status, engine)
@@ -127,17 +131,21 @@ func roleOf(state raft.RaftState) transport.Role {
 // notReady says why the node does not serve; empty when it does.
 func (n *Node) notReady(status transport.Status) string {
 	if err := n.Err(); err != nil {
-		return "this node cannot go on: " + err.Error()
+		return "this node has failed: " + err.Error()
 	}
 	switch route, _ := n.leadership.route(); {
 	case n.stopping.Load() || n.running.Err() != nil:
 		return "this node is stopping"
 	case status.ClusterID == "" && n.seeded:
-		return "this node is about to found a cluster with a restored state"
+		return "this node is about to bootstrap a cluster with a restored state"
 	case status.ClusterID == "" && !n.joins.Load():
-		return fmt.Sprintf("this node waits until exactly %d nodes of cluster %q see each other, to found it", n.config.BootstrapExpect, n.config.ClusterName)
+		return fmt.Sprintf(
+			"this node waits until exactly %d nodes of cluster %q see each other, to bootstrap it",
+			n.config.BootstrapExpect, n.config.ClusterName)
 	case status.ClusterID == "":
-		return fmt.Sprintf("this node looks for cluster %q; name one of its nodes in the list to join", n.config.ClusterName)
+		return fmt.Sprintf(
+			"this node is looking for cluster %q; give the address of one of its nodes with --join",
+			n.config.ClusterName)
 	case len(status.Members) == 0:
 		return n.toAdd()
 	case !route.known():
@@ -161,6 +169,9 @@ func (n *Node) caughtUp(ctx context.Context, index uint64) {
 			n.fatal(err)
 			return
 		}
-		n.isReady.Store(true)
+		n.users.caughtUp()
+		if !n.isReady.Swap(true) {
+			n.tasks.Go(func() { n.recordHistory(n.running) })
+		}
 	})
 }

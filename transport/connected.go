@@ -9,10 +9,3 @@ type Connector interface {
 	// seconds. After the node has found a leader again, it returns a new one.
 	Connected() context.Context
 }
-
-// Syncer is a Node whose own state may lag behind the replies that it has returned.
-type Syncer interface {
-	// Sync waits until this node has applied every command that was answered before the call. An
-	// error is an *Error.
-	Sync(ctx context.Context) error
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // reach is the flags of every subcommand that talks to a cluster.
@@ -36,10 +37,12 @@ func (r *reach) declare(set *options.Set) {
 		"file with the CA certificates to trust (PEM); implies --tls")
 	set.StringVar(&r.cert, "tls-cert", "",
 		"file with the client certificate, if the cluster requires one; implies --tls")
-	set.StringVar(&r.key, "tls-key", "", "file with the key of that certificate")
+	set.StringVar(&r.key, "tls-key", "", "file with the private key of --tls-cert")
 	// The usual names would be those of the server's certificate, which a client on the same machine must not take for its own.
 	set.Variable("tls-cert", "COORDD_CLIENT_CERT")
 	set.Variable("tls-key", "COORDD_CLIENT_KEY")
+	set.Group("Connection", "endpoints", "user", "password", "tls", "tls-ca FILE", "tls-cert FILE",
+		"tls-key FILE")
 }
 
 // dialOptions turns the flags into what package endpoint wants.
@@ -64,6 +67,20 @@ func (r *reach) dial(ctx context.Context) (*endpoint.Conn, error) {
 		return nil, err
 	}
 	return endpoint.DialAny(ctx, r.endpoints.Values, dialOptions)
+}
+
+// do sends one command to the first endpoint that answers. An error reply is returned as an error.
+func (r *reach) do(ctx context.Context, request ...string) (wire.Value, error) {
+	conn, err := r.dial(ctx)
+	if err != nil {
+		return wire.Value{}, err
+	}
+	defer func() { _ = conn.Close() }()
+	reply, err := conn.Do(ctx, request...)
+	if err == nil && reply.Err() != nil {
+		err = replyFailure(reply.Err())
+	}
+	return reply, err
 }
 
 // replyFailure turns an error reply into an error with its exit code: without a leader there is no cluster to be had, and having too

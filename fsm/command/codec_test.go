@@ -23,6 +23,7 @@ func samples() []Op {
 		MultiSet{[]Pair{{name, []byte("v")}}, true}, Increment{name, -1}, IncrementBy{name, "1.5"}, Delete{[]Name{name}},
 		DeleteIf{name, IfNotEqual, []byte("x")}, Exists{[]Name{name}}, Type{name},
 		ExpireKey{name, Expiry{ExpiryRelative, 10}, []Condition{IfExpiry, IfGreater}}, TimeToLive{name, DeadlineMilliseconds}, Persist{name},
+		Rename{name, name, true},
 		Scan{3, 17, "a*", 10, "string"}, Keys{3, "*"}, DatabaseSize{3}, Time{}, Fence{name, true, []byte("me")}, Revisions{[]Name{name}},
 		Transaction{[]Watch{{name, 5}}, []Op{Get{name}, Script{[]byte("p"), 1, [][]byte{[]byte("k")}, nil, true}}},
 		Script{[]byte("program"), 3, [][]byte{[]byte("k")}, [][]byte{[]byte("a"), []byte("b")}, true},
@@ -30,8 +31,16 @@ func samples() []Op {
 			Script{[]byte("program"), 3, [][]byte{[]byte("k")}, nil, true},
 			[]string{"a:", "b:"}, []string{"c:"}, []string{"get", "set"}, true, true,
 		},
+		GlobConfined{Script{Program: []byte("p")}, []string{"*a*"}, []string{"c"}, nil, true, false},
+		ChangeUsers{3, []User{{
+			"app", false, true, false, true, [][32]byte{secret}, [][32]byte{{4}},
+			[]string{"a:*"}, []string{"c"}, true, []string{"+@all"}, 1, 2, 3, 4, 5,
+		}}, []string{"old"}},
 		Restricted{Transaction{nil, []Op{Get{name}}}, true, true, true},
 		PopWait{ListPop{[]Name{name}, Tail, 2, PopNamed}}, PopFinish{position, true},
+		MoveCreate{"shop", "redis://r:6379", 3, []string{"a:", "b:"}}, MoveInfo{"shop"},
+		MoveBegin{"shop"}, MovePut{"shop", 7, 5000, Delete{[]Name{name}}},
+		MoveFlip{"shop", 7, 9, SideCoordd}, MoveDelete{"shop", 7},
 		ScriptLoad{[]byte("return 1")}, ScriptSource{"abc"}, ScriptExists{[]string{"abc", "def"}}, ScriptFlush{},
 	}...)
 	list = append(list, collectionSamples(name)...)
@@ -52,6 +61,11 @@ func poolSamples(position Position, secret [32]byte) []Op {
 		PoolJoin{member, 3, "north", "10.0.0.1:80", 5000, Position{7, 1}, secret}, PoolLeave{member, 9000}, PoolAcknowledge{member, []Release{{9, 812}, {10, 813}}},
 		PoolEvict{"pool", "w1", "why", "who", true}, PoolPin{"pool", 7, "w1"}, PoolList{}, PoolInfo{"pool"}, PoolTable{"pool", 9, position}, PoolAssignment{member},
 		PoolExplain{"pool", "key"},
+		PoolCreateWithPolicy{PoolCreate{"pool", 64, settings}, PoolPolicy{9000, BalanceLoad, 500, 15}},
+		PoolAlterWithPolicy{
+			PoolAlter{"pool", PoolMoves, settings}, PolicyWarmup, PoolPolicy{9000, BalanceLoad, 500, 15},
+		},
+		PoolReady{member, []Release{{9, 812}}}, PoolReport{member, []PartitionLoad{{9, 60}, {10, 0}}},
 	}
 }
 

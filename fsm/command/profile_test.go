@@ -24,10 +24,12 @@ func (g opGenerator) inner(outer Kind) Op {
 		switch outer {
 		case KindNumbered:
 			return !Numberable(op.Kind())
-		case KindConfined:
+		case KindConfined, KindGlobConfined:
 			return op.Kind() != KindScript
 		case KindPopWait:
 			return op.Kind() != KindListPop && op.Kind() != KindListMove && op.Kind() != KindSortedPop
+		case KindMovePut:
+			return !Puttable(op.Kind())
 		case KindRestricted:
 			return !Nestable(op.Kind()) && op.Kind() != KindTransaction
 		}

@@ -47,7 +47,10 @@ func (l *Locks) Add(now command.Instant, events []fsm.Event) {
 func (l *Locks) count(now command.Instant, event *fsm.Event) {
 	switch event.Type {
 	case fsm.EventBegan:
-		l.grants.record(uint64(event.Token), now)
+		// A reader may join with an old token, which would give all tokens since then a wrong time.
+		if len(l.grants.samples) > 0 || event.Mode != command.Shared.String() {
+			l.grants.record(uint64(event.Token), now)
+		}
 		l.of(event.Name.Key).grants++
 	case fsm.EventEnded:
 		c := l.of(event.Name.Key)
@@ -94,7 +97,7 @@ var (
 	lockWaiting = prometheus.NewDesc("coordd_lock_wait_seconds",
 		"Time that granted acquires spent in a queue.", byClass, nil)
 	lockWaitsAbandoned = prometheus.NewDesc("coordd_lock_waits_given_up_total",
-		"Waits that ended without a grant.", byReason, nil)
+		"Waits that ended without a grant, such as by a timeout, by reason.", byReason, nil)
 	lockWaiters = prometheus.NewDesc("coordd_lock_waiters",
 		"Acquires that are waiting in a queue.", byClass, nil)
 )

@@ -26,6 +26,7 @@ type setup struct {
 	address string
 	binary  string
 	keep    bool
+	moving  bool // scale --moving
 	// snapshotEntries and logStore are flags of coordd serve.
 	snapshotEntries int
 	logStore        string
@@ -156,7 +157,7 @@ func (s *setup) lacks(client foreign.Client) string {
 	case client.Reach == foreign.OneMaster && !s.replicaRole:
 		return "it needs --redis-replica-role"
 	}
-	return ""
+	return client.MissingGem()
 }
 
 // prepare prepares the languages of the clients and returns those that can be

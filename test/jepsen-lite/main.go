@@ -10,6 +10,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/clients"
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
+	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
 // command is one subcommand.
@@ -25,6 +26,7 @@ func commands() []command {
 		{"suite", "pr|matrix|nightly|release [flags]", "many runs, with a ledger that --resume continues", suiteCommand},
 		{"pools", "[flags]", "run, for a worker pool of 20 processes and 4,096 partitions", poolsCommand},
 		{"compare", "[flags]", "the same faults for coordd, etcd, Redlock and a Redis primary with a replica; or, with --recovery, how long they pause", compareCommand},
+		{"move", "[flags]", "switch locks between Redis and coordd under faults", moveCommand},
 		{"mutants", "[flags]", "plant bugs, and demand that they are found", mutantsCommand},
 		{"matrix", "[flags] LEDGER…", "print what ledgers show, as a table, or write it into a document", matrixCommand},
 		{"replay", "DIR", "judge the history of a run again", replayCommand},
@@ -50,6 +52,13 @@ func main() {
 func dispatch(ctx context.Context, arguments []string) int {
 	if len(arguments) == 1 && arguments[0] == "client" {
 		if err := clients.Serve(os.Stdin, os.Stdout); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return exitInvalid
+		}
+		return exitValid
+	}
+	if len(arguments) == 2 && arguments[0] == workload.PoolCommandWord {
+		if err := workload.ServePoolCommand(arguments[1], os.Stdin, os.Stdout, os.Stderr); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return exitInvalid
 		}

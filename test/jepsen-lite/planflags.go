@@ -39,6 +39,12 @@ func planFlags(set *flag.FlagSet, plan *run.Plan) {
 		"number of partitions of the pool workload; 0 means 64")
 	set.DurationVar(&plan.Pool.EarlyEnd, "early-end", plan.Pool.EarlyEnd, "let the sessions of the "+
 		"pool workload end after this long without a renewal, if gossip has lost their workers too")
+	set.BoolVar(&plan.Pool.Warmup, "warmup", plan.Pool.Warmup,
+		"give the pool workload warm hand-overs")
+	set.BoolVar(&plan.Pool.BalanceLoad, "balance-load", plan.Pool.BalanceLoad,
+		"let the pool workload report skewed load and balance by it")
+	set.BoolVar(&plan.Pool.Commands, "command-workers", plan.Pool.Commands, "add workers under "+
+		"\"coordd pool work\" to the pool workload, and kill and pause their processes")
 	set.StringVar(&plan.LogStore, "log-store", plan.LogStore, "bolt or wal")
 	set.IntVar(&plan.SnapshotEntries, "snapshot-entries", plan.SnapshotEntries,
 		"number of log entries between snapshots")
@@ -48,6 +54,8 @@ func planFlags(set *flag.FlagSet, plan *run.Plan) {
 	set.DurationVar(&plan.Calm, "calm", plan.Calm, "pause between faults")
 	set.BoolVar(&plan.Failpoints, "failpoints", plan.Failpoints, "build coordd with the tag "+
 		"failpoints, for the nemeses clock-*, crash-* and *-suspend")
+	set.StringVar(&plan.OldBinary, "old-coordd", plan.OldBinary,
+		"a coordd program of an earlier release, which careless-operator tries to add")
 	set.StringVar(&plan.Mutant, "mutant", plan.Mutant, "plant a bug; see jepsen-lite list")
 	set.StringVar(&plan.Network, "network", plan.Network, "proxies, on any system; or namespaces, "+
 		"one for each node and client process with a firewall between them, as root on Linux")
@@ -81,7 +89,7 @@ func outsideFlags(set *flag.FlagSet, plan *run.Plan) {
 // localOnlyFlags apply only to nodes that the harness starts.
 var localOnlyFlags = map[string]bool{
 	"nodes": true, "log-store": true, "snapshot-entries": true, "compact": true,
-	"failpoints": true, "coordd": true,
+	"failpoints": true, "coordd": true, "old-coordd": true,
 }
 
 // adaptToExternal adjusts a plan for an external cluster, and returns the given flags that do not

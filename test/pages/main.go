@@ -30,6 +30,9 @@ func main() {
 	}
 }
 
+// moving is a page whose commands need a prepared redis-server. Package test/move runs them.
+const moving = "docs/moving.md"
+
 func run(ctx context.Context, names []string) error {
 	if inside, err := isolateNetwork(ctx); err != nil || !inside {
 		return err
@@ -41,7 +44,7 @@ func run(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		names = append(names, readme)
 		for _, name := range files {
-			if name != readme && filepath.Ext(name) == ".md" {
+			if name != readme && name != moving && filepath.Ext(name) == ".md" {
 				names = append(names, name)
 			}
 		}
@@ -102,7 +105,11 @@ type runner struct {
 // page runs the commands of a page and returns their number and the mismatches.
 func (t *runner) page(ctx context.Context, name string) (count int, wrong []error, err error) {
 	commands, err := pages.Read(name)
-	if err != nil || len(commands) == 0 {
+	if err != nil {
+		return 0, nil, err
+	}
+	more, err := scenarioCommands(name)
+	if commands = append(commands, more...); err != nil || len(commands) == 0 {
 		return 0, nil, err
 	}
 	if name != readme && t.program == "" {
@@ -173,6 +180,9 @@ func (t *runner) environment(ctx context.Context, home string) []string {
 		path = append([]string{t.program}, path...)
 	}
 	environment := []string{"HOME=" + home, "LANG=C.UTF-8", "no_proxy=127.0.0.1"}
+	if flags := os.Getenv("GOFLAGS"); flags != "" { // they are part of the key of the build cache
+		environment = append(environment, "GOFLAGS="+flags)
+	}
 	for _, name := range []string{"GOROOT", "GOCACHE", "GOMODCACHE"} {
 		value, err := exec.CommandContext(ctx, "go", "env", name).Output()
 		if err != nil {

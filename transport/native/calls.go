@@ -52,7 +52,7 @@ func (s *Service) Read(
 		refusal := OnlyReads(strings.ToLower(name))
 		return Call{}, &refusal
 	case len(argv) < row.minArgs:
-		return Call{}, refuse("%s lacks an argument; see HELP %s", name, name)
+		return Call{}, refuse("%s is missing an argument; see HELP %s", name, name)
 	}
 	if refusal := who.Account.permits(name, argv); refusal != nil {
 		return Call{}, refusal
@@ -61,7 +61,7 @@ func (s *Service) Read(
 		refusal := s.RefuseFull()
 		return Call{}, &refusal
 	}
-	if row.role == roleOperator {
+	if row.role == roleOperator && name != "MOVE.PUT" { // one per key, with its value
 		s.Audit(who, strings.ToLower(name), argv[1:])
 	}
 	call, refusal := row.parse(request{service: s, who: who, database: database, argv: argv})
@@ -141,6 +141,7 @@ func acquire(parse func(uint8, [][]byte) (*Acquisition, *command.Reply)) parser 
 		case a.Async:
 			return Call{Op: a.Wrapped(), Beside: a.Op.Names[0]}, nil
 		}
+		a.caller = r.who
 		return Call{Wait: a}, nil
 	}
 }
@@ -206,7 +207,7 @@ func parseClose(r request) (Call, *command.Reply) {
 func parseEventsRead(r request) (Call, *command.Reply) {
 	f, refusal := ReadEvents(r.argv, r.service.node.Status().AppliedIndex)
 	if !r.who.Account.UsesAll() {
-		f.Filter.within = r.who.Account.rights.Names
+		f.Filter.within = r.who.Account
 	}
 	return Call{Wait: &f}, refusal
 }

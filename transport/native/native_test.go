@@ -38,16 +38,24 @@ var good = []string{
 	"POOL.EVICT p w REASON r NOW", "POOL.ACK p w SESSION 1-0 s 2 7",
 	"POOL.JOIN p w SESSION 1-0 s WEIGHT 2 ZONE z ADDRESS a GRACE 9 TAKEOVER 1-1 t",
 	"POOL.LEAVE p w SESSION 1-0 s RESTART 9", "POOL.ASSIGNMENT p w SESSION 1-0 s",
+	"POOL.CREATE p WARMUP 9 BALANCE load REPORT 100 TOLERANCE 5", "POOL.ALTER p MOVES 4 WARMUP 0",
+	"POOL.READY p w SESSION 1-0 s 2 7", "POOL.REPORT p w SESSION 1-0 s 2 0", "POOL.OWNER p key",
 	"POOL.TABLE p SINCE 3 INCARNATION 1-0 BLOCK 9",
+	"LOCK.INSPECT job", "LOCK.TOP BY name DESC KIND hash CONTENDED MATCH * CURSOR 1,2:a COUNT 9",
+	"SESSION.LIST ORIGINS", "SESSION.INFO 1-0 ORIGINS", "COORDD.METRICS WINDOW 3600000",
 	"COORDD.NODES", "COORDD.RATES", "COORDD.WHOAMI", "COORDD.TRANSFER n2",
+	"MOVE.CREATE m redis://r 3 a: b:", "MOVE.INFO m", "MOVE.BEGIN m", "MOVE.PUT m 7 900 SET a:1 v",
+	"MOVE.FLIP m 7 9 coordd", "MOVE.DELETE m 7",
 }
 
 // fixed are the commands whose number of arguments the doors check.
 var fixed = map[string]bool{
-	"LOCK.INFO": true, "SESSION.INFO": true, "SESSION.CLOSE": true, "ELECTION.LEADER": true,
+	"LOCK.INFO": true, "LOCK.INSPECT": true, "SESSION.CLOSE": true, "ELECTION.LEADER": true,
 	"ELECTION.CANDIDATES": true, "POOL.DELETE": true, "POOL.LIST": true, "POOL.INFO": true,
-	"POOL.EXPLAIN": true, "POOL.PIN": true, "POOL.ASSIGNMENT": true,
+	"POOL.EXPLAIN": true, "POOL.PIN": true, "POOL.ASSIGNMENT": true, "POOL.OWNER": true,
 	"COORDD.NODES": true, "COORDD.RATES": true, "COORDD.WHOAMI": true,
+	"MOVE.BEGIN": true, "MOVE.FLIP": true, "MOVE.DELETE": true,
+	"MOVE.CREATE": true, // a further word is a further prefix
 }
 
 func TestEveryOptionIsRead(t *testing.T) {

@@ -15,7 +15,8 @@ func OpenSession(argv [][]byte, secretHash [32]byte) (command.Op, *command.Reply
 		case o.milliseconds("px", "PX", command.MinSessionTTL, command.MaxSessionTTL, &op.TTLMilliseconds), o.milliseconds("early", "EARLY", command.MinEarlyEnd, command.MaxSessionTTL, &early), o.text("name", "a client name", command.MaxClientNameBytes, &op.ClientName):
 		case o.values("meta", 1, func(values [][]byte) {
 			if op.Metadata = values[0]; len(op.Metadata) > command.MaxMetadataBytes {
-				o.check(refuseLimit("metadata of %d bytes are too long; the limit is %d", len(op.Metadata), command.MaxMetadataBytes))
+				o.check(refuseLimit("metadata of %d bytes is too long; the limit is %d", len(op.Metadata),
+					command.MaxMetadataBytes))
 			}
 		}):
 		default:
@@ -26,7 +27,8 @@ func OpenSession(argv [][]byte, secretHash [32]byte) (command.Op, *command.Reply
 		return op, o.problem()
 	}
 	if early > op.TTLMilliseconds {
-		o.fail(errorf("SESSION.OPEN: EARLY %d is beyond the session's time to live of %d ms", early, op.TTLMilliseconds))
+		o.fail(errorf("SESSION.OPEN: EARLY %d exceeds the session's TTL of %d ms", early,
+			op.TTLMilliseconds))
 	}
 	return command.SessionOpenEarly{SecretHash: op.SecretHash, TTLMilliseconds: op.TTLMilliseconds, ClientName: op.ClientName, Metadata: op.Metadata, EarlyMilliseconds: early}, o.problem()
 }
@@ -65,7 +67,11 @@ func CloseSession(argv [][]byte) (command.SessionClose, *command.Reply) {
 
 // ListSessions reads SESSION.LIST.
 func ListSessions(argv [][]byte) (command.Op, *command.Reply) {
-	op := command.SessionList{}
+	op, _, refusal := listSessions(argv)
+	return op, refusal
+}
+
+func listSessions(argv [][]byte) (op command.SessionList, origins bool, refusal *command.Reply) {
 	count := uint64(DefaultCount)
 	o := &options{command: "SESSION.LIST", left: argv[1:]}
 	for o.more() {
@@ -73,12 +79,14 @@ func ListSessions(argv [][]byte) (command.Op, *command.Reply) {
 		case o.waiter("cursor", &op.Cursor), o.number("count", 1, command.MaxListCount, &count), o.text("match", "a pattern", command.MaxClientNameBytes, &op.Match):
 		case o.flag("all"):
 			op.Nodes = true
+		case o.flag("origins"):
+			origins = true
 		default:
 			o.unknown()
 		}
 	}
 	op.Count = int64(count)
-	return op, o.problem()
+	return op, origins, o.problem()
 }
 
 // SessionInfo reads SESSION.INFO.
@@ -103,7 +111,7 @@ func KillSession(argv [][]byte, actor string) (command.SessionKill, *command.Rep
 		}
 	}
 	if op.Reason == "" {
-		o.fail(errorf("SESSION.KILL needs REASON text: it is what the session's client is told"))
+		o.fail(errorf("SESSION.KILL needs REASON text: it is shown to the session's client"))
 	}
 	return op, o.problem()
 }

@@ -38,7 +38,7 @@ func (s *Service) Await(ctx context.Context, lane uint64, w Wait, client Client)
 
 // errGone is the reply for a client that has disconnected.
 func errGone() command.Reply {
-	return command.Errorf(command.CodeUnknownOutcome, "the client has gone")
+	return command.Errorf(command.CodeUnknownOutcome, "the client has disconnected")
 }
 
 // Option implements Wait.
@@ -58,6 +58,7 @@ func (a *Acquisition) wait(
 	// A disconnect must not interrupt this, because cancelling needs the waiter's ID.
 	reply := s.execute(s.killed, lane, a.Wrapped())
 	a.ticket.settle(reply)
+	s.observeAcquire(a.caller, &a.Op, &reply)
 	waiter, waits := WaiterOf(reply)
 	if !waits {
 		return reply
@@ -81,10 +82,10 @@ func (a *Acquisition) wait(
 		}
 	case s.cancelWait(s.killed, lane, a, waiter):
 		return command.Errorf(command.CodeShuttingDown,
-			"the wait for %q ended because this node is stopping; another one serves", name)
+			"the wait for %q ended because this node is stopping; use another node", name)
 	}
 	return command.Errorf(command.CodeUnknownOutcome,
-		"the wait for %q could not be withdrawn, so it may still end with a grant", name)
+		"the wait for %q could not be cancelled, so the lock may still be granted", name)
 }
 
 // await blocks until a waiter's outcome is known, ctx ends or the service stops.
@@ -109,7 +110,7 @@ func (s *Service) Outcome(
 	reply, err := s.node.Await(ctx, name, waiter)
 	if reply.Code == command.CodeNotHeld { // the wait ended some time ago
 		reply = command.Errorf(command.CodeWaitTimeout,
-			"the wait for %q is over and nothing is held", name)
+			"the wait for %q has ended without a grant", name)
 	}
 	return reply, err
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp/internal/pubsub"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -44,10 +45,16 @@ type connection struct {
 	following   context.CancelFunc            // ends the subscription to events; nil when there is none
 	poolWatches map[string]context.CancelFunc // by pool: ends its watch
 
+	scriptPrefixes []string // set by MOVE.CONFINE
+
 	protocol wire.Protocol
 	database uint8
 	user     *native.Account   // nil: not authenticated
 	bounds   *command.Confined // of its scripts; nil: none
+	client   *inspection.Client
+
+	usersCurrent bool // see outdatedUserRefusal
+
 	quota    quota
 	batch    batch
 	overlap  overlap
@@ -129,6 +136,7 @@ func (c *connection) become(u *native.Account) {
 
 // tellAbout publishes for CLIENT LIST what the serving goroutine changed.
 func (c *connection) tellAbout() {
+	defer c.publishClient()
 	c.about.mu.Lock()
 	defer c.about.mu.Unlock()
 	c.about.database = c.database
@@ -158,15 +166,18 @@ func (c *connection) serve() {
 	defer c.net.Close()
 	defer c.cancel()
 	if err := c.handshake(); err != nil {
-		c.server.config.Logger.Debug("a TLS handshake at the Redis door failed", "client", c.net.RemoteAddr(), "error", err)
+		c.server.config.Logger.Debug("TLS handshake failed on the Redis port", "client",
+			c.net.RemoteAddr(), "error", err)
 		tellPlainClient(err)
 		return
 	}
 	c.lane = c.server.config.Node.OpenLane()
+	c.publishClient()
+	defer c.withdrawClient()
 	for {
 		broken := c.takeRequests()
 		c.advance()
-		c.quota.endTickets()
+		c.quota.endTickets(c.lane)
 		if c.dropped || c.flush() != nil {
 			return
 		}
@@ -188,7 +199,7 @@ func (c *connection) tellUnread() {
 		return
 	}
 	c.server.counters.unread.Add(1)
-	c.server.config.Logger.Info("a client did not read what it was sent; its connection was closed",
+	c.server.config.Logger.Info("closed the connection of a client that did not read its replies",
 		"client", c.net.RemoteAddr(), "id", c.id, "reason", err)
 }
 
@@ -255,7 +266,7 @@ func (c *connection) takeRequests() (broken bool) {
 		c.enclosing = nil
 		if c.batch.full() {
 			c.carryOut()
-			c.quota.endTickets()
+			c.quota.endTickets(c.lane)
 			_ = c.flush() // the next batch may take long; a failure is noted in dropped
 		}
 	}

@@ -5,13 +5,15 @@ import "github.com/coordd/coordd/transport"
 // optional holds the optional interfaces of Config.Node and Config.Admin. A field is nil if its
 // interface is not implemented.
 type optional struct {
-	asker    transport.Asker
-	backer   transport.Backer
-	changer  transport.Changer
-	counter  transport.Counter
-	streamer transport.Streamer
-	syncer   transport.Syncer
-	mover    transport.Mover
+	asker     transport.Asker
+	backer    transport.Backer
+	changer   transport.Changer
+	counter   transport.Counter
+	streamer  transport.Streamer
+	users     transport.UserKeeper
+	mover     transport.Mover
+	finalizer transport.Finalizer
+	syncer    transport.Syncer
 }
 
 func optionalOf(config Config) (o optional) {
@@ -22,5 +24,7 @@ func optionalOf(config Config) (o optional) {
 	o.streamer, _ = config.Node.(transport.Streamer)
 	o.syncer, _ = config.Node.(transport.Syncer)
 	o.mover, _ = config.Admin.(transport.Mover)
+	o.users, _ = config.Node.(transport.UserKeeper)
+	o.finalizer, _ = config.Admin.(transport.Finalizer)
 	return o
 }

@@ -79,6 +79,7 @@ func init() {
 		keyRows(), blockingRows(), connectionRows(), clientRows(), serverRows(), infoRows(),
 		transactionRows(), scriptRows(), subscriptionRows(), pubsubRows(), clusterRows(),
 		sentinelRows(),
+		moveRows(),
 		objectRows(), slowLogRows(), latencyRows(), monitorRows(), aclRows(),
 		sessionRows(), lockRows(), inquiryRows(), electionRows(), eventRows(), operatorRows(), poolRows(), refusedRows(),
 	}
@@ -146,6 +147,9 @@ func keyRows() []*row {
 				return op, reply, ok
 			},
 		})
+		if known.Name == "fence" { // Redis does not document it
+			rows[len(rows)-1].usage = "key [value]"
+		}
 		if known.Flags&redissyntax.Messages != 0 {
 			rows[len(rows)-1].handle = publisher(known)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/raftnode/metrics"
 	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/coordd/coordd/transport"
@@ -24,6 +25,7 @@ type Replica struct {
 	Changes  *ChangeFeed
 	Events   *transport.EventLog
 	Activity *transport.Activity
+	Origins  *inspection.Origins
 	Metrics  *metrics.Metrics
 	Logger   *slog.Logger
 	// OnConfiguration receives each committed configuration.
@@ -32,6 +34,8 @@ type Replica struct {
 	OnApplied func(index, term uint64, entry []byte, applied fsm.Applied)
 	// OnAwaited is called for an entry that followers should apply without delay.
 	OnAwaited func(index, term uint64)
+	// OnUsersChanged is called when the users of the state may have changed.
+	OnUsersChanged func()
 	// OnRestored is called after a snapshot has replaced the state.
 	OnRestored func()
 	// OnFatal receives the error that halts the state machine.
@@ -83,8 +87,11 @@ func (r *Replica) apply(log *raft.Log) any {
 	}
 	took := time.Since(start)
 	// Otherwise followers would start a long entry only with the next one, which a client awaits.
-	if unblocksClients(applied.Events) || len(applied.Long) > 0 {
+	if unblocksClients(applied.Events) || len(applied.Long) > 0 || applied.UsersChanged {
 		r.OnAwaited(log.Index, log.Term)
+	}
+	if applied.UsersChanged {
+		r.OnUsersChanged()
 	}
 	shared := len(applied.Events) > 0 && r.Changes.publish(applied.Events)
 	r.Metrics.Applied(len(applied.Replies), time.Since(start))
@@ -94,9 +101,11 @@ func (r *Replica) apply(log *raft.Log) any {
 		applied = fsm.Draft{Applied: applied.Applied} // the replies are shared now
 		shared = true
 	}
+	r.Origins.Apply(applied.Now, r.Changes.ownSession(), applied.Events)
 	r.Progress.Publish(applied.Index, applied.Now)
 	r.Waiters.notify(applied.Events)
 	r.Events.Add(applied.Index, applied.Now, applied.Events)
+	r.Metrics.Pools.Add(applied.Pools, applied.Events)
 	r.Activity.Add(applied.Now, len(applied.Replies), applied.Events)
 	r.Metrics.Locks.Add(applied.Now, applied.Events)
 	lock := handedOver(applied.Events)
@@ -132,7 +141,7 @@ func (r *Replica) logPanic(err error) {
 	if failure, ok := errors.AsType[*recovery.PanicError](err); ok {
 		r.Logger.Error("the state machine panicked", "index", failure.Index,
 			"command", failure.Command, "keys", failure.Keys, "panic", fmt.Sprint(failure.Cause),
-			"remedy", fmt.Sprintf("start a build that fixes this bug, or found a new cluster with "+
+			"remedy", fmt.Sprintf("start a build that fixes this bug, or start a new cluster with "+
 				"coordd recover DIR --data-dir NEW --until %d", failure.Index-1),
 			"stack", failure.Stack)
 	}
@@ -157,9 +166,11 @@ func (r *Replica) Restore(source io.ReadCloser) error {
 	}
 	r.Changes.publish(nil)
 	r.Metrics.Locks.Restored()
+	r.Origins.Reset()
 	r.Progress.reset(r.Machine.AppliedIndex(), r.Machine.Now())
 	r.Waiters.notifyAll()
 	r.Events.Restart(r.Machine.AppliedIndex())
+	r.OnUsersChanged()
 	r.OnRestored()
 	return nil
 }

@@ -38,6 +38,8 @@ type Plan struct {
 	StopEarly bool `json:"stop_early,omitempty"`
 	// Mutant is the name of the bug that was planted; empty for none.
 	Mutant string `json:"mutant,omitempty"`
+	// OldBinary is a coordd program of an earlier release, which careless-operator tries to add.
+	OldBinary string `json:"old_coordd,omitempty"`
 	// Failpoints builds coordd with the tag failpoints.
 	Failpoints bool `json:"failpoints,omitempty"`
 	// Endpoints are the Redis ports of a cluster that runs already, and HTTPEndpoints its HTTP
@@ -109,6 +111,10 @@ func (p Plan) poolFaults() (faults []error) {
 	if count := p.Pool.Count(); count < 1 || count > mostPartitions {
 		faults = append(faults, fmt.Errorf("--partitions is %d; it lies between 1 and %d",
 			count, mostPartitions))
+	}
+	if p.Pool.Commands && (len(p.Endpoints) > 0 || p.isGuarded() || p.TTL < time.Second) {
+		faults = append(faults, errors.New("--command-workers needs a TTL of at least 1s, and nodes "+
+			"that the harness starts without TLS and passwords"))
 	}
 	early := p.Pool.EarlyEnd
 	if early != 0 && (early < client.MinEarlyEnd || early > p.TTL) {

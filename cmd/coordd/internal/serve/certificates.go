@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/coordd/coordd/internal/inspection"
 )
 
 const (
@@ -55,9 +57,21 @@ func (c certificateFile) expiry() (expires time.Time, err error) {
 		}
 	}
 	if expires.IsZero() {
-		return expires, errors.New(c.path + " holds no certificate")
+		return expires, errors.New(c.path + " contains no certificate")
 	}
 	return expires, nil
+}
+
+// expiries returns a function that reads the expiry of each readable file.
+func expiries(files func() []certificateFile) func() []inspection.Certificate {
+	return func() (all []inspection.Certificate) {
+		for _, file := range files() {
+			if expires, err := file.expiry(); err == nil {
+				all = append(all, inspection.Certificate{Flag: file.flag, Expires: expires})
+			}
+		}
+		return all
+	}
 }
 
 // expiryWarner logs certificates that expire soon. It is not safe for concurrent use.
@@ -97,7 +111,8 @@ type expiryCollector struct {
 
 func newExpiryCollector(files func() []certificateFile) *expiryCollector {
 	return &expiryCollector{files, prometheus.NewDesc("coordd_certificate_expiry_timestamp_seconds",
-		"Earliest expiry of the certificates in the file, in Unix time.", []string{"flag"}, nil)}
+		"Earliest expiry of the certificates in the file that the flag names, in Unix time.",
+		[]string{"flag"}, nil)}
 }
 
 // Describe implements prometheus.Collector.

@@ -47,8 +47,8 @@ func (p *plan) limitResources(maxStateMemory string, nodes int) {
 
 func declareMaxStateMemory(set *options.Set, value *options.Text) {
 	*value = options.Text{Value: auto, Placeholder: "SIZE", Check: checkMaxStateMemory}
-	set.Var(value, "max-state-memory", "state memory at which requests that add to it get OOM, such "+
-		"as 512MiB, or off; auto is about a third of the available memory")
+	set.Var(value, "max-state-memory", "memory limit of the state, such as 512MiB, or off; at the "+
+		"limit, new keys and locks are refused with OOM; auto is about a third of the available memory")
 }
 
 func checkMaxStateMemory(text string) error {
@@ -77,3 +77,27 @@ func parseMemorySize(text string) (int64, error) {
 	}
 	return number * unit, nil
 }
+
+// byteSize is a flag that takes a number of bytes, or a size with a unit.
+type byteSize uint64
+
+// String implements flag.Value.
+func (b *byteSize) String() string { return strconv.FormatUint(uint64(*b), 10) }
+
+// Set implements flag.Value.
+func (b *byteSize) Set(text string) error {
+	if number, err := strconv.ParseUint(text, 0, 64); err == nil {
+		*b = byteSize(number)
+		return nil
+	}
+	size, err := parseMemorySize(text)
+	if err != nil {
+		return errors.New("it must be a number of bytes, or a size of at least 1MiB, such as 512MiB " +
+			"or 4GiB")
+	}
+	*b = byteSize(size)
+	return nil
+}
+
+// Kind is the placeholder in help.
+func (*byteSize) Kind() string { return "SIZE" }

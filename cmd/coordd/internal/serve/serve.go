@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"os"
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
@@ -27,7 +28,7 @@ Listening beyond loopback requires users, certificates or --insecure.`,
 	Examples: []options.Example{
 		{Line: "coordd serve --data-dir ./n1 --bootstrap-expect 1",
 			Says: "a single-node cluster, for testing"},
-		{Line: "coordd serve --config /etc/coordd.toml", Says: "all settings from a file"},
+		{Line: "coordd serve --config /etc/coordd/coordd.toml", Says: "all settings from a file"},
 		{Line: "coordd serve --data-dir ./n4 --join 127.0.0.1:7680",
 			Says: "a node that waits for coordd members add"},
 	},
@@ -77,7 +78,7 @@ func (f *serveFlags) complete(set *options.Set) error {
 			return err
 		}
 	}
-	f.warnings = set.Warnings
+	f.warnings = append(set.MisspeltVariables(os.Environ()), set.Warnings...)
 	return f.check()
 }
 
@@ -101,9 +102,6 @@ func (f *serveFlags) plan(logger *slog.Logger) (plan, error) {
 		return plan{}, err
 	}
 	f.warn(logger)
-	if f.usersFile != "" && len(access.users) == 0 {
-		logger.Warn("the users file names no user, so clients need no password", "file", f.usersFile)
-	}
 	if err := probe("--peer-addr", f.peerAddr.Value, false); err != nil {
 		return plan{}, err
 	}
@@ -115,7 +113,7 @@ func (f *serveFlags) plan(logger *slog.Logger) (plan, error) {
 	p := plan{
 		access: &liveAccess{}, certificates: f.certificates, sameOwner: f.sameOwners(),
 		logger: logger, allowFlush: f.allowFlush, replicaRole: f.replicaRole,
-		maxStateBytes: int64(min(f.maxStateBytes, math.MaxInt64)),
+		maxStateBytes: int64(min(uint64(f.maxStateBytes), math.MaxInt64)),
 	}
 	p.access.current.Store(&access)
 	if p.redis, err = listen("--redis-addr", f.redisAddr.Value); err != nil {
