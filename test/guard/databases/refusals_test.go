@@ -38,7 +38,7 @@ var columns = []struct {
 	{"MySQL, READ COMMITTED", is("MariaDB/Read Committed")},
 	{"MySQL, REPEATABLE READ", is("MariaDB/Repeatable Read/innodb_snapshot_isolation=OFF")},
 	{
-		"the same, `innodb_snapshot_isolation`",
+		"MySQL, REPEATABLE READ with `innodb_snapshot_isolation`",
 		is("MariaDB/Repeatable Read/innodb_snapshot_isolation=ON"),
 	},
 	{"MySQL, SERIALIZABLE", is("MariaDB/Serializable")},
@@ -60,7 +60,7 @@ var paths = []struct {
 	try   func(b *bench) string
 }{
 	{"`Run`, `Enter`, `RunCurrent`, `Hold`", (*bench).guarded},
-	{"`Run`, stopped inside for longer than the idle limit", (*bench).stoppedInside},
+	{"`Run`, paused for longer than the idle timeout", (*bench).stoppedInside},
 	{"`UpdateRow`", func(b *bench) string { return b.outcome(b.set(1, 99, 33, false)) }},
 	{"`UpdateRow` in a transaction that has read", func(b *bench) string {
 		return b.afterReading(34, func(tx *sql.Tx) error {
@@ -72,7 +72,7 @@ var paths = []struct {
 			return b.marks.Advance(b.Context(), tx, fence(b, "accounts", 33))
 		})
 	}},
-	{"the same by the *newest* holder", func(b *bench) string {
+	{"`Advance` in a transaction that has read, by the *newest* holder", func(b *bench) string {
 		return b.afterReading(34, func(tx *sql.Tx) error {
 			return b.marks.Advance(b.Context(), tx, fence(b, "accounts", 35))
 		})
@@ -309,7 +309,7 @@ func TestRefusalTableMatchesDocs(t *testing.T) {
 		)
 	}
 	var table strings.Builder
-	table.WriteString("| a late holder |")
+	table.WriteString("| What the late holder does |")
 	for _, column := range columns {
 		table.WriteString(" " + column.title + " |")
 	}
