@@ -22,6 +22,7 @@ func codeLoads(c *canonical.Coder, k *chunkKey, loads *[]loadRecord) {
 	canonical.List(c, loads, func(c *canonical.Coder, r *loadRecord) {
 		c.Uint(&r.Mean)
 		c.Uint(&r.Deviation)
+		c.Uint(&r.LongMean)
 		c.Byte(&r.Samples, 255)
 		c.Int((*int64)(&r.at))
 	})

@@ -19,8 +19,9 @@ type BalanceOptions struct {
 
 // Balance returns a table in which overloaded members have given few partitions to members with
 // room. loads is indexed by partition. A member is overloaded if it exceeds its share of the total
-// load by more than the tolerance, and by more than twice the deviation of its samples, so neither
-// random fluctuation nor a short burst moves anything.
+// load by more than the tolerance, both recently and in the long-term average, and by more than
+// twice the deviation of its samples. So neither random fluctuation nor a short burst moves
+// anything.
 //
 // It returns t itself if nothing should move, if there is not one load for each partition, or if a
 // partition has fewer than three samples. Follow a balanced table with [Table.NextScaled].
@@ -30,11 +31,14 @@ func (t *Table) Balance(loads []Load, options BalanceOptions) *Table {
 		return t
 	}
 	b := newBalancer(t, loads, options)
-	b.relieveAbove(2)
+	b.relieveAll(func(m *bearer) bool {
+		return m.load-m.share > max(2*m.slack, m.noise) && m.longExcess > 2*m.slack+m.noise/8
+	})
 	if slices.Equal(b.owners, t.owners) {
 		return t
 	}
-	b.relieveAbove(1) // or members just within the tolerance would follow one by one
+	// Otherwise members just within the tolerance would follow one by one.
+	b.relieveAll(func(m *bearer) bool { return m.load-m.share > max(m.slack, m.noise/2) })
 	next := *t
 	next.owners, next.last, next.known = b.owners, slices.Clone(t.last), slices.Clone(t.known)
 	next.held = make([]uint32, len(t.held))
@@ -52,6 +56,9 @@ type bearer struct {
 	share int64 // of the total load
 	slack int64 // half of the tolerance
 	noise int64 // twice the standard deviation of a sample of load
+	// longExcess is by how much its long-term average exceeded, before any move, what is unavoidable:
+	// its share, or more if its largest partition would exceed the share of every member.
+	longExcess int64
 	// bulk is the load of the partitions that are pinned or larger than slack. Any other partition
 	// fits on a member that is not above its share.
 	bulk    int64
@@ -110,6 +117,7 @@ func newBalancer(t *Table, loads []Load, options BalanceOptions) *balancer {
 	for _, m := range b.members {
 		m.noise = 2 * int64(math.Sqrt(variances[m.slot]))
 	}
+	b.measureLongExcess(shares)
 	return b
 }
 
@@ -117,11 +125,24 @@ func (b *balancer) loadOf(partition uint16) int64 {
 	return int64(min(b.loads[partition].Mean, MaxLoad*loadScale))
 }
 
-// relieveAbove relieves the members that exceed their share by more than the given multiple of
-// their slack, the most overloaded first.
-func (b *balancer) relieveAbove(slacks int64) {
+func (b *balancer) measureLongExcess(shares []float64) {
+	var total int64
+	sums, largest := make([]int64, len(shares)), make([]int64, len(shares))
+	for p, owner := range b.owners {
+		load := int64(min(b.loads[p].LongMean, MaxLoad*loadScale))
+		total, sums[owner], largest[owner] = total+load, sums[owner]+load, max(largest[owner], load)
+	}
+	largestShare := slices.Max(shares)
+	for _, m := range b.members {
+		scale := max(float64(total), float64(largest[m.slot])/largestShare)
+		m.longExcess = sums[m.slot] - int64(float64(scale*shares[m.slot]))
+	}
+}
+
+// relieveAll relieves the members that are overloaded, the most overloaded first.
+func (b *balancer) relieveAll(overloaded func(*bearer) bool) {
 	b.queue = slices.DeleteFunc(slices.Clone(b.members), func(m *bearer) bool {
-		return m.load-m.share <= max(slacks*m.slack, m.noise)
+		return !overloaded(m)
 	})
 	slices.SortStableFunc(b.queue, compareRoom)
 	for i := 0; i < len(b.queue); i++ { // displace appends to the queue
@@ -137,7 +158,8 @@ func (b *balancer) relieve(from *bearer) {
 	slices.SortFunc(from.movable, func(p, q uint16) int {
 		return cmp.Or(cmp.Compare(b.loadOf(p), b.loadOf(q)), cmp.Compare(p, q))
 	})
-	goal, stuck, initial := from.share+from.slack, false, from.load
+	// The load may be underestimated, so the goal is lower by the error of the average.
+	goal, stuck, initial := from.share+max(0, from.slack-from.noise/3), false, from.load
 	for from.load > goal && from.held > 1 && b.movesLeft > 0 {
 		to := slices.MaxFunc(b.members, compareRoom)
 		i, fits := b.choose(from, from.load-goal, to.room())

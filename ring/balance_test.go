@@ -262,7 +262,7 @@ func TestBalanceGoldenVector(t *testing.T) {
 		encoded, _ := table.AppendBinary(nil)
 		fmt.Fprintf(&all, "%v %v", encoded, loads)
 	}
-	if got := xxhash.Sum64(all.Bytes()); got != 0x8357ca1089f15d61 {
+	if got := xxhash.Sum64(all.Bytes()); got != 0x1818382ee6f5315e {
 		t.Errorf("the digest is %#x", got)
 	}
 }
@@ -286,5 +286,45 @@ func BenchmarkBalanceLargestTable(b *testing.B) {
 				table.Balance(loads, BalanceOptions{Tolerance: tolerance})
 			}
 		})
+	}
+}
+
+// With few requests per report, and reports that cut bursts at random points, estimates are noisy.
+// Once the pool is level, they may move something only in the rare run that leaves a worker right
+// at the tolerance.
+func TestBalanceRestsUnderNoisyReports(t *testing.T) {
+	const partitions, requests = 4096, 1000 // per worker and report
+	for _, workers := range []int{8, 50} {
+		for _, s := range []float64{1.01, 1.2} {
+			rates, restless, worst := zipfRates(partitions, s), 0, 0.0
+			for seed := range uint64(10) {
+				random := rand.New(rand.NewPCG(seed, 2))
+				table, loads := tableOfWorkers(t, workers, partitions), make([]Load, partitions)
+				early, later := make([]float64, workers), 0
+				for round := range 90 {
+					length := make([]float64, workers) // of each worker's interval
+					for w := range length {
+						delay := min(0.03*random.ExpFloat64(), 0.5)
+						length[w], early[w] = 1+delay-early[w], delay
+					}
+					for p := range loads {
+						mean := rates[p] * float64(requests*workers) * length[table.OwnerOf(p)]
+						loads[p] = loads[p].Add(6 * poisson(random, mean))
+					}
+					next := table.Balance(loads, BalanceOptions{Tolerance: 10})
+					if round >= 30 {
+						later += countMoves(table, next)
+					}
+					table = next
+				}
+				restless += min(later, 1)
+				worst = max(worst, busiest(table, rates)/max(1, slices.Max(rates)*float64(workers)))
+			}
+			t.Logf("%d workers, s=%v: %d of 10 runs moved later; the busiest has %.3f",
+				workers, s, restless, worst)
+			if restless > 1 || worst > 1.1 {
+				t.Error("partitions moved under steady load, or the load is not level")
+			}
+		}
 	}
 }

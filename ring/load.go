@@ -10,6 +10,8 @@ const (
 	loadScale = 16
 	// loadMemory is the reciprocal of a new sample's weight in the averages.
 	loadMemory = 4
+	// longMemory is the same for Load.LongMean.
+	longMemory = 16
 	// minSamples is the number of samples from which the deviation means something.
 	minSamples = 3
 )
@@ -19,23 +21,26 @@ const (
 type Load struct {
 	Mean      uint64 // moving average, in sixteenths of the samples' unit
 	Deviation uint64 // moving standard deviation of a sample, in the same unit
-	Samples   uint8  // stops counting at 4
+	LongMean  uint64 // moving average over more samples
+	Samples   uint8  // stops counting at 16
 }
 
 // Add returns the estimate after another sample. A sample above [MaxLoad] counts as MaxLoad.
 func (l Load) Add(sample uint64) Load {
 	sample = min(sample, MaxLoad) * loadScale
 	if l.Samples == 0 {
-		return Load{Mean: sample, Samples: 1}
+		return Load{Mean: sample, LongMean: sample, Samples: 1}
 	}
-	n := min(uint64(l.Samples)+1, loadMemory)
+	long := min(uint64(l.Samples)+1, longMemory)
+	n := min(long, loadMemory)
 	deviations := min(uint64(l.Samples), loadMemory) // the first sample has none
 	variance := float64(square(l.Deviation)*float64(deviations-1)) +
 		square(max(sample, l.Mean)-min(sample, l.Mean))
 	return Load{
 		Mean:      (l.Mean*(n-1) + sample) / n,
 		Deviation: uint64(math.Sqrt(variance / float64(deviations))),
-		Samples:   uint8(n),
+		LongMean:  (l.LongMean*(long-1) + sample + long/2) / long,
+		Samples:   uint8(long),
 	}
 }
 
