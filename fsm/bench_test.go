@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/coordd/coordd/fsm/command"
 )
 
@@ -13,28 +15,33 @@ const perEntry = 256
 // workload makes the command for a place of an entry. The entry before had the index last.
 type workload func(round, i int, last uint64) command.Op
 
-// benchLog gives entries of 256 commands to a machine with 10,000 other keys, as a node does: with
-// numbered requests.
+// benchLog gives entries of 256 commands to a machine, as a node does: with numbered requests.
 type benchLog struct {
 	m             *Machine
 	index, number uint64
 	round         int
 }
 
-func newBenchLog() *benchLog {
+// benchSessions is the number of client sessions. The first has log index 3.
+const benchSessions = 16
+
+// newBenchLog returns a log whose machine has the given number of other keys.
+func newBenchLog(tb testing.TB, keys int) *benchLog {
 	l := &benchLog{m: New()}
 	ops := []command.Op{
 		command.SessionOpen{TTLMilliseconds: 86_400_000, Node: true},
 		command.RaiseVersion{Version: NewestVersion},
-		command.SessionOpen{TTLMilliseconds: 86_400_000},
 	}
-	for i := range 10_000 {
-		ops = append(ops, setNX(fmt.Sprint("other", i), "x", 80_000_000))
+	for range benchSessions {
+		ops = append(ops, command.SessionOpen{TTLMilliseconds: 86_400_000})
 	}
 	for _, op := range ops {
 		data := l.seal([]command.Command{{Op: op}})
 		l.m.Apply(l.index, 1, data)
 	}
+	l.take(tb, 0, keys, func(i int) command.Op {
+		return setNX(fmt.Sprint("other", i), "x", 80_000_000)
+	})
 	return l
 }
 
@@ -44,8 +51,8 @@ func (l *benchLog) seal(commands []command.Command) []byte {
 	return command.AppendEntry(nil, command.Entry{Term: 1, Now: now, Commands: commands})
 }
 
-// next applies an entry, and tells how long it kept the machine.
-func (l *benchLog) next(b *testing.B, load workload) (Draft, time.Duration) {
+// entry encodes the next entry of a workload.
+func (l *benchLog) entry(load workload) []byte {
 	commands := make([]command.Command, perEntry)
 	for i := range commands {
 		l.number++
@@ -57,14 +64,25 @@ func (l *benchLog) next(b *testing.B, load workload) (Draft, time.Duration) {
 		}
 	}
 	l.round++
-	data, start := l.seal(commands), time.Now()
+	return l.seal(commands)
+}
+
+// next applies an entry, and tells how long it kept the machine.
+func (l *benchLog) next(b *testing.B, load workload) (Draft, time.Duration) {
+	data, start := l.entry(load), time.Now()
 	draft := l.m.ApplyDraft(l.index, 1, data)
 	l.m.ReuseEvents()
 	took := time.Since(start)
-	if last := draft.Replies[perEntry-1]; last.IsError() || last.Type == command.ReplyAgain {
-		b.Fatal(shown(last))
-	}
+	checkReplies(b, draft)
 	return draft, took
+}
+
+func checkReplies(tb testing.TB, draft Draft) {
+	for _, reply := range draft.Replies {
+		if reply.IsError() || reply.Type == command.ReplyAgain {
+			tb.Fatal(shown(reply))
+		}
+	}
 }
 
 const benchValue = "0123456789abcdef"
@@ -94,17 +112,32 @@ func acquireAndRelease(round, i int, last uint64) command.Op {
 	return command.HoldRelease{Name: benchName(i), Hold: hold}
 }
 
+// benchOwner looks like the random owner ID of the Go client.
+func benchOwner(i int) string {
+	return fmt.Sprintf("%016x%010d", xxhash.Sum64String(benchName(i)), i)
+}
+
 // asGoClient does the same in a session, under numbers of its own.
-func asGoClient(round, i int, last uint64) command.Op {
+func asGoClient(round, i int, last uint64) command.Op { return clientOp(round, i, i, last) }
+
+func asGoClientWithNewNames(round, i int, last uint64) command.Op {
+	return clientOp(round, i, round/2*perEntry+i, last)
+}
+
+func clientOp(round, i, lock int, last uint64) command.Op {
 	by := command.Credentials{Session: command.SessionID{Index: 3}}
-	number, owner := uint64(round*perEntry+i+1), fmt.Sprintf("%026d", i)
+	number, owner := uint64(round*perEntry+i+1), benchOwner(lock)
 	request := command.Numbered{By: by, Number: number, LowWater: max(number, 512) - 512}
-	request.Op = command.HoldAcquire{Names: []string{benchName(i)}, By: by, Owner: owner}
+	request.Op = command.HoldAcquire{Names: []string{benchName(lock)}, By: by, Owner: owner}
 	if round%2 == 1 {
 		hold := command.HoldRef{Waiter: command.WaiterID{Index: last, Offset: uint32(i)}}
-		request.Op = command.HoldRelease{Name: benchName(i), Hold: hold, By: by, Owner: owner}
+		request.Op = command.HoldRelease{Name: benchName(lock), Hold: hold, By: by, Owner: owner}
 	}
 	return request
+}
+
+func redisWithNewNames(round, i int, last uint64) command.Op {
+	return takeAndGiveBack(deleteIfEqual)(round, round/2*perEntry+i, last)
 }
 
 // BenchmarkLockCost tells how long a command keeps the machine, and how many times that of SET NX
@@ -126,9 +159,13 @@ func BenchmarkLockCost(b *testing.B) {
 }
 
 func compareCost(b *testing.B, load workload, finish bool) {
+	logs := [2]*benchLog{newBenchLog(b, 10_000), newBenchLog(b, 10_000)}
+	compareLogs(b, logs, [2]workload{load, takeAndGiveBack(deleteIfEqual)}, finish)
+}
+
+// compareLogs reports the time per command of the first log, and its ratio to that of the second.
+func compareLogs(b *testing.B, logs [2]*benchLog, loads [2]workload, finish bool) {
 	const turn = 100 // entries: enough for each side to collect its own garbage
-	loads := [2]workload{load, takeAndGiveBack(deleteIfEqual)}
-	logs := [2]*benchLog{newBenchLog(), newBenchLog()}
 	var sums [2]time.Duration
 	for b.Loop() {
 		for i := range 2 * turn {

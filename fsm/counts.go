@@ -19,16 +19,16 @@ func newCounts() counts {
 	return counts{sessionTTLs: ordered.NewMap[int64, int](cmp.Compare[int64])}
 }
 
-func (n *counts) name(key nameKey, before, after *row[nameRecord]) {
+func (n *counts) name(key nameKey, before, after *nameRecord) {
 	if before != nil {
 		n.names[key.database]--
-		n.locks -= native(before.value)
-		n.expiry[key.database].add(before.value, -1)
+		n.locks -= native(*before)
+		n.expiry[key.database].add(*before, -1)
 	}
 	if after != nil {
 		n.names[key.database]++
-		n.locks += native(after.value)
-		n.expiry[key.database].add(after.value, 1)
+		n.locks += native(*after)
+		n.expiry[key.database].add(*after, 1)
 	}
 }
 

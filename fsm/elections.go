@@ -21,7 +21,7 @@ func (e *effects) transfer(op command.ElectionTransfer) command.Reply {
 	lock := s.lock(key)
 	lock.successor = chosen
 	s.putLock(key, lock)
-	e.endHold(id, *a, ending{reason: ReasonTransferred, at: s.now, wished: true})
+	e.endHold(id, a, ending{reason: ReasonTransferred, at: s.now, wished: true})
 	e.settle()
 	granted, _ := s.acquires.get(chosen)
 	return command.Map(

@@ -97,6 +97,7 @@ func (t EventType) OfOwners() bool {
 }
 
 // Event is something that an entry did, as a value. The node wakes waiters by it, and the log inspector prints it.
+// Its strings and Metadata may refer to a larger block of memory. Copy them to keep many for long.
 type Event struct {
 	Type     EventType
 	Name     command.Name

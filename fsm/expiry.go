@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"strings"
+
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
@@ -12,7 +14,7 @@ func (e *effects) expire() command.Reply {
 	allowance := command.ExpireSlice
 	e.dropped = e.m.entry.swept
 	for allowance > 0 && !e.hasEndedEnough() {
-		due, _, ok := s.deadlines.first()
+		due, ok := s.deadlines.firstKey()
 		if !ok || due.at > s.now {
 			break
 		}
@@ -32,7 +34,7 @@ func (e *effects) expire() command.Reply {
 			e.endOverdue(due.id, a)
 			allowance -= s.endCost(a) - 1
 		case deadlinePool:
-			e.touchPool(due.name.key)
+			e.touchPool(strings.Clone(due.name.key)) // the pool's rows keep it
 		}
 	}
 	for allowance > 0 && !e.hasEndedEnough() {

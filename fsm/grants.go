@@ -5,7 +5,7 @@ import "github.com/coordd/coordd/fsm/command"
 // grant holds the data of the reply to a new holder. Times are replicated time.
 type grant struct {
 	id            command.WaiterID
-	acquire       *acquireRecord // read-only
+	acquire       acquireRecord
 	now, deadline command.Instant
 }
 
@@ -15,8 +15,8 @@ var grantFields = texts([]string{
 	"until_ms", "waited_ms", "permits", "limit",
 }).Elements
 
-func (g grant) reply() command.Reply {
-	a := g.acquire
+func (g *grant) reply() command.Reply {
+	a := &g.acquire
 	names := texts(a.names)
 	return fields(grantFields,
 		command.Integer(int64(a.token)),
@@ -38,7 +38,7 @@ func (g grant) reply() command.Reply {
 // grantOf returns the grant reply for a holder.
 func (s *state) grantOf(id command.WaiterID, a acquireRecord) command.Reply {
 	_, deadline, _ := s.endOf(a)
-	return grant{id, &a, s.now, deadline}.reply()
+	return (&grant{id, a, s.now, deadline}).reply()
 }
 
 // answerGrant returns the reply to the running acquire, which has just been granted. If the grant
@@ -46,8 +46,8 @@ func (s *state) grantOf(id command.WaiterID, a acquireRecord) command.Reply {
 // replaces.
 func (e *effects) answerGrant(name string) command.Reply {
 	s := e.m.state
-	a := &s.acquires.find(e.position).value
-	_, deadline, ended := s.endOf(*a)
+	a, _ := s.acquires.get(e.position)
+	_, deadline, ended := s.endOf(a)
 	if ended || e.inTransaction {
 		return s.acquired(name, e.position)
 	}
@@ -65,7 +65,8 @@ type Draft struct {
 // Finish completes the replies. It does not access the machine, so a single goroutine may call it
 // at any later time.
 func (d Draft) Finish() Applied {
-	for _, g := range d.grants {
+	for i := range d.grants {
+		g := &d.grants[i]
 		if reply := &d.Replies[g.id.Offset]; reply.Type == command.ReplyMap { // not undone
 			*reply = g.reply()
 		}

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"slices"
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -17,17 +16,14 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 		session, _ := s.sessions.get(a.session)
 		client = session.clientName
 	}
-	past := s.history.pack(&pastRecord{
+	past := pastRecord{
 		id: id, token: a.token, mode: a.modeName(), permits: a.permits, session: a.session,
 		owner: a.owner, client: client, metadata: a.metadata, asked: a.asked, since: a.since,
 		ended: end.at, reason: end.reason, actor: end.actor, why: end.why,
-	})
+	}
 	for _, key := range keys {
 		age := s.nextRevision()
-		dropped := s.history.add(&historyRow{key: historyKey{key, age}, packedPast: past})
-		if dropped != nil {
-			s.historyAges.remove(dropped.key.age) // of before machine version 4
-		}
+		s.historyAges.remove(s.history.add(historyKey{key, age}, &past))
 		if !s.atLeast(versions.CompactLocks) {
 			s.historyAges.put(age, key)
 		}
@@ -36,12 +32,13 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 
 // pastHold finds a past hold of a name, the newest that a reference fits.
 func (s *state) pastHold(key nameKey, hold command.HoldRef) (past pastRecord, found bool) {
-	for _, r := range slices.Backward(s.history.of(key)) {
+	s.history.each(key, func(r pastRecord) bool {
 		if r.id == hold.Waiter || hold.Waiter.IsZero() && r.token == hold.Token {
-			return r.unpack(), true
+			past, found = r, true
 		}
-	}
-	return past, false
+		return !found
+	})
+	return past, found
 }
 
 // lockHistory answers the last holders of a name, newest first.
@@ -49,11 +46,11 @@ func (v *view) lockHistory(op command.LockHistory) command.Reply {
 	if problem := v.s.checkName(op.Name); problem != nil {
 		return *problem
 	}
-	list := v.s.history.of(keyOf(command.Name{Key: op.Name}))
 	var rows []command.Reply
-	for i := len(list) - 1; i >= 0 && int64(len(rows)) < max(1, op.Count); i-- {
-		rows = append(rows, list[i].unpack().reply())
-	}
+	v.s.history.each(keyOf(command.Name{Key: op.Name}), func(r pastRecord) bool {
+		rows = append(rows, r.reply())
+		return int64(len(rows)) < op.Count
+	})
 	return command.Array(rows...)
 }
 

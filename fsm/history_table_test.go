@@ -3,36 +3,37 @@ package fsm
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// checkHistory checks that the list by age and the index by name agree.
+// checkHistory checks that the rows and the index by name agree.
 func (c *consistency) checkHistory(s *state) {
-	t, byName, rows, aged := s.history, map[nameKey][]*historyRow{}, 0, 0
-	for r := t.root.newer; r != &t.root; r = r.newer {
-		c.expect(r.older.newer == r && r.older.key.age < r.key.age, "%v is out of order", r.key)
-		byName[r.key.name] = append(byName[r.key.name], r)
-		rows++
-		if name, found := s.historyAges.get(r.key.age); found && name == r.key.name {
+	t, byName, aged := s.history, map[nameKey]ageList{}, 0
+	t.rows.all(func(key historyKey, _ pastRecord) bool {
+		ages := byName[key.name]
+		ages.push(key.age)
+		byName[key.name] = ages
+		if name, found := s.historyAges.get(key.age); found && name == key.name {
 			aged++
 		}
-	}
-	c.expect(rows == t.rows && aged == s.historyAges.len() &&
-		(s.atLeast(versions.CompactLocks) || aged == rows),
-		"%d past holders, counted as %d; %d have one of %d ages", rows, t.rows, aged, s.historyAges.len())
-	c.expect(len(byName) == t.byName.Len(), "%d names are listed, not %d", t.byName.Len(), len(byName))
-	for name, list := range byName {
-		c.expect(slices.Equal(list, t.of(name)), "%q has other past holders by name", name.key)
+		return true
+	})
+	c.expect(aged == s.historyAges.len() &&
+		(s.atLeast(versions.CompactLocks) || aged == t.rows.len()),
+		"%d of %d past holders have one of %d ages", aged, t.rows.len(), s.historyAges.len())
+	c.expect(len(byName) == t.byName.len(), "%d names are listed, not %d", t.byName.len(), len(byName))
+	for name, want := range byName {
+		got, _ := t.byName.get(name)
+		c.expect(got.count == want.count && bytes.Equal(got.varints, want.varints),
+			"%q has other past holders by name", name.key)
 	}
 }
 
-func addPast(s *state, name string) (dropped *historyRow) {
-	key := historyKey{keyOf(command.Name{Key: name}), s.nextRevision()}
-	return s.history.add(&historyRow{key: key, packedPast: s.history.pack(&pastRecord{})})
+func addPast(s *state, name string) (evicted uint64) {
+	return s.history.add(historyKey{keyOf(command.Name{Key: name}), s.nextRevision()}, &pastRecord{})
 }
 
 // Eviction order must survive a rollback, and a restore from a snapshot that was written while the
@@ -54,8 +55,8 @@ func TestFullHistoryEvictsOldestRow(t *testing.T) {
 	}
 	addMore := func(s *state) {
 		for i := range uint64(50_000) {
-			if dropped := addPast(s, fmt.Sprint(i)); dropped.key.age != i+1 {
-				t.Fatalf("evicted the row of age %d, want %d", dropped.key.age, i+1)
+			if age := addPast(s, fmt.Sprint(i)); age != i+1 {
+				t.Fatalf("evicted the row of age %d, want %d", age, i+1)
 			}
 		}
 	}

@@ -14,21 +14,17 @@ import (
 
 // lock is the count of what stands on a name.
 func (s *state) lock(key nameKey) lockRecord {
-	if counted := s.locks.find(key); counted != nil {
-		return counted.value
+	if counted, found := s.locks.get(key); found {
+		return counted
 	}
-	return s.nameAt(key).lone()
+	record := s.nameAt(key)
+	return record.lone()
 }
 
-// noName is the record of a name that has no row.
-var noName nameRecord
-
-// nameAt is the record of a name where it lies, which saves a copy. It must not be changed.
-func (s *state) nameAt(key nameKey) *nameRecord {
-	if r := s.names.find(key); r != nil {
-		return &r.value
-	}
-	return &noName
+// nameAt is the record of a name, which is zero if the name has no row.
+func (s *state) nameAt(key nameKey) nameRecord {
+	record, _ := s.names.get(key)
+	return record
 }
 
 // lone is the count of a name whose row says all that there is.
@@ -171,7 +167,7 @@ func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 	if a.session.IsZero() {
 		a.deadline = ownDeadline(s.now.Add(a.ttl), a.until)
 	}
-	s.acquires.putLast(id, a)
+	s.acquires.put(id, a)
 	if a.deadline != 0 {
 		s.deadlines.put(holdDeadline(id, keys[0], a.deadline), none{})
 	}
@@ -185,7 +181,9 @@ func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 
 // tellHold has an event of the beginning or the end of a hold, for each of its names.
 func (e *effects) tellHold(what EventType, id command.WaiterID, a *acquireRecord, end *ending) {
-	holder, mode := a.holder(id), a.modeName()
+	var buffer [96]byte
+	holder := e.m.texts.String(appendHolder(buffer[:0], id, a.session, a.owner))
+	mode := a.modeName()
 	for _, name := range a.names {
 		v := e.newEvent(what, command.Name{Key: name})
 		v.Token, v.Holder, v.Waiter, v.Session = a.token, holder, id, a.session
@@ -210,9 +208,9 @@ func (e *effects) standOn(key nameKey, id command.WaiterID, a *acquireRecord) {
 	record := s.nameAt(key)
 	switch {
 	case lock.live == 0:
-		e.granted(key, *record)
+		e.granted(key, record)
 	case a.mode == command.Semaphore:
-		e.joined(key, *record)
+		e.joined(key, record)
 	}
 	lock.stand(a, 1)
 	lock.live++
@@ -222,7 +220,7 @@ func (e *effects) standOn(key nameKey, id command.WaiterID, a *acquireRecord) {
 	}
 	s.putLock(key, lock)
 	if lock.isLone() && s.atLeast(versions.CompactLocks) {
-		e.show(key, record, holderRecord(id, a))
+		e.show(key, record, s.holderRecord(id, a))
 		return
 	}
 	s.holders.put(waiterKey{key, id}, none{})
@@ -236,7 +234,9 @@ func (e *effects) own(id command.WaiterID, a *acquireRecord) {
 	}
 	s := e.m.state
 	for _, key := range e.keysOf(a) {
-		s.belongings.put(belongingKey{session: a.session, name: key, id: id}, none{})
+		if !s.listedByOwner(a) {
+			s.belongings.put(belongingKey{session: a.session, name: key, id: id}, none{})
+		}
 		if a.named() {
 			s.owners.put(ownerKey{a.session, a.owner, key, id}, none{})
 		}
@@ -308,12 +308,12 @@ func (e *effects) restate(key nameKey, lock lockRecord) {
 	switch {
 	case lock.live > 0:
 		id, first := s.firstLive(key)
-		record = holderRecord(id, &first)
+		record = s.holderRecord(id, &first)
 		record.token = lock.token
 	case lock.occupied():
 		record.deadline = s.reservedUntil(key)
 	case old.queued == 0:
-		e.changes.of(key, *old)
+		e.changes.of(key, old)
 		e.vanish(key)
 		return
 	}
@@ -321,16 +321,18 @@ func (e *effects) restate(key nameKey, lock lockRecord) {
 }
 
 // holderRecord is the row of a name that an acquire holds.
-func holderRecord(id command.WaiterID, a *acquireRecord) nameRecord {
-	return nameRecord{
-		holding: holdingHolds, token: a.token, session: a.session, owner: a.owner, waiter: id,
+func (s *state) holderRecord(id command.WaiterID, a *acquireRecord) nameRecord {
+	record := nameRecord{holding: holdingHolds, token: a.token, session: a.session, waiter: id}
+	if !s.atLeast(versions.Capacity) {
+		record.owner = a.owner
 	}
+	return record
 }
 
 // show changes what a name's row says of its holder.
-func (e *effects) show(key nameKey, old *nameRecord, record nameRecord) {
+func (e *effects) show(key nameKey, old, record nameRecord) {
 	s := e.m.state
-	e.changes.of(key, *old)
+	e.changes.of(key, old)
 	record.queued = old.queued
 	record.revision = s.nextRevision()
 	if record.holding == holdingNone {

@@ -23,7 +23,7 @@ func (v *view) lockList(op command.LockList) command.Reply {
 	}
 	cursor, looked := "", 0
 	var rows []command.Reply
-	v.eachName(from, func(key nameKey, stored *nameRecord) bool {
+	v.eachName(from, func(key nameKey, stored nameRecord) bool {
 		if op.Cursor != "" && key == from {
 			return true
 		}
@@ -36,7 +36,7 @@ func (v *view) lockList(op command.LockList) command.Reply {
 		if op.Match != "" && !v.matches(op.Match, key.key) {
 			return true
 		}
-		record := v.judge(key, *stored)
+		record := v.judge(key, stored)
 		if record.locked() || record.isRedis() && (op.Redis || record.queued > 0) {
 			rows = append(rows, v.shortName(key, record))
 		}
@@ -134,10 +134,8 @@ func (v *view) sessionInfo(op command.SessionInfo) command.Reply {
 		return command.Errorf(command.CodeNoSession, "session %s is unknown or has ended", op.Session)
 	}
 	var holds, waits []command.Reply
-	v.s.belongings.from(belongingKey{session: op.Session, waiting: true}, func(b belongingKey, _ none) bool {
+	v.s.eachBelonging(op.Session, func(b belongingKey) bool {
 		switch {
-		case b.session != op.Session:
-			return false
 		case b.waiting && len(waits) < command.MaxListCount:
 			waits = append(waits, v.sessionWait(b))
 		case !b.waiting && len(holds) < command.MaxListCount:

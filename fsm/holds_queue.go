@@ -85,7 +85,7 @@ func (s *state) waitEnds(id command.WaiterID, a acquireRecord) command.Instant {
 
 // acquireOf finds what an owner has or wants of a name; a ghost is neither.
 func (s *state) acquireOf(key nameKey, session command.SessionID, owner string) (id command.WaiterID, a acquireRecord, found bool) {
-	if session.IsZero() || owner == "" {
+	if session.IsZero() || owner == "" || !s.names.has(key) {
 		return command.WaiterID{}, acquireRecord{}, false
 	}
 	s.owners.from(ownerKey{session: session, owner: owner, name: key}, func(k ownerKey, _ none) bool {

@@ -18,8 +18,6 @@ const (
 )
 
 // acquireRecord is one acquire, from its place in the queue to the end of what its hold leaves behind. Its id is the place of its command in the log.
-//
-// A million locks have a million of these: the small fields stand together, so that none is padded.
 type acquireRecord struct {
 	stage     holdStage
 	mode      command.Mode
@@ -49,7 +47,7 @@ type acquireRecord struct {
 
 func codeAcquireRecord(c *canonical.Coder, r *acquireRecord) {
 	c.Byte((*byte)(&r.stage), byte(stageGhost))
-	canonical.List(c, &r.names, func(c *canonical.Coder, name *string) { c.Text(name) })
+	c.Texts(&r.names)
 	c.Byte((*byte)(&r.mode), byte(command.Semaphore))
 	c.Uint32(&r.permits)
 	c.Uint32(&r.limit)
@@ -269,46 +267,31 @@ func codeEndRecord(c *canonical.Coder, r *endRecord) {
 
 // holdTables are the tables of native holds. They came after the first twelve, and a snapshot leaves out those that are empty.
 type holdTables struct {
-	locks       *table[nameKey, lockRecord]
-	acquires    *table[command.WaiterID, acquireRecord]
-	holders     *table[waiterKey, none] // holds and ghosts of a name, by age
-	owners      *table[ownerKey, none]
-	losses      *table[lossKey, lossRecord]
+	locks       *flatTable[nameKey, lockRecord]
+	acquires    *flatTable[command.WaiterID, acquireRecord]
+	holders     *flatTable[waiterKey, none] // holds and ghosts of a name, by age
+	owners      *flatTable[ownerKey, none]
+	losses      *flatTable[lossKey, lossRecord]
 	history     *historyTable
-	historyAges *table[uint64, nameKey]
+	historyAges *flatTable[uint64, nameKey] // written before machine version 4
 	ends        *table[command.SessionID, endRecord]
-	forcing     *table[nameKey, forcingRecord] // force-unlocks that take several entries
+	forcing     *flatTable[nameKey, forcingRecord] // force-unlocks that take several entries
 }
 
 func newHoldTables(j *journal) holdTables {
 	return holdTables{
-		locks: newTable(j, 13, compareNames, func(c *canonical.Coder, k *nameKey, v *lockRecord) {
-			codeNameKey(c, k)
-			codeLockRecord(c, v)
-		}),
-		acquires: newTable(j, 14, command.Position.Compare, func(c *canonical.Coder, k *command.WaiterID, v *acquireRecord) {
-			codePosition(c, k)
-			codeAcquireRecord(c, v)
-		}),
-		holders: newTable(j, 15, compareWaiters, func(c *canonical.Coder, k *waiterKey, _ *none) { codeWaiterKey(c, k) }),
-		owners:  newTable(j, 16, compareOwners, func(c *canonical.Coder, k *ownerKey, _ *none) { codeOwnerKey(c, k) }),
-		losses: newTable(j, 17, compareLosses, func(c *canonical.Coder, k *lossKey, v *lossRecord) {
-			codeLossKey(c, k)
-			codeLossRecord(c, v)
-		}),
-		history: newHistoryTable(j),
-		historyAges: newTable(j, 19, cmp.Compare[uint64], func(c *canonical.Coder, k *uint64, v *nameKey) {
-			c.Uint(k)
-			codeNameKey(c, v)
-		}),
+		locks:       newFlatTable(j, 13, nameKeys, codeLockRecord),
+		acquires:    newFlatTable(j, 14, positionKeys, codeAcquireRecord),
+		holders:     newFlatTable(j, 15, waiterKeys, codeNone),
+		owners:      newFlatTable(j, 16, ownerKeys, codeNone),
+		losses:      newFlatTable(j, 17, lossKeys, codeLossRecord),
+		history:     newHistoryTable(j),
+		historyAges: newFlatTable(j, 19, numberKeys, codeNameKey),
 		ends: newTable(j, 20, command.Position.Compare, func(c *canonical.Coder, k *command.SessionID, v *endRecord) {
 			codePosition(c, k)
 			codeEndRecord(c, v)
 		}),
-		forcing: newTable(j, 23, compareNames, func(c *canonical.Coder, k *nameKey, v *forcingRecord) {
-			codeNameKey(c, k)
-			codeForcingRecord(c, v)
-		}),
+		forcing: newFlatTable(j, 23, nameKeys, codeForcingRecord),
 	}
 }
 

@@ -7,17 +7,16 @@ import (
 )
 
 // find is the hold of a name that a reference means. A token alone is enough where it belongs to
-// one hold; otherwise the owner tells which. The record lies in its row, and must not be changed.
+// one hold; otherwise the owner tells which.
 func (s *state) find(
 	key nameKey, hold command.HoldRef, session command.SessionID, owner string,
-) (id command.WaiterID, a *acquireRecord, problem *command.Reply) {
+) (id command.WaiterID, a acquireRecord, problem *command.Reply) {
 	matches := 0
 	consider := func(holder command.WaiterID) bool {
-		found := s.acquires.find(holder)
-		if found == nil {
+		record, found := s.acquires.get(holder)
+		if !found {
 			return true
 		}
-		record := &found.value
 		byID := !hold.Waiter.IsZero()
 		switch {
 		case record.stage != stageHeld || byID && holder != hold.Waiter || !byID && record.token != hold.Token:
@@ -66,7 +65,7 @@ func (s *state) noSuchHold(key nameKey, hold command.HoldRef) command.Reply {
 // ofHolder finds a hold that an op of its holder speaks of, and makes sure that the asker is the holder. A session that has been killed may still end its holds.
 func (e *effects) ofHolder(
 	name string, hold command.HoldRef, by command.Credentials, owner string,
-) (key nameKey, id command.WaiterID, a *acquireRecord, problem *command.Reply) {
+) (key nameKey, id command.WaiterID, a acquireRecord, problem *command.Reply) {
 	if problem := e.m.state.checkName(name); problem != nil {
 		return key, id, a, problem
 	}
@@ -88,14 +87,13 @@ func (e *effects) renewHold(op command.HoldRenew) command.Reply {
 	if id, a, found := s.holdOf(key, op.Hold); found && !a.session.IsZero() {
 		return command.Errorf(command.CodeGeneric, "%s is held by %s, whose keepalive renews it", quote(op.Name), a.holder(id))
 	}
-	_, id, held, problem := e.ofHolder(op.Name, op.Hold, command.Credentials{}, "")
+	_, id, a, problem := e.ofHolder(op.Name, op.Hold, command.Credentials{}, "")
 	switch {
 	case problem != nil:
 		return *problem
 	case op.TTLMilliseconds != 0 && (op.TTLMilliseconds < command.MinLockTTL || op.TTLMilliseconds > command.MaxLockTTL):
 		return command.Errorf(command.CodeGeneric, "a lock's TTL lies between %d and %d ms; %d was asked for", command.MinLockTTL, command.MaxLockTTL, op.TTLMilliseconds)
 	}
-	a := *held
 	if op.TTLMilliseconds != 0 {
 		a.ttl = op.TTLMilliseconds
 	}
@@ -121,7 +119,7 @@ func (e *effects) releaseHold(op command.HoldRelease) command.Reply {
 	if problem != nil {
 		return *problem
 	}
-	return e.letGo(id, *a, op.All, ReasonReleased)
+	return e.letGo(id, a, op.All, ReasonReleased)
 }
 
 // letGo gives back a hold, or one of the times that a reentrant owner has it.
@@ -197,11 +195,10 @@ func (e *effects) describe(op command.HoldDescribe) command.Reply {
 	if len(op.Metadata) > command.MaxHoldMetadataBytes {
 		return command.Errorf(command.CodeLimit, "a holder's metadata have at most %d bytes; these are %d", command.MaxHoldMetadataBytes, len(op.Metadata))
 	}
-	key, id, held, problem := e.ofHolder(op.Name, op.Hold, op.By, op.Owner)
+	key, id, a, problem := e.ofHolder(op.Name, op.Hold, op.By, op.Owner)
 	if problem != nil {
 		return *problem
 	}
-	a := *held
 	a.metadata = bytes.Clone(op.Metadata)
 	e.m.state.acquires.put(id, a)
 	e.tell([]nameKey{key}, Event{Type: EventDescribed, Token: a.token, Waiter: id, Session: a.session}.of(a))

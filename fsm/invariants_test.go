@@ -36,15 +36,32 @@ func checkInvariants(m *Machine) error {
 	for key := range c.deadlines {
 		c.expect(s.deadlines.has(key), "no deadline %+v", key)
 	}
-	c.expect(len(c.belongings) == s.belongings.len(), "%d belongings, %d expected", s.belongings.len(), len(c.belongings))
-	for key := range c.belongings {
-		c.expect(s.belongings.has(key), "no belonging %+v", key)
-	}
+	c.checkBelongings(s)
 	c.hints(s)
 	c.collections(s)
 	c.pops(s)
 	c.expect(len(s.journal.steps) == 0 && !s.journal.recording, "the journal still records")
 	return c.problem
+}
+
+// checkBelongings checks that each wait and hold is found exactly once through its session.
+func (c *consistency) checkBelongings(s *state) {
+	s.belongings.all(func(key belongingKey, _ none) bool {
+		_, expected := c.belongings[key]
+		c.expect(expected, "unexpected belonging %+v", key)
+		return true
+	})
+	seen := map[belongingKey]bool{}
+	s.sessions.all(func(id command.SessionID, _ sessionRecord) bool {
+		s.eachBelonging(id, func(key belongingKey) bool {
+			_, expected := c.belongings[key]
+			c.expect(expected && !seen[key], "unexpected or repeated belonging %+v", key)
+			seen[key] = true
+			return true
+		})
+		return true
+	})
+	c.expect(len(seen) == len(c.belongings), "%d belongings, want %d", len(seen), len(c.belongings))
 }
 
 // hints must say what a walk over all places of the name finds.
@@ -89,7 +106,10 @@ func (c *consistency) name(s *state, key nameKey, r nameRecord, queued uint32) (
 	case holdingHolds:
 		locks = 1
 		id, first, found := s.firstHolder(key)
-		c.expect(found && r.waiter == id && r.session == first.session && r.owner == first.owner, "%q shows %s, and its first holder is %s", key.key, r.waiter, id)
+		c.expect(found && r.waiter == id && r.session == first.session,
+			"%q shows %s, and its first holder is %s", key.key, r.waiter, id)
+		c.expect(r.owner == first.owner || r.owner == "" && s.atLeast(versions.Capacity),
+			"%q shows the owner %q, not %q", key.key, r.owner, first.owner)
 		c.expect(r.token == s.lock(key).token, "%q has token %d in one place and %d in another", key.key, r.token, s.lock(key).token)
 		c.expect(r.deadline == 0, "%q has holds and a deadline of its own", key.key)
 	case holdingString:

@@ -20,7 +20,6 @@ type journal struct {
 	applying  bool // an entry runs, so nobody else reads
 	recording bool
 	steps     []undoer // the tables that changed, in order, one for each change
-	point     uint32   // counts the moments that the state may be taken back to
 	revision  uint64   // the newest revision given to a name
 	kept      uint64   // the revision when recording began
 	coder     canonical.Coder
@@ -51,7 +50,6 @@ func (j *journal) settleSum() {
 // begin starts recording steps back.
 func (j *journal) begin() {
 	j.recording, j.kept = true, j.revision
-	j.point++
 }
 
 // keep ends recording and leaves the changes.

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // maxKeysReply bounds what KEYS answers; beyond it SCAN is the way.
@@ -46,11 +47,7 @@ func (v *view) scan(op command.Scan) command.Reply {
 		return command.Array(text("0"), command.Array()) // none of ours
 	}
 	from := nameKey{database: op.Database, hash: op.Cursor << cursorShift}
-	walk := v.eachName
-	if op.Match != "" && limit >= namesAhead {
-		walk = v.eachNameToMatch
-	}
-	walk(from, func(key nameKey, record *nameRecord) bool {
+	v.eachName(from, func(key nameKey, record nameRecord) bool {
 		// Names of one cursor are never split over two calls, or the second would be lost.
 		cursor := key.hash >> cursorShift
 		if (visited >= limit || bytes > maxScanBytes) && cursor != last {
@@ -60,7 +57,7 @@ func (v *view) scan(op command.Scan) command.Reply {
 		visited, last = visited+1, cursor
 		matches := (op.Match == "" || v.matches(op.Match, key.key)) &&
 			(op.OfType == "" || op.OfType == record.typeName())
-		if matches && v.visible(key, *record) {
+		if matches && v.visible(key, record) {
 			names = append(names, v.copied(key.key))
 			bytes += len(key.key)
 		}
@@ -75,8 +72,8 @@ func (v *view) keys(op command.Keys) command.Reply {
 	}
 	var names []command.Reply
 	fits := true
-	v.eachNameToMatch(nameKey{database: op.Database}, func(key nameKey, record *nameRecord) bool {
-		if v.matches(op.Match, key.key) && v.visible(key, *record) {
+	v.eachName(nameKey{database: op.Database}, func(key nameKey, record nameRecord) bool {
+		if v.matches(op.Match, key.key) && v.visible(key, record) {
 			names = append(names, v.copied(key.key))
 			fits = v.countReply(&names[len(names)-1])
 		}
@@ -92,40 +89,10 @@ func (v *view) keys(op command.Keys) command.Reply {
 }
 
 // eachName walks the names of one database from a key on, until yield answers false.
-func (v *view) eachName(from nameKey, yield func(nameKey, *nameRecord) bool) {
-	v.s.names.lazilyFrom(from, func(key nameKey, record *nameRecord) bool {
+func (v *view) eachName(from nameKey, yield func(nameKey, nameRecord) bool) {
+	v.s.names.from(from, func(key nameKey, record nameRecord) bool {
 		return key.database == from.database && v.visit(1) && yield(key, record)
 	})
-}
-
-// namesAhead is how many names eachNameToMatch fetches together.
-const namesAhead = 64
-
-// eachNameToMatch is eachName for those who read the text of every name. The texts lie all over
-// memory. A processor fetches many at once only when little else lies between the reads.
-func (v *view) eachNameToMatch(from nameKey, yield func(nameKey, *nameRecord) bool) {
-	var keys [namesAhead]nameKey
-	var records [namesAhead]*nameRecord
-	count, more := 0, true
-	flush := func() {
-		for i := range keys[:count] {
-			if text := keys[i].key; text != "" {
-				v.fetched |= text[0]
-			}
-		}
-		for i := 0; i < count && more; i++ {
-			more = keys[i].database == from.database && v.visit(1) && yield(keys[i], records[i])
-		}
-		count = 0
-	}
-	v.s.names.lazilyFrom(from, func(key nameKey, record *nameRecord) bool {
-		keys[count], records[count] = key, record
-		if count++; count == namesAhead {
-			flush()
-		}
-		return more
-	})
-	flush()
 }
 
 // size answers the count that is kept, less the names that have ended and still have a row. Those
@@ -152,13 +119,21 @@ func (v *view) size(op command.DatabaseSize) command.Reply {
 // more than once.
 func (v *view) eachOver(yield func(nameKey)) {
 	ofSession := func(id command.SessionID) {
-		v.s.belongings.from(belongingKey{session: id, waiting: true}, func(b belongingKey, _ none) bool {
-			if b.session != id || !v.visit(1) {
+		visit := func(session command.SessionID, name nameKey) bool {
+			if session != id || !v.visit(1) {
 				return false
 			}
-			yield(b.name)
+			yield(name)
 			return true
+		}
+		v.s.belongings.from(belongingKey{session: id, waiting: true}, func(b belongingKey, _ none) bool {
+			return visit(b.session, b.name)
 		})
+		if v.s.atLeast(versions.Capacity) { // see listedByOwner
+			v.s.owners.from(ownerKey{session: id}, func(k ownerKey, _ none) bool {
+				return visit(k.session, k.name)
+			})
+		}
 	}
 	v.s.deadlines.all(func(due deadlineKey, _ none) bool {
 		if due.at > v.s.now || !v.visit(1) {

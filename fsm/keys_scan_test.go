@@ -8,7 +8,7 @@ import (
 )
 
 func TestKeysAndScanMatchEveryNameOfTheirDatabaseOnce(t *testing.T) {
-	for _, count := range []int{0, namesAhead - 1, namesAhead, namesAhead + 1, 3 * namesAhead} {
+	for _, count := range []int{0, leafRows - 1, leafRows, leafRows + 1, 3 * leafRows} {
 		l := raised(t)
 		for i := range 2 * count {
 			key := command.Name{Database: uint8(i % 2), Key: fmt.Sprint("k", i)}
@@ -20,7 +20,7 @@ func TestKeysAndScanMatchEveryNameOfTheirDatabaseOnce(t *testing.T) {
 		if found := len(read(command.Keys{Match: "k*"})); found != count {
 			t.Errorf("KEYS finds %d of %d names", found, count)
 		}
-		found, scan := 0, command.Scan{Match: "k*", Count: namesAhead}
+		found, scan := 0, command.Scan{Match: "k*", Count: leafRows}
 		for more := true; more; more = scan.Cursor != 0 {
 			page := read(scan)
 			found += len(page[1].Elements)

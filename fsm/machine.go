@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/canonical"
 )
 
 // Machine is one replica of the state. Apply is called by one goroutine, in log order; everything else may be called from any goroutine meanwhile.
@@ -18,6 +19,8 @@ type Machine struct {
 	entry  entryContext
 
 	effects effects // of the command that runs
+	decoder command.Decoder
+	texts   canonical.Arena // for the holders in events
 
 	freezing sync.Mutex // taken by readers, which hold mu too
 	frozen   *state     // a copy for reads that take long, until the next entry
@@ -148,7 +151,8 @@ func (m *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.frozen, m.running = nil, 0
-	entry, err := command.DecodeEntry(data)
+	entry, err := m.decoder.Decode(data)
+	defer m.decoder.Reset()
 	var unknown *command.UnknownFormatError
 	if errors.As(err, &unknown) {
 		fatal := fmt.Errorf("log index %d: %w", index, err)
@@ -294,16 +298,16 @@ func (m *Machine) StateBytes() int64 { return m.bytes.Load() }
 // Queues tells the name of each queue once for every waiter in it. It holds nobody up.
 func (m *Machine) Queues(tell func(name command.Name)) {
 	m.mu.Lock() // copying a tree marks it as shared, which is a change
-	waiting := m.state.waiters.tree.Copy()
+	waiting := m.state.waiters.frozen()
 	m.mu.Unlock()
-	waiting.Scan(func(k waiterKey, _ *row[waiterRecord]) bool {
+	waiting.all(func(k waiterKey, _ waiterRecord) bool {
 		tell(k.name.name())
 		return true
 	})
 }
 
 func (s *state) nextDeadline() (command.Instant, bool) {
-	key, _, ok := s.deadlines.first()
+	key, ok := s.deadlines.firstKey()
 	if pop, _, served := s.popDeadlines.first(); served && (!ok || pop.at < key.at) {
 		return pop.at, true
 	}

@@ -22,18 +22,22 @@ func (u Usage) Full() bool { return u.Limit > 0 && u.Used >= u.Limit }
 // least 16 MiB.
 func (u Usage) Overfull() bool { return u.Limit > 0 && u.Used-u.Limit >= max(u.Limit/8, 16<<20) }
 
-// rowOverhead is the memory of one row excluding its strings, by table ID: the row itself, plus its
-// key and pointer in a tree that is two thirds full, on a 64-bit machine. These numbers decide
-// which requests are rejected, so they are part of machine version 8 and not taken from
-// unsafe.Sizeof.
+// rowOverhead is the memory of one row beyond its bytes, by table ID, on a 64-bit machine. For a
+// table of pointers it is the row itself, plus its key and pointer in a tree that is two thirds
+// full. These numbers decide which requests are rejected, so they are part of machine version 8 and
+// not taken from unsafe.Sizeof.
 var rowOverhead = [...]int64{
-	1: 188, 2: 164, 3: 180, 4: 128, 5: 136, 6: 124, 7: 76, 8: 52, 9: 50, 10: 68, 11: 84, 12: 56,
-	13: 124, 14: 244, 15: 100, 16: 148, 17: 188, 19: 72, 20: 116, 21: 68, 22: 50, 23: 140,
+	1: flatRow, 2: flatRow, 3: 180, 4: flatRow, 5: flatRow, 6: flatRow, 7: flatRow, 8: 52,
+	9: flatRow, 10: 68, 11: 84, 12: 56, 13: flatRow, 14: flatRow, 15: flatRow, 16: flatRow,
+	17: flatRow, 19: flatRow, 20: 116, 21: 68, 22: 50, 23: flatRow,
 	24: 148, 25: 68, 26: 172, 27: 96 + 40*chunkPartitions, 28: 100, 29: 80, 30: 52,
 	32: 108, 33: 104, 34: 76, 35: 40, 36: 132, 37: 112, 38: 76, 39: 64,
-	40: 108, 41: 112, 42: 96 + 32*chunkPartitions,
+	40: 108, 41: 112, 42: 96 + 40*chunkPartitions,
 	45: 260, 48: 132,
 }
+
+// flatRow covers a row's slot and its share of the unused space in leaves and pages.
+const flatRow = 44
 
 // overheadOf is rowOverhead for any table.
 func overheadOf(table byte) int64 {
@@ -47,7 +51,7 @@ func overheadOf(table byte) int64 {
 // most sizes. The history of past holders is excluded: it has its own limit, and clients could not
 // delete it to free memory.
 func (s *state) memoryUsage() Usage {
-	texts := s.bytes - s.history.bytes
+	texts := s.bytes - s.history.rows.bytes
 	usage := Usage{Used: s.overhead + texts + texts/8}
 	if text, set := s.settings.get(MemoryLimitSetting); set && s.atLeast(versions.Capacity) {
 		usage.Limit, _ = strconv.ParseInt(text, 10, 64)

@@ -68,9 +68,9 @@ func (n netEffect) obeys(rule command.Restricted) bool {
 
 // netEffect sums the changes in the running command's undo log.
 func (s *state) netEffect() (n netEffect) {
-	for _, c := range s.names.undos {
-		s.addNameChange(&n, c)
-	}
+	s.names.eachChange(func(key nameKey, before, after nameRecord) {
+		s.addNameChange(&n, key, before, after)
+	})
 	for _, c := range s.members.undos {
 		if c.old != nil {
 			n.bytes -= len(c.key.member) + len(c.old.value.value)
@@ -99,15 +99,15 @@ func (s *state) netEffect() (n netEffect) {
 
 // addNameChange counts elements by the sizes in the names' records, because the rows of a large
 // collection outlive the command that deletes it.
-func (s *state) addNameChange(n *netEffect, c change[nameKey, nameRecord]) {
+func (s *state) addNameChange(n *netEffect, key nameKey, old, record nameRecord) {
 	var before, after nameRecord
-	if c.old != nil && c.old.value.isRedis() {
-		before = c.old.value
-		n.bytes -= len(c.key.key) + len(before.value)
+	if old.isRedis() {
+		before = old
+		n.bytes -= len(key.key) + len(before.value)
 	}
-	if c.new != nil && c.new.value.isRedis() {
-		after = c.new.value
-		n.bytes += len(c.key.key) + len(after.value)
+	if record.isRedis() {
+		after = record
+		n.bytes += len(key.key) + len(after.value)
 	}
 	added := elementsOf(after) - elementsOf(before)
 	n.elements += added

@@ -25,6 +25,7 @@ func (e *effects) runNumbered(op command.Numbered) command.Reply {
 	}
 	if record, found := s.results.get(resultKey{op.By.Session, op.Number}); found {
 		e.acquires, e.acquired, e.briefly = record.waiter, record.lock, record.lock != ""
+		e.keptByClient = s.keptOnce(op.Op)
 		return s.recall(record)
 	}
 	if problem := s.windowFull(op.By.Session, session, op.Number); problem != nil {
@@ -33,7 +34,17 @@ func (e *effects) runNumbered(op command.Numbered) command.Reply {
 	reply := e.m.execute(e, op.Op)
 	e.settle()
 	s.keepResult(resultKey{op.By.Session, op.Number}, e.resultOf(reply))
+	e.keptByClient = s.keptOnce(op.Op)
 	return reply
+}
+
+// keptOnce reports whether only the client's session remembers the reply to a numbered op. If that
+// session ends before the node resends the op, the reply is NOSESSION although the op ran. This is
+// harmless for an acquire or a release, because the hold is gone in either case.
+func (s *state) keptOnce(op command.Op) bool {
+	kind := op.Kind()
+	return (kind == command.KindHoldAcquire || kind == command.KindHoldRelease) &&
+		s.atLeast(versions.Capacity)
 }
 
 // oldestRequests is how many requests above the low-water mark may be remembered with twice the

@@ -18,15 +18,18 @@ func (r nameRecord) holder() string {
 }
 
 func nativeHolder(id command.WaiterID, session command.SessionID, owner string) string {
-	words := make([]byte, 0, 96)
+	return string(appendHolder(make([]byte, 0, 96), id, session, owner))
+}
+
+func appendHolder(to []byte, id command.WaiterID, session command.SessionID, owner string) []byte {
 	if session.IsZero() {
-		return string(appendID(append(words, "lock "...), id))
+		return appendID(append(to, "lock "...), id)
 	}
-	words = appendID(append(words, "session "...), session)
+	to = appendID(append(to, "session "...), session)
 	if owner != "" {
-		words = append(append(words, " owner "...), owner...)
+		to = append(append(to, " owner "...), owner...)
 	}
-	return string(words)
+	return to
 }
 
 // store writes the record of a Redis value and moves its deadline along.
@@ -125,8 +128,7 @@ func (e *effects) touch(key nameKey) nameRecord {
 	}
 	if record.holding == holdingHolds || record.holding == holdingNone && record.deadline != 0 {
 		e.touchHolds(key)
-		record, _ = s.names.get(key)
-		return record
+		return s.withOwner(key)
 	}
 	if record.holding != holdingNone {
 		if _, ended := s.lifeOf(record); !ended {
@@ -137,16 +139,25 @@ func (e *effects) touch(key nameKey) nameRecord {
 	if record.queued > 0 {
 		e.catchUp(key)
 	}
-	record, _ = s.names.get(key)
+	return s.withOwner(key)
+}
+
+// withOwner is the record of a name with the owner of its first native hold, for error messages.
+func (s *state) withOwner(key nameKey) nameRecord {
+	record := s.nameAt(key)
+	if record.holding == holdingHolds {
+		a, _ := s.acquires.get(record.waiter)
+		record.owner = a.owner
+	}
 	return record
 }
 
 // meet is touch for a native command.
 func (e *effects) meet(name string) nameKey {
 	key := keyOf(command.Name{Key: name})
-	if record := e.m.state.nameAt(key); record.holding == holdingHolds {
+	if record, found := e.m.state.names.get(key); record.holding == holdingHolds {
 		e.touchHolds(key) // all that touch would do, without its copies of the row
-	} else if record != &noName {
+	} else if found {
 		e.touch(key)
 	}
 	return key

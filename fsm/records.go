@@ -65,7 +65,7 @@ type nameRecord struct {
 	deadline command.Instant // of a Redis value; without a holder end of a reservation; 0 for none
 	value    []byte          // of a Redis value
 	session  command.SessionID
-	owner    string
+	owner    string           // stored only before machine version 8; the acquire has it
 	waiter   command.WaiterID // the acquire that made the native hold
 	parts    *parts           // of a collection
 }
@@ -219,14 +219,14 @@ func codeResultRecord(c *canonical.Coder, r *resultRecord) {
 	codePosition(c, &r.waiter)
 }
 
-// hashResult leaves error texts and nested replies out, because texts may differ between builds.
-func hashResult(c *canonical.Coder, k *resultKey, r *resultRecord) {
-	codeResultKey(c, k)
-	hashed := *r
-	if len(r.reply) > 0 && command.ReplyType(r.reply[0]) >= command.ReplyArray {
-		hashed.reply = r.reply[:1]
+// redactResult leaves error texts and nested replies out of the state hash, because texts may
+// differ between builds.
+func redactResult(r resultRecord) (hashed resultRecord, differs bool) {
+	if len(r.reply) == 0 || command.ReplyType(r.reply[0]) < command.ReplyArray {
+		return r, false
 	}
-	codeResultRecord(c, &hashed)
+	r.reply = r.reply[:1]
+	return r, true
 }
 
 // belongingKey lists what a session must give back when it ends.

@@ -44,9 +44,10 @@ func memorable(op command.Op) bool {
 	return !op.ReadOnly()
 }
 
-// remember keeps the reply until the client says that it has it.
+// remember keeps the reply until the client says that it has it. A reply that is kept under the
+// client's own request number needs no second copy: a node that resends the request finds it there.
 func (m *Machine) remember(c command.Command, e *effects, reply command.Reply) {
-	if c.Request.IsZero() || !memorable(c.Op) {
+	if c.Request.IsZero() || !memorable(c.Op) || e.keptByClient {
 		return
 	}
 	m.state.keepResult(resultKey{c.Request.Session, c.Request.Number}, e.resultOf(reply))
@@ -117,6 +118,20 @@ func (s *state) recall(record resultRecord) command.Reply {
 
 // forget drops the results up to a mark.
 func (s *state) forget(id command.SessionID, session sessionRecord, mark uint64) sessionRecord {
+	// Numbers rarely have gaps, so the results are looked up until one is missing.
+	for ; session.remembered > 0 && session.lowWater < mark; session.lowWater++ {
+		key := resultKey{id, session.lowWater + 1}
+		record, found := s.results.get(key)
+		if !found {
+			break
+		}
+		s.results.remove(key)
+		session.remembered, session.bytes = session.remembered-1, session.bytes-record.cost
+	}
+	if session.remembered == 0 || session.lowWater == mark {
+		session.lowWater = mark
+		return session
+	}
 	gone := s.forgotten[:0]
 	s.results.from(resultKey{id, 0}, func(k resultKey, record resultRecord) bool {
 		if k.session != id || k.number > mark {

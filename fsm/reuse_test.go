@@ -24,7 +24,6 @@ func TestEventsAreReusedOnlyAfterReuseEvents(t *testing.T) {
 	}
 }
 
-// A row is amended in place only if no savepoint was created after it was written.
 func TestAmendedRowsRollBack(t *testing.T) {
 	m := New()
 	s, e := m.state, m.begin(command.Position{}, command.Request{})

@@ -36,13 +36,15 @@ type effects struct {
 	ops      uint64      // that the command has run, those in transactions and scripts included
 
 	inTransaction bool
+	// keptByClient reports that the session of the client remembers the reply; see remember.
+	keptByClient bool
 }
 
 // begin starts a command.
 func (m *Machine) begin(position command.Position, request command.Request) *effects {
 	e := &m.effects
 	e.m, e.position, e.request, e.inScript, e.events = m, position, request, false, len(m.entry.events)
-	e.lane, e.op, e.inTransaction = 0, nil, false
+	e.lane, e.op, e.inTransaction, e.keptByClient = 0, nil, false, false
 	e.observed = len(m.entry.observed)
 	e.freed, e.acquires, e.acquired, e.briefly = e.freed[:0], command.WaiterID{}, "", false
 	e.changes.reset()
@@ -56,6 +58,7 @@ func (m *Machine) begin(position command.Position, request command.Request) *eff
 // takeBack undoes everything that the command did.
 func (e *effects) takeBack() {
 	e.m.state.rollBack()
+	e.keptByClient = false
 	clear(e.m.entry.events[e.events:])
 	e.m.entry.events = e.m.entry.events[:e.events]
 	e.m.entry.observed = e.m.entry.observed[:e.observed]

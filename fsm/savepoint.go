@@ -19,7 +19,6 @@ type savepoint struct {
 
 func (e *effects) savepoint() savepoint {
 	s := e.m.state
-	s.point++
 	return savepoint{
 		steps: len(s.steps), revision: s.revision, events: len(e.m.entry.events), freed: len(e.freed),
 		changes: e.changes.mark(), acquires: e.acquires, acquired: e.acquired,

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -38,21 +37,8 @@ func TestNarrowedSearchSkipsOnlyLowerKeys(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	n := func() uint64 { return random.Uint64N(3) }
 	word := func() string { return []string{"", "a", "b"}[n()] }
-	name := func() nameKey { return nameKey{uint8(n()), n(), word()} }
 	id := func() command.Position { return command.Position{Index: n(), Offset: uint32(n())} }
-	skipsOnlyLowerKeys(t, lowerNames, compareNames, name)
 	skipsOnlyLowerKeys(t, lowerPositions, command.Position.Compare, id)
-	skipsOnlyLowerKeys(t, lowerWaiters, compareWaiters,
-		func() waiterKey { return waiterKey{name(), id()} })
-	skipsOnlyLowerKeys(t, lowerResults, compareResults,
-		func() resultKey { return resultKey{id(), n()} })
-	skipsOnlyLowerKeys(t, lowerBelongings, compareBelongings,
-		func() belongingKey { return belongingKey{id(), n() == 0, name(), id()} })
-	skipsOnlyLowerKeys(t, lowerOwners, compareOwners,
-		func() ownerKey { return ownerKey{id(), word(), name(), id()} })
-	skipsOnlyLowerKeys(t, lowerDeadlines, compareDeadlines, func() deadlineKey {
-		return deadlineKey{command.Instant(n()) - 1, deadlineClass(n()), name(), id()}
-	})
 	skipsOnlyLowerKeys(t, lowerMembers, compareMembers,
 		func() memberKey { return memberKey{n(), n(), word()} })
 	skipsOnlyLowerKeys(t, lowerItems, compareItems,
@@ -60,5 +46,4 @@ func TestNarrowedSearchSkipsOnlyLowerKeys(t *testing.T) {
 	scores := []float64{math.NaN(), math.Inf(-1), math.Copysign(0, -1), 0, 1}
 	skipsOnlyLowerKeys(t, lowerScores, compareScores,
 		func() scoreKey { return scoreKey{n(), scores[random.IntN(len(scores))], word()} })
-	skipsOnlyLowerKeys(t, lowerBuckets, cmp.Compare[uint32], func() uint32 { return uint32(n()) })
 }

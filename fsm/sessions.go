@@ -196,14 +196,6 @@ func (e *effects) giveBack(id command.SessionID, allowance int) int {
 	return allowance
 }
 
-func (s *state) firstBelonging(id command.SessionID) (found belongingKey, ok bool) {
-	s.belongings.from(belongingKey{session: id, waiting: true}, func(k belongingKey, _ none) bool {
-		found, ok = k, k.session == id
-		return false
-	})
-	return found, ok
-}
-
 func (s *state) firstResult(id command.SessionID) (found resultKey, ok bool) {
 	s.results.from(resultKey{session: id}, func(k resultKey, _ resultRecord) bool {
 		found, ok = k, k.session == id

@@ -160,7 +160,6 @@ func (s *state) readSnapshot(r io.Reader) error {
 		return errors.New(
 			"its rows do not match its header, so the build that wrote it is incompatible")
 	}
-	s.history.sortByAge()
 	return nil
 }
 

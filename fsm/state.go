@@ -32,15 +32,15 @@ type state struct {
 	clusterID   string
 	clusterName string
 
-	names      *table[nameKey, nameRecord]
-	waiters    *table[waiterKey, waiterRecord]
+	names      *flatTable[nameKey, nameRecord]
+	waiters    *flatTable[waiterKey, waiterRecord]
 	sessions   *table[command.SessionID, sessionRecord]
-	results    *table[resultKey, resultRecord]
-	belongings *table[belongingKey, none]
-	deadlines  *table[deadlineKey, none]
-	pending    *table[nameKey, none]           // free names whose next grant waits for the next entry
+	results    *flatTable[resultKey, resultRecord]
+	belongings *flatTable[belongingKey, none]
+	deadlines  *flatTable[deadlineKey, none]
+	pending    *flatTable[nameKey, none]       // free names whose next grant waits for the next entry
 	dying      *table[command.SessionID, none] // ended sessions that still have something to give back
-	deletions  *table[uint32, uint64]          // bucket of a name -> revision of the newest deletion in it
+	deletions  *flatTable[uint32, uint64]      // bucket of a name -> revision of the newest deletion in it
 	settings   *table[string, string]
 	scripts    *table[string, scriptRecord]
 	scriptAges *table[uint64, string]
@@ -62,31 +62,19 @@ type state struct {
 func newState() *state {
 	s := &state{counts: newCounts(), version: OldestVersion}
 	j := &s.journal
-	s.names = newTable(j, 1, compareNames, func(c *canonical.Coder, k *nameKey, v *nameRecord) {
-		codeNameKey(c, k)
-		codeNameRecord(c, v)
-	})
-	s.waiters = newTable(j, 2, compareWaiters, func(c *canonical.Coder, k *waiterKey, v *waiterRecord) {
-		codeWaiterKey(c, k)
-		codeWaiterRecord(c, v)
-	})
+	s.names = newFlatTable(j, 1, nameKeys, codeNameRecord)
+	s.waiters = newFlatTable(j, 2, waiterKeys, codeWaiterRecord)
 	s.sessions = newTable(j, 3, command.Position.Compare, func(c *canonical.Coder, k *command.SessionID, v *sessionRecord) {
 		codePosition(c, k)
 		codeSessionRecord(c, v)
 	})
-	s.results = newTable(j, 4, compareResults, func(c *canonical.Coder, k *resultKey, v *resultRecord) {
-		codeResultKey(c, k)
-		codeResultRecord(c, v)
-	})
-	s.results.hashed = hashResult
-	s.belongings = newTable(j, 5, compareBelongings, func(c *canonical.Coder, k *belongingKey, _ *none) { codeBelongingKey(c, k) })
-	s.deadlines = newTable(j, 6, compareDeadlines, func(c *canonical.Coder, k *deadlineKey, _ *none) { codeDeadlineKey(c, k) })
-	s.pending = newTable(j, 7, compareNames, func(c *canonical.Coder, k *nameKey, _ *none) { codeNameKey(c, k) })
+	s.results = newFlatTable(j, 4, resultKeys, codeResultRecord)
+	s.results.redact = redactResult
+	s.belongings = newFlatTable(j, 5, belongingKeys, codeNone)
+	s.deadlines = newFlatTable(j, 6, deadlineKeys, codeNone)
+	s.pending = newFlatTable(j, 7, nameKeys, codeNone)
 	s.dying = newTable(j, 8, command.Position.Compare, func(c *canonical.Coder, k *command.SessionID, _ *none) { codePosition(c, k) })
-	s.deletions = newTable(j, 9, cmp.Compare[uint32], func(c *canonical.Coder, k *uint32, v *uint64) {
-		c.Uint32(k)
-		c.Uint(v)
-	})
+	s.deletions = newFlatTable(j, 9, bucketKeys, (*canonical.Coder).Uint)
 	s.settings = newTable(j, 10, strings.Compare, func(c *canonical.Coder, k *string, v *string) {
 		c.Text(k)
 		c.Text(v)

@@ -54,8 +54,8 @@ func (m *Machine) SummarizeNames(yield func(*NameSummary)) (index uint64, now co
 	s := m.frozenState()
 	v := &view{s: s, clock: s.now, live: m, frozen: true}
 	var summary NameSummary
-	v.eachName(nameKey{}, func(key nameKey, stored *nameRecord) bool {
-		if record := v.judge(key, *stored); !record.absent() {
+	v.eachName(nameKey{}, func(key nameKey, stored nameRecord) bool {
+		if record := v.judge(key, stored); !record.absent() {
 			v.summarize(&summary, key, &record)
 			yield(&summary)
 		}

@@ -17,11 +17,11 @@ type table[K comparable, V any] struct {
 	journal *journal
 	tree    *ordered.Map[K, *row[V]]
 	code    func(*canonical.Coder, *K, *V)     // fields of a row
-	hashed  func(*canonical.Coder, *K, *V)     // the part of them that the hash covers
 	watch   func(key K, before, after *row[V]) // sees each change; may be nil
 	undos   []change[K, V]
 	fresh   []freshRow[K, V]
-	amended row[V] // what amend has overwritten last
+	saved   []V    // the values that amend has overwritten, for undo
+	amended row[V] // the last of them, for watch
 	read    decodedRow[K, V]
 	recent  recentRow[K, V]
 	sought  soughtKey[K]
@@ -50,13 +50,14 @@ type decodedRow[K, V any] struct {
 type row[V any] struct {
 	value  V
 	hash   uint64
-	size   uint32 // bytes that the hash covers; before it is known, the journal's point
+	size   uint32 // bytes that the hash covers
 	summed bool   // hash is known, and part of the sum while the row is in the table
 	fresh  bool   // the row is in the table's list of fresh ones
 	gone   bool   // the row was taken out before its hash was asked for
 }
 
-// change is one change of a table: what stood there before and what afterwards, nil when nothing did.
+// change is one change of a table: the rows before and after it, or nil for none. After amend they
+// are the same row.
 type change[K, V any] struct {
 	key      K
 	old, new *row[V]
@@ -87,7 +88,7 @@ func newTable[K comparable, V any](
 	j *journal, id byte, compare func(a, b K) int, code func(*canonical.Coder, *K, *V),
 ) *table[K, V] {
 	tree := ordered.NewMap[K, *row[V]](compare)
-	return &table[K, V]{id: id, cost: overheadOf(id), journal: j, tree: tree, code: code, hashed: code}
+	return &table[K, V]{id: id, cost: overheadOf(id), journal: j, tree: tree, code: code}
 }
 
 // find is the row of a key, or nil.
@@ -129,7 +130,7 @@ func (t *table[K, V]) has(key K) bool { return t.find(key) != nil }
 
 // put gives a key a value, and answers the one it had.
 func (t *table[K, V]) put(key K, value V) (old V, replaced bool) {
-	c := change[K, V]{key: key, new: &row[V]{value: value, size: t.journal.point}}
+	c := change[K, V]{key: key, new: &row[V]{value: value}}
 	c.old, _ = t.tree.SetAt(t.placeOf(key), key, c.new)
 	t.note(c)
 	if c.old == nil {
@@ -138,24 +139,23 @@ func (t *table[K, V]) put(key K, value V) (old V, replaced bool) {
 	return c.old.value, true
 }
 
-// putLast is put for a key that is above all others, as a rule.
-func (t *table[K, V]) putLast(key K, value V) {
-	t.sought.key = key
-	t.tree.FindEnd(key, &t.sought.place)
-	t.put(key, value)
-}
-
 // amend is put for a value that is there already and often changes again within one entry: then it
 // is overwritten where it lies.
 func (t *table[K, V]) amend(key K, value V) {
 	r := t.find(key)
-	if r == nil || !r.fresh || t.journal.recording && r.size != t.journal.point {
+	if r == nil || !r.fresh {
 		t.put(key, value)
 		return
 	}
-	// Nobody else knows the row: a snapshot is taken between entries. What was done before recording
-	// began is not undone, and a row that was made since the last point is undone as a whole.
-	t.journal.written++
+	// The row is new in this entry, so no snapshot shares it.
+	if t.journal.written++; t.journal.recording {
+		t.saved = append(t.saved, r.value)
+		t.record(change[K, V]{key, r, r})
+	}
+	t.overwrite(key, r, value)
+}
+
+func (t *table[K, V]) overwrite(key K, r *row[V], value V) {
 	t.amended = *r
 	r.value = value
 	if t.watch != nil {
@@ -183,9 +183,13 @@ func (t *table[K, V]) note(c change[K, V]) {
 	t.follow(c)
 	t.journal.written++
 	if t.journal.recording {
-		t.undos = append(roomy(t.undos), c)
-		t.journal.steps = append(roomy(t.journal.steps), undoer(t))
+		t.record(c)
 	}
+}
+
+func (t *table[K, V]) record(c change[K, V]) {
+	t.undos = append(roomy(t.undos), c)
+	t.journal.steps = append(roomy(t.journal.steps), undoer(t))
 }
 
 // follow keeps the sum of hashes, and what is counted beside the table, true to a change. Rows that come and go within an entry are never hashed.
@@ -236,7 +240,7 @@ func (t *table[K, V]) addFresh(c *canonical.Coder) (sum uint64) {
 			continue
 		}
 		*c = canonical.Coder{Writing: true, Bytes: append(c.Bytes[:0], t.id)}
-		t.hashed(c, &t.fresh[i].key, &r.value)
+		t.code(c, &t.fresh[i].key, &r.value)
 		r.hash, r.size, r.summed = xxhash.Sum64(c.Bytes), uint32(len(c.Bytes)), true
 		t.journal.bytes += int64(r.size)
 		sum += r.hash
@@ -252,6 +256,12 @@ func (t *table[K, V]) undo() {
 	c := t.undos[last]
 	t.undos[last] = change[K, V]{}
 	t.undos = t.undos[:last]
+	if c.old == c.new {
+		last = len(t.saved) - 1
+		t.overwrite(c.key, c.new, t.saved[last])
+		t.saved = slices.Delete(t.saved, last, last+1)
+		return
+	}
 	if c.old != nil {
 		t.tree.Set(c.key, c.old)
 	} else {
@@ -263,7 +273,8 @@ func (t *table[K, V]) undo() {
 // forgetUndo implements undoer.
 func (t *table[K, V]) forgetUndo() {
 	clear(t.undos)
-	t.undos = t.undos[:0]
+	clear(t.saved)
+	t.undos, t.saved = t.undos[:0], t.saved[:0]
 }
 
 // all walks the rows in order, until yield answers false. The table must not change meanwhile; so it is with from and before.
@@ -274,12 +285,6 @@ func (t *table[K, V]) all(yield func(K, V) bool) {
 // from walks the rows at and after a key, in order, until yield answers false.
 func (t *table[K, V]) from(key K, yield func(K, V) bool) {
 	t.tree.Ascend(key, func(key K, r *row[V]) bool { return yield(key, r.value) })
-}
-
-// lazilyFrom is from for those who mostly decide by the key: a row that they do not look at is not
-// brought into the processor's cache, which is most of a long walk. They must not change it.
-func (t *table[K, V]) lazilyFrom(key K, yield func(K, *V) bool) {
-	t.tree.Ascend(key, func(key K, r *row[V]) bool { return yield(key, &r.value) })
 }
 
 // before walks the rows at and before a key, in reverse order, until yield answers false.

@@ -16,7 +16,7 @@ import (
 func thresholdSizes() (sizes []int) {
 	const treeNode = 31 // keys in a full node of package ordered
 	for _, threshold := range []int{
-		smallCollection, treeNode, command.MaxHistoryPerLock, namesAhead, command.MaxListed,
+		smallCollection, treeNode, command.MaxHistoryPerLock, leafRows, command.MaxListed,
 		command.MaxLossesAnswered, chunkPartitions, poolAllowance, holdSlice, scriptRows, yieldRows,
 		command.ExpireSlice, command.ExpireSlice / holdCost, briefRows,
 	} {
@@ -163,3 +163,6 @@ func (s *scenario) endEverything() error {
 	}
 	return nil
 }
+
+// leafRows is the number of rows in a full leaf of package paged.
+const leafRows = 60

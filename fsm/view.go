@@ -29,8 +29,6 @@ type view struct {
 	manner  Manner
 	whole   bool // the ops are read to the end, whether or not they will have to be read again
 	long    bool // the attempt was to be brief, and is not
-
-	fetched byte // keeps the compiler from leaving out the reads of eachNameToMatch
 }
 
 // look is the name's record with what time has ended taken away. A name that nobody holds but somebody waits for is reserved.

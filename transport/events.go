@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -45,10 +46,11 @@ const (
 // are.
 type EventLog struct {
 	mu      sync.Mutex
-	chunks  [][]Event // replaced, not changed, except for the length of the last one
-	texts   []int     // bytes of text in each chunk
-	events  int       // in all chunks
-	bytes   int       // of text in all chunks
+	chunks  [][]Event       // replaced, not changed, except for the length of the last one
+	texts   []int           // bytes of text in each chunk
+	events  int             // in all chunks
+	bytes   int             // of text in all chunks
+	copies  strings.Builder // the block that receives the next texts
 	floor   command.Position
 	waited  bool          // somebody has taken changed to wait for it
 	changed chan struct{} // closed when events were added
@@ -87,10 +89,31 @@ func (l *EventLog) push(event *Event) {
 		l.texts = append(l.texts, 0)
 		last = len(l.chunks) - 1
 	}
+	l.copyTexts(&event.Event)
 	size := textBytes(&event.Event)
 	l.chunks[last] = append(l.chunks[last], *event)
 	l.texts[last] += size
 	l.events, l.bytes = l.events+1, l.bytes+size
+}
+
+// copyTexts keeps an event from holding pages of the state in memory, which MaxEventBytes would not
+// count.
+func (l *EventLog) copyTexts(event *fsm.Event) {
+	const blockBytes = 32 << 10
+	event.Metadata = slices.Clone(event.Metadata)
+	for _, text := range [...]*string{
+		&event.Name.Key, &event.Owner, &event.Mode, &event.Reason, &event.Actor, &event.Why,
+	} {
+		if *text == "" {
+			continue
+		}
+		if l.copies.Len()+len(*text) > l.copies.Cap() {
+			l.copies.Reset()
+			l.copies.Grow(blockBytes)
+		}
+		l.copies.WriteString(*text)
+		*text = l.copies.String()[l.copies.Len()-len(*text):]
+	}
 }
 
 // forget drops the oldest chunks that are not needed to keep as much as a log should. It

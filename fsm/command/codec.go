@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/coordd/coordd/fsm/internal/canonical"
@@ -51,12 +52,18 @@ func AppendEntryHead(dst []byte, term uint64, now Instant, commands int) []byte 
 // DecodeEntry reads what AppendEntry wrote. A command whose own payload is malformed comes back as a Malformed op, so that the others still run.
 // The entry shares memory with data.
 func DecodeEntry(data []byte) (Entry, error) {
+	commands := []Command{}
+	return new(coder).entry(data, &commands)
+}
+
+// entry reads an entry into an empty list of commands.
+func (body *coder) entry(data []byte, commands *[]Command) (Entry, error) {
 	entry, count, rest, err := entryHead(data)
 	if err != nil {
 		return Entry{}, err
 	}
-	entry.Commands = make([]Command, count)
-	body := new(coder)
+	*commands = slices.Grow(*commands, count)[:count]
+	entry.Commands = *commands
 	for i := range entry.Commands {
 		if entry.Commands[i], rest, err = body.command(rest); err != nil {
 			return Entry{}, err
@@ -118,7 +125,6 @@ func DecodeCommand(data []byte) (command Command, rest []byte, err error) {
 // commandFrame is a command whose fields are not read yet.
 type commandFrame struct {
 	kind    Kind
-	codec   codec
 	payload []byte
 }
 
@@ -132,11 +138,9 @@ func readFrame(data []byte) (frame commandFrame, rest []byte, err error) {
 		return commandFrame{}, nil, ErrMalformed
 	}
 	frame.kind = Kind(kind)
-	row, known := rowOf(frame.kind)
-	if !known {
+	if _, known := rowOf(frame.kind); !known {
 		return commandFrame{}, c.Bytes, &UnknownFormatError{fmt.Sprintf("a command of kind %d", kind)}
 	}
-	frame.codec = row.codec
 	return frame, c.Bytes, nil
 }
 
@@ -146,13 +150,13 @@ func (body *coder) command(data []byte) (command Command, rest []byte, err error
 	if err != nil {
 		return Command{}, rest, err
 	}
-	*body = coder{Coder: canonical.Coder{Bytes: frame.payload}}
+	*body = coder{Coder: canonical.Coder{Bytes: frame.payload}, decoder: body.decoder}
 	body.request(&command.Request)
 	body.Uint(&command.Lane)
 	if body.Failed {
 		return Command{Op: Malformed{frame.kind}}, rest, nil
 	}
-	command.Op = frame.codec.read(body)
+	command.Op = body.op(frame.kind)
 	if body.unknown != nil {
 		return Command{}, rest, body.unknown
 	}
@@ -194,7 +198,7 @@ func (c *coder) inner(op *Op, allowed func(Kind) bool) {
 	}
 	var kind uint64
 	c.Uint(&kind)
-	row, known := rowOf(Kind(kind))
+	_, known := rowOf(Kind(kind))
 	switch {
 	case c.Failed:
 	case kind > 1<<16-1 || !known:
@@ -203,7 +207,7 @@ func (c *coder) inner(op *Op, allowed func(Kind) bool) {
 	case !allowed(Kind(kind)):
 		c.Fail()
 	default:
-		*op = row.codec.read(c)
+		*op = c.op(Kind(kind))
 	}
 }
 

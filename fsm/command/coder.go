@@ -6,6 +6,7 @@ import "github.com/coordd/coordd/fsm/internal/canonical"
 type coder struct {
 	canonical.Coder
 	unknown *UnknownFormatError // a kind this build does not know
+	decoder *Decoder            // whose memory is used for ops; may be nil
 }
 
 func writer(dst []byte) *coder { return &coder{Coder: canonical.Coder{Writing: true, Bytes: dst}} }

@@ -141,7 +141,7 @@ func (HoldAcquire) Kind() Kind { return KindHoldAcquire }
 func (HoldAcquire) ReadOnly() bool { return false }
 
 func (o *HoldAcquire) code(c *coder) {
-	list(c, &o.Names, func(c *coder, name *string) { c.Text(name) })
+	c.Texts(&o.Names)
 	c.mode(&o.Mode)
 	c.Uint32(&o.Permits)
 	c.Uint32(&o.Limit)

@@ -42,8 +42,10 @@ func NilArray() Reply { return Reply{Type: ReplyNilArray} }
 // Status answers a simple string.
 func Status(text string) Reply { return Reply{Type: ReplyStatus, Text: []byte(text)} }
 
-// OK is the status most writes answer.
-func OK() Reply { return Status("OK") }
+// OK is the status most writes answer. Its text is shared and must not be modified.
+func OK() Reply { return Reply{Type: ReplyStatus, Text: okText[:]} }
+
+var okText = [...]byte{'O', 'K'}
 
 // Integer answers a number.
 func Integer(n int64) Reply { return Reply{Type: ReplyInteger, Integer: n} }

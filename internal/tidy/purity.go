@@ -18,6 +18,9 @@ var pureImports = []string{
 	"io", "iter", "math", "math/big", "math/bits", "slices", "sort", "strconv", "strings", "sync", "sync/atomic", "unicode", "unicode/utf8",
 }
 
+// unsafeFolder may import unsafe, to read stored rows without copying them.
+const unsafeFolder = "fsm/internal/nocopy"
+
 // checkPurity fails for anything in the machine or in placement whose outcome could differ between two replicas.
 func checkPurity(tree *Tree) ([]Finding, error) {
 	packages := tree.pureSources()
@@ -58,6 +61,9 @@ func (t *Tree) impureImports(file *File) []Finding {
 	var findings []Finding
 	for _, spec := range file.Syntax.Imports {
 		imported, err := strconv.Unquote(spec.Path.Value)
+		if imported == "unsafe" && file.Dir() == unsafeFolder {
+			continue
+		}
 		if err == nil && isStandardLibrary(imported) && !slices.Contains(pureImports, imported) {
 			findings = append(findings, t.at(spec.Pos(), "imports %s: replicas that read a clock, randomness or the world come to different states; let the leader put it into the command", imported))
 		}

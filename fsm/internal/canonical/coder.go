@@ -1,6 +1,10 @@
 package canonical
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/coordd/coordd/fsm/internal/nocopy"
+)
 
 // Coder writes or reads fields. A writing Coder leaves the values alone, so that many may write the same ones at once. A reading Coder that meets bytes
 // which are not canonical sets Failed, and reads zeros from then on.
@@ -10,6 +14,10 @@ type Coder struct {
 	Failed  bool
 	// Lent says that the input will be overwritten, so that byte strings are copied out of it.
 	Lent bool
+	// Shared says that the input never changes, so that strings may refer to it.
+	Shared bool
+	// Arena provides the memory for strings and lists of one string. It may be nil.
+	Arena *Arena
 }
 
 // Fail marks the input as not canonical.
@@ -136,7 +144,30 @@ func (c *Coder) Text(v *string) {
 		}
 		return
 	}
-	*v = string(c.take())
+	switch data := c.take(); {
+	case c.Shared:
+		*v = nocopy.String(data)
+	case c.Arena != nil:
+		*v = c.Arena.String(data)
+	default:
+		*v = string(data)
+	}
+}
+
+// Texts codes a list of strings.
+func (c *Coder) Texts(v *[]string) {
+	switch n := c.Count(len(*v)); {
+	case c.Writing:
+	case n == 0:
+		*v = nil
+	case n == 1 && c.Arena != nil:
+		*v = c.Arena.list()
+	default:
+		*v = make([]string, n)
+	}
+	for i := range *v {
+		c.Text(&(*v)[i])
+	}
 }
 
 // Hash codes 32 bytes.

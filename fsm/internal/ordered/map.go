@@ -50,24 +50,6 @@ func (m *Map[K, V]) Get(key K) (value V, found bool) {
 	return value, false
 }
 
-// Edit finds a key's value, which the caller may overwrite until the map is next changed or copied.
-// It is nil when the map does not have the key. It counts as a change of the map.
-func (m *Map[K, V]) Edit(key K) *V {
-	if m.root == nil {
-		return nil
-	}
-	for n := m.own(&m.root); ; {
-		at, found := m.search(n, key)
-		if found {
-			return &n.values[at]
-		}
-		if n.children == nil {
-			return nil
-		}
-		n = m.own(&n.children[at])
-	}
-}
-
 // search finds the place of a key in a node: where it is, or before which key it belongs.
 func (m *Map[K, V]) search(n *node[K, V], key K) (at int, found bool) {
 	low, high := 0, n.count

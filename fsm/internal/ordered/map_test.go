@@ -64,23 +64,12 @@ func (p pair) placeOf(t failer, key int) *Place {
 		p.real.Copy()
 	case 4:
 		*place = Place{}
-		p.real.FindEnd(key, place)
 	}
 	return place
 }
 
 func (p pair) set(t failer, key, value int) {
 	want, wasThere := p.model[key]
-	if value%2 == 1 { // every other change goes through Edit, where the key is there
-		place := p.real.Edit(key)
-		if (place != nil) != wasThere || wasThere && *place != want {
-			t.Fatalf("Edit(%d) answered %v; want %d, %v", key, place, want, wasThere)
-		}
-		if wasThere {
-			*place, p.model[key] = value, value
-			return
-		}
-	}
 	old, replaced := p.real.SetAt(p.placeOf(t, key), key, value)
 	if old != want || replaced != wasThere {
 		t.Fatalf("Set(%d) answered %d, %v; want %d, %v", key, old, replaced, want, wasThere)

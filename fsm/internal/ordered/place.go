@@ -28,20 +28,6 @@ func (m *Map[K, V]) Find(key K, place *Place) (value V, found bool) {
 	return value, false
 }
 
-// FindEnd is Find for a key that is probably greater than all others.
-func (m *Map[K, V]) FindEnd(key K, place *Place) {
-	n, depth := m.root, 0
-	for ; n != nil && n.children != nil; depth++ {
-		place.path[depth], n = uint8(n.count), n.children[n.count]
-	}
-	if n == nil || m.compare(key, n.keys[n.count-1]) <= 0 {
-		m.Find(key, place)
-		return
-	}
-	place.path[depth] = uint8(n.count)
-	place.depth, place.found, place.shape = uint8(depth), false, m.shape
-}
-
 // SetAt is like Set. place must come from Find for the same key and map.
 func (m *Map[K, V]) SetAt(place *Place, key K, value V) (old V, replaced bool) {
 	if place.shape != m.shape || !place.found && m.nodeAt(place).count == maxKeys {

@@ -118,10 +118,10 @@ a, ok := s.acquires.get(id)`)),
 			`return r.holding == holdingNone && r.deadline != 0`),
 		in("fsm", "effects.touch",
 			`if record.queued > 0 {
-	e.handOver(key)
+	e.catchUp(key)
 }
-record, _ = s.names.get(key)`,
-			`record, _ = s.names.get(key)`)),
+return s.withOwner(key)`,
+			`return s.withOwner(key)`)),
 	red("S24", "readers", "A reader does not overtake a writer that waits.",
 		"fsm", "TestS24_HoldsSkipTheDeadAndNobodyBarges",
 		in("fsm", "state.blockedOn",

@@ -1,0 +1,100 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/paged"
+)
+
+// keyFormat describes the keys of a flatTable.
+type keyFormat[K any] struct {
+	// prefix must agree with compare wherever two prefixes differ, so it must end at the first field
+	// that it does not contain entirely. unique reports that no other key has the same prefix.
+	prefix  func(K) (p paged.Prefix, unique bool)
+	compare func(a, b K) int
+	codeKey func(*canonical.Coder, *K)
+}
+
+var (
+	nameKeys      = keyFormat[nameKey]{namePrefix, compareNames, codeNameKey}
+	waiterKeys    = keyFormat[waiterKey]{waiterPrefix, compareWaiters, codeWaiterKey}
+	positionKeys  = keyFormat[command.Position]{positionPrefix, command.Position.Compare, codePosition}
+	resultKeys    = keyFormat[resultKey]{resultPrefix, compareResults, codeResultKey}
+	lossKeys      = keyFormat[lossKey]{lossPrefix, compareLosses, codeLossKey}
+	belongingKeys = keyFormat[belongingKey]{belongingPrefix, compareBelongings, codeBelongingKey}
+	ownerKeys     = keyFormat[ownerKey]{ownerPrefix, compareOwners, codeOwnerKey}
+	deadlineKeys  = keyFormat[deadlineKey]{deadlinePrefix, compareDeadlines, codeDeadlineKey}
+	numberKeys    = keyFormat[uint64]{numberPrefix, cmp.Compare[uint64], (*canonical.Coder).Uint}
+	bucketKeys    = keyFormat[uint32]{
+		func(k uint32) (paged.Prefix, bool) { return numberPrefix(uint64(k)) },
+		cmp.Compare[uint32], (*canonical.Coder).Uint32,
+	}
+	// No two past holders have the same age.
+	historyKeys = keyFormat[historyKey]{
+		func(k historyKey) (paged.Prefix, bool) { return numberPrefix(k.age) },
+		func(a, b historyKey) int { return cmp.Compare(a.age, b.age) }, codeHistoryKey,
+	}
+)
+
+func codeNone(*canonical.Coder, *none) {}
+
+func numberPrefix(k uint64) (paged.Prefix, bool) { return paged.Prefix{High: k}, true }
+
+func positionPrefix(k command.Position) (paged.Prefix, bool) {
+	return paged.Prefix{High: k.Index, Low: k.Offset}, true
+}
+
+// leadingBits returns the first 64 bits of the database and the hash.
+func (k nameKey) leadingBits() uint64 { return uint64(k.database)<<56 | k.hash>>8 }
+
+func namePrefix(k nameKey) (paged.Prefix, bool) {
+	return paged.Prefix{High: k.leadingBits()}, false
+}
+
+func waiterPrefix(k waiterKey) (paged.Prefix, bool) { return namePrefix(k.name) }
+
+// sessionPrefix is the prefix of a key that starts with a session and a number. whole reports that
+// it contains both entirely.
+func sessionPrefix(id command.SessionID, number uint64) (p paged.Prefix, whole bool) {
+	const offsetBits, maxOffset, maxIndex = 12, 1<<12 - 1, 1<<52 - 1
+	switch {
+	case id.Index >= maxIndex:
+		return paged.Prefix{High: math.MaxUint64}, false
+	case id.Offset >= maxOffset:
+		return paged.Prefix{High: id.Index<<offsetBits | maxOffset}, false
+	}
+	p.High, p.Low = id.Index<<offsetBits|uint64(id.Offset), uint32(min(number, math.MaxUint32))
+	return p, number < math.MaxUint32
+}
+
+func resultPrefix(k resultKey) (paged.Prefix, bool) { return sessionPrefix(k.session, k.number) }
+
+func lossPrefix(k lossKey) (paged.Prefix, bool) {
+	p, _ := sessionPrefix(k.session, k.id.Index)
+	return p, false
+}
+
+func belongingPrefix(k belongingKey) (paged.Prefix, bool) {
+	rest := k.name.leadingBits() >> 33
+	if !k.waiting {
+		rest |= 1 << 31
+	}
+	p, _ := sessionPrefix(k.session, rest)
+	return p, false
+}
+
+func ownerPrefix(k ownerKey) (paged.Prefix, bool) {
+	var start [4]byte
+	copy(start[:], k.owner)
+	p, _ := sessionPrefix(k.session, uint64(binary.BigEndian.Uint32(start[:])))
+	return p, false
+}
+
+func deadlinePrefix(k deadlineKey) (paged.Prefix, bool) {
+	rest := uint32(k.class)<<29 | uint32(k.name.leadingBits()>>35)
+	return paged.Prefix{High: uint64(k.at) ^ 1<<63, Low: rest}, false
+}

@@ -1,0 +1,83 @@
+package paged
+
+// Cursor is a position in a tree: at a row, or between two. The zero Cursor is stale.
+//
+// A cursor that was set before the tree was frozen moves through the frozen rows, even if the tree
+// changes afterwards.
+type Cursor struct {
+	root *branch
+	leaf *leaf
+	at   int
+	path [maxHeight]uint8 // the index of the child in each branch, from the root on
+}
+
+// Stale reports whether the cursor must be set again before it is used.
+func (c *Cursor) Stale() bool { return c.leaf == nil }
+
+// Row returns the row at the cursor.
+func (c *Cursor) Row() Row { return c.leaf.row(c.at) }
+
+// Seek moves c to the row with a key. If there is none, it moves c to where the key belongs.
+func (t *Tree) Seek(c *Cursor, prefix Prefix, key Comparer) (found bool) {
+	b := t.root
+	c.root = b
+	for level := range t.height {
+		at := b.search(prefix, key)
+		c.path[level] = uint8(at)
+		b, c.leaf = b.children[at].branch, b.children[at].leaf
+	}
+	c.at, found = c.leaf.search(prefix, key)
+	return found
+}
+
+// First moves c to the first row, and reports whether there is one.
+func (t *Tree) First(c *Cursor) bool {
+	b := t.root
+	for range t.height - 1 {
+		b = b.children[0].branch
+	}
+	*c = Cursor{root: t.root, leaf: b.children[0].leaf}
+	return t.length > 0
+}
+
+// Move moves c by a number of rows, backwards if it is negative. A cursor between two rows counts
+// as being at the second, so 0 moves it there. If there is no such row, Move returns false and
+// leaves c invalid. c must not have been used for a change since it was set.
+func (c *Cursor) Move(rows int) bool {
+	for c.at += rows; c.at >= int(c.leaf.count); {
+		if c.at -= int(c.leaf.count); !c.nextLeaf(1) {
+			return false
+		}
+	}
+	for ; c.at < 0; c.at += int(c.leaf.count) {
+		if !c.nextLeaf(-1) {
+			return false
+		}
+	}
+	return true
+}
+
+// nextLeaf moves c to the neighbouring leaf in a direction, which is 1 or -1.
+func (c *Cursor) nextLeaf(direction int) bool {
+	var turn *branch // the lowest branch that has a child in that direction
+	turnLevel := 0
+	for b, level := c.root, 0; b != nil; level++ {
+		at := int(c.path[level])
+		if next := at + direction; next >= 0 && next < len(b.children) {
+			turn, turnLevel = b, level
+		}
+		b = b.children[at].branch
+	}
+	if turn == nil {
+		return false
+	}
+	at := int(c.path[turnLevel]) + direction
+	for b, level := turn, turnLevel; b != nil; level++ {
+		c.path[level] = uint8(at)
+		b, c.leaf = b.children[at].branch, b.children[at].leaf
+		if at = 0; direction < 0 && b != nil {
+			at = len(b.children) - 1
+		}
+	}
+	return true
+}

@@ -1,0 +1,254 @@
+package paged
+
+import "slices"
+
+// Prefix orders rows. If the prefix of one key is lower than that of another, the key must be too.
+type Prefix struct {
+	High uint64
+	Low  uint32
+}
+
+func (p Prefix) compare(other Prefix) int {
+	switch {
+	case p == other:
+		return 0
+	case p.High < other.High || p.High == other.High && p.Low < other.Low:
+		return -1
+	}
+	return 1
+}
+
+// Row is either 1 to MaxInline bytes or a boxed value. The zero Row stands for no row.
+type Row struct {
+	Data []byte
+	Box  any
+}
+
+// Exists reports whether r is not the zero Row.
+func (r Row) Exists() bool { return r.Data != nil || r.Box != nil }
+
+// Comparer is a key that is searched for.
+type Comparer interface {
+	// Compare is negative, zero or positive if the key is before, equal to or after that of row.
+	Compare(row Row) int
+}
+
+const (
+	branchChildren = 64
+	// maxHeight cannot be reached: each level needs 32 times the insertions of the one before.
+	maxHeight = 12
+)
+
+// child is a subtree and its lower bound. The bound of a branch's first child is ignored.
+type child struct {
+	prefix Prefix
+	bound  *Row // nil if all keys with the prefix belong to this child or later ones
+	leaf   *leaf
+	branch *branch
+}
+
+type branch struct {
+	generation uint64
+	children   []child
+}
+
+// search returns the index of the child that covers a key.
+func (b *branch) search(prefix Prefix, key Comparer) int {
+	low, high := 1, len(b.children)
+	for low < high {
+		middle := int(uint(low+high) / 2)
+		c := &b.children[middle]
+		order := prefix.compare(c.prefix)
+		if order == 0 && c.bound != nil {
+			order = key.Compare(*c.bound)
+		}
+		if order < 0 {
+			high = middle
+		} else {
+			low = middle + 1
+		}
+	}
+	return low - 1
+}
+
+// Tree is a sorted collection of rows. One goroutine may change it, or many may read it.
+type Tree struct {
+	root   *branch
+	height int // levels of branches
+	length int
+	// generation marks the nodes that may be changed in place. Older ones are shared.
+	generation uint64
+}
+
+// emptyRoot belongs to no generation, so it is never changed. Only the sole leaf of a tree can be
+// empty.
+var emptyRoot = &branch{children: []child{{leaf: &leaf{}}}}
+
+// New returns an empty tree.
+func New() Tree { return Tree{root: emptyRoot, height: 1, generation: 1} }
+
+// Len returns the number of rows.
+func (t *Tree) Len() int { return t.length }
+
+// Freeze returns a copy in constant time. The copy must not be changed, and may be read while t
+// changes. Freeze may run while t is read, but not while it is changed or frozen.
+func (t *Tree) Freeze() Tree {
+	frozen := *t
+	t.generation++
+	return frozen
+}
+
+func (t *Tree) small() bool { return t.length < smallTree }
+
+// Insert adds a row at the position that Seek found for its key. It copies row.Data and returns the
+// stored row. Afterwards c is at that row or stale, and all other cursors are invalid.
+func (t *Tree) Insert(c *Cursor, prefix Prefix, row Row) Row {
+	var path [maxHeight]*branch
+	l, at := t.own(c, &path), c.at
+	t.length++
+	var right *leaf
+	if l.count == leafRows {
+		cut := leafRows / 2
+		if at == int(l.next) && at > cut {
+			cut = at // keys that arrive in order would leave every leaf half empty
+		}
+		if right = l.split(cut, t.small()); at > cut || cut == leafRows {
+			l, at = right, at-cut
+		}
+	}
+	l.open(at, prefix)
+	l.store(at, row, t.small())
+	if right != nil {
+		t.link(c, &path, childAfter(c.leaf, right))
+		c.leaf = nil
+	}
+	return l.row(at)
+}
+
+// childAfter returns a child for right whose bound separates it from left.
+func childAfter(left, right *leaf) child {
+	c := child{prefix: right.slots[0].prefix(), leaf: right}
+	if left.slots[left.count-1].prefix() == c.prefix {
+		first := right.row(0)
+		c.bound = &Row{Data: slices.Clone(first.Data), Box: first.Box} // without its page
+	}
+	return c
+}
+
+// link adds a child after the leaf of c, and splits the branches that become too large.
+func (t *Tree) link(c *Cursor, path *[maxHeight]*branch, added child) {
+	for level := t.height - 1; level >= 0; level-- {
+		b := path[level]
+		b.children = slices.Insert(b.children, int(c.path[level])+1, added)
+		if len(b.children) < branchChildren {
+			return
+		}
+		right := &branch{t.generation, slices.Clone(b.children[branchChildren/2:])}
+		b.children = slices.Clone(b.children[:branchChildren/2])
+		added = child{prefix: right.children[0].prefix, bound: right.children[0].bound, branch: right}
+	}
+	t.root = &branch{t.generation, []child{{branch: t.root}, added}}
+	t.height++
+}
+
+// Replace overwrites the row at c with one that has the same key. It copies row.Data and returns
+// the stored row. c stays at that row, and all other cursors are invalid.
+func (t *Tree) Replace(c *Cursor, row Row) Row {
+	var path [maxHeight]*branch
+	l := t.own(c, &path)
+	l.store(c.at, row, t.small())
+	t.shrink(l)
+	return l.row(c.at)
+}
+
+// Delete removes the row at c. Afterwards c is at the position of the row's key or stale, and all
+// other cursors are invalid.
+func (t *Tree) Delete(c *Cursor) {
+	var path [maxHeight]*branch
+	l := t.own(c, &path)
+	l.remove(c.at)
+	t.length--
+	level := t.height - 1
+	if l.count > leafRows/4 || !t.mergeLeaf(path[level], int(c.path[level])) {
+		t.shrink(l)
+		return
+	}
+	for level--; level >= 0; level-- {
+		t.mergeBranch(path[level], int(c.path[level]))
+	}
+	for t.height > 1 && len(t.root.children) == 1 {
+		t.root = t.root.children[0].branch
+		t.height--
+	}
+	c.leaf = nil
+}
+
+// shrink replaces a page that is mostly unused.
+func (t *Tree) shrink(l *leaf) {
+	if !t.small() && 3*int(l.live)+MaxInline < cap(l.page) {
+		l.repack(int(l.live), false)
+	}
+}
+
+// mergeLeaf removes a leaf that is empty, or merges it with a neighbour if the result has room.
+func (t *Tree) mergeLeaf(parent *branch, at int) (merged bool) {
+	children := parent.children
+	if children[at].leaf.count == 0 && t.length > 0 {
+		parent.children = slices.Delete(children, at, at+1)
+		return true
+	}
+	for left := max(at-1, 0); left <= at && left+1 < len(children); left++ {
+		if right := children[left+1].leaf; children[left].leaf.count+right.count <= leafRows*3/4 {
+			t.ownLeaf(&children[left]).appendRows(right, 0, t.small())
+			parent.children = slices.Delete(children, left+1, left+2)
+			return true
+		}
+	}
+	return false
+}
+
+// mergeBranch is mergeLeaf for a branch.
+func (t *Tree) mergeBranch(parent *branch, at int) {
+	children := parent.children
+	if len(children[at].branch.children) == 0 {
+		parent.children = slices.Delete(children, at, at+1)
+		return
+	}
+	for left := max(at-1, 0); left <= at && left+1 < len(children); left++ {
+		right, first := children[left+1], len(children[left].branch.children)
+		if first+len(right.branch.children) <= branchChildren*3/4 {
+			b := t.ownBranch(&children[left].branch)
+			b.children = append(b.children, right.branch.children...)
+			b.children[first].prefix, b.children[first].bound = right.prefix, right.bound
+			parent.children = slices.Delete(children, left+1, left+2)
+			return
+		}
+	}
+}
+
+// own copies the shared nodes on the path of c. It stores the branches in path and returns the
+// leaf.
+func (t *Tree) own(c *Cursor, path *[maxHeight]*branch) *leaf {
+	b := t.ownBranch(&t.root)
+	for level := range t.height - 1 {
+		path[level] = b
+		b = t.ownBranch(&b.children[c.path[level]].branch)
+	}
+	path[t.height-1] = b
+	c.leaf = t.ownLeaf(&b.children[c.path[t.height-1]])
+	return c.leaf
+}
+
+func (t *Tree) ownBranch(place **branch) *branch {
+	if b := *place; b.generation != t.generation {
+		*place = &branch{t.generation, slices.Clone(b.children)}
+	}
+	return *place
+}
+
+func (t *Tree) ownLeaf(c *child) *leaf {
+	if c.leaf.generation != t.generation {
+		c.leaf = c.leaf.clone(t.generation)
+	}
+	return c.leaf
+}
