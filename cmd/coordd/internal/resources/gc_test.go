@@ -13,19 +13,8 @@ func TestGCPercentFallsAsHeapGrows(t *testing.T) {
 		live uint64
 		want int
 	}{{0, maxGCPercent}, {1 * mib, maxGCPercent}, {16 * mib, 400}, {128 * mib, 50}, {4 << 30, 33}} {
-		if got := gcPercent(c.live, 0); got != c.want {
+		if got := gcPercent(c.live); got != c.want {
 			t.Errorf("%d MiB in use: %d percent, want %d", c.live/mib, got, c.want)
-		}
-	}
-}
-
-func TestGCPercentRisesWithLongCommands(t *testing.T) {
-	for _, c := range []struct {
-		live, long uint64
-		want       int
-	}{{128 << 20, 1, 50}, {128 << 20, bulkCommands, 300}, {4 << 30, bulkCommands, 33}} {
-		if got := gcPercent(c.live, c.long); got != c.want {
-			t.Errorf("%+v: %d percent", c, got)
 		}
 	}
 }

@@ -93,7 +93,6 @@ func start(p plan) (*instance, error) {
 		p.close()
 		return nil, openError(p.node, err)
 	}
-	resources.NodeMetrics.Store(i.node.Metrics())
 	if err := i.startServers(p); err != nil {
 		p.close()
 		ctx, cancel := context.WithTimeout(context.Background(), StopTimeout)
