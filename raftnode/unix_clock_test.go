@@ -92,3 +92,20 @@ func TestS27_AbsoluteExpiryIsExactAfterOutage(t *testing.T) {
 		}
 	})
 }
+
+// Replicated time drops most of a stall. Unix time must make up for that, even if it is short.
+func TestUnixTimeCatchesUpAfterShortStall(t *testing.T) {
+	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
+		const stall = 1100 * time.Millisecond
+		leader := c.Leader()
+		time.Sleep(time.Second)
+		for i := range c.Size() {
+			c.Clock(i).SetWallOffset(stall)
+		}
+		c.Clock(leader).Jump(stall)
+		time.Sleep(time.Second)
+		if off := time.Until(unixNow(t, c, leader)) - stall; off.Abs() > 20*time.Millisecond {
+			t.Errorf("TIME is off by %s", off)
+		}
+	})
+}

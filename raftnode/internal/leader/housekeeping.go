@@ -72,7 +72,7 @@ func (s housekeepingState) due() (task, time.Duration) {
 
 // unixLags reports that the replicated clock has dropped so much time that Unix time must be
 // corrected.
-func (p *proposer) unixLags() bool { return p.unix.known() && p.clock.dropped() > offsetTolerance }
+func (p *proposer) unixLags() bool { return p.unix.known() && p.clock.dropped() >= minCorrection }
 
 // housekeeping returns the leader's own commands for the start and the end of the next entry.
 // Expire ends sessions, so it comes last.

@@ -18,7 +18,7 @@ const (
 	sampleInterval = time.Minute
 	// sampleRetry is the pause after a failed attempt while a term starts.
 	sampleRetry = 20 * time.Millisecond
-	// offsetTolerance is the largest error of the state's Unix time, and so of TIME.
+	// offsetTolerance is the largest error of the state's Unix time with which a term starts serving.
 	offsetTolerance = time.Second
 	// minCorrection is the smallest change of Unix time that is worth an entry.
 	minCorrection = 5 * time.Millisecond
