@@ -221,6 +221,8 @@ func TestTLSAndPasswordsOnAllSides(t *testing.T) {
 	f.switchTo("take", "--old-password-file", old, "--window", "1s")
 	app.expect("GET lock:a", "me")
 	other.expect("GET lock:a", "-NOPERM…")
+	other.expect("MULTI", "OK", "AUTH app app-password", "QUEUED", "HELLO 3", "QUEUED",
+		"EXEC", "[OK [server redis…", "GET lock:a", "me")
 
 	f.startProxy(append(listen, "--coordd-user", "app", "--coordd-password", "app-password")...)
 	client().expect("GET lock:a", "-NOAUTH…", "MULTI", "-NOAUTH…", "GET lock:a", "-NOAUTH…",

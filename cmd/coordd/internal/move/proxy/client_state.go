@@ -95,35 +95,44 @@ func (c *connection) login(argv [][]byte, apply func()) error {
 	return c.identify()
 }
 
-func (c *connection) auth(argv [][]byte) error {
-	return c.login(argv, func() {
-		c.user, c.password = "", string(argv[len(argv)-1])
-		if len(argv) == 3 {
-			c.user = string(argv[1])
-		}
-	})
+func (c *connection) auth(argv [][]byte) error { return c.login(argv, c.prepareAuth(argv)) }
+
+// prepareAuth returns the function that records a successful AUTH.
+func (c *connection) prepareAuth(argv [][]byte) (apply func()) {
+	user, password := "", string(argv[len(argv)-1])
+	if len(argv) == 3 {
+		user = string(argv[1])
+	}
+	return func() { c.user, c.password = user, password }
 }
 
-func (c *connection) hello(argv [][]byte) error {
+func (c *connection) hello(argv [][]byte) error { return c.login(c.prepareHello(argv)) }
+
+// prepareHello returns the HELLO to send, and the function that records its success.
+func (c *connection) prepareHello(argv [][]byte) (labelled [][]byte, apply func()) {
 	argv = slices.Clone(argv)
-	user, password, name := c.user, c.password, c.name
+	var changes []func()
+	if len(argv) > 1 {
+		resp3 := is(argv, 1, "3")
+		changes = append(changes, func() { c.resp3.Store(resp3) })
+	}
 	for i := 2; i < len(argv); i++ {
 		switch {
 		case is(argv, i, "auth") && i+2 < len(argv):
-			user, password = string(argv[i+1]), string(argv[i+2])
+			changes = append(changes, c.prepareAuth(argv[i:i+3]))
 			i += 2
 		case is(argv, i, "setname") && i+1 < len(argv):
 			i++
-			name = string(argv[i])
+			name := string(argv[i])
+			changes = append(changes, func() { c.name = name })
 			argv[i] = []byte(c.proxy.Record.Label() + name)
 		}
 	}
-	return c.login(argv, func() {
-		c.user, c.password, c.name = user, password, name
-		if len(argv) > 1 {
-			c.resp3.Store(is(argv, 1, "3"))
+	return argv, func() {
+		for _, change := range changes {
+			change()
 		}
-	})
+	}
 }
 
 func (c *connection) selectDatabase(argv [][]byte) error {

@@ -68,7 +68,7 @@ func (c *connection) classify(argv [][]byte) (*usage, error) {
 		return nil, nil
 	}
 	name := strings.ToLower(string(argv[0]))
-	inDatabase := c.database == c.proxy.Record.Database || c.tx != nil && c.tx.selects != nil
+	inDatabase := c.database == c.proxy.Record.Database || c.tx != nil && c.tx.selects
 	if !inDatabase && !move.IsPublish(name) {
 		return nil, nil
 	}

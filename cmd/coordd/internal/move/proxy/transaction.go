@@ -19,12 +19,16 @@ type transaction struct {
 	// The goroutine of the Redis upstream sets these.
 	opened, failed atomic.Bool
 
-	moved   *usage      // nil while no command uses a moved name
-	other   string      // describes the first command that only Redis can run
-	copies  [][][]byte  // of the commands, until other is set
-	queued  int         // commands that Redis has been sent
-	selects map[int]int // databases of SELECT commands, by position
-	aborted bool        // the proxy has refused a command
+	moved   *usage     // nil while no command uses a moved name
+	other   string     // describes the first command that only Redis can run
+	copies  [][][]byte // of the commands, until other is set
+	queued  int        // commands that Redis has been sent
+	aborted bool       // the proxy has refused a command
+
+	// changes record the effects of commands on the connection, by position in the reply to EXEC.
+	changes map[int]func()
+	selects bool // it has SELECT
+	logsIn  bool // it has AUTH or HELLO
 }
 
 // watchState mirrors WATCH.
@@ -92,10 +96,17 @@ func (c *connection) inTransaction(name string, argv [][]byte) error {
 	case name == "script":
 		c.noteScriptLoad(argv)
 	case name == "select" && len(argv) == 2:
-		if tx.selects == nil {
-			tx.selects = map[int]int{}
-		}
-		tx.selects[tx.queued], _ = strconv.Atoi(string(argv[1]))
+		database, _ := strconv.Atoi(string(argv[1]))
+		tx.onSuccess(func() { c.database = database })
+		tx.selects = true
+	case name == "auth":
+		tx.onSuccess(c.prepareAuth(argv))
+		tx.logsIn = true
+	case name == "hello":
+		var apply func()
+		argv, apply = c.prepareHello(argv)
+		tx.onSuccess(apply)
+		tx.logsIn = true
 	}
 	if tx.other == "" && !neutral[name] {
 		tx.other, tx.copies = describe(name, argv), nil
@@ -104,11 +115,19 @@ func (c *connection) inTransaction(name string, argv [][]byte) error {
 	return c.queue(argv)
 }
 
+// onSuccess calls apply after EXEC if the command that is queued next has succeeded.
+func (tx *transaction) onSuccess(apply func()) {
+	if tx.changes == nil {
+		tx.changes = map[int]func(){}
+	}
+	tx.changes[tx.queued] = apply
+}
+
 // changesReplies reports whether a command changes the connection in a way that the proxy cannot
 // follow from within the reply to EXEC.
 func changesReplies(name string, argv [][]byte) bool {
 	switch name {
-	case "auth", "hello", "monitor", "sync", "psync", "replconf":
+	case "monitor", "sync", "psync", "replconf":
 		return true
 	case "client":
 		return is(argv, 1, "reply") || is(argv, 1, "tracking")
@@ -234,7 +253,7 @@ func (c *connection) abort(reply []byte) error {
 }
 
 func (c *connection) execInRedis(tx *transaction, exec [][]byte, permit *permit) error {
-	if tx.selects == nil {
+	if tx.changes == nil {
 		return c.send(c.redis, exec, expectation{permit: permit})
 	}
 	reply, err := c.call(c.redis, exec, expectation{permit: permit})
@@ -243,11 +262,15 @@ func (c *connection) execInRedis(tx *transaction, exec [][]byte, permit *permit)
 	}
 	results, err := wire.NewReplies(bytes.NewReader(reply), move.Unlimited).Read()
 	for i, result := range results.Elements {
-		if database, selects := tx.selects[i]; selects && result.Type != wire.Error {
-			c.database = database
+		if apply := tx.changes[i]; apply != nil && result.Type != wire.Error {
+			apply()
 		}
 	}
-	return err
+	if err != nil || !tx.logsIn {
+		return err
+	}
+	c.credentialsChecked = false
+	return c.identify()
 }
 
 func (c *connection) execInCoordd(tx *transaction, exec [][]byte, permit *permit) error {
