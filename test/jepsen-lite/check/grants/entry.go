@@ -85,6 +85,7 @@ const (
 	sessionKeep  = "session_keepalive"
 	sessionRenew = "session_renew"
 	poolCreate   = "pool_create"
+	poolReport   = "pool_report"
 	poolPolicy   = "pool_create_with_policy"
 	poolAlter    = "pool_alter"
 	poolJoin     = "pool_join"

@@ -49,7 +49,7 @@ const (
 // been stable for long enough.
 func (j *Judge) judgePools(entry Entry, commands []indexed) {
 	for _, p := range j.pools {
-		p.quiet, p.by = p.settled && !p.hasHandover(), ""
+		p.quiet, p.by = p.settled && p.warmedUp && !p.hasHandover(), ""
 	}
 	for _, command := range commands {
 		j.applyCommand(entry.NowMS, &command.Command)
@@ -60,6 +60,8 @@ func (j *Judge) judgePools(entry Entry, commands []indexed) {
 		}
 		if event.Type == "pool_changed" && event.Reason == "deleted" {
 			delete(j.pools, event.Pool)
+		} else if event.Type == "pool_changed" {
+			j.pool(event.Pool).noteChange(entry.NowMS, event.Pool, commands)
 		}
 	}
 	for _, change := range entry.Pools {
@@ -102,6 +104,20 @@ func (p *pool) markChanged(now int64, worker string) {
 		p.quiet = false
 	}
 	p.by = worker
+}
+
+// noteChange records a new version of the pool. It may have begun preparations, which the log does
+// not show. After a load report it may move any partition, unless a worker is absent.
+func (p *pool) noteChange(now int64, id string, commands []indexed) {
+	p.moved, p.warmedUp = now, false
+	if away := p.workers[p.away]; away == nil || away.state != active {
+		return
+	}
+	for _, command := range commands {
+		if command.Kind == poolReport && command.Pool == id {
+			p.away, p.kept = "", nil
+		}
+	}
 }
 
 // keep reserves the partitions of a worker that is temporarily absent.

@@ -125,3 +125,15 @@ func TestNewcomerMayBeIdleOnlyDuringWarmup(t *testing.T) {
 	checkLog(t, "within the warm-up", waiting(60_000), "")
 	checkLog(t, "after the warm-up", waiting(100), "worker b has owned nothing")
 }
+
+// A partition that another worker is preparing goes to that worker when its owner restarts.
+func TestPreparedPartitionIsNotReserved(t *testing.T) {
+	restart := func(warmup int64) *logBuilder {
+		w := poolLog{begin()}
+		w.entry(one(Command{Kind: poolPolicy, Pool: "p", Partitions: 4, Debounce: 100, Warmup: warmup}))
+		w.joins("a", 1).joins("b", 1).owners("a", "b", "b", "b").waits(8)
+		return w.worker("b", "restarts").owners("a", "a").logBuilder
+	}
+	checkLog(t, "within the warm-up", restart(60_000), "")
+	checkLog(t, "after the warm-up", restart(100), "while it is kept for b")
+}
