@@ -58,6 +58,10 @@ func Write(repository, folder string, edits []Edit) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	return writeFiles(repository, folder, files)
+}
+
+func writeFiles(repository, folder string, files map[string]string) (map[string]string, error) {
 	replace := map[string]string{}
 	for name, text := range files {
 		path := filepath.Join(folder, "planted", name)
@@ -78,6 +82,10 @@ func Overlay(repository, folder string, edits []Edit) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return writeOverlay(folder, replace)
+}
+
+func writeOverlay(folder string, replace map[string]string) (string, error) {
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		return "", err

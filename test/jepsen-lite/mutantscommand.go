@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/checkout"
+	"github.com/coordd/coordd/internal/plant"
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
 	"github.com/coordd/coordd/test/jepsen-lite/mutant"
@@ -62,6 +63,14 @@ func mutantsCommand(ctx context.Context, arguments []string) (check.Verdict, err
 	} else if err := os.MkdirAll(h.out, 0o755); err != nil {
 		return "", err
 	}
+	if err := h.combine(*only); err != nil {
+		return "", err
+	}
+	defer func() {
+		if h.shared != nil {
+			_ = os.RemoveAll(h.shared.Folder)
+		}
+	}()
 	for _, one := range mutant.All() {
 		if h.wants(one, *only) {
 			if err := h.look(ctx, one); err != nil {
@@ -89,6 +98,23 @@ type hunt struct {
 	resume  bool
 	out     string
 	rows    []mutant.Row
+	shared  *stage.Stage // the simulation with the workshop's combination; built on first use
+}
+
+// combine lets the wanted bugs share their builds.
+func (h *hunt) combine(only string) (err error) {
+	edits := map[string][]plant.Edit{}
+	for _, one := range mutant.All() {
+		if h.wants(one, only) {
+			edits[one.Name] = one.Edits
+		}
+	}
+	folder := filepath.Join(h.shop.folder, "combination")
+	if err := os.Mkdir(folder, 0o755); err != nil {
+		return err
+	}
+	h.shop.combination, err = plant.Combine(h.shop.repository, folder, edits)
+	return err
 }
 
 func (h *hunt) wants(one mutant.Mutant, only string) bool {
@@ -130,7 +156,9 @@ func (h *hunt) look(ctx context.Context, one mutant.Mutant) error {
 			h.rows = append(h.rows, row)
 			return h.ledger.Add(failed)
 		}
-		defer func() { _ = os.RemoveAll(built.Folder) }()
+		if !h.shop.shares(one.Name) {
+			defer func() { _ = os.RemoveAll(built.Folder) }()
+		}
 		build, play = built.Revision, h.simulated(one, built)
 	}
 	for run := 1; run <= h.runs; run++ {
@@ -178,7 +206,17 @@ func (h *hunt) once(ctx context.Context, name, build string, run int, play func(
 func now() time.Time { return time.Now().UTC().Truncate(time.Second) }
 
 // planted builds the simulation with a bug.
-func (h *hunt) planted(one mutant.Mutant) (*stage.Stage, error) {
+func (h *hunt) planted(one mutant.Mutant) (built *stage.Stage, err error) {
+	if h.shop.shares(one.Name) {
+		if h.shared == nil {
+			if h.shared, err = h.built(h.shop.combination.Replace); err != nil {
+				return nil, err
+			}
+		}
+		own := *h.shared
+		own.Env = []string{plant.Variable + "=" + one.Name}
+		return &own, nil
+	}
 	replaced, err := one.Planted(h.shop.repository, filepath.Join(h.shop.folder, "sim-"+one.Name))
 	if err != nil {
 		return nil, err

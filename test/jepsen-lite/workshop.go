@@ -12,6 +12,7 @@ import (
 
 	"github.com/coordd/coordd/internal/checkout"
 	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/plant"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 	"github.com/coordd/coordd/test/jepsen-lite/mutant"
 	"github.com/coordd/coordd/test/jepsen-lite/run"
@@ -25,7 +26,11 @@ type workshop struct {
 	given      string // the coordd binary from --coordd; empty to build one
 	built      map[variant]programs
 	say        io.Writer
+	// combination has the planted bugs that share a build. It may be nil.
+	combination *plant.Combination
 }
+
+func (w *workshop) shares(bug string) bool { return w.combination != nil && w.combination.Has[bug] }
 
 // openWorkshop locates the checkout. Without one, only runs that need no build are possible.
 func openWorkshop(ctx context.Context, binary string) (*workshop, error) {
@@ -93,6 +98,9 @@ func (w *workshop) build(ctx context.Context, plan run.Plan) error {
 		if err != nil {
 			return err
 		}
+		if w.shares(how.mutant) {
+			overlay = w.combination.Overlay // the go command has cached its packages
+		}
 		arguments = append(arguments, "-overlay", overlay)
 		made.clients = filepath.Join(folder, "jepsen-lite")
 		if err := w.goBuild(ctx, "./test/jepsen-lite", made.clients, arguments); err != nil {
@@ -138,6 +146,11 @@ func (w *workshop) run(
 ) (*run.Verdict, error) {
 	if err := w.build(ctx, plan); err != nil {
 		return nil, err
+	}
+	if w.shares(plan.Mutant) { // nodes and clients inherit the environment
+		if err := os.Setenv(plant.Variable, plan.Mutant); err != nil {
+			return nil, err
+		}
 	}
 	made := w.built[variantOf(plan)]
 	place := run.Place{

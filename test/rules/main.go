@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coordd/coordd/internal/plant"
 	"github.com/coordd/coordd/test/rules/rule"
 )
 
@@ -104,6 +105,13 @@ func run(ctx context.Context, rules []rule.Rule, workers int, patience time.Dura
 	begin := time.Now()
 	c := &campaign{bench: &bench{repository: repository, folder: folder, patience: patience}, progress: progress, total: len(rules)}
 	if err := c.bench.learn(ctx, packagesOf(rules)); err != nil {
+		return false, err
+	}
+	edits := map[string][]plant.Edit{}
+	for _, one := range rules {
+		edits[one.ID()] = one.Edits
+	}
+	if c.bench.combination, err = plant.Combine(repository, folder, edits); err != nil {
 		return false, err
 	}
 	outcomes := c.all(ctx, rules, workers)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/coordd/coordd/internal/plant"
@@ -22,6 +23,9 @@ type bench struct {
 	folder     string // for what is built
 	patience   time.Duration
 	properties map[string]bool // packages with property tests, by folder
+	// combination has the rules that share a build, and shared the test binaries with it, by folder.
+	combination *plant.Combination
+	shared      sync.Map
 }
 
 // propertyFlags keep property tests from looking for a smaller example, which takes long, and from writing what they found into the repository.
@@ -74,14 +78,17 @@ func (b *bench) control(ctx context.Context, folder string, tests []string) (wro
 	if err == nil {
 		defer func() { _ = os.RemoveAll(work) }()
 	}
-	binary := filepath.Join(work, "tests")
-	said, err := b.build(ctx, binary, folder, "")
+	binary, said := b.buildShared(ctx, folder), ""
+	if binary == "" {
+		binary = filepath.Join(work, "tests")
+		said, err = b.build(ctx, binary, folder, "")
+	}
 	for _, test := range tests {
 		if err != nil {
 			wrong[test] = "it does not build: " + said
 			continue
 		}
-		switch end, said := b.run(ctx, binary, folder, test); end {
+		switch end, said := b.run(ctx, trial{binary, work, folder, test, ""}); end {
 		case rule.Green:
 		case rule.Unrun:
 			wrong[test] = said
@@ -92,6 +99,21 @@ func (b *bench) control(ctx context.Context, folder string, tests []string) (wro
 	return wrong
 }
 
+// buildShared builds the tests of a package with the combination. It returns "" if there is none or
+// it does not compile. Each rule is then built alone, which shows the one that is at fault.
+func (b *bench) buildShared(ctx context.Context, folder string) (binary string) {
+	if b.combination == nil {
+		return ""
+	}
+	binary = filepath.Join(b.folder, "shared", folder, "tests")
+	if said, err := b.build(ctx, binary, folder, b.combination.Overlay); err != nil {
+		fmt.Fprintf(os.Stderr, "the rules of %s cannot share a build: %s\n", folder, said)
+		return ""
+	}
+	b.shared.Store(folder, binary)
+	return binary
+}
+
 // try takes one rule out and runs its test.
 func (b *bench) try(ctx context.Context, one rule.Rule) (end rule.End, said string) {
 	work, err := os.MkdirTemp(b.folder, "rule-")
@@ -99,6 +121,9 @@ func (b *bench) try(ctx context.Context, one rule.Rule) (end rule.End, said stri
 		return rule.Unrun, err.Error()
 	}
 	defer func() { _ = os.RemoveAll(work) }()
+	if binary, built := b.shared.Load(one.Package); built && b.combination.Has[one.ID()] {
+		return b.run(ctx, trial{binary.(string), work, one.Package, one.Test, one.ID()})
+	}
 	overlay, err := plant.Overlay(b.repository, work, one.Edits)
 	if err != nil {
 		return rule.Unfit, "the rule has moved: " + err.Error()
@@ -107,7 +132,7 @@ func (b *bench) try(ctx context.Context, one rule.Rule) (end rule.End, said stri
 	if said, err := b.build(ctx, binary, one.Package, overlay); err != nil {
 		return rule.Unbuilt, said
 	}
-	return b.run(ctx, binary, one.Package, one.Test)
+	return b.run(ctx, trial{binary, work, one.Package, one.Test, ""})
 }
 
 // build compiles the tests of a package, with changed files if there is an overlay. The package itself is compiled without optimisation, which takes two thirds of the time.
@@ -127,8 +152,18 @@ func (b *bench) build(ctx context.Context, binary, folder, overlay string) (said
 	return lastLine(output), err
 }
 
-// run runs one test, in the folder of its package as the go command does. Its temporary folders lie beside the binary and go with it: a test that breaks down or has to be ended removes none.
-func (b *bench) run(ctx context.Context, binary, folder, test string) (rule.End, string) {
+// trial is one run of a test.
+type trial struct {
+	binary string
+	work   string // for temporary files, which a test that crashes does not remove
+	folder string // of the package
+	test   string
+	rule   string // the ID of the rule that a shared binary takes out; may be empty
+}
+
+// run runs one test, in the folder of its package as the go command does.
+func (b *bench) run(ctx context.Context, t trial) (rule.End, string) {
+	binary, folder, test := t.binary, t.folder, t.test
 	ctx, cancel := context.WithTimeout(ctx, b.patience+30*time.Second)
 	defer cancel()
 	arguments := []string{"-test.run", "^" + test + "$", "-test.count=1", "-test.v", "-test.timeout", b.patience.String()}
@@ -138,7 +173,8 @@ func (b *bench) run(ctx context.Context, binary, folder, test string) (rule.End,
 	command := exec.CommandContext(ctx, binary, arguments...)
 	command.Dir = filepath.Join(b.repository, folder)
 	// Some planted bugs are only found with the full repetition counts.
-	command.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(binary), "COORDD_TEST_FULL=1")
+	command.Env = append(os.Environ(), "TMPDIR="+t.work, "COORDD_TEST_FULL=1",
+		plant.Variable+"="+t.rule)
 	command.WaitDelay = time.Second
 	output := &tail{}
 	command.Stdout, command.Stderr = output, output

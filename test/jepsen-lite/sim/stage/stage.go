@@ -31,10 +31,11 @@ const resultMark = "coordd-sim-result: "
 // Stage plays seeds, each in a process of its own: so every play begins from the same state of the runtime, one that panics takes no other with it, and no garbage
 // need be collected.
 type Stage struct {
-	Binary   string // the plays, as Build makes them
-	Folder   string // for what the plays write
-	Revision string // of the build
-	Exact    bool   // seeds repeat exactly
+	Env      []string // added to the environment of each run, "KEY=value" each
+	Binary   string   // the plays, as Build makes them
+	Folder   string   // for what the plays write
+	Revision string   // of the build
+	Exact    bool     // seeds repeat exactly
 }
 
 // Build makes a stage in a folder. Planted changes files of the sources: from their paths to those of what is built instead; nil changes nothing. exactly is nil when plays can be
@@ -104,6 +105,7 @@ func (s *Stage) Play(ctx context.Context, seed uint64, story string, out io.Writ
 	// What a process is given lies in its memory, and where the rest then lies decides the order in which it walks through maps whose keys are pointers. So every play is given the same.
 	process.Args[0], process.Dir = "plays", s.Folder
 	process.Env = append(exact.Environment(), fmt.Sprintf("COORDD_SIM_SEED=%d", seed), "COORDD_SIM_STORY="+story, "COORDD_SIM_DIR="+folder)
+	process.Env = append(process.Env, s.Env...)
 	var answer, complaint bytes.Buffer
 	process.Stdout, process.Stderr = &answer, &complaint
 	if story != "" {
