@@ -106,14 +106,19 @@ func plain(parse opParser) parser {
 
 // filtered is plain for a command whose reply lists names that the caller may not be allowed to
 // see.
-func filtered(parse opParser) parser {
+func filtered(parse opParser, filter func(*Account, command.Reply) command.Reply) parser {
 	return func(r request) (call Call, refusal *command.Reply) {
 		if call.Op, refusal = parse(r.argv); !r.who.Account.UsesAll() {
-			call.answer = r.who.Account.filterRows
+			call.answer = func(reply command.Reply) command.Reply { return filter(r.who.Account, reply) }
 		}
 		return call, refusal
 	}
 }
+
+var (
+	parsePoolList     = filtered(listPools, (*Account).filterRows)
+	parseVisibleMoves = filtered(parseMoveInfo, (*Account).filterMoves)
+)
 
 // onLock parses a command on a lock. Locks exist only in database 0.
 func onLock(parse func(uint8, [][]byte) (command.Op, *command.Reply)) parser {

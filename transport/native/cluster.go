@@ -43,6 +43,10 @@ func healthReply(health transport.Health) command.Reply {
 		uptime = max(time.Since(status.StartedAt), 0)
 	}
 	number := func(n uint64) command.Reply { return command.Integer(int64(n)) }
+	var differing []command.Reply
+	for _, nodeID := range status.UsersDifferFrom {
+		differing = append(differing, text(nodeID))
+	}
 	return command.Map(
 		text("node_id"), text(health.NodeID),
 		text("voter"), command.Bool(health.Voter),
@@ -66,6 +70,7 @@ func healthReply(health transport.Health) command.Reply {
 		text("version"), text(status.Version),
 		text("host"), text(health.Host),
 		text("zone"), text(health.Zone),
+		text("users_differ_from"), command.Array(differing...),
 	)
 }
 

@@ -75,7 +75,7 @@ var commands = map[string]spec{
 	"COORDD.TRANSFER": {1, roleOperator, addsNothing, noNames, parseTransfer},
 
 	"MOVE.CREATE": {5, roleOperator, addsNothing, noNames, parseMoveCreate},
-	"MOVE.INFO":   {1, roleReader, addsNothing, noNames, plain(parseMoveInfo)},
+	"MOVE.INFO":   {1, roleReader, addsNothing, noNames, parseVisibleMoves},
 	"MOVE.BEGIN":  {2, roleOperator, addsNothing, noNames, plain(parseMoveBegin)},
 	"MOVE.PUT":    {6, roleOperator, addsNothing, movedKey, parseMovePut},
 	"MOVE.FLIP":   {5, roleOperator, addsNothing, noNames, plain(parseMoveFlip)},
@@ -84,7 +84,7 @@ var commands = map[string]spec{
 	"POOL.CREATE":     {2, roleUser, addsPoolState, firstName, plain(CreatePool)},
 	"POOL.ALTER":      {2, roleOperator, addsNothing, firstName, onPool(AlterPool, "changed a pool")},
 	"POOL.DELETE":     {3, roleOperator, addsNothing, firstName, onPool(DeletePool, "deleted a pool")},
-	"POOL.LIST":       {1, roleReader, addsNothing, noNames, filtered(listPools)},
+	"POOL.LIST":       {1, roleReader, addsNothing, noNames, parsePoolList},
 	"POOL.INFO":       {2, roleReader, addsNothing, firstName, plain(PoolInfo)},
 	"POOL.EXPLAIN":    {3, roleReader, addsNothing, firstName, plain(ExplainKey)},
 	"POOL.OWNER":      {3, roleReader, addsNothing, firstName, parseOwner},

@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"runtime"
@@ -198,7 +199,12 @@ func (s *subscriber) next(to []byte) []byte {
 			break
 		}
 		s.after = events[i].Position
-		if s.filter.Wants(&events[i].Event.Event) {
+		if !s.filter.Wants(&events[i].Event.Event) {
+			continue
+		}
+		if redacted := s.filter.redact(events[i].Event); redacted != nil {
+			to = s.feed.encode(to, redacted)
+		} else {
 			to = append(to, events[i].text...)
 		}
 	}
@@ -226,8 +232,8 @@ func (s *subscriber) catchUp(ctx context.Context) ([]byte, error) {
 	s.after = page.Next
 	var backlog []byte
 	for i := range page.Events {
-		if s.filter.Wants(&page.Events[i].Event) {
-			backlog = s.feed.encode(backlog, &page.Events[i])
+		if event := &page.Events[i]; s.filter.Wants(&event.Event) {
+			backlog = s.feed.encode(backlog, cmp.Or(s.filter.redact(event), event))
 		}
 	}
 	return backlog, nil

@@ -56,7 +56,7 @@ func (s *Service) resourcesReply(viewer *Account, report *inspection.Report) com
 		))
 	}
 	for _, quota := range resources.Quotas {
-		if s.maySee(viewer, quota.User) {
+		if s.MaySee(viewer, quota.User) {
 			quotas = append(quotas, command.Map(
 				text("user"), text(quota.User),
 				text("resource"), text(quota.Resource),

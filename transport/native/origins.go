@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/inspection"
 )
@@ -57,7 +56,7 @@ func (l *originLookup) complete(
 		if finding.Since != 0 && l.subjects[i].Member == 0 {
 			setField(row, "since_ms", command.Integer(int64(finding.Since)))
 		}
-		if client := finding.Client; client != nil && s.maySee(viewer, client.User) {
+		if client := finding.Client; client != nil && s.MaySee(viewer, client.User) {
 			setField(row, "origin", command.Map(
 				text("name"), text(client.Name),
 				text("library"), text(client.Library),
@@ -79,19 +78,6 @@ func missingNodes(reports []inspection.Report) command.Reply {
 		}
 	}
 	return command.Array(ids...)
-}
-
-// maySee reports whether the viewer may see a user's clients and quotas. That requires access to
-// every name that the user has access to, so tenants do not see each other even on a shared name.
-func (s *Service) maySee(viewer *Account, user string) bool {
-	if viewer.UsesAll() || viewer.Name == user {
-		return true
-	}
-	other := s.Account(user)
-	return other != nil && len(other.rights.Names) > 0 &&
-		!slices.ContainsFunc(other.rights.Names, func(prefix string) bool {
-			return !fsm.StartsWithAny(prefix, viewer.rights.Names)
-		})
 }
 
 // setField replaces or adds a field of a map.
@@ -150,15 +136,12 @@ func (s *Service) readWithMoment(
 // parseSessionList parses SESSION.LIST.
 func parseSessionList(r request) (Call, *command.Reply) {
 	op, origins, refusal := listSessions(r.argv)
-	if refusal != nil || !origins {
-		return Call{Op: op}, refusal
-	}
-	return sessionsWithOrigins(r.who.Account, op), nil
+	return sessionsCall(r.who.Account, op, origins), refusal
 }
 
 // parseSessionInfo parses SESSION.INFO.
 func parseSessionInfo(r request) (Call, *command.Reply) {
-	call, refusal := filtered(SessionInfo)(r)
+	op, refusal := SessionInfo(r.argv)
 	origins := false
 	o := &options{command: "SESSION.INFO", left: r.argv[2:]}
 	o.check(refusal)
@@ -167,20 +150,29 @@ func parseSessionInfo(r request) (Call, *command.Reply) {
 			o.unknown()
 		}
 	}
-	if o.problem() != nil || !origins {
-		return call, o.problem()
-	}
-	return sessionsWithOrigins(r.who.Account, call.Op), nil
+	return sessionsCall(r.who.Account, op, origins), o.problem()
 }
 
-// sessionsWithOrigins runs a SessionList or SessionInfo op, and adds the sessions' origins.
+// sessionsCall runs a SessionList or SessionInfo op for a viewer, with or without origins.
+func sessionsCall(viewer *Account, op command.Op, origins bool) Call {
+	switch {
+	case origins:
+		return sessionsWithOrigins(viewer, op)
+	case viewer.UsesAll():
+		return Call{Op: op}
+	}
+	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
+		reply, _ := s.readSessions(ctx, viewer, op)
+		return reply
+	})}
+}
+
 func sessionsWithOrigins(viewer *Account, op command.Op) Call {
 	return inspectionCall(func(ctx context.Context, s *Service) command.Reply {
-		replies, read, refusal := s.readWithMoment(ctx, op)
-		if refusal != nil {
-			return *refusal
+		reply, read := s.readSessions(ctx, viewer, op)
+		if reply.IsError() {
+			return reply
 		}
-		reply := viewer.filterRows(replies[0])
 		var lookup originLookup
 		lookup.addNative(&reply)
 		sessions := rowsIn(reply, "sessions")

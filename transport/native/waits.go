@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -213,7 +214,7 @@ func (f *Following) wait(ctx context.Context, s *Service, _ uint64, client Clien
 	}
 	rows := make([]command.Reply, len(page.Events))
 	for i := range page.Events {
-		rows[i] = EventReply(&page.Events[i])
+		rows[i] = EventReply(cmp.Or(f.Filter.redact(&page.Events[i]), &page.Events[i]))
 	}
 	return command.Map(text("position"), text(page.Next.String()),
 		text("events"), command.Array(rows...))

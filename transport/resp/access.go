@@ -277,11 +277,33 @@ func (c *connection) keyFilter(op command.Op) finisher {
 	return nil
 }
 
-// filterChannels removes the channels that the user may not subscribe to from a list. Counts are
-// not filtered, because the request named their channels.
+// maySee reports whether the connection's user may see another connection.
+func (c *connection) maySee(other *connection) bool {
+	other.about.mu.Lock()
+	user := other.about.userName
+	other.about.mu.Unlock()
+	return c.server.native.MaySee(c.user, user)
+}
+
+// maySeeKey reports whether the connection's user may use a key. Any goroutine may call it.
+func (c *connection) maySeeKey(stored string) bool {
+	user := c.account.Load()
+	key, _ := c.ClientKey(stored)
+	return user != nil && (user.UsesAll() || user.Uses(key))
+}
+
+// filterChannels removes the channels that the user may not subscribe to from a list. In a list
+// with counts, it sets their counts to 0.
 func (c *connection) filterChannels(reply command.Reply) command.Reply {
-	counts := len(reply.Elements) > 1 && reply.Elements[1].Type == command.ReplyInteger
-	if !c.user.Bounded() || counts {
+	if !c.user.Bounded() {
+		return reply
+	}
+	if len(reply.Elements) > 1 && reply.Elements[1].Type == command.ReplyInteger {
+		for i := 0; i+1 < len(reply.Elements); i += 2 {
+			if !c.user.Hears(string(reply.Elements[i].Text)) {
+				reply.Elements[i+1].Integer = 0
+			}
+		}
 		return reply
 	}
 	reply.Elements = slices.DeleteFunc(slices.Clone(reply.Elements), func(name command.Reply) bool {

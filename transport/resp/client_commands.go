@@ -224,7 +224,7 @@ func (c *connection) clientList(argv [][]byte) {
 	now := time.Now()
 	var list strings.Builder
 	for _, other := range c.server.clientsByID() {
-		if wanted(other) {
+		if wanted(other) && c.maySee(other) {
 			list.WriteString(other.describe(now) + "\n")
 		}
 	}

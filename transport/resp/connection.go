@@ -53,6 +53,8 @@ type connection struct {
 	bounds   *command.Confined // of its scripts; nil: none
 	client   *inspection.Client
 
+	account atomic.Pointer[native.Account] // user, for other goroutines
+
 	usersCurrent bool // see outdatedUserRefusal
 
 	quota    quota
@@ -128,6 +130,7 @@ func newConnection(s *Server, accepted net.Conn) *connection {
 // become makes the connection a user's; nil takes its authentication away.
 func (c *connection) become(u *native.Account) {
 	c.user, c.bounds = u, confinementOf(u)
+	c.account.Store(u)
 	c.requests.Unauthenticated = u == nil
 	if c.lane != 0 && (u == nil || u == c.server.native.Anonymous()) {
 		c.server.native.Connect(c.ctx, c.lane, nil) // nobody has no quota

@@ -23,6 +23,9 @@ func (s *Server) newPubSub() *pubsub.Service {
 // Deliver implements pubsub.Subscriber. In RESP2 a message is a plain array, which is unambiguous
 // because a subscribed client can send no other commands.
 func (c *connection) Deliver(m pubsub.Message) {
+	if m.Key != nil && !c.maySeeKey(*m.Key) {
+		return
+	}
 	protocol, _ := c.pushState()
 	c.pushRaw(func(to []byte) []byte {
 		switch m.Kind {

@@ -67,6 +67,7 @@ var (
 		{name: "version", about: "its coordd version"},
 		{name: "host", about: "host name of its machine, empty if unknown"},
 		{name: "zone", about: "its failure domain, empty if unknown"},
+		{name: "users_differ_from", is: manyTexts, about: "members that have other users in their files"},
 	}}
 	nodesShape = &shape{"NodeList", "The members of the cluster.", []property{
 		{name: "nodes", is: objects, of: nodeShape, about: "in the order of the configuration"},

@@ -27,6 +27,7 @@ type Message struct {
 	Pattern string // if Kind is Pattern
 	Channel string
 	Payload []byte
+	Key     *string // the key that a keyspace event is about; nil for other messages
 }
 
 // pageSize is the number of messages that are read from the node at once.
@@ -99,7 +100,7 @@ func (s *Service) readMessages(ctx context.Context, after command.Position) {
 		}
 		for i := range page.Events {
 			channel, payload, shard := page.Events[i].Message()
-			s.publish(ctx, s.config.Channel(channel), payload, shard)
+			s.publish(ctx, Message{Channel: s.config.Channel(channel), Payload: payload}, shard)
 		}
 	}
 }
@@ -126,15 +127,16 @@ func (s *Service) disconnect(reason string, lost func(Kind, string) bool) {
 	}
 }
 
-func (s *Service) publish(ctx context.Context, channel string, payload []byte, shard bool) {
+func (s *Service) publish(ctx context.Context, message Message, shard bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
 		return // a newer goroutine may serve the current subscribers
 	}
-	s.match(channel, shard, func(kind Kind, pattern string, set map[Subscriber]bool) {
+	s.match(message.Channel, shard, func(kind Kind, pattern string, set map[Subscriber]bool) {
+		message.Kind, message.Pattern = kind, pattern
 		for sub := range set {
-			sub.Deliver(Message{kind, pattern, channel, payload})
+			sub.Deliver(message)
 		}
 	})
 }

@@ -38,16 +38,19 @@ func (s *Service) publishKeyEvents(ctx context.Context, changes []change) {
 	for i := range changes {
 		name := changes[i].name
 		database := strconv.Itoa(int(name.Database))
+		publish := func(channel, payload string) {
+			s.publish(ctx, Message{Channel: channel, Payload: []byte(payload), Key: &name.Key}, false)
+		}
 		for event := range strings.FieldsSeq(changes[i].events) {
 			class, event := event[:1], event[1:]
 			if !strings.Contains(classes, class) {
 				continue
 			}
 			if strings.Contains(classes, "K") {
-				s.publish(ctx, "__keyspace@"+database+"__:"+name.Key, []byte(event), false)
+				publish("__keyspace@"+database+"__:"+name.Key, event)
 			}
 			if strings.Contains(classes, "E") {
-				s.publish(ctx, "__keyevent@"+database+"__:"+event, []byte(name.Key), false)
+				publish("__keyevent@"+database+"__:"+event, name.Key)
 			}
 		}
 	}
