@@ -143,7 +143,7 @@ var (
 // CrossOrigin refuses what the page of another site made a browser ask for.
 var CrossOrigin = Outcome{
 	Name: "cross_origin", Definite: true, Status: 403, Retry: RetryNever,
-	Meaning: "The request came from a web page of another origin.",
+	Meaning: "The request came from a web page of another origin, or of an unknown host name.",
 }
 
 // HTTPOutcomes continues the table with what only the HTTP doors say.

@@ -65,13 +65,21 @@ func newHandler(config Config) (http.Handler, *rest.API) {
 	}
 	api := rest.New(rest.Config{
 		Native: config.Native, Dial: config.Dial, Authorize: config.Authorize,
+		AllowedHosts: config.AllowedHosts,
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if rest.Serves(r.URL.Path) { // not by the mux, which would redirect paths whose names it finds untidy
 			api.ServeHTTP(w, r)
 			return
 		}
-		node.ServeHTTP(w, r)
+		switch err := api.CheckHost(r); {
+		case err == nil, r.URL.Path == "/livez", r.URL.Path == "/readyz":
+			node.ServeHTTP(w, r)
+		case r.URL.Path == "/": // for the person who opens the console
+			writeText(w, http.StatusForbidden, err.Error())
+		default:
+			rest.WriteProblem(w, transport.CrossOrigin, err.Error())
+		}
 	}), api
 }
 

@@ -63,6 +63,9 @@ type Config struct {
 	//
 	// Deprecated: give Native, which needs no connections.
 	Dial func(ctx context.Context, client net.Addr) (net.Conn, error)
+	// AllowedHosts are the host names under which browsers may use a Native without users over plain
+	// HTTP; "*" means all. IP addresses and localhost are always allowed, and ports are ignored.
+	AllowedHosts []string
 	// MaxConnections is how many connections may be open; further ones wait. 0 means 512.
 	MaxConnections int
 	// TLS, when set, makes the port speak HTTPS only.

@@ -35,6 +35,8 @@ type Config struct {
 	Dial func(ctx context.Context, client net.Addr) (net.Conn, error)
 	// Authorize, when set, is asked about every request, as that of package httpapi is.
 	Authorize func(*http.Request) bool
+	// AllowedHosts is as in package httpapi; see [API.CheckHost].
+	AllowedHosts []string
 }
 
 // API serves the paths under /v1 and /openapi.json. It implements http.Handler.

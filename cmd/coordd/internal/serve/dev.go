@@ -40,6 +40,7 @@ type devFlags struct {
 	dataDir                                   string
 	logStore                                  options.Choice
 	maxStateMemory                            options.Text
+	allowedHosts                              options.List
 	asJSON                                    bool
 	logs                                      cli.LogFlags
 	electionTimeout                           time.Duration // not a flag
@@ -73,6 +74,7 @@ func declareDev(set *options.Set) *devFlags {
 		"keep the data in this directory instead of a temporary one")
 	set.Var(&f.logStore, "log-store", "storage engine of the Raft log")
 	declareMaxStateMemory(set, &f.maxStateMemory)
+	declareAllowedHosts(set, &f.allowedHosts)
 	set.BoolVar(&f.asJSON, "json", false,
 		"print the endpoints as one JSON object once the cluster is ready, and log as JSON")
 	f.logs.Declare(set, "error")

@@ -31,6 +31,7 @@ func reserveDevPorts(flags *devFlags) (plans []plan, err error) {
 	for i := range flags.nodes.Value {
 		plans = append(plans, plan{node: raftnode.DefaultConfig(), allowFlush: true})
 		p := &plans[i]
+		p.allowedHosts = flags.allowedHosts.Values
 		if p.redis, err = listen("--redis-port", devAddress(flags, flags.redisPort, i)); err != nil {
 			return plans, err
 		}

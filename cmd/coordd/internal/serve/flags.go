@@ -42,6 +42,7 @@ type serveFlags struct {
 	peerTLSCert, peerTLSKey, peerCA string
 	gossipKeys                      gossipKeys
 	insecure                        bool
+	allowedHosts                    options.List
 	sameOwner                       options.List
 	allowFlush, replicaRole         bool
 	maxStateMemory                  options.Text
@@ -155,6 +156,7 @@ func (f *serveFlags) declareSecurity(set *options.Set) {
 		"32 random bytes in base64 that encrypt gossip; further keys are also accepted, for key rotation")
 	set.BoolVar(&f.insecure, "insecure", false,
 		"listen beyond loopback without users or certificates, in a trusted network")
+	declareAllowedHosts(set, &f.allowedHosts)
 }
 
 func (f *serveFlags) declareEngine(set *options.Set) {

@@ -32,6 +32,7 @@ type plan struct {
 	// certificates lists the files whose expiry is a metric; nil: none.
 	certificates func() []certificateFile
 	sameOwner    []string // prefixes of names; see resp.Config
+	allowedHosts []string // see httpapi.Config
 	// allowFlush and replicaRole are those of resp.Config.
 	allowFlush, replicaRole bool
 	// maxStateBytes is the state size at which growing commands are refused; 0 means no limit.
@@ -136,7 +137,7 @@ func (i *instance) startServers(p plan) error {
 	i.http = httpapi.NewServer(httpapi.Config{
 		Node: i, Metrics: registry, Build: build, Authorize: i.authorize(p.access),
 		Native: i.redis.Native(), TLS: p.access.httpTLS(), Logger: p.logger,
-		MaxConnections: p.connections.HTTP,
+		MaxConnections: p.connections.HTTP, AllowedHosts: p.allowedHosts,
 	})
 	i.serve("http", func() error { return i.http.Serve(p.http) })
 	return nil
