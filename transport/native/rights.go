@@ -19,6 +19,8 @@ type Rights struct {
 	// Commands are the allowed commands in lower case. Subcommands are listed as client|list, without
 	// their container command.
 	Commands []string
+	// NestedCommands are allowed in scripts and transactions, in addition to Commands.
+	NestedCommands []string
 	// NamePatterns and ChannelPatterns are glob patterns that allow more than Names and Channels.
 	NamePatterns, ChannelPatterns []string
 }
@@ -48,6 +50,7 @@ func (r Rights) equal(other Rights) bool {
 	return slices.Equal(r.Names, other.Names) && slices.Equal(r.Channels, other.Channels) &&
 		slices.Equal(r.NamePatterns, other.NamePatterns) &&
 		slices.Equal(r.ChannelPatterns, other.ChannelPatterns) &&
+		slices.Equal(r.NestedCommands, other.NestedCommands) &&
 		(r.Commands == nil) == (other.Commands == nil) && slices.Equal(r.Commands, other.Commands)
 }
 
@@ -99,6 +102,11 @@ func (a *Account) HearsAllOf(pattern string) bool {
 func (a *Account) Runs(name string) bool {
 	_, listed := slices.BinarySearch(a.rights.Commands, name)
 	return listed || a.rights.Commands == nil
+}
+
+// RunsNested is Runs for a command in a script or a transaction.
+func (a *Account) RunsNested(name string) bool {
+	return a.Runs(name) || slices.Contains(a.rights.NestedCommands, name)
 }
 
 // The permission errors use the same texts as Redis.

@@ -40,7 +40,7 @@ func (c *connection) accessRefusal(r *row, argv [][]byte) *command.Reply {
 	if c.user == nil || !c.user.Bounded() {
 		return nil
 	}
-	denied := checkAccess(c.user, r, argv)
+	denied := checkAccess(c.user, r, argv, c.queue != nil)
 	if denied == (denial{}) {
 		return nil
 	}
@@ -64,8 +64,9 @@ func (c *connection) outdatedUserRefusal(r *row) *command.Reply {
 }
 
 // checkAccess returns the first permission that the user lacks for a request.
-func checkAccess(u *native.Account, r *row, argv [][]byte) denial {
-	if !r.withoutAuth && !u.Runs(r.fullName()) || revealsAnyKey[r.fullName()] && !u.UsesAll() {
+func checkAccess(u *native.Account, r *row, argv [][]byte, inMulti bool) denial {
+	runs := u.Runs(r.fullName()) || inMulti && u.RunsNested(r.fullName())
+	if !r.withoutAuth && !runs || revealsAnyKey[r.fullName()] && !u.UsesAll() {
 		return denial{kind: "command"}
 	}
 	channels, isPattern := r.channelsOf(argv)
@@ -174,7 +175,7 @@ func confinementOf(u *native.Account) *command.Confined {
 	rights := u.Rights()
 	bounds := &command.Confined{Names: rights.Names, Channels: rights.Channels, AnyCommand: true}
 	for _, known := range redissyntax.Commands() {
-		if u.Runs(known.Name) {
+		if u.RunsNested(known.Name) {
 			bounds.Commands = append(bounds.Commands, known.Name)
 		} else {
 			bounds.AnyCommand = false

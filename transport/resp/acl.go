@@ -112,7 +112,7 @@ func (c *connection) aclDryRun(argv [][]byte) {
 
 // dryRunReply returns OK, or the reason why the request would be refused.
 func dryRunReply(u *native.Account, r *row, request [][]byte) command.Reply {
-	denied := checkAccess(u, r, request)
+	denied := checkAccess(u, r, request, false)
 	if r.forOperators && !u.Operator || r.changes && u.Reader {
 		denied = denial{kind: "command"}
 	}

@@ -152,6 +152,7 @@ func keyRows() []*row {
 		}
 		if known.Flags&redissyntax.Messages != 0 {
 			rows[len(rows)-1].handle = publisher(known)
+			rows[len(rows)-1].categories = strings.Join(withoutWrite(known.Flags.Categories()), " ")
 		}
 		if known.Flags&redissyntax.Counted != 0 {
 			rows[len(rows)-1].keys = func(argv [][]byte) ([][]byte, error) {

@@ -80,6 +80,7 @@ func (set *userSet) accounts() (users []native.User) {
 				commands[rules] = storedCommands(stored.Commands)
 			}
 			user.Commands = commands[rules]
+			user.NestedCommands = nestedCommands(append([]string{"+@all", "-@all"}, stored.Commands...))
 		}
 		users = append(users, user)
 	}
@@ -188,7 +189,10 @@ func accountsOf(configured []User) []native.User {
 		users[i] = native.User{
 			Name: user.Name, Passwords: user.Passwords, Operator: user.Operator, Reader: user.Reader,
 			Hashes: user.Hashes, Quota: user.Quota,
-			Rights: native.Rights{Names: user.Names, Channels: user.Channels, Commands: commands},
+			Rights: native.Rights{
+				Names: user.Names, Channels: user.Channels, Commands: commands,
+				NestedCommands: nestedCommands(user.Commands),
+			},
 		}
 	}
 	return users

@@ -1,0 +1,61 @@
+package resp
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
+)
+
+// Direct commands are judged as in Redis 7. Scripts and transactions may also publish wherever
+// release 50b6563 let them.
+func TestWriteAllowsPublishOnlyInScriptsAndTransactions(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		rules          string
+		direct, nested bool
+	}{
+		{"-@all +@read +@write", false, true},
+		{"+@all -@pubsub +@write", false, true},
+		{"+@all -@write", true, true},
+		{"-@all +@pubsub", true, true},
+		{"-@all +@read", false, false},
+		{"-@all +@write -@pubsub", false, false},
+		{"-@all +@write -publish -spublish", false, false},
+		{"-@all +@write -@write", false, false},
+	} {
+		rules := strings.Fields(c.rules + " +@scripting +@transaction")
+		d := openDoor(t, func(config *Config) {
+			config.Users = []User{{Name: "u", Passwords: []string{"x"}, Commands: rules}}
+		})
+		d.raiseVersion(fsm.NewestVersion)
+		client := d.dial()
+		client.want("AUTH u x", "+OK")
+		check := func(line string, allowed bool) {
+			t.Helper()
+			if got := show(client.do(line)); strings.HasPrefix(got, "-NOPERM") == allowed {
+				t.Errorf("%s: %s returned %s", c.rules, line, got)
+			}
+		}
+		for _, name := range []string{"publish", "spublish"} {
+			check(name+" channel text", c.direct)
+			check("EVAL return(redis.call('"+name+"','channel','text')) 0", c.nested)
+			client.want("MULTI", "+OK")
+			check(name+" channel text", c.nested)
+			if c.nested {
+				client.want("EXEC", "[:0]")
+			} else {
+				client.wantPrefix("EXEC", "-EXECABORT")
+			}
+		}
+		set := userSet{stored: map[string]command.User{"u": {Name: "u", Commands: rules}}}
+		stored := set.accounts()[0]
+		direct := slices.Contains(stored.Commands, "publish")
+		nested := direct || slices.Contains(stored.NestedCommands, "publish")
+		if direct != c.direct || nested != c.nested {
+			t.Errorf("%s in the log: direct is %v, and nested is %v", c.rules, direct, nested)
+		}
+	}
+}
