@@ -12,10 +12,13 @@ func guarded(config *Config) {
 	}
 }
 
-// Without a password every command but four is refused, and refused first.
+// With SentinelAuth and without a password every command but four is refused, and refused first.
 func TestEveryCommandNeedsAuthentication(t *testing.T) {
 	t.Parallel()
-	client := openDoor(t, guarded).dial()
+	client := openDoor(t, func(config *Config) {
+		guarded(config)
+		config.SentinelAuth = true
+	}).dial()
 	free := map[string]bool{"hello": true, "auth": true, "quit": true, "reset": true}
 	for name, r := range commandsByName {
 		rows := r.children
@@ -92,7 +95,10 @@ func TestAuthenticationLasts(t *testing.T) {
 // A stranger gets no memory: few and small arguments until it has given a password.
 func TestStrangersMaySendLittle(t *testing.T) {
 	t.Parallel()
-	d := openDoor(t, guarded)
+	d := openDoor(t, func(config *Config) {
+		guarded(config)
+		config.SentinelAuth = true
+	})
 	client := d.dial()
 	client.send("*11\r\n")
 	if got := show(client.next()); got != "-ERR Protocol error: unauthenticated multibulk length" {

@@ -37,6 +37,9 @@ type Config struct {
 	// ReplicaRole makes every node but the leader report the role of a replica in INFO, ROLE and
 	// HELLO. It still accepts writes. By default every node reports that of a master.
 	ReplicaRole bool
+	// SentinelAuth makes clients authenticate before they use the server as a Sentinel. By default,
+	// any client can learn the addresses of the nodes and which of them is the leader.
+	SentinelAuth bool
 	// AllowFlush lets operators run FLUSHDB and FLUSHALL, which delete the locks of all Redis clients.
 	AllowFlush bool
 

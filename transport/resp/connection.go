@@ -174,6 +174,9 @@ func (c *connection) serve() {
 		tellPlainClient(err)
 		return
 	}
+	if c.allowsDiscovery() { // Lettuce subscribes to 13 channels of a Sentinel in one command
+		c.requests.ShortArguments = 1 + maxDiscoverySubscriptions
+	}
 	c.lane = c.server.config.Node.OpenLane()
 	c.publishClient()
 	defer c.withdrawClient()

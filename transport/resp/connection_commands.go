@@ -77,7 +77,8 @@ func (c *connection) hello(argv [][]byte) {
 	if request.user != nil && !c.authenticate(request.user, request.password) {
 		return
 	}
-	if c.user == nil {
+	// Clients select their protocol on connections to a Sentinel too, and give up if that is refused.
+	if c.user == nil && (request.protocol == 0 || !c.allowsDiscovery()) {
 		c.reply(command.Errorf(command.CodeNoAuth, "HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> "+
 			"option can be used to authenticate the client and select the RESP protocol version at the same time"))
 		return
@@ -89,7 +90,7 @@ func (c *connection) hello(argv [][]byte) {
 		c.protocol = request.protocol
 	}
 	c.tellAbout()
-	c.reply(command.Map(
+	fields := []command.Reply{
 		bulk("server"), bulk("redis"),
 		bulk("version"), bulk(c.server.config.RedisVersion),
 		bulk("proto"), command.Integer(int64(c.protocol)),
@@ -97,7 +98,11 @@ func (c *connection) hello(argv [][]byte) {
 		bulk("mode"), bulk("standalone"),
 		bulk("role"), bulk(c.server.helloRole()),
 		bulk("modules"), command.Array(),
-	))
+	}
+	if c.user == nil { // see wire.NeedsAuth
+		fields = append(fields, bulk("auth"), bulk("required"))
+	}
+	c.reply(command.Map(fields...))
 }
 
 func bulk(text string) command.Reply { return command.Bulk([]byte(text)) }

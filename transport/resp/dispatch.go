@@ -40,7 +40,7 @@ func (c *connection) handle(argv [][]byte) {
 		argv = own
 	}
 	switch {
-	case c.user == nil && !r.withoutAuth:
+	case c.user == nil && !r.withoutAuth && !c.admitDiscovery(r, argv):
 		c.refuse(argv[0], command.Errorf(command.CodeNoAuth, "Authentication required."))
 	case r.forOperators && !c.user.Operator:
 		c.reject(native.NotOperator(r.fullName()))

@@ -27,7 +27,7 @@ func (s *Server) updateAnnouncer() {
 	a := &s.announcer
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	switch needed := s.pubsub.Count(pubsub.Channel, switchChannel) > 0; {
+	switch needed := s.pubsub.MayReach(switchChannel); {
 	case needed && a.stop == nil:
 		ctx, cancel := context.WithCancel(s.stopping)
 		a.stop = cancel
@@ -73,14 +73,15 @@ func (s *Server) announceLeaders(ctx context.Context, previous topologyNode) {
 
 // announce notifies each subscriber under the master name that it asked for, or the default names.
 func (s *Server) announce(defaults []string, from, to topologyNode) {
-	s.pubsub.ForEach(switchChannel, func(sub pubsub.Subscriber) {
+	s.pubsub.ForEach(switchChannel, func(sub pubsub.Subscriber, message pubsub.Message) {
 		names := defaults
 		if name := sub.(*connection).masterName.Load(); name != nil {
 			names = []string{*name}
 		}
 		for _, name := range names {
-			payload := fmt.Appendf(nil, "%s %s %d %s %d", name, from.host, from.port, to.host, to.port)
-			sub.Deliver(pubsub.Message{Channel: switchChannel, Payload: payload})
+			message.Payload = fmt.Appendf(nil, "%s %s %d %s %d",
+				name, from.host, from.port, to.host, to.port)
+			sub.Deliver(message)
 		}
 	})
 }

@@ -52,7 +52,49 @@ func hasRoomForChannels(channels []string, more [][]byte) bool {
 }
 
 // subscriptions are the channels a connection listens to, in order of subscription.
-type subscriptions struct{ channels, patterns, shard []string }
+type subscriptions struct {
+	channels, patterns, shard []string
+	// anonymous has those that were subscribed to before authentication. No permissions were checked
+	// for them, so they receive only announcements of a new leader, also after AUTH.
+	anonymous topicSet
+	// registered has those that package pubsub knows. It follows the lists as acknowledgements are
+	// written, which does not happen if the connection breaks first.
+	registered topicSet
+}
+
+// topic is a channel or pattern.
+type topic struct {
+	kind pubsub.Kind
+	name string
+}
+
+type topicSet map[topic]bool
+
+func (s *topicSet) set(t topic, present bool) {
+	switch {
+	case !present:
+		delete(*s, t)
+	case *s == nil:
+		*s = topicSet{t: true}
+	default:
+		(*s)[t] = true
+	}
+}
+
+// anonymousKinds maps the kinds that are allowed before authentication to their namespaces.
+var anonymousKinds = map[pubsub.Kind]pubsub.Kind{
+	pubsub.Channel: pubsub.AnonymousChannel, pubsub.Pattern: pubsub.AnonymousPattern,
+}
+
+func (s *subscriptions) topicOf(list *[]string, name string) topic {
+	switch list {
+	case &s.patterns:
+		return topic{pubsub.Pattern, name}
+	case &s.shard:
+		return topic{pubsub.ShardChannel, name}
+	}
+	return topic{pubsub.Channel, name}
+}
 
 func (s *subscriptions) counts() (channels, patterns, shard int) {
 	return len(s.channels), len(s.patterns), len(s.shard)
@@ -83,24 +125,29 @@ func (c *connection) acknowledge(kind string, channel command.Reply, count int64
 // listen has messages come, or come no more, once the acknowledgement is on its way. What was sent
 // behind the command, such as RESET, may have changed the list again by then.
 func (c *connection) listen(list *[]string, name string) {
-	kind := pubsub.Channel
-	switch list {
-	case &c.channels.patterns:
-		kind = pubsub.Pattern
-	case &c.channels.shard:
-		kind = pubsub.ShardChannel
-	}
+	t := c.channels.topicOf(list, name)
 	c.batch.slots[len(c.batch.slots)-1].after = func() {
-		c.server.pubsub.SetSubscribed(c, kind, slices.Contains(*list, name), name)
+		anonymous := c.channels.anonymous[t]
+		c.setRegistered(t, !anonymous && slices.Contains(*list, name))
+		if kind, exists := anonymousKinds[t.kind]; exists {
+			c.setRegistered(topic{kind, name}, anonymous)
+		}
 		c.server.updateAnnouncer()
 	}
 }
 
+func (c *connection) setRegistered(t topic, registered bool) {
+	if registered || c.channels.registered[t] {
+		c.channels.registered.set(t, registered)
+		c.server.pubsub.SetSubscribed(c, t.kind, registered, t.name)
+	}
+}
+
 func (c *connection) unsubscribeAll() {
-	c.server.pubsub.SetSubscribed(c, pubsub.Channel, false, c.channels.channels...)
-	c.server.pubsub.SetSubscribed(c, pubsub.Pattern, false, c.channels.patterns...)
-	c.server.pubsub.SetSubscribed(c, pubsub.ShardChannel, false, c.channels.shard...)
-	if len(c.channels.channels) > 0 {
+	for t := range c.channels.registered {
+		c.server.pubsub.SetSubscribed(c, t.kind, false, t.name)
+	}
+	if len(c.channels.registered) > 0 {
 		c.server.updateAnnouncer()
 	}
 	c.channels = subscriptions{}
@@ -126,6 +173,7 @@ func subscriber(kind string, of func(*subscriptions) *[]string) func(*connection
 			if channel := string(argument); !slices.Contains(*list, channel) {
 				*list = append(*list, channel)
 			}
+			c.channels.anonymous.set(c.channels.topicOf(list, string(argument)), c.user == nil)
 			c.acknowledge(kind, bulk(string(argument)), c.channels.count(list))
 			c.listen(list, string(argument))
 		}
@@ -147,6 +195,7 @@ func unsubscriber(kind string, of func(*subscriptions) *[]string) func(*connecti
 			if i := slices.Index(*list, channel); i >= 0 {
 				*list = slices.Delete(*list, i, i+1)
 			}
+			c.channels.anonymous.set(c.channels.topicOf(list, channel), false)
 			c.acknowledge(kind, bulk(channel), c.channels.count(list))
 			c.listen(list, channel)
 		}

@@ -109,4 +109,5 @@ func redisID(parts ...string) string {
 type probing struct {
 	sawStandalone  bool // INFO or CONFIG GET has shown it a standalone server
 	probesAllModes bool // it has sent SENTINEL nevertheless
+	discovers      bool // it has used this node as a Sentinel without authenticating
 }

@@ -71,9 +71,9 @@ func (d dialExecutor) connect(ctx context.Context) (*respConn, *command.Reply) {
 		_ = conn.Close()
 		return nil, unavailable(err)
 	}
-	if refusal := replyOf(reply); refusal.IsError() {
+	if refusal := replyOf(reply); refusal.IsError() || wire.NeedsAuth(reply) {
 		_ = conn.Close()
-		if refusal.Code == command.CodeNoAuth {
+		if refusal.Code == command.CodeNoAuth || !refusal.IsError() {
 			refusal = command.Errorf(command.CodeNoAuth, authRequiredMessage)
 		}
 		return nil, &refusal

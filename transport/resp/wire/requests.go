@@ -37,6 +37,7 @@ func (l RequestLimits) withDefaults() RequestLimits {
 const (
 	unauthenticatedArguments = 10
 	unauthenticatedBulkBytes = 16 << 10
+	shortArgumentBytes       = 64 // see Requests.ShortArguments
 )
 
 // Buffer sizes: what a connection starts with and goes back to, and the size up to which it grows merely because its client pipelines a lot.
@@ -55,6 +56,9 @@ type Requests struct {
 
 	// Unauthenticated restricts arguments and sizes as Redis does for clients that have not given a password.
 	Unauthenticated bool
+	// ShortArguments lets an unauthenticated request have up to so many arguments instead of 10, if
+	// none of them exceeds 64 bytes.
+	ShortArguments int
 
 	buffer     []byte // buffer[start:end] is unparsed
 	start, end int
@@ -230,7 +234,7 @@ func (r *Requests) header() error {
 	switch {
 	case !ok || count > int64(r.limits.Arguments):
 		return protocolErrorf("invalid multibulk length")
-	case r.Unauthenticated && count > unauthenticatedArguments:
+	case r.Unauthenticated && count > int64(max(unauthenticatedArguments, r.ShortArguments)):
 		return protocolErrorf("unauthenticated multibulk length")
 	}
 	r.remaining = int(max(count, 0))
@@ -272,7 +276,8 @@ func (r *Requests) bulkLength() error {
 	switch {
 	case !ok || length < 0 || length > int64(r.limits.RequestBytes-r.parsed):
 		return protocolErrorf("invalid bulk length")
-	case r.Unauthenticated && length > unauthenticatedBulkBytes:
+	case r.Unauthenticated && (length > unauthenticatedBulkBytes ||
+		length > shortArgumentBytes && len(r.spans)+r.remaining > unauthenticatedArguments):
 		return protocolErrorf("unauthenticated bulk length")
 	}
 	r.bulk = int(length)

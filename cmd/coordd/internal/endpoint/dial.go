@@ -125,6 +125,9 @@ func (c *Conn) greet(ctx context.Context, options Options) error {
 	if refusal := reply.Err(); refusal != nil && !strings.HasPrefix(refusal.Error(), "ERR unknown command") {
 		return &RefusedError{c.endpoint, wire.ReplyError(reply.Text)}
 	}
+	if wire.NeedsAuth(reply) {
+		return &RefusedError{c.endpoint, NeedsPassword}
+	}
 	if options.Database == 0 {
 		return nil
 	}

@@ -92,7 +92,11 @@ func (s Server) Dial(ctx context.Context, protocol wire.Protocol) (*Conn, error)
 	if s.Database != 0 {
 		greeting = append(greeting, []string{"SELECT", strconv.Itoa(s.Database)})
 	}
-	if _, err := conn.Pipeline(ctx, greeting...); err != nil {
+	replies, err := conn.Pipeline(ctx, greeting...)
+	if err == nil && wire.NeedsAuth(replies[0]) {
+		err = wire.ReplyError("NOAUTH Authentication required.")
+	}
+	if err != nil {
 		conn.Close()
 		if strings.HasPrefix(err.Error(), "ERR unknown command") { // it repeats the password
 			err = wire.ReplyError("ERR no HELLO command; a move needs Redis 6 or later")

@@ -27,6 +27,7 @@ var accessRoles = []string{"anyone", "reader", "user", "operator"}
 type accessRow struct {
 	minRole  int  // index into accessRoles
 	allNames bool // refused to users with restricted names
+	sentinel bool // also allowed without a password, unless --sentinel-auth is set
 	request  string
 }
 
@@ -43,11 +44,12 @@ func readAccessTable(t *testing.T) (rows []accessRow) {
 		}
 		role, request, _ := strings.Cut(line, " ")
 		role, allNames := strings.CutSuffix(role, "*")
+		role, sentinel := strings.CutSuffix(role, "?")
 		minRole := slices.Index(accessRoles, role)
 		if minRole < 0 {
 			t.Fatalf("there is no role %q", role)
 		}
-		rows = append(rows, accessRow{minRole, allNames, strings.TrimSpace(request)})
+		rows = append(rows, accessRow{minRole, allNames, sentinel, strings.TrimSpace(request)})
 	}
 	return rows
 }
@@ -203,6 +205,7 @@ func TestEveryRequestNeedsItsRole(t *testing.T) {
 				name, password = "", ""
 			}
 			switch {
+			case row.sentinel:
 			case row.minRole > as && role == "anyone":
 				want = unauthenticated
 			case row.minRole > as:
@@ -212,8 +215,25 @@ func TestEveryRequestNeedsItsRole(t *testing.T) {
 				t.Errorf("%s: %s is %s, want %s", request, role, got, want)
 			}
 		}
-		if got := s.try(t, request, "user", "wrong"); row.minRole > 0 && got != unauthenticated {
+		got := s.try(t, request, "user", "wrong")
+		if row.minRole > 0 && !row.sentinel && got != unauthenticated {
 			t.Errorf("%s: a wrong password is %s", request, got)
+		}
+	}
+}
+
+func TestSentinelAuthRequiresPasswordForDiscovery(t *testing.T) {
+	t.Parallel()
+	s := serveUsers(t, "reader reader:r\n", io.Discard, "--sentinel-auth")
+	rows := append(readAccessTable(t), accessRow{sentinel: true, request: "SUBSCRIBE +switch-master"})
+	for _, row := range rows {
+		if !row.sentinel {
+			continue
+		}
+		for name, want := range map[string]verdict{"": unauthenticated, "reader": admitted} {
+			if got := s.try(t, row.request, name, "r"); got != want {
+				t.Errorf("%s: %q is %s, want %s", row.request, name, got, want)
+			}
 		}
 	}
 }
@@ -246,7 +266,7 @@ func TestEveryRequestChecksItsNames(t *testing.T) {
 func TestEveryRequestChecksItsCommand(t *testing.T) {
 	t.Parallel()
 	s := serveUsers(t, "operator ops:o\nlimit ops commands ping\n", io.Discard)
-	free := []string{"HELLO", "PING", "GET /version", "GET /openapi.json"}
+	free := []string{"HELLO 3", "PING", "GET /version", "GET /openapi.json"}
 	for _, row := range readAccessTable(t) {
 		want := forbidden
 		if row.minRole == 0 || slices.Contains(free, row.request) {

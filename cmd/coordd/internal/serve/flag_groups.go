@@ -12,7 +12,7 @@ func groupServeFlags(set *options.Set) {
 		"redis-addr", "http-addr", "peer-addr", "gossip-addr", "advertise-redis-addr",
 		"advertise-http-addr", "advertise-peer-addr", "advertise-gossip-addr", "shutdown-delay")
 	set.Group("Users", "users-file FILE", "user", "operator", "insecure",
-		"http-allowed-hosts")
+		"http-allowed-hosts", "sentinel-auth")
 	set.Group("TLS and encryption",
 		"tls-cert FILE", "tls-key FILE", "tls-client-ca FILE",
 		"peer-tls-cert FILE", "peer-tls-key FILE", "peer-tls-ca FILE", "gossip-key")

@@ -41,7 +41,7 @@ type serveFlags struct {
 	tlsCert, tlsKey, tlsClientCA    string
 	peerTLSCert, peerTLSKey, peerCA string
 	gossipKeys                      gossipKeys
-	insecure                        bool
+	insecure, sentinelAuth          bool
 	allowedHosts                    options.List
 	sameOwner                       options.List
 	allowFlush, replicaRole         bool
@@ -157,6 +157,8 @@ func (f *serveFlags) declareSecurity(set *options.Set) {
 	set.BoolVar(&f.insecure, "insecure", false,
 		"listen beyond loopback without users or certificates, in a trusted network")
 	declareAllowedHosts(set, &f.allowedHosts)
+	set.BoolVar(&f.sentinelAuth, "sentinel-auth", false,
+		"require a password from Sentinel clients too; otherwise any client can list the nodes")
 }
 
 func (f *serveFlags) declareEngine(set *options.Set) {

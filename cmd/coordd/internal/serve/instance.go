@@ -33,8 +33,8 @@ type plan struct {
 	certificates func() []certificateFile
 	sameOwner    []string // prefixes of names; see resp.Config
 	allowedHosts []string // see httpapi.Config
-	// allowFlush and replicaRole are those of resp.Config.
-	allowFlush, replicaRole bool
+	// allowFlush, replicaRole and sentinelAuth are those of resp.Config.
+	allowFlush, replicaRole, sentinelAuth bool
 	// maxStateBytes is the state size at which growing commands are refused; 0 means no limit.
 	maxStateBytes int64
 	connections   resources.Connections
@@ -112,7 +112,7 @@ func (i *instance) startServers(p plan) error {
 		Node: i.node, Admin: i.node, Users: p.access.load().users, TLS: p.access.redisTLS(),
 		Version: build.Version, SameOwner: p.sameOwner, MaxStateBytes: p.maxStateBytes,
 		Logger: p.logger, MaxClients: p.connections.Redis, ReplicateUsers: true,
-		AllowFlush: p.allowFlush, ReplicaRole: p.replicaRole,
+		AllowFlush: p.allowFlush, ReplicaRole: p.replicaRole, SentinelAuth: p.sentinelAuth,
 	})
 	if err != nil {
 		return err

@@ -114,7 +114,7 @@ func (f *serveFlags) plan(logger *slog.Logger) (plan, error) {
 		access: &liveAccess{}, certificates: f.certificates, sameOwner: f.sameOwners(),
 		logger: logger, allowFlush: f.allowFlush, replicaRole: f.replicaRole,
 		maxStateBytes: int64(min(uint64(f.maxStateBytes), math.MaxInt64)),
-		allowedHosts:  f.browserHosts(),
+		allowedHosts:  f.browserHosts(), sentinelAuth: f.sentinelAuth,
 	}
 	p.access.current.Store(&access)
 	if p.redis, err = listen("--redis-addr", f.redisAddr.Value); err != nil {

@@ -13,11 +13,14 @@ import (
 // Kind is a kind of subscription. Each kind has its own namespace.
 type Kind uint8
 
-// The kinds of SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE.
+// The kinds of SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, and of the first two before authentication.
+// Those receive nothing that is published, and do not count as subscribers of their names.
 const (
 	Channel Kind = iota
 	Pattern
 	ShardChannel
+	AnonymousChannel
+	AnonymousPattern
 	kinds
 )
 
@@ -45,7 +48,7 @@ func (s *Service) SetSubscribed(sub Subscriber, kind Kind, subscribed bool, name
 	for _, name := range names {
 		before := len(sets)
 		setMember(sets, name, sub, subscribed)
-		if kind != ShardChannel && mayMatchKeyEvents(kind, name) {
+		if (kind == Channel || kind == Pattern) && mayMatchKeyEvents(kind, name) {
 			s.keyTopics += len(sets) - before
 		}
 	}
@@ -178,11 +181,30 @@ func (s *Service) Names(kind Kind) []string {
 	return slices.Collect(maps.Keys(s.subscribers[kind]))
 }
 
-// ForEach visits the subscribers of a channel. visit must not block or call the Service.
-func (s *Service) ForEach(channel string, visit func(Subscriber)) {
+// ForEach visits the subscribers of a message that the node itself sends to a channel: those of
+// the channel, and of the anonymous patterns that match it. The message that visit gets has no
+// payload. visit must not block or call the Service.
+func (s *Service) ForEach(channel string, visit func(Subscriber, Message)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for sub := range s.subscribers[Channel][channel] {
-		visit(sub)
+	for _, kind := range []Kind{Channel, AnonymousChannel} {
+		for sub := range s.subscribers[kind][channel] {
+			visit(sub, Message{Channel: channel})
+		}
 	}
+	for pattern, set := range s.subscribers[AnonymousPattern] {
+		if fsm.Matches(pattern, channel) {
+			for sub := range set {
+				visit(sub, Message{Kind: Pattern, Pattern: pattern, Channel: channel})
+			}
+		}
+	}
+}
+
+// MayReach reports whether ForEach may find a subscriber. It does not match the patterns.
+func (s *Service) MayReach(channel string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.subscribers[Channel][channel])+len(s.subscribers[AnonymousChannel][channel])+
+		len(s.subscribers[AnonymousPattern]) > 0
 }
