@@ -41,7 +41,8 @@ type serveFlags struct {
 	tlsCert, tlsKey, tlsClientCA    string
 	peerTLSCert, peerTLSKey, peerCA string
 	gossipKeys                      gossipKeys
-	insecure                        bool
+	insecure, sentinelAuth          bool
+	allowedHosts                    options.List
 	sameOwner                       options.List
 	allowFlush, replicaRole         bool
 	maxStateMemory                  options.Text
@@ -155,6 +156,9 @@ func (f *serveFlags) declareSecurity(set *options.Set) {
 		"32 random bytes in base64 that encrypt gossip; further keys are also accepted, for key rotation")
 	set.BoolVar(&f.insecure, "insecure", false,
 		"listen beyond loopback without users or certificates, in a trusted network")
+	declareAllowedHosts(set, &f.allowedHosts)
+	set.BoolVar(&f.sentinelAuth, "sentinel-auth", false,
+		"require a password from Sentinel clients too; otherwise any client can list the nodes")
 }
 
 func (f *serveFlags) declareEngine(set *options.Set) {

@@ -32,8 +32,9 @@ type plan struct {
 	// certificates lists the files whose expiry is a metric; nil: none.
 	certificates func() []certificateFile
 	sameOwner    []string // prefixes of names; see resp.Config
-	// allowFlush and replicaRole are those of resp.Config.
-	allowFlush, replicaRole bool
+	allowedHosts []string // see httpapi.Config
+	// allowFlush, replicaRole and sentinelAuth are those of resp.Config.
+	allowFlush, replicaRole, sentinelAuth bool
 	// maxStateBytes is the state size at which growing commands are refused; 0 means no limit.
 	maxStateBytes int64
 	connections   resources.Connections
@@ -110,7 +111,7 @@ func (i *instance) startServers(p plan) error {
 		Node: i.node, Admin: i.node, Users: p.access.load().users, TLS: p.access.redisTLS(),
 		Version: build.Version, SameOwner: p.sameOwner, MaxStateBytes: p.maxStateBytes,
 		Logger: p.logger, MaxClients: p.connections.Redis, ReplicateUsers: true,
-		AllowFlush: p.allowFlush, ReplicaRole: p.replicaRole,
+		AllowFlush: p.allowFlush, ReplicaRole: p.replicaRole, SentinelAuth: p.sentinelAuth,
 	})
 	if err != nil {
 		return err
@@ -135,7 +136,7 @@ func (i *instance) startServers(p plan) error {
 	i.http = httpapi.NewServer(httpapi.Config{
 		Node: i, Metrics: registry, Build: build, Authorize: i.authorize(p.access),
 		Native: i.redis.Native(), TLS: p.access.httpTLS(), Logger: p.logger,
-		MaxConnections: p.connections.HTTP,
+		MaxConnections: p.connections.HTTP, AllowedHosts: p.allowedHosts,
 	})
 	i.serve("http", func() error { return i.http.Serve(p.http) })
 	return nil
