@@ -85,7 +85,7 @@ func replyWriter(raw, asJSON bool) func(wire.Value) []byte {
 // once sends the command of the command line, again while there is no leader: then nothing
 // happened, and an election is mostly over soon.
 func (s *cliSession) once(ctx context.Context, arguments []string) error {
-	last := time.Now().Add(electionPatience)
+	last := time.Now().Add(electionWait)
 	reply, err := s.exchange(ctx, arguments)
 	for err == nil && lacksLeader(reply) && time.Now().Before(last) {
 		select {
@@ -102,8 +102,8 @@ func (s *cliSession) once(ctx context.Context, arguments []string) error {
 }
 
 const (
-	electionPatience = 5 * time.Second
-	electionPause    = 100 * time.Millisecond
+	electionWait  = 5 * time.Second
+	electionPause = 100 * time.Millisecond
 )
 
 func lacksLeader(reply wire.Value) bool {

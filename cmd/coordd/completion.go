@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -126,7 +125,11 @@ func candidates(ctx context.Context, env *cli.Env, words []string) (found []stri
 		}
 		return append(found, "help")
 	}
-	set := flagsOf(ctx, before[0])
+	action := ""
+	if len(before) > 1 {
+		action = before[1]
+	}
+	set := flagsOf(ctx, before[0], action)
 	if set == nil || slices.Contains(before, "--") {
 		return nil
 	}
@@ -134,7 +137,12 @@ func candidates(ctx context.Context, env *cli.Env, words []string) (found []stri
 		return choices
 	}
 	if strings.HasPrefix(last, "-") {
-		set.VisitAll(func(f *flag.Flag) { found = append(found, "--"+f.Name) })
+		for _, topic := range set.TopicsOf(action) {
+			for _, f := range topic.Flags {
+				found = append(found, "--"+f.Name)
+			}
+		}
+		slices.Sort(found)
 		return append(found, "--help")
 	}
 	if len(before) == 1 {
@@ -150,13 +158,17 @@ func candidates(ctx context.Context, env *cli.Env, words []string) (found []stri
 }
 
 // flagsOf lets a subcommand declare its flags, and no more.
-func flagsOf(ctx context.Context, name string) (declared *options.Set) {
+func flagsOf(ctx context.Context, name, action string) (declared *options.Set) {
+	var arguments []string
+	if name == poolCommand.Name && action == "work" { // it has its own set of flags
+		arguments = []string{action}
+	}
 	for _, c := range commands {
 		if c.name == name {
 			env := &cli.Env{
 				Getenv: func(string) string { return "" }, Declared: func(set *options.Set) { declared = set },
 			}
-			_ = c.run(ctx, env, nil) // parse ends it
+			_ = c.run(ctx, env, arguments) // parse ends it
 		}
 	}
 	return declared

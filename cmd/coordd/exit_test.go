@@ -40,7 +40,7 @@ func TestExitCodesOfTheClientsErrors(t *testing.T) {
 		want int
 	}{
 		{gaveUp(answered("LOADING coordd has no leader; retry")), cli.ExitUnreachable},
-		{gaveUp(answered("UNKNOWN its fate is not known")), cli.ExitUnreachable},
+		{gaveUp(answered("UNKNOWN the outcome is unknown")), cli.ExitUnreachable},
 		{gaveUp(errors.New("connection refused")), cli.ExitUnreachable},
 		{gaveUp(answered("BUSY too much is under way")), cli.ExitTemporary},
 		{&client.HeldError{Name: "job"}, cli.ExitTemporary},

@@ -63,7 +63,8 @@ func runUnderLock(
 		if !restart || !lost || errors.Is(err, errHandedOver) || env.Keeper.Alone() {
 			return jobFailure(err)
 		}
-		fmt.Fprintf(env.Stderr, "coordd: %v; the command restarts once the lock is reacquired\n", err)
+		fmt.Fprintf(env.Stderr, "coordd: %v; the command restarts once %v is reacquired\n",
+			err, job.Subject)
 	}
 }
 

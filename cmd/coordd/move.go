@@ -40,7 +40,33 @@ requests on them briefly, and makes coordd serve them. back does the reverse. A 
 changes nothing and exits with 75. finish deletes the record once no proxy runs, which ends the way
 back. resolve names the serving side after coordd was restored from a backup.
 
-If users are configured, all actions except assess and status require an operator.`,
+coordd move ACTION --help describes one action. If users are configured, all actions except assess
+and status require an operator.`,
+	Actions: map[string]options.Action{
+		"assess": {
+			Summary: "list the prefixes of locks in a Redis, and whether coordd can serve them",
+			Details: "The command only reads from Redis, prints no values, and needs no cluster.",
+		},
+		"create": {
+			Summary: "record which prefixes are to move",
+			Details: `Redis keeps serving the prefixes. Next, start coordd proxy, and give your programs
+its address and a new Redis password.`,
+		},
+		"status": {Summary: "show what would prevent a switch, or list the moves"},
+		"take": {
+			Summary: "make coordd serve the prefixes",
+			Details: moveSwitchDetails,
+		},
+		"back": {
+			Summary: "make Redis serve the prefixes again",
+			Details: moveSwitchDetails,
+		},
+		"finish": {
+			Summary: "delete the record of a move",
+			Details: "Stop the proxies first. Afterwards, coordd move back is not possible.",
+		},
+		"resolve": {Summary: "name the side that served last, after coordd was restored"},
+	},
 	Examples: []options.Example{
 		{Line: "coordd move assess rediss://shop.example:6379 --watch 60s", Says: "find the locks"},
 		{
@@ -51,6 +77,10 @@ If users are configured, all actions except assess and status require an operato
 		{Line: "coordd move back shop", Says: "switch back to Redis"},
 	},
 }
+
+const moveSwitchDetails = `Copies the keys while they are in use, pauses requests on them briefly,
+and switches all proxies at once. A failed attempt leaves the serving side as it was, and exits
+with 75.`
 
 var moveActions = []string{"assess", "create", "status", "take", "back", "finish", "resolve"}
 
@@ -74,7 +104,9 @@ type moveAction struct {
 }
 
 func (r *moveRequest) declare() {
-	r.redis.declare(r.Set, "create: the Redis primary; otherwise another address of it")
+	r.redis.declare(r.Set,
+		"the URL of the Redis primary; create records it, and other actions use the recorded one "+
+			"by default")
 	r.watch = options.Duration{AtLeast: time.Second, AtMost: time.Hour, AllowNothing: true}
 	r.sample = options.Number{Value: 100_000, AtLeast: 1, AtMost: 1 << 30}
 	r.rate = options.Number{Value: 5000, AtLeast: 100, AtMost: 1_000_000}

@@ -81,6 +81,8 @@ func withAdvice(refused *client.ServerError, err error) error {
 		return errors.New(endpoint.NeedsPassword)
 	case "WRONGPASS":
 		return fmt.Errorf("%w (give --user and --password, or COORDD_USER and COORDD_PASSWORD)", err)
+	case "NOPOOL":
+		return fmt.Errorf("%w (on the command line: coordd pool create)", err)
 	case "NOPERM":
 		return fmt.Errorf("%w (this is for operators: see --operator of coordd serve)", err)
 	}

@@ -26,27 +26,30 @@ var poolCommand = options.Command{
 partition has at most one owner at a time, and its own fencing token. Partitions move
 automatically as workers join and leave; these commands inspect a pool and override that.
 
-show draws the ring and pending moves; --table lists every partition. explain shows which worker
-serves a key, and why.
+The actions are:
+  ls       list the pools
+  show     show the workers of a pool and their partitions
+  explain  show which worker serves a key, and why
+  create   create a pool
+  alter    change the settings of a pool
+  drain    make a worker hand over its partitions and leave, and wait for that
+  evict    do the same without waiting
+  pin      assign a partition to a worker whenever that worker is a member
+  delete   delete a pool that has no workers
+  work     run a program in any language as a worker
 
-drain makes a worker hand over its partitions one by one and leave, and waits until it has. evict
-does the same without waiting. With --now its partitions are reassigned at once: the worker may
-briefly keep using them, so only fencing tokens prevent conflicts. Both are logged with the user
-and the reason. pin assigns a partition to a worker whenever that worker is a member. If users
-are configured, all actions except ls, show, explain, create and work require an operator.
-
-With --warmup, the next owner of a partition prepares while the current one still serves. With
---balance load, partitions move until the workers' reported loads are even, and show lists the
-hottest partitions. work runs a program in any language as a worker; see coordd pool work --help.`,
+coordd pool ACTION --help describes one action. If users are configured, alter, drain, evict, pin
+and delete require an operator.`,
+	Actions: poolActionHelp,
 	Examples: []options.Example{
-		{Line: "coordd pool create orders", Says: "4096 partitions"},
+		{Line: "coordd pool create orders", Says: "create a pool with 4096 partitions"},
 		{Line: "coordd pool alter orders --warmup 30s --balance load",
-			Says: "warm up before a move, and level the load"},
-		{Line: "coordd pool show orders", Says: "who owns how much, and what moves"},
+			Says: "warm up before a move, and balance by load"},
+		{Line: "coordd pool show orders", Says: "each worker's share, and which partitions are moving"},
 		{Line: "coordd pool explain orders customer-4711", Says: "which worker serves a key, and why"},
 		{Line: "coordd pool drain orders worker-3 --reason 'kernel update'", Says: "empty a worker before it is stopped"},
 		{Line: "coordd pool evict orders worker-3 --reason 'host is down' --now",
-			Says: "do not wait for one that cannot answer"},
+			Says: "do not wait for a worker that is unreachable"},
 		{Line: "coordd pool pin orders 17 worker-1", Says: "put a hot partition on a machine of its own"},
 	},
 }
@@ -85,12 +88,15 @@ func (s *poolSettings) declare(set *options.Set) {
 	s.drain = options.Duration{AtLeast: command.MinDrain * time.Millisecond, AtMost: command.MaxDrain * time.Millisecond}
 	s.moves = options.Number{AtMost: command.MaxPoolPartitions}
 	set.Var(&s.partitions, "partitions",
-		"create: number of partitions, which cannot be changed later; 20 per worker balance well")
-	set.Var(&s.zones, "zones", "create, alter: how zones affect placement; ignored by default")
+		"create: number of partitions, which cannot be changed later; choose at least 20 per worker")
+	set.Var(&s.zones, "zones", "create, alter: apart picks a partition's next owner in another "+
+		"zone, and even gives each zone an equal share; ignored by default")
 	set.Var(&s.debounce, "debounce",
 		"create, alter: delay between a join and the first move; 1s by default")
-	set.Var(&s.drain, "drain", "create, alter: how long a hand-over may take before it is overdue; 30s unless given")
-	set.Var(&s.moves, "moves", "create, alter: how many partitions are handed over at the same time; 0: a sixteenth of them, and 32 at least")
+	set.Var(&s.drain, "drain",
+		"create, alter: how long a hand-over may take before it is overdue; 30s by default")
+	set.Var(&s.moves, "moves", "create, alter: how many partitions are handed over at the same "+
+		"time; by default a sixteenth of them, but at least 32")
 	set.WithoutVariables("partitions", "zones", "debounce", "drain", "moves")
 	s.policy.declare(set)
 }
@@ -178,12 +184,14 @@ func (r *poolRequest) run(ctx context.Context, name string, words []string) erro
 		wanted--
 	}
 	if len(words) != wanted {
-		return options.Usagef("this takes %s: coordd pool %s; see coordd pool --help", counted(wanted, "word"), usageOf(name, action.operands[:wanted]))
+		return options.Usagef("the form is coordd pool %s; see coordd pool %s --help",
+			usageOf(name, action.operands[:wanted]), name)
 	}
 	for _, other := range actions {
 		for _, flag := range other.flags {
 			if r.Given(flag) && !slices.Contains(action.flags, flag) {
-				return options.Usagef("--%s does not belong to coordd pool %s; see coordd pool --help", flag, name)
+				return options.Usagef(
+					"--%s does not belong to coordd pool %[2]s; see coordd pool %[2]s --help", flag, name)
 			}
 		}
 	}

@@ -64,7 +64,7 @@ func (r *poolRequest) delete(ctx context.Context, words []string) error {
 		return err
 	}
 	return r.show(deletedView{words[0], incarnation}, func() string {
-		return fmt.Sprintf("incarnation %s of pool %s is gone\n", incarnation, printable(words[0]))
+		return fmt.Sprintf("deleted pool %s (incarnation %s)\n", printable(words[0]), incarnation)
 	})
 }
 
@@ -115,10 +115,11 @@ func (r *poolRequest) evict(ctx context.Context, words []string) error {
 	return r.show(view, func() string {
 		owned := counted(view.Partitions, "partition")
 		if view.Now {
-			return fmt.Sprintf("%s is out of %s; the %s that it owned are reassigned, and only fencing "+
-				"tokens prevent conflicts\n", printable(view.Worker), printable(view.Pool), owned)
+			return fmt.Sprintf("evicted %s from %s; the %s that it owned are reassigned, and only "+
+				"fencing tokens prevent conflicts\n", printable(view.Worker), printable(view.Pool), owned)
 		}
-		return fmt.Sprintf("%s is to leave %s and hands over %s\n", printable(view.Worker), printable(view.Pool), owned)
+		return fmt.Sprintf("%s will leave %s after handing over %s\n",
+			printable(view.Worker), printable(view.Pool), owned)
 	})
 }
 

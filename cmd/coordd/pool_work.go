@@ -33,9 +33,9 @@ The command may also send "load" with a "partition" and the "load" that it has j
 On SIGTERM or SIGINT, or when an operator drains it, the worker hands over its partitions. Then
 stdin ends, and the command has the grace period to exit. A second signal is forwarded at once.
 
-The membership is kept like the lock of coordd lock, and messages call it a lock. If it cannot be
-renewed, the command and its descendants get SIGTERM and then SIGKILL, and have exited before
-another worker gets their partitions. The exit codes are those of coordd lock.`,
+If the pool membership cannot be renewed, the command and its descendants get SIGTERM and then
+SIGKILL, and have exited before another worker gets their partitions. coordd then exits with 70.
+Otherwise it exits with the command's exit code.`,
 	Examples: []options.Example{
 		{Line: "coordd pool work orders -- python3 worker.py", Says: "the host name is the worker's ID"},
 		{
@@ -68,7 +68,10 @@ func runPoolWork(env *cli.Env, arguments []string) error {
 		return err
 	}
 	take := func(ctx context.Context) (underlock.Lock, []string, error) { return r.join(ctx, env) }
-	job := underlock.Job{Path: path, Arguments: r.command, Schedule: r.tenure.schedule()}
+	job := underlock.Job{
+		Path: path, Arguments: r.command, Schedule: r.tenure.schedule(),
+		Subject: underlock.SubjectMembership,
+	}
 	return runUnderLock(env, poolCommand.Name, append([]string{"work"}, arguments...),
 		r.tenure.restart, job, r.tenure.outlast(env, take))
 }
@@ -159,8 +162,8 @@ func (r *poolWorkRequest) joinWith(
 	if slices.ContainsFunc(info.Workers, func(w client.WorkerInfo) bool {
 		return w.ID == r.id.Value && w.Session != ""
 	}) {
-		fmt.Fprintf(env.Stderr, "coordd: waiting until the session that is worker %s has ended; "+
-			"each worker needs its own --id\n", printable(r.id.Value))
+		fmt.Fprintf(env.Stderr, "coordd: the worker ID %s is in use; waiting until its session "+
+			"ends. Each worker needs its own --id\n", printable(r.id.Value))
 	}
 	return poolwork.Join(ctx, cluster, r.pool, client.WorkerConfig{
 		ID: r.id.Value, Zone: r.zone.Value, Address: r.address.Value, Weight: int(r.weight.Value),

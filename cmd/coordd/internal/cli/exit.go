@@ -35,12 +35,12 @@ var ExitMeanings = []struct {
 	{ExitUsage, "the command line is wrong"},
 	{ExitUnreachable, "no endpoint answers, or the cluster has no leader"},
 	{ExitInternal, "fatal error in a node (stalled disk, diverged state, removal from the cluster, " +
-		"or a bug); for lock and elect, the lock was lost"},
+		"or a bug); for lock, elect and pool work, the lock or pool membership was lost"},
 	{ExitCannotCreate, "the data directory or a port cannot be used"},
 	{ExitTemporary, "the lock is held, or the node is busy; nothing was done, so you can retry"},
 	{ExitConfig, "the environment, the config file or a combination of settings is invalid"},
-	{ExitCannotRun, "lock and elect: the command cannot be run"},
-	{ExitNotFound, "lock and elect: the command was not found"},
+	{ExitCannotRun, "lock, elect and pool work: the command cannot be run"},
+	{ExitNotFound, "lock, elect and pool work: the command was not found"},
 }
 
 // ExitCodeTable formats ExitMeanings for the help text.

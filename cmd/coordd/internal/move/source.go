@@ -23,6 +23,10 @@ func DialSource(ctx context.Context, server Server) (*Conn, map[string]string, e
 			"it has neither CLIENT TRACKING nor CLIENT LIST. " + dualLockAdvice)
 	}
 	conn, err := server.Dial(ctx, wire.RESP3)
+	if reply, _ := errors.AsType[wire.ReplyError](err); reply.Code() == "NOAUTH" {
+		// The text of Redis explains HELLO, which the user has not sent.
+		err = fmt.Errorf("%s: %w", server.Address, wire.ReplyError("NOAUTH a password is required"))
+	}
 	if Refused(err) {
 		return nil, nil, fmt.Errorf("%w (give --redis-user and --redis-password, or "+
 			"COORDD_REDIS_USER and COORDD_REDIS_PASSWORD)", err)

@@ -10,23 +10,24 @@ import (
 
 // WriteHelp writes what --help shows: what the command does, its flags with defaults and variables, and examples.
 func (s *Set) WriteHelp(w io.Writer) {
+	command := s.Command.forAction(s.helpAction)
 	var text strings.Builder
-	fmt.Fprintf(&text, "coordd %s - %s\n\nUsage:\n", s.Command.Name, s.Command.Summary)
-	for _, form := range s.Command.Usage {
-		fmt.Fprintf(&text, "  coordd %s\n", strings.TrimSpace(s.Command.Name+" "+form))
+	fmt.Fprintf(&text, "coordd %s - %s\n\nUsage:\n", command.Name, command.Summary)
+	for _, form := range command.Usage {
+		fmt.Fprintf(&text, "  coordd %s\n", strings.TrimSpace(command.Name+" "+form))
 	}
-	if s.Command.Details != "" {
-		fmt.Fprintf(&text, "\n%s\n", strings.TrimSpace(s.Command.Details))
+	if command.Details != "" {
+		fmt.Fprintf(&text, "\n%s\n", strings.TrimSpace(command.Details))
 	}
-	for _, topic := range s.Topics() {
+	for _, topic := range s.TopicsOf(s.helpAction) {
 		fmt.Fprintf(&text, "\n%s:\n", cmp.Or(topic.Title, "Flags"))
 		for _, f := range topic.Flags {
 			writeFlag(&text, f)
 		}
 	}
-	if len(s.Command.Examples) > 0 {
+	if len(command.Examples) > 0 {
 		text.WriteString("\nExamples:\n")
-		for _, example := range s.Command.Examples {
+		for _, example := range command.Examples {
 			fmt.Fprintf(&text, "  # %s\n  %s\n", example.Says, example.Line)
 		}
 	}

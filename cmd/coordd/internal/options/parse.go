@@ -58,6 +58,9 @@ func (s *Set) parseArguments(arguments []string) (operands []string, err error) 
 			operands, arguments = append(operands, word), arguments[1:]
 		default:
 			arguments, err = s.parseFlag(arguments)
+			if errors.Is(err, ErrHelp) && len(operands) > 0 {
+				s.helpAction = operands[0]
+			}
 			if err != nil {
 				return nil, err
 			}

@@ -19,6 +19,7 @@ type Command struct {
 	Usage    []string // what follows the name, one form a line
 	Details  string   // paragraphs, already wrapped
 	Examples []Example
+	Actions  map[string]Action // the actions that have their own help, by name
 }
 
 // Set is the flags of one subcommand.
@@ -39,6 +40,7 @@ type Set struct {
 	fromShell  map[string]bool   // flags that the environment set
 	fileForbid map[string]bool   // flags that a config file must not set
 
+	helpAction   string // the operand before --help, if any
 	groups       []group
 	placeholders map[string]string // flag name -> placeholder, where Group has given one
 }

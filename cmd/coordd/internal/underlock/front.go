@@ -35,11 +35,12 @@ type Front struct {
 }
 
 // ErrKeeperGone is a keeper that was killed. The lock stays taken until its time to live has passed.
-var ErrKeeperGone = errors.New("the process that kept the lock was killed; the command was ended")
+var ErrKeeperGone = errors.New("the process that sent the renewals was killed; the command " +
+	"was ended")
 
 // ErrStruck is a keeper that did not end the command in time, so that the front killed everything.
-var ErrStruck = errors.New("the process that kept the lock did not respond in time; the command " +
-	"was killed")
+var ErrStruck = errors.New("the process that sends the renewals did not respond in time; the " +
+	"command was killed")
 
 // RunFront starts this program again as the keeper, with the arguments that keeper makes of what AttachKeeper wants, and returns the exit code when all is over. An
 // error means that the keeper could not do its part; otherwise it has told what there was to tell.
@@ -50,7 +51,7 @@ func RunFront(schedule Schedule, stderr io.Writer, keeper func(KeeperArguments) 
 	signals := make(chan os.Signal, 32)
 	signal.Notify(signals, append(heard(), syscall.SIGCONT)...)
 	if err := f.startKeeper(keeper); err != nil {
-		return 0, fmt.Errorf("cannot start the process that keeps the lock: %w", err)
+		return 0, fmt.Errorf("cannot start the process that sends the renewals: %w", err)
 	}
 	defer f.board.close()
 	err = f.accompany(signals)
@@ -241,8 +242,8 @@ func (f *Front) clear() error {
 
 // outlive waits for a command that may go on without the lock.
 func (f *Front) outlive() {
-	fmt.Fprintf(f.stderr, "coordd: the process that kept the lock was killed; the command continues "+
-		"without the lock because of --on-lost=ignore\n")
+	fmt.Fprintf(f.stderr, "coordd: the process that sent the renewals was killed; the command "+
+		"continues without the lock because of --on-lost=ignore\n")
 	for f.orphaned == nil && !f.family.gone() {
 		select {
 		case one, open := <-f.changes:

@@ -12,43 +12,49 @@ type Job struct {
 	Path      string   // the program's file
 	Arguments []string // with the program's name first
 	Schedule  Schedule
+	Subject   Subject
 }
 
 // Take takes the lock, and returns it with what the command is to find in its environment, as NAME=value. It returns soon after ctx ends.
 type Take func(ctx context.Context) (lock Lock, environment []string, err error)
 
 // InterruptedError is a signal that came while the lock was awaited.
-type InterruptedError struct{ Signal syscall.Signal }
+type InterruptedError struct {
+	Signal  syscall.Signal
+	Subject Subject
+}
 
 // Error implements error.
 func (e *InterruptedError) Error() string {
-	return fmt.Sprintf("interrupted (%v) before the lock was acquired; the command was not started",
-		e.Signal)
+	return fmt.Sprintf("interrupted (%v) while %s; the command was not started",
+		e.Signal, e.Subject.wording().waiting)
 }
 
 // LostError is a lock that was lost while the command ran, or before it was started.
 type LostError struct {
-	Reason error
-	Ended  bool          // the command had to be ended for it
-	Spare  time.Duration // how long before the lock could be another's all was gone; negative: so much after
-	Deaf   bool          // part of what ran could not be ended, and has ended by itself
+	Subject Subject
+	Reason  error
+	Ended   bool          // the command had to be ended for it
+	Spare   time.Duration // from the end of the last process to the deadline; negative if late
+	Deaf    bool          // part of what ran could not be ended, and has ended by itself
 }
 
 // Error implements error.
 func (e *LostError) Error() string {
+	const onlyTokens = "so only the fencing token protected its last writes"
+	words := e.Subject.wording()
 	switch {
 	case !e.Ended:
-		return fmt.Sprintf("the lock was lost before the command was started: %v", e.Reason)
+		return fmt.Sprintf("%s was lost before the command was started: %v", words.name, e.Reason)
 	case e.Deaf && e.Spare <= 0:
-		return fmt.Sprintf("the lock was lost (%v); the command could not be stopped and ran until it "+
-			"exited: another client may have held the lock meanwhile, so only the fencing token protected "+
-			"its last writes", e.Reason)
+		return fmt.Sprintf("%s was lost (%v); the command could not be stopped and ran until it "+
+			"exited: %s, %s", words.name, e.Reason, words.passedOn, onlyTokens)
 	case e.Spare > 0:
-		return fmt.Sprintf("the lock was lost (%v); the command was ended, %v before another client "+
-			"could acquire it", e.Reason, e.Spare.Round(time.Millisecond))
+		return fmt.Sprintf("%s was lost (%v); the command was ended, %v before %s",
+			words.name, e.Reason, e.Spare.Round(time.Millisecond), words.canPassOn)
 	}
-	return fmt.Sprintf("the lock was lost (%v); the command was ended, but another client may "+
-		"already have held the lock, so only the fencing token protected its last writes", e.Reason)
+	return fmt.Sprintf("%s was lost (%v); the command was ended, but %s, %s",
+		words.name, e.Reason, words.passedOn, onlyTokens)
 }
 
 // Unwrap gives the reason.

@@ -40,7 +40,7 @@ func AttachKeeper(arguments KeeperArguments, stderr io.Writer) (*Keeper, error) 
 	return &Keeper{link: link, words: listen(link), board: board, stderr: stderr}, nil
 }
 
-// Alone reports that the front is gone, so that nobody wants the command to run any more.
+// Alone reports that the front is gone, so the command must not run any more.
 func (k *Keeper) Alone() bool { return k.words == nil }
 
 var errFrontGone = errors.New("the parent process has exited")
@@ -78,7 +78,8 @@ func (k *Keeper) Keep(job Job, take Take) (code int, err error) {
 	lost := lock.Lost().Err() != nil || lock.Left() <= 0
 	if failed := release(lock); failed != nil && !lost {
 		fmt.Fprintf(k.stderr,
-			"coordd: the lock could not be released and stays held until its TTL expires: %v\n", failed)
+			"coordd: %v could not be released and lasts until its TTL expires: %v\n",
+			job.Subject, failed)
 	}
 	return code, err
 }
@@ -119,7 +120,7 @@ func (k *Keeper) await(take Take) (Lock, []string, error) {
 				suspended = false
 			case endsWaiting(signal):
 				suspended = false
-				cancel(&InterruptedError{signal})
+				cancel(&InterruptedError{Signal: signal, Subject: k.job.Subject})
 			}
 		}
 	}
@@ -136,7 +137,7 @@ func (k *Keeper) await(take Take) (Lock, []string, error) {
 // begin starts the command, unless there is no time left to end it again.
 func (k *Keeper) begin(lock Lock, environment []string) (*watch, error) {
 	if urgency, _ := k.job.Schedule.judge(lock.Left()); urgency != calm || lock.Lost().Err() != nil {
-		return nil, &LostError{Reason: reasonOf(lock)}
+		return nil, &LostError{Subject: k.job.Subject, Reason: reasonOf(lock)}
 	}
 	streams, started := streamsOf(lock)
 	defer started()

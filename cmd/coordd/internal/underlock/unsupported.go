@@ -10,8 +10,8 @@ import (
 
 // ErrKeeperGone and ErrStruck are of other systems.
 var (
-	ErrKeeperGone = errors.New("the process that kept the lock was killed")
-	ErrStruck     = errors.New("the process that kept the lock did not respond in time")
+	ErrKeeperGone = errors.New("the process that sent the renewals was killed")
+	ErrStruck     = errors.New("the process that sends the renewals did not respond in time")
 )
 
 var errUnsupported = errors.New("running a command under a lock requires Unix process groups, " +

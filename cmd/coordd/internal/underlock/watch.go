@@ -121,7 +121,7 @@ func (w *watch) warn() {
 func (w *watch) reasonToEnd(urgency urgency) error {
 	switch {
 	case urgency != calm:
-		return &LostError{Reason: reasonOf(w.lock), Ended: true}
+		return &LostError{Subject: w.job.Subject, Reason: reasonOf(w.lock), Ended: true}
 	case w.words == nil:
 		return errAbandoned
 	case w.exited && !w.family.gone():
@@ -147,7 +147,7 @@ func (w *watch) end(because error, now time.Duration, urgency urgency) {
 // describe is a reason as it can be told before the end is known.
 func describe(because error) error {
 	if lost, ok := errors.AsType[*LostError](because); ok {
-		return fmt.Errorf("the lock is about to be lost: %w", lost.Reason)
+		return fmt.Errorf("%v is about to be lost: %w", lost.Subject, lost.Reason)
 	}
 	return because
 }
@@ -168,8 +168,7 @@ func (w *watch) complain(signal syscall.Signal, err error) {
 	}
 	fmt.Fprintf(w.stderr,
 		"coordd: %v could not be sent to all of the command's processes, so they may keep running "+
-			"without the "+
-			"lock: %v%s\n", signal, err, advice)
+			"without %v: %v%s\n", signal, w.job.Subject, err, advice)
 }
 
 // note takes in a change of a child.

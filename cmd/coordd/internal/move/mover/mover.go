@@ -151,8 +151,8 @@ func (m *Mover) Take(ctx context.Context, old OldAccess) error {
 	}
 	record, err := m.switchSide(ctx, move.Redis, move.Coordd)
 	if err == nil {
-		m.printf("%[1]s is served by coordd from token %[2]d. To return: coordd move back %[1]s",
-			record.Name, record.Since)
+		m.printf("%[1]s is served by coordd; new locks get tokens above %[2]d. "+
+			"To return: coordd move back %[1]s", record.Name, record.Since)
 	}
 	return err
 }
