@@ -17,44 +17,46 @@ func poolRows() []*row {
 	}
 	const policy = " [WARMUP ms] [BALANCE count|load] [REPORT ms] [TOLERANCE percent]"
 	watch := of("pool.watch", -2, reads, "name [SINCE version INCARNATION incarnation]",
-		"Tells who owns what, and pushes what changes from then on.")
+		"Returns the owners of the partitions like POOL.TABLE, and then pushes each change. It "+
+			"needs RESP3.")
 	watch.handle = (*connection).watchPool
-	unwatch := of("pool.unwatch", 2, reads, "name", "Ends a watch.")
+	unwatch := of("pool.unwatch", 2, reads, "name", "Ends the pushes of POOL.WATCH.")
 	unwatch.handle = (*connection).unwatchPool
 	return []*row{
 		of("pool.create", -2, writes,
 			"name [PARTITIONS n] [ZONES ignored|apart|even] [DEBOUNCE ms] [DRAIN ms] [MOVES n]"+policy,
-			"Makes a pool of partitions for workers to share; how many never changes. "+
-				"The same again changes nothing."),
+			"Creates a pool of partitions for workers to share. The number of partitions cannot "+
+				"be changed later. Repeating the command with the same settings has no effect."),
 		of("pool.alter", -2, administers,
 			"name [ZONES ignored|apart|even] [DEBOUNCE ms] [DRAIN ms] [MOVES n]"+policy,
-			"Changes settings of a pool; for operators."),
+			"Changes the given settings of a pool; for operators."),
 		of("pool.delete", 3, administers, "name incarnation",
-			"Removes a pool that has no workers; for operators."),
+			"Deletes a pool that has no workers; for operators."),
 		of("pool.list", 1, reads, "", "Lists the pools."),
 		of("pool.info", 2, reads, "name",
-			"Tells a pool, its workers and how its partitions are shared out."),
-		of("pool.explain", 3, reads, "name key", "Tells who owns a key, with which token, and why."),
+			"Returns the settings of a pool, and its workers with their shares and loads."),
+		of("pool.explain", 3, reads, "name key",
+			"Returns the partition, owner and token of a key, and explains that assignment."),
 		of("pool.owner", 3, reads, "name key",
 			"Returns the partition of a key, and its owner's ID, address and token."),
 		of("pool.pin", 4, administers, "name partition worker",
-			"Makes a partition a worker's whenever it is there; an empty worker takes that back; "+
-				"for operators."),
+			"Assigns a partition to a worker whenever that worker is a member; for operators. An "+
+				"empty worker ID removes the pin."),
 		of("pool.evict", -3, administers, "name worker REASON text [NOW]",
-			"Makes a worker hand over and leave; NOW gives its partitions on at once, and only "+
-				"tokens protect; for operators."),
+			"Tells a worker to hand over its partitions and leave; for operators. NOW reassigns "+
+				"them immediately, and only fencing tokens protect the data."),
 		of("pool.join", -6, writes,
 			"name worker SESSION id secret [WEIGHT n] [ZONE zone] [ADDRESS address] [GRACE ms] "+
 				"[TAKEOVER session secret]",
-			"Makes a session a worker of a pool, for as long as it lives. The same again changes "+
-				"what it says about itself."),
+			"Adds a worker to a pool for the life of a session. Repeating the command updates "+
+				"the worker's options."),
 		of("pool.leave", -6, writes, "name worker SESSION id secret [RESTART ms]",
-			"Begins to hand over what a worker owns; RESTART, for one that has stopped all work, "+
-				"keeps its place for so long."),
+			"Starts the hand-over of all partitions of a worker, which then leaves. With RESTART, "+
+				"the worker has already stopped, and its partitions are reserved for that time."),
 		of("pool.ack", -8, writes,
 			"name worker SESSION id secret partition token [partition token ...]",
-			"Gives partitions back on which work has stopped; each counts only under the token "+
-				"with which the worker owns it."),
+			"Releases partitions on which the worker has stopped working. A partition with an "+
+				"outdated token is ignored."),
 		of("pool.ready", -8, writes,
 			"name worker SESSION id secret partition token [partition token ...]",
 			"Reports that the next owner has prepared partitions, so that their hand-over can begin."),
@@ -62,11 +64,11 @@ func poolRows() []*row {
 			"name worker SESSION id secret partition load [partition load ...]",
 			"Reports the load of partitions that the worker owns, in units of work per minute."),
 		of("pool.assignment", 6, reads, "name worker SESSION id secret",
-			"Tells a worker what it owns, with which tokens, and what of it to hand over."),
+			"Returns a worker's partitions with their tokens, and those that it must hand over."),
 		of("pool.table", -2, blocks,
 			"name [SINCE version INCARNATION incarnation] [BLOCK ms]",
-			"Tells who owns what, or what has changed since a version; BLOCK waits until something "+
-				"has."),
+			"Returns the owners of all partitions, or the changes since a version. BLOCK waits "+
+				"for a change."),
 		watch, unwatch,
 	}
 }

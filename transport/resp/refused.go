@@ -4,10 +4,14 @@ package resp
 // "unknown command", so that whoever sends them learns what to do. Every other command is unknown, in Redis' words.
 func refusedRows() []*row {
 	sentences := []struct{ name, sentence string }{
-		{"copy", "COPY is refused: it would bring an old fencing token onto a name; SET the new name"},
-		{"move", "MOVE is refused: it would bring an old fencing token onto a name; SET the name in the other database"},
-		{"restore", "RESTORE is refused: it would bring an old fencing token onto a name; SET the name"},
-		{"swapdb", "SWAPDB is refused: it would give every lock of two databases to other holders"},
+		{"copy", "COPY is not supported, because the copy would have an outdated fencing token; " +
+			"write the new key with SET"},
+		{"move", "MOVE is not supported, because the moved key would have an outdated fencing " +
+			"token; write it with SET in the other database"},
+		{"restore", "RESTORE is not supported, because the key would have an outdated fencing " +
+			"token; write it with SET"},
+		{"swapdb", "SWAPDB is not supported, because it would change the holders of all locks in " +
+			"both databases"},
 	}
 	rows := flushRows()
 	for _, each := range sentences {

@@ -72,7 +72,7 @@ var (
 		{name: "nodes", is: objects, of: nodeShape, about: "in the order of the configuration"},
 	}}
 	secondShape = &shape{"Second", "Activity counts for one second.", []property{
-		{name: "at_ms", is: aNumber, about: "start of the second in replicated time"},
+		{name: "at_ms", is: aNumber, about: "start of the second in cluster time"},
 		{name: "commands", is: aNumber, about: "commands in the log, renewals included"},
 		{name: "grants", is: aNumber, about: "locks granted and Redis keys created"},
 		{name: "releases", is: aNumber, about: "holds released by their owner"},
@@ -82,7 +82,7 @@ var (
 		{name: "timeouts", is: aNumber, about: "waits that timed out"},
 	}}
 	ratesShape = &shape{"Rates", "Recent activity.", []property{
-		{name: "now_ms", is: aNumber, about: "replicated time of the last entry"},
+		{name: "now_ms", is: aNumber, about: "cluster time of the last entry"},
 		{name: "seconds", is: objects, of: secondShape,
 			about: "seconds with any activity, oldest first"},
 	}}

@@ -71,7 +71,7 @@ var (
 		about: "missing if no member knows the client, or if the user may not see it"}
 	pMissingNodes = property{name: "missing_nodes", is: manyTexts,
 		about: "IDs of the members that did not report, so that data may be missing"}
-	pHeldSince = property{name: "since_ms", is: aNumber, about: "replicated instant of the oldest " +
+	pHeldSince = property{name: "since_ms", is: aNumber, about: "cluster time of the oldest " +
 		"grant; 0 if it is not held, or if it is a Redis key that is older than every member's records"}
 	pStateMemory = property{name: "state_memory_bytes", is: aNumber,
 		about: "estimated memory of the state"}

@@ -17,12 +17,19 @@ var (
 	}
 	fWorker     = field{name: "worker", in: inBody, required: true, least: 1, most: command.MaxWorkerBytes, about: "id of the worker"}
 	fPartitions = field{name: "partitions", in: inBody, kind: number, option: "PARTITIONS", least: 1, most: command.MaxPoolPartitions,
-		about: "how many, 4096 when it is not given; it never changes"}
+		about: "number of partitions, 4096 by default; it cannot be changed later"}
 	fPoolSettings = []field{
-		{name: "zones", in: inBody, kind: choice, words: zoneWords(), about: "ignored when it is not given; apart: who is next in line for a partition is in another zone; even: every zone bears the same share"},
-		{name: "debounce_ms", in: inBody, kind: number, option: "DEBOUNCE", most: command.MaxDebounce, about: "quiet after a join before anything moves, 1000 when it is not given"},
-		{name: "drain_ms", in: inBody, kind: number, option: "DRAIN", least: command.MinDrain, most: command.MaxDrain, about: "how long a hand-over may take before it is overdue, 30000 when it is not given"},
-		{name: "moves", in: inBody, kind: number, option: "MOVES", most: command.MaxPoolPartitions, about: "how many partitions are handed over at the same time; 0, or nothing: a sixteenth, and 32 at least"},
+		{name: "zones", in: inBody, kind: choice, words: zoneWords(),
+			about: "apart picks a partition's next owner in another zone, and even gives each zone " +
+				"an equal share; ignored by default"},
+		{name: "debounce_ms", in: inBody, kind: number, option: "DEBOUNCE", most: command.MaxDebounce,
+			about: "delay between a join and the first move, in milliseconds; 1000 by default"},
+		{name: "drain_ms", in: inBody, kind: number, option: "DRAIN", least: command.MinDrain,
+			most:  command.MaxDrain,
+			about: "how long a hand-over may take before it is overdue, in milliseconds; 30000 by default"},
+		{name: "moves", in: inBody, kind: number, option: "MOVES", most: command.MaxPoolPartitions,
+			about: "how many partitions are handed over at the same time; by default 0, which means " +
+				"a sixteenth of them, but at least 32"},
 		{
 			name: "warmup_ms", in: inBody, kind: number, option: "WARMUP", most: command.MaxWarmup,
 			about: "how long the next owner may prepare before a partition moves; by default 0, " +
@@ -46,7 +53,7 @@ var (
 	}
 	fIncarnation = field{
 		name: "incarnation", in: inQuery, pattern: idPattern,
-		about: "which pool of its name, as an earlier answer told",
+		about: "the pool's incarnation, from an earlier response",
 	}
 )
 
@@ -66,26 +73,34 @@ var poolRoutes = []*route{
 	{method: http.MethodGet, pattern: "/v1/pools", id: "listPools", command: "POOL.LIST", group: "pools",
 		summary: "Lists the pools of partitions that workers share.", answer: answer{kind: listed, status: http.StatusOK, shape: poolListShape, list: "pools", says: "all pools"}},
 	{method: http.MethodPut, pattern: "/v1/pools/{name}", id: "createPool", command: "POOL.CREATE", group: "pools",
-		summary: "Makes a pool. The same again changes nothing; other settings than those of the pool that is there are refused.",
-		fields:  append([]field{fPool, fPartitions}, fPoolSettings...), answer: poolAnswer},
+		summary: "Creates a pool. Repeating the request has no effect; it fails if the pool " +
+			"exists with other settings.",
+		fields: append([]field{fPool, fPartitions}, fPoolSettings...), answer: poolAnswer},
 	{method: http.MethodGet, pattern: "/v1/pools/{name}", id: "getPool", command: "POOL.INFO", group: "pools",
-		summary: "Tells a pool, its workers, and how its partitions are shared out.", fields: []field{fPool}, answer: answer{status: http.StatusOK, shape: poolInfoShape, says: "the pool with its workers"}},
+		summary: "Returns the settings of a pool, and its workers with their shares and loads.",
+		fields:  []field{fPool},
+		answer:  answer{status: http.StatusOK, shape: poolInfoShape, says: "the pool with its workers"}},
 	{method: http.MethodDelete, pattern: "/v1/pools/{name}", id: "deletePool", command: "POOL.DELETE", group: "pools", operators: true,
-		summary: "Removes a pool that has no workers; also when that incarnation was gone already. For operators.",
-		fields:  []field{fPool, required(fIncarnation)}, answer: answer{kind: nothing, status: http.StatusNoContent, says: "that incarnation is gone"}},
+		summary: "Deletes a pool that has no workers; for operators. It also succeeds if that " +
+			"incarnation was already deleted.",
+		fields: []field{fPool, required(fIncarnation)},
+		answer: answer{kind: nothing, status: http.StatusNoContent, says: "the pool is deleted"}},
 	{method: http.MethodPost, pattern: "/v1/pools/{name}/alter", id: "alterPool", command: "POOL.ALTER", group: "pools", operators: true,
 		summary: "Changes the settings that are given; for operators.", fields: append([]field{fPool}, fPoolSettings...), answer: poolAnswer},
 	{method: http.MethodGet, pattern: "/v1/pools/{name}/table", id: "getPoolTable", command: "POOL.TABLE", group: "pools",
-		summary: "Tells who owns what, or what has changed since a version, for which it can wait.",
-		fields: []field{fPool, {name: "since", in: inQuery, kind: number, option: "SINCE", most: maxSafe, about: "version of the table that is there already; needs its incarnation"},
+		summary: "Returns the owners of all partitions, or the changes since a version.",
+		fields: []field{fPool,
+			{name: "since", in: inQuery, kind: number, option: "SINCE", most: maxSafe,
+				about: "version of the table that you have; needs incarnation"},
 			{
 				name: "incarnation", in: inQuery, option: "INCARNATION", pattern: idPattern,
-				about: "incarnation of the table that is there already",
+				about: "incarnation of the table that you have",
 			},
-			{name: "block_ms", in: inQuery, kind: number, option: "BLOCK", most: maxBlock, about: "wait for something newer for so long, in milliseconds"}},
+			{name: "block_ms", in: inQuery, kind: number, option: "BLOCK", most: maxBlock,
+				about: "how long to wait for a change, in milliseconds"}},
 		answer: answer{status: http.StatusOK, shape: poolTableShape, says: "the table, or what changed in it"}},
 	{method: http.MethodGet, pattern: "/v1/pools/{name}/explain", id: "explainKey", command: "POOL.EXPLAIN", group: "pools",
-		summary: "Tells the partition of a key, who owns it with which token, and why.",
+		summary: "Returns the partition, owner and token of a key, and explains that assignment.",
 		fields: []field{fPool, {
 			name: "key", in: inQuery, required: true, most: maxKeyBytes, bounded: true,
 			about: "the key",
@@ -102,11 +117,14 @@ var poolRoutes = []*route{
 		answer: answer{status: http.StatusOK, shape: keyOwnerShape, says: "the key's owner"},
 	},
 	{method: http.MethodPost, pattern: "/v1/pools/{name}/pin", id: "pinPartition", command: "POOL.PIN", group: "pools", operators: true,
-		summary: "Makes a partition a worker's whenever that is a member; for operators.",
+		summary: "Assigns a partition to a worker whenever that worker is a member; for operators.",
 		fields: []field{fPool, {name: "partition", in: inBody, kind: number, required: true, most: command.MaxPoolPartitions - 1, about: "number of the partition"},
-			{name: "worker", in: inBody, required: true, most: command.MaxWorkerBytes, about: "id of the worker; empty takes the pin away"}},
-		answer: answer{kind: nothing, status: http.StatusNoContent, says: "it is done"}},
+			{name: "worker", in: inBody, required: true, most: command.MaxWorkerBytes,
+				about: "id of the worker; empty removes the pin"}},
+		answer: answer{kind: nothing, status: http.StatusNoContent, says: "the pin was changed"}},
 	{method: http.MethodPost, pattern: "/v1/pools/{name}/evict", id: "evictWorker", command: "POOL.EVICT", group: "pools", operators: true,
-		summary: "Makes a worker hand over what it owns and leave; for operators. With now its partitions are given on at once, and only the tokens protect.",
-		fields:  []field{fPool, fWorker, fReason, fAtOnce}, answer: answer{status: http.StatusOK, shape: evictedShape, says: "what it owned"}},
+		summary: "Tells a worker to hand over its partitions and leave; for operators. With now, " +
+			"they are reassigned immediately, and only fencing tokens protect the data.",
+		fields: []field{fPool, fWorker, fReason, fAtOnce},
+		answer: answer{status: http.StatusOK, shape: evictedShape, says: "the result of the eviction"}},
 }
