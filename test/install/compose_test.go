@@ -12,7 +12,8 @@ import (
 
 // The containers in the Compose file form a cluster that clients on the host can use.
 func TestComposeFileRunsCluster(t *testing.T) {
-	text, err := os.ReadFile("../../deploy/container/compose.yaml")
+	words := pageCommand(t, "docker compose --file ")
+	text, err := os.ReadFile(filepath.Join("../..", words[3]))
 	if err != nil {
 		t.Fatal(err)
 	}

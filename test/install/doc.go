@@ -4,5 +4,6 @@
 //
 //	go test -C test/install ./...
 //
-// It needs Linux and root; user namespaces are enough for the manifests. The chart tests need helm.
+// It needs Linux and root; user namespaces are enough for the manifests. The chart tests need helm,
+// and the test of the commands in docs/install.md also needs kube-apiserver, kubectl and etcd.
 package install

@@ -156,14 +156,7 @@ func TestServiceMonitorSelectsEachNodeOnce(t *testing.T) {
 func (p *pods) checkBackupJob(pod string) {
 	p.t.Helper()
 	m := render(p.t, "coordd", "--values", allValues)
-	hosts := []byte(p.addresses[pod] + " coordd\n")
-	previous, err := os.ReadFile(p.file)
-	if err == nil {
-		err = os.WriteFile(p.file, append(previous, hosts...), 0o600)
-	}
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	p.addService("coordd", pod)
 	folder := p.t.TempDir()
 	fill := strings.NewReplacer(
 		"$(POD_NAME)", "job", "/backup/", folder+"/", "/etc/coordd/", p.secrets+"/")

@@ -75,6 +75,16 @@ func (h *hosts) move(host, address string) {
 	}
 }
 
+// addService makes a name resolve to the current address of a host, until the next move.
+func (h *hosts) addService(name, host string) {
+	h.t.Helper()
+	previous, err := os.ReadFile(h.file)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	writeFile(h.t, h.file, string(previous)+h.addresses[host]+" "+name+"\n")
+}
+
 // start runs a program on a host, replacing 0.0.0.0 with the host's address.
 func (h *hosts) start(host, binary string, arguments, environment []string) {
 	h.t.Helper()

@@ -32,12 +32,23 @@ func requireTools(t *testing.T, tools ...string) {
 	}
 }
 
-// release builds a release for this architecture in a fresh clone.
+// localCommand is pageCommand for the architecture of this machine.
+func localCommand(t *testing.T, prefix string) []string {
+	t.Helper()
+	line := strings.Join(pageCommand(t, prefix), " ")
+	if runtime.GOARCH == "arm64" {
+		line = strings.NewReplacer("amd64", "arm64", "x86_64", "aarch64").Replace(line)
+	}
+	return strings.Fields(line)
+}
+
+// release builds a release in a fresh clone, with the command of docs/install.md.
 func release(t *testing.T) (dist string) {
 	t.Helper()
 	clone := filepath.Join(t.TempDir(), "clone")
 	run(t, exec.Command("git", "clone", "--quiet", "../..", clone))
-	command := exec.Command(filepath.Join(clone, "deploy", "release"), "linux/"+runtime.GOARCH)
+	words := localCommand(t, "deploy/release ")
+	command := exec.Command(filepath.Join(clone, words[0]), words[1:]...)
 	run(t, command)
 	return filepath.Join(clone, "dist")
 }
@@ -89,8 +100,11 @@ func debian(t *testing.T) (root string) {
 func TestDebianPackage(t *testing.T) {
 	requireTools(t, "debootstrap", "systemd-analyze")
 	root, deb := debian(t), globOne(t, filepath.Join(release(t), "*.deb"))
-	run(t, exec.Command("cp", deb, filepath.Join(root, "coordd.deb")))
-	run(t, exec.Command("chroot", root, "dpkg", "--install", "/coordd.deb"))
+	run(t, exec.Command("cp", deb, root))
+	line := strings.Join(localCommand(t, "apt install "), " ")
+	install := exec.Command("chroot", root, "sh", "-c", line)
+	install.Stdin = strings.NewReader("y\n")
+	run(t, install)
 	checkInstalled(t, root, "127.9.2.1")
 	run(t, exec.Command("chroot", root, "dpkg", "--purge", "coordd"))
 	checkLeftovers(t, root)
@@ -100,7 +114,8 @@ func TestDebianPackage(t *testing.T) {
 // are not checked.
 func TestRPMPackage(t *testing.T) {
 	requireTools(t, "debootstrap", "systemd-analyze", "rpm")
-	root, file := debian(t), globOne(t, filepath.Join(release(t), "*.rpm"))
+	pattern := localCommand(t, "dnf install ")[2]
+	root, file := debian(t), globOne(t, filepath.Join(release(t), pattern))
 	packages := func(arguments ...string) string {
 		arguments = append([]string{"--root", root, "--force-debian"}, arguments...)
 		return run(t, exec.Command("rpm", arguments...))
@@ -174,25 +189,19 @@ func checkLeftovers(t *testing.T, root string) {
 	}
 }
 
-// The image contains only the program and runs it as an unprivileged user.
+// The image contains only the program and runs it as an unprivileged user. It is built with the
+// arguments that docs/install.md gives to docker build.
 func TestContainerImage(t *testing.T) {
 	requireTools(t, "buildah")
-	folder := t.TempDir()
-	stage := filepath.Join(folder, "dist", "image", runtime.GOARCH)
-	if err := os.MkdirAll(stage, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	run(t, exec.Command("cp", build(t), stage))
-	copying := exec.Command("cp", "-r", "--parents", "deploy/container", folder)
-	copying.Dir = "../.."
-	run(t, copying)
 	storage := t.TempDir()
 	buildah := func(arguments ...string) *exec.Cmd {
 		return exec.Command("buildah", append([]string{"--root", filepath.Join(storage, "root"),
 			"--runroot", filepath.Join(storage, "run"), "--storage-driver", "vfs"}, arguments...)...)
 	}
-	run(t, buildah("build", "--isolation", "chroot", "--build-arg", "TARGETARCH="+runtime.GOARCH,
-		"--file", filepath.Join(folder, "deploy/container/Dockerfile"), "--tag", "coordd", folder))
+	building := buildah("build", "--isolation", "chroot", "--build-arg", "TARGETARCH="+runtime.GOARCH)
+	building.Args = append(building.Args, pageCommand(t, "docker build ")[2:]...)
+	building.Dir = filepath.Dir(release(t))
+	run(t, building)
 	container := strings.TrimSpace(run(t, buildah("from", "--pull-never", "coordd")))
 
 	h := newHosts(t, "")

@@ -1,29 +1,172 @@
 package install
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
+	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
+	core "k8s.io/api/core/v1"
 
 	"github.com/coordd/coordd/internal/pages"
 )
 
-// The chart accepts the values that the page shows, and they have the effect that it describes.
-func TestInstallPageValues(t *testing.T) {
+func pageBlocks(t *testing.T) []pages.Block {
+	t.Helper()
 	blocks, err := pages.ReadBlocks("../../docs/install.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	return blocks
+}
+
+// pageCommand returns the words of the page's only command that starts with a prefix.
+func pageCommand(t *testing.T, prefix string) []string {
+	t.Helper()
+	var found []string
+	for _, block := range pageBlocks(t) {
+		for line := range strings.Lines(strings.ReplaceAll(block.Text, "\\\n", "")) {
+			if strings.HasPrefix(line, prefix) {
+				found = append(found, line)
+			}
+		}
+	}
+	if len(found) != 1 {
+		t.Fatalf("the page has these commands that start with %q, want one: %q", prefix, found)
+	}
+	return strings.Fields(found[0])
+}
+
+// kubernetesCommands returns the commands of the page's section on Kubernetes.
+func kubernetesCommands(t *testing.T) (commands []pages.Command) {
+	t.Helper()
+	for _, block := range pageBlocks(t) {
+		switch {
+		case block.Section != "Kubernetes" || block.NotRun != "":
+		case block.File != "":
+			commands = append(commands, pages.WriteFile(block.Line, block.File, block.Text))
+		case block.IsSession():
+			commands = append(commands, block.Commands()...)
+		default:
+			commands = append(commands,
+				pages.Command{Line: block.Line, Text: "(set -e\n" + block.Text + ")"})
+		}
+	}
+	return commands
+}
+
+// The page's commands install the chart at a real API server. The pods that it then stores, with
+// the Secret that it stores, form a cluster.
+func TestInstallPageOnKubernetes(t *testing.T) {
+	helm(t)
+	binary, folder := build(t), t.TempDir()
+	server := startAPIServer(t, binary)
+	run(t, exec.Command("cp", "-r", "../../deploy", folder))
+	shell := pages.Shell{Dir: folder, Env: server.env}
+	if wrong, err := shell.Type(t.Context(), kubernetesCommands(t)); err != nil || len(wrong) > 0 {
+		t.Fatal(err, wrong)
+	}
+
+	var backup batch.CronJob
+	server.get("cronjob/coordd-backup", &backup)
+	for _, variable := range backup.Spec.JobTemplate.Spec.Template.Spec.InitContainers[0].Env {
+		if variable.ValueFrom != nil && variable.ValueFrom.SecretKeyRef != nil {
+			server.secretValue(variable.ValueFrom.SecretKeyRef)
+		}
+	}
+	var monitor monitoring.ServiceMonitor
+	server.get("servicemonitor/coordd", &monitor)
+	server.secretValue(&monitor.Spec.Endpoints[0].BasicAuth.Username)
+	server.secretValue(&monitor.Spec.Endpoints[0].BasicAuth.Password)
+
+	server.startPods(binary).checkPageStatus()
+}
+
+// secretValue returns a value of a stored Secret, which must exist.
+func (s *apiServer) secretValue(selector *core.SecretKeySelector) string {
+	s.t.Helper()
+	var secret core.Secret
+	s.get("secret/"+selector.Name, &secret)
+	if len(secret.Data[selector.Key]) == 0 {
+		s.t.Fatalf("the Secret %s has no %s", selector.Name, selector.Key)
+	}
+	return string(secret.Data[selector.Key])
+}
+
+// startPods runs the pods of the stored StatefulSet as processes, and waits until they are ready.
+func (s *apiServer) startPods(binary string) *pods {
+	s.t.Helper()
+	var nodes apps.StatefulSet
+	s.get("statefulset/coordd", &nodes)
+	p := &pods{
+		hosts: newHosts(s.t, "."+nodes.Spec.ServiceName), binary: binary,
+		container: nodes.Spec.Template.Spec.Containers[0],
+		secrets:   s.t.TempDir(), folder: s.t.TempDir(),
+	}
+	var secret core.Secret
+	s.get("secret/"+nodes.Spec.Template.Spec.Volumes[0].Secret.SecretName, &secret)
+	for name, content := range secret.Data {
+		writeFile(s.t, filepath.Join(p.secrets, name), string(content))
+	}
+	for i, variable := range p.container.Env {
+		if from := variable.ValueFrom; from != nil && from.SecretKeyRef != nil {
+			p.container.Env[i] = core.EnvVar{Name: variable.Name, Value: s.secretValue(from.SecretKeyRef)}
+		}
+	}
+	var names []string
+	for i := range int(*nodes.Spec.Replicas) {
+		names = append(names, fmt.Sprintf("%s-%d", nodes.Name, i))
+		p.move(names[i], fmt.Sprintf("127.9.5.%d", i+1))
+	}
+	for _, name := range names {
+		p.start(name)
+	}
+	for _, name := range names {
+		p.ready(name, "https")
+	}
+	return p
+}
+
+// checkPageStatus runs the command that the page passes to kubectl exec.
+func (p *pods) checkPageStatus() {
+	p.t.Helper()
+	words := pageCommand(p.t, "kubectl exec ")
+	pod, program := words[2], words[slices.Index(words, "--")+1:]
+	users, err := os.ReadFile(filepath.Join(p.secrets, "users"))
+	password := regexp.MustCompile(`(?m)^operator ops:(.*)$`).FindSubmatch(users)
+	if err != nil || password == nil || p.running[pod] == nil || program[0] != "/coordd" {
+		p.t.Fatalf("cannot run %q with the users %q: %v", words, users, err)
+	}
+	fill := strings.NewReplacer("/etc/coordd/", p.secrets+"/", "PASSWORD", string(password[1]))
+	p.addService("coordd", pod)
+	p.hosts.start("exec", p.binary, strings.Fields(fill.Replace(strings.Join(program[1:], " "))), nil)
+	select {
+	case <-p.running["exec"].Exited():
+	case <-time.After(time.Minute):
+	}
+	output := p.running["exec"].LogTail(30)
+	if !regexp.MustCompile(`coordd:7379 +\S+ +(leader|follower) +yes `).MatchString(output) {
+		p.t.Errorf("%q printed:\n%s", program, output)
+	}
+}
+
+// The chart accepts the values that the page shows, and they have the effect that it describes.
+func TestInstallPageValues(t *testing.T) {
 	command := helm(t, "template", "coordd", chart)
-	for _, block := range blocks {
+	for _, block := range pageBlocks(t) {
 		if block.Language != "yaml" {
 			continue
 		}
 		values := filepath.Join(t.TempDir(), "values.yaml")
-		if err := os.WriteFile(values, []byte(block.Text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFile(t, values, block.Text)
 		command.Args = append(command.Args, "--values", values)
 	}
 	objects := run(t, command)

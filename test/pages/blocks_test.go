@@ -22,6 +22,7 @@ type elsewhere struct {
 
 const (
 	recipes   = "test/guard/recipes/"
+	install   = "test/install/"
 	databases = "test/guard/databases/page_test.go"
 )
 
@@ -40,8 +41,25 @@ var otherTests = []elsewhere{
 	{"docs/guards.md", language("go"), databases, "TestThePagesCodeIsThisCode"},
 	{"docs/guards.md", language("sql"), databases, "TestThePagesStatementsRun"},
 	{"docs/guards.md", language("console"), databases, "TestThePagesRequestsAreAnsweredAsItSays"},
-	{"docs/install.md", language("yaml"), "test/install/page_test.go", "TestInstallPageValues"},
+	{"docs/install.md", section("Kubernetes"),
+		install + "page_test.go", "TestInstallPageOnKubernetes"},
+	{"docs/install.md", starts("apt install "), install + "package_test.go", "TestDebianPackage"},
+	{"docs/install.md", starts("deploy/release "), install + "package_test.go", "TestContainerImage"},
 }
+
+func section(name string) func(pages.Block) bool {
+	return func(b pages.Block) bool { return b.Section == name }
+}
+
+// starts matches a block that is one command with that prefix.
+func starts(prefix string) func(pages.Block) bool {
+	return func(b pages.Block) bool {
+		return strings.HasPrefix(b.Text, prefix) && strings.Count(b.Text, "\n") == 1
+	}
+}
+
+// isText reports whether a block is neither a program nor a command, such as a formula.
+func isText(b pages.Block) bool { return b.Language == "text" && len(b.Commands()) == 0 }
 
 func language(name string) func(pages.Block) bool {
 	return func(b pages.Block) bool { return b.Language == name }
@@ -62,7 +80,8 @@ func goSnippets(b pages.Block) bool {
 func unaccounted(page string, blocks []pages.Block) []pages.Block {
 	return slices.DeleteFunc(slices.Clone(blocks), func(b pages.Block) bool {
 		s, hasScenario := scenarios[page]
-		return b.NotRun != "" || b.IsSession() || b.UsedBy(blocks) || hasScenario && s.uses(b) ||
+		return b.NotRun != "" || isText(b) || b.IsSession() || b.UsedBy(blocks) ||
+			hasScenario && s.uses(b) ||
 			slices.ContainsFunc(otherTests, func(e elsewhere) bool { return e.page == page && e.covers(b) })
 	})
 }
@@ -88,10 +107,11 @@ func TestEveryCodeBlockIsRunOrMarked(t *testing.T) {
 		blocks := readBlocks(t, filepath.Join(root, page))
 		for _, block := range unaccounted(page, blocks) {
 			t.Errorf("%s:%d: no test runs this block. Write it as \"$ \" commands in a block without "+
-				"a language, add its test to otherTests in test/pages/blocks_test.go, or put "+
-				"<!-- not run: REASON --> on the line above it.", page, block.Line)
+				"a language, add its test to otherTests in test/pages/blocks_test.go, give it the "+
+				"language text if it is not code, or put <!-- not run: REASON --> on the line above it.",
+				page, block.Line)
 		}
-		for _, block := range blocks {
+		for _, block := range slices.DeleteFunc(blocks, isText) {
 			total++
 			if block.NotRun != "" {
 				marked++
@@ -112,10 +132,13 @@ func TestOtherTestsExistAndHaveBlocks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, want := range []string{"func " + e.run + "(", filepath.Base(e.page) + `"`} {
-			if !strings.Contains(string(source), want) {
-				t.Errorf("%s does not contain %s", e.file, want)
-			}
+		if want := "func " + e.run + "("; !strings.Contains(string(source), want) {
+			t.Errorf("%s does not contain %s", e.file, want)
+		}
+		// A test reads the page itself, or through the pageCommand of its package.
+		if !strings.Contains(string(source), filepath.Base(e.page)+`"`) &&
+			!strings.Contains(string(source), "pageCommand(") {
+			t.Errorf("%s does not read %s", e.file, e.page)
 		}
 		if !slices.ContainsFunc(readBlocks(t, filepath.Join(root, e.page)), e.covers) {
 			t.Errorf("%s has no block for %s", e.page, e.run)
@@ -133,6 +156,8 @@ func TestBlocksWithoutTestOrReasonAreFound(t *testing.T) {
 		"<!-- not run:  -->\n" + shell:           1,
 		"<!-- not run: why -->\nText.\n" + shell: 1,
 		"Save this as `a.sh`:\n" + shell:         1,
+		"```text\n$ ls\n```\n":                   1,
+		"```text\na + b\n```\n":                  0,
 		"```\n$ ls\n```\n":                       0,
 		"<!-- not run: why -->\n" + shell:        0,
 

@@ -205,19 +205,20 @@ func TestThePagesStatementsRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := marks.CreateSchema(t.Context(), db); err != nil {
-		t.Fatal(err)
-	}
 	blocks := page(t, "sql")
-	execute(t, db, blocks[1], blocks[1]) // the row, twice
+	schema, update, insert := blocks[0], blocks[1], blocks[2]
+	if want := strings.Join(marks.Schema(), "\n"); inOneLine(schema) != inOneLine(want) {
+		t.Errorf("the page's table differs from the guard's:\n%s", want)
+	}
+	execute(t, db, schema, insert, insert)
 	for _, want := range []bool{true, true} {
-		if result, err := db.ExecContext(t.Context(), blocks[0]); err != nil {
+		if result, err := db.ExecContext(t.Context(), update); err != nil {
 			t.Fatal(err)
 		} else if rows, _ := result.RowsAffected(); (rows == 1) != want {
 			t.Errorf("%d rows", rows)
 		}
 	}
-	older := strings.ReplaceAll(blocks[0], "34", "33")
+	older := strings.ReplaceAll(update, "34", "33")
 	if result, err := db.ExecContext(t.Context(), older); err != nil {
 		t.Fatal(err)
 	} else if rows, _ := result.RowsAffected(); rows != 0 {

@@ -61,7 +61,7 @@ func TestTheDocumentIsServed(t *testing.T) {
 // routesList has a line for each route: its method, its path and the native command that it means.
 func routesList() string {
 	var list strings.Builder
-	list.WriteString("\n```\n")
+	list.WriteString("\n```text\n")
 	for _, r := range routes {
 		fmt.Fprintf(&list, "%-6s %-40s %s\n", r.method, r.pattern, r.command)
 	}
