@@ -41,7 +41,7 @@ const (
 // EventLog keeps the last events of a log, in order, for followers. All methods may be called from any goroutine.
 //
 // The machine adds while it runs an entry, so nothing may hold it up: events lie in chunks that
-// do not change while anybody reads, and a reader holds the lock only to learn which chunks there
+// do not change during a read, and a reader holds the lock only to learn which chunks there
 // are.
 type EventLog struct {
 	mu      sync.Mutex

@@ -12,7 +12,7 @@ import (
 type Error struct {
 	Code command.Code
 	Text string // a sentence: what happened, to what, what to do next; without the RESP prefix
-	// ForClients says that a door tells clients the text, also with CodeNoLeader, which has words of
+	// ForClients says that a port tells clients the text, also with CodeNoLeader, which has words of
 	// its own for them otherwise.
 	ForClients bool
 }

@@ -51,7 +51,7 @@ func plot(p plan, spans []span, events []event) string {
 	)
 	fmt.Fprintf(
 		&svg,
-		`<text x="%d" y="34" fill="#4a5568">White is what nobody serves: on its way from one worker `+
+		`<text x="%d" y="34" fill="#4a5568">White partitions are not served: moving from one worker `+
 			`to another, or waiting for a session to end</text>`+"\n",
 		left,
 	)

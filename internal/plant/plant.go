@@ -20,7 +20,7 @@ type Edit struct {
 }
 
 // Changed gives the changed text of each file, by its name in the repository. Code that is not
-// found exactly once is an error: whoever rewrote it plants anew.
+// found exactly once is an error: a change to that code must update the bug.
 func Changed(repository string, edits []Edit) (map[string]string, error) {
 	files := map[string]string{}
 	for _, edit := range edits {

@@ -33,7 +33,7 @@ var rooms = []room{
 	{
 		"transport/httpapi",
 		[]string{"transport", "fsm/command", "transport/native", "transport/resp/wire"}, nil,
-		"it shares the native commands with the Redis door, and reaches that over connections only",
+		"it shares the native commands with the Redis port, and reaches that over connections only",
 	},
 	{"raftnode", []string{"raftnode", "fsm", "ring", "transport", "transport/peer",
 		"internal/freeport", "internal/inspection"}, nil,
@@ -61,7 +61,7 @@ var rooms = []room{
 	{"client/workergossip", []string{"client", "raftnode/gossip"}, []string{"github.com/hashicorp/go-hclog"},
 		"it gives a worker the nodes' gossip, and nothing else of a server; programs without it link neither"},
 	{"embedded", []string{"raftnode", "transport/peer/memnet", "transport/resp"}, only,
-		"it puts a node and its door together, and knows nothing of who uses them"},
+		"it puts a node and its listener together, and does not know their users"},
 	{"cmd", []string{"cmd", "fsm", "ring", "transport", "raftnode", "client", "internal"}, nil,
 		"cmd wires the rooms together"},
 	{
@@ -93,7 +93,7 @@ var rooms = []room{
 			"transport",
 		},
 		nil,
-		"a simulation plays nodes from inside, without doors and clients",
+		"a simulation plays nodes from inside, without listeners and clients",
 	},
 	{
 		"test/load",

@@ -177,9 +177,9 @@ type observed struct {
 
 // collect waits for the clients, which end by themselves soon after the campaign.
 func (k *killLeader) collect(ctx context.Context, workers []*foreign.Worker) (*observed, error) {
-	const patience = 30 * time.Second
-	ctx, cancel := context.WithTimeoutCause(ctx, patience,
-		fmt.Errorf("%v after the campaign a client still runs", patience))
+	const exitTimeout = 30 * time.Second
+	ctx, cancel := context.WithTimeoutCause(ctx, exitTimeout,
+		fmt.Errorf("%v after the campaign a client still runs", exitTimeout))
 	defer cancel()
 	seen := &observed{summaries: map[string]lines.Line{}}
 	for _, worker := range workers {

@@ -25,7 +25,7 @@ type call struct {
 
 // dialMultiplexed opens a connection for at most the given number of concurrent callers.
 func dialMultiplexed(address string, callers int) (*multiplexedConn, error) {
-	socket, err := net.DialTimeout("tcp", address, traffic.Patience)
+	socket, err := net.DialTimeout("tcp", address, traffic.ReadTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (c *multiplexedConn) readLoop() {
 }
 
 func (c *multiplexedConn) expect(replies *wire.Replies, want string) error {
-	if err := c.socket.SetDeadline(time.Now().Add(traffic.Patience)); err != nil {
+	if err := c.socket.SetDeadline(time.Now().Add(traffic.ReadTimeout)); err != nil {
 		return err
 	}
 	reply, err := replies.Read()

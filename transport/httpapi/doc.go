@@ -12,7 +12,7 @@
 //	GET /version  what was built, as JSON
 //	GET /         the console, a page for people, see package console
 //
-// The probes, and the page without its data, are open to everybody who reaches the port. The other
+// The probes, and the page without its data, are open to all clients of the port. The other
 // routes ask for credentials once [Config.Authorize] is set.
 // A server has limits on the size and age of requests and on the number of connections; see the constants in server.go.
 package httpapi

@@ -21,7 +21,7 @@ type Route struct {
 	Purpose string // one line for people
 
 	handler func(*door) http.Handler
-	command string // of the Redis door: who may not run it may not have this; empty for all users
+	command string // the Redis command whose permission this route needs; empty for none
 	allOf   bool   // it tells of all names, so who may use only some may not have it
 }
 
@@ -114,7 +114,7 @@ func (d *door) authorized(next http.Handler) http.Handler {
 	})
 }
 
-// account is whom a request acts for; nil when the door has no users.
+// account is the user of a request; nil when the server has no users.
 func (d *door) account(r *http.Request) *native.Account {
 	if d.config.Native == nil {
 		return nil

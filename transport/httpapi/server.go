@@ -56,9 +56,9 @@ type Config struct {
 	// the program goes by. It may be called from any goroutine.
 	Authorize func(*http.Request) bool
 	// Native, when set, has the whole lock service served under /v1, see package rest. That of a Redis
-	// door, resp.Server.Native, has the door's users.
+	// port, resp.Server.Native, has that port's users.
 	Native *native.Service
-	// Dial, when set, does the same over connections to a Redis door; client is the address for which
+	// Dial, when set, does the same over connections to a Redis port; client is the address for which
 	// a connection acts.
 	//
 	// Deprecated: give Native, which needs no connections.

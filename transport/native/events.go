@@ -13,7 +13,7 @@ import (
 type EventFilter struct {
 	Names, Prefixes []string
 	Sessions        []command.SessionID
-	Lost            bool // of these, only those by which somebody lost something
+	Lost            bool // of these, only holds that ended without a release
 
 	within *Account // whose names the follower may see; nil: all
 }

@@ -48,7 +48,7 @@ var good = []string{
 	"MOVE.FLIP m 7 9 coordd", "MOVE.DELETE m 7",
 }
 
-// fixed are the commands whose number of arguments the doors check.
+// fixed are the commands whose number of arguments the listeners check.
 var fixed = map[string]bool{
 	"LOCK.INFO": true, "LOCK.INSPECT": true, "SESSION.CLOSE": true, "ELECTION.LEADER": true,
 	"ELECTION.CANDIDATES": true, "POOL.DELETE": true, "POOL.LIST": true, "POOL.INFO": true,

@@ -139,8 +139,8 @@ func TestSetUsers(t *testing.T) {
 	stays.want("GET a", "nil")
 }
 
-// A door that was open asks everyone for a password once there are users.
-func TestSetUsersClosesAnOpenDoor(t *testing.T) {
+// A server without users requires a password once there are users.
+func TestSetUsersTurnsAuthenticationOn(t *testing.T) {
 	t.Parallel()
 	door := openDoor(t, nil)
 	client := door.dial()

@@ -124,7 +124,7 @@ func (c *connection) reuse(slots []slot, ops []command.Op) {
 }
 
 // settle gives a slot the reply of its op, which is at this place of the replies. It is false when
-// the op's fate is unknown: the answers before it are sent, then the connection ends.
+// the outcome is unknown: the answers before it are sent, then the connection ends.
 func (c *connection) settle(s *slot, at int, replies []command.Reply, failure error) bool {
 	switch {
 	case at < len(replies):
@@ -162,8 +162,8 @@ func (c *connection) stream(ops []command.Op, deliver func([]command.Reply)) err
 	return node.Stream(c.ctx, c.lane, ops, deliver)
 }
 
-// mustDrop reports that an error leaves the fate of a command open, so that no answer would be
-// true.
+// mustDrop reports that an error leaves the outcome of a command unknown, so that no reply
+// would be true.
 func mustDrop(err error) bool { return !isDefinite(native.CodeOf(err)) }
 
 func isDefinite(code command.Code) bool { return transport.OutcomeOf(code).Definite }

@@ -130,7 +130,7 @@ func (c *connection) become(u *native.Account) {
 	c.user, c.bounds = u, confinementOf(u)
 	c.requests.Unauthenticated = u == nil
 	if c.lane != 0 && (u == nil || u == c.server.native.Anonymous()) {
-		c.server.native.Connect(c.ctx, c.lane, nil) // nobody has no quota
+		c.server.native.Connect(c.ctx, c.lane, nil) // without a user there is no quota
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// slowCommand is how long a command may run before the door begins to look whether its client is
+// slowCommand is how long a command may run before the server starts to check whether its client is
 // still there, and how often it looks once it has read ahead as much as it may.
 const slowCommand = 250 * time.Millisecond
 

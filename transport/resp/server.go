@@ -80,10 +80,10 @@ type Stats struct {
 	ConnectionsDelayed  int64 // Deprecated: Always 0.
 	PipelinePauses      int64 // Deprecated: Always 0.
 	Commands            int64 // requests, refused ones included
-	WrongPasswords      int64 // at every door that shares the users
+	WrongPasswords      int64 // at every port that shares the users
 	RefusedFull         int64 // likewise: commands refused because the state was full
 	MaxStateBytes       int64
-	OverQuota           int64 // requests refused at every door because their users had enough
+	OverQuota           int64 // requests refused at every port because their users had enough
 
 	// Memory that clients use at present.
 	RequestBytes  int64 // buffers for requests
@@ -130,7 +130,7 @@ func NewServer(config Config) (*Server, error) {
 	return s, nil
 }
 
-// Native is the service that runs native commands, for another door of the same node. Shutdown ends
+// Native is the service that runs native commands, for another port of the same node. Shutdown ends
 // it.
 func (s *Server) Native() *native.Service { return s.native }
 

@@ -116,8 +116,8 @@ var changing = map[string]bool{
 	"script|exists": false, "script|help": false, "script|kill": false,
 }
 
-// changesState reports whether the command can change what others see. Of a script nobody knows
-// before it has run.
+// changesState reports whether the command can change what others see. For a script, that is
+// unknown until it has run.
 func (r *row) changesState() bool {
 	if changes, known := changing[r.fullName()]; known {
 		return changes

@@ -187,7 +187,7 @@ func (n *Node) Execute(
 	return n.execute(ctx, lane, ops)
 }
 
-// enter takes a lane until what it returns is called. A door that uses a lane twice at once is
+// enter takes a lane until what it returns is called. A caller that uses a lane twice at once is
 // wrong, and a real node might never answer it.
 func (n *Node) enter(lane uint64) (leave func()) {
 	if _, busy := n.busy.LoadOrStore(lane, true); busy && lane != 0 {

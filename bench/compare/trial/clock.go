@@ -45,8 +45,8 @@ func (p Plan) missing(name, fault string) string {
 	return ""
 }
 
-// stepClocks lets the wall clocks jump when somebody has just read a register under a lock, and
-// waits until whoever trusts them would have thought that lock free.
+// stepClocks lets the wall clocks jump when a client has just read a register under a lock, and
+// waits until a server that trusts them would consider that lock free.
 func (p Plan) stepClocks(
 	ctx context.Context,
 	service system,
@@ -130,7 +130,7 @@ func (s *failoverSystem) step(_ context.Context, by time.Duration) error {
 const ordersHeard = 100 * time.Millisecond
 
 // step implements stepper: every node. Then leadership is handed over, because a leader looks at
-// the wall clocks when its reign begins, and only once a minute afterwards.
+// the wall clocks when its term begins, and only once a minute afterwards.
 func (s *coorddSystem) step(ctx context.Context, by time.Duration) error {
 	s.ahead += by
 	for _, node := range s.cluster.Nodes() {

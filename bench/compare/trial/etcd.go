@@ -21,9 +21,9 @@ import (
 
 // etcdMember is one etcd over all its processes.
 type etcdMember struct {
-	name, folder       string
-	client, peer, door string // where it listens, and where the others reach it
-	child              *process.Process
+	name, folder             string
+	client, peer, advertised string // where it listens, and where the others reach it
+	child                    *process.Process
 }
 
 func (m *etcdMember) running() bool { return m.child != nil && m.child.Running() }
@@ -55,11 +55,11 @@ func newEtcd(
 		s.members = append(
 			s.members,
 			&etcdMember{
-				name:   name,
-				folder: filepath.Join(folder, name),
-				client: addresses[0],
-				peer:   addresses[1],
-				door:   addresses[2],
+				name:       name,
+				folder:     filepath.Join(folder, name),
+				client:     addresses[0],
+				peer:       addresses[1],
+				advertised: addresses[2],
 			},
 		)
 	}
@@ -67,7 +67,7 @@ func newEtcd(
 		if err := net.Listen(
 			network.Peer,
 			member.name,
-			member.door,
+			member.advertised,
 			member.peer,
 			network.ByOwner(s.processes),
 		); err != nil {
@@ -90,7 +90,7 @@ func (s *etcdSystem) processes() map[int]string {
 func (s *etcdSystem) launch(member *etcdMember) error {
 	var all []string
 	for _, one := range s.members {
-		all = append(all, one.name+"=http://"+one.door)
+		all = append(all, one.name+"=http://"+one.advertised)
 	}
 	var err error
 	member.child, err = s.group.Start(
@@ -108,7 +108,7 @@ func (s *etcdSystem) launch(member *etcdMember) error {
 			"--listen-peer-urls",
 			"http://" + member.peer,
 			"--initial-advertise-peer-urls",
-			"http://" + member.door,
+			"http://" + member.advertised,
 			"--initial-cluster",
 			strings.Join(all, ","),
 			"--initial-cluster-state",

@@ -10,7 +10,7 @@ import (
 // judged is the system whose promises a comparison is held against.
 const judged = "coordd"
 
-// harmful are the faults that must hurt somebody who has no guard. A comparison in which they do
+// harmful are the faults that must hurt a client without a guard. A comparison in which they do
 // not has not shown that they were faults.
 var harmful = []string{"pause-holder", ClockFault, "failover"}
 
@@ -19,7 +19,7 @@ var harmful = []string{"pause-holder", ClockFault, "failover"}
 //
 // It then asks whether the comparison showed anything, and says unknown, and why, when it did not:
 // when the guard had nothing to refuse, when a log could not be read, when there was no control or
-// something was lost in it although nothing went wrong, and when a fault hurt nobody who had no
+// something was lost in it although nothing went wrong, and when a fault hurt no client without a
 // guard. What could not happen to another with tokens is told, and counts for nothing.
 func Judge(rows []Row) (verdict check.Verdict, reasons []string) {
 	made := slices.DeleteFunc(slices.Clone(rows), func(row Row) bool { return row.Skipped != "" })
@@ -121,7 +121,7 @@ func controlsLacking(rows []Row) (reasons []string) {
 		case control.Holds == 0:
 			reasons = append(
 				reasons,
-				fmt.Sprintf("%s: nobody held a lock in the control", row.System),
+				fmt.Sprintf("%s: no client held a lock in the control", row.System),
 			)
 		case control.harmed():
 			reasons = append(
@@ -136,7 +136,7 @@ func controlsLacking(rows []Row) (reasons []string) {
 	return reasons
 }
 
-// harmless finds the faults that hurt nobody.
+// harmless finds the faults that hurt no client.
 func harmless(rows []Row) (reasons []string) {
 	hurt := false
 	for _, row := range rows {
@@ -153,7 +153,7 @@ func harmless(rows []Row) (reasons []string) {
 		}
 	}
 	if !hurt {
-		reasons = append(reasons, "the faults hurt nobody: this comparison showed nothing")
+		reasons = append(reasons, "the faults hurt no client: this comparison showed nothing")
 	}
 	return reasons
 }

@@ -52,7 +52,7 @@ func TestAComparisonIsHeldAgainstCoorddsPromisesAndMustHaveShownSomething(t *tes
 		reason string
 	}{
 		{"as it should be", func(rows []Row) []Row { return rows }, check.Valid, ""},
-		{"nothing was compared", func([]Row) []Row { return nil }, check.Unknown, "hurt nobody"},
+		{"nothing was compared", func([]Row) []Row { return nil }, check.Unknown, "hurt no client"},
 		{"two holders", change("coordd", "pause-holder", func(row *Row) { row.Overlaps = 1 }),
 			check.Invalid, "two holders at once"},
 		{"two holders in the control", change("coordd", Control, func(row *Row) { row.Overlaps = 1 }),
@@ -83,8 +83,9 @@ func TestAComparisonIsHeldAgainstCoorddsPromisesAndMustHaveShownSomething(t *tes
 			check.Valid, ""},
 		{"something is lost in a control", change("etcd", Control, func(row *Row) { row.Unguarded = 1 }),
 			check.Unknown, "etcd: something was lost in the control"},
-		{"nobody holds a lock in a control", change("redlock", Control, func(row *Row) { row.Holds = 0 }),
-			check.Unknown, "redlock: nobody held a lock"},
+		{"no client holds a lock in a control",
+			change("redlock", Control, func(row *Row) { row.Holds = 0 }),
+			check.Unknown, "redlock: no client held a lock"},
 		{"a system has no control", without("redlock", Control),
 			check.Unknown, "redlock: there is no control"},
 		{"coordd is not there", without("coordd", ""), check.Unknown, "it was not tried"},
@@ -105,17 +106,17 @@ func TestAComparisonIsHeldAgainstCoorddsPromisesAndMustHaveShownSomething(t *tes
 				return append(rows, Row{System: "redlock", Fault: ClockFault, Holds: 7})
 			},
 			check.Unknown, "clock did not hurt redlock"},
-		{"the faults hurt nobody", func(rows []Row) []Row {
+		{"the faults hurt no client", func(rows []Row) []Row {
 			rows = change("redlock", "pause-holder", func(row *Row) { row.Unguarded = 0 })(rows)
 			return change("redis-failover", "failover", func(row *Row) { row.Overlaps = 0 })(rows)
-		}, check.Unknown, "the faults hurt nobody: this comparison showed nothing"},
-		{"there is nobody without a guard",
+		}, check.Unknown, "the faults hurt no client: this comparison showed nothing"},
+		{"every client has a guard",
 			func(rows []Row) []Row { return without("redlock", "")(without("redis-failover", "")(rows)) },
-			check.Unknown, "the faults hurt nobody"},
+			check.Unknown, "the faults hurt no client"},
 		{"only who looks at tokens is hurt", func(rows []Row) []Row {
 			rows = without("redlock", "")(without("redis-failover", "")(rows))
 			return change("etcd", "failover", func(row *Row) { row.Unguarded = 9 })(rows)
-		}, check.Unknown, "the faults hurt nobody"},
+		}, check.Unknown, "the faults hurt no client"},
 	}
 	for _, one := range cases {
 		verdict, reasons := Judge(one.change(shown()))

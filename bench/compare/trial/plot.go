@@ -49,7 +49,7 @@ func Plot(w io.Writer, all []Pauses) error {
 	fmt.Fprintf(&svg, `<rect width="%d" height="%d" fill="#ffffff"/>`+"\n", plotWidth, plotHeight)
 	fmt.Fprintf(
 		&svg,
-		`<text x="%d" y="22" font-size="15" fill="#222">How long nobody could take a lock after the `+
+		`<text x="%d" y="22" font-size="15" fill="#222">How long no lock was granted after the `+
 			`leader was lost</text>`+"\n",
 		plotLeft,
 	)

@@ -20,7 +20,7 @@ import (
 )
 
 // How a leader is lost: its process is killed, which the others are told by refused connections; or
-// its links to them carry nothing any more, which nobody tells them.
+// its links to them carry nothing any more, which they are not told.
 // The control is no loss at all: so long an acquire takes anyway.
 const (
 	LossNone = "none"
@@ -34,8 +34,8 @@ var (
 	RecoverySystems = []string{"coordd", "etcd"}
 )
 
-// Pauses are how long nobody could take a lock after each loss of the leader: from the loss to the
-// end of the first acquire that was begun after it and succeeded, whoever asked.
+// Pauses are how long no lock could be taken after each loss of the leader: from the loss to the
+// end of the first acquire that was begun after it and succeeded, by any client.
 type Pauses struct {
 	System, Loss string
 	Each         []time.Duration // sorted

@@ -95,11 +95,11 @@ func (s *coorddSystem) failover(ctx context.Context, held func(context.Context) 
 	return s.cluster.WaitReady(ctx, leader)
 }
 
-// cutBefore is how long a server is cut off from its followers before it dies, if nobody takes a
-// lock meanwhile.
+// cutBefore is how long a server is cut off from its followers before it dies, if no client takes
+// a lock meanwhile.
 const cutBefore = 2 * time.Second
 
-// cutOff waits until somebody takes a lock although the server is cut off, which a server that asks
+// cutOff waits until a client takes a lock although the server is cut off, which a server that asks
 // its followers does not allow.
 func cutOff(ctx context.Context, held func(context.Context) error) error {
 	waiting, cancel := context.WithTimeout(ctx, cutBefore)

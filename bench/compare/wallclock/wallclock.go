@@ -73,6 +73,6 @@ func (c *Clock) Set(ahead time.Duration) error {
 	}
 	_, err = file.Write(
 		binary.NativeEndian.AppendUint64(nil, uint64(ahead.Nanoseconds())),
-	) // eight bytes in one word: nobody sees half of them
+	) // eight bytes in one word: no reader sees half of them
 	return errors.Join(err, file.Close())
 }

@@ -122,7 +122,7 @@ func (r *reporter) one(ctx context.Context, number uint64) error {
 const electionAttempts = 3
 
 // run runs a sequence, again if it differed or failed and the leader changed: a redis-server has
-// no elections, during which coordd closes connections and asks for patience.
+// no elections, during which coordd closes connections and answers LOADING.
 func (r *reporter) run(ctx context.Context, sequence Sequence) (*Outcome, error) {
 	runner := r.campaign.Runner
 	for attempt := 0; ; attempt++ {

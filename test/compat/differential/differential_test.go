@@ -269,7 +269,7 @@ func TestASequenceThatFailsInAnElectionRunsAgain(t *testing.T) {
 	var term atomic.Uint64
 	electing := func(ctx context.Context) (net.Conn, error) {
 		if term.Load() == 1 {
-			return nil, errors.New("nobody leads")
+			return nil, errors.New("no leader")
 		}
 		return dialTo(subject)(ctx)
 	}

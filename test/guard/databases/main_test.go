@@ -254,5 +254,5 @@ func (b *bench) wantStale(err error, newest uint64) {
 	}
 }
 
-// patience is how long a statement may wait for a lock before a test takes it to be kept out.
-const patience = time.Second
+// blockedAfter is how long a statement may wait for a lock before a test considers it blocked.
+const blockedAfter = time.Second

@@ -190,7 +190,7 @@ func (b *bench) afterReading(successor uint64, late func(tx *sql.Tx) error) stri
 		Scan(&balance); err != nil {
 		b.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(b.Context(), patience)
+	ctx, cancel := context.WithTimeout(b.Context(), blockedAfter)
 	defer cancel()
 	by := fence(b, "accounts", successor)
 	err = b.marks.Run(ctx, b.db, by, func(ctx context.Context, tx *sql.Tx) error {

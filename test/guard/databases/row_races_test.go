@@ -62,7 +62,7 @@ func TestUpdateRowRejectsStaleHolderWithOldSnapshot(t *testing.T) {
 // successorWrites reports whether the next holder could write while another transaction is open.
 func (b *bench) successorWrites(balance int, token uint64) bool {
 	b.Helper()
-	ctx, cancel := context.WithTimeout(b.Context(), patience)
+	ctx, cancel := context.WithTimeout(b.Context(), blockedAfter)
 	defer cancel()
 	err := b.marks.UpdateRow(ctx, b.db, fence(b, "accounts", token), balanceRow(1, balance, false))
 	if err != nil && ctx.Err() == nil {

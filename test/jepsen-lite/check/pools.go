@@ -250,8 +250,8 @@ func poolOrphans(run *Run) Result {
 	says := fmt.Sprintf("all %d partitions", len(first))
 	if len(without) > 0 {
 		says = fmt.Sprintf("%d of %d partitions", len(first), run.Partitions)
-		violations = append(violations, "nobody wrote to these partitions after the last fault had "+
-			"ended: "+shortened(without))
+		violations = append(violations, "no worker wrote to these partitions after the last fault "+
+			"had ended: "+shortened(without))
 	}
 	if end > 0 {
 		says += fmt.Sprintf(" were written to by their owners within %v after the last fault", time.Duration(last-end).Round(time.Millisecond))

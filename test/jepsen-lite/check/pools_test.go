@@ -212,7 +212,7 @@ func TestPoolOrphans(t *testing.T) {
 		{"one is not", all(fault(80), 17, history.OK), Recovery{}, Invalid, "had ended: 17"},
 		{"one only before the last fault had ended", all(fault(101), -1, history.OK), Recovery{}, Invalid, "had ended: 0"},
 		{"stale ones do not count", all(fault(80), -1, history.Fail), Recovery{}, Invalid, "44 more"},
-		{"nobody knows of them", all(fault(80), -1, history.Info), Recovery{}, Invalid, "44 more"},
+		{"their outcome is unknown", all(fault(80), -1, history.Info), Recovery{}, Invalid, "44 more"},
 		{"nothing", fault(80), Recovery{}, Invalid, "44 more"},
 		{"the machine stood still", all(fault(80), 17, history.OK), Recovery{Lag: 6 * time.Second}, Unknown, "may be the machine"},
 		{"the network closed connections", all(fault(80), 17, history.OK), Recovery{Strangers: 21}, Unknown, "may be its fault"},

@@ -64,8 +64,8 @@ type Gossip struct {
 const (
 	dialTimeout    = 300 * time.Millisecond
 	attemptTimeout = 3 * time.Second
-	// gossipPatience is how long a process tells the others that it leaves the gossip.
-	gossipPatience = time.Second
+	// gossipLeaveTimeout is how long a process tells the others that it leaves the gossip.
+	gossipLeaveTimeout = time.Second
 )
 
 // Serve is a client process: it runs its assignment until the input ends. Every further line is an order for its clock.
@@ -124,7 +124,7 @@ func (a Assignment) run(ctx context.Context, writer *history.Writer, clock *bent
 		if err != nil {
 			return err
 		}
-		defer func() { _ = gossip.Leave(gossipPatience) }()
+		defer func() { _ = gossip.Leave(gossipLeaveTimeout) }()
 		around.Gossip = gossip
 	}
 	if around.HTTP, err = a.overHTTP(); err != nil {

@@ -289,8 +289,8 @@ func (n *Node) Tail(lines int) string {
 	return n.child.LogTail(lines)
 }
 
-// statusPatience bounds the wait for one answer.
-const statusPatience = time.Second
+// statusTimeout bounds the wait for one answer.
+const statusTimeout = time.Second
 
 // Status asks the node how it stands, unless it is stopped or does not run.
 func (n *Node) Status(ctx context.Context) (status localcluster.Status, err error) {
@@ -300,7 +300,7 @@ func (n *Node) Status(ctx context.Context) (status localcluster.Status, err erro
 	if n.Stopped() {
 		return status, fmt.Errorf("%s is stopped", n.Name)
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusPatience)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	user, password := n.cluster.config.Access.Login()
 	return localcluster.Ask(ctx, n.HTTPAddr, user, password)

@@ -62,7 +62,7 @@ type shownWorker struct {
 
 // falseDeaths notes which sessions of workers gossip showed as dead, and as alive afterwards. Their
 // workers had lived all the time, since a process that starts again has another session: so
-// somebody's lies were heard.
+// the forged messages were believed.
 type falseDeaths struct {
 	mu    sync.Mutex
 	dead  map[string]bool // sessions that are shown as dead now
@@ -94,7 +94,7 @@ func (f *falseDeaths) seen() int {
 	return f.count
 }
 
-// hearInterval is how often the nodes' gossip is looked at while somebody lies.
+// hearInterval is how often the nodes' gossip is checked during the forgery.
 const hearInterval = 200 * time.Millisecond
 
 // hearLies looks at what gossip shows of workers until the context ends. A node that does not

@@ -86,7 +86,7 @@ func (d *door) shut() {
 	}
 }
 
-// close ends the door for good.
+// close stops the listener permanently.
 func (d *door) close() {
 	d.shut()
 	if d.packets != nil {

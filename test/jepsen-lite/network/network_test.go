@@ -291,7 +291,7 @@ func TestANodeThatMovedIsReachedAtItsNewAddressesAlone(t *testing.T) {
 	for _, old := range []string{before.PeerAdvertise, before.GossipAdvertise} {
 		if conn, err := net.Dial("tcp", old); err == nil {
 			conn.Close()
-			t.Errorf("somebody still listens on %s", old)
+			t.Errorf("%s is still open", old)
 		}
 	}
 	listener, err := net.Listen("tcp", after.Peer)

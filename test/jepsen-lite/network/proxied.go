@@ -29,7 +29,7 @@ func find(addresses ...*string) error {
 	return nil
 }
 
-// openForNodes opens the doors through which other nodes reach one.
+// openForNodes opens the listeners through which other nodes reach one.
 func (n *Net) openForNodes(
 	name string, processes func() map[int]string, addresses *Addresses,
 ) error {

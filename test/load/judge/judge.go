@@ -159,7 +159,8 @@ func (v *Verdict) judgeReport(m Measured) {
 	for node, reasons := range m.Report.Missing {
 		for text, n := range reasons {
 			v.Missing += n
-			if m.KilledAt.IsZero() || node != m.KilledNode && !strings.HasPrefix(text, traffic.FateUnknown) {
+			if m.KilledAt.IsZero() ||
+				node != m.KilledNode && !strings.HasPrefix(text, traffic.OutcomeUnknown) {
 				missing[text] += n
 			}
 		}

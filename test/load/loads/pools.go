@@ -90,7 +90,7 @@ func poolTables(r *traffic.Run) {
 	if s, ok := openSession(r, c); ok {
 		c.Do(s.with("POOL.JOIN", "large", "only")...)
 	}
-	owned := r.Until(10*traffic.Patience, func() bool {
+	owned := r.Until(10*traffic.ReadTimeout, func() bool {
 		reply, _ := c.Do("POOL.INFO", "large")
 		return number(reply, "owned") == partitions
 	})

@@ -15,8 +15,8 @@ import (
 
 // Timeouts and sizes of a load's clients.
 const (
-	// Patience is the default read timeout. Blocking commands raise it with [Conn.Wait].
-	Patience    = 10 * time.Second
+	// ReadTimeout is the default read timeout. Blocking commands raise it with [Conn.Wait].
+	ReadTimeout = 10 * time.Second
 	dialTimeout = 5 * time.Second
 	// connectTimeout is how long a client tries to find a node that accepts its connection.
 	connectTimeout = 10 * time.Second
@@ -60,8 +60,8 @@ func (r *Run) Dial(node int) (*Conn, error) {
 		return nil, err
 	}
 	limits := wire.ReplyLimits{TotalBytes: 1 << 30, Elements: 1 << 24}
-	return &Conn{Node: node, run: r, socket: socket, timeout: Patience,
-		replies: wire.NewReplies(&timeoutReader{socket, Patience}, limits)}, nil
+	return &Conn{Node: node, run: r, socket: socket, timeout: ReadTimeout,
+		replies: wire.NewReplies(&timeoutReader{socket, ReadTimeout}, limits)}, nil
 }
 
 // Expect treats errors with these codes as normal replies instead of refusals.

@@ -90,10 +90,10 @@ func (r *Run) Wrong(format string, arguments ...any) {
 	r.tally.wrong(fmt.Sprintf(format, arguments...))
 }
 
-// FateUnknown prefixes the reason for replies that are missing because the leader was killed while
-// it had the commands. In the Redis protocol, a node can report an unknown outcome only by closing
-// the connection.
-const FateUnknown = "fate unknown, "
+// OutcomeUnknown prefixes the reason for replies that are missing because the leader was killed
+// while it had the commands. In the Redis protocol, a node can report an unknown outcome only by
+// closing the connection.
+const OutcomeUnknown = "outcome unknown, "
 
 // unknownWindow is how long after a kill a closed connection counts as an unknown outcome.
 const unknownWindow = 6 * time.Second
@@ -103,7 +103,7 @@ func (r *Run) Missing(node, n int, reason string) {
 	ended := reason == closedByNode || reason == resetByNode
 	killed := r.last.Load()
 	if ended && killed > 0 && time.Since(time.Unix(0, killed)) < unknownWindow {
-		reason = FateUnknown + reason
+		reason = OutcomeUnknown + reason
 	}
 	r.tally.missing(node, n, reason)
 }

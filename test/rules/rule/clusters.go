@@ -90,7 +90,7 @@ granting    uint64
 grants      uint64`))},
 	{"two-grants-in-an-entry", "a name can get two owners in one entry, with one token (S7)",
 		without("S7/machine", "S7/packing")},
-	{"release-by-anybody", "a lock can be released by whoever held it earlier",
+	{"release-by-anybody", "a lock can be released by an earlier holder",
 		slices.Concat(in("fsm", "state.find",
 			`case record.stage != stageHeld || byID && holder != hold.Waiter || !byID &&
 	record.token != hold.Token:

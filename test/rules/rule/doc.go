@@ -3,6 +3,6 @@
 // others, in clusters.go, are for whole clusters to find.
 //
 // A bug replaces code in one declaration, found by the declaration's name and the code's tokens:
-// formatting, comments, moves to another file and renames change nothing. Whoever writes that code
-// anew plants the bug anew; the test of this package says which.
+// formatting, comments, moves to another file and renames change nothing. If that code is
+// rewritten, the bug must be too; the test of this package says which.
 package rule

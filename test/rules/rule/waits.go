@@ -5,7 +5,7 @@ import "slices"
 // waitBugs refuse, delay or forget a client that could have had a lock, permits, leadership or a
 // partition. None of them violates mutual exclusion.
 var waitBugs = []ClusterBug{
-	{"release-wakes-nobody", "a lock that is given back rests until somebody else asks for it",
+	{"release-wakes-nobody", "a released lock stays free until the next acquire arrives",
 		in("fsm", "effects.vacate",
 			`e.freed = append(e.freed, key)`,
 			`if a.stage == stageGhost {
@@ -32,7 +32,7 @@ var waitBugs = []ClusterBug{
 		if a.mode == command.Shared {
 			return
 		}`)},
-	{"last-permit-stays", "the last permit of a semaphore is given to nobody",
+	{"last-permit-stays", "the last permit of a semaphore is never granted",
 		in("fsm", "lockRecord.fits",
 			`r.used+a.permits <= a.limit`,
 			`r.used+a.permits < a.limit`)},
@@ -60,7 +60,7 @@ var waitBugs = []ClusterBug{
 	return true`,
 			`(!op.Waiter.IsZero() && k.id != op.Waiter) {
 	return false`)},
-	{"successor-stays", "after leadership was handed over, nobody who waits gets it again",
+	{"successor-stays", "after leadership was handed over, no waiter gets it again",
 		slices.Concat(
 			in("fsm", "effects.leaveQueues",
 				`lock.successor = command.WaiterID{}`,

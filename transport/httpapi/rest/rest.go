@@ -28,7 +28,7 @@ const (
 type Config struct {
 	// Native carries the commands out. Required, unless Dial is there.
 	Native *native.Service
-	// Dial connects to a Redis door, which carries the commands out when Native is nil. client is the
+	// Dial connects to a Redis port, which carries the commands out when Native is nil. client is the
 	// address for which the connection acts.
 	//
 	// Deprecated: give Native, which needs no connections.

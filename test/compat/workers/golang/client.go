@@ -26,7 +26,7 @@ const (
 	brief trait = "brief"
 	// silent: a release that comes too late does nothing and says nothing.
 	silent trait = "silent"
-	// unguarded: a release frees the lock for whoever asks, so only its holder may ask.
+	// unguarded: a release frees the lock for any caller, so only its holder may call it.
 	unguarded trait = "unguarded"
 	// hidden: the key under the lock's name does not tell whether it is held, until when, and
 	// with which token.

@@ -16,8 +16,8 @@ const (
 	// lateness is how much later than its TTL a lock may end, and how much later than the
 	// release a client may have it that waited.
 	lateness = 2 * time.Second
-	// patience is how long a waiting client is kept waiting.
-	patience = 300 * time.Millisecond
+	// contendedWait is how long a waiting client is kept waiting.
+	contendedWait = 300 * time.Millisecond
 )
 
 // scenario takes one lock through its life with two clients of one library.
@@ -238,7 +238,7 @@ func (s *scenario) wait(ctx context.Context) (string, error) {
 		lock, err := s.second.Acquire(ctx, s.name, scenarioTTL)
 		waiting <- outcome{lock, err, time.Now()}
 	}()
-	time.Sleep(patience)
+	time.Sleep(contendedWait)
 	select {
 	case early := <-waiting:
 		return "", fmt.Errorf("the second client did not wait (%v)", early.err)

@@ -80,7 +80,7 @@ func acrossSwitch(
 		return "", fmt.Errorf("a second client's attempt: got %v, want the library's refusal", err)
 	}
 	waiting := await(ctx, second, name)
-	time.Sleep(patience)
+	time.Sleep(contendedWait)
 	began := time.Now()
 	if err := errors.Join(rises(held), change()); err != nil {
 		return "", err
@@ -90,7 +90,7 @@ func acrossSwitch(
 			return "", fmt.Errorf("renew after the switch: %w", err)
 		}
 	}
-	time.Sleep(patience)
+	time.Sleep(contendedWait)
 	if len(waiting) > 0 {
 		return "", fmt.Errorf("the wait ended while the lock was held (%v)", (<-waiting).err)
 	}

@@ -10,7 +10,7 @@ const (
 	exclusion    rule = "exclusion-log"  // by the log no name has two exclusive holders
 	tokens       rule = "tokens"         // tokens rise, and are what the log says
 	fifo         rule = "fifo"           // nobody overtakes a waiter
-	refusals     rule = grants.Refusals  // who is refused a lock had somebody in its way
+	refusals     rule = grants.Refusals  // a refused acquire had a conflicting hold
 	waits        rule = grants.Waits     // who is first in line gets a free lock, and hears of it
 	shares       rule = grants.Shares    // in a quiet pool all is owned, and shared by all
 	durable      rule = "durable-grants" // a grant that a client was told of is in the log

@@ -17,7 +17,7 @@ export class Refusal extends Error {
   }
 }
 
-/** A node that did not answer, so nobody knows what became of the request. */
+/** A node that did not answer, so the outcome of the request is unknown. */
 export class Silence extends Error {}
 
 /**
@@ -37,13 +37,13 @@ export function path(texts, ...values) {
   }, `v1/${texts[0]}`);
 }
 
-const patience = 15_000;
+const defaultTimeout = 15_000;
 
 /**
  * @param {string} method
  * @param {string} where relative to the page
  * @param {{query?: Record<string, string | number | boolean>, body?: object, signal?: AbortSignal,
- *   patience?: number}} [options]
+ *   timeout?: number}} [options]
  * @returns {Promise<any>} the answer's JSON, or null without any
  */
 async function ask(method, where, options = {}) {
@@ -56,7 +56,7 @@ async function ask(method, where, options = {}) {
   if (options.body) {
     headers.set('Content-Type', 'application/json');
   }
-  const signals = [AbortSignal.timeout(options.patience ?? patience)];
+  const signals = [AbortSignal.timeout(options.timeout ?? defaultTimeout)];
   if (options.signal) {
     signals.push(options.signal);
   }
@@ -86,13 +86,13 @@ async function ask(method, where, options = {}) {
  * @param {number} [longest] how long to wait for the answer, in milliseconds
  */
 export const get = (where, query, signal, longest) =>
-  ask('GET', where, { query, signal, patience: longest });
+  ask('GET', where, { query, signal, timeout: longest });
 
 /**
  * @param {string} where
  * @param {object} body
  */
-export const post = (where, body) => ask('POST', where, { body, patience: 40_000 });
+export const post = (where, body) => ask('POST', where, { body, timeout: 40_000 });
 
 /**
  * Says what went wrong, and what it means.

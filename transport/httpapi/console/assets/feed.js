@@ -1,4 +1,4 @@
-// The last events of the cluster, read in pages. When there are more than anybody reads, some are
+// The last events of the cluster, read in pages. If there are too many to read, some are
 // left out.
 
 import { explain, get, Refusal } from './api.js';
@@ -127,7 +127,7 @@ export class Feed extends EventTarget {
 const given = ['released', 'closed', 'cancelled', 'transferred', 'deleted', 'overwritten'];
 
 /**
- * Whether somebody lost something that was not given back.
+ * Whether a hold ended without a release.
  * @param {Event} event
  */
 export const isLoss = (event) => event.type === 'session_killed' ||

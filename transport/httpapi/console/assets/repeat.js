@@ -1,4 +1,4 @@
-// Doing something again and again, while somebody looks.
+// Repeats a task while the page is visible.
 
 /**
  * Runs a function at once, and again a while after it has ended, until the signal. Nothing runs

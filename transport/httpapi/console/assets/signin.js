@@ -1,4 +1,4 @@
-// Asks who somebody is, where the cluster has users.
+// Asks for a name and a password, if the cluster has users.
 
 import { el, show } from './dom.js';
 import { plain } from './format.js';
