@@ -79,8 +79,7 @@ its address and a new Redis password.`,
 }
 
 const moveSwitchDetails = `Copies the keys while they are in use, pauses requests on them briefly,
-and switches all proxies at once. A failed attempt leaves the serving side as it was, and exits
-with 75.`
+and switches all proxies at once. A failed attempt changes nothing and exits with 75.`
 
 var moveActions = []string{"assess", "create", "status", "take", "back", "finish", "resolve"}
 
@@ -105,8 +104,9 @@ type moveAction struct {
 
 func (r *moveRequest) declare() {
 	r.redis.declare(r.Set,
-		"the URL of the Redis primary; create records it, and other actions use the recorded one "+
-			"by default")
+		"create, status, take, back, resolve: the Redis primary; after create, the recorded address "+
+			"is the default")
+	r.Lookup("json").Usage = "assess, status: " + r.Lookup("json").Usage
 	r.watch = options.Duration{AtLeast: time.Second, AtMost: time.Hour, AllowNothing: true}
 	r.sample = options.Number{Value: 100_000, AtLeast: 1, AtMost: 1 << 30}
 	r.rate = options.Number{Value: 5000, AtLeast: 100, AtMost: 1_000_000}

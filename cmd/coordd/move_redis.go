@@ -28,6 +28,8 @@ func (f *redisFlags) declare(set *options.Set, urlUsage string) {
 	set.StringVar(&f.cert, "redis-tls-cert", "", "file with a client certificate for Redis")
 	set.StringVar(&f.key, "redis-tls-key", "", "file with the key of that certificate")
 	set.WithoutVariables("redis")
+	set.Group("Connection to Redis", "redis", "redis-user", "redis-password",
+		"redis-tls-ca FILE", "redis-tls-cert FILE", "redis-tls-key FILE")
 }
 
 // server combines a URL with the flags.
