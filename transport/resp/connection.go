@@ -133,7 +133,7 @@ func (c *connection) become(u *native.Account) {
 	c.account.Store(u)
 	c.requests.Unauthenticated = u == nil
 	if c.lane != 0 && (u == nil || u == c.server.native.Anonymous()) {
-		c.server.native.Connect(c.ctx, c.lane, nil) // nobody has no quota
+		c.server.native.Connect(c.ctx, c.lane, nil) // without a user there is no quota
 	}
 }
 
