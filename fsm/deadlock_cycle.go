@@ -73,8 +73,9 @@ func deadlockReply(name string, cycle []waitEdge) command.Reply {
 		links = append(links, *link)
 	}
 	length := len(cycle)
-	return command.Errorf(command.CodeDeadlock, "waiting for %s would close a circle of %d owners "+
-		"that wait for each other; give back what you hold, and try again", quote(name), length).
+	return command.Errorf(command.CodeDeadlock,
+		"waiting for %s would cause a deadlock among %d owners; release your locks and retry",
+		quote(name), length).
 		With(new(command.Details).
 			Text("name", name).Number("length", int64(length)).List("cycle", links))
 }

@@ -9,7 +9,9 @@ import "github.com/coordd/coordd/fsm/command"
 // openSessionEarly makes a session that agrees to an early end.
 func (e *effects) openSessionEarly(op command.SessionOpenEarly) command.Reply {
 	if op.EarlyMilliseconds < command.MinEarlyEnd || op.EarlyMilliseconds > op.TTLMilliseconds {
-		return command.Errorf(command.CodeGeneric, "a session may agree to end after %d ms without a renewal at least, and its TTL of %d ms at most; %d was asked for", command.MinEarlyEnd, op.TTLMilliseconds, op.EarlyMilliseconds)
+		return command.Errorf(command.CodeGeneric,
+			"EARLY must be between %d ms and the TTL of %d ms, not %d",
+			command.MinEarlyEnd, op.TTLMilliseconds, op.EarlyMilliseconds)
 	}
 	reply := e.openSession(command.SessionOpen{SecretHash: op.SecretHash, TTLMilliseconds: op.TTLMilliseconds, ClientName: op.ClientName, Metadata: op.Metadata})
 	if reply.IsError() {

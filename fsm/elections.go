@@ -12,7 +12,9 @@ func (e *effects) transfer(op command.ElectionTransfer) command.Reply {
 	}
 	s := e.m.state
 	if a.mode != command.Exclusive || len(a.names) > 1 {
-		return command.Errorf(command.CodeConflict, "%s stays where it is: only the exclusive hold of one name can be handed to a candidate", quote(key.key))
+		return command.Errorf(command.CodeConflict,
+			"%s was not transferred: only a single exclusive lock can be transferred",
+			quote(key.key))
 	}
 	chosen, candidate, problem := e.candidate(key, op)
 	if problem != nil {
@@ -51,11 +53,17 @@ func (e *effects) candidate(key nameKey, op command.ElectionTransfer) (id comman
 	var refusal command.Reply
 	switch {
 	case id.IsZero():
-		refusal = command.Errorf(command.CodeNoCandidate, "no such candidate waits for %s; the leader stays", quote(key.key))
+		refusal = command.Errorf(command.CodeNoCandidate,
+			"%s was not transferred: that candidate is not waiting",
+			quote(key.key))
 	case a.mode != command.Exclusive || len(a.names) > 1:
-		refusal = command.Errorf(command.CodeConflict, "%s stays where it is: the candidate %s wants it as %s", quote(key.key), id, a.modeName())
+		refusal = command.Errorf(command.CodeConflict,
+			"%s was not transferred: candidate %s is waiting in mode %s",
+			quote(key.key), id, a.modeName())
 	case s.waitsElsewhere(a, id):
-		refusal = command.Errorf(command.CodeConflict, "%s stays where it is: the candidate %s waits for another lock too", quote(key.key), id)
+		refusal = command.Errorf(command.CodeConflict,
+			"%s was not transferred: candidate %s is also waiting for another lock",
+			quote(key.key), id)
 	default:
 		return id, a, nil
 	}

@@ -51,7 +51,9 @@ func (e *effects) forceUnlock(op command.ForceUnlock) command.Reply {
 	}
 	s.forcing.remove(key)
 	if progress.ended == 0 {
-		return command.Errorf(command.CodeNotHeld, "%s is not held like that; there is nothing to force", quote(op.Name)).With(new(command.Details).Text("name", op.Name).Token("token", record.token))
+		return command.Errorf(command.CodeNotHeld,
+			"%s has no such hold; nothing was unlocked",
+			quote(op.Name)).With(new(command.Details).Text("name", op.Name).Token("token", record.token))
 	}
 	return s.forced(int(progress.ended), progress.until)
 }
@@ -118,7 +120,8 @@ func checkReason(reason, actor string) *command.Reply {
 	var problem command.Reply
 	switch {
 	case reason == "":
-		problem = command.Errorf(command.CodeGeneric, "say why: a reason is part of what is kept about it")
+		problem = command.Errorf(command.CodeGeneric,
+			"a reason is required; it is recorded in the history")
 	case len(reason) > command.MaxReasonBytes:
 		problem = command.Errorf(command.CodeLimit, "a reason has at most %d bytes; this one has %d", command.MaxReasonBytes, len(reason))
 	case len(actor) > command.MaxActorBytes:
@@ -140,7 +143,9 @@ func (e *effects) killSession(op command.SessionKill) command.Reply {
 	case !ok || session.ended(s.now):
 		return command.Errorf(command.CodeNoSession, "session %s is unknown or has ended", op.Session)
 	case session.node:
-		return command.Errorf(command.CodeGeneric, "session %s is that of a node, which opens another one at once; stop the node instead", op.Session)
+		return command.Errorf(command.CodeGeneric,
+			"session %s belongs to a node and cannot be killed; stop the node instead",
+			op.Session)
 	}
 	at := session.deadline
 	if op.Now {

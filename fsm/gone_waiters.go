@@ -34,7 +34,9 @@ func (g *goneWaiters) reply(name string, id command.WaiterID) (reply command.Rep
 	reason, known := g.reasons[id]
 	switch reason {
 	case ReasonTimeout:
-		return command.Errorf(command.CodeWaitTimeout, "%s was not free in time; the wait %s is over", quote(name), id), true
+		return command.Errorf(command.CodeWaitTimeout,
+			"timed out waiting for %s (waiter %s)",
+			quote(name), id), true
 	case ReasonCancelled:
 		return command.Errorf(command.CodeCancelled, "the wait %s for %s was withdrawn", id, quote(name)), true
 	case ReasonSessionEnded, ReasonKilled:

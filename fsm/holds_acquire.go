@@ -151,15 +151,19 @@ func (s *state) checkShape(op command.HoldAcquire) *command.Reply {
 	case op.WaitMilliseconds < 0 || op.WaitMilliseconds > command.MaxWaitMilliseconds:
 		problem = command.Errorf(command.CodeGeneric, "a wait lasts between 0 and %d ms; %d was asked for", command.MaxWaitMilliseconds, op.WaitMilliseconds)
 	case op.MaxHold != 0 && (op.MaxHold < command.MinMaxHold || op.MaxHold > command.MaxMaxHold):
-		problem = command.Errorf(command.CodeGeneric, "a longest hold lasts between %d and %d ms; %d was asked for", command.MinMaxHold, command.MaxMaxHold, op.MaxHold)
+		problem = command.Errorf(command.CodeGeneric,
+			"the maximum hold time must be %d to %d ms, not %d",
+			command.MinMaxHold, command.MaxMaxHold, op.MaxHold)
 	case op.Delay < 0 || op.Delay > command.MaxLockDelay:
 		problem = command.Errorf(command.CodeGeneric, "a lock-delay lasts between 0 and %d ms; %d was asked for", command.MaxLockDelay, op.Delay)
 	case op.AtLeast < 0 || op.AtLeast > command.MaxAtLeast:
-		problem = command.Errorf(command.CodeGeneric, "a floor lasts between 0 and %d ms; %d was asked for", command.MaxAtLeast, op.AtLeast)
+		problem = command.Errorf(command.CodeGeneric,
+			"the minimum hold time must be 0 to %d ms, not %d",
+			command.MaxAtLeast, op.AtLeast)
 	case op.By.Session.IsZero() && (op.TTLMilliseconds < command.MinLockTTL || op.TTLMilliseconds > command.MaxLockTTL):
 		problem = command.Errorf(command.CodeGeneric, "a lock without a session has a TTL between %d and %d ms; %d was asked for", command.MinLockTTL, command.MaxLockTTL, op.TTLMilliseconds)
 	case op.Reentrant && (op.By.Session.IsZero() || op.Owner == ""):
-		problem = command.Errorf(command.CodeGeneric, "only an owner with an id, in a session, can hold a lock more than once")
+		problem = command.Errorf(command.CodeGeneric, "a reentrant lock needs a session and an owner ID")
 	default:
 		return nil
 	}

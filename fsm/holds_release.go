@@ -85,7 +85,9 @@ func (e *effects) renewHold(op command.HoldRenew) command.Reply {
 	s := e.m.state
 	key := e.meet(op.Name)
 	if id, a, found := s.holdOf(key, op.Hold); found && !a.session.IsZero() {
-		return command.Errorf(command.CodeGeneric, "%s is held by %s, whose keepalive renews it", quote(op.Name), a.holder(id))
+		return command.Errorf(command.CodeGeneric,
+			"%s is held by %s; renew the session instead of the lock",
+			quote(op.Name), a.holder(id))
 	}
 	_, id, a, problem := e.ofHolder(op.Name, op.Hold, command.Credentials{}, "")
 	switch {

@@ -125,7 +125,9 @@ func (s *state) reservedBecause(key nameKey) string {
 func (s *state) conflict(key nameKey, format string, arguments ...any) command.Reply {
 	lock := s.lock(key)
 	d := new(command.Details).Text("name", key.key).Text("mode", lock.modeName()).Number("limit", int64(lock.limit)).Number("used", int64(lock.used))
-	return command.Errorf(command.CodeConflict, "%s cannot be used in two ways: %s", quote(key.key), fmt.Sprintf(format, arguments...)).With(d)
+	return command.Errorf(command.CodeConflict,
+		"%s is in use with another mode or limit: %s",
+		quote(key.key), fmt.Sprintf(format, arguments...)).With(d)
 }
 
 // modeName is how a name is held, empty when it is not.

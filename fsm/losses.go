@@ -57,7 +57,9 @@ func (s *state) checkLosses(session command.SessionID) *command.Reply {
 	if count < command.MaxLossesPerSession {
 		return nil
 	}
-	problem := command.Errorf(command.CodeLimit, "session %s has %d losses to acknowledge, and takes nothing new from %d on: renew it with ACK", session, count, command.MaxLossesPerSession)
+	problem := command.Errorf(command.CodeLimit,
+		"session %s has %d unacknowledged lost locks, and the limit is %d; renew it with ACK",
+		session, count, command.MaxLossesPerSession)
 	return &problem
 }
 

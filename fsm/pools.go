@@ -39,7 +39,7 @@ func (e *effects) touchPool(name string) {
 }
 
 func noPool(name string) command.Reply {
-	return command.Errorf(command.CodeNoPool, "there is no pool %s; make it with POOL.CREATE", quote(name))
+	return command.Errorf(command.CodeNoPool, "there is no pool %s; create it first", quote(name))
 }
 
 // settle does what time has brought.

@@ -15,7 +15,10 @@ func (e *effects) createPool(op command.PoolCreate) command.Reply {
 	}
 	if there, ok := s.pools.get(op.Pool); ok {
 		if there.partitions != op.Partitions || there.settings != op.Settings {
-			return command.Errorf(command.CodePoolExists, "pool %s exists with %d partitions and other settings; POOL.ALTER changes settings, and partitions stay as they are", quote(op.Pool), there.partitions)
+			return command.Errorf(command.CodePoolExists,
+				"pool %s exists with %d partitions and other settings; POOL.ALTER changes the settings, "+
+					"but not the number of partitions",
+				quote(op.Pool), there.partitions)
 		}
 		e.touchPool(op.Pool)
 		there, _ = s.pools.get(op.Pool)

@@ -60,7 +60,9 @@ func checkJoin(op command.PoolJoin) *command.Reply {
 	case op.Member.Worker == "" || len(op.Member.Worker) > command.MaxWorkerBytes:
 		problem = command.Errorf(command.CodeLimit, "a worker's id has 1 to %d bytes; this one has %d", command.MaxWorkerBytes, len(op.Member.Worker))
 	case op.Weight < 1 || op.Weight > command.MaxWeight:
-		problem = command.Errorf(command.CodeGeneric, "a worker's weight lies between 1 and %d; %d was given: a worker that is to own nothing does not join", command.MaxWeight, op.Weight)
+		problem = command.Errorf(command.CodeGeneric,
+			"a worker's weight must be 1 to %d, not %d",
+			command.MaxWeight, op.Weight)
 	case len(op.Zone) > command.MaxZoneBytes:
 		problem = command.Errorf(command.CodeLimit, "a zone has at most %d bytes; this one has %d", command.MaxZoneBytes, len(op.Zone))
 	case len(op.Address) > command.MaxAddressBytes:
@@ -79,7 +81,9 @@ func (s *state) takeover(id string, old workerRecord, op command.PoolJoin) *comm
 	if op.Old == old.session && subtle.ConstantTimeCompare(session.secretHash[:], op.OldSecretHash[:]) == 1 {
 		return nil
 	}
-	problem := command.Errorf(command.CodeWorkerBusy, "worker %s is session %s, for %d ms more if nothing renews it; try again then, or take it over with that session's secret",
+	problem := command.Errorf(command.CodeWorkerBusy,
+		"worker ID %s is in use by session %s, which expires in %d ms unless renewed; retry then, "+
+			"or take it over with that session's secret",
 		quote(id), old.session, max(1, session.deadline-s.now)).With(new(command.Details).Number("remaining_ms", max(1, int64(session.deadline-s.now))))
 	return &problem
 }
@@ -102,7 +106,9 @@ func (p *pool) checkRoom(session command.SessionID) *command.Reply {
 	case workers >= command.MaxWorkersPerPool:
 		problem = command.Errorf(command.CodeLimit, "pool %s has %d workers, which is the limit", quote(p.name), workers)
 	case memberships >= command.MaxPoolsPerSession:
-		problem = command.Errorf(command.CodeLimit, "session %s is a member %d times, which is the limit", session, command.MaxPoolsPerSession)
+		problem = command.Errorf(command.CodeLimit,
+			"session %s has reached the limit of %d pool memberships",
+			session, command.MaxPoolsPerSession)
 	default:
 		return nil
 	}
@@ -129,7 +135,9 @@ func (e *effects) findMember(m command.PoolMember) (*pool, workerRecord, *comman
 func (s *state) memberOf(m command.PoolMember) (workerRecord, *command.Reply) {
 	w, ok := s.workers.get(workerKey{m.Pool, m.Worker})
 	if !ok || w.state == workerReserved || w.session != m.Session {
-		problem := command.Errorf(command.CodeNoWorker, "session %s is not worker %s of pool %s, or no longer: stop its work and join again", m.Session, quote(m.Worker), quote(m.Pool))
+		problem := command.Errorf(command.CodeNoWorker,
+			"session %s does not own worker ID %s in pool %s; stop its work and join again",
+			m.Session, quote(m.Worker), quote(m.Pool))
 		return workerRecord{}, &problem
 	}
 	return w, nil
@@ -138,7 +146,9 @@ func (s *state) memberOf(m command.PoolMember) (workerRecord, *command.Reply) {
 // leavePool lets a worker go: partition by partition, or, when it has stopped already and will be back, at once and with its place kept.
 func (e *effects) leavePool(op command.PoolLeave) command.Reply {
 	if op.Restart < 0 || op.Restart > command.MaxGrace {
-		return command.Errorf(command.CodeGeneric, "a place is kept for at most %d ms; %d was asked for", command.MaxGrace, op.Restart)
+		return command.Errorf(command.CodeGeneric,
+			"the restart time must be at most %d ms, not %d",
+			command.MaxGrace, op.Restart)
 	}
 	p, w, problem := e.findMember(op.Member)
 	if problem != nil {

@@ -62,7 +62,7 @@ func (e *effects) checkQueue(
 	session, _ := e.m.state.sessions.get(bound)
 	switch {
 	case record.queued >= command.MaxWaitersPerLock:
-		problem = command.Errorf(command.CodeLimit, "%d waiters stand before %s, which is the limit",
+		problem = command.Errorf(command.CodeLimit, "%d clients are waiting for %s, which is the limit",
 			record.queued, quote(name))
 	case session.waiters >= command.MaxWaitersPerSession:
 		problem = command.Errorf(command.CodeLimit, "session %s waits for %d locks, which is the limit",

@@ -140,8 +140,8 @@ func (n *Node) notReady(status transport.Status) string {
 		return "this node is about to bootstrap a cluster with a restored state"
 	case status.ClusterID == "" && !n.joins.Load():
 		return fmt.Sprintf(
-			"this node waits until exactly %d nodes of cluster %q see each other, to bootstrap it",
-			n.config.BootstrapExpect, n.config.ClusterName)
+			"this node is empty; it joins cluster %q if it finds one, or bootstraps it when exactly "+
+				"%d empty nodes see each other", n.config.ClusterName, n.config.BootstrapExpect)
 	case status.ClusterID == "":
 		return fmt.Sprintf(
 			"this node is looking for cluster %q; give the address of one of its nodes with --join",

@@ -52,7 +52,8 @@ func TestPoolsOverTheWire(t *testing.T) {
 			t.Errorf("the only worker owns %d of 8 partitions", count)
 		}
 		client.do("POOL.JOIN orders w2 SESSION " + two)
-		client.wantPrefix("POOL.JOIN orders w1 SESSION "+two, "-WORKERBUSY worker 'w1' is session ")
+		client.wantPrefix("POOL.JOIN orders w1 SESSION "+two,
+			"-WORKERBUSY worker ID 'w1' is in use by session ")
 		if busy := show(client.do("POOL.JOIN orders w1 SESSION " + two)); !strings.Contains(busy, `"remaining_ms":60000`) {
 			t.Errorf("the details are missing in %s", busy)
 		}
@@ -121,7 +122,7 @@ func TestWrongPoolRequests(t *testing.T) {
 		{"POOL.JOIN p w SESSION x y", `-ERR "x" is not a session id such as 812-3`},
 		{"POOL.JOIN p w SESSION " + owner + " WEIGHT 0", `-ERR POOL.JOIN: "weight" takes a number from 1 to 1048576, not "0"`},
 		{"POOL.JOIN p " + strings.Repeat("w", 129) + " SESSION " + owner, "-LIMIT a worker's id has 1 to 128 bytes; this one has 129"},
-		{"POOL.JOIN p w SESSION " + owner, "-NOPOOL there is no pool 'p'; make it with POOL.CREATE"},
+		{"POOL.JOIN p w SESSION " + owner, "-NOPOOL there is no pool 'p'; create it first"},
 		{"POOL.LEAVE p w SESSION " + owner + " RESTART 0", `-ERR RESTART takes milliseconds from 1 to 600000, not "0"`},
 		{"POOL.ACK p w SESSION " + owner + " 1 2 3", "-ERR POOL.ACK takes pairs of a partition and its token, 4096 at most"},
 		{"POOL.ACK p w SESSION " + owner + " 65536 2", `-ERR "65536" is not a partition`},
