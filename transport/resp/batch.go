@@ -29,6 +29,7 @@ type slot struct {
 	request  []byte // as it came, while the batch lasts
 	protocol wire.Protocol
 	muted    bool // CLIENT REPLY OFF or SKIP
+	short    bool // a grant is written in its short form
 
 	database    uint8        // that was selected for the request
 	transaction *transaction // that the request is part of, or ends; may be nil
@@ -74,6 +75,7 @@ func (c *connection) add(s slot) {
 	s.row, s.request = c.current, c.requests.Last()
 	s.database, s.transaction = c.database, c.enclosing
 	s.muted = c.mute.muted()
+	s.short = c.shortGrants && isNumberedAcquire(s.source)
 	c.batch.slots = append(c.batch.slots, s)
 }
 
@@ -170,6 +172,11 @@ func isDefinite(code command.Code) bool { return transport.OutcomeOf(code).Defin
 
 // appendCoded appends an answer, and before an error its code when the connection wants that.
 func (c *connection) appendCoded(to []byte, s *slot, flow flow) []byte {
+	if s.short {
+		if short, granted := appendShortGrant(to, s.protocol, s.answer.reply); granted {
+			return short
+		}
+	}
 	if c.tellsCodes && s.answer.reply.IsError() && s.protocol == wire.RESP3 {
 		to = appendCode(to, s.answer.reply.Code)
 	}

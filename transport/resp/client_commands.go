@@ -31,7 +31,8 @@ func clientRows() []*row {
 		sub("caching", 3, "YES|NO", "Says whether the client keeps what the next command reads.",
 			(*connection).clientCaching),
 		sub("capa", -3, "capability [capability ...]",
-			"Declares capabilities. CONCURRENT lets numbered acquires and releases run in any order.",
+			"Declares capabilities. CONCURRENT lets numbered acquires and releases run in any order. "+
+				"SHORT-GRANTS shortens the replies of numbered acquires, and FULL-GRANTS undoes that.",
 			(*connection).clientCapa),
 		sub("getname", 2, "", "Returns the connection's name.", (*connection).clientGetName),
 		sub("getredir", 2, "",

@@ -173,6 +173,7 @@ func (c *connection) reset([][]byte) {
 	c.probing = probing{}
 	c.scriptPrefixes = nil
 	c.carriesKeepalives = false
+	c.shortGrants = false
 	c.become(c.server.native.Anonymous())
 	c.setName(nil)
 	c.tellAbout()

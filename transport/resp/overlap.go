@@ -35,6 +35,7 @@ type concurrentBatch struct {
 // clientCapa handles CLIENT CAPA. Unknown capabilities are ignored, as in Redis.
 func (c *connection) clientCapa(argv [][]byte) {
 	c.overlap.allowed = c.overlap.allowed || hasOption(argv[2:], "concurrent")
+	c.chooseGrants(argv[2:])
 	c.reply(command.OK())
 }
 
