@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"strconv"
@@ -13,45 +12,63 @@ import (
 
 // acquisition is one acquire: what is asked for, and as whom.
 type acquisition struct {
-	command []string // up to where the options begin
-	names   []string
-	owner   string
-	named   bool // the program chose the owner, so it may come again
-	options lockOptions
+	command        string
+	names          []string
+	mode           Mode
+	permits, limit int    // of a semaphore
+	value          string // of a campaign
+	owner          string // set by claim, unless the program named it
+	named          bool   // the program chose the owner, so it may come again
+	options        lockOptions
 }
 
-// newAcquisition gives the acquire an owner of its own unless the options name one.
-func newAcquisition(options lockOptions, names []string, command ...string) *acquisition {
-	a := &acquisition{command: command, names: names, owner: options.owner, named: options.owner != "", options: options}
-	if !a.named {
-		a.owner = rand.Text()
+func newAcquisition(command string, mode Mode, options lockOptions, names []string) acquisition {
+	return acquisition{
+		command: command, names: names, mode: mode,
+		owner: options.owner, named: options.owner != "", options: options,
 	}
-	return a
 }
 
-// words are the whole request.
-func (a *acquisition) words(s *Session, request *numbered, more ...string) []string {
-	const usual = 12 // words behind the command
-	words := append(make([]string, 0, len(a.command)+usual), a.command...)
-	words = append(words, "SESSION", s.id, s.secret, "OWNER", a.owner)
-	words = append(words, a.options.words()...)
-	words = append(words, request.options()...)
-	return append(words, more...)
+// encode begins the request. The caller may add options.
+func (a *acquisition) encode(s *Session, request numbered) encoder {
+	e := newEncoder(a.command)
+	if a.command == "LOCK.MACQUIRE" {
+		e.number(int64(len(a.names)))
+	}
+	e.words(a.names...)
+	switch {
+	case a.command == "ELECTION.CAMPAIGN":
+		e.words("VALUE", a.value)
+	case a.mode == ModeShared:
+		e.words("SHARED")
+	case a.mode == ModeSemaphore:
+		e.number(int64(a.limit))
+		e.words("PERMITS")
+		e.number(int64(a.permits))
+	}
+	e.words("SESSION", s.id, s.secret, "OWNER", a.owner)
+	e.words(a.options.words()...)
+	request.encode(&e)
+	return e
 }
 
 // try acquires if that is possible at once.
-func (s *Session) try(ctx context.Context, a *acquisition) (*Held, error) {
-	return s.observed(ctx, a, s.tryNow)
+func (s *Session) try(ctx context.Context, a acquisition) (*Held, error) {
+	return s.observed(ctx, &a, false)
+}
+
+// wait acquires and waits for it, first come, first served, until the context ends.
+func (s *Session) wait(ctx context.Context, a acquisition) (*Held, error) {
+	return s.observed(ctx, &a, true)
 }
 
 // observed acquires and tells the client's observer, if there is one.
-func (s *Session) observed(ctx context.Context, a *acquisition,
-	acquire func(context.Context, *acquisition) (*Held, error)) (*Held, error) {
+func (s *Session) observed(ctx context.Context, a *acquisition, waits bool) (*Held, error) {
 	if s.client.observer == nil {
-		return acquire(ctx, a)
+		return s.acquireAfterReleases(ctx, a, waits)
 	}
 	began, token := time.Now(), uint64(0)
-	held, err := acquire(ctx, a)
+	held, err := s.acquireAfterReleases(ctx, a, waits)
 	if err == nil {
 		token = held.Token()
 	}
@@ -59,54 +76,57 @@ func (s *Session) observed(ctx context.Context, a *acquisition,
 	return held, err
 }
 
-func (s *Session) tryNow(ctx context.Context, a *acquisition) (*Held, error) {
+func (s *Session) acquire(ctx context.Context, a *acquisition, waits bool) (*Held, error) {
 	if err := s.claim(a); err != nil {
 		return nil, err
 	}
+	if waits {
+		return s.waitFor(ctx, a)
+	}
+	return s.tryNow(ctx, a)
+}
+
+func (s *Session) tryNow(ctx context.Context, a *acquisition) (*Held, error) {
 	request := s.numbers.begin()
-	answer, unsure, err := s.client.request(ctx, s.client.repeated(), a.words(s, request)...)
-	s.settle(a, request, unsure, err)
-	return s.granted(a, answer, err)
+	e := a.encode(s, request)
+	reply, unsure, err := s.client.send(ctx, s.client.repeated(), call{request: e.request()})
+	s.settle(a.names[0], request, unsure, err)
+	return s.granted(a, reply.answer, err)
 }
 
 // maxWait is the longest wait that the cluster accepts.
 const maxWait = 24 * time.Hour
 
-// wait acquires and waits for it, first come, first served, until the context ends.
-func (s *Session) wait(ctx context.Context, a *acquisition) (*Held, error) {
-	return s.observed(ctx, a, s.waitFor)
-}
-
 func (s *Session) waitFor(ctx context.Context, a *acquisition) (*Held, error) {
-	if err := s.claim(a); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(s.ctx, func() { cancel(context.Cause(s.ctx)) })()
 	patience := maxWait
 	if deadline, ok := ctx.Deadline(); ok {
 		patience = min(maxWait, time.Until(deadline))
 	}
 	request := s.numbers.begin()
-	words := a.words(s, request, "WAIT", strconv.FormatInt(max(1, patience.Milliseconds()), 10), "ASYNC")
-	answer, taken, unsure, err := s.client.ask(ctx, s.client.repeated(), words...)
+	e := a.encode(s, request)
+	e.words("WAIT")
+	e.number(max(1, patience.Milliseconds()))
+	e.words("ASYNC")
+	reply, unsure, err := s.client.send(ctx, s.client.repeated().in(s),
+		call{request: e.request(), queues: true})
 	var news *holderLookup
-	if taken != nil {
+	if reply.taken != nil {
 		request.done()
-		s.client.observer.waiting(ctx, a.names, int(mapOf(answer).number("queued")))
-		news = s.client.followHolder(ctx, a.names, taken.waiter)
+		s.client.observer.waiting(ctx, a.names, int(mapOf(reply.answer).number("queued")))
+		news = s.client.followHolder(ctx, a.names, reply.taken.waiter)
 		defer news.stop()
-		answer, err = s.keepPlace(ctx, a, taken)
+		reply.answer, err = s.keepPlace(ctx, a.names[0], reply.taken)
 	} else {
-		s.settle(a, request, unsure, err)
+		s.settle(a.names[0], request, unsure, err)
 	}
-	return s.granted(a, answer, news.annotate(a.names[0], err))
+	return s.granted(a, reply.answer, news.annotate(a.names[0], err))
 }
 
 // keepPlace waits for what becomes of a place in the queue. The place belongs to the session, so when the connection ends the wait goes on over the next one.
-func (s *Session) keepPlace(ctx context.Context, a *acquisition, taken *place) (answer wire.Value, err error) {
-	waiter := taken.waiter
+func (s *Session) keepPlace(ctx context.Context, name string, taken *place) (wire.Value, error) {
+	waiter, how := taken.waiter, persistent.in(s)
+	var last reply
+	var err error
 	for taken != nil {
 		select {
 		case outcome := <-taken.outcome:
@@ -114,9 +134,12 @@ func (s *Session) keepPlace(ctx context.Context, a *acquisition, taken *place) (
 		case <-taken.on.broken:
 		case <-taken.on.leaving:
 		case <-ctx.Done():
+		case <-s.ctx.Done():
+		}
+		if cause := how.ended(ctx); cause != nil {
 			taken.forget()
-			s.withdraw(a, waiter)
-			return wire.Value{}, &waitError{name: a.names[0], cause: context.Cause(ctx)}
+			s.withdraw(name, waiter)
+			return wire.Value{}, &waitError{name: name, cause: cause}
 		}
 		select {
 		case outcome := <-taken.outcome: // it came at the same moment
@@ -124,37 +147,39 @@ func (s *Session) keepPlace(ctx context.Context, a *acquisition, taken *place) (
 		default:
 			taken.forget()
 		}
-		answer, taken, _, err = s.client.ask(ctx, persistent, "LOCK.AWAIT", a.names[0], waiter, "ASYNC")
+		await := wire.AppendRequest(nil, "LOCK.AWAIT", name, waiter, "ASYNC")
+		last, _, err = s.client.send(ctx, how, call{request: await, queues: true})
+		taken = last.taken
 	}
 	if isUnreachable(err) {
-		s.withdraw(a, waiter)
+		s.withdraw(name, waiter)
 	}
-	return answer, err
+	return last.answer, err
 }
 
 // settle finishes an acquire that got no place: its number is done with, unless it may have taken
 // effect unseen, or may yet. A refusal need not speak of the first time that it was sent: the node
 // may have refused to carry it out again.
-func (s *Session) settle(a *acquisition, request *numbered, unsure bool, err error) {
+func (s *Session) settle(name string, request numbered, unsure bool, err error) {
 	if !unsure || err == nil {
 		request.done()
 		return
 	}
 	s.client.work(func() {
 		defer request.done()
-		s.cancel(a, "NUMBER", strconv.FormatUint(request.number, 10))
+		s.cancel(name, "NUMBER", strconv.FormatUint(request.number, 10))
 	})
 }
 
 // withdraw gives a place up.
-func (s *Session) withdraw(a *acquisition, waiter string) {
-	s.client.work(func() { s.cancel(a, waiter) })
+func (s *Session) withdraw(name, waiter string) {
+	s.client.work(func() { s.cancel(name, waiter) })
 }
 
 // cancel makes sure that an acquire that nobody waits for holds nothing, because the session's keepalives would hold for good what nobody knows of. It
 // goes on until the cluster has answered or the session has ended.
-func (s *Session) cancel(a *acquisition, which ...string) {
-	words := append([]string{"LOCK.CANCEL", a.names[0]}, which...)
+func (s *Session) cancel(name string, which ...string) {
+	words := append([]string{"LOCK.CANCEL", name}, which...)
 	words = append(words, "SESSION", s.id, s.secret)
 	_, _, _ = s.client.request(s.ctx, persistent, words...) // every answer says that nothing is held
 }
@@ -164,6 +189,7 @@ func (s *Session) granted(a *acquisition, answer wire.Value, err error) (*Held, 
 	var granted grant
 	if err == nil {
 		granted, err = grantOf(answer, a.names)
+		granted.mode, granted.permits = a.mode, a.permits // a short grant omits them
 	}
 	var held *Held
 	if err == nil {
@@ -182,7 +208,7 @@ func (s *Session) granted(a *acquisition, answer wire.Value, err error) (*Held, 
 	if ended := s.err(); ended != nil {
 		return nil, fmt.Errorf("lock %q in session %s: %w", a.names[0], s.id, ended)
 	}
-	return nil, refusal(a.names[0], err)
+	return nil, refusal(a.names[0], s.client.withoutCommand(a.command, err))
 }
 
 // grant is what the cluster says of a hold when it begins.
@@ -193,16 +219,32 @@ type grant struct {
 	mode    Mode
 	count   int
 	permits int
-	limit   int
 	untilMs int64 // the end by max hold; 0: none
 	waited  time.Duration
 }
 
+// grantOf reads a full or a short grant.
 func grantOf(answer wire.Value, names []string) (grant, error) {
-	f := mapOf(answer)
-	g := grant{
-		names: names, waiter: f.text("waiter"), token: f.token("token"), mode: Mode(f.text("mode")), count: int(f.number("count")),
-		permits: int(f.number("permits")), limit: int(f.number("limit")), untilMs: f.number("until_ms"), waited: f.span("waited_ms"),
+	g := grant{names: names}
+	for pairs := answer.Elements; len(pairs) >= 2; pairs = pairs[2:] {
+		value := &pairs[1]
+		number, _ := value.Int()
+		switch string(pairs[0].Text) {
+		case "token":
+			g.token = uint64(max(0, number))
+		case "waiter":
+			g.waiter = string(value.Text)
+		case "mode":
+			g.mode = Mode(value.Text)
+		case "count":
+			g.count = int(number)
+		case "permits":
+			g.permits = int(number)
+		case "until_ms":
+			g.untilMs = number
+		case "waited_ms":
+			g.waited = time.Duration(number) * time.Millisecond
+		}
 	}
 	if g.token == 0 || g.waiter == "" {
 		return grant{}, errors.New(

@@ -70,7 +70,7 @@ func (s *Session) takeOver(ctx context.Context) ([]*Held, error) {
 			"are released when its TTL expires", MaxAdopted)
 	}
 	for _, wait := range info.Waiting {
-		s.withdraw(&acquisition{names: []string{wait.Name}}, wait.ID)
+		s.withdraw(wait.Name, wait.ID)
 	}
 	return s.findHolds(ctx, info.Held)
 }
@@ -142,7 +142,7 @@ func (s *Session) findHold(ctx context.Context, listed SessionHold) (*Held, erro
 		return nil, err
 	}
 	for range granted.count - 1 { // one Release must free a reentrant hold, so reduce its count to 1
-		if _, err := s.free(held.hold); err != nil {
+		if _, err := s.free(held.hold, s.numbers.begin()); err != nil {
 			return nil, err
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -27,6 +29,9 @@ type Client struct {
 	ctx     context.Context // ends with Close
 	end     context.CancelCauseFunc
 	working sync.WaitGroup // goroutines in the background
+
+	closing   bool           // Close was called; guarded by mu
+	releasing sync.WaitGroup // calls of ReleaseLater that Close waits for
 }
 
 // Dial reaches a cluster: it connects to the first endpoint that answers and authenticates there, so that a wrong address or password shows here. The
@@ -61,7 +66,11 @@ func Dial(ctx context.Context, options Options) (*Client, error) {
 
 // Close ends all connections and stops renewing all sessions. The contexts of their locks end now; on the cluster they stay held until the sessions' TTLs
 // have passed, unless the sessions were closed before.
+//
+// Close first waits for pending calls of [Held.ReleaseLater], for at most [Options.AttemptTimeout].
+// It returns an error if that time did not suffice, and is closed all the same.
 func (c *Client) Close() error {
+	err := c.flushReleases()
 	c.end(ErrClosed)
 	c.mu.Lock()
 	connections := append(c.past, c.shared)
@@ -74,7 +83,7 @@ func (c *Client) Close() error {
 		}
 	}
 	c.working.Wait()
-	return nil
+	return err
 }
 
 // work runs something in the background and reports whether it does: not when the client is closed. Close waits for it.
@@ -95,8 +104,18 @@ func (c *Client) Do(ctx context.Context, arguments ...string) (wire.Value, error
 	if len(arguments) == 0 {
 		return wire.Value{}, errors.New("Do needs at least the name of a command")
 	}
-	answer, _, err := c.request(ctx, c.once(), arguments...)
-	return answer, err
+	request := call{request: wire.AppendRequest(nil, arguments...), fullGrant: isAcquire(arguments[0])}
+	reply, _, err := c.send(ctx, c.once(), request)
+	return reply.answer, c.withoutCommand(arguments[0], err)
+}
+
+// isAcquire reports whether a command's reply depends on the capability SHORT-GRANTS.
+func isAcquire(command string) bool {
+	switch strings.ToUpper(command) {
+	case "LOCK.ACQUIRE", "LOCK.MACQUIRE", "SEMAPHORE.ACQUIRE", "ELECTION.CAMPAIGN":
+		return true
+	}
+	return false
 }
 
 // pushed handles what a node says unasked on the shared connection. It is called by the connection's reader and must not wait for anything.
@@ -195,19 +214,5 @@ func (c *Client) giveUp() {
 	c.endpoints.pass(left.endpoint)
 	left.retire()
 	c.past = append(c.past, left)
-	c.past = dropEnded(c.past)
-}
-
-// dropEnded keeps the connections that still have somebody to serve.
-func dropEnded(connections []*connection) []*connection {
-	kept := connections[:0]
-	for _, one := range connections {
-		select {
-		case <-one.broken:
-			one.serving.Wait() // its socket is closed, so this takes no time
-		default:
-			kept = append(kept, one)
-		}
-	}
-	return kept
+	c.past = slices.DeleteFunc(c.past, (*connection).stopped)
 }

@@ -15,7 +15,7 @@ import (
 
 const (
 	maxInFlight   = 1024     // requests of one connection that wait for their answer
-	maxBatch      = 256      // requests written at once; below maxInFlight, so that a batch never waits for its own answers
+	maxBatch      = 256      // requests written at once
 	maxBatchBytes = 64 << 10 // from this size on a batch is written
 )
 
@@ -25,33 +25,25 @@ type connection struct {
 	endpoint string
 	socket   net.Conn
 	pushed   func(wire.Value) error // called by the reader for each push; an error ends the connection
-	calls    chan *call
-	inFlight chan *call
-	broken   chan struct{} // closed after the socket, once cause is set
+	broken   chan struct{}          // closed after the socket, once cause is set
 	cause    error
 	breaking sync.Once
 	serving  sync.WaitGroup
-	callers  atomic.Int64
+	running  atomic.Int32 // goroutines of serving that have not returned
 	retired  atomic.Bool
 	leaving  chan struct{} // closed when the connection is retired: whoever waits for a push here moves to the next one
 	places   places
-	timers   sync.Pool // *time.Timer, stopped
-}
+	opened   time.Time     // the zero of the connection's clock
+	wake     chan struct{} // room for one: the writer has work
 
-// The states of a call. The writer and the caller race for it when the caller gives up: whoever changes it first decides whether the request goes out.
-const (
-	callWaiting int32 = iota
-	callWritten
-	callWithdrawn
-)
-
-// call is one request on its way.
-type call struct {
-	request []byte
-	timeout time.Duration // 0: only the context ends the wait
-	state   atomic.Int32
-	answer  chan wire.Value  // room for one, so that an answer nobody waits for any more is dropped
-	arrived func(wire.Value) // if set, the reader calls it with the answer before it reads on
+	mu       sync.Mutex
+	queued   callList // not yet written
+	inFlight callList // written and not yet answered, including those that have finished
+	open     int      // calls that have not finished
+	due      bool     // the queue is to be written now
+	drained  bool     // the connection has ended and accepts no calls
+	watchdog alarm    // for the timeouts of all calls
+	flusher  alarm    // for delayed calls
 }
 
 // openConnection starts to serve a socket.
@@ -59,12 +51,14 @@ func openConnection(endpoint string, socket net.Conn, pushed func(*connection, w
 	c := &connection{
 		endpoint: endpoint,
 		socket:   socket,
-		calls:    make(chan *call, maxBatch),
-		inFlight: make(chan *call, maxInFlight),
 		broken:   make(chan struct{}),
 		leaving:  make(chan struct{}),
+		opened:   time.Now(),
+		wake:     make(chan struct{}, 1),
 	}
 	c.pushed = func(push wire.Value) error { return pushed(c, push) }
+	c.watchdog.ring, c.flusher.ring = c.expire, c.flush
+	c.running.Store(2)
 	c.serving.Go(c.write)
 	c.serving.Go(c.read)
 	return c
@@ -72,80 +66,60 @@ func openConnection(endpoint string, socket net.Conn, pushed func(*connection, w
 
 // do sends a request and waits for its answer. When there is none, sent tells whether the request may have reached the node.
 func (c *connection) do(ctx context.Context, request []byte) (answer wire.Value, sent bool, err error) {
-	return c.doWithin(ctx, 0, request)
+	one := &call{request: request}
+	c.carry(ctx, nil, one)
+	return one.answer, one.sent, one.err
 }
 
-// doWithin is do with a timeout. A context for that would cost more than the rest of the request.
-func (c *connection) doWithin(
-	ctx context.Context, timeout time.Duration, request []byte,
-) (answer wire.Value, sent bool, err error) {
-	return c.carry(ctx, &call{request: request, timeout: timeout, answer: make(chan wire.Value, 1)})
-}
-
-func (c *connection) startTimer(timeout time.Duration) *time.Timer {
-	timer, kept := c.timers.Get().(*time.Timer)
-	if !kept {
-		return time.NewTimer(timeout)
+// carry submits a call and waits until it has finished. It abandons the call when the context or
+// the session ends. The session may be nil.
+func (c *connection) carry(ctx context.Context, session *Session, one *call) {
+	if one.err = context.Cause(ctx); one.err != nil {
+		return
 	}
-	timer.Reset(timeout)
-	return timer
-}
-
-func (c *connection) keepTimer(timer *time.Timer) {
-	timer.Stop()
-	c.timers.Put(timer)
-}
-
-func (c *connection) carry(ctx context.Context, waiting *call) (answer wire.Value, sent bool, err error) {
-	c.callers.Add(1)
-	defer c.leave()
-	var late <-chan time.Time
-	if waiting.timeout != 0 {
-		timer := c.startTimer(waiting.timeout)
-		defer c.keepTimer(timer)
-		late = timer.C
+	var sessionEnded <-chan struct{}
+	if session != nil {
+		sessionEnded = session.ctx.Done()
+	}
+	if one.queues {
+		c.places.begin()
+		defer func() {
+			if !one.sent { // otherwise the reader ends it, with the answer
+				c.places.end()
+			}
+		}()
+	}
+	if one.done = make(chan struct{}, 1); !c.submit(one) {
+		one.err = c.failure()
+		return
 	}
 	select {
-	case c.calls <- waiting:
-	case <-late:
-		return wire.Value{}, false, context.DeadlineExceeded
-	case <-c.broken:
-		return wire.Value{}, false, c.failure()
+	case <-one.done:
+		return
 	case <-ctx.Done():
-		return wire.Value{}, false, context.Cause(ctx)
+		c.finish(one, reply{}, context.Cause(ctx))
+	case <-sessionEnded:
+		c.finish(one, reply{}, context.Cause(session.ctx))
 	}
-	select {
-	case answer := <-waiting.answer:
-		return answer, true, nil
-	case <-late:
-		err = context.DeadlineExceeded
-	case <-c.broken:
-		err = c.failure()
-	case <-ctx.Done():
-		err = context.Cause(ctx)
-	}
-	if waiting.state.CompareAndSwap(callWaiting, callWithdrawn) {
-		return wire.Value{}, false, err
-	}
-	select {
-	case answer := <-waiting.answer: // it came at the same moment
-		return answer, true, nil
-	default:
-		return wire.Value{}, true, err
-	}
+	<-one.done // the answer may have come first
 }
 
 func (c *connection) failure() error { return fmt.Errorf("connection to %s: %w", c.endpoint, c.cause) }
 
 // alive reports whether new requests may be given to the connection.
-func (c *connection) alive() bool {
+func (c *connection) alive() bool { return !c.isBroken() && !c.retired.Load() }
+
+func (c *connection) isBroken() bool {
 	select {
 	case <-c.broken:
-		return false
+		return true
 	default:
-		return !c.retired.Load()
+		return false
 	}
 }
+
+// stopped reports whether the connection's goroutines have returned.
+func (c *connection) stopped() bool { return c.running.Load() == 0 }
 
 var errRetired = errors.New("switched to another endpoint")
 
@@ -154,19 +128,16 @@ func (c *connection) retire() {
 	if !c.retired.Swap(true) {
 		close(c.leaving)
 	}
-	if c.callers.Load() == 0 {
+	c.mu.Lock()
+	idle := c.open == 0
+	c.mu.Unlock()
+	if idle {
 		c.close(errRetired)
 	}
 }
 
-func (c *connection) leave() {
-	if c.callers.Add(-1) == 0 && c.retired.Load() {
-		c.close(errRetired)
-	}
-}
-
-// close ends the connection. The socket is closed before anybody is told: a caller that finds its request not written by then can be
-// sure that it never will be.
+// close ends the connection. The writer then fails the open calls, so close may be called with the
+// client's mutex held.
 func (c *connection) close(cause error) {
 	c.breaking.Do(func() {
 		c.cause = cause
@@ -176,21 +147,21 @@ func (c *connection) close(cause error) {
 }
 
 func (c *connection) write() {
+	defer c.running.Add(-1)
+	defer c.drain()
 	var buffer []byte
 	for {
 		select {
-		case first := <-c.calls:
+		case <-c.wake:
 			runtime.Gosched() // callers that were answered together ask again together
-			buffer = c.gather(buffer[:0], first)
 		case <-c.broken:
 			return
 		}
-		if len(buffer) == 0 {
-			continue
-		}
-		if _, err := c.socket.Write(buffer); err != nil {
-			c.close(err)
-			return
+		for buffer = c.gather(buffer[:0]); len(buffer) > 0; buffer = c.gather(buffer[:0]) {
+			if _, err := c.socket.Write(buffer); err != nil {
+				c.close(err)
+				return
+			}
 		}
 		if cap(buffer) > 4*maxBatchBytes {
 			buffer = nil
@@ -198,32 +169,10 @@ func (c *connection) write() {
 	}
 }
 
-// gather puts a request and those that wait behind it into one buffer, and queues them for their answers.
-func (c *connection) gather(buffer []byte, next *call) []byte {
-	for count := 0; ; {
-		if next.state.CompareAndSwap(callWaiting, callWritten) {
-			select {
-			case c.inFlight <- next:
-			case <-c.broken:
-				return nil
-			}
-			buffer = append(buffer, next.request...)
-			count++
-		}
-		if count == maxBatch || len(buffer) >= maxBatchBytes {
-			return buffer
-		}
-		select {
-		case next = <-c.calls:
-		default:
-			return buffer
-		}
-	}
-}
-
 var errUnasked = errors.New("the node sent an unexpected reply")
 
 func (c *connection) read() {
+	defer c.running.Add(-1)
 	replies := wire.NewReplies(c.socket, wire.ReplyLimits{})
 	for {
 		value, err := replies.Read()
@@ -242,14 +191,19 @@ func (c *connection) dispatch(value wire.Value) error {
 	if value.Type == wire.Push {
 		return c.pushed(value)
 	}
-	select {
-	case waiting := <-c.inFlight:
-		if waiting.arrived != nil {
-			waiting.arrived(value)
-		}
-		waiting.answer <- value
-		return nil
-	default:
+	one := c.nextAnswered()
+	if one == nil {
 		return errUnasked
 	}
+	if one.arrived != nil {
+		one.arrived(value)
+	}
+	result := reply{answer: value}
+	if one.queues {
+		result.taken = c.places.settle(c, value)
+	}
+	if !c.finish(one, result, nil) && result.taken != nil {
+		result.taken.forget()
+	}
+	return nil
 }

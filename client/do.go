@@ -26,12 +26,12 @@ func (s *Session) Do(ctx context.Context, name string, work func(ctx context.Con
 // Do runs a function under a lock that is held, as [Session.Do] does, and releases it.
 func (h *Held) Do(ctx context.Context, work func(ctx context.Context, token uint64) error) (err error) {
 	working, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(h.ctx, func() { cancel(context.Cause(h.ctx)) })
+	stop := context.AfterFunc(h.Context(), func() { cancel(h.life.cause()) })
 	defer func() {
 		stop()
 		cancel(nil)
 		var lost *LostError
-		if errors.As(context.Cause(h.ctx), &lost) {
+		if errors.As(h.life.cause(), &lost) {
 			err = errors.Join(err, lost)
 		}
 		patience, done := context.WithTimeout(context.WithoutCancel(ctx), releasePatience)

@@ -16,6 +16,7 @@
 // # What there is
 //
 //   - [Session.Do] runs a function under a lock; [Session.Lock] and [Session.TryLock] take one.
+//   - [Held.Release] frees a lock and waits for the cluster; [Held.ReleaseLater] does not wait.
 //   - [Session.Mutex], [Session.RWLock], [Session.Semaphore] and [Session.MultiLock] are handles for locks that are taken again and again, with [LockOption]s: metadata, a longest hold, a
 //     reservation after the end, reentrancy, an owner.
 //   - [Client.ResumeSession] goes on with what an earlier process of the same program held;

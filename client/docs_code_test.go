@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
@@ -73,6 +74,38 @@ func reportUnlessRunning(ctx context.Context, session *client.Session) error {
 	}
 	err = writeReport(held.Context(), held.Token())
 	return errors.Join(err, held.Release(ctx))
+}
+
+func reportEach(ctx context.Context, session *client.Session, names []string) error {
+	for _, name := range names {
+		held, err := session.Lock(ctx, name)
+		if err != nil {
+			return err
+		}
+		err = writeReport(held.Context(), held.Token())
+		held.ReleaseLater()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func reportTogether(ctx context.Context, session *client.Session, writers int) error {
+	return session.Do(ctx, "nightly-report", func(ctx context.Context, token uint64) error {
+		var turn sync.Mutex
+		var running sync.WaitGroup
+		failures := make([]error, writers)
+		for i := range writers {
+			running.Go(func() {
+				turn.Lock()
+				defer turn.Unlock()
+				failures[i] = writeReport(ctx, token)
+			})
+		}
+		running.Wait()
+		return errors.Join(failures...)
+	})
 }
 
 func withUploadPermit(ctx context.Context, session *client.Session, upload func() error) error {

@@ -95,6 +95,18 @@ func TestDocsLocks(t *testing.T) {
 	})
 }
 
+func TestDocsBusyLocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, nodes := t.Context(), clienttest.Start(t)
+		session := nodes.Session()
+		must(reportEach(ctx, session, []string{"nightly-report", "weekly-report", "nightly-report"}))
+		must(reportTogether(ctx, session, 4))
+		if past, err := nodes.Client().History(ctx, "nightly-report", 10); err != nil || len(past) != 3 {
+			t.Errorf("the lock had %d holders, want 3: %v", len(past), err)
+		}
+	})
+}
+
 func TestDocsRouter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, pool := t.Context(), clienttest.Start(t).Client().Pool("views")

@@ -19,7 +19,9 @@ func (c *Client) Election(name string) *Election { return &Election{client: c, n
 // Campaign waits until the session leads, first come, first served, as [Session.Lock] waits. The value is what others read of the leader; at most 1024 bytes. [Owner] names the candidate, for
 // [Leadership.Transfer].
 func (e *Election) Campaign(ctx context.Context, session *Session, value string, options ...LockOption) (*Leadership, error) {
-	held, err := session.wait(ctx, newAcquisition(optionsOf(options), []string{e.name}, "ELECTION.CAMPAIGN", e.name, "VALUE", value))
+	a := newAcquisition("ELECTION.CAMPAIGN", ModeExclusive, optionsOf(options), []string{e.name})
+	a.value = value
+	held, err := session.wait(ctx, a)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +134,7 @@ func (l *Leadership) Transfer(ctx context.Context, candidate string) error {
 	if !hasCandidate(waiting, candidate) {
 		return ErrNoCandidate
 	}
-	l.end(ErrReleased)
+	l.life.end(ErrReleased)
 	request := s.numbers.begin()
 	defer request.done()
 	words := append([]string{"ELECTION.TRANSFER", l.Name(), l.ID(), "TO", candidate}, l.asOwner()...)

@@ -91,19 +91,18 @@ func (e *endpoints) open(
 		opened.serving.Wait()
 		return nil, fmt.Errorf("greeting %s: %w", endpoint, err)
 	}
-	// Callers share the connection and rely on no order among them. A refusal only costs speed.
-	opened.calls <- &call{request: concurrentCallers, answer: make(chan wire.Value, 1)}
+	opened.post(capabilities) // a refusal only costs speed
 	return opened, nil
 }
 
 // greet authenticates and checks the node's cluster, in one round trip.
 func (e *endpoints) greet(ctx context.Context, opened *connection, unrelated bool) error {
-	hello := &call{request: e.greeting(), answer: make(chan wire.Value, 1)}
-	opened.calls <- hello
+	hello := &call{request: e.greeting(), done: make(chan struct{}, 1)}
+	opened.submit(hello) // if the connection is closed, do fails too
 	info, _, err := opened.do(ctx, clusterIDRequest)
 	select {
-	case answer := <-hello.answer: // answers come in order, so it is here unless err is set
-		err = cmp.Or(serverError(answer), err)
+	case <-hello.done: // answers come in order, so it is here unless err is set
+		err = cmp.Or(serverError(hello.answer), err)
 	default:
 	}
 	if err != nil {
@@ -112,8 +111,12 @@ func (e *endpoints) greet(ctx context.Context, opened *connection, unrelated boo
 	return e.pin.admit(parseClusterIdentity(info), unrelated)
 }
 
-// concurrentCallers lets the node read on while it commits acquires and releases.
-var concurrentCallers = wire.AppendRequest(nil, "CLIENT", "CAPA", "CONCURRENT")
+// CONCURRENT lets the node read on while it commits acquires and releases, because the callers that
+// share a connection rely on no order among them. A node ignores unknown capabilities.
+var (
+	capabilities = wire.AppendRequest(nil, "CLIENT", "CAPA", "CONCURRENT", "SHORT-GRANTS")
+	fullGrants   = wire.AppendRequest(nil, "CLIENT", "CAPA", "FULL-GRANTS")
+)
 
 func (e *endpoints) dial(ctx context.Context, endpoint string) (net.Conn, error) {
 	dial := e.options.Dialer

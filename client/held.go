@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"sync"
 	"time"
@@ -11,13 +10,12 @@ import (
 
 // Held is a lock that is held: exclusively, shared with other readers, as permits of a semaphore, or as a set of locks. All methods may be called from any goroutine.
 type Held struct {
-	hold     *hold
-	named    bool // by an owner that the program chose
-	ctx      context.Context
-	end      context.CancelCauseFunc
-	release  sync.Once
-	released chan struct{} // closed when the cluster has answered the release
-	failure  error         // why it has not, once released is closed
+	hold  *hold
+	named bool // by an owner that the program chose
+	life  lazyContext
+
+	releasing sync.Once
+	release   *release // set by releasing
 }
 
 // Name is the lock's name; of a multi-lock, the first.
@@ -49,7 +47,7 @@ func (h *Held) Waited() time.Duration { return h.hold.grant.waited }
 // Remaining is how long the lock is certainly held if nothing more is heard from the cluster; 0 when it is lost or released. Check it
 // before a step that must not be begun late.
 func (h *Held) Remaining() time.Duration {
-	if h.ctx.Err() != nil {
+	if h.life.cause() != nil {
 		return 0
 	}
 	s := h.hold.session
@@ -65,7 +63,7 @@ func (h *Held) Remaining() time.Duration {
 // Context ends when the lock is released or lost; its cause says which ([ErrReleased], [ErrClosed], a [*LostError]). Work under the lock
 // should be done with it. It ends before the cluster can give the lock to anybody else, as package documentation explains; only a forced unlock that does not wait for
 // the holder may come earlier.
-func (h *Held) Context() context.Context { return h.ctx }
+func (h *Held) Context() context.Context { return h.life.context() }
 
 // State is how sure the holder may be at this moment.
 func (h *Held) State() State {
@@ -79,12 +77,14 @@ func (h *Held) State() State {
 //	for state := range held.States(ctx) {
 //		log.Printf("lock %s: %s, %v left", held.Name(), state, held.Remaining())
 //	}
-func (h *Held) States(ctx context.Context) iter.Seq[State] { return follow(ctx, h.ctx, h.reckon) }
+func (h *Held) States(ctx context.Context) iter.Seq[State] {
+	return follow(ctx, h.Context(), h.reckon)
+}
 
 // reckon is the state now, and what is closed when it may have changed, apart from an end of the context.
 func (h *Held) reckon() (State, <-chan struct{}) {
 	state, changed := h.hold.session.reckon()
-	switch cause := context.Cause(h.ctx); {
+	switch cause := h.life.cause(); {
 	case cause == nil && !state.over() && h.Remaining() == 0:
 		return StateLost, changed
 	case cause == nil:
@@ -99,64 +99,8 @@ func (h *Held) reckon() (State, <-chan struct{}) {
 // another's, either way not held here; the cluster is told that the work under it has stopped, so that the next one need not wait any longer. When the context ends before
 // the cluster has answered, the release goes on in the background, and Release may be called again to wait for it.
 func (h *Held) Release(ctx context.Context) error {
-	h.release.Do(func() {
-		h.end(ErrReleased)
-		if !h.hold.session.client.work(h.giveBack) {
-			close(h.released) // the client is closed: the session ends by itself
-		}
-	})
-	select {
-	case <-h.released:
-		return h.failure
-	default:
-	}
-	select {
-	case <-h.released:
-		return h.failure
-	case <-ctx.Done():
-		return fmt.Errorf("releasing lock %q (token %d): the release continues in the background: %w",
-			h.Name(), h.Token(), context.Cause(ctx))
-	}
-}
-
-// giveBack tells the cluster until it has answered or the session has ended, which frees the lock too.
-func (h *Held) giveBack() {
-	defer close(h.released)
-	one := h.hold
-	s := one.session
-	last, loss := one.drop()
-	over := true
-	switch {
-	case s.ctx.Err() != nil: // it goes with its session
-	case loss != nil && last:
-		_ = s.acknowledge(s.ctx, one.grant.waiter) // only the session's end ends it
-	case loss == nil:
-		over, h.failure = s.free(one)
-	}
-	if over {
-		one.forget()
-	}
-	if h.named {
-		s.unclaim(one.owner, one.grant.names)
-	}
-	s.leave()
-}
-
-// free releases one hold, or takes one off the count of a reentrant one; over tells that nothing is left of it.
-func (s *Session) free(one *hold) (over bool, err error) {
-	request := s.numbers.begin()
-	defer request.done()
-	words := []string{"LOCK.RELEASE", one.grant.names[0], one.grant.waiter, "SESSION", s.id, s.secret, "OWNER", one.owner}
-	answer, _, err := s.client.request(s.ctx, persistent, append(words, request.options()...)...)
-	if left, counted := answer.Int(); err == nil && counted && left > 0 {
-		return false, nil
-	}
-	s.endIfAdopted(err)
-	if err == nil || hasCode(err, "STALE") || hasCode(err, "NOTHELD") || hasCode(err, "NOSESSION") ||
-		isUnreachable(err) {
-		return true, nil // unreachable until the session's end
-	}
-	return true, fmt.Errorf("releasing lock %q (token %d): %w", one.grant.names[0], one.grant.token, err)
+	h.releasing.Do(func() { h.beginRelease(false).start() })
+	return h.release.wait(ctx)
 }
 
 // Describe changes what others see of the holder, as [Metadata] does when the lock is taken; at most 1024 bytes.

@@ -1,14 +1,20 @@
 package client
 
-import "context"
+import (
+	"crypto/rand"
+	"errors"
+	"strconv"
+	"sync/atomic"
+)
 
 // hold is one hold of a session as the cluster sees it. A reentrant one may stand behind several [Held].
 type hold struct {
 	session *Session
 	grant   grant
 	owner   string
-	ctx     context.Context
-	end     context.CancelCauseFunc
+	life    lazyContext
+
+	reported atomic.Bool // the observer was told of its loss
 
 	// With the session's mutex held:
 	handles int        // Helds that were not released
@@ -24,6 +30,15 @@ type holds struct {
 	unacknowledged map[string]struct{}  // losses that can be acknowledged
 	strangers      map[string]*LostError
 	strangerOrder  []string
+
+	// pending lists calls of ReleaseLater from the oldest unfinished one on, by name alone and by
+	// named owner alone.
+	pending map[ownerOf][]*release
+
+	// Acquires without a named owner get the prefix and a serial number. The prefix is random, so
+	// that a process that adopts the session does not repeat an owner.
+	ownerPrefix string
+	ownerSerial uint64
 }
 
 // ownerOf is an owner's interest in a name.
@@ -33,6 +48,7 @@ func newHolds(clock leaseClock) holds {
 	return holds{
 		of: map[string]*hold{}, ending: maxHolds{clock: clock}, owners: map[ownerOf]struct{}{},
 		unacknowledged: map[string]struct{}{}, strangers: map[string]*LostError{},
+		pending: map[ownerOf][]*release{}, ownerPrefix: rand.Text()[:16],
 	}
 }
 
@@ -56,6 +72,32 @@ func (h *hold) lost(reason LossReason) *LostError {
 	return &LostError{Session: h.session.id, Name: h.grant.names[0], Token: h.grant.token, Reason: reason}
 }
 
+// end ends the hold's context, unless it has ended before.
+func (h *hold) end(cause error) {
+	h.life.end(cause)
+	h.reportLoss()
+}
+
+// reportLoss tells the observer, once, if the hold was lost by itself or with its session.
+func (h *hold) reportLoss() {
+	o := h.session.client.observer
+	if o == nil {
+		return
+	}
+	if loss, lost := errors.AsType[*LostError](h.life.cause()); lost && !h.reported.Swap(true) {
+		go o.lost(LossEvent{Session: h.session.id, Names: h.grant.names, Token: h.grant.token, Err: loss})
+	}
+}
+
+// reportLosses tells the observer of the holds that ended with the session.
+func (s *Session) reportLosses() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, one := range s.holds.of {
+		one.reportLoss()
+	}
+}
+
 // adopt makes a Held of a grant. It fails when the session or the hold has ended already.
 func (s *Session) adopt(a *acquisition, granted grant) (*Held, error) {
 	if ended := s.err(); ended != nil {
@@ -72,17 +114,17 @@ func (s *Session) adopt(a *acquisition, granted grant) (*Held, error) {
 	one := s.holds.of[granted.waiter]
 	if one == nil {
 		one = &hold{session: s, grant: granted, owner: a.owner}
-		one.ctx, one.end = context.WithCancelCause(s.ctx)
+		one.life.root = s.ctx
 		s.holds.of[granted.waiter] = one
 		s.holds.ending.add(one)
-		s.client.watchLoss(one.ctx, LossEvent{Session: s.id, Names: granted.names, Token: granted.token})
+		one.reportLoss() // the session may have ended since the check above
 	}
 	if one.loss != nil {
 		return nil, one.loss
 	}
 	one.handles++
-	held := &Held{hold: one, released: make(chan struct{}), named: a.named}
-	held.ctx, held.end = context.WithCancelCause(one.ctx)
+	held := &Held{hold: one, named: a.named}
+	held.life.parent = &one.life
 	return held, nil
 }
 
@@ -108,9 +150,15 @@ func (h *hold) forget() {
 }
 
 // claim takes note that an owner that the program named takes a name, and refuses that it does so twice.
+// Any other acquire gets an owner of its own.
 func (s *Session) claim(a *acquisition) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !a.named {
+		s.holds.ownerSerial++
+		owner := append(make([]byte, 0, 32), s.holds.ownerPrefix...)
+		a.owner = string(strconv.AppendUint(owner, s.holds.ownerSerial, 36))
+	}
 	if !a.named || a.options.reentrant {
 		return nil
 	}

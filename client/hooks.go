@@ -27,6 +27,10 @@ type Hooks struct {
 	// ClusterChanged is called with the two cluster IDs when the client moves to another cluster,
 	// as it does after a restore. Sessions and locks of the former cluster do not exist there.
 	ClusterChanged func(from, to string)
+
+	// ReleaseFailed is called when the cluster refuses the request of [Held.ReleaseLater], for
+	// example because the user has lost a permission. The lock stays held until its session ends.
+	ReleaseFailed func(event ReleaseEvent)
 }
 
 // AcquireEvent describes a completed acquire.
@@ -50,6 +54,14 @@ type LossEvent struct {
 	Names   []string // empty if the event is for the whole session
 	Token   uint64
 	Err     *LostError
+}
+
+// ReleaseEvent describes a release that the cluster refused.
+type ReleaseEvent struct {
+	Session string
+	Names   []string
+	Token   uint64
+	Err     error
 }
 
 // ReconnectEvent describes a change of connection.
@@ -104,22 +116,36 @@ func (o *observer) waiting(ctx context.Context, names []string, position int) {
 	}
 }
 
-// watchLoss reports event if ctx, the context of a lock, lease or session, is canceled by a loss.
+// watchLoss reports event if ctx, the context of a lease or session, is canceled by a loss.
 func (c *Client) watchLoss(ctx context.Context, event LossEvent) {
 	o := c.observer
 	if o == nil {
 		return
 	}
 	context.AfterFunc(ctx, func() {
-		if !errors.As(context.Cause(ctx), &event.Err) {
-			return // released or closed
-		}
-		o.logger.Warn("lock lost", "names", event.Names, "token", event.Token, "session", event.Session,
-			"error", event.Err)
-		if o.hooks.Lost != nil {
-			o.hooks.Lost(event)
+		if errors.As(context.Cause(ctx), &event.Err) { // otherwise released or closed
+			o.lost(event)
 		}
 	})
+}
+
+func (o *observer) lost(event LossEvent) {
+	o.logger.Warn("lock lost", "names", event.Names, "token", event.Token, "session", event.Session,
+		"error", event.Err)
+	if o.hooks.Lost != nil {
+		o.hooks.Lost(event)
+	}
+}
+
+func (o *observer) releaseFailed(event ReleaseEvent) {
+	if o == nil {
+		return
+	}
+	o.logger.Error("release refused; the lock stays held until its session ends",
+		"names", event.Names, "token", event.Token, "session", event.Session, "error", event.Err)
+	if o.hooks.ReleaseFailed != nil {
+		o.hooks.ReleaseFailed(event)
+	}
 }
 
 func (o *observer) reconnected(event ReconnectEvent) {

@@ -51,7 +51,11 @@ func AtLeast(span time.Duration) LockOption { return func(o *lockOptions) { o.at
 // Metadata is what others see of the holder; at most 1024 bytes.
 func Metadata(text string) LockOption { return func(o *lockOptions) { o.metadata = text } }
 
-func optionsOf(options []LockOption) (o lockOptions) {
+func optionsOf(options []LockOption) lockOptions {
+	if len(options) == 0 {
+		return lockOptions{} // o below is allocated
+	}
+	var o lockOptions
 	for _, apply := range options {
 		apply(&o)
 	}

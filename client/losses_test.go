@@ -94,7 +94,8 @@ func TestS05_AnOldGrantIsNotBelievedAfterItsLoss(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, session *Session) {
 		session.lose(mapValue("name", "job", "waiter", "77-0", "reason", "forced"))
 		a := exclusive("job", lockOptions{})
-		if _, err := session.adopt(a, grant{names: []string{"job"}, waiter: "77-0", token: 77}); !errors.Is(err, ErrLost) {
+		granted := grant{names: []string{"job"}, waiter: "77-0", token: 77}
+		if _, err := session.adopt(&a, granted); !errors.Is(err, ErrLost) {
 			t.Errorf("got %v", err)
 		}
 		for i := range 2 * maxStrangeLost {

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"strconv"
 )
 
 // MaxNames is how many names a multi-lock may have: 64 while nodes of the first release are left in
@@ -41,7 +40,10 @@ func (m *MultiLock) TryLock(ctx context.Context) (*Held, error) {
 
 var errNoNames = errors.New("a multi-lock needs at least one name")
 
-func (m *MultiLock) acquisition() *acquisition {
-	command := append([]string{"LOCK.MACQUIRE", strconv.Itoa(len(m.names))}, m.names...)
-	return newAcquisition(m.options, m.names, command...)
+func (m *MultiLock) acquisition() acquisition {
+	mode := ModeMulti
+	if len(m.names) == 1 {
+		mode = ModeExclusive // as the cluster reports it
+	}
+	return newAcquisition("LOCK.MACQUIRE", mode, m.options, m.names)
 }

@@ -18,8 +18,8 @@ func (s *Session) TryLock(ctx context.Context, name string, options ...LockOptio
 	return s.try(ctx, exclusive(name, optionsOf(options)))
 }
 
-func exclusive(name string, options lockOptions) *acquisition {
-	return newAcquisition(options, []string{name}, "LOCK.ACQUIRE", name)
+func exclusive(name string, options lockOptions) acquisition {
+	return newAcquisition("LOCK.ACQUIRE", ModeExclusive, options, []string{name})
 }
 
 // Mutex is a lock with its options, for a part of a program that takes it again and again. Goroutines that share one exclude each other, unless it is
@@ -74,6 +74,6 @@ func (l *RWLock) RLock(ctx context.Context) (*Held, error) { return l.session.wa
 // TryRLock takes the lock for reading if no writer holds it or waits for it, and otherwise returns a *HeldError.
 func (l *RWLock) TryRLock(ctx context.Context) (*Held, error) { return l.session.try(ctx, l.shared()) }
 
-func (l *RWLock) shared() *acquisition {
-	return newAcquisition(l.options, []string{l.name}, "LOCK.ACQUIRE", l.name, "SHARED")
+func (l *RWLock) shared() acquisition {
+	return newAcquisition("LOCK.ACQUIRE", ModeShared, l.options, []string{l.name})
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -8,10 +9,9 @@ import (
 // numbers gives the requests of a session their numbers, under which the cluster runs each at most once and answers a retry from memory. The low-water mark
 // follows behind: the cluster may forget every answer up to it, because none of those requests will be sent again.
 type numbers struct {
-	mu     sync.Mutex
-	last   uint64
-	open   []uint64        // the numbers at and above the oldest that is under way, in order
-	closed map[uint64]bool // those among them that are done with
+	mu   sync.Mutex
+	last uint64
+	open []uint64 // the numbers that are under way, in order
 }
 
 // numbered is one numbered request, under way until it is done.
@@ -22,34 +22,44 @@ type numbered struct {
 }
 
 // begin numbers a request.
-func (n *numbers) begin() *numbered {
+func (n *numbers) begin() numbered {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.last++
 	n.open = append(n.open, n.last)
-	return &numbered{of: n, number: n.last, low: n.open[0] - 1}
+	return numbered{of: n, number: n.last, low: n.open[0] - 1}
 }
 
 // done says that the request will not be sent again. It may be called more than once.
-func (r *numbered) done() {
+func (r numbered) done() {
 	n := r.of
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if len(n.open) == 0 || r.number < n.open[0] {
-		return
+	if at, open := slices.BinarySearch(n.open, r.number); open {
+		n.open = slices.Delete(n.open, at, at+1)
 	}
-	if n.closed == nil {
-		n.closed = map[uint64]bool{}
-	}
-	n.closed[r.number] = true
-	for len(n.open) > 0 && n.closed[n.open[0]] {
-		delete(n.closed, n.open[0])
-		n.open = n.open[1:]
+}
+
+// refreshed returns the request, which must be under way, with the current mark.
+func (r numbered) refreshed() numbered {
+	r.of.mu.Lock()
+	defer r.of.mu.Unlock()
+	r.low = r.of.open[0] - 1
+	return r
+}
+
+// encode adds the options to a request.
+func (r numbered) encode(e *encoder) {
+	e.words("REQUEST")
+	e.unsigned(r.number)
+	if r.low > 0 {
+		e.words("LOW")
+		e.unsigned(r.low)
 	}
 }
 
 // options are the words that go with the request.
-func (r *numbered) options() []string {
+func (r numbered) options() []string {
 	options := []string{"REQUEST", strconv.FormatUint(r.number, 10)}
 	if r.low > 0 {
 		options = append(options, "LOW", strconv.FormatUint(r.low, 10))

@@ -1,10 +1,8 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -26,34 +24,8 @@ type places struct {
 // place is a place in a queue, on one connection.
 type place struct {
 	on      *connection
-	waiter  string          // empty until the answer has come
+	waiter  string
 	outcome chan wire.Value // room for one: a grant, or an error
-	gone    bool            // nobody waits for it any more
-}
-
-// ask sends a request that may be answered with a place in a queue. The place is nil unless it was.
-func (c *connection) ask(
-	ctx context.Context, timeout time.Duration, request []byte,
-) (answer wire.Value, taken *place, sent bool, err error) {
-	asked := &place{on: c, outcome: make(chan wire.Value, 1)}
-	c.places.begin()
-	settled := false // changed by the reader, before the answer is handed over
-	answer, sent, err = c.carry(ctx, &call{
-		request: request, timeout: timeout, answer: make(chan wire.Value, 1),
-		arrived: func(answer wire.Value) {
-			c.places.settle(asked, answer)
-			settled = true
-		},
-	})
-	switch {
-	case !sent:
-		c.places.end()
-	case err != nil:
-		asked.forget()
-	case settled && asked.waiter != "":
-		return answer, asked, true, nil
-	}
-	return answer, nil, sent, err
 }
 
 func (p *places) begin() {
@@ -74,25 +46,27 @@ func (p *places) endLocked() {
 	}
 }
 
-// settle is called by the reader with the answer, so that no push that comes after it is missed.
-func (p *places) settle(asked *place, answer wire.Value) {
+// settle is called by the reader with the answer, so that no push that comes after it is missed. It
+// returns the place that the answer names, or nil.
+func (p *places) settle(on *connection, answer wire.Value) *place {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	defer p.endLocked()
 	waiter := waiterOf(answer)
-	if waiter == "" || asked.gone {
-		return
+	if waiter == "" {
+		return nil
 	}
-	asked.waiter = waiter
+	taken := &place{on: on, waiter: waiter, outcome: make(chan wire.Value, 1)}
 	if outcome, came := p.early[waiter]; came {
 		delete(p.early, waiter)
-		asked.outcome <- outcome
-		return
+		taken.outcome <- outcome
+		return taken
 	}
 	if p.expected == nil {
 		p.expected = map[string]*place{}
 	}
-	p.expected[waiter] = asked
+	p.expected[waiter] = taken
+	return taken
 }
 
 // bring is called by the reader with what became of a waiter.
@@ -121,7 +95,6 @@ func (p *places) bring(waiter string, outcome wire.Value) error {
 func (p *place) forget() {
 	p.on.places.mu.Lock()
 	defer p.on.places.mu.Unlock()
-	p.gone = true
 	if p.on.places.expected[p.waiter] == p {
 		delete(p.on.places.expected, p.waiter)
 	}

@@ -16,6 +16,44 @@ import (
 type patience struct {
 	attempts int  // at most; 0: until the context ends
 	repeat   bool // send it again although an earlier attempt may have taken effect: twice has the same effect as once
+
+	session *Session // if set, the request also ends with this session
+}
+
+// in returns a patience that also ends with a session.
+func (p patience) in(session *Session) patience {
+	p.session = session
+	return p
+}
+
+// ended returns why a request must stop, or nil.
+func (p patience) ended(ctx context.Context) error {
+	if cause := context.Cause(ctx); cause != nil || p.session == nil {
+		return cause
+	}
+	return context.Cause(p.session.ctx)
+}
+
+// join returns a context that also ends with the session. That is expensive, so only dials and
+// pauses use it.
+func (p patience) join(ctx context.Context) (joined context.Context, stop func()) {
+	session := p.session
+	if session == nil {
+		return ctx, func() {}
+	}
+	joined, cancel := context.WithCancelCause(ctx)
+	unregister := context.AfterFunc(session.ctx, func() { cancel(context.Cause(session.ctx)) })
+	return joined, func() {
+		unregister()
+		cancel(nil)
+	}
+}
+
+// pause waits before an attempt, unless the request ends.
+func (p patience) pause(ctx context.Context, attempt int) error {
+	ctx, stop := p.join(ctx)
+	defer stop()
+	return pause(ctx, attempt)
 }
 
 // once bounds the attempts and never repeats what may have happened; repeated repeats it.
@@ -28,27 +66,22 @@ var persistent = patience{repeat: true}
 // request sends a request until it is answered. An error answer is returned as *ServerError. unsure tells that an attempt
 // before the answer may have taken effect too.
 func (c *Client) request(ctx context.Context, how patience, arguments ...string) (answer wire.Value, unsure bool, err error) {
-	request := wire.AppendRequest(nil, arguments...)
-	answer, unsure, err = c.persist(ctx, how, func() (wire.Value, bool, error) {
-		answer, _, sent, err := c.attempt(ctx, func(ctx context.Context, to *connection) (wire.Value, *place, bool, error) {
-			answer, sent, err := to.doWithin(ctx, c.options.AttemptTimeout, request)
-			return answer, nil, sent, err
-		})
-		return answer, sent, err
-	})
-	return answer, unsure, c.withoutCommand(arguments[0], err)
+	reply, unsure, err := c.send(ctx, how, call{request: wire.AppendRequest(nil, arguments...)})
+	return reply.answer, unsure, c.withoutCommand(arguments[0], err)
 }
 
-// ask sends a request that may be answered with a place in a queue, which is then not nil.
-func (c *Client) ask(ctx context.Context, how patience, arguments ...string) (answer wire.Value, taken *place, unsure bool, err error) {
-	request := wire.AppendRequest(nil, arguments...)
-	answer, unsure, err = c.persist(ctx, how, func() (answer wire.Value, sent bool, err error) {
-		answer, taken, sent, err = c.attempt(ctx, func(ctx context.Context, to *connection) (wire.Value, *place, bool, error) {
-			return to.ask(ctx, c.options.AttemptTimeout, request)
-		})
-		return answer, sent, err
+// send is request for a call that is already encoded. Each attempt gets a copy of it.
+func (c *Client) send(
+	ctx context.Context, how patience, request call,
+) (last reply, unsure bool, err error) {
+	request.timeout = c.options.AttemptTimeout
+	last.answer, unsure, err = c.persist(ctx, how, func() (wire.Value, bool, error) {
+		attempt := request
+		c.attempt(ctx, how, &attempt)
+		last.taken = attempt.taken
+		return attempt.answer, attempt.sent, attempt.err
 	})
-	return answer, taken, unsure, c.withoutCommand(arguments[0], err)
+	return last, unsure, err
 }
 
 // withoutCommand explains the refusal of a command that every node of a coordd cluster knows. A
@@ -66,8 +99,8 @@ func (c *Client) withoutCommand(command string, err error) error {
 // persist makes attempts until one is answered for good.
 func (c *Client) persist(ctx context.Context, how patience, attempt func() (answer wire.Value, sent bool, err error)) (answer wire.Value, unsure bool, err error) {
 	attempts := 0
-	for (how.attempts == 0 || attempts < how.attempts) && ctx.Err() == nil && c.ctx.Err() == nil {
-		if attempts > 0 && pause(ctx, attempts) != nil {
+	for (how.attempts == 0 || attempts < how.attempts) && how.ended(ctx) == nil && c.ctx.Err() == nil {
+		if attempts > 0 && how.pause(ctx, attempts) != nil {
 			break
 		}
 		var sent bool
@@ -90,24 +123,31 @@ func (c *Client) persist(ctx context.Context, how patience, attempt func() (answ
 			break
 		}
 	}
-	if cause := cmp.Or(context.Cause(c.ctx), context.Cause(ctx)); cause != nil {
+	if cause := cmp.Or(context.Cause(c.ctx), how.ended(ctx)); cause != nil {
 		err = cause
 	}
 	return wire.Value{}, unsure, &UnreachableError{Attempts: attempts, Sent: unsure, Cause: err}
 }
 
 // attempt sends a request once. A node that does not answer in time, or answers that it cannot serve, is left for the next.
-func (c *Client) attempt(ctx context.Context, send func(context.Context, *connection) (wire.Value, *place, bool, error)) (answer wire.Value, taken *place, sent bool, err error) {
-	established, err := c.connection(ctx)
-	if err != nil {
-		return wire.Value{}, nil, false, err
+func (c *Client) attempt(ctx context.Context, how patience, request *call) {
+	established := c.established()
+	if established == nil {
+		joined, stop := how.join(ctx)
+		established, request.err = c.connection(joined)
+		if stop(); request.err != nil {
+			return
+		}
 	}
-	answer, taken, sent, err = send(ctx, established)
-	silent := err != nil && ctx.Err() == nil
-	if silent || answer.Type == wire.Error && outcomeOf(wire.ReplyError(answer.Text)).again {
+	established.carry(ctx, how.session, request)
+	if request.err != nil && how.ended(ctx) == nil || cannotServe(request.answer) {
 		c.leave(established)
 	}
-	return answer, taken, sent, err
+}
+
+// cannotServe reports whether an answer asks the client to try another node.
+func cannotServe(answer wire.Value) bool {
+	return answer.Type == wire.Error && outcomeOf(wire.ReplyError(answer.Text)).again
 }
 
 // refusedGreeting finds the answer of a node that refused the connection for a reason that every node has, such as a wrong password.

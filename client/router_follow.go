@@ -118,15 +118,15 @@ func (r *Router) subscribe(ctx context.Context, to *connection, hand func(wire.V
 func (r *Router) request(ctx context.Context, to *connection, words []string, hand func(wire.Value)) error {
 	limited, cancel := context.WithTimeout(ctx, r.pool.client.options.AttemptTimeout)
 	defer cancel()
-	answer, _, err := to.carry(limited, &call{request: wire.AppendRequest(nil, words...), answer: make(chan wire.Value, 1), arrived: func(answer wire.Value) {
+	table := &call{request: wire.AppendRequest(nil, words...), arrived: func(answer wire.Value) {
 		if answer.Type != wire.Error {
 			hand(answer)
 		}
-	}})
-	if err != nil {
-		return err
+	}}
+	if to.carry(limited, nil, table); table.err != nil {
+		return table.err
 	}
-	return serverError(answer)
+	return serverError(table.answer)
 }
 
 // recognise refuses a node of another cluster: there a pool may have the same name and even the same incarnation.

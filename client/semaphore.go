@@ -1,9 +1,6 @@
 package client
 
-import (
-	"context"
-	"strconv"
-)
+import "context"
 
 // Semaphore is a number of permits. Each hold has some of them, and an id of its own by which [Client.Check] tells whether it is still held; tokens do not order holds that exist
 // side by side.
@@ -30,6 +27,8 @@ func (s *Semaphore) TryAcquire(ctx context.Context, permits int) (*Held, error) 
 	return s.session.try(ctx, s.acquisition(permits))
 }
 
-func (s *Semaphore) acquisition(permits int) *acquisition {
-	return newAcquisition(s.options, []string{s.name}, "SEMAPHORE.ACQUIRE", s.name, strconv.Itoa(s.limit), "PERMITS", strconv.Itoa(permits))
+func (s *Semaphore) acquisition(permits int) acquisition {
+	a := newAcquisition("SEMAPHORE.ACQUIRE", ModeSemaphore, s.options, []string{s.name})
+	a.permits, a.limit = permits, s.limit
+	return a
 }

@@ -27,6 +27,8 @@ type Session struct {
 	hurry   chan struct{} // room for one: a keepalive is wanted now
 	known   atomic.Bool   // another process may know the secret
 
+	releaseSlots chan struct{} // has an element for each call of ReleaseLater that is being sent
+
 	mu       sync.Mutex
 	deadline time.Duration // on the client's clock: until then the TTL has certainly not passed on the cluster
 	// Of a session that agreed to an early end: until when the cluster has certainly not ended it, and until when the gossip's word carries it after that.
@@ -80,7 +82,7 @@ func (c *Client) openSession(ctx context.Context, options SessionOptions, heard 
 
 func (c *Client) newSession() *Session {
 	s := &Session{client: c, hurry: make(chan struct{}, 1), changed: make(chan struct{}),
-		holds: newHolds(c.clock)}
+		holds: newHolds(c.clock), releaseSlots: make(chan struct{}, maxLaterReleases)}
 	s.ctx, s.end = context.WithCancelCause(c.ctx)
 	return s
 }
@@ -88,6 +90,9 @@ func (c *Client) newSession() *Session {
 // live begins to renew the session and to watch its deadlines.
 func (s *Session) live() {
 	s.client.watchLoss(s.ctx, LossEvent{Session: s.id})
+	if s.client.observer != nil {
+		context.AfterFunc(s.ctx, s.reportLosses)
+	}
 	s.client.enter(s.ctx, s)
 	s.client.work(s.renew)
 }

@@ -75,6 +75,5 @@ p.offerKeepalives(s.keepalives, false)`)),
 	red("S29", "client", "The client's waits do not hold its keepalives back.",
 		"client", "TestS29_WaitsShareTheConnectionWithKeepalives",
 		in("client", "Session.waitFor",
-			`strconv.FormatInt(max(1, patience.Milliseconds()), 10), "ASYNC")`,
-			`strconv.FormatInt(max(1, patience.Milliseconds()), 10))`)),
+			`e.words("ASYNC")`, ``)),
 }

@@ -1,0 +1,199 @@
+package client
+
+import (
+	"context"
+	"math"
+	"time"
+)
+
+// maxWriteDelay is how long a delayed call waits for another request to be written with.
+const maxWriteDelay = time.Millisecond
+
+// submit queues a call. It returns false if the connection has ended; the call then never finishes.
+func (c *connection) submit(one *call) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.drained {
+		return false
+	}
+	one.on = c
+	c.open++
+	if one.fullGrant {
+		c.queued.push(&call{request: fullGrants, finished: true})
+		c.queued.push(one)
+		c.queued.push(&call{request: capabilities, finished: true})
+	} else {
+		c.queued.push(one)
+	}
+	now := time.Since(c.opened)
+	if one.timeout != 0 {
+		one.deadline = now + min(one.timeout, math.MaxInt64-now)
+		c.watchdog.setBy(one.deadline, now)
+	}
+	if !one.delayed {
+		c.flushLocked()
+	} else if !c.due {
+		c.flusher.setBy(now+maxWriteDelay, now)
+	}
+	return true
+}
+
+// post queues a request whose answer is discarded.
+func (c *connection) post(request []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queued.push(&call{request: request, finished: true})
+	c.flushLocked()
+}
+
+// flush has the queue written now, including its delayed calls.
+func (c *connection) flush() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.flushLocked()
+}
+
+func (c *connection) flushLocked() {
+	c.flusher.stop()
+	if !c.due && c.queued.length > 0 {
+		c.due = true
+		c.wakeWriter()
+	}
+}
+
+func (c *connection) wakeWriter() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+// gather appends the next batch of requests to the buffer, and queues them for their answers. The
+// mutex decides the race with a caller that gives up: a call that is not marked as sent when it
+// finishes is never written.
+func (c *connection) gather(buffer []byte) []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.due || c.isBroken() {
+		return buffer
+	}
+	room := min(maxBatch, maxInFlight-c.inFlight.length, c.queued.length)
+	for ; room > 0 && len(buffer) < maxBatchBytes; room-- {
+		next := c.queued.first
+		c.queued.remove(next)
+		c.inFlight.push(next)
+		next.sent = true
+		buffer = append(buffer, next.request...)
+	}
+	c.due = c.queued.length > 0
+	return buffer
+}
+
+// nextAnswered removes the call that the next answer belongs to. It returns nil if there is none.
+func (c *connection) nextAnswered() *call {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.inFlight.length == maxInFlight {
+		c.wakeWriter()
+	}
+	one := c.inFlight.first
+	if one != nil {
+		c.inFlight.remove(one)
+	}
+	return one
+}
+
+// finish gives a submitted call its result and notifies the caller. It returns false if the call
+// has finished before.
+func (c *connection) finish(one *call, result reply, err error) bool {
+	c.mu.Lock()
+	if one.finished {
+		c.mu.Unlock()
+		return false
+	}
+	one.finished, one.reply, one.err = true, result, err
+	if !one.sent {
+		c.queued.remove(one)
+	}
+	c.open--
+	idle := c.open == 0
+	c.mu.Unlock()
+	one.notify()
+	if idle && c.retired.Load() {
+		c.close(errRetired)
+	}
+	return true
+}
+
+// unfinished returns the calls that have not finished. The mutex must be held.
+func (c *connection) unfinished() (calls []*call) {
+	for _, list := range []callList{c.inFlight, c.queued} {
+		for one := list.first; one != nil; one = one.next {
+			if !one.finished {
+				calls = append(calls, one)
+			}
+		}
+	}
+	return calls
+}
+
+// expire fails the calls whose timeout has passed, and sets the watchdog for the next one. While
+// answers come in time, it runs once per timeout, however many calls there are.
+func (c *connection) expire() {
+	var expired []*call
+	c.mu.Lock()
+	now := time.Since(c.opened)
+	c.watchdog.stop()
+	for _, one := range c.unfinished() {
+		switch {
+		case one.timeout == 0:
+		case one.deadline <= now:
+			expired = append(expired, one)
+		case !c.drained:
+			c.watchdog.setBy(one.deadline, now)
+		}
+	}
+	c.mu.Unlock()
+	for _, one := range expired {
+		c.finish(one, reply{}, context.DeadlineExceeded)
+	}
+}
+
+// drain fails the open calls of a connection that has ended.
+func (c *connection) drain() {
+	c.mu.Lock()
+	c.drained = true
+	c.watchdog.stop()
+	c.flusher.stop()
+	open := c.unfinished()
+	c.mu.Unlock()
+	for _, one := range open {
+		c.finish(one, reply{}, c.failure())
+	}
+}
+
+// alarm is one timer for many deadlines. The connection's mutex guards it.
+type alarm struct {
+	ring  func() // must call stop, and tolerate a call that is no longer needed
+	timer *time.Timer
+	at    time.Duration // 0: not set
+}
+
+// setBy makes the alarm ring at the deadline or earlier.
+func (a *alarm) setBy(deadline, now time.Duration) {
+	if a.at != 0 && a.at <= deadline {
+		return
+	}
+	if a.at = deadline; a.timer == nil {
+		a.timer = time.AfterFunc(deadline-now, a.ring)
+	} else {
+		a.timer.Reset(deadline - now)
+	}
+}
+
+func (a *alarm) stop() {
+	if a.at != 0 {
+		a.at = 0
+		a.timer.Stop()
+	}
+}

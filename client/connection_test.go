@@ -1,0 +1,98 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+var ping = wire.AppendRequest(nil, "PING")
+
+// connectionToPipe returns a connection and the node's end of it.
+func connectionToPipe(t *testing.T) (*connection, net.Conn) {
+	ours, theirs := net.Pipe()
+	c := openConnection("a", ours, func(*connection, wire.Value) error { return nil })
+	t.Cleanup(func() {
+		c.close(ErrClosed)
+		c.serving.Wait()
+	})
+	return c, theirs
+}
+
+// The node reads nothing, so only the first call is written.
+func TestEachCallHasItsOwnTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := connectionToPipe(t)
+		var calling sync.WaitGroup
+		for i, timeout := range []time.Duration{5 * time.Second, 5 * time.Second, time.Second} {
+			calling.Go(func() {
+				one, began := &call{request: ping, timeout: timeout}, time.Now()
+				c.carry(t.Context(), nil, one)
+				if took := time.Since(began); took != timeout || one.sent != (i == 0) ||
+					!errors.Is(one.err, context.DeadlineExceeded) {
+					t.Errorf("call %d ended after %v, sent %v: %v", i, took, one.sent, one.err)
+				}
+			})
+			time.Sleep(time.Second)
+		}
+		calling.Wait()
+	})
+}
+
+func TestAbandonedCallIsNotWrittenAndKeepsRepliesInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, node := connectionToPipe(t)
+		for i, request := range []string{"written\r\n", "withdrawn\r\n"} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			if _, sent, err := c.do(ctx, []byte(request)); err == nil || sent != (i == 0) {
+				t.Errorf("%q: sent %v, %v", request, sent, err)
+			}
+			cancel()
+		}
+		go func() {
+			const want = "written\r\nlast\r\n"
+			got := make([]byte, len(want))
+			if _, err := io.ReadFull(node, got); err != nil || string(got) != want {
+				t.Errorf("the node read %q: %v", got, err)
+			}
+			_, _ = io.WriteString(node, ":1\r\n:2\r\n")
+		}()
+		if answer, _, err := c.do(t.Context(), []byte("last\r\n")); err != nil || answer.Integer != 2 {
+			t.Errorf("got reply %d, want 2: %v", answer.Integer, err)
+		}
+	})
+}
+
+func TestCallsBeyondMaxInFlightWaitForReplies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const calls = maxInFlight + 10
+		c, node := connectionToPipe(t)
+		var calling sync.WaitGroup
+		for range calls {
+			calling.Go(func() {
+				if _, _, err := c.do(t.Context(), ping); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		_ = node.SetReadDeadline(time.Now().Add(time.Second))
+		if read, _ := io.Copy(io.Discard, node); read != int64(maxInFlight*len(ping)) {
+			t.Errorf("%d requests were written without a reply", read/int64(len(ping)))
+		}
+		_ = node.SetReadDeadline(time.Time{})
+		for i := range calls {
+			_, _ = io.WriteString(node, "+PONG\r\n")
+			if i < calls-maxInFlight {
+				_, _ = io.ReadFull(node, make([]byte, len(ping)))
+			}
+		}
+		calling.Wait()
+	})
+}

@@ -1,0 +1,193 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// release is the release of one Held. Its first attempt needs no goroutine, because the connection
+// calls attempted. Anything that must wait, such as a retry, continues in the background.
+type release struct {
+	held    *Held
+	later   bool // begun by ReleaseLater
+	awaited bool // Client.Close waits for it
+	hasSlot bool // it has an element in the releaseSlots of its session
+	ended   bool // it is no longer pending; guarded by the session's mutex
+	request numbered
+	first   call
+	sentOn  atomic.Pointer[connection] // where first was submitted; nil until then
+
+	done    chan struct{} // closed when the cluster has answered or the session has ended
+	failure error         // the cluster's refusal; read it after done
+}
+
+// beginRelease ends the handle's context and creates its release.
+func (h *Held) beginRelease(later bool) *release {
+	h.life.end(ErrReleased)
+	h.release = &release{held: h, later: later, done: make(chan struct{})}
+	return h.release
+}
+
+// start tells the cluster until it has answered or the session has ended, which frees the lock too.
+// It does not block.
+func (r *release) start() {
+	one := r.held.hold
+	s := one.session
+	last, loss := one.drop()
+	switch {
+	case s.ctx.Err() != nil: // it goes with its session
+		r.finish(true, nil)
+	case loss != nil && last:
+		r.inBackground(func() {
+			_ = s.acknowledge(s.ctx, one.grant.waiter) // only the session's end ends it
+			r.finish(true, nil)
+		})
+	case loss != nil:
+		r.finish(true, nil)
+	default:
+		r.send()
+	}
+}
+
+// inBackground runs a function that finishes the release. If the client is closed, the session ends
+// by itself and nothing is left to do.
+func (r *release) inBackground(finish func()) {
+	if !r.held.hold.session.client.work(finish) {
+		r.finish(true, nil)
+	}
+}
+
+// send makes the first attempt.
+func (r *release) send() {
+	one := r.held.hold
+	s := one.session
+	r.request = s.numbers.begin()
+	r.first = call{
+		request: one.encodeRelease(r.request), timeout: s.client.options.AttemptTimeout,
+		delayed: r.later, release: r,
+	}
+	if established := s.client.established(); established != nil && established.submit(&r.first) {
+		r.sentOn.Store(established)
+		return
+	}
+	r.inBackground(func() { r.finish(s.free(one, r.request)) })
+}
+
+// attempted is called when the first attempt has finished. It must not block, because the caller
+// may be the connection's reader.
+func (r *release) attempted() {
+	one, first := r.held.hold, &r.first
+	s := one.session
+	if first.err == nil && endsRelease(first.answer) {
+		r.request.done()
+		r.finish(s.released(one, first.answer, serverError(first.answer)))
+		return
+	}
+	if first.err != nil && s.ctx.Err() == nil || cannotServe(first.answer) {
+		s.client.leave(first.on)
+	}
+	r.inBackground(func() {
+		_ = pause(s.ctx, 1) // free notices the session's end
+		r.finish(s.free(one, r.request))
+	})
+}
+
+// endsRelease reports whether an answer makes another attempt pointless.
+func endsRelease(answer wire.Value) bool {
+	if answer.Type != wire.Error {
+		return true
+	}
+	refusal := wire.ReplyError(answer.Text)
+	outcome := outcomeOf(refusal)
+	return outcome.definite && !outcome.again && refusal.Code() != "LIMIT"
+}
+
+// free releases one hold, or takes one off the count of a reentrant one; over tells that nothing is
+// left of it. Every attempt has the request's number, so at most one has an effect.
+func (s *Session) free(one *hold, request numbered) (over bool, err error) {
+	defer request.done()
+	for attempt := 1; ; attempt++ {
+		reply, _, err := s.client.send(s.ctx, persistent,
+			call{request: one.encodeRelease(request.refreshed())})
+		if !hasCode(err, "LIMIT") {
+			return s.released(one, reply.answer, err)
+		}
+		// The session has too many unacknowledged replies, until older requests finish. Giving up
+		// would leave the lock held for as long as the session lives.
+		_ = pause(s.ctx, attempt) // send notices the session's end
+	}
+}
+
+func (h *hold) encodeRelease(request numbered) []byte {
+	e := newEncoder("LOCK.RELEASE")
+	e.words(h.grant.names[0], h.grant.waiter, "SESSION", h.session.id, h.session.secret)
+	e.words("OWNER", h.owner)
+	request.encode(&e)
+	return e.request()
+}
+
+// released interprets the final result of a release as free does.
+func (s *Session) released(one *hold, answer wire.Value, refusal error) (over bool, err error) {
+	if refusal == nil {
+		left, counted := answer.Int()
+		return !counted || left <= 0, nil
+	}
+	s.endIfAdopted(refusal)
+	if hasCode(refusal, "STALE") || hasCode(refusal, "NOTHELD") || hasCode(refusal, "NOSESSION") ||
+		isUnreachable(refusal) {
+		return true, nil // unreachable until the session's end
+	}
+	return true, fmt.Errorf("releasing lock %q (token %d): %w", one.grant.names[0], one.grant.token,
+		s.client.withoutCommand("LOCK.RELEASE", refusal))
+}
+
+// finish records the result. over tells that nothing is left of the hold.
+func (r *release) finish(over bool, failure error) {
+	one := r.held.hold
+	s := one.session
+	if over {
+		one.forget()
+	}
+	if r.held.named {
+		s.unclaim(one.owner, one.grant.names)
+	}
+	r.failure = failure
+	if s.ctx.Err() == nil || !s.client.work(func() { s.leave(); r.announce() }) {
+		r.announce()
+	}
+}
+
+// announce wakes those that wait for the release.
+func (r *release) announce() {
+	if r.later {
+		r.endLater()
+	}
+	close(r.done)
+}
+
+// wait waits for the result.
+func (r *release) wait(ctx context.Context) error {
+	select {
+	case <-r.done:
+		return r.failure
+	default:
+	}
+	r.flush()
+	session := r.held.hold.session.ctx
+	for sessionEnded := session.Done(); ; sessionEnded = nil {
+		select {
+		case <-r.done:
+			return r.failure
+		case <-sessionEnded: // the lock goes with its session, so a silent node is not waited for
+			if on := r.sentOn.Load(); on != nil {
+				on.finish(&r.first, reply{}, context.Cause(session))
+			}
+		case <-ctx.Done():
+			return fmt.Errorf("releasing lock %q (token %d): the release continues in the "+
+				"background: %w", r.held.Name(), r.held.Token(), context.Cause(ctx))
+		}
+	}
+}

@@ -1,0 +1,202 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+)
+
+// maxLaterReleases is how many calls of ReleaseLater a session sends at a time. The cluster keeps
+// 8,192 unacknowledged replies for a session, and refuses its acquires when they are used up.
+const maxLaterReleases = 1024
+
+// ReleaseLater frees the lock without waiting for the cluster. The lock's context ends at once. The
+// request is written with the client's next one, so that both usually share a log entry, or after
+// a millisecond. It is retried until it is committed or the session ends, and [Client.Close] waits
+// for it. Until then, other sessions find the lock held.
+//
+// For later acquires of the same session, the lock counts as released. An acquire with [Owner] or
+// [Reentrant] first waits for the pending releases of its owner.
+//
+// If the cluster refuses the release, the client logs that and calls [Hooks.ReleaseFailed].
+// [Held.Release] may be called afterwards to wait for the result. ReleaseLater has no effect if the
+// handle was released before.
+func (h *Held) ReleaseLater() {
+	h.releasing.Do(func() {
+		r, s := h.beginRelease(true), h.hold.session
+		r.awaited = s.client.awaitAtClose()
+		s.mu.Lock()
+		for key := range r.keys() {
+			s.holds.pending[key] = append(s.holds.pending[key], r)
+		}
+		s.mu.Unlock()
+		select {
+		case s.releaseSlots <- struct{}{}:
+			r.hasSlot = true
+			r.start()
+		default:
+			r.inBackground(func() {
+				s.releaseSlots <- struct{}{}
+				r.hasSlot = true
+				r.start()
+			})
+		}
+	})
+}
+
+// keys yields the keys of the release in holds.pending.
+func (r *release) keys() iter.Seq[ownerOf] {
+	return func(yield func(ownerOf) bool) {
+		one := r.held.hold
+		for _, name := range one.grant.names {
+			if !yield(ownerOf{name: name}) {
+				return
+			}
+		}
+		if r.held.named {
+			yield(ownerOf{owner: one.owner})
+		}
+	}
+}
+
+// endLater undoes the bookkeeping of ReleaseLater, and reports a refusal.
+func (r *release) endLater() {
+	one := r.held.hold
+	s := one.session
+	s.mu.Lock()
+	r.ended = true
+	for key := range r.keys() {
+		// Acquires read the slices without the mutex, so elements are removed only at the front.
+		pending := s.holds.pending[key]
+		for len(pending) > 0 && pending[0].ended {
+			pending = pending[1:]
+		}
+		if len(pending) == 0 {
+			delete(s.holds.pending, key)
+		} else {
+			s.holds.pending[key] = pending
+		}
+	}
+	s.mu.Unlock()
+	if r.hasSlot {
+		<-s.releaseSlots
+	}
+	if r.failure != nil {
+		s.client.observer.releaseFailed(ReleaseEvent{
+			Session: s.id, Names: r.held.Names(), Token: one.grant.token, Err: r.failure,
+		})
+	}
+	if r.awaited {
+		s.client.releasing.Done()
+	}
+}
+
+// flush writes the release now, if it still waits for another request.
+func (r *release) flush() {
+	if on := r.sentOn.Load(); on != nil && r.later {
+		on.flush()
+	}
+}
+
+// acquireAfterReleases acquires as if the session's pending releases had been committed. The
+// cluster may run the acquire first: a node reorders batches, and a retry may go to another node.
+//
+// A named owner must therefore wait, or the cluster would answer it with the grant that it is about
+// to release, or see a deadlock. Any other acquire is a new owner, and is sent at once. If it
+// overtakes a release, it waits in the queue behind that hold, or is refused and repeated here.
+func (s *Session) acquireAfterReleases(
+	ctx context.Context, a *acquisition, waits bool,
+) (*Held, error) {
+	ofOwner, ofNames := s.pendingReleases(a)
+	if err := s.awaitReleases(ctx, a.names[0], ofOwner); err != nil {
+		return nil, err
+	}
+	held, err := s.acquire(ctx, a, waits)
+	if err == nil || len(ofNames) == 0 || !mayBeCausedByHold(err) {
+		return held, err
+	}
+	if err := s.awaitReleases(ctx, a.names[0], ofNames); err != nil {
+		return nil, err
+	}
+	return s.acquire(ctx, a, waits)
+}
+
+// pendingReleases returns the calls of ReleaseLater that concern an acquire, from the oldest
+// unfinished one on.
+func (s *Session) pendingReleases(a *acquisition) (ofOwner, ofNames []*release) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if a.named {
+		ofOwner = s.holds.pending[ownerOf{owner: a.owner}]
+	}
+	for _, name := range a.names {
+		if pending := s.holds.pending[ownerOf{name: name}]; ofNames == nil {
+			ofNames = slices.Clip(pending)
+		} else {
+			ofNames = append(ofNames, pending...)
+		}
+	}
+	return ofOwner, ofNames
+}
+
+// awaitReleases waits for releases on behalf of an acquire of the name.
+func (s *Session) awaitReleases(ctx context.Context, name string, releases []*release) error {
+	for _, r := range releases {
+		r.flush()
+		select {
+		case <-r.done:
+		case <-s.ctx.Done():
+			return fmt.Errorf("lock %q in session %s: %w", name, s.id, context.Cause(s.ctx))
+		case <-ctx.Done():
+			return &waitError{name: name, cause: context.Cause(ctx), definite: true}
+		}
+	}
+	return nil
+}
+
+// mayBeCausedByHold reports whether a refused acquire might succeed with one hold less.
+func mayBeCausedByHold(err error) bool {
+	switch err.(type) { // not errors.As: the error of a wait that has ended wraps a HeldError
+	case *HeldError, *ConflictError, *DeadlockError:
+		return true
+	}
+	return hasCode(err, "QUOTA") || hasCode(err, "LIMIT")
+}
+
+// awaitAtClose makes Close wait for one more release, unless it has been called already.
+func (c *Client) awaitAtClose() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.closing {
+		c.releasing.Add(1)
+	}
+	return !c.closing
+}
+
+var errReleasesPending = errors.New("the cluster did not confirm all calls of ReleaseLater in " +
+	"time; those locks may stay held until the TTLs of their sessions have passed")
+
+// flushReleases waits for the pending calls of ReleaseLater, for at most one AttemptTimeout.
+func (c *Client) flushReleases() error {
+	c.mu.Lock()
+	c.closing = true
+	if c.shared != nil {
+		c.shared.flush()
+	}
+	c.mu.Unlock()
+	flushed := make(chan struct{})
+	if !c.work(func() { c.releasing.Wait(); close(flushed) }) {
+		return nil // it was closed before
+	}
+	timeout := time.NewTimer(c.options.AttemptTimeout)
+	defer timeout.Stop()
+	select {
+	case <-flushed:
+		return nil
+	case <-timeout.C:
+		return errReleasesPending
+	}
+}
