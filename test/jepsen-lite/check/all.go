@@ -46,6 +46,11 @@ var checkers = []Checker{
 			"outlives its deadline",
 	},
 	{
+		Name: "later-releases", NeedsLog: true, Check: laterReleases,
+		About: "a release that does not wait frees its lock while the session lives, and does not " +
+			"make the session's next acquire fail",
+	},
+	{
 		Name: "expiry", Check: expiry,
 		About: "no lease ends earlier than its time to live after the request that " +
 			"extended it last was sent",

@@ -197,6 +197,14 @@ func (r *Run) lockPart(key string, operations []history.Operation) part {
 		case op == workload.OpTransfer:
 			// It had an effect at any time from then on, or none.
 			b.add(operation.Invoke.Process, operation.Invoke.At, history.Never, lockStep{mayEnd, strconv.FormatInt(operation.Invoke.Token, 10)})
+		case isLater(operation.Invoke):
+			// The holder could count on the lock until the call, unless its clock was in doubt.
+			begin := operation.Invoke
+			token = strconv.FormatInt(begin.Token, 10)
+			if ended[token] = begin.At < begin.Until; ended[token] {
+				b.add(begin.Process+" later", begin.At, max(begin.At, superseded(operations, begin.Token)),
+					lockStep{mayEnd, token})
+			}
 		case op == workload.OpRelease:
 			// A release that is not over when the holder's time is may have found the lock gone, or be left to the end of its session.
 			token = strconv.FormatInt(operation.Invoke.Token, 10)

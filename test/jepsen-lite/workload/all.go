@@ -6,8 +6,8 @@ import "slices"
 var All = []Workload{
 	{
 		Name: "lock", Actors: 3, Act: lockActor,
-		About:    "native locks in sessions: try, hold, release",
-		Checkers: holdCheckers("linearizable", "refusals"),
+		About:    "native locks in sessions: try, hold, release with and without waiting",
+		Checkers: holdCheckers("linearizable", "refusals", "later-releases"),
 	},
 	{
 		Name: "keepers", Actors: 2, Act: keeperActor,

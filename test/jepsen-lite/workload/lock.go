@@ -30,7 +30,9 @@ func lockActor(ctx context.Context, a *Actor) {
 			continue
 		}
 		for ctx.Err() == nil && session.Context().Err() == nil {
-			a.tryLock(ctx, session)
+			if name := a.name(lockNames); a.tryLock(ctx, session, name) && a.Random.IntN(3) == 0 {
+				a.tryLock(ctx, session, name) // it may overtake a release that did not wait
+			}
 			a.rest(ctx, 40*time.Millisecond)
 		}
 		a.closeSession(session)
@@ -55,14 +57,16 @@ func (a *Actor) closeSession(session *client.Session) {
 	_ = session.Close(limit) // it ends by itself otherwise
 }
 
-func (a *Actor) tryLock(ctx context.Context, session *client.Session) {
-	op := a.Record.Invoke(history.Event{Op: OpAcquire, Key: a.name(lockNames), Holder: session.ID()})
+// tryLock tries a lock, holds it and releases it. It reports whether the lock was granted.
+func (a *Actor) tryLock(ctx context.Context, session *client.Session, name string) bool {
+	op := a.Record.Invoke(history.Event{Op: OpAcquire, Key: name, Holder: session.ID()})
 	limit, cancel := a.limited()
 	defer cancel()
 	held, err := session.TryLock(limit, op.Key)
 	if a.granted(op, held, err) {
 		a.release(held, a.hold(ctx, held, 40*time.Millisecond))
 	}
+	return err == nil
 }
 
 // granted writes how an acquire ended.
@@ -168,6 +172,11 @@ func (a *Actor) release(held *client.Held, believed belief) {
 		event.Op, event.Until, event.Doubtful = OpLost, believed.until, believed.doubtful
 		a.Record.Note(event)
 		_ = held.Release(limit) // tells the cluster that the work has stopped
+		return
+	}
+	a.confirmReleases()
+	if a.Random.IntN(2) == 0 {
+		a.releaseLater(held, event)
 		return
 	}
 	op := a.Record.Invoke(event)

@@ -85,6 +85,7 @@ type Actor struct {
 	workload string
 	number   int
 	made     int
+	pending  []*client.Held // released with ReleaseLater, and not yet confirmed
 }
 
 // NewActor makes an actor of a workload.

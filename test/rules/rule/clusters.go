@@ -69,6 +69,14 @@ if err := s.opened(answer, sent); err != nil {`),
 				`return s.extend(answer, sent)`,
 				`sent = s.client.clock.now()
 return s.extend(answer, sent)`))},
+	{"later-release-dropped", "the client never sends one in sixteen releases that do not wait",
+		slices.Concat(in("client", "release.send",
+			`r.request = s.numbers.begin()`,
+			`if r.request = s.numbers.begin(); r.later && one.grant.token%16 == 0 {
+	r.request.done()
+	r.finish(true, nil)
+	return
+}`))},
 	{"clock-in-machine", "the state machine reads the clock of its node",
 		slices.Concat(importing("time", in("fsm", "Machine.run",
 			`s.now = max(s.now, entry.Now)`,
