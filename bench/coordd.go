@@ -122,9 +122,23 @@ func dial(ctx context.Context, addresses []string, at int) (*client.Client, erro
 	return client.Dial(ctx, client.Options{Endpoints: slices.Concat(addresses[at:], addresses[:at])})
 }
 
+// releaser ends a cycle of the Go client.
+type releaser func(context.Context, *client.Held) error
+
+func releaseNow(ctx context.Context, held *client.Held) error { return held.Release(ctx) }
+
+// releaseLater does not wait. The client's next cycle takes the same lock, so the rate includes
+// the commit of each release.
+func releaseLater(_ context.Context, held *client.Held) error {
+	held.ReleaseLater()
+	return nil
+}
+
 // nativeAt measures the Go client, with a connection and a session on each of the given nodes. Node
 // 0 is the leader.
-func nativeAt(nodes findNodes, at ...int) func(context.Context, *plan, *workplace) (system, error) {
+func nativeAt(
+	nodes findNodes, release releaser, at ...int,
+) func(context.Context, *plan, *workplace) (system, error) {
 	return func(ctx context.Context, p *plan, place *workplace) (system, error) {
 		servers, addresses, err := nodes(ctx, p, place)
 		if err != nil {
@@ -147,7 +161,7 @@ func nativeAt(nodes findNodes, at ...int) func(context.Context, *plan, *workplac
 			if err != nil {
 				return err
 			}
-			return held.Release(ctx)
+			return release(ctx, held)
 		}), nil
 	}
 }

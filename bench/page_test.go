@@ -50,6 +50,41 @@ func TestPageHasMediansAndRatios(t *testing.T) {
 	}
 }
 
+func TestOutputAndPageCompareClientsWithTheirPeers(t *testing.T) {
+	r := measured(map[string]float64{
+		"native": 8000, "native-later": 12_000, "coordd": 9000, "coordd-shared": 20_000, "etcd": 2000,
+		"redis": 16_000, "redis-wait": 10_000, "redis-shared": 120_000,
+	})
+	for _, m := range r.Measurements {
+		if m.Clients == 256 {
+			m.Clients = 1
+			r.Measurements = append(r.Measurements, m)
+		}
+	}
+	var output strings.Builder
+	if err := r.write(&output, ""); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"| Go client / `bsm/redislock` on one Redis | 256 | 0.50 ±0 % |",
+		"| Go client / etcd | 256 | 4.00 ±0 % |",
+		"| `bsm/redislock` on coordd / Redis with `WAIT` | 256 | 0.90 ±0 % |",
+		"| shared connections: one Redis / coordd | 256 | 6.00 ±0 % |",
+		"| Go client with `ReleaseLater` / etcd | 1 | 6.00 ±0 % |",
+	} {
+		if !strings.Contains(r.page(), want) || !strings.Contains(output.String(), want) {
+			t.Errorf("the page or the output lacks %q:\n%s", want, output.String())
+		}
+	}
+	for _, one := range comparisons {
+		for _, name := range []string{one.ours, one.theirs} {
+			if _, err := find(name); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+}
+
 func TestPlotIsValidSVG(t *testing.T) {
 	plot := measured(map[string]float64{"native": 2000, "redis": 1000}).plot()
 	bars := 0

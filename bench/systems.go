@@ -65,8 +65,10 @@ type entry struct {
 }
 
 var entries = []entry{
-	{"native", "coordd, Go client", false, nativeAt(nodes, 0, 1, 2, 1)},
-	{"native-one", "coordd, one session at a follower", false, nativeAt(nodes, 1)},
+	{"native", "coordd, Go client", false, nativeAt(nodes, releaseNow, 0, 1, 2, 1)},
+	{"native-later", "coordd, Go client, `ReleaseLater`", false,
+		nativeAt(nodes, releaseLater, 0, 1, 2, 1)},
+	{"native-one", "coordd, one session at a follower", false, nativeAt(nodes, releaseNow, 1)},
 	{"coordd", "coordd, `bsm/redislock`", false, redislockOn(nodes)},
 	{"coordd-shared", "coordd, shared connections", false, startCoorddShared},
 	{"etcd", "etcd, `concurrency.Mutex`", false, startEtcd},
@@ -77,7 +79,8 @@ var entries = []entry{
 		redsyncOn("redlock", fsyncEverySecond...)},
 	{"raft", "Raft alone", false, startRaft},
 	{"disk", "`fdatasync` alone", false, startDisk},
-	{"native-previous", "previous release, Go client", true, nativeAt(previousNodes, 0, 1, 2, 1)},
+	{"native-previous", "previous release, Go client", true,
+		nativeAt(previousNodes, releaseNow, 0, 1, 2, 1)},
 	{"coordd-previous", "previous release, `bsm/redislock`", true, redislockOn(previousNodes)},
 	{"redsync-sync", "Redlock, fsync", true,
 		redsyncOn("redsync-sync", "--appendonly", "yes", "--appendfsync", "always")},
