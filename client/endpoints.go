@@ -108,6 +108,10 @@ func (e *endpoints) greet(ctx context.Context, opened *connection, unrelated boo
 	if err != nil {
 		return err
 	}
+	// A node accepts HELLO without a password, for the sake of Sentinel clients.
+	if refusal := serverError(info); hasCode(refusal, "NOAUTH") {
+		return refusal
+	}
 	return e.pin.admit(parseClusterIdentity(info), unrelated)
 }
 
