@@ -37,6 +37,9 @@ func main() { fmt.Print(double(limit)) }
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := combination.Check(repository); err != nil {
+		t.Error(err)
+	}
 	binary := filepath.Join(t.TempDir(), "app")
 	build := exec.Command("go", "build", "-C", repository, "-overlay", combination.Overlay,
 		"-o", binary, "./app")
@@ -53,5 +56,12 @@ func main() { fmt.Print(double(limit)) }
 			t.Errorf("bug %q, combined: %t: got %q, %v; want %q",
 				bug, combination.Has[bug], got, err, want)
 		}
+	}
+	bugs["broken"] = edit("double", "2 * n", `"text"`)
+	if combination, err = Combine(repository, t.TempDir(), bugs); err != nil {
+		t.Fatal(err)
+	}
+	if combination.Check(repository) == nil {
+		t.Error("a bug with a type error passed the check")
 	}
 }

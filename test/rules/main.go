@@ -107,11 +107,7 @@ func run(ctx context.Context, rules []rule.Rule, workers int, patience time.Dura
 	if err := c.bench.learn(ctx, packagesOf(rules)); err != nil {
 		return false, err
 	}
-	edits := map[string][]plant.Edit{}
-	for _, one := range rules {
-		edits[one.ID()] = one.Edits
-	}
-	if c.bench.combination, err = plant.Combine(repository, folder, edits); err != nil {
+	if c.bench.combination, err = plant.Combine(repository, folder, editsOf(rules)); err != nil {
 		return false, err
 	}
 	outcomes := c.all(ctx, rules, workers)

@@ -227,3 +227,12 @@ func packagesOf(rules []rule.Rule) (packages []string) {
 	}
 	return packages
 }
+
+// editsOf returns the edits of rules by their IDs.
+func editsOf(rules []rule.Rule) map[string][]plant.Edit {
+	edits := map[string][]plant.Edit{}
+	for _, one := range rules {
+		edits[one.ID()] = one.Edits
+	}
+	return edits
+}

@@ -90,7 +90,7 @@ reply = v.fence(command.Fence{Name: command.Name{Database: name.Database, Key: r
 		"fsm", "TestS18_ANewOwnerIsANewNameOrANewValue",
 		in("fsm", "effects.putCounter",
 			`if record.holding != holdingString {`,
-			`if record.holding != holdingString || value != "" {`)),
+			`if record.holding != holdingString || len(value) > 0 {`)),
 	red("S18", "door", "What is a new owner holds for each Redis command.",
 		"transport/resp", "TestS18_WhatIsANewOwner",
 		in("fsm", "effects.setString", `record.token = s.token()`, `if old.holding != holdingString {
@@ -100,7 +100,7 @@ reply = v.fence(command.Fence{Name: command.Name{Database: name.Database, Key: r
 		"transport/resp", "TestS18_IncrementKeepsTheHoldersToken",
 		in("fsm", "effects.putCounter",
 			`if record.holding != holdingString {`,
-			`if record.holding != holdingString || value != "" {`)),
+			`if record.holding != holdingString || len(value) > 0 {`)),
 	red("S19", "one-phase", "All readers of one phase have the token of its first grant.",
 		"fsm", "TestS19_TokensOfReadersAndPermits",
 		in("fsm", "effects.grant",
