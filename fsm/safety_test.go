@@ -286,8 +286,9 @@ func TestS17_OneEffectPerNumber(t *testing.T) {
 	mark := full
 	first := request(full+1, mark, command.LockAcquire{Name: "l", TTLMilliseconds: 60_000})
 	token := first.Elements[1].Integer
-	if again := request(full+1, mark, command.LockAcquire{Name: "l", TTLMilliseconds: 60_000}); again.Elements[1].Integer != token {
-		t.Fatalf("%s", shown(again))
+	again := request(full+1, mark, command.LockAcquire{Name: "l", TTLMilliseconds: 60_000})
+	if repeated, _ := again.Lookup("token"); repeated.Integer != token {
+		t.Fatalf("the retry has another token than %d: %s", token, shown(again))
 	}
 	l.do(command.LockRelease{Name: "l", Token: command.Token(token)})
 	if again := request(full+1, mark, command.LockAcquire{Name: "l", TTLMilliseconds: 60_000}); again.Code != command.CodeNotHeld {
