@@ -1,6 +1,7 @@
 package move
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -221,19 +222,19 @@ func TestClientSideCachingBlocksTake(t *testing.T) {
 	f.awaitStatus("STOP  a client caches the moved name")
 }
 
-// A stopped leader drops the time, so coordd's clock is then behind by less than it corrects.
-func TestLaggingClockStopsASwitchUnlessAllowed(t *testing.T) {
+// A stopped leader drops time from its leases, but its TIME must still agree with that of Redis.
+func TestStalledLeaderDoesNotStopASwitch(t *testing.T) {
 	f := newMove(t)
 	node := f.cluster.Nodes[0].Process
-	eventually(t, "STOP  the clocks of Redis and coordd differ", func() string {
-		if err := node.Suspend(); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(800 * time.Millisecond)
-		if err := node.Resume(); err != nil {
-			t.Fatal(err)
-		}
-		return f.run("status")
+	if err := node.Suspend(); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(800 * time.Millisecond)
+	if err := node.Resume(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "clocks differ: false", func() string {
+		return fmt.Sprint("clocks differ: ", strings.Contains(f.run("status"), "the clocks of Redis"))
 	})
 	f.switchTo("take")
 }

@@ -248,10 +248,14 @@ func (m *Mover) checkClocks(ctx context.Context, redis *move.Conn) error {
 	if err != nil {
 		return err
 	}
-	coordd := parseTime(reply)
-	if difference := max(before.Sub(coordd), coordd.Sub(after)); difference > m.MaxClockDifference {
+	return compareClocks(before, parseTime(reply), after, m.MaxClockDifference)
+}
+
+// compareClocks checks coordd's time against the times of Redis before and after it was read.
+func compareClocks(before, coordd, after time.Time, limit time.Duration) error {
+	if difference := max(before.Sub(coordd), coordd.Sub(after)); difference > limit {
 		return fmt.Errorf("the clocks of Redis and coordd differ by %s, and scripts may store times; "+
-			"after a stall, coordd transfer sets coordd's clock anew, or raise --max-clock-difference",
+			"synchronize the clocks, or raise --max-clock-difference",
 			difference.Round(time.Millisecond))
 	}
 	return nil
