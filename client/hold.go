@@ -69,7 +69,9 @@ func (h *holds) strange(waiter string, loss *LostError) {
 
 // lost is the cause of this hold's end for a reason that was found here.
 func (h *hold) lost(reason LossReason) *LostError {
-	return &LostError{Session: h.session.id, Name: h.grant.names[0], Token: h.grant.token, Reason: reason}
+	return &LostError{
+		Session: h.session.id, Name: h.grant.names[0], Token: h.grant.token, Reason: reason,
+	}
 }
 
 // end ends the hold's context, unless it has ended before.

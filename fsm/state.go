@@ -40,7 +40,7 @@ type state struct {
 	deadlines  *flatTable[deadlineKey, none]
 	pending    *flatTable[nameKey, none]       // free names whose next grant waits for the next entry
 	dying      *table[command.SessionID, none] // ended sessions that still have something to give back
-	deletions  *flatTable[uint32, uint64]      // bucket of a name -> revision of the newest deletion in it
+	deletions  *flatTable[uint32, uint64]      // bucket of names -> revision of its last deletion
 	settings   *table[string, string]
 	scripts    *table[string, scriptRecord]
 	scriptAges *table[uint64, string]
