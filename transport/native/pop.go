@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport"
 )
 
 // Pop blocks until one of several keys has an element, like BLPOP. From machine version 8 on, the
@@ -39,10 +40,23 @@ func (p *Pop) wait(ctx context.Context, s *Service, lane uint64, client Client) 
 		}()
 	}
 	w := popWait{Pop: p, service: s, lane: lane, client: client, standing: ctx, waiting: waiting}
-	if s.ordersPops() {
-		return w.inLog()
+	if !s.ordersPops() {
+		s.CatchUp(ctx) // a node that has just started has not yet applied the raise of the version
 	}
-	return w.atNode()
+	if !s.ordersPops() {
+		if reply, finished := w.atNode(); finished {
+			return reply
+		}
+	}
+	return w.inLog()
+}
+
+// CatchUp waits until the node has applied all committed entries, so that its status has the
+// cluster's machine version. It returns early if there is no leader or ctx ends.
+func (s *Service) CatchUp(ctx context.Context) {
+	if node, ok := s.node.(transport.Syncer); ok {
+		_ = node.Sync(ctx) // the caller's next request reports the problem
+	}
 }
 
 // ordersPops caches a positive result, because the machine version never decreases.
@@ -127,34 +141,39 @@ func (w *popWait) discard(waiter command.WaiterID) {
 	})
 }
 
-// atNode retries the pop whenever one of its keys gets an element.
-func (w *popWait) atNode() command.Reply {
+// atNode retries the pop whenever one of its keys gets an element. It returns unfinished when the
+// machine version has been raised, because the waiters in the log would then get every element.
+func (w *popWait) atNode() (reply command.Reply, finished bool) {
 	waiter := w.service.popQueue.join(w.Names)
 	defer w.service.popQueue.leave(waiter)
-	reply := w.execute(w.Op)
-	if reply.IsNil() && !w.block(func() { reply = w.retry(waiter) }) {
-		return errGone()
+	reply, finished = w.execute(w.Op), true
+	if reply.IsNil() && !w.block(func() { reply, finished = w.retry(waiter) }) {
+		return errGone(), true
 	}
-	return reply
+	return reply, finished
 }
 
-func (w *popWait) retry(waiter *popWaiter) command.Reply {
+func (w *popWait) retry(waiter *popWaiter) (reply command.Reply, finished bool) {
 	_, moves := w.Op.(command.ListMove)
 	for {
 		select {
 		case <-waiter.woken:
 		case <-w.waiting.Done():
 			if w.standing.Err() != nil {
-				return w.interrupted()
+				return w.interrupted(), true
 			}
-			return command.NilArray()
+			return command.NilArray(), true
+		}
+		if w.service.ordersPops() {
+			waiter.passOn = true // the node's other waiters follow
+			return command.Reply{}, false
 		}
 		// Keep waiting if a source has meanwhile changed its type or become a lock.
 		reply := w.execute(w.Op)
 		unusable := reply.Code == command.CodeWrongType || reply.Code == command.CodeLocked
 		if !reply.IsNil() && (moves || !unusable) {
 			waiter.passOn = reply.IsError() || len(w.Names) > 1
-			return reply
+			return reply, true
 		}
 	}
 }

@@ -117,3 +117,23 @@ func TestDisconnectedWaiterTakesNoElement(t *testing.T) {
 		next.wantNext(`["q" "x"]`)
 	})
 }
+
+// A pop that began to wait before the upgrade must not starve behind the waiters in the log.
+func TestWaitingPopJoinsLogAfterVersionIsRaised(t *testing.T) {
+	t.Parallel()
+	d := openDoor(t, nil)
+	d.raiseVersion(fsm.NewestVersion - 1)
+	early, _ := d.block("BLPOP jobs 0")
+	d.raiseVersion(fsm.NewestVersion)
+	producer := d.dial()
+	second, _ := d.block("BLPOP jobs 0")
+	entries := d.node.Entries()
+	producer.do("RPUSH jobs a")
+	second.wantNext(`["jobs" "a"]`)
+	eventually(t, "the push, the finished pop and the early pop have run", func() bool {
+		return d.node.Entries() >= entries+3 && d.server.native.Waiting() == 1
+	})
+	d.block("BLPOP jobs 0")
+	producer.do("RPUSH jobs b")
+	early.wantNext(`["jobs" "b"]`)
+}
