@@ -37,6 +37,9 @@ func startReplicatedRedis(ctx context.Context, p *plan, place *workplace) (syste
 		servers = append(servers, replica.Nodes...)
 	}
 	pool, release := connect(primary.Address, p), redis.NewScript(compareAndDelete)
+	if err := awaitReplicas(ctx, pool, len(servers)-1); err != nil {
+		return nil, err
+	}
 	return served(servers, func(ctx context.Context, _ int, lock string) error {
 		owner := rand.Text()
 		for {
@@ -50,6 +53,23 @@ func startReplicatedRedis(ctx context.Context, p *plan, place *workplace) (syste
 			time.Sleep(pollInterval)
 		}
 	}), nil
+}
+
+// awaitReplicas returns when all replicas acknowledge a write. Redis delays their first
+// synchronization by several seconds.
+func awaitReplicas(ctx context.Context, pool *redis.Client, replicas int) error {
+	for range 60 {
+		pipeline := pool.Pipeline()
+		pipeline.Incr(ctx, "replicated")
+		wait := pipeline.Do(ctx, "WAIT", replicas, 1000)
+		if _, err := pipeline.Exec(ctx); err != nil {
+			return err
+		}
+		if acknowledged, _ := wait.Int(); acknowledged == replicas {
+			return nil
+		}
+	}
+	return errNotReplicated
 }
 
 // acquireAndWait uses a pipeline, because WAIT covers only the writes of its own connection.
