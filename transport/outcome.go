@@ -12,7 +12,7 @@ import (
 type Error struct {
 	Code command.Code
 	Text string // a sentence: what happened, to what, what to do next; without the RESP prefix
-	// ForClients says that a door tells clients the text, also with CodeNoLeader, which has words of
+	// ForClients says that a port tells clients the text, also with CodeNoLeader, which has words of
 	// its own for them otherwise.
 	ForClients bool
 }
@@ -143,7 +143,7 @@ var (
 // CrossOrigin refuses what the page of another site made a browser ask for.
 var CrossOrigin = Outcome{
 	Name: "cross_origin", Definite: true, Status: 403, Retry: RetryNever,
-	Meaning: "The request came from a web page of another origin.",
+	Meaning: "The request came from a web page of another origin, or of an unknown host name.",
 }
 
 // HTTPOutcomes continues the table with what only the HTTP doors say.

@@ -21,7 +21,7 @@ type Route struct {
 	Purpose string // one line for people
 
 	handler func(*door) http.Handler
-	command string // of the Redis door: who may not run it may not have this; empty for all users
+	command string // the Redis command whose permission this route needs; empty for none
 	allOf   bool   // it tells of all names, so who may use only some may not have it
 }
 
@@ -65,13 +65,21 @@ func newHandler(config Config) (http.Handler, *rest.API) {
 	}
 	api := rest.New(rest.Config{
 		Native: config.Native, Dial: config.Dial, Authorize: config.Authorize,
+		AllowedHosts: config.AllowedHosts,
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if rest.Serves(r.URL.Path) { // not by the mux, which would redirect paths whose names it finds untidy
 			api.ServeHTTP(w, r)
 			return
 		}
-		node.ServeHTTP(w, r)
+		switch err := api.CheckHost(r); {
+		case err == nil, r.URL.Path == "/livez", r.URL.Path == "/readyz":
+			node.ServeHTTP(w, r)
+		case r.URL.Path == "/": // for the person who opens the console
+			writeText(w, http.StatusForbidden, err.Error())
+		default:
+			rest.WriteProblem(w, transport.CrossOrigin, err.Error())
+		}
 	}), api
 }
 
@@ -114,7 +122,7 @@ func (d *door) authorized(next http.Handler) http.Handler {
 	})
 }
 
-// account is whom a request acts for; nil when the door has no users.
+// account is the user of a request; nil when the server has no users.
 func (d *door) account(r *http.Request) *native.Account {
 	if d.config.Native == nil {
 		return nil

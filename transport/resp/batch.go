@@ -29,6 +29,7 @@ type slot struct {
 	request  []byte // as it came, while the batch lasts
 	protocol wire.Protocol
 	muted    bool // CLIENT REPLY OFF or SKIP
+	short    bool // a grant is written in its short form
 
 	database    uint8        // that was selected for the request
 	transaction *transaction // that the request is part of, or ends; may be nil
@@ -74,6 +75,7 @@ func (c *connection) add(s slot) {
 	s.row, s.request = c.current, c.requests.Last()
 	s.database, s.transaction = c.database, c.enclosing
 	s.muted = c.mute.muted()
+	s.short = c.shortGrants && isNumberedAcquire(s.source)
 	c.batch.slots = append(c.batch.slots, s)
 }
 
@@ -124,7 +126,7 @@ func (c *connection) reuse(slots []slot, ops []command.Op) {
 }
 
 // settle gives a slot the reply of its op, which is at this place of the replies. It is false when
-// the op's fate is unknown: the answers before it are sent, then the connection ends.
+// the outcome is unknown: the answers before it are sent, then the connection ends.
 func (c *connection) settle(s *slot, at int, replies []command.Reply, failure error) bool {
 	switch {
 	case at < len(replies):
@@ -162,14 +164,19 @@ func (c *connection) stream(ops []command.Op, deliver func([]command.Reply)) err
 	return node.Stream(c.ctx, c.lane, ops, deliver)
 }
 
-// mustDrop reports that an error leaves the fate of a command open, so that no answer would be
-// true.
+// mustDrop reports that an error leaves the outcome of a command unknown, so that no reply
+// would be true.
 func mustDrop(err error) bool { return !isDefinite(native.CodeOf(err)) }
 
 func isDefinite(code command.Code) bool { return transport.OutcomeOf(code).Definite }
 
 // appendCoded appends an answer, and before an error its code when the connection wants that.
 func (c *connection) appendCoded(to []byte, s *slot, flow flow) []byte {
+	if s.short {
+		if short, granted := appendShortGrant(to, s.protocol, s.answer.reply); granted {
+			return short
+		}
+	}
 	if c.tellsCodes && s.answer.reply.IsError() && s.protocol == wire.RESP3 {
 		to = appendCode(to, s.answer.reply.Code)
 	}

@@ -53,6 +53,8 @@ type connection struct {
 	bounds   *command.Confined // of its scripts; nil: none
 	client   *inspection.Client
 
+	account atomic.Pointer[native.Account] // user, for other goroutines
+
 	usersCurrent bool // see outdatedUserRefusal
 
 	quota    quota
@@ -72,6 +74,7 @@ type connection struct {
 	backup *io.PipeReader // the backup that is under way
 
 	tellsCodes        bool // before an error, its code as an attribute
+	shortGrants       bool // CLIENT CAPA SHORT-GRANTS
 	carriesKeepalives bool // SESSION.RENEW was sent here, so nothing may hold this connection up
 	partialSince      time.Time
 	largeRequest      bool // it holds a permit for a large request
@@ -128,9 +131,10 @@ func newConnection(s *Server, accepted net.Conn) *connection {
 // become makes the connection a user's; nil takes its authentication away.
 func (c *connection) become(u *native.Account) {
 	c.user, c.bounds = u, confinementOf(u)
+	c.account.Store(u)
 	c.requests.Unauthenticated = u == nil
 	if c.lane != 0 && (u == nil || u == c.server.native.Anonymous()) {
-		c.server.native.Connect(c.ctx, c.lane, nil) // nobody has no quota
+		c.server.native.Connect(c.ctx, c.lane, nil) // without a user there is no quota
 	}
 }
 
@@ -170,6 +174,9 @@ func (c *connection) serve() {
 			c.net.RemoteAddr(), "error", err)
 		tellPlainClient(err)
 		return
+	}
+	if c.allowsDiscovery() { // Lettuce subscribes to 13 channels of a Sentinel in one command
+		c.requests.ShortArguments = 1 + maxDiscoverySubscriptions
 	}
 	c.lane = c.server.config.Node.OpenLane()
 	c.publishClient()

@@ -69,6 +69,14 @@ if err := s.opened(answer, sent); err != nil {`),
 				`return s.extend(answer, sent)`,
 				`sent = s.client.clock.now()
 return s.extend(answer, sent)`))},
+	{"later-release-dropped", "the client never sends one in sixteen releases that do not wait",
+		slices.Concat(in("client", "release.send",
+			`r.request = s.numbers.begin()`,
+			`if r.request = s.numbers.begin(); r.later && one.grant.token%16 == 0 {
+	r.request.done()
+	r.finish(true, nil)
+	return
+}`))},
 	{"clock-in-machine", "the state machine reads the clock of its node",
 		slices.Concat(importing("time", in("fsm", "Machine.run",
 			`s.now = max(s.now, entry.Now)`,
@@ -90,7 +98,7 @@ granting    uint64
 grants      uint64`))},
 	{"two-grants-in-an-entry", "a name can get two owners in one entry, with one token (S7)",
 		without("S7/machine", "S7/packing")},
-	{"release-by-anybody", "a lock can be released by whoever held it earlier",
+	{"release-by-anybody", "a lock can be released by an earlier holder",
 		slices.Concat(in("fsm", "state.find",
 			`case record.stage != stageHeld || byID && holder != hold.Waiter || !byID &&
 	record.token != hold.Token:

@@ -28,13 +28,15 @@ const (
 type Config struct {
 	// Native carries the commands out. Required, unless Dial is there.
 	Native *native.Service
-	// Dial connects to a Redis door, which carries the commands out when Native is nil. client is the
+	// Dial connects to a Redis port, which carries the commands out when Native is nil. client is the
 	// address for which the connection acts.
 	//
 	// Deprecated: give Native, which needs no connections.
 	Dial func(ctx context.Context, client net.Addr) (net.Conn, error)
 	// Authorize, when set, is asked about every request, as that of package httpapi is.
 	Authorize func(*http.Request) bool
+	// AllowedHosts is as in package httpapi; see [API.CheckHost].
+	AllowedHosts []string
 }
 
 // API serves the paths under /v1 and /openapi.json. It implements http.Handler.

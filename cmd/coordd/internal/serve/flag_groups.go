@@ -7,11 +7,13 @@ import "github.com/coordd/coordd/cmd/coordd/internal/options"
 func groupServeFlags(set *options.Set) {
 	set.Group("Node and cluster",
 		"config FILE", "data-dir DIR", "cluster-name NAME", "bootstrap-expect", "join",
-		"node-id ID", "zone NAME", "auto-replace", "token-floor TOKEN", "machine-version")
+		"node-id ID", "zone NAME", "auto-replace", "token-floor TOKEN", "machine-version",
+		"finalize-after")
 	set.Group("Network",
 		"redis-addr", "http-addr", "peer-addr", "gossip-addr", "advertise-redis-addr",
 		"advertise-http-addr", "advertise-peer-addr", "advertise-gossip-addr", "shutdown-delay")
-	set.Group("Users", "users-file FILE", "user", "operator", "insecure")
+	set.Group("Users", "users-file FILE", "user", "operator", "insecure",
+		"http-allowed-hosts", "sentinel-auth")
 	set.Group("TLS and encryption",
 		"tls-cert FILE", "tls-key FILE", "tls-client-ca FILE",
 		"peer-tls-cert FILE", "peer-tls-key FILE", "peer-tls-ca FILE", "gossip-key")

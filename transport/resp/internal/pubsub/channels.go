@@ -13,11 +13,14 @@ import (
 // Kind is a kind of subscription. Each kind has its own namespace.
 type Kind uint8
 
-// The kinds of SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE.
+// The kinds of SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, and of the first two before authentication.
+// Those receive nothing that is published, and do not count as subscribers of their names.
 const (
 	Channel Kind = iota
 	Pattern
 	ShardChannel
+	AnonymousChannel
+	AnonymousPattern
 	kinds
 )
 
@@ -27,6 +30,7 @@ type Message struct {
 	Pattern string // if Kind is Pattern
 	Channel string
 	Payload []byte
+	Key     *string // the key that a keyspace event is about; nil for other messages
 }
 
 // pageSize is the number of messages that are read from the node at once.
@@ -44,7 +48,7 @@ func (s *Service) SetSubscribed(sub Subscriber, kind Kind, subscribed bool, name
 	for _, name := range names {
 		before := len(sets)
 		setMember(sets, name, sub, subscribed)
-		if kind != ShardChannel && mayMatchKeyEvents(kind, name) {
+		if (kind == Channel || kind == Pattern) && mayMatchKeyEvents(kind, name) {
 			s.keyTopics += len(sets) - before
 		}
 	}
@@ -99,7 +103,7 @@ func (s *Service) readMessages(ctx context.Context, after command.Position) {
 		}
 		for i := range page.Events {
 			channel, payload, shard := page.Events[i].Message()
-			s.publish(ctx, s.config.Channel(channel), payload, shard)
+			s.publish(ctx, Message{Channel: s.config.Channel(channel), Payload: payload}, shard)
 		}
 	}
 }
@@ -126,15 +130,16 @@ func (s *Service) disconnect(reason string, lost func(Kind, string) bool) {
 	}
 }
 
-func (s *Service) publish(ctx context.Context, channel string, payload []byte, shard bool) {
+func (s *Service) publish(ctx context.Context, message Message, shard bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
 		return // a newer goroutine may serve the current subscribers
 	}
-	s.match(channel, shard, func(kind Kind, pattern string, set map[Subscriber]bool) {
+	s.match(message.Channel, shard, func(kind Kind, pattern string, set map[Subscriber]bool) {
+		message.Kind, message.Pattern = kind, pattern
 		for sub := range set {
-			sub.Deliver(Message{kind, pattern, channel, payload})
+			sub.Deliver(message)
 		}
 	})
 }
@@ -176,11 +181,30 @@ func (s *Service) Names(kind Kind) []string {
 	return slices.Collect(maps.Keys(s.subscribers[kind]))
 }
 
-// ForEach visits the subscribers of a channel. visit must not block or call the Service.
-func (s *Service) ForEach(channel string, visit func(Subscriber)) {
+// ForEach visits the subscribers of a message that the node itself sends to a channel: those of
+// the channel, and of the anonymous patterns that match it. The message that visit gets has no
+// payload. visit must not block or call the Service.
+func (s *Service) ForEach(channel string, visit func(Subscriber, Message)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for sub := range s.subscribers[Channel][channel] {
-		visit(sub)
+	for _, kind := range []Kind{Channel, AnonymousChannel} {
+		for sub := range s.subscribers[kind][channel] {
+			visit(sub, Message{Channel: channel})
+		}
 	}
+	for pattern, set := range s.subscribers[AnonymousPattern] {
+		if fsm.Matches(pattern, channel) {
+			for sub := range set {
+				visit(sub, Message{Kind: Pattern, Pattern: pattern, Channel: channel})
+			}
+		}
+	}
+}
+
+// MayReach reports whether ForEach may find a subscriber. It does not match the patterns.
+func (s *Service) MayReach(channel string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.subscribers[Channel][channel])+len(s.subscribers[AnonymousChannel][channel])+
+		len(s.subscribers[AnonymousPattern]) > 0
 }
