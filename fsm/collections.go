@@ -56,10 +56,23 @@ func compareMembers(a, b memberKey) int {
 	return strings.Compare(a.member, b.member)
 }
 
+func codeMemberKey(c *canonical.Coder, k *memberKey) {
+	c.Uint(&k.collection)
+	c.Text(&k.member)
+	if !c.Writing {
+		k.hash = xxhash.Sum64String(k.member)
+	}
+}
+
 // memberRecord is a field of a hash, or a member of a set or sorted set.
 type memberRecord struct {
 	value []byte        // the value of a field, or the score of a sorted set member
 	token command.Token // of the entry that created the member or gave it a different value
+}
+
+func codeMemberRecord(c *canonical.Coder, v *memberRecord) {
+	c.Data(&v.value)
+	c.Uint((*uint64)(&v.token))
 }
 
 // itemKey orders the items of a list. Positions may have gaps.
@@ -80,6 +93,11 @@ func compareItems(a, b itemKey) int {
 	return cmp.Compare(a.position, b.position)
 }
 
+func codeItemKey(c *canonical.Coder, k *itemKey) {
+	c.Uint(&k.collection)
+	c.Int(&k.position)
+}
+
 // scoreKey orders the members of a sorted set by score, and then by their bytes.
 type scoreKey struct {
 	collection uint64
@@ -97,36 +115,25 @@ func compareScores(a, b scoreKey) int {
 	return strings.Compare(a.member, b.member)
 }
 
+func codeScoreKey(c *canonical.Coder, k *scoreKey) {
+	c.Uint(&k.collection)
+	codeScore(c, &k.score)
+	c.Text(&k.member)
+}
+
 // collectionTables hold the elements of all collections.
 type collectionTables struct {
-	members *table[memberKey, memberRecord]
-	items   *table[itemKey, []byte]
-	scores  *table[scoreKey, none]
+	members *flatTable[memberKey, memberRecord]
+	items   *flatTable[itemKey, []byte]
+	scores  *flatTable[scoreKey, none]
 	garbage *table[uint64, none] // deleted collections whose elements are not removed yet
 }
 
 func newCollectionTables(j *journal) collectionTables {
 	return collectionTables{
-		members: newTable(j, 32, compareMembers,
-			func(c *canonical.Coder, k *memberKey, v *memberRecord) {
-				c.Uint(&k.collection)
-				c.Text(&k.member)
-				if !c.Writing {
-					k.hash = xxhash.Sum64String(k.member)
-				}
-				c.Data(&v.value)
-				c.Uint((*uint64)(&v.token))
-			}),
-		items: newTable(j, 33, compareItems, func(c *canonical.Coder, k *itemKey, v *[]byte) {
-			c.Uint(&k.collection)
-			c.Int(&k.position)
-			c.Data(v)
-		}),
-		scores: newTable(j, 34, compareScores, func(c *canonical.Coder, k *scoreKey, _ *none) {
-			c.Uint(&k.collection)
-			codeScore(c, &k.score)
-			c.Text(&k.member)
-		}),
+		members: newFlatTable(j, 32, memberKeys, codeMemberRecord),
+		items:   newFlatTable(j, 33, itemKeys, (*canonical.Coder).Data),
+		scores:  newFlatTable(j, 34, scoreKeys, codeNone),
 		garbage: newTable(j, 35, cmp.Compare[uint64], func(c *canonical.Coder, k *uint64, _ *none) {
 			c.Uint(k)
 		}),
@@ -167,7 +174,9 @@ func (s *state) clear(id uint64, limit int) (removed int) {
 		func(k scoreKey) bool { return k.collection == id }, limit-removed)
 }
 
-func removeFrom[K comparable, V any](t *table[K, V], from K, belongs func(K) bool, limit int) int {
+func removeFrom[K comparable, V any](
+	t *flatTable[K, V], from K, belongs func(K) bool, limit int,
+) int {
 	if t.len() == 0 || limit <= 0 {
 		return 0
 	}

@@ -28,6 +28,9 @@ var (
 	belongingKeys = keyFormat[belongingKey]{belongingPrefix, compareBelongings, codeBelongingKey}
 	ownerKeys     = keyFormat[ownerKey]{ownerPrefix, compareOwners, codeOwnerKey}
 	deadlineKeys  = keyFormat[deadlineKey]{deadlinePrefix, compareDeadlines, codeDeadlineKey}
+	memberKeys    = keyFormat[memberKey]{memberPrefix, compareMembers, codeMemberKey}
+	itemKeys      = keyFormat[itemKey]{itemPrefix, compareItems, codeItemKey}
+	scoreKeys     = keyFormat[scoreKey]{scorePrefix, compareScores, codeScoreKey}
 	numberKeys    = keyFormat[uint64]{numberPrefix, cmp.Compare[uint64], (*canonical.Coder).Uint}
 	bucketKeys    = keyFormat[uint32]{
 		func(k uint32) (paged.Prefix, bool) { return numberPrefix(uint64(k)) },
@@ -97,4 +100,37 @@ func ownerPrefix(k ownerKey) (paged.Prefix, bool) {
 func deadlinePrefix(k deadlineKey) (paged.Prefix, bool) {
 	rest := uint32(k.class)<<29 | uint32(k.name.leadingBits()>>35)
 	return paged.Prefix{High: uint64(k.at) ^ 1<<63, Low: rest}, false
+}
+
+// collectionPrefix is the prefix of a key that starts with a collection. It has 48 bits for the
+// collection, and the first 48 bits of rest. whole reports that it contains the collection entirely.
+func collectionPrefix(collection, rest uint64) (p paged.Prefix, whole bool) {
+	if collection >= 1<<48-1 {
+		return paged.Prefix{High: math.MaxUint64}, false
+	}
+	return paged.Prefix{High: collection<<16 | rest>>48, Low: uint32(rest >> 16)}, true
+}
+
+func memberPrefix(k memberKey) (paged.Prefix, bool) {
+	p, _ := collectionPrefix(k.collection, k.hash)
+	return p, false
+}
+
+func itemPrefix(k itemKey) (paged.Prefix, bool) {
+	const lowest, highest = -1 << 47, 1<<47 - 1
+	position := min(max(k.position, lowest), highest)
+	p, whole := collectionPrefix(k.collection, uint64(position-lowest)<<16)
+	return p, whole && lowest < position && position < highest
+}
+
+func scorePrefix(k scoreKey) (paged.Prefix, bool) {
+	var order uint64 // 0 for NaN, which cmp.Compare puts first
+	switch {
+	case k.score >= 0: // includes -0
+		order = math.Float64bits(k.score) | 1<<63
+	case k.score < 0:
+		order = ^math.Float64bits(k.score)
+	}
+	p, _ := collectionPrefix(k.collection, order)
+	return p, false
 }

@@ -134,6 +134,27 @@ func (t *flatTable[K, V]) firstKey() (key K, ok bool) {
 	return key, ok
 }
 
+// rank returns the number of rows before a key, which need not be in the table.
+func (t *flatTable[K, V]) rank(key K) int {
+	var c paged.Cursor
+	d := t.decoder()
+	d.seek(&t.tree, &c, key)
+	t.release(d)
+	return c.Rank()
+}
+
+// at returns the row that has rank rows before it.
+func (t *flatTable[K, V]) at(rank int) (key K, value V, ok bool) {
+	var c paged.Cursor
+	if ok = t.tree.SeekRank(&c, rank); ok {
+		d := t.decoder()
+		d.decode(c.Row())
+		key, value = d.key, d.value
+		t.release(d)
+	}
+	return key, value, ok
+}
+
 // all walks the rows in order until yield returns false. The table must not change during a walk.
 func (t *flatTable[K, V]) all(yield func(K, V) bool) {
 	if c := (paged.Cursor{}); t.tree.First(&c) {

@@ -215,13 +215,20 @@ func (t *flatTable[K, V]) forgetUndo() {
 	t.undos = t.undos[:0]
 }
 
-// eachChange walks the running command's changes, oldest first. A missing row has the zero value.
-func (t *flatTable[K, V]) eachChange(yield func(key K, before, after V)) {
+// rowChange is a decoded flatChange. A missing row has the zero value.
+type rowChange[K, V any] struct {
+	key             K
+	before, after   V
+	existed, exists bool
+}
+
+// eachChange walks the running command's changes, oldest first.
+func (t *flatTable[K, V]) eachChange(yield func(rowChange[K, V])) {
 	for _, c := range t.undos {
 		t.walker.decode(c.old)
 		before := t.walker.value
 		t.walker.decode(c.new)
-		yield(c.key, before, t.walker.value)
+		yield(rowChange[K, V]{c.key, before, t.walker.value, c.old.Exists(), c.new.Exists()})
 	}
 }
 

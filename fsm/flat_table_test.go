@@ -35,7 +35,10 @@ func prefixAgreesWithOrder[K any](t *testing.T, keys keyFormat[K], draw func() K
 // The fields take values around each bit at which a prefix is cut. Different names share hashes.
 func TestPrefixesAgreeWithKeyOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	edges := []uint64{1, 1 << 8, 1 << 12, 1 << 32, 1 << 43, 1 << 52, 1 << 63, math.MaxUint64}
+	edges := []uint64{
+		1, 1 << 8, 1 << 12, 1 << 16, 1 << 32, 1 << 43, 1 << 47, 1 << 48, 1 << 52, 1 << 63,
+		math.MaxUint64,
+	}
 	words := []string{"", "\x00", "a", "abcd", "abcde", "\xff"}
 	number := func() uint64 { return edges[random.IntN(len(edges))] - random.Uint64N(3) }
 	word := func() string { return words[random.IntN(len(words))] }
@@ -62,6 +65,17 @@ func TestPrefixesAgreeWithKeyOrder(t *testing.T) {
 	prefixAgreesWithOrder(t, deadlineKeys, func() deadlineKey {
 		class := deadlineClass(random.IntN(int(deadlinePool) + 1))
 		return deadlineKey{command.Instant(number()), class, name(), id()}
+	})
+	prefixAgreesWithOrder(t, memberKeys, func() memberKey {
+		return memberKey{number(), number(), word()}
+	})
+	prefixAgreesWithOrder(t, itemKeys, func() itemKey {
+		return itemKey{number(), int64(number()) * int64(1-2*random.IntN(2))}
+	})
+	scores := []float64{math.NaN(), math.Inf(1), 0, math.SmallestNonzeroFloat64, 1, 1e12, 1e12 + 1}
+	prefixAgreesWithOrder(t, scoreKeys, func() scoreKey {
+		score := math.Copysign(scores[random.IntN(len(scores))], random.NormFloat64())
+		return scoreKey{number(), score, word()}
 	})
 }
 

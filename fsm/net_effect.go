@@ -68,32 +68,23 @@ func (n netEffect) obeys(rule command.Restricted) bool {
 
 // netEffect sums the changes in the running command's undo log.
 func (s *state) netEffect() (n netEffect) {
-	s.names.eachChange(func(key nameKey, before, after nameRecord) {
-		s.addNameChange(&n, key, before, after)
+	s.names.eachChange(func(c rowChange[nameKey, nameRecord]) {
+		s.addNameChange(&n, c.key, c.before, c.after)
 	})
-	for _, c := range s.members.undos {
-		if c.old != nil {
-			n.bytes -= len(c.key.member) + len(c.old.value.value)
+	s.members.eachChange(func(c rowChange[memberKey, memberRecord]) {
+		n.bytes += len(c.after.value) - len(c.before.value)
+		switch {
+		case !c.existed:
+			n.bytes += len(c.key.member)
+		case !c.exists:
+			n.bytes -= len(c.key.member)
+		case s.scores.has(scoreKeyOf(c.key, c.after)):
+			n.renewed = true
+		case isLower(c.after.value, c.before.value):
+			n.released = true
 		}
-		if c.new != nil {
-			n.bytes += len(c.key.member) + len(c.new.value.value)
-		}
-		if c.old != nil && c.new != nil {
-			if s.scores.has(scoreKeyOf(c.key, c.new.value)) {
-				n.renewed = true
-			} else if isLower(c.new.value.value, c.old.value.value) {
-				n.released = true
-			}
-		}
-	}
-	for _, c := range s.items.undos {
-		if c.old != nil {
-			n.bytes -= len(c.old.value)
-		}
-		if c.new != nil {
-			n.bytes += len(c.new.value)
-		}
-	}
+	})
+	s.items.eachChange(func(c rowChange[itemKey, []byte]) { n.bytes += len(c.after) - len(c.before) })
 	return n
 }
 

@@ -100,7 +100,6 @@ func newState() *state {
 	s.popTables = newPopTables(j)
 	s.users = newUserTable(j)
 	s.moves = newMoveTable(j)
-	s.narrowSearches()
 	s.names.watch = s.counts.name
 	s.sessions.watch = s.counts.session
 	return s

@@ -172,12 +172,6 @@ func (t *table[K, V]) remove(key K) {
 	}
 }
 
-// expect makes room at once for what takes back so many changes.
-func (t *table[K, V]) expect(changes int) {
-	t.undos = slices.Grow(t.undos, changes)
-	t.journal.steps = slices.Grow(t.journal.steps, changes)
-}
-
 // note tells everybody who follows the table about a change that was made.
 func (t *table[K, V]) note(c change[K, V]) {
 	t.follow(c)
@@ -277,7 +271,7 @@ func (t *table[K, V]) forgetUndo() {
 	t.undos, t.saved = t.undos[:0], t.saved[:0]
 }
 
-// all walks the rows in order, until yield answers false. The table must not change meanwhile; so it is with from and before.
+// all walks the rows in order, until yield answers false. The table must not change meanwhile; so it is with from.
 func (t *table[K, V]) all(yield func(K, V) bool) {
 	t.tree.Scan(func(key K, r *row[V]) bool { return yield(key, r.value) })
 }
@@ -287,24 +281,8 @@ func (t *table[K, V]) from(key K, yield func(K, V) bool) {
 	t.tree.Ascend(key, func(key K, r *row[V]) bool { return yield(key, r.value) })
 }
 
-// before walks the rows at and before a key, in reverse order, until yield answers false.
-func (t *table[K, V]) before(key K, yield func(K, V) bool) {
-	t.tree.Descend(key, func(key K, r *row[V]) bool { return yield(key, r.value) })
-}
-
 func (t *table[K, V]) first() (key K, value V, ok bool) {
 	key, r, ok := t.tree.Min()
-	if ok {
-		value = r.value
-	}
-	return key, value, ok
-}
-
-// rank is how many rows lie before a key, and at finds the row that has so many before it.
-func (t *table[K, V]) rank(key K) int { return t.tree.Rank(key) }
-
-func (t *table[K, V]) at(rank int) (key K, value V, ok bool) {
-	key, r, ok := t.tree.At(rank)
 	if ok {
 		value = r.value
 	}

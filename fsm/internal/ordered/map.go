@@ -3,8 +3,7 @@ package ordered
 // Map is a sorted map. One goroutine may change it, or many may read it. Copies are independent: one may be read while the other changes.
 type Map[K, V any] struct {
 	compare func(a, b K) int
-	lower   func(keys []K, key K) int // see Narrow; may be nil
-	root    *node[K, V]               // nil when empty
+	root    *node[K, V] // nil when empty
 	length  int
 	owner   *owner
 	shape   uint64 // grows whenever keys may have moved; never 0
@@ -17,10 +16,6 @@ type owner struct{ _ byte }
 func NewMap[K, V any](compare func(a, b K) int) *Map[K, V] {
 	return &Map[K, V]{compare: compare, owner: &owner{}, shape: 1}
 }
-
-// Narrow makes searches faster. lower gets sorted keys and tells how many of them at least are
-// lower than a key. compare decides among the rest.
-func (m *Map[K, V]) Narrow(lower func(keys []K, key K) int) { m.lower = lower }
 
 // Copy makes a second map with the same content, in constant time. It counts as a change of the map.
 func (m *Map[K, V]) Copy() *Map[K, V] {
@@ -53,12 +48,8 @@ func (m *Map[K, V]) Get(key K) (value V, found bool) {
 // search finds the place of a key in a node: where it is, or before which key it belongs.
 func (m *Map[K, V]) search(n *node[K, V], key K) (at int, found bool) {
 	low, high := 0, n.count
-	middle := high / 2
-	if m.lower != nil {
-		low = m.lower(n.keys[:high], key)
-		middle = low // nearly always the place
-	}
-	for ; low < high; middle = int(uint(low+high) / 2) {
+	for low < high {
+		middle := int(uint(low+high) / 2)
 		switch order := m.compare(key, n.keys[middle]); {
 		case order == 0:
 			return middle, true
@@ -80,14 +71,12 @@ func (m *Map[K, V]) Set(key K, value V) (old V, replaced bool) {
 	m.own(&m.root)
 	if m.root.count == maxKeys {
 		above := newLeaf[K, V](m.owner)
-		above.children, above.total = &[maxKeys + 1]*node[K, V]{m.root}, m.root.total
+		above.children = &[maxKeys + 1]*node[K, V]{m.root}
 		above.split(0, m.cut(m.root, key, true), m.owner)
 		m.root = above
 	}
-	var way [maxDepth]*node[K, V]
-	depth, last := 0, true // whether n is the last node of its level
+	last := true // whether n is the last node of its level
 	for n := m.root; ; {
-		way[depth] = n
 		at, found := m.search(n, key)
 		if found {
 			old, n.values[at] = n.values[at], value
@@ -96,9 +85,6 @@ func (m *Map[K, V]) Set(key K, value V) (old V, replaced bool) {
 		if n.children == nil {
 			n.insert(at, key, value, nil)
 			m.length++
-			for _, passed := range way[:depth+1] {
-				passed.total++
-			}
 			return old, false
 		}
 		child, isLast := m.own(&n.children[at]), last && at == n.count
@@ -109,7 +95,6 @@ func (m *Map[K, V]) Set(key K, value V) (old V, replaced bool) {
 			continue // the key that moved up may be the one, or lie on either side
 		}
 		n, last = child, isLast
-		depth++
 	}
 }
 
@@ -187,14 +172,12 @@ func (m *Map[K, V]) deleteBelow(place **node[K, V], key K, which where) (K, V) {
 		if which == whereLast {
 			at--
 		}
-		n.total--
 		return n.removeAt(at)
 	}
 	if n.children[at].count <= minKeys {
 		m.feed(n, at)
 		return m.deleteBelow(place, key, which) // the key may have moved
 	}
-	n.total--
 	if !found {
 		return m.deleteBelow(&n.children[at], key, which)
 	}

@@ -105,14 +105,8 @@ func (p pair) check(t failer, from int) {
 		}
 	}
 	expect("Scan", p.real.Scan, keys)
-	at, found := slices.BinarySearch(keys, from)
+	at, _ := slices.BinarySearch(keys, from)
 	expect("Ascend", func(yield func(int, int) bool) { p.real.Ascend(from, yield) }, keys[at:])
-	if found {
-		at++
-	}
-	before := slices.Clone(keys[:at])
-	slices.Reverse(before)
-	expect("Descend", func(yield func(int, int) bool) { p.real.Descend(from, yield) }, before)
 	if value, found := p.real.Get(from); found != (slices.Contains(keys, from)) || value != p.model[from] {
 		t.Fatalf("Get(%d) answered %d, %v", from, value, found)
 	}
@@ -121,28 +115,8 @@ func (p pair) check(t failer, from int) {
 	if ok != (len(keys) > 0) || ok && (first != keys[0] || last != keys[len(keys)-1]) {
 		t.Fatalf("Min and Max are %d and %d (%v) of %v", first, last, ok, keys)
 	}
-	p.checkRanks(t, keys, from)
 	if p.real.root != nil {
 		p.real.root.checkShape(t, true, true)
-	}
-}
-
-func (p pair) checkRanks(t failer, keys []int, from int) {
-	want, _ := slices.BinarySearch(keys, from)
-	if got := p.real.Rank(from); got != want {
-		t.Fatalf("Rank(%d) is %d, want %d of %v", from, got, want, keys)
-	}
-	for rank, want := range keys {
-		key, value, ok := p.real.At(rank)
-		if !ok || key != want || value != p.model[key] || p.real.Rank(key) != rank {
-			t.Fatalf("At(%d) is %d, %d, %v; want %d, which has rank %d",
-				rank, key, value, ok, want, p.real.Rank(want))
-		}
-	}
-	for _, rank := range []int{-1, len(keys)} {
-		if _, _, ok := p.real.At(rank); ok {
-			t.Fatalf("At(%d) finds a key in a map of %d", rank, len(keys))
-		}
 	}
 }
 
@@ -175,12 +149,6 @@ func TestMapEqualsItsModel(t *testing.T) {
 		span := rapid.SampledFrom([]int{8, 200, 5000}).Draw(t, "span")
 		key := rapid.IntRange(0, span)
 		maps := []pair{{NewMap[int, int](cmp.Compare[int]), model{}}}
-		if miss := rapid.IntRange(-1, 5).Draw(t, "lower keys that are missed"); miss >= 0 {
-			maps[0].real.Narrow(func(keys []int, key int) int {
-				lower, _ := slices.BinarySearch(keys, key)
-				return max(lower-miss, 0)
-			})
-		}
 		for range rapid.IntRange(1, 40).Draw(t, "rounds") {
 			which := rapid.IntRange(0, len(maps)-1).Draw(t, "map")
 			one := maps[which]
@@ -224,9 +192,8 @@ func TestWalksEndWhenTold(t *testing.T) {
 		m.Set(key, key)
 	}
 	for name, walk := range map[string]func(func(int, int) bool){
-		"Scan":    m.Scan,
-		"Ascend":  func(yield func(int, int) bool) { m.Ascend(0, yield) },
-		"Descend": func(yield func(int, int) bool) { m.Descend(999, yield) },
+		"Scan":   m.Scan,
+		"Ascend": func(yield func(int, int) bool) { m.Ascend(0, yield) },
 	} {
 		for _, want := range []int{1, 2, 40, 999} {
 			seen := 0

@@ -14,24 +14,12 @@ const (
 type node[K, V any] struct {
 	owner    *owner
 	count    int
-	total    int // keys here and below
 	keys     [maxKeys]K
 	values   [maxKeys]V
 	children *[maxKeys + 1]*node[K, V] // nil in a leaf
 }
 
 func newLeaf[K, V any](of *owner) *node[K, V] { return &node[K, V]{owner: of} }
-
-// recount finds the total anew after keys have moved between neighbours.
-func (n *node[K, V]) recount() {
-	n.total = n.count
-	if n.children == nil {
-		return
-	}
-	for _, child := range n.children[:n.count+1] {
-		n.total += child.total
-	}
-}
 
 // clone makes a node of one's own; its children stay shared.
 func (n *node[K, V]) clone(of *owner) *node[K, V] {
@@ -93,8 +81,6 @@ func (n *node[K, V]) split(at, middle int, of *owner) {
 	clear(left.keys[middle:])
 	clear(left.values[middle:])
 	left.count = middle
-	left.recount()
-	right.recount()
 }
 
 // takeFromLeft moves the last key of the left neighbour up, and the one that stood between down.
@@ -111,8 +97,6 @@ func (n *node[K, V]) takeFromLeft(above *node[K, V], at int, left *node[K, V]) {
 	above.keys[at-1], above.values[at-1] = left.keys[last], left.values[last]
 	left.count = last
 	left.forget(last)
-	left.recount()
-	n.recount()
 }
 
 // takeFromRight takes so many keys: the one that stood between, and the first of the right
@@ -129,8 +113,6 @@ func (n *node[K, V]) takeFromRight(above *node[K, V], at int, right *node[K, V],
 	clear(right.keys[copy(right.keys[:], right.keys[count:right.count]):right.count])
 	clear(right.values[copy(right.values[:], right.values[count:right.count]):right.count])
 	n.count, right.count = n.count+count, right.count-count
-	right.recount()
-	n.recount()
 }
 
 // join takes in the key behind this child and the right neighbour, which is only read, since it may be shared.
@@ -146,5 +128,4 @@ func (n *node[K, V]) join(above *node[K, V], at int) {
 	copy(above.children[at+1:above.count], above.children[at+2:above.count+1])
 	above.children[above.count] = nil
 	above.close(at)
-	n.recount()
 }

@@ -67,14 +67,12 @@ func (m *Map[K, V]) nodeAt(place *Place) *node[K, V] {
 	return n
 }
 
-// ownPath makes the nodes on the path to place writable, adds added to their key counts, and
+// ownPath makes the nodes on the path to place writable, adds added to the length, and
 // returns the last node.
 func (m *Map[K, V]) ownPath(place *Place, added int) *node[K, V] {
 	n := m.own(&m.root)
-	n.total += added
 	for _, at := range place.path[:place.depth] {
 		n = m.own(&n.children[at])
-		n.total += added
 	}
 	if added != 0 {
 		m.length += added

@@ -24,7 +24,7 @@ func (m *Map[K, V]) Max() (key K, value V, ok bool) {
 	return n.keys[n.count-1], n.values[n.count-1], true
 }
 
-// Scan walks everything in order, until yield answers false. The map must not change meanwhile; so it is with Ascend and Descend.
+// Scan walks everything in order, until yield answers false. The map must not change meanwhile; so it is with Ascend.
 func (m *Map[K, V]) Scan(yield func(K, V) bool) {
 	if m.root != nil {
 		m.root.ascend(yield)
@@ -54,41 +54,6 @@ func (m *Map[K, V]) ascendFrom(n *node[K, V], from K, yield func(K, V) bool) boo
 	}
 	for i := at; i < n.count; i++ {
 		if !yield(n.keys[i], n.values[i]) || n.children != nil && !n.children[i+1].ascend(yield) {
-			return false
-		}
-	}
-	return true
-}
-
-// Descend walks the keys at and before one, in falling order, until yield answers false.
-func (m *Map[K, V]) Descend(from K, yield func(K, V) bool) {
-	if m.root != nil {
-		m.descendFrom(m.root, from, yield)
-	}
-}
-
-func (m *Map[K, V]) descendFrom(n *node[K, V], from K, yield func(K, V) bool) bool {
-	at, found := m.search(n, from)
-	switch {
-	case found:
-		at++
-	case n.children != nil && !m.descendFrom(n.children[at], from, yield):
-		return false
-	}
-	for i := at - 1; i >= 0; i-- {
-		if !yield(n.keys[i], n.values[i]) || n.children != nil && !n.children[i].descend(yield) {
-			return false
-		}
-	}
-	return true
-}
-
-func (n *node[K, V]) descend(yield func(K, V) bool) bool {
-	if n.children != nil && !n.children[n.count].descend(yield) {
-		return false
-	}
-	for i := n.count - 1; i >= 0; i-- {
-		if !yield(n.keys[i], n.values[i]) || n.children != nil && !n.children[i].descend(yield) {
 			return false
 		}
 	}

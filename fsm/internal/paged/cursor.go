@@ -40,6 +40,36 @@ func (t *Tree) First(c *Cursor) bool {
 	return t.length > 0
 }
 
+// SeekRank moves c to the row that has rank rows before it, and reports whether there is one.
+func (t *Tree) SeekRank(c *Cursor, rank int) bool {
+	if rank < 0 || rank >= t.length {
+		return false
+	}
+	b := t.root
+	c.root = b
+	for level := range t.height {
+		at := 0
+		for ; rank >= b.children[at].rows; at++ {
+			rank -= b.children[at].rows
+		}
+		c.path[level] = uint8(at)
+		b, c.leaf = b.children[at].branch, b.children[at].leaf
+	}
+	c.at = rank
+	return true
+}
+
+// Rank returns the number of rows before c, which must not have been used for a change since it was
+// set.
+func (c *Cursor) Rank() int {
+	rank := c.at
+	for b, level := c.root, 0; b != nil; level++ {
+		rank += rowsOf(b.children[:c.path[level]])
+		b = b.children[c.path[level]].branch
+	}
+	return rank
+}
+
 // Move moves c by a number of rows, backwards if it is negative. A cursor between two rows counts
 // as being at the second, so 0 moves it there. If there is no such row, Move returns false and
 // leaves c invalid. c must not have been used for a change since it was set.

@@ -5,5 +5,6 @@
 // The bytes of a row therefore never change, and callers may keep references to them.
 //
 // The tree does not know keys. It orders rows by a 96-bit prefix that the caller derives from the
-// key, and asks the caller to compare only rows with equal prefixes.
+// key, and asks the caller to compare only rows with equal prefixes. Branches count the rows
+// below them, so a row is also found by its rank.
 package paged

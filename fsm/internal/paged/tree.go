@@ -45,6 +45,23 @@ type child struct {
 	bound  *Row // nil if all keys with the prefix belong to this child or later ones
 	leaf   *leaf
 	branch *branch
+	rows   int // in the subtree
+}
+
+// recount sets rows after rows or children have moved between neighbours.
+func (c *child) recount() {
+	if c.leaf != nil {
+		c.rows = int(c.leaf.count)
+	} else {
+		c.rows = rowsOf(c.branch.children)
+	}
+}
+
+func rowsOf(children []child) (rows int) {
+	for i := range children {
+		rows += children[i].rows
+	}
+	return rows
 }
 
 type branch struct {
@@ -104,8 +121,7 @@ func (t *Tree) small() bool { return t.length < smallTree }
 // stored row. Afterwards c is at that row or stale, and all other cursors are invalid.
 func (t *Tree) Insert(c *Cursor, prefix Prefix, row Row) Row {
 	var path [maxHeight]*branch
-	l, at := t.own(c, &path), c.at
-	t.length++
+	l, at := t.own(c, &path, 1), c.at
 	var right *leaf
 	if l.count == leafRows {
 		cut := leafRows / 2
@@ -138,8 +154,10 @@ func childAfter(left, right *leaf) child {
 // link adds a child after the leaf of c, and splits the branches that become too large.
 func (t *Tree) link(c *Cursor, path *[maxHeight]*branch, added child) {
 	for level := t.height - 1; level >= 0; level-- {
-		b := path[level]
-		b.children = slices.Insert(b.children, int(c.path[level])+1, added)
+		b, at := path[level], int(c.path[level])
+		added.recount()
+		b.children[at].rows -= added.rows
+		b.children = slices.Insert(b.children, at+1, added)
 		if len(b.children) < branchChildren {
 			return
 		}
@@ -147,7 +165,8 @@ func (t *Tree) link(c *Cursor, path *[maxHeight]*branch, added child) {
 		b.children = slices.Clone(b.children[:branchChildren/2])
 		added = child{prefix: right.children[0].prefix, bound: right.children[0].bound, branch: right}
 	}
-	t.root = &branch{t.generation, []child{{branch: t.root}, added}}
+	added.recount()
+	t.root = &branch{t.generation, []child{{branch: t.root, rows: t.length - added.rows}, added}}
 	t.height++
 }
 
@@ -155,7 +174,7 @@ func (t *Tree) link(c *Cursor, path *[maxHeight]*branch, added child) {
 // the stored row. c stays at that row, and all other cursors are invalid.
 func (t *Tree) Replace(c *Cursor, row Row) Row {
 	var path [maxHeight]*branch
-	l := t.own(c, &path)
+	l := t.own(c, &path, 0)
 	l.store(c.at, row, t.small())
 	t.shrink(l)
 	return l.row(c.at)
@@ -165,9 +184,8 @@ func (t *Tree) Replace(c *Cursor, row Row) Row {
 // other cursors are invalid.
 func (t *Tree) Delete(c *Cursor) {
 	var path [maxHeight]*branch
-	l := t.own(c, &path)
+	l := t.own(c, &path, -1)
 	l.remove(c.at)
-	t.length--
 	level := t.height - 1
 	if l.count > leafRows/4 || !t.mergeLeaf(path[level], int(c.path[level])) {
 		t.shrink(l)
@@ -200,6 +218,7 @@ func (t *Tree) mergeLeaf(parent *branch, at int) (merged bool) {
 	for left := max(at-1, 0); left <= at && left+1 < len(children); left++ {
 		if right := children[left+1].leaf; children[left].leaf.count+right.count <= leafRows*3/4 {
 			t.ownLeaf(&children[left]).appendRows(right, 0, t.small())
+			children[left].recount()
 			parent.children = slices.Delete(children, left+1, left+2)
 			return true
 		}
@@ -220,23 +239,27 @@ func (t *Tree) mergeBranch(parent *branch, at int) {
 			b := t.ownBranch(&children[left].branch)
 			b.children = append(b.children, right.branch.children...)
 			b.children[first].prefix, b.children[first].bound = right.prefix, right.bound
+			children[left].recount()
 			parent.children = slices.Delete(children, left+1, left+2)
 			return
 		}
 	}
 }
 
-// own copies the shared nodes on the path of c. It stores the branches in path and returns the
-// leaf.
-func (t *Tree) own(c *Cursor, path *[maxHeight]*branch) *leaf {
-	b := t.ownBranch(&t.root)
-	for level := range t.height - 1 {
-		path[level] = b
-		b = t.ownBranch(&b.children[c.path[level]].branch)
+// own copies the shared nodes on the path of c, and adds added to their numbers of rows. It stores
+// the branches in path and returns the leaf.
+func (t *Tree) own(c *Cursor, path *[maxHeight]*branch, added int) *leaf {
+	t.length += added
+	for level, place := 0, &t.root; ; level++ {
+		path[level] = t.ownBranch(place)
+		next := &path[level].children[c.path[level]]
+		next.rows += added
+		if level == t.height-1 {
+			c.leaf = t.ownLeaf(next)
+			return c.leaf
+		}
+		place = &next.branch
 	}
-	path[t.height-1] = b
-	c.leaf = t.ownLeaf(&b.children[c.path[t.height-1]])
-	return c.leaf
 }
 
 func (t *Tree) ownBranch(place **branch) *branch {

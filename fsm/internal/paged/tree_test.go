@@ -102,6 +102,9 @@ func (p *pair) check(random *rand.Rand) {
 	}
 	expect(p.tree.First(&c), 0)
 	for i := range keys {
+		if rank := c.Rank(); rank != i {
+			p.t.Fatalf("row %d has rank %d", i, rank)
+		}
 		expect(c.Move(1), i+1)
 	}
 	p.tree.Seek(&c, p.prefix(1<<31), testKey(1<<31))
@@ -112,7 +115,11 @@ func (p *pair) check(random *rand.Rand) {
 		key, jump := testKey(random.IntN(2*len(keys)+2)), random.IntN(301)-150
 		index, _ := slices.BinarySearch(keys, key)
 		p.tree.Seek(&c, p.prefix(key), key)
+		if rank := c.Rank(); rank != index {
+			p.t.Fatalf("key %d has rank %d, want %d", key, rank, index)
+		}
 		expect(c.Move(jump), index+jump)
+		expect(p.tree.SeekRank(&c, index+jump), index+jump)
 	}
 }
 
