@@ -108,7 +108,7 @@ func TestRecordsAreBoundedAndRemoved(t *testing.T) {
 	for i := range MaxRecords + 10 {
 		o.Apply(20, thisNode, ended(strconv.Itoa(i)))
 	}
-	if len(o.keys) != 0 || o.members != 0 {
+	if len(o.keys) != 0 || len(o.membersOf) != 0 || o.members != 0 {
 		t.Errorf("%d keys and %d members are left", len(o.keys), o.members)
 	}
 	for i := range command.Instant(10 * minSweep) { // their events never arrive

@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"hash/maphash"
 	"maps"
 	"slices"
 	"strings"
@@ -51,11 +52,18 @@ type Origin struct {
 }
 
 type keyRecord struct {
-	client  *Client
-	at      command.Instant
-	token   command.Token // 0 if the client only renewed the key
-	members []memberRecord
+	client *Client
+	at     command.Instant
+	token  command.Token // 0 if the client only renewed the key
 }
+
+// keyHash stands for a key of database 0. The names in events refer to log entries and pages of the
+// state, which they would keep in memory.
+type keyHash uint64
+
+var keySeed = maphash.MakeSeed()
+
+func hashKey(name string) keyHash { return keyHash(maphash.String(keySeed, name)) }
 
 type memberRecord struct {
 	hash   uint64
@@ -76,8 +84,9 @@ type Origins struct {
 	closed      []uint64 // oldest first
 	connections int
 
-	keys    map[string]keyRecord // of database 0
-	members int                  // in all keys
+	keys      map[keyHash]keyRecord
+	membersOf map[keyHash][]memberRecord
+	members   int // in all keys
 
 	ids     map[command.Position]idRecord // sessions, and holds without a session
 	sweepAt int                           // size of ids at which expired records are removed
@@ -161,9 +170,7 @@ func (o *Origins) Apply(now command.Instant, node command.SessionID, events []fs
 		case event.Type == fsm.EventEnded:
 			o.forget(event.Name.Key)
 		case event.Type == fsm.EventBegan && writer != nil:
-			record := o.keys[event.Name.Key]
-			record.client, record.at, record.token = writer, now, event.Token
-			o.put(event.Name.Key, record)
+			o.put(hashKey(event.Name.Key), keyRecord{writer, now, event.Token})
 		}
 	}
 }
@@ -172,27 +179,25 @@ func (o *Origins) Apply(now command.Instant, node command.SessionID, events []fs
 func (o *Origins) Reset() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.keys, o.members = nil, 0
+	o.keys, o.membersOf, o.members = nil, nil, 0
 }
 
-func (o *Origins) put(name string, record keyRecord) (stored bool) {
+func (o *Origins) put(key keyHash, record keyRecord) {
 	if o.keys == nil {
-		o.keys = map[string]keyRecord{}
+		o.keys = map[keyHash]keyRecord{}
 	}
-	if len(o.keys) >= MaxRecords {
-		if _, known := o.keys[name]; !known {
-			return false
-		}
+	if len(o.keys) < MaxRecords || o.keys[key].client != nil {
+		o.keys[key] = record
 	}
-	o.keys[name] = record
-	return true
 }
 
 func (o *Origins) forget(name string) {
+	key := hashKey(name)
 	if o.members > 0 {
-		o.members -= len(o.keys[name].members)
+		o.members -= len(o.membersOf[key])
+		delete(o.membersOf, key)
 	}
-	delete(o.keys, name)
+	delete(o.keys, key)
 }
 
 // changed processes a write to a key that still exists. writer is nil if another node served it.
@@ -200,35 +205,35 @@ func (o *Origins) changed(event *fsm.Event, writer *Client, now command.Instant)
 	if writer == nil {
 		return
 	}
-	name := event.Name.Key
 	if event.Cause.Member != 0 {
-		o.putMember(name, memberRecord{event.Cause.Member, writer, now})
+		o.putMember(hashKey(event.Name.Key), memberRecord{event.Cause.Member, writer, now})
 	}
 	if _, renews := event.Cause.Op.(command.ExpireKey); renews {
-		if record := o.keys[name]; record.token == 0 {
-			record.client, record.at = writer, now
-			o.put(name, record)
+		if key := hashKey(event.Name.Key); o.keys[key].token == 0 {
+			o.put(key, keyRecord{client: writer, at: now})
 		}
 	}
 }
 
 // putMember keeps the members of a key that were written last. Records of removed members stay
 // until they are displaced; queries ask only about members that exist.
-func (o *Origins) putMember(name string, member memberRecord) {
-	record := o.keys[name]
-	before := len(record.members)
-	at := slices.IndexFunc(record.members, func(m memberRecord) bool { return m.hash == member.hash })
+func (o *Origins) putMember(key keyHash, member memberRecord) {
+	members := o.membersOf[key]
+	at := slices.IndexFunc(members, func(m memberRecord) bool { return m.hash == member.hash })
 	switch {
 	case at >= 0:
-		record.members = slices.Delete(record.members, at, at+1)
-	case before == command.MaxListed:
-		record.members = slices.Delete(record.members, 0, 1)
+		members = slices.Delete(members, at, at+1)
+	case len(members) == command.MaxListed:
+		members = slices.Delete(members, 0, 1)
 	case o.members >= MaxRecords:
 		return
+	default:
+		o.members++
 	}
-	if record.members = append(record.members, member); o.put(name, record) {
-		o.members += len(record.members) - before
+	if o.membersOf == nil {
+		o.membersOf = map[keyHash][]memberRecord{}
 	}
+	o.membersOf[key] = append(members, member)
 }
 
 // HashMember identifies a member of a collection within its key, as [fsm.Cause] does.
@@ -242,12 +247,13 @@ func (o *Origins) find(subject *Subject, now command.Instant) Origin {
 		record := o.ids[subject.ID]
 		return Origin{Client: record.client, At: record.at}
 	}
-	record := o.keys[string(subject.Key)]
+	key := hashKey(string(subject.Key))
+	record := o.keys[key]
 	// The key may have had another owner since it was read.
 	switch {
 	case record.token != 0 && record.token != subject.Token:
 	case subject.Member != 0:
-		for _, member := range record.members {
+		for _, member := range o.membersOf[key] {
 			if member.hash == subject.Member && member.at <= now {
 				return Origin{Client: member.client, At: member.at}
 			}
