@@ -7,11 +7,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Limits of the in-memory cache, which is sized for followers that lag slightly. An entry can have
-// 4 MiB, so the bytes are limited too.
+// Limits of the in-memory cache, which is sized for followers that lag slightly. Lock traffic
+// reaches the number of entries first. The newest entry is cached whatever its size, because every
+// follower needs it next.
 const (
 	recentEntries = 1024
-	recentBytes   = 16 << 20
+	recentBytes   = 4 << 20
 )
 
 // recentLog caches the newest entries in memory. The library's own cache limits only the number of
@@ -68,7 +69,7 @@ func (r *recentLog) add(log *raft.Log) {
 	}
 	r.entries = append(r.entries, *log)
 	r.bytes += len(log.Data)
-	for len(r.entries) > recentEntries || r.bytes > recentBytes {
+	for len(r.entries) > recentEntries || r.bytes > recentBytes && len(r.entries) > 1 {
 		r.bytes -= len(r.entries[0].Data)
 		r.entries[0] = raft.Log{}
 		r.entries, r.first = r.entries[1:], r.first+1

@@ -16,8 +16,14 @@ func TestLogCacheIsLimitedByBytes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if log.bytes > recentBytes || len(log.entries)*250<<10 != log.bytes || len(log.entries) < 50 {
+	if log.bytes > recentBytes || len(log.entries)*250<<10 != log.bytes || len(log.entries) != 16 {
 		t.Errorf("%d entries are cached and counted as %d bytes", len(log.entries), log.bytes)
+	}
+	if err := log.StoreLog(&raft.Log{Index: 401, Data: make([]byte, recentBytes+1)}); err != nil {
+		t.Fatal(err)
+	}
+	if log.first != 401 || len(log.entries) != 1 {
+		t.Errorf("after a large entry, %d are cached from index %d on", len(log.entries), log.first)
 	}
 }
 
