@@ -36,7 +36,6 @@ Listening beyond loopback requires users, certificates or --insecure.`,
 
 // Run runs coordd serve until ctx ends or the node fails.
 func Run(ctx context.Context, env *cli.Env, arguments []string) error {
-	resources.TuneGC()
 	hangups := notifyHangups()
 	set := options.New(Command)
 	flags := declareServe(set)
@@ -58,6 +57,7 @@ func Run(ctx context.Context, env *cli.Env, arguments []string) error {
 		return err
 	}
 	p.limitResources(flags.maxStateMemory.Value, 1)
+	resources.TuneGC(p.node.MaxStateMemory, p.maxStateBytes)
 	node, err := start(p)
 	if err != nil {
 		return err
