@@ -56,7 +56,8 @@ func measure(ctx context.Context, p *plan, place *workplace) (*results, error) {
 		}
 		systems[name] = started
 	}
-	for round := range p.rounds {
+	// Round 0 is not counted: a system opens its connections and sessions in its first turn.
+	for round := range 1 + p.rounds {
 		for _, clients := range p.crowds {
 			for _, turn := range rand.Perm(len(p.systems)) { // so that no system always follows another
 				name := p.systems[turn]
@@ -72,11 +73,14 @@ func measure(ctx context.Context, p *plan, place *workplace) (*results, error) {
 				if err != nil {
 					return nil, fmt.Errorf("%s with %s clients: %w", name, clients, err)
 				}
+				if round == 0 {
+					continue
+				}
 				fmt.Fprintf(place.out, "round %d: %-15s %-13s %8.0f cycles/s  p50 %9s  p99 %9s  %s  "+
-					"%d errors %s\n", round+1, name, clients, sample.PerSecond(), short(sample.P50),
+					"%d errors %s\n", round, name, clients, sample.PerSecond(), short(sample.P50),
 					short(sample.P99), perCycle, sample.Errors, sample.FirstError)
 				r.Measurements = append(r.Measurements,
-					measurement{name, clients, round + 1, sample.PerSecond(), perCycle, sample})
+					measurement{name, clients, round, sample.PerSecond(), perCycle, sample})
 			}
 		}
 	}
