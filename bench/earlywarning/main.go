@@ -111,8 +111,8 @@ func newTimes() *times {
 	}}
 }
 
-// patience bounds each wait for a line.
-const patience = 15 * time.Second
+// lineTimeout bounds each wait for a line.
+const lineTimeout = 15 * time.Second
 
 // see does something and notes how long it takes until the watch shows the change.
 func (t *times) see(
@@ -136,7 +136,7 @@ func (t *times) note(
 	what int,
 	id, change string,
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, lineTimeout)
 	defer cancel()
 	l, err := w.after(ctx, began, id, change)
 	if err != nil {
@@ -157,7 +157,7 @@ func (t *times) trial(ctx context.Context, c *localcluster.Cluster, w *watch, tr
 	t.killed = append(t.killed, killed.Name)
 	// A process is told to stop and is not waited for: what counts is when others know.
 	stop := func(n *localcluster.Node) func() error {
-		return func() error { go n.Process.Stop(patience); return nil }
+		return func() error { go n.Process.Stop(lineTimeout); return nil }
 	}
 	err = errors.Join(
 		t.see(ctx, w, newcomerJoins, visitor.Name, "joined", visitor.Start),

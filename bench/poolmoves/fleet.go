@@ -50,7 +50,7 @@ func (f *fleet) start(id string) error {
 	if err != nil {
 		return err
 	}
-	// A pipe of the system, so that nobody waits for the end of what a worker might still be told.
+	// An OS pipe, so that Wait does not wait for the end of the worker's input.
 	input, in, err := os.Pipe()
 	if err != nil {
 		return err

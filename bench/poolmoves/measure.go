@@ -13,7 +13,7 @@ type span struct {
 	began      time.Time
 	ended      time.Time // everything is where it should be
 	handOvers  int       // partitions that went on with another worker than before, each time counted
-	interrupts int       // times at which a partition was served by nobody for a while
+	interrupts int       // times at which a partition had no serving worker for a while
 	median     time.Duration
 	longest    time.Duration // without service
 	twice      int           // times at which a partition was begun while another worker served it

@@ -29,7 +29,7 @@ var palette = []string{
 	"#8a5a2b",
 }
 
-// plot draws how many partitions each worker served over time; what nobody served is left white.
+// plot draws how many partitions each worker served over time; unserved ones are left white.
 func plot(p plan, spans []span, events []event) string {
 	begin, end := spans[0].began, spans[len(spans)-1].ended
 	workers := workersOf(events)

@@ -88,7 +88,7 @@ func (l *serviceLog) OnRevoked(
 func (l *serviceLog) flush() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_ = l.out.Flush() // whoever started this process and went away does not read it
+	_ = l.out.Flush() // it fails only if the parent process has gone
 }
 
 func (l *serviceLog) flushOften() {

@@ -206,9 +206,9 @@ func (l *ledger) applyEvents(node command.SessionID, events []fsm.Event) {
 }
 
 // Connect assigns the connection with that lane to an account, or to none if who is nil. It fails
-// if the account stays at its connection quota for QuotaPatience.
+// if the account stays at its connection quota for QuotaTimeout.
 func (s *Service) Connect(ctx context.Context, lane uint64, who *Account) *command.Reply {
-	ctx, cancel := context.WithTimeout(ctx, QuotaPatience)
+	ctx, cancel := context.WithTimeout(ctx, QuotaTimeout)
 	defer cancel()
 	for {
 		refusal := s.ledger.connect(lane, who)

@@ -93,9 +93,14 @@ func (t *Ticket) End() {
 	l.end(t)
 }
 
-// QuotaPatience is how long a request waits for its user to get below a quota. A follower learns of
+// QuotaTimeout is how long a request waits for its user to get below a quota. A follower learns of
 // a release slightly later than the client that sent it.
-const QuotaPatience = 250 * time.Millisecond
+const QuotaTimeout = 250 * time.Millisecond
+
+// QuotaPatience is the former name of QuotaTimeout.
+//
+// Deprecated: Use QuotaTimeout.
+const QuotaPatience = QuotaTimeout
 
 // quotaPollInterval is how often such a request retries.
 const quotaPollInterval = 5 * time.Millisecond
@@ -104,11 +109,11 @@ const quotaPollInterval = 5 * time.Millisecond
 func (a *Account) HasQuota() bool { return a.usage != nil && a.usage.quota.Load() != nil }
 
 // Admit reserves quota for a request, or returns an error reply if it would exceed a limit. The
-// caller must end the ticket. Near the quota of locks, it waits up to QuotaPatience for the node
+// caller must end the ticket. Near the quota of locks, it waits up to QuotaTimeout for the node
 // to catch up, but no longer, because the request may be a renewal.
 func (a *Account) Admit(demand Demand) (*Ticket, *command.Reply) {
 	return a.admit(demand, func(sync func(context.Context) error) error {
-		ctx, cancel := context.WithTimeout(context.Background(), QuotaPatience)
+		ctx, cancel := context.WithTimeout(context.Background(), QuotaTimeout)
 		defer cancel()
 		return sync(ctx)
 	})
@@ -124,10 +129,10 @@ func (a *Account) admit(demand Demand, run syncRunner) (*Ticket, *command.Reply)
 	return a.usage.admit(demand.tally(), run)
 }
 
-// AdmitSoon is like Admit, but retries for QuotaPatience or until ctx ends. It waits for the node
+// AdmitSoon is like Admit, but retries for QuotaTimeout or until ctx ends. It waits for the node
 // to catch up for as long as a read would, which outlasts an election.
 func (a *Account) AdmitSoon(ctx context.Context, demand Demand) (*Ticket, *command.Reply) {
-	retries, cancel := context.WithTimeout(ctx, QuotaPatience)
+	retries, cancel := context.WithTimeout(ctx, QuotaTimeout)
 	defer cancel()
 	run := func(sync func(context.Context) error) error { return sync(ctx) }
 	for {

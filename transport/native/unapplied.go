@@ -69,7 +69,7 @@ func (u *usage) awaitApplied(demand, limit int, run syncRunner) *command.Reply {
 			return lane.answered <= lane.owner.applied
 		})
 		// Other connections may use up the room again and again.
-		if time.Since(start) > QuotaPatience &&
+		if time.Since(start) > QuotaTimeout &&
 			u.used[locks]+u.pending[locks]+int(u.answered-u.applied)+demand > limit {
 			return u.refuse(locks, limit)
 		}

@@ -52,7 +52,7 @@ const (
 	// Enough registers that a lock is often free: a replica that has seen its last holder and not
 	// its release would keep it from being granted twice.
 	registerCount = 12
-	patience      = 60 * time.Second
+	stepTimeout   = 60 * time.Second
 )
 
 // Run lets one fault happen to one system. The row says so if it cannot.
@@ -80,7 +80,7 @@ func Run(ctx context.Context, plan Plan, name, fault string) (row Row, err error
 	if err != nil {
 		return row, err
 	}
-	starting, cancel := context.WithTimeout(ctx, patience)
+	starting, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	endpoints, err := service.start(starting)
 	if err != nil {
@@ -179,7 +179,7 @@ func (p Plan) inject(
 	fleet *clients.Fleet,
 	tracker *clients.Tracker,
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	switch fault {
 	case Control:

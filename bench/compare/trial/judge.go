@@ -94,7 +94,7 @@ func logsUnread(rows []Row) (reasons []string) {
 	return reasons
 }
 
-// controlsLacking finds the systems of which nobody knows how they do when nothing goes wrong.
+// controlsLacking finds the systems that have no result for a run without faults.
 func controlsLacking(rows []Row) (reasons []string) {
 	controls := map[string]Row{}
 	for _, row := range rows {

@@ -108,10 +108,9 @@ const (
 	recoveryRegisters = 64
 	recoveryThink     = time.Millisecond
 	calmBefore        = 1500 * time.Millisecond
-	// recoveryPatience is after how long clients give up on a question and ask anew. With more of
-	// it the pauses would be those of what was under way when the leader was lost: etcd answers
-	// that after 7 s.
-	recoveryPatience = 200 * time.Millisecond
+	// requestTimeout is when clients retry a request. With a longer one, the pauses would be those
+	// of the requests in flight when the leader was lost, which etcd fails after 7 s.
+	requestTimeout = 200 * time.Millisecond
 )
 
 // Recovery takes the leader of one system away again and again, and measures the pauses.
@@ -140,7 +139,7 @@ func Recovery(ctx context.Context, plan Plan, name, how string) (pauses Pauses, 
 	if !able {
 		return pauses, fmt.Errorf("%s has no leader that could be lost", name)
 	}
-	starting, cancel := context.WithTimeout(ctx, patience)
+	starting, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	endpoints, err := service.start(starting)
 	if err != nil {
@@ -165,7 +164,7 @@ func Recovery(ctx context.Context, plan Plan, name, how string) (pauses Pauses, 
 			TTL:       plan.TTL,
 			Think:     recoveryThink,
 			Registers: recoveryRegisters,
-			Patience:  recoveryPatience,
+			Patience:  requestTimeout,
 			Start:     history.Now(),
 			Seed:      plan.Seed,
 		},
@@ -200,7 +199,7 @@ func (p Plan) loseAgainAndAgain(
 		if err := cluster.Pause(ctx, calmBefore); err != nil {
 			return nil, err
 		}
-		limit, cancel := context.WithTimeout(ctx, patience)
+		limit, cancel := context.WithTimeout(ctx, stepTimeout)
 		at, again, err := lose(limit, service, how)
 		if err == nil {
 			_, err = tracker.Progress(limit, []string{compared}, at, 1)

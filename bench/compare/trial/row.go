@@ -17,7 +17,7 @@ type Row struct {
 	// Holds is how often a client held the lock, and Overlaps how often another could count on it
 	// at the same time.
 	Holds, Overlaps int
-	// Unguarded are the updates that were lost where nobody looks at tokens.
+	// Unguarded are the updates that were lost at a resource that ignores tokens.
 	Unguarded int
 	// HasTokens says that the rest means something: stale writes that were refused or accepted, and
 	// updates that were lost all the same.
@@ -27,7 +27,7 @@ type Row struct {
 	Log *LogFindings
 }
 
-// harmed says that somebody who looks at no token was hurt.
+// harmed reports whether a user without fencing would have seen a failure.
 func (r Row) harmed() bool { return r.Overlaps > 0 || r.Unguarded > 0 }
 
 // judge reads what clients wrote down and, where there is one, what the servers committed.

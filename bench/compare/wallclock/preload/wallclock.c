@@ -53,7 +53,7 @@ int clock_gettime(clockid_t clock, struct timespec *at)
 
 int gettimeofday(struct timeval *restrict at, void *restrict zone)
 {
-	(void)zone; // nobody has used it for decades
+	(void)zone; // the time zone argument is obsolete
 	int64_t now = wall_ns(CLOCK_REALTIME);
 	at->tv_sec = now / billion;
 	at->tv_usec = now % billion / 1000;
