@@ -22,7 +22,7 @@ func TestS23_CancelDuringReconnectRemovesWaiter(t *testing.T) {
 			done <- err
 		}()
 		synctest.Wait()
-		cluster.script(func(_ string, words []string) fate {
+		cluster.script(func(_ string, words []string) requestOutcome {
 			if words[0] == "LOCK.AWAIT" {
 				return loading
 			}
@@ -44,12 +44,12 @@ func TestS23_CancelDuringReconnectRemovesWaiter(t *testing.T) {
 func TestS23_RejectedRetryLeavesNoHold(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 		tries := 0
-		cluster.script(func(_ string, words []string) fate {
+		cluster.script(func(_ string, words []string) requestOutcome {
 			if words[0] != "LOCK.ACQUIRE" {
 				return answered
 			}
 			tries++
-			return []fate{answered, cutAfter, full}[min(tries, 2)]
+			return []requestOutcome{answered, cutAfter, full}[min(tries, 2)]
 		})
 		if _, err := session.TryLock(t.Context(), "job"); err == nil {
 			t.Error("TryLock succeeded, want an error")
@@ -64,7 +64,7 @@ func TestS23_RejectedRetryLeavesNoHold(t *testing.T) {
 func TestS23_LowWaterMarkWaitsForCancel(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 		refusals := 0
-		cluster.script(func(_ string, words []string) fate {
+		cluster.script(func(_ string, words []string) requestOutcome {
 			switch {
 			case words[0] == "LOCK.ACQUIRE" && words[1] == "a":
 				return unheard
@@ -105,7 +105,7 @@ func TestDoReleasesBeforeReturning(t *testing.T) {
 // lock is released immediately, whatever its TTL.
 func TestS23_LeaseIsReleasedIfFirstRenewalFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, _ *Session) {
-		cluster.script(func(_ string, words []string) fate {
+		cluster.script(func(_ string, words []string) requestOutcome {
 			if words[0] == "LOCK.RENEW" {
 				return loading
 			}
@@ -125,7 +125,7 @@ func TestS23_TransferTimeoutResigns(t *testing.T) {
 		cluster.answer("ELECTION.CANDIDATES", func([]string) []byte {
 			return append(wire.AppendArrayHeader(nil, 1), appendPairs("owner", "node-2")...)
 		})
-		cluster.script(func(_ string, words []string) fate {
+		cluster.script(func(_ string, words []string) requestOutcome {
 			if words[0] == "ELECTION.TRANSFER" {
 				return loading
 			}

@@ -98,14 +98,14 @@ func (s *Session) tryNow(ctx context.Context, a *acquisition) (*Held, error) {
 const maxWait = 24 * time.Hour
 
 func (s *Session) waitFor(ctx context.Context, a *acquisition) (*Held, error) {
-	patience := maxWait
+	timeout := maxWait
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(maxWait, time.Until(deadline))
+		timeout = min(maxWait, time.Until(deadline))
 	}
 	request := s.numbers.begin()
 	e := a.encode(s, request)
 	e.words("WAIT")
-	e.number(max(1, patience.Milliseconds()))
+	e.number(max(1, timeout.Milliseconds()))
 	e.words("ASYNC")
 	reply, unsure, err := s.client.send(ctx, s.client.repeated().in(s),
 		call{request: e.request(), queues: true})

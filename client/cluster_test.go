@@ -136,10 +136,7 @@ func TestLeadersDieUnderHolders(t *testing.T) {
 		for range 8 {
 			time.Sleep(5 * time.Second)
 			leader := s.cluster.AwaitLeader(-1)
-			s.kill(leader)
-			time.Sleep(5 * time.Second)
-			s.restart(leader)
-			s.cluster.AwaitReady(leader)
+			s.killAndRestart(leader, 5*time.Second)
 		}
 		stop()
 		holders.Wait()

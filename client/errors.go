@@ -86,8 +86,15 @@ func (e *HeldError) Error() string {
 	if e.Reserved != "" {
 		return fmt.Sprintf("lock %q is reserved (%s) for %v more; %d waiting", e.Name, e.Reserved, e.Until, e.Queued)
 	}
+	var details []string
+	if e.Client != "" && e.Client != e.Owner { // Holder names the owner
+		details = append(details, fmt.Sprintf("client %q", e.Client))
+	}
 	if e.Token != 0 {
-		text += fmt.Sprintf(" (token %d)", e.Token)
+		details = append(details, fmt.Sprintf("token %d", e.Token))
+	}
+	if len(details) > 0 {
+		text += " (" + strings.Join(details, ", ") + ")"
 	}
 	if e.Remaining != 0 {
 		text += fmt.Sprintf(" for %v more unless renewed", e.Remaining)

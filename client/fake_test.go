@@ -59,6 +59,9 @@ type fakeSession struct {
 // fate is what becomes of a request.
 type fate int
 
+// requestOutcome is fate under the name that the glossary of CONTRIBUTING.md gives it.
+type requestOutcome = fate
+
 const (
 	answered  fate = iota
 	cutBefore      // the connection ends, nothing is run

@@ -180,10 +180,7 @@ func TestWorkersShareAPool(t *testing.T) {
 		}
 		settled(t, observer, world)
 		leader := s.cluster.AwaitLeader(-1)
-		s.kill(leader)
-		time.Sleep(5 * time.Second)
-		s.restart(leader)
-		s.cluster.AwaitReady(leader)
+		s.killAndRestart(leader, 5*time.Second)
 		settled(t, observer, world)
 		if count := world.count(); count["w2"] != 32 || count["w3"] != 32 {
 			t.Errorf("two workers serve %v", count)

@@ -136,10 +136,7 @@ func TestFirstComeFirstServedAcrossLeaderKills(t *testing.T) {
 		for range 3 {
 			time.Sleep(700 * time.Millisecond)
 			leader := s.cluster.AwaitLeader(-1)
-			s.kill(leader)
-			time.Sleep(1500 * time.Millisecond)
-			s.restart(leader)
-			s.cluster.AwaitReady(leader)
+			s.killAndRestart(leader, 1500*time.Millisecond)
 		}
 		waiters.Wait()
 		if !slices.IsSorted(order) || len(order) != count-1 {

@@ -71,10 +71,7 @@ func TestReleaseLaterSurvivesFailovers(t *testing.T) {
 		for round := range 6 {
 			time.Sleep(2 * time.Second)
 			if leader := s.cluster.AwaitLeader(-1); round%2 == 0 {
-				s.kill(leader)
-				time.Sleep(3 * time.Second)
-				s.restart(leader)
-				s.cluster.AwaitReady(leader)
+				s.killAndRestart(leader, 3*time.Second)
 			} else {
 				s.cluster.Isolate(leader)
 				time.Sleep(7 * time.Second)

@@ -10,10 +10,10 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// failFirstRelease gives the next release a fate. All other requests are answered.
-func failFirstRelease(cluster *fakeCluster, first fate) {
+// failFirstRelease gives the next release an outcome. All other requests are answered.
+func failFirstRelease(cluster *fakeCluster, first requestOutcome) {
 	failed := false
-	cluster.script(func(_ string, words []string) fate {
+	cluster.script(func(_ string, words []string) requestOutcome {
 		if words[0] != "LOCK.RELEASE" || failed {
 			return answered
 		}
@@ -56,7 +56,7 @@ func TestReleaseLaterIsSentWithTheNextRequestOrAfterTheDelay(t *testing.T) {
 
 // The handles are of one reentrant hold, so a release that ran twice would free it.
 func TestS17_ReleaseLaterIsRetriedAndRunsOnce(t *testing.T) {
-	for _, first := range []fate{cutBefore, cutAfter, ignored, unheard, loading} {
+	for _, first := range []requestOutcome{cutBefore, cutAfter, ignored, unheard, loading} {
 		inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 			outer := mustTry(t, session, "job", Owner("me"), Reentrant())
 			inner := mustTry(t, session, "job", Owner("me"), Reentrant())
@@ -158,7 +158,7 @@ func TestRefusedReleaseLaterIsReported(t *testing.T) {
 }
 
 func TestCloseWaitsForReleaseLater(t *testing.T) {
-	for _, first := range []fate{answered, cutBefore, loading} {
+	for _, first := range []requestOutcome{answered, cutBefore, loading} {
 		inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, session *Session) {
 			held := mustTry(t, session, "job")
 			failFirstRelease(cluster, first)
@@ -188,7 +188,7 @@ func TestCloseSendsReleaseLaterOfAClosedSession(t *testing.T) {
 func TestCloseGivesUpOnReleaseLater(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, session *Session) {
 		held, unreleased := mustTry(t, session, "job"), mustTry(t, session, "other")
-		cluster.script(func(string, []string) fate { return loading })
+		cluster.script(func(string, []string) requestOutcome { return loading })
 		held.ReleaseLater()
 		began := time.Now()
 		if err := c.Close(); err != errReleasesPending || time.Since(began) != DefaultAttemptTimeout {
@@ -203,7 +203,7 @@ func TestCloseGivesUpOnReleaseLater(t *testing.T) {
 func TestReleaseDoesNotOutwaitItsSession(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, _ *Session) {
 		held := mustTry(t, openSession(t, c, time.Second), "job")
-		cluster.script(func(string, []string) fate { return ignored })
+		cluster.script(func(string, []string) requestOutcome { return ignored })
 		began := time.Now()
 		if mustRelease(t, held); time.Since(began) > time.Second {
 			t.Errorf("Release took %v", time.Since(began))

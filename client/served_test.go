@@ -85,6 +85,14 @@ func (s *served) restart(i int) {
 	s.openDoor(i)
 }
 
+// killAndRestart keeps a node down for a time, and returns when it is ready again.
+func (s *served) killAndRestart(i int, downtime time.Duration) {
+	s.kill(i)
+	time.Sleep(downtime)
+	s.restart(i)
+	s.cluster.AwaitReady(i)
+}
+
 func (s *served) dial(ctx context.Context, endpoint string) (net.Conn, error) {
 	s.mu.Lock()
 	opened := s.doors[endpoint]

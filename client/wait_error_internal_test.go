@@ -14,10 +14,10 @@ import (
 // If the holder is unknown, the error still reports a timeout rather than an unreachable cluster.
 func TestWaitTimeoutWithUnknownHolder(t *testing.T) {
 	// In the first case the fake cluster replies with an error.
-	for _, infoBehavior := range []fate{answered, ignored, loading} {
+	for _, infoBehavior := range []requestOutcome{answered, ignored, loading} {
 		inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 			defer mustRelease(t, mustTry(t, session, "job"))
-			cluster.script(func(_ string, words []string) fate {
+			cluster.script(func(_ string, words []string) requestOutcome {
 				if words[0] == "LOCK.INFO" {
 					return infoBehavior
 				}
