@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"path/filepath"
 	"strings"
@@ -22,8 +23,8 @@ var certCommand = options.Command{
 	Details: `Creates two certificate authorities in the directory, one for the peer port and one
 for the client ports, and a subdirectory with the certificates of each HOST (a name or an IP
 address). Copy each subdirectory to its node, and ca.pem to the clients. Keep nodes-ca.key and
-ca.key secret: they allow joining the cluster. Run the command again with the same directory to
-add nodes or renew their certificates; nodes load new files within a minute.`,
+ca.key secret: they allow joining the cluster. Run the command again with the same directory and
+flags to add nodes or renew their certificates; nodes load new files within a minute.`,
 	Examples: []options.Example{
 		{Line: "coordd cert 10.0.0.1 10.0.0.2 10.0.0.3", Says: "for three machines"},
 		{Line: "coordd cert --also locks.example.com db1 db2 db3", Says: "clients use a load balancer"},
@@ -68,7 +69,7 @@ func runCert(_ context.Context, env *cli.Env, arguments []string) error {
 			return err
 		}
 	}
-	instructions, err := r.issue()
+	instructions, err := r.issue(env.Stderr)
 	if err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func checkHost(host string) error {
 }
 
 // issue writes the certificates and returns instructions for using them.
-func (r *certRequest) issue() (instructions string, err error) {
+func (r *certRequest) issue(warnings io.Writer) (instructions string, err error) {
 	nodes, _, err := authority.Open(r.dir, nodesAuthority, "nodes of "+r.clusterName)
 	if err != nil {
 		return "", err
@@ -103,6 +104,7 @@ func (r *certRequest) issue() (instructions string, err error) {
 		node := authority.Request{
 			Subject: host, Hosts: []string{host}, URI: peer.RoleURI(r.clusterName), Life: life,
 		}
+		warnOfDroppedNames(warnings, filepath.Join(dir, "node"), node, "--cluster-name")
 		if err := nodes.Issue(filepath.Join(dir, "node"), node); err != nil {
 			return "", err
 		}
@@ -112,6 +114,7 @@ func (r *certRequest) issue() (instructions string, err error) {
 		server := authority.Request{
 			Subject: host, Hosts: append([]string{host}, r.also.Values...), Life: life,
 		}
+		warnOfDroppedNames(warnings, filepath.Join(dir, "server"), server, "--also")
 		if err := clients.Issue(filepath.Join(dir, "server"), server); err != nil {
 			return "", err
 		}
@@ -130,4 +133,14 @@ For a cluster with another name, run this command again with --cluster-name.
 Clients trust %s.pem.
 `, strings.Join(r.hosts, ", "), r.dir, r.days.Value, r.clusterName, nodesAuthority,
 		clientsAuthority), nil
+}
+
+// warnOfDroppedNames reports a renewal that omits a flag of the first run. Peers or clients would
+// refuse the new certificate as soon as the node loads it.
+func warnOfDroppedNames(warnings io.Writer, path string, request authority.Request, flag string) {
+	if dropped := request.Dropped(path); len(dropped) > 0 {
+		_, _ = fmt.Fprintf(warnings, "warning: unlike the certificate that it replaces, %s.pem is not "+
+			"valid for %s; if that is a mistake, run the command again with the earlier %s\n",
+			path, printable(strings.Join(dropped, ", ")), flag)
+	}
 }

@@ -135,11 +135,22 @@ func waitingNodes(status *transport.Status) (text string) {
 		isNode := func(m transport.Member) bool { return m.NodeID == node.NodeID }
 		if node.State == "alive" && node.ClusterID == status.ClusterID && len(status.Members) > 0 &&
 			!slices.ContainsFunc(status.Members, isNode) {
-			text += fmt.Sprintf("a node waits to be added: coordd members add %s %s\n",
-				printable(node.NodeID), printable(node.PeerAddress))
+			text += waitingNode(status.Members, node.NodeID, node.PeerAddress)
 		}
 	}
 	return text
+}
+
+// waitingNode returns the commands that make a node a member, as its /readyz gives them.
+func waitingNode(members []transport.Member, id, address string) string {
+	add := fmt.Sprintf("coordd members add %s %s\n", printable(id), printable(address))
+	for _, member := range members {
+		if member.PeerAddress == address {
+			return fmt.Sprintf("a node waits to replace a member: coordd members remove %s, then %s",
+				printable(member.NodeID), add)
+		}
+	}
+	return "a node waits to be added: " + add
 }
 
 func memberTable(env *cli.Env, members []transport.Member) string {

@@ -84,7 +84,7 @@ func withAdvice(refused *client.ServerError, err error) error {
 	case "NOPOOL":
 		return fmt.Errorf("%w (on the command line: coordd pool create)", err)
 	case "NOPERM":
-		return fmt.Errorf("%w (this is for operators: see --operator of coordd serve)", err)
+		return fmt.Errorf("%w (an operator can see the permissions with coordd users)", err)
 	}
 	return err
 }

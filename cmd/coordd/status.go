@@ -153,8 +153,8 @@ func unreachableUnlessOne(answers []nodeAnswer) error {
 			return cli.Fail(cli.ExitUnreachable, errors.New("no endpoint accepted the credentials"))
 		}
 	}
-	return cli.Fail(cli.ExitUnreachable, fmt.Errorf("none of the %d endpoints responded; set the "+
-		"cluster's address with --endpoints or COORDD_ENDPOINTS", len(answers)))
+	return cli.Fail(cli.ExitUnreachable, errors.New("no endpoint reported its status; check the "+
+		"reason given for each, and the addresses in --endpoints or COORDD_ENDPOINTS"))
 }
 
 func statusTable(env *cli.Env, answers []nodeAnswer, problems []string) string {

@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -99,6 +100,32 @@ type Request struct {
 	Hosts   []string // names and IP addresses
 	URI     string   // empty for none
 	Life    time.Duration
+}
+
+// Dropped returns the names of the certificate at PATH.pem that the request lacks. It returns none
+// if no usable certificate is there.
+func (r Request) Dropped(path string) (names []string) {
+	pair, err := tls.LoadX509KeyPair(path+".pem", path+".key")
+	if err != nil {
+		return nil
+	}
+	for _, name := range pair.Leaf.DNSNames {
+		if !slices.Contains(r.Hosts, name) {
+			names = append(names, name)
+		}
+	}
+	for _, address := range pair.Leaf.IPAddresses {
+		same := func(host string) bool { return address.Equal(net.ParseIP(host)) }
+		if !slices.ContainsFunc(r.Hosts, same) {
+			names = append(names, address.String())
+		}
+	}
+	for _, uri := range pair.Leaf.URIs {
+		if uri.String() != r.URI {
+			names = append(names, uri.String())
+		}
+	}
+	return names
 }
 
 // Issue writes or replaces PATH.pem and PATH.key. The certificate expires no later than its

@@ -38,7 +38,7 @@ func Open(path string) (*Directory, error) {
 	}
 	reader, err := store.OpenReadOnly(path)
 	if err != nil {
-		return nil, fmt.Errorf("%w (if a node runs there, stop it or inspect a copy)", err)
+		return nil, err
 	}
 	d := &Directory{reader: reader}
 	if d.snapshots, err = reader.Snapshots(); err != nil {
