@@ -32,7 +32,7 @@ import (
 
 // onThePage is the code about databases.
 func onThePage(ctx context.Context, db *sql.DB, cluster *client.Client, held *client.Held) error {
-	marks, err := sqlguard.New(sqlguard.PostgreSQL, sqlguard.Options{}) // or sqlguard.MySQL, which is also MariaDB, or sqlguard.SQLite
+	marks, err := sqlguard.New(sqlguard.PostgreSQL, sqlguard.Options{}) // or sqlguard.MySQL, sqlguard.SQLite
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func onThePage(ctx context.Context, db *sql.DB, cluster *client.Client, held *cl
 		return err
 	})
 	if errors.Is(err, guard.ErrStale) {
-		return err // another holds the lock now; nothing was written
+		return err // the lock has a newer holder; nothing was written
 	}
 	if err != nil {
 		return err
@@ -114,7 +114,7 @@ func valuesOfThePage(etag string, body, content []byte) (*http.Request, error) {
 	}
 	request := &http.Request{}
 	build := func() error {
-		entry, err := dynamoguard.Enter(fence) // UpdateItem of the lock's mark: the holder enters
+		entry, err := dynamoguard.Enter(fence) // once, right after the lock was granted
 		if err != nil || entry.Update == "" {
 			return err
 		}
