@@ -32,7 +32,7 @@ import (
 
 // onThePage is the code about databases.
 func onThePage(ctx context.Context, db *sql.DB, cluster *client.Client, held *client.Held) error {
-	marks, err := sqlguard.New(sqlguard.PostgreSQL, sqlguard.Options{}) // or sqlguard.MySQL, sqlguard.SQLite
+	marks, err := sqlguard.New(sqlguard.PostgreSQL, sqlguard.Options{}) // or MySQL, or SQLite
 	if err != nil {
 		return err
 	}
