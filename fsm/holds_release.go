@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // find is the hold of a name that a reference means. A token alone is enough where it belongs to
@@ -11,7 +12,7 @@ import (
 func (s *state) find(
 	key nameKey, hold command.HoldRef, session command.SessionID, owner string,
 ) (id command.WaiterID, a acquireRecord, problem *command.Reply) {
-	matches := 0
+	matches, why := 0, holdEnded
 	consider := func(holder command.WaiterID) bool {
 		record, found := s.acquires.get(holder)
 		if !found {
@@ -21,6 +22,9 @@ func (s *state) find(
 		switch {
 		case record.stage != stageHeld || byID && holder != hold.Waiter || !byID && record.token != hold.Token:
 		case record.session != session || owner != "" && record.owner != owner:
+			if s.atLeast(versions.Capacity) { // snapshots contain the text
+				why = "that hold belongs to another session or owner"
+			}
 		default:
 			id, a = holder, record
 			matches++
@@ -34,7 +38,7 @@ func (s *state) find(
 	}
 	switch matches {
 	case 0:
-		gone := s.noSuchHold(key, hold)
+		gone := s.notHeld(key, hold, why)
 		problem = &gone
 	case 2:
 		several := command.Errorf(command.CodeGeneric, "several holds of %s have token %d; name the acquire (its waiter id) or the owner", quote(key.key), hold.Token)
@@ -43,15 +47,20 @@ func (s *state) find(
 	return id, a, problem
 }
 
+const holdEnded = "that hold has ended"
+
 // noSuchHold says that a hold is not there, and what became of it as far as the history knows.
 func (s *state) noSuchHold(key nameKey, hold command.HoldRef) command.Reply {
+	return s.notHeld(key, hold, holdEnded)
+}
+
+func (s *state) notHeld(key nameKey, hold command.HoldRef, how string) command.Reply {
 	named := "the acquire " + hold.Waiter.String()
 	if hold.Waiter.IsZero() {
 		named = "token " + textOf(hold.Token)
 	}
 	record, _ := s.names.get(key)
 	d := new(command.Details).Text("name", key.key).Token("token", record.token)
-	how := "that hold has ended"
 	if past, known := s.pastHold(key, hold); known {
 		d.Text("reason", past.reason)
 		how += ": " + past.reason

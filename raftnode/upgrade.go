@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
@@ -71,6 +72,10 @@ func (n *Node) heldForRollback(common memberVersion) heldBack {
 // FinalizeUpgrade implements transport.Finalizer.
 func (n *Node) FinalizeUpgrade(ctx context.Context) error {
 	if err := n.administer(ctx, adminRequest{Action: actionFinalize}); err != nil {
+		if strings.Contains(err.Error(), "is unknown to this version") { // all that old builds say
+			return transport.Errorf(command.CodeGeneric, "the upgrade was not finalized, because the "+
+				"leader runs an older build; upgrade every member first")
+		}
 		return err
 	}
 	_ = n.Sync(ctx) // the upgrade is final even if this node shows it a moment later

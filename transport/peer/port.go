@@ -64,6 +64,7 @@ type Port struct {
 	handshakes chan struct{}
 	// unframed lets tests play a release that has no frames for Raft.
 	unframed atomic.Bool
+	refusals refusalLog
 
 	mu      sync.Mutex
 	closed  bool
@@ -274,8 +275,10 @@ func (p *Port) reportHandshake(remote Target, address string, purpose Purpose, i
 		}
 		return
 	}
-	p.logger.Warn("peer handshake refused", "peer", remote.NodeID, "address", address, "purpose", purpose, "inbound", inbound,
-		"by_peer", refusal.ByPeer, "reason", refusal.Reason)
+	if p.refusals.admit(time.Now(), refusal.Reason) {
+		p.logger.Warn("peer handshake refused", "peer", remote.NodeID, "address", address,
+			"purpose", purpose, "inbound", inbound, "by_peer", refusal.ByPeer, "reason", refusal.Reason)
+	}
 	p.config.Observer.HandshakeRefused(remote, purpose, inbound, refusal)
 }
 
