@@ -1,5 +1,6 @@
 # Three nodes on one machine, to try coordd: clients of this machine reach them at ports 7379 to
-# 7381. The network between the containers is trusted, so there are no certificates.
+# 7381. The network between the containers is trusted, so there are no certificates. The nodes
+# advertise their published ports, because clients connect to the addresses that they are told.
 x-node: &node
   image: coordd
   restart: on-failure
@@ -21,6 +22,8 @@ services:
       <<: *settings
       COORDD_ADVERTISE_PEER_ADDR: n1:7580
       COORDD_ADVERTISE_GOSSIP_ADDR: n1:7680
+      COORDD_ADVERTISE_REDIS_ADDR: 127.0.0.1:7379
+      COORDD_ADVERTISE_HTTP_ADDR: 127.0.0.1:7480
     ports: ["127.0.0.1:7379:7379", "127.0.0.1:7480:7480"]
     volumes: ["n1:/var/lib/coordd"]
   n2:
@@ -29,6 +32,8 @@ services:
       <<: *settings
       COORDD_ADVERTISE_PEER_ADDR: n2:7580
       COORDD_ADVERTISE_GOSSIP_ADDR: n2:7680
+      COORDD_ADVERTISE_REDIS_ADDR: 127.0.0.1:7380
+      COORDD_ADVERTISE_HTTP_ADDR: 127.0.0.1:7481
     ports: ["127.0.0.1:7380:7379", "127.0.0.1:7481:7480"]
     volumes: ["n2:/var/lib/coordd"]
   n3:
@@ -37,6 +42,8 @@ services:
       <<: *settings
       COORDD_ADVERTISE_PEER_ADDR: n3:7580
       COORDD_ADVERTISE_GOSSIP_ADDR: n3:7680
+      COORDD_ADVERTISE_REDIS_ADDR: 127.0.0.1:7381
+      COORDD_ADVERTISE_HTTP_ADDR: 127.0.0.1:7482
     ports: ["127.0.0.1:7381:7379", "127.0.0.1:7482:7480"]
     volumes: ["n3:/var/lib/coordd"]
 
