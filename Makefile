@@ -25,8 +25,7 @@ release: ## build programs for all systems, and packages, into dist/
 
 .PHONY: packages
 packages: ## install the packages and the container image, as root on Debian
-	apt-get install -q -y --no-install-recommends buildah debootstrap
-	.ci/run release
+	.ci/run release-all
 
 .PHONY: test
 test: ## run all tests of this module
@@ -116,6 +115,10 @@ rules: ## take out each rule against a safety case, and demand that its test fai
 .PHONY: pages
 pages: ## type the commands of every documentation page, and compare what happens
 	go run ./test/pages $(ARGS)
+
+.PHONY: guarantees
+guarantees: ## run the command that checks each guarantee
+	go run ./test/pages -go docs/guarantees.md
 
 .PHONY: reference
 reference: ## generate the reference pages of settings, commands, metrics, errors, routes and limits

@@ -15,14 +15,11 @@ type Block struct {
 	Text     string // each line ends with a newline
 	// File is the name that the text before the block gives with "save this as `NAME`:".
 	File string
-	// NotRun is the reason in a comment "<!-- not run: REASON -->" before the block.
-	NotRun string
 }
 
 var (
 	fence  = regexp.MustCompile("^(\\s*)(```+|~~~+)\\s*(\\S*)")
 	saveAs = regexp.MustCompile("(?i)save\\s+this\\s+as\\s+`([^`/]+)`:\\s*$")
-	notRun = regexp.MustCompile(`<!-- not run: (\S.*?) -->\s*(<!--.*-->\s*)*$`)
 )
 
 // ReadBlocks returns the code blocks of a page, including those that are indented in a list.
@@ -43,7 +40,7 @@ func ReadBlocks(path string) ([]Block, error) {
 		case opening != nil:
 			blocks = append(blocks, Block{
 				Line: i + 1, Section: section, Language: opening[3],
-				File: firstGroup(saveAs, before), NotRun: firstGroup(notRun, before),
+				File: firstGroup(saveAs, before),
 			})
 			before, indent, closing = "", opening[1], opening[2]
 		default:
@@ -83,7 +80,7 @@ func (b Block) Commands() []Command {
 
 // IsSession reports whether the block is a shell session that needs nothing but a cluster.
 func (b Block) IsSession() bool {
-	return b.Language == "" && b.NotRun == "" && strings.HasPrefix(b.Text, "$ ")
+	return b.Language == "" && strings.HasPrefix(b.Text, "$ ")
 }
 
 // UsedBy reports whether the block is a file that a session among the blocks mentions.

@@ -1,9 +1,13 @@
-// Package install tests the files in deploy. It simulates the Kubernetes and Compose manifests with
-// processes whose addresses change, installs the packages in a Debian chroot, and builds and runs
-// the container image without a container engine.
+// Package install tests the files in deploy, and the commands of docs/install.md.
 //
 //	go test -C test/install ./...
 //
-// It needs Linux and root; user namespaces are enough for the manifests. The chart tests need helm,
-// and the test of the commands in docs/install.md also needs kube-apiserver, kubectl and etcd.
+// simulates the Kubernetes and Compose manifests with processes whose addresses change. It needs
+// Linux with user namespaces. The chart tests need helm, and the test of the page's section on
+// Kubernetes also needs kube-apiserver, kubectl and etcd.
+//
+// With -packages, the tests also build a release of the last commit. They install it with apt and
+// dnf on a copy of this machine that runs systemd, start its image in a Docker engine of their own,
+// and install it in an empty Debian. That needs root, and the programs that ".ci/run release"
+// installs. A test is skipped if the kernel lacks a feature that its sandbox needs.
 package install

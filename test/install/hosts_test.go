@@ -17,11 +17,11 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// build compiles coordd and returns its path.
+// build compiles coordd and returns its path. It shares the build cache with deploy/release.
 func build(t *testing.T) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "coordd")
-	command := exec.Command("go", "build", "-C", "../..", "-o", binary, "./cmd/coordd")
+	command := exec.Command("go", "build", "-C", "../..", "-trimpath", "-o", binary, "./cmd/coordd")
 	command.Env = append(os.Environ(), "CGO_ENABLED=0")
 	run(t, command)
 	return binary
@@ -85,6 +85,16 @@ func (h *hosts) addService(name, host string) {
 	writeFile(h.t, h.file, string(previous)+h.addresses[host]+" "+name+"\n")
 }
 
+// unshareArguments makes unshare run env with the hosts' own /etc/hosts.
+func (h *hosts) unshareArguments() []string {
+	args := []string{"--mount", "--propagation", "private"}
+	if os.Geteuid() != 0 {
+		args = append(args, "--map-root-user")
+	}
+	const mount = `mount --bind "$0" /etc/hosts && exec "$@"`
+	return append(args, "sh", "-c", mount, h.file, "env")
+}
+
 // start runs a program on a host, replacing 0.0.0.0 with the host's address.
 func (h *hosts) start(host, binary string, arguments, environment []string) {
 	h.t.Helper()
@@ -95,14 +105,7 @@ func (h *hosts) start(host, binary string, arguments, environment []string) {
 		}
 		return own
 	}
-	// A private mount namespace gives the process its own /etc/hosts.
-	args := []string{"--mount", "--propagation", "private"}
-	if os.Geteuid() != 0 {
-		args = append(args, "--map-root-user")
-	}
-	const mount = `mount --bind "$0" /etc/hosts && exec "$@"`
-	args = append(args, "sh", "-c", mount, h.file, "env")
-	args = append(args, mapped(environment)...)
+	args := append(h.unshareArguments(), mapped(environment)...)
 	args = append(append(args, binary), mapped(arguments)...)
 	started, err := h.group.Start(process.Spec{Name: host, Path: "unshare", Args: args})
 	if err != nil {

@@ -35,7 +35,7 @@ wait $worker
 // console, all within ten minutes. With -v the test logs the duration of each step.
 func TestNewUserInstall(t *testing.T) {
 	requireTools(t, "debootstrap", "unshare", "ip", "chromium")
-	root, deb := debian(t), globOne(t, filepath.Join(release(t), "*.deb"))
+	root, deb := debian(t), globOne(t, filepath.Join(sharedRelease(t), "*.deb"))
 	run(t, exec.Command("cp", deb, filepath.Join(root, "coordd.deb")))
 	begun := time.Now()
 	step := func(what, program string, arguments ...string) string {

@@ -14,13 +14,13 @@ import (
 )
 
 var packages = flag.Bool("packages", false,
-	"build a release and test it in a Debian chroot and as a container (takes minutes)")
+	"build a release and install its packages and its image (takes minutes)")
 
 // requireTools skips the test without -packages, and fails it without root or one of the tools.
 func requireTools(t *testing.T, tools ...string) {
 	t.Helper()
 	if !*packages {
-		t.Skip("SKIPPED, not passed: packages are tested by: go test -C test/install -packages ./...")
+		t.Skip("SKIPPED, not passed: it needs -packages, as in the steps release and release-all")
 	}
 	if os.Geteuid() != 0 {
 		t.Fatal("only root can install packages")
@@ -43,14 +43,36 @@ func localCommand(t *testing.T, prefix string) []string {
 }
 
 // release builds a release in a fresh clone, with the command of docs/install.md.
-func release(t *testing.T) (dist string) {
+func release(t *testing.T, folder string) (dist string) {
 	t.Helper()
-	clone := filepath.Join(t.TempDir(), "clone")
+	clone := filepath.Join(folder, "clone")
 	run(t, exec.Command("git", "clone", "--quiet", "../..", clone))
 	words := localCommand(t, "deploy/release ")
-	command := exec.Command(filepath.Join(clone, words[0]), words[1:]...)
-	run(t, command)
+	run(t, exec.Command(filepath.Join(clone, words[0]), words[1:]...))
 	return filepath.Join(clone, "dist")
+}
+
+// shared is the release that all tests install. They run one at a time.
+var shared struct{ folder, dist string }
+
+func TestMain(m *testing.M) {
+	m.Run()
+	os.RemoveAll(shared.folder)
+}
+
+func sharedRelease(t *testing.T) (dist string) {
+	t.Helper()
+	if shared.folder == "" {
+		var err error
+		if shared.folder, err = os.MkdirTemp("", "coordd-release-"); err != nil {
+			t.Fatal(err)
+		}
+		shared.dist = release(t, shared.folder)
+	}
+	if shared.dist == "" {
+		t.Fatal("an earlier test could not build the release")
+	}
+	return shared.dist
 }
 
 // globOne returns the only file that matches a pattern.
@@ -67,8 +89,8 @@ func globOne(t *testing.T, pattern string) string {
 func TestReleaseIsReproducible(t *testing.T) {
 	requireTools(t, "git")
 	var sums [2]string
-	for i := range sums {
-		text, err := os.ReadFile(filepath.Join(release(t), "SHA256SUMS"))
+	for i, dist := range []string{sharedRelease(t), release(t, t.TempDir())} {
+		text, err := os.ReadFile(filepath.Join(dist, "SHA256SUMS"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,7 +121,7 @@ func debian(t *testing.T) (root string) {
 // The package creates its user, runs as that user, and keeps the data when it is purged.
 func TestDebianPackage(t *testing.T) {
 	requireTools(t, "debootstrap", "systemd-analyze")
-	root, deb := debian(t), globOne(t, filepath.Join(release(t), "*.deb"))
+	root, deb := debian(t), globOne(t, filepath.Join(sharedRelease(t), "*.deb"))
 	run(t, exec.Command("cp", deb, root))
 	line := strings.Join(localCommand(t, "apt install "), " ")
 	install := exec.Command("chroot", root, "sh", "-c", line)
@@ -115,7 +137,7 @@ func TestDebianPackage(t *testing.T) {
 func TestRPMPackage(t *testing.T) {
 	requireTools(t, "debootstrap", "systemd-analyze", "rpm")
 	pattern := localCommand(t, "dnf install ")[2]
-	root, file := debian(t), globOne(t, filepath.Join(release(t), pattern))
+	root, file := debian(t), globOne(t, filepath.Join(sharedRelease(t), pattern))
 	packages := func(arguments ...string) string {
 		arguments = append([]string{"--root", root, "--force-debian"}, arguments...)
 		return run(t, exec.Command("rpm", arguments...))
@@ -186,42 +208,5 @@ func checkLeftovers(t *testing.T, root string) {
 	}
 	if _, err := os.Stat(filepath.Join(root, "usr/bin/coordd")); !os.IsNotExist(err) {
 		t.Errorf("the program is still there: %v", err)
-	}
-}
-
-// The image contains only the program and runs it as an unprivileged user. It is built with the
-// arguments that docs/install.md gives to docker build.
-func TestContainerImage(t *testing.T) {
-	requireTools(t, "buildah")
-	storage := t.TempDir()
-	buildah := func(arguments ...string) *exec.Cmd {
-		return exec.Command("buildah", append([]string{"--root", filepath.Join(storage, "root"),
-			"--runroot", filepath.Join(storage, "run"), "--storage-driver", "vfs"}, arguments...)...)
-	}
-	building := buildah("build", "--isolation", "chroot", "--build-arg", "TARGETARCH="+runtime.GOARCH)
-	building.Args = append(building.Args, pageCommand(t, "docker build ")[2:]...)
-	building.Dir = filepath.Dir(release(t))
-	run(t, building)
-	container := strings.TrimSpace(run(t, buildah("from", "--pull-never", "coordd")))
-
-	h := newHosts(t, "")
-	h.addresses["container"] = "127.9.3.1"
-	serve := buildah("run", "--isolation", "chroot", container, "--", "/coordd", "serve",
-		"--bootstrap-expect", "1", "--gossip-addr", "off", "--redis-addr", "127.9.3.1:7379",
-		"--http-addr", "127.9.3.1:7480", "--peer-addr", "127.9.3.1:7580")
-	program := process.Spec{Name: "container", Path: "buildah", Args: serve.Args[1:]}
-	started, err := h.group.Start(program)
-	if err != nil {
-		t.Fatal(err)
-	}
-	h.running["container"] = started
-	h.ready("container", "http")
-	if got := h.query("container", nil, "SET job me NX PX 60000"); got != "OK" {
-		t.Errorf("SET NX of a free lock returned %q", got)
-	}
-	format := "{{.OCIv1.Config.User}} {{.OCIv1.Config.Entrypoint}} {{.OCIv1.Config.Cmd}}"
-	output := strings.TrimSpace(run(t, buildah("inspect", "--format", format, container)))
-	if want := "65532:65532 [/coordd] [serve]"; output != want {
-		t.Errorf("the container runs %s, not %s", output, want)
 	}
 }

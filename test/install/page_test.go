@@ -6,10 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
 	apps "k8s.io/api/apps/v1"
@@ -45,12 +43,15 @@ func pageCommand(t *testing.T, prefix string) []string {
 	return strings.Fields(found[0])
 }
 
-// kubernetesCommands returns the commands of the page's section on Kubernetes.
+// statusCommand begins the only command of the section on Kubernetes that needs running pods.
+const statusCommand = "coordd status "
+
+// kubernetesCommands returns the other commands of that section.
 func kubernetesCommands(t *testing.T) (commands []pages.Command) {
 	t.Helper()
 	for _, block := range pageBlocks(t) {
 		switch {
-		case block.Section != "Kubernetes" || block.NotRun != "":
+		case block.Section != "Kubernetes" || strings.HasPrefix(block.Text, statusCommand):
 		case block.File != "":
 			commands = append(commands, pages.WriteFile(block.Line, block.File, block.Text))
 		case block.IsSession():
@@ -87,7 +88,7 @@ func TestInstallPageOnKubernetes(t *testing.T) {
 	server.secretValue(&monitor.Spec.Endpoints[0].BasicAuth.Username)
 	server.secretValue(&monitor.Spec.Endpoints[0].BasicAuth.Password)
 
-	server.startPods(binary).checkPageStatus()
+	server.startPods(binary).checkPageStatus(folder)
 }
 
 // secretValue returns a value of a stored Secret, which must exist.
@@ -135,26 +136,24 @@ func (s *apiServer) startPods(binary string) *pods {
 	return p
 }
 
-// checkPageStatus runs the command that the page passes to kubectl exec.
-func (p *pods) checkPageStatus() {
+// checkPageStatus runs the page's status command in the folder where the reader has created the
+// certificates. The name of the Service leads to the first pod.
+func (p *pods) checkPageStatus(folder string) {
 	p.t.Helper()
-	words := pageCommand(p.t, "kubectl exec ")
-	pod, program := words[2], words[slices.Index(words, "--")+1:]
-	users, err := os.ReadFile(filepath.Join(p.secrets, "users"))
+	users, err := os.ReadFile(filepath.Join(folder, "users"))
 	password := regexp.MustCompile(`(?m)^operator ops:(.*)$`).FindSubmatch(users)
-	if err != nil || password == nil || p.running[pod] == nil || program[0] != "/coordd" {
-		p.t.Fatalf("cannot run %q with the users %q: %v", words, users, err)
+	if err != nil || password == nil {
+		p.t.Fatalf("no password of ops in %q: %v", users, err)
 	}
-	fill := strings.NewReplacer("/etc/coordd/", p.secrets+"/", "PASSWORD", string(password[1]))
-	p.addService("coordd", pod)
-	p.hosts.start("exec", p.binary, strings.Fields(fill.Replace(strings.Join(program[1:], " "))), nil)
-	select {
-	case <-p.running["exec"].Exited():
-	case <-time.After(time.Minute):
-	}
-	output := p.running["exec"].LogTail(30)
-	if !regexp.MustCompile(`coordd:7379 +\S+ +(leader|follower) +yes `).MatchString(output) {
-		p.t.Errorf("%q printed:\n%s", program, output)
+	line := strings.Join(pageCommand(p.t, statusCommand), " ")
+	p.addService("coordd.default.svc", "coordd-0")
+	command := exec.Command("unshare", append(p.unshareArguments(),
+		"PATH="+filepath.Dir(p.binary), "/bin/sh", "-c",
+		strings.Replace(line, "PASSWORD", string(password[1]), 1))...)
+	command.Dir = folder
+	output := run(p.t, command)
+	if !regexp.MustCompile(`svc:7379 +\S+ +(leader|follower) +yes `).MatchString(output) {
+		p.t.Errorf("%s printed:\n%s", line, output)
 	}
 }
 

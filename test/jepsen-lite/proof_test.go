@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/mutant"
 	"github.com/coordd/coordd/test/jepsen-lite/nemesis"
 	"github.com/coordd/coordd/test/jepsen-lite/run"
+	"github.com/coordd/coordd/test/jepsen-lite/suite"
 )
 
 const root = "../.."
@@ -109,8 +109,9 @@ func TestTheCommandsOfTheProofsCanBeRun(t *testing.T) {
 		switch {
 		case strings.HasPrefix(command, "go run ./test/jepsen-lite run "):
 			problem = runnable(words[4:])
-		case strings.HasPrefix(command, "go run ./test/jepsen-lite pools "):
-			problem = runnablePools(words[4:])
+		case strings.HasPrefix(command, "go run ./test/jepsen-lite suite ") && len(words) == 7:
+			problem = selectsOneRun(words[4], words[6])
+		case command == "go run -C test/guard . scenarios": // a module of its own
 		case strings.HasPrefix(command, "go test ./") && len(words) == 5 && words[3] == "-run":
 			problem = testExists(words[2], words[4])
 		default:
@@ -140,16 +141,22 @@ func TestTheRunsOfTheReadmeCanBeMade(t *testing.T) {
 	}
 }
 
-// runnablePools says what is wrong with the flags of a campaign of workers.
-func runnablePools(arguments []string) error {
-	plan := poolsRun()
-	set := flag.NewFlagSet("pools", flag.ContinueOnError)
-	set.SetOutput(io.Discard)
-	finish := poolsFlags(set, &plan)
-	if err := errors.Join(set.Parse(arguments), finish()); err != nil {
+// selectsOneRun returns an error unless the value of --only names exactly one run of a suite.
+func selectsOneRun(name, only string) error {
+	chosen, err := suite.Find(name)
+	if err != nil {
 		return err
 	}
-	return plan.Validate()
+	count := 0
+	for _, one := range chosen.Runs {
+		if strings.Contains(one.Name, only) {
+			count++
+		}
+	}
+	if count != 1 {
+		return fmt.Errorf("it selects %d runs", count)
+	}
+	return nil
 }
 
 // runnable says what is wrong with the flags of a run.

@@ -35,8 +35,11 @@ func newMeasuredMove(t *testing.T) *fixture {
 // mover's figure, and the longest time that the client waited during the whole command.
 func TestFiguresOfPause(t *testing.T) {
 	f := newMeasuredMove(t)
-	held := 0
-	for _, locks := range []int{1000, 100_000} {
+	held, sizes := 0, []int{1000, 100_000}
+	if testing.Short() {
+		sizes = sizes[:1]
+	}
+	for _, locks := range sizes {
 		c := f.client()
 		for held < locks {
 			var pairs []string
@@ -91,6 +94,9 @@ func TestFiguresOfProxy(t *testing.T) {
 	})
 	f.client().expect("SET cache:a "+strings.Repeat("v", 100), "OK")
 	for _, load := range []string{"-c 1 -n 20000", "-c 50 -n 100000", "-c 50 -P 16 -n 500000"} {
+		if testing.Short() {
+			load += " -n 1600"
+		}
 		for _, route := range [][2]string{
 			{"Redis", f.redis.Address}, {"HAProxy", balancer}, {"coordd proxy", f.proxy.Address},
 		} {

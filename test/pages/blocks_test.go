@@ -1,9 +1,9 @@
 package main
 
 import (
-	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,9 +20,26 @@ type elsewhere struct {
 	file, run string // the test's file and name
 }
 
+// step returns the step of .ci/run that runs the test.
+func (e elsewhere) step() step {
+	switch {
+	case e.file == systemd || e.file == docker:
+		return releaseTests
+	case strings.HasPrefix(e.file, install):
+		return installTests
+	case strings.HasPrefix(e.file, recipes):
+		return recipeTests
+	case strings.HasPrefix(e.file, "test/guard/"):
+		return guardTests
+	}
+	return mainTests
+}
+
 const (
 	recipes   = "test/guard/recipes/"
 	install   = "test/install/"
+	systemd   = install + "systemd_test.go"
+	docker    = install + "docker_test.go"
 	databases = "test/guard/databases/page_test.go"
 )
 
@@ -43,18 +60,23 @@ var otherTests = []elsewhere{
 	{"docs/guards.md", language("console"), databases, "TestThePagesRequestsAreAnsweredAsItSays"},
 	{"docs/install.md", section("Kubernetes"),
 		install + "page_test.go", "TestInstallPageOnKubernetes"},
-	{"docs/install.md", starts("apt install "), install + "package_test.go", "TestDebianPackage"},
-	{"docs/install.md", starts("deploy/release "), install + "package_test.go", "TestContainerImage"},
+	{"docs/install.md", starts("deploy/release "), systemd, "TestInstallPageWithApt"},
+	{"docs/install.md", starts("apt install "), systemd, "TestInstallPageWithApt"},
+	{"docs/install.md", starts("dnf install "), systemd, "TestInstallPageWithDnf"},
+	{"docs/install.md", starts("docker build ", "docker compose "),
+		docker, "TestInstallPageWithDocker"},
+	{"docs/operations/deploy.md", section("Start three nodes"), systemd, "TestInstallPageWithApt"},
+	{moving, pages.Block.IsSession, "test/move/page_test.go", "TestPageShowsWhatHappens"},
 }
 
 func section(name string) func(pages.Block) bool {
 	return func(b pages.Block) bool { return b.Section == name }
 }
 
-// starts matches a block that is one command with that prefix.
-func starts(prefix string) func(pages.Block) bool {
+// starts matches a block that has exactly one line for each prefix.
+func starts(prefixes ...string) func(pages.Block) bool {
 	return func(b pages.Block) bool {
-		return strings.HasPrefix(b.Text, prefix) && strings.Count(b.Text, "\n") == 1
+		return slices.EqualFunc(slices.Collect(strings.Lines(b.Text)), prefixes, strings.HasPrefix)
 	}
 }
 
@@ -76,14 +98,15 @@ func goSnippets(b pages.Block) bool {
 	return b.Language == "go" && !strings.HasPrefix(b.Text, "package main")
 }
 
-// unaccounted returns the blocks of a page that nothing runs and that give no reason.
-func unaccounted(page string, blocks []pages.Block) []pages.Block {
-	return slices.DeleteFunc(slices.Clone(blocks), func(b pages.Block) bool {
-		s, hasScenario := scenarios[page]
-		return b.NotRun != "" || isText(b) || b.IsSession() || b.UsedBy(blocks) ||
-			hasScenario && s.uses(b) ||
-			slices.ContainsFunc(otherTests, func(e elsewhere) bool { return e.page == page && e.covers(b) })
-	})
+// stepOf returns the step that runs one of the blocks of a page.
+func stepOf(page string, b pages.Block, blocks []pages.Block) (_ step, found bool) {
+	for _, e := range otherTests {
+		if e.page == page && e.covers(b) {
+			return e.step(), true
+		}
+	}
+	s, hasScenario := scenarios[page]
+	return pagesStep, b.IsSession() || b.UsedBy(blocks) || hasScenario && s.uses(b)
 }
 
 func readBlocks(t *testing.T, path string) []pages.Block {
@@ -95,35 +118,36 @@ func readBlocks(t *testing.T, path string) []pages.Block {
 	return blocks
 }
 
-func TestEveryCodeBlockIsRunOrMarked(t *testing.T) {
-	total, marked := 0, 0
-	err := fs.WalkDir(os.DirFS(root), ".", func(page string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() && page != "." && !strings.HasPrefix(page+"/", "docs/") {
-			return fs.SkipDir
-		}
-		if err != nil || filepath.Ext(page) != ".md" {
-			return err
-		}
-		blocks := readBlocks(t, filepath.Join(root, page))
-		for _, block := range unaccounted(page, blocks) {
-			t.Errorf("%s:%d: no test runs this block. Write it as \"$ \" commands in a block without "+
-				"a language, add its test to otherTests in test/pages/blocks_test.go, give it the "+
-				"language text if it is not code, or put <!-- not run: REASON --> on the line above it.",
-				page, block.Line)
-		}
-		for _, block := range slices.DeleteFunc(blocks, isText) {
-			total++
-			if block.NotRun != "" {
-				marked++
-				t.Logf("%s:%d is not run: %s", page, block.Line, block.NotRun)
-			}
-		}
-		return nil
-	})
-	if err != nil || total == 0 {
-		t.Fatalf("found %d blocks: %v", total, err)
+func readUserPages(t *testing.T) []string {
+	t.Helper()
+	names, err := userPages(root)
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Logf("%d of %d blocks are run", total-marked, total)
+	return names
+}
+
+// With -v, this lists every block with the step that runs it.
+func TestEveryCodeBlockIsRun(t *testing.T) {
+	steps, counts := readCI(t), map[string]int{}
+	for _, page := range append(readUserPages(t), "CONTRIBUTING.md") {
+		blocks := slices.DeleteFunc(readBlocks(t, filepath.Join(root, page)), isText)
+		for _, block := range blocks {
+			s, found := stepOf(page, block, blocks)
+			if !found {
+				t.Errorf("%s:%d: no test runs this block. Write it as \"$ \" commands in a block "+
+					"without a language, add its test to otherTests in test/pages/blocks_test.go, or "+
+					"give it the language text if it is not code.", page, block.Line)
+				continue
+			}
+			steps.require(t, page, block.Line, s)
+			t.Logf("%s:%d: step %s", page, block.Line, s.name)
+			counts[s.name]++
+		}
+	}
+	if t.Log("blocks by step:", counts); len(counts) == 0 {
+		t.Error("found no blocks")
+	}
 }
 
 func TestOtherTestsExistAndHaveBlocks(t *testing.T) {
@@ -135,9 +159,9 @@ func TestOtherTestsExistAndHaveBlocks(t *testing.T) {
 		if want := "func " + e.run + "("; !strings.Contains(string(source), want) {
 			t.Errorf("%s does not contain %s", e.file, want)
 		}
-		// A test reads the page itself, or through the pageCommand of its package.
+		// A test reads the page itself, or through the pageCommand or localCommand of its package.
 		if !strings.Contains(string(source), filepath.Base(e.page)+`"`) &&
-			!strings.Contains(string(source), "pageCommand(") {
+			!regexp.MustCompile(`(page|local)Command\(`).Match(source) {
 			t.Errorf("%s does not read %s", e.file, e.page)
 		}
 		if !slices.ContainsFunc(readBlocks(t, filepath.Join(root, e.page)), e.covers) {
@@ -146,20 +170,18 @@ func TestOtherTestsExistAndHaveBlocks(t *testing.T) {
 	}
 }
 
-func TestBlocksWithoutTestOrReasonAreFound(t *testing.T) {
+func TestBlocksWithoutTestAreFound(t *testing.T) {
 	const shell = "```sh\nls\n```\n"
 	for text, want := range map[string]int{
-		shell:                                    1,
-		"```\nls\n```\n":                         1,
-		"```console\n$ ls\n```\n":                1,
-		"1. Step\n\n   ~~~sh\n   ls\n   ~~~\n":   1,
-		"<!-- not run:  -->\n" + shell:           1,
-		"<!-- not run: why -->\nText.\n" + shell: 1,
-		"Save this as `a.sh`:\n" + shell:         1,
-		"```text\n$ ls\n```\n":                   1,
-		"```text\na + b\n```\n":                  0,
-		"```\n$ ls\n```\n":                       0,
-		"<!-- not run: why -->\n" + shell:        0,
+		shell:                                  1,
+		"```\nls\n```\n":                       1,
+		"```console\n$ ls\n```\n":              1,
+		"1. Step\n\n   ~~~sh\n   ls\n   ~~~\n": 1,
+		"Save this as `a.sh`:\n" + shell:       1,
+		"```text\n$ ls\n```\n":                 1,
+		"```text\na + b\n```\n":                0,
+		"```\n$ ls\n```\n":                     0,
+		"<!-- not run: why -->\n" + shell:      1,
 
 		"Save this as `a.sh`:\n" + shell + "```\n$ sh a.sh\n```\n": 0,
 	} {
@@ -167,7 +189,13 @@ func TestBlocksWithoutTestOrReasonAreFound(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := len(unaccounted("page.md", readBlocks(t, path))); got != want {
+		got, blocks := 0, readBlocks(t, path)
+		for _, block := range blocks {
+			if _, found := stepOf("page.md", block, blocks); !found && !isText(block) {
+				got++
+			}
+		}
+		if got != want {
 			t.Errorf("found %d blocks, want %d, in\n%s", got, want, text)
 		}
 	}

@@ -10,6 +10,17 @@
 // ports are free. The exit status is 1 if a page is wrong.
 //
 // On Linux, the config files of the pages on deployment and security are also tried, on simulated
-// machines (scenarios.go). That needs ip, unshare, curl and haproxy. The tests of this package
-// check that every other code block is run by some test, or says why it is not.
+// machines (scenarios.go). That needs ip, unshare, curl and haproxy. The commands that stand in the
+// sentences of the documentation are typed in inline.md, which also needs redis-server, zsh and
+// fish.
+//
+//	go run ./test/pages -go
+//
+// runs the "go run" and "go test" commands that check guarantees and measure figures. long.go lists
+// those that are shortened or left out.
+//
+// The tests of this package check that a default step of .ci/run runs every code block and every
+// inline command. This lists each with its step:
+//
+//	go test -v -run IsRun ./test/pages
 package main

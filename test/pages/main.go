@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,7 +25,13 @@ const (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, os.Args[1:]); err != nil {
+	goOnly := flag.Bool("go", false, `run the "go run" and "go test" commands in the pages' text`)
+	flag.Parse()
+	check := run
+	if *goOnly {
+		check = runGoCommands
+	}
+	if err := check(ctx, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "pages:", err)
 		os.Exit(1)
 	}

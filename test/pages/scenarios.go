@@ -34,7 +34,7 @@ func scenarioCommands(page string) ([]pages.Command, error) {
 	}
 	var used []pages.Block
 	for _, block := range blocks {
-		if block.NotRun == "" && s.uses(block) {
+		if s.uses(block) {
 			used = append(used, block)
 		}
 	}
@@ -69,11 +69,14 @@ func usedByDeploy(b pages.Block) bool {
 		b.Section == "Start three nodes" && (b.Language == "toml" || b.Language == "sh")
 }
 
-var ownAddress = regexp.MustCompile(`(?m)^([a-z]+-addr = ")10\.0\.0\.1:`)
+var (
+	ownAddress = regexp.MustCompile(`(?m)^([a-z]+-addr = ")10\.0\.0\.1:`)
+	systemctl  = regexp.MustCompile(`(?m)^systemctl .*$`)
+)
 
 // deploy starts the three machines of the page, with their addresses on the loopback interface of
-// this network namespace. A directory stands for each machine's root, and a shell function for
-// systemctl.
+// this network namespace. A directory stands for each machine's root. The nodes start as the page
+// says for a machine without systemd; test/install runs systemctl.
 func deploy(blocks []pages.Block) []pages.Command {
 	var s script
 	eachMachine := func(do func(address string, paths *strings.Replacer)) {
@@ -82,8 +85,8 @@ func deploy(blocks []pages.Block) []pages.Command {
 			do(address, strings.NewReplacer("/etc/", address+"/etc/", "/var/", address+"/var/"))
 		}
 	}
-	s.run(`systemctl() { coordd serve --config $machine/etc/coordd/coordd.toml >$machine/log 2>&1 & ` +
-		pages.StopAtEnd + `; }`)
+	const serve = "coordd serve --config /etc/coordd/coordd.toml >$machine/log 2>&1 & " +
+		pages.StopAtEnd
 	for _, block := range blocks {
 		s.line = block.Line
 		switch {
@@ -99,7 +102,8 @@ func deploy(blocks []pages.Block) []pages.Command {
 		case block.Language == "haproxy":
 			loadBalancer(&s, block.Text)
 		case strings.Contains(block.Text, "systemctl"):
-			eachMachine(func(_ string, paths *strings.Replacer) { s.run(paths.Replace(block.Text)) })
+			text := systemctl.ReplaceAllLiteralString(block.Text, serve)
+			eachMachine(func(_ string, paths *strings.Replacer) { s.run(paths.Replace(text)) })
 			eachMachine(func(address string, _ *strings.Replacer) {
 				s.await("curl -sf --cacert certs/ca.pem https://"+address+":7480/readyz", address+"/log")
 			})
