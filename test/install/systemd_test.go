@@ -15,13 +15,16 @@ import (
 const copySystem = `
 mkdir /run/root /run/changes /run/work
 mount -t overlay -o lowerdir=/,upperdir=/run/changes,workdir=/run/work overlay /run/root
-for folder in etc/systemd/system etc/coordd var/lib/coordd root; do
+for folder in etc/systemd/system etc/coordd var/lib/coordd root srv; do
 	[ ! -d "/run/root/$folder" ] || mount -t tmpfs -o mode=755 tmpfs "/run/root/$folder"
 done
 : >/run/root/etc/fstab
 nspawn='systemd-nspawn --quiet --directory /run/root --register no --keep-unit --console pipe
 	--link-journal no --resolv-conf off --timezone off'
 `
+
+// home is the directory in which commands run on a machine.
+const home = "/srv"
 
 // machine is a copy of this machine that runs systemd in a sandbox.
 type machine struct {
@@ -43,7 +46,7 @@ exec $nspawn --boot -- --unit basic.target`)}
 	first := m.await(func() *exec.Cmd { return exec.Command("grep", "--max-count=1", ".", procs) })
 	m.systemd = strings.TrimSpace(first)
 	m.until("systemctl is-active basic.target")
-	run(t, exec.Command("cp", "-r", sharedRelease(t)+"/.", m.path("/root")))
+	run(t, exec.Command("cp", "-r", sharedRelease(t)+"/.", m.path(home)))
 	return m
 }
 
@@ -52,7 +55,7 @@ func (m *machine) path(name string) string { return "/proc/" + m.systemd + "/roo
 
 func (m *machine) shell(script string) *exec.Cmd {
 	return exec.Command("nsenter", "--target", m.systemd, "--all",
-		"env", "-i", "--chdir", "/root", systemPath, "HOME=/root", "sh", "-euc", script)
+		"env", "-i", "--chdir", home, systemPath, "HOME="+home, "sh", "-euc", script)
 }
 
 // run runs a script as root, and answers its questions with yes.
@@ -94,7 +97,7 @@ Provides: shadow-utils /bin/sh
 func TestInstallPageWithDnf(t *testing.T) {
 	requireTools(t, "dnf", "rpmbuild")
 	m := bootMachine(t)
-	writeFile(t, m.path("/root/base.spec"), baseSystem)
+	writeFile(t, m.path(home+"/base.spec"), baseSystem)
 	m.run("rpmbuild -bb base.spec && rpm --install --force-debian rpmbuild/RPMS/noarch/*.rpm")
 	m.run(strings.Join(localCommand(t, "dnf install "), " "))
 	m.operate()
@@ -141,7 +144,7 @@ func (m *machine) deploy() {
 				m.run(command.Text)
 			}
 		case block.Language == "toml":
-			writeFile(m.t, m.path("/root/coordd.toml"), block.Text)
+			writeFile(m.t, m.path(home+"/coordd.toml"), block.Text)
 			m.run(configureNodes)
 		case strings.Contains(block.Text, "systemctl "):
 			m.run(block.Text)
@@ -163,9 +166,9 @@ sed -i "s|CONTENTS OF gossip-key|$(cat gossip-key)|" coordd.toml
 install -o root -g coordd -m 640 users coordd.toml certs/10.0.0.1/* /etc/coordd
 for host in 10.0.0.2 10.0.0.3; do
 	mkdir $host && install -m 600 users coordd.toml certs/$host/* $host
-	sed -i -e "/-addr/s|10.0.0.1|$host|" -e "s|/etc/coordd|/root/$host|" \
-		-e "s|/var/lib/coordd|/root/$host/data|" $host/coordd.toml
-	systemd-run --unit node-$host coordd serve --config /root/$host/coordd.toml
+	sed -i -e "/-addr/s|10.0.0.1|$host|" -e "s|/etc/coordd|$HOME/$host|" \
+		-e "s|/var/lib/coordd|$HOME/$host/data|" $host/coordd.toml
+	systemd-run --unit node-$host coordd serve --config $HOME/$host/coordd.toml
 done
 `
 

@@ -19,6 +19,10 @@ import (
 // goCommand matches the inline commands that check a guarantee or measure a figure.
 var goCommand = regexp.MustCompile(`^(\w+=\S+ )*go (run|test) `)
 
+// summary matches the lines in which the fault-injection harness counts what it has skipped, and
+// gives its verdict.
+var summary = regexp.MustCompile(`(?m)^(suite \w+|verdict): .*`)
+
 // userPages returns the pages for users, relative to the root of the repository.
 func userPages(root string) ([]string, error) {
 	names := []string{readme, "SECURITY.md"}
@@ -116,6 +120,9 @@ func runGoCommand(ctx context.Context, command, docs string) error {
 	}
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, output)
+	}
+	for _, line := range summary.FindAll(output, -1) {
+		fmt.Printf("%s\n", line)
 	}
 	return nil
 }
