@@ -37,7 +37,7 @@ var (
 	knownProgram = regexp.MustCompile(`^(\w+=\S+ )*(\./\S+|coordd|go|make|git|curl|redis-cli|sudo|` +
 		`systemctl|journalctl|kubectl|helm|docker|apt|apt-get|dnf|source|export|printf|kill|chmod|` +
 		`chown|openssl|aws|pip|npm|mvn|python3|psql|promtool) `)
-	usageLine   = regexp.MustCompile(`^([a-z][a-z-]* )+(--?[a-zA-Z]|[A-Z]{2,}( |$))`)
+	usageLine   = regexp.MustCompile(`^([a-z][a-z-]* )+--?[a-zA-Z]|^([a-z-]+ ){1,2}[A-Z]{2,}( |$)`)
 	placeholder = regexp.MustCompile(`\b[A-Z][A-Z-]+\b`)
 )
 
@@ -46,13 +46,13 @@ func isCommand(span string) bool {
 }
 
 // typedAs matches a line that has the words of an inline command in a row, with any word in place
-// of a placeholder. The line may go on, because sentences leave out arguments.
+// of a placeholder. The line may go on, because sentences leave out arguments, paths and versions.
 func typedAs(command string) *regexp.Regexp {
 	pattern := regexp.QuoteMeta(command)
 	if !strings.HasPrefix(command, "coordd cli ") { // Redis commands are uppercase too
 		pattern = placeholder.ReplaceAllLiteralString(pattern, `[^\s-]\S*`)
 	}
-	return regexp.MustCompile(`(^|[ ('])` + pattern + `($|[ ;)'])`)
+	return regexp.MustCompile(`(^|[ ('/])` + pattern + `($|[ ;)']|==)`)
 }
 
 type typedLine struct {
@@ -155,6 +155,7 @@ func TestInlineCommandsAreRecognizedAndMatched(t *testing.T) {
 	for span, want := range map[string]string{
 		"coordd":                         text,
 		"permit granted":                 text,
+		"this port speaks TLS":           text,
 		"SET key value NX":               text,
 		"coordd pool show POOL":          run,
 		"pool show POOL --table":         run,
