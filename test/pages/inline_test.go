@@ -37,7 +37,7 @@ var (
 	knownProgram = regexp.MustCompile(`^(\w+=\S+ )*(\./\S+|coordd|go|make|git|curl|redis-cli|sudo|` +
 		`systemctl|journalctl|kubectl|helm|docker|apt|apt-get|dnf|source|export|printf|kill|chmod|` +
 		`chown|openssl|aws|pip|npm|mvn|python3|psql|promtool) `)
-	usageLine   = regexp.MustCompile(`^([a-z][a-z-]* )+--?[a-zA-Z]|^([a-z-]+ ){1,2}[A-Z]{2,}( |$)`)
+	usageLine   = regexp.MustCompile(`^[a-z][a-z-]* (([a-z-]+ )*--?[a-zA-Z]|([a-z]+ )?[A-Z]{2,}( |$))`)
 	placeholder = regexp.MustCompile(`\b[A-Z][A-Z-]+\b`)
 )
 
@@ -156,6 +156,7 @@ func TestInlineCommandsAreRecognizedAndMatched(t *testing.T) {
 		"coordd":                         text,
 		"permit granted":                 text,
 		"this port speaks TLS":           text,
+		"--zone NAME":                    text,
 		"SET key value NX":               text,
 		"coordd pool show POOL":          run,
 		"pool show POOL --table":         run,
