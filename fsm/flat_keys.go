@@ -103,7 +103,7 @@ func deadlinePrefix(k deadlineKey) (paged.Prefix, bool) {
 }
 
 // collectionPrefix is the prefix of a key that starts with a collection. It has 48 bits for the
-// collection, and the first 48 bits of rest. whole reports that it contains the collection entirely.
+// collection, and the first 48 bits of rest. whole reports that it has the entire collection.
 func collectionPrefix(collection, rest uint64) (p paged.Prefix, whole bool) {
 	if collection >= 1<<48-1 {
 		return paged.Prefix{High: math.MaxUint64}, false

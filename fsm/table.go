@@ -271,7 +271,7 @@ func (t *table[K, V]) forgetUndo() {
 	t.undos, t.saved = t.undos[:0], t.saved[:0]
 }
 
-// all walks the rows in order, until yield answers false. The table must not change meanwhile; so it is with from.
+// all walks the rows in order until yield returns false. The table must not change during a walk.
 func (t *table[K, V]) all(yield func(K, V) bool) {
 	t.tree.Scan(func(key K, r *row[V]) bool { return yield(key, r.value) })
 }

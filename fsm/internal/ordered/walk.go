@@ -24,7 +24,7 @@ func (m *Map[K, V]) Max() (key K, value V, ok bool) {
 	return n.keys[n.count-1], n.values[n.count-1], true
 }
 
-// Scan walks everything in order, until yield answers false. The map must not change meanwhile; so it is with Ascend.
+// Scan walks all keys in order until yield returns false. The map must not change during a walk.
 func (m *Map[K, V]) Scan(yield func(K, V) bool) {
 	if m.root != nil {
 		m.root.ascend(yield)
