@@ -51,7 +51,8 @@ type Options struct {
 	// SnapshotsKept is how many snapshots stay on disk; 2 when zero.
 	SnapshotsKept int
 	// OnFatal is called at most once, on a goroutine of its own, when a StoreLogs took longer than
-	// the limit or failed. The process must exit then. Required.
+	// the limit, when a change to the log failed, or when a snapshot from the leader could not be
+	// stored. The process must exit then. Required.
 	OnFatal func(error)
 	// Logger may be nil.
 	Logger hclog.Logger
@@ -156,7 +157,7 @@ func assemble(
 		Log:        &recentLog{LogStore: background},
 		Stable:     &voteKeeper{StableStore: flushingStable{stable, background}},
 		background: background,
-		Snapshots:  noted,
+		Snapshots:  &watchedSnapshots{noted, watchdog},
 		parts:      parts,
 		noted:      noted,
 		sized:      sized,

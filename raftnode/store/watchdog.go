@@ -5,8 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 // DefaultWriteLimit is how long one StoreLogs of a leader may take before the node counts as stuck.
@@ -87,11 +85,6 @@ func (w *watchdog) guard(what string, write func() error) error {
 	}
 	timer.Stop()
 	close(ended)
-	if err != nil {
-		w.fatal(fmt.Errorf(
-			"%s failed; this node must stop, because the contents of its log are uncertain: %w", what,
-			err))
-	}
 	return err
 }
 
@@ -129,18 +122,4 @@ func hanging(what string, limit time.Duration) error {
 	return fmt.Errorf(
 		"%s has been hanging for %v; this node must stop, because Raft cannot work without its disk",
 		what, limit)
-}
-
-// watchedLog is a LogStore whose writes stand under a watchdog.
-type watchedLog struct {
-	raft.LogStore
-	watchdog *watchdog
-}
-
-// StoreLog stores one entry.
-func (l *watchedLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
-
-// StoreLogs stores entries, and raises the alarm when that hangs or fails.
-func (l *watchedLog) StoreLogs(logs []*raft.Log) error {
-	return l.watchdog.guard("writing log entries", func() error { return l.LogStore.StoreLogs(logs) })
 }
