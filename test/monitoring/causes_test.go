@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -194,8 +193,8 @@ func (w *world) refuseRenewal() {
 	}
 }
 
-// fill writes until the state is full.
-func (w *world) fill() {
+// fill replaces a list by one that grows by the given items until the state is full.
+func (w *world) fill(items string) {
 	w.t.Helper()
 	insecure := &tls.Config{InsecureSkipVerify: true} // TLS is not under test
 	socket, err := tls.Dial("tcp", w.small, insecure)
@@ -204,20 +203,20 @@ func (w *world) fill() {
 	}
 	defer func() { _ = socket.Close() }()
 	c := &client{socket, wire.NewReplies(socket, wire.ReplyLimits{})}
-	for range 7 { // short items use much memory per byte, so both limits are approached
-		if _, err := c.do("AUTH metrics secret", "RPUSH list"+strings.Repeat(" x", 1000)); err != nil {
-			w.t.Fatal(err)
-		}
+	if _, err := c.do("AUTH metrics secret", "DEL list"); err != nil {
+		w.t.Fatal(err)
 	}
-	for i := range 100 {
-		key := "SET key:" + strconv.Itoa(i) + " " + strings.Repeat("x", 10_000)
-		result, err := c.do("AUTH metrics secret", key)
+	for grown, deadline := false, time.Now().Add(30*time.Second); time.Now().Before(deadline); {
+		result, err := c.do("AUTH metrics secret", "RPUSH list "+items)
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		if strings.HasPrefix(string(result.Text), "OOM") {
+		// A long list is freed in steps, so the first requests after DEL may still be refused.
+		refused := strings.HasPrefix(string(result.Text), "OOM")
+		if refused && grown {
 			return
 		}
+		grown = !refused
 	}
 	w.t.Fatal("the state is never full")
 }

@@ -71,9 +71,10 @@ func TestAlertsAndDashboard(t *testing.T) {
 	p.awaitAlert("CoorddWrongPasswords")
 	w.refuseRenewal()
 	p.awaitAlert("CoorddLeaseRequestRefused")
-	w.fill()
-	p.awaitAlert("CoorddStateNearlyFull")
+	w.fill("x" + strings.Repeat(" x", 999)) // short items reach the memory limit first
 	p.awaitAlert("CoorddStateMemoryNearlyFull")
+	w.fill(strings.Repeat("x", 10_000))
+	p.awaitAlert("CoorddStateNearlyFull")
 	p.awaitAlert("CoorddPoolImbalanced")
 	w.changeLeaders()
 	p.awaitAlert("CoorddLeaderChangesOften")
