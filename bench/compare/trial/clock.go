@@ -37,8 +37,7 @@ func (p Plan) missing(name, fault string) string {
 	case fault != ClockFault:
 		return ""
 	case name == "etcd":
-		return "not injectable: etcd is a program of Go, which asks the kernel for the time by " +
-			"itself, so that no library can answer in its place"
+		return "not injectable: Go programs read the time without libc"
 	case redis && p.WallClock == "":
 		return p.NoWallClock
 	}
