@@ -1,5 +1,7 @@
 package grants
 
+import "slices"
+
 // pool holds the workers of a pool and the owners of its partitions.
 type pool struct {
 	debounce int64
@@ -51,19 +53,7 @@ func (j *Judge) judgePools(entry Entry, commands []indexed) {
 	for _, p := range j.pools {
 		p.quiet, p.by = p.settled && p.warmedUp && !p.hasHandover(), ""
 	}
-	for _, command := range commands {
-		j.applyCommand(entry.NowMS, &command.Command)
-	}
-	for _, event := range entry.Events {
-		if event.Type == "pool_worker" {
-			j.applyWorkerEvent(j.pool(event.Pool), entry.NowMS, event)
-		}
-		if event.Type == "pool_changed" && event.Reason == "deleted" {
-			delete(j.pools, event.Pool)
-		} else if event.Type == "pool_changed" {
-			j.pool(event.Pool).noteChange(entry.NowMS, event.Pool, commands)
-		}
-	}
+	j.applyInOrder(entry, commands)
 	for _, change := range entry.Pools {
 		p := j.pool(change.Pool)
 		for _, part := range change.Partitions {
@@ -84,6 +74,47 @@ func (j *Judge) judgePools(entry Entry, commands []indexed) {
 		p.warmedUp = p.warmedUp || p.warmup == 0 || ended && p.moved+p.warmup <= entry.NowMS
 		p.settled = p.settled || ended && p.changed+p.debounce <= entry.NowMS
 		j.judgeShares(entry, id, p)
+	}
+}
+
+// applyInOrder applies an entry's commands and pool events. The log does not say which command
+// caused an event, but a join is matched with its own: earlier events concern the previous member
+// with that ID, whose session and grace the join replaces.
+func (j *Judge) applyInOrder(entry Entry, commands []indexed) {
+	events := entry.Events
+	for _, command := range commands {
+		joined := -1
+		if command.Kind == poolJoin && command.Reply.Error == "" {
+			joined = slices.IndexFunc(events, command.causedJoin)
+		}
+		if joined < 0 {
+			j.applyCommand(entry.NowMS, &command.Command)
+			continue
+		}
+		j.applyPoolEvents(entry.NowMS, events[:joined], commands)
+		j.applyCommand(entry.NowMS, &command.Command)
+		j.applyPoolEvents(entry.NowMS, events[joined:joined+1], commands)
+		events = events[joined+1:]
+	}
+	j.applyPoolEvents(entry.NowMS, events, commands)
+}
+
+// causedJoin reports whether the event announces the join of this command's worker and session.
+func (c *Command) causedJoin(event Event) bool {
+	return event.Type == "pool_worker" && event.Reason == "joined" &&
+		event.Pool == c.Pool && event.Worker == c.Worker && event.Session == c.Session
+}
+
+func (j *Judge) applyPoolEvents(now int64, events []Event, commands []indexed) {
+	for _, event := range events {
+		switch {
+		case event.Type == "pool_worker":
+			j.applyWorkerEvent(j.pool(event.Pool), now, event)
+		case event.Type == "pool_changed" && event.Reason == "deleted":
+			delete(j.pools, event.Pool)
+		case event.Type == "pool_changed":
+			j.pool(event.Pool).noteChange(now, event.Pool, commands)
+		}
 	}
 }
 

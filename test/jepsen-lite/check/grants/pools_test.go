@@ -137,3 +137,21 @@ func TestPreparedPartitionIsNotReserved(t *testing.T) {
 	checkLog(t, "within the warm-up", restart(60_000), "")
 	checkLog(t, "after the warm-up", restart(100), "while it is kept for b")
 }
+
+// One entry can end a worker's old session and admit its ID again with other settings.
+func TestRejoinInTheSameEntryUsesTheNewGrace(t *testing.T) {
+	rejoin := func(oldGrace, newGrace int64) *logBuilder {
+		join := Command{Kind: poolJoin, Pool: "p", Worker: "b", Weight: 1, Grace: oldGrace}
+		joined := Event{Type: "pool_worker", Pool: "p", Worker: "b", Reason: "joined"}
+		lost := Event{Type: "pool_worker", Pool: "p", Worker: "b", Reason: "lost"}
+		w := newPoolLog().joins("a", 1)
+		w.entry(one(join), joined)
+		w.owners("a", "a", "a", "b").waits(3)
+		w.entry(one(Command{Kind: poolLeave, Pool: "p", Worker: "b"}))
+		join.Grace = newGrace
+		w.entry(one(join), lost, joined)
+		return w.waits(3).worker("b", "lost").owners("a", "a", "a", "").waits(3).logBuilder
+	}
+	checkLog(t, "with a new grace", rejoin(0, 1500), "")
+	checkLog(t, "without a new grace", rejoin(1500, 0), "partition 3 has had no owner")
+}
