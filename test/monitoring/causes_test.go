@@ -28,9 +28,13 @@ type world struct {
 	binary  string
 	group   *process.Group
 	cluster *localcluster.Cluster
-	guarded string // HTTP address of a separate node with users and TLS
-	small   string // Redis address of that node, whose state is limited to 200,000 bytes
+	// Each limit has its own node. A deleted list is freed in steps, so one node could not be
+	// emptied and filled again reliably.
+	sizeLimited, memoryLimited guardedNode
 }
+
+// guardedNode is a single-node cluster with a user and TLS.
+type guardedNode struct{ name, redisAddr, httpAddr string }
 
 // client is a connection to a Redis port.
 type client struct {
@@ -93,8 +97,8 @@ func (w *world) use(ctx context.Context) *sync.WaitGroup {
 	return &users
 }
 
-// startGuarded starts a node with a user and a certificate that expires in a week.
-func (w *world) startGuarded() {
+// startGuarded starts a node with a user, a limit flag and a certificate that expires in a week.
+func (w *world) startGuarded(name, limit string) guardedNode {
 	w.t.Helper()
 	folder := w.t.TempDir()
 	w.run("cert", "--days", "7", "--dir", folder, "127.0.0.1")
@@ -105,16 +109,16 @@ func (w *world) startGuarded() {
 			w.t.Fatal(err)
 		}
 	}
-	w.small, w.guarded = addresses[0], addresses[1]
 	node := filepath.Join(folder, "127.0.0.1")
-	_, err := w.group.Start(process.Spec{Name: "guarded", Path: w.binary, Args: []string{"serve",
+	_, err := w.group.Start(process.Spec{Name: name, Path: w.binary, Args: []string{"serve",
 		"--data-dir", filepath.Join(folder, "data"), "--bootstrap-expect", "1", "--gossip-addr", "off",
-		"--peer-addr", "127.0.0.1:0", "--redis-addr", addresses[0], "--http-addr", w.guarded,
+		"--peer-addr", "127.0.0.1:0", "--redis-addr", addresses[0], "--http-addr", addresses[1],
 		"--tls-cert", filepath.Join(node, "server.pem"), "--tls-key", filepath.Join(node, "server.key"),
-		"--user", "metrics:secret", "--max-state-bytes", "200000", "--max-state-memory", "1MiB"}})
+		"--user", "metrics:secret", limit}})
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	return guardedNode{name: name, redisAddr: addresses[0], httpAddr: addresses[1]}
 }
 
 // startSecondCluster starts another cluster with the same name and returns its HTTP address.
@@ -135,14 +139,16 @@ func (w *world) startSecondCluster() string {
 	return address
 }
 
-// guardedJob returns the scrape configuration for the guarded node.
-func (w *world) guardedJob() string {
+// guardedJobs returns the scrape configuration for the guarded nodes.
+func (w *world) guardedJobs() string { return w.sizeLimited.job() + w.memoryLimited.job() }
+
+func (n guardedNode) job() string {
 	return `
-  - job_name: coordd-guarded
+  - job_name: coordd-` + n.name + `
     scheme: https
     tls_config: {insecure_skip_verify: true}
     basic_auth: {username: metrics, password: secret}
-    static_configs: [{targets: ["` + w.guarded + `"]}]
+    static_configs: [{targets: ["` + n.httpAddr + `"]}]
 `
 }
 
@@ -161,8 +167,9 @@ func (w *world) tryPasswords() {
 	insecure := &http.Client{Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // TLS is not under test
 	}}
+	url := "https://" + w.sizeLimited.httpAddr + "/status"
 	for range 30 {
-		request, err := http.NewRequest(http.MethodGet, "https://"+w.guarded+"/status", nil)
+		request, err := http.NewRequest(http.MethodGet, url, nil)
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -193,30 +200,24 @@ func (w *world) refuseRenewal() {
 	}
 }
 
-// fill replaces a list by one that grows by the given items until the state is full.
-func (w *world) fill(items string) {
+// fill appends the given items to a list until the node's state is full.
+func (w *world) fill(node guardedNode, items string) {
 	w.t.Helper()
 	insecure := &tls.Config{InsecureSkipVerify: true} // TLS is not under test
-	socket, err := tls.Dial("tcp", w.small, insecure)
+	socket, err := tls.Dial("tcp", node.redisAddr, insecure)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	defer func() { _ = socket.Close() }()
 	c := &client{socket, wire.NewReplies(socket, wire.ReplyLimits{})}
-	if _, err := c.do("AUTH metrics secret", "DEL list"); err != nil {
-		w.t.Fatal(err)
-	}
-	for grown, deadline := false, time.Now().Add(30*time.Second); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
 		result, err := c.do("AUTH metrics secret", "RPUSH list "+items)
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		// A long list is freed in steps, so the first requests after DEL may still be refused.
-		refused := strings.HasPrefix(string(result.Text), "OOM")
-		if refused && grown {
+		if strings.HasPrefix(string(result.Text), "OOM") {
 			return
 		}
-		grown = !refused
 	}
 	w.t.Fatal("the state is never full")
 }

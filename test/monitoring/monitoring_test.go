@@ -38,7 +38,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 	defer users.Wait()
 	defer stop()
 	checkMetrics(t, targets[0])
-	p := startPrometheus(t, w.group, targets, w.guardedJob())
+	p := startPrometheus(t, w.group, targets, w.guardedJobs())
 
 	p.awaitAlert("CoorddCertificateEnds")
 	for range 20 {
@@ -59,7 +59,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 	p.awaitAlert("CoorddPoolHandoverOverdue")
 	p.awaitAlert("CoorddPoolPartitionsUnowned")
 	proxyJob, bypass := w.startMove()
-	p.configure(targets, w.guardedJob()+proxyJob)
+	p.configure(targets, w.guardedJobs()+proxyJob)
 	p.reload()
 	for i := 0; i < 120 && !p.fired["CoorddMoveBypassed"]; i++ {
 		bypass()
@@ -71,10 +71,10 @@ func TestAlertsAndDashboard(t *testing.T) {
 	p.awaitAlert("CoorddWrongPasswords")
 	w.refuseRenewal()
 	p.awaitAlert("CoorddLeaseRequestRefused")
-	w.fill("x" + strings.Repeat(" x", 999)) // short items reach the memory limit first
-	p.awaitAlert("CoorddStateMemoryNearlyFull")
-	w.fill(strings.Repeat("x", 10_000))
+	w.fill(w.sizeLimited, strings.Repeat("x", 10_000))
 	p.awaitAlert("CoorddStateNearlyFull")
+	w.fill(w.memoryLimited, "x"+strings.Repeat(" x", 999))
+	p.awaitAlert("CoorddStateMemoryNearlyFull")
 	p.awaitAlert("CoorddPoolImbalanced")
 	w.changeLeaders()
 	p.awaitAlert("CoorddLeaderChangesOften")
@@ -99,7 +99,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 	if err := newcomer.Start(); err != nil {
 		t.Fatal(err)
 	}
-	p.configure(append(targets, newcomer.HTTPAddr), w.guardedJob())
+	p.configure(append(targets, newcomer.HTTPAddr), w.guardedJobs())
 	p.reload()
 	p.awaitAlert("CoorddNodeNotReady")
 	w.cluster.Nodes[2].Kill()
@@ -107,7 +107,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 	p.awaitAlert("CoorddOneNodeFromStanding")
 	w.cluster.Nodes[1].Kill()
 	p.awaitAlert("CoorddNoLeader")
-	p.configure(append(targets, w.startSecondCluster()), w.guardedJob())
+	p.configure(append(targets, w.startSecondCluster()), w.guardedJobs())
 	p.reload()
 	p.awaitAlert("CoorddTwoClusters")
 
@@ -132,7 +132,8 @@ func startWorld(t *testing.T) *world {
 	if w.cluster, err = localcluster.Found(t.Context(), group, plan); err != nil {
 		t.Fatal(err)
 	}
-	w.startGuarded()
+	w.sizeLimited = w.startGuarded("size", "--max-state-bytes=200000")
+	w.memoryLimited = w.startGuarded("memory", "--max-state-memory=1MiB")
 	return w
 }
 
