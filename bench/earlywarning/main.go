@@ -21,18 +21,19 @@ func main() {
 	defer stop()
 	trials := flag.Int("trials", 10, "how often each is done")
 	nodes := flag.Int("nodes", 3, "voters of the cluster, 3 to 7")
+	judgeTimes := flag.Bool("judge-times", true, "fail if a time exceeds its limit")
 	flag.Parse()
 	if flag.NArg() > 0 || *nodes < 3 || *nodes > 7 || *trials < 1 {
 		flag.Usage()
 		os.Exit(64)
 	}
-	if err := run(ctx, os.Stdout, *nodes, *trials); err != nil {
+	if err := run(ctx, os.Stdout, *nodes, *trials, *judgeTimes); err != nil {
 		fmt.Fprintln(os.Stderr, "earlywarning:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, out io.Writer, nodes, trials int) error {
+func run(ctx context.Context, out io.Writer, nodes, trials int, judgeTimes bool) error {
 	folder, err := os.MkdirTemp("", "coordd-earlywarning-")
 	if err != nil {
 		return err
@@ -70,7 +71,7 @@ func run(ctx context.Context, out io.Writer, nodes, trials int) error {
 	good := all.report(out)
 	wrongly := w.count("dead", began, all.killed...)
 	fmt.Fprintf(out, "\nnodes that lived and were declared dead: %d\n", wrongly)
-	if !good || wrongly > 0 {
+	if (judgeTimes && !good) || wrongly > 0 {
 		return errors.New("not as it should be; see above")
 	}
 	return nil
