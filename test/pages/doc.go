@@ -17,7 +17,13 @@
 //	go run ./test/pages -go
 //
 // runs the "go run" and "go test" commands that check guarantees and measure figures. long.go lists
-// those that are shortened or left out.
+// those that are shortened.
+//
+//	go run ./test/pages -long .          # all of them, in about two hours on two cores
+//	go run ./test/pages -long 'bench'    # those that match a regular expression
+//
+// runs those as printed and shows their output. It needs an idle machine. Some of them rewrite
+// their tables and pictures in docs; "make reference" then copies the figures into the README.
 //
 // The tests of this package check that a default step of .ci/run runs every code block and every
 // inline command. This lists each with its step:

@@ -23,6 +23,8 @@ var goCommand = regexp.MustCompile(`^(\w+=\S+ )*go (run|test) `)
 // gives its verdict.
 var summary = regexp.MustCompile(`(?m)^(suite \w+|verdict): .*`)
 
+var everyLine = regexp.MustCompile(`.+`)
+
 // userPages returns the pages for users, relative to the root of the repository.
 func userPages(root string) ([]string, error) {
 	names := []string{readme, "SECURITY.md"}
@@ -35,9 +37,14 @@ func userPages(root string) ([]string, error) {
 	return names, err
 }
 
-// readGoCommands returns the distinct Go commands in the text of the pages.
-func readGoCommands(root string, names []string) ([]string, error) {
-	var commands []string
+// readGoCommands returns the distinct Go commands in the text of the pages. Without names it reads
+// all pages for users.
+func readGoCommands(root string, names []string) (commands []string, err error) {
+	if len(names) == 0 {
+		if names, err = userPages(root); err != nil {
+			return nil, err
+		}
+	}
 	for _, name := range names {
 		spans, err := pages.ReadSpans(filepath.Join(root, name))
 		if err != nil {
@@ -53,46 +60,64 @@ func readGoCommands(root string, names []string) ([]string, error) {
 }
 
 // runGoCommands runs the Go commands of the pages in the repository, which is the current
-// directory. Those that a step of .ci/run has as its own are left out.
-func runGoCommands(ctx context.Context, names []string) (err error) {
-	if len(names) == 0 {
-		if names, err = userPages("."); err != nil {
-			return err
+// directory. It shortens the long ones, and leaves out those with a step of their own in .ci/run.
+func runGoCommands(ctx context.Context, names []string) error {
+	printed, err := readGoCommands(".", names)
+	if err != nil {
+		return err
+	}
+	var commands []string
+	for _, command := range printed {
+		if _, found := ownStep(command); !found {
+			commands = append(commands, inCI(command))
 		}
 	}
-	commands, err := readGoCommands(".", names)
+	folder, err := os.MkdirTemp("", "coordd-docs-")
 	if err != nil {
 		return err
 	}
-	docs, err := os.MkdirTemp("", "coordd-docs-")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(docs) }()
+	defer func() { _ = os.RemoveAll(folder) }()
+	docs := filepath.Join(folder, "docs")
 	if err := os.CopyFS(docs, os.DirFS("docs")); err != nil {
 		return err
 	}
-	passed, failed, skipped := 0, 0, 0
-	for _, printed := range commands {
-		if _, found := ownSteps[printed]; found {
+	return runAll(ctx, commands, docs, summary)
+}
+
+// runLongCommands runs, as printed, the Go commands that a plain .ci/run shortens and that match
+// only. It shows all of their output, because the pages take their figures from it.
+func runLongCommands(ctx context.Context, names []string, only *regexp.Regexp) error {
+	printed, err := readGoCommands(".", names)
+	if err != nil {
+		return err
+	}
+	long := slices.DeleteFunc(printed, func(command string) bool {
+		return !isLong(command) || !only.MatchString(command)
+	})
+	return runAll(ctx, long, "", everyLine)
+}
+
+// runAll runs the commands in order, also after a failure, and prints the lines that match show.
+func runAll(ctx context.Context, commands []string, docs string, show *regexp.Regexp) error {
+	failed := 0
+	for _, command := range commands {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		start := time.Now()
+		output, err := runGoCommand(ctx, command, docs)
+		if err != nil {
+			failed++
+			fmt.Printf("FAILED: %s: %v\n%s\n", command, err, output)
 			continue
 		}
-		command, start := inCI(printed), time.Now()
-		err := runGoCommand(ctx, command, docs)
-		switch reason, found := flagsOnly[printed]; {
-		case err != nil:
-			failed++
-			fmt.Printf("FAILED: %s: %v\n", command, err)
-		case found:
-			skipped++
-			fmt.Printf("SKIPPED, only its flags were checked: %s: %s\n", printed, reason)
-		default:
-			passed++
-			fmt.Printf("ok %4.0f s  %s\n", time.Since(start).Seconds(), command)
+		for _, line := range show.FindAllString(output, -1) {
+			fmt.Println(line)
 		}
+		fmt.Printf("ok %4.0f s  %s\n", time.Since(start).Seconds(), command)
 	}
-	fmt.Printf("%d passed, %d failed, %d skipped\n", passed, failed, skipped)
-	if failed > 0 || passed == 0 {
+	fmt.Printf("%d passed, %d failed\n", len(commands)-failed, failed)
+	if failed > 0 || len(commands) == 0 {
 		return errors.New("a command has failed, or none has run")
 	}
 	return nil
@@ -101,9 +126,6 @@ func runGoCommands(ctx context.Context, names []string) (err error) {
 // inCI returns the command that CI runs for a printed one.
 func inCI(printed string) string {
 	flags := shortened[printed]
-	if _, found := flagsOnly[printed]; found {
-		flags = "-h"
-	}
 	// Flags end at the first argument of poolload.
 	if program, argument, found := strings.Cut(printed, "./poolload "); found {
 		return program + "./poolload " + flags + " " + argument
@@ -111,20 +133,14 @@ func inCI(printed string) string {
 	return strings.TrimSpace(printed + " " + flags)
 }
 
-func runGoCommand(ctx context.Context, command, docs string) error {
+func runGoCommand(ctx context.Context, command, docs string) (output string, _ error) {
 	shell := exec.CommandContext(ctx, "sh", "-c", command)
 	shell.Env, shell.WaitDelay = append(os.Environ(), "DOCS="+docs), 10*time.Second
-	output, err := shell.CombinedOutput()
-	if err == nil && ranNothing(command, string(output)) {
+	printed, err := shell.CombinedOutput()
+	if output = string(printed); err == nil && ranNothing(command, output) {
 		err = errors.New("its pattern matches nothing")
 	}
-	if err != nil {
-		return fmt.Errorf("%w\n%s", err, output)
-	}
-	for _, line := range summary.FindAll(output, -1) {
-		fmt.Printf("%s\n", line)
-	}
-	return nil
+	return output, err
 }
 
 // ranNothing reports whether go test has succeeded without a test or benchmark.

@@ -89,7 +89,7 @@ func stepOfInline(command string, typed []typedLine) (_ step, how string, found 
 	if s, found := inlineElsewhere[command]; found {
 		return s, "", true
 	}
-	if s, found := ownSteps[command]; found {
+	if s, found := ownStep(command); found {
 		return s, ", as " + strings.TrimSpace(s.runs), true
 	}
 	if short, found := shortened[command]; found {
@@ -124,11 +124,6 @@ func TestEveryInlineCommandIsRun(t *testing.T) {
 			if reason, found := notInstructions[span.Text]; found {
 				t.Logf("%s:%d: %s: not run; it %s", page, span.Line, span.Text, reason)
 				counts["(no instruction)"]++
-				continue
-			}
-			if reason, found := flagsOnly[span.Text]; found {
-				t.Logf("%s:%d: %s: not run; %s", page, span.Line, span.Text, reason)
-				counts["(flags only)"]++
 				continue
 			}
 			s, how, found := stepOfInline(span.Text, typed)
