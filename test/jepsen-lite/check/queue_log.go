@@ -76,6 +76,9 @@ func (m *queueModel) stopWaiting(waiter string) {
 // apply judges the state after an entry, because the log does not say between which of its commands
 // an event happened.
 func (m *queueModel) apply(entry committed.Entry) {
+	if len(entry.Commands) == 0 || entry.TermMatched != nil && !*entry.TermMatched {
+		return // the state machine did not run, so no element could return
+	}
 	maps.DeleteFunc(m.reserved, func(_ string, until int64) bool { return until <= entry.NowMS })
 	earlier, overtaken := slices.Clone(m.waiting), false
 	var finished []queueCommand

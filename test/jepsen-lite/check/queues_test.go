@@ -21,10 +21,18 @@ func TestQueueLogFindsViolations(t *testing.T) {
 	finish := func(id string) string {
 		return `"commands":[{"kind":"pop_finish","request":"#","waiter":"` + id + `","reply":["q","x"]}]`
 	}
+	const tick = `"commands":[{"kind":"tick"}]`
+	// A discarded element returns in the next entry that the state machine runs.
+	discarded := []string{
+		wait("a"), wait("b"), serve("a"),
+		`"commands":[{"kind":"pop_finish","request":"#","waiter":"a","discard":true}]`,
+		`"type":"noop"`, `"term_matched":false,` + tick,
+		tick + `,"events":[{"type":"pop_ended","name":"q","waiter":"b"}]`,
+	}
 	for want, entries := range map[string][]string{
-		"":                    {wait("a"), wait("b"), serve("a"), finish("a"), serve("b")},
+		"":                    append(discarded, wait("c"), finish("b"), serve("c")),
 		"b is served before":  {wait("a"), wait("b"), serve("b")},
-		"1 elements are lost": {wait("a"), serve("a"), wait("b"), `"now_ms":5000`},
+		"1 elements are lost": {wait("a"), serve("a"), wait("b"), `"now_ms":5000,` + tick},
 		"a second time":       {wait("a"), wait("b"), serve("a"), serve("b"), finish("a"), finish("b")},
 		"while a waited": {
 			wait("a"), `"commands":[{"kind":"pop_wait","request":"#","reply":["q","x"]}]`,
