@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -63,7 +64,7 @@ func (c *campaign) once(ctx context.Context, name string) {
 	if rand.IntN(3) == 0 && !has(c.client, fixed) {
 		c.extend(ctx, lock, &held)
 	}
-	held.UntilUS = believedUntil(lock)
+	held.UntilUS = cmp.Or(held.UntilUS, believedUntil(lock))
 	held.End = "released"
 	if err := lock.Release(ctx); err != nil {
 		held.End = "unknown"
@@ -122,6 +123,9 @@ func (c *campaign) requestTTL() time.Duration {
 func (c *campaign) extend(ctx context.Context, lock heldLock, held *line) {
 	began := nowUS()
 	if err := lock.Extend(ctx); err != nil {
+		if has(c.client, releasing) {
+			held.UntilUS = began
+		}
 		c.failed("extend", held.Name, held.Holder, err)
 		return
 	}

@@ -35,6 +35,9 @@ const (
 	unending trait = "unending"
 	// fixed: the library cannot extend a lock.
 	fixed trait = "fixed"
+	// releasing: the library releases the lock when an attempt to extend it fails, even if only the
+	// connection was lost, and tells its caller after some retries.
+	releasing trait = "releasing"
 	// voting: several addresses or keys vote, so that a native lock of one does not count.
 	voting trait = "voting"
 	// fluent: the program can send any command through its library.

@@ -59,7 +59,7 @@ fn main() {
     let address = std::env::args().nth(2).expect("the client and the address");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let mut owner = Owner::new(&address);
-    println!("ready alone brief silent");
+    println!("ready alone brief silent releasing");
     for line in std::io::stdin().lines() {
         let line = line.expect("an order");
         let words: Vec<&str> = line.split('\t').collect();
