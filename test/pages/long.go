@@ -45,6 +45,10 @@ var shortened = map[string]string{
 	"go run -C bench . --rounds 10 --duration 500ms": "--rounds 1 --duration 100ms " +
 		"--clients 1 --one-lock 2 --systems coordd",
 
+	"go run -C test/compat . kill-leader --duration 60s": "--duration 10s --client redislock",
+	"go run ./test/jepsen-lite pools --duration 45s --gossip rogue": "--duration 1s " +
+		"--workers 4 --partitions 64",
+
 	"go run ./test/jepsen-lite suite matrix":     "--only '5 nodes, round 1, disorder'",
 	"go run ./test/jepsen-lite mutants --runs 1": "--only local-expiry",
 	"go run ./test/jepsen-lite compare --recovery --rounds 20 --docs .": "--rounds 1 " +
