@@ -26,8 +26,8 @@ func isolateNetwork(ctx context.Context) (inside bool, err error) {
 		}
 		return true, os.Unsetenv(insideVariable)
 	}
-	if output, err := exec.CommandContext(ctx, "go", "mod", "download").CombinedOutput(); err != nil {
-		return false, fmt.Errorf("download the modules: %w\n%s", err, output)
+	if err := fillModuleCache(ctx); err != nil {
+		return false, err
 	}
 	program, err := os.Executable()
 	if err != nil {
@@ -53,6 +53,19 @@ func isolateNetwork(ctx context.Context) (inside bool, err error) {
 		return false, fmt.Errorf("run in a new network namespace: %w", err)
 	}
 	return false, nil
+}
+
+// fillModuleCache downloads what the go commands of the pages need, because the namespace cannot
+// reach a module proxy. "go doc" runs "go list -m all", which needs the metadata of all modules in
+// the graph. "go mod download" fetches only the modules that a build uses.
+func fillModuleCache(ctx context.Context) error {
+	for _, arguments := range [][]string{{"mod", "download"}, {"list", "-m", "all"}} {
+		command := exec.CommandContext(ctx, "go", arguments...)
+		if output, err := command.CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", command, err, output)
+		}
+	}
+	return nil
 }
 
 func loopbackUp() (err error) {
