@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"maps"
 	"net"
@@ -65,12 +66,10 @@ func (c *comparison) run(ctx context.Context, s *setup) error {
 	if err != nil {
 		return err
 	}
-	differing, err := c.compareScenarios(ctx, s, oracle.Address, subject)
-	if err != nil {
-		return err
-	}
+	differing, err := c.compareScenarios(ctx, s, campaign.Runner, subject)
 	report.Differing += differing
-	return c.report(s, report, time.Since(began))
+	// The sequences are reported even if a scenario could not be played.
+	return errors.Join(c.report(s, report, time.Since(began)), err)
 }
 
 func (c *comparison) campaign(s *setup, oracle, subject string) *differential.Campaign {

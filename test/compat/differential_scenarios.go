@@ -3,11 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
-	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/differential"
@@ -18,7 +14,7 @@ const sequencesPerScenario = 20
 
 // compareScenarios plays the scenarios on both servers, and returns how many differ.
 func (c *comparison) compareScenarios(
-	ctx context.Context, s *setup, oracle string, subject *cluster.Cluster,
+	ctx context.Context, s *setup, runner *differential.Runner, subject *cluster.Cluster,
 ) (differing int, err error) {
 	nodes := []differential.Dial{dialer(subject.Address)}
 	if subject.IsCoordd && len(subject.Nodes) > 0 {
@@ -27,26 +23,24 @@ func (c *comparison) compareScenarios(
 			nodes = append(nodes, dialer(node.RedisAddr))
 		}
 	}
-	run, count := strconv.FormatInt(time.Now().UnixMilli(), 36), c.sequences/sequencesPerScenario
-	for kind, scenario := range differential.Scenarios {
-		before := differing
+	count := c.sequences / sequencesPerScenario
+	for _, scenario := range differential.Scenarios {
+		before, repeated := differing, 0
 		for number := c.first; number < c.first+count; number++ {
-			var transcripts [2][]string
-			for i, server := range [][]differential.Dial{{dialer(oracle)}, nodes} {
-				random := rand.New(rand.NewPCG(c.seed, number))
-				prefix := fmt.Sprintf("s%s:%d:%d:", run, kind, number)
-				if transcripts[i], err = scenario.Play(ctx, server, random, prefix); err != nil {
-					return 0, fmt.Errorf("%s, scenario %d: %w", scenario.Name, number, err)
-				}
+			played, err := runner.Play(ctx, scenario, nodes, c.seed, number)
+			if err != nil {
+				return 0, fmt.Errorf("%s, scenario %d: %w", scenario.Name, number, err)
 			}
-			if !slices.Equal(transcripts[0], transcripts[1]) {
+			repeated += played.Repeated
+			if !played.Equal() {
 				differing++
 				s.printf("\nDIFFERENCE in %s, scenario %d\nredis-server:\n  %s\nthe other:\n  %s\n",
 					scenario.Name, number,
-					strings.Join(transcripts[0], "\n  "), strings.Join(transcripts[1], "\n  "))
+					strings.Join(played.Oracle, "\n  "), strings.Join(played.Subject, "\n  "))
 			}
 		}
-		s.printf("%d scenarios of %s, %d differ\n", count, scenario.Name, differing-before)
+		s.printf("%d scenarios of %s, %d differ, %d ran again because the leader had changed\n",
+			count, scenario.Name, differing-before, repeated)
 	}
 	return differing, nil
 }
