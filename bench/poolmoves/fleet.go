@@ -50,6 +50,12 @@ func (f *fleet) start(id string) error {
 	if err != nil {
 		return err
 	}
+	return f.launch(id, self,
+		"worker", id, f.pool.Name(), f.endpoints, f.ttl.String(), f.early.String(), f.gossip)
+}
+
+// launch runs a program as a worker and reads its log.
+func (f *fleet) launch(id, path string, args ...string) error {
 	// An OS pipe, so that Wait does not wait for the end of the worker's input.
 	input, in, err := os.Pipe()
 	if err != nil {
@@ -57,21 +63,7 @@ func (f *fleet) start(id string) error {
 	}
 	defer input.Close()
 	out, output := io.Pipe()
-	spec := process.Spec{
-		Name: id,
-		Path: self,
-		Args: []string{
-			"worker",
-			id,
-			f.pool.Name(),
-			f.endpoints,
-			f.ttl.String(),
-			f.early.String(),
-			f.gossip,
-		},
-		Stdin:  input,
-		Stdout: output,
-	}
+	spec := process.Spec{Name: id, Path: path, Args: args, Stdin: input, Stdout: output}
 	p, err := f.group.Start(spec)
 	if err != nil {
 		in.Close()
@@ -117,6 +109,17 @@ func (f *fleet) tell(ctx context.Context, id, word string) error {
 	return err
 }
 
+// finish stops all workers and returns the events of the whole run. Workers buffer their logs, so
+// until they have exited, the end of one worker's service can arrive after the next one's start.
+func (f *fleet) finish(ctx context.Context) ([]event, error) {
+	for _, id := range list(f.running) {
+		if err := f.tell(ctx, id, "restart"); err != nil {
+			return nil, fmt.Errorf("stop %s: %w", id, err)
+		}
+	}
+	return f.all(), nil
+}
+
 // kill ends a worker without a word. What it served it serves no more from now on.
 func (f *fleet) kill(id string) {
 	m := f.running[id]
@@ -154,7 +157,7 @@ func sorted(events []event) []event {
 	return events
 }
 
-// all are the events so far.
+// all returns the events read so far. The latest events of running workers may be missing.
 func (f *fleet) all() []event {
 	f.mu.Lock()
 	defer f.mu.Unlock()

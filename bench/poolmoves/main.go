@@ -118,7 +118,11 @@ func run(ctx context.Context, out io.Writer, p plan) error {
 	if err != nil {
 		return err
 	}
-	return report(out, p, spans, f.all())
+	events, err := f.finish(ctx)
+	if err != nil {
+		return err
+	}
+	return report(out, p, spans, events)
 }
 
 // play lets everything happen to the fleet that happens to fleets.
@@ -188,17 +192,18 @@ func report(out io.Writer, p plan, spans []span, events []event) error {
 		p.ttl,
 		p.early,
 	)
-	twice := 0
 	for _, s := range spans {
+		s.count(events)
 		fmt.Fprintln(out, s.row())
-		twice += s.twice
 	}
-	fmt.Fprintf(out, "\npartitions that were begun while another worker served them: %d\n", twice)
+	twice := overlaps(events)
+	fmt.Fprintf(out, "\npartitions that were begun while another worker served them: %d\n",
+		len(twice))
 	if err := os.WriteFile(p.picture, []byte(plot(p, spans, events)), 0o644); err != nil {
 		return err
 	}
-	if twice > 0 {
-		return errors.New("a partition was served by two workers at once")
+	if len(twice) > 0 {
+		return fmt.Errorf("a partition was served by two workers at once: %s", twice[0])
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -16,11 +17,9 @@ type span struct {
 	interrupts int       // times at which a partition had no serving worker for a while
 	median     time.Duration
 	longest    time.Duration // without service
-	twice      int           // times at which a partition was begun while another worker served it
 }
 
-// do does something to the fleet, waits until everything is where it should be, and counts what
-// happened.
+// do changes the fleet and waits until it has settled. The span is counted after [fleet.finish].
 func (f *fleet) do(ctx context.Context, name string, members int, act func() error) (span, error) {
 	s := span{name: name, began: time.Now()}
 	if err := act(); err != nil {
@@ -30,7 +29,6 @@ func (f *fleet) do(ctx context.Context, name string, members int, act func() err
 		return s, fmt.Errorf("%s: %w", name, err)
 	}
 	s.ended = time.Now()
-	s.count(f.all())
 	return s, nil
 }
 
@@ -40,6 +38,9 @@ func (s *span) count(events []event) {
 	since := map[int]time.Time{}                         // the end of the last service
 	var gaps []time.Duration
 	for _, e := range events {
+		if e.at.After(s.ended) {
+			break
+		}
 		within := e.at.After(s.began)
 		switch {
 		case e.begins:
@@ -49,9 +50,6 @@ func (s *span) count(events []event) {
 				}
 				if at, interrupted := since[e.partition]; interrupted {
 					gaps = append(gaps, e.at.Sub(at))
-				}
-				if serves[e.partition] != "" && serves[e.partition] != e.worker {
-					s.twice++
 				}
 			}
 			serves[e.partition], served[e.partition] = e.worker, e.worker
@@ -65,6 +63,26 @@ func (s *span) count(events []event) {
 	if s.interrupts = len(gaps); len(gaps) > 0 {
 		s.median, s.longest = gaps[len(gaps)/2], gaps[len(gaps)-1]
 	}
+}
+
+// overlaps describes each time that a worker began a partition while another worker served it.
+// The events must be complete and sorted.
+func overlaps(events []event) (found []string) {
+	serving := map[int][]string{}
+	for _, e := range events {
+		others := slices.DeleteFunc(serving[e.partition],
+			func(w string) bool { return w == e.worker })
+		serving[e.partition] = others
+		if !e.begins {
+			continue
+		}
+		if len(others) > 0 {
+			found = append(found, fmt.Sprintf("%s began partition %d after %s while %s served it",
+				e.worker, e.partition, e.at.Sub(events[0].at), strings.Join(others, " and ")))
+		}
+		serving[e.partition] = append(others, e.worker)
+	}
+	return found
 }
 
 // row is the span as a row of a table.

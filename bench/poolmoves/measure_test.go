@@ -1,9 +1,14 @@
 package main
 
 import (
+	"fmt"
+	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/coordd/coordd/internal/process"
 )
 
 var origin = time.Unix(1_000_000, 0)
@@ -29,14 +34,65 @@ func TestASpanCounts(t *testing.T) {
 		90, "a", 1, false, 130, "b", 1, true, // a hand-over of 40 ms
 		110, "a", 2, false, 120, "a", 2, true, // an interruption
 		140, "c", 3, true, // while b serves it
+		210, "a", 2, false, 290, "b", 2, true, // after the span
 	)
-	s := span{began: at(100)}
+	s := span{began: at(100), ended: at(200)}
 	s.count(sorted(events))
-	if s.handOvers != 2 || s.interrupts != 2 || s.longest != 40*time.Millisecond || s.twice != 1 {
+	if s.handOvers != 2 || s.interrupts != 2 || s.longest != 40*time.Millisecond {
 		t.Errorf("%+v", s)
 	}
 	if row := s.row(); !strings.Contains(row, "| 2 | 2 |") || !strings.Contains(row, "40 ms") {
 		t.Error(row)
+	}
+}
+
+func TestReportFailsOnOverlap(t *testing.T) {
+	for name, c := range map[string]struct {
+		events []event
+		want   string
+	}{
+		"hand-over": {story(0, "a", 1, true, 50, "a", 1, false, 60, "b", 1, true), ""},
+		"late end": {
+			story(0, "a", 1, true, 50, "b", 1, true, 51, "a", 1, false),
+			"b began partition 1 after 50ms while a served it",
+		},
+		"no end":         {story(0, "a", 1, true, 50, "b", 1, true), "while a served it"},
+		"after the span": {story(0, "a", 1, true, 150, "b", 1, true), "while a served it"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := plan{partitions: 2, picture: filepath.Join(t.TempDir(), "workers.svg")}
+			err := report(io.Discard, p, []span{{began: at(0), ended: at(100)}}, c.events)
+			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+				t.Errorf("got error %v, want %q", err, c.want)
+			}
+		})
+	}
+}
+
+// The previous owner's log arrives only when it exits, long after the next owner's.
+func TestLateLogIsNotAnOverlap(t *testing.T) {
+	group := process.NewGroup(t.TempDir())
+	defer group.Close(time.Second)
+	f := &fleet{group: group, running: map[string]*member{}}
+	for id, script := range map[string]string{
+		"a": "echo begin 1 1000; read word; echo end 1 2000",
+		"b": "echo begin 1 3000; read word",
+	} {
+		if err := f.launch(id, "sh", "-c", script); err != nil {
+			t.Fatal(err)
+		}
+	}
+	events, err := f.finish(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := span{began: time.Unix(0, 1500), ended: time.Unix(0, 4000)}
+	s.count(events)
+	if s.handOvers != 1 || s.interrupts != 1 || s.longest != time.Microsecond {
+		t.Errorf("got %+v, want one hand-over with an interruption of 1µs", s)
+	}
+	if found := overlaps(events); len(found) > 0 {
+		t.Errorf("got overlaps %q, want none", found)
 	}
 }
 
