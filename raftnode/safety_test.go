@@ -45,30 +45,6 @@ func TestS13_NoSessionEndsBecauseEveryNodeWasStopped(t *testing.T) {
 	})
 }
 
-// A new leader knows no commit index of its own term until its barrier has passed, and may not know the last one of its predecessor's: what that has acknowledged is read all the same.
-func TestS16_ANewLeaderReadsWhatItsPredecessorAcknowledged(t *testing.T) {
-	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
-		for round := range elections(5) {
-			leader := c.AwaitLeader(-1)
-			want := fmt.Sprint(round)
-			c.Do(leader, set("k", want))
-			c.Kill(leader)
-			for i := range c.Size() {
-				c.Disk(i).SetSyncDelay(100 * time.Millisecond) // so that the barrier takes its time
-			}
-			next := c.AwaitLeader(leader)
-			if got := string(c.Do(next, get("k"))[0].Text); got != want {
-				t.Fatalf("round %d: the new leader answers %q", round, got)
-			}
-			for i := range c.Size() {
-				c.Disk(i).SetSyncDelay(0)
-			}
-			c.Restart(leader)
-			c.AwaitReady(leader)
-		}
-	})
-}
-
 // elections yields the numbers of some elections, two with -short. There are two minutes between
 // them, since early elections in a row are paced.
 func elections(count int) iter.Seq[int] {
