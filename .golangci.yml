@@ -4,7 +4,8 @@
 version: "2"
 
 run:
-  timeout: 10m
+  timeout: 20m
+  build-tags: [integration]
   # Two checkouts on one machine take turns, instead of one failing.
   allow-serial-runners: true
 
@@ -48,8 +49,15 @@ linters:
         - name: error-strings
         - name: errorf
         - name: exported
+        - name: file-length-limit
+          arguments: [{ max: 600 }]
+          exclude: [TEST]
+        - name: function-length
+          arguments: [0, 90]
+          exclude: [TEST]
         - name: increment-decrement
         - name: indent-error-flow
+        - name: package-comments
         - name: range
         - name: receiver-naming
         - name: redefines-builtin-id

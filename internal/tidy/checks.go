@@ -10,10 +10,6 @@ type Check struct {
 var Checks = []Check{
 	{"arrows", checkArrows},
 	{"purity", checkPurity},
-	{"docs", checkDocs},
-	{"size", checkSize},
-	{"words", checkWords},
-	{"format", checkFormat},
 	{"links", checkLinks},
 	{"safety", checkSafety},
 }

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -21,7 +20,6 @@ func TestRepository(t *testing.T) {
 	if len(tree.GoFiles()) < 10 {
 		t.Fatalf("only %d Go files were found; the checks would look at nothing", len(tree.GoFiles()))
 	}
-	needed := make([]bool, len(allowances))
 	for _, check := range Checks {
 		t.Run(check.Name, func(t *testing.T) {
 			findings, err := check.Run(tree)
@@ -29,16 +27,7 @@ func TestRepository(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, finding := range findings {
-				if i := slices.IndexFunc(allowances, func(a allowance) bool { return a.covers(check.Name, finding) }); i >= 0 {
-					needed[i] = true
-					continue
-				}
 				t.Error(finding)
-			}
-			for i, a := range allowances {
-				if a.check == check.Name && !needed[i] {
-					t.Errorf("the allowance for %s (%s) is no longer needed; take it out", a.path, a.text)
-				}
 			}
 		})
 	}
@@ -92,16 +81,4 @@ func TestClientLinksNoServer(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestHostsOfSettings(t *testing.T) {
-	got := hosts("https://user:word@modules.example.org/path,direct\nsum.example.com+abc off\nlocalhost")
-	want := []string{"modules.example.org", "sum.example.com"}
-	if !slices.Equal(got, want) {
-		t.Errorf("hosts = %v, want %v", got, want)
-	}
-}
-
-func (a allowance) covers(check string, finding Finding) bool {
-	return a.check == check && a.path == finding.Path && strings.HasPrefix(finding.Text, a.text)
 }

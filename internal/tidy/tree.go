@@ -2,6 +2,7 @@ package tidy
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -157,4 +158,9 @@ func (t *Tree) at(place token.Pos, format string, arguments ...any) Finding {
 // within reports whether a folder is base or lies below it.
 func within(directory, base string) bool {
 	return directory == base || strings.HasPrefix(directory, base+"/")
+}
+
+// compareFindings orders findings by position.
+func compareFindings(a, b Finding) int {
+	return cmp.Or(strings.Compare(a.Path, b.Path), a.Line-b.Line, strings.Compare(a.Text, b.Text))
 }
