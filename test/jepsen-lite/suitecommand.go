@@ -57,6 +57,9 @@ func suiteCommand(ctx context.Context, arguments []string) (check.Verdict, error
 		return "", fmt.Errorf("--resume needs to know what was done: name the --ledger, or the --out of the suite that was interrupted; %w", errUsage)
 	}
 	chosen.Runs = slices.DeleteFunc(chosen.Runs, func(one suite.Run) bool { return !strings.Contains(one.Name, flags.only) })
+	if len(chosen.Runs) == 0 {
+		return "", fmt.Errorf("no run of suite %s matches %q; %w", chosen.Name, flags.only, errUsage)
+	}
 	shop, err := openCheckout(ctx, flags.coordd)
 	if err != nil {
 		return "", err

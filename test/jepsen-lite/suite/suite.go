@@ -28,7 +28,7 @@ type Run struct {
 // All are the suites.
 func All() []Suite {
 	return []Suite{
-		{"pr", "every kind of fault once, on three and five nodes, about 30 s each; for every change", pr()},
+		{"pr", "every kind of fault once, on three and five nodes, about 30 s each", pr()},
 		{
 			"matrix",
 			"every nemesis twice on three and twice on five nodes, eight to a run; half an hour",
@@ -79,7 +79,7 @@ func pr() []Run {
 		{5, "isolate-leader,halves,pause-client,raft-only,gossip-only", bolt},
 		{3, "one-way-out,one-way-in,client-lag", nil},
 		{3, "kill-leader,kill-one,kill-client,kill-client-and-leader", nil},
-		{5, "kill-all,power-loss-majority", bolt},
+		{5, "kill-all,power-loss-majority", nil},
 		{5, "kill-leader,pause-leader,pause-stale-ack,majorities-ring", nil},
 		{3, "pause-leader,pause-one,pause-late-read", nil},
 		{3, "pause-all,pause-holder,pause-stale-ack,bridge", nil},
@@ -95,6 +95,7 @@ func pr() []Run {
 		{3, "one-way-out,loss,delay", namespaces},
 		{3, "client-clock-rate,client-clock-step,client-clock-strobe,node-suspend", failpoints},
 		{5, "client-clock-slow,client-suspend,machine-suspend", failpoints},
+		{5, "power-loss-majority,kill-all", bolt},
 	}
 	var runs []Run
 	for i, row := range rows {
