@@ -25,11 +25,15 @@ release: ## build programs for all systems, and packages, into dist/
 
 .PHONY: packages
 packages: ## install the packages and the container image, as root on Debian
-	.ci/run release-all
+	.ci/run release
 
 .PHONY: test
-test: ## run all tests of this module
+test: ## run the tests that need only Go
 	go test ./...
+
+.PHONY: integration
+integration: ## also run the tests that start processes or need other programs
+	go test -tags integration -timeout 30m ./...
 
 .PHONY: race
 race: ## run the short tests under the race detector
@@ -117,8 +121,10 @@ pages: ## type the commands of every documentation page, and compare what happen
 	go run ./test/pages $(ARGS)
 
 .PHONY: guarantees
-guarantees: ## run the command that checks each guarantee
-	go run ./test/pages -go docs/guarantees.md
+guarantees: ## check the guarantees: the tests, every kind of fault, and guards on real databases
+	go test ./...
+	go run ./test/jepsen-lite suite pr
+	go run -C test/guard . scenarios
 
 .PHONY: reference
 reference: ## generate the reference pages of settings, commands, metrics, errors, routes and limits

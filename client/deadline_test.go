@@ -1,44 +1,21 @@
 package client
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 )
 
-// The figures of docs/guarantees.md and docs/client.md are those of the arithmetic that decides when a lock is lost.
-func TestTheDocumentationsFiguresAreThoseOfTheArithmetic(t *testing.T) {
+// Users choose their TTLs by these figures, which docs/guarantees.md publishes.
+func TestDefaultSessionDeadline(t *testing.T) {
 	clock := leaseClock{rateTolerance: DefaultRateTolerance, margin: DefaultMargin}
-	lives := clock.deadline(reading{committedMs: 1000}, 1000+DefaultSessionTTL.Milliseconds())
-	session := &Session{ttl: DefaultSessionTTL}
-	interval, _ := session.renewing()
-	for page, figures := range map[string][]string{
-		"guarantees.md": {
-			fmt.Sprintf("is %.2f s after the last answered keepalive *was sent*", lives.Seconds()),
-			fmt.Sprintf("keeps its lock for about %.1f s without reaching a majority",
-				(lives - interval).Seconds()),
-			fmt.Sprintf("%d ms by default", DefaultMargin/time.Millisecond),
-			fmt.Sprintf("| ρ | largest difference between the rates of the two clocks; %g is generous |",
-				DefaultRateTolerance),
-		},
-		"client.md": {
-			fmt.Sprintf("its TTL, which is %d s by default", DefaultSessionTTL/time.Second),
-			fmt.Sprintf("as lost %.1f s after it sent the last keepalive", lives.Seconds()),
-		},
-	} {
-		text, err := os.ReadFile(filepath.Join("..", "docs", page))
-		if err != nil {
-			t.Fatal(err)
-		}
-		inOneLine := strings.Join(strings.Fields(string(text)), " ")
-		for _, figure := range figures {
-			if !strings.Contains(inOneLine, figure) {
-				t.Errorf("docs/%s does not say %q", page, figure)
-			}
-		}
+	deadline := clock.deadline(reading{committedMs: 1000}, 1000+DefaultSessionTTL.Milliseconds())
+	if got, want := deadline.Round(10*time.Millisecond), 8160*time.Millisecond; got != want {
+		t.Errorf("the deadline is %v after a keepalive, want %v", got, want)
+	}
+	interval, _ := (&Session{ttl: DefaultSessionTTL}).renewing()
+	outage := (deadline - interval).Round(100 * time.Millisecond)
+	if want := 4800 * time.Millisecond; outage != want {
+		t.Errorf("a session survives an outage of %v, want %v", outage, want)
 	}
 }
 

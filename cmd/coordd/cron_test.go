@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -122,7 +124,7 @@ func TestS38_CrashedRunCounts(t *testing.T) {
 // TestCronAtFullSize is the job on twenty machines whose clocks are 2 s apart, so that the last one is 38 s late: each starts it when its own clock shows a full minute,
 // for twenty minutes, with --at-least 50s. There must be one run a minute.
 //
-//	go test ./cmd/coordd -run TestCronAtFullSize -cron-period 1m -timeout 30m -v
+//	go test -tags integration ./cmd/coordd -run CronAtFullSize -cron-period 1m -timeout 30m -v
 func TestCronAtFullSize(t *testing.T) {
 	if *cronPeriod == 0 {
 		t.Skip("takes a period for each tick; ask for it with -cron-period")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -26,6 +28,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/serve"
 	"github.com/coordd/coordd/internal/freeport"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/raftnode"
 )
 
@@ -43,6 +46,7 @@ func TestMain(m *testing.M) {
 type overlapped struct{ *testing.M }
 
 func (m overlapped) Run() int {
+	testkit.ResetChildSignals()
 	flag.Parse()
 	chosen := false
 	flag.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "test.parallel" })
@@ -154,6 +158,25 @@ func startCoorddDev(getenv func(string) string, arguments ...string) (*cluster, 
 	}
 	go io.Copy(io.Discard, read)
 	return c, ready, json.Unmarshal([]byte(line), &ready)
+}
+
+// documentedCluster runs three nodes until the test ends, and returns their endpoints.
+func documentedCluster(t *testing.T) string {
+	t.Helper()
+	c, ready, err := startCoorddDev(os.Getenv, "--nodes", "3")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if code := c.end(); code != cli.ExitOK {
+			t.Errorf("the cluster ended with exit code %d: %s", code, c.stderr)
+		}
+	})
+	var endpoints []string
+	for _, node := range ready.Nodes {
+		endpoints = append(endpoints, node.Redis)
+	}
+	return strings.Join(endpoints, ",")
 }
 
 // end stops the cluster and gives its exit code; a second call gives it again.

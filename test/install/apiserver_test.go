@@ -51,7 +51,7 @@ func startAPIServer(t *testing.T, binary string) *apiServer {
 	t.Helper()
 	for _, tool := range []string{"kube-apiserver", "kubectl", "etcd"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf(`SKIPPED, not passed: %s is not installed; ".ci/run packages install" `+
+			t.Skipf(`SKIPPED, not passed: %s is not installed; ".ci/run install" `+
 				"installs it where micromamba is available", tool)
 		}
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -7,6 +9,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"github.com/coordd/coordd/internal/testkit"
 )
 
 // programFolder holds the binaries that the tests share.
@@ -19,6 +23,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	defer func() { _ = os.RemoveAll(programFolder) }()
+	testkit.ResetChildSignals()
 	m.Run()
 }
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 )
 
+const root = "../.."
+
 var rewritePages = flag.Bool("rewrite-pages", false, "copy the current figures into the README")
 
 // cell returns a cell of a Markdown table. The row is the first that starts with the given cells,

@@ -9,12 +9,12 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/coordd/coordd/internal/pages"
+	"github.com/coordd/coordd/internal/testkit"
 )
 
 const (
@@ -24,26 +24,11 @@ const (
 )
 
 func main() {
+	testkit.ResetChildSignals()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	goOnly := flag.Bool("go", false, `run the "go run" and "go test" commands in the pages' text`)
-	var long *regexp.Regexp
-	flag.Func("long", "run as printed the Go commands that CI shortens and that match this `regexp`",
-		func(pattern string) (err error) {
-			long, err = regexp.Compile(pattern)
-			return err
-		})
 	flag.Parse()
-	check := run
-	switch {
-	case long != nil:
-		check = func(ctx context.Context, names []string) error {
-			return runLongCommands(ctx, names, long)
-		}
-	case *goOnly:
-		check = runGoCommands
-	}
-	if err := check(ctx, flag.Args()); err != nil {
+	if err := run(ctx, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "pages:", err)
 		os.Exit(1)
 	}

@@ -34,7 +34,9 @@ var propertyFlags = []string{"-rapid.nofailfile", "-rapid.shrinktime=0s"}
 // learn finds out which packages have property tests.
 func (b *bench) learn(ctx context.Context, folders []string) error {
 	b.properties = map[string]bool{}
-	arguments := []string{"list", "-f", "{{.Dir}} {{.TestImports}} {{.XTestImports}}"}
+	arguments := []string{
+		"list", "-tags=integration", "-f", "{{.Dir}} {{.TestImports}} {{.XTestImports}}",
+	}
 	for _, folder := range folders {
 		arguments = append(arguments, "./"+folder)
 	}
@@ -137,7 +139,10 @@ func (b *bench) try(ctx context.Context, one rule.Rule) (end rule.End, said stri
 
 // build compiles the tests of a package, with changed files if there is an overlay. The package itself is compiled without optimisation, which takes two thirds of the time.
 func (b *bench) build(ctx context.Context, binary, folder, overlay string) (said string, err error) {
-	arguments := []string{"test", "-c", "-p", "1", "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w", "-o", binary}
+	arguments := []string{
+		"test", "-c", "-tags=integration", "-p", "1", "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w",
+		"-o", binary,
+	}
 	if overlay != "" {
 		arguments = append(arguments, "-overlay", overlay)
 	}

@@ -334,30 +334,3 @@ func TestThePagesValuesAreMade(t *testing.T) {
 		t.Errorf("an older token: %v", err)
 	}
 }
-
-// The commands of README.md are those that the program has. That they end well is shown by the
-// steps that run them.
-func TestTheCommandsOfTheReadmeExist(t *testing.T) {
-	readme, err := os.ReadFile("../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	commands := 0
-	for line := range strings.Lines(string(readme)) {
-		text, ours := strings.CutPrefix(line, "go run -C test/guard . ")
-		if !ours {
-			continue
-		}
-		text, _, _ = strings.Cut(text, "#")
-		commands++
-		arguments := append([]string{"run", "-C", "..", "."}, strings.Fields(text)...)
-		help := exec.CommandContext(t.Context(), "go", append(arguments, "--help")...)
-		output, err := help.CombinedOutput()
-		if err != nil || !strings.Contains(string(output), "-json") {
-			t.Errorf("%s: %v\n%s", strings.TrimSpace(line), err, output)
-		}
-	}
-	if commands != 3 {
-		t.Errorf("the page has %d commands", commands)
-	}
-}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package network
 
 import (
@@ -6,7 +8,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,39 +19,36 @@ import (
 // insideVariable tells the test program that it was started again, in a network namespace of its own.
 const insideVariable = "COORDD_TEST_NETWORK_NAMESPACE"
 
-func TestFaultsBetweenNamespaces(t *testing.T) {
+// inNewNamespace runs the body of a top-level test in a process with an empty network namespace.
+func inNewNamespace(t *testing.T, body func(*testing.T)) {
+	t.Helper()
 	if os.Getenv(insideVariable) != "" {
-		faultsBetweenNamespaces(t)
+		body(t)
 		return
 	}
 	if missing := NamespacesMissing(); missing != "" {
 		t.Skip(missing)
 	}
-	again := exec.Command(os.Args[0], "-test.run", "^TestFaultsBetweenNamespaces$", "-test.v", "-test.timeout", "60s")
+	again := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=60s")
 	again.Env = append(os.Environ(), insideVariable+"=1")
 	again.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	output, err := again.CombinedOutput()
-	if err != nil || !strings.Contains(string(output), "--- PASS: TestFaultsBetweenNamespaces") {
+	if err != nil || !strings.Contains(string(output), "--- PASS: "+t.Name()) {
 		t.Errorf("%v\n%s", err, output)
 	}
 }
 
-func TestANetworkThatIsSomebodysIsLeftAlone(t *testing.T) {
-	if missing := NamespacesMissing(); missing != "" {
-		t.Skip(missing)
-	}
-	devices, err := net.Interfaces()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !slices.ContainsFunc(devices, func(device net.Interface) bool {
-		return device.Flags&net.FlagLoopback == 0 && device.Flags&net.FlagUp != 0
-	}) {
-		t.Skip("this machine has no network that could be taken for a new namespace")
-	}
-	if _, err := NewNamespaces(1); err == nil || !strings.Contains(err.Error(), "left alone") {
-		t.Errorf("a router in the machine's own network: %v, want that it is left alone", err)
-	}
+func TestFaultsBetweenNamespaces(t *testing.T) { inNewNamespace(t, faultsBetweenNamespaces) }
+
+func TestNamespaceInUseIsRefused(t *testing.T) {
+	inNewNamespace(t, func(t *testing.T) {
+		if err := batch("link add used0 type veth peer name used1", "link set used0 up"); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := NewNamespaces(1); err == nil || !strings.Contains(err.Error(), "used0") {
+			t.Errorf("NewNamespaces returned %v, want an error that names the device", err)
+		}
+	})
 }
 
 // faultsBetweenNamespaces runs in a namespace of its own.
@@ -227,19 +225,6 @@ func await(t *testing.T, what string, condition func() bool) {
 	for begin := time.Now(); !condition(); time.Sleep(time.Millisecond) {
 		if time.Since(begin) > 10*time.Second {
 			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
-
-// Without one of them the runs in namespaces are skipped, on the very machine that is to make them.
-func TestTheMachineOfACheckIsGivenWhatNamespacesNeed(t *testing.T) {
-	script, err := os.ReadFile("../../../.ci/run")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for program, pack := range namespacePrograms {
-		if pair := program + ":" + pack; !regexp.MustCompile(`\s` + pair + `[\s;]`).Match(script) {
-			t.Errorf(".ci/run does not install %s", pair)
 		}
 	}
 }

@@ -2,9 +2,7 @@ package lua_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
-	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -217,31 +215,6 @@ func TestErrorCodes(t *testing.T) {
 type answer command.Reply
 
 func (a answer) Call([][]byte) command.Reply { return command.Reply(a) }
-
-// TestWordingAgainstRedis makes sure that the recording of package redissyntax is still what a Redis answers.
-func TestWordingAgainstRedis(t *testing.T) {
-	redis := realRedis(t)
-	recording, err := os.ReadFile("../../../fsm/redissyntax/testdata/redis-7.0.15.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, line := range strings.Split(strings.TrimSpace(string(recording)), "\n") {
-		request, want, _ := strings.Cut(line, "\t")
-		var words []string
-		if err := json.Unmarshal([]byte(request), &words); err != nil {
-			t.Fatal(err)
-		}
-		redis.do("flushall")
-		redis.do("mset", "s", "abc", "n", "10", "a", "old")
-		got := "ok"
-		if reply := redis.do(words...); reply.IsError() {
-			got = "-" + string(reply.Text)
-		}
-		if got != want {
-			t.Errorf("%s: Redis now answers %s, recorded is %s", request, got, want)
-		}
-	}
-}
 
 // FuzzCompile checks that no text whatever makes the compiler panic, and that what it makes can be decoded and run.
 func FuzzCompile(f *testing.F) {

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"flag"
 	"os"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -84,33 +86,25 @@ func TestLanguage(t *testing.T) {
 	}
 }
 
-// TestLanguageAgainstRedis makes sure that the recording is still what a Redis answers.
-func TestLanguageAgainstRedis(t *testing.T) {
-	redis := realRedis(t)
-	var recorded []byte
-	for _, c := range languageCases(t) {
-		redis.do("flushall")
-		redis.do("set", "h", "v")
-		reply := printed(redis.do("eval", c.Script, "1", "key1", "arg1"))
-		if *record {
-			c.Redis, c.Coordd = reply, ""
-			if got := runLanguage(c.Script); got != reply {
-				c.Coordd = got
-			}
-			var line bytes.Buffer
-			encoder := json.NewEncoder(&line)
-			encoder.SetEscapeHTML(false)
-			if err := encoder.Encode(c); err != nil {
-				t.Fatal(err)
-			}
-			recorded = append(recorded, line.Bytes()...)
-		} else if reply != c.Redis {
-			t.Errorf("%s\n Redis now answers %s\n recorded is %s", c.Script, reply, c.Redis)
+// printed writes a reply on one line.
+func printed(reply command.Reply) string {
+	switch reply.Type {
+	case command.ReplyStatus:
+		return "+" + string(reply.Text)
+	case command.ReplyError:
+		return "-" + string(reply.Text)
+	case command.ReplyInteger:
+		return ":" + strconv.FormatInt(reply.Integer, 10)
+	case command.ReplyBulk:
+		return strconv.Quote(string(reply.Text))
+	case command.ReplyArray:
+		var parts []string
+		for _, element := range reply.Elements {
+			parts = append(parts, printed(element))
 		}
+		return "[" + strings.Join(parts, " ") + "]"
+	case command.ReplyAgain:
+		return "again"
 	}
-	if *record {
-		if err := os.WriteFile(languageFile, recorded, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	return "nil"
 }

@@ -163,33 +163,6 @@ func (c call) inMemory(source string) string {
 	return masked(printed(reply)) + " |" + after
 }
 
-func (c call) inRedis(redis *redisConnection, source string) string {
-	redis.do("flushall")
-	for _, each := range strings.Fields(c.before) {
-		name, value, ttl := cutBefore(each)
-		redis.do("set", name, value)
-		if ttl > 0 {
-			redis.do("pexpire", name, fmt.Sprint(ttl))
-		}
-	}
-	keys := strings.Fields(c.keys)
-	request := append([]string{"eval", source, fmt.Sprint(len(keys))}, keys...)
-	reply := redis.do(append(request, strings.Fields(c.arguments)...)...)
-	after := ""
-	var names []string
-	for _, name := range redis.do("keys", "*").Elements {
-		names = append(names, string(name.Text))
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		left := redis.do("pttl", name).Integer
-		if value := redis.do("get", name); !value.IsNil() && left != -2 && left != 0 && left != 1 {
-			after += fmt.Sprintf(" %s=%s/%s", name, value.Text, rounded(left))
-		}
-	}
-	return masked(printed(reply)) + " |" + after
-}
-
 func cutBefore(text string) (name, value string, ttl int64) {
 	name, value, _ = strings.Cut(text, "=")
 	value, left, found := strings.Cut(value, "/")
@@ -255,23 +228,6 @@ func TestLockScripts(t *testing.T) {
 		want, found := recorded[line]
 		if got := c.inMemory(source); !found || got != want {
 			t.Errorf("%s\n got %s\nwant %s", line, got, want)
-		}
-	})
-}
-
-func TestLockScriptsAgainstRedis(t *testing.T) {
-	redis := realRedis(t)
-	if *record {
-		var out bytes.Buffer
-		eachCall(func(line, source string, c call) { fmt.Fprintf(&out, "%s => %s\n", line, c.inRedis(redis, source)) })
-		if err := os.WriteFile(locksFile, out.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	recorded := recordedLocks(t)
-	eachCall(func(line, source string, c call) {
-		if got := c.inRedis(redis, source); got != recorded[line] {
-			t.Errorf("%s\n Redis now gives %s\n recorded is %s", line, got, recorded[line])
 		}
 	})
 }

@@ -1,13 +1,18 @@
+//go:build integration
+
 package lua_test
 
 import (
 	"bufio"
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -116,25 +121,102 @@ func (r *redisConnection) read() command.Reply {
 	return reply
 }
 
-// printed writes a reply on one line.
-func printed(reply command.Reply) string {
-	switch reply.Type {
-	case command.ReplyStatus:
-		return "+" + string(reply.Text)
-	case command.ReplyError:
-		return "-" + string(reply.Text)
-	case command.ReplyInteger:
-		return ":" + strconv.FormatInt(reply.Integer, 10)
-	case command.ReplyBulk:
-		return strconv.Quote(string(reply.Text))
-	case command.ReplyArray:
-		var parts []string
-		for _, element := range reply.Elements {
-			parts = append(parts, printed(element))
-		}
-		return "[" + strings.Join(parts, " ") + "]"
-	case command.ReplyAgain:
-		return "again"
+// TestWordingAgainstRedis makes sure that the recording of package redissyntax is still what a Redis answers.
+func TestWordingAgainstRedis(t *testing.T) {
+	redis := realRedis(t)
+	recording, err := os.ReadFile("../../../fsm/redissyntax/testdata/redis-7.0.15.txt")
+	if err != nil {
+		t.Fatal(err)
 	}
-	return "nil"
+	for _, line := range strings.Split(strings.TrimSpace(string(recording)), "\n") {
+		request, want, _ := strings.Cut(line, "\t")
+		var words []string
+		if err := json.Unmarshal([]byte(request), &words); err != nil {
+			t.Fatal(err)
+		}
+		redis.do("flushall")
+		redis.do("mset", "s", "abc", "n", "10", "a", "old")
+		got := "ok"
+		if reply := redis.do(words...); reply.IsError() {
+			got = "-" + string(reply.Text)
+		}
+		if got != want {
+			t.Errorf("%s: Redis now answers %s, recorded is %s", request, got, want)
+		}
+	}
+}
+
+// TestLanguageAgainstRedis makes sure that the recording is still what a Redis answers.
+func TestLanguageAgainstRedis(t *testing.T) {
+	redis := realRedis(t)
+	var recorded []byte
+	for _, c := range languageCases(t) {
+		redis.do("flushall")
+		redis.do("set", "h", "v")
+		reply := printed(redis.do("eval", c.Script, "1", "key1", "arg1"))
+		if *record {
+			c.Redis, c.Coordd = reply, ""
+			if got := runLanguage(c.Script); got != reply {
+				c.Coordd = got
+			}
+			var line bytes.Buffer
+			encoder := json.NewEncoder(&line)
+			encoder.SetEscapeHTML(false)
+			if err := encoder.Encode(c); err != nil {
+				t.Fatal(err)
+			}
+			recorded = append(recorded, line.Bytes()...)
+		} else if reply != c.Redis {
+			t.Errorf("%s\n Redis now answers %s\n recorded is %s", c.Script, reply, c.Redis)
+		}
+	}
+	if *record {
+		if err := os.WriteFile(languageFile, recorded, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func (c call) inRedis(redis *redisConnection, source string) string {
+	redis.do("flushall")
+	for _, each := range strings.Fields(c.before) {
+		name, value, ttl := cutBefore(each)
+		redis.do("set", name, value)
+		if ttl > 0 {
+			redis.do("pexpire", name, fmt.Sprint(ttl))
+		}
+	}
+	keys := strings.Fields(c.keys)
+	request := append([]string{"eval", source, fmt.Sprint(len(keys))}, keys...)
+	reply := redis.do(append(request, strings.Fields(c.arguments)...)...)
+	after := ""
+	var names []string
+	for _, name := range redis.do("keys", "*").Elements {
+		names = append(names, string(name.Text))
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		left := redis.do("pttl", name).Integer
+		if value := redis.do("get", name); !value.IsNil() && left != -2 && left != 0 && left != 1 {
+			after += fmt.Sprintf(" %s=%s/%s", name, value.Text, rounded(left))
+		}
+	}
+	return masked(printed(reply)) + " |" + after
+}
+
+func TestLockScriptsAgainstRedis(t *testing.T) {
+	redis := realRedis(t)
+	if *record {
+		var out bytes.Buffer
+		eachCall(func(line, source string, c call) { fmt.Fprintf(&out, "%s => %s\n", line, c.inRedis(redis, source)) })
+		if err := os.WriteFile(locksFile, out.Bytes(), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	recorded := recordedLocks(t)
+	eachCall(func(line, source string, c call) {
+		if got := c.inRedis(redis, source); got != recorded[line] {
+			t.Errorf("%s\n Redis now gives %s\n recorded is %s", line, got, recorded[line])
+		}
+	})
 }

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build integration && linux
 
 package underlock
 
@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit"
 )
 
 // TestMain lets the test binary stand for the front, the keeper and the command.
@@ -23,6 +25,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 2 && os.Args[1] == "as" {
 		os.Exit(roles[os.Args[2]](os.Args[3:]))
 	}
+	testkit.ResetChildSignals()
 	os.Exit(m.Run())
 }
 

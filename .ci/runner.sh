@@ -1,0 +1,85 @@
+# Selects, runs and reports the steps of .ci/run. This file is sourced.
+# shellcheck shell=bash
+
+declare -a steps=() default_steps=() failed=() report=()
+declare -A limits=() needs=() commands=()
+
+# campaign NAME SECONDS NEEDS COMMAND... defines a step that runs when it or "all" is named.
+campaign() {
+  steps+=("$1")
+  limits[$1]=$2
+  needs[$1]=${3#-}
+  commands[$1]=$(printf '%q ' "${@:4}")
+}
+
+# run NAME SECONDS NEEDS COMMAND... defines a step that also runs by default.
+run() {
+  campaign "$@"
+  default_steps+=("$1")
+}
+
+# execute NAME SECONDS COMMAND runs a step and records its result and output.
+execute() {
+  local name=$1 limit=$2 start=$SECONDS status=0 result=passed
+  printf '\n==> %s: %s\n' "$name" "${3//\\,/,}"
+  local -a options=(--kill-after=30)
+  [ "$name" != setup ] || options+=(--foreground) # sudo may ask for a password
+  timeout "${options[@]}" "$limit" bash -euo pipefail -c "source .ci/checks.sh; $3" \
+    </dev/null 2>&1 | tee "$logs/$name" || status=$?
+  if [ "$status" -ne 0 ]; then
+    [ "$status" -ne 124 ] || echo "timed out after $limit s" | tee -a "$logs/$name"
+    result=FAILED
+    failed+=("$name")
+  fi
+  printf '<== %s: %s in %d s\n' "$name" "$result" $((SECONDS - start))
+  report+=("$(printf '%-24s %s %5d s' "$name" "$result" $((SECONDS - start)))")
+}
+
+# explain NAME repeats the part of a failed step's output that is likely to show the cause.
+explain() {
+  local pattern='--- FAIL|^FAIL|FAILED|DATA RACE|^panic:|VIOLATION|^problem:'
+  pattern+='|^[a-z-]+ +(invalid|unknown) |: (invalid|unknown) in '
+  printf '\n==> %s failed:\n' "$1"
+  grep -anE -A 8 -- "$pattern" "$logs/$1" | tail -n 80 || true
+  printf '\nThe end of its output:\n'
+  tail -n 25 "$logs/$1"
+}
+
+list_steps() {
+  local name kind
+  for name in "${steps[@]}"; do
+    kind=campaign
+    [[ " ${default_steps[*]} " != *" $name "* ]] || kind=default
+    printf '%-24s %-9s %s\n' "$name" "$kind" "${commands[$name]//\\,/,}"
+  done
+}
+
+main() {
+  local name needed=
+  case $* in
+    '') set -- "${default_steps[@]}" ;;
+    all) set -- "${steps[@]}" ;;
+    list) list_steps; return ;;
+  esac
+  for name; do
+    if [ -z "${commands[$name]:-}" ]; then
+      echo ".ci/run: there is no step $name; \".ci/run list\" prints the steps" >&2
+      return 2
+    fi
+    needed+=" ${needs[$name]//,/ }"
+  done
+  needed=$(xargs -n1 <<<"$needed" | sort -u | xargs)
+
+  logs=$(mktemp -d)
+  trap 'rm -rf "$logs"' EXIT
+  PATH=$(go env GOPATH)/coordd-tools/bin:$PATH:/usr/sbin:/sbin
+  export PIP_COMPILE=0 # compiling everything that pip installs would take a minute
+  go version
+  [ -z "$needed" ] || execute setup 1800 ".ci/setup $needed"
+  for name; do execute "$name" "${limits[$name]}" "${commands[$name]}"; done
+
+  for name in "${failed[@]}"; do explain "$name"; done
+  printf '%s\n' '' "${report[@]}" "all steps took $SECONDS s"
+  printf '%d passed, %d failed\n' $((${#report[@]} - ${#failed[@]})) "${#failed[@]}"
+  [ "${#failed[@]}" -eq 0 ]
+}
