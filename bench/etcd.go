@@ -14,8 +14,8 @@ import (
 
 	"github.com/coordd/coordd/internal/checkout"
 	"github.com/coordd/coordd/internal/freeport"
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 // startEtcd measures etcd's mutex on three members. Each client has its own session, because

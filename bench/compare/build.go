@@ -10,7 +10,7 @@ import (
 
 	"github.com/coordd/coordd/bench/compare/trial"
 	"github.com/coordd/coordd/bench/compare/wallclock"
-	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 var errNoCheckout = errors.New(

@@ -11,7 +11,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/client/workergossip"
-	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 // runWorker is the program of one worker: it serves until it is told on its standard input how to

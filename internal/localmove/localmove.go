@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/freeport"
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 // restricted are the commands that ElastiCache does not offer.

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/resp"
 )
 

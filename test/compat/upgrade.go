@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/foreign"
 )

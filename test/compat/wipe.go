@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 

@@ -14,7 +14,7 @@ import (
 	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 
-	"github.com/coordd/coordd/internal/pages"
+	"github.com/coordd/coordd/internal/testkit/pages"
 )
 
 func pageBlocks(t *testing.T) []pages.Block {

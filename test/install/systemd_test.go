@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/internal/pages"
+	"github.com/coordd/coordd/internal/testkit/pages"
 )
 
 // copySystem makes /run/root a copy of this machine's system, without its services. Changes stay in

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/internal/checkout"
-	"github.com/coordd/coordd/internal/localcluster"
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/plant"
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
 	"github.com/coordd/coordd/test/jepsen-lite/move"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/checkout"
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
 	"github.com/coordd/coordd/test/jepsen-lite/mutant"

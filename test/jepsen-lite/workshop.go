@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/checkout"
-	"github.com/coordd/coordd/internal/localcluster"
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/plant"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 	"github.com/coordd/coordd/test/jepsen-lite/mutant"
 	"github.com/coordd/coordd/test/jepsen-lite/run"

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/load/judge"
 	"github.com/coordd/coordd/test/load/traffic"
 )

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/load/traffic"
 	"github.com/coordd/coordd/transport/resp/wire"
 )

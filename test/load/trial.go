@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/freeport"
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/load/beside"
 	"github.com/coordd/coordd/test/load/judge"
 	"github.com/coordd/coordd/test/load/loads"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 var largeValue = strings.Repeat("x", 60_000)

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/internal/freeport"
-	"github.com/coordd/coordd/internal/localcluster"
-	"github.com/coordd/coordd/internal/pages"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/pages"
 )
 
 // TestPageShowsWhatHappens types the procedure of docs/moving.md. Only the addresses differ.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/freeport"
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/localmove"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 func TestSwitchKeepsEveryTypeAndLease(t *testing.T) {

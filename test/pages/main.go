@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/coordd/coordd/internal/pages"
 	"github.com/coordd/coordd/internal/testkit"
+	"github.com/coordd/coordd/internal/testkit/pages"
 )
 
 const (

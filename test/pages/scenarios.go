@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coordd/coordd/internal/pages"
+	"github.com/coordd/coordd/internal/testkit/pages"
 )
 
 // scenario runs the blocks of a page that are not shell sessions, such as config files, by doing

@@ -5,7 +5,7 @@ package main
 import (
 	"testing"
 
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 	"github.com/coordd/coordd/test/rules/rule"
 )
 

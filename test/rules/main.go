@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 	"github.com/coordd/coordd/test/rules/rule"
 )
 

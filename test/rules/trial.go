@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 	"github.com/coordd/coordd/test/rules/rule"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	doc "github.com/coordd/coordd/internal/pages"
+	doc "github.com/coordd/coordd/internal/testkit/pages"
 )
 
 var commandsIntro = strings.ReplaceAll(`# Commands

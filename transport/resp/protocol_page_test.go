@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
-	doc "github.com/coordd/coordd/internal/pages"
+	doc "github.com/coordd/coordd/internal/testkit/pages"
 	"github.com/coordd/coordd/transport"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/internal/freeport"
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 // Cluster is a set of servers behind one address.

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 )
 
 // A change to a rule's code must also update its omission.

@@ -23,8 +23,8 @@ import (
 	"github.com/coordd/coordd/client/guard/httpguard"
 	"github.com/coordd/coordd/client/guard/s3guard"
 	"github.com/coordd/coordd/client/guard/sqlguard"
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 

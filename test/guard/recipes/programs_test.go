@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/internal/pages"
+	"github.com/coordd/coordd/internal/testkit/pages"
 	databases "github.com/coordd/coordd/test/guard/servers"
 )
 

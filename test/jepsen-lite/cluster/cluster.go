@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/jepsen-lite/access"
 	"github.com/coordd/coordd/test/jepsen-lite/network"
 )

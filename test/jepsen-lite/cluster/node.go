@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/coordd/coordd/internal/localcluster"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 // Node is one node over all its processes: it keeps its name, addresses and data directory. Its methods may be called from many goroutines.

@@ -1,6 +1,6 @@
 package move
 
-import "github.com/coordd/coordd/internal/plant"
+import "github.com/coordd/coordd/internal/testkit/plant"
 
 // Bug is a planted bug.
 type Bug struct {

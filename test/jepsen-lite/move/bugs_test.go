@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/internal/checkout"
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 )
 
 func TestEveryBugCanBePlanted(t *testing.T) {

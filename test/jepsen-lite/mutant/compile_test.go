@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/internal/checkout"
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 )
 
 // A mutant's code may still be found after a change to the types around it.

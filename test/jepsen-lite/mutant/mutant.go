@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 	"github.com/coordd/coordd/test/jepsen-lite/run"
 )
 

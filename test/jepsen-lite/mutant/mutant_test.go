@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 )
 
 const repository = "../../.."

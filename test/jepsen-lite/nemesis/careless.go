@@ -10,7 +10,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/internal/freeport"
-	"github.com/coordd/coordd/internal/localcluster"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 )
 
 // ClusterBug is a planted bug that test/jepsen-lite must detect by observing a whole cluster.

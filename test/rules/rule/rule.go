@@ -3,7 +3,7 @@ package rule
 import (
 	"slices"
 
-	"github.com/coordd/coordd/internal/plant"
+	"github.com/coordd/coordd/internal/testkit/plant"
 )
 
 // Rule is a rule of the code, how it is taken out, and which test must say so.

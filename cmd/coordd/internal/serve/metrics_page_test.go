@@ -14,7 +14,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
-	"github.com/coordd/coordd/internal/pages"
+	"github.com/coordd/coordd/internal/testkit/pages"
 )
 
 var metricsIntro = strings.ReplaceAll(`# Metrics

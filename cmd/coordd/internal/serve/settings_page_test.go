@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/options"
-	"github.com/coordd/coordd/internal/pages"
+	"github.com/coordd/coordd/internal/testkit/pages"
 )
 
 var rewritePages = flag.Bool("rewrite-pages", false, "write the pages in docs/reference")
