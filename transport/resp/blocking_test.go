@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
 )
 
 // Blocked clients get one item each, in arrival order. A pop in a transaction does not block.
@@ -38,7 +39,7 @@ func TestBlockingPopsAreServedInOrder(t *testing.T) {
 
 // atBothVersions runs a test with the queue at the node and with the queue in the log.
 func atBothVersions(t *testing.T, test func(*testing.T, *door)) {
-	for _, version := range []uint32{fsm.NewestVersion - 1, fsm.NewestVersion} {
+	for _, version := range []uint32{command.VersionCapacity - 1, fsm.NewestVersion} {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
 			t.Parallel()
 			d := openDoor(t, nil)
@@ -122,7 +123,7 @@ func TestDisconnectedWaiterTakesNoElement(t *testing.T) {
 func TestWaitingPopJoinsLogAfterVersionIsRaised(t *testing.T) {
 	t.Parallel()
 	d := openDoor(t, nil)
-	d.raiseVersion(fsm.NewestVersion - 1)
+	d.raiseVersion(command.VersionCapacity - 1)
 	early, _ := d.block("BLPOP jobs 0")
 	d.raiseVersion(fsm.NewestVersion)
 	producer := d.dial()

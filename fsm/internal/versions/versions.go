@@ -31,6 +31,9 @@ const (
 	// limits to fit what lock libraries send, and adds the memory limit and Restricted.
 	Capacity uint32 = 8
 
+	// Isolation keeps one request, client or worker from harming the others.
+	Isolation uint32 = 9
+
 	// Newest is the highest version that this build knows.
-	Newest = Capacity
+	Newest = Isolation
 )
