@@ -17,7 +17,7 @@ type workload func(round, i int, last uint64) command.Op
 
 // benchLog gives entries of 256 commands to a machine, as a node does: with numbered requests.
 type benchLog struct {
-	m             *Machine
+	m             *machine
 	index, number uint64
 	round         int
 }
@@ -27,7 +27,7 @@ const benchSessions = 16
 
 // newBenchLog returns a log whose machine has the given number of other keys.
 func newBenchLog(tb testing.TB, keys int) *benchLog {
-	l := &benchLog{m: New()}
+	l := &benchLog{m: newMachine()}
 	ops := []command.Op{
 		command.SessionOpen{TTLMilliseconds: 86_400_000, Node: true},
 		command.RaiseVersion{Version: NewestVersion},
@@ -185,7 +185,7 @@ func compareLogs(b *testing.B, logs [2]*benchLog, loads [2]workload, finish bool
 
 // BenchmarkSnapshot freezes a state with 100,000 names.
 func BenchmarkSnapshot(b *testing.B) {
-	m := New()
+	m := newMachine()
 	for i := range 400 {
 		var pairs []command.Pair
 		for j := range 250 {
@@ -200,7 +200,7 @@ func BenchmarkSnapshot(b *testing.B) {
 
 // BenchmarkWaitInALongQueue has somebody come to the end of a queue of 4,000, and leave it again.
 func BenchmarkWaitInALongQueue(b *testing.B) {
-	m, index := New(), uint64(0)
+	m, index := newMachine(), uint64(0)
 	apply := func(op command.Op) command.Reply {
 		index++
 		entry := command.Entry{Term: 1, Now: 1, Commands: []command.Command{{Op: op}}}

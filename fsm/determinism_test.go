@@ -20,7 +20,7 @@ func drawn(t *rapid.T) func(int) int {
 	return func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "pick") }
 }
 
-func snapshotOf(m *Machine) []byte {
+func snapshotOf(m *machine) []byte {
 	var out bytes.Buffer
 	if _, err := m.Snapshot().WriteTo(&out); err != nil {
 		panic(err)
@@ -31,7 +31,7 @@ func snapshotOf(m *Machine) []byte {
 // Two machines that run one log agree after every entry, in replies, events and hash, and their tables never contradict each other.
 func TestTwoMachinesAgreeAtEveryIndex(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, twin := newScenario(drawn(t)), New()
+		s, twin := newScenario(drawn(t)), newMachine()
 		for range rapid.IntRange(1, 40).Draw(t, "entries") {
 			entry, applied := s.step()
 			again := twin.Apply(s.index, s.term, s.entries[len(s.entries)-1])
@@ -65,7 +65,7 @@ func TestASnapshotAtEveryIndexChangesNothing(t *testing.T) {
 		}
 		want := snapshotOf(s.machine)
 		for k, data := range snapshots {
-			m := New()
+			m := newMachine()
 			if err := m.Restore(bytes.NewReader(data)); err != nil {
 				t.Fatal(err)
 			}
@@ -89,7 +89,7 @@ func TestAgainLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		s := newScenario(drawn(t))
-		other := New()
+		other := newMachine()
 		compare := func(entry command.Entry, applied Applied) (again int) {
 			again = takeOutAgain(entry, applied)
 			other.Apply(s.index, s.term, command.AppendEntry(nil, entry))

@@ -56,7 +56,8 @@ func (r sessionRecord) renewed() command.Instant { return r.deadline.Add(-r.ttl)
 
 // EarlyEnd tells of a live session that agreed to an early end when it was renewed last, and from when on it may end; ok is false for any other session. Like everything that is read of a
 // machine, it is as old as what was applied.
-func (m *Machine) EarlyEnd(id command.SessionID) (renewed, due command.Instant, ok bool) {
+func (h *Machine) EarlyEnd(id command.SessionID) (renewed, due command.Instant, ok bool) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	silence, agreed := m.state.earlyEnds.get(id)

@@ -81,7 +81,7 @@ func TestS28_AnEarlyEndGivesItsPartitionsToOthers(t *testing.T) {
 	if after := owners(); after["lives"] != 8 {
 		t.Fatalf("%v, and before %v", after, before)
 	}
-	restored := New()
+	restored := newMachine()
 	if err := restored.Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
 		t.Fatal(err)
 	}

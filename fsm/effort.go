@@ -87,7 +87,7 @@ func (s *state) metered(op command.Op) bool {
 }
 
 // executeMetered is execute with metering. If done is false, the caller must undo the changes.
-func (m *Machine) executeMetered(e *effects, op command.Op) (reply command.Reply, done bool) {
+func (m *machine) executeMetered(e *effects, op command.Op) (reply command.Reply, done bool) {
 	s := m.state
 	if !s.metered(op) {
 		s.meter = meter{}

@@ -50,7 +50,8 @@ func (e *effects) expire() command.Reply {
 
 // AwaitsExpiry reports that an Expire command may hand something over: somebody waits for a lock,
 // or there is a pool.
-func (m *Machine) AwaitsExpiry() bool {
+func (h *Machine) AwaitsExpiry() bool {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.waiters.len() > 0 || m.state.pools.len() > 0
@@ -105,7 +106,8 @@ func (e *effects) setSetting(op command.Setting) command.Reply {
 }
 
 // Setting is a replicated setting; empty when it is not set.
-func (m *Machine) Setting(key string) string {
+func (h *Machine) Setting(key string) string {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	value, _ := m.state.settings.get(key)

@@ -32,7 +32,7 @@ func FuzzApply(f *testing.F) {
 	}
 	f.Add(bytes.Repeat([]byte{1, 2, 3, 5, 8, 13, 21, 34, 55}, 40), []byte{})
 	f.Fuzz(func(t *testing.T, choices, raw []byte) {
-		s, twin := newScenario(fromBytes(&choices)), New()
+		s, twin := newScenario(fromBytes(&choices)), newMachine()
 		for i := 0; i < 64 && len(choices) > 0; i++ {
 			_, applied := s.step()
 			if again := twin.Apply(s.index, s.term, s.entries[len(s.entries)-1]); !reflect.DeepEqual(applied, again) {
@@ -49,7 +49,7 @@ func FuzzApply(f *testing.F) {
 		if err := checkInvariants(twin); err != nil {
 			t.Fatal(err)
 		}
-		restored := New()
+		restored := newMachine()
 		if err := restored.Restore(bytes.NewReader(snapshotOf(twin))); err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +77,7 @@ func FuzzRestore(f *testing.F) {
 			body := data[:len(data)-8]
 			data = binary.LittleEndian.AppendUint64(bytes.Clone(body), xxhash.Sum64(body))
 		}
-		m := New()
+		m := newMachine()
 		m.Apply(1, 1, command.AppendEntry(nil, command.Entry{Term: 1, Now: 5, Commands: []command.Command{{Op: command.Set{Name: name("k"), Value: []byte("v")}}}}))
 		before := snapshotOf(m)
 		if err := m.Restore(bytes.NewReader(data)); err != nil {
@@ -101,7 +101,7 @@ func FuzzRestore(f *testing.F) {
 }
 
 // opsOnAll asks for everything that can be asked about the first names, sessions and acquires of a state.
-func opsOnAll(m *Machine) (ops []command.Op) {
+func opsOnAll(m *machine) (ops []command.Op) {
 	const few = 6
 	var names []string
 	m.state.names.all(func(key nameKey, _ nameRecord) bool {

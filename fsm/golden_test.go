@@ -50,14 +50,14 @@ func TestGoldenFilesReadForEver(t *testing.T) {
 
 func openGolden(t *testing.T, folder string) {
 	log, snapshot, digest := readFile(t, folder, "log.bin"), readFile(t, folder, "snapshot.bin"), readFile(t, folder, "digest.txt")
-	m := New()
+	m := newMachine()
 	if got := replay(t, m, log); got != string(digest) {
 		t.Errorf("the log means something else now:\n%s", firstDifference(got, string(digest)))
 	}
 	if !bytes.Equal(snapshotOf(m), snapshot) {
 		t.Error("the log ends in another snapshot")
 	}
-	restored := New()
+	restored := newMachine()
 	if err := restored.Restore(bytes.NewReader(snapshot)); err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func openGolden(t *testing.T, folder string) {
 }
 
 // replay runs a log of framed entries and tells what each did.
-func replay(t *testing.T, m *Machine, log []byte) string {
+func replay(t *testing.T, m *machine, log []byte) string {
 	var digest strings.Builder
 	for index := uint64(1); len(log) > 0; index++ {
 		size, n := binary.Uvarint(log)
@@ -358,7 +358,7 @@ func (s *scenario) fillHoldTables() {
 }
 
 func TestGoldenSnapshotHasRowsOfEveryTable(t *testing.T) {
-	m := New()
+	m := newMachine()
 	replay(t, m, readFile(t, filepath.Join(golden, current), "log.bin"))
 	for _, table := range m.state.tables() {
 		if table.copyForSnapshot().rows == 0 {
@@ -380,7 +380,7 @@ func TestGoldenOpsHaveEveryKind(t *testing.T) {
 }
 
 func writeGolden(t *testing.T, folder string) {
-	log, m := goldenLog(t), New()
+	log, m := goldenLog(t), newMachine()
 	digest := replay(t, m, log)
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		t.Fatal(err)

@@ -48,7 +48,8 @@ func (g *goneWaiters) reply(name string, id command.WaiterID) (reply command.Rep
 // WaiterOutcome tells whether a wait is over, and how: the map of a grant, or an error that says
 // why there is none. Why a wait ended without a grant is known only for the last few thousand of
 // them, and only to a machine that ran their end; later the answer is NOTHELD.
-func (m *Machine) WaiterOutcome(name string, id command.WaiterID) (reply command.Reply, done bool) {
+func (h *Machine) WaiterOutcome(name string, id command.WaiterID) (reply command.Reply, done bool) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if pop, isPop := m.state.pops.get(id); isPop {

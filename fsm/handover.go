@@ -155,7 +155,7 @@ func (e *effects) checkGrant(key nameKey, id command.WaiterID, a acquireRecord) 
 }
 
 // grantPending makes the grants that were postponed to this entry, before its first command.
-func (m *Machine) grantPending() {
+func (m *machine) grantPending() {
 	if m.state.pending.len() == 0 {
 		return
 	}

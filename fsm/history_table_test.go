@@ -40,7 +40,7 @@ func addPast(s *state, name string) (evicted uint64) {
 // history changed.
 func TestFullHistoryEvictsOldestRow(t *testing.T) {
 	t.Parallel()
-	m, restored := New(), New()
+	m, restored := newMachine(), newMachine()
 	s := m.state
 	for i := range command.MaxHistory {
 		addPast(s, fmt.Sprint(i%40_000))

@@ -15,7 +15,7 @@ var twinNames = []string{"a", "b", "c"}
 
 // holdRunner carries steps to a real machine and translates numbers to what that machine calls them.
 type holdRunner struct {
-	m       *Machine
+	m       *machine
 	index   uint64
 	ids     map[int]command.Position
 	numbers map[command.WaiterID]int
@@ -26,7 +26,7 @@ type holdRunner struct {
 
 func newHoldRunner(t *rapid.T) *holdRunner {
 	return &holdRunner{
-		m:       New(),
+		m:       newMachine(),
 		ids:     map[int]command.Position{},
 		numbers: map[command.WaiterID]int{},
 		tokens:  map[int]command.Token{},

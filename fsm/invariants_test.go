@@ -8,7 +8,7 @@ import (
 )
 
 // checkInvariants says what in a machine's tables contradicts the rest. It derives every index anew from the rows that matter, and takes its time.
-func checkInvariants(m *Machine) error {
+func checkInvariants(m *machine) error {
 	s := m.state
 	c := &consistency{deadlines: map[deadlineKey]none{}, belongings: map[belongingKey]none{}, holds: map[command.SessionID]uint32{}, waits: map[command.SessionID]uint32{}}
 	c.acquires(s)

@@ -11,7 +11,8 @@ type Keyspace struct {
 }
 
 // Keyspaces returns the counts of every database in constant time.
-func (m *Machine) Keyspaces() (all [command.MaxDatabases]Keyspace) {
+func (h *Machine) Keyspaces() (all [command.MaxDatabases]Keyspace) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	for database := range all {

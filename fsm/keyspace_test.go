@@ -10,7 +10,7 @@ import (
 )
 
 // expiring recomputes by iteration what Keyspaces counts incrementally.
-func expiring(m *Machine) (names, values int, sum int64) {
+func expiring(m *machine) (names, values int, sum int64) {
 	listed, _ := m.Read(m.Now(), []command.Op{command.Keys{Match: "*"}})
 	for _, key := range listed[0].Elements {
 		name := command.Name{Key: string(key.Text)}
@@ -66,7 +66,7 @@ func TestKeyspacesCountExpiringNames(t *testing.T) {
 		if _, err := s.machine.Snapshot().WriteTo(&stored); err != nil {
 			t.Fatal(err)
 		}
-		restored := New()
+		restored := newMachine()
 		if err := restored.Restore(&stored); err != nil {
 			t.Fatal(err)
 		}

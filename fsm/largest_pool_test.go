@@ -42,7 +42,7 @@ func TestRestoreLargestPool(t *testing.T) {
 	if row, _ := table.AppendBinary(nil); len(row) < 2<<20 {
 		t.Fatalf("the row has only %d bytes", len(row))
 	}
-	if err := New().Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
+	if err := newMachine().Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
 		t.Fatal(err)
 	}
 }

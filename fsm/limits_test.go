@@ -70,7 +70,7 @@ func TestSizesAtTheLimit(t *testing.T) {
 // mustRestore makes sure that a snapshot of what the machine took can be read again.
 func (l *testLog) mustRestore() {
 	l.t.Helper()
-	if err := New().Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
+	if err := newMachine().Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
 		l.t.Errorf("a state that the machine has is refused as a snapshot: %v", err)
 	}
 }

@@ -11,8 +11,10 @@ import (
 	"github.com/coordd/coordd/fsm/internal/canonical"
 )
 
-// Machine is one replica of the state. Apply is called by one goroutine, in log order; everything else may be called from any goroutine meanwhile.
-type Machine struct {
+// machine is the implementation of Machine.
+type machine struct {
+	Machine
+
 	mu     sync.RWMutex
 	state  *state
 	hashes hashHistory
@@ -33,9 +35,6 @@ type Machine struct {
 	tables   tableCache
 	running  int // place of the newest command of the entry, from 1; see InterruptedAt
 }
-
-// New makes a machine with an empty state, before the first entry of a log.
-func New() *Machine { return &Machine{state: newState()} }
 
 // Applied is what one entry did.
 type Applied struct {
@@ -142,12 +141,14 @@ type lane struct {
 }
 
 // Apply runs the entry that Raft committed at this index in this term. Its outcome depends on nothing but the state and its arguments.
-func (m *Machine) Apply(index, term uint64, data []byte) Applied {
+func (h *Machine) Apply(index, term uint64, data []byte) Applied {
+	m := machineOf(h)
 	return m.ApplyDraft(index, term, data).Finish()
 }
 
 // ApplyDraft is Apply for a caller that may not need the replies, or not at once.
-func (m *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
+func (h *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
+	m := machineOf(h)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.frozen, m.running = nil, 0
@@ -185,14 +186,15 @@ func (m *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 // ReuseEvents lets the next entry overwrite the list of events that Apply returned last, which
 // saves much of the memory that a command allocates. Copies of single events stay valid. Only the
 // goroutine that calls Apply may call it.
-func (m *Machine) ReuseEvents() {
+func (h *Machine) ReuseEvents() {
+	m := machineOf(h)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.entry.reusable = true
 }
 
 // run carries out a whole entry. It returns an error only when this machine turns out to differ from its leader's.
-func (m *Machine) run(entry command.Entry, replies []command.Reply) error {
+func (m *machine) run(entry command.Entry, replies []command.Reply) error {
 	s := m.state
 	s.applying = true
 	defer func() { s.applying = false }()
@@ -218,49 +220,56 @@ func (m *Machine) run(entry command.Entry, replies []command.Reply) error {
 }
 
 // Now is the replicated instant of the applied state.
-func (m *Machine) Now() command.Instant {
+func (h *Machine) Now() command.Instant {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.now
 }
 
 // AppliedIndex is the log index of the last entry that the machine ran.
-func (m *Machine) AppliedIndex() uint64 {
+func (h *Machine) AppliedIndex() uint64 {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.index
 }
 
 // Hash is the log index of the last entry applied and the hash chain over all changes of the state up to it.
-func (m *Machine) Hash() (index, hash uint64) {
+func (h *Machine) Hash() (index, hash uint64) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.index, m.state.chain
 }
 
 // ClockOffset is Unix time minus replicated time, in milliseconds.
-func (m *Machine) ClockOffset() int64 {
+func (h *Machine) ClockOffset() int64 {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.clockOffset
 }
 
 // Identity is the cluster's id and name; empty before the first entry.
-func (m *Machine) Identity() (clusterID, clusterName string) {
+func (h *Machine) Identity() (clusterID, clusterName string) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.clusterID, m.state.clusterName
 }
 
 // NextDeadline is the nearest instant at which something ends by itself.
-func (m *Machine) NextDeadline() (at command.Instant, ok bool) {
+func (h *Machine) NextDeadline() (at command.Instant, ok bool) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.nextDeadline()
 }
 
 // HasWork reports that an Expire command would do something at once: grants are pending, ends are due, or a session's locks are being released.
-func (m *Machine) HasWork() bool {
+func (h *Machine) HasWork() bool {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	s := m.state
@@ -270,14 +279,16 @@ func (m *Machine) HasWork() bool {
 }
 
 // SessionAlive reports whether the session exists and its time is not over.
-func (m *Machine) SessionAlive(id command.SessionID) bool {
+func (h *Machine) SessionAlive(id command.SessionID) bool {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.alive(id)
 }
 
 // SmallestSessionTTL is the shortest TTL of a live session in milliseconds; ok is false when there is none.
-func (m *Machine) SmallestSessionTTL() (milliseconds int64, ok bool) {
+func (h *Machine) SmallestSessionTTL() (milliseconds int64, ok bool) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	milliseconds, _, ok = m.state.counts.sessionTTLs.Min()
@@ -285,7 +296,8 @@ func (m *Machine) SmallestSessionTTL() (milliseconds int64, ok bool) {
 }
 
 // Counts is how many sessions, names held natively, names and waiters there are, those included whose end has come and is not carried out yet.
-func (m *Machine) Counts() (sessions, locks, names, waiters int) {
+func (h *Machine) Counts() (sessions, locks, names, waiters int) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	s := m.state
@@ -293,10 +305,16 @@ func (m *Machine) Counts() (sessions, locks, names, waiters int) {
 }
 
 // StateBytes is about how many bytes a snapshot of the state would have. It holds nobody up.
-func (m *Machine) StateBytes() int64 { return m.bytes.Load() }
+//
+//go:noinline
+func (h *Machine) StateBytes() int64 {
+	m := machineOf(h)
+	return m.bytes.Load()
+}
 
 // Queues tells the name of each queue once for every waiter in it. It holds nobody up.
-func (m *Machine) Queues(tell func(name command.Name)) {
+func (h *Machine) Queues(tell func(name command.Name)) {
+	m := machineOf(h)
 	m.mu.Lock() // copying a tree marks it as shared, which is a change
 	waiting := m.state.waiters.frozen()
 	m.mu.Unlock()

@@ -10,13 +10,13 @@ import (
 // log drives a machine as a leader would, one entry after the other.
 type testLog struct {
 	t       testing.TB
-	m       *Machine
+	m       *machine
 	index   uint64
 	now     command.Instant
 	entries [][]byte
 }
 
-func newTestLog(t testing.TB) *testLog { return &testLog{t: t, m: New(), now: 1000} }
+func newTestLog(t testing.TB) *testLog { return &testLog{t: t, m: newMachine(), now: 1000} }
 
 // seal applies one entry with these commands.
 func (l *testLog) seal(commands ...command.Command) Applied {
@@ -80,7 +80,7 @@ func TestASnapshotIsTheState(t *testing.T) {
 	if _, err := l.m.Snapshot().WriteTo(&out); err != nil {
 		t.Fatal(err)
 	}
-	restored := New()
+	restored := newMachine()
 	if err := restored.Restore(bytes.NewReader(out.Bytes())); err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func TestASnapshotIsTheState(t *testing.T) {
 		t.Fatal("a restored machine writes another snapshot")
 	}
 	for cut := 0; cut < out.Len(); cut++ {
-		if err := New().Restore(bytes.NewReader(out.Bytes()[:cut])); err == nil {
+		if err := newMachine().Restore(bytes.NewReader(out.Bytes()[:cut])); err == nil {
 			t.Fatalf("the first %d of %d bytes restore", cut, out.Len())
 		}
 	}

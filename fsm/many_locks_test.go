@@ -103,7 +103,7 @@ func BenchmarkRestore(b *testing.B) {
 			l.take(b, 0, 1_000_000, op)
 			snapshot := snapshotOf(l.m)
 			for b.Loop() {
-				if err := New().Restore(bytes.NewReader(snapshot)); err != nil {
+				if err := newMachine().Restore(bytes.NewReader(snapshot)); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -69,4 +69,7 @@ func (p *publishedUsage) store(usage Usage) {
 
 // Memory estimates the heap memory that the applied state takes, and returns it with the replicated
 // limit. The estimate is the same on every node. It never blocks.
-func (m *Machine) Memory() Usage { return Usage{m.memory.used.Load(), m.memory.limit.Load()} }
+func (h *Machine) Memory() Usage {
+	m := machineOf(h)
+	return Usage{m.memory.used.Load(), m.memory.limit.Load()}
+}

@@ -216,7 +216,7 @@ func parsed(t *testing.T, words []string) command.Op {
 	return op
 }
 
-func (m *Machine) readOne(op command.Op) command.Reply {
+func (m *machine) readOne(op command.Op) command.Reply {
 	replies, _ := m.Read(m.Now(), []command.Op{op})
 	return replies[0]
 }

@@ -20,7 +20,7 @@ var (
 
 // restrictionOf unwraps an op and adds the restriction that follows from the memory limit. The kind
 // of a native command shows whether it grows the state, so nodes reject those themselves.
-func (m *Machine) restrictionOf(op command.Op) (rule command.Restricted, restricted bool) {
+func (m *machine) restrictionOf(op command.Op) (rule command.Restricted, restricted bool) {
 	if rule, restricted = op.(command.Restricted); !restricted {
 		rule.Op = op
 	}
@@ -33,7 +33,7 @@ func (m *Machine) restrictionOf(op command.Op) (rule command.Restricted, restric
 }
 
 // executeRestricted is executeMetered followed by the check of the op's net effect.
-func (m *Machine) executeRestricted(e *effects, op command.Op) (reply command.Reply, done bool) {
+func (m *machine) executeRestricted(e *effects, op command.Op) (reply command.Reply, done bool) {
 	rule, restricted := m.restrictionOf(op)
 	reply, done = m.executeMetered(e, rule.Op)
 	if done && restricted && !m.state.netEffect().obeys(rule) {

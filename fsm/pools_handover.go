@@ -237,7 +237,7 @@ func (e *effects) acknowledgePartitions(op command.PoolAcknowledge) command.Repl
 }
 
 // grantPools makes the grants of partitions that had to wait for this entry, before any of its commands.
-func (m *Machine) grantPools() {
+func (m *machine) grantPools() {
 	if m.state.poolsWait.len() == 0 {
 		return
 	}

@@ -53,7 +53,8 @@ type PoolStats struct {
 }
 
 // Pools describes every pool. It reads a copy of the state, so it does not delay Apply.
-func (m *Machine) Pools() (all []PoolStats) {
+func (h *Machine) Pools() (all []PoolStats) {
+	m := machineOf(h)
 	m.mu.RLock()
 	if m.state.pools.len() == 0 {
 		m.mu.RUnlock()

@@ -205,7 +205,7 @@ func TestPolicyIsCheckedAndCompared(t *testing.T) {
 		}
 	}
 	next, err := w.log.m.Successor(1<<20, 0)
-	if err != nil || next.state.policyOf(w.pool) != explicit {
+	if err != nil || machineOf(next).state.policyOf(w.pool) != explicit {
 		t.Errorf("a restored cluster lacks the policy: %v", err)
 	}
 }
@@ -222,7 +222,7 @@ func TestPoolsWithPolicyKeepInvariants(t *testing.T) {
 		partitions := rapid.SampledFrom([]int{1, 3, 20, 70}).Draw(rt, "partitions")
 		moves := rapid.IntRange(4, 9).Draw(rt, "moves")
 		w := newPolicyWorld(rt, t, partitions, uint32(moves), policies.Draw(rt, "policy"))
-		router, restored, from := newRouter(w), New(), 0
+		router, restored, from := newRouter(w), newMachine(), 0
 		for step := range rapid.IntRange(10, 50).Draw(rt, "steps") {
 			switch rapid.IntRange(0, 9).Draw(rt, "kind") {
 			case 0, 1:

@@ -302,7 +302,7 @@ func fieldOf(t rapid.TB, reply command.Reply, name string) command.Reply {
 // I7: a command that comes twice has one effect.
 func TestI7_TwiceIsOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		once, twice := newScenario(draw(t)), New()
+		once, twice := newScenario(draw(t)), newMachine()
 		for range rapid.IntRange(10, 60).Draw(t, "steps") {
 			once.now += command.Instant(rapid.SampledFrom([]int64{0, 1, 100, 400}).Draw(t, "ms"))
 			op := once.poolOp()
@@ -336,7 +336,7 @@ func TestI1_RestoredPoolGoesOnAlike(t *testing.T) {
 		for range 15 {
 			w.step(rt)
 		}
-		restored := New()
+		restored := newMachine()
 		if err := restored.Restore(bytes.NewReader(snapshotOf(w.log.m))); err != nil {
 			rt.Fatal(err)
 		}

@@ -19,7 +19,7 @@ func TestPoolTableIsCachedPerVersion(t *testing.T) {
 		command.PoolCreate{Pool: "p", Partitions: command.MaxPoolPartitions, Settings: settings},
 		command.PoolCreate{Pool: "small", Partitions: 8, Settings: settings},
 	)
-	ask := func(m *Machine, pool string, options Manner) Outcome {
+	ask := func(m *machine, pool string, options Manner) Outcome {
 		return m.Answer(&Query{Ops: []command.Op{command.PoolTable{Pool: pool}}}, l.now, options)
 	}
 	changes := func(o Outcome) []command.Reply {
@@ -43,7 +43,7 @@ func TestPoolTableIsCachedPerVersion(t *testing.T) {
 			t.Fatal("a cached table was built again")
 		}
 		ask(l.m, "small", Manner{})
-		fresh := New()
+		fresh := newMachine()
 		if err := fresh.Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
 			t.Fatal(err)
 		}

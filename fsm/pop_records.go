@@ -149,13 +149,14 @@ func (s *state) firstSessionPop(session command.SessionID) (id command.WaiterID,
 }
 
 // WaitingPops returns the number of blocking pops that wait for an element.
-func (m *Machine) WaitingPops() int {
+func (h *Machine) WaitingPops() int {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.sessionPops.len()
 }
 
-func (m *Machine) hasPops(session command.SessionID) bool {
+func (m *machine) hasPops(session command.SessionID) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	_, found := m.state.firstSessionPop(session)

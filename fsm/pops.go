@@ -114,7 +114,7 @@ func (e *effects) dropSessionPops(session command.SessionID, allowance int) int 
 
 // returnUnclaimedPops puts the elements of pops that were not finished in time back. It runs before
 // the first command of an entry, when no key has had a new owner in it.
-func (m *Machine) returnUnclaimedPops() {
+func (m *machine) returnUnclaimedPops() {
 	s := m.state
 	if s.popDeadlines.len() == 0 {
 		return

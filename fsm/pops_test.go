@@ -186,7 +186,7 @@ func TestBlockingPopsConserveItems(t *testing.T) {
 			}
 			if step%50 == 0 {
 				snapshot := snapshotOf(l.m)
-				if l.m = New(); l.m.Restore(bytes.NewReader(snapshot)) != nil {
+				if l.m = newMachine(); l.m.Restore(bytes.NewReader(snapshot)) != nil {
 					t.Fatalf("seed %d: the snapshot does not open", seed)
 				}
 			}

@@ -46,7 +46,8 @@ type Outcome struct {
 // everything that was committed when the query began. clock is the leader's clock, not before the
 // state's instant. Answer blocks Apply only for a few rows; a longer read continues on a frozen
 // copy of the state.
-func (m *Machine) Answer(q *Query, clock command.Instant, options Manner) Outcome {
+func (h *Machine) Answer(q *Query, clock command.Instant, options Manner) Outcome {
+	m := machineOf(h)
 	outcome := m.attempt(q, clock, options, false)
 	if outcome.Wait != 0 || outcome.Long {
 		outcome.Replies = nil
@@ -57,16 +58,17 @@ func (m *Machine) Answer(q *Query, clock command.Instant, options Manner) Outcom
 // Read runs read-only ops outside the log in one attempt. A non-zero wait means that clock has
 // passed a deadline whose expiry is not committed yet. The caller must then wait until Now reaches
 // wait, and read again.
-func (m *Machine) Read(
+func (h *Machine) Read(
 	clock command.Instant,
 	ops []command.Op,
 ) (replies []command.Reply, wait command.Instant) {
+	m := machineOf(h)
 	outcome := m.attempt(&Query{Ops: ops}, clock, Manner{}, true)
 	return outcome.Replies, outcome.Wait
 }
 
 // attempt implements Answer. If whole is set, it runs all ops even when a retry is already certain.
-func (m *Machine) attempt(q *Query, clock command.Instant, options Manner, whole bool) Outcome {
+func (m *machine) attempt(q *Query, clock command.Instant, options Manner, whole bool) Outcome {
 	m.mu.RLock()
 	v := &view{
 		s:        m.state,
@@ -169,7 +171,7 @@ func answerTooLarge() command.Reply {
 
 // freeze copies the state in constant time. Readers share the copy until the next entry is applied.
 // The caller must hold the read lock.
-func (m *Machine) freeze() *state {
+func (m *machine) freeze() *state {
 	m.freezing.Lock()
 	defer m.freezing.Unlock()
 	if m.frozen == nil {

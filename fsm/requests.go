@@ -8,7 +8,7 @@ import (
 )
 
 // admit answers a command that must not be run: one whose session has ended, one that was answered before, or one that came too late.
-func (m *Machine) admit(c command.Command) (reply command.Reply, answered bool) {
+func (m *machine) admit(c command.Command) (reply command.Reply, answered bool) {
 	if c.Request.IsZero() {
 		return command.Reply{}, false
 	}
@@ -46,7 +46,7 @@ func memorable(op command.Op) bool {
 
 // remember keeps the reply until the client says that it has it. A reply that is kept under the
 // client's own request number needs no second copy: a node that resends the request finds it there.
-func (m *Machine) remember(c command.Command, e *effects, reply command.Reply) {
+func (m *machine) remember(c command.Command, e *effects, reply command.Reply) {
 	if c.Request.IsZero() || !memorable(c.Op) || e.keptByClient {
 		return
 	}

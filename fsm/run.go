@@ -8,7 +8,7 @@ import (
 // effects is what one command does beside changing the state. It is kept apart until the command stands, because a command that would give a name a
 // second owner within one entry is taken back whole. A machine has one, and uses it for command after command.
 type effects struct {
-	m        *Machine
+	m        *machine
 	position command.Position // of the command: (index, place in the entry)
 	request  command.Request
 	lane     uint64     // of the command
@@ -41,7 +41,7 @@ type effects struct {
 }
 
 // begin starts a command.
-func (m *Machine) begin(position command.Position, request command.Request) *effects {
+func (m *machine) begin(position command.Position, request command.Request) *effects {
 	e := &m.effects
 	e.m, e.position, e.request, e.inScript, e.events = m, position, request, false, len(m.entry.events)
 	e.lane, e.op, e.inTransaction, e.keptByClient = 0, nil, false, false
@@ -75,7 +75,7 @@ func (e *effects) view() *view {
 }
 
 // runCommand answers one command of the entry: from memory, by refusing it, or by running it.
-func (m *Machine) runCommand(c command.Command, place uint32) command.Reply {
+func (m *machine) runCommand(c command.Command, place uint32) command.Reply {
 	from := lane{c.Request.Session, c.Lane}
 	if m.entry.isBlocked(from) || m.mustDefer(c) {
 		return command.Again()
@@ -125,7 +125,7 @@ func (e *effects) settle() {
 }
 
 // execute dispatches one op. Ops that only read go to the same code that serves reads outside the log.
-func (m *Machine) execute(e *effects, op command.Op) command.Reply {
+func (m *machine) execute(e *effects, op command.Op) command.Reply {
 	e.ops++
 	m.state.meter.count(effortOfOp)
 	if problem := e.m.state.beyondLimits(op); problem != nil {

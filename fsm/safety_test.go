@@ -66,7 +66,7 @@ func TestS06_TokensStayAboveTheirBase(t *testing.T) {
 	l := newTestLog(t)
 	l.m.state.tokenBase = 1 << 40
 	l.do(setNX("before", "v", 500))
-	restored := New()
+	restored := newMachine()
 	if err := restored.Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
 		t.Fatal(err)
 	}
@@ -170,11 +170,11 @@ func TestS10_NewerFormatsStopAndMalformedBytesAreRefusedAlike(t *testing.T) {
 	newerKind := []byte{0xC0, 0x0D, command.Version, 1, 0, 1, 63, 2, 0, 0}
 	newerScript := command.AppendEntry(nil, command.Entry{Term: 1, Commands: []command.Command{{Op: command.Script{Program: []byte{99}}}}})
 	for what, data := range map[string][]byte{"version": newerVersion, "kind": newerKind, "script": newerScript} {
-		if applied := New().Apply(1, 1, data); applied.Fatal == nil {
+		if applied := newMachine().Apply(1, 1, data); applied.Fatal == nil {
 			t.Errorf("a newer %s does not stop the machine: %+v", what, applied)
 		}
 	}
-	m := New()
+	m := newMachine()
 	for _, data := range [][]byte{nil, {1}, good[:len(good)-1], append(bytes.Clone(good), 0)} {
 		before := m.state.index
 		if applied := m.Apply(before+1, 1, data); applied.Fatal != nil || applied.TermMatched || len(applied.Replies) != 0 || m.Now() != 0 {
@@ -322,7 +322,7 @@ func TestS17_WhatIsRememberedIsBounded(t *testing.T) {
 	if got := send(2, reads(15)); got.IsError() || l.token("n") == 0 {
 		t.Fatal(shown(got)[:100])
 	}
-	if err := New().Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
+	if err := newMachine().Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 // scenario makes up entries that are likely to collide: few names, few values, few sessions, short times. What it chooses comes from pick alone.
 type scenario struct {
 	pick     func(n int) int // 0 to n-1
-	machine  *Machine
+	machine  *machine
 	term     uint64
 	index    uint64
 	now      command.Instant
@@ -21,7 +21,7 @@ type scenario struct {
 }
 
 func newScenario(pick func(int) int) *scenario {
-	return &scenario{pick: pick, machine: New(), term: 1, now: 1000, numbers: map[command.SessionID]uint64{}}
+	return &scenario{pick: pick, machine: newMachine(), term: 1, now: 1000, numbers: map[command.SessionID]uint64{}}
 }
 
 var scenarioSecret = [32]byte{7}

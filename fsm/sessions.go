@@ -206,7 +206,8 @@ func (s *state) firstResult(id command.SessionID) (found resultKey, ok bool) {
 
 // Belongings is about how much is given back at once when the session ends, 0 to
 // command.ExpireSlice: holds, waits and what the machine remembers for it.
-func (m *Machine) Belongings(id command.SessionID) int {
+func (h *Machine) Belongings(id command.SessionID) int {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	s := m.state
@@ -221,7 +222,8 @@ func (m *Machine) Belongings(id command.SessionID) int {
 
 // WaitingNodeSessions lists the sessions of nodes that have this name, and waits in some queue. It
 // walks all sessions, and holds nobody up.
-func (m *Machine) WaitingNodeSessions(clientName string) (ids []command.SessionID) {
+func (h *Machine) WaitingNodeSessions(clientName string) (ids []command.SessionID) {
+	m := machineOf(h)
 	m.mu.Lock() // copying a tree marks it as shared, which is a change
 	sessions := m.state.sessions.tree.Copy()
 	m.mu.Unlock()

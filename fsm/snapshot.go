@@ -30,7 +30,8 @@ type Snapshot struct {
 }
 
 // Snapshot freezes the state in constant time.
-func (m *Machine) Snapshot() *Snapshot {
+func (h *Machine) Snapshot() *Snapshot {
+	m := machineOf(h)
 	m.mu.Lock() // copying a tree marks it as shared, which is a change
 	defer m.mu.Unlock()
 	c := canonical.Coder{Writing: true}
@@ -114,7 +115,8 @@ func (h *hashingWriter) framed(data []byte) {
 }
 
 // Restore replaces the whole state by that of a snapshot. When the snapshot does not read to its end with the right hash, the machine stays as it was.
-func (m *Machine) Restore(r io.Reader) error {
+func (h *Machine) Restore(r io.Reader) error {
+	m := machineOf(h)
 	restored := newState()
 	if err := restored.readSnapshot(r); err != nil {
 		return fmt.Errorf("the snapshot cannot be restored: %w", err)

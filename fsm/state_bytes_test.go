@@ -25,7 +25,7 @@ func TestStateBytesMatchSnapshotSize(t *testing.T) {
 	if off := int64(snapshot.Len()) - size; off < 0 || off > 300 {
 		t.Errorf("the state has %d bytes, and its snapshot %d", size, snapshot.Len())
 	}
-	other := New()
+	other := newMachine()
 	if err := other.Restore(&snapshot); err != nil || other.StateBytes() != size {
 		t.Errorf("restored, the state has %d bytes, not %d: %v", other.StateBytes(), size, err)
 	}

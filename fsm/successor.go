@@ -25,7 +25,8 @@ const (
 // Sessions, native holds, queues and stored replies are dropped, because their later history is
 // unknown. For quiet milliseconds of replicated time, QuietUntil stops the leader from granting
 // anything. Successor returns an error if index is not above all tokens of this state.
-func (m *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
+func (h *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	old := m.state
@@ -33,7 +34,7 @@ func (m *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
 		return nil, fmt.Errorf("tokens up to %d were granted, so new ones cannot begin after %d",
 			newest, index)
 	}
-	next := New()
+	next := newMachine()
 	s := next.state
 	s.index, s.term, s.now, s.clockOffset = index, 1, old.now, old.clockOffset
 	s.revision = old.revision
@@ -69,7 +70,7 @@ func (m *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
 	next.entry.reset()
 	s.extendChain()
 	next.hashes.add(s.index, s.chain)
-	return next, nil
+	return &next.Machine, nil
 }
 
 // inheritElements copies the elements of a collection from another state. Members get new tokens,
@@ -124,7 +125,8 @@ func (e *effects) inheritPools(old *state) (err error) {
 
 // QuietUntil returns the instant until which the cluster must grant nothing, because clients of its
 // predecessor may still hold locks. It is 0 for a cluster without a predecessor.
-func (m *Machine) QuietUntil() command.Instant {
+func (h *Machine) QuietUntil() command.Instant {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	until, _ := m.state.settings.get(quietSetting)
@@ -134,7 +136,8 @@ func (m *Machine) QuietUntil() command.Instant {
 
 // Predecessors lists the IDs of the clusters that this one was restored or recovered from, directly
 // or through others. The newest comes first, and at most 16 are kept.
-func (m *Machine) Predecessors() []string {
+func (h *Machine) Predecessors() []string {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.predecessors()
@@ -147,7 +150,8 @@ func (s *state) predecessors() []string {
 
 // LongestLease returns the longest time, in milliseconds, for which a client may consider a native
 // hold of this state valid without contact to the cluster. It includes lock-delays.
-func (m *Machine) LongestLease() (longest int64) {
+func (h *Machine) LongestLease() (longest int64) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	s := m.state
@@ -167,7 +171,8 @@ func (m *Machine) LongestLease() (longest int64) {
 
 // LongestValue returns the Redis key with the longest remaining TTL, and that TTL in milliseconds.
 // left is 0 if no key expires.
-func (m *Machine) LongestValue() (name command.Name, left int64) {
+func (h *Machine) LongestValue() (name command.Name, left int64) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	s := m.state

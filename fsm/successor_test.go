@@ -15,8 +15,8 @@ func (l *testLog) successor(index uint64, quiet int64) *testLog {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	opened := New()
-	if err := opened.Restore(bytes.NewReader(snapshotOf(next))); err != nil {
+	opened := newMachine()
+	if err := opened.Restore(bytes.NewReader(snapshotOf(machineOf(next)))); err != nil {
 		l.t.Fatal(err)
 	}
 	if err := checkInvariants(opened); err != nil {

@@ -20,7 +20,7 @@ type NameSummary struct {
 	Session command.SessionID
 	Client  string
 
-	state *state
+	state any // a *state; see Machine.impl
 	parts *parts
 }
 
@@ -29,7 +29,8 @@ func (n *NameSummary) Members(limit int) (members []string) {
 	if n.parts == nil {
 		return nil
 	}
-	n.state.members.from(memberKey{collection: n.parts.id}, func(key memberKey, _ memberRecord) bool {
+	s := n.state.(*state)
+	s.members.from(memberKey{collection: n.parts.id}, func(key memberKey, _ memberRecord) bool {
 		if key.collection != n.parts.id || len(members) == limit {
 			return false
 		}
@@ -42,7 +43,7 @@ func (n *NameSummary) Members(limit int) (members []string) {
 // HasMember reports whether a hash, set or sorted set has the member.
 func (n *NameSummary) HasMember(member string) (found bool) {
 	if n.parts != nil {
-		_, found = n.state.members.get(memberKeyOf(n.parts.id, []byte(member)))
+		_, found = n.state.(*state).members.get(memberKeyOf(n.parts.id, []byte(member)))
 	}
 	return found
 }
@@ -50,7 +51,8 @@ func (n *NameSummary) HasMember(member string) (found bool) {
 // SummarizeNames calls yield for every name of database 0, in no particular order. It reads a
 // frozen copy of the state, so it does not block Apply. The pointer is valid only during the call,
 // but the summary may be copied. It returns the log index and the time of that state.
-func (m *Machine) SummarizeNames(yield func(*NameSummary)) (index uint64, now command.Instant) {
+func (h *Machine) SummarizeNames(yield func(*NameSummary)) (index uint64, now command.Instant) {
+	m := machineOf(h)
 	s := m.frozenState()
 	v := &view{s: s, clock: s.now, live: m, frozen: true}
 	var summary NameSummary
@@ -87,7 +89,8 @@ func (v *view) summarize(n *NameSummary, key nameKey, record *nameRecord) {
 }
 
 // ClientSessions counts the live sessions of clients. Unlike Counts, it omits those of nodes.
-func (m *Machine) ClientSessions() (count int) {
+func (h *Machine) ClientSessions() (count int) {
+	m := machineOf(h)
 	s := m.frozenState()
 	s.sessions.from(command.SessionID{}, func(_ command.SessionID, session sessionRecord) bool {
 		if !session.node && !session.ended(s.now) {
@@ -98,7 +101,7 @@ func (m *Machine) ClientSessions() (count int) {
 	return count
 }
 
-func (m *Machine) frozenState() *state {
+func (m *machine) frozenState() *state {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.freeze()

@@ -105,7 +105,7 @@ func checkThreshold(
 			return fmt.Errorf("the fill returned %s", shown(reply))
 		}
 	}
-	restored, filled := New(), len(s.entries)
+	restored, filled := newMachine(), len(s.entries)
 	if err := restored.Restore(bytes.NewReader(snapshotOf(s.machine))); err != nil {
 		return err
 	}

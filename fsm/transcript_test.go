@@ -32,7 +32,7 @@ func TestTranscripts(t *testing.T) {
 }
 
 type story struct {
-	m        *Machine
+	m        *machine
 	index    uint64
 	now      command.Instant
 	sessions map[string]command.SessionID
@@ -41,7 +41,7 @@ type story struct {
 }
 
 func newStory() *story {
-	return &story{m: New(), now: 1000, sessions: map[string]command.SessionID{}, waiters: map[string]command.WaiterID{}, watches: map[string]command.Watch{}}
+	return &story{m: newMachine(), now: 1000, sessions: map[string]command.SessionID{}, waiters: map[string]command.WaiterID{}, watches: map[string]command.Watch{}}
 }
 
 func (s *story) tell(t *testing.T, d *datadriven.TestData) string {
@@ -51,7 +51,7 @@ func (s *story) tell(t *testing.T, d *datadriven.TestData) string {
 	case "read":
 		return s.read(t, d)
 	case "restore":
-		restored := New()
+		restored := newMachine()
 		if err := restored.Restore(bytes.NewReader(snapshotOf(s.m))); err != nil {
 			return err.Error()
 		}

@@ -57,7 +57,8 @@ func (e *effects) changeUsers(op command.ChangeUsers) command.Reply {
 
 // Users returns the users that the log defines, sorted by name, and the number of changes that
 // have led to them. The caller must not modify the lists within a user.
-func (m *Machine) Users() (users []command.User, revision uint64) {
+func (h *Machine) Users() (users []command.User, revision uint64) {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	users = slices.Grow(users, m.state.users.len())

@@ -31,11 +31,11 @@ func TestChangeUsersNeedsCurrentRevision(t *testing.T) {
 			t.Fatalf("change of revision %d: %+v, want reply %d", c.revision, applied, c.reply)
 		}
 	}
-	restored := New()
+	restored := newMachine()
 	if err := restored.Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
 		t.Fatal(err)
 	}
-	for what, m := range map[string]*Machine{
+	for what, m := range map[string]*machine{
 		"machine": l.m, "snapshot": restored, "successor": l.successor(1000, 0).m,
 	} {
 		if users, revision := m.Users(); revision != 2 || !reflect.DeepEqual(users, goldenUsers(1).Put) {

@@ -19,7 +19,8 @@ const (
 )
 
 // Version returns the machine version of the applied state.
-func (m *Machine) Version() uint32 {
+func (h *Machine) Version() uint32 {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.version

@@ -16,11 +16,11 @@ func TestVersionIsMonotonicAndSurvivesSnapshots(t *testing.T) {
 		t.Fatalf("a log that was not raised has version %d", l.m.Version())
 	}
 	l.must(command.RaiseVersion{Version: NewestVersion}, command.RaiseVersion{Version: OldestVersion})
-	restored := New()
+	restored := newMachine()
 	if err := restored.Restore(bytes.NewReader(snapshotOf(l.m))); err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range []*Machine{l.m, restored} {
+	for _, m := range []*machine{l.m, restored} {
 		if m.Version() != NewestVersion {
 			t.Errorf("after %d and %d the version is %d", NewestVersion, OldestVersion, m.Version())
 		}
@@ -38,7 +38,7 @@ func TestS10_UnknownMachineVersionStopsNode(t *testing.T) {
 	other.m.state.versions.put(NewestVersion+1, 7)
 	other.m.state.settleSum()
 	for what, err := range map[string]error{
-		"log": applied.Fatal, "snapshot": New().Restore(bytes.NewReader(snapshotOf(other.m))),
+		"log": applied.Fatal, "snapshot": newMachine().Restore(bytes.NewReader(snapshotOf(other.m))),
 	} {
 		var unknown *command.UnknownFormatError
 		if !errors.As(err, &unknown) || !strings.Contains(err.Error(), "start that version") {

@@ -18,7 +18,7 @@ type view struct {
 	seed   uint64           // of what a command in the log chooses by chance
 
 	// Of reads outside the log; see Machine.Answer.
-	live    *Machine        // nil in the log
+	live    *machine        // nil in the log
 	frozen  bool            // s is a copy, and Apply does not wait any more
 	since   command.Instant // the clock when the read was tried first
 	settled bool            // the running op looks at many names, and minds only what ended before

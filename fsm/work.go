@@ -52,7 +52,7 @@ func (e *effects) countWork() {
 // mustDefer reports whether a command must wait for a later entry. The leader cannot predict how
 // long a script runs, and may put hundreds into one entry. Keepalives and housekeeping have no
 // request number and always run.
-func (m *Machine) mustDefer(c command.Command) bool {
+func (m *machine) mustDefer(c command.Command) bool {
 	return m.entry.longWork >= longEntry && !c.Request.IsZero() &&
 		m.state.atLeast(versions.WeightedRows)
 }
@@ -109,7 +109,8 @@ func (e *effects) spendOn(names []command.Name) *command.Reply {
 }
 
 // Rows estimates how many rows a read-only Redis command would visit in the current state.
-func (m *Machine) Rows(op command.Op) int {
+func (h *Machine) Rows(op command.Op) int {
+	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.rowsOf(op)
