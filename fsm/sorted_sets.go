@@ -185,8 +185,10 @@ func applyLimit(span command.Span, first, count int) (int, int) {
 	return first + int(span.Offset), rest
 }
 
-// eachScored iterates over a range of ranks in ascending or descending order.
+// eachScored iterates over a range of ranks in ascending or descending order. It counts on the
+// caller's meter, because a long read continues while Apply uses that of the state.
 func (s *state) eachScored(
+	m *meter,
 	of parts,
 	first, count int,
 	reverse bool,
@@ -200,7 +202,7 @@ func (s *state) eachScored(
 			return false
 		}
 		count--
-		s.meter.count(effortOfBytes(len(key.member)))
+		m.count(effortOfBytes(len(key.member)))
 		return yield(key.member, key.score)
 	}
 	base := s.scores.rank(lowestScore(of.id))
@@ -227,14 +229,15 @@ func (v *view) sortedRange(op command.SortedRange) command.Reply {
 		capacity *= 2
 	}
 	replies, fits := slices.Grow([]command.Reply(nil), max(capacity, 0)), true
-	v.s.eachScored(found, first, count, op.Span.Reverse, func(member string, score float64) bool {
+	add := func(member string, score float64) bool {
 		replies = append(replies, v.copied(member))
 		fits = v.countReply(&replies[len(replies)-1])
 		if op.Scores {
 			replies = append(replies, command.Double(formatScore(score)))
 		}
 		return fits && v.visit(1)
-	})
+	}
+	v.s.eachScored(v.meter(), found, first, count, op.Span.Reverse, add)
 	switch {
 	case !fits:
 		return answerTooLarge()
@@ -275,7 +278,7 @@ func (e *effects) takeScored(
 	reverse bool,
 ) (taken []command.Reply) {
 	taken = make([]command.Reply, 0, 2*count)
-	e.m.state.eachScored(*record.parts, first, count, reverse,
+	e.m.state.eachScored(&e.m.state.meter, *record.parts, first, count, reverse,
 		func(member string, score float64) bool {
 			taken = append(taken, text(member), command.Double(formatScore(score)))
 			return true
@@ -290,7 +293,7 @@ func (e *effects) takeScored(
 func (s *state) cutScored(from *parts, first, count int) {
 	s.meter.count(effort(count) * effortOfRemoval)
 	keys := make([]scoreKey, 0, count)
-	s.eachScored(*from, first, count, false, func(member string, score float64) bool {
+	s.eachScored(&s.meter, *from, first, count, false, func(member string, score float64) bool {
 		keys = append(keys, scoreKey{from.id, score, member})
 		return true
 	})
@@ -339,7 +342,8 @@ func (e *effects) sortedStore(op command.SortedStore) command.Reply {
 		return *problem
 	}
 	members := make([]command.ScoredMember, 0, count)
-	e.m.state.eachScored(found, first, count, false, func(member string, score float64) bool {
+	s := e.m.state
+	s.eachScored(&s.meter, found, first, count, false, func(member string, score float64) bool {
 		members = append(members, command.ScoredMember{
 			Member: []byte(member), Score: command.Score(score),
 		})
