@@ -228,7 +228,7 @@ func (t *table) resize(array, nodes int) {
 
 // border returns the length of a table as Lua computes it: an index that has a value while the next
 // one does not.
-func (t *table) border() int {
+func (r *runner) border(t *table) int {
 	l := &t.layout
 	filled := func(i int) bool { return t.hasValue(numberOf(float64(i))) }
 	low, high := 0, l.array
@@ -238,6 +238,9 @@ func (t *table) border() int {
 		}
 		low, high = high, high+1
 		for filled(high) {
+			if high == 0 { // it has overflowed, and doubling would never change it again
+				return r.firstBorder(t)
+			}
 			low, high = high, 2*high
 		}
 	}
@@ -249,4 +252,13 @@ func (t *table) border() int {
 		}
 	}
 	return low
+}
+
+// firstBorder searches linearly, as Lua does when doubling an index overflows.
+func (r *runner) firstBorder(t *table) (length int) {
+	for t.hasValue(numberOf(float64(length + 1))) {
+		r.step(1)
+		length++
+	}
+	return length
 }

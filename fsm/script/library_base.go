@@ -145,7 +145,7 @@ const maxResults = 8000
 func unpackBuiltin(r *runner, line uint32, arguments []value) []value {
 	t := r.tableArgument(line, "unpack", arguments, 0)
 	from := toInteger(r.optionalNumber(line, "unpack", arguments, 1, 1))
-	to := toInteger(r.optionalNumber(line, "unpack", arguments, 2, float64(t.length())))
+	to := toInteger(r.optionalNumber(line, "unpack", arguments, 2, float64(r.tableLength(t))))
 	if from > to {
 		return nil
 	}

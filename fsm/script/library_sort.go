@@ -14,7 +14,7 @@ func tableSort(r *runner, line uint32, arguments []value) []value {
 	if s.function.kind != kindNil && s.function.kind != kindFunction {
 		r.wrongType(line, "sort", arguments, 1, "function")
 	}
-	s.sort(1, s.items.length())
+	s.sort(1, r.tableLength(s.items))
 	return nil
 }
 

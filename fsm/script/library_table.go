@@ -7,7 +7,7 @@ import (
 
 func tableInsert(r *runner, line uint32, arguments []value) []value {
 	t := r.tableArgument(line, "insert", arguments, 0)
-	end := t.length() + 1
+	end := r.tableLength(t) + 1
 	switch len(arguments) {
 	case 2:
 		r.put(t, end, arguments[1])
@@ -39,7 +39,7 @@ func (r *runner) put(t *table, position int, v value) {
 
 func tableRemove(r *runner, line uint32, arguments []value) []value {
 	t := r.tableArgument(line, "remove", arguments, 0)
-	end := t.length()
+	end := r.tableLength(t)
 	position := int(int32(toInteger(r.optionalNumber(line, "remove", arguments, 1, float64(end)))))
 	if position < 1 || position > end {
 		return nil
@@ -72,7 +72,7 @@ func tableConcat(r *runner, line uint32, arguments []value) []value {
 		separator = r.textArgument(line, "concat", arguments, 1)
 	}
 	from := toInteger(r.optionalNumber(line, "concat", arguments, 2, 1))
-	to := toInteger(r.optionalNumber(line, "concat", arguments, 3, float64(t.length())))
+	to := toInteger(r.optionalNumber(line, "concat", arguments, 3, float64(r.tableLength(t))))
 	var joined strings.Builder
 	for i := from; i <= to; i++ {
 		r.step(1)
@@ -91,5 +91,5 @@ func tableConcat(r *runner, line uint32, arguments []value) []value {
 }
 
 func tableGetN(r *runner, line uint32, arguments []value) []value {
-	return r.one(numberOf(float64(r.tableArgument(line, "getn", arguments, 0).length())))
+	return r.one(numberOf(float64(r.tableLength(r.tableArgument(line, "getn", arguments, 0)))))
 }

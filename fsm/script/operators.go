@@ -70,7 +70,7 @@ func (r *runner) length(e *Expression) value {
 	case kindString:
 		return numberOf(float64(len(operand.text)))
 	case kindTable:
-		return numberOf(float64(operand.table.length()))
+		return numberOf(float64(r.tableLength(operand.table)))
 	}
 	r.raise(e.Line, "attempt to get length of "+r.describe(&e.Operands[0], operand))
 	return value{}

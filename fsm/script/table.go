@@ -121,10 +121,10 @@ func (t *table) push(v value) bool {
 	return true
 }
 
-// length is Lua's border: the end of the list, or a place in it before a nil.
-func (t *table) length() int {
+// tableLength is Lua's border: the end of the list, or a place in it before a nil.
+func (r *runner) tableLength(t *table) int {
 	if t.exact {
-		return t.border()
+		return r.border(t)
 	}
 	n := len(t.list)
 	if n == 0 || t.list[n-1].kind != kindNil {
