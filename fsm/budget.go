@@ -108,6 +108,18 @@ func (s *state) writeReplyTooLong(op command.Op, reply command.Reply) *command.R
 	if size <= maxWriteReplyBytes || !memorable(op) {
 		return nil
 	}
+	return writeReplyError(size)
+}
+
+// requestReplyTooLong is writeReplyTooLong for the reply to the whole request.
+func (e *effects) requestReplyTooLong(op command.Op, reply command.Reply) *command.Reply {
+	if e.replyBytes > maxWriteReplyBytes && e.m.state.atLeast(versions.Capacity) {
+		return writeReplyError(e.replyBytes)
+	}
+	return e.m.state.writeReplyTooLong(op, reply)
+}
+
+func writeReplyError(size int64) *command.Reply {
 	problem := command.Errorf(command.CodeLimit, "the answer would take %d bytes, and the limit for "+
 		"a request that writes is %d; nothing was done: read in a command of its own",
 		size, maxWriteReplyBytes)

@@ -36,6 +36,7 @@ type effects struct {
 	ops      uint64      // that the command has run, those in transactions and scripts included
 
 	inTransaction bool
+	replyBytes    int64 // of a transaction so far, including the replies that it has discarded
 	// keptByClient reports that the session of the client remembers the reply; see remember.
 	keptByClient bool
 }
@@ -49,7 +50,7 @@ func (m *machine) begin(position command.Position, request command.Request) *eff
 	e.freed, e.acquires, e.acquired, e.briefly = e.freed[:0], command.WaiterID{}, "", false
 	e.changes.reset()
 	e.keyed = keyedNames{room: e.keyed.room[:0]}
-	e.work, e.refusal = work{}, nil
+	e.work, e.refusal, e.replyBytes = work{}, nil, 0
 	e.members, e.ops, e.dropped, e.unswept = e.members[:0], 0, 0, false
 	e.crowded, e.goesOn, e.moved, e.checked = false, false, 0, grantCheck{}
 	return e
@@ -101,7 +102,7 @@ func (m *machine) runCommand(c command.Command, place uint32) command.Reply {
 		m.entry.block(from)
 		return command.Again()
 	}
-	if problem := m.state.writeReplyTooLong(c.Op, reply); problem != nil {
+	if problem := e.requestReplyTooLong(c.Op, reply); problem != nil {
 		e.takeBack()
 		m.remember(c, e, *problem)
 		return *problem

@@ -25,9 +25,16 @@ func (e *effects) runTransaction(op command.Transaction) command.Reply {
 		}
 	}
 	e.expect(op.Ops...)
+	e.replyBytes = replyFixedCost
 	replies := make([]command.Reply, len(op.Ops))
 	for i, op := range op.Ops {
-		replies[i] = e.m.execute(e, op)
+		reply := e.m.execute(e, op)
+		// Beyond the limit the transaction will be undone. Its remaining ops still run, because
+		// their effort decides which later requests of the entry are deferred.
+		if e.replyBytes += replySize(&reply); e.replyBytes <= maxWriteReplyBytes ||
+			!s.atLeast(versions.Capacity) {
+			replies[i] = reply
+		}
 	}
 	return command.Array(replies...)
 }
@@ -41,6 +48,7 @@ func (v *view) readTransaction(op command.Transaction) command.Reply {
 	}
 	replies := make([]command.Reply, len(op.Ops))
 	var spent work
+	var size int64
 	for i, op := range op.Ops {
 		if v.long {
 			break // it is read again, on a copy
@@ -50,6 +58,9 @@ func (v *view) readTransaction(op command.Transaction) command.Reply {
 			continue
 		}
 		replies[i] = v.read(op)
+		if size += replySize(&replies[i]); size > maxReplyBytes && v.s.atLeast(versions.Capacity) {
+			replies[i] = answerTooLarge()
+		}
 	}
 	return command.Array(replies...)
 }

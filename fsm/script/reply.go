@@ -13,8 +13,7 @@ func (r *runner) reply(v value, depth int) command.Reply {
 	r.weigh(stepsPerTable)
 	switch v.kind {
 	case kindString:
-		r.takeReply(len(v.text))
-		return command.Bulk([]byte(v.text))
+		return r.textReply(command.ReplyBulk, v.text)
 	case kindNumber:
 		return command.Integer(toInteger(v.number))
 	case kindBoolean:
@@ -25,6 +24,42 @@ func (r *runner) reply(v value, depth int) command.Reply {
 		return r.tableReply(v.table, depth+1)
 	}
 	return command.Nil()
+}
+
+// replyText is a string that a script returns as a bulk string, a status or an error.
+type replyText struct {
+	shape command.ReplyType
+	text  string
+}
+
+func (t replyText) convert() command.Reply {
+	switch t.shape {
+	case command.ReplyError:
+		return errorReply([]byte(t.text))
+	case command.ReplyStatus:
+		return command.Reply{Type: command.ReplyStatus, Text: oneLine([]byte(t.text))}
+	}
+	return command.Bulk([]byte(t.text))
+}
+
+// textReply copies a long string only once, however often the script returns it. The memory of a
+// reply is therefore proportional to the memory that the script was charged for.
+func (r *runner) textReply(shape command.ReplyType, text string) command.Reply {
+	const long = 256
+	r.takeReply(len(text))
+	key := replyText{shape, text}
+	if len(text) < long {
+		return key.convert()
+	}
+	reply, found := r.longReplies[key]
+	if !found {
+		if r.longReplies == nil {
+			r.longReplies = make(map[replyText]command.Reply)
+		}
+		reply = key.convert()
+		r.longReplies[key] = reply
+	}
+	return reply
 }
 
 func (r *runner) takeReply(count int) {
@@ -38,12 +73,10 @@ func (r *runner) tableReply(t *table, depth int) command.Reply {
 		return command.Errorf(command.CodeGeneric, "reached lua stack limit")
 	}
 	if failure := t.text("err"); failure.kind == kindString {
-		r.takeReply(len(failure.text))
-		return errorReply([]byte(failure.text))
+		return r.textReply(command.ReplyError, failure.text)
 	}
 	if status := t.text("ok"); status.kind == kindString {
-		r.takeReply(len(status.text))
-		return command.Reply{Type: command.ReplyStatus, Text: oneLine([]byte(status.text))}
+		return r.textReply(command.ReplyStatus, status.text)
 	}
 	if double := t.text("double"); double.kind == kindNumber {
 		return command.Bulk([]byte(formatNumber(double.number, 17)))

@@ -106,6 +106,8 @@ type runner struct {
 	// catch.
 	raised *scriptError
 
+	longReplies map[replyText]command.Reply // see textReply
+
 	room     []value  // for lists of values, given out from the front
 	argv     [][]byte // of the Redis command that runs
 	argument []byte   // the bytes that argv points at
