@@ -61,8 +61,7 @@ type PoolSettings struct {
 	// Warmup turns warm hand-overs on, and is how long the next owner may prepare before a partition
 	// moves anyway; at most an hour. See [PoolPreparer].
 	//
-	// It and the following settings need machine version 8. If all four are zero, Create accepts an
-	// existing pool whatever it has for them.
+	// It and the following settings need machine version 8.
 	Warmup time.Duration
 
 	// Balance is the balance rule; default BalanceCount.
@@ -110,7 +109,9 @@ func (s PoolSettings) words() (words []string) {
 
 func milliseconds(span time.Duration) string { return strconv.FormatInt(span.Milliseconds(), 10) }
 
-// Create makes the pool. When there is one with the same settings already it is no error, so every worker may begin with it; other settings are a [*ServerError] with code POOLEXISTS.
+// Create creates the pool if it does not exist, so every worker may begin with it. An existing pool
+// must have the settings that are not zero; otherwise the error is a [*ServerError] with the code
+// POOLEXISTS. Leave out the settings that operators tune.
 func (p *Pool) Create(ctx context.Context, settings PoolSettings) (PoolInfo, error) {
 	answer, err := p.ask(ctx, append([]string{"POOL.CREATE", p.name}, settings.words()...)...)
 	return poolInfoOf(answer), err

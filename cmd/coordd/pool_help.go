@@ -17,8 +17,8 @@ the workers report their load, the hottest partitions are listed too.`,
 	"explain": {Summary: "show which worker serves a key, and why"},
 	"create": {
 		Summary: "create a pool",
-		Details: `Repeating the command with the same settings has no effect. It fails if the pool
-exists with other settings; use coordd pool alter to change them.`,
+		Details: `If the pool exists, the command has no effect. It fails if a setting that is given
+differs from the pool's; use coordd pool alter to change it.`,
 	},
 	"alter": {
 		Summary: "change the settings of a pool",

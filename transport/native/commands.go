@@ -81,7 +81,7 @@ var commands = map[string]spec{
 	"MOVE.FLIP":   {5, roleOperator, addsNothing, noNames, plain(parseMoveFlip)},
 	"MOVE.DELETE": {3, roleOperator, addsNothing, noNames, plain(parseMoveDelete)},
 
-	"POOL.CREATE":     {2, roleUser, addsPoolState, firstName, plain(CreatePool)},
+	"POOL.CREATE":     {2, roleUser, addsPoolState, firstName, parseCreatePool},
 	"POOL.ALTER":      {2, roleOperator, addsNothing, firstName, onPool(AlterPool, "changed a pool")},
 	"POOL.DELETE":     {3, roleOperator, addsNothing, firstName, onPool(DeletePool, "deleted a pool")},
 	"POOL.LIST":       {1, roleReader, addsNothing, noNames, parsePoolList},

@@ -77,27 +77,6 @@ func (o *options) incarnation(argument []byte) command.Position {
 	return incarnation
 }
 
-// CreatePool reads POOL.CREATE.
-func CreatePool(argv [][]byte) (command.Op, *command.Reply) {
-	o := poolOptions("POOL.CREATE", argv, 2)
-	var given command.PoolField
-	var policy command.PoolPolicy
-	var policyGiven command.PolicyField
-	partitions := uint64(command.DefaultPartitions)
-	op := command.PoolCreate{Pool: string(argv[1]), Settings: command.PoolSettings{Debounce: command.DefaultDebounce, Drain: command.DefaultDrain}}
-	for o.more() {
-		if !o.number("partitions", 1, command.MaxPoolPartitions, &partitions) &&
-			!o.poolSettings(&op.Settings, &given) && !o.poolPolicy(&policy, &policyGiven) {
-			o.unknown()
-		}
-	}
-	op.Partitions = uint32(partitions)
-	if policyGiven != 0 {
-		return command.PoolCreateWithPolicy{Create: op, Policy: policy}, o.problem()
-	}
-	return op, o.problem()
-}
-
 // AlterPool reads POOL.ALTER.
 func AlterPool(argv [][]byte) (command.Op, *command.Reply) {
 	o := poolOptions("POOL.ALTER", argv, 2)
