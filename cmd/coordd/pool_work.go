@@ -165,7 +165,7 @@ func (r *poolWorkRequest) joinWith(
 		fmt.Fprintf(env.Stderr, "coordd: the worker ID %s is in use; waiting until its session "+
 			"ends. Each worker needs its own --id\n", printable(r.id.Value))
 	}
-	return poolwork.Join(ctx, cluster, r.pool, client.WorkerConfig{
+	return poolwork.Join(ctx, cluster, info, client.WorkerConfig{
 		ID: r.id.Value, Zone: r.zone.Value, Address: r.address.Value, Weight: int(r.weight.Value),
 		Grace: r.reserve.Value, Session: r.tenure.session("coordd pool work"),
 	}, env.Stderr)

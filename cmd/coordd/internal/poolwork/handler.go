@@ -41,12 +41,15 @@ func (m *Member) OnAssigned(ctx context.Context, partition int, token uint64) {
 // OnRevoked implements client.PoolHandler. The partition is handed over when it returns, so it
 // waits until the command has released the partition or is gone, even if the context has ended.
 func (m *Member) OnRevoked(_ context.Context, partition int, token uint64) {
-	m.ask(awaited{partition, token}, nil, notice{Type: "revoked", Partition: partition, Token: token})
+	done := m.overdue.expect(partition)
+	revoked := notice{Type: "revoked", Partition: partition, Token: token}
+	done(m.ask(awaited{partition, token}, nil, revoked))
 	m.owned.Add(-1)
 }
 
-// ask sends a message and waits for the reply, until cancel is closed or the command is gone.
-func (m *Member) ask(reply awaited, cancel <-chan struct{}, message notice) {
+// ask sends a message and waits for the reply, until cancel is closed or the command is gone. It
+// reports whether the reply came.
+func (m *Member) ask(reply awaited, cancel <-chan struct{}, message notice) bool {
 	replied := make(chan struct{})
 	m.mu.Lock()
 	m.awaiting[reply] = replied
@@ -57,7 +60,7 @@ func (m *Member) ask(reply awaited, cancel <-chan struct{}, message notice) {
 	case <-cancel:
 	case <-m.gone:
 	}
-	m.answer(reply)
+	return !m.answer(reply)
 }
 
 // answer ends the wait for a reply. It returns false if the reply is not awaited.

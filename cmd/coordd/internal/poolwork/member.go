@@ -24,6 +24,7 @@ type Member struct {
 	worker  *client.Worker
 	session *client.Session // the first one; a Member does not outlive it
 	stderr  io.Writer
+	overdue overdueReporter
 
 	input, output               *os.File // our ends of the command's streams
 	commandInput, commandOutput *os.File
@@ -45,19 +46,20 @@ var _ underlock.Piped = (*Member)(nil)
 // Join joins a pool, and waits while the worker's ID is in use. It fails as client.Pool.Join does.
 // After a success, Release closes cluster.
 func Join(
-	ctx context.Context, cluster *client.Client, pool string, config client.WorkerConfig,
+	ctx context.Context, cluster *client.Client, pool client.PoolInfo, config client.WorkerConfig,
 	stderr io.Writer,
 ) (_ *Member, err error) {
 	m := &Member{
 		cluster: cluster, stderr: stderr, outbox: make(chan notice, outboxSize),
 		gone: make(chan struct{}), awaiting: map[awaited]chan struct{}{},
+		overdue: overdueReporter{timeout: pool.Settings.Drain, stderr: stderr},
 	}
 	m.lost, m.lose = context.WithCancelCause(context.Background())
 	if m.commandInput, m.input, err = os.Pipe(); err == nil {
 		m.output, m.commandOutput, err = os.Pipe()
 	}
 	if err == nil {
-		m.worker, err = cluster.Pool(pool).Join(ctx, config, m)
+		m.worker, err = cluster.Pool(pool.Name).Join(ctx, config, m)
 	}
 	if err != nil {
 		m.closePipes()
@@ -65,7 +67,7 @@ func Join(
 	}
 	m.session = m.worker.Session()
 	router := m.worker.Router()
-	go m.write(joined{"joined", pool, config.ID, router.Incarnation(), router.Partitions()})
+	go m.write(joined{"joined", pool.Name, config.ID, router.Incarnation(), router.Partitions()})
 	go m.read()
 	go m.watch()
 	return m, nil
