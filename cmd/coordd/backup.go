@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/raftnode/recovery"
 )
 

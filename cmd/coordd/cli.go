@@ -9,9 +9,9 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/replyformat"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 

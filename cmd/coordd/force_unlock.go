@@ -7,7 +7,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 var forceUnlockCommand = options.Command{

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // keepCommand is the subcommand that no table shows: how lock and elect start themselves again as the keeper of the lock.

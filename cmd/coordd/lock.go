@@ -11,8 +11,8 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
+	"github.com/coordd/coordd/internal/options"
 )
 
 var lockCommand = options.Command{

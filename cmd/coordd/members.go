@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/assess"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/mover"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
+	"github.com/coordd/coordd/internal/options"
 )
 
 var moveCommand = options.Command{

@@ -6,7 +6,7 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // redisFlags say how "coordd move" and "coordd proxy" reach Redis.

@@ -11,8 +11,8 @@ import (
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // connect reaches the cluster as a native client, which follows the leader and repeats what may be repeated.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/pools"
+	"github.com/coordd/coordd/internal/options"
 )
 
 func (r *poolRequest) create(ctx context.Context, words []string) error {

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/coordd/coordd/cmd/coordd/internal/options"
+import "github.com/coordd/coordd/internal/options"
 
 const poolOperatorsOnly = "\n\nIf users are configured, this requires an operator."
 

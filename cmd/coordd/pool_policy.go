@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/pools"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // poolPolicy holds the flags of create and alter for warm hand-overs and load.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/poolwork"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/options"
 )
 
 var poolWorkCommand = options.Command{

@@ -19,7 +19,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/proxy"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 var proxyCommand = options.Command{

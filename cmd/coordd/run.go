@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // run is the whole program: it finds the subcommand, runs it until it is done or ctx ends, tells what went wrong, and returns the exit code.

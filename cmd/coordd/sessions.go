@@ -7,8 +7,8 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
+	"github.com/coordd/coordd/internal/options"
 )
 
 var sessionsCommand = options.Command{

@@ -10,8 +10,8 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // tenure is the flags that say how a lock is kept while a command runs, and what becomes of the command when it cannot be.

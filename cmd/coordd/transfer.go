@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 var transferCommand = options.Command{

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 

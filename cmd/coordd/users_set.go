@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // maxPasswordBytes limits the file of --new-password-file.

@@ -115,6 +115,8 @@ var rooms = []room{
 		"it changes sources and runs tests, through the go command alone"},
 	{"internal/inspection", []string{"fsm"}, []string{"github.com/cespare/xxhash/v2"},
 		"nodes write it and listeners read it, so it knows neither"},
+	{"internal/usersfile", []string{"internal/options", "transport/native", "transport/resp"}, only,
+		"it is a file format for the users of resp.Config"},
 	{"internal", []string{"internal"}, nil,
 		"what several rooms share must not depend on one of them"},
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/mattn/go-isatty"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // Env is the part of the process that a subcommand may use. Tests substitute their own.

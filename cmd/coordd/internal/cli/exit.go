@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // The exit codes follow sysexits.h, so that a supervisor can distinguish a usage error from a

@@ -5,7 +5,7 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // LogFlags are the logging flags. Logs always go to stderr, which leaves stdout to results.

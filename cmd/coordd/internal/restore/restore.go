@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/raftnode/recovery"
 )
 

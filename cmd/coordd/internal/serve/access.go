@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport/resp"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // declareAllowedHosts adds --http-allowed-hosts to serve or dev.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // devLayoutFile stores the devLayout in a persistent data directory.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/store"
 )

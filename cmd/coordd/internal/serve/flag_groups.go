@@ -1,6 +1,6 @@
 package serve
 
-import "github.com/coordd/coordd/cmd/coordd/internal/options"
+import "github.com/coordd/coordd/internal/options"
 
 // groupServeFlags arranges the flags by topic, for --help and docs/reference/settings.md. A flag
 // that is not listed here appears among the general flags.

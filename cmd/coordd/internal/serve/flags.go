@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
-	"github.com/coordd/coordd/cmd/coordd/internal/users"
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/usersfile"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/store"
 )
@@ -128,10 +128,10 @@ func (f *serveFlags) declareAddresses(set *options.Set) {
 
 func (f *serveFlags) declareSecurity(set *options.Set) {
 	f.users = options.List{
-		Check: users.CheckFlag, Whole: true, Hidden: true, Placeholder: "NAME:PASSWORD",
+		Check: usersfile.CheckFlag, Whole: true, Hidden: true, Placeholder: "NAME:PASSWORD",
 	}
 	f.operators = options.List{
-		Check: users.CheckFlag, Whole: true, Hidden: true, Placeholder: "NAME:PASSWORD",
+		Check: usersfile.CheckFlag, Whole: true, Hidden: true, Placeholder: "NAME:PASSWORD",
 	}
 	set.Var(&f.users, "user", "a user that may use locks; may be repeated. Prefer --users-file, "+
 		"because other users of the machine can see arguments")
@@ -207,8 +207,8 @@ func checkAddressOrOff(text string) error {
 	return options.CheckAddress(text)
 }
 
-func (f *serveFlags) userSources() users.Sources {
-	return users.Sources{Users: f.users.Values, Operators: f.operators.Values, File: f.usersFile}
+func (f *serveFlags) userSources() usersfile.Sources {
+	return usersfile.Sources{Users: f.users.Values, Operators: f.operators.Values, File: f.usersFile}
 }
 
 // warn logs the settings that are valid but probably not what the operator intended.

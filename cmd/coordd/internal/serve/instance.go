@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/resources"
+	"github.com/coordd/coordd/internal/resources"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/httpapi"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport/peer"

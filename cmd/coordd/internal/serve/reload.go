@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/users"
+	"github.com/coordd/coordd/internal/usersfile"
 	"github.com/coordd/coordd/transport/resp"
 )
 
@@ -169,7 +169,7 @@ func (r *reloader) prepare() (flags *serveFlags, next access, err error) {
 	current := r.live.load()
 	switch {
 	case len(next.users) == 0 && len(current.users) > 0:
-		err = users.ErrNoUserLeft
+		err = usersfile.ErrNoUserLeft
 	case (next.redisTLS == nil) != (current.redisTLS == nil):
 		err = errors.New("enabling or disabling TLS requires a restart")
 	}
@@ -189,12 +189,12 @@ func (s usersStore) Load() error {
 
 // Update implements resp.UserStore.
 func (s usersStore) Update(name string, change func(*resp.User) error) error {
-	return s.edit(func(sources users.Sources) error { return sources.Update(name, change) })
+	return s.edit(func(sources usersfile.Sources) error { return sources.Update(name, change) })
 }
 
 // Delete implements resp.UserStore.
 func (s usersStore) Delete(names []string) (deleted int, err error) {
-	err = s.edit(func(sources users.Sources) (err error) {
+	err = s.edit(func(sources usersfile.Sources) (err error) {
 		deleted, err = sources.Delete(names)
 		return err
 	})
@@ -202,7 +202,7 @@ func (s usersStore) Delete(names []string) (deleted int, err error) {
 }
 
 // edit changes the users file and reloads it. It does nothing if a reload would fail anyway.
-func (s usersStore) edit(change func(users.Sources) error) error {
+func (s usersStore) edit(change func(usersfile.Sources) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	flags, _, err := s.prepare()

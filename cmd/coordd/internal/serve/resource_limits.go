@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
-	"github.com/coordd/coordd/cmd/coordd/internal/resources"
+	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/resources"
 )
 
 // auto is the value of --max-state-memory that derives the limit from the available memory.

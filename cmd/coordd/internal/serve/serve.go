@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
-	"github.com/coordd/coordd/cmd/coordd/internal/resources"
+	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/resources"
 )
 
 // Command describes coordd serve.

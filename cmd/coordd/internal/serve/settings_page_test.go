@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/testkit/pages"
 )
 

@@ -1,4 +1,4 @@
-package users
+package usersfile
 
 import (
 	"cmp"
@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp"
 )

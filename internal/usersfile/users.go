@@ -1,10 +1,10 @@
-package users
+package usersfile
 
 import (
 	"errors"
 	"strings"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport/resp"
 )
 

@@ -1,4 +1,4 @@
-package users
+package usersfile
 
 import (
 	"log/slog"

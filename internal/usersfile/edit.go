@@ -1,4 +1,4 @@
-package users
+package usersfile
 
 import (
 	"crypto/sha256"
@@ -13,7 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport/resp"
 )
 

@@ -1,4 +1,4 @@
-package users
+package usersfile
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/options"
 )
 
 // Warn logs the lines of the file that are valid but probably not what the operator intended.

@@ -1,5 +1,0 @@
-// Package users reads a node's users from its flags and its users file, and edits that file for the
-// Redis ACL commands while the cluster's log cannot hold users.
-//
-// Errors and warnings never quote a password.
-package users
