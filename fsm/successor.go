@@ -3,7 +3,6 @@ package fsm
 import (
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
 )
@@ -11,14 +10,7 @@ import (
 // quietSetting holds the instant until which a restored cluster grants nothing.
 const quietSetting = command.ReservedPrefix + "quiet-until"
 
-// predecessorsSetting holds the IDs of the clusters that this one replaced, newest first and
-// separated by spaces. It keeps at most maxPredecessors.
-const (
-	predecessorsSetting = command.ReservedPrefix + "predecessors"
-	maxPredecessors     = 16
-)
-
-// Successor returns the initial machine of a new cluster that replaces this one. Its log and its
+// Successor returns the initial machine of a new cluster that continues this one. Its log and its
 // tokens start after index.
 //
 // Redis values are kept with their remaining TTL and a new token. Pools are kept without workers.
@@ -26,7 +18,24 @@ const (
 // unknown. For quiet milliseconds of replicated time, QuietUntil stops the leader from granting
 // anything. Successor returns an error if index is not above all tokens of this state.
 func (h *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
+	return h.SuccessorWith(Succession{Index: index, QuietMs: quiet})
+}
+
+// Succession describes the start of a restored cluster.
+type Succession struct {
+	// Index and QuietMs are the arguments of Successor.
+	Index   uint64
+	QuietMs int64
+	// UnixMs is the time of the restore, or 0 if it is unknown.
+	UnixMs int64
+	// Replace records an operator's declaration that the former cluster must not run again.
+	Replace bool
+}
+
+// SuccessorWith is like Successor, and records the circumstances in the new machine's Lineage.
+func (h *Machine) SuccessorWith(succession Succession) (*Machine, error) {
 	m := machineOf(h)
+	index, quiet := succession.Index, succession.QuietMs
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	old := m.state
@@ -64,8 +73,7 @@ func (h *Machine) Successor(index uint64, quiet int64) (*Machine, error) {
 		s.settings.remove(quietSetting)
 	}
 	if old.clusterID != "" {
-		ids := append([]string{old.clusterID}, old.predecessors()...)
-		s.settings.put(predecessorsSetting, strings.Join(ids[:min(len(ids), maxPredecessors)], " "))
+		s.extendLineage(old.clusterID, succession)
 	}
 	next.entry.reset()
 	s.extendChain()
@@ -129,23 +137,7 @@ func (h *Machine) QuietUntil() command.Instant {
 	m := machineOf(h)
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	until, _ := m.state.settings.get(quietSetting)
-	instant, _ := strconv.ParseInt(until, 10, 64)
-	return command.Instant(instant)
-}
-
-// Predecessors lists the IDs of the clusters that this one was restored or recovered from, directly
-// or through others. The newest comes first, and at most 16 are kept.
-func (h *Machine) Predecessors() []string {
-	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.predecessors()
-}
-
-func (s *state) predecessors() []string {
-	ids, _ := s.settings.get(predecessorsSetting)
-	return strings.Fields(ids)
+	return command.Instant(m.state.intSetting(quietSetting))
 }
 
 // LongestLease returns the longest time, in milliseconds, for which a client may consider a native

@@ -109,6 +109,11 @@ func (n *Node) streamClass(
 			return err
 		}
 	}
+	if r.Class == request.Keepalives { // the other cluster may grant the session's locks
+		if err := n.suspension.check(); err != nil {
+			return err
+		}
+	}
 	for continued := false; len(r.Ops) > 0; continued = true {
 		replies, err := n.executeNext(ctx, r, continued)
 		deliver(replies)
@@ -155,6 +160,9 @@ func (n *Node) Await(
 	if err == nil {
 		var reply command.Reply
 		if reply, err = n.waiters.Await(ctx, n.machine, name, waiter); err == nil {
+			err = n.suspension.check() // expiries still pass locks on to waiters
+		}
+		if err == nil {
 			return reply, nil
 		}
 	}

@@ -52,6 +52,15 @@ func (n *Node) RefusedAsRemoved(by string) {
 	)
 }
 
+// RefusedAsReplaced reports a handshake that another cluster has refused with the reason.
+func (n *Node) RefusedAsReplaced(reason string) {
+	(&peerObserver{n}).HandshakeRefused(peer.Target{NodeID: "other"}, peer.PurposeRaft, false,
+		&peer.Refusal{Code: peer.RefusedReplaced, Reason: reason, ByPeer: true})
+}
+
+// ForgetQuietPeriod makes the node behave as if it had not received the restored state yet.
+func (n *Node) ForgetQuietPeriod() { n.quiet.begin(0) }
+
 // TrimLog does what keepLogShort does after more bytes than a test should write. It tells how many
 // entries are left.
 func (n *Node) TrimLog(most, trailing int64) (entries uint64, err error) {

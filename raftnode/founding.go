@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/coordd/coordd/internal/advice"
 	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/gossip"
 	"github.com/coordd/coordd/raftnode/internal/syncutil"
@@ -63,6 +64,7 @@ func (n *Node) gossipMeta() gossip.Meta {
 func (n *Node) prepareFounding() error {
 	config := bootstrap.Config{
 		Self: n.self(), Expect: n.config.BootstrapExpect, Notes: n.dir, Caller: n.port, Configuration: n.knownMembers, Logger: n.hclog("bootstrap"),
+		Describe: n.describeCluster, Restored: n.seeded,
 	}
 	listed := func() []bootstrap.Sighting { return nil }
 	switch {
@@ -127,12 +129,14 @@ func (n *Node) findCluster(ctx context.Context) (err error) {
 	return err
 }
 
-// foundCluster founds the cluster with others. A node that would found it alone may have founded it
-// before and lost its disk, so it first waits for word of that cluster.
+// foundCluster founds the cluster with others. The founders may have founded it before and lost
+// their disks, so each first gives the remaining members time to contact it.
 func (n *Node) foundCluster(ctx context.Context) error {
+	var forList time.Duration // several founders wait for each other anyway
 	if n.config.BootstrapExpect == 1 {
-		n.listenForCluster(ctx, silentListWait)
+		forList = silentListWait
 	}
+	n.listenForCluster(ctx, forList)
 	_, err := n.founding.Load().Run(ctx)
 	return err
 }
@@ -248,8 +252,8 @@ func (n *Node) bootstrapIfFounder() error {
 	if known.Bootstrapped {
 		hasState, err := n.stores.HasState()
 		if err == nil && !hasState {
-			err = errors.New("this node bootstrapped its cluster, but its Raft log is gone: replace " +
-				"the node with one that has an empty data directory")
+			err = errors.New("this node bootstrapped its cluster, but its Raft log is gone; " +
+				advice.ReplaceNode)
 		}
 		return errors.Join(err, n.dir.DropSeed())
 	}

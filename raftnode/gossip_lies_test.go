@@ -2,7 +2,9 @@ package raftnode_test
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -129,4 +131,38 @@ func TestANodesIDInTheGossip(t *testing.T) {
 			t.Fatal("a copy of the node at the same address went unnoticed")
 		}
 	}
+}
+
+// A restore drill with production's settings has the same node ID and advertises the same address.
+func TestNodeOfAnotherClusterWithSameIDDoesNotStopMember(t *testing.T) {
+	ignored := make(chan struct{})
+	report := sync.OnceFunc(func() { close(ignored) })
+	log := slog.New(slog.NewTextHandler(writerFunc(func([]byte) { report() }),
+		&slog.HandlerOptions{Level: slog.LevelError}))
+	c := clustertest.Start(t, clustertest.Options{
+		Nodes: 1, Founded: true, Log: log,
+		Configure: func(_ int, config *raftnode.Config) { config.GossipAddress = "127.0.0.1:0" },
+	})
+	status := c.Node(0).Status()
+	drill, err := gossip.Start(gossip.Config{
+		NodeID: status.NodeID, ListenAddress: "127.0.0.1:0", Seeds: []string{c.Node(0).GossipAddr()},
+		Meta: gossip.Meta{
+			PeerAddress: status.Members[0].PeerAddress, ClusterName: status.ClusterName, ClusterID: "drill",
+		},
+	})
+	must(t, err)
+	defer func() { must(t, drill.Close()) }()
+	select {
+	case <-ignored:
+	case <-time.After(time.Minute):
+		t.Fatal("the conflict was not logged")
+	}
+	c.Do(0, set("k", "v"))
+}
+
+type writerFunc func([]byte)
+
+func (f writerFunc) Write(line []byte) (int, error) {
+	f(line)
+	return len(line), nil
 }

@@ -96,7 +96,7 @@ func (n *Node) followMoves(ctx context.Context) {
 
 func errTwin(own raft.Server) error {
 	return fmt.Errorf("node %s runs at %s already, and this data directory is a copy of its own: "+
-		"start this node with an empty directory", own.ID, own.Address)
+		"keep it, and start this node with a new, empty directory", own.ID, own.Address)
 }
 
 // wantsMove reports whether the configuration should give this node, a member, another address.
@@ -172,7 +172,7 @@ func (n *Node) checkMoved(
 	here, err := n.port.Identify(ctx, member.Address)
 	if err == nil && here.NodeID == member.NodeID && here.Address != there.Address {
 		return "", fmt.Errorf("node %s runs at %s and at %s: a data directory was copied; "+
-			"stop one of the two and give it an empty directory", member.NodeID, member.Address, address)
+			"stop the node that runs on the copy", member.NodeID, member.Address, address)
 	}
 	return there.Address, nil
 }

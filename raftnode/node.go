@@ -46,6 +46,7 @@ type Node struct {
 	lookAround  func() bool // asks the nodes to join, and reports whether all answered
 	discover    func() []bootstrap.Sighting
 	met         *handshakeSightings
+	suspension  *suspension
 	listed      *listedPeers
 	joins       atomic.Bool            // it joins a cluster instead of founding one
 	replaces    atomic.Pointer[string] // the member that has this node's address; nil: not known
@@ -185,9 +186,10 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return err
 	}
-	if reason := n.dir.Identity().Retired; reason != "" {
-		return fmt.Errorf("data directory %s: %w", n.config.DataDir, errRetired(reason))
+	if err := n.checkRetired(); err != nil {
+		return err
 	}
+	n.suspension = loadSuspension(n.dir, n.log)
 	if n.seeded = n.clusterID() == "" && n.dir.HasSeed(); n.seeded {
 		n.joins.Store(false)
 	}

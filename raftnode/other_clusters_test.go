@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/raftnode/recovery"
@@ -35,7 +36,7 @@ func wantRetired(t *testing.T, c *clustertest.Cluster, i int, reason string) {
 	if err == nil {
 		_ = node.Stop(t.Context())
 	}
-	wantError(t, err, reason, "retired")
+	wantError(t, err, reason, "coordd unretire")
 }
 
 func TestFounderWithoutListFoundsNoSecondCluster(t *testing.T) {
@@ -103,8 +104,8 @@ func TestLoneFounderIgnoresNodesThatWaitToJoin(t *testing.T) {
 	})
 }
 
-// restoreAt gives node i a new directory with the state of a backup taken from it, and kills it.
-func restoreAt(t *testing.T, c *clustertest.Cluster, i int) {
+// backupOf returns the state in a backup of node i.
+func backupOf(t *testing.T, c *clustertest.Cluster, i int) *fsm.Machine {
 	t.Helper()
 	backup, err := c.Node(i).Backup(t.Context())
 	if err != nil {
@@ -118,10 +119,24 @@ func restoreAt(t *testing.T, c *clustertest.Cluster, i int) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return state
+}
+
+// restoreAt kills node i and gives it a new directory that replaces its cluster.
+func restoreAt(t *testing.T, c *clustertest.Cluster, i int) {
+	t.Helper()
+	seedAt(t, c, i, backupOf(t, c, i), recovery.Options{Replace: true})
+}
+
+// seedAt kills node i and gives it a new directory with the state.
+func seedAt(
+	t *testing.T, c *clustertest.Cluster, i int, state *fsm.Machine, options recovery.Options,
+) {
+	t.Helper()
 	c.Kill(i)
 	config := c.Config(i)
 	config.DataDir, config.NodeID, config.OpenStores = t.TempDir(), "", store.NewMemory().Open
-	options := recovery.Options{Now: time.Now()}
+	options.Now = time.Now()
 	if _, err := recovery.WriteSeed(config.DataDir, state, options); err != nil {
 		t.Fatal(err)
 	}
@@ -165,5 +180,48 @@ func TestRestoredNodeDoesNotReplaceRunningCluster(t *testing.T) {
 			t.Errorf("the restored node's error is %v", err)
 		}
 		c.Do(0, set("k", "v"))
+	})
+}
+
+func TestWipedFoundersDoNotBootstrapBesideRunningMembers(t *testing.T) {
+	slow := func(_ int, config *raftnode.Config) { config.RaftTimeout = 3 * time.Second }
+	options := clustertest.Options{Configure: slow, Patience: time.Minute}
+	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+		for range 2 {
+			must(t, addVoter(t.Context(), c, 0, c.Add()))
+		}
+		for i := range 3 {
+			c.Kill(i)
+		}
+		for range 10 { // the members dial at random times
+			time.Sleep(time.Minute)
+			for i := range 3 {
+				c.Config(i).DataDir, c.Config(i).OpenStores = t.TempDir(), store.NewMemory().Open
+				c.Restart(i)
+			}
+			time.Sleep(30 * time.Second)
+			for i := range 3 {
+				if id := c.Node(i).Status().ClusterID; id != "" {
+					t.Fatalf("node %d belongs to cluster %s", i, id)
+				}
+				c.Kill(i)
+			}
+		}
+	})
+}
+
+func TestOnlyOneOfTwoRecoveredNodesBootstraps(t *testing.T) {
+	inBubble(t, clustertest.Options{Founded: true}, func(t *testing.T, c *clustertest.Cluster) {
+		state := backupOf(t, c, 0)
+		c.Kill(2)
+		for i := range 2 {
+			seedAt(t, c, i, state, recovery.Options{Replace: true})
+		}
+		c.Restart(0)
+		c.Restart(1)
+		time.Sleep(20 * time.Second)
+		winner := c.AwaitLeader(-1)
+		c.Do(winner, set("k", "v"))
+		wantError(t, c.Node(1-winner).Err(), "still run")
 	})
 }

@@ -3,8 +3,10 @@ package raftnode
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -88,8 +90,9 @@ func pastOf(answer []byte) (known past) {
 func (n *Node) learnPast(ctx context.Context) {
 	asked := make(map[peer.NodeID]bool)
 	for {
-		if err := n.askPast(ctx, asked); err != nil {
-			n.fatal(err)
+		if lost := n.askPast(ctx, asked); lost != nil {
+			// The witness may be down at the next start.
+			n.fatal(errors.Join(lost, n.dir.SetRolledBack(lost.Sign)))
 			return
 		}
 		n.openRaft()
@@ -103,41 +106,32 @@ func (n *Node) learnPast(ctx context.Context) {
 }
 
 // askPast asks the voters that have not responded yet. An error means that this node has lost data.
-func (n *Node) askPast(ctx context.Context, asked map[peer.NodeID]bool) error {
-	ctx, cancel := context.WithTimeout(ctx, n.config.RaftTimeout)
-	defer cancel()
-	type response struct {
-		by    peer.NodeID
-		known past
-		err   error
-	}
+func (n *Node) askPast(ctx context.Context, asked map[peer.NodeID]bool) *store.ForgottenError {
 	_, others := n.voters()
-	answers := make(chan response, len(others))
-	for _, other := range others {
-		if asked[other.NodeID] {
-			answers <- response{by: other.NodeID}
-			continue
+	others = slices.DeleteFunc(others, func(other peer.Target) bool { return asked[other.NodeID] })
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	check := func(ctx context.Context, witness peer.Target) (*store.ForgottenError, error) {
+		answer, err := n.ask(ctx, witness, classPast, nil)
+		lost := n.checkPast(witness.NodeID, pastOf(answer))
+		if lost != nil {
+			cancel() // Raft may be running, so do not wait for the other voters
 		}
-		go func() {
-			answer, err := n.port.Forward(ctx, other, []byte{byte(classPast)})
-			answers <- response{other.NodeID, pastOf(answer), err}
-		}()
+		return lost, err
 	}
-	for range others {
-		answer := <-answers
-		if answer.err != nil {
-			continue
+	for _, reply := range askPeers(ctx, n.config.RaftTimeout, others, check) {
+		if reply.value != nil {
+			return reply.value
 		}
-		asked[answer.by] = true
-		if err := n.checkPast(answer.by, answer.known); err != nil {
-			return err
+		if reply.err == nil {
+			asked[reply.from.NodeID] = true
 		}
 	}
 	return nil
 }
 
-// checkPast returns a *store.ForgottenError if this node lacks what another has seen it have.
-func (n *Node) checkPast(witness peer.NodeID, known past) error {
+// checkPast returns an error if this node lacks what another has seen it have.
+func (n *Node) checkPast(witness peer.NodeID, known past) *store.ForgottenError {
 	term, last := n.raft.CurrentTerm(), n.raft.LastIndex()
 	if term < known.term || last < known.commit {
 		return &store.ForgottenError{Part: n.config.DataDir, Sign: fmt.Sprintf(

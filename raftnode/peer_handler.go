@@ -57,6 +57,9 @@ func (h *peerHandler) ForwardInParts(
 		respond(h.node.answerQuestion(payload[1:]))
 	case classCutOff:
 		respond(h.node.cutOffAnswer(peer.NodeID(payload[1:])))
+	case classSuspend:
+		h.node.suspension.extend(string(payload[1:]))
+		respond(nil)
 	case classInspection:
 		h.node.serveInspection(payload[1:], respond)
 	case classPast:
@@ -122,7 +125,7 @@ func (o *peerObserver) HandshakeRefused(remote peer.Target, _ peer.Purpose, _ bo
 	if refusal.ByPeer && refusal.Code == peer.RefusedRemoved {
 		go o.node.confirmRemoval()
 	}
-	if refusal.ByPeer && refusal.Code == peer.RefusedReplaced {
+	if refusal.DeclaresReplacement() {
 		o.node.retire(refusal.Reason)
 	}
 	if o.node.refusals.news(remote.NodeID, refusal.Code) {

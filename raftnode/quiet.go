@@ -15,8 +15,11 @@ type quiet struct{ until atomic.Int64 }
 
 func (q *quiet) begin(until command.Instant) { q.until.Store(int64(until)) }
 
-// checkQuiet returns the error for a write during the quiet period.
+// checkQuiet returns the error for a write during the quiet period or a suspension.
 func (n *Node) checkQuiet() error {
+	if err := n.suspension.check(); err != nil {
+		return err
+	}
 	until := n.quiet.until.Load()
 	if until == 0 {
 		return nil

@@ -1,13 +1,18 @@
 package raftnode_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
+	"github.com/coordd/coordd/raftnode/datadir"
 	"github.com/coordd/coordd/raftnode/store"
+	"github.com/coordd/coordd/transport/peer"
 )
 
 // rollBack kills a node and leaves its disk as it was before a lock was granted.
@@ -80,6 +85,60 @@ func TestS34_RolledBackLeaderStopsWhenTheIntactNodeReturns(t *testing.T) {
 		}
 		if _, err := c.Try(stale, set("k", "v")); err == nil {
 			t.Error("the cluster continues without its committed entries")
+		}
+	})
+}
+
+func TestS34_DetectedRollbackSurvivesRestart(t *testing.T) {
+	inBubble(t, clustertest.Options{Founded: true}, func(t *testing.T, c *clustertest.Cluster) {
+		i := c.Follower()
+		rollBack(c, i)
+		c.Restart(i)
+		time.Sleep(5 * time.Second)
+		wantOnlyStopped(t, c, i)
+		c.Stop()
+		_, err := datadir.Unretire(c.Config(i).DataDir)
+		wantError(t, err, "older copy")
+		node, err := raftnode.Open(*c.Config(i))
+		if err == nil {
+			_ = node.Stop(t.Context())
+		}
+		if _, ok := errors.AsType[*store.ForgottenError](err); !ok {
+			t.Errorf("Open() without a witness = %v, want a ForgottenError", err)
+		}
+	})
+}
+
+// slowDials delays outgoing connections only.
+type slowDials struct {
+	peer.Network
+	delay time.Duration
+}
+
+func (s slowDials) Dial(ctx context.Context, address string) (net.Conn, error) {
+	select {
+	case <-time.After(s.delay):
+		return s.Network.Dial(ctx, address)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// The leader reaches the node long before the node reaches a witness.
+func TestS34_RaftWaitsForRollbackCheck(t *testing.T) {
+	var delay time.Duration
+	options := clustertest.Options{Founded: true, Configure: func(_ int, config *raftnode.Config) {
+		config.RaftTimeout, config.Network = time.Second, slowDials{config.Network, delay}
+	}}
+	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+		i := c.Follower()
+		rollBack(c, i)
+		delay = 900 * time.Millisecond
+		before := c.Restart(i).Status().LastIndex
+		time.Sleep(5 * time.Second)
+		wantOnlyStopped(t, c, i)
+		if after := c.Node(i).Status().LastIndex; after != before {
+			t.Errorf("the node accepted entries %d to %d before it was checked", before+1, after)
 		}
 	})
 }

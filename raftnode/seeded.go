@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/raftnode/bootstrap"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/hashicorp/raft"
 )
@@ -45,10 +46,14 @@ func (n *Node) firstState() (*fsm.Machine, error) {
 // Others join it, with empty directories.
 func (n *Node) foundFromSeed(ctx context.Context) error {
 	n.listenForCluster(ctx, 0) // the listed nodes are expected to be gone
+	for n.founding.Load().AnotherRestoreGoesFirst(ctx, n.discover()) {
+		syncutil.Sleep(ctx, discoverInterval)
+	}
 	_, err := n.founding.Load().Run(ctx)
 	if _, exists := errors.AsType[*bootstrap.ExistsError](err); exists {
 		return fmt.Errorf("this node has a restored state for a new cluster, but nodes of another "+
-			"cluster %q still run; stop them and start this node again", n.config.ClusterName)
+			"cluster %q still run. For a drill, restore again and use another --cluster-name. To "+
+			"replace that cluster, stop its nodes and start this node again", n.config.ClusterName)
 	}
 	return err
 }

@@ -44,6 +44,7 @@ func init() {
 		{"backup", backupCommand.Summary, runBackup},
 		{"restore", restore.Command.Summary, restore.Run},
 		{"recover", restore.RecoverCommand.Summary, restore.RunRecover},
+		{"unretire", restore.UnretireCommand.Summary, restore.RunUnretire},
 		{"inspect", inspectCommand.Summary, runInspect},
 		{"cert", certCommand.Summary, runCert},
 		{"completion", completionCommand.Summary, runCompletion},

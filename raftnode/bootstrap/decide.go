@@ -70,7 +70,7 @@ func Decide(view View) Step {
 		if !slices.Contains(members, view.Self) {
 			return Step{Action: Refuse, Reason: fmt.Sprintf(
 				"this node agreed to bootstrap a cluster with %s, but it is now %s; start it at its "+
-					"original address, or empty its data directory",
+					"original address, or give it a new data directory",
 				describe(members), describe([]datadir.Member{view.Self}))}
 		}
 		if members[0] == view.Self {
@@ -110,7 +110,7 @@ func Agree(view View, founder peer.NodeID, members []datadir.Member) (reason str
 			return ""
 		}
 		return fmt.Sprintf("node %s has agreed to bootstrap a cluster with %s; to bootstrap another, "+
-			"empty its data directory", view.Self.NodeID, describe(own))
+			"give it a new data directory", view.Self.NodeID, describe(own))
 	}
 	step := Decide(view)
 	if step.Action != Wait && step.Action != Gather || !slices.Equal(step.Members, members) {

@@ -53,6 +53,10 @@ type Config struct {
 	// Configuration gives what this node knows of its cluster's members, from the newest configuration in its log. Nodes that want to join are
 	// answered from it; nil while there is none.
 	Configuration func() Configuration
+	// Describe describes this node's cluster to nodes of other clusters. It may be nil.
+	Describe func() Description
+	// Restored is true if the node bootstraps its cluster from a restored state.
+	Restored bool
 	// Logger may be nil.
 	Logger hclog.Logger
 }
@@ -293,9 +297,12 @@ func (f *Founding) Handle(_ context.Context, from peer.Identity, payload []byte)
 	var said answer
 	switch m.Question {
 	case askCluster:
-		said.Yes, said.Joins = true, f.config.Expect == 0
+		said.Yes, said.Joins, said.Restored = true, f.config.Expect == 0, f.config.Restored
 	case askJoin:
 		said = f.answerJoin(string(from.NodeID))
+		if f.config.Describe != nil {
+			said.Cluster = new(f.config.Describe())
+		}
 	case askAgree:
 		said.Reason = Agree(f.view(), from.NodeID, m.Members)
 		said.Yes = said.Reason == ""

@@ -3,8 +3,6 @@ package bootstrap
 import (
 	"context"
 	"slices"
-
-	"github.com/coordd/coordd/raftnode/datadir"
 )
 
 // learnJoiners asks the other empty nodes whether they only want to join. A node that bootstraps a
@@ -28,19 +26,4 @@ func (f *Founding) withoutJoiners(seen []Sighting) []Sighting {
 		_, joins := f.joiners.Load(string(s.NodeID))
 		return joins && s.ClusterID == ""
 	})
-}
-
-// HasOtherVoters asks a node of another cluster whether that cluster has a voter besides the node
-// itself. It returns false if the node does not reply.
-func (f *Founding) HasOtherVoters(ctx context.Context, seen Sighting) bool {
-	node := datadir.Member{NodeID: string(seen.NodeID), Address: seen.PeerAddress}
-	for _, reply := range f.callAll(ctx, askJoin, []datadir.Member{node}) {
-		if reply.err != nil || reply.answer.ClusterID != seen.ClusterID {
-			continue
-		}
-		// Known means that this node's own ID is a member there.
-		return reply.answer.Known || slices.ContainsFunc(reply.answer.Voters,
-			func(voter datadir.Member) bool { return voter.NodeID != node.NodeID })
-	}
-	return false
 }

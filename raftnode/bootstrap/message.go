@@ -45,6 +45,10 @@ type answer struct {
 	Promise   *datadir.Promise `json:"promise,omitempty"`
 	// Joins answers askCluster: the node was not started to found a cluster.
 	Joins bool `json:"joins,omitempty"`
+	// Restored answers askCluster with Config.Restored.
+	Restored bool `json:"restored,omitempty"`
+	// Cluster answers askJoin. Older builds do not send it.
+	Cluster *Description `json:"cluster,omitempty"`
 	// Known and Voters answer askJoin: whether the id is taken, and whom to ask beside this node.
 	Known  bool             `json:"known,omitempty"`
 	Voters []datadir.Member `json:"voters,omitempty"`

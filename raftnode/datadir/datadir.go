@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
+
+	"github.com/coordd/coordd/internal/advice"
 )
 
 // RaftDirName is the directory with the stores of Raft, inside of the data directory.
@@ -135,7 +137,7 @@ func (d *Dir) begin(options Options) error {
 func (d *Dir) firstIdentity(options Options) (Identity, error) {
 	if left, err := os.ReadDir(d.RaftDir()); err == nil && len(left) > 0 {
 		return Identity{}, fmt.Errorf("it contains a Raft log but no %s, so it was partly copied or "+
-			"deleted; replace this node with one that has an empty data directory", identityFile)
+			"deleted; %s", identityFile, advice.ReplaceNode)
 	}
 	if _, err := os.Stat(d.file(seedFile + ".tmp")); err == nil {
 		return Identity{}, errors.New("a restore into it was interrupted; run that again first")
@@ -185,7 +187,7 @@ func (d *Dir) SetPromise(promise Promise) error {
 		}
 		if identity.Promise != nil {
 			return fmt.Errorf("node %s has already agreed to bootstrap a cluster with %v; to bootstrap "+
-				"another, empty its data directory", identity.NodeID, identity.Promise.Members)
+				"another, give it a new data directory", identity.NodeID, identity.Promise.Members)
 		}
 		if identity.ClusterID != "" {
 			return fmt.Errorf("node %s belongs to cluster %s and cannot bootstrap another",
@@ -258,17 +260,17 @@ func (d *Dir) Close() error { return d.lock.Close() }
 
 // explain says what an error means for the directory and what to do.
 func explain(path string, err error) error {
-	advice := ""
+	hint := ""
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		advice = "; the disk is full, free some space and start again"
+		hint = "; the disk is full, free some space and start again"
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		advice = "; this user must own the directory, so if it is the root of a volume, use a " +
+		hint = "; this user must own the directory, so if it is the root of a volume, use a " +
 			"directory inside it"
 	case errors.Is(err, syscall.EROFS):
-		advice = "; the file system is read-only"
+		hint = "; the file system is read-only"
 	case errors.Is(err, syscall.ENOTDIR):
-		advice = "; it must be a directory"
+		hint = "; it must be a directory"
 	}
-	return fmt.Errorf("data directory %s: %w%s", path, err, advice)
+	return fmt.Errorf("data directory %s: %w%s", path, err, hint)
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"github.com/coordd/coordd/internal/advice"
 )
 
 // FormatVersion is the version of the directory's layout that this program writes.
@@ -49,8 +51,13 @@ type Identity struct {
 	// Raft tells how far Raft's stores had come when they were last looked at. It is nil until Raft
 	// first runs on them.
 	Raft *RaftMark `json:"raft,omitempty"`
-	// Retired says why no node may run on this directory again; it is empty for a usable one.
+	// Retired says why no node may run on this directory; it is empty for a usable one.
 	Retired string `json:"retired,omitempty"`
+	// RolledBack is true if the directory was retired because it lacks votes or entries that its node
+	// had acknowledged. That cannot be undone.
+	RolledBack bool `json:"rolled_back,omitempty"`
+	// Suspended says why the node grants nothing for now; it is empty otherwise.
+	Suspended string `json:"suspended,omitempty"`
 	// Starts counts how often the directory was opened.
 	Starts uint64 `json:"starts"`
 }
@@ -114,16 +121,14 @@ func readIdentity(path string) (identity Identity, found bool, err error) {
 		return Identity{}, false, err
 	}
 	if err := json.Unmarshal(text, &identity); err != nil {
-		return Identity{}, false, fmt.Errorf(
-			"%s is damaged (%w); replace this node with one that has an empty data directory", path, err)
+		return Identity{}, false, fmt.Errorf("%s is damaged (%w); %s", path, err, advice.ReplaceNode)
 	}
 	switch {
 	case identity.FormatVersion > FormatVersion:
 		return Identity{}, false, fmt.Errorf("%s was written by a newer coordd (format %d, this "+
 			"build supports %d); run the newer version", path, identity.FormatVersion, FormatVersion)
 	case identity.FormatVersion < 1 || !nodeIDForm.MatchString(identity.NodeID) || identity.ClusterName == "":
-		return Identity{}, false, fmt.Errorf(
-			"%s is damaged; replace this node with one that has an empty data directory", path)
+		return Identity{}, false, fmt.Errorf("%s is damaged; %s", path, advice.ReplaceNode)
 	}
 	return identity, true, nil
 }

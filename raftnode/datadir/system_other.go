@@ -14,3 +14,5 @@ func lockDirectory(path string) (*os.File, error) {
 
 // checkFree cannot tell here.
 func checkFree(string) error { return nil }
+
+func checkOwner(string) error { return nil }

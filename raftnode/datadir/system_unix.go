@@ -45,3 +45,16 @@ func enoughFree(free uint64) error {
 	}
 	return nil
 }
+
+// checkOwner returns an error if the file belongs to another user, who could not read it any more
+// after this process has replaced it.
+func checkOwner(path string) error {
+	var stat unix.Stat_t
+	if err := unix.Stat(path, &stat); err != nil {
+		return err
+	}
+	if int(stat.Uid) != os.Geteuid() {
+		return fmt.Errorf("it belongs to user %d; run the command as that user", stat.Uid)
+	}
+	return nil
+}

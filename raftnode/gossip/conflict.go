@@ -49,7 +49,7 @@ func (t *table) isAlive(c claim) bool {
 // reportConflict reports two members that use the same ID.
 func (t *table) reportConflict(existing, other claim) {
 	err := fmt.Errorf("node id %s is used at %s and at %s: a data directory was copied; "+
-		"stop one of the two and give it an empty directory",
+		"stop the node that runs on the copy",
 		existing.id, existing.address, other.address)
 	switch {
 	case existing.id != t.self || t.onConflict == nil:
@@ -57,8 +57,19 @@ func (t *table) reportConflict(existing, other claim) {
 	case isWorker(other.meta):
 		t.logger.Error("a worker uses this node's id; ignoring it, because a worker cannot be a "+
 			"copy of a node", "error", err)
+	case t.isOutsideCluster(other):
+		t.logger.Error("a node outside of this cluster uses this node's id; give it another "+
+			"--node-id or --cluster-name", "address", other.address)
 	default:
 		meta, _ := decodeMeta(other.meta) // without metadata the peer address is empty
 		t.onConflict(err, meta.PeerAddress)
 	}
+}
+
+// isOutsideCluster reports whether this node belongs to a cluster and the other one does not belong
+// to it. Such a node has copied settings, not a copied data directory, and cannot vote here.
+func (t *table) isOutsideCluster(other claim) bool {
+	own, _ := decodeMeta(t.NodeMeta(maxMetaSize)) // a worker has no cluster ID
+	meta, err := decodeMeta(other.meta)
+	return err == nil && own.ClusterID != "" && meta.ClusterID != own.ClusterID
 }

@@ -34,6 +34,9 @@ type Options struct {
 	Quiet time.Duration
 	// Now is the current time on this machine.
 	Now time.Time
+	// Replace declares that the former cluster must not run again: its nodes retire when they meet
+	// the new one. Otherwise the new cluster stops granting when it finds the former one running.
+	Replace bool
 }
 
 // Plan describes how the new cluster will start.
@@ -58,7 +61,10 @@ func WriteSeed(dir string, former *fsm.Machine, options Options) (Plan, error) {
 		lease := time.Duration(former.LongestLease()) * time.Millisecond
 		plan.Quiet = max(minQuiet, lease)
 	}
-	next, err := former.Successor(plan.LastToken, plan.Quiet.Milliseconds())
+	next, err := former.SuccessorWith(fsm.Succession{
+		Index: plan.LastToken, QuietMs: plan.Quiet.Milliseconds(),
+		UnixMs: options.Now.UnixMilli(), Replace: options.Replace,
+	})
 	if err != nil {
 		return plan, err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime/debug"
 
+	"github.com/coordd/coordd/internal/advice"
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
@@ -19,9 +20,8 @@ type DamagedFileError struct {
 
 // Error implements error.
 func (e *DamagedFileError) Error() string {
-	return fmt.Sprintf("%s is damaged (%v); the disk may be failing: remove the node, and add it "+
-		"again with an empty data directory on another disk. No acknowledged write is lost while a "+
-		"majority of the nodes is intact", e.Path, e.Cause)
+	return fmt.Sprintf("%s is damaged (%v); the disk may be failing: %s",
+		e.Path, e.Cause, advice.ReplaceNode)
 }
 
 // IsDamage says whether an error tells of a file, or of an entry, that is not what was stored.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/coordd/coordd/internal/advice"
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
 )
@@ -132,8 +133,7 @@ type ForgottenError struct {
 func (e *ForgottenError) Error() string {
 	return fmt.Sprintf("%s %s. This node does not start, because it could help to grant a lock "+
 		"that another client holds. Put the whole data directory back as it was when the node last "+
-		"ran; or remove the node from the cluster, and start it with an empty data directory",
-		e.Part, e.Sign)
+		"ran; or %s", e.Part, e.Sign, advice.ReplaceNode)
 }
 
 // checkFiles rejects a directory that lacks a file that every cluster member has. It modifies

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"github.com/coordd/coordd/internal/advice"
 	"github.com/hashicorp/raft"
 )
 
@@ -26,9 +27,8 @@ type DamagedError struct {
 
 // Error implements error.
 func (e *DamagedError) Error() string {
-	return fmt.Sprintf("entry %d of this node's log is damaged, %s; the disk may be failing: "+
-		"remove the node, and add it again with an empty data directory on another disk", e.Index,
-		e.Sign)
+	return fmt.Sprintf("entry %d of this node's log is damaged, %s; the disk may be failing: %s",
+		e.Index, e.Sign, advice.ReplaceNode)
 }
 
 // sealMark begins every seal. An entry whose mark has lost a bit counts as one without a seal; its other bytes are then sound.

@@ -31,7 +31,7 @@ const (
 	// RefusedBusy: the other side holds as many connections as it allows.
 	RefusedBusy RefusalCode = 10
 	// RefusedReplaced means that the refusing cluster was restored or recovered from the cluster of
-	// the refused node, which must stop.
+	// the refused node. That node must stop if Refusal.DeclaresReplacement returns true.
 	RefusedReplaced RefusalCode = 11
 )
 

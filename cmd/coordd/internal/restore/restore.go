@@ -28,10 +28,12 @@ var Command = options.Command{
 		"FILE --data-dir DIR [flags]",
 		"- --data-dir DIR [flags]        (from the standard input)",
 	},
-	Details: `Restores the state of a cluster from a file that coordd backup wrote.` +
+	Details: `Restores the state of a cluster from a file that coordd backup wrote. Without
+--replace the result is a copy, which grants nothing while it finds the former cluster running.` +
 		commonDetails,
 	Examples: []options.Example{
-		{Line: "coordd restore monday.backup --data-dir /var/lib/coordd", Says: "then start the node"},
+		{Line: "coordd restore monday.backup --data-dir new --replace", Says: "after losing a cluster"},
+		{Line: "coordd restore monday.backup --data-dir drill", Says: "a copy for a drill"},
 	},
 }
 
@@ -42,7 +44,8 @@ var RecoverCommand = options.Command{
 	Usage:   []string{"OLD-DIR --data-dir DIR [flags]"},
 	Details: `For a cluster that has permanently lost its quorum. OLD-DIR is the data directory of a
 stopped node, and is not modified. If several nodes survived, use the one with the highest term,
-and then the highest log index. This command prints both.` + commonDetails,
+and then the highest log index. This command prints both. Nodes of the former cluster retire
+when they meet the new one; for a drill, pass --replace=false.` + commonDetails,
 	Examples: []options.Example{
 		{Line: "coordd recover /var/lib/coordd.old --data-dir /var/lib/coordd",
 			Says: "then start the node"},
@@ -59,9 +62,10 @@ type seeder struct {
 	dataDir    string
 	tokenFloor uint64
 	grantAfter options.Duration
+	replace    bool
 }
 
-func newSeeder(command options.Command) *seeder {
+func newSeeder(command options.Command, replace bool) *seeder {
 	s := &seeder{set: options.New(command)}
 	s.grantAfter = options.Duration{AtMost: 7 * 24 * time.Hour}
 	s.set.StringVar(&s.dataDir, "data-dir", "", "empty directory for the first node; required")
@@ -70,7 +74,9 @@ func newSeeder(command options.Command) *seeder {
 	s.set.Var(&s.grantAfter, "grant-after", "how long the new cluster grants nothing: the longest "+
 		"TTL of the former clients, or 0s if all are stopped. The default is the longest session TTL, "+
 		"and at least a minute")
-	s.set.WithoutVariables("token-floor", "grant-after")
+	s.set.BoolVar(&s.replace, "replace", replace, "declare the former cluster replaced: its nodes "+
+		"stop and retire when they meet the new one. Never use it in a drill")
+	s.set.WithoutVariables("token-floor", "grant-after", "replace")
 	return s
 }
 
@@ -95,7 +101,7 @@ func (s *seeder) source(
 // prepare writes the new data directory and prints how the cluster will start.
 func (s *seeder) prepare(env *cli.Env, former *fsm.Machine) error {
 	wanted := recovery.Options{
-		TokenFloor: s.tokenFloor, Quiet: s.grantAfter.Value, Now: time.Now(),
+		TokenFloor: s.tokenFloor, Quiet: s.grantAfter.Value, Now: time.Now(), Replace: s.replace,
 	}
 	if !s.set.Given("grant-after") {
 		wanted.Quiet = -1
@@ -106,6 +112,13 @@ func (s *seeder) prepare(env *cli.Env, former *fsm.Machine) error {
 	}
 	fmt.Fprintf(env.Stdout, "%s is ready: start one node there, and let others join it\n",
 		s.dataDir)
+	if id, _ := former.Identity(); id != "" {
+		format := "  copy of  cluster %s, which keeps precedence; --replace retires it instead\n"
+		if s.replace {
+			format = "  replaces cluster %s, whose nodes retire when they meet the new one\n"
+		}
+		_, _ = fmt.Fprintf(env.Stdout, format, id)
+	}
 	fmt.Fprintf(env.Stdout, "  names    %d\n", plan.Names)
 	fmt.Fprintf(env.Stdout, "  tokens   above %d\n", plan.LastToken)
 	_, err = fmt.Fprintf(env.Stdout, "  grants   %s after the start\n", plan.Quiet)
@@ -121,7 +134,7 @@ func (s *seeder) prepare(env *cli.Env, former *fsm.Machine) error {
 
 // Run runs coordd restore.
 func Run(_ context.Context, env *cli.Env, arguments []string) error {
-	s := newSeeder(Command)
+	s := newSeeder(Command, false)
 	path, done, err := s.source(env, arguments, "what to restore")
 	if done || err != nil {
 		return err
@@ -144,7 +157,7 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 
 // RunRecover runs coordd recover.
 func RunRecover(_ context.Context, env *cli.Env, arguments []string) error {
-	s := newSeeder(RecoverCommand)
+	s := newSeeder(RecoverCommand, true)
 	var until uint64
 	s.set.Uint64Var(&until, "until", 0, "last log index to apply; later entries are dropped, "+
 		"even if they were acknowledged. Without it, the whole log")

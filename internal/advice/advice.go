@@ -1,0 +1,8 @@
+// Package advice has the instructions that several error messages share.
+package advice
+
+// ReplaceNode says what to do about a data directory that cannot be used. The directory may hold
+// the only copy of the cluster's data, so no message may suggest deleting it.
+const ReplaceNode = "keep this data directory, because it may be the only copy. If the other " +
+	"members have a quorum, replace this node with one that has a new, empty data directory; " +
+	"otherwise use coordd recover or coordd restore"
