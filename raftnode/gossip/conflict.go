@@ -23,6 +23,9 @@ func claimOf(node *memberlist.Node) claim {
 // its old address for a few seconds, and the other members report that address to it. So the
 // conflict is real only if both addresses respond.
 func (t *table) NotifyConflict(existing, other *memberlist.Node) {
+	if _, own := t.formerAddresses.Load(other.Address()); own && other.Name == t.self {
+		return // this member may still answer there
+	}
 	if !t.contested.CompareAndSwap(false, true) {
 		return // a check is in progress; memberlist reports a conflict repeatedly
 	}

@@ -70,8 +70,10 @@ type Gossip struct {
 	keys    *memberlist.Keyring // nil for gossip in the clear
 	current atomic.Pointer[memberlist.Memberlist]
 	names   *names
-	// replacing is held while awaitName has closed one member and has not made the next.
-	replacing sync.Mutex
+	// lifecycle serializes leaving, restarting and closing, because memberlist panics if it leaves
+	// after its shutdown.
+	lifecycle sync.Mutex
+	down      bool // the current member is shut down
 	cancel    context.CancelFunc
 	running   sync.WaitGroup
 	stop      sync.Once
@@ -102,26 +104,29 @@ func Start(config Config) (*Gossip, error) {
 	if err := table.introduce(config); err != nil {
 		return nil, err
 	}
-	names := &names{lookup: config.lookup, logger: config.Logger}
-	settings, named, err := settings(config, table, names)
+	ctx, cancel := context.WithCancel(context.Background())
+	names := newNames(ctx, config)
+	settings, err := settings(config, table, names)
 	if err != nil {
+		cancel()
 		return nil, err
 	}
 	list, err := create(*settings, config.MaxConnections)
 	defer close(table.listening)
 	if err != nil {
+		cancel()
 		return nil, fmt.Errorf("gossip cannot listen on %s: %w", config.ListenAddress, err)
 	}
-	settings.BindPort = cmp.Or(settings.BindPort, int(list.LocalNode().Port)) // for awaitName
-	ctx, cancel := context.WithCancel(context.Background())
+	settings.AdvertisePort = int(list.LocalNode().Port) // a restart keeps the ports
+	settings.BindPort = cmp.Or(settings.BindPort, settings.AdvertisePort)
 	g := &Gossip{
 		seeds: config.Seeds, table: table, keys: settings.Keyring, names: names, cancel: cancel,
 	}
 	g.current.Store(list)
 	table.answers = g.answers
 	g.running.Go(func() { g.keepJoining(ctx) })
-	if !named {
-		g.running.Go(func() { g.awaitName(ctx, config, *settings) })
+	if isName(config.AdvertiseAddress) {
+		g.running.Go(func() { g.followName(ctx, config, *settings) })
 	}
 	if !table.worker { // a worker asks when it wants to know
 		g.running.Go(func() { g.keepPinging(ctx) })
@@ -139,25 +144,22 @@ func (t *table) introduce(config Config) error {
 	return t.tellWorker(config.Worker)
 }
 
-// settings turns a Config into memberlist's. named is false while the advertised name does not
-// resolve.
-func settings(
-	config Config, table *table, names *names,
-) (s *memberlist.Config, named bool, err error) {
+// settings turns a Config into memberlist's.
+func settings(config Config, table *table, names *names) (s *memberlist.Config, err error) {
 	s = memberlist.DefaultLANConfig()
 	if s.Keyring, err = keyring(config.SecretKey, config.AcceptedKeys); err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	if s.BindAddr, s.BindPort, err = names.resolve(config.ListenAddress); err != nil {
-		return nil, false, fmt.Errorf("gossip listen address %q: %w", config.ListenAddress, err)
+		return nil, fmt.Errorf("gossip listen address %q: %w", config.ListenAddress, err)
 	}
-	s.AdvertisePort, named = s.BindPort, true
+	s.AdvertisePort = s.BindPort
 	if config.AdvertiseAddress != "" {
 		s.AdvertiseAddr, s.AdvertisePort, err = names.resolve(config.AdvertiseAddress)
 		if _, unknown := errors.AsType[*net.DNSError](err); unknown {
-			s.AdvertiseAddr, named = ownAddress(s.BindAddr), false
+			s.AdvertiseAddr = ownAddress(s.BindAddr)
 		} else if err != nil {
-			return nil, false, fmt.Errorf("gossip advertise address %q: %w", config.AdvertiseAddress, err)
+			return nil, fmt.Errorf("gossip advertise address %q: %w", config.AdvertiseAddress, err)
 		}
 	}
 	s.Name, s.Label = config.NodeID, cmp.Or(config.Worker.ClusterName, config.Meta.ClusterName)
@@ -168,7 +170,7 @@ func settings(
 	s.EnableCompression = false // it allocates 64 KiB for each packet, and saves next to nothing
 	s.Delegate, s.Events, s.Conflict = table, table, table
 	s.Logger = config.Logger.StandardLogger(&hclog.StandardLoggerOptions{InferLevels: true})
-	return s, named, nil
+	return s, nil
 }
 
 // keepJoining contacts seeds and lost members for as long as somebody is missing.
@@ -235,21 +237,28 @@ func (g *Gossip) Address() string { return g.list().LocalNode().Address() }
 // Leave tells the others that this node goes, waiting at most timeout and a moment, and stops.
 func (g *Gossip) Leave(timeout time.Duration) error {
 	g.sayFarewell()
-	var err error
-	if g.replacing.TryLock() { // otherwise it has left just now
-		err = g.list().Leave(timeout)
-		g.replacing.Unlock()
-	}
+	g.cancel()
+	g.lifecycle.Lock()
+	err := g.leaveLocked(timeout)
+	g.lifecycle.Unlock()
 	return errors.Join(err, g.Close())
+}
+
+func (g *Gossip) leaveLocked(timeout time.Duration) error {
+	if g.down {
+		return nil
+	}
+	return g.list().Leave(timeout)
 }
 
 // Close stops without a word.
 func (g *Gossip) Close() error {
 	g.stop.Do(func() {
 		g.cancel()
-		g.stopErr = g.list().Shutdown()
+		g.lifecycle.Lock()
+		g.down, g.stopErr = true, g.list().Shutdown()
+		g.lifecycle.Unlock()
 		g.running.Wait()
-		g.stopErr = errors.Join(g.stopErr, g.list().Shutdown()) // awaitName may have made another
 	})
 	return g.stopErr
 }

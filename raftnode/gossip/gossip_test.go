@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -302,4 +303,22 @@ func awaitAddress(t *testing.T, g *Gossip, id, address string) {
 		}
 	}
 	t.Fatalf("%s is not at %s: %+v", id, address, members)
+}
+
+func TestStaleAdvertisedAddressIsCorrected(t *testing.T) {
+	var current atomic.Bool
+	seed := start(t, "seed", nil)
+	pod := start(t, "pod", func(c *Config) {
+		c.Seeds, c.AdvertiseAddress = []string{seed.Address()}, "pod.example:0"
+		c.lookup = func(host string) ([]net.IP, error) {
+			if host == "pod.example" && !current.Load() {
+				return []net.IP{net.IPv4(127, 0, 0, 2)}, nil
+			}
+			return []net.IP{net.IPv4(127, 0, 0, 1)}, nil
+		}
+	})
+	_, port, _ := net.SplitHostPort(pod.Address())
+	awaitAddress(t, seed, "pod", "127.0.0.2:"+port)
+	current.Store(true)
+	awaitAddress(t, seed, "pod", "127.0.0.1:"+port)
 }

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// nameInterval is the retry interval for a name that does not resolve.
-	nameInterval = time.Second
+	// nameInterval is how often the advertised name is resolved.
+	nameInterval = 2 * time.Second
 	// nameLogInterval is the minimum time between two log messages about one name.
 	nameLogInterval = time.Minute
 )
@@ -29,6 +29,23 @@ type names struct {
 	logged sync.Map // when a name was last logged
 }
 
+// newNames returns a resolver whose lookups end with ctx.
+func newNames(ctx context.Context, config Config) *names {
+	n := &names{lookup: config.lookup, logger: config.Logger}
+	if n.lookup == nil {
+		n.lookup = func(host string) ([]net.IP, error) {
+			return net.DefaultResolver.LookupIP(ctx, "ip", host)
+		}
+	}
+	return n
+}
+
+// isName reports whether the host of host:port is a name.
+func isName(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return host != "" && net.ParseIP(host) == nil
+}
+
 // resolve splits host:port and resolves the host to an IP address, which memberlist requires. It
 // prefers IPv4.
 func (n *names) resolve(address string) (host string, port int, err error) {
@@ -36,8 +53,11 @@ func (n *names) resolve(address string) (host string, port int, err error) {
 	if err != nil {
 		return "", port, err
 	}
-	first := max(0, slices.IndexFunc(ips, func(ip net.IP) bool { return ip.To4() != nil }))
-	return ips[first].String(), port, nil
+	return preferIPv4(ips), port, nil
+}
+
+func preferIPv4(ips []net.IP) string {
+	return ips[max(0, slices.IndexFunc(ips, func(ip net.IP) bool { return ip.To4() != nil }))].String()
 }
 
 // resolveAll splits host:port and returns all addresses of the host, at least one.
@@ -52,12 +72,8 @@ func (n *names) resolveAll(address string) (ips []net.IP, port int, err error) {
 	if host == "" {
 		return []net.IP{net.IPv4zero}, port, nil
 	}
-	lookup := n.lookup
-	if lookup == nil {
-		lookup = net.LookupIP
-	}
-	ips, err = lookup(host)
-	if _, unknown := errors.AsType[*net.DNSError](err); unknown {
+	ips, err = n.lookup(host)
+	if _, unknown := errors.AsType[*net.DNSError](err); unknown && !errors.Is(err, context.Canceled) {
 		n.log(host, err)
 	}
 	return ips, port, err
@@ -86,33 +102,48 @@ func ownAddress(bound string) string {
 	return "127.0.0.1"
 }
 
-// awaitName waits until the advertised name resolves. If the result differs from the address that
-// was advertised, the member leaves and rejoins, because memberlist cannot change an address.
-func (g *Gossip) awaitName(ctx context.Context, config Config, settings memberlist.Config) {
-	left := false
-	for ; ctx.Err() == nil; sleep(ctx, nameInterval) {
-		host, port, err := g.names.resolve(config.AdvertiseAddress)
-		if err != nil {
+// followName keeps the advertised address at what the advertised name resolves to, until ctx ends.
+// At the start, the name may be missing or still point to the node's previous machine.
+func (g *Gossip) followName(ctx context.Context, config Config, settings memberlist.Config) {
+	var failed error
+	for sleep(ctx, nameInterval); ctx.Err() == nil; sleep(ctx, nameInterval) {
+		ips, _, err := g.names.resolveAll(config.AdvertiseAddress)
+		if err == nil && !slices.ContainsFunc(ips, net.ParseIP(settings.AdvertiseAddr).Equal) {
+			settings.AdvertiseAddr = preferIPv4(ips)
+		} else if failed == nil {
 			continue
 		}
-		if !left && g.Address() == net.JoinHostPort(host, strconv.Itoa(port)) {
-			return
+		if failed = g.restart(ctx, settings, config.MaxConnections); failed != nil {
+			g.names.logger.Warn("cannot restart gossip at the advertised address", "error", failed)
+			continue
 		}
-		if !left {
-			g.replacing.Lock()
-			defer g.replacing.Unlock()
-			_ = g.list().Leave(tellTimeout) // peers accept a new address immediately after a leave
-			_ = g.list().Shutdown()
-			left = true
+		for _, member := range g.others() { // the new member knows none of them
+			if ctx.Err() != nil {
+				return
+			}
+			if _, err := g.Join([]string{member.GossipAddress}); err == nil {
+				break
+			}
 		}
-		settings.AdvertiseAddr, settings.AdvertisePort = host, port
-		list, err := create(settings, config.MaxConnections)
-		if err == nil {
-			g.current.Store(list)
-			return
-		}
-		g.names.logger.Warn("cannot restart gossip at the advertised address", "error", err)
 	}
+}
+
+// restart replaces the running member, because memberlist cannot change its address.
+func (g *Gossip) restart(ctx context.Context, settings memberlist.Config, connections int) error {
+	g.lifecycle.Lock()
+	defer g.lifecycle.Unlock()
+	if ctx.Err() != nil {
+		return nil
+	}
+	g.names.logger.Info("the advertised name has a new address", "address", settings.AdvertiseAddr)
+	g.table.formerAddresses.Store(g.Address(), true)
+	_ = g.leaveLocked(tellTimeout) // peers accept a new address immediately after a leave
+	_ = g.list().Shutdown()
+	list, err := create(settings, connections)
+	if g.down = err != nil; !g.down {
+		g.current.Store(list)
+	}
+	return err
 }
 
 // sleep waits for d or until ctx is done.

@@ -61,6 +61,8 @@ type table struct {
 	questions  chan question // of workers to this node
 	inquiries  inquiries     // of this worker
 
+	formerAddresses sync.Map // the set of addresses that this member has stopped advertising
+
 	mu       sync.Mutex
 	own      []byte
 	members  map[string]Member

@@ -56,6 +56,7 @@ type Port struct {
 	timeouts Timeouts
 	logger   hclog.Logger
 	listener net.Listener
+	dialer   *dialer
 	security *security
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -111,6 +112,7 @@ func Listen(config Config) (*Port, error) {
 		timeouts:   TimeoutsFor(config.ElectionTimeout),
 		logger:     config.Logger,
 		listener:   listener,
+		dialer:     newDialer(config.Network, TimeoutsFor(config.ElectionTimeout).Dial),
 		security:   security,
 		ctx:        ctx,
 		cancel:     cancel,
@@ -231,7 +233,7 @@ func (p *Port) dial(
 	stop := context.AfterFunc(p.ctx, cancel)
 	defer stop()
 	target.Address = p.config.Locate(target)
-	raw, err := p.config.Network.Dial(ctx, target.Address)
+	raw, err := p.dialer.dial(ctx, target.Address)
 	if err != nil {
 		if p.ctx.Err() != nil {
 			return nil, Identity{}, ErrClosed
@@ -258,6 +260,7 @@ func (p *Port) dial(
 		p.reportHandshake(target, target.Address, purpose, false, err)
 		return nil, remote, fmt.Errorf("handshake with %s: %w", target, err)
 	}
+	p.dialer.remember(target.Address, raw.RemoteAddr())
 	conn.established(remote, purpose, false)
 	return conn, remote, nil
 }
@@ -307,7 +310,7 @@ func (p *Port) CheckDial(ctx context.Context, to Target) error {
 	ctx, cancel := context.WithTimeout(ctx, p.timeouts.Dial)
 	defer cancel()
 	to.Address = p.config.Locate(to)
-	conn, err := p.config.Network.Dial(ctx, to.Address)
+	conn, err := p.dialer.dial(ctx, to.Address)
 	if err != nil {
 		p.config.Observer.DialFailed(to, PurposeProbe, IsRefused(err), err)
 		return err
