@@ -81,6 +81,9 @@ func (n *Node) AwaitUsers(ctx context.Context) error {
 	if n.users.current.Load() {
 		return nil
 	}
+	if err := ctx.Err(); err != nil {
+		return transport.Errorf(command.CodeNoLeader, "this node has not caught up yet: %v", err)
+	}
 	if err := n.Sync(ctx); err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ type UserKeeper interface {
 	WatchUsers(changed func(starting bool))
 
 	// AwaitUsers returns when the node has caught up once since its start, and the callback has seen
-	// the result. Its errors are those of Sync.
+	// the result. From then on it succeeds even if ctx has ended. Its errors are those of Sync.
 	AwaitUsers(ctx context.Context) error
 
 	// ReportUsers sets what this node tells the other members about its users.

@@ -10,6 +10,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/httpapi/console"
+	"github.com/coordd/coordd/transport/httpapi/internal/login"
 	"github.com/coordd/coordd/transport/httpapi/rest"
 	"github.com/coordd/coordd/transport/native"
 )
@@ -111,11 +112,12 @@ func (d *door) authorized(next http.Handler) http.Handler {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !d.config.Authorize(r) {
-			w.Header().Set("WWW-Authenticate", rest.Challenge(r))
-			rest.WriteProblem(w, transport.OutcomeOf(command.CodeNoAuth),
-				"authenticate with the HTTP basic credentials of a coordd user, or with a client "+
-					"certificate")
+		if refusal := login.Check(r, d.config.Native, d.config.Authorize); refusal != nil {
+			if refusal.Code == command.CodeNoAuth {
+				w.Header().Set("WWW-Authenticate", rest.Challenge(r))
+			}
+			_, detail, _ := strings.Cut(string(refusal.Text), " ") // without the code
+			rest.WriteProblem(w, transport.OutcomeOf(refusal.Code), detail)
 			return
 		}
 		next.ServeHTTP(w, r)

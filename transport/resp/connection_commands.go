@@ -126,10 +126,10 @@ func (c *connection) auth(argv [][]byte) {
 
 // authenticate makes the connection the user's, or answers that it cannot. A failure leaves it whose it was.
 func (c *connection) authenticate(name, password []byte) bool {
-	found := c.server.native.Authenticate(name, password)
+	found, failure := c.server.native.Login(c.ctx, name, password)
 	if found == nil {
 		c.server.native.Refused(string(name), c.net.RemoteAddr().String())
-		c.reply(command.Errorf(command.CodeWrongPassword, "invalid username-password pair or user is disabled."))
+		c.reply(*failure)
 		return false
 	}
 	if refusal := c.server.native.Connect(c.ctx, c.lane, found); refusal != nil {

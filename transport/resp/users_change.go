@@ -128,7 +128,7 @@ func (c *connection) setUser(initial *userDraft, rules [][]byte, needsPassword b
 		case err != nil:
 		case isNew && needsPassword && len(d.Hashes) == 0:
 			err = fmt.Errorf("there is no user %.128q, and a new user needs a password", d.Name)
-		case d.Name == c.user.Name && (!d.Operator || d.Disabled || len(d.Hashes) == 0):
+		case d.Name == c.user.Name && !canChangeUsers(&d.User):
 			err = errors.New("an operator cannot lock itself out; use another operator")
 		default:
 			err = checkStoredUser(&d.User)
@@ -136,6 +136,13 @@ func (c *connection) setUser(initial *userDraft, rules [][]byte, needsPassword b
 		op.Put = []command.User{d.User}
 		return op, command.OK(), err
 	}
+}
+
+// canChangeUsers reports whether a user can log in and give itself any permission.
+func canChangeUsers(u *command.User) bool {
+	allowed := storedCommands(u.Commands)
+	return u.Operator && !u.Disabled && len(u.Hashes) > 0 &&
+		(slices.Contains(allowed, "acl|setuser") || slices.Contains(allowed, "coordd.users|set"))
 }
 
 // checkStoredUser returns an error if a user must not be stored.
@@ -195,7 +202,8 @@ func (c *connection) deleteUsers(names []string) userChange {
 func (c *connection) resetUsers(names []string) userChange {
 	return func(_ context.Context, set *userSet) (op command.ChangeUsers, _ command.Reply, _ error) {
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-			if d := set.findConfigured(name); name == c.user.Name && (d == nil || !d.Operator) {
+			if d := set.findConfigured(name); name == c.user.Name &&
+				(d == nil || !canChangeUsers(&d.User)) {
 				return op, command.Reply{}, errors.New("an operator cannot reset itself unless the " +
 					"node configures it as an operator; use another operator")
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,7 +18,8 @@ import (
 // startingNode learns of the users in the log only when a client makes it catch up.
 type startingNode struct {
 	*transporttest.Node
-	pending []command.User
+	pending  []command.User
+	noLeader atomic.Bool
 
 	mu      sync.Mutex
 	applied []command.User
@@ -31,6 +33,9 @@ func (n *startingNode) Users() ([]command.User, uint64) {
 }
 
 func (n *startingNode) AwaitUsers(context.Context) error {
+	if n.noLeader.Load() {
+		return transport.Errorf(command.CodeNoLeader, "no leader")
+	}
 	n.mu.Lock()
 	n.applied = n.pending
 	n.mu.Unlock()
@@ -142,4 +147,20 @@ func TestStatusHidesLockOfRedlockNoticeFromLimitedUser(t *testing.T) {
 			t.Errorf("the user %s sees %s", user, status)
 		}
 	}
+}
+
+func TestStartingNodeDoesNotRefuseUserOfLog(t *testing.T) {
+	t.Parallel()
+	stored := command.User{Name: "app", Hashes: [][32]byte{sha256.Sum256([]byte("pw"))}}
+	node := &startingNode{Node: transporttest.NewFrozenNode(), pending: []command.User{stored}}
+	node.noLeader.Store(true)
+	client := openDoorOver(t, node.Node, func(config *Config) {
+		config.Node, config.Users = node, []User{{Name: "ops", Passwords: []string{"pw"}}}
+	}).dial()
+	client.wantPrefix("AUTH app pw", "-LOADING")
+	client.wantPrefix("HELLO 3 AUTH app pw", "-LOADING")
+	client.want("AUTH ops pw", "+OK")
+	node.noLeader.Store(false)
+	client.want("AUTH app pw", "+OK")
+	client.wantPrefix("AUTH app wrong", "-WRONGPASS")
 }

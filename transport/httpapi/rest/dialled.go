@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/httpapi/internal/login"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -74,7 +75,7 @@ func (d dialExecutor) connect(ctx context.Context) (*respConn, *command.Reply) {
 	if refusal := replyOf(reply); refusal.IsError() || wire.NeedsAuth(reply) {
 		_ = conn.Close()
 		if refusal.Code == command.CodeNoAuth || !refusal.IsError() {
-			refusal = command.Errorf(command.CodeNoAuth, authRequiredMessage)
+			refusal = command.Errorf(command.CodeNoAuth, login.Required)
 		}
 		return nil, &refusal
 	}

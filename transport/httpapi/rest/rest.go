@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/httpapi/internal/login"
 	"github.com/coordd/coordd/transport/native"
 )
 
@@ -81,8 +82,10 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serve answers a request, or gives the problem that is its answer.
 func (a *API) serve(w http.ResponseWriter, r *http.Request) *problem {
-	if a.config.Authorize != nil && !a.config.Authorize(r) {
-		return ofCode(command.CodeNoAuth, authRequiredMessage)
+	if a.config.Authorize != nil {
+		if refusal := login.Check(r, a.config.Native, a.config.Authorize); refusal != nil {
+			return problemOf(*refusal)
+		}
 	}
 	if p := a.checkOrigin(r); p != nil {
 		return p

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/httpapi/internal/login"
 	"github.com/coordd/coordd/transport/native"
 )
 
@@ -29,10 +30,6 @@ type direct struct {
 	caller  native.Caller
 }
 
-// authRequiredMessage is the error for a request without credentials if users are configured.
-const authRequiredMessage = "authenticate with the HTTP basic credentials of a coordd user, or " +
-	"with a client certificate"
-
 // admit authenticates a request and checks the user's quota. The caller must call leave after the
 // response.
 func (a *API) admit(r *http.Request, words []string) (exec executor, leave func(), p *problem) {
@@ -41,14 +38,19 @@ func (a *API) admit(r *http.Request, words []string) (exec executor, leave func(
 	}
 	account := a.config.Native.Anonymous()
 	if name, password, given := r.BasicAuth(); given {
-		if account = a.config.Native.Authenticate([]byte(name), []byte(password)); account == nil {
+		var failure *command.Reply
+		account, failure = a.config.Native.Login(r.Context(), []byte(name), []byte(password))
+		if failure != nil {
 			a.config.Native.Refused(name, r.RemoteAddr)
+			if failure.Code != command.CodeWrongPassword {
+				return nil, nil, problemOf(*failure)
+			}
 			return nil, nil, ofCode(command.CodeWrongPassword,
 				"the user name or password in the HTTP basic credentials is wrong")
 		}
 	}
 	if account == nil {
-		return nil, nil, ofCode(command.CodeNoAuth, authRequiredMessage)
+		return nil, nil, ofCode(command.CodeNoAuth, login.Required)
 	}
 	caller := native.Caller{Account: account, Address: address(r.RemoteAddr), Agent: r.UserAgent()}
 	caller, leave, refusal := a.config.Native.Enter(r.Context(), caller, argumentsOf(words))

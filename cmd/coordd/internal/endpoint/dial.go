@@ -122,6 +122,9 @@ func (c *Conn) greet(ctx context.Context, options Options) error {
 	if string(reply.Text) == wire.NeedsTLS {
 		return fmt.Errorf("%s: %s", c.endpoint, strings.TrimPrefix(wire.NeedsTLS, "ERR "))
 	}
+	if reply.Err() != nil && wire.ReplyError(reply.Text).Code() == "LOADING" {
+		return fmt.Errorf("%s: %w", c.endpoint, reply.Err()) // another endpoint may know the user
+	}
 	if refusal := reply.Err(); refusal != nil && !strings.HasPrefix(refusal.Error(), "ERR unknown command") {
 		return &RefusedError{c.endpoint, wire.ReplyError(reply.Text)}
 	}

@@ -1,0 +1,43 @@
+package httpapi_test
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/httpapi"
+	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/transporttest"
+)
+
+// loadingNode fails to load its users while err is set.
+type loadingNode struct {
+	transport.Node
+	transport.UserKeeper
+	err error
+}
+
+func (n *loadingNode) AwaitUsers(context.Context) error { return n.err }
+
+func TestUnknownUserIsRetryableWhileUsersLoad(t *testing.T) {
+	node := &loadingNode{Node: transporttest.NewFrozenNode()}
+	handler := httpapi.NewHandler(httpapi.Config{
+		Node: node, Native: native.New(node, nil, slog.New(slog.DiscardHandler)),
+		Authorize: func(*http.Request) bool { return false },
+	})
+	for want, err := range map[int]error{
+		http.StatusServiceUnavailable: context.DeadlineExceeded, http.StatusUnauthorized: nil,
+	} {
+		node.err = err
+		for _, path := range []string{"/status", "/v1/locks/job"} {
+			request, response := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder()
+			request.SetBasicAuth("app", "pw")
+			if handler.ServeHTTP(response, request); response.Code != want {
+				t.Errorf("GET %s = %d, want %d", path, response.Code, want)
+			}
+		}
+	}
+}
