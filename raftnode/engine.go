@@ -95,6 +95,9 @@ func (n *Node) newRaft(machine raft.FSM) (err error) {
 		}
 	}()
 	n.raft, err = raft.NewRaft(n.raftConfig(), machine, n.stores.Log, n.stores.Stable, n.stores.Snapshots, n.transport)
+	if cause := n.Err(); err != nil && cause != nil {
+		return cause
+	}
 	if damage := n.stores.Damage(); err != nil && damage != nil {
 		return damage
 	}

@@ -3,6 +3,7 @@ package raftnode_test
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,9 +12,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/raftnode/store"
+	"github.com/hashicorp/raft"
 )
 
 // Two of three nodes hold an acknowledged lock. One of them loses its Raft directory and keeps its
@@ -231,4 +234,30 @@ func TestCorruptSnapshotPreventsStart(t *testing.T) {
 	if !store.IsDamage(err) || !strings.Contains(err.Error(), newest) {
 		t.Errorf("it does not start: %v", err)
 	}
+}
+
+// newerSnapshots gives each snapshot a format version that this build does not know.
+type newerSnapshots struct{ raft.BatchingFSM }
+
+func (m newerSnapshots) Restore(source io.ReadCloser) error {
+	state, err := io.ReadAll(source)
+	if err != nil {
+		return err
+	}
+	state[len("coordd\x00s")] = 0xff
+	return m.BatchingFSM.Restore(io.NopCloser(strings.NewReader(string(state))))
+}
+
+func TestSnapshotOfNewerBuildIsNotReportedAsDamage(t *testing.T) {
+	config, _ := directoryWithACopy(t, store.Bolt)
+	config.AroundMachine = func(m raft.BatchingFSM) raft.BatchingFSM { return newerSnapshots{m} }
+	node, err := raftnode.Open(config)
+	if err == nil {
+		_ = node.Stop(t.Context())
+	}
+	if _, newer := errors.AsType[*command.UnknownFormatError](err); !newer || store.IsDamage(err) {
+		t.Errorf("Open() = %v, want an error that asks for a newer build", err)
+	}
+	config.AroundMachine = nil
+	reopen(t, config)
 }

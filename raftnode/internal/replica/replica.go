@@ -162,6 +162,11 @@ func (r *Replica) Restore(source io.ReadCloser) error {
 		return errHalted
 	}
 	if err := r.Machine.Restore(source); err != nil {
+		if _, newer := errors.AsType[*command.UnknownFormatError](err); newer {
+			// Raft would try older snapshots, or receive this one again, and drop the reason.
+			r.halted = true
+			r.OnFatal(err)
+		}
 		return fmt.Errorf("restore the state from a snapshot: %w", err)
 	}
 	r.Changes.publish(nil)
