@@ -175,3 +175,39 @@ func (p *pods) checkBackupJob(pod string) {
 		p.t.Errorf("restore: %v: %s\nbackup: %s", err, restored, p.running["backup"].LogTail(20))
 	}
 }
+
+func TestHelmUpgradeIsRefusedWhileNodeIsDown(t *testing.T) {
+	server := startAPIServer(t, build(t))
+	upgrade := func(wantError string, flags ...string) {
+		t.Helper()
+		arguments := []string{"upgrade", "--install", "--reuse-values", "coordd", chart}
+		command := helm(t, append(arguments, flags...)...)
+		command.Env = server.env
+		output, err := command.CombinedOutput()
+		if (err != nil) != (wantError != "") || !strings.Contains(string(output), wantError) {
+			t.Fatalf("helm upgrade %v: %v, want the error %q:\n%s", flags, err, wantError, output)
+		}
+	}
+	setReady := func(pod, status string) {
+		run(t, server.kubectl("patch", "pod", pod, "--subresource", "status", "--patch",
+			`{"status": {"conditions": [{"type": "Ready", "status": "`+status+`"}]}}`))
+	}
+	upgrade("")
+	upgrade("") // no node is ready
+	run(t, server.kubectl("create", "serviceaccount", "default"))
+	for _, pod := range []string{"coordd-0", "coordd-1", "coordd-2"} {
+		run(t, server.kubectl("run", pod, "--image", "coordd"))
+		setReady(pod, "True")
+	}
+	upgrade("")
+
+	setReady("coordd-0", "False")
+	upgrade("skipReadyCheckAtRevision=4")
+	upgrade("", "--set", "skipReadyCheckAtRevision=4")
+	upgrade("not ready: coordd-0.")
+
+	setReady("coordd-0", "True")
+	upgrade("", "--set", "replicas=5")
+	upgrade("not ready: coordd-3, coordd-4.")
+	upgrade("", "--set", "replicas=3")
+}

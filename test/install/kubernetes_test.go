@@ -132,6 +132,7 @@ type pods struct {
 func (p *pods) arguments(pod string) []string {
 	fill := strings.NewReplacer(
 		"$(POD_NAME)", pod,
+		"$(POD_IP)", p.addresses[pod],
 		"$(POD_NAMESPACE)", "default",
 		"/etc/coordd/", p.secrets+"/",
 		"/var/lib/coordd/", filepath.Join(p.folder, pod)+"/",

@@ -122,9 +122,14 @@ func (m *machine) operate() {
 	m.run("echo invalid >>/etc/coordd/coordd.toml && { systemctl restart coordd || true; }")
 	m.until("systemctl is-failed coordd")
 	m.run("sed -i '$d' /etc/coordd/coordd.toml")
-	m.run(inlineCommand(m.t, "install.md", "systemctl reset-failed "))
-	m.run("! systemctl is-failed coordd")
 	m.run("systemctl start coordd")
+	m.until(ready)
+
+	// systemd keeps restarting a node that cannot write to its data directory.
+	const obstacle = "/var/lib/coordd/identity.json.tmp"
+	m.run("systemctl stop coordd && mkdir " + obstacle + " && systemctl start coordd")
+	m.until(`[ "$(systemctl show --value --property NRestarts coordd)" -gt 12 ]`)
+	m.run("rmdir " + obstacle)
 	m.until(ready)
 }
 

@@ -10,6 +10,10 @@ replicas: 3
 # A pod that has lost its volume replaces its old member without an operator.
 autoReplace: true
 
+# "helm upgrade" is refused while a node is not ready, unless it creates this revision of the
+# release. It is a revision, so that --reuse-values does not turn the check off permanently.
+skipReadyCheckAtRevision: 0
+
 # The Secret with the certificates, the users file and the gossip key. The default is the name of
 # the StatefulSet.
 secretName: ""

@@ -23,3 +23,35 @@ allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
 capabilities: {drop: [ALL]}
 {{- end }}
+
+{{/*
+Refuses an upgrade while a node is not ready. With the Parallel policy, the StatefulSet controller
+restarts the last pod without regard to the others or to the disruption budget. If no node is ready,
+there is no quorum to lose. Unlike a hook, a lookup needs no password of a coordd user.
+*/}}
+{{- define "coordd.checkReady" -}}
+{{- if and .Release.IsUpgrade (ne (int .Values.skipReadyCheckAtRevision) .Release.Revision) -}}
+  {{- $name := include "coordd.name" . -}}
+  {{- $current := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+  {{- $anyReady := false -}}
+  {{- $down := list -}}
+  {{- range $i := until (int (dig "spec" "replicas" 0 $current)) -}}
+    {{- $podName := printf "%s-%d" $name $i -}}
+    {{- $pod := lookup "v1" "Pod" $.Release.Namespace $podName -}}
+    {{- $ready := false -}}
+    {{- range dig "status" "conditions" list $pod -}}
+      {{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) -}}
+    {{- end -}}
+    {{- if and $ready (not (dig "metadata" "deletionTimestamp" "" $pod)) -}}
+      {{- $anyReady = true -}}
+    {{- else if lt $i (int $.Values.replicas) -}}
+      {{- $down = append $down $podName -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if and $anyReady $down -}}
+    {{- fail (print "not ready: " (join ", " $down) ". An upgrade would restart another node, "
+      "and could cost the quorum. Repair the cluster first, or accept the risk with "
+      "--set skipReadyCheckAtRevision=" .Release.Revision) -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}

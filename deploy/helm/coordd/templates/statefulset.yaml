@@ -1,4 +1,5 @@
 {{- $name := include "coordd.name" . -}}
+{{- include "coordd.checkReady" . -}}
 {{- $join := list -}}
 {{- range until (int .Values.replicas) -}}
 {{- $join = append $join (printf "%s-%d.%s-nodes:7680" $name . $name) -}}
@@ -48,6 +49,7 @@ spec:
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - name: COORDD_GOSSIP_KEY
               valueFrom: {secretKeyRef: {name: {{ include "coordd.secretName" . }}, key: gossip-key}}
             # --auto-replace and --zone are variables, so that older builds ignore them in a rollback.
@@ -70,7 +72,8 @@ spec:
             - --advertise-redis-addr=$(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc:7379
             - --advertise-http-addr=$(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc:7480
             - --advertise-peer-addr=$(POD_NAME).{{ $name }}-nodes:7580
-            - --advertise-gossip-addr=$(POD_NAME).{{ $name }}-nodes:7680
+            # DNS caches keep a pod's previous address for a while. The brackets allow IPv6.
+            - --advertise-gossip-addr=[$(POD_IP)]:7680
             - --users-file=/etc/coordd/users
             - --tls-cert=/etc/coordd/server.pem
             - --tls-key=/etc/coordd/server.key
