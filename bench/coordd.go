@@ -119,7 +119,9 @@ func connect(address string, p *plan) *redis.Client {
 // dial connects the Go client to addresses[at], with the other addresses as fallbacks.
 func dial(ctx context.Context, addresses []string, at int) (*client.Client, error) {
 	at %= len(addresses)
-	return client.Dial(ctx, client.Options{Endpoints: slices.Concat(addresses[at:], addresses[:at])})
+	return client.Dial(ctx, client.Options{
+		Endpoints: slices.Concat(addresses[at:], addresses[:at]), IgnoreLeader: true,
+	})
 }
 
 // releaser ends a cycle of the Go client.

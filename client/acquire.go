@@ -20,6 +20,7 @@ type acquisition struct {
 	owner          string // set by claim, unless the program named it
 	named          bool   // the program chose the owner, so it may come again
 	options        lockOptions
+	sent           time.Duration // before the first attempt, on the client's clock
 }
 
 func newAcquisition(command string, mode Mode, options lockOptions, names []string) acquisition {
@@ -77,54 +78,88 @@ func (s *Session) observed(ctx context.Context, a *acquisition, waits bool) (*He
 }
 
 func (s *Session) acquire(ctx context.Context, a *acquisition, waits bool) (*Held, error) {
+	if err := s.awaitCleanups(ctx, a); err != nil { // a pending release still has the claim
+		return nil, err
+	}
 	if err := s.claim(a); err != nil {
 		return nil, err
 	}
-	if waits {
-		return s.waitFor(ctx, a)
+	// Another goroutine may have abandoned an acquire of this owner just before the claim.
+	if err := s.awaitCleanups(ctx, a); err != nil {
+		return s.granted(a, wire.Value{}, err)
 	}
-	return s.tryNow(ctx, a)
+	var answer wire.Value
+	var err error
+	if waits {
+		answer, err = s.waitFor(ctx, a)
+	} else {
+		answer, err = s.tryNow(ctx, a)
+	}
+	if err == nil && a.options.maxHold != 0 {
+		s.refreshReading(ctx, a, answer)
+	}
+	return s.granted(a, answer, err)
 }
 
-func (s *Session) tryNow(ctx context.Context, a *acquisition) (*Held, error) {
-	request := s.numbers.begin()
-	e := a.encode(s, request)
-	reply, unsure, err := s.client.send(ctx, s.client.repeated(), call{request: e.request()})
-	s.settle(a.names[0], request, unsure, err)
-	return s.granted(a, reply.answer, err)
+func (s *Session) tryNow(ctx context.Context, a *acquisition) (wire.Value, error) {
+	request, err := s.nextNumber(ctx, a.names[0])
+	if err != nil {
+		return wire.Value{}, err
+	}
+	a.sent = s.client.clock.now()
+	reply, unsure, err := s.sendNumbered(ctx, s.client.repeated(), request, func(n numbered) call {
+		e := a.encode(s, n)
+		return call{request: e.request()}
+	})
+	s.settle(a, request, unsure, err)
+	return reply.answer, err
 }
 
 // maxWait is the longest wait that the cluster accepts.
 const maxWait = 24 * time.Hour
 
-func (s *Session) waitFor(ctx context.Context, a *acquisition) (*Held, error) {
-	timeout := maxWait
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = min(maxWait, time.Until(deadline))
+func (s *Session) waitFor(ctx context.Context, a *acquisition) (wire.Value, error) {
+	request, err := s.nextNumber(ctx, a.names[0])
+	if err != nil {
+		return wire.Value{}, err
 	}
-	request := s.numbers.begin()
-	e := a.encode(s, request)
-	e.words("WAIT")
-	e.number(max(1, timeout.Milliseconds()))
-	e.words("ASYNC")
-	reply, unsure, err := s.client.send(ctx, s.client.repeated().in(s),
-		call{request: e.request(), queues: true})
+	a.sent = s.client.clock.now()
+	timeout, margin := maxWait, time.Duration(0)
+	deadline, limited := ctx.Deadline()
+	if limited {
+		left := time.Until(deadline)
+		margin = s.client.latency.margin(a.sent, left)
+		timeout = min(maxWait, left-margin)
+	}
+	how := s.client.repeated().in(s)
+	reply, unsure, err := s.sendNumbered(ctx, how, request, func(n numbered) call {
+		e := a.encode(s, n)
+		e.words("WAIT")
+		e.number(max(1, timeout.Milliseconds()))
+		e.words("ASYNC")
+		return call{request: e.request(), queues: true}
+	})
 	var news *holderLookup
-	if reply.taken != nil {
-		request.done()
-		s.client.observer.waiting(ctx, a.names, int(mapOf(reply.answer).number("queued")))
-		news = s.client.followHolder(ctx, a.names, reply.taken.waiter)
-		defer news.stop()
-		reply.answer, err = s.keepPlace(ctx, a.names[0], reply.taken)
-	} else {
-		s.settle(a.names[0], request, unsure, err)
+	if reply.taken == nil {
+		s.settle(a, request, unsure, err)
+		return reply.answer, news.annotate(a.names[0], err)
 	}
-	return s.granted(a, reply.answer, news.annotate(a.names[0], err))
+	request.done()
+	s.client.latency.observe(a.sent, s.client.clock.now())
+	s.client.observer.waiting(ctx, a.names, int(mapOf(reply.answer).number("queued")))
+	news = s.client.followHolder(ctx, a.names, reply.taken.waiter)
+	defer news.stop()
+	answer, err := s.keepPlace(ctx, a, reply.taken)
+	if margin > 0 && hasCode(err, "TIMEOUT") {
+		// Callers expect their context to have ended. WAIT is rounded down to milliseconds.
+		_ = wait(ctx, margin+time.Millisecond)
+	}
+	return answer, news.annotate(a.names[0], err)
 }
 
 // keepPlace waits for what becomes of a place in the queue. The place belongs to the session, so when the connection ends the wait goes on over the next one.
-func (s *Session) keepPlace(ctx context.Context, name string, taken *place) (wire.Value, error) {
-	waiter, how := taken.waiter, persistent.in(s)
+func (s *Session) keepPlace(ctx context.Context, a *acquisition, taken *place) (wire.Value, error) {
+	name, waiter, how := a.names[0], taken.waiter, persistent.in(s)
 	var last reply
 	var err error
 	for taken != nil {
@@ -138,7 +173,7 @@ func (s *Session) keepPlace(ctx context.Context, name string, taken *place) (wir
 		}
 		if cause := how.ended(ctx); cause != nil {
 			taken.forget()
-			s.withdraw(name, waiter)
+			s.withdraw(name, a.options.owner, waiter)
 			return wire.Value{}, &waitError{name: name, cause: cause}
 		}
 		select {
@@ -151,29 +186,39 @@ func (s *Session) keepPlace(ctx context.Context, name string, taken *place) (wir
 		last, _, err = s.client.send(ctx, how, call{request: await, queues: true})
 		taken = last.taken
 	}
-	if isUnreachable(err) {
-		s.withdraw(name, waiter)
+	if err != nil && !endsWait(err) {
+		s.withdraw(name, a.options.owner, waiter)
 	}
 	return last.answer, err
+}
+
+// endsWait reports whether an error of LOCK.AWAIT proves that the waiter is gone.
+func endsWait(err error) bool {
+	switch codeOf(err) {
+	case "TIMEOUT", "CANCELLED", "NOTHELD", "NOSESSION":
+		return true
+	}
+	return false
 }
 
 // settle finishes an acquire that got no place: its number is done with, unless it may have taken
 // effect unseen, or may yet. A refusal need not speak of the first time that it was sent: the node
 // may have refused to carry it out again.
-func (s *Session) settle(name string, request numbered, unsure bool, err error) {
+func (s *Session) settle(a *acquisition, request numbered, unsure bool, err error) {
 	if !unsure || err == nil {
 		request.done()
 		return
 	}
-	s.client.work(func() {
+	name := a.names[0]
+	s.cleanUp(a.options.owner, func() {
 		defer request.done()
 		s.cancel(name, "NUMBER", strconv.FormatUint(request.number, 10))
 	})
 }
 
 // withdraw gives a place up.
-func (s *Session) withdraw(name, waiter string) {
-	s.client.work(func() { s.cancel(name, waiter) })
+func (s *Session) withdraw(name, owner, waiter string) {
+	s.cleanUp(owner, func() { s.cancel(name, waiter) })
 }
 
 // cancel makes sure that an acquire that nobody waits for holds nothing, because the session's keepalives would hold for good what nobody knows of. It
@@ -181,7 +226,14 @@ func (s *Session) withdraw(name, waiter string) {
 func (s *Session) cancel(name string, which ...string) {
 	words := append([]string{"LOCK.CANCEL", name}, which...)
 	words = append(words, "SESSION", s.id, s.secret)
-	_, _, _ = s.client.request(s.ctx, persistent, words...) // every answer says that nothing is held
+	for attempt := 1; ; attempt++ {
+		_, _, err := s.client.request(s.ctx, persistent, words...)
+		if !hasCode(err, "LIMIT") || pause(s.ctx, attempt) != nil {
+			return
+		}
+		// A cancel carries no low-water mark, and no other request may come to move it.
+		s.endIfAdopted(s.checkRequestNumbers(s.ctx))
+	}
 }
 
 // granted makes a Held, or an error for people, of the answer to an acquire.

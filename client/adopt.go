@@ -70,7 +70,7 @@ func (s *Session) takeOver(ctx context.Context) ([]*Held, error) {
 			"are released when its TTL expires", MaxAdopted)
 	}
 	for _, wait := range info.Waiting {
-		s.withdraw(wait.Name, wait.ID)
+		s.withdraw(wait.Name, wait.Owner, wait.ID)
 	}
 	return s.findHolds(ctx, info.Held)
 }

@@ -9,12 +9,13 @@ import (
 // call is one attempt at a request, on one connection. It finishes exactly once: with the answer,
 // its timeout, the end of the connection, or when its caller abandons it.
 type call struct {
-	request   []byte
-	timeout   time.Duration    // 0: none
-	queues    bool             // the answer may be a place in a queue
-	fullGrant bool             // the answer must not be a short grant
-	delayed   bool             // it may wait for the next request, for at most maxWriteDelay
-	arrived   func(wire.Value) // if set, the reader calls it with the answer before it reads on
+	request    []byte
+	timeout    time.Duration    // 0: none
+	repeatable bool             // it may be sent again without waiting for this attempt
+	queues     bool             // the answer may be a place in a queue
+	fullGrant  bool             // the answer must not be a short grant
+	delayed    bool             // it may wait for the next request, for at most maxWriteDelay
+	arrived    func(wire.Value) // if set, the reader calls it with the answer before it reads on
 
 	// When the call finishes, done (with room for one) or else release is told.
 	done    chan struct{}

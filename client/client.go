@@ -20,6 +20,7 @@ type Client struct {
 	observer  *observer // nil: nobody wants to know
 	living    *living
 	infoCalls infoCalls
+	latency   queueLatency
 
 	dialing chan struct{} // holds one element while nobody connects
 	mu      sync.Mutex
@@ -31,7 +32,7 @@ type Client struct {
 	working sync.WaitGroup // goroutines in the background
 
 	closing   bool           // Close was called; guarded by mu
-	releasing sync.WaitGroup // calls of ReleaseLater that Close waits for
+	releasing sync.WaitGroup // releases and cancels that Close waits for
 }
 
 // Dial reaches a cluster: it connects to the first endpoint that answers and authenticates there, so that a wrong address or password shows here. The
@@ -49,25 +50,23 @@ func Dial(ctx context.Context, options Options) (*Client, error) {
 		living:    newLiving(),
 		dialing:   make(chan struct{}, 1),
 	}
-	c.endpoints.pin.observer = c.observer
+	c.endpoints.pin.observer, c.endpoints.pin.moved = c.observer, c.leaveCluster
 	c.dialing <- struct{}{}
 	c.ctx, c.end = context.WithCancelCause(context.Background())
-	if _, err := c.connection(ctx); err != nil {
+	if _, err := c.connect(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	if options.steering != nil {
 		c.join(options.steering)
 	}
-	if options.FollowLeader {
-		c.work(c.followLeader)
-	}
+	c.work(c.superviseConnection)
 	return c, nil
 }
 
 // Close ends all connections and stops renewing all sessions. The contexts of their locks end now; on the cluster they stay held until the sessions' TTLs
 // have passed, unless the sessions were closed before.
 //
-// Close first waits for pending calls of [Held.ReleaseLater], for at most [Options.AttemptTimeout].
+// Close first waits for pending releases and cancels, for at most [Options.AttemptTimeout].
 // It returns an error if that time did not suffice, and is closed all the same.
 func (c *Client) Close() error {
 	err := c.flushReleases()
@@ -138,15 +137,34 @@ func (c *Client) connection(ctx context.Context) (*connection, error) {
 	}
 	select {
 	case <-c.dialing:
-		defer func() { c.dialing <- struct{}{} }()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	case <-c.ctx.Done():
 		return nil, ErrClosed
 	}
-	if established := c.established(); established != nil {
-		return established, nil
+	// The handshake outlives its caller, whose deadline may be too short for any handshake.
+	var established *connection
+	result := make(chan error, 1)
+	if !c.work(func() {
+		defer func() { c.dialing <- struct{}{} }()
+		var err error
+		if established = c.established(); established == nil {
+			established, err = c.connect(context.WithoutCancel(ctx))
+		}
+		result <- err
+	}) {
+		return nil, ErrClosed
 	}
+	select {
+	case err := <-result:
+		return established, err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// connect opens the shared connection. Only one goroutine may call it at a time.
+func (c *Client) connect(ctx context.Context) (*connection, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(c.ctx, func() { cancel(ErrClosed) })()

@@ -19,25 +19,36 @@ type clusterIdentity struct {
 	predecessors []string // the clusters that it was restored or recovered from
 }
 
-// parseClusterIdentity parses the reply to clusterIDRequest.
-func parseClusterIdentity(info wire.Value) (identity clusterIdentity) {
+// nodeInfo is what a node reports about itself. It is zero if the user may not run INFO.
+type nodeInfo struct {
+	cluster    clusterIdentity
+	id, leader string // node IDs
+}
+
+// parseNodeInfo parses the reply to clusterIDRequest.
+func parseNodeInfo(info wire.Value) (node nodeInfo) {
 	if info.Type == wire.Error {
-		return identity
+		return node
 	}
 	for line := range strings.Lines(string(info.Text)) {
 		switch key, value, _ := strings.Cut(strings.TrimSpace(line), ":"); key {
 		case "cluster_id":
-			identity.id = value
+			node.cluster.id = value
 		case "predecessors":
-			identity.predecessors = strings.Split(value, ",")
+			node.cluster.predecessors = strings.Split(value, ",")
+		case "node_id":
+			node.id = value
+		case "leader_id":
+			node.leader = value
 		}
 	}
-	return identity
+	return node
 }
 
 // clusterPin pins a client to one cluster, because two clusters would grant the same locks.
 type clusterPin struct {
 	observer *observer
+	moved    func() // if set, it is called before the new cluster is used
 
 	mu      sync.Mutex
 	current clusterIdentity
@@ -57,12 +68,47 @@ func (p *clusterPin) admit(node clusterIdentity, unrelated bool) error {
 	}
 	p.mu.Unlock()
 	if moves {
+		if p.moved != nil {
+			p.moved()
+		}
 		p.observer.clusterChanged(former.id, node.id)
 	} else if !same {
 		return fmt.Errorf("%w: its ID is %s, and this client uses cluster %s",
 			errOtherCluster, node.id, former.id)
 	}
 	return nil
+}
+
+// id returns the ID of the pinned cluster, which is empty if it is not known.
+func (p *clusterPin) id() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.current.id
+}
+
+// is reports whether an ID is that of the pinned cluster, or is not known.
+func (p *clusterPin) is(id string) bool { return id == "" || id == p.id() }
+
+// leaveCluster ends the sessions and leases of a cluster that was replaced, because the new one may
+// grant the same locks.
+func (c *Client) leaveCluster() {
+	const why = "the client has moved to another cluster"
+	for _, one := range c.living.all() {
+		switch one := one.(type) {
+		case *Session:
+			one.end(&LostError{Session: one.id, Reason: LossSessionEnded, Why: why})
+		case *Lease:
+			one.end(&LostError{Name: one.name, Token: one.token, Reason: "not_held", Why: why})
+		}
+		one.look()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, old := range append(slices.Clip(c.past), c.shared) {
+		if old != nil && !c.endpoints.pin.is(old.node.cluster.id) {
+			old.close(errOtherCluster)
+		}
+	}
 }
 
 func (o *observer) clusterChanged(from, to string) {

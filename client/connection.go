@@ -24,6 +24,8 @@ const (
 type connection struct {
 	endpoint string
 	socket   net.Conn
+	node     nodeInfo               // from the handshake
+	reads    atomic.Uint64          // see countingReader
 	pushed   func(wire.Value) error // called by the reader for each push; an error ends the connection
 	broken   chan struct{}          // closed after the socket, once cause is set
 	cause    error
@@ -90,7 +92,9 @@ func (c *connection) carry(ctx context.Context, session *Session, one *call) {
 		}()
 	}
 	if one.done = make(chan struct{}, 1); !c.submit(one) {
-		one.err = c.failure()
+		if one.err = errRetired; !c.retired.Load() {
+			one.err = c.failure()
+		}
 		return
 	}
 	select {
@@ -173,7 +177,7 @@ var errUnasked = errors.New("the node sent an unexpected reply")
 
 func (c *connection) read() {
 	defer c.running.Add(-1)
-	replies := wire.NewReplies(c.socket, wire.ReplyLimits{})
+	replies := wire.NewReplies(countingReader{c}, wire.ReplyLimits{})
 	for {
 		value, err := replies.Read()
 		if err == nil {
@@ -202,8 +206,12 @@ func (c *connection) dispatch(value wire.Value) error {
 	if one.queues {
 		result.taken = c.places.settle(c, value)
 	}
-	if !c.finish(one, result, nil) && result.taken != nil {
+	switch {
+	case c.finish(one, result, nil):
+	case result.taken != nil:
 		result.taken.forget()
+	case one.timeout != 0 && cannotServe(value):
+		c.retire() // the caller would have done so, had it waited
 	}
 	return nil
 }

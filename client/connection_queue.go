@@ -9,11 +9,12 @@ import (
 // maxWriteDelay is how long a delayed call waits for another request to be written with.
 const maxWriteDelay = time.Millisecond
 
-// submit queues a call. It returns false if the connection has ended; the call then never finishes.
+// submit queues a call. It returns false if the connection has ended or is retired; the call then
+// never finishes.
 func (c *connection) submit(one *call) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.drained {
+	if c.drained || c.retired.Load() {
 		return false
 	}
 	one.on = c
@@ -138,22 +139,36 @@ func (c *connection) unfinished() (calls []*call) {
 }
 
 // expire fails the calls whose timeout has passed, and sets the watchdog for the next one. While
-// answers come in time, it runs once per timeout, however many calls there are.
+// answers come in time, it runs once per timeout, however many calls there are. An overdue request
+// retires the connection even if its caller has stopped waiting, or callers with short deadlines
+// would stay with a hung node.
 func (c *connection) expire() {
 	var expired []*call
 	c.mu.Lock()
 	now := time.Since(c.opened)
 	c.watchdog.stop()
-	for _, one := range c.unfinished() {
-		switch {
-		case one.timeout == 0:
-		case one.deadline <= now:
-			expired = append(expired, one)
-		case !c.drained:
-			c.watchdog.setBy(one.deadline, now)
+	for _, list := range []callList{c.inFlight, c.queued} {
+		for one := list.first; one != nil; one = one.next {
+			switch {
+			case one.timeout == 0:
+			case one.deadline <= now:
+				expired = append(expired, one)
+			case !c.drained:
+				c.watchdog.setBy(one.deadline, now)
+			}
+		}
+	}
+	if len(expired) > 0 {
+		for _, one := range c.unfinished() {
+			if one.repeatable { // its answer would come after the overdue one
+				expired = append(expired, one)
+			}
 		}
 	}
 	c.mu.Unlock()
+	if len(expired) > 0 {
+		c.retire()
+	}
 	for _, one := range expired {
 		c.finish(one, reply{}, context.DeadlineExceeded)
 	}

@@ -22,6 +22,7 @@
 //   - [Client.ResumeSession] goes on with what an earlier process of the same program held;
 //     [Client.AdoptSession] does so without a file.
 //   - [Client.Election] is a lock whose holder leads and says something of itself: campaign, proclaim, observe, transfer, resign.
+//     [Election.Run] is the loop that a long-running service needs around these.
 //   - [Client.TryLease] and [Client.Lease] are locks with a TTL of their own, without a session.
 //   - [Client.Pool] shares keys out among workers: [Pool.Join] makes this process one, [Pool.Router] finds the owner of a key. Package client/poolhttp carries requests there over HTTP.
 //   - [Client.Info], [Client.Locks], [Client.History], [Client.Sessions], [Client.Check] and [Client.Watch] look; [Client.ForceUnlock] and [Client.KillSession] are for operators.

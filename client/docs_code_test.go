@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -202,4 +204,29 @@ func forward(ctx context.Context, router *client.Router, key string,
 	return router.Do(ctx, key, func(ctx context.Context, to client.Route) error {
 		return send(ctx, to.Owner.Address, to.Incarnation, key)
 	})
+}
+
+func runService(ctx context.Context, options client.Options, address string) error {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	cluster, err := client.Dial(ctx, options)
+	if err != nil {
+		return err
+	}
+	session := client.SessionOptions{Name: "scheduler"}
+	err = cluster.Election("scheduler").Run(ctx, session, address, schedule)
+	return errors.Join(err, cluster.Close())
+}
+
+func schedule(ctx context.Context, leadership *client.Leadership) error {
+	for {
+		if err := writeReport(ctx, leadership.Token()); err != nil {
+			return err
+		}
+		select {
+		case <-time.After(time.Minute):
+		case <-ctx.Done():
+			return nil
+		}
+	}
 }

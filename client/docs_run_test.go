@@ -126,3 +126,20 @@ func TestDocsRouter(t *testing.T) {
 		must(worker.Leave(ctx))
 	})
 }
+
+func TestDocsService(t *testing.T) {
+	endpoint, stop := startExampleNode()
+	defer stop()
+	options := client.Options{Endpoints: []string{endpoint}}
+	cluster := result(client.Dial(t.Context(), options))
+	defer closeClient(t, cluster)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error)
+	go func() { done <- runService(ctx, options, "10.0.0.1:80") }()
+	result(awaitLeader(ctx, cluster))
+	cancel()
+	must(<-done)
+	if leader := result(cluster.Election("scheduler").Leader(t.Context())); !leader.Vacant() {
+		t.Errorf("%s leads after its shutdown", leader.Value)
+	}
+}

@@ -65,41 +65,56 @@ func (e *Election) Candidates(ctx context.Context) ([]Waiter, error) {
 
 // Observe yields who leads, or that nobody does, at once and then after each change, until the context ends. Each is read from the cluster after the change, so it is never older than the one
 // before; changes that follow each other quickly may come as one.
+//
+// After its first result it outlasts outages, gaps and restores by reading the leader again.
 func (e *Election) Observe(ctx context.Context) iter.Seq2[Leader, error] {
 	return func(yield func(Leader, error) bool) {
 		var last Leader
-		told := false
-		// tell reads the leader and hands it on if it is another one, or says something else.
-		tell := func() (more bool) {
-			leader, err := e.Leader(ctx)
+		started := false
+		for attempt := 1; ; attempt++ {
+			err := e.follow(ctx, func(leader Leader) bool {
+				same := started && leader.Token == last.Token && leader.Value == last.Value &&
+					leader.Candidate == last.Candidate
+				last, started = leader, true
+				return same || yield(leader, nil)
+			})
+			if err == nil {
+				return
+			}
+			_, gap := errors.AsType[*GapError](err)
+			if gap || started && isUnreachable(err) && e.client.ctx.Err() == nil {
+				err = pause(ctx, attempt)
+			}
 			if err != nil {
 				yield(Leader{}, err)
-				return false
-			}
-			same := told && leader.Token == last.Token && leader.Value == last.Value && leader.Candidate == last.Candidate
-			last, told = leader, true
-			return same || yield(leader, nil)
-		}
-		from, err := e.client.LocksPage(ctx, ListOptions{Match: "coordd:", Count: 1}) // its position is all that is wanted
-		if err != nil {
-			yield(Leader{}, err)
-			return
-		}
-		if !tell() {
-			return
-		}
-		for event, err := range e.client.Watch(ctx, WatchOptions{From: from.Position, Names: []string{e.name}}) {
-			switch {
-			case err != nil:
-				yield(Leader{}, err)
 				return
-			case event.Type == "began" || event.Type == "vacant" || event.Type == "described" || event.Type == "ended":
-				if !tell() {
-					return
-				}
 			}
 		}
 	}
+}
+
+// follow reads the leader now and after each change. It returns nil when yield returns false.
+func (e *Election) follow(ctx context.Context, yield func(Leader) bool) error {
+	page, err := e.client.LocksPage(ctx, ListOptions{Match: "coordd:", Count: 1}) // for its position
+	if err != nil {
+		return err
+	}
+	if leader, err := e.Leader(ctx); err != nil || !yield(leader) {
+		return err
+	}
+	options := WatchOptions{From: page.Position, Names: []string{e.name}}
+	for event, err := range e.client.Watch(ctx, options) {
+		if err != nil {
+			return err
+		}
+		switch event.Type {
+		case "began", "vacant", "described", "ended":
+			if leader, err := e.Leader(ctx); err != nil || !yield(leader) {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // Leadership is the hold of a leader. Its context ends when it leads no more; [Held.Release] resigns.
@@ -108,10 +123,8 @@ type Leadership struct{ *Held }
 // Proclaim changes what others read of the leader.
 func (l *Leadership) Proclaim(ctx context.Context, value string) error {
 	s := l.hold.session
-	request := s.numbers.begin()
-	defer request.done()
 	words := append([]string{"ELECTION.PROCLAIM", l.Name(), l.ID(), "VALUE", value}, l.asOwner()...)
-	if _, _, err := s.client.request(ctx, s.client.repeated(), append(words, request.options()...)...); err != nil {
+	if err := s.requestOnce(ctx, words...); err != nil {
 		return refusal(l.Name(), err)
 	}
 	return nil
@@ -134,11 +147,9 @@ func (l *Leadership) Transfer(ctx context.Context, candidate string) error {
 	if !hasCandidate(waiting, candidate) {
 		return ErrNoCandidate
 	}
-	l.life.end(ErrReleased)
-	request := s.numbers.begin()
-	defer request.done()
+	l.hold.end(ErrReleased) // a transfer ends every handle of a reentrant hold
 	words := append([]string{"ELECTION.TRANSFER", l.Name(), l.ID(), "TO", candidate}, l.asOwner()...)
-	_, _, err = s.client.request(ctx, s.client.repeated(), append(words, request.options()...)...)
+	err = s.requestOnce(ctx, words...)
 	released := l.Release(ctx) // of what is over by now, or could not be handed over
 	switch {
 	case hasCode(err, "NOCANDIDATE"):

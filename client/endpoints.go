@@ -112,7 +112,8 @@ func (e *endpoints) greet(ctx context.Context, opened *connection, unrelated boo
 	if refusal := serverError(info); hasCode(refusal, "NOAUTH") {
 		return refusal
 	}
-	return e.pin.admit(parseClusterIdentity(info), unrelated)
+	opened.node = parseNodeInfo(info)
+	return e.pin.admit(opened.node.cluster, unrelated)
 }
 
 // CONCURRENT lets the node read on while it commits acquires and releases, because the callers that

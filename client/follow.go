@@ -1,60 +1,83 @@
 package client
 
-import (
-	"context"
-	"encoding/json"
-	"slices"
-	"time"
+import "time"
+
+const (
+	// followPause is how often the client checks its connection and asks for the leader.
+	followPause = 5 * time.Second
+	// leaderRetry is how long the client waits before it looks for the same leader again, which may
+	// be unreachable, overloaded or missing from the endpoints.
+	leaderRetry = time.Minute
 )
 
-// followPause is how often the client looks where the leader is.
-const followPause = 5 * time.Second
-
-// followLeader moves the shared connection to the leader as long as the client is open.
-func (c *Client) followLeader() {
+// superviseConnection probes the shared connection until the client is closed, so that a hung node
+// or a new cluster is noticed without traffic. It also moves the connection to the leader.
+func (c *Client) superviseConnection() {
+	var sought string // the leader that was last looked for
+	var soughtAt time.Time
+	var node nodeInfo
+	current := c.established()
+	if current != nil {
+		node = current.node
+	}
 	for {
-		if leader := c.leaderEndpoint(); leader != "" {
-			c.goTo(leader)
+		if !c.options.IgnoreLeader && node.leader != "" && node.leader != node.id &&
+			(node.leader != sought || time.Since(soughtAt) >= leaderRetry) {
+			sought, soughtAt = node.leader, time.Now()
+			c.moveToLeader(current, node.leader)
 		}
 		if wait(c.ctx, followPause) != nil {
 			return
 		}
+		current, node = c.probe()
 	}
 }
 
-// leaderEndpoint asks the node at the other end of the connection where the leader is; empty when it does not know, or leads itself.
-func (c *Client) leaderEndpoint() string {
-	ctx, cancel := context.WithTimeout(c.ctx, c.options.AttemptTimeout)
-	defer cancel()
-	answer, err := c.Do(ctx, "COORDD.STATUS")
+// probe asks the connected node about itself. The result is zero if the node does not tell.
+func (c *Client) probe() (*connection, nodeInfo) {
+	current, err := c.connection(c.ctx)
 	if err != nil {
-		return ""
+		return nil, nodeInfo{}
 	}
-	var status struct {
-		Role    string `json:"role"`
-		Members []struct {
-			Leader       bool   `json:"leader"`
-			RedisAddress string `json:"redis_address"`
-		} `json:"members"`
+	request := &call{request: clusterIDRequest, timeout: c.options.AttemptTimeout}
+	if current.node.id == "" && current.node.cluster.id == "" {
+		request.request = pingRequest // the node would log every refused INFO
 	}
-	if json.Unmarshal(answer.Text, &status) != nil || status.Role == "leader" {
-		return ""
-	}
-	for _, member := range status.Members {
-		if member.Leader && slices.Contains(c.options.Endpoints, member.RedisAddress) {
-			return member.RedisAddress
-		}
-	}
-	return ""
+	current.carry(c.ctx, nil, request)
+	return current, parseNodeInfo(request.answer)
 }
 
-// goTo makes an endpoint the next and leaves the present one for it. The requests under way are answered on the old connection, the waits go over to the new one.
-func (c *Client) goTo(endpoint string) {
+// moveToLeader replaces the shared connection if one of the endpoints is the leader. It asks each
+// for its node ID, because the addresses that nodes advertise need not be those that the client was
+// given. The old connection is used until the new one works.
+func (c *Client) moveToLeader(from *connection, leader string) {
+	for _, endpoint := range c.options.Endpoints {
+		if endpoint == from.endpoint {
+			continue
+		}
+		to, err := c.endpoints.open(c.ctx, endpoint, false, c.pushed)
+		if err != nil {
+			continue
+		}
+		if to.node.id == leader && to.node.leader == leader && c.replace(from, to) {
+			c.tellReconnected(to, nil)
+			return
+		}
+		to.close(errRetired)
+		to.serving.Wait()
+	}
+}
+
+// replace makes to the shared connection, if from still is. Requests in flight are answered on the
+// old connection, and waits move to the new one.
+func (c *Client) replace(from, to *connection) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.shared == nil || c.shared.endpoint == endpoint {
-		return
+	if c.shared != from || c.ctx.Err() != nil {
+		return false
 	}
 	c.giveUp()
-	c.endpoints.choose(endpoint)
+	c.endpoints.choose(to.endpoint)
+	c.shared = to
+	return true
 }

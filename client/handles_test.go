@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -342,45 +341,3 @@ func TestALeaseIsAskedForOnce(t *testing.T) {
 		}
 	})
 }
-
-// When the leader advertises an endpoint, the client goes there, and its waits with it.
-func TestFollowLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cluster := newFakeCluster()
-		var leader atomic.Value
-		leader.Store("b")
-		cluster.answer("COORDD.STATUS", func([]string) []byte {
-			return wire.AppendBulk(nil, `{"role":"follower","members":[{"leader":false,"redis_address":"a"},{"leader":true,"redis_address":"`+leader.Load().(string)+`"}]}`)
-		})
-		c := dialFake(t, cluster, func(o *Options) { o.FollowLeader = true })
-		defer finish(t, cluster, c)
-		session := openSession(t, c, 10*time.Second)
-		first := mustTry(t, session, "job")
-		second := make(chan error)
-		go func() {
-			held, err := session.Lock(t.Context(), "job")
-			if err == nil {
-				err = held.Release(t.Context())
-			}
-			second <- err
-		}()
-		time.Sleep(2 * followPause)
-		if last := lastOf(cluster.connections()); last != "b" {
-			t.Errorf("connected to %s, want the leader", last)
-		}
-		leader.Store("elsewhere") // nobody may be sent to an address that the program does not know
-		time.Sleep(2 * followPause)
-		if last := lastOf(cluster.connections()); last != "b" {
-			t.Errorf("connected to %s", last)
-		}
-		mustRelease(t, first)
-		if err := <-second; err != nil {
-			t.Error(err)
-		}
-		if acquires := cluster.commands("LOCK.ACQUIRE"); acquires != 2 {
-			t.Errorf("%d acquires", acquires)
-		}
-	})
-}
-
-func lastOf(all []string) string { return all[len(all)-1] }

@@ -98,6 +98,7 @@ func (h *Held) reckon() (State, <-chan struct{}) {
 // Release frees the lock. The context ends before the cluster is asked. A release of a lock that was lost is no error: it is free, or
 // another's, either way not held here; the cluster is told that the work under it has stopped, so that the next one need not wait any longer. When the context ends before
 // the cluster has answered, the release goes on in the background, and Release may be called again to wait for it.
+// [Client.Close] waits for it too.
 func (h *Held) Release(ctx context.Context) error {
 	h.releasing.Do(func() { h.beginRelease(false).start() })
 	return h.release.wait(ctx)
@@ -115,13 +116,19 @@ func (h *Held) Describe(ctx context.Context, metadata string) error {
 
 // Check asks the cluster whether the lock is still held at this moment. It is nil if so, and otherwise a [*LostError], or another error when there was no answer. It says nothing
 // about any later moment: what must not be done twice takes the token along.
+//
+// If Check reports a loss, the lock's context has ended.
 func (h *Held) Check(ctx context.Context) error {
 	checked, err := h.hold.session.client.Check(ctx, Hold{Name: h.Name(), ID: h.ID()})
 	if err != nil {
 		return err
 	}
 	if !checked[0].Valid {
-		return h.hold.lost(LossReason(checked[0].State))
+		lost := h.hold.lost(LossReason(checked[0].State))
+		if h.life.cause() == nil { // a released hold is not reported as lost
+			h.hold.end(lost)
+		}
+		return lost
 	}
 	return nil
 }

@@ -35,6 +35,10 @@ type holds struct {
 	// named owner alone.
 	pending map[ownerOf][]*release
 
+	// cleanups has a channel for each owner with pending calls of cleanUp. It is closed when all
+	// calls up to the latest have finished.
+	cleanups map[string]chan struct{}
+
 	// Acquires without a named owner get the prefix and a serial number. The prefix is random, so
 	// that a process that adopts the session does not repeat an owner.
 	ownerPrefix string
@@ -49,6 +53,7 @@ func newHolds(clock leaseClock) holds {
 		of: map[string]*hold{}, ending: maxHolds{clock: clock}, owners: map[ownerOf]struct{}{},
 		unacknowledged: map[string]struct{}{}, strangers: map[string]*LostError{},
 		pending: map[ownerOf][]*release{}, ownerPrefix: rand.Text()[:16],
+		cleanups: map[string]chan struct{}{},
 	}
 }
 
@@ -139,15 +144,22 @@ func (h *hold) drop() (last bool, loss *LostError) {
 	return h.handles == 0, h.loss
 }
 
-// forget ends a hold that has no handle left and is over on the cluster.
-func (h *hold) forget() {
+// forget ends a hold that has no handle left. over reports that the cluster has ended the hold, so
+// that any remaining handles have lost it.
+func (h *hold) forget(over bool) {
 	s := h.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.holds.of[h.grant.waiter] == h && h.handles == 0 {
+	switch {
+	case s.holds.of[h.grant.waiter] != h:
+	case h.handles == 0:
 		delete(s.holds.of, h.grant.waiter)
 		s.holds.ending.remove(h)
 		h.end(ErrReleased)
+	case over && h.loss != nil:
+		h.end(h.loss)
+	case over:
+		h.end(h.lost("not_held"))
 	}
 }
 

@@ -110,8 +110,15 @@ func (s *Session) exchange(over *atomic.Pointer[connection]) error {
 		return err
 	}
 	s.acknowledged(acknowledged)
-	for _, loss := range mapOf(answer).list("losses") {
+	losses := mapOf(answer).list("losses")
+	for _, loss := range losses {
 		s.lose(loss)
+	}
+	if mapOf(answer).number("losses_total") > int64(len(losses)) {
+		// The new deadline does not apply to lost holds, so they must all be known first.
+		if err := s.findLosses(ctx); isUnreachable(err) {
+			return err
+		}
 	}
 	return s.extend(answer, sent)
 }

@@ -19,12 +19,13 @@ const (
 // Lease is a lock without a session: it ends when its own TTL has passed, unless it is renewed, and nothing renews it by itself. It suits work of a known length by
 // processes that come and go, as an item with a TTL does elsewhere. All methods may be called from any goroutine.
 type Lease struct {
-	client *Client
-	name   string
-	token  uint64
-	id     string
-	ctx    context.Context
-	end    context.CancelCauseFunc
+	client  *Client
+	name    string
+	token   uint64
+	id      string
+	cluster string // the ID of the cluster that granted it
+	ctx     context.Context
+	end     context.CancelCauseFunc
 
 	mu       sync.Mutex
 	deadline time.Duration // on the client's clock
@@ -102,7 +103,9 @@ func (c *Client) waitForLease(ctx context.Context, name string, ttl time.Duratio
 	answer, _, err = c.request(ctx, c.repeated(), "LOCK.RENEW", name, l.id)
 	if err != nil {
 		l.end(ErrReleased)
-		c.work(func() { _, _, _ = c.request(c.ctx, c.repeated(), "LOCK.RELEASE", name, l.id) })
+		c.finishBeforeClose(func() {
+			_, _, _ = c.request(c.ctx, c.repeated(), "LOCK.RELEASE", name, l.id)
+		})
 		return nil, refusal(name, err)
 	}
 	return l.begin(answer, sent)
@@ -133,6 +136,7 @@ func (c *Client) newLease(name string, answer wire.Value) (*Lease, error) {
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
 	l := &Lease{client: c, name: name, token: granted.token, id: granted.waiter}
+	l.cluster = c.endpoints.pin.id()
 	l.ctx, l.end = context.WithCancelCause(c.ctx)
 	return l, nil
 }
@@ -233,11 +237,14 @@ func (l *Lease) Renew(ctx context.Context, ttl time.Duration) error {
 }
 
 // Release frees the lock. The context ends before the cluster is asked. A release of what was lost is no error. After another error the lock is free when its TTL has passed, and Release
-// may be called again.
+// may be called again. It treats its context as [Session.Close] does.
 func (l *Lease) Release(ctx context.Context) error {
 	l.end(ErrReleased)
 	l.look()
-	_, _, err := l.client.request(ctx, l.client.repeated(), "LOCK.RELEASE", l.name, l.id)
+	if !l.client.endpoints.pin.is(l.cluster) {
+		return nil // in the new cluster, the ID may belong to another hold
+	}
+	err := l.client.requestAtShutdown(ctx, "LOCK.RELEASE", l.name, l.id)
 	if err == nil || hasCode(err, "NOTHELD") {
 		return nil
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -31,6 +32,37 @@ func (s *Session) lose(told wire.Value) {
 	if lost != nil {
 		lost.end(loss)
 	}
+}
+
+// findLosses checks every live hold of the session. A keepalive lists only the first losses, and
+// lists the same ones until their holders release them.
+func (s *Session) findLosses(ctx context.Context) error {
+	var live []*hold
+	s.mu.Lock()
+	for _, one := range s.holds.of {
+		if one.handles > 0 && one.life.cause() == nil {
+			live = append(live, one)
+		}
+	}
+	s.mu.Unlock()
+	for batch := range slices.Chunk(live, MaxChecks) {
+		asked := make([]Hold, len(batch))
+		for i, one := range batch {
+			asked[i] = Hold{Name: one.grant.names[0], ID: one.grant.waiter}
+		}
+		checked, err := s.client.Check(ctx, asked...)
+		if err != nil {
+			return err
+		}
+		s.mu.Lock()
+		for i, one := range batch {
+			if !checked[i].Valid && one.handles > 0 {
+				one.end(one.lost(LossReason(checked[i].State)))
+			}
+		}
+		s.mu.Unlock()
+	}
+	return nil
 }
 
 // renewSoon lets a keepalive go out now.

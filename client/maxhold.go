@@ -2,7 +2,11 @@ package client
 
 import (
 	"container/heap"
+	"context"
+	"sync/atomic"
 	"time"
+
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // maxHolds tracks the holds of a session that have a MaxHold limit, in a min-heap by deadline. The
@@ -21,6 +25,33 @@ func (m *maxHolds) measure(known reading) {
 	if m.known == (reading{}) || m.clock.deadline(known,
 		known.committedMs) >= m.clock.deadline(m.known, known.committedMs) {
 		m.known = known
+	}
+}
+
+// refreshReading gets a recent reading for a new grant with a MaxHold. The allowance for clock
+// drift grows with the age of the reading, and that of the last keepalive could use up the hold.
+func (s *Session) refreshReading(ctx context.Context, a *acquisition, grant wire.Value) {
+	limit, f := a.options.maxHold, mapOf(grant)
+	s.mu.Lock()
+	// A named owner may get an existing hold, which was requested before this acquire was sent.
+	if until := f.number("until_ms"); until != 0 && !a.named {
+		requested := until - limit.Milliseconds() - f.number("waited_ms")
+		s.holds.ending.measure(reading{sent: a.sent, committedMs: requested})
+	}
+	known := s.holds.ending.known
+	s.mu.Unlock()
+	// A keepalive costs the holder a round trip, so it must gain a noticeable part of the hold.
+	granted := f.number("until_ms") - limit.Milliseconds()
+	if granted-known.committedMs <= limit.Milliseconds()/4 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit/2)
+	defer cancel()
+	if s.client.work(func() {
+		defer cancel()
+		_ = s.exchange(new(atomic.Pointer[connection])) // the old reading remains safe
+	}) {
+		<-ctx.Done()
 	}
 }
 

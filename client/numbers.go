@@ -1,6 +1,7 @@
 package client
 
 import (
+	"container/list"
 	"slices"
 	"strconv"
 	"sync"
@@ -9,9 +10,10 @@ import (
 // numbers gives the requests of a session their numbers, under which the cluster runs each at most once and answers a retry from memory. The low-water mark
 // follows behind: the cluster may forget every answer up to it, because none of those requests will be sent again.
 type numbers struct {
-	mu   sync.Mutex
-	last uint64
-	open []uint64 // the numbers that are under way, in order
+	mu      sync.Mutex
+	last    uint64
+	open    []uint64  // the numbers that are under way, in order
+	waiting list.List // of *numberWaiter, oldest first; empty unless the window is full
 }
 
 // numbered is one numbered request, under way until it is done.
@@ -21,10 +23,14 @@ type numbered struct {
 	low    uint64 // the mark when it was numbered; a retry repeats it
 }
 
-// begin numbers a request.
+// begin numbers a request, even if the window is full.
 func (n *numbers) begin() numbered {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	return n.beginLocked()
+}
+
+func (n *numbers) beginLocked() numbered {
 	n.last++
 	n.open = append(n.open, n.last)
 	return numbered{of: n, number: n.last, low: n.open[0] - 1}
@@ -37,6 +43,7 @@ func (r numbered) done() {
 	defer n.mu.Unlock()
 	if at, open := slices.BinarySearch(n.open, r.number); open {
 		n.open = slices.Delete(n.open, at, at+1)
+		n.admitLocked()
 	}
 }
 

@@ -58,8 +58,14 @@ type Options struct {
 	// MaxAttempts bounds how often a request is tried before its last error is returned. The pauses between attempts grow to a second.
 	MaxAttempts int
 
-	// FollowLeader moves the connection to the leader of the cluster whenever the leader advertises an address that is one of Endpoints. It saves each request the way
-	// from a follower to the leader; against that, the followers no longer share the work of reading requests, so it suits few and busy clients.
+	// IgnoreLeader keeps the client at the first endpoint that works. By default it moves to the
+	// leader if that is one of Endpoints, which saves each request a network hop. Set it to spread
+	// very many clients over all nodes, or if [Client.Do] must reach a particular node.
+	IgnoreLeader bool
+
+	// FollowLeader has no effect.
+	//
+	// Deprecated: The client follows the leader unless IgnoreLeader is set.
 	FollowLeader bool
 
 	// Logger gets a line for what goes wrong with a lock or a connection and, at debug level, for each

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -19,6 +20,8 @@ type release struct {
 	request numbered
 	first   call
 	sentOn  atomic.Pointer[connection] // where first was submitted; nil until then
+
+	abandoned sync.Once // a caller has stopped waiting for it
 
 	done    chan struct{} // closed when the cluster has answered or the session has ended
 	failure error         // the cluster's refusal; read it after done
@@ -67,7 +70,7 @@ func (r *release) send() {
 	r.request = s.numbers.begin()
 	r.first = call{
 		request: one.encodeRelease(r.request), timeout: s.client.options.AttemptTimeout,
-		delayed: r.later, release: r,
+		delayed: r.later, repeatable: true, release: r,
 	}
 	if established := s.client.established(); established != nil && established.submit(&r.first) {
 		r.sentOn.Store(established)
@@ -148,9 +151,7 @@ func (s *Session) released(one *hold, answer wire.Value, refusal error) (over bo
 func (r *release) finish(over bool, failure error) {
 	one := r.held.hold
 	s := one.session
-	if over {
-		one.forget()
-	}
+	one.forget(over)
 	if r.held.named {
 		s.unclaim(one.owner, one.grant.names)
 	}
@@ -186,8 +187,23 @@ func (r *release) wait(ctx context.Context) error {
 				on.finish(&r.first, reply{}, context.Cause(session))
 			}
 		case <-ctx.Done():
+			r.abandoned.Do(r.continueInBackground)
 			return fmt.Errorf("releasing lock %q (token %d): the release continues in the "+
 				"background: %w", r.held.Name(), r.held.Token(), context.Cause(ctx))
 		}
 	}
+}
+
+// continueInBackground makes Client.Close and the owner's next acquire wait for the release.
+func (r *release) continueInBackground() {
+	s, owner := r.held.hold.session, ""
+	if r.held.named {
+		owner = r.held.hold.owner
+	}
+	s.cleanUp(owner, func() {
+		select {
+		case <-r.done:
+		case <-s.ctx.Done():
+		}
+	})
 }

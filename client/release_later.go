@@ -2,11 +2,8 @@ package client
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"iter"
 	"slices"
-	"time"
 )
 
 // maxLaterReleases is how many calls of ReleaseLater a session sends at a time. The cluster keeps
@@ -146,12 +143,8 @@ func (s *Session) pendingReleases(a *acquisition) (ofOwner, ofNames []*release) 
 func (s *Session) awaitReleases(ctx context.Context, name string, releases []*release) error {
 	for _, r := range releases {
 		r.flush()
-		select {
-		case <-r.done:
-		case <-s.ctx.Done():
-			return fmt.Errorf("lock %q in session %s: %w", name, s.id, context.Cause(s.ctx))
-		case <-ctx.Done():
-			return &waitError{name: name, cause: context.Cause(ctx), definite: true}
+		if err := s.awaitBeforeAcquire(ctx, name, r.done); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -164,39 +157,4 @@ func mayBeCausedByHold(err error) bool {
 		return true
 	}
 	return hasCode(err, "QUOTA") || hasCode(err, "LIMIT")
-}
-
-// awaitAtClose makes Close wait for one more release, unless it has been called already.
-func (c *Client) awaitAtClose() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.closing {
-		c.releasing.Add(1)
-	}
-	return !c.closing
-}
-
-var errReleasesPending = errors.New("the cluster did not confirm all calls of ReleaseLater in " +
-	"time; those locks may stay held until the TTLs of their sessions have passed")
-
-// flushReleases waits for the pending calls of ReleaseLater, for at most one AttemptTimeout.
-func (c *Client) flushReleases() error {
-	c.mu.Lock()
-	c.closing = true
-	if c.shared != nil {
-		c.shared.flush()
-	}
-	c.mu.Unlock()
-	flushed := make(chan struct{})
-	if !c.work(func() { c.releasing.Wait(); close(flushed) }) {
-		return nil // it was closed before
-	}
-	timeout := time.NewTimer(c.options.AttemptTimeout)
-	defer timeout.Stop()
-	select {
-	case <-flushed:
-		return nil
-	case <-timeout.C:
-		return errReleasesPending
-	}
 }

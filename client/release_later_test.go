@@ -176,8 +176,8 @@ func TestCloseSendsReleaseLaterOfAClosedSession(t *testing.T) {
 		mustTry(t, session, "job").ReleaseLater()
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
-		if err := session.Close(ended); err == nil {
-			t.Error("the session was closed with a context that had ended")
+		if err := session.Close(ended); err != nil {
+			t.Error(err)
 		}
 		if err := c.Close(); err != nil || len(heldNames(cluster)) != 0 {
 			t.Errorf("Close returned %v; held: %v", err, heldNames(cluster))

@@ -17,7 +17,8 @@ type patience struct {
 	attempts int  // at most; 0: until the context ends
 	repeat   bool // send it again although an earlier attempt may have taken effect: twice has the same effect as once
 
-	session *Session // if set, the request also ends with this session
+	session *Session      // if set, the request also ends with this session
+	timeout time.Duration // of one attempt; 0: Options.AttemptTimeout
 }
 
 // in returns a patience that also ends with a session.
@@ -74,7 +75,8 @@ func (c *Client) request(ctx context.Context, how patience, arguments ...string)
 func (c *Client) send(
 	ctx context.Context, how patience, request call,
 ) (last reply, unsure bool, err error) {
-	request.timeout = c.options.AttemptTimeout
+	request.repeatable = how.repeat
+	request.timeout = cmp.Or(how.timeout, c.options.AttemptTimeout)
 	last.answer, unsure, err = c.persist(ctx, how, func() (wire.Value, bool, error) {
 		attempt := request
 		c.attempt(ctx, how, &attempt)
@@ -140,6 +142,10 @@ func (c *Client) attempt(ctx context.Context, how patience, request *call) {
 		}
 	}
 	established.carry(ctx, how.session, request)
+	if request.on == nil && errors.Is(request.err, errRetired) {
+		c.attempt(ctx, how, request) // the client has just moved, which is not a failed attempt
+		return
+	}
 	if request.err != nil && how.ended(ctx) == nil || cannotServe(request.answer) {
 		c.leave(established)
 	}

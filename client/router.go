@@ -16,8 +16,8 @@ import (
 //
 // What it tells may be old by the time that news takes, or older while the cluster cannot be reached. That breaks nothing: a worker refuses what it does not own, and [Router.Do] then looks again.
 //
-// A router belongs to one pool for ever: when that is deleted, or another one of its name or another cluster answers, it does not mix their tables. It then ends with a
-// [*PoolChangedError], or goes on looking for its own cluster.
+// A router belongs to one pool. It ends with a [*PoolChangedError] if that pool is deleted or
+// recreated, or if the client moves to another cluster, as it does after a restore.
 type Router struct {
 	pool   *Pool
 	told   func(tableUpdate) // if set, called after each update, by the goroutine that follows

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"sync/atomic"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -69,7 +68,7 @@ func (r *Router) follow(ctx context.Context) error {
 	}()
 	failed := make(chan error, 2)
 	established.serving.Go(func() { failed <- r.subscribe(ctx, established, hand) })
-	established.serving.Go(func() { keepOpen(ctx, established, new(atomic.Bool)) })
+	c.monitor(ctx, established, func() { _, _, _ = established.do(ctx, pingRequest) })
 	for {
 		select {
 		case table := <-tables:
@@ -148,10 +147,14 @@ func (r *Router) recognise(ctx context.Context, to *connection) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.cluster == "" {
+	if r.table.Load() == nil || r.cluster == "" {
 		r.cluster = status.ClusterID
 	}
 	if r.cluster != status.ClusterID {
+		if status.ClusterID != "" && status.ClusterID == r.pool.client.endpoints.pin.id() {
+			return fmt.Errorf("cluster %s has replaced cluster %s: %w",
+				status.ClusterID, r.cluster, r.gone(""))
+		}
 		return fmt.Errorf("%s: %w: its id is %s, the pool's is %s", to.endpoint, errOtherCluster, status.ClusterID, r.cluster)
 	}
 	return nil

@@ -246,6 +246,9 @@ func (s *Session) lostByAnswer(err error) error {
 
 // Close ends the session and frees everything it holds. The contexts of its locks end before the cluster is asked. After an error the cluster ends it
 // when its TTL has passed.
+//
+// Close also works with a cancelled context, and then waits for at most [Options.AttemptTimeout].
+// At the context's deadline it returns, and the request continues in the background for that long.
 func (s *Session) Close(ctx context.Context) error {
 	lost := errors.Is(s.err(), ErrLost)
 	s.end(ErrClosed)
@@ -253,7 +256,7 @@ func (s *Session) Close(ctx context.Context) error {
 	if lost {
 		return nil // it ends on the cluster by itself
 	}
-	_, _, err := s.client.request(ctx, s.client.repeated(), "SESSION.CLOSE", s.id, s.secret)
+	err := s.client.requestAtShutdown(ctx, "SESSION.CLOSE", s.id, s.secret)
 	if err == nil || hasCode(err, "NOSESSION") {
 		return nil
 	}

@@ -1,12 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
-	"sync/atomic"
-	"time"
+	"sync"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -34,11 +34,11 @@ type WatchOptions struct {
 	Names, Prefixes, Sessions []string
 }
 
-func (o WatchOptions) words(from string) []string {
+func (o WatchOptions) words(command, from string) []string {
 	if from == "" {
 		from = "$"
 	}
-	words := []string{"EVENTS.SUBSCRIBE", from}
+	words := []string{command, from}
 	for _, name := range o.Names {
 		words = append(words, "NAME", name)
 	}
@@ -54,23 +54,28 @@ func (o WatchOptions) words(from string) []string {
 // GapError says that the cluster does not remember the events from a position on any more, so some were missed. Read [Client.LocksPage] anew and watch from its position.
 type GapError struct {
 	From   string // where the watch was
-	Oldest string // the oldest position that is remembered
+	Oldest string // the oldest position that is remembered; empty if the cluster was replaced
 }
 
 // Error implements error.
 func (e *GapError) Error() string {
+	if e.Oldest == "" {
+		return fmt.Sprintf("the cluster does not have the events after %s: "+
+			"list the locks and watch from that list's position", e.From)
+	}
 	return fmt.Sprintf("the events after %s are no longer retained (the oldest position is %s): "+
 		"list the locks and watch from that list's position", e.From, e.Oldest)
 }
 
 // Watch yields events until the context ends, over a connection of its own. When that breaks the watch goes on at another node where it was, without a gap and without
 // repeating itself. It ends with an error: the context's cause, or a [*GapError] when the caller was too slow or away for too long.
+// A move to another cluster, as after a restore, is a gap too.
 func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		defer context.AfterFunc(c.ctx, func() { cancel(ErrClosed) })()
-		w := &watch{client: c, options: options, from: options.From}
+		w := &watch{client: c, options: options, from: options.From, cluster: c.endpoints.pin.id()}
 		for attempt := 1; ; attempt++ {
 			before := w.from
 			more, err := w.follow(ctx, func(event Event) bool { return yield(event, nil) })
@@ -80,7 +85,7 @@ func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Even
 			case ctx.Err() != nil:
 				yield(Event{}, context.Cause(ctx))
 				return
-			case isFinal(err):
+			case isFinal(err) && !w.mayFindElsewhere(err):
 				yield(Event{}, err)
 				return
 			}
@@ -106,7 +111,55 @@ func isFinal(err error) bool {
 type watch struct {
 	client  *Client
 	options WatchOptions
-	from    string
+	cluster string // the ID of the cluster that from belongs to
+	gapAt   string // the position of the last gap
+	gaps    int    // how many nodes have reported that gap
+
+	mu   sync.Mutex // guards from while follow runs
+	from string
+}
+
+// mayFindElsewhere counts a gap, and reports whether another node should be asked. A node that has
+// just restarted retains fewer events than the others.
+func (w *watch) mayFindElsewhere(err error) bool {
+	gap, ok := errors.AsType[*GapError](err)
+	if !ok || gap.Oldest == "" {
+		return false
+	}
+	if w.gapAt != gap.From {
+		w.gapAt, w.gaps = gap.From, 0
+	}
+	w.gaps++
+	return w.gaps < len(w.client.options.Endpoints)
+}
+
+// probe advances the position past events that do not match. Otherwise the position of a quiet
+// watch in a busy cluster would soon be too old to resume from.
+func (w *watch) probe(ctx context.Context, to *connection) {
+	from := w.position()
+	if from == "" {
+		return // the subscription has not been answered yet
+	}
+	words := append(w.options.words("EVENTS.READ", from), "COUNT", "1")
+	answer, _, err := to.do(ctx, wire.AppendRequest(nil, words...))
+	page := mapOf(answer)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err == nil && w.from == from && len(page.list("events")) == 0 {
+		w.from = cmp.Or(page.text("position"), from)
+	}
+}
+
+func (w *watch) position() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.from
+}
+
+func (w *watch) moveTo(position string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.from = position
 }
 
 // follow subscribes over one connection and hands on what comes. more is false when the caller has had enough.
@@ -114,10 +167,7 @@ func (w *watch) follow(ctx context.Context, yield func(Event) bool) (more bool, 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	pushes := make(chan wire.Value)
-	var handing atomic.Bool // the reader waits for the caller
 	established, err := w.client.endpoints.connect(ctx, func(_ *connection, push wire.Value) error {
-		handing.Store(true)
-		defer handing.Store(false)
 		select {
 		case pushes <- push:
 			return nil
@@ -129,13 +179,20 @@ func (w *watch) follow(ctx context.Context, yield func(Event) bool) (more bool, 
 		return true, err
 	}
 	defer func() {
+		if err != nil && ctx.Err() == nil {
+			w.client.endpoints.pass(established.endpoint)
+		}
 		cancel()
 		established.close(errRetired)
 		established.serving.Wait()
 	}()
+	if w.from != "" && !w.client.endpoints.pin.is(w.cluster) {
+		return true, &GapError{From: w.from}
+	}
+	w.cluster = w.client.endpoints.pin.id()
 	answered := make(chan error, 1)
 	established.serving.Go(func() { answered <- w.subscribe(ctx, established) })
-	established.serving.Go(func() { keepOpen(ctx, established, &handing) })
+	w.client.monitor(ctx, established, func() { w.probe(ctx, established) })
 	var early []wire.Value // the position that the answer tells comes first
 	for subscribed := false; ; {
 		select {
@@ -149,7 +206,6 @@ func (w *watch) follow(ctx context.Context, yield func(Event) bool) (more bool, 
 			}
 		case err := <-answered:
 			if err != nil {
-				w.client.endpoints.pass(established.endpoint)
 				return true, err
 			}
 			subscribed = true
@@ -159,7 +215,6 @@ func (w *watch) follow(ctx context.Context, yield func(Event) bool) (more bool, 
 				}
 			}
 		case <-established.broken:
-			w.client.endpoints.pass(established.endpoint)
 			return true, established.failure()
 		case <-ctx.Done():
 			return true, context.Cause(ctx)
@@ -170,15 +225,16 @@ func (w *watch) follow(ctx context.Context, yield func(Event) bool) (more bool, 
 func (w *watch) subscribe(ctx context.Context, to *connection) error {
 	limited, cancel := context.WithTimeout(ctx, w.client.options.AttemptTimeout)
 	defer cancel()
-	answer, _, err := to.do(limited, wire.AppendRequest(nil, w.options.words(w.from)...))
+	words := w.options.words("EVENTS.SUBSCRIBE", w.position())
+	answer, _, err := to.do(limited, wire.AppendRequest(nil, words...))
 	if err == nil {
 		err = serverError(answer)
 	}
 	if hasCode(err, "TOOOLD") {
-		return &GapError{From: w.from, Oldest: detailsOf(err).text("oldest")}
+		return &GapError{From: w.position(), Oldest: detailsOf(err).text("oldest")}
 	}
-	if err == nil && w.from == "" {
-		w.from = mapOf(answer).text("position")
+	if err == nil && w.position() == "" {
+		w.moveTo(mapOf(answer).text("position"))
 	}
 	return err
 }
@@ -191,30 +247,15 @@ func (w *watch) hand(push wire.Value, yield func(Event) bool) (more bool, err er
 	switch string(push.Elements[0].Text) {
 	case "event":
 		event := eventOf(push.Elements[1])
-		w.from = event.Position
+		w.moveTo(event.Position)
 		return yield(event), nil
 	case "events-lost":
-		return true, &GapError{From: w.from, Oldest: string(push.Elements[1].Text)}
+		// Nodes of release 0.3 and older have the oldest position only in the message.
+		message := wire.Value{Type: wire.Error, Text: push.Elements[len(push.Elements)-1].Text}
+		oldest := cmp.Or(detailsOf(serverError(message)).text("oldest"), string(push.Elements[1].Text))
+		return true, &GapError{From: w.position(), Oldest: oldest}
 	}
 	return true, nil
-}
-
-const (
-	idlePause = 10 * time.Second // between questions whether the other end is still there
-	idleLimit = 15 * time.Second // how long the answer may take
-)
-
-// keepOpen closes a connection whose other end does not answer, though the reader is free to read it.
-func keepOpen(ctx context.Context, established *connection, busy *atomic.Bool) {
-	ping := wire.AppendRequest(nil, "PING")
-	for wait(ctx, idlePause) == nil && established.alive() {
-		limited, cancel := context.WithTimeout(ctx, idleLimit)
-		_, _, err := established.do(limited, ping)
-		cancel()
-		if err != nil && ctx.Err() == nil && !busy.Load() {
-			established.close(err)
-		}
-	}
 }
 
 func eventOf(told wire.Value) Event {

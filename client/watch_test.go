@@ -91,20 +91,10 @@ func TestAWatchTellsOfAGap(t *testing.T) {
 				t.Errorf("got %+v, %v", event, err)
 			}
 		}
-		var from []string
-		cluster.subscriptions(&from)
-		go func() {
-			synctest.Wait()
-			cluster.mu.Lock()
-			defer cluster.mu.Unlock()
-			for one := range cluster.open {
-				if one.subscribed {
-					_ = one.output.Push(func(to []byte) []byte {
-						return append(wire.AppendPushHeader(to, wire.RESP3, 3), "$11\r\nevents-lost\r\n$4\r\n20-0\r\n$5\r\nsorry\r\n"...)
-					})
-				}
-			}
-		}()
+		cluster.answer("EVENTS.SUBSCRIBE", func([]string) []byte {
+			push := wire.AppendPushHeader(appendPairs("position", "7-0"), wire.RESP3, 3)
+			return appendRest(push, "events-lost", "7-0", `TOOOLD gone {"oldest":"20-0"}`)
+		})
 		gap = nil
 		for event, err := range c.Watch(t.Context(), WatchOptions{Prefixes: []string{"jobs/"}, Sessions: []string{"1-0"}}) {
 			if !errors.As(err, &gap) || gap.From != "7-0" || gap.Oldest != "20-0" {
@@ -150,7 +140,7 @@ func TestASilentWatchIsNoticed(t *testing.T) {
 		var from []string
 		cluster.subscriptions(&from)
 		cluster.script(func(endpoint string, words []string) fate {
-			if words[0] == "PING" && endpoint == "a" {
+			if words[0] == "EVENTS.READ" && endpoint == "a" {
 				return ignored
 			}
 			return answered

@@ -191,7 +191,7 @@ func (w *Worker) enroll(ctx context.Context, predecessor Credentials) error {
 	}
 	answer, err := w.join(ctx, session, predecessor)
 	if err != nil {
-		w.pool.client.work(func() { session.abandon(w.pool.client.ctx) })
+		w.pool.client.finishBeforeClose(func() { session.abandon(w.pool.client.ctx) })
 		return err
 	}
 	f := mapOf(answer)
@@ -284,6 +284,8 @@ func (w *Worker) Close(ctx context.Context) error {
 	case <-w.done:
 		return nil
 	case <-ctx.Done():
+		c := w.pool.client
+		c.finishBeforeClose(func() { <-w.done }) // it still has to close its session
 		return context.Cause(ctx)
 	}
 }

@@ -1,0 +1,61 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+const (
+	heartbeatInterval = time.Second
+	maxSilentBeats    = 3 // intervals without a byte, after which a subscription moves
+)
+
+var (
+	errSilent   = errors.New("the node has stopped answering")
+	pingRequest = wire.AppendRequest(nil, "PING")
+)
+
+// countingReader increments connection.reads before and after each read. A count that stays odd
+// means a silent node, and one that stays even means a slow consumer of pushes.
+type countingReader struct{ c *connection }
+
+// Read implements io.Reader.
+func (r countingReader) Read(buffer []byte) (int, error) {
+	r.c.reads.Add(1)
+	defer r.c.reads.Add(1)
+	return r.c.socket.Read(buffer)
+}
+
+// monitor closes the connection of a subscription when its node is silent or its cluster was
+// replaced. It calls probe once per interval, which must send a request and wait for the reply. It
+// does not block.
+func (c *Client) monitor(ctx context.Context, to *connection, probe func()) {
+	to.serving.Go(func() {
+		for wait(ctx, heartbeatInterval) == nil && to.alive() {
+			probe()
+		}
+	})
+	to.serving.Go(func() {
+		var last uint64
+		for silent := 0; silent < maxSilentBeats; silent++ {
+			if wait(ctx, heartbeatInterval) != nil {
+				return
+			}
+			if !c.endpoints.pin.is(to.node.cluster.id) {
+				to.close(errOtherCluster)
+				return
+			}
+			if reads := to.reads.Load(); reads != last || reads%2 == 0 {
+				last, silent = reads, -1
+			}
+		}
+		// The subscriber's next request should not have to find this out again.
+		if shared := c.established(); shared != nil && shared.endpoint == to.endpoint {
+			c.leave(shared)
+		}
+		to.close(errSilent)
+	})
+}

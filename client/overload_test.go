@@ -1,0 +1,79 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/client"
+)
+
+func TestCallersNeverSeeFullWindow(t *testing.T) {
+	for _, test := range []struct {
+		name             string
+		calls, nameBytes int
+		hangs            bool
+	}{{"burst", 9000, 1, false}, {"long names", 1000, 4000, false}, {"hung node", 4500, 1, true}} {
+		if testing.Short() && test.calls > 1000 {
+			continue // too many goroutines for the race detector
+		}
+		withFaults(t, func(t *testing.T, f *faultTest) {
+			session := f.session(f.subject, 10*time.Second)
+			var calls sync.WaitGroup
+			if test.hangs { // one request stays behind when a late keepalive moves the client
+				time.Sleep(3 * time.Second)
+				f.links.hang(f.follower)
+				calls.Go(func() { result(session.Lock(t.Context(), "first")) })
+				time.Sleep(2500 * time.Millisecond)
+			} else {
+				f.links.delayCommand("LOCK.ACQUIRE", time.Millisecond)
+			}
+			var once sync.Once
+			for i := range test.calls {
+				calls.Go(func() {
+					name := fmt.Sprintf("%0*d", test.nameBytes, i)
+					err := session.Do(t.Context(), name, func(context.Context, uint64) error { return nil })
+					if err != nil {
+						once.Do(func() { t.Errorf("%s: %v", test.name, err) })
+					}
+				})
+			}
+			calls.Wait()
+		})
+	}
+}
+
+func TestGrantsOfHotLockReachCallers(t *testing.T) {
+	withFaults(t, func(t *testing.T, f *faultTest) {
+		session, running := f.session(f.subject, time.Minute), timeout(t, 5*time.Second)
+		f.links.delay(func(string, []byte) time.Duration { return 5 * time.Millisecond })
+		var granted, used atomic.Int64
+		var callers sync.WaitGroup
+		callers.Go(func() {
+			for event := range f.other.Watch(running, client.WatchOptions{Names: []string{"hot"}}) {
+				if event.Type == "began" {
+					granted.Add(1)
+				}
+			}
+		})
+		for i := range 250 {
+			callers.Go(func() {
+				for time.Sleep(time.Duration(i) * 2 * time.Millisecond); running.Err() == nil; {
+					if held, err := session.Lock(timeout(t, 500*time.Millisecond), "hot"); err == nil {
+						if running.Err() == nil {
+							used.Add(1)
+						}
+						must(held.Release(t.Context()))
+					}
+				}
+			})
+		}
+		callers.Wait()
+		if used.Load() < 50 || used.Load() < granted.Load()*9/10 {
+			t.Errorf("%d of %d grants reached a caller", used.Load(), granted.Load())
+		}
+	})
+}

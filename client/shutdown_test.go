@@ -1,0 +1,119 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/client"
+)
+
+func TestShutdownWithCancelledContextReleases(t *testing.T) {
+	withFaults(t, func(t *testing.T, f *faultTest) {
+		ctx, cancel := context.WithCancel(t.Context())
+		closed, open := f.session(f.subject, time.Hour), f.session(f.subject, time.Hour)
+		result(closed.Lock(ctx, "closed"))
+		result(f.session(f.other, time.Hour).Lock(ctx, "queued"))
+		lease := result(f.subject.TryLease(ctx, "lease", time.Hour))
+		held := result(open.Lock(ctx, "released"))
+		f.links.delayCommand("LOCK.", 200*time.Millisecond)
+		cancel()
+		must(errors.Join(closed.Close(ctx), lease.Release(ctx)))
+		f.wantState("closed", "free")
+		f.wantState("lease", "free")
+
+		ctx, cancel = context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		_, err := open.Lock(ctx, "queued")
+		if !errors.Is(err, context.Canceled) || !errors.Is(held.Release(ctx), context.Canceled) {
+			t.Fatal("the calls were not interrupted")
+		}
+		must(f.subject.Close())
+		f.wantState("released", "free")
+		f.wantState("queued", "held")
+	})
+}
+
+func TestCloseWithCancelledContextIsBounded(t *testing.T) {
+	withFaults(t, func(t *testing.T, f *faultTest) {
+		first, second := f.session(f.subject, time.Hour), f.session(f.subject, time.Hour)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		f.links.hang(f.follower)
+		must(first.Close(ctx))
+		f.links.delayCommand("", hung)
+		began := time.Now()
+		if err := second.Close(ctx); err == nil || time.Since(began) > client.DefaultAttemptTimeout {
+			t.Errorf("without a node, Close returned %v after %v", err, time.Since(began))
+		}
+	})
+}
+
+func TestRunLeadsAgainAfterEveryLoss(t *testing.T) {
+	withFaults(t, func(t *testing.T, f *faultTest) {
+		ctx, cancel := context.WithCancel(t.Context())
+		terms, done := make(chan *client.Leadership), make(chan error)
+		go func() {
+			done <- f.subject.Election("boss").Run(ctx, client.SessionOptions{}, "a",
+				func(leading context.Context, own *client.Leadership) error {
+					terms <- own
+					<-leading.Done()
+					if time.Sleep(time.Second); ctx.Err() != nil {
+						f.wantState("boss", "held") // until the work has stopped
+					}
+					return context.Cause(leading)
+				}, client.Owner("a"))
+		}()
+		term := <-terms
+		for _, lose := range []func(){
+			func() { result(f.other.ForceUnlock(ctx, "boss", client.Force{Reason: "test"})) },
+			func() { result(f.other.KillSession(ctx, term.Session().ID(), "test", false)) },
+			func() {
+				f.links.delayCommand("", hung)
+				time.Sleep(90 * time.Second)
+				f.links.delay(nil)
+			},
+		} {
+			lose()
+			select {
+			case term = <-terms:
+				must(term.Check(ctx))
+			case err := <-done:
+				t.Fatalf("Run returned %v", err)
+			case <-time.After(time.Minute):
+				t.Fatal("Run did not lead again")
+			}
+		}
+		cancel()
+		must(<-done)
+		f.wantState("boss", "free")
+	})
+}
+
+func TestRunReturns(t *testing.T) {
+	withFaults(t, func(t *testing.T, f *faultTest) {
+		failure := errors.New("the work failed")
+		run := func(ctx context.Context, options ...client.LockOption) error {
+			return f.subject.Election("boss").Run(ctx, client.SessionOptions{}, "a",
+				func(context.Context, *client.Leadership) error { return failure }, options...)
+		}
+		if err := run(timeout(t, time.Minute)); !errors.Is(err, failure) {
+			t.Errorf("got %v, want the function's error", err)
+		}
+		f.wantState("boss", "free")
+		err := run(timeout(t, time.Minute), client.MaxHold(time.Millisecond))
+		if _, refused := errors.AsType[*client.ServerError](err); !refused {
+			t.Errorf("got %v, want a refusal of the option", err)
+		}
+		result(f.session(f.other, time.Minute).Lock(t.Context(), "boss"))
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		must(run(ctx))
+		f.wantState("boss", "held")
+		time.AfterFunc(time.Second, func() { must(f.subject.Close()) })
+		if err := run(timeout(t, time.Minute)); !errors.Is(err, client.ErrClosed) {
+			t.Errorf("got %v, want ErrClosed", err)
+		}
+	})
+}
