@@ -122,3 +122,14 @@ func TestLockDelayAppliesOnlyWithoutRelease(t *testing.T) {
 		})
 	}
 }
+
+func TestHolderLearnsOfCancel(t *testing.T) {
+	withFaults(t, func(t *testing.T, f *faultTest) {
+		held := result(f.session(f.subject, time.Minute).Lock(t.Context(), "job"))
+		by := held.Session().Credentials()
+		result(f.other.Do(t.Context(), "LOCK.CANCEL", "job", held.ID(), "SESSION", by.Session, by.Secret))
+		if time.Sleep(21 * time.Second); held.State() != client.StateLost {
+			t.Errorf("after a keepalive the lock is %v", held.State())
+		}
+	})
+}

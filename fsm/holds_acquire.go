@@ -100,6 +100,7 @@ func (e *effects) acquireAgain(op command.HoldAcquire, keys []nameKey) (reply co
 			a.count++
 			s.acquires.put(id, a)
 		}
+		e.shareAcquire(id, a, op.Reentrant)
 		e.acquires, e.acquired, e.briefly = id, key.key, true
 		return s.acquired(key.key, id), true
 	}

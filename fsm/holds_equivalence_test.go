@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 var twinNames = []string{"a", "b", "c"}
@@ -35,13 +36,16 @@ func newHoldRunner(t *rapid.T) *holdRunner {
 	}
 }
 
-// raise gives the machine the newest version, when that is due: holds mean the same in all.
+// raise gives the machine version 8, when that is due: holds mean the same in all up to there.
 func (r *holdRunner) raise(now command.Instant) {
-	if r.index+1 != r.raiseAt {
-		return
+	if r.index+1 == r.raiseAt {
+		r.raiseTo(versions.Capacity, now)
 	}
+}
+
+func (r *holdRunner) raiseTo(version uint32, now command.Instant) {
 	r.index++
-	raise := command.Command{Op: command.RaiseVersion{Version: NewestVersion}}
+	raise := command.Command{Op: command.RaiseVersion{Version: version}}
 	r.m.Apply(r.index, 1, command.AppendEntry(nil,
 		command.Entry{Term: 1, Now: now, Commands: []command.Command{raise}}))
 }
@@ -328,7 +332,13 @@ func TestHoldsOfAnEntryEqualTheTwins(t *testing.T) {
 		number := 0
 		d := &holdSteps{pick: drawn(t), twin: twin, number: &number}
 		now := command.Instant(1000)
-		for range rapid.IntRange(1, 60).Draw(t, "entries") {
+		upgrade := rapid.SampledFrom([]int{-1, 0, 10}).Draw(t, "upgrade")
+		for entry := range rapid.IntRange(1, 60).Draw(t, "entries") {
+			if entry == upgrade { // cancels change their meaning, so all three change together
+				together.raiseTo(NewestVersion, now)
+				apart.raiseTo(NewestVersion, now)
+				twin.isolated = true
+			}
 			now += command.Instant([]int64{0, 1, 30, 150, 400}[d.pick(5)])
 			twin.now = now
 			together.drain(t, now)

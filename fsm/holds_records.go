@@ -21,11 +21,12 @@ const (
 type acquireRecord struct {
 	stage     holdStage
 	mode      command.Mode
-	delayed   bool     // of a ghost: the lock-delay is what ends last, not the floor
-	unheeded  bool     // of a ghost: the loss is not acknowledged yet
-	count     uint32   // how often a reentrant owner holds it
-	permits   uint32   // with Semaphore
-	limit     uint32   // likewise
+	delayed   bool   // of a ghost: the lock-delay is what ends last, not the floor
+	unheeded  bool   // of a ghost: the loss is not acknowledged yet
+	count     uint32 // how often a reentrant owner holds it
+	permits   uint32 // with Semaphore
+	limit     uint32 // likewise
+	sharing   sharing
 	names     []string // one, or the set of a multi-lock
 	session   command.SessionID
 	owner     string
@@ -46,7 +47,7 @@ type acquireRecord struct {
 }
 
 func codeAcquireRecord(c *canonical.Coder, r *acquireRecord) {
-	c.Byte((*byte)(&r.stage), byte(stageGhost))
+	codeStage(c, r)
 	c.Texts(&r.names)
 	c.Byte((*byte)(&r.mode), byte(command.Semaphore))
 	c.Uint32(&r.permits)

@@ -160,45 +160,30 @@ func (e *effects) cancelHold(op command.HoldCancel) command.Reply {
 		}
 	}
 	key := keyOf(command.Name{Key: op.Name})
-	id, known := s.cancelled(key, op)
+	id, target, known := s.cancelled(key, op)
 	if problem := e.forswear(op); problem != nil {
 		return *problem
 	}
 	if known {
-		e.withdraw(op.Name, id, op.By.Session, op.Number == 0)
+		e.withdraw(op.Name, id, op.By.Session, target)
 	}
 	return command.OK()
 }
 
-// withdraw ends the wait of an acquire, or its hold if the grant came first: all of it, or one of
-// the times that a reentrant owner has it.
-func (e *effects) withdraw(name string, id command.WaiterID, session command.SessionID, all bool) {
-	s := e.m.state
-	a, ok := s.acquires.get(id)
-	switch {
-	case ok && (a.session != session || !a.has(name)):
-	// The place goes first, so that a name whose time is over is not handed to the one who leaves.
-	case ok && a.stage == stageWaiting:
-		e.dropClaim(id, a, ReasonCancelled)
-	default:
-		e.meet(name)
-		if a, ok = s.acquires.get(id); ok && a.stage == stageHeld && a.session == session {
-			e.letGo(id, a, all, ReasonCancelled)
-		}
-	}
-}
-
 // cancelled is the acquire that a cancel means.
-func (s *state) cancelled(key nameKey, op command.HoldCancel) (id command.WaiterID, known bool) {
+func (s *state) cancelled(
+	key nameKey, op command.HoldCancel,
+) (id command.WaiterID, target cancelTarget, known bool) {
 	switch {
 	case op.Number != 0:
 		result, found := s.results.get(resultKey{op.By.Session, op.Number})
-		return result.waiter, found && result.lock == op.Name
+		target = cancelTarget{request: true, role: result.role()}
+		return result.waiter, target, found && result.lock == op.Name
 	case op.Owner != "":
 		id, _, known = s.acquireOf(key, op.By.Session, op.Owner)
-		return id, known
+		return id, cancelTarget{owner: true}, known
 	}
-	return op.Waiter, !op.Waiter.IsZero()
+	return op.Waiter, cancelTarget{}, !op.Waiter.IsZero()
 }
 
 // describe changes what others see of a holder.

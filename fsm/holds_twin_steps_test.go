@@ -123,10 +123,12 @@ func (w *twinWorld) ask(s holdStep, verdict string) string {
 			w.settle()
 			return w.take(a, s, named, verdict)
 		case had.stage == stageWaiting:
+			had.repeated = w.isolated
 			return "queued"
-		case s.again:
+		case s.again || had.withdrawn && !had.repeated:
 			had.count++
 		}
+		had.repeated = w.isolated
 		return fmt.Sprintf("granted x%d", had.count)
 	}
 	return w.take(a, s, named, verdict)
@@ -226,8 +228,17 @@ func (w *twinWorld) cancel(session *twinSession, s holdStep) string {
 	case a == nil || a.session != s.session || !a.on(s.name()) || s.session != 0 && session.over:
 	case a.stage == stageWaiting:
 		w.remove(a)
-	case a.stage == stageHeld:
+	case a.stage != stageHeld:
+	case !w.isolated || a.session == 0:
 		w.end(a, twinEnding{at: w.now, wished: true})
+	case a.repeated:
+		w.end(a, twinEnding{at: w.now, until: w.knownEnd(a)})
+	case a.withdrawn:
+	case a.count > 1: // it was entered again before the upgrade
+		a.count, a.withdrawn = a.count-1, true
+	default:
+		a.delay = 0
+		w.end(a, twinEnding{at: w.now})
 	}
 	return "OK"
 }

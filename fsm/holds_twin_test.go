@@ -31,6 +31,9 @@ type twinAcquire struct {
 	kept           command.Instant // of a ghost: until when its place is kept
 	reserved       command.Instant // of a ghost: whatever is acknowledged
 	unheeded       bool            // of a ghost: an acknowledgement ends it, or brings it down to reserved
+
+	repeated  bool // its owner asked again, from machine version 9 on
+	withdrawn bool // its first request was cancelled
 }
 
 func (a *twinAcquire) on(name string) bool { return slices.Contains(a.names, name) }
@@ -53,6 +56,7 @@ type twinValue struct {
 }
 
 type twinWorld struct {
+	isolated   bool // the machine has version 9
 	now        command.Instant
 	sessions   []*twinSession
 	acquires   []*twinAcquire // in the order in which they asked

@@ -31,6 +31,7 @@ func (e *effects) runNumbered(op command.Numbered) command.Reply {
 	if problem := s.windowFull(op.By.Session, session, op.Number); problem != nil {
 		return *problem
 	}
+	e.numbered = true
 	reply := e.m.execute(e, op.Op)
 	e.settle()
 	s.keepResult(resultKey{op.By.Session, op.Number}, e.resultOf(reply))

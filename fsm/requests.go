@@ -57,6 +57,9 @@ func (m *machine) remember(c command.Command, e *effects, reply command.Reply) {
 func (e *effects) resultOf(reply command.Reply) resultRecord {
 	if e.acquired != "" && !reply.IsError() {
 		record := resultRecord{lock: e.acquired, waiter: e.acquires, cost: 64 + uint32(len(e.acquired))}
+		if e.role != roleWaiter {
+			record.reply = []byte{byte(e.role)}
+		}
 		if !e.briefly {
 			record.cost = replyCost(reply)
 		}

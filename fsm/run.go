@@ -39,6 +39,9 @@ type effects struct {
 	replyBytes    int64 // of a transaction so far, including the replies that it has discarded
 	// keptByClient reports that the session of the client remembers the reply; see remember.
 	keptByClient bool
+
+	numbered bool        // the op has a request number of its client
+	role     requestRole // of an acquire
 }
 
 // begin starts a command.
@@ -48,6 +51,7 @@ func (m *machine) begin(position command.Position, request command.Request) *eff
 	e.lane, e.op, e.inTransaction, e.keptByClient = 0, nil, false, false
 	e.observed = len(m.entry.observed)
 	e.freed, e.acquires, e.acquired, e.briefly = e.freed[:0], command.WaiterID{}, "", false
+	e.numbered, e.role = false, roleWaiter
 	e.changes.reset()
 	e.keyed = keyedNames{room: e.keyed.room[:0]}
 	e.work, e.refusal, e.replyBytes = work{}, nil, 0

@@ -53,7 +53,7 @@ l.s.eachOfOwner(p.session, p.owner, func(_ nameKey, other command.WaiterID) bool
 		in("client", "Session.claim", `s.holds.ownerSerial++`, ``)),
 	red("S23", "granted", "A cancel releases the grant if that came first.",
 		"fsm", "TestS23_ACancelledAcquireHoldsNothing",
-		in("fsm", "effects.withdraw", `e.letGo(id, a, all, ReasonCancelled)`, `_ = all`)),
+		in("fsm", "effects.withdraw", `e.cancelGrant(id, a, target)`, `_ = target`)),
 	red("S23", "place-first", "A cancel takes the place first, so that a name that falls free goes to somebody else.",
 		"fsm", "TestS23_ACancelledAcquireHoldsNothing",
 		in("fsm", "effects.withdraw",
@@ -62,7 +62,7 @@ l.s.eachOfOwner(p.session, p.owner, func(_ nameKey, other command.WaiterID) bool
 a, ok := s.acquires.get(id)`)),
 	red("S23", "holds", "A cancel ends a hold that came first, however the acquire is named.",
 		"fsm", "TestS23_ACancelIsTheLastWord",
-		in("fsm", "effects.withdraw", `e.letGo(id, a, all, ReasonCancelled)`, `_ = all`)),
+		in("fsm", "effects.withdraw", `e.cancelGrant(id, a, target)`, `_ = target`)),
 	red("S23", "before", "A request that was cancelled before it came has no effect when it comes.",
 		"fsm", "TestS23_ACancelIsTheLastWord",
 		in("fsm", "effects.cancelHold", `if problem := e.forswear(op); problem != nil {
