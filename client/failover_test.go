@@ -173,3 +173,17 @@ func TestClientPrefersLeader(t *testing.T) {
 		}
 	})
 }
+
+func TestPositionAdvancesWithoutEvents(t *testing.T) {
+	withFaults(t, func(t *testing.T, f *faultTest) {
+		read := func(from string) string {
+			position, _ := result(f.other.Do(t.Context(), "EVENTS.READ", from)).Lookup("position")
+			return string(position.Text)
+		}
+		f.session(f.other, time.Second) // its keepalives are entries without events
+		before := read("$")
+		if time.Sleep(time.Second); read(before) == before {
+			t.Errorf("the position is still %s", before)
+		}
+	})
+}

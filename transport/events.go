@@ -24,6 +24,8 @@ type Event struct {
 type EventPage struct {
 	Events []Event
 	Next   command.Position // everything up to here has been looked at
+	// Applied is a log index whose events had all been added before the page was read.
+	Applied uint64
 }
 
 // A node keeps so many events for those who follow, and fewer when their texts have more than
@@ -55,6 +57,7 @@ type EventLog struct {
 	waited  bool          // somebody has taken changed to wait for it
 	changed chan struct{} // closed when events were added
 	readers atomic.Int64  // that are between look and the end of their page
+	applied atomic.Uint64 // the index of the last call of Add
 }
 
 // NewEventLog makes an empty log that has missed nothing.
@@ -62,6 +65,7 @@ func NewEventLog() *EventLog { return &EventLog{changed: make(chan struct{})} }
 
 // Add keeps the events of one entry. Redis writes that change no owner are left out: they would drive everything else from the log.
 func (l *EventLog) Add(index uint64, at command.Instant, events []fsm.Event) {
+	defer l.applied.Store(index)
 	if len(events) == 0 {
 		return
 	}
@@ -154,11 +158,13 @@ func (l *EventLog) Restart(index uint64) {
 // position are no longer there it returns an *Error with CodeTooOld.
 func (l *EventLog) Read(ctx context.Context, after command.Position, most int, wanted func(*fsm.Event) bool, wait bool) (EventPage, error) {
 	for {
+		applied := l.applied.Load()
 		known, changed, err := l.look(after, wait)
 		if err != nil {
 			return EventPage{}, err
 		}
 		page := known.page(after, most, wanted)
+		page.Applied = applied
 		l.readers.Add(-1)
 		if len(page.Events) > 0 || !wait {
 			return page, nil

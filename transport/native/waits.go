@@ -212,6 +212,10 @@ func (f *Following) wait(ctx context.Context, s *Service, _ uint64, client Clien
 	if refusal := s.CutOff(); refusal != nil && f.BlockMs > 0 && len(page.Events) == 0 {
 		return *refusal
 	}
+	// A node that restarts from a snapshot refuses older positions, even if no event came since.
+	if now := Now(page.Applied); len(page.Events) == 0 && now.Compare(page.Next) > 0 {
+		page.Next = now
+	}
 	rows := make([]command.Reply, len(page.Events))
 	for i := range page.Events {
 		rows[i] = EventReply(cmp.Or(f.Filter.redact(&page.Events[i]), &page.Events[i]))

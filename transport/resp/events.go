@@ -2,6 +2,7 @@ package resp
 
 import (
 	"context"
+	"encoding/json"
 	"sync"
 
 	"github.com/coordd/coordd/fsm"
@@ -72,7 +73,10 @@ func (c *connection) follow(
 		return err
 	})
 	if gone != nil {
-		c.push("events-lost", bulk(after.String()), command.Bulk(native.Refusal(gone).Text))
+		refusal := native.Refusal(gone)
+		details := struct{ Oldest string }{after.String()}
+		_ = json.Unmarshal(refusal.Text[len(refusal.Sentence()):], &details) // only TOOOLD has any
+		c.push("events-lost", bulk(details.Oldest), command.Bulk(refusal.Text))
 	}
 }
 

@@ -124,11 +124,12 @@ func (d dialExecutor) follow(
 		}
 		switch string(push.Elements[0].Text) {
 		case "event":
+			position, _ = replyOf(push.Elements[1]).Lookup("position")
 			err = stream.write(appendMessage(nil, replyOf(push.Elements[1])))
 		case "events-lost":
 			reason := push.Elements[len(push.Elements)-1].Text
 			lost := replyOf(wire.Value{Type: wire.Error, Text: reason})
-			stream.lost(string(push.Elements[1].Text), lost)
+			stream.lost(string(position.Text), lost)
 			return nil
 		}
 	}
