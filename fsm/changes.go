@@ -13,7 +13,7 @@ type ownershipChange struct {
 	before  nameRecord
 	reason  string // of the first owner's end
 	granted bool   // a new owner came, and may have gone again
-	joined  bool   // a permit was granted beside others
+	joined  bool   // a permit or a member was granted beside others
 	actor   string // the operator who ended it
 	why     string
 }

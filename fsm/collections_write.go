@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 func wrongType() command.Reply {
@@ -59,6 +60,12 @@ func (e *effects) storeCollection(key nameKey, record nameRecord) {
 	if record.parts.size == 0 {
 		e.end(key, record, ReasonDeleted)
 		return
+	}
+	// Member grants are tracked by collection ID. Another collection under this name could grant the
+	// same member with the same token, so it must wait for the next entry.
+	if n := len(e.members); n > 0 && e.members[n-1].collection == record.parts.id &&
+		e.m.state.atLeast(versions.Isolation) {
+		e.joined(key, record)
 	}
 	record.revision = e.m.state.nextRevision()
 	e.store(key, record)
