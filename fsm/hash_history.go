@@ -26,8 +26,30 @@ func (h *hashHistory) check(tick command.Tick, now uint64) error {
 	if slot.index != tick.HashIndex || slot.hash == tick.Hash {
 		return nil
 	}
-	return fmt.Errorf("this node's state differs from its leader's at log index %d (hash %016x "+
-		"here, %016x there): it must not serve; keep its data directory for analysis, remove the "+
-		"node, and add it again with an empty directory",
-		tick.HashIndex, slot.hash, tick.Hash)
+	return &HashError{Index: tick.HashIndex, Local: slot.hash, Leader: tick.Hash}
+}
+
+// HashError is the Applied.Fatal of an entry in which the leader reports another state hash than
+// this machine had.
+type HashError struct {
+	Index         uint64 // of the entry after which the hashes differ
+	Local, Leader uint64
+}
+
+// Error implements error.
+func (e *HashError) Error() string {
+	return fmt.Sprintf("this node's state differs from its leader's at log index %d (hash %016x "+
+		"here, %016x there): it must not serve; keep its data directory. If a majority still serves, "+
+		"replace this node; otherwise stop all nodes and run coordd recover DIR --data-dir NEW "+
+		"--ignore-hashes, which keeps all entries (see \"State hashes differ\" in "+
+		"docs/operations/troubleshoot.md)", e.Index, e.Local, e.Leader)
+}
+
+// IgnoreHashes makes Apply continue where it would fail with a HashError. It is for offline
+// recovery; such a machine must not serve as a replica.
+func (h *Machine) IgnoreHashes() {
+	m := machineOf(h)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.ignoresHashes = true
 }

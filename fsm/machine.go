@@ -20,6 +20,8 @@ type machine struct {
 	hashes hashHistory
 	entry  entryContext
 
+	ignoresHashes bool
+
 	effects effects // of the command that runs
 	decoder command.Decoder
 	texts   canonical.Arena // for the holders in events
@@ -206,7 +208,7 @@ func (m *machine) run(entry command.Entry, replies []command.Reply) error {
 	m.returnUnclaimedPops()
 	for i, c := range entry.Commands {
 		m.running = i + 1
-		if tick, ok := c.Op.(command.Tick); ok {
+		if tick, ok := c.Op.(command.Tick); ok && !m.ignoresHashes {
 			if err := m.hashes.check(tick, s.index); err != nil {
 				return err
 			}

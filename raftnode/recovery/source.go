@@ -33,13 +33,28 @@ type Survivor struct {
 // ReadNode reads the data directory of a stopped node, or a copy of it, without modifying it. It
 // also applies entries that are not known to be committed, because a client may have seen their
 // results.
-func ReadNode(dir string) (survivor Survivor, err error) { return readNode(dir, wholeLog) }
+func ReadNode(dir string) (survivor Survivor, err error) { return Replay{}.ReadNode(dir) }
 
 // ReadNodeUntil is like ReadNode, but applies no entry after the given index. Use it to recover
 // from an entry that cannot be applied. Index and Term still describe the end of the log. It fails
 // if the log ends before that index, or if the entries up to it have been compacted.
 func ReadNodeUntil(dir string, until uint64) (Survivor, error) {
-	survivor, err := readNode(dir, until)
+	return Replay{}.ReadNodeUntil(dir, until)
+}
+
+// Replay holds the options for applying a stopped node's log.
+type Replay struct {
+	// IgnoreHashes skips the comparison with the state hashes that leaders wrote into the log. A log
+	// whose leader had a wrong state cannot be applied otherwise.
+	IgnoreHashes bool
+}
+
+// ReadNode is the function [ReadNode] with options.
+func (r Replay) ReadNode(dir string) (Survivor, error) { return r.readNode(dir, wholeLog) }
+
+// ReadNodeUntil is the function [ReadNodeUntil] with options.
+func (r Replay) ReadNodeUntil(dir string, until uint64) (Survivor, error) {
+	survivor, err := r.readNode(dir, until)
 	if err == nil && until > survivor.Index {
 		err = fmt.Errorf("%s ends with log entry %d, before entry %d", dir, survivor.Index, until)
 	}
@@ -48,7 +63,7 @@ func ReadNodeUntil(dir string, until uint64) (Survivor, error) {
 
 const wholeLog = math.MaxUint64
 
-func readNode(dir string, until uint64) (survivor Survivor, err error) {
+func (r Replay) readNode(dir string, until uint64) (survivor Survivor, err error) {
 	stores, err := store.OpenReadOnly(filepath.Join(dir, datadir.RaftDirName))
 	if err != nil {
 		return survivor, fmt.Errorf("%w (if a node runs there, stop it first)", err)
@@ -79,6 +94,9 @@ func readNode(dir string, until uint64) (survivor Survivor, err error) {
 	until = min(until, survivor.Index)
 
 	survivor.State = fsm.New()
+	if r.IgnoreHashes {
+		survivor.State.IgnoreHashes()
+	}
 	begin, err := restoreSnapshot(survivor.State, stores, snapshots, until)
 	switch {
 	case err != nil || begin == until:
@@ -130,7 +148,10 @@ func replay(machine *fsm.Machine, stores *store.Reader, first, last uint64) erro
 		if entry.Type != raft.LogCommand {
 			continue
 		}
-		if err := Apply(machine, entry).Fatal; err != nil {
+		err = Apply(machine, entry).Fatal
+		if _, differs := errors.AsType[*fsm.HashError](err); differs {
+			return err // it names a procedure that drops nothing
+		} else if err != nil {
 			return fmt.Errorf("%w; --until %d recovers the state before that entry", err, index-1)
 		}
 	}

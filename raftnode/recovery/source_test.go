@@ -20,6 +20,14 @@ import (
 // entry bad cannot be applied. The entries up to compacted are deleted.
 func stoppedNode(t *testing.T, bad, compacted uint64, snapshots ...uint64) string {
 	t.Helper()
+	unknown := encode(1, command.RaiseVersion{Version: fsm.NewestVersion + 1})
+	return stoppedNodeWith(t, map[uint64][]byte{bad: unknown}, compacted, snapshots...)
+}
+
+func stoppedNodeWith(
+	t *testing.T, replaced map[uint64][]byte, compacted uint64, snapshots ...uint64,
+) string {
+	t.Helper()
 	dir := t.TempDir()
 	stores, err := store.Open(store.Options{
 		Dir: filepath.Join(dir, "raft"), OnFatal: func(err error) { t.Error(err) },
@@ -28,8 +36,8 @@ func stoppedNode(t *testing.T, bad, compacted uint64, snapshots ...uint64) strin
 	machine := fsm.New()
 	for index := uint64(1); index <= 10; index++ {
 		data := encode(1, set(fmt.Sprint("key", index), "value", 0))
-		if applied, hash := machine.Hash(); index == bad {
-			data = encode(1, command.Tick{HashIndex: applied, Hash: hash + 1})
+		if other, found := replaced[index]; found {
+			data = other
 		}
 		must(t, stores.Log.StoreLog(&raft.Log{Index: index, Term: 1, Data: data}))
 		machine.Apply(index, 1, data)
@@ -88,6 +96,26 @@ func TestEntryThatCannotBeAppliedCanBeDropped(t *testing.T) {
 	must(t, err)
 	if index := survivor.State.AppliedIndex(); index != 5 {
 		t.Errorf("the state is at entry %d, want 5", index)
+	}
+}
+
+func TestIgnoreHashesKeepsAllEntries(t *testing.T) {
+	dir := stoppedNodeWith(t, map[uint64][]byte{
+		6: encode(1, command.Tick{HashIndex: 5, Hash: 1}, set("key6", "value", 0)),
+		9: encode(1, command.Tick{HashIndex: 8, Hash: 1}, set("key9", "value", 0)),
+	}, 2, 3)
+	_, err := recovery.ReadNode(dir)
+	if err == nil || !strings.Contains(err.Error(), "--ignore-hashes") {
+		t.Errorf("ReadNode() = %v, want the advice --ignore-hashes", err)
+	}
+	replay := recovery.Replay{IgnoreHashes: true}
+	survivor, err := replay.ReadNode(dir)
+	must(t, err)
+	if _, _, names, _ := survivor.State.Counts(); names != 10 {
+		t.Errorf("%d keys, want 10", names)
+	}
+	if _, err := replay.ReadNode(stoppedNode(t, 6, 0)); err == nil {
+		t.Error("an entry of an unknown version was ignored too")
 	}
 }
 

@@ -53,6 +53,8 @@ when they meet the new one; for a drill, pass --replace=false.` + commonDetails,
 			Says: "tokens a million above 7773"},
 		{Line: "coordd recover old --data-dir new --until 4710",
 			Says: "the state before entry 4711, at which the nodes stop"},
+		{Line: "coordd recover old --data-dir new --ignore-hashes",
+			Says: "after the nodes stopped because their states differ"},
 	},
 }
 
@@ -161,7 +163,10 @@ func RunRecover(_ context.Context, env *cli.Env, arguments []string) error {
 	var until uint64
 	s.set.Uint64Var(&until, "until", 0, "last log index to apply; later entries are dropped, "+
 		"even if they were acknowledged. Without it, the whole log")
-	s.set.WithoutVariables("until")
+	var replay recovery.Replay
+	s.set.BoolVar(&replay.IgnoreHashes, "ignore-hashes", false, "apply the log even if the state "+
+		"differs from the hashes that its leader recorded")
+	s.set.WithoutVariables("until", "ignore-hashes")
 	path, done, err := s.source(env, arguments, "which directory survived")
 	if done || err != nil {
 		return err
@@ -169,11 +174,11 @@ func RunRecover(_ context.Context, env *cli.Env, arguments []string) error {
 	var survivor recovery.Survivor
 	switch {
 	case !s.set.Given("until"):
-		survivor, err = recovery.ReadNode(path)
+		survivor, err = replay.ReadNode(path)
 	case until == 0:
 		return options.Usagef("--until must be a log index, which is at least 1")
 	default:
-		survivor, err = recovery.ReadNodeUntil(path, until)
+		survivor, err = replay.ReadNodeUntil(path, until)
 	}
 	if err != nil {
 		return cli.Fail(cli.ExitCannotCreate, err)
