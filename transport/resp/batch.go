@@ -146,7 +146,7 @@ func (c *connection) settle(s *slot, at int, replies []command.Reply, failure er
 
 // execute runs ops on this connection's lane. When that takes long, it watches meanwhile whether the client is still there.
 func (c *connection) execute(ops []command.Op) ([]command.Reply, error) {
-	c.hangup.start(slowCommand)
+	c.hangup.start()
 	defer c.hangup.stop()
 	return c.server.config.Node.Execute(c.ctx, c.lane, ops)
 }
@@ -159,7 +159,7 @@ func (c *connection) stream(ops []command.Op, deliver func([]command.Reply)) err
 		deliver(replies)
 		return err
 	}
-	c.hangup.start(slowCommand)
+	c.hangup.start()
 	defer c.hangup.stop()
 	return node.Stream(c.ctx, c.lane, ops, deliver)
 }

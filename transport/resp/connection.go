@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -311,6 +312,9 @@ func (c *connection) fill() error {
 		return nil // likewise
 	}
 	err := c.requests.Fill()
+	if errors.Is(err, syscall.ECONNRESET) {
+		c.cancel() // later reads return EOF, which the hangup watch takes for a half-close
+	}
 	if c.overlap.allowed && errors.Is(err, os.ErrDeadlineExceeded) &&
 		(deadline.IsZero() || time.Now().Before(deadline)) {
 		return nil // it was woken

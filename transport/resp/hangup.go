@@ -2,6 +2,8 @@ package resp
 
 import (
 	"errors"
+	"io"
+	"net"
 	"os"
 	"sync"
 	"time"
@@ -18,6 +20,9 @@ const slowCommand = 250 * time.Millisecond
 // sends more than may be read ahead is busy, not gone: from then on the watch asks the system
 // instead.
 //
+// A client that has closed only its sending side, as nc -N does, cannot be told from one that has
+// closed both. As in Redis, the end of input ends a blocking wait, and other commands get a reply.
+//
 // The read deadline belongs to whichever goroutine reads: it sets the deadline before it reads, and
 // relies on nothing that an earlier reader has left. Others only move it into the past, to make the
 // reader look around. So the end of a watch cannot end the next one, and neither can a server that
@@ -29,6 +34,7 @@ type hangupWatch struct {
 	mu      sync.Mutex // orders what stop does to the deadline and the timer after what a look does
 	timer   *time.Timer
 	stopped bool
+	blocked bool // the client is in a blocking wait; constant from start to stop
 
 	hungUp bool // set by a look; stop's caller may read it
 	took   bool // likewise: bytes were read
@@ -39,11 +45,16 @@ func (w *hangupWatch) init(c *connection) {
 	w.ended = make(chan struct{}, 1)
 }
 
-// start begins to watch after a delay. stop must follow.
-func (w *hangupWatch) start(delay time.Duration) {
+// start watches a running command once it has become slow. stop must follow.
+func (w *hangupWatch) start() { w.startAfter(slowCommand, false) }
+
+// startBlocked watches a blocking wait. stop must follow.
+func (w *hangupWatch) startBlocked() { w.startAfter(0, true) }
+
+func (w *hangupWatch) startAfter(delay time.Duration, blocked bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.stopped = false
+	w.stopped, w.blocked = false, blocked
 	if w.timer == nil {
 		w.timer = time.AfterFunc(delay, w.look)
 		return
@@ -94,7 +105,8 @@ func (w *hangupWatch) look() {
 			continue
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			continue // the watch was stopped; or the server stops, and the client may still hang up
-		case errors.Is(err, wire.ErrAhead) && !peerGone(w.c.net):
+		case errors.Is(err, wire.ErrAhead) && (!w.blocked || !peerGone(w.c.net)),
+			errors.Is(err, io.EOF) && !w.blocked && canHalfClose(w.c.net):
 			if w.lookLater() {
 				return
 			}
@@ -105,6 +117,11 @@ func (w *hangupWatch) look() {
 		break
 	}
 	w.ended <- struct{}{}
+}
+
+func canHalfClose(conn net.Conn) bool {
+	_, ok := conn.(interface{ CloseWrite() error })
+	return ok
 }
 
 // mayRead gives the look a deadline of its own, unless the watch was stopped.

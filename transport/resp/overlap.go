@@ -125,7 +125,7 @@ func (c *connection) completeOldest() {
 	cb := o.inFlight[0]
 	if !o.oldestDone() {
 		_ = c.flush() // sets dropped on failure
-		c.hangup.start(slowCommand)
+		c.hangup.start()
 		<-cb.done
 		c.hangup.stop()
 	}

@@ -3,7 +3,6 @@ package resp
 import (
 	"context"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -152,8 +151,6 @@ func TestShutdownAnswersConcurrentBatches(t *testing.T) {
 func TestDisconnectCancelsConcurrentBatches(t *testing.T) {
 	t.Parallel()
 	h := newBlockedClient(t, "CONCURRENT")
-	if err := h.conn.(*net.TCPConn).CloseWrite(); err != nil {
-		t.Fatal(err)
-	}
+	resetConnection(t, h.conn)
 	eventually(t, "the connection ends", func() bool { return h.door.server.Stats().Clients == 0 })
 }

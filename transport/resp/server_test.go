@@ -305,19 +305,20 @@ func TestShutdownCutsOffWhatTakesTooLong(t *testing.T) {
 	client.wantClosed()
 }
 
-// A client that hangs up while its command waits for a leader takes the command with it: nobody would read the answer.
-func TestHangingUpGivesASlowCommandUp(t *testing.T) {
+func TestConnectionResetCancelsSlowCommand(t *testing.T) {
 	t.Parallel()
 	node := transporttest.NewFrozenNode()
-	gaveUp := make(chan struct{})
+	begun, gaveUp := make(chan struct{}), make(chan struct{})
 	node.Intercept = func(ctx context.Context, _ []command.Op) error {
+		close(begun)
 		<-ctx.Done()
 		close(gaveUp)
 		return transport.Errorf(command.CodeNoLeader, "given up")
 	}
 	client := openDoorOver(t, node, nil).dial()
 	client.send(request("SET a 1"))
-	client.conn.Close()
+	<-begun
+	resetConnection(t, client.conn)
 	select {
 	case <-gaveUp:
 	case <-time.After(patience):

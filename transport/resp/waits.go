@@ -35,7 +35,7 @@ func (l listening) Listen() error {
 	if err := l.c.flush(); err != nil {
 		return err
 	}
-	l.c.hangup.start(0)
+	l.c.hangup.startBlocked()
 	return nil
 }
 
