@@ -45,6 +45,17 @@ func (s *Service) Overfull() bool {
 	return size.Overfull() || memory.Overfull()
 }
 
+// StateUsage returns the limit of Full that the state is closest to, and the state's size by the
+// same measure. Without a limit, it returns the state's memory.
+func (s *Service) StateUsage() fsm.Usage {
+	size, memory := s.sizes()
+	share := func(usage fsm.Usage) float64 { return float64(usage.Used) / float64(usage.Limit) }
+	if s.memoryLimited == nil || size.Limit > 0 && (memory.Limit == 0 || share(size) > share(memory)) {
+		return size
+	}
+	return memory
+}
+
 // sizes returns the size of the state in a snapshot and in memory, if the node reports them.
 func (s *Service) sizes() (size, memory fsm.Usage) {
 	if s.sized != nil {

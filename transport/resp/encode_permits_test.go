@@ -30,6 +30,7 @@ func TestEncodePermitIsHeldOnlyWhileEncoding(t *testing.T) {
 }
 
 func TestInfoDoesNotStopTheWorld(t *testing.T) {
+	server := openDoor(t, nil).server
 	// Not parallel: the count of pauses covers the whole process.
 	pauses := func() (count uint64) {
 		sample := []metrics.Sample{{Name: "/sched/pauses/total/other:seconds"}}
@@ -42,7 +43,7 @@ func TestInfoDoesNotStopTheWorld(t *testing.T) {
 	const calls = 100
 	before := pauses()
 	for range calls {
-		memoryInfo(&Server{})
+		memoryInfo(server)
 	}
 	if stopped := pauses() - before; stopped >= calls {
 		t.Errorf("the world was stopped %d times", stopped)

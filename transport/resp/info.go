@@ -88,16 +88,19 @@ func clientsInfo(s *Server) []string {
 	}
 }
 
+// memoryInfo reports the state as used_memory, because alerts divide that by maxmemory.
 func memoryInfo(s *Server) []string {
-	memory := stats.ReadMemory()
+	memory, state := stats.ReadMemory(), s.native.StateUsage()
 	return []string{
-		fmt.Sprintf("used_memory:%d", memory.Objects),
-		fmt.Sprintf("used_memory_human:%.2fM", float64(memory.Objects)/(1<<20)),
+		fmt.Sprintf("used_memory:%d", state.Used),
+		fmt.Sprintf("used_memory_human:%.2fM", float64(state.Used)/(1<<20)),
+		fmt.Sprintf("allocator_allocated:%d", memory.Objects),
 		fmt.Sprintf("used_memory_rss:%d", memory.Total),
 		fmt.Sprintf("used_memory_peak:%d", memory.Heap),
 		fmt.Sprintf("mem_fragmentation_ratio:%.2f",
 			float64(memory.Total)/float64(max(memory.Objects, 1))),
-		fmt.Sprintf("maxmemory:%d", s.config.MaxStateBytes),
+		fmt.Sprintf("maxmemory:%d", state.Limit),
+		fmt.Sprintf("maxmemory_human:%.2fM", float64(state.Limit)/(1<<20)),
 		"maxmemory_policy:noeviction",
 	}
 }

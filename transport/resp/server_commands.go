@@ -119,7 +119,7 @@ func (c *connection) settings() [][2]string {
 		{"databases", strconv.Itoa(command.MaxDatabases)},
 		{"latency-monitor-threshold", strconv.FormatInt(stats.SlowThreshold.Milliseconds(), 10)},
 		{"maxclients", strconv.Itoa(config.MaxClients)},
-		{"maxmemory", strconv.FormatInt(config.MaxStateBytes, 10)},
+		{"maxmemory", strconv.FormatInt(c.server.native.StateUsage().Limit, 10)},
 		{"maxmemory-policy", "noeviction"},
 		{"notify-keyspace-events", c.server.keyspaceClasses().String()},
 		{"proto-max-bulk-len", strconv.Itoa(command.MaxValueBytes)},
