@@ -72,6 +72,12 @@ type MemoryLimited interface {
 	StateMemory() fsm.Usage
 }
 
+// ResendDetector is a Node that recognizes repeated requests.
+type ResendDetector interface {
+	// IsResent is [fsm.Machine.IsResent] for the state that this node has applied.
+	IsResent(op command.Op) bool
+}
+
 // Backer is a Node that gives its whole state away.
 type Backer interface {
 	// Backup is the state as it is at one log index, with everything that was acknowledged before the

@@ -31,6 +31,11 @@ func (s *Service) Enter(
 	connection, refusal := who.Account.AdmitSoon(ctx, Demand{Connections: 1})
 	if refusal == nil {
 		who.Ticket, refusal = who.Account.AdmitSoon(ctx, demand)
+		if refusal != nil {
+			if resent, err := s.IsResent(name, who, 0, argv); err == nil && resent {
+				who.Ticket, refusal = who.Account.Admit(Demand{Requests: demand.Requests})
+			}
+		}
 	}
 	if refusal != nil {
 		connection.End()

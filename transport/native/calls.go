@@ -58,8 +58,11 @@ func (s *Service) Read(
 		return Call{}, refusal
 	}
 	if row.effect.grows() && s.Full() {
-		refusal := s.RefuseFull()
-		return Call{}, &refusal
+		if resent, err := s.IsResent(name, who, database, argv); err != nil {
+			return Call{}, new(Refusal(err))
+		} else if !resent {
+			return Call{}, new(s.RefuseFull())
+		}
 	}
 	if row.role == roleOperator && name != "MOVE.PUT" { // one per key, with its value
 		s.Audit(who, strings.ToLower(name), argv[1:])

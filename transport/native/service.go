@@ -126,6 +126,8 @@ type Caller struct {
 	// Account, Address and Agent, which is the client's library.
 	Client *inspection.Client
 	Agent  string
+	// Pipeline is nil for a request that arrived by itself.
+	Pipeline *Pipeline
 }
 
 // actor identifies the caller in logs and lock histories.

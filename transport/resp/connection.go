@@ -183,6 +183,7 @@ func (c *connection) serve() {
 	c.publishClient()
 	defer c.withdrawClient()
 	for {
+		c.quota.pipeline = native.Pipeline{}
 		broken := c.takeRequests()
 		c.advance()
 		c.quota.endTickets(c.lane)

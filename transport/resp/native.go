@@ -74,5 +74,6 @@ func (c *connection) renew(call native.Call, argumentBytes int) {
 func (c *connection) caller() native.Caller {
 	return native.Caller{
 		Account: c.user, Address: c.net.RemoteAddr(), Ticket: c.quota.ticket, Client: c.client,
+		Pipeline: &c.quota.pipeline,
 	}
 }

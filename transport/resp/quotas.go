@@ -17,6 +17,7 @@ type quota struct {
 	refusal *command.Reply   // for the current request, or for keys that its script would add
 	waited  bool             // a request has already waited for the quota since the last read
 
+	pipeline     native.Pipeline
 	releasesOnly bool // the current request exceeds the request rate
 }
 
@@ -85,7 +86,7 @@ func (c *connection) atQuota(r *row, argv [][]byte) bool {
 	}
 	scriptRefusal := c.admit(native.Demand{Locks: scripts}, false)
 	if !writes || !c.server.supportsRestricted() {
-		if refusal := cmp.Or(overRate, c.admit(demand, true)); refusal != nil {
+		if refusal := cmp.Or(overRate, c.admitUnlessResent(r, argv, demand)); refusal != nil {
 			c.quota.refusal = refusal
 			return scripts == 0 || demand.Locks > 0
 		}
@@ -103,6 +104,20 @@ func (c *connection) atQuota(r *row, argv [][]byte) bool {
 		!c.user.Holds(command.Name{Database: c.database, Key: string(argv[r.firstKey])}))
 	c.quota.refusal = cmp.Or(c.admit(native.Demand{Locks: demand.Locks}, waits), scriptRefusal)
 	return false
+}
+
+// admitUnlessResent is admit, but charges a resent acquire only to the request rate, because its
+// lock has been counted.
+func (c *connection) admitUnlessResent(r *row, argv [][]byte, demand native.Demand) *command.Reply {
+	refusal := c.admit(demand, true)
+	if refusal == nil {
+		return nil
+	}
+	resent, err := c.server.native.IsResent(strings.ToUpper(r.name), c.caller(), c.database, argv)
+	if err != nil || !resent {
+		return refusal
+	}
+	return c.admit(native.Demand{Requests: demand.Requests}, false)
 }
 
 // atQuotaInMulti counts a queued command as a request. Everything else is decided at EXEC.

@@ -318,3 +318,6 @@ func (n *Node) Status() transport.Status {
 		},
 	}
 }
+
+// IsResent implements transport.ResendDetector.
+func (n *Node) IsResent(op command.Op) bool { return n.machine.IsResent(op) }

@@ -1,0 +1,27 @@
+package fsm
+
+import "github.com/coordd/coordd/fsm/command"
+
+// IsResent reports whether op repeats a request that the machine has applied, and so would not add
+// a hold or a waiter: its request number has been used, or its owner holds or awaits the lock.
+func (h *Machine) IsResent(op command.Op) bool {
+	m := machineOf(h)
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	s := m.state
+	if numbered, is := op.(command.Numbered); is {
+		session, _ := s.sessions.get(numbered.By.Session)
+		if numbered.Number <= session.lowWater ||
+			s.results.has(resultKey{numbered.By.Session, numbered.Number}) {
+			return true
+		}
+		op = numbered.Op
+	}
+	acquire, is := op.(command.HoldAcquire)
+	if !is || acquire.Owner == "" || len(acquire.Names) == 0 {
+		return false
+	}
+	key := keyOf(command.Name{Key: acquire.Names[0]})
+	_, _, found := s.acquireOf(key, acquire.By.Session, acquire.Owner)
+	return found
+}

@@ -1,0 +1,53 @@
+package native
+
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport"
+)
+
+// Pipeline is shared by requests that were read from a connection together, so that they wait only
+// once for the node to catch up. The listener resets it to the zero value after each read.
+type Pipeline struct {
+	synced bool
+	err    error
+}
+
+// IsResent reports whether a command repeats one that has already run. A limit must not refuse such
+// a command, because its client would conclude that it does not hold the lock. The arguments are
+// those of Read. The first attempt may have gone through another node, so IsResent can wait a few
+// seconds for this node to catch up. It returns an error if there is no leader.
+func (s *Service) IsResent(name string, who Caller, database uint8, argv [][]byte) (bool, error) {
+	node, ok := s.node.(transport.ResendDetector)
+	row := commands[name]
+	if !ok || !row.effect.grows() || len(argv) < row.minArgs {
+		return false, nil
+	}
+	call, refusal := row.parse(request{service: s, who: who, database: database, argv: argv})
+	if acquisition, waits := call.Wait.(*Acquisition); waits {
+		call.Op = acquisition.Wrapped()
+	}
+	if refusal != nil || !canBeResent(call.Op) {
+		return false, nil
+	}
+	pipeline := who.Pipeline
+	if pipeline == nil {
+		pipeline = new(Pipeline)
+	}
+	if syncer, ok := s.node.(transport.Syncer); ok && !pipeline.synced {
+		pipeline.synced, pipeline.err = true, syncer.Sync(s.killed)
+	}
+	if pipeline.err != nil {
+		return false, pipeline.err
+	}
+	return node.IsResent(call.Op), nil
+}
+
+func canBeResent(op command.Op) bool {
+	switch op := op.(type) {
+	case command.Numbered:
+		return true
+	case command.HoldAcquire:
+		return op.Owner != ""
+	}
+	return false
+}
