@@ -49,10 +49,11 @@ func (e *effects) beginCollection(
 	}
 	s := e.m.state
 	e.granted(key, old)
-	return nameRecord{
-		holding: holding(of), token: s.token(), queued: old.queued,
-		parts: &parts{id: s.nextRevision()},
+	header := &parts{id: s.nextRevision()}
+	if of == command.List {
+		header.first, header.next = s.reservedPositions(key)
 	}
+	return nameRecord{holding: holding(of), token: s.token(), queued: old.queued, parts: header}
 }
 
 // storeCollection stores a record whose elements have changed, or deletes it if it is empty.

@@ -133,6 +133,7 @@ func goldenLog(t *testing.T) []byte {
 	s.fillMoveTable()
 	s.fillHoldTables()
 	s.seal(blockingPop("golden:queue"), blockingPop("golden:queue"), push("golden:queue", "a"))
+	s.seal(command.ScriptCache{Source: []byte("return 4")})
 	s.fillEveryTable(s.fillPoolTables())
 	var log []byte
 	for _, entry := range s.entries {
@@ -232,6 +233,7 @@ func goldenOps(t *testing.T) []command.Op {
 	ops = append(ops, goldenCollectionOps()...)
 	ops = append(ops, blockingPop("golden:jobs"), push("golden:jobs", "a"),
 		command.PopFinish{Waiter: command.WaiterID{Index: 1}, Discard: true})
+	ops = append(ops, command.ScriptCache{Source: []byte("return 2")})
 	ops = append(ops, goldenMoveOps()...)
 	owned := command.SetOwned{
 		Name: name("golden:owned"), Value: []byte("a long random value"),

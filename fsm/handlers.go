@@ -63,6 +63,7 @@ func registerScripts() {
 	writes((*effects).runGlobConfined)
 	reads((*view).runGlobConfined, oneRow).upfrontFixed(scriptRows).unboundedIf(always)
 	writes(func(e *effects, op command.ScriptLoad) command.Reply { return e.m.state.loadScript(op) })
+	writes((*effects).cacheScript)
 	writes(func(e *effects, _ command.ScriptFlush) command.Reply { return e.m.state.flushScripts() })
 	reads(func(v *view, op command.ScriptSource) command.Reply { return v.s.scriptSource(op) }, oneRow)
 	reads(func(v *view, op command.ScriptExists) command.Reply { return v.s.scriptsExist(op) }, oneRow)

@@ -95,10 +95,12 @@ func (e *effects) set(op command.Set) command.Reply {
 // put writes a value whose deadline may have passed already: the name is gone then, as if it had lived and ended.
 func (e *effects) put(key nameKey, record nameRecord, value []byte, expiry command.Expiry) {
 	deadline, past := e.m.state.deadlineAfter(expiry, record.deadline)
-	switch {
-	case !past:
+	if !past {
 		e.setString(key, record, value, deadline)
-	case record.isRedis():
+		return
+	}
+	e.m.state.dropOrigins(key)
+	if record.isRedis() {
 		e.end(key, record, ReasonOverwritten)
 	}
 }
@@ -201,6 +203,7 @@ func (e *effects) deleteAll(op command.Delete) command.Reply {
 	var count int64
 	for _, name := range op.Names {
 		key := keyOf(name)
+		e.m.state.dropOrigins(key)
 		if record, ok := e.m.state.names.get(key); ok && record.isRedis() {
 			e.end(key, record, ReasonDeleted)
 			count++
@@ -218,7 +221,10 @@ func (e *effects) deleteIf(op command.DeleteIf) command.Reply {
 		return lockedError(key, record)
 	case record.isCollection() && op.Condition != command.Always:
 		return wrongType()
-	case !record.isRedis() || !record.admits(op.Condition, op.Operand):
+	case op.Condition == command.Always:
+		e.m.state.dropOrigins(key)
+	}
+	if !record.isRedis() || !record.admits(op.Condition, op.Operand) {
 		return command.Integer(0)
 	}
 	e.end(key, record, ReasonDeleted)
@@ -231,6 +237,7 @@ func (e *effects) expireKey(op command.ExpireKey) command.Reply {
 	case problem != nil:
 		return *problem
 	case record.absent():
+		e.m.state.expireOrigins(key, op.Expiry, op.Conditions...)
 		return command.Integer(0)
 	}
 	deadline, _ := e.m.state.deadlineAfter(op.Expiry, record.deadline)
@@ -239,6 +246,7 @@ func (e *effects) expireKey(op command.ExpireKey) command.Reply {
 			return command.Integer(0)
 		}
 	}
+	e.m.state.expireOrigins(key, op.Expiry)
 	e.moveDeadline(key, record, op.Expiry)
 	return command.Integer(1)
 }
@@ -260,10 +268,11 @@ func (r nameRecord) admitsDeadline(condition command.Condition, deadline command
 
 func (e *effects) persist(op command.Persist) command.Reply {
 	key, record, problem := e.openUnlocked(op.Name)
-	switch {
-	case problem != nil:
+	if problem != nil {
 		return *problem
-	case record.absent() || record.deadline == 0:
+	}
+	e.m.state.expireOrigins(key, command.Expiry{Mode: command.ExpiryClear})
+	if record.absent() || record.deadline == 0 {
 		return command.Integer(0)
 	}
 	record.deadline = 0

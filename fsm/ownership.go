@@ -77,6 +77,7 @@ func (e *effects) setString(key nameKey, old nameRecord, value []byte, deadline 
 		record.value = bytes.Clone(value)
 		record.token = s.token()
 		e.granted(key, old)
+		s.dropOrigins(key)
 		if old.isRedis() {
 			e.ends(key, old, ReasonOverwritten)
 			s.dropElements(old)

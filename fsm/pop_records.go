@@ -121,6 +121,7 @@ func (s *state) putPop(id command.WaiterID, pop popRecord, deadline command.Inst
 // removePop removes a pop and returns the number of its keys.
 func (s *state) removePop(id command.WaiterID, pop popRecord) int {
 	s.pops.remove(id)
+	s.removeOrigin(id)
 	s.sessionPops.remove(sessionPopKey{pop.session, id})
 	s.popDeadlines.remove(popDeadlineKey{pop.deadline, id})
 	names, of := popSources(pop.decodedOp())

@@ -68,7 +68,13 @@ func (e *effects) servePopsOf(key nameKey) {
 		if !found || pop.served() || !pop.session.IsZero() && !s.alive(pop.session) {
 			continue
 		}
-		pop.reply = encodedReply(e.runPop(pop.decodedOp(), key.name()), s.rememberedError())
+		op := pop.decodedOp()
+		s.recordOrigin(queued.id, op, key, record)
+		reply := e.runPop(op, key.name())
+		if reply.IsError() {
+			s.removeOrigin(queued.id)
+		}
+		pop.reply = encodedReply(reply, s.rememberedError())
 		s.putPop(queued.id, pop, s.now.Add(command.PopClaimMilliseconds))
 		e.event(Event{Type: EventPopEnded, Name: key.name(), Waiter: queued.id})
 	}
@@ -135,12 +141,15 @@ func (m *machine) returnUnclaimedPops() {
 	for _, id := range slices.Backward(due) { // so that a list regains its order
 		pop, _ := s.pops.get(id)
 		s.popDeadlines.remove(popDeadlineKey{pop.deadline, id})
-		s.removePop(id, pop)
 		// If the key has meanwhile got another type, the elements are dropped, as its old ones were.
-		if undo := undoOfPop(pop); undo != nil {
+		undo := undoOfPop(pop)
+		if origin, found := s.originKeys.get(id); found {
+			e.returnToOrigin(origin, undo)
+		} else if undo != nil { // it was served before machine version 9
 			e.op = undo
 			handlerOf(undo).write(e, undo)
 		}
+		s.removePop(id, pop)
 	}
 	e.servePops()
 	e.settle()

@@ -33,6 +33,16 @@ func (c *consistency) pops(s *state) {
 	})
 	c.expect(waiting == s.sessionPops.len() && s.pops.len()-waiting == s.popDeadlines.len(),
 		"the indexes of the pops have extra rows")
+	s.originKeys.all(func(id command.WaiterID, _ originKey) bool {
+		pop, _ := s.pops.get(id)
+		c.expect(pop.served(), "pop %s has an origin but is not served", id)
+		return true
+	})
+	s.origins.all(func(key originKey, origin originRecord) bool {
+		indexed, _ := s.originKeys.get(origin.pop)
+		c.expect(indexed == key, "the origin of pop %s is not indexed", origin.pop)
+		return true
+	})
 	s.popQueues.all(func(key popQueueKey, _ none) bool {
 		c.expect(s.pops.has(key.id), "pop %s is queued but does not exist", key.id)
 		return true

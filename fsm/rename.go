@@ -29,6 +29,7 @@ func (e *effects) rename(op command.Rename) command.Reply {
 	emptied.parts = nil // the elements stay, and belong to the destination
 	e.end(from, emptied, ReasonDeleted)
 	e.granted(to, old)
+	s.renameOrigins(from, to)
 	if old.isRedis() {
 		e.ends(to, old, ReasonOverwritten)
 		s.dropElements(old)

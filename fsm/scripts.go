@@ -1,9 +1,6 @@
 package fsm
 
 import (
-	"bytes"
-	"crypto/sha1"
-	"encoding/hex"
 	"errors"
 	"fmt"
 
@@ -191,38 +188,6 @@ func (v *view) runWithin(op command.Script, within *confinement) command.Reply {
 
 func badProgram(err error) command.Reply {
 	return command.Errorf(command.CodeMalformed, "the script's program does not decode: %s", err)
-}
-
-// loadScript remembers a script's text for every node, and forgets the oldest one when there are too many.
-func (s *state) loadScript(op command.ScriptLoad) command.Reply {
-	if len(op.Source) > command.MaxScriptBytes {
-		return command.Errorf(command.CodeLimit, "a script has at most %d bytes; this one has %d", command.MaxScriptBytes, len(op.Source))
-	}
-	sum := sha1.Sum(op.Source)
-	name := hex.EncodeToString(sum[:])
-	if s.scripts.has(name) {
-		return text(name)
-	}
-	if s.scripts.len() >= command.MaxScripts {
-		age, oldest, _ := s.scriptAges.first()
-		s.scriptAges.remove(age)
-		s.scripts.remove(oldest)
-	}
-	age := s.nextRevision()
-	s.scripts.put(name, scriptRecord{source: bytes.Clone(op.Source), age: age})
-	s.scriptAges.put(age, name)
-	return text(name)
-}
-
-func (s *state) flushScripts() command.Reply {
-	for {
-		age, name, ok := s.scriptAges.first()
-		if !ok {
-			return command.OK()
-		}
-		s.scriptAges.remove(age)
-		s.scripts.remove(name)
-	}
 }
 
 func (s *state) scriptSource(op command.ScriptSource) command.Reply {

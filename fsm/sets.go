@@ -190,9 +190,11 @@ func (e *effects) replace(
 	if problem == nil && e.m.state.atLeast(versions.WeightedRows) {
 		problem = e.spend(size * rowsPerStored)
 	}
-	switch {
-	case problem != nil:
+	if problem != nil {
 		return *problem
+	}
+	e.m.state.dropOrigins(key)
+	switch {
 	case size == 0 && old.isRedis():
 		e.end(key, old, ReasonOverwritten)
 		return command.Integer(0)

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -44,6 +43,7 @@ type state struct {
 	settings   *table[string, string]
 	scripts    *table[string, scriptRecord]
 	scriptAges *table[uint64, string]
+	evalAges   *table[uint64, string]
 	holdTables
 	versions  *table[uint32, uint64]           // machine version -> log index at which it was raised
 	earlyEnds *table[command.SessionID, int64] // live session that agreed to an early end -> how long it must be silent before, in ms
@@ -51,6 +51,7 @@ type state struct {
 	policyTables
 	collectionTables
 	popTables
+	originTables
 	users *table[string, command.User]
 	moves *table[string, moveRecord]
 
@@ -84,10 +85,7 @@ func newState() *state {
 		c.Data(&v.source)
 		c.Uint(&v.age)
 	})
-	s.scriptAges = newTable(j, 12, cmp.Compare[uint64], func(c *canonical.Coder, k *uint64, v *string) {
-		c.Uint(k)
-		c.Text(v)
-	})
+	s.scriptAges, s.evalAges = newScriptQueue(j, 12), newScriptQueue(j, 46)
 	s.holdTables = newHoldTables(j)
 	s.earlyEnds = newTable(j, 21, command.Position.Compare, func(c *canonical.Coder, k *command.SessionID, v *int64) {
 		codePosition(c, k)
@@ -98,6 +96,7 @@ func newState() *state {
 	s.policyTables = newPolicyTables(j)
 	s.collectionTables = newCollectionTables(j)
 	s.popTables = newPopTables(j)
+	s.originTables = newOriginTables(j)
 	s.users = newUserTable(j)
 	s.moves = newMoveTable(j)
 	s.names.watch = s.counts.name
@@ -129,7 +128,7 @@ func (s *state) tables() []anyTable {
 		s.collectionTables.list(),
 		s.popTables.list(),
 		s.policyTables.list(),
-		[]anyTable{s.users},
+		[]anyTable{s.origins, s.originKeys, s.users, s.evalAges},
 		[]anyTable{s.moves},
 	)
 }

@@ -53,6 +53,7 @@ func (h *Machine) SuccessorWith(succession Succession) (*Machine, error) {
 	copyRows(s.users, old.users)
 	copyRows(s.scripts, old.scripts)
 	copyRows(s.scriptAges, old.scriptAges)
+	copyRows(s.evalAges, old.evalAges)
 	s.inheritMoves(old)
 	old.names.all(func(key nameKey, record nameRecord) bool {
 		if _, ended := old.lifeOf(record); record.isRedis() && !ended {

@@ -215,7 +215,7 @@ func (c *coder) inner(op *Op, allowed func(Kind) bool) {
 func Nestable(kind Kind) bool {
 	return kind >= KindSet && kind < KindTransaction ||
 		kind >= KindScript && kind <= KindConfined || kind == KindGlobConfined ||
-		kind >= KindCollectionSize && kind <= lastRedisKind
+		kind == KindScriptCache || kind >= KindCollectionSize && kind <= lastRedisKind
 }
 
 // maxReplyDepth bounds the nesting of a reply: an EXEC of scripts that answer nested tables.

@@ -41,6 +41,7 @@ func samples() []Op {
 		MoveCreate{"shop", "redis://r:6379", 3, []string{"a:", "b:"}}, MoveInfo{"shop"},
 		MoveBegin{"shop"}, MovePut{"shop", 7, 5000, Delete{[]Name{name}}},
 		MoveFlip{"shop", 7, 9, SideCoordd}, MoveDelete{"shop", 7},
+		ScriptCache{[]byte("return 2")},
 		ScriptLoad{[]byte("return 1")}, ScriptSource{"abc"}, ScriptExists{[]string{"abc", "def"}}, ScriptFlush{},
 	}...)
 	list = append(list, collectionSamples(name)...)

@@ -52,7 +52,8 @@ func TestElementsAndSeedsAreDeclared(t *testing.T) {
 		if _, has := of.FieldByName("Seed"); has && reflect.DeepEqual(WithSeed(op, 12345), op) {
 			t.Errorf("%T has a seed but no withSeed method", op)
 		}
-		if _, declared := op.(hasElements); declared || SinceOf(op) == 1 || op.Kind() == KindScript {
+		if _, declared := op.(hasElements); declared || SinceOf(op) == 1 || op.Kind() == KindScript ||
+			op.Kind() == KindScriptCache { // a source has its own limit
 			continue
 		}
 		for field := range of.Fields() {

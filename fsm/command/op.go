@@ -90,7 +90,7 @@ const (
 
 	lastRedisKind Kind = 351 // of the ranges for what Redis clients send
 
-	// 128-135: several commands as one.
+	// 128-143: several commands as one.
 	KindTransaction  Kind = 128
 	KindScript       Kind = 129
 	KindScriptLoad   Kind = 130
@@ -99,6 +99,7 @@ const (
 	KindScriptFlush  Kind = 133
 	KindConfined     Kind = 134
 	KindRestricted   Kind = 135
+	KindScriptCache  Kind = 136
 )
 
 // Op is one typed command. The implementations are the structs of this package, used by value.

@@ -3,6 +3,8 @@ package command
 import (
 	"slices"
 	"strings"
+
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // Watch is a name and the revision it had when it was watched.
@@ -61,9 +63,8 @@ func (o *Script) code(c *coder) {
 	c.Bool(&o.ReadsOnly)
 }
 
-// ScriptLoad stores a script's source under its SHA1 on every node (SCRIPT LOAD, and the first EVAL
-// of a source) and returns the SHA1 in hexadecimal. The cluster keeps MaxScripts sources and evicts
-// the oldest first.
+// ScriptLoad stores a script's source under its SHA1 on every node (SCRIPT LOAD) and returns the
+// SHA1 in hexadecimal. The cluster keeps the MaxScripts sources that were loaded last.
 type ScriptLoad struct {
 	Source []byte `inspect:"source"`
 }
@@ -75,6 +76,20 @@ func (ScriptLoad) Kind() Kind { return KindScriptLoad }
 func (ScriptLoad) ReadOnly() bool { return false }
 
 func (o *ScriptLoad) code(c *coder) { c.Data(&o.Source) }
+
+// ScriptCache is ScriptLoad for the first EVAL of a source. The cluster keeps MaxScripts such
+// sources in addition to the loaded ones. It needs machine version 9.
+type ScriptCache struct {
+	Source []byte `inspect:"source"`
+}
+
+// Kind implements Op.
+func (ScriptCache) Kind() Kind { return KindScriptCache }
+
+// ReadOnly implements Op.
+func (ScriptCache) ReadOnly() bool { return false }
+
+func (o *ScriptCache) code(c *coder) { c.Data(&o.Source) }
 
 // ScriptSource returns the source with this SHA1 (lower-case hexadecimal), or nil. A node uses it
 // for an EVALSHA of a script that it has not cached.
@@ -119,6 +134,8 @@ func init() {
 	describe[Script]("script", anywhere, dependsOnParts, scriptProfile, noEvents)
 	describe("script_load", nowhere, keeps, payload(func(o ScriptLoad) int { return len(o.Source) }),
 		noEvents)
+	introduce(versions.Isolation, "script_cache", nowhere, keeps,
+		payload(func(o ScriptCache) int { return len(o.Source) }), noEvents)
 	describe("script_source", nowhere, keeps, payload(func(o ScriptSource) int { return len(o.SHA1) }),
 		noEvents)
 	describe("script_exists", nowhere, keeps,

@@ -34,3 +34,12 @@ func (c *connection) compile(source []byte) (*scripts.Script, command.Reply, boo
 	}
 	return compiled, refusal, true
 }
+
+// replicateSource returns the op that stores the source of an EVAL on every node.
+func (s *Server) replicateSource(source []byte) command.Op {
+	op := command.ScriptCache{Source: source}
+	if s.config.Node.Status().MachineVersion < command.SinceOf(op) {
+		return command.ScriptLoad(op)
+	}
+	return op
+}

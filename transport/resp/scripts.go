@@ -111,7 +111,7 @@ func copies(list [][]byte) [][]byte { return append([][]byte{}, list...) }
 // works on every node, also after a failover. A script of a transaction is remembered only if the transaction takes place, by an op inside it.
 func (c *connection) scriptByText(source []byte) (*scripts.Script, command.Reply, bool) {
 	if c.planning != nil {
-		return c.planning.scriptByText(c.compile, source)
+		return c.planning.scriptByText(c, source)
 	}
 	compiled, refusal, ok := c.compile(source)
 	if !ok {
@@ -119,7 +119,7 @@ func (c *connection) scriptByText(source []byte) (*scripts.Script, command.Reply
 	}
 	c.server.scripts.Add(compiled)
 	if compiled.Replicated.CompareAndSwap(false, true) {
-		c.runUnanswered(command.ScriptLoad{Source: source}, len(source),
+		c.runUnanswered(c.server.replicateSource(source), len(source),
 			func(_ *connection, reply command.Reply) answer {
 				if reply.IsError() {
 					compiled.Replicated.Store(false) // the next EVAL tries again
