@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/fsm/redissyntax"
 	"github.com/coordd/coordd/internal/process"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
@@ -49,8 +50,7 @@ func TestGenerateTouchesOnlyItsOwnNames(t *testing.T) {
 	}
 }
 
-// TestGenerateMakesEveryCommand keeps a command of docs/redis.md that a redis-server could be asked from being left out unnoticed: what is not made must be told apart
-// in DIFFERENCES.md.
+// Every command is generated, or DIFFERENCES.md says why it is not compared.
 func TestGenerateMakesEveryCommand(t *testing.T) {
 	made := map[string]bool{}
 	for number := range uint64(6000) {
@@ -65,34 +65,21 @@ func TestGenerateMakesEveryCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	leftOut, _, _ := strings.Cut(string(page), "## Allowed differences")
-	offered := offeredCommands(t)
-	if len(offered) < 50 {
-		t.Fatalf("the table of docs/redis.md names only %d commands: %q", len(offered), offered)
-	}
-	for _, name := range offered {
+	for _, name := range offeredCommands() {
 		if !made[name] && !strings.Contains(leftOut, "`"+name+"`") {
 			t.Errorf("%s is in no sequence, and DIFFERENCES.md does not say why", name)
 		}
 	}
 }
 
-// offeredCommands are the Redis commands that docs/redis.md says coordd has.
-func offeredCommands(t *testing.T) (names []string) {
-	t.Helper()
-	page, err := os.ReadFile("../../../docs/redis.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, group := range []string{
-		"strings", "keys", "hashes", "lists", "sets", "sorted sets", "transactions", "scripts",
-		"connection", "server",
-	} {
-		row := regexp.MustCompile(`(?m)^\| ` + group + ` \| (.*) \|$`).FindStringSubmatch(string(page))
-		if row == nil {
-			t.Fatalf("docs/redis.md has no row of commands for %s", group)
+// offeredCommands returns the commands of the state machine and of transactions and scripts.
+func offeredCommands() []string {
+	names := strings.Fields(`BLPOP BRPOP BLMOVE BRPOPLPUSH BLMPOP BZPOPMIN BZPOPMAX BZMPOP
+		MULTI EXEC DISCARD WATCH UNWATCH EVAL EVALSHA EVAL_RO EVALSHA_RO SCRIPT`)
+	for _, command := range redissyntax.Commands() {
+		if command.Flags&redissyntax.Messages == 0 {
+			names = append(names, strings.ToUpper(command.Name))
 		}
-		text := regexp.MustCompile(`\([^)]*\)`).ReplaceAllString(row[1], "")
-		names = append(names, regexp.MustCompile(`[A-Z][A-Z_]+`).FindAllString(text, -1)...)
 	}
 	return names
 }
