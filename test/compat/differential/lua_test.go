@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/luagen"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
 )
@@ -51,7 +52,7 @@ func TestGeneratedLuaMatchesRedis(t *testing.T) {
 		}
 		from := max(same-60, 0)
 		t.Errorf("program %d:\n%s\n  Redis:  %.200q\n  coordd: %.200q", number,
-			strings.TrimPrefix(program, luaPrelude), want[from:], got[from:])
+			strings.TrimPrefix(program, luagen.Prelude), want[from:], got[from:])
 		if differences++; differences == 20 {
 			t.FailNow()
 		}
@@ -59,7 +60,7 @@ func TestGeneratedLuaMatchesRedis(t *testing.T) {
 	if failures > *luaPrograms/10 {
 		t.Errorf("%d of %d programs ended with an error", failures, *luaPrograms)
 	}
-	for rule, alternatives := range luaGrammar {
+	for rule, alternatives := range luagen.Grammar {
 		for _, alternative := range alternatives {
 			if used["<"+rule+">"+alternative] == 0 {
 				t.Errorf("no program has the %s %q", rule, alternative)
