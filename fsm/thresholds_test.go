@@ -10,16 +10,19 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
+const treeNode = 31 // keys in a full node of package ordered
+
+var thresholds = []int{
+	smallCollection, treeNode, command.MaxHistoryPerLock, leafRows, command.MaxListed,
+	command.MaxLossesAnswered, chunkPartitions, poolAllowance, holdSlice, scriptRows, yieldRows,
+	command.ExpireSlice, command.ExpireSlice / holdCost, briefRows,
+}
+
 // thresholdSizes returns the sizes at which the machine switches algorithms, and their neighbours.
 // Halves are included because a member of a sorted set has two rows. The other property tests stay
 // far below most of these sizes. Limits that reject commands are tested in limits_test.go.
 func thresholdSizes() (sizes []int) {
-	const treeNode = 31 // keys in a full node of package ordered
-	for _, threshold := range []int{
-		smallCollection, treeNode, command.MaxHistoryPerLock, leafRows, command.MaxListed,
-		command.MaxLossesAnswered, chunkPartitions, poolAllowance, holdSlice, scriptRows, yieldRows,
-		command.ExpireSlice, command.ExpireSlice / holdCost, briefRows,
-	} {
+	for _, threshold := range thresholds {
 		sizes = append(sizes, threshold/2, threshold/2+1, threshold-1, threshold, threshold+1)
 	}
 	slices.Sort(sizes)
@@ -134,18 +137,19 @@ func checkThreshold(
 	return checkInvariants(s.machine)
 }
 
-// endEverything lets all deadlines pass, deletes the names without one, and checks for leaked rows.
+// endEverything lets near deadlines pass, deletes the other names, and checks for leaked rows.
 func (s *scenario) endEverything() error {
 	state := s.machine.state
 	for entries := 0; ; entries++ {
 		var names []command.Name
 		state.names.all(func(key nameKey, record nameRecord) bool {
-			if record.isRedis() && record.deadline == 0 {
+			if record.isRedis() && (record.deadline == 0 || record.deadline > s.now+100_000) {
 				names = append(names, key.name())
 			}
-			return len(names) < 8
+			return len(names) < 500
 		})
-		if len(names) == 0 && state.deadlines.len() == 0 && !s.machine.HasWork() {
+		if len(names) == 0 && state.deadlines.len()+state.popDeadlines.len() == 0 &&
+			!s.machine.HasWork() {
 			break
 		}
 		if entries > 1000 {
@@ -156,7 +160,7 @@ func (s *scenario) endEverything() error {
 	}
 	for _, table := range append(state.collectionTables.list(), state.names, state.waiters,
 		state.sessions, state.results, state.belongings, state.locks, state.acquires, state.holders,
-		state.owners, state.losses) {
+		state.owners, state.losses, state.pops, state.popQueues, state.origins, state.originKeys) {
 		if rows := table.copyForSnapshot().rows; rows > 0 {
 			return fmt.Errorf("table %d keeps %d rows", table.tableID(), rows)
 		}
