@@ -14,7 +14,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/stats"
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
@@ -121,7 +123,7 @@ func writeDuringSnapshots(
 	}
 	slices.Sort(waits)
 	place.printf("%d writes while each node took a snapshot: p99 %s, the longest %s",
-		len(waits), short(percentile(waits, 99)), short(slices.Max(waits)))
+		len(waits), short(stats.Percentile(waits, 99)), short(slices.Max(waits)))
 	return nil
 }
 
@@ -175,7 +177,7 @@ func awaitApplied(ctx context.Context, node *localcluster.Node, index uint64) er
 		if status, err := node.Status(ctx); err != nil || status.AppliedIndex >= index {
 			return err
 		}
-		if err := pause(ctx, 20*time.Millisecond); err != nil {
+		if err := testkit.Sleep(ctx, 20*time.Millisecond); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
@@ -61,7 +62,7 @@ func soak(ctx context.Context, p *plan, place *workplace, servers *cluster.Clust
 			return err
 		}
 		before, half := usedBy([]int{leader.PID()}), p.soak/2
-		if err := pause(ctx, half); err != nil {
+		if err := testkit.Sleep(ctx, half); err != nil {
 			return err
 		}
 		after := usedBy([]int{leader.PID()})

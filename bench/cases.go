@@ -112,16 +112,6 @@ func compareWithRedis(
 	}
 }
 
-// pause waits for span. If the context ends first, it returns the cause.
-func pause(ctx context.Context, span time.Duration) error {
-	select {
-	case <-time.After(span):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
 // loadNoErrors is like load but fails if any cycle fails.
 func loadNoErrors(ctx context.Context, p *plan, clients int, run cycle) (*sample, error) {
 	measured, err := load(ctx, crowd{Clients: clients}, p.warmUp, p.cell, run)

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit/stats"
 )
 
 // crowd is how many clients work at once: each with a lock of its own, or all with one.
@@ -82,7 +84,8 @@ func load(
 	}
 	slices.Sort(latencies)
 	result.Cycles = len(latencies)
-	result.P50, result.P99, result.Max = percentile(latencies, 50), percentile(latencies, 99), latencies[len(latencies)-1]
+	result.P50, result.P99 = stats.Percentile(latencies, 50), stats.Percentile(latencies, 99)
+	result.Max = stats.Max(latencies)
 	return result, nil
 }
 
@@ -108,9 +111,4 @@ func one(
 			latencies = append(latencies, answered.Sub(sent))
 		}
 	}
-}
-
-// percentile of sorted durations.
-func percentile(sorted []time.Duration, percent int) time.Duration {
-	return sorted[min(len(sorted)-1, len(sorted)*percent/100)]
 }

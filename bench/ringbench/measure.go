@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/coordd/coordd/internal/testkit/stats"
 	"github.com/coordd/coordd/ring"
 )
 
@@ -102,12 +104,12 @@ func (r *report) times(p plan, size int, members, keys []string) {
 			samples[i].rebuild = append(samples[i].rebuild, rebuild(finders[i], members))
 		}
 	}
-	r.Bare, r.Slot = append(r.Bare, median(bare)), append(r.Slot, median(slot))
+	r.Bare, r.Slot = append(r.Bare, stats.Median(bare)), append(r.Slot, stats.Median(slot))
 	for i, c := range contenders {
 		f := &r.Of[c.name][size]
-		f.Nanos = median(samples[i].lookup)
-		f.Allocs = float64(int(median(samples[i].allocs) + 0.5))
-		f.Rebuild = time.Duration(median(samples[i].rebuild))
+		f.Nanos = stats.Median(samples[i].lookup)
+		f.Allocs = float64(int(stats.Median(samples[i].allocs) + 0.5))
+		f.Rebuild = time.Duration(stats.Median(samples[i].rebuild))
 	}
 }
 
@@ -168,11 +170,6 @@ func processorTime() time.Duration {
 		panic(err)
 	}
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-}
-
-func median(values []float64) float64 {
-	slices.Sort(values)
-	return values[len(values)/2]
 }
 
 // balanceAndMovement counts keys. left is what moved when the middle member left, over what it owned; joined what moved when a new one

@@ -9,8 +9,6 @@ type coder struct {
 	decoder *Decoder            // whose memory is used for ops; may be nil
 }
 
-func writer(dst []byte) *coder { return &coder{Coder: canonical.Coder{Writing: true, Bytes: dst}} }
-
 func reader(data []byte) *coder { return &coder{Coder: canonical.Coder{Bytes: data}} }
 
 func list[T any](c *coder, items *[]T, element func(*coder, *T)) { canonical.List(c, items, element) }

@@ -3,7 +3,6 @@ package localmove
 import (
 	"context"
 	"fmt"
-	"net"
 	"os/exec"
 	"slices"
 	"strings"
@@ -36,22 +35,8 @@ func (s *Server) URL() string { return "redis://" + s.Address }
 
 // Start starts the process, also after it has ended, and waits until it accepts connections.
 func (s *Server) Start(ctx context.Context) (err error) {
-	if s.Process, err = s.group.Start(s.spec); err != nil {
-		return err
-	}
-	for {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", s.Address)
-		if err == nil {
-			return conn.Close()
-		}
-		select {
-		case <-s.Process.Exited():
-			return fmt.Errorf("%s has exited:\n%s", s.spec.Name, s.Process.LogTail(10))
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+	s.Process, err = localcluster.StartServer(ctx, s.group, s.spec, s.Address)
+	return err
 }
 
 // StartRedis starts a redis-server without ElastiCache's restricted commands and without
@@ -59,25 +44,23 @@ func (s *Server) Start(ctx context.Context) (err error) {
 func StartRedis(
 	ctx context.Context, group *process.Group, name string, settings ...string,
 ) (*Server, error) {
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		return nil, fmt.Errorf("install redis-server (Debian: apt-get install redis-server): %w", err)
-	}
 	address, err := freeport.Address()
 	if err != nil {
 		return nil, err
 	}
 	_, port, _ := strings.Cut(address, ":")
-	arguments := []string{"--port", port, "--bind", "127.0.0.1", "--save", ""}
+	var arguments []string
 	for _, command := range restricted {
 		arguments = append(arguments, "--rename-command", command, "")
 	}
 	for _, setting := range settings {
 		arguments = append(arguments, strings.ReplaceAll(setting, "ADDRESS_PORT", port))
 	}
-	redis := &Server{
-		Address: address, group: group, spec: process.Spec{Name: name, Path: path, Args: arguments},
+	spec, err := localcluster.RedisSpec(name, address, "", arguments...)
+	if err != nil {
+		return nil, err
 	}
+	redis := &Server{Address: address, group: group, spec: spec}
 	return redis, redis.Start(ctx)
 }
 

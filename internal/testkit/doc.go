@@ -1,3 +1,12 @@
 // Package testkit and the packages below it hold what tests, fault campaigns and benchmarks share.
 // The product does not import them.
+//
+//   - localcluster builds coordd and starts nodes and redis-servers as processes.
+//   - relay is a TCP relay that injects faults.
+//   - respclient is a small Redis client that never retries.
+//   - stats computes percentiles.
+//   - jsonl stores the results of campaigns that can be resumed.
+//   - plant builds programs with planted bugs.
+//   - pages runs the commands of documentation pages, and writes generated pages.
+//   - repeat is the command behind "make repeat".
 package testkit

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/cluster"
 )
@@ -26,7 +27,7 @@ func watchElections(ctx context.Context, servers *cluster.Cluster) func() []time
 				}
 				term, lastSeen = status.Term, asked
 			}
-			_ = sleepUntil(ctx, asked.Add(100*time.Millisecond)) // the loop checks ctx
+			_ = testkit.Sleep(ctx, time.Until(asked.Add(100*time.Millisecond))) // the loop checks ctx
 		}
 		done <- lost
 	}()

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit"
+	"github.com/coordd/coordd/internal/testkit/stats"
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
@@ -42,13 +44,17 @@ func (f *failover) run(ctx context.Context, s *setup) error {
 			return fmt.Errorf("trial %d: %w", trial+1, err)
 		}
 		s.printf("trial %2d: the service paused for %s; a client for %s (median) to %s (worst)\n",
-			trial+1, milliseconds(pause), milliseconds(median(each)), milliseconds(maximum(each)))
+			trial+1, milliseconds(pause),
+			milliseconds(stats.Median(each)), milliseconds(stats.Max(each)))
 		service, clients = append(service, pause), append(clients, each...)
 	}
 	s.printf("\nThe pause from the last success before the leader was killed to the first after, %d trials, %d clients:\n", f.trials, f.clients)
-	s.printf("  any client:  median %s, longest %s\n", milliseconds(median(service)), milliseconds(maximum(service)))
-	s.printf("  each client: median %s, longest %s\n", milliseconds(median(clients)), milliseconds(maximum(clients)))
-	if f.medianLimit > 0 && median(clients) > f.medianLimit || f.worstLimit > 0 && maximum(clients) > f.worstLimit {
+	s.printf("  any client:  median %s, longest %s\n",
+		milliseconds(stats.Median(service)), milliseconds(stats.Max(service)))
+	s.printf("  each client: median %s, longest %s\n",
+		milliseconds(stats.Median(clients)), milliseconds(stats.Max(clients)))
+	if f.medianLimit > 0 && stats.Median(clients) > f.medianLimit ||
+		f.worstLimit > 0 && stats.Max(clients) > f.worstLimit {
 		s.printf("longer than the limits of %v and %v\n", f.medianLimit, f.worstLimit)
 		return errFailed
 	}
@@ -64,7 +70,7 @@ func (f *failover) trial(ctx context.Context, servers *cluster.Cluster) (time.Du
 	defer load.Wait()
 	defer stop()
 
-	if err := sleepUntil(ctx, time.Now().Add(f.before)); err != nil {
+	if err := testkit.Sleep(ctx, f.before); err != nil {
 		return 0, nil, err
 	}
 	leader, _, err := servers.Leader(ctx)
@@ -73,7 +79,7 @@ func (f *failover) trial(ctx context.Context, servers *cluster.Cluster) (time.Du
 	}
 	killed := time.Now()
 	leader.Kill()
-	if err := sleepUntil(ctx, killed.Add(f.after)); err != nil {
+	if err := testkit.Sleep(ctx, time.Until(killed.Add(f.after))); err != nil {
 		return 0, nil, err
 	}
 	stop()

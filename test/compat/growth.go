@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/stats"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
 )
@@ -99,7 +100,7 @@ func (g *growth) costs(
 		}
 	}
 	for turn := range took {
-		costs[turn/2][turn%2] = median(took[turn])
+		costs[turn/2][turn%2] = stats.Median(took[turn])
 		send(turn, "DEL @ @to", 1) // keep its garbage from slowing later steps
 	}
 	return costs, err

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/resp"
 )
@@ -123,7 +124,7 @@ func (k *killAll) round(ctx context.Context, round int, aim bool) (sealed int, e
 	} else {
 		select {
 		case <-flowing:
-			err = sleepUntil(loadCtx, time.Now().Add(rand.N(300*time.Millisecond)))
+			err = testkit.Sleep(loadCtx, rand.N(300*time.Millisecond))
 		case <-loadCtx.Done():
 			err = fmt.Errorf("no write was acknowledged: %w", loadCtx.Err())
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/committed"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/test/compat/beliefs"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/foreign"
@@ -136,7 +137,7 @@ func (k *killLeader) killLeaders(ctx context.Context, s *setup, servers *cluster
 	end := time.Now().Add(k.duration)
 	for time.Now().Add(k.interval).Before(end) {
 		next := time.Now().Add(k.interval)
-		if err := sleepUntil(ctx, next); err != nil {
+		if err := testkit.Sleep(ctx, time.Until(next)); err != nil {
 			return nil, err
 		}
 		kills = append(kills, time.Now())
@@ -145,7 +146,7 @@ func (k *killLeader) killLeaders(ctx context.Context, s *setup, servers *cluster
 			return nil, err
 		}
 		s.printf("%s killed the leader %s\n", time.Now().Format("15:04:05.000"), leader.Name)
-		if err := sleepUntil(ctx, time.Now().Add(k.down)); err != nil {
+		if err := testkit.Sleep(ctx, k.down); err != nil {
 			return nil, err
 		}
 		if err := leader.Start(); err != nil {
@@ -155,16 +156,7 @@ func (k *killLeader) killLeaders(ctx context.Context, s *setup, servers *cluster
 			return nil, err
 		}
 	}
-	return kills, sleepUntil(ctx, end)
-}
-
-func sleepUntil(ctx context.Context, when time.Time) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(time.Until(when)):
-		return nil
-	}
+	return kills, testkit.Sleep(ctx, time.Until(end))
 }
 
 // observed is what the clients of a campaign said.

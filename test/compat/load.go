@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -59,22 +58,6 @@ func runLoad(ctx context.Context, address string, clients int, step func(ctx con
 		})
 	}
 	wait.Wait()
-}
-
-// median and maximum of durations; zero of none.
-func median(durations []time.Duration) time.Duration {
-	if len(durations) == 0 {
-		return 0
-	}
-	sorted := slices.Sorted(slices.Values(durations))
-	return sorted[len(sorted)/2]
-}
-
-func maximum(durations []time.Duration) time.Duration {
-	if len(durations) == 0 {
-		return 0
-	}
-	return slices.Max(durations)
 }
 
 func milliseconds(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds()) }

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
 )
@@ -68,7 +69,7 @@ func (p *pause) round(ctx context.Context, servers *cluster.Cluster, name string
 			return nil, err
 		}
 	}
-	resumed := sleepUntil(ctx, time.Now().Add(3*p.ttl))
+	resumed := testkit.Sleep(ctx, 3*p.ttl)
 	for _, node := range servers.Nodes {
 		if err := syscall.Kill(node.PID(), syscall.SIGCONT); err != nil {
 			return nil, err
@@ -84,7 +85,7 @@ func (p *pause) round(ctx context.Context, servers *cluster.Cluster, name string
 		problems = append(problems, fmt.Sprintf("the session ended while nobody could renew it: %v", err))
 	}
 	problems = append(problems, wallTime(conn)...)
-	if err := sleepUntil(ctx, time.Now().Add(p.ttl+600*time.Millisecond)); err != nil {
+	if err := testkit.Sleep(ctx, p.ttl+600*time.Millisecond); err != nil {
 		return nil, err
 	}
 	if value, err := conn.Do("GET", name); err != nil || !value.Null {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
 )
@@ -66,7 +67,7 @@ func (r *restart) killAll(ctx context.Context, servers *cluster.Cluster, books [
 			return books[client].write(ctx, c)
 		})
 	})
-	if err := sleepUntil(ctx, time.Now().Add(r.load)); err != nil {
+	if err := testkit.Sleep(ctx, r.load); err != nil {
 		return err
 	}
 	var kills sync.WaitGroup

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
@@ -66,7 +67,7 @@ func rollFrom(ctx context.Context, s *setup, old, current string) (err error) {
 		return err
 	}
 	defer servers.Stop()
-	if err := sleepUntil(ctx, time.Now().Add(balancerDelay)); err != nil {
+	if err := testkit.Sleep(ctx, balancerDelay); err != nil {
 		return err
 	}
 	load, err := startSteadyLoad(ctx, servers.Address)
@@ -87,7 +88,7 @@ func rollFrom(ctx context.Context, s *setup, old, current string) (err error) {
 			if err := node.Replace(ctx, phase.binary, phase.flags...); err != nil {
 				return fmt.Errorf("%s: %w", phase.what, err)
 			}
-			if err := sleepUntil(ctx, time.Now().Add(balancerDelay)); err != nil {
+			if err := testkit.Sleep(ctx, balancerDelay); err != nil {
 				return err
 			}
 		}
@@ -96,7 +97,7 @@ func rollFrom(ctx context.Context, s *setup, old, current string) (err error) {
 	if err := finalize(ctx, servers); err != nil {
 		return err
 	}
-	if err := sleepUntil(ctx, time.Now().Add(time.Second)); err != nil {
+	if err := testkit.Sleep(ctx, time.Second); err != nil {
 		return err
 	}
 	s.printf("  finalization\n%s", load.report())

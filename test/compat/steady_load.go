@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/test/compat/resp"
 )
 
@@ -94,7 +95,7 @@ func (l *steadyLoad) count(kind int, err error) bool {
 
 // loopNative runs until running ends. Its calls use ctx, so that the last ones complete.
 func (l *steadyLoad) loopNative(ctx, running context.Context) {
-	for sleepUntil(running, time.Now().Add(steadyPause)) == nil {
+	for testkit.Sleep(running, steadyPause) == nil {
 		held, err := l.session.Lock(ctx, "contended")
 		if !l.count(goClient, err) {
 			continue
@@ -131,7 +132,7 @@ func (l *steadyLoad) loopRedis(ctx context.Context, kind int) {
 		}
 		return err
 	}
-	for i := 0; sleepUntil(ctx, time.Now().Add(steadyPause)) == nil; i++ {
+	for i := 0; testkit.Sleep(ctx, steadyPause) == nil; i++ {
 		name := fmt.Sprintf("redis/%d/%d", kind, i)
 		if l.count(kind, call("SET", name, "holder", "NX", "PX", "10000")) {
 			l.count(kind, call("DEL", name))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/foreign"
@@ -124,7 +125,7 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup, servers *cluster.Clu
 			}
 			s.printf("%s %s runs %s; all states are equal after entry %d\n",
 				time.Now().Format("15:04:05.000"), node.Name, phase.what, index)
-			if err := sleepUntil(ctx, time.Now().Add(time.Second)); err != nil {
+			if err := testkit.Sleep(ctx, time.Second); err != nil {
 				return err
 			}
 		}
@@ -136,7 +137,7 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup, servers *cluster.Clu
 		return err
 	}
 	// The version upgrade must leave all nodes in the same state too.
-	if err := sleepUntil(ctx, time.Now().Add(2*time.Second)); err != nil {
+	if err := testkit.Sleep(ctx, 2*time.Second); err != nil {
 		return err
 	}
 	_, err := servers.SameState(ctx)
@@ -155,7 +156,7 @@ func awaitVersion(ctx context.Context, servers *cluster.Cluster, version uint32)
 				return fmt.Errorf("%s has machine version %d instead of %d: %w",
 					node.Name, status.MachineVersion, version, errors.Join(err, context.Cause(ctx)))
 			}
-			if err := sleepUntil(ctx, time.Now().Add(50*time.Millisecond)); err != nil {
+			if err := testkit.Sleep(ctx, 50*time.Millisecond); err != nil {
 				return err
 			}
 		}

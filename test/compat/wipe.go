@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/cluster"
 )
@@ -77,7 +78,7 @@ func wipeNode(ctx context.Context, servers *cluster.Cluster, node *localcluster.
 			!slices.ContainsFunc(leader.Members, unfinished) {
 			return nil
 		}
-		if err := sleepUntil(ctx, time.Now().Add(100*time.Millisecond)); err != nil {
+		if err := testkit.Sleep(ctx, 100*time.Millisecond); err != nil {
 			return fmt.Errorf("%s was not replaced (%s); the members are %+v: %w",
 				node.Name, own.ReadyReason, leader.Members, err)
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -148,12 +149,9 @@ func (h *hosts) query(host string, roots *x509.CertPool, commands ...string) str
 	if roots != nil {
 		socket = tls.Client(socket, &tls.Config{RootCAs: roots, ServerName: "coordd"})
 	}
-	replies, last := wire.NewReplies(socket, wire.ReplyLimits{}), wire.Value{}
+	conn, last := respclient.New(socket, time.Minute), wire.Value{}
 	for _, command := range commands {
-		_, err := socket.Write(wire.AppendRequest(nil, strings.Fields(command)...))
-		if err == nil {
-			last, err = replies.Read()
-		}
+		last, err = conn.DoLines(command)
 		if err != nil || last.Type == wire.Error {
 			h.t.Fatalf("%s at %s: %s %v", command, host, last.Text, err)
 		}

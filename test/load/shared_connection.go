@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/load/traffic"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -68,14 +69,14 @@ func measureSharedConnection(ctx context.Context, out io.Writer, o options) erro
 // meaningless if the context has ended.
 func rates(ctx context.Context, groups ...*lockers) []float64 {
 	result := make([]float64, len(groups))
-	if pause(ctx, settleTime) != nil {
+	if testkit.Sleep(ctx, settleTime) != nil {
 		return result
 	}
 	begun := time.Now()
 	for _, g := range groups {
 		g.cycles.Store(0)
 	}
-	if pause(ctx, turnLength) != nil {
+	if testkit.Sleep(ctx, turnLength) != nil {
 		return result
 	}
 	for i, g := range groups {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/load/beside"
 	"github.com/coordd/coordd/test/load/judge"
@@ -176,11 +177,11 @@ func (t *trial) startProbes(
 
 // measure records the baseline, starts the load, and records samples until the cool-down ends.
 func (t *trial) measure(ctx context.Context, g *generator) error {
-	if err := pause(ctx, warmUp); err != nil {
+	if err := testkit.Sleep(ctx, warmUp); err != nil {
 		return err
 	}
 	t.samples()
-	if err := pause(ctx, min(t.duration, maxBaseline)); err != nil {
+	if err := testkit.Sleep(ctx, min(t.duration, maxBaseline)); err != nil {
 		return err
 	}
 	t.m.Usual, _, t.m.ControlUsual = t.samples()
@@ -202,7 +203,7 @@ func (t *trial) measure(ctx context.Context, g *generator) error {
 	if err := errors.Join(killed, ctx.Err()); err != nil {
 		return err
 	}
-	if err := pause(ctx, coolDown); err != nil {
+	if err := testkit.Sleep(ctx, coolDown); err != nil {
 		return err
 	}
 	t.m.Ended = time.Now()
@@ -213,7 +214,7 @@ func (t *trial) measure(ctx context.Context, g *generator) error {
 
 // replaceLeader kills the leader halfway through the load and restarts it.
 func (t *trial) replaceLeader(ctx context.Context, g *generator, leader int) error {
-	if err := pause(ctx, t.duration/2); err != nil {
+	if err := testkit.Sleep(ctx, t.duration/2); err != nil {
 		return err
 	}
 	if now, _, err := t.nodes.leader(ctx); err == nil {
@@ -222,7 +223,7 @@ func (t *trial) replaceLeader(ctx context.Context, g *generator, leader int) err
 	g.announceKill(ctx, leader)
 	t.m.KilledNode, t.m.KilledAt = leader, time.Now()
 	t.nodes.kill(leader)
-	if err := pause(ctx, downtime); err != nil {
+	if err := testkit.Sleep(ctx, downtime); err != nil {
 		return err
 	}
 	return t.nodes.restart(leader)
@@ -273,13 +274,4 @@ func (t *trial) outcome() outcome {
 		o.warnings = t.nodes.warnings(t.m.Begun)
 	}
 	return o
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

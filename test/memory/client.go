@@ -2,10 +2,10 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -14,18 +14,7 @@ const timeout = 2 * time.Minute
 
 // once sends one request over a new connection.
 func once(address string, request []string) (wire.Value, error) {
-	socket, err := net.DialTimeout("tcp", address, timeout)
-	if err != nil {
-		return wire.Value{}, err
-	}
-	defer func() { _ = socket.Close() }()
-	if err := socket.SetDeadline(time.Now().Add(timeout)); err != nil {
-		return wire.Value{}, err
-	}
-	if _, err := socket.Write(wire.AppendRequest(nil, request...)); err != nil {
-		return wire.Value{}, err
-	}
-	return wire.NewReplies(socket, wire.ReplyLimits{}).Read()
+	return respclient.Once(address, timeout, request...)
 }
 
 func hasCode(reply wire.Value, code string) bool {

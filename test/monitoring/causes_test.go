@@ -19,7 +19,7 @@ import (
 	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/process"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
-	"github.com/coordd/coordd/transport/resp/wire"
+	"github.com/coordd/coordd/internal/testkit/respclient"
 )
 
 // world is the set of nodes that Prometheus monitors.
@@ -36,38 +36,10 @@ type world struct {
 // guardedNode is a single-node cluster with a user and TLS.
 type guardedNode struct{ name, redisAddr, httpAddr string }
 
-// client is a connection to a Redis port.
-type client struct {
-	socket  net.Conn
-	replies *wire.Replies
-}
+const replyTimeout = 15 * time.Second
 
-func dial(address string) (*client, error) {
-	socket, err := net.DialTimeout("tcp", address, time.Second)
-	if err != nil {
-		return nil, err
-	}
-	return &client{socket, wire.NewReplies(socket, wire.ReplyLimits{})}, nil
-}
-
-// do pipelines the commands and returns the last reply. It times out after 15 seconds.
-func (c *client) do(commands ...string) (last wire.Value, err error) {
-	var request []byte
-	for _, command := range commands {
-		request = wire.AppendRequest(request, strings.Fields(command)...)
-	}
-	if err = c.socket.SetDeadline(time.Now().Add(15 * time.Second)); err != nil {
-		return last, err
-	}
-	if _, err = c.socket.Write(request); err != nil {
-		return last, err
-	}
-	for range commands {
-		if last, err = c.replies.Read(); err != nil {
-			return last, err
-		}
-	}
-	return last, nil
+func dial(address string) (*respclient.Conn, error) {
+	return respclient.Dial(address, replyTimeout)
 }
 
 // use runs clients that acquire locks, wait, time out and let locks expire, until ctx ends.
@@ -84,11 +56,11 @@ func (w *world) use(ctx context.Context) *sync.WaitGroup {
 			for ctx.Err() == nil {
 				c, err := dial(w.cluster.Nodes[i%len(w.cluster.Nodes)].RedisAddr)
 				for err == nil && ctx.Err() == nil {
-					_, err = c.do(commands...)
+					_, err = c.DoLines(commands...)
 					time.Sleep(5 * time.Millisecond)
 				}
 				if c != nil {
-					c.socket.Close()
+					c.Close()
 				}
 				time.Sleep(50 * time.Millisecond)
 			}
@@ -192,8 +164,8 @@ func (w *world) refuseRenewal() {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	defer c.socket.Close()
-	result, err := c.do("SET long:1 me PX 60000",
+	defer c.Close()
+	result, err := c.DoLines("SET long:1 me PX 60000",
 		"SET long:1 "+strings.Repeat("x", 900_000)+" XX PX 60000")
 	if err != nil || !strings.HasPrefix(string(result.Text), "LIMIT") {
 		w.t.Fatalf("the renewal returned %q, %v", result.Text, err)
@@ -209,9 +181,9 @@ func (w *world) fill(node guardedNode, items string) {
 		w.t.Fatal(err)
 	}
 	defer func() { _ = socket.Close() }()
-	c := &client{socket, wire.NewReplies(socket, wire.ReplyLimits{})}
+	c := respclient.New(socket, replyTimeout)
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
-		result, err := c.do("AUTH metrics secret", "RPUSH list "+items)
+		result, err := c.DoLines("AUTH metrics secret", "RPUSH list "+items)
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -268,9 +240,9 @@ func (w *world) write(clients int) (stop func()) {
 			w.t.Fatal(err)
 		}
 		writing.Go(func() {
-			defer c.socket.Close()
+			defer c.Close()
 			for err := error(nil); err == nil && !stopped.Load(); {
-				_, err = c.do("SET busy:1 v")
+				_, err = c.DoLines("SET busy:1 v")
 			}
 		})
 	}
@@ -303,9 +275,9 @@ func (w *world) loseLeader() (dead *localcluster.Node) {
 			w.t.Fatal(err)
 		}
 		asking.Go(func() {
-			defer c.socket.Close()
+			defer c.Close()
 			for err := error(nil); err == nil && !stopped.Load(); {
-				_, err = c.do("GET lost:1", "SET lost:1 v")
+				_, err = c.DoLines("GET lost:1", "SET lost:1 v")
 			}
 		})
 	}

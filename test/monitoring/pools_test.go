@@ -49,8 +49,8 @@ func (w *world) breakPools() {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	defer func() { _ = c.socket.Close() }()
-	opened, _ := c.do("SESSION.OPEN PX 600000")
+	defer func() { _ = c.Close() }()
+	opened, _ := c.DoLines("SESSION.OPEN PX 600000")
 	id, _ := opened.Lookup("session")
 	secret, _ := opened.Lookup("secret")
 	session := fmt.Sprintf("SESSION %s %s", id.Text, secret.Text)
@@ -58,7 +58,7 @@ func (w *world) breakPools() {
 		w.t.Helper()
 		for _, command := range commands {
 			command = strings.Replace(command, "SESSION", session, 1)
-			if reply, err := c.do(command); err != nil || reply.Err() != nil {
+			if reply, err := c.DoLines(command); err != nil || reply.Err() != nil {
 				w.t.Fatalf("%s: %v, %v", command, err, reply.Err())
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/coordd/coordd/internal/localmove"
 	"github.com/coordd/coordd/internal/process"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -149,14 +150,13 @@ func (f *fixture) awaitMetric(line string) {
 
 // conn is a client.
 type conn struct {
-	net.Conn
-	t       *testing.T
-	replies *wire.Replies
+	*respclient.Conn
+	t *testing.T
 }
 
 func wrap(t *testing.T, raw net.Conn) *conn {
 	t.Cleanup(func() { raw.Close() })
-	return &conn{raw, t, wire.NewReplies(raw, wire.ReplyLimits{BulkBytes: 64 << 20})}
+	return &conn{respclient.New(raw, timeout), t}
 }
 
 func dial(t *testing.T, address string) *conn { return wrap(t, must(net.Dial("tcp", address))(t)) }
@@ -173,14 +173,14 @@ func direct(t *testing.T, address, line string) string {
 // send writes inline commands as one pipeline.
 func (c *conn) send(lines ...string) {
 	c.t.Helper()
-	_ = c.SetDeadline(time.Now().Add(timeout))
-	must(c.Write([]byte(strings.Join(lines, "\r\n") + "\r\n")))(c.t)
+	if err := c.SendInline(lines...); err != nil {
+		c.t.Fatal(err)
+	}
 }
 
 func (c *conn) read() string {
 	c.t.Helper()
-	_ = c.SetDeadline(time.Now().Add(timeout))
-	return show(must(c.replies.Read())(c.t))
+	return show(must(c.Receive())(c.t))
 }
 
 func (c *conn) do(line string) string {

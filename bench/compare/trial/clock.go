@@ -92,21 +92,14 @@ func (r *redisServer) step(by time.Duration) error {
 	if err := r.clock.Set(r.ahead); err != nil {
 		return err
 	}
-	lines, err := r.tell("TIME")
+	reply, err := r.tell("TIME")
 	if err != nil {
 		return err
 	}
-	if len(lines) < 3 {
-		return fmt.Errorf("%s answers %q when it is asked for the time", r.name, lines)
+	if len(reply.Elements) != 2 {
+		return fmt.Errorf("%s: unexpected reply to TIME: %v", r.name, reply)
 	}
-	seconds, err := strconv.ParseInt(
-		lines[2],
-		10,
-		64,
-	) // after the lengths of the list and of the number
-	if err != nil {
-		return fmt.Errorf("%s answers %q when it is asked for the time: %w", r.name, lines, err)
-	}
+	seconds, _ := reply.Elements[0].Int() // checkAhead rejects 0
 	return checkAhead(r.name, seconds, r.ahead)
 }
 

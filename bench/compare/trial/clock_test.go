@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/bench/compare/wallclock"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 func TestAKeyOfRedisEndsWhenTheWallClockOfItsServerJumps(t *testing.T) {
@@ -38,7 +39,9 @@ func TestAKeyOfRedisEndsWhenTheWallClockOfItsServerJumps(t *testing.T) {
 	}
 	expect := func(server *redisServer, want string, words ...string) {
 		t.Helper()
-		if lines, err := server.tell(words...); err != nil || lines[0] != want {
+		reply, err := server.tell(words...)
+		lines := strings.Fields(string(wire.AppendValue(nil, wire.RESP2, reply)))
+		if err != nil || lines[0] != want {
 			t.Errorf("%v: %q, %v; want %q", words, lines, err, want)
 		}
 	}

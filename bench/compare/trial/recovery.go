@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/stats"
 	"github.com/coordd/coordd/test/jepsen-lite/clients"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 	"github.com/coordd/coordd/test/jepsen-lite/history"
@@ -42,12 +43,7 @@ type Pauses struct {
 }
 
 // Quantile is the pause that so many of a hundred do not exceed; 0 without any.
-func (p Pauses) Quantile(percent int) time.Duration {
-	if len(p.Each) == 0 {
-		return 0
-	}
-	return p.Each[max(0, (len(p.Each)*percent+99)/100-1)]
-}
+func (p Pauses) Quantile(percent int) time.Duration { return stats.Percentile(p.Each, percent) }
 
 // loser is a system whose leader can be taken away.
 type loser interface {

@@ -5,18 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/coordd/coordd/bench/compare/wallclock"
 	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 	"github.com/coordd/coordd/test/jepsen-lite/network"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // system is a lock service under test.
@@ -145,70 +145,26 @@ func newRedisServer(
 }
 
 func (r *redisServer) start(ctx context.Context, settings ...string) error {
-	path, err := exec.LookPath("redis-server")
+	settings = append([]string{"--repl-diskless-sync-delay", "0"}, settings...)
+	dir := filepath.Join(r.folder, r.name)
+	spec, err := localcluster.RedisSpec(r.name, r.address, dir, settings...)
 	if err != nil {
-		return errors.New("redis-server is not installed (Debian: apt-get install redis-server)")
-	}
-	folder := filepath.Join(r.folder, r.name)
-	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
-	_, port, _ := strings.Cut(r.address, ":")
-	spec := process.Spec{Name: r.name, Path: path, Args: append([]string{
-		"--port",
-		port,
-		"--bind",
-		"127.0.0.1",
-		"--dir",
-		folder,
-		"--save",
-		"",
-		"--appendonly",
-		"no",
-		"--daemonize",
-		"no",
-		"--repl-diskless-sync-delay",
-		"0",
-	}, settings...)}
 	if r.clock != nil {
 		spec.Env = r.clock.Environment()
 	}
-	r.child, err = r.group.Start(spec)
-	if err != nil {
-		return err
-	}
-	for {
-		if conn, err := net.Dial("tcp", r.address); err == nil {
-			return conn.Close()
-		}
-		if !r.child.Running() {
-			return fmt.Errorf("%s ended; its log:\n%s", r.name, r.child.LogTail(8))
-		}
-		if err := cluster.Pause(ctx, 10*time.Millisecond); err != nil {
-			return err
-		}
-	}
+	r.child, err = localcluster.StartServer(ctx, r.group, spec, r.address)
+	return err
 }
 
-// tell sends one command, and returns the lines of a short answer.
-func (r *redisServer) tell(words ...string) (lines []string, err error) {
-	conn, err := net.DialTimeout("tcp", r.address, time.Second)
-	if err != nil {
-		return nil, err
+// tell sends one command. An error reply is an error.
+func (r *redisServer) tell(words ...string) (wire.Value, error) {
+	reply, err := respclient.Once(r.address, 2*time.Second, words...)
+	if err = errors.Join(err, reply.Err()); err != nil {
+		return reply, fmt.Errorf("%s: %w", r.name, err)
 	}
-	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(2 * time.Second)); err != nil {
-		return nil, err
-	}
-	if _, err := fmt.Fprintf(conn, "%s\r\n", strings.Join(words, " ")); err != nil {
-		return nil, err
-	}
-	answer := make([]byte, 64)
-	count, err := conn.Read(answer)
-	if err == nil && answer[0] == '-' {
-		err = fmt.Errorf("%s: %s", r.name, answer[:count])
-	}
-	return strings.Split(string(answer[:count]), "\r\n"), err
+	return reply, nil
 }
 
 // redlockSystem is five independent servers.

@@ -1,5 +1,5 @@
-// Package localcluster starts coordd nodes as processes on loopback, for tests and measurements
+// Package localcluster starts coordd nodes and redis-servers as processes on loopback, for tests
 // that see coordd from outside. It is the one place that knows how a node is built, started,
-// awaited and asked. Package test/compat/cluster adds redis-servers and a load balancer, and
+// awaited and asked. Package test/compat/cluster adds a load balancer, and
 // test/jepsen-lite/cluster adds faults.
 package localcluster

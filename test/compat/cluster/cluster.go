@@ -2,11 +2,7 @@ package cluster
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 
 	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/process"
@@ -44,13 +40,10 @@ func StartCoordd(
 }
 
 // StartWithoutRetries is StartCoordd with a load balancer that follows /readyz and never tries a
-// second node. It fails if haproxy is not installed.
+// second node.
 func StartWithoutRetries(
 	ctx context.Context, group *process.Group, plan localcluster.Plan,
 ) (*Cluster, error) {
-	if _, err := exec.LookPath("haproxy"); err != nil {
-		return nil, fmt.Errorf("haproxy is not installed (Debian: apt-get install haproxy): %w", err)
-	}
 	nodes, err := localcluster.Found(ctx, group, plan)
 	if err != nil {
 		return nil, err
@@ -62,24 +55,17 @@ func StartWithoutRetries(
 // StartRedis starts one redis-server with the given extra settings ("--name",
 // "value", ...) and no load balancer.
 func StartRedis(ctx context.Context, group *process.Group, folder, name string, settings ...string) (*Cluster, error) {
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		return nil, fmt.Errorf("redis-server is not installed (Debian: apt-get install redis-server): %w", err)
-	}
 	address, err := freeport.Address()
 	if err != nil {
 		return nil, err
 	}
 	data := filepath.Join(folder, name)
-	if err := os.MkdirAll(data, 0o755); err != nil {
+	spec, err := localcluster.RedisSpec(name, address, data, settings...)
+	if err != nil {
 		return nil, err
 	}
-	_, port, _ := strings.Cut(address, ":")
 	node := &localcluster.Node{
-		Name: name, RedisAddr: address, DataDir: data, Group: group, Asked: redisStatus,
-		Spec: process.Spec{Name: name, Path: path, Args: append([]string{
-			"--port", port, "--bind", "127.0.0.1", "--dir", data, "--save", "", "--daemonize", "no",
-		}, settings...)},
+		Name: name, RedisAddr: address, DataDir: data, Group: group, Asked: redisStatus, Spec: spec,
 	}
 	cluster := &Cluster{Address: address}
 	cluster.Nodes = []*localcluster.Node{node}

@@ -8,10 +8,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 // proxyConfig is what a plain TCP load balancer would be told: any node that
@@ -90,28 +90,8 @@ func (c *Cluster) startProxy(ctx context.Context, group *process.Group, folder s
 	if err := os.WriteFile(configPath, content, 0o644); err != nil {
 		return err
 	}
-	child, err := group.Start(process.Spec{Name: "haproxy", Path: path, Args: []string{"-db", "-f", configPath}})
-	if err != nil {
-		return err
-	}
 	c.Address = address
-	return waitListening(ctx, child, address)
-}
-
-func waitListening(ctx context.Context, child *process.Process, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	for {
-		conn, err := net.DialTimeout("tcp", address, time.Second)
-		if err == nil {
-			return conn.Close()
-		}
-		select {
-		case <-child.Exited():
-			return child.Wait(ctx)
-		case <-ctx.Done():
-			return fmt.Errorf("%s does not listen on %s: %w", child.Name, address, err)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+	spec := process.Spec{Name: "haproxy", Path: path, Args: []string{"-db", "-f", configPath}}
+	_, err = localcluster.StartServer(ctx, group, spec, address)
+	return err
 }

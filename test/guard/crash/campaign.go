@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/stats"
 	"github.com/coordd/coordd/test/guard/store"
 )
 
@@ -235,7 +235,9 @@ func (c *campaign) judge(ctx context.Context) (Report, error) {
 	}
 	slices.Sort(c.takeovers)
 	r.Takeovers = len(c.takeovers)
-	r.P50MS, r.P99MS, r.MaxMS = percentile(c.takeovers, 0.5), percentile(c.takeovers, 0.99), percentile(c.takeovers, 1)
+	r.P50MS = stats.Median(c.takeovers).Milliseconds()
+	r.P99MS = stats.Percentile(c.takeovers, 99).Milliseconds()
+	r.MaxMS = stats.Max(c.takeovers).Milliseconds()
 	expect := func(holds bool, format string, args ...any) {
 		if !holds {
 			r.Faults = append(r.Faults, fmt.Sprintf(format, args...))
@@ -251,14 +253,6 @@ func (c *campaign) judge(ctx context.Context) (Report, error) {
 	limit := c.TTL + 2*time.Second
 	expect(time.Duration(r.MaxMS)*time.Millisecond <= limit, "a takeover took %d ms; the TTL and two seconds are %v", r.MaxMS, limit)
 	return *r, nil
-}
-
-// percentile is the smallest value that so large a part of the sorted values does not exceed, in milliseconds.
-func percentile(sorted []time.Duration, part float64) int64 {
-	if len(sorted) == 0 {
-		return 0
-	}
-	return sorted[max(0, int(math.Ceil(part*float64(len(sorted))))-1)].Milliseconds()
 }
 
 var errUnread = errors.New("a worker said something that is no line of JSON")

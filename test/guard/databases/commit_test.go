@@ -9,16 +9,16 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/client/guard/sqlguard"
-	"github.com/coordd/coordd/test/guard/link"
+	"github.com/coordd/coordd/internal/testkit/relay"
 )
 
 // A commit that was not answered may have happened. The guard says so, and does not try again by itself.
 func TestACommitWithoutAnAnswerIsSaidToBeUnknown(t *testing.T) {
 	for _, kind := range []struct {
 		name string
-		lose link.Direction
+		lose relay.Direction
 		want int
-	}{{"the answer was lost", link.ToClient, 1}, {"the commit was lost", link.ToServer, 0}} {
+	}{{"the answer was lost", relay.ToClient, 1}, {"the commit was lost", relay.ToServer, 0}} {
 		t.Run(kind.name, func(t *testing.T) {
 			eachEngineOf(t, overANetwork, sqlguard.Options{}, func(b *bench) {
 				between := b.linked()
@@ -77,7 +77,7 @@ var overANetwork = []sqlguard.Dialect{sqlguard.PostgreSQL, sqlguard.MySQL}
 // linked is the bench's database, reached through a link. The engine is one of those overANetwork.
 type linked struct {
 	db   *sql.DB
-	link *link.Link
+	link *relay.Relay
 }
 
 func (b *bench) linked() linked {
@@ -86,7 +86,7 @@ func (b *bench) linked() linked {
 	if b.engine.dialect == sqlguard.MySQL {
 		address = mariadbAddress
 	}
-	between, err := link.New(address)
+	between, err := relay.New(address)
 	if err != nil {
 		b.Fatal(err)
 	}

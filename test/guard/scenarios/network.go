@@ -7,8 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit"
+	"github.com/coordd/coordd/internal/testkit/relay"
 	"github.com/coordd/coordd/test/guard/holder"
-	"github.com/coordd/coordd/test/guard/link"
 )
 
 // K2. Nothing is stopped: the write of a lease that is not renewed stays in the network until the next holder has written.
@@ -20,7 +21,7 @@ func delayedPacket(ctx context.Context, s *stage) error {
 	if _, _, err := s.takeAndWrite(ctx, "new"); err != nil {
 		return err
 	}
-	old.store.Pass(link.ToServer)
+	old.store.Pass(relay.ToServer)
 	late, err := old.Answer(ctx)
 	if err != nil {
 		return err
@@ -38,11 +39,11 @@ func (s *stage) delayedWriter(ctx context.Context, name string) (*actor, error) 
 	if _, err := a.Must(ctx, holder.Order{Do: "lease", Lock: s.lock}); err != nil {
 		return nil, err
 	}
-	a.store.Hold(link.ToServer)
+	a.store.Hold(relay.ToServer)
 	if err := a.Tell(holder.Order{Do: "write", Lock: s.lock}); err != nil {
 		return nil, err
 	}
-	return a, a.store.AwaitHeld(ctx, link.ToServer)
+	return a, a.store.AwaitHeld(ctx, relay.ToServer)
 }
 
 // K8. The newer write first, then the older; the other way round, which is in order; and by the rule "equals current" the older one as soon as the newer is granted.
@@ -55,7 +56,7 @@ func orderInversion(ctx context.Context, s *stage) error {
 	if err != nil {
 		return err
 	}
-	old.store.Pass(link.ToServer)
+	old.store.Pass(relay.ToServer)
 	late, err := old.Answer(ctx)
 	if err != nil {
 		return err
@@ -127,8 +128,8 @@ func waiterDies(ctx context.Context, s *stage) error {
 		}
 	}
 	dying, next := waiters[0], waiters[1]
-	dying.cluster.Hold(link.ToServer)
-	dying.cluster.Hold(link.ToClient)
+	dying.cluster.Hold(relay.ToServer)
+	dying.cluster.Hold(relay.ToClient)
 	answer, err := dying.Answer(ctx)
 	if err != nil {
 		return err
@@ -173,12 +174,12 @@ func lostReplies(ctx context.Context, s *stage) error {
 		return err
 	}
 	s.expect(granted.Error == "" && granted.Token == uint64(first), "the repeated acquire got token %d (%s), and the cluster had granted %d", granted.Token, granted.Error, first)
-	old.cluster.Lose(link.ToClient) // of a renewal
-	if err := sleep(ctx, s.TTL/2); err != nil {
+	old.cluster.Lose(relay.ToClient) // of a renewal
+	if err := testkit.Sleep(ctx, s.TTL/2); err != nil {
 		return err
 	}
-	old.cluster.Pass(link.ToClient)
-	if err := sleep(ctx, s.TTL); err != nil {
+	old.cluster.Pass(relay.ToClient)
+	if err := testkit.Sleep(ctx, s.TTL); err != nil {
 		return err
 	}
 	if _, err := old.Must(ctx, holder.Order{Do: "alive"}); err != nil {
@@ -195,12 +196,12 @@ func lostReplies(ctx context.Context, s *stage) error {
 
 // losing gives an order whose answers are lost, until the cluster has done it, and answers the token that the lock then has.
 func (s *stage) losing(ctx context.Context, a *actor, do string, held bool) (int64, error) {
-	a.cluster.Lose(link.ToClient)
+	a.cluster.Lose(relay.ToClient)
 	if err := a.Tell(holder.Order{Do: do, Lock: s.lock}); err != nil {
 		return 0, err
 	}
 	token, err := s.awaitToken(ctx, held)
-	a.cluster.Pass(link.ToClient)
+	a.cluster.Pass(relay.ToClient)
 	return token, err
 }
 
@@ -245,7 +246,7 @@ func (s *stage) leaseWhenFree(ctx context.Context, a *actor) (holder.Answer, err
 		if !strings.HasPrefix(answer.Error, "HELD ") {
 			return answer, errors.New(answer.Error)
 		}
-		if err := sleep(ctx, 20*time.Millisecond); err != nil {
+		if err := testkit.Sleep(ctx, 20*time.Millisecond); err != nil {
 			return answer, err
 		}
 	}

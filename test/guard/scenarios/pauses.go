@@ -4,8 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit"
+	"github.com/coordd/coordd/internal/testkit/relay"
 	"github.com/coordd/coordd/test/guard/holder"
-	"github.com/coordd/coordd/test/guard/link"
 )
 
 // K1. The holder is stopped while it holds the lock, for longer than its session lives.
@@ -22,7 +23,7 @@ func pauseWhileHolding(ctx context.Context, s *stage) error {
 		return err
 	}
 	s.note("granted again %d ms after the stop", time.Since(stopped).Milliseconds())
-	if err := sleep(ctx, s.TTL*3/2-time.Since(stopped)); err != nil {
+	if err := testkit.Sleep(ctx, s.TTL*3/2-time.Since(stopped)); err != nil {
 		return err
 	}
 	resumed := time.Now()
@@ -93,7 +94,7 @@ func pauseDuringAcquire(ctx context.Context, s *stage) error {
 	if err != nil {
 		return err
 	}
-	old.cluster.Hold(link.ToClient)
+	old.cluster.Hold(relay.ToClient)
 	if err := old.Tell(holder.Order{Do: "trylock", Lock: s.lock}); err != nil { // on the connection that is there, whose greeting is over
 		return err
 	}
@@ -104,7 +105,7 @@ func pauseDuringAcquire(ctx context.Context, s *stage) error {
 	if err := old.Pause(ctx); err != nil {
 		return err
 	}
-	old.cluster.Pass(link.ToClient)
+	old.cluster.Pass(relay.ToClient)
 	if _, _, err := s.takeAndWrite(ctx, "new"); err != nil {
 		return err
 	}

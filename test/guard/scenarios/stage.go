@@ -8,8 +8,9 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit"
+	"github.com/coordd/coordd/internal/testkit/relay"
 	"github.com/coordd/coordd/test/guard/holder"
-	"github.com/coordd/coordd/test/guard/link"
 	"github.com/coordd/coordd/test/guard/store"
 )
 
@@ -55,7 +56,7 @@ type stage struct {
 	guarded bool
 	lock    string // that the scenario is about
 	result  Result
-	links   []*link.Link
+	links   []*relay.Relay
 }
 
 // Result is how one scenario ended.
@@ -126,18 +127,18 @@ func (s *stage) note(format string, args ...any) {
 type actor struct {
 	*holder.Holder
 	stage   *stage
-	cluster *link.Link
-	store   *link.Link
+	cluster *relay.Relay
+	store   *relay.Relay
 }
 
 // actor starts a holder. With a session it has one opened.
 func (s *stage) actor(ctx context.Context, name string, session bool) (*actor, error) {
 	a := &actor{stage: s}
 	for _, end := range []struct {
-		link   **link.Link
+		link   **relay.Relay
 		target string
 	}{{&a.cluster, s.Cluster}, {&a.store, s.Store}} {
-		opened, err := link.New(end.target)
+		opened, err := relay.New(end.target)
 		if err != nil {
 			return nil, err
 		}
@@ -188,7 +189,7 @@ func (s *stage) awaitToken(ctx context.Context, held bool) (int64, error) {
 		if isHeld == held {
 			return token, nil
 		}
-		if err := sleep(ctx, 10*time.Millisecond); err != nil {
+		if err := testkit.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return 0, err
 		}
 	}
@@ -204,17 +205,8 @@ func (s *stage) awaitQueue(ctx context.Context, waiting int) error {
 		if strings.Contains(err.Error(), fmt.Sprintf("; %d waiting", waiting)) {
 			return nil
 		}
-		if pause := sleep(ctx, 10*time.Millisecond); pause != nil {
+		if pause := testkit.Sleep(ctx, 10*time.Millisecond); pause != nil {
 			return fmt.Errorf("%w; the last answer was %q", pause, err)
 		}
-	}
-}
-
-func sleep(ctx context.Context, span time.Duration) error {
-	select {
-	case <-time.After(span):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/jepsen-lite/access"
 	"github.com/coordd/coordd/test/jepsen-lite/network"
@@ -210,13 +211,4 @@ func awaitLeader(ctx context.Context, nodes []*Node) (*Node, error) {
 }
 
 // Pause waits for a time; it returns an error when the context ends before.
-func Pause(ctx context.Context, span time.Duration) error {
-	timer := time.NewTimer(span)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
+func Pause(ctx context.Context, span time.Duration) error { return testkit.Sleep(ctx, span) }

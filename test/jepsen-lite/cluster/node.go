@@ -33,9 +33,8 @@ type Node struct {
 	child   *process.Process // nil before the first start
 	killed  *process.Process // the last one that Kill ended
 	stopped bool             // by SIGSTOP
-	starts  int
-	joins   bool // it may not found a cluster any more
-	renewed int  // how often it was replaced
+	joins   bool             // it may not found a cluster any more
+	renewed int              // how often it was replaced
 }
 
 // ErrDown is returned for what needs a process that is not there.
@@ -64,7 +63,6 @@ func (n *Node) StartBinary(binary string, flags ...string) error {
 		return err
 	}
 	n.child, n.stopped = child, false
-	n.starts++
 	if err := n.cluster.Net.Up(n.Name); err != nil {
 		child.Kill()
 		return err
@@ -108,13 +106,6 @@ func (n *Node) PeerAddr() string { return n.peerAddr }
 
 // GossipAddr is where the node really listens for gossip.
 func (n *Node) GossipAddr() string { return n.gossipAddr }
-
-// Starts is how often the process was started.
-func (n *Node) Starts() int {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.starts
-}
 
 // PID is the id of the present or last process, 0 before the first.
 func (n *Node) PID() int {

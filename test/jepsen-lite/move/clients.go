@@ -236,7 +236,7 @@ func (c *client) awaitMessage(ctx context.Context, message string) error {
 	const slow = 2 * time.Second
 	for healthy, pinged := time.Now(), (time.Time{}); ; {
 		_ = c.conn.raw.SetDeadline(time.Now().Add(time.Second))
-		value, err := c.conn.replies.Read()
+		value, err := c.conn.raw.Replies.Read()
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			if pinged.IsZero() {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -15,8 +16,7 @@ const replyTimeout = time.Minute
 // conn is a client's connection to one proxy. It connects again after a failure.
 type conn struct {
 	address string
-	raw     net.Conn
-	replies *wire.Replies
+	raw     *respclient.Conn
 	stop    func() bool
 }
 
@@ -41,32 +41,20 @@ func (c *conn) do(ctx context.Context, commands ...[]string) (replies []wire.Val
 	return replies, err == nil
 }
 
-func (c *conn) exchange(ctx context.Context, commands [][]string) (_ []wire.Value, refusal error) {
+func (c *conn) exchange(ctx context.Context, commands [][]string) ([]wire.Value, error) {
 	if c.raw == nil {
 		raw, err := new(net.Dialer).DialContext(ctx, "tcp", c.address)
 		if err != nil {
 			return nil, err
 		}
-		c.raw, c.replies = raw, wire.NewReplies(raw, wire.ReplyLimits{})
+		c.raw = respclient.New(raw, replyTimeout)
 		c.stop = context.AfterFunc(ctx, func() { raw.Close() })
 	}
-	var request []byte
-	for _, command := range commands {
-		request = wire.AppendRequest(request, command...)
+	replies, err := c.raw.Pipeline(commands...)
+	for _, reply := range replies {
+		err = errors.Join(err, reply.Err())
 	}
-	_ = c.raw.SetDeadline(time.Now().Add(replyTimeout))
-	if _, err := c.raw.Write(request); err != nil {
-		return nil, err
-	}
-	replies := make([]wire.Value, len(commands))
-	for i := range replies {
-		var err error
-		if replies[i], err = c.replies.Read(); err != nil {
-			return nil, err
-		}
-		refusal = errors.Join(refusal, replies[i].Err())
-	}
-	return replies, refusal
+	return replies, err
 }
 
 func words(command ...string) []string { return command }

@@ -51,8 +51,7 @@ func (r *run) chooseStep() (text, name string) {
 }
 
 func (r *run) onMoverSending(text string, action func()) {
-	shared := &trigger{text: text, action: action}
-	r.moverLinks.setAll(func(l *link) { l.trigger = shared })
+	r.moverLinks.setAll(trigger(text, action))
 }
 
 // atStep returns a fault that strikes just before one step of the mover.
@@ -66,7 +65,7 @@ func atStep(strike func(context.Context, *run)) fault {
 
 func resetRedis(_ context.Context, r *run) {
 	for _, links := range append([]links{r.moverLinks}, r.proxyLinks...) {
-		links.redis.set(reset)
+		reset(links.redis)
 	}
 }
 
@@ -189,7 +188,7 @@ func lateProxy(ctx context.Context, r *run) (string, error) {
 }
 
 func slowRedis(ctx context.Context, r *run) (string, error) {
-	r.proxyLinks[0].redis.set(func(l *link) { l.delay = 100 * time.Millisecond })
+	r.proxyLinks[0].redis.Intercept(func([]byte) { time.Sleep(100 * time.Millisecond) })
 	if err := r.change(ctx); err != nil {
 		return "", err
 	}

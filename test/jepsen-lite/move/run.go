@@ -15,6 +15,7 @@ import (
 	"github.com/coordd/coordd/internal/localmove"
 	"github.com/coordd/coordd/internal/process"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/relay"
 )
 
 const (
@@ -68,7 +69,7 @@ type run struct {
 	proxyLinks []links
 	mover      localmove.Move
 	moverLinks links
-	allLinks   []*link
+	allLinks   []*relay.Relay
 	taken      bool // coordd serves
 }
 
@@ -79,7 +80,7 @@ func Run(ctx context.Context, plan Plan) (Result, error) {
 	defer r.group.Close(0)
 	defer func() {
 		for _, l := range r.allLinks {
-			l.close()
+			l.Close()
 		}
 	}()
 	if err := r.start(ctx); err != nil {
@@ -142,15 +143,15 @@ func (r *run) start(ctx context.Context) (err error) {
 
 // connect gives a process links of its own.
 func (r *run) connect(redis *localmove.Server) (localmove.Move, links, error) {
-	var own []*link
+	var own []*relay.Relay
 	var addresses []string
 	servers := append([]string{redis.Address}, strings.Split(localmove.Endpoints(r.cluster), ",")...)
 	for _, server := range servers {
-		l, err := newLink(server)
+		l, err := relay.New(server)
 		if err != nil {
 			return localmove.Move{}, links{}, err
 		}
-		own, addresses, r.allLinks = append(own, l), append(addresses, l.address()), append(r.allLinks, l)
+		own, addresses, r.allLinks = append(own, l), append(addresses, l.Address), append(r.allLinks, l)
 	}
 	return localmove.Move{
 		Name: "test", Binary: r.MoveBinary, Group: r.group,
@@ -182,7 +183,7 @@ func (r *run) round(ctx context.Context, name string) error {
 	began, action, failed := time.Now(), r.action(), r.result.FailedAttempts
 	detail, err := faults[name](ctx, r)
 	for _, l := range r.allLinks {
-		l.set(heal)
+		heal(l)
 	}
 	for _, proxy := range r.proxies {
 		if err == nil && !proxy.Process.Running() {

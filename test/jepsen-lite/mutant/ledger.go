@@ -1,13 +1,9 @@
 package mutant
 
 import (
-	"bufio"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit/jsonl"
 )
 
 // Control is the name under which a ledger has runs of the unchanged build over the same seeds. They must be valid.
@@ -46,27 +42,11 @@ type Ledger struct {
 
 // OpenLedger reads a ledger; one that is not there is empty, and with an empty path nothing is kept. A last line that was cut off is passed over.
 func OpenLedger(path string) (*Ledger, error) {
-	l := &Ledger{path: path}
 	if path == "" {
-		return l, nil
+		return &Ledger{}, nil
 	}
-	file, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return l, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the ledger: %w", err)
-	}
-	defer func() { _ = file.Close() }()
-	lines := bufio.NewScanner(file)
-	lines.Buffer(nil, 1<<20)
-	for lines.Scan() {
-		var one Outcome
-		if json.Unmarshal(lines.Bytes(), &one) == nil {
-			l.outcomes = append(l.outcomes, one)
-		}
-	}
-	return l, lines.Err()
+	outcomes, err := jsonl.Read[Outcome](path)
+	return &Ledger{path: path, outcomes: outcomes}, err
 }
 
 // Add adds a run.
@@ -75,16 +55,7 @@ func (l *Ledger) Add(one Outcome) error {
 	if l.path == "" {
 		return nil
 	}
-	line, err := json.Marshal(one)
-	if err != nil {
-		return err
-	}
-	file, err := os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return fmt.Errorf("write the ledger: %w", err)
-	}
-	_, err = file.Write(append(line, '\n'))
-	return errors.Join(err, file.Close())
+	return jsonl.Append(l.path, one)
 }
 
 // Find finds a run that was made with this build and from this seed on and that came to a conclusion.

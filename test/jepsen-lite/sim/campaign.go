@@ -35,7 +35,6 @@ func campaign(ctx context.Context, built *stage.Stage, s settings, out io.Writer
 	if err != nil {
 		return exitUnknown, err
 	}
-	defer book.close()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	if s.limit > 0 {

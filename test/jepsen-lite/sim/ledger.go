@@ -1,19 +1,17 @@
 package main
 
 import (
-	"bufio"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit/jsonl"
 )
 
 // ledger remembers which seeds were played with which build, one line of JSON each. Only valid ones count as played; the others are played again.
 type ledger struct {
-	file *os.File
+	path string
 	done map[uint64]bool // seeds that were valid with this build
 	all  int             // valid plays of any build
 	// faults and simulated sum up what those of this build were.
@@ -34,44 +32,23 @@ type line struct {
 	Faults map[string]int `json:"faults,omitempty"`
 }
 
-// openLedger reads a ledger, and opens it for more.
+// openLedger reads a ledger, and creates its directory.
 func openLedger(path, build string) (*ledger, error) {
-	l := &ledger{done: make(map[uint64]bool), faults: make(map[string]int)}
-	if err := l.read(path, build); err != nil {
-		return nil, err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return nil, fmt.Errorf("make the folder of the ledger: %w", err)
-	}
-	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	l := &ledger{path: path, done: make(map[uint64]bool), faults: make(map[string]int)}
+	lines, err := jsonl.Read[line](path)
 	if err != nil {
-		return nil, fmt.Errorf("open the ledger: %w", err)
+		return nil, fmt.Errorf("read the ledger: %w", err)
 	}
-	l.file = file
-	return l, nil
-}
-
-func (l *ledger) read(path, build string) error {
-	file, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("read the ledger: %w", err)
-	}
-	defer func() { _ = file.Close() }()
-	lines := bufio.NewScanner(file)
-	for lines.Scan() {
-		var one line
-		if json.Unmarshal(lines.Bytes(), &one) != nil || one.Verdict != "valid" {
-			continue // a line that was cut off when a run was killed says nothing
+	for _, one := range lines {
+		if one.Verdict != "valid" {
+			continue
 		}
 		l.all++
 		if one.Build == build {
 			l.add(one)
 		}
 	}
-	return lines.Err()
+	return l, os.MkdirAll(filepath.Dir(path), 0o755)
 }
 
 // add counts a valid play of this build, once for each seed.
@@ -88,11 +65,7 @@ func (l *ledger) add(one line) {
 
 // note adds a play.
 func (l *ledger) note(one line) error {
-	text, err := json.Marshal(one)
-	if err != nil {
-		return err
-	}
-	if _, err := l.file.Write(append(text, '\n')); err != nil {
+	if err := jsonl.Append(l.path, one); err != nil {
 		return fmt.Errorf("write the ledger: %w", err)
 	}
 	if one.Verdict == "valid" {
@@ -101,5 +74,3 @@ func (l *ledger) note(one line) error {
 	}
 	return nil
 }
-
-func (l *ledger) close() { _ = l.file.Close() }

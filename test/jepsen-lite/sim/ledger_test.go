@@ -23,7 +23,6 @@ func TestTheLedgerLetsACampaignGoOn(t *testing.T) {
 	if err := book.note(line{Build: "build-0", Seed: 5, Verdict: "valid"}); err != nil {
 		t.Fatal(err)
 	}
-	book.close()
 	file, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +37,6 @@ func TestTheLedgerLetsACampaignGoOn(t *testing.T) {
 	if book, err = openLedger(path, "build-1"); err != nil {
 		t.Fatal(err)
 	}
-	defer book.close()
 	for seed, want := range map[uint64]bool{1: true, 2: false, 3: false, 4: true, 5: false, 6: false} {
 		if book.done[seed] != want {
 			t.Errorf("seed %d counts as played: %v, want %v", seed, book.done[seed], want)

@@ -1,14 +1,10 @@
 package suite
 
 import (
-	"bufio"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"os"
 	"slices"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/jsonl"
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/run"
 )
@@ -61,40 +57,10 @@ func onlySkipped(verdict *run.Verdict) bool {
 }
 
 // ReadLedger reads a ledger; one that is not there is empty.
-func ReadLedger(path string) ([]Entry, error) {
-	file, err := os.Open(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	var entries []Entry
-	scanner := bufio.NewScanner(file)
-	scanner.Buffer(make([]byte, 64<<10), 1<<20)
-	for scanner.Scan() {
-		var entry Entry
-		if err := json.Unmarshal(scanner.Bytes(), &entry); err != nil {
-			return nil, fmt.Errorf("line %d of the ledger %s: %w", len(entries)+1, path, err)
-		}
-		entries = append(entries, entry)
-	}
-	return entries, scanner.Err()
-}
+func ReadLedger(path string) ([]Entry, error) { return jsonl.Read[Entry](path) }
 
 // Append adds a line to a ledger.
-func Append(path string, entry Entry) error {
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	line, err := json.Marshal(entry)
-	if err == nil {
-		_, err = file.Write(append(line, '\n'))
-	}
-	return errors.Join(err, file.Close())
-}
+func Append(path string, entry Entry) error { return jsonl.Append(path, entry) }
 
 // Done are the runs of a suite that a ledger has as valid, for that commit. One in which a nemesis was skipped is not done: another host, or this one with what was missing, may show more.
 func Done(entries []Entry, suite, commit string) map[string]bool {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/test/load/traffic"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -41,8 +42,7 @@ type Client struct {
 	mu      sync.Mutex
 	samples []Sample
 
-	socket    net.Conn
-	replies   *wire.Replies
+	socket    *respclient.Conn
 	lock      string
 	lockCount int
 }
@@ -116,15 +116,9 @@ func (c *Client) exchange(arguments []string) (wire.Value, error) {
 		if err != nil {
 			return wire.Value{}, err
 		}
-		c.socket, c.replies = socket, wire.NewReplies(socket, wire.ReplyLimits{})
+		c.socket = respclient.New(socket, readTimeout)
 	}
-	if err := c.socket.SetDeadline(time.Now().Add(readTimeout)); err != nil {
-		return wire.Value{}, err
-	}
-	if _, err := c.socket.Write(wire.AppendRequest(nil, arguments...)); err != nil {
-		return wire.Value{}, err
-	}
-	return c.replies.Read()
+	return c.socket.Do(arguments...)
 }
 
 func (c *Client) disconnect() {

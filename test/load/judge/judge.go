@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/stats"
 	"github.com/coordd/coordd/test/load/beside"
 	"github.com/coordd/coordd/test/load/traffic"
 )
@@ -245,25 +246,12 @@ func took(clients [][]beside.Sample, killed time.Time) []time.Duration {
 	return all
 }
 
-// P99 returns the 99th percentile, or zero if took is empty. It sorts took.
-func P99(took []time.Duration) time.Duration {
-	if len(took) == 0 {
-		return 0
-	}
-	slices.Sort(took)
-	return took[(len(took)*99+99)/100-1]
-}
+// P99 returns the 99th percentile, or zero if took is empty.
+func P99(took []time.Duration) time.Duration { return stats.Percentile(took, 99) }
 
-// Gaps returns the longest time without a success between begun and ended. Gaps that overlap the
-// failover period after killed are returned separately.
-func Gaps(
-	samples []beside.Sample,
-	begun, ended, killed time.Time,
-) (longest, failover time.Duration) {
-	return gaps(samples, nil, begun, ended, killed)
-}
-
-// gaps is like [Gaps] but subtracts the time during which the control server was stalled.
+// gaps returns the longest time without a success between begun and ended, less the time during
+// which the control server was stalled. Gaps that overlap the failover period after killed are
+// returned separately.
 func gaps(
 	samples, control []beside.Sample,
 	begun, ended, killed time.Time,

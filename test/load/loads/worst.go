@@ -31,20 +31,6 @@ var worst = []Load{
 	{"worst-expiry", "100,000 keys expire in the same moment, five times", worstExpiry},
 }
 
-// Worst reports whether a load is one of the worst cases.
-//
-// Deprecated: All loads have the same limits.
-func (l Load) Worst() bool { return strings.HasPrefix(l.Name, "worst-") }
-
-// UsesBudget reports whether a load repeats a request that runs until the work budget stops it.
-//
-// Deprecated: All loads have the same limits.
-func (l Load) UsesBudget() bool {
-	return slices.Contains([]string{
-		"worst-numbers", "worst-table", "worst-refused", "worst-writes", "worst-pattern",
-	}, l.Name)
-}
-
 // repeat sends one client's commands until the load ends. If errors is not empty, every reply must
 // be an error with one of those codes. Replies that right rejects are recorded as wrong. After a
 // reconnect, it tolerates the errors caused by an earlier command whose reply was lost.

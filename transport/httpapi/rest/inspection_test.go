@@ -11,15 +11,15 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // redisClient is a connection to the service's Redis port.
 type redisClient struct {
-	t       *testing.T
-	conn    net.Conn
-	replies *wire.Replies
+	t    *testing.T
+	conn *respclient.Conn
 }
 
 // openNewest is open with the newest machine version, which has collections.
@@ -46,7 +46,7 @@ func (s *service) dialRedis(commands ...string) *redisClient {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { _ = conn.Close() })
-	c := &redisClient{s.t, conn, wire.NewReplies(conn, wire.ReplyLimits{})}
+	c := &redisClient{s.t, respclient.New(conn, time.Minute)}
 	c.send(commands...)
 	return c
 }
@@ -54,10 +54,10 @@ func (s *service) dialRedis(commands ...string) *redisClient {
 func (c *redisClient) send(commands ...string) {
 	c.t.Helper()
 	for _, line := range commands {
-		if _, err := c.conn.Write([]byte(line + "\r\n")); err != nil {
+		if err := c.conn.SendInline(line); err != nil {
 			c.t.Fatal(err)
 		}
-		if reply, err := c.replies.Read(); err != nil || reply.Type == wire.Error {
+		if reply, err := c.conn.Receive(); err != nil || reply.Type == wire.Error {
 			c.t.Fatalf("%s: %s %v", line, reply.Text, err)
 		}
 	}

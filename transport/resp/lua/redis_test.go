@@ -10,8 +10,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,44 +17,37 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/freeport"
+	"github.com/coordd/coordd/internal/process"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
-// realRedis starts a redis-server of its own on a socket in a temporary folder and connects to it. Without the program on PATH the test is skipped, and says so.
+// realRedis starts a redis-server and connects to it, or skips the test if there is none.
 func realRedis(t *testing.T) *redisConnection {
 	t.Helper()
-	program, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("NOT COMPARED WITH A REAL REDIS: there is no redis-server on PATH")
-	}
-	folder, err := os.MkdirTemp("", "redis") // t.TempDir would be too long for a socket's name
+	address, err := freeport.Address()
 	if err != nil {
 		t.Fatal(err)
 	}
-	socket := filepath.Join(folder, "s")
-	server := exec.Command(program, "--port", "0", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--daemonize", "no", "--dir", folder)
-	if err := server.Start(); err != nil {
+	spec, err := localcluster.RedisSpec("redis", address, "")
+	if err != nil {
+		t.Skip(err)
+	}
+	group := process.NewGroup(t.TempDir())
+	t.Cleanup(func() { group.Close(time.Second) })
+	if _, err := localcluster.StartServer(t.Context(), group, spec, address); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		_ = server.Process.Kill()
-		_ = server.Wait()
-		_ = os.RemoveAll(folder)
-	})
-	for deadline := time.Now().Add(10 * time.Second); ; {
-		connection, err := net.Dial("unix", socket)
-		if err == nil {
-			t.Cleanup(func() { _ = connection.Close() })
-			redis := &redisConnection{t, connection, bufio.NewReader(connection)}
-			if version := redis.version(); !strings.HasPrefix(version, "7.0.") {
-				t.Logf("the recordings are of Redis 7.0.15; this one is %s, so wording may differ", version)
-			}
-			return redis
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("redis-server does not answer: %v", err)
-		}
-		time.Sleep(5 * time.Millisecond)
+	connection, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = connection.Close() })
+	redis := &redisConnection{t, connection, bufio.NewReader(connection)}
+	if version := redis.version(); !strings.HasPrefix(version, "7.0.") {
+		t.Logf("the recordings are of Redis 7.0.15; this one is %s, so wording may differ", version)
+	}
+	return redis
 }
 
 type redisConnection struct {
@@ -121,7 +112,7 @@ func (r *redisConnection) read() command.Reply {
 	return reply
 }
 
-// TestWordingAgainstRedis makes sure that the recording of package redissyntax is still what a Redis answers.
+// The recording of package redissyntax must be what Redis answers.
 func TestWordingAgainstRedis(t *testing.T) {
 	redis := realRedis(t)
 	recording, err := os.ReadFile("../../../fsm/redissyntax/testdata/redis-7.0.15.txt")
@@ -208,7 +199,9 @@ func TestLockScriptsAgainstRedis(t *testing.T) {
 	redis := realRedis(t)
 	if *record {
 		var out bytes.Buffer
-		eachCall(func(line, source string, c call) { fmt.Fprintf(&out, "%s => %s\n", line, c.inRedis(redis, source)) })
+		eachCall(func(line, source string, c call) {
+			fmt.Fprintf(&out, "%s => %s\n", line, c.inRedis(redis, source))
+		})
 		if err := os.WriteFile(locksFile, out.Bytes(), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/respclient"
+	"github.com/coordd/coordd/internal/testkit/stats"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -43,22 +44,15 @@ func BenchmarkNeighbour(b *testing.B) {
 				latencies = append(latencies, time.Since(start))
 				time.Sleep(time.Millisecond)
 			}
-			slices.Sort(latencies)
-			at := func(part float64) float64 {
-				return float64(latencies[int(part*float64(len(latencies)-1))].Microseconds()) / 1000
-			}
-			b.ReportMetric(at(0.5), "p50-ms")
-			b.ReportMetric(at(0.99), "p99-ms")
+			b.ReportMetric(stats.Median(latencies).Seconds()*1000, "p50-ms")
+			b.ReportMetric(stats.Percentile(latencies, 99).Seconds()*1000, "p99-ms")
 			b.ReportMetric(0, "ns/op")
 		})
 	}
 }
 
 // login is an authenticated connection.
-type login struct {
-	conn    net.Conn
-	replies *wire.Replies
-}
+type login struct{ *respclient.Conn }
 
 func dialAs(t testing.TB, address, name, password string) login {
 	t.Helper()
@@ -67,7 +61,7 @@ func dialAs(t testing.TB, address, name, password string) login {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	client := login{conn, wire.NewReplies(conn, wire.ReplyLimits{})}
+	client := login{respclient.New(conn, time.Minute)}
 	client.send(t, "AUTH", name, password)
 	return client
 }
@@ -75,18 +69,11 @@ func dialAs(t testing.TB, address, name, password string) login {
 // send returns the reply to a command, which must not be an error.
 func (l login) send(t testing.TB, words ...string) wire.Value {
 	t.Helper()
-	answer, err := l.roundTrip(words...)
+	answer, err := l.Do(words...)
 	if err != nil || answer.Type == wire.Error {
 		t.Fatalf("%q: %s, %v", words, answer.Text, err)
 	}
 	return answer
-}
-
-func (l login) roundTrip(words ...string) (wire.Value, error) {
-	if _, err := l.conn.Write(wire.AppendRequest(nil, words...)); err != nil {
-		return wire.Value{}, err
-	}
-	return l.replies.Read()
 }
 
 // takeUntil acquires locks as the user "loud" until ctx ends, and releases none.
@@ -97,14 +84,13 @@ func (s testNode) takeUntil(ctx context.Context, t testing.TB, prefix string) {
 		return
 	}
 	defer conn.Close()
-	client := login{conn, wire.NewReplies(conn, wire.ReplyLimits{})}
-	if _, err := client.roundTrip("AUTH", "loud", "l"); err != nil {
+	client := login{respclient.New(conn, time.Minute)}
+	if _, err := client.Do("AUTH", "loud", "l"); err != nil {
 		t.Error(err)
 		return
 	}
 	for i := 0; ctx.Err() == nil; i++ {
-		if _,
-			err := client.roundTrip("SET", fmt.Sprint(prefix, i), "me", "NX", "PX", "10000"); err != nil {
+		if _, err := client.Do("SET", fmt.Sprint(prefix, i), "me", "NX", "PX", "10000"); err != nil {
 			t.Error(err)
 			return
 		}

@@ -1,8 +1,10 @@
-package link
+//go:build integration
+
+package relay
 
 import (
 	"bufio"
-	"io"
+	"fmt"
 	"net"
 	"testing"
 )
@@ -14,7 +16,7 @@ func startEcho(t *testing.T) (address string, lines <-chan string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { listener.Close() })
+	t.Cleanup(func() { _ = listener.Close() })
 	got := make(chan string, 16)
 	go func() {
 		for {
@@ -27,7 +29,7 @@ func startEcho(t *testing.T) (address string, lines <-chan string) {
 				scanner := bufio.NewScanner(conn)
 				for scanner.Scan() {
 					got <- scanner.Text()
-					io.WriteString(conn, scanner.Text()+"\n")
+					fmt.Fprintln(conn, scanner.Text())
 				}
 			}()
 		}
@@ -35,7 +37,7 @@ func startEcho(t *testing.T) (address string, lines <-chan string) {
 	return listener.Addr().String(), got
 }
 
-func dial(t *testing.T, link *Link) (net.Conn, *bufio.Reader) {
+func dial(t *testing.T, link *Relay) (net.Conn, *bufio.Reader) {
 	t.Helper()
 	conn, err := net.Dial("tcp", link.Address)
 	if err != nil {
@@ -45,7 +47,7 @@ func dial(t *testing.T, link *Link) (net.Conn, *bufio.Reader) {
 	return conn, bufio.NewReader(conn)
 }
 
-func open(t *testing.T) (*Link, <-chan string) {
+func open(t *testing.T) (*Relay, <-chan string) {
 	t.Helper()
 	address, lines := startEcho(t)
 	link, err := New(address)
@@ -56,11 +58,11 @@ func open(t *testing.T) (*Link, <-chan string) {
 	return link, lines
 }
 
-func TestBytesThatAreKeptBackArriveAfterTheirSenderHasGone(t *testing.T) {
+func TestHeldBytesOutliveSender(t *testing.T) {
 	link, lines := open(t)
 	link.Hold(ToServer)
 	conn, _ := dial(t, link)
-	io.WriteString(conn, "late\n")
+	fmt.Fprint(conn, "late\n")
 	if err := link.AwaitHeld(t.Context(), ToServer); err != nil {
 		t.Fatal(err)
 	}
@@ -76,11 +78,11 @@ func TestBytesThatAreKeptBackArriveAfterTheirSenderHasGone(t *testing.T) {
 	}
 }
 
-func TestALostAnswerEndsItsConnection(t *testing.T) {
+func TestLostReplyClosesConnection(t *testing.T) {
 	link, lines := open(t)
 	conn, answers := dial(t, link)
 	link.Lose(ToClient)
-	io.WriteString(conn, "question\n")
+	fmt.Fprint(conn, "question\n")
 	if line := <-lines; line != "question" {
 		t.Fatalf("got %q", line)
 	}
@@ -89,16 +91,16 @@ func TestALostAnswerEndsItsConnection(t *testing.T) {
 	}
 	link.Pass(ToClient)
 	conn, answers = dial(t, link)
-	io.WriteString(conn, "again\n")
+	fmt.Fprint(conn, "again\n")
 	if answer, err := answers.ReadString('\n'); err != nil || answer != "again\n" {
 		t.Errorf("got %q, %v", answer, err)
 	}
 }
 
-func TestACutLinkClosesEverythingUntilItIsMended(t *testing.T) {
+func TestCutClosesConnectionsUntilMend(t *testing.T) {
 	link, _ := open(t)
 	conn, answers := dial(t, link)
-	io.WriteString(conn, "hello\n")
+	fmt.Fprint(conn, "hello\n")
 	if _, err := answers.ReadString('\n'); err != nil {
 		t.Fatal(err)
 	}
@@ -112,8 +114,21 @@ func TestACutLinkClosesEverythingUntilItIsMended(t *testing.T) {
 	}
 	link.Mend()
 	conn, answers = dial(t, link)
-	io.WriteString(conn, "hello\n")
+	fmt.Fprint(conn, "hello\n")
 	if _, err := answers.ReadString('\n'); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestResetDeliversInterceptedRequest(t *testing.T) {
+	link, lines := open(t)
+	link.Intercept(func([]byte) { link.Reset() })
+	conn, answers := dial(t, link)
+	fmt.Fprintln(conn, "request")
+	if _, err := answers.ReadByte(); err == nil {
+		t.Error("the client got a reply after the reset")
+	}
+	if line := <-lines; line != "request" {
+		t.Errorf("the server got %q", line)
 	}
 }
