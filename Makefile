@@ -10,6 +10,9 @@ MAKEFLAGS += --warn-undefined-variables --no-builtin-rules
 FUZZ_TIME ?= 5m
 # Flags for compat (kill-leader), differential, failover and bench, as in: make bench ARGS="--clients 64"
 ARGS ?=
+# The commit that "make repeat" compares with, and how often it runs each test.
+BASE ?= HEAD
+COUNT ?= 100
 
 .PHONY: help
 help: ## list the targets
@@ -34,6 +37,10 @@ test: ## run the tests that need only Go
 .PHONY: integration
 integration: ## also run the tests that start processes or need other programs
 	go test -tags integration -timeout 30m ./...
+
+.PHONY: repeat
+repeat: ## run the tests that are new or changed since BASE (HEAD), COUNT (100) times
+	go run ./internal/testkit/repeat -base $(BASE) -count $(COUNT) -- $(ARGS)
 
 .PHONY: race
 race: ## run the short tests under the race detector
@@ -80,13 +87,10 @@ spec: ## search the model of leases and tokens with spin
 differential: ## compare random command sequences byte for byte with redis-server
 	go run -C test/compat . differential $(ARGS)
 
-.PHONY: upgrade
-upgrade: ## replace nodes of the first release one by one, and back, under load
-	go run -C test/compat . upgrade
-
-.PHONY: rolling
-rolling: ## count failed calls in an upgrade from each release and back, without retries
-	go run -C test/compat . rolling
+.PHONY: upgrade rolling
+rolling: upgrade
+upgrade: ## upgrade from each release, roll back and finalize, under load
+	go run -C test/compat . upgrade $(ARGS)
 
 .PHONY: wipe
 wipe: ## wipe each node in turn under load; the cluster replaces it by itself
