@@ -9,7 +9,7 @@ GROUPS := redisson-lock,redisson-fair,redisson-read-write,redisson-fenced,rediss
 	redsync,redislock,rueidislock,valkeylock,goredis,phpredis,symfony-lock,redis-rb,rslock \
 	redis-py-lock,python-redis-lock,redbeat,pottery,idiom,redlock,redis-semaphore
 
-all: test $(COMMANDS) kill-leader
+all: test $(filter-out rolling,$(COMMANDS)) kill-leader
 
 test:
 	go test ./...

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/testkit"
-	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
 )
 
@@ -25,58 +25,67 @@ const (
 	segmentBytes = 8 << 20
 	// Each write has three values of this size.
 	largeValueBytes = 64000
-	largeWriters    = 2
 	// stepTimeout bounds each wait of a round.
 	stepTimeout = time.Minute
 )
 
-// killAll repeatedly kills all nodes during large writes.
+// killAll repeatedly kills all servers under load, and checks every acknowledged write. The
+// commands restart and kill-all are two sets of defaults for it.
 type killAll struct {
-	rounds  int
-	servers *localcluster.Cluster
+	rounds, clients, largeClients int
+	load                          time.Duration
+
+	servers *cluster.Cluster
+	books   []*book
 	writers []*largeWriter
 	// firstToken belongs to a lock that is held throughout all rounds.
 	firstToken, lastToken int64
 }
 
+func restartCommand(set *flag.FlagSet) func(context.Context, *setup) error {
+	return (&killAll{rounds: 3, clients: 16, load: 2 * time.Second}).command(set)
+}
+
 func killAllCommand(set *flag.FlagSet) func(context.Context, *setup) error {
-	k := &killAll{}
-	set.IntVar(&k.rounds, "rounds", 200, "how often all nodes are killed; with the wal store, every "+
-		"other kill is aimed at the end of a segment")
+	return (&killAll{rounds: 200, largeClients: 2}).command(set)
+}
+
+func (k *killAll) command(set *flag.FlagSet) func(context.Context, *setup) error {
+	set.IntVar(&k.rounds, "rounds", k.rounds, "how often all nodes are killed")
+	set.IntVar(&k.clients, "clients", k.clients, "how many clients write small keys and take locks")
+	set.IntVar(&k.largeClients, "large-clients", k.largeClients, "how many clients write large "+
+		"values; with them and the wal store, every other kill is aimed at the end of a segment")
+	set.DurationVar(&k.load, "load", k.load, "the least time under load before each kill")
 	return k.run
 }
 
-func (k *killAll) run(ctx context.Context, s *setup) (err error) {
-	if k.rounds < 1 || s.address != "" || s.against != "coordd" {
-		return errors.New("kill-all needs at least one round, and starts coordd itself")
+func (k *killAll) start(ctx context.Context, s *setup) (err error) {
+	for i := range k.clients {
+		k.books = append(k.books, &book{prefix: fmt.Sprintf("restart:%d:", i), fence: s.fence()})
 	}
-	binary := s.binary
-	if binary == "" {
-		if binary, err = localcluster.Build(ctx, s.work); err != nil {
-			return err
-		}
-	}
-	// Frequent snapshots keep restarts short, and make kills hit snapshots and compactions.
-	snapshotEntries := s.snapshotEntries
-	if snapshotEntries == wholeLog {
-		snapshotEntries = 100
-	}
-	k.servers, err = localcluster.Found(ctx, s.group, localcluster.Plan{
-		Binary: binary, Folder: s.work, Nodes: 3,
-		Flags: s.storeFlags("--snapshot-entries", strconv.Itoa(snapshotEntries)),
-	})
-	if err != nil {
-		return err
-	}
-	for i := range largeWriters {
+	for i := range k.largeClients {
 		k.writers = append(k.writers, &largeWriter{prefix: fmt.Sprintf("writer%d:", i)})
 	}
-	if k.firstToken, err = k.takeLock(ctx, "held"); err != nil {
+	if k.rounds < 1 || len(k.books)+len(k.writers) == 0 {
+		return errors.New("at least one round and one client are needed")
+	}
+	// Frequent snapshots keep restarts short, and make kills hit snapshots and compactions.
+	if k.largeClients > 0 && s.snapshotEntries == wholeLog {
+		s.snapshotEntries = 100
+	}
+	if k.servers, err = s.startOwn(ctx); err == nil && s.fence() {
+		k.firstToken, err = k.takeLock(ctx, "held")
+	}
+	return err
+}
+
+func (k *killAll) run(ctx context.Context, s *setup) error {
+	if err := k.start(ctx, s); err != nil {
 		return err
 	}
-	began, aimed, hits := time.Now(), 0, 0
+	aimed, hits := 0, 0
 	for round := 1; round <= k.rounds; round++ {
-		aim := round%2 == 1 && s.logStore != "bolt"
+		aim := round%2 == 1 && k.largeClients > 0 && s.fence() && s.logStore != "bolt"
 		sealed, err := k.round(ctx, round, aim)
 		if err != nil {
 			return fmt.Errorf("round %d: %w", round, err)
@@ -85,22 +94,27 @@ func (k *killAll) run(ctx context.Context, s *setup) (err error) {
 			aimed++
 			hits += min(sealed, 1)
 		}
-		s.printf("round %d: aimed %t, nodes killed in a rotation: %d, acknowledged writes so far: %d\n",
-			round, aim, sealed, k.acknowledged())
+		s.printf("round %d: all nodes killed; none of %d acknowledged writes is lost\n",
+			round, k.acknowledged())
 	}
-	s.printf("%d rounds at %v each; %d of %d aimed kills met a rotation; every node started, and "+
-		"none of %d acknowledged writes was lost\n", k.rounds,
-		(time.Since(began) / time.Duration(k.rounds)).Round(time.Millisecond), hits, aimed,
-		k.acknowledged())
-	if aimed > 0 && hits == 0 {
-		return errors.New("no kill met a rotation, so its recovery was not tested; run more rounds")
+	if aimed > 0 {
+		s.printf("%d of %d aimed kills met a rotation\n", hits, aimed)
+		if hits == 0 {
+			return errors.New("the recovery of a rotation was not tested; run more rounds")
+		}
 	}
-	return k.runReadme(ctx, s, binary)
+	if !s.fence() {
+		return nil
+	}
+	return k.runReadme(ctx, s, k.servers.Binary)
 }
 
 func (k *killAll) acknowledged() (writes int) {
 	for _, w := range k.writers {
 		writes += len(w.acknowledged)
+	}
+	for _, b := range k.books {
+		writes += b.writes - len(b.unknown) + int(b.counter)
 	}
 	return writes
 }
@@ -111,7 +125,7 @@ func (k *killAll) round(ctx context.Context, round int, aim bool) (sealed int, e
 	if err != nil {
 		return 0, err
 	}
-	loadCtx, stop := context.WithTimeout(ctx, stepTimeout)
+	loadCtx, stop := context.WithTimeout(ctx, k.load+stepTimeout)
 	defer stop()
 	var load, kills sync.WaitGroup
 	flowing := make(chan struct{})
@@ -119,15 +133,23 @@ func (k *killAll) round(ctx context.Context, round int, aim bool) (sealed int, e
 	for _, w := range k.writers {
 		load.Go(func() { w.run(loadCtx, leader.RedisAddr, wrote) })
 	}
-	if aim {
-		err = k.awaitRotation(loadCtx)
-	} else {
-		select {
-		case <-flowing:
-			err = testkit.Sleep(loadCtx, rand.N(300*time.Millisecond))
-		case <-loadCtx.Done():
-			err = fmt.Errorf("no write was acknowledged: %w", loadCtx.Err())
+	write := func(ctx context.Context, client int, c *loadClient) error {
+		err := k.books[client].write(ctx, c)
+		if err == nil {
+			wrote()
 		}
+		return err
+	}
+	load.Go(func() { runLoad(loadCtx, k.servers.Address, k.clients, write) })
+	select {
+	case <-flowing:
+		if aim {
+			err = errors.Join(testkit.Sleep(loadCtx, k.load), k.awaitRotation(loadCtx))
+		} else {
+			err = testkit.Sleep(loadCtx, k.load+rand.N(300*time.Millisecond))
+		}
+	case <-loadCtx.Done():
+		err = fmt.Errorf("no write was acknowledged: %w", loadCtx.Err())
 	}
 	for _, node := range k.servers.Nodes {
 		if !node.Running() {
@@ -181,6 +203,9 @@ func (k *killAll) verify(ctx context.Context, round int) error {
 			return err
 		}
 	}
+	if err := k.auditBooks(ctx); err != nil || !k.servers.IsCoordd {
+		return err
+	}
 	held, err := k.query(ctx, "FENCE", "held", "me")
 	if token, _ := held.Int(); err != nil || token != k.firstToken {
 		return errors.Join(err, fmt.Errorf("the lock with token %d now has %s", k.firstToken, held))
@@ -194,6 +219,28 @@ func (k *killAll) verify(ctx context.Context, round int) error {
 			return err
 		}
 	}
+}
+
+func (k *killAll) auditBooks(ctx context.Context) error {
+	leader, _, err := k.servers.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	conn, err := resp.Dial(ctx, leader.RedisAddr)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	for _, b := range k.books {
+		problems, err := b.audit(conn)
+		if err != nil {
+			return err
+		}
+		if len(problems) > 0 {
+			return fmt.Errorf("writes are lost or wrong:\n%s", strings.Join(firstFew(problems), "\n"))
+		}
+	}
+	return nil
 }
 
 // takeLock takes a new lock for a day, and checks that its token is above all earlier ones.
@@ -244,77 +291,6 @@ func (k *killAll) runReadme(ctx context.Context, s *setup, binary string) error 
 		}
 		if err != nil || !found {
 			return errors.Join(err, fmt.Errorf("want %q", step.want))
-		}
-	}
-	return nil
-}
-
-// largeWriter overwrites three large values. Each write also sets a unique small key, which shows
-// that it was applied even after later writes.
-type largeWriter struct {
-	prefix       string
-	sent         int
-	acknowledged []int
-}
-
-func (w *largeWriter) marker(number int) string { return w.prefix + strconv.Itoa(number) }
-
-func largeValue(number int) string {
-	return strings.Repeat(fmt.Sprintf("%08d", number), largeValueBytes/8)
-}
-
-func (w *largeWriter) run(ctx context.Context, address string, wrote func()) {
-	for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
-		conn, err := resp.Dial(ctx, address)
-		if err != nil {
-			continue
-		}
-		conn.Timeout = stepTimeout
-		for err == nil && ctx.Err() == nil {
-			w.sent++
-			value := largeValue(w.sent)
-			_, err = conn.Do("MSET", w.marker(w.sent), "1",
-				w.prefix+"a", value, w.prefix+"b", value, w.prefix+"c", value)
-			if err == nil {
-				w.acknowledged = append(w.acknowledged, w.sent)
-				wrote()
-			}
-		}
-		_ = conn.Close()
-	}
-}
-
-func (w *largeWriter) verify(
-	ctx context.Context, query func(context.Context, ...string) (resp.Value, error),
-) error {
-	for numbers := range slices.Chunk(w.acknowledged, 500) {
-		args := []string{"MGET"}
-		for _, number := range numbers {
-			args = append(args, w.marker(number))
-		}
-		reply, err := query(ctx, args...)
-		if err != nil {
-			return err
-		}
-		for i, key := range args[1:] {
-			if i >= len(reply.Elements) || reply.Elements[i].Text != "1" {
-				return fmt.Errorf("the acknowledged write of %s is lost", key)
-			}
-		}
-	}
-	if len(w.acknowledged) == 0 {
-		return nil
-	}
-	for _, key := range []string{w.prefix + "a", w.prefix + "b", w.prefix + "c"} {
-		reply, err := query(ctx, "GET", key)
-		if err != nil {
-			return err
-		}
-		// A write whose outcome is unknown may have been applied after a later one.
-		number, _ := strconv.Atoi(reply.Text[:min(8, len(reply.Text))])
-		older := slices.Index(w.acknowledged[:len(w.acknowledged)-1], number) >= 0
-		if older || reply.Text != largeValue(number) {
-			return fmt.Errorf("%s is damaged or out of date: it begins like write %d", key, number)
 		}
 	}
 	return nil

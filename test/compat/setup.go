@@ -102,12 +102,9 @@ func (s *setup) start(ctx context.Context) (*cluster.Cluster, error) {
 	case "redis-replica":
 		return cluster.StartReplicated(ctx, s.group, s.work)
 	}
-	binary := s.binary
-	if binary == "" {
-		var err error
-		if binary, err = localcluster.Build(ctx, s.work); err != nil {
-			return nil, err
-		}
+	binary, err := s.ownProgram(ctx)
+	if err != nil {
+		return nil, err
 	}
 	if missing := cluster.ProxyMissing(); missing != "" {
 		s.printf("note: %s\n", missing)
@@ -145,6 +142,17 @@ func (s *setup) startOwn(ctx context.Context) (*cluster.Cluster, error) {
 		return nil, errors.New("this command kills servers, so it starts its own; leave --address out")
 	}
 	return s.start(ctx)
+}
+
+// ownProgram returns the coordd program for a command that must start its own nodes.
+func (s *setup) ownProgram(ctx context.Context) (string, error) {
+	if s.against != "coordd" || s.address != "" {
+		return "", errors.New("this command starts its own coordd; omit --against and --address")
+	}
+	if s.binary != "" {
+		return s.binary, nil
+	}
+	return localcluster.Build(ctx, s.work)
 }
 
 // lacks says why the servers are not made for the client, if so.

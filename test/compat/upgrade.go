@@ -1,12 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"os"
+	"os/exec"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
@@ -14,53 +18,78 @@ import (
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/foreign"
+	"github.com/coordd/coordd/test/compat/resp"
 )
 
-// releasedCommit is the oldest build that nodes are upgraded from.
-const releasedCommit = "18a9a77"
+// releases maps the name of each release to its commit.
+var releases = map[string]string{"0.1": "18a9a77", "0.2": "50b6563", "0.3": "4ddb9c23"}
 
 // upgradeFleet lists the third-party clients that run during the upgrade, in addition to coordd's
 // own.
 const upgradeFleet = "redsync-goredis,redislock,goredis"
 
-// upgrade performs three rolling replacements under load: from the released build to this one,
-// back to the released build, and to this build again. Then it finalizes the upgrade.
+// balancerDelay is longer than the load balancer needs to notice that a node's readiness changed.
+const balancerDelay = 2 * time.Second
+
+// upgrade follows docs/operations/upgrade.md under load: from a release to this build, back, to
+// this build again, and then the finalization. It judges the committed log, and counts the calls
+// that fail behind a load balancer that never retries.
 type upgrade struct {
 	killLeader
-	released, current string
+	released, current string // paths of programs
+	servers           *cluster.Cluster
 	replaced          []time.Time
 }
 
 func upgradeCommand(set *flag.FlagSet) func(context.Context, *setup) error {
-	u := &upgrade{killLeader: killLeader{
-		ttl: 3 * time.Second, loops: 2, names: 5, harm: "A node was replaced",
-	}}
-	set.DurationVar(&u.duration, "limit", 2*time.Minute, "how long all replacements may take")
-	return u.start
+	from := set.String("from", "0.3,0.2,0.1",
+		"the releases to upgrade from: names, commits, or paths of their programs")
+	k := killLeader{ttl: 3 * time.Second, loops: 2, names: 5, harm: "A node was replaced"}
+	set.DurationVar(&k.duration, "limit", 5*time.Minute,
+		"how long the replacements may take for each release")
+	return func(ctx context.Context, s *setup) error {
+		current, err := s.ownProgram(ctx)
+		if err != nil {
+			return err
+		}
+		if missing := cluster.ProxyMissing(); missing != "" {
+			s.printf("note: %s\n", missing)
+		}
+		for release := range strings.SplitSeq(*from, ",") {
+			s.printf("\nUpgrade from %s\n", release)
+			u := &upgrade{killLeader: k, released: release, current: current}
+			if _, err = os.Stat(release); err != nil {
+				u.released, err = localcluster.BuildCommit(ctx, cmp.Or(releases[release], release), s.work)
+			}
+			if err == nil {
+				err = u.run(ctx, s)
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w", release, err)
+			}
+		}
+		return nil
+	}
 }
 
-func (u *upgrade) start(ctx context.Context, s *setup) error {
-	if s.against != "coordd" || s.address != "" {
-		return errors.New("this command starts its own coordd; omit --against and --address")
-	}
+func (u *upgrade) run(ctx context.Context, s *setup) error {
 	thirdParty, err := foreign.Select(upgradeFleet)
 	if err != nil {
 		return err
 	}
-	clients, skipped, err := s.prepare(ctx, append(slices.Clone(foreign.Native), thirdParty...))
+	clients, skipped, err := s.prepare(ctx, slices.Concat(foreign.Native, thirdParty))
 	if err != nil {
 		return err
 	}
-	servers, err := u.startReleased(ctx, s)
+	if err := u.startReleased(ctx, s); err != nil {
+		return err
+	}
+	workers, err := u.startWorkers(s, u.servers, clients)
 	if err != nil {
 		return err
 	}
-	workers, err := u.startWorkers(s, servers, clients)
-	if err != nil {
-		return err
-	}
-	elections := watchElections(ctx, servers)
-	if err := u.replaceAll(ctx, s, servers); err != nil {
+	elections := watchElections(ctx, u.servers)
+	if err := u.replaceAll(ctx, s); err != nil {
 		return err
 	}
 	for _, worker := range workers {
@@ -71,7 +100,7 @@ func (u *upgrade) start(ctx context.Context, s *setup) error {
 		return err
 	}
 	seen.lost = elections()
-	history, violations, err := readHistory(ctx, s, servers)
+	history, violations, err := readHistory(ctx, s, u.servers)
 	if err != nil {
 		return err
 	}
@@ -79,69 +108,98 @@ func (u *upgrade) start(ctx context.Context, s *setup) error {
 		append(violations, failedInSession(seen.errors)...))
 }
 
-// startReleased builds both binaries and starts the released one. The nodes take frequent
-// snapshots, so that each build restores the other's, and keep the whole log for the checks.
-func (u *upgrade) startReleased(ctx context.Context, s *setup) (*cluster.Cluster, error) {
-	var err error
-	if u.released, err = localcluster.BuildCommit(ctx, releasedCommit, s.work); err != nil {
-		return nil, err
-	}
-	if u.current = s.binary; u.current == "" {
-		if u.current, err = localcluster.Build(ctx, s.work); err != nil {
-			return nil, err
-		}
+// startReleased starts a cluster of the release. The nodes take frequent snapshots, so that each
+// build restores the other's, and keep the whole log for the checks.
+func (u *upgrade) startReleased(ctx context.Context, s *setup) error {
+	folder, err := os.MkdirTemp(s.work, "cluster-")
+	if err != nil {
+		return err
 	}
 	flags := s.storeFlags("--snapshot-entries", "200", "--trailing-entries", strconv.Itoa(wholeLog))
-	servers, err := cluster.StartCoordd(ctx, s.group, localcluster.Plan{
-		Binary: u.released, Flags: flags, Folder: s.work, Nodes: 3,
+	u.servers, err = cluster.StartWithoutRetries(ctx, s.group, localcluster.Plan{
+		Binary: u.released, Folder: folder, Nodes: 3,
+		Flags: append(flags, shutdownDelay(ctx, u.released)...),
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	servers.Binary = u.current // used to read the logs afterwards
-	return servers, nil
+	u.servers.Binary = u.current // used to read the logs afterwards
+	return testkit.Sleep(ctx, balancerDelay)
 }
 
-func (u *upgrade) replaceAll(ctx context.Context, s *setup, servers *cluster.Cluster) error {
+// shutdownDelay returns the flag that lets the load balancer drain a node, if the program has it.
+func shutdownDelay(ctx context.Context, binary string) []string {
+	const name = "--shutdown-delay"
+	help, err := exec.CommandContext(ctx, binary, "serve", "--help").CombinedOutput()
+	if err != nil || !strings.Contains(string(help), name) {
+		return nil
+	}
+	return []string{name, balancerDelay.String()}
+}
+
+func (u *upgrade) replaceAll(ctx context.Context, s *setup) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, u.duration,
 		fmt.Errorf("the replacements took longer than %v", u.duration))
 	defer cancel()
-	for _, phase := range []struct {
-		what, binary string
-		version      uint32 // the expected machine version
-	}{
-		{"this build", u.current, fsm.OldestVersion},
-		{"the released build again", u.released, 0},
-		{"this build again", u.current, fsm.OldestVersion},
+	load, err := startSteadyLoad(ctx, u.servers.Address)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, load.finish(ctx)) }()
+	for _, phase := range []struct{ name, binary string }{
+		{"upgrade", u.current}, {"rollback", u.released}, {"second upgrade", u.current},
 	} {
-		for _, node := range servers.Nodes {
+		flags := shutdownDelay(ctx, phase.binary)
+		for _, node := range u.servers.Nodes {
 			u.replaced = append(u.replaced, time.Now())
-			if err := node.Replace(ctx, phase.binary); err != nil {
-				return err
+			if err = node.Replace(ctx, phase.binary, flags...); err == nil {
+				err = u.compareStates(ctx)
 			}
-			index, err := servers.SameState(ctx)
 			if err != nil {
-				return fmt.Errorf("%s runs %s: %w", node.Name, phase.what, err)
-			}
-			s.printf("%s %s runs %s; all states are equal after entry %d\n",
-				time.Now().Format("15:04:05.000"), node.Name, phase.what, index)
-			if err := testkit.Sleep(ctx, time.Second); err != nil {
-				return err
+				return fmt.Errorf("%s of %s: %w", phase.name, node.Name, err)
 			}
 		}
-		if err := awaitVersion(ctx, servers, phase.version); err != nil {
-			return fmt.Errorf("all nodes run %s: %w", phase.what, err)
-		}
+		s.printf("  %s\n%s", phase.name, load.report())
 	}
-	if err := finalize(ctx, servers); err != nil {
+	if err := finalize(ctx, u.servers); err != nil {
 		return err
 	}
-	// The version upgrade must leave all nodes in the same state too.
-	if err := testkit.Sleep(ctx, 2*time.Second); err != nil {
+	if err := u.compareStates(ctx); err != nil {
+		return fmt.Errorf("finalization: %w", err)
+	}
+	s.printf("  finalization\n%s", load.report())
+	return nil
+}
+
+// compareStates waits until the load balancer uses all nodes, and compares their state hashes.
+func (u *upgrade) compareStates(ctx context.Context) error {
+	if err := testkit.Sleep(ctx, balancerDelay); err != nil {
 		return err
 	}
-	_, err := servers.SameState(ctx)
+	_, err := u.servers.SameState(ctx)
 	return err
+}
+
+// finalize ends an upgrade, which must still have been open, and waits for the newest version.
+func finalize(ctx context.Context, servers *cluster.Cluster) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	leader, status, err := servers.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	if status.MachineVersion == fsm.NewestVersion {
+		return errors.New("the machine version rose before the upgrade was finalized")
+	}
+	conn, err := resp.Dial(ctx, leader.RedisAddr)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	if _, err := conn.Do("COORDD.FINALIZE"); err != nil {
+		return fmt.Errorf("finalize the upgrade: %w", err)
+	}
+	return awaitVersion(ctx, servers, fsm.NewestVersion)
 }
 
 // awaitVersion waits until every node reports the machine version.

@@ -2,103 +2,12 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
-	"time"
 
-	"github.com/coordd/coordd/internal/testkit"
-	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
 )
-
-// restart kills all nodes at once under load and checks what is left.
-type restart struct {
-	rounds, clients int
-	load            time.Duration
-	run             int64
-}
-
-func restartCommand(set *flag.FlagSet) func(context.Context, *setup) error {
-	r := &restart{run: time.Now().UnixMilli()}
-	set.IntVar(&r.rounds, "rounds", 3, "how often all nodes are killed")
-	set.IntVar(&r.clients, "clients", 16, "how many clients write meanwhile")
-	set.DurationVar(&r.load, "load", 2*time.Second, "load before each kill")
-	return r.start
-}
-
-func (r *restart) start(ctx context.Context, s *setup) error {
-	servers, err := s.startOwn(ctx)
-	if err != nil {
-		return err
-	}
-	books := make([]*book, r.clients)
-	for client := range books {
-		books[client] = &book{prefix: fmt.Sprintf("restart:%d:%d:", r.run, client), fence: s.fence()}
-	}
-	count := tally{}
-	for round := range r.rounds {
-		if err := r.killAll(ctx, servers, books); err != nil {
-			return fmt.Errorf("round %d: %w", round+1, err)
-		}
-		problems, writes, err := r.audit(ctx, servers, books)
-		if err != nil {
-			return fmt.Errorf("round %d: %w", round+1, err)
-		}
-		s.printf("round %d: all nodes killed with %d acknowledged writes on the books; missing or wrong afterwards: %d\n", round+1, writes, len(problems))
-		for _, problem := range firstFew(problems) {
-			s.printf("  LOST %s\n", problem)
-		}
-		count.add(len(problems) == 0)
-	}
-	return count.end(s)
-}
-
-// killAll puts load on the servers, kills them all while it goes on, and
-// starts them again.
-func (r *restart) killAll(ctx context.Context, servers *cluster.Cluster, books []*book) error {
-	loadCtx, stop := context.WithCancel(ctx)
-	defer stop()
-	var load sync.WaitGroup
-	load.Go(func() {
-		runLoad(loadCtx, servers.Address, r.clients, func(ctx context.Context, client int, c *loadClient) error {
-			return books[client].write(ctx, c)
-		})
-	})
-	if err := testkit.Sleep(ctx, r.load); err != nil {
-		return err
-	}
-	var kills sync.WaitGroup
-	for _, node := range servers.Nodes {
-		kills.Go(node.Kill)
-	}
-	kills.Wait()
-	stop()
-	load.Wait()
-	return servers.Start(ctx)
-}
-
-// audit compares the servers with every client's book.
-func (r *restart) audit(ctx context.Context, servers *cluster.Cluster, books []*book) ([]string, int, error) {
-	conn, err := resp.Dial(ctx, servers.Address)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer conn.Close()
-	var problems []string
-	writes := 0
-	for _, book := range books {
-		found, err := book.audit(conn)
-		if err != nil {
-			return nil, 0, err
-		}
-		problems = append(problems, found...)
-		writes += book.writes - len(book.unknown) + int(book.counter)
-	}
-	return problems, writes, nil
-}
 
 // book is what one client was told, and so what must be there ever after.
 type book struct {
