@@ -16,7 +16,7 @@ integration_tests() {
     <(go list -tags integration -f "$format" ./... | sort))
   mapfile -t packages < <(dirname "${files[@]}" | sort -u)
   names=$(sed -nE 's/^func ((Test|Fuzz|Example)\w*)\(.*/\1/p' "${files[@]}" | paste -sd '|')
-  COORDD_TEST_FULL=1 go_test . -tags integration -run "^($names)\$" "${packages[@]}"
+  COORDD_TEST_FULL=1 go_test . -count=1 -tags integration -run "^($names)\$" "${packages[@]}"
 }
 
 # race_tests PATTERN FLAG... runs the short tests of raftnode and of the packages that match. It

@@ -132,6 +132,12 @@ func TestUnsupportedRequestsBlockTakeAndFailAfterIt(t *testing.T) {
 }
 
 func TestRestoredMoveWaitsForItsSide(t *testing.T) {
+	// Only coordd has the value that was written after the switch.
+	t.Run("coordd", func(t *testing.T) { resolveRestoredMove(t, "coordd", "8") })
+	t.Run("redis", func(t *testing.T) { resolveRestoredMove(t, "redis", "1") })
+}
+
+func resolveRestoredMove(t *testing.T, side, want string) {
 	f := newMove(t, "--permit-wait", "1s", "--permit-ttl", "5s")
 	f.fails(1, "resolve is for a move that has no side", "resolve", "coordd")
 	f.switchTo("take")
@@ -157,8 +163,8 @@ func TestRestoredMoveWaitsForItsSide(t *testing.T) {
 	}
 	eventually(t, "no side since a restore", func() string { return f.client().do("GET lock:n") })
 	f.fails(1, "coordd move resolve", "back")
-	f.run("resolve", "coordd", "--max-pause", "30s")
-	eventually(t, "8", func() string { return f.client().do("INCR lock:n") })
+	f.run("resolve", side, "--max-pause", "30s")
+	eventually(t, want, func() string { return f.client().do("INCR lock:n") })
 }
 
 func TestUnsupportedSourcesAreRefused(t *testing.T) {
