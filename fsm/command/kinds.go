@@ -96,6 +96,8 @@ const (
 )
 
 // ClaimOf returns how op can change the owners of its names.
+//
+// Deprecated: coordd does not use it. It is kept for compatibility.
 func ClaimOf(op Op) Claim {
 	if row := rowFor(op); row != nil {
 		return row.claim(op)

@@ -5,6 +5,8 @@ package datadir
 import "os"
 
 // RestrictUmask does nothing on systems without a umask.
+//
+// Deprecated: [Open] restricts access to the data directory itself.
 func RestrictUmask() {}
 
 // lockDirectory holds a file open; where there is no flock, the log store's own lock keeps a second process out.

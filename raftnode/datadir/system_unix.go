@@ -11,6 +11,8 @@ import (
 )
 
 // RestrictUmask lets this process make files that only its owner can read. Call it once, before anything is opened.
+//
+// Deprecated: [Open] restricts access to the data directory itself.
 func RestrictUmask() { unix.Umask(0o077) }
 
 // lockDirectory takes the lock of a directory or says that another process has it. The lock ends with the process.

@@ -1,7 +1,7 @@
 package main
 
 // releases are the commits whose exported names must stay.
-var releases = []string{"18a9a77", "50b6563"}
+var releases = []string{"18a9a77", "50b6563", "4ddb9c23"}
 
 const (
 	raisedLimit   = "it is a limit, and all that was accepted still is"

@@ -66,6 +66,8 @@ func CloseSession(argv [][]byte) (command.SessionClose, *command.Reply) {
 }
 
 // ListSessions reads SESSION.LIST.
+//
+// Deprecated: It ignores ORIGINS and the permissions of users. Use a [Service].
 func ListSessions(argv [][]byte) (command.Op, *command.Reply) {
 	op, _, refusal := listSessions(argv)
 	return op, refusal
