@@ -25,6 +25,7 @@ import (
 	"github.com/coordd/coordd/client/guard/sqlguard"
 	"github.com/coordd/coordd/internal/process"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/pages"
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
@@ -171,16 +172,9 @@ func page(t *testing.T, language string) (blocks []string) {
 // inOneLine makes texts comparable that differ in white space only.
 func inOneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-func TestThePagesCodeIsThisCode(t *testing.T) {
-	content, err := os.ReadFile("page_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	here := inOneLine(string(content))
-	for _, block := range page(t, "go") {
-		if !strings.Contains(here, inOneLine(block)) {
-			t.Errorf("this block is not in page_test.go, so nobody has run it:\n%s", block)
-		}
+func TestDocSnippetsMatchTests(t *testing.T) {
+	if err := pages.CheckSnippets("../../../docs/guards.md", "page_test.go"); err != nil {
+		t.Error(err)
 	}
 }
 
