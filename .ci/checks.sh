@@ -43,14 +43,14 @@ check_format() {
   [ -z "$unformatted" ] || { printf 'not formatted:\n%s\n' "$unformatted"; return 1; }
 }
 
-# lint_modules FLAG... runs golangci-lint in every module. The flags apply to the modules that do
-# not use the test kit, in which type checking would spend minutes on dependencies.
+# lint_modules FLAG... runs golangci-lint in every module. The flags apply to the modules that no
+# default step builds, in which type checking would spend minutes on dependencies.
 lint_modules() {
   local module status=0
   for module in $(all_modules); do
     echo "module $module"
     case $module in
-      . | bench | test/compat | test/guard) (cd "$module" && golangci-lint run) || status=$? ;;
+      . | test/compat) (cd "$module" && golangci-lint run) || status=$? ;;
       *) (cd "$module" && golangci-lint run "$@") || status=$? ;;
     esac
   done
@@ -68,6 +68,13 @@ check_modules() {
 check_api() {
   go_test test/api ./...
   go run -C test/api .
+}
+
+# test_guards leaves out the recipes, which have a step of their own.
+test_guards() {
+  local -a packages
+  mapfile -t packages < <(go list -C test/guard ./... | grep -v '/recipes$')
+  go_test test/guard "${packages[@]}"
 }
 
 test_console() {

@@ -8,5 +8,5 @@
 // checks that it still holds the lock before it writes. Redis has no fencing tokens, so no write
 // can be rejected. With etcd, the mutex's revision is the token.
 //
-// It is a separate module, so that third-party clients do not become dependencies of coordd.
+// It is in the module bench, so that third-party clients do not become dependencies of coordd.
 package main
