@@ -12,10 +12,10 @@ func (s *state) listedByOwner(a *acquireRecord) bool {
 }
 
 // eachBelonging walks the waits and then the holds of a session, once for each of their names,
-// until yield returns false. It reads s after yield, so yield must not call view.visit.
-func (s *state) eachBelonging(id command.SessionID, yield func(belongingKey) bool) {
+// until yield returns false.
+func (s *reader) eachBelonging(id command.SessionID, yield func(belongingKey) bool) {
 	more := true
-	s.belongings.from(belongingKey{session: id, waiting: true}, func(k belongingKey, _ none) bool {
+	s.belongings.From(belongingKey{session: id, waiting: true}, func(k belongingKey, _ none) bool {
 		if k.session != id {
 			return false
 		}
@@ -25,9 +25,9 @@ func (s *state) eachBelonging(id command.SessionID, yield func(belongingKey) boo
 	if !more || !s.atLeast(versions.Capacity) {
 		return
 	}
-	s.owners.from(ownerKey{session: id}, func(k ownerKey, _ none) bool {
+	s.owners.From(ownerKey{session: id}, func(k ownerKey, _ none) bool {
 		hold, wait := belongingKey{id, false, k.name, k.id}, belongingKey{id, true, k.name, k.id}
-		return k.session == id && (s.belongings.has(hold) || s.belongings.has(wait) || yield(hold))
+		return k.session == id && (s.belongings.Has(hold) || s.belongings.Has(wait) || yield(hold))
 	})
 }
 

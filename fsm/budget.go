@@ -37,7 +37,7 @@ const (
 
 // scriptBudget returns the limits that the interpreter enforces itself. From version 8 on, the
 // meter stops a script long before it reaches the step or call limit.
-func (s *state) scriptBudget() script.Budget {
+func (s *reader) scriptBudget() script.Budget {
 	switch {
 	case s.atLeast(versions.Capacity):
 		return script.Budget{
@@ -95,7 +95,7 @@ func (v *view) readMetered(op command.Op) command.Reply {
 		!v.s.atLeast(versions.Capacity) {
 		return v.read(op)
 	}
-	reply, _ := v.own.run(effortBudget, func() command.Reply { return v.read(op) })
+	reply, _ := v.s.meter.run(effortBudget, func() command.Reply { return v.read(op) })
 	return reply
 }
 

@@ -133,12 +133,12 @@ func TestRunawayScriptLeavesNoTrace(t *testing.T) {
 		"upper":        "33554432 bytes of memory",
 	} {
 		l := raised(t)
-		sum := l.m.state.sum
+		sum := l.m.state.journal.Sum()
 		op := runaway(l, "if i == 1 then redis.call('SET', 'first', 1) end "+runawayScripts[name])
 		applied := l.seal(command.Command{Op: op})
 		reply := applied.Replies[0]
 		if reply.Code != command.CodeLimit || !strings.Contains(shown(reply), limit) ||
-			l.m.state.sum != sum || len(applied.Events) > 0 {
+			l.m.state.journal.Sum() != sum || len(applied.Events) > 0 {
 			t.Errorf("%s: %s, with %d events", name, shown(reply), len(applied.Events))
 		}
 	}
@@ -199,8 +199,8 @@ func TestWriteWithTooLongReplyIsRefused(t *testing.T) {
 	} {
 		l := raised(t)
 		reply := l.do(luaScript(t, "redis.call('SET', 'k', 1) "+source, nil))[0]
-		if (reply.Code == command.CodeLimit) != refused || (l.m.state.names.len() == 0) != refused {
-			t.Errorf("%s: %.100s, with %d keys", source, reply.Text, l.m.state.names.len())
+		if (reply.Code == command.CodeLimit) != refused || (l.m.state.names.Len() == 0) != refused {
+			t.Errorf("%s: %.100s, with %d keys", source, reply.Text, l.m.state.names.Len())
 		}
 	}
 }

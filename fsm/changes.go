@@ -143,7 +143,7 @@ func (e *effects) publish() {
 		if change.granted || change.joined {
 			e.m.entry.grant(change.name)
 		}
-		now, _ := e.m.state.names.get(change.name)
+		now, _ := e.m.state.names.Get(change.name)
 		if now.token != change.before.token {
 			e.tellOwnership(change, now)
 		}
@@ -204,7 +204,7 @@ func (e *effects) expect(ops ...command.Op) {
 		case command.MultiSet:
 			names += len(op.Pairs)
 		case command.Delete:
-			names += min(len(op.Names), e.m.state.names.len())
+			names += min(len(op.Names), e.m.state.names.Len())
 		case command.Set, command.Script:
 			names++
 		}
@@ -214,7 +214,7 @@ func (e *effects) expect(ops ...command.Op) {
 		return
 	}
 	e.m.entry.events = slices.Grow(e.m.entry.events, 2*names)
-	e.m.state.names.expect(names)
+	e.m.state.names.Expect(names)
 	if c := &e.changes; len(c.list) == 0 {
 		c.list, c.places = slices.Grow(c.list, names), make(map[nameKey]int, names)
 	}

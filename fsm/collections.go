@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
@@ -123,25 +124,25 @@ func codeScoreKey(c *canonical.Coder, k *scoreKey) {
 
 // collectionTables hold the elements of all collections.
 type collectionTables struct {
-	members *flatTable[memberKey, memberRecord]
-	items   *flatTable[itemKey, []byte]
-	scores  *flatTable[scoreKey, none]
-	garbage *table[uint64, none] // deleted collections whose elements are not removed yet
+	members *table.Flat[memberKey, memberRecord]
+	items   *table.Flat[itemKey, []byte]
+	scores  *table.Flat[scoreKey, none]
+	garbage *table.Map[uint64, none] // deleted collections whose elements are not removed yet
 }
 
-func newCollectionTables(j *journal) collectionTables {
+func newCollectionTables(j *table.Journal) collectionTables {
 	return collectionTables{
-		members: newFlatTable(j, 32, memberKeys, codeMemberRecord),
-		items:   newFlatTable(j, 33, itemKeys, (*canonical.Coder).Data),
-		scores:  newFlatTable(j, 34, scoreKeys, codeNone),
-		garbage: newTable(j, 35, cmp.Compare[uint64], func(c *canonical.Coder, k *uint64, _ *none) {
+		members: table.NewFlat(j, 32, memberKeys, codeMemberRecord),
+		items:   table.NewFlat(j, 33, itemKeys, (*canonical.Coder).Data),
+		scores:  table.NewFlat(j, 34, scoreKeys, codeNone),
+		garbage: table.NewMap(j, 35, cmp.Compare[uint64], func(c *canonical.Coder, k *uint64, _ *none) {
 			c.Uint(k)
 		}),
 	}
 }
 
-func (t *collectionTables) list() []anyTable {
-	return []anyTable{t.members, t.items, t.scores, t.garbage}
+func (t *collectionTables) list() []table.Table {
+	return []table.Table{t.members, t.items, t.scores, t.garbage}
 }
 
 // smallCollection is the largest collection whose elements the deleting command removes itself.
@@ -153,7 +154,7 @@ func (s *state) dropElements(record nameRecord) {
 	switch {
 	case record.parts == nil || record.parts.size == 0:
 	case record.parts.size > smallCollection, s.meter.on && s.meter.spent > effortBudgetV7/8:
-		s.garbage.put(record.parts.id, none{})
+		s.garbage.Put(record.parts.id, none{})
 	default:
 		s.meter.count(effort(record.parts.size) * effortOfItem)
 		rows := smallCollection // too few for a sorted set; see leaked_rows.go
@@ -175,13 +176,13 @@ func (s *state) clear(id uint64, limit int) (removed int) {
 }
 
 func removeFrom[K comparable, V any](
-	t *flatTable[K, V], from K, belongs func(K) bool, limit int,
+	t *table.Flat[K, V], from K, belongs func(K) bool, limit int,
 ) int {
-	if t.len() == 0 || limit <= 0 {
+	if t.Len() == 0 || limit <= 0 {
 		return 0
 	}
-	keys := make([]K, 0, min(limit, t.len()))
-	t.from(from, func(key K, _ V) bool {
+	keys := make([]K, 0, min(limit, t.Len()))
+	t.From(from, func(key K, _ V) bool {
 		if belongs(key) {
 			keys = append(keys, key)
 			return len(keys) < limit
@@ -189,7 +190,7 @@ func removeFrom[K comparable, V any](
 		return false
 	})
 	for _, key := range keys {
-		t.remove(key)
+		t.Remove(key)
 	}
 	return len(keys)
 }
@@ -197,7 +198,7 @@ func removeFrom[K comparable, V any](
 // collectGarbage removes elements of deleted collections and returns the unused allowance.
 func (s *state) collectGarbage(allowance int) int {
 	for allowance > 0 {
-		id, _, found := s.garbage.first()
+		id, _, found := s.garbage.First()
 		if !found {
 			break
 		}
@@ -208,7 +209,7 @@ func (s *state) collectGarbage(allowance int) int {
 		}
 		removed := s.clear(id, allowance)
 		if removed < allowance {
-			s.garbage.remove(id)
+			s.garbage.Remove(id)
 			removed++
 		}
 		allowance -= removed

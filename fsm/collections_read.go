@@ -37,7 +37,7 @@ func (v *view) readMembers(op command.Members) command.Reply {
 	replies := make([]command.Reply, len(op.Members))
 	for i, member := range op.Members {
 		v.countEffort(effortOfLookup)
-		record, exists := v.s.members.get(memberKeyOf(found.id, member))
+		record, exists := v.s.members.Get(memberKeyOf(found.id, member))
 		switch {
 		case op.Form == command.MemberExists:
 			replies[i] = command.Bool(exists)
@@ -72,7 +72,7 @@ func (v *view) countReplyMember(key memberKey, record memberRecord, withValue bo
 // eachMember iterates over the members of a collection, starting at from, until yield returns
 // false.
 func (v *view) eachMember(from memberKey, yield func(memberKey, memberRecord) bool) {
-	v.s.members.from(from, func(key memberKey, record memberRecord) bool {
+	v.s.members.From(from, func(key memberKey, record memberRecord) bool {
 		return key.collection == from.collection && v.visit(1) && yield(key, record)
 	})
 }
@@ -153,13 +153,13 @@ func (v *view) randomMembers(op command.MemberRandom) command.Reply {
 	if problem != nil {
 		return *problem
 	}
-	first := v.s.members.rank(memberKey{collection: found.id})
+	first := v.s.members.Rank(memberKey{collection: found.id})
 	random := prng(op.Seed ^ v.seed)
 	if !op.Many {
 		if found.size == 0 {
 			return command.Nil()
 		}
-		key, _, _ := v.s.members.at(first + random.intN(int(found.size)))
+		key, _, _ := v.s.members.At(first + random.intN(int(found.size)))
 		return v.copied(key.member)
 	}
 	var replies []command.Reply
@@ -167,7 +167,7 @@ func (v *view) randomMembers(op command.MemberRandom) command.Reply {
 		if !v.visit(1) {
 			break
 		}
-		key, record, _ := v.s.members.at(first + index)
+		key, record, _ := v.s.members.At(first + index)
 		replies = append(replies, v.copied(key.member))
 		if op.Pairs {
 			replies = append(replies, valueOf(op.Type, record))
@@ -182,13 +182,13 @@ func (v *view) randomMembers(op command.MemberRandom) command.Reply {
 	return command.Array(replies...)
 }
 
-func (s *state) memberListRows(op command.MemberList) int { return 1 + s.sizeOf(op.Name) }
+func (s *reader) memberListRows(op command.MemberList) int { return 1 + s.sizeOf(op.Name) }
 
-func (s *state) memberScanRows(op command.MemberScan) int {
+func (s *reader) memberScanRows(op command.MemberScan) int {
 	return s.scanPageRows(op.Count, s.sizeOf(op.Name))
 }
 
-func (s *state) memberRandomRows(op command.MemberRandom) int {
+func (s *reader) memberRandomRows(op command.MemberRandom) int {
 	if op.Count > 0 && s.atLeast(versions.CompactLocks) {
 		return int(min(op.Count, int64(1+s.sizeOf(op.Name)))) // each member at most once
 	}

@@ -32,13 +32,13 @@ func TestLargeCollectionIsRemovedIncrementally(t *testing.T) {
 		t.Errorf("EXISTS after DEL = %s, want 0", exists)
 	}
 	l.must(command.SetAdd{Name: name("large"), Members: bytesOf("new")})
-	for before := l.m.state.members.len(); l.m.HasWork(); before = l.m.state.members.len() {
+	for before := l.m.state.members.Len(); l.m.HasWork(); before = l.m.state.members.Len() {
 		l.must(command.Expire{})
-		if removed := before - l.m.state.members.len(); removed > command.ExpireSlice {
+		if removed := before - l.m.state.members.Len(); removed > command.ExpireSlice {
 			t.Fatalf("one command removed %d elements", removed)
 		}
 	}
-	if left := l.m.state.members.len(); left != 1 {
+	if left := l.m.state.members.Len(); left != 1 {
 		t.Errorf("%d elements are left, want 1", left)
 	}
 	if err := checkInvariants(l.m); err != nil {

@@ -87,7 +87,7 @@ func (e *effects) putMember(record *nameRecord, member, value []byte) (added boo
 	key := memberKeyOf(record.parts.id, member)
 	s.meter.count(effortOfWrite + effortOfBytes(len(member)+len(value)))
 	e.member = key.hash
-	old, exists := s.members.get(key)
+	old, exists := s.members.Get(key)
 	if exists && bytes.Equal(old.value, value) {
 		return false
 	}
@@ -95,7 +95,7 @@ func (e *effects) putMember(record *nameRecord, member, value []byte) (added boo
 		record.parts.size++
 	}
 	e.members = append(e.members, key)
-	s.members.put(key, memberRecord{bytes.Clone(value), s.token()})
+	s.members.Put(key, memberRecord{bytes.Clone(value), s.token()})
 	return !exists
 }
 
@@ -103,7 +103,7 @@ func (e *effects) putMember(record *nameRecord, member, value []byte) (added boo
 func (e *effects) alterMember(key memberKey, member memberRecord, value []byte) {
 	e.m.state.meter.count(effortOfWrite + effortOfBytes(len(key.member)))
 	e.member = key.hash
-	e.m.state.members.put(key, memberRecord{value, member.token})
+	e.m.state.members.Put(key, memberRecord{value, member.token})
 }
 
 // removeMember removes a member if it exists.
@@ -111,11 +111,11 @@ func (e *effects) removeMember(record *nameRecord, member []byte) (old memberRec
 	s := e.m.state
 	key := memberKeyOf(record.parts.id, member)
 	s.meter.count(effortOfRemoval + effortOfBytes(len(member)))
-	if old, removed = s.members.get(key); removed {
-		s.members.remove(key)
+	if old, removed = s.members.Get(key); removed {
+		s.members.Remove(key)
 		record.parts.size--
 		if record.holding == holdingSortedSet {
-			s.scores.remove(scoreKey{key.collection, scoreOf(old), key.member})
+			s.scores.Remove(scoreKey{key.collection, scoreOf(old), key.member})
 		}
 	}
 	return old, removed

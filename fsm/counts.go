@@ -1,22 +1,13 @@
 package fsm
 
-import (
-	"cmp"
-
-	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/fsm/internal/ordered"
-)
+import "github.com/coordd/coordd/fsm/command"
 
 // counts follows the tables so that what is asked often needs no walk over them: how many locks and names there are, and the shortest session TTL.
 type counts struct {
 	locks       int // names held natively
 	names       [command.MaxDatabases]int
 	expiry      [command.MaxDatabases]expiryCount
-	sessionTTLs *ordered.Map[int64, int] // TTL in ms -> live sessions that have it
-}
-
-func newCounts() counts {
-	return counts{sessionTTLs: ordered.NewMap[int64, int](cmp.Compare[int64])}
+	shortestTTL int64 // of a live session, in ms; 0 if there is none
 }
 
 func (n *counts) name(key nameKey, before, after *nameRecord) {
@@ -39,24 +30,25 @@ func native(record nameRecord) int {
 	return 0
 }
 
-func (n *counts) session(_ command.SessionID, before, after *row[sessionRecord]) {
-	lived, lives := before != nil && !before.value.dead, after != nil && !after.value.dead
-	if lived && lives && before.value.ttl == after.value.ttl {
+func (s *state) countSession(_ command.SessionID, before, after *sessionRecord) {
+	lived, lives := before != nil && !before.dead, after != nil && !after.dead
+	if lived && lives && before.ttl == after.ttl {
 		return
 	}
 	if lived {
-		n.sessionTTL(before.value.ttl, -1)
+		s.countSessionTTL(before.ttl, -1)
 	}
 	if lives {
-		n.sessionTTL(after.value.ttl, 1)
+		s.countSessionTTL(after.ttl, 1)
 	}
 }
 
-func (n *counts) sessionTTL(ttl int64, change int) {
-	sessions, _ := n.sessionTTLs.Get(ttl)
+func (s *state) countSessionTTL(ttl int64, change int) {
+	sessions, _ := s.sessionTTLs.Get(ttl)
 	if sessions += change; sessions == 0 {
-		n.sessionTTLs.Delete(ttl)
-		return
+		s.sessionTTLs.Delete(ttl)
+	} else {
+		s.sessionTTLs.Set(ttl, sessions)
 	}
-	n.sessionTTLs.Set(ttl, sessions)
+	s.counts.shortestTTL, _, _ = s.sessionTTLs.Min()
 }

@@ -144,10 +144,10 @@ func (s *state) involved(a acquireRecord) (involved bool) {
 func (s *state) awaited(a acquireRecord) (awaited bool) {
 	s.eachOfOwner(a.session, a.owner, func(key nameKey, own command.WaiterID) bool {
 		from := waiterKey{name: key}
-		if record, _ := s.acquires.get(own); record.stage == stageWaiting {
+		if record, _ := s.acquires.Get(own); record.stage == stageWaiting {
 			from.id = own
 		}
-		s.waiters.from(from, func(k waiterKey, _ waiterRecord) bool {
+		s.waiters.From(from, func(k waiterKey, _ waiterRecord) bool {
 			awaited = k.name == key && k.id != own
 			return k.name == key && !awaited
 		})
@@ -173,7 +173,7 @@ func (l *search) meet(id command.WaiterID, a *acquireRecord) *contender {
 		return c
 	}
 	l.s.eachOfOwner(p.session, p.owner, func(_ nameKey, other command.WaiterID) bool {
-		if record, _ := l.s.acquires.get(other); record.stage == stageWaiting {
+		if record, _ := l.s.acquires.Get(other); record.stage == stageWaiting {
 			l.want(other, &record, c)
 		}
 		return true
@@ -237,12 +237,12 @@ func (l *search) readWaiters(on *line, until command.WaiterID) {
 	if until.Compare(on.read) <= 0 {
 		return
 	}
-	l.s.waiters.from(waiterKey{on.key, on.read}, func(k waiterKey, waiter waiterRecord) bool {
+	l.s.waiters.From(waiterKey{on.key, on.read}, func(k waiterKey, waiter waiterRecord) bool {
 		if k.name != on.key || k.id.Compare(until) >= 0 || l.tooMany {
 			return false
 		}
 		if waiter.deadline > l.s.now && (waiter.bound.IsZero() || l.s.alive(waiter.bound)) {
-			a, _ := l.s.acquires.get(k.id)
+			a, _ := l.s.acquires.Get(k.id)
 			l.stand(on, k.id, &a, true)
 		}
 		return true

@@ -239,7 +239,7 @@ func (h *lockHistory) holders(name string) string {
 	var ids []string
 	key := keyOf(command.Name{Key: name})
 	h.log.m.state.eachHolder(key, func(id command.WaiterID, _ acquireRecord) bool { ids = append(ids, id.String()); return true })
-	h.log.m.state.waiters.from(waiterKey{name: key}, func(k waiterKey, _ waiterRecord) bool {
+	h.log.m.state.waiters.From(waiterKey{name: key}, func(k waiterKey, _ waiterRecord) bool {
 		if k.name == key {
 			ids = append(ids, "waits "+k.id.String())
 		}

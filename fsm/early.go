@@ -18,16 +18,16 @@ func (e *effects) openSessionEarly(op command.SessionOpenEarly) command.Reply {
 		return reply
 	}
 	s := e.m.state
-	s.earlyEnds.put(e.position, op.EarlyMilliseconds)
-	session, _ := s.sessions.get(e.position)
+	s.earlyEnds.Put(e.position, op.EarlyMilliseconds)
+	session, _ := s.sessions.Get(e.position)
 	return s.sessionReply(e.position, session)
 }
 
 // endEarly ends a session that agreed to it, if nothing has changed since the leader looked.
 func (e *effects) endEarly(op command.SessionEndEarly) command.Reply {
 	s := e.m.state
-	session, ok := s.sessions.get(op.Session)
-	silence, agreed := s.earlyEnds.get(op.Session)
+	session, ok := s.sessions.Get(op.Session)
+	silence, agreed := s.earlyEnds.Get(op.Session)
 	switch {
 	case !ok || session.ended(s.now):
 		return s.endedEarly(op.Session, false, "it is unknown or has ended")
@@ -58,11 +58,11 @@ func (r sessionRecord) renewed() command.Instant { return r.deadline.Add(-r.ttl)
 // machine, it is as old as what was applied.
 func (h *Machine) EarlyEnd(id command.SessionID) (renewed, due command.Instant, ok bool) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	silence, agreed := m.state.earlyEnds.get(id)
-	session, there := m.state.sessions.get(id)
-	if !agreed || !there || session.ended(m.state.now) {
+	s := m.read()
+	defer s.close()
+	silence, agreed := s.earlyEnds.Get(id)
+	session, there := s.sessions.Get(id)
+	if !agreed || !there || session.ended(s.now) {
 		return 0, 0, false
 	}
 	return session.renewed(), session.renewed().Add(silence), true

@@ -65,7 +65,7 @@ func TestS28_AnEarlyEndGivesItsPartitionsToOthers(t *testing.T) {
 	}
 	owners := func() map[string]int {
 		counts := map[string]int{}
-		pool, _ := l.m.state.pools.get("p")
+		pool, _ := l.m.state.pools.Get("p")
 		for _, part := range l.m.state.partitionsOf("p", pool) {
 			counts[part.owner]++
 		}

@@ -48,7 +48,12 @@ type meter struct {
 	on     bool
 	spent  effort
 	budget effort
+
+	measured effort // by the tables
 }
+
+// Measure implements table.Meter.
+func (m *meter) Measure(cost int) { m.measured += effort(cost) }
 
 // exhausted is the panic value that aborts a command. meter.run recovers it.
 type exhausted struct{}
@@ -106,19 +111,11 @@ func (m *machine) executeMetered(e *effects, op command.Op) (reply command.Reply
 	})
 }
 
-// meter returns the state's meter in the log, and the view's own meter outside it.
-func (v *view) meter() *meter {
-	if v.live == nil {
-		return &v.s.meter
-	}
-	return &v.own
-}
-
 // countEffort is like visit, but counts effort. It returns false if a brief read has become too
 // long.
 func (v *view) countEffort(more effort) bool {
-	v.meter().count(more)
-	return v.live == nil || more < effortOfRow || v.countRows(int(more/effortOfRow))
+	v.s.meter.count(more)
+	return v.outside == nil || more < effortOfRow || v.countRows(int(more/effortOfRow))
 }
 
 // matches is globMatch with metering. One match can take as long as a thousand rows.

@@ -21,19 +21,20 @@ func TestWorstCasesDoBoundedWork(t *testing.T) {
 		l := atVersion(t, 7)
 		op, s := c.prepare(l), l.m.state
 		apply := func(op command.Op) command.Reply {
-			before := s.written
+			before := s.journal.Changes()
 			l.index++
 			entry := command.Entry{Term: 1, Now: l.now, Commands: []command.Command{{Op: op}}}
 			reply := l.m.Apply(l.index, 1, command.AppendEntry(nil, entry)).Replies[0]
-			if rows := s.written - before; rows > command.MaxRowsPerCommand/2 && s.meter.spent == 0 {
+			if rows := s.journal.Changes() - before; rows > command.MaxRowsPerCommand/2 &&
+				s.meter.spent == 0 {
 				t.Errorf("%s: one entry wrote %d rows", c.name, rows)
 			}
 			return reply
 		}
-		sum := s.sum
+		sum := s.journal.Sum()
 		reply := apply(op)
 		refused := reply.Code == command.CodeLimit
-		if refused != (s.meter.spent > effortBudgetV7) || refused && s.sum != sum {
+		if refused != (s.meter.spent > effortBudgetV7) || refused && s.journal.Sum() != sum {
 			t.Errorf("%s: %s after an effort of %d", c.name, shown(reply), s.meter.spent)
 		}
 		if s.meter.spent > 0 {
@@ -63,7 +64,7 @@ func TestOlderLogsKeepTheirLargeTransactions(t *testing.T) {
 	for version, want := range map[uint32]int{6: 3000, 7: 0} {
 		l := atVersion(t, version)
 		l.do(msets(3000)(l))
-		if names := l.m.state.names.len(); names != want {
+		if names := l.m.state.names.Len(); names != want {
 			t.Errorf("version %d: %d keys", version, names)
 		}
 	}
@@ -76,9 +77,9 @@ func TestPcallCannotCatchBudgetError(t *testing.T) {
 		setNX("before", "v", 1000), script, setNX("after", "v", 1000),
 	}}})
 	if reply := applied.Replies[0]; reply.Code != command.CodeLimit ||
-		l.m.state.names.len()+len(applied.Events) > 0 {
+		l.m.state.names.Len()+len(applied.Events) > 0 {
 		t.Errorf("%s, with %d keys and %d events",
-			shown(reply), l.m.state.names.len(), len(applied.Events))
+			shown(reply), l.m.state.names.Len(), len(applied.Events))
 	}
 }
 

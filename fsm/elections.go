@@ -25,7 +25,7 @@ func (e *effects) transfer(op command.ElectionTransfer) command.Reply {
 	s.putLock(key, lock)
 	e.endHold(id, a, ending{reason: ReasonTransferred, at: s.now, wished: true})
 	e.settle()
-	granted, _ := s.acquires.get(chosen)
+	granted, _ := s.acquires.Get(chosen)
 	return command.Map(
 		text("leader"), text(leaderName(candidate)),
 		text("waiter"), text(chosen.String()),
@@ -38,11 +38,11 @@ func (e *effects) transfer(op command.ElectionTransfer) command.Reply {
 // those that it would overtake would then wait for it in a circle.
 func (e *effects) candidate(key nameKey, op command.ElectionTransfer) (id command.WaiterID, a acquireRecord, problem *command.Reply) {
 	s := e.m.state
-	s.waiters.from(waiterKey{name: key}, func(k waiterKey, waiter waiterRecord) bool {
+	s.waiters.From(waiterKey{name: key}, func(k waiterKey, waiter waiterRecord) bool {
 		if k.name != key {
 			return false
 		}
-		record, ok := s.acquires.get(k.id)
+		record, ok := s.acquires.Get(k.id)
 		over := waiter.deadline <= s.now || !waiter.bound.IsZero() && !s.alive(waiter.bound)
 		if !ok || over || (op.Waiter.IsZero() && (op.Candidate == "" || record.owner != op.Candidate)) || (!op.Waiter.IsZero() && k.id != op.Waiter) {
 			return true
@@ -76,7 +76,7 @@ func (s *state) waitsElsewhere(a acquireRecord, id command.WaiterID) (elsewhere 
 		return false
 	}
 	s.eachOfOwner(a.session, a.owner, func(_ nameKey, other command.WaiterID) bool {
-		record, _ := s.acquires.get(other)
+		record, _ := s.acquires.Get(other)
 		elsewhere = other != id && record.stage == stageWaiting
 		return !elsewhere
 	})
@@ -105,7 +105,7 @@ func (v *view) leader(op command.ElectionLeader) command.Reply {
 	var until command.Instant
 	switch record.side() {
 	case holdingHolds:
-		a, _ = v.s.acquires.get(record.waiter)
+		a, _ = v.s.acquires.Get(record.waiter)
 		leader = text(leaderName(a))
 	case holdingString:
 		leader, record.waiter = text(record.holder()), command.WaiterID{}
@@ -117,7 +117,7 @@ func (v *view) leader(op command.ElectionLeader) command.Reply {
 	if !leader.IsNil() {
 		deadline, _ = v.s.lifeOf(record)
 	}
-	session, _ := v.s.sessions.get(a.session)
+	session, _ := v.s.sessions.Get(a.session)
 	return command.Map(
 		text("leader"), leader,
 		text("value"), command.Bulk(a.metadata),

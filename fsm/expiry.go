@@ -14,23 +14,23 @@ func (e *effects) expire() command.Reply {
 	allowance := command.ExpireSlice
 	e.dropped = e.m.entry.swept
 	for allowance > 0 && !e.hasEndedEnough() {
-		due, ok := s.deadlines.firstKey()
+		due, ok := s.deadlines.FirstKey()
 		if !ok || due.at > s.now {
 			break
 		}
 		allowance--
 		switch due.class {
 		case deadlineSession:
-			session, _ := s.sessions.get(due.id)
+			session, _ := s.sessions.Get(due.id)
 			e.endSession(due.id, session, s.reasonAtDeadline(due.id))
 		case deadlineName:
-			record, _ := s.names.get(due.name)
+			record, _ := s.names.Get(due.name)
 			e.end(due.name, record, ReasonExpired)
 		case deadlineWaiter:
-			a, _ := s.acquires.get(due.id)
+			a, _ := s.acquires.Get(due.id)
 			e.dropClaim(due.id, a, ReasonTimeout)
 		case deadlineHold:
-			a, _ := s.acquires.get(due.id)
+			a, _ := s.acquires.Get(due.id)
 			e.endOverdue(due.id, a)
 			allowance -= s.endCost(a) - 1
 		case deadlinePool:
@@ -38,7 +38,7 @@ func (e *effects) expire() command.Reply {
 		}
 	}
 	for allowance > 0 && !e.hasEndedEnough() {
-		id, _, ok := s.dying.first()
+		id, _, ok := s.dying.First()
 		if !ok {
 			break
 		}
@@ -52,9 +52,9 @@ func (e *effects) expire() command.Reply {
 // or there is a pool.
 func (h *Machine) AwaitsExpiry() bool {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.waiters.len() > 0 || m.state.pools.len() > 0
+	s := m.read()
+	defer s.close()
+	return s.waiters.Len() > 0 || s.pools.Len() > 0
 }
 
 // hasEndedEnough reports that the rest is left to later entries, whatever the allowance says: one
@@ -96,11 +96,11 @@ func (e *effects) setSetting(op command.Setting) command.Reply {
 	case op.Key == "" || len(op.Key)+len(op.Value) > command.MaxSettingBytes:
 		return command.Errorf(command.CodeLimit, "a setting needs a key, and has at most %d bytes with its value", command.MaxSettingBytes)
 	case op.Value == "":
-		s.settings.remove(op.Key)
-	case !s.settings.has(op.Key) && s.settings.len() >= command.MaxSettings:
+		s.settings.Remove(op.Key)
+	case !s.settings.Has(op.Key) && s.settings.Len() >= command.MaxSettings:
 		return command.Errorf(command.CodeLimit, "there are %d settings, which is the limit", command.MaxSettings)
 	default:
-		s.settings.put(op.Key, op.Value)
+		s.settings.Put(op.Key, op.Value)
 	}
 	return command.OK()
 }
@@ -108,8 +108,8 @@ func (e *effects) setSetting(op command.Setting) command.Reply {
 // Setting is a replicated setting; empty when it is not set.
 func (h *Machine) Setting(key string) string {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	value, _ := m.state.settings.get(key)
+	s := m.read()
+	defer s.close()
+	value, _ := s.settings.Get(key)
 	return value
 }

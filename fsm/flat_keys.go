@@ -8,40 +8,38 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
 	"github.com/coordd/coordd/fsm/internal/paged"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
-
-// keyFormat describes the keys of a flatTable.
-type keyFormat[K any] struct {
-	// prefix must agree with compare wherever two prefixes differ, so it must end at the first field
-	// that it does not contain entirely. unique reports that no other key has the same prefix.
-	prefix  func(K) (p paged.Prefix, unique bool)
-	compare func(a, b K) int
-	codeKey func(*canonical.Coder, *K)
-}
 
 var (
-	nameKeys      = keyFormat[nameKey]{namePrefix, compareNames, codeNameKey}
-	waiterKeys    = keyFormat[waiterKey]{waiterPrefix, compareWaiters, codeWaiterKey}
-	positionKeys  = keyFormat[command.Position]{positionPrefix, command.Position.Compare, codePosition}
-	resultKeys    = keyFormat[resultKey]{resultPrefix, compareResults, codeResultKey}
-	lossKeys      = keyFormat[lossKey]{lossPrefix, compareLosses, codeLossKey}
-	belongingKeys = keyFormat[belongingKey]{belongingPrefix, compareBelongings, codeBelongingKey}
-	ownerKeys     = keyFormat[ownerKey]{ownerPrefix, compareOwners, codeOwnerKey}
-	deadlineKeys  = keyFormat[deadlineKey]{deadlinePrefix, compareDeadlines, codeDeadlineKey}
-	memberKeys    = keyFormat[memberKey]{memberPrefix, compareMembers, codeMemberKey}
-	itemKeys      = keyFormat[itemKey]{itemPrefix, compareItems, codeItemKey}
-	scoreKeys     = keyFormat[scoreKey]{scorePrefix, compareScores, codeScoreKey}
-	numberKeys    = keyFormat[uint64]{numberPrefix, cmp.Compare[uint64], (*canonical.Coder).Uint}
-	bucketKeys    = keyFormat[uint32]{
+	nameKeys      = newKeys(namePrefix, compareNames, codeNameKey)
+	waiterKeys    = newKeys(waiterPrefix, compareWaiters, codeWaiterKey)
+	positionKeys  = newKeys(positionPrefix, command.Position.Compare, codePosition)
+	resultKeys    = newKeys(resultPrefix, compareResults, codeResultKey)
+	lossKeys      = newKeys(lossPrefix, compareLosses, codeLossKey)
+	belongingKeys = newKeys(belongingPrefix, compareBelongings, codeBelongingKey)
+	ownerKeys     = newKeys(ownerPrefix, compareOwners, codeOwnerKey)
+	deadlineKeys  = newKeys(deadlinePrefix, compareDeadlines, codeDeadlineKey)
+	memberKeys    = newKeys(memberPrefix, compareMembers, codeMemberKey)
+	itemKeys      = newKeys(itemPrefix, compareItems, codeItemKey)
+	scoreKeys     = newKeys(scorePrefix, compareScores, codeScoreKey)
+	numberKeys    = newKeys(numberPrefix, cmp.Compare[uint64], (*canonical.Coder).Uint)
+	bucketKeys    = newKeys(
 		func(k uint32) (paged.Prefix, bool) { return numberPrefix(uint64(k)) },
 		cmp.Compare[uint32], (*canonical.Coder).Uint32,
-	}
+	)
 	// No two past holders have the same age.
-	historyKeys = keyFormat[historyKey]{
+	historyKeys = newKeys(
 		func(k historyKey) (paged.Prefix, bool) { return numberPrefix(k.age) },
 		func(a, b historyKey) int { return cmp.Compare(a.age, b.age) }, codeHistoryKey,
-	}
+	)
 )
+
+func newKeys[K any](
+	prefix func(K) (paged.Prefix, bool), compare func(a, b K) int, code func(*canonical.Coder, *K),
+) table.Keys[K] {
+	return table.Keys[K]{Prefix: prefix, Compare: compare, Code: code}
+}
 
 func codeNone(*canonical.Coder, *none) {}
 

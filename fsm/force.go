@@ -28,7 +28,7 @@ func (e *effects) forceUnlock(op command.ForceUnlock) command.Reply {
 	}
 	ids, more := s.forcible(key, op, progress.last)
 	for _, id := range ids {
-		a, ok := s.acquires.get(id)
+		a, ok := s.acquires.Get(id)
 		switch {
 		case !ok || a.token > progress.token: // it came after an unlock that takes several entries
 			continue
@@ -40,16 +40,16 @@ func (e *effects) forceUnlock(op command.ForceUnlock) command.Reply {
 			continue
 		}
 		progress.ended++
-		if ghost, kept := s.acquires.get(id); kept {
+		if ghost, kept := s.acquires.Get(id); kept {
 			progress.until = max(progress.until, ghost.deadline)
 		}
 	}
 	if more {
 		progress.last, e.goesOn = ids[len(ids)-1], true
-		s.forcing.put(key, progress)
+		s.forcing.Put(key, progress)
 		return command.Again()
 	}
-	s.forcing.remove(key)
+	s.forcing.Remove(key)
 	if progress.ended == 0 {
 		return command.Errorf(command.CodeNotHeld,
 			"%s has no such hold; nothing was unlocked",
@@ -109,7 +109,7 @@ func codeForcingRecord(c *canonical.Coder, r *forcingRecord) {
 
 // forcingOf is the progress of this request. What another one left behind is none.
 func (s *state) forcingOf(key nameKey, request command.Request) forcingRecord {
-	if r, ok := s.forcing.get(key); ok && r.session == request.Session && r.number == request.Number {
+	if r, ok := s.forcing.Get(key); ok && r.session == request.Session && r.number == request.Number {
 		return r
 	}
 	return forcingRecord{session: request.Session, number: request.Number, token: s.token()}
@@ -138,7 +138,7 @@ func (e *effects) killSession(op command.SessionKill) command.Reply {
 		return *problem
 	}
 	s := e.m.state
-	session, ok := s.sessions.get(op.Session)
+	session, ok := s.sessions.Get(op.Session)
 	switch {
 	case !ok || session.ended(s.now):
 		return command.Errorf(command.CodeNoSession, "session %s is unknown or has ended", op.Session)
@@ -152,7 +152,8 @@ func (e *effects) killSession(op command.SessionKill) command.Reply {
 		at = s.now
 	}
 	e.dropWaits(op.Session)
-	s.ends.put(op.Session, endRecord{doomed: true, now: op.Now, reason: ReasonKilled, actor: op.Actor, why: op.Reason, at: at})
+	s.ends.Put(op.Session, endRecord{doomed: true, now: op.Now, reason: ReasonKilled, actor: op.Actor,
+		why: op.Reason, at: at})
 	e.event(Event{Type: EventSessionKilled, Session: op.Session, Reason: ReasonKilled, Actor: op.Actor, Why: op.Reason, Deadline: at})
 	if op.Now {
 		e.endSession(op.Session, session, ReasonKilled)
@@ -169,14 +170,14 @@ func (e *effects) dropWaits(id command.SessionID) {
 		if !ok || !belonging.waiting {
 			return
 		}
-		a, _ := s.acquires.get(belonging.id)
+		a, _ := s.acquires.Get(belonging.id)
 		e.dropClaim(belonging.id, a, ReasonKilled)
 	}
 }
 
 // reasonAtDeadline is why a session ends whose time is over.
 func (s *state) reasonAtDeadline(id command.SessionID) string {
-	if note, doomed := s.ends.get(id); doomed {
+	if note, doomed := s.ends.Get(id); doomed {
 		return note.reason
 	}
 	return ReasonExpired

@@ -104,12 +104,12 @@ func FuzzRestore(f *testing.F) {
 func opsOnAll(m *machine) (ops []command.Op) {
 	const few = 6
 	var names []string
-	m.state.names.all(func(key nameKey, _ nameRecord) bool {
+	m.state.names.All(func(key nameKey, _ nameRecord) bool {
 		names = append(names, key.key)
 		return len(names) < few
 	})
 	var holds []command.Op
-	m.state.acquires.all(func(id command.WaiterID, a acquireRecord) bool {
+	m.state.acquires.All(func(id command.WaiterID, a acquireRecord) bool {
 		by, hold := command.Credentials{Session: a.session, Secret: scenarioSecret}, command.HoldRef{Waiter: id}
 		for _, name := range a.names {
 			holds = append(holds, command.HoldOutcome{Name: name, Waiter: id}, command.HoldRenew{Name: name, Hold: hold}, command.ElectionTransfer{Name: name, Hold: hold, By: by, Candidate: a.owner},
@@ -117,7 +117,7 @@ func opsOnAll(m *machine) (ops []command.Op) {
 		}
 		return len(holds) < 8*few
 	})
-	m.state.sessions.all(func(id command.SessionID, _ sessionRecord) bool {
+	m.state.sessions.All(func(id command.SessionID, _ sessionRecord) bool {
 		by := command.Credentials{Session: id, Secret: scenarioSecret}
 		holds = append(holds, command.SessionInfo{Session: id}, command.SessionRenew{By: by})
 		for _, name := range names {

@@ -363,8 +363,8 @@ func TestGoldenSnapshotHasRowsOfEveryTable(t *testing.T) {
 	m := newMachine()
 	replay(t, m, readFile(t, filepath.Join(golden, current), "log.bin"))
 	for _, table := range m.state.tables() {
-		if table.copyForSnapshot().rows == 0 {
-			t.Errorf("table %d is empty in the golden snapshot", table.tableID())
+		if table.Snapshot().Rows == 0 {
+			t.Errorf("table %d is empty in the golden snapshot", table.ID())
 		}
 	}
 }

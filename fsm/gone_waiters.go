@@ -50,16 +50,16 @@ func (g *goneWaiters) reply(name string, id command.WaiterID) (reply command.Rep
 // them, and only to a machine that ran their end; later the answer is NOTHELD.
 func (h *Machine) WaiterOutcome(name string, id command.WaiterID) (reply command.Reply, done bool) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	if pop, isPop := m.state.pops.get(id); isPop {
+	s := m.read()
+	defer s.close()
+	if pop, isPop := s.pops.Get(id); isPop {
 		return command.OK(), pop.served() // command.PopFinish has the reply
 	}
-	if m.state.waiters.has(waiterKey{keyOf(command.Name{Key: name}), id}) {
+	if s.waiters.Has(waiterKey{keyOf(command.Name{Key: name}), id}) {
 		return command.Reply{}, false
 	}
 	if reply, known := m.gone.reply(name, id); known {
 		return reply, true
 	}
-	return m.state.acquired(name, id), true
+	return s.acquired(name, id), true
 }

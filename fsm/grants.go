@@ -36,7 +36,7 @@ func (g *grant) reply() command.Reply {
 }
 
 // grantOf returns the grant reply for a holder.
-func (s *state) grantOf(id command.WaiterID, a acquireRecord) command.Reply {
+func (s *reader) grantOf(id command.WaiterID, a acquireRecord) command.Reply {
 	_, deadline, _ := s.endOf(a)
 	return (&grant{id, a, s.now, deadline}).reply()
 }
@@ -46,7 +46,7 @@ func (s *state) grantOf(id command.WaiterID, a acquireRecord) command.Reply {
 // replaces.
 func (e *effects) answerGrant(name string) command.Reply {
 	s := e.m.state
-	a, _ := s.acquires.get(e.position)
+	a, _ := s.acquires.Get(e.position)
 	_, deadline, ended := s.endOf(a)
 	if ended || e.inTransaction {
 		return s.acquired(name, e.position)

@@ -14,7 +14,7 @@ type handler struct {
 
 	// estimateRows predicts how many rows a read visits. Nodes use it to keep long reads out of the
 	// log, and versions before Capacity to refuse them in scripts and transactions.
-	estimateRows func(*state, command.Op) int
+	estimateRows func(*reader, command.Op) int
 	// upfrontRows returns the rows that are counted before a read starts, because the read does not
 	// count them with view.visit. nil counts one row.
 	upfrontRows func(*view, command.Op) int
@@ -67,16 +67,16 @@ func writes[T command.Op](run func(*effects, T) command.Reply) registration[T] {
 // reads registers the function that answers read-only ops of type T, and their row estimate.
 func reads[T command.Op](
 	answer func(*view, T) command.Reply,
-	estimateRows func(*state, T) int,
+	estimateRows func(*reader, T) int,
 ) registration[T] {
 	r := register[T]()
 	r.handler.read = func(v *view, op command.Op) command.Reply { return answer(v, op.(T)) }
-	r.handler.estimateRows = func(s *state, op command.Op) int { return estimateRows(s, op.(T)) }
+	r.handler.estimateRows = func(s *reader, op command.Op) int { return estimateRows(s, op.(T)) }
 	return r
 }
 
 // oneRow is the row estimate of a read that visits few rows or that has limits of its own.
-func oneRow[T command.Op](*state, T) int { return 1 }
+func oneRow[T command.Op](*reader, T) int { return 1 }
 
 // meterFrom meters a kind of the first machine version from the given version on. The other kinds
 // of the first version are bounded by the limits on their arguments.

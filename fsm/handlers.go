@@ -32,20 +32,20 @@ func registerKeys() {
 	writes((*effects).rename)
 
 	reads(func(v *view, op command.Get) command.Reply { return v.value(op.Name) }, oneRow)
-	reads((*view).multiGet, func(_ *state, op command.MultiGet) int { return len(op.Names) }).
+	reads((*view).multiGet, func(_ *reader, op command.MultiGet) int { return len(op.Names) }).
 		upfront(func(_ *view, op command.MultiGet) int { return len(op.Names) }).
 		meterFrom(versions.Capacity)
 	reads((*view).getRefused, oneRow)
 	reads((*view).valueRange, oneRow)
 	reads((*view).length, oneRow)
-	reads((*view).exists, func(_ *state, op command.Exists) int { return len(op.Names) }).
+	reads((*view).exists, func(_ *reader, op command.Exists) int { return len(op.Names) }).
 		upfront(func(_ *view, op command.Exists) int { return len(op.Names) }).
 		meterFrom(versions.Capacity)
 	reads((*view).typeOf, oneRow)
 	reads((*view).timeToLive, oneRow)
-	reads((*view).scan, (*state).scanRows).meterFrom(versions.Metering)
-	reads((*view).keys, (*state).keysRows).meterFrom(versions.Metering)
-	reads((*view).size, (*state).databaseSizeRows)
+	reads((*view).scan, (*reader).scanRows).meterFrom(versions.Metering)
+	reads((*view).keys, (*reader).keysRows).meterFrom(versions.Metering)
+	reads((*view).size, (*reader).databaseSizeRows)
 	reads(func(v *view, _ command.Time) command.Reply { return v.time() }, oneRow)
 	reads((*view).fence, oneRow)
 	reads((*view).revisions, oneRow).
@@ -118,12 +118,12 @@ func registerCollections() {
 	writes((*effects).publishMessage)
 
 	reads((*view).collectionSize, oneRow)
-	reads((*view).readMembers, func(_ *state, op command.Members) int { return len(op.Members) }).
+	reads((*view).readMembers, func(_ *reader, op command.Members) int { return len(op.Members) }).
 		upfront(func(_ *view, op command.Members) int { return len(op.Members) })
 	writes((*effects).memberRemove)
-	reads((*view).listMembers, (*state).memberListRows)
-	reads((*view).scanMembers, (*state).memberScanRows)
-	reads((*view).randomMembers, (*state).memberRandomRows)
+	reads((*view).listMembers, (*reader).memberListRows)
+	reads((*view).scanMembers, (*reader).memberScanRows)
+	reads((*view).randomMembers, (*reader).memberRandomRows)
 	writes((*effects).hashSet)
 	writes((*effects).hashIncrement)
 	writes((*effects).hashIncrementBy)
@@ -131,8 +131,8 @@ func registerCollections() {
 	writes((*effects).listPush)
 	writes((*effects).listPop)
 	writes((*effects).listMove)
-	reads((*view).listRange, (*state).listRangeRows)
-	reads((*view).listPosition, (*state).listPositionRows)
+	reads((*view).listRange, (*reader).listRangeRows)
+	reads((*view).listPosition, (*reader).listPositionRows)
 	writes((*effects).listSet)
 	writes((*effects).listInsert)
 	writes((*effects).listRemove)
@@ -143,17 +143,17 @@ func registerCollections() {
 	writes((*effects).setAdd)
 	writes((*effects).setPop)
 	writes((*effects).setMove)
-	reads((*view).setCombine, (*state).setCombineRows).
+	reads((*view).setCombine, (*reader).setCombineRows).
 		unboundedIf(func(op command.SetCombine) bool { return hasManyInputs(op.Names) })
 	writes((*effects).setStore)
 
 	writes((*effects).sortedAdd)
-	reads((*view).sortedRange, (*state).sortedRangeRows)
+	reads((*view).sortedRange, (*reader).sortedRangeRows)
 	reads((*view).sortedRank, oneRow)
 	writes((*effects).sortedCut)
 	writes((*effects).sortedStore)
 	writes((*effects).sortedPop)
-	reads((*view).sortedCombine, (*state).sortedCombineRows).
+	reads((*view).sortedCombine, (*reader).sortedCombineRows).
 		unboundedIf(func(op command.SortedCombine) bool { return hasManyInputs(op.Names) })
 	writes((*effects).sortedCombineStore)
 }

@@ -16,7 +16,7 @@ func (e *effects) advance(key nameKey) {
 	}
 	e.postpone(key, false)
 	for {
-		if record, ok := s.names.get(key); !ok || record.isRedis() {
+		if record, ok := s.names.Get(key); !ok || record.isRedis() {
 			return
 		}
 		a, id, found := e.nextWaiter(key)
@@ -52,7 +52,7 @@ func (e *effects) advance(key nameKey) {
 }
 
 func (e *effects) tokenOf(id command.WaiterID) command.Token {
-	a, _ := e.m.state.acquires.get(id)
+	a, _ := e.m.state.acquires.Get(id)
 	return a.token
 }
 
@@ -62,7 +62,7 @@ func (e *effects) nextWaiter(key nameKey) (a acquireRecord, id command.WaiterID,
 	s := e.m.state
 	for {
 		k, waiter, found := s.nextInQueue(key)
-		a, _ := s.acquires.get(k.id)
+		a, _ := s.acquires.Get(k.id)
 		switch {
 		case !found:
 			return acquireRecord{}, command.WaiterID{}, false
@@ -88,7 +88,7 @@ func (s *state) hasEnded(waiter waiterRecord) bool {
 // so it is deferred to a later entry if there are too many.
 func (e *effects) catchUp(key nameKey) {
 	s, entry := e.m.state, &e.m.entry
-	sweeping := entry.swept >= command.ExpireSlice && s.pending.has(key)
+	sweeping := entry.swept >= command.ExpireSlice && s.pending.Has(key)
 	if s.atLeast(versions.Metering) && (e.crowded || entry.crowded == key || sweeping) {
 		e.crowded = true
 		return
@@ -102,14 +102,14 @@ func (e *effects) catchUp(key nameKey) {
 // postpone sets whether the next grant of a name waits for the next entry.
 func (e *effects) postpone(key nameKey, wait bool) {
 	s := e.m.state
-	cacheValid := e.checked.written == s.written
+	cacheValid := e.checked.written == s.journal.Changes()
 	if wait {
-		s.pending.put(key, none{})
+		s.pending.Put(key, none{})
 	} else {
-		s.pending.remove(key)
+		s.pending.Remove(key)
 	}
 	if cacheValid { // the pending table does not affect the cached check
-		e.checked.written = s.written
+		e.checked.written = s.journal.Changes()
 	}
 }
 
@@ -125,9 +125,9 @@ type grantCheck struct {
 // whether none of them would get a second ownership in this entry (clean).
 func (e *effects) grantable(key nameKey, id command.WaiterID, a acquireRecord) (fits, clean bool) {
 	s := e.m.state
-	if e.checked.id != id || e.checked.written != s.written {
+	if e.checked.id != id || e.checked.written != s.journal.Changes() {
 		fits, clean = e.checkGrant(key, id, a)
-		e.checked = grantCheck{id, fits, clean, s.written}
+		e.checked = grantCheck{id, fits, clean, s.journal.Changes()}
 	}
 	return e.checked.fits, e.checked.clean
 }
@@ -139,7 +139,7 @@ func (e *effects) checkGrant(key nameKey, id command.WaiterID, a acquireRecord) 
 	}
 	clean = true
 	for _, other := range a.keys() {
-		record, _ := s.names.get(other)
+		record, _ := s.names.Get(other)
 		lock := s.lock(other)
 		if record.isRedis() || !lock.fits(&a) {
 			return false, false
@@ -156,12 +156,12 @@ func (e *effects) checkGrant(key nameKey, id command.WaiterID, a acquireRecord) 
 
 // grantPending makes the grants that were postponed to this entry, before its first command.
 func (m *machine) grantPending() {
-	if m.state.pending.len() == 0 {
+	if m.state.pending.Len() == 0 {
 		return
 	}
 	e := m.begin(command.Position{Index: m.state.index}, command.Request{})
 	var keys []nameKey
-	m.state.pending.all(func(key nameKey, _ none) bool {
+	m.state.pending.All(func(key nameKey, _ none) bool {
 		keys = append(keys, key)
 		return true
 	})

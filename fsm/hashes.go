@@ -20,7 +20,7 @@ func (e *effects) hashSet(op command.HashSet) command.Reply {
 	}
 	if op.IfAbsent && record.parts != nil {
 		for _, pair := range op.Fields {
-			if e.m.state.members.has(memberKeyOf(record.parts.id, pair.Field)) {
+			if e.m.state.members.Has(memberKeyOf(record.parts.id, pair.Field)) {
 				return command.Integer(0)
 			}
 		}
@@ -49,7 +49,7 @@ func (e *effects) openField(
 	if problem != nil || record.parts == nil {
 		return key, record, "0", problem
 	}
-	member, exists := e.m.state.members.get(memberKeyOf(record.parts.id, field))
+	member, exists := e.m.state.members.Get(memberKeyOf(record.parts.id, field))
 	if !exists {
 		return key, record, "0", nil
 	}
@@ -60,7 +60,7 @@ func (e *effects) openField(
 func (e *effects) putField(key nameKey, record nameRecord, field []byte, value string) {
 	record = e.beginCollection(key, record, command.Hash)
 	fieldKey := memberKeyOf(record.parts.id, field)
-	if member, exists := e.m.state.members.get(fieldKey); exists {
+	if member, exists := e.m.state.members.Get(fieldKey); exists {
 		e.alterMember(fieldKey, member, []byte(value))
 	} else {
 		e.putMember(&record, field, []byte(value))

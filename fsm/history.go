@@ -13,7 +13,7 @@ func textOf(token command.Token) string { return strconv.FormatUint(uint64(token
 func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRecord, end *ending) {
 	s, client := e.m.state, ""
 	if !a.session.IsZero() {
-		session, _ := s.sessions.get(a.session)
+		session, _ := s.sessions.Get(a.session)
 		client = session.clientName
 	}
 	past := pastRecord{
@@ -23,15 +23,15 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 	}
 	for _, key := range keys {
 		age := s.nextRevision()
-		s.historyAges.remove(s.history.add(historyKey{key, age}, &past))
+		s.historyAges.Remove(s.history.add(historyKey{key, age}, &past))
 		if !s.atLeast(versions.CompactLocks) {
-			s.historyAges.put(age, key)
+			s.historyAges.Put(age, key)
 		}
 	}
 }
 
 // pastHold finds a past hold of a name, the newest that a reference fits.
-func (s *state) pastHold(key nameKey, hold command.HoldRef) (past pastRecord, found bool) {
+func (s *reader) pastHold(key nameKey, hold command.HoldRef) (past pastRecord, found bool) {
 	s.history.each(key, func(r pastRecord) bool {
 		if r.id == hold.Waiter || hold.Waiter.IsZero() && r.token == hold.Token {
 			past, found = r, true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
 
 const historyTableID = 18
@@ -14,9 +15,9 @@ const historyTableID = 18
 // one, so the rows are stored in the order of their age. Snapshots have them in the order of their
 // names.
 type historyTable struct {
-	rows   *flatTable[historyKey, pastRecord]
-	byName *flatTable[nameKey, ageList] // derived from rows
-	last   historyKey                   // the row that readRow has added last
+	rows   *table.Flat[historyKey, pastRecord]
+	byName *table.Flat[nameKey, ageList] // derived from rows
+	last   historyKey                    // the row that ReadRow has added last
 }
 
 // ageList has the ages of a name's past holders, oldest first.
@@ -36,90 +37,104 @@ func (l *ageList) pop() (oldest uint64) {
 	return oldest
 }
 
-func newHistoryTable(j *journal) *historyTable {
-	byName := newFlatTable(j, 0, nameKeys, func(c *canonical.Coder, l *ageList) {
+func newHistoryTable(j *table.Journal) *historyTable {
+	byName := table.NewFlat(j, 0, nameKeys, func(c *canonical.Coder, l *ageList) {
 		c.Uint32(&l.count)
 		c.Data(&l.varints)
 	})
-	byName.derived = true
-	rows := newFlatTable(j, historyTableID, historyKeys, codePastRecord)
+	byName.Derived = true
+	rows := table.NewFlat(j, historyTableID, historyKeys, codePastRecord)
 	return &historyTable{rows: rows, byName: byName}
 }
 
 // add inserts a row that is newer than all others. It evicts the name's oldest row if the name is
 // at its limit, or else the oldest row of a full table. It returns the age of that row, or 0.
 func (t *historyTable) add(key historyKey, past *pastRecord) (evicted uint64) {
-	ages, _ := t.byName.get(key.name)
+	ages, _ := t.byName.Get(key.name)
 	if ages.count >= command.MaxHistoryPerLock {
 		evicted = ages.pop()
-		t.rows.remove(historyKey{key.name, evicted})
+		t.rows.Remove(historyKey{key.name, evicted})
 	}
 	ages.push(key.age)
-	t.byName.put(key.name, ages)
-	t.rows.put(key, *past)
-	if t.rows.len() <= command.MaxHistory {
+	t.byName.Put(key.name, ages)
+	t.rows.Put(key, *past)
+	if t.rows.Len() <= command.MaxHistory {
 		return evicted
 	}
-	oldest, _ := t.rows.firstKey()
-	t.rows.remove(oldest)
-	if ages, _ = t.byName.get(oldest.name); ages.count == 1 {
-		t.byName.remove(oldest.name)
+	oldest, _ := t.rows.FirstKey()
+	t.rows.Remove(oldest)
+	if ages, _ = t.byName.Get(oldest.name); ages.count == 1 {
+		t.byName.Remove(oldest.name)
 	} else {
 		ages.pop()
-		t.byName.put(oldest.name, ages)
+		t.byName.Put(oldest.name, ages)
 	}
 	return oldest.age
 }
 
+// historyReader reads a historyTable.
+type historyReader struct {
+	rows   *table.FlatReader[historyKey, pastRecord]
+	byName *table.FlatReader[nameKey, ageList]
+}
+
+func (t *historyTable) reader(v *table.View) historyReader {
+	return historyReader{t.rows.Reader(v), t.byName.Reader(v)}
+}
+
 // each walks the past holders of a name, newest first, until yield returns false.
-func (t *historyTable) each(name nameKey, yield func(pastRecord) bool) {
+func (t historyReader) each(name nameKey, yield func(pastRecord) bool) {
 	ages := make([]uint64, 0, command.MaxHistoryPerLock)
-	for list, _ := t.byName.get(name); list.count > 0; {
+	for list, _ := t.byName.Get(name); list.count > 0; {
 		ages = append(ages, list.pop())
 	}
 	for _, age := range slices.Backward(ages) {
-		if past, _ := t.rows.get(historyKey{name, age}); !yield(past) {
+		if past, _ := t.rows.Get(historyKey{name, age}); !yield(past) {
 			return
 		}
 	}
 }
 
-func (t *historyTable) tableID() byte { return historyTableID }
+// ID implements table.Table.
+func (t *historyTable) ID() byte { return historyTableID }
 
-func (t *historyTable) share(from anyTable) {
-	t.rows.share(from.(*historyTable).rows)
-	t.byName.share(from.(*historyTable).byName)
-}
-
-func (t *historyTable) copyForSnapshot() frozenTable {
-	rows, byName := t.rows.frozen(), t.byName.frozen()
-	return frozenTable{id: historyTableID, rows: rows.len(), each: func(yield func([]byte) bool) {
-		d := rows.decoder()
+// Snapshot implements table.Table.
+func (t *historyTable) Snapshot() table.Snapshot {
+	var view table.View
+	frozen := t.reader(&view)
+	view.Freeze()
+	each := func(yield func([]byte) bool) {
+		own := new(table.View) // a snapshot may be written several times at once
+		r := historyReader{frozen.rows.Reader(own), frozen.byName.Reader(own)}
 		var c canonical.Coder
-		byName.all(func(name nameKey, ages ageList) bool {
+		for name, ages := range r.byName.All {
 			for ages.count > 0 {
-				d.key = historyKey{name, ages.pop()}
-				if d.value, _ = rows.get(d.key); !yield(d.encode(&c)[1:]) {
-					return false
+				key := historyKey{name, ages.pop()}
+				past, _ := r.rows.Get(key)
+				c = canonical.Coder{Writing: true, Bytes: c.Bytes[:0]}
+				codeHistoryKey(&c, &key)
+				if codePastRecord(&c, &past); !yield(c.Bytes) {
+					return
 				}
 			}
-			return true
-		})
-	}}
+		}
+	}
+	return table.Snapshot{ID: historyTableID, Rows: t.rows.Len(), Each: each}
 }
 
-func (t *historyTable) readRow(c *canonical.Coder) bool {
+// ReadRow implements table.Table.
+func (t *historyTable) ReadRow(c *canonical.Coder) bool {
 	var key historyKey
 	var past pastRecord
 	codeHistoryKey(c, &key)
 	codePastRecord(c, &past)
-	if c.Failed || len(c.Bytes) > 0 || t.rows.len() > 0 && compareHistory(t.last, key) >= 0 {
+	if c.Failed || len(c.Bytes) > 0 || t.rows.Len() > 0 && compareHistory(t.last, key) >= 0 {
 		return false
 	}
-	ages, _ := t.byName.get(key.name)
+	ages, _ := t.byName.Get(key.name)
 	ages.push(key.age)
-	t.byName.put(key.name, ages)
-	_, sameAge := t.rows.put(key, past)
+	t.byName.Put(key.name, ages)
+	_, sameAge := t.rows.Put(key, past)
 	t.last = key
 	return !sameAge && ages.count <= command.MaxHistoryPerLock
 }

@@ -12,21 +12,21 @@ import (
 // checkHistory checks that the rows and the index by name agree.
 func (c *consistency) checkHistory(s *state) {
 	t, byName, aged := s.history, map[nameKey]ageList{}, 0
-	t.rows.all(func(key historyKey, _ pastRecord) bool {
+	t.rows.All(func(key historyKey, _ pastRecord) bool {
 		ages := byName[key.name]
 		ages.push(key.age)
 		byName[key.name] = ages
-		if name, found := s.historyAges.get(key.age); found && name == key.name {
+		if name, found := s.historyAges.Get(key.age); found && name == key.name {
 			aged++
 		}
 		return true
 	})
-	c.expect(aged == s.historyAges.len() &&
-		(s.atLeast(versions.CompactLocks) || aged == t.rows.len()),
-		"%d of %d past holders have one of %d ages", aged, t.rows.len(), s.historyAges.len())
-	c.expect(len(byName) == t.byName.len(), "%d names are listed, not %d", t.byName.len(), len(byName))
+	c.expect(aged == s.historyAges.Len() &&
+		(s.atLeast(versions.CompactLocks) || aged == t.rows.Len()),
+		"%d of %d past holders have one of %d ages", aged, t.rows.Len(), s.historyAges.Len())
+	c.expect(len(byName) == t.byName.Len(), "%d names are listed, not %d", t.byName.Len(), len(byName))
 	for name, want := range byName {
-		got, _ := t.byName.get(name)
+		got, _ := t.byName.Get(name)
 		c.expect(got.count == want.count && bytes.Equal(got.varints, want.varints),
 			"%q has other past holders by name", name.key)
 	}
@@ -45,12 +45,12 @@ func TestFullHistoryEvictsOldestRow(t *testing.T) {
 	for i := range command.MaxHistory {
 		addPast(s, fmt.Sprint(i%40_000))
 	}
-	snapshot, sum := m.Snapshot(), s.sum
+	snapshot, sum := m.Snapshot(), s.journal.Sum()
 	s.begin()
 	for range 3 * command.MaxHistoryPerLock {
 		addPast(s, "0")
 	}
-	if s.rollBack(); s.sum != sum {
+	if s.rollBack(); s.journal.Sum() != sum {
 		t.Error("the rollback changed the hash")
 	}
 	addMore := func(s *state) {
@@ -68,7 +68,7 @@ func TestFullHistoryEvictsOldestRow(t *testing.T) {
 	if err := restored.Restore(&file); err != nil {
 		t.Fatal(err)
 	}
-	if addMore(restored.state); restored.state.sum != s.sum {
+	if addMore(restored.state); restored.state.journal.Sum() != s.journal.Sum() {
 		t.Error("the restored machine has a different hash")
 	}
 }

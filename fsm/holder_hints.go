@@ -45,7 +45,7 @@ func (s *state) firstLive(key nameKey) (id command.WaiterID, a acquireRecord) {
 	h := s.hints.of(key)
 	s.eachPlace(key, h.first, func(holder command.WaiterID) bool {
 		id = holder
-		a, _ = s.acquires.get(holder)
+		a, _ = s.acquires.Get(holder)
 		return a.stage != stageHeld
 	})
 	h.first = id

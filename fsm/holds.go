@@ -13,8 +13,8 @@ import (
 // name's row says all of that: such a hold is not counted in locks and not listed in holders.
 
 // lock is the count of what stands on a name.
-func (s *state) lock(key nameKey) lockRecord {
-	if counted, found := s.locks.get(key); found {
+func (s *reader) lock(key nameKey) lockRecord {
+	if counted, found := s.locks.Get(key); found {
 		return counted
 	}
 	record := s.nameAt(key)
@@ -22,8 +22,8 @@ func (s *state) lock(key nameKey) lockRecord {
 }
 
 // nameAt is the record of a name, which is zero if the name has no row.
-func (s *state) nameAt(key nameKey) nameRecord {
-	record, _ := s.names.get(key)
+func (s *reader) nameAt(key nameKey) nameRecord {
+	record, _ := s.names.Get(key)
 	return record
 }
 
@@ -46,10 +46,10 @@ func (s *state) putLock(key nameKey, lock lockRecord) {
 		lock.limit = 0
 	}
 	if lock.idle() || lock.isLone() && s.atLeast(versions.CompactLocks) {
-		s.locks.remove(key)
+		s.locks.Remove(key)
 		return
 	}
-	s.locks.put(key, lock)
+	s.locks.Put(key, lock)
 }
 
 // occupied reports that somebody stands on the name, if only a ghost.
@@ -80,9 +80,9 @@ func (r *lockRecord) stand(a *acquireRecord, sign int) {
 
 // eachPlace walks the acquires that stand on a name, from one on and oldest first, until yield is
 // false.
-func (s *state) eachPlace(key nameKey, from command.WaiterID, yield func(command.WaiterID) bool) {
+func (s *reader) eachPlace(key nameKey, from command.WaiterID, yield func(command.WaiterID) bool) {
 	listed := false
-	s.holders.from(waiterKey{key, from}, func(k waiterKey, _ none) bool {
+	s.holders.From(waiterKey{key, from}, func(k waiterKey, _ none) bool {
 		if k.name != key {
 			return false
 		}
@@ -92,7 +92,7 @@ func (s *state) eachPlace(key nameKey, from command.WaiterID, yield func(command
 	if listed {
 		return
 	}
-	record, _ := s.names.get(key)
+	record, _ := s.names.Get(key)
 	if record.holding == holdingHolds && record.waiter.Compare(from) >= 0 {
 		yield(record.waiter)
 	}
@@ -101,19 +101,19 @@ func (s *state) eachPlace(key nameKey, from command.WaiterID, yield func(command
 // standsOn reports whether an acquire is a hold or ghost of a name.
 func (s *state) standsOn(key nameKey, id command.WaiterID) bool {
 	record := s.nameAt(key)
-	return record.holding == holdingHolds && record.waiter == id || s.holders.has(waiterKey{key, id})
+	return record.holding == holdingHolds && record.waiter == id || s.holders.Has(waiterKey{key, id})
 }
 
 // eachHolder walks the holds and ghosts of a name, oldest first, until yield is false.
-func (s *state) eachHolder(key nameKey, yield func(id command.WaiterID, a acquireRecord) bool) {
+func (s *reader) eachHolder(key nameKey, yield func(id command.WaiterID, a acquireRecord) bool) {
 	s.eachPlace(key, command.WaiterID{}, func(id command.WaiterID) bool {
-		a, _ := s.acquires.get(id)
+		a, _ := s.acquires.Get(id)
 		return yield(id, a)
 	})
 }
 
 // firstHolder is the oldest hold of a name that is not over.
-func (s *state) firstHolder(key nameKey) (id command.WaiterID, a acquireRecord, found bool) {
+func (s *reader) firstHolder(key nameKey) (id command.WaiterID, a acquireRecord, found bool) {
 	s.eachHolder(key, func(holder command.WaiterID, record acquireRecord) bool {
 		id, a, found = holder, record, record.stage == stageHeld
 		return !found
@@ -167,9 +167,9 @@ func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 	if a.session.IsZero() {
 		a.deadline = ownDeadline(s.now.Add(a.ttl), a.until)
 	}
-	s.acquires.put(id, a)
+	s.acquires.Put(id, a)
 	if a.deadline != 0 {
-		s.deadlines.put(holdDeadline(id, keys[0], a.deadline), none{})
+		s.deadlines.Put(holdDeadline(id, keys[0], a.deadline), none{})
 	}
 	for _, key := range keys {
 		e.standOn(key, id, &a)
@@ -223,7 +223,7 @@ func (e *effects) standOn(key nameKey, id command.WaiterID, a *acquireRecord) {
 		e.show(key, record, s.holderRecord(id, a))
 		return
 	}
-	s.holders.put(waiterKey{key, id}, none{})
+	s.holders.Put(waiterKey{key, id}, none{})
 	e.restate(key, lock)
 }
 
@@ -235,10 +235,10 @@ func (e *effects) own(id command.WaiterID, a *acquireRecord) {
 	s := e.m.state
 	for _, key := range e.keysOf(a) {
 		if !s.listedByOwner(a) {
-			s.belongings.put(belongingKey{session: a.session, name: key, id: id}, none{})
+			s.belongings.Put(belongingKey{session: a.session, name: key, id: id}, none{})
 		}
 		if a.named() {
-			s.owners.put(ownerKey{a.session, a.owner, key, id}, none{})
+			s.owners.Put(ownerKey{a.session, a.owner, key, id}, none{})
 		}
 	}
 	e.count(a.session, len(a.names), 0)
@@ -251,8 +251,8 @@ func (e *effects) disown(id command.WaiterID, a *acquireRecord) {
 	}
 	s := e.m.state
 	for _, key := range e.keysOf(a) {
-		s.belongings.remove(belongingKey{session: a.session, name: key, id: id})
-		s.owners.remove(ownerKey{a.session, a.owner, key, id})
+		s.belongings.Remove(belongingKey{session: a.session, name: key, id: id})
+		s.owners.Remove(ownerKey{a.session, a.owner, key, id})
 	}
 	e.count(a.session, -len(a.names), 0)
 }
@@ -267,13 +267,13 @@ func (e *effects) putDeadline(id command.WaiterID, a acquireRecord, deadline com
 	s, first := e.m.state, keyOf(command.Name{Key: a.names[0]})
 	s.hints.deadlineChanged(id, deadline)
 	if a.deadline != 0 {
-		s.deadlines.remove(holdDeadline(id, first, a.deadline))
+		s.deadlines.Remove(holdDeadline(id, first, a.deadline))
 	}
 	a.deadline = deadline
 	if a.deadline != 0 {
-		s.deadlines.put(holdDeadline(id, first, a.deadline), none{})
+		s.deadlines.Put(holdDeadline(id, first, a.deadline), none{})
 	}
-	s.acquires.put(id, a)
+	s.acquires.Put(id, a)
 	return a
 }
 
@@ -282,9 +282,9 @@ func (e *effects) vacate(id command.WaiterID, a *acquireRecord) {
 	s, keys := e.m.state, e.keysOf(a)
 	s.hints.deadlineChanged(id, 0)
 	if a.deadline != 0 {
-		s.deadlines.remove(holdDeadline(id, keys[0], a.deadline))
+		s.deadlines.Remove(holdDeadline(id, keys[0], a.deadline))
 	}
-	s.acquires.remove(id)
+	s.acquires.Remove(id)
 	e.moved += len(a.names)
 	for _, key := range keys {
 		lock := s.lock(key)
@@ -293,7 +293,7 @@ func (e *effects) vacate(id command.WaiterID, a *acquireRecord) {
 			lock.live--
 		}
 		s.putLock(key, lock)
-		s.holders.remove(waiterKey{key, id})
+		s.holders.Remove(waiterKey{key, id})
 		e.restate(key, lock)
 		e.freed = append(e.freed, key)
 	}
@@ -336,9 +336,9 @@ func (e *effects) show(key nameKey, old, record nameRecord) {
 	record.queued = old.queued
 	record.revision = s.nextRevision()
 	if record.holding == holdingNone {
-		s.deletions.put(s.deletionBucket(key), record.revision)
+		s.deletions.Put(s.deletionBucket(key), record.revision)
 		record.revision = 0
 	}
-	s.names.put(key, record)
+	s.names.Put(key, record)
 	e.changed(key.name())
 }

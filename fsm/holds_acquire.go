@@ -41,7 +41,7 @@ func (e *effects) acquireHold(op command.HoldAcquire) command.Reply {
 		waiter.bound = e.request.Session
 	}
 	for i, key := range keys {
-		record, _ := s.names.get(key)
+		record, _ := s.names.Get(key)
 		if problem := e.checkQueue(op.Names[i], record, waiter.bound); problem != nil {
 			return *problem
 		}
@@ -98,7 +98,7 @@ func (e *effects) acquireAgain(op command.HoldAcquire, keys []nameKey) (reply co
 				return command.Errorf(command.CodeLimit, "%s is held %d times by its owner, which is the limit", quote(key.key), a.count), true
 			}
 			a.count++
-			s.acquires.put(id, a)
+			s.acquires.Put(id, a)
 		}
 		e.shareAcquire(id, a, op.Reentrant)
 		e.acquires, e.acquired, e.briefly = id, key.key, true
@@ -207,7 +207,7 @@ func (s *state) checkNames(op command.HoldAcquire) *command.Reply {
 }
 
 // checkName refuses names that no lock can have.
-func (s *state) checkName(name string) *command.Reply {
+func (s *reader) checkName(name string) *command.Reply {
 	var problem command.Reply
 	switch {
 	case name == "":

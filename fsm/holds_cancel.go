@@ -98,7 +98,7 @@ func (e *effects) shareAcquire(id command.WaiterID, a acquireRecord, reentrant b
 	if counter := a.sharing.counter(e.role); *counter < math.MaxUint32 {
 		*counter++
 	}
-	s.acquires.put(id, a)
+	s.acquires.Put(id, a)
 }
 
 // cancelTarget is what a cancel names: a request, an owner, or else the waiter ID.
@@ -114,18 +114,18 @@ func (e *effects) withdraw(
 	name string, id command.WaiterID, session command.SessionID, target cancelTarget,
 ) {
 	s := e.m.state
-	a, ok := s.acquires.get(id)
+	a, ok := s.acquires.Get(id)
 	switch {
 	case ok && (a.session != session || !a.has(name)):
 	case ok && a.stage == stageWaiting && target.request && a.sharing.waiters > 1:
 		a.sharing.waiters--
-		s.acquires.put(id, a)
+		s.acquires.Put(id, a)
 	// The place goes first, so that a name whose time is over is not handed to the one who leaves.
 	case ok && a.stage == stageWaiting:
 		e.dropClaim(id, a, ReasonCancelled)
 	default:
 		e.meet(name)
-		if a, ok = s.acquires.get(id); ok && a.stage == stageHeld && a.session == session {
+		if a, ok = s.acquires.Get(id); ok && a.stage == stageHeld && a.session == session {
 			e.cancelGrant(id, a, target)
 		}
 	}
@@ -150,7 +150,7 @@ func (e *effects) cancelGrant(id command.WaiterID, a acquireRecord, target cance
 			return // the cancel was repeated
 		}
 		if *counter--; a.sharing.inUse() {
-			s.acquires.put(id, a)
+			s.acquires.Put(id, a)
 			return
 		}
 	}
@@ -183,18 +183,18 @@ const maxCancelLosses = command.MaxLossesAnswered / 2
 func (s *state) trimCancelLosses(session command.SessionID) {
 	var keys []lossKey
 	visited := 0
-	s.losses.from(lossKey{session: session}, func(k lossKey, loss lossRecord) bool {
+	s.losses.From(lossKey{session: session}, func(k lossKey, loss lossRecord) bool {
 		if visited++; k.session != session || visited > command.MaxLossesPerSession {
 			return false
 		}
 		if loss.reason == ReasonCancelled {
-			if ghost, _ := s.acquires.get(k.id); !ghost.unheeded {
+			if ghost, _ := s.acquires.Get(k.id); !ghost.unheeded {
 				keys = append(keys, k)
 			}
 		}
 		return true
 	})
 	for ; len(keys) >= maxCancelLosses; keys = keys[1:] {
-		s.losses.remove(keys[0])
+		s.losses.Remove(keys[0])
 	}
 }

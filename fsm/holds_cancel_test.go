@@ -42,7 +42,7 @@ func runCancelSteps(t *testing.T, version uint32, steps string) string {
 		}
 	}
 	outcome := "free"
-	if a, found := l.m.state.acquires.get(id); found {
+	if a, found := l.m.state.acquires.Get(id); found {
 		outcome = [...]string{"waiting", "held", "reserved"}[a.stage]
 	}
 	if l.number(l.must(command.SessionRenew{By: by})[0], "losses_total") > 0 {

@@ -18,7 +18,7 @@ type ending struct {
 }
 
 // endOf is when a hold or ghost ends by itself, and, when that has come, how.
-func (s *state) endOf(a acquireRecord) (end ending, deadline command.Instant, ended bool) {
+func (s *reader) endOf(a acquireRecord) (end ending, deadline command.Instant, ended bool) {
 	if a.stage == stageGhost || a.session.IsZero() {
 		end = ending{reason: ReasonExpired, at: a.deadline}
 		if a.until != 0 && a.deadline == a.until {
@@ -34,8 +34,10 @@ func (s *state) endOf(a acquireRecord) (end ending, deadline command.Instant, en
 }
 
 // sessionEnd is when a session ends by itself, and, when it has ended, how its holds do.
-func (s *state) sessionEnd(id command.SessionID) (end ending, deadline command.Instant, ended bool) {
-	session, ok := s.sessions.get(id)
+func (s *reader) sessionEnd(
+	id command.SessionID,
+) (end ending, deadline command.Instant, ended bool) {
+	session, ok := s.sessions.Get(id)
 	if !ok {
 		return ending{reason: ReasonSessionEnded, at: s.now}, s.now, true
 	}
@@ -43,7 +45,7 @@ func (s *state) sessionEnd(id command.SessionID) (end ending, deadline command.I
 		return ending{}, session.deadline, false
 	}
 	end = ending{reason: ReasonSessionEnded, at: min(session.deadline, s.now)}
-	if note, noted := s.ends.get(id); noted {
+	if note, noted := s.ends.Get(id); noted {
 		end = ending{reason: note.reason, at: note.at, wished: note.reason == ReasonClosed, now: note.now, actor: note.actor, why: note.why}
 	}
 	return end, end.at, true
@@ -88,8 +90,8 @@ func (e *effects) endHold(id command.WaiterID, a acquireRecord, end ending) {
 		lock := s.lock(key)
 		lock.live--
 		s.putLock(key, lock)
-		if place := (waiterKey{key, id}); !s.holders.has(place) {
-			s.holders.put(place, none{}) // the name's row will not say it any more
+		if place := (waiterKey{key, id}); !s.holders.Has(place) {
+			s.holders.Put(place, none{}) // the name's row will not say it any more
 		}
 	}
 	a.stage, a.reserved, a.delayed = stageGhost, reserved, delayed
@@ -121,7 +123,7 @@ func (a acquireRecord) cause() string {
 // tables.
 func (s *state) anythingDue() bool {
 	at, there := s.nextDeadline()
-	return there && at <= s.now || s.dying.len() > 0
+	return there && at <= s.now || s.dying.Len() > 0
 }
 
 // touchHolds ends on a name what time has ended there, and hands over.
@@ -175,7 +177,7 @@ func (e *effects) reap(key nameKey) {
 		return
 	}
 	for _, id := range over {
-		a, _ := s.acquires.get(id)
+		a, _ := s.acquires.Get(id)
 		e.endOverdue(id, a)
 	}
 }

@@ -106,10 +106,10 @@ func (r *holdRunner) drain(t *rapid.T, now command.Instant) {
 func (r *holdRunner) shown(key string) string {
 	s := r.m.state
 	var words []string
-	if record, _ := s.names.get(keyOf(name(key))); record.holding == holdingString {
+	if record, _ := s.names.Get(keyOf(name(key))); record.holding == holdingString {
 		words = append(words, "value "+string(record.value))
 	}
-	s.acquires.all(func(id command.WaiterID, a acquireRecord) bool {
+	s.acquires.All(func(id command.WaiterID, a acquireRecord) bool {
 		if a.has(key) {
 			words = append(words, stageText(r.numbers[id], a.stage, int(a.count)))
 		}

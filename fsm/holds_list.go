@@ -54,7 +54,7 @@ func (v *view) shortName(key nameKey, record nameRecord) command.Reply {
 	if record.holding != holdingNone {
 		holder = record.holder()
 	}
-	if session, ok := v.s.sessions.get(record.session); ok {
+	if session, ok := v.s.sessions.Get(record.session); ok {
 		client = session.clientName
 	}
 	holders := int64(v.s.lock(key).live)
@@ -80,7 +80,7 @@ func (v *view) sessionList(op command.SessionList) command.Reply {
 	var cursor command.SessionID
 	var rows []command.Reply
 	looked := 0
-	v.s.sessions.from(op.Cursor, func(id command.SessionID, session sessionRecord) bool {
+	v.s.sessions.From(op.Cursor, func(id command.SessionID, session sessionRecord) bool {
 		if id == op.Cursor {
 			return true
 		}
@@ -103,7 +103,7 @@ func (v *view) sessionList(op command.SessionList) command.Reply {
 
 func (v *view) sessionFields(id command.SessionID, session sessionRecord) []command.Reply {
 	_, losses := v.s.lossesOf(id, 0)
-	note, _ := v.s.ends.get(id)
+	note, _ := v.s.ends.Get(id)
 	fields := []command.Reply{
 		text("session"), text(id.String()),
 		text("client"), text(session.clientName),
@@ -118,7 +118,7 @@ func (v *view) sessionFields(id command.SessionID, session sessionRecord) []comm
 		text("killed"), text(note.why),
 		text("meta"), command.Bulk(session.metadata),
 	}
-	if silence, agreed := v.s.earlyEnds.get(id); agreed {
+	if silence, agreed := v.s.earlyEnds.Get(id); agreed {
 		fields = append(fields, text("early_ms"), command.Integer(silence))
 	}
 	return fields
@@ -129,7 +129,7 @@ func (v *view) sessionInfo(op command.SessionInfo) command.Reply {
 	if !v.settleClock() {
 		return command.Nil()
 	}
-	session, ok := v.s.sessions.get(op.Session)
+	session, ok := v.s.sessions.Get(op.Session)
 	if !ok || session.ended(v.s.now) {
 		return command.Errorf(command.CodeNoSession, "session %s is unknown or has ended", op.Session)
 	}
@@ -147,8 +147,8 @@ func (v *view) sessionInfo(op command.SessionInfo) command.Reply {
 }
 
 func (v *view) sessionWait(b belongingKey) command.Reply {
-	waiter, _ := v.s.waiters.get(waiterKey{b.name, b.id})
-	a, _ := v.s.acquires.get(b.id)
+	waiter, _ := v.s.waiters.Get(waiterKey{b.name, b.id})
+	a, _ := v.s.acquires.Get(b.id)
 	return command.Map(
 		text("name"), text(b.name.key),
 		text("mode"), text(a.modeName()),
@@ -160,7 +160,7 @@ func (v *view) sessionWait(b belongingKey) command.Reply {
 }
 
 func (v *view) sessionHold(b belongingKey) command.Reply {
-	a, _ := v.s.acquires.get(b.id)
+	a, _ := v.s.acquires.Get(b.id)
 	_, deadline, _ := v.s.endOf(a)
 	return command.Map(
 		text("name"), text(b.name.key),

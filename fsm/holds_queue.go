@@ -6,9 +6,9 @@ import "github.com/coordd/coordd/fsm/command"
 func (e *effects) enqueue(id command.WaiterID, a acquireRecord, waiter waiterRecord) {
 	s := e.m.state
 	a.stage = stageWaiting
-	s.acquires.put(id, a)
+	s.acquires.Put(id, a)
 	for _, key := range e.keysOf(&a) {
-		record, _ := s.names.get(key)
+		record, _ := s.names.Get(key)
 		e.addWaiter(key, record, waiter)
 		if a.mode == command.Semaphore {
 			lock := s.lock(key)
@@ -16,7 +16,7 @@ func (e *effects) enqueue(id command.WaiterID, a acquireRecord, waiter waiterRec
 			s.putLock(key, lock)
 		}
 		if a.named() {
-			s.owners.put(ownerKey{a.session, a.owner, key, id}, none{})
+			s.owners.Put(ownerKey{a.session, a.owner, key, id}, none{})
 		}
 	}
 	queued := Event{
@@ -33,7 +33,7 @@ func (e *effects) leaveQueues(id command.WaiterID, a acquireRecord) {
 	s := e.m.state
 	for _, key := range e.keysOf(&a) {
 		k := waiterKey{key, id}
-		waiter, ok := s.waiters.get(k)
+		waiter, ok := s.waiters.Get(k)
 		if !ok {
 			continue
 		}
@@ -47,10 +47,10 @@ func (e *effects) leaveQueues(id command.WaiterID, a acquireRecord) {
 		}
 		s.putLock(key, lock)
 		if a.named() {
-			s.owners.remove(ownerKey{a.session, a.owner, key, id})
+			s.owners.Remove(ownerKey{a.session, a.owner, key, id})
 		}
 	}
-	s.acquires.remove(id)
+	s.acquires.Remove(id)
 }
 
 // dropClaim ends a wait that gets nothing, and says why. Who stood behind it may fit now.
@@ -61,7 +61,7 @@ func (e *effects) dropClaim(id command.WaiterID, a acquireRecord, reason string)
 	e.leaveQueues(id, a)
 	e.tell(keys, Event{Type: EventWaiterGone, Waiter: id, Reason: reason, Session: a.session}.of(a))
 	for _, key := range keys {
-		if record, ok := s.names.get(key); ok && record.absent() {
+		if record, ok := s.names.Get(key); ok && record.absent() {
 			e.vanish(key)
 		} else if ok {
 			e.freed = append(e.freed, key)
@@ -70,7 +70,7 @@ func (e *effects) dropClaim(id command.WaiterID, a acquireRecord, reason string)
 }
 
 // placeOf is an acquire's place in its queues, from 1; in several queues the worst of them.
-func (s *state) placeOf(id command.WaiterID, a acquireRecord) (place int64) {
+func (s *reader) placeOf(id command.WaiterID, a acquireRecord) (place int64) {
 	for _, key := range a.keys() {
 		place = max(place, s.place(key, id))
 	}
@@ -78,31 +78,33 @@ func (s *state) placeOf(id command.WaiterID, a acquireRecord) (place int64) {
 }
 
 // waitEnds is when a wait is given up.
-func (s *state) waitEnds(id command.WaiterID, a acquireRecord) command.Instant {
-	waiter, _ := s.waiters.get(waiterKey{keyOf(command.Name{Key: a.names[0]}), id})
+func (s *reader) waitEnds(id command.WaiterID, a acquireRecord) command.Instant {
+	waiter, _ := s.waiters.Get(waiterKey{keyOf(command.Name{Key: a.names[0]}), id})
 	return waiter.deadline
 }
 
 // acquireOf finds what an owner has or wants of a name; a ghost is neither.
-func (s *state) acquireOf(key nameKey, session command.SessionID, owner string) (id command.WaiterID, a acquireRecord, found bool) {
-	if session.IsZero() || owner == "" || !s.names.has(key) {
+func (s *reader) acquireOf(
+	key nameKey, session command.SessionID, owner string,
+) (id command.WaiterID, a acquireRecord, found bool) {
+	if session.IsZero() || owner == "" || !s.names.Has(key) {
 		return command.WaiterID{}, acquireRecord{}, false
 	}
-	s.owners.from(ownerKey{session: session, owner: owner, name: key}, func(k ownerKey, _ none) bool {
+	s.owners.From(ownerKey{session: session, owner: owner, name: key}, func(k ownerKey, _ none) bool {
 		if k.session == session && k.owner == owner && k.name == key {
 			id, found = k.id, true
 		}
 		return false
 	})
 	if found {
-		a, _ = s.acquires.get(id)
+		a, _ = s.acquires.Get(id)
 	}
 	return id, a, found
 }
 
 // eachOfOwner walks the acquires of an owner, each once for every name, until yield is false.
 func (s *state) eachOfOwner(session command.SessionID, owner string, yield func(key nameKey, id command.WaiterID) bool) {
-	s.owners.from(ownerKey{session: session, owner: owner}, func(k ownerKey, _ none) bool {
+	s.owners.From(ownerKey{session: session, owner: owner}, func(k ownerKey, _ none) bool {
 		return k.session == session && k.owner == owner && yield(k.name, k.id)
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
 
 // holdStage says how far an acquire has come.
@@ -268,34 +269,36 @@ func codeEndRecord(c *canonical.Coder, r *endRecord) {
 
 // holdTables are the tables of native holds. They came after the first twelve, and a snapshot leaves out those that are empty.
 type holdTables struct {
-	locks       *flatTable[nameKey, lockRecord]
-	acquires    *flatTable[command.WaiterID, acquireRecord]
-	holders     *flatTable[waiterKey, none] // holds and ghosts of a name, by age
-	owners      *flatTable[ownerKey, none]
-	losses      *flatTable[lossKey, lossRecord]
+	locks       *table.Flat[nameKey, lockRecord]
+	acquires    *table.Flat[command.WaiterID, acquireRecord]
+	holders     *table.Flat[waiterKey, none] // holds and ghosts of a name, by age
+	owners      *table.Flat[ownerKey, none]
+	losses      *table.Flat[lossKey, lossRecord]
 	history     *historyTable
-	historyAges *flatTable[uint64, nameKey] // written before machine version 4
-	ends        *table[command.SessionID, endRecord]
-	forcing     *flatTable[nameKey, forcingRecord] // force-unlocks that take several entries
+	historyAges *table.Flat[uint64, nameKey] // written before machine version 4
+	ends        *table.Map[command.SessionID, endRecord]
+	forcing     *table.Flat[nameKey, forcingRecord] // force-unlocks that take several entries
 }
 
-func newHoldTables(j *journal) holdTables {
+func newHoldTables(j *table.Journal) holdTables {
 	return holdTables{
-		locks:       newFlatTable(j, 13, nameKeys, codeLockRecord),
-		acquires:    newFlatTable(j, 14, positionKeys, codeAcquireRecord),
-		holders:     newFlatTable(j, 15, waiterKeys, codeNone),
-		owners:      newFlatTable(j, 16, ownerKeys, codeNone),
-		losses:      newFlatTable(j, 17, lossKeys, codeLossRecord),
+		locks:       table.NewFlat(j, 13, nameKeys, codeLockRecord),
+		acquires:    table.NewFlat(j, 14, positionKeys, codeAcquireRecord),
+		holders:     table.NewFlat(j, 15, waiterKeys, codeNone),
+		owners:      table.NewFlat(j, 16, ownerKeys, codeNone),
+		losses:      table.NewFlat(j, 17, lossKeys, codeLossRecord),
 		history:     newHistoryTable(j),
-		historyAges: newFlatTable(j, 19, numberKeys, codeNameKey),
-		ends: newTable(j, 20, command.Position.Compare, func(c *canonical.Coder, k *command.SessionID, v *endRecord) {
-			codePosition(c, k)
-			codeEndRecord(c, v)
-		}),
-		forcing: newFlatTable(j, 23, nameKeys, codeForcingRecord),
+		historyAges: table.NewFlat(j, 19, numberKeys, codeNameKey),
+		ends: table.NewMap(j, 20, command.Position.Compare,
+			func(c *canonical.Coder, k *command.SessionID, v *endRecord) {
+				codePosition(c, k)
+				codeEndRecord(c, v)
+			}),
+		forcing: table.NewFlat(j, 23, nameKeys, codeForcingRecord),
 	}
 }
 
-func (t *holdTables) list() []anyTable {
-	return []anyTable{t.locks, t.acquires, t.holders, t.owners, t.losses, t.history, t.historyAges, t.ends}
+func (t *holdTables) list() []table.Table {
+	return []table.Table{t.locks, t.acquires, t.holders, t.owners, t.losses, t.history, t.historyAges,
+		t.ends}
 }

@@ -14,7 +14,7 @@ func (s *state) find(
 ) (id command.WaiterID, a acquireRecord, problem *command.Reply) {
 	matches, why := 0, holdEnded
 	consider := func(holder command.WaiterID) bool {
-		record, found := s.acquires.get(holder)
+		record, found := s.acquires.Get(holder)
 		if !found {
 			return true
 		}
@@ -50,16 +50,16 @@ func (s *state) find(
 const holdEnded = "that hold has ended"
 
 // noSuchHold says that a hold is not there, and what became of it as far as the history knows.
-func (s *state) noSuchHold(key nameKey, hold command.HoldRef) command.Reply {
+func (s *reader) noSuchHold(key nameKey, hold command.HoldRef) command.Reply {
 	return s.notHeld(key, hold, holdEnded)
 }
 
-func (s *state) notHeld(key nameKey, hold command.HoldRef, how string) command.Reply {
+func (s *reader) notHeld(key nameKey, hold command.HoldRef, how string) command.Reply {
 	named := "the acquire " + hold.Waiter.String()
 	if hold.Waiter.IsZero() {
 		named = "token " + textOf(hold.Token)
 	}
-	record, _ := s.names.get(key)
+	record, _ := s.names.Get(key)
 	d := new(command.Details).Text("name", key.key).Token("token", record.token)
 	if past, known := s.pastHold(key, hold); known {
 		d.Text("reason", past.reason)
@@ -138,7 +138,7 @@ func (e *effects) letGo(id command.WaiterID, a acquireRecord, all bool, reason s
 	s := e.m.state
 	if a.count > 1 && !all {
 		a.count--
-		s.acquires.put(id, a)
+		s.acquires.Put(id, a)
 		return command.Integer(int64(a.count))
 	}
 	e.endHold(id, a, ending{reason: reason, at: s.now, wished: true})
@@ -176,7 +176,7 @@ func (s *state) cancelled(
 ) (id command.WaiterID, target cancelTarget, known bool) {
 	switch {
 	case op.Number != 0:
-		result, found := s.results.get(resultKey{op.By.Session, op.Number})
+		result, found := s.results.Get(resultKey{op.By.Session, op.Number})
 		target = cancelTarget{request: true, role: result.role()}
 		return result.waiter, target, found && result.lock == op.Name
 	case op.Owner != "":
@@ -196,7 +196,7 @@ func (e *effects) describe(op command.HoldDescribe) command.Reply {
 		return *problem
 	}
 	a.metadata = bytes.Clone(op.Metadata)
-	e.m.state.acquires.put(id, a)
+	e.m.state.acquires.Put(id, a)
 	e.tell([]nameKey{key}, Event{Type: EventDescribed, Token: a.token, Waiter: id, Session: a.session}.of(a))
 	return command.OK()
 }

@@ -25,7 +25,7 @@ func texts(list []string) command.Reply {
 }
 
 // placeReply tells a waiter its place.
-func (s *state) placeReply(id command.WaiterID, a acquireRecord) command.Reply {
+func (s *reader) placeReply(id command.WaiterID, a acquireRecord) command.Reply {
 	return command.Map(
 		text("queued"), command.Integer(s.placeOf(id, a)),
 		text("waiter"), text(id.String()),
@@ -36,7 +36,7 @@ func (s *state) placeReply(id command.WaiterID, a acquireRecord) command.Reply {
 }
 
 // acquired tells what became of an acquire: granted, still in the queue, or over.
-func (s *state) acquired(name string, id command.WaiterID) command.Reply {
+func (s *reader) acquired(name string, id command.WaiterID) command.Reply {
 	if reply, found := s.outcomeOf(name, id); found {
 		return reply
 	}
@@ -49,8 +49,8 @@ func (s *state) acquired(name string, id command.WaiterID) command.Reply {
 }
 
 // outcomeOf tells what became of an acquire that has a row.
-func (s *state) outcomeOf(name string, id command.WaiterID) (reply command.Reply, found bool) {
-	a, ok := s.acquires.get(id)
+func (s *reader) outcomeOf(name string, id command.WaiterID) (reply command.Reply, found bool) {
+	a, ok := s.acquires.Get(id)
 	if !ok || !a.has(name) {
 		return command.Reply{}, false
 	}
@@ -75,7 +75,7 @@ func (r *acquireRecord) has(name string) bool {
 }
 
 // heldByOthers tells a failed try who stands in its way, in a sentence for people and in details for programs.
-func (s *state) heldByOthers(key nameKey) command.Reply {
+func (s *reader) heldByOthers(key nameKey) command.Reply {
 	v := &view{s: s, clock: s.now}
 	record := v.look(key.name())
 	lock := s.lock(key)
@@ -93,7 +93,7 @@ func (s *state) heldByOthers(key nameKey) command.Reply {
 	case holdingHolds:
 		_, a, _ := s.firstHolder(key)
 		sentence = fmt.Sprintf("%s is held by %s (token %d) %s", quote(key.key), a.holder(record.waiter), a.token, left)
-		client, _ := s.sessions.get(a.session)
+		client, _ := s.sessions.Get(a.session)
 		d.Text("mode", a.modeName()).Token("token", a.token).Text("holder", a.holder(record.waiter)).Text("session", idText(a.session)).Text("owner", a.owner).
 			Text("client", client.clientName).Text("waiter", record.waiter.String()).Text("meta", clipMetadata(a.metadata))
 	default:
@@ -110,7 +110,7 @@ func (s *state) heldByOthers(key nameKey) command.Reply {
 }
 
 // reservedBecause is why a name that nobody holds is not to be had.
-func (s *state) reservedBecause(key nameKey) string {
+func (s *reader) reservedBecause(key nameKey) string {
 	cause, until := "handover", command.Instant(0)
 	s.eachHolder(key, func(_ command.WaiterID, a acquireRecord) bool {
 		if a.stage == stageGhost && a.deadline > until {

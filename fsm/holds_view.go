@@ -92,7 +92,8 @@ func (v *view) checkOne(one command.Check) command.Reply {
 		mode, deadline = v.modeOf(record, lock), record.deadline
 		if one.Hold.Waiter.IsZero() {
 			valid = mode != command.Semaphore.String() && record.token == one.Hold.Token
-		} else if a, ok := v.s.acquires.get(one.Hold.Waiter); ok && a.has(one.Name) && a.stage == stageHeld {
+		} else if a, ok := v.s.acquires.Get(one.Hold.Waiter); ok && a.has(one.Name) &&
+			a.stage == stageHeld {
 			var ended bool
 			_, deadline, ended = v.s.endOf(a)
 			valid = !ended
@@ -149,7 +150,7 @@ func (v *view) lockInfo(op command.LockInfo) command.Reply {
 		return true
 	})
 	place := int64(0)
-	v.s.waiters.from(waiterKey{name: key}, func(k waiterKey, w waiterRecord) bool {
+	v.s.waiters.From(waiterKey{name: key}, func(k waiterKey, w waiterRecord) bool {
 		place++
 		if k.name != key || place > command.MaxListed {
 			return false
@@ -201,7 +202,7 @@ func (v *view) nameFields(key nameKey, record nameRecord) []command.Reply {
 
 // modeOf is how a name is held; that of a set shows at each of its names.
 func (v *view) modeOf(record nameRecord, lock lockRecord) string {
-	if a, ok := v.s.acquires.get(record.waiter); ok && len(a.names) > 1 {
+	if a, ok := v.s.acquires.Get(record.waiter); ok && len(a.names) > 1 {
 		return a.modeName()
 	}
 	return lock.modeName()
@@ -216,7 +217,7 @@ func (v *view) holderReply(id command.WaiterID, a acquireRecord) command.Reply {
 	if deadline != 0 {
 		remaining = max(1, int64(deadline-v.clock))
 	}
-	session, _ := v.s.sessions.get(a.session)
+	session, _ := v.s.sessions.Get(a.session)
 	return command.Map(
 		text("session"), text(idText(a.session)),
 		text("owner"), text(a.owner),
@@ -238,8 +239,8 @@ func (v *view) holderReply(id command.WaiterID, a acquireRecord) command.Reply {
 }
 
 func (v *view) waiterReply(k waiterKey, w waiterRecord, place int64) command.Reply {
-	a, _ := v.s.acquires.get(k.id)
-	session, _ := v.s.sessions.get(a.session)
+	a, _ := v.s.acquires.Get(k.id)
+	session, _ := v.s.sessions.Get(a.session)
 	return command.Map(
 		text("session"), text(idText(a.session)),
 		text("owner"), text(a.owner),

@@ -5,7 +5,7 @@ package fsm
 // after a panic, when the state is inconsistent and must not be used for anything else.
 func (h *Machine) InterruptedAt() (offset int, ok bool) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	return m.running - 1, m.running > 0
 }

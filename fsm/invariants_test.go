@@ -13,7 +13,7 @@ func checkInvariants(m *machine) error {
 	c := &consistency{deadlines: map[deadlineKey]none{}, belongings: map[belongingKey]none{}, holds: map[command.SessionID]uint32{}, waits: map[command.SessionID]uint32{}}
 	c.acquires(s)
 	queues := map[nameKey]uint32{}
-	s.waiters.all(func(key waiterKey, waiter waiterRecord) bool {
+	s.waiters.All(func(key waiterKey, waiter waiterRecord) bool {
 		queues[key.name]++
 		c.deadlines[deadlineKey{at: waiter.deadline, class: deadlineWaiter, name: key.name, id: key.id}] = none{}
 		if !waiter.bound.IsZero() {
@@ -23,7 +23,7 @@ func checkInvariants(m *machine) error {
 		return true
 	})
 	locks := 0
-	s.names.all(func(key nameKey, record nameRecord) bool {
+	s.names.All(func(key nameKey, record nameRecord) bool {
 		locks += c.name(s, key, record, queues[key])
 		delete(queues, key)
 		return true
@@ -32,27 +32,28 @@ func checkInvariants(m *machine) error {
 	c.expect(locks == s.counts.locks, "%d locks counted, %d there", s.counts.locks, locks)
 	c.sessions(s)
 	c.pools(s)
-	c.expect(len(c.deadlines) == s.deadlines.len(), "%d deadlines, %d expected", s.deadlines.len(), len(c.deadlines))
+	c.expect(len(c.deadlines) == s.deadlines.Len(), "%d deadlines, %d expected", s.deadlines.Len(),
+		len(c.deadlines))
 	for key := range c.deadlines {
-		c.expect(s.deadlines.has(key), "no deadline %+v", key)
+		c.expect(s.deadlines.Has(key), "no deadline %+v", key)
 	}
 	c.checkBelongings(s)
 	c.hints(s)
 	c.collections(s)
 	c.pops(s)
-	c.expect(len(s.journal.steps) == 0 && !s.journal.recording, "the journal still records")
+	c.expect(s.journal.Mark() == 0 && !s.journal.Recording(), "the journal still records")
 	return c.problem
 }
 
 // checkBelongings checks that each wait and hold is found exactly once through its session.
 func (c *consistency) checkBelongings(s *state) {
-	s.belongings.all(func(key belongingKey, _ none) bool {
+	s.belongings.All(func(key belongingKey, _ none) bool {
 		_, expected := c.belongings[key]
 		c.expect(expected, "unexpected belonging %+v", key)
 		return true
 	})
 	seen := map[belongingKey]bool{}
-	s.sessions.all(func(id command.SessionID, _ sessionRecord) bool {
+	s.sessions.All(func(id command.SessionID, _ sessionRecord) bool {
 		s.eachBelonging(id, func(key belongingKey) bool {
 			_, expected := c.belongings[key]
 			c.expect(expected && !seen[key], "unexpected or repeated belonging %+v", key)
@@ -113,7 +114,7 @@ func (c *consistency) name(s *state, key nameKey, r nameRecord, queued uint32) (
 		c.expect(r.token == s.lock(key).token, "%q has token %d in one place and %d in another", key.key, r.token, s.lock(key).token)
 		c.expect(r.deadline == 0, "%q has holds and a deadline of its own", key.key)
 	case holdingString:
-		c.expect(!s.pending.has(key), "%q is held and pending", key.key)
+		c.expect(!s.pending.Has(key), "%q is held and pending", key.key)
 		c.expect(r.session.IsZero() && r.waiter.IsZero() && r.owner == "", "%q is a value with a session", key.key)
 	}
 	if r.deadline != 0 {
@@ -132,14 +133,15 @@ func (c *consistency) reserved(s *state, key nameKey, r nameRecord) {
 	}
 	c.expect(r.deadline == 0 && r.queued > 0, "%q is held by nobody, %d wait, deadline %d", key.key, r.queued, r.deadline)
 	head, _, _ := s.nextInQueue(key)
-	a, _ := s.acquires.get(head.id)
-	c.expect(s.pending.has(key) || len(a.names) > 1, "%q is held by nobody, %d wait, and nothing is pending", key.key, r.queued)
+	a, _ := s.acquires.Get(head.id)
+	c.expect(s.pending.Has(key) || len(a.names) > 1,
+		"%q is held by nobody, %d wait, and nothing is pending", key.key, r.queued)
 }
 
 // acquires derives from the acquires what stands on names, and what is indexed.
 func (c *consistency) acquires(s *state) {
 	locks, holders, owners := map[nameKey]lockRecord{}, map[waiterKey]none{}, map[ownerKey]none{}
-	s.acquires.all(func(id command.WaiterID, a acquireRecord) bool {
+	s.acquires.All(func(id command.WaiterID, a acquireRecord) bool {
 		if a.stage != stageWaiting && a.deadline != 0 {
 			c.deadlines[holdDeadline(id, a.keys()[0], a.deadline)] = none{}
 		}
@@ -150,7 +152,8 @@ func (c *consistency) acquires(s *state) {
 			}
 			switch {
 			case a.stage == stageWaiting:
-				c.expect(s.waiters.has(waiterKey{key, id}), "%s waits for %q and stands in no queue", id, key.key)
+				c.expect(s.waiters.Has(waiterKey{key, id}), "%s waits for %q and stands in no queue", id,
+					key.key)
 				if a.mode == command.Semaphore {
 					lock.claims++
 				}
@@ -184,54 +187,56 @@ func (c *consistency) acquires(s *state) {
 		}
 		c.expect(modes <= 1 && want.exclusive <= 1 && (want.used <= want.limit || want.used == 0), "%q is held in a way that excludes itself: %+v", key.key, want)
 	}
-	s.locks.all(func(key nameKey, lock lockRecord) bool {
+	s.locks.All(func(key nameKey, lock lockRecord) bool {
 		_, known := locks[key]
-		c.expect(known && !lock.idle() && s.names.has(key), "%q counts %+v for nobody", key.key, lock)
+		c.expect(known && !lock.idle() && s.names.Has(key), "%q counts %+v for nobody", key.key, lock)
 		if !lock.successor.IsZero() {
-			c.expect(s.waiters.has(waiterKey{key, lock.successor}), "%q is to go to one who does not wait", key.key)
+			c.expect(s.waiters.Has(waiterKey{key, lock.successor}), "%q is to go to one who does not wait",
+				key.key)
 		}
 		return true
 	})
 	for key := range holders {
-		record, _ := s.names.get(key.name)
+		record, _ := s.names.Get(key.name)
 		lone := s.atLeast(versions.CompactLocks) && record.holding == holdingHolds &&
 			record.waiter == key.id
-		c.expect(s.holders.has(key) || lone, "no holder %+v", key)
+		c.expect(s.holders.Has(key) || lone, "no holder %+v", key)
 	}
-	s.holders.all(func(key waiterKey, _ none) bool {
+	s.holders.All(func(key waiterKey, _ none) bool {
 		_, expected := holders[key]
 		c.expect(expected, "%+v is listed and holds nothing", key)
 		return true
 	})
-	c.expect(s.owners.len() == len(owners), "%d owners, %d expected", s.owners.len(), len(owners))
+	c.expect(s.owners.Len() == len(owners), "%d owners, %d expected", s.owners.Len(), len(owners))
 	for key := range owners {
-		c.expect(s.owners.has(key), "no owner %+v", key)
+		c.expect(s.owners.Has(key), "no owner %+v", key)
 	}
 	c.checkHistory(s)
-	s.losses.all(func(key lossKey, _ lossRecord) bool {
-		c.expect(s.sessions.has(key.session), "a loss of session %s, which is not there", key.session)
+	s.losses.All(func(key lossKey, _ lossRecord) bool {
+		c.expect(s.sessions.Has(key.session), "a loss of session %s, which is not there", key.session)
 		return true
 	})
 }
 
 func (c *consistency) sessions(s *state) {
 	remembered, bytes := map[command.SessionID]uint32{}, map[command.SessionID]uint32{}
-	s.results.all(func(key resultKey, record resultRecord) bool {
+	s.results.All(func(key resultKey, record resultRecord) bool {
 		remembered[key.session]++
 		bytes[key.session] += record.cost
 		return true
 	})
 	ttls := map[int64]int{}
-	s.earlyEnds.all(func(id command.SessionID, silence int64) bool {
-		session, ok := s.sessions.get(id)
+	s.earlyEnds.All(func(id command.SessionID, silence int64) bool {
+		session, ok := s.sessions.Get(id)
 		c.expect(ok && !session.node && silence >= command.MinEarlyEnd && silence <= session.ttl, "session %s agreed to end after %d ms; there %t, TTL %d", id, silence, ok, session.ttl)
 		return true
 	})
-	s.sessions.all(func(id command.SessionID, session sessionRecord) bool {
+	s.sessions.All(func(id command.SessionID, session sessionRecord) bool {
 		c.expect(session.holds == c.holds[id] && session.waiters == c.waits[id], "session %s counts %d holds and %d waiters; there are %d and %d", id, session.holds, session.waiters, c.holds[id], c.waits[id])
-		c.expect(session.dead == s.dying.has(id), "session %s: dead %t, dying %t", id, session.dead, s.dying.has(id))
+		c.expect(session.dead == s.dying.Has(id), "session %s: dead %t, dying %t", id, session.dead,
+			s.dying.Has(id))
 		if session.dead {
-			c.expect(!s.earlyEnds.has(id), "session %s is dead and may still end early", id)
+			c.expect(!s.earlyEnds.Has(id), "session %s is dead and may still end early", id)
 			return true
 		}
 		ttls[session.ttl]++
@@ -240,14 +245,16 @@ func (c *consistency) sessions(s *state) {
 		return true
 	})
 	for id := range remembered {
-		c.expect(s.sessions.has(id), "results of session %s, which is not there", id)
+		c.expect(s.sessions.Has(id), "results of session %s, which is not there", id)
 	}
 	for key := range c.belongings {
-		c.expect(s.sessions.has(key.session), "a belonging of session %s, which is not there", key.session)
+		c.expect(s.sessions.Has(key.session), "a belonging of session %s, which is not there",
+			key.session)
 	}
-	c.expect(s.counts.sessionTTLs.Len() == len(ttls), "%d session TTLs counted, %d there", s.counts.sessionTTLs.Len(), len(ttls))
+	c.expect(s.sessionTTLs.Len() == len(ttls), "%d session TTLs counted, %d there",
+		s.sessionTTLs.Len(), len(ttls))
 	for ttl, sessions := range ttls {
-		counted, _ := s.counts.sessionTTLs.Get(ttl)
+		counted, _ := s.sessionTTLs.Get(ttl)
 		c.expect(counted == sessions, "TTL %d: %d sessions counted, %d there", ttl, counted, sessions)
 	}
 }

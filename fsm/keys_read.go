@@ -124,7 +124,7 @@ func (v *view) typeOf(op command.Type) command.Reply {
 func (v *view) fence(op command.Fence) command.Reply {
 	record := v.look(op.Name)
 	if record.isCollection() && op.HasValue {
-		member, there := v.s.members.get(memberKeyOf(record.parts.id, op.Value))
+		member, there := v.s.members.Get(memberKeyOf(record.parts.id, op.Value))
 		if !there {
 			return command.Nil()
 		}

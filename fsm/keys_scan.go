@@ -23,9 +23,9 @@ func (v *view) visible(key nameKey, record nameRecord) bool { return !v.judge(ke
 // was tried first. It does not wait for later ones, since among many names there would always be
 // another. It is false when there is something to wait for.
 func (v *view) settleClock() bool {
-	v.settled = v.live != nil
+	v.settled = v.outside != nil
 	if clock := v.since; v.settled && clock > v.s.now {
-		v.s.deadlines.before(deadlineKey{at: clock.Add(1)}, func(key deadlineKey, _ none) bool {
+		v.s.deadlines.Before(deadlineKey{at: clock.Add(1)}, func(key deadlineKey, _ none) bool {
 			v.passed(key.at)
 			return key.at > clock
 		})
@@ -90,7 +90,7 @@ func (v *view) keys(op command.Keys) command.Reply {
 
 // eachName walks the names of one database from a key on, until yield answers false.
 func (v *view) eachName(from nameKey, yield func(nameKey, nameRecord) bool) {
-	v.s.names.from(from, func(key nameKey, record nameRecord) bool {
+	v.s.names.From(from, func(key nameKey, record nameRecord) bool {
 		return key.database == from.database && v.visit(1) && yield(key, record)
 	})
 }
@@ -108,7 +108,7 @@ func (v *view) size(op command.DatabaseSize) command.Reply {
 			return
 		}
 		seen[key] = none{}
-		if record, ok := v.s.names.get(key); ok && !v.visible(key, record) {
+		if record, ok := v.s.names.Get(key); ok && !v.visible(key, record) {
 			count--
 		}
 	})
@@ -126,16 +126,16 @@ func (v *view) eachOver(yield func(nameKey)) {
 			yield(name)
 			return true
 		}
-		v.s.belongings.from(belongingKey{session: id, waiting: true}, func(b belongingKey, _ none) bool {
+		v.s.belongings.From(belongingKey{session: id, waiting: true}, func(b belongingKey, _ none) bool {
 			return visit(b.session, b.name)
 		})
 		if v.s.atLeast(versions.Capacity) { // see listedByOwner
-			v.s.owners.from(ownerKey{session: id}, func(k ownerKey, _ none) bool {
+			v.s.owners.From(ownerKey{session: id}, func(k ownerKey, _ none) bool {
 				return visit(k.session, k.name)
 			})
 		}
 	}
-	v.s.deadlines.all(func(due deadlineKey, _ none) bool {
+	v.s.deadlines.All(func(due deadlineKey, _ none) bool {
 		if due.at > v.s.now || !v.visit(1) {
 			return false
 		}
@@ -143,7 +143,7 @@ func (v *view) eachOver(yield func(nameKey)) {
 		case deadlineSession:
 			ofSession(due.id)
 		case deadlineHold:
-			a, _ := v.s.acquires.get(due.id)
+			a, _ := v.s.acquires.Get(due.id)
 			for _, key := range a.keys() {
 				yield(key)
 			}
@@ -152,7 +152,7 @@ func (v *view) eachOver(yield func(nameKey)) {
 		}
 		return true
 	})
-	v.s.dying.all(func(id command.SessionID, _ none) bool {
+	v.s.dying.All(func(id command.SessionID, _ none) bool {
 		ofSession(id)
 		return v.visit(1)
 	})
@@ -237,15 +237,15 @@ func matchClass(pattern string, c byte) (size int, ok bool) {
 	return min(i+1, len(pattern)), found != negated
 }
 
-func (s *state) keysRows(op command.Keys) int {
+func (s *reader) keysRows(op command.Keys) int {
 	return s.counts.names[op.Database%command.MaxDatabases]
 }
 
-func (s *state) scanRows(op command.Scan) int {
+func (s *reader) scanRows(op command.Scan) int {
 	return s.scanPageRows(op.Count, s.counts.names[op.Database%command.MaxDatabases])
 }
 
 // databaseSizeRows is capped so that a single DBSIZE is never refused.
-func (s *state) databaseSizeRows(command.DatabaseSize) int {
+func (s *reader) databaseSizeRows(command.DatabaseSize) int {
 	return 1 + s.overdue(command.MaxRowsPerCommand/2)
 }

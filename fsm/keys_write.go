@@ -181,7 +181,7 @@ func (e *effects) multiSet(op command.MultiSet) command.Reply {
 	}
 	for _, pair := range op.Pairs {
 		key := keyOf(pair.Name)
-		record, _ := e.m.state.names.get(key)
+		record, _ := e.m.state.names.Get(key)
 		e.setString(key, record, pair.Value, 0)
 	}
 	if op.IfAbsent {
@@ -204,7 +204,7 @@ func (e *effects) deleteAll(op command.Delete) command.Reply {
 	for _, name := range op.Names {
 		key := keyOf(name)
 		e.m.state.dropOrigins(key)
-		if record, ok := e.m.state.names.get(key); ok && record.isRedis() {
+		if record, ok := e.m.state.names.Get(key); ok && record.isRedis() {
 			e.end(key, record, ReasonDeleted)
 			count++
 		}

@@ -13,13 +13,13 @@ type Keyspace struct {
 // Keyspaces returns the counts of every database in constant time.
 func (h *Machine) Keyspaces() (all [command.MaxDatabases]Keyspace) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
+	s := m.read()
+	defer s.close()
 	for database := range all {
-		expiry := m.state.counts.expiry[database]
-		all[database] = Keyspace{Names: m.state.counts.names[database], Expiring: expiry.names}
+		expiry := s.counts.expiry[database]
+		all[database] = Keyspace{Names: s.counts.names[database], Expiring: expiry.names}
 		if expiry.values > 0 {
-			average := expiry.deadlines/int64(expiry.values) - int64(m.state.now)
+			average := expiry.deadlines/int64(expiry.values) - int64(s.now)
 			all[database].AverageTTL = max(0, average)
 		}
 	}

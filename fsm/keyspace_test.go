@@ -20,7 +20,7 @@ func expiring(m *machine) (names, values int, sum int64) {
 			continue
 		}
 		names++
-		if record, _ := m.state.names.get(keyOf(name)); record.isRedis() {
+		if record, _ := m.state.names.Get(keyOf(name)); record.isRedis() {
 			values++
 			sum += replies[0].Integer
 		}
@@ -30,7 +30,7 @@ func expiring(m *machine) (names, values int, sum int64) {
 
 // hasExpiredValue also finds a value whose name DBSIZE counts, because a native waiter reserves it.
 func hasExpiredValue(s *state) (found bool) {
-	s.names.all(func(key nameKey, record nameRecord) bool {
+	s.names.All(func(key nameKey, record nameRecord) bool {
 		_, ended := s.lifeOf(record)
 		found = ended && record.isRedis() && key.database == 0
 		return !found

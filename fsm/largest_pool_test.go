@@ -18,7 +18,7 @@ func TestRestoreLargestPool(t *testing.T) {
 	l := newTestLog(t)
 	l.must(command.PoolCreate{Pool: "p", Partitions: command.MaxPoolPartitions,
 		Settings: command.PoolSettings{Debounce: 1000, Drain: 30_000}})
-	record, _ := l.m.state.targets.get("p")
+	record, _ := l.m.state.targets.Get("p")
 	table := record.table
 	steady := []ring.Member{{ID: "steady", Weight: 64_513}}
 	next := func(members []ring.Member) {
@@ -37,7 +37,7 @@ func TestRestoreLargestPool(t *testing.T) {
 		next(members)
 		next(steady)
 	}
-	l.m.state.targets.put("p", targetRecord{table})
+	l.m.state.targets.Put("p", targetRecord{table})
 	l.must(command.Tick{})
 	if row, _ := table.AppendBinary(nil); len(row) < 2<<20 {
 		t.Fatalf("the row has only %d bytes", len(row))

@@ -10,23 +10,23 @@ package fsm
 const sweepCursor uint64 = 1 << 63
 
 func (s *state) beginSweep() {
-	if s.scores.len() > 0 {
-		s.garbage.put(sweepCursor, none{})
+	if s.scores.Len() > 0 {
+		s.garbage.Put(sweepCursor, none{})
 	}
 }
 
 // sweepNext examines the first sorted set at or after the cursor. Scores without any member are
 // leaked, because members are always removed first.
 func (s *state) sweepNext(cursor uint64) {
-	s.garbage.remove(cursor)
-	score, _, found := s.scores.at(s.scores.rank(lowestScore(cursor - sweepCursor)))
+	s.garbage.Remove(cursor)
+	score, _, found := s.scores.At(s.scores.Rank(lowestScore(cursor - sweepCursor)))
 	if !found {
 		return
 	}
 	id := score.collection
-	member, _, found := s.members.at(s.members.rank(memberKey{collection: id}))
+	member, _, found := s.members.At(s.members.Rank(memberKey{collection: id}))
 	if !found || member.collection != id {
-		s.garbage.put(id, none{})
+		s.garbage.Put(id, none{})
 	}
-	s.garbage.put(sweepCursor+id+1, none{})
+	s.garbage.Put(sweepCursor+id+1, none{})
 }

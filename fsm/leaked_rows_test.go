@@ -32,7 +32,7 @@ func TestVersion8SweepsLeakedRows(t *testing.T) {
 		}
 		l.must(command.Delete{Names: []command.Name{name(key)}})
 	}
-	if l.m.state.scores.len() <= live || l.m.HasWork() {
+	if l.m.state.scores.Len() <= live || l.m.HasWork() {
 		t.Fatal("version 7 must keep leaking, or its logs replay to a different state")
 	}
 	l.must(command.RaiseVersion{Version: versions.Capacity})
@@ -40,9 +40,9 @@ func TestVersion8SweepsLeakedRows(t *testing.T) {
 		if entries > sets {
 			t.Fatal("the sweep does not end")
 		}
-		before := l.m.state.scores.len()
+		before := l.m.state.scores.Len()
 		l.must(command.Expire{})
-		if removed := before - l.m.state.scores.len(); removed > command.ExpireSlice {
+		if removed := before - l.m.state.scores.Len(); removed > command.ExpireSlice {
 			t.Fatalf("one command removed %d rows", removed)
 		}
 		if entries == 2 { // the sweep continues from a snapshot
@@ -51,8 +51,8 @@ func TestVersion8SweepsLeakedRows(t *testing.T) {
 			}
 		}
 	}
-	if s := l.m.state; s.scores.len() != live || s.members.len() != live {
-		t.Errorf("%d scores and %d members are left, want %d", s.scores.len(), s.members.len(), live)
+	if s := l.m.state; s.scores.Len() != live || s.members.Len() != live {
+		t.Errorf("%d scores and %d members are left, want %d", s.scores.Len(), s.members.Len(), live)
 	}
 	if err := checkInvariants(l.m); err != nil {
 		t.Error(err)

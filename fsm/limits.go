@@ -90,7 +90,7 @@ func (s *state) nameTooLong(name command.Name) *command.Reply {
 }
 
 // maxNameBytes is how long a name may be.
-func (s *state) maxNameBytes() int {
+func (s *reader) maxNameBytes() int {
 	if s.atLeast(versions.CompactLocks) {
 		return command.MaxNameBytes
 	}

@@ -72,8 +72,8 @@ func TestSizesOfHoldsAtTheLimit(t *testing.T) {
 	} {
 		l := newTestLog(t)
 		l.opened(60_000)
-		if reply := l.do(op)[0]; !reply.IsError() || l.m.state.names.len() != 0 {
-			t.Errorf("%s: %s, %d names", what, shown(reply), l.m.state.names.len())
+		if reply := l.do(op)[0]; !reply.IsError() || l.m.state.names.Len() != 0 {
+			t.Errorf("%s: %s, %d names", what, shown(reply), l.m.state.names.Len())
 		}
 	}
 }

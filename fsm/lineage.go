@@ -33,9 +33,8 @@ type Lineage struct {
 // Lineage returns where the state came from.
 func (h *Machine) Lineage() Lineage {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	s := m.state
+	s := m.read()
+	defer s.close()
 	return Lineage{
 		Predecessors: s.listSetting(predecessorsSetting), Replaced: s.listSetting(replacedSetting),
 		RestoredUnixMs: s.intSetting(restoredAtSetting), QuietMs: s.intSetting(quietForSetting),
@@ -53,24 +52,24 @@ func (h *Machine) Predecessors() []string {
 func (s *state) extendLineage(former string, succession Succession) {
 	prepend := func(key string) {
 		ids := append([]string{former}, s.listSetting(key)...)
-		s.settings.put(key, strings.Join(ids[:min(len(ids), maxPredecessors)], " "))
+		s.settings.Put(key, strings.Join(ids[:min(len(ids), maxPredecessors)], " "))
 	}
 	prepend(predecessorsSetting)
 	if succession.Replace {
 		prepend(replacedSetting)
 	}
-	s.settings.put(restoredAtSetting, strconv.FormatInt(succession.UnixMs, 10))
-	s.settings.put(quietForSetting, strconv.FormatInt(succession.QuietMs, 10))
+	s.settings.Put(restoredAtSetting, strconv.FormatInt(succession.UnixMs, 10))
+	s.settings.Put(quietForSetting, strconv.FormatInt(succession.QuietMs, 10))
 }
 
-func (s *state) listSetting(key string) []string {
-	text, _ := s.settings.get(key)
+func (s *reader) listSetting(key string) []string {
+	text, _ := s.settings.Get(key)
 	return strings.Fields(text)
 }
 
 // intSetting returns 0 for a missing setting.
-func (s *state) intSetting(key string) int64 {
-	text, _ := s.settings.get(key)
+func (s *reader) intSetting(key string) int64 {
+	text, _ := s.settings.Get(key)
 	number, _ := strconv.ParseInt(text, 10, 64)
 	return number
 }

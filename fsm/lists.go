@@ -29,12 +29,12 @@ func rangeOf(start, end int64, size int) (first, count int) {
 }
 
 // eachItem iterates over up to count items, starting at index first, until yield returns false.
-func (s *state) eachItem(of *parts, first, count int, yield func(itemKey, []byte) bool) {
-	from, _, ok := s.items.at(s.items.rank(firstItem(of.id)) + first)
+func (s *reader) eachItem(of *parts, first, count int, yield func(itemKey, []byte) bool) {
+	from, _, ok := s.items.At(s.items.Rank(firstItem(of.id)) + first)
 	if !ok || count <= 0 {
 		return
 	}
-	s.items.from(from, func(key itemKey, item []byte) bool {
+	s.items.From(from, func(key itemKey, item []byte) bool {
 		if key.collection != of.id || count == 0 {
 			return false
 		}
@@ -44,14 +44,14 @@ func (s *state) eachItem(of *parts, first, count int, yield func(itemKey, []byte
 }
 
 // itemAt returns the item at an index. A negative index counts from the tail.
-func (s *state) itemAt(of *parts, index int64) (key itemKey, item []byte, ok bool) {
+func (s *reader) itemAt(of *parts, index int64) (key itemKey, item []byte, ok bool) {
 	if index < 0 {
 		index += int64(of.size)
 	}
 	if index < 0 || index >= int64(of.size) {
 		return key, nil, false
 	}
-	return s.items.at(s.items.rank(firstItem(of.id)) + int(index))
+	return s.items.At(s.items.Rank(firstItem(of.id)) + int(index))
 }
 
 func (e *effects) pushItem(record *nameRecord, item []byte, end command.End) {
@@ -65,7 +65,7 @@ func (e *effects) pushItem(record *nameRecord, item []byte, end command.End) {
 	}
 	p.size++
 	e.m.state.meter.count(2*effortOfItem + effortOfBytes(len(item)))
-	e.m.state.items.put(key, bytes.Clone(item))
+	e.m.state.items.Put(key, bytes.Clone(item))
 }
 
 // takeItems removes items from one end and returns them, outermost first.
@@ -81,9 +81,9 @@ func (e *effects) takeItems(record *nameRecord, end command.End, count int) []co
 		return true
 	}
 	if end == command.Head {
-		s.items.from(firstItem(p.id), take)
+		s.items.From(firstItem(p.id), take)
 	} else {
-		s.items.before(itemKey{p.id, math.MaxInt64}, take)
+		s.items.Before(itemKey{p.id, math.MaxInt64}, take)
 	}
 	e.removeItems(record, keys)
 	return taken
@@ -92,7 +92,7 @@ func (e *effects) takeItems(record *nameRecord, end command.End, count int) []co
 func (e *effects) removeItems(record *nameRecord, keys []itemKey) {
 	e.m.state.meter.count(effort(len(keys)) * effortOfItem)
 	for _, key := range keys {
-		e.m.state.items.remove(key)
+		e.m.state.items.Remove(key)
 	}
 	record.parts.size -= uint32(len(keys))
 }
@@ -242,7 +242,7 @@ func (v *view) listPosition(op command.ListPosition) command.Reply {
 	}
 	if op.Rank < 0 {
 		skip, index, step = -op.Rank-1, int64(found.size)-1, -1
-		v.s.items.before(itemKey{found.id, math.MaxInt64}, examine)
+		v.s.items.Before(itemKey{found.id, math.MaxInt64}, examine)
 	} else {
 		v.s.eachItem(&found, 0, int(found.size), examine)
 	}
@@ -267,7 +267,7 @@ func (e *effects) listSet(op command.ListSet) command.Reply {
 	if !ok {
 		return command.Errorf(command.CodeGeneric, "index out of range")
 	}
-	e.m.state.items.put(slot, bytes.Clone(op.Value))
+	e.m.state.items.Put(slot, bytes.Clone(op.Value))
 	e.storeCollection(key, record)
 	return command.OK()
 }
@@ -303,7 +303,7 @@ func (e *effects) listInsert(op command.ListInsert) command.Reply {
 	if problem := e.makeRoom(&record, pivot.position); problem != nil {
 		return *problem
 	}
-	s.items.put(pivot, bytes.Clone(op.Value))
+	s.items.Put(pivot, bytes.Clone(op.Value))
 	record.parts.size++
 	e.storeCollection(key, record)
 	return command.Integer(int64(record.parts.size))
@@ -313,7 +313,7 @@ func (e *effects) listInsert(op command.ListInsert) command.Reply {
 func (e *effects) makeRoom(record *nameRecord, position int64) *command.Reply {
 	s, p := e.m.state, record.parts
 	var moved [][]byte
-	s.items.from(itemKey{p.id, position}, func(key itemKey, item []byte) bool {
+	s.items.From(itemKey{p.id, position}, func(key itemKey, item []byte) bool {
 		if key.collection != p.id || key.position != position+int64(len(moved)) {
 			return false
 		}
@@ -325,7 +325,7 @@ func (e *effects) makeRoom(record *nameRecord, position int64) *command.Reply {
 	}
 	for i, item := range moved {
 		s.meter.count(2*effortOfItem + effortOfBytes(len(item)))
-		s.items.put(itemKey{p.id, position + int64(i) + 1}, item)
+		s.items.Put(itemKey{p.id, position + int64(i) + 1}, item)
 	}
 	p.next = max(p.next, position+int64(len(moved))+1)
 	return nil
@@ -361,9 +361,9 @@ func (e *effects) listRemove(op command.ListRemove) command.Reply {
 		return limit == 0 || int64(len(keys)) < limit
 	}
 	if op.Count < 0 {
-		s.items.before(itemKey{p.id, math.MaxInt64}, examine)
+		s.items.Before(itemKey{p.id, math.MaxInt64}, examine)
 	} else {
-		s.items.from(firstItem(p.id), examine)
+		s.items.From(firstItem(p.id), examine)
 	}
 	if len(keys) > 0 {
 		record = e.beginCollection(key, record, command.List)
@@ -391,7 +391,7 @@ func (e *effects) listTrim(op command.ListTrim) command.Reply {
 		return *problem
 	}
 	record = e.beginCollection(key, record, command.List)
-	e.m.state.items.expect(size - count)
+	e.m.state.items.Expect(size - count)
 	keys := make([]itemKey, 0, size-count)
 	cut := func(key itemKey, _ []byte) bool {
 		keys = append(keys, key)
@@ -404,7 +404,7 @@ func (e *effects) listTrim(op command.ListTrim) command.Reply {
 	return command.OK()
 }
 
-func (s *state) listRangeRows(op command.ListRange) int {
+func (s *reader) listRangeRows(op command.ListRange) int {
 	if op.One {
 		return 1
 	}
@@ -412,4 +412,4 @@ func (s *state) listRangeRows(op command.ListRange) int {
 	return 1 + count
 }
 
-func (s *state) listPositionRows(op command.ListPosition) int { return 1 + s.sizeOf(op.Name) }
+func (s *reader) listPositionRows(op command.ListPosition) int { return 1 + s.sizeOf(op.Name) }

@@ -33,7 +33,7 @@ func (e *effects) release(op command.LockRelease) command.Reply {
 
 // cancel needs no credentials: the id of the acquire is enough.
 func (e *effects) cancel(op command.LockCancel) command.Reply {
-	a, _ := e.m.state.acquires.get(op.Waiter)
+	a, _ := e.m.state.acquires.Get(op.Waiter)
 	e.withdraw(op.Name, op.Waiter, a.session, cancelTarget{})
 	e.meet(op.Name) // whose Redis value may be over, so that the next one in the queue gets it
 	return command.OK()

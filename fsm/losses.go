@@ -8,7 +8,7 @@ func (e *effects) lose(id command.WaiterID, a acquireRecord, end ending) bool {
 	if end.wished || a.session.IsZero() || !s.alive(a.session) {
 		return false
 	}
-	s.losses.put(lossKey{a.session, id}, lossRecord{
+	s.losses.Put(lossKey{a.session, id}, lossRecord{
 		name: a.names[0], token: a.token, owner: a.owner, mode: a.modeName(), reason: end.reason, actor: end.actor, why: end.why, at: end.at,
 	})
 	e.tell(e.keysOf(&a), Event{
@@ -27,13 +27,13 @@ func (e *effects) lose(id command.WaiterID, a acquireRecord, end ending) bool {
 // acknowledge takes a loss off a session's list. What was kept until then is free, unless a lock-delay or a floor keeps it on.
 func (e *effects) acknowledge(session command.SessionID, id command.WaiterID) {
 	s := e.m.state
-	loss, there := s.losses.get(lossKey{session, id})
+	loss, there := s.losses.Get(lossKey{session, id})
 	if !there {
 		return
 	}
-	s.losses.remove(lossKey{session, id})
+	s.losses.Remove(lossKey{session, id})
 	e.event(Event{Type: EventAcknowledged, Name: command.Name{Key: loss.name}, Token: loss.token, Waiter: id, Session: session, Reason: loss.reason, Owner: loss.owner, Mode: loss.mode})
-	a, ok := s.acquires.get(id)
+	a, ok := s.acquires.Get(id)
 	if !ok || a.stage != stageGhost || !a.unheeded {
 		return
 	}
@@ -63,8 +63,8 @@ func (s *state) checkLosses(session command.SessionID) *command.Reply {
 	return &problem
 }
 
-func (s *state) firstLoss(session command.SessionID) (found lossKey, ok bool) {
-	s.losses.from(lossKey{session: session}, func(k lossKey, _ lossRecord) bool {
+func (s *reader) firstLoss(session command.SessionID) (found lossKey, ok bool) {
+	s.losses.From(lossKey{session: session}, func(k lossKey, _ lossRecord) bool {
 		found, ok = k, k.session == session
 		return false
 	})
@@ -72,8 +72,8 @@ func (s *state) firstLoss(session command.SessionID) (found lossKey, ok bool) {
 }
 
 // lossesOf lists the first losses of a session, and counts them all.
-func (s *state) lossesOf(session command.SessionID, most int) (list []command.Reply, count int) {
-	s.losses.from(lossKey{session: session}, func(k lossKey, loss lossRecord) bool {
+func (s *reader) lossesOf(session command.SessionID, most int) (list []command.Reply, count int) {
+	s.losses.From(lossKey{session: session}, func(k lossKey, loss lossRecord) bool {
 		if k.session != session {
 			return false
 		}
@@ -86,9 +86,9 @@ func (s *state) lossesOf(session command.SessionID, most int) (list []command.Re
 	return list, count
 }
 
-func (s *state) lossReply(k lossKey, loss lossRecord) command.Reply {
+func (s *reader) lossReply(k lossKey, loss lossRecord) command.Reply {
 	var until command.Instant
-	if a, ok := s.acquires.get(k.id); ok && a.stage == stageGhost {
+	if a, ok := s.acquires.Get(k.id); ok && a.stage == stageGhost {
 		until = a.deadline
 	}
 	return command.Map(

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -15,7 +14,7 @@ import (
 type machine struct {
 	Machine
 
-	mu     sync.RWMutex
+	mu     stateLock
 	state  *state
 	hashes hashHistory
 	entry  entryContext
@@ -26,15 +25,12 @@ type machine struct {
 	decoder command.Decoder
 	texts   canonical.Arena // for the holders in events
 
-	freezing sync.Mutex // taken by readers, which hold mu too
-	frozen   *state     // a copy for reads that take long, until the next entry
-
 	// Not state: nothing that Apply does depends on them.
 	bytes    atomic.Int64 // of the state after the last entry
 	memory   publishedUsage
 	gone     goneWaiters
 	programs programs
-	tables   tableCache
+	reads    readCaches
 	running  int // place of the newest command of the entry, from 1; see InterruptedAt
 }
 
@@ -153,7 +149,7 @@ func (h *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	m := machineOf(h)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.frozen, m.running = nil, 0
+	m.running = 0
 	entry, err := m.decoder.Decode(data)
 	defer m.decoder.Reset()
 	var unknown *command.UnknownFormatError
@@ -179,7 +175,7 @@ func (h *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	}
 	applied.Now = s.now
 	s.extendChain()
-	m.bytes.Store(s.bytes)
+	m.bytes.Store(s.journal.Bytes())
 	m.memory.store(s.memoryUsage())
 	m.hashes.add(index, s.chain)
 	return applied
@@ -198,8 +194,6 @@ func (h *Machine) ReuseEvents() {
 // run carries out a whole entry. It returns an error only when this machine turns out to differ from its leader's.
 func (m *machine) run(entry command.Entry, replies []command.Reply) error {
 	s := m.state
-	s.applying = true
-	defer func() { s.applying = false }()
 	s.now = max(s.now, entry.Now)
 	m.entry.reset()
 	m.entry.memory = s.memoryUsage()
@@ -224,86 +218,83 @@ func (m *machine) run(entry command.Entry, replies []command.Reply) error {
 // Now is the replicated instant of the applied state.
 func (h *Machine) Now() command.Instant {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.now
+	s := m.read()
+	defer s.close()
+	return s.now
 }
 
 // AppliedIndex is the log index of the last entry that the machine ran.
 func (h *Machine) AppliedIndex() uint64 {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.index
+	s := m.read()
+	defer s.close()
+	return s.index
 }
 
 // Hash is the log index of the last entry applied and the hash chain over all changes of the state up to it.
 func (h *Machine) Hash() (index, hash uint64) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.index, m.state.chain
+	s := m.read()
+	defer s.close()
+	return s.index, s.chain
 }
 
 // ClockOffset is Unix time minus replicated time, in milliseconds.
 func (h *Machine) ClockOffset() int64 {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.clockOffset
+	s := m.read()
+	defer s.close()
+	return s.clockOffset
 }
 
 // Identity is the cluster's id and name; empty before the first entry.
 func (h *Machine) Identity() (clusterID, clusterName string) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.clusterID, m.state.clusterName
+	s := m.read()
+	defer s.close()
+	return s.clusterID, s.clusterName
 }
 
 // NextDeadline is the nearest instant at which something ends by itself.
 func (h *Machine) NextDeadline() (at command.Instant, ok bool) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.nextDeadline()
+	s := m.read()
+	defer s.close()
+	return s.nextDeadline()
 }
 
 // HasWork reports that an Expire command would do something at once: grants are pending, ends are due, or a session's locks are being released.
 func (h *Machine) HasWork() bool {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	s := m.state
+	s := m.read()
+	defer s.close()
 	at, ok := s.nextDeadline()
-	return s.pending.len() > 0 || s.poolsWait.len() > 0 || s.dying.len() > 0 ||
-		s.garbage.len() > 0 || ok && at <= s.now
+	return s.pending.Len() > 0 || s.poolsWait.Len() > 0 || s.dying.Len() > 0 ||
+		s.garbage.Len() > 0 || ok && at <= s.now
 }
 
 // SessionAlive reports whether the session exists and its time is not over.
 func (h *Machine) SessionAlive(id command.SessionID) bool {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.alive(id)
+	s := m.read()
+	defer s.close()
+	return s.alive(id)
 }
 
 // SmallestSessionTTL is the shortest TTL of a live session in milliseconds; ok is false when there is none.
 func (h *Machine) SmallestSessionTTL() (milliseconds int64, ok bool) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	milliseconds, _, ok = m.state.counts.sessionTTLs.Min()
-	return milliseconds, ok
+	s := m.read()
+	defer s.close()
+	return s.counts.shortestTTL, s.counts.shortestTTL != 0
 }
 
 // Counts is how many sessions, names held natively, names and waiters there are, those included whose end has come and is not carried out yet.
 func (h *Machine) Counts() (sessions, locks, names, waiters int) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	s := m.state
-	return s.sessions.len(), s.counts.locks, s.names.len(), s.waiters.len()
+	s := m.read()
+	defer s.close()
+	return s.sessions.Len(), s.counts.locks, s.names.Len(), s.waiters.Len()
 }
 
 // StateBytes is about how many bytes a snapshot of the state would have. It holds nobody up.
@@ -317,18 +308,16 @@ func (h *Machine) StateBytes() int64 {
 // Queues tells the name of each queue once for every waiter in it. It holds nobody up.
 func (h *Machine) Queues(tell func(name command.Name)) {
 	m := machineOf(h)
-	m.mu.Lock() // copying a tree marks it as shared, which is a change
-	waiting := m.state.waiters.frozen()
-	m.mu.Unlock()
-	waiting.all(func(k waiterKey, _ waiterRecord) bool {
+	s := m.readFrozen()
+	s.waiters.All(func(k waiterKey, _ waiterRecord) bool {
 		tell(k.name.name())
 		return true
 	})
 }
 
-func (s *state) nextDeadline() (command.Instant, bool) {
-	key, ok := s.deadlines.firstKey()
-	if pop, _, served := s.popDeadlines.first(); served && (!ok || pop.at < key.at) {
+func (s *reader) nextDeadline() (command.Instant, bool) {
+	key, ok := s.deadlines.FirstKey()
+	if pop, _, served := s.popDeadlines.First(); served && (!ok || pop.at < key.at) {
 		return pop.at, true
 	}
 	return key.at, ok

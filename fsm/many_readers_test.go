@@ -76,7 +76,7 @@ func TestManyReadersEndTogether(t *testing.T) {
 	if ended := l.number(again, "ended"); ended != int64(many) {
 		t.Fatalf("%d of %d reservations were freed", ended, many)
 	}
-	if l.m.state.forcing.len() > 0 {
+	if l.m.state.forcing.Len() > 0 {
 		t.Error("the progress of a finished forced unlock is still stored")
 	}
 	l.forceWithNewHolder(l.credentials(600_000))

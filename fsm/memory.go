@@ -51,9 +51,9 @@ func overheadOf(table byte) int64 {
 // most sizes. The history of past holders is excluded: it has its own limit, and clients could not
 // delete it to free memory.
 func (s *state) memoryUsage() Usage {
-	texts := s.bytes - s.history.rows.bytes
-	usage := Usage{Used: s.overhead + texts + texts/8}
-	if text, set := s.settings.get(MemoryLimitSetting); set && s.atLeast(versions.Capacity) {
+	texts := s.journal.Bytes() - s.history.rows.Bytes()
+	usage := Usage{Used: s.journal.Overhead() + texts + texts/8}
+	if text, set := s.settings.Get(MemoryLimitSetting); set && s.atLeast(versions.Capacity) {
 		usage.Limit, _ = strconv.ParseInt(text, 10, 64)
 	}
 	return usage

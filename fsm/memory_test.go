@@ -46,7 +46,7 @@ func TestMemoryEstimateMatchesHeap(t *testing.T) {
 
 func TestEveryTableHasRowOverhead(t *testing.T) {
 	for _, table := range newState().tables() {
-		if id := table.tableID(); id != historyTableID && overheadOf(id) == 0 {
+		if id := table.ID(); id != historyTableID && overheadOf(id) == 0 {
 			t.Errorf("table %d is missing from rowOverhead", id)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
 
 // moveRecord says which service serves the names with certain prefixes.
@@ -19,8 +20,8 @@ type moveRecord struct {
 	attempt  uint64        // 0 before the first
 }
 
-func newMoveTable(j *journal) *table[string, moveRecord] {
-	return newTable(j, 48, strings.Compare, func(c *canonical.Coder, name *string, r *moveRecord) {
+func newMoveTable(j *table.Journal) *table.Map[string, moveRecord] {
+	return table.NewMap(j, 48, strings.Compare, func(c *canonical.Coder, name *string, r *moveRecord) {
 		c.Text(name)
 		c.Text(&r.redis)
 		c.Byte(&r.database, command.MaxDatabases-1)
@@ -58,7 +59,7 @@ func (e *effects) createMove(op command.MoveCreate) command.Reply {
 		redis: op.Redis, database: op.Database, prefixes: slices.Clone(op.Prefixes),
 		side: command.SideRedis, created: s.token(), since: s.token(),
 	}
-	if old, exists := s.moves.get(op.Move); exists {
+	if old, exists := s.moves.Get(op.Move); exists {
 		if old.redis == op.Redis && old.database == op.Database &&
 			slices.Equal(old.prefixes, op.Prefixes) {
 			return old.reply(op.Move)
@@ -66,7 +67,7 @@ func (e *effects) createMove(op command.MoveCreate) command.Reply {
 		return command.Errorf(command.CodeConflict, "move %s exists with other settings", quote(op.Move))
 	}
 	if problem := firstProblem(
-		tooMany("moves", s.moves.len()+1, command.MaxMoves), s.overlappingMove(record),
+		tooMany("moves", s.moves.Len()+1, command.MaxMoves), s.overlappingMove(record),
 	); problem != nil {
 		return *problem
 	}
@@ -75,7 +76,7 @@ func (e *effects) createMove(op command.MoveCreate) command.Reply {
 			"coordd already has the name %s; a move needs prefixes that coordd does not use",
 			quote(name))
 	}
-	s.moves.put(op.Move, record)
+	s.moves.Put(op.Move, record)
 	return record.reply(op.Move)
 }
 
@@ -122,7 +123,7 @@ func overlapping(prefix string, others []string) (other string, found bool) {
 
 // overlappingMove ignores databases, because channels belong to none.
 func (s *state) overlappingMove(record moveRecord) (problem *command.Reply) {
-	s.moves.all(func(move string, old moveRecord) bool {
+	s.moves.All(func(move string, old moveRecord) bool {
 		for _, prefix := range record.prefixes {
 			if other, found := overlapping(prefix, old.prefixes); found {
 				problem = new(command.Errorf(command.CodeConflict,
@@ -137,7 +138,7 @@ func (s *state) overlappingMove(record moveRecord) (problem *command.Reply) {
 
 // firstNameOf visits the whole database, because names are ordered by hash.
 func (s *state) firstNameOf(record moveRecord) (name string, found bool) {
-	s.names.from(nameKey{database: record.database}, func(key nameKey, _ nameRecord) bool {
+	s.names.From(nameKey{database: record.database}, func(key nameKey, _ nameRecord) bool {
 		s.meter.count(effortOfVisit + effort(len(record.prefixes)))
 		name, found = key.key, record.covers(key.name())
 		return !found && key.database == record.database
@@ -147,13 +148,13 @@ func (s *state) firstNameOf(record moveRecord) (name string, found bool) {
 
 func (v *view) moveInfo(op command.MoveInfo) command.Reply {
 	if op.Move != "" {
-		if record, found := v.s.moves.get(op.Move); found {
+		if record, found := v.s.moves.Get(op.Move); found {
 			return record.reply(op.Move)
 		}
 		return command.Nil()
 	}
 	var all []command.Reply
-	v.s.moves.all(func(move string, record moveRecord) bool {
+	v.s.moves.All(func(move string, record moveRecord) bool {
 		all = append(all, record.reply(move))
 		return true
 	})
@@ -180,19 +181,19 @@ func noSuchMove(move string) command.Reply {
 
 func (e *effects) beginMove(op command.MoveBegin) command.Reply {
 	s := e.m.state
-	record, found := s.moves.get(op.Move)
+	record, found := s.moves.Get(op.Move)
 	if !found {
 		return noSuchMove(op.Move)
 	}
 	// The token keeps attempts distinct across restores; two may begin in one entry.
 	record.attempt = max(record.attempt+1, uint64(s.token()))
-	s.moves.put(op.Move, record)
+	s.moves.Put(op.Move, record)
 	return record.reply(op.Move)
 }
 
 // moveAt returns a move if attempt is its current attempt.
 func (s *state) moveAt(move string, attempt uint64) (moveRecord, *command.Reply) {
-	record, found := s.moves.get(move)
+	record, found := s.moves.Get(move)
 	switch {
 	case !found:
 		return record, new(noSuchMove(move))
@@ -252,7 +253,7 @@ func (e *effects) flipMove(op command.MoveFlip) command.Reply {
 			"%s is not held exclusively with token %d", quote(key.key), op.Hold)
 	}
 	record.side, record.since = op.Side, s.token()
-	s.moves.put(op.Move, record)
+	s.moves.Put(op.Move, record)
 	return record.reply(op.Move)
 }
 
@@ -265,15 +266,15 @@ func (e *effects) deleteMove(op command.MoveDelete) command.Reply {
 		return command.Errorf(command.CodeConflict,
 			"%s is in use; stop the proxies of move %s first", quote(key.key), quote(op.Move))
 	}
-	s.moves.remove(op.Move)
+	s.moves.Remove(op.Move)
 	return command.OK()
 }
 
 // inheritMoves copies the moves of another state without their sides.
 func (s *state) inheritMoves(old *state) {
-	old.moves.all(func(move string, record moveRecord) bool {
+	old.moves.All(func(move string, record moveRecord) bool {
 		record.side, record.since, record.attempt = command.SideUnknown, s.token(), 0
-		s.moves.put(move, record)
+		s.moves.Put(move, record)
 		return true
 	})
 }

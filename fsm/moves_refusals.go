@@ -9,8 +9,8 @@ import (
 // moveRefusal returns an error if op uses a name that coordd does not serve at present, or would
 // end a proxy's permit before the proxy knows. Scripts and transactions pass here once more for
 // each of their commands.
-func (s *state) moveRefusal(op command.Op) *command.Reply {
-	if s.moves.len() == 0 {
+func (s *reader) moveRefusal(op command.Op) *command.Reply {
+	if s.moves.Len() == 0 {
 		return nil
 	}
 	switch op := op.(type) {
@@ -22,7 +22,7 @@ func (s *state) moveRefusal(op command.Op) *command.Reply {
 		return s.killRefusal(op)
 	case command.ForceUnlock:
 		move, isLock := strings.CutPrefix(op.Name, command.MoveLockPrefix)
-		if isLock && op.Now && s.moves.has(move) {
+		if isLock && op.Now && s.moves.Has(move) {
 			return permitRefusal(move)
 		}
 	default:
@@ -48,8 +48,8 @@ func (s *state) moveRefusal(op command.Op) *command.Reply {
 }
 
 // moveOf returns the move that a name belongs to.
-func (s *state) moveOf(name command.Name) (move string, record moveRecord, found bool) {
-	s.moves.all(func(each string, r moveRecord) bool {
+func (s *reader) moveOf(name command.Name) (move string, record moveRecord, found bool) {
+	s.moves.All(func(each string, r moveRecord) bool {
 		move, record, found = each, r, r.covers(name)
 		return !found
 	})
@@ -62,7 +62,7 @@ func movedError(name, move, state string) *command.Reply {
 }
 
 // nativeMoveRefusal keeps native locks off moved names, because they cannot be copied to Redis.
-func (s *state) nativeMoveRefusal(names ...string) *command.Reply {
+func (s *reader) nativeMoveRefusal(names ...string) *command.Reply {
 	for _, name := range names {
 		if move, _, moved := s.moveOf(command.Name{Key: name}); moved {
 			return movedError(name, move, "must be finished before native locks can use its names")
@@ -71,11 +71,11 @@ func (s *state) nativeMoveRefusal(names ...string) *command.Reply {
 	return nil
 }
 
-func (s *state) killRefusal(op command.SessionKill) (problem *command.Reply) {
+func (s *reader) killRefusal(op command.SessionKill) (problem *command.Reply) {
 	if !op.Now {
 		return nil
 	}
-	s.moves.all(func(move string, _ moveRecord) bool {
+	s.moves.All(func(move string, _ moveRecord) bool {
 		s.eachHolder(moveLock(move), func(_ command.WaiterID, hold acquireRecord) bool {
 			if hold.session == op.Session {
 				problem = permitRefusal(move)

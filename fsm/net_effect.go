@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
 
 // allowance is how much a restricted request may add. The numbers are part of machine version 8.
@@ -68,23 +69,25 @@ func (n netEffect) obeys(rule command.Restricted) bool {
 
 // netEffect sums the changes in the running command's undo log.
 func (s *state) netEffect() (n netEffect) {
-	s.names.eachChange(func(c rowChange[nameKey, nameRecord]) {
-		s.addNameChange(&n, c.key, c.before, c.after)
+	s.names.EachChange(func(c table.Change[nameKey, nameRecord]) {
+		s.addNameChange(&n, c.Key, c.Before, c.After)
 	})
-	s.members.eachChange(func(c rowChange[memberKey, memberRecord]) {
-		n.bytes += len(c.after.value) - len(c.before.value)
+	s.members.EachChange(func(c table.Change[memberKey, memberRecord]) {
+		n.bytes += len(c.After.value) - len(c.Before.value)
 		switch {
-		case !c.existed:
-			n.bytes += len(c.key.member)
-		case !c.exists:
-			n.bytes -= len(c.key.member)
-		case s.scores.has(scoreKeyOf(c.key, c.after)):
+		case !c.Existed:
+			n.bytes += len(c.Key.member)
+		case !c.Exists:
+			n.bytes -= len(c.Key.member)
+		case s.scores.Has(scoreKeyOf(c.Key, c.After)):
 			n.renewed = true
-		case isLower(c.after.value, c.before.value):
+		case isLower(c.After.value, c.Before.value):
 			n.released = true
 		}
 	})
-	s.items.eachChange(func(c rowChange[itemKey, []byte]) { n.bytes += len(c.after) - len(c.before) })
+	s.items.EachChange(func(c table.Change[itemKey, []byte]) {
+		n.bytes += len(c.After) - len(c.Before)
+	})
 	return n
 }
 

@@ -44,14 +44,14 @@ func TestRestrictedJudgesNetEffect(t *testing.T) {
 				return luaScript(t, strings.ReplaceAll(" "+source, " r(", " redis.call("), nil)
 			}
 			l.must(script(strings.Join(strings.Fields(setup), " ")))
-			before := l.m.state.sum
+			before := l.m.state.journal.Sum()
 			rule.Op = script(c.source)
 			applied := l.seal(command.Command{Op: rule})
 			reply := applied.Replies[0]
 			switch runs := strings.ContainsRune(c.runsUnder, letter); {
 			case runs && reply.IsError(), !runs && reply.Code != command.CodeOutOfMemory:
 				t.Errorf("%s under %c: %s", c.what, letter, shown(reply))
-			case !runs && (l.m.state.sum != before || len(applied.Events) > 0):
+			case !runs && (l.m.state.journal.Sum() != before || len(applied.Events) > 0):
 				t.Errorf("%s under %c is refused, but leaves a trace", c.what, letter)
 			}
 			if err := checkInvariants(l.m); err != nil {

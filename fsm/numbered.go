@@ -18,12 +18,12 @@ func (e *effects) runNumbered(op command.Numbered) command.Reply {
 	}
 	if op.LowWater > session.lowWater {
 		session = s.forget(op.By.Session, session, op.LowWater)
-		s.sessions.amend(op.By.Session, session)
+		s.sessions.Amend(op.By.Session, session)
 	}
 	if op.Number <= session.lowWater {
 		return command.Errorf(command.CodeStaleRequest, "request %d of session %s was acknowledged by its client before (low-water mark %d); it was not run again", op.Number, op.By.Session, session.lowWater)
 	}
-	if record, found := s.results.get(resultKey{op.By.Session, op.Number}); found {
+	if record, found := s.results.Get(resultKey{op.By.Session, op.Number}); found {
 		e.acquires, e.acquired, e.briefly = record.waiter, record.lock, record.lock != ""
 		e.keptByClient = s.keptOnce(op.Op)
 		return s.recall(record)
@@ -83,12 +83,12 @@ func (s *state) windowFull(
 // With a full window it cannot be remembered: the client is told so, and repeats the cancel.
 func (e *effects) forswear(op command.HoldCancel) *command.Reply {
 	s := e.m.state
-	session, _ := s.sessions.get(op.By.Session)
+	session, _ := s.sessions.Get(op.By.Session)
 	if op.Number == 0 || op.Number <= session.lowWater {
 		return nil // it will not run anyway
 	}
 	key := resultKey{op.By.Session, op.Number}
-	if old, found := s.results.get(key); found && old.lock == "" {
+	if old, found := s.results.Get(key); found && old.lock == "" {
 		return nil // it was answered for good
 	} else if !found && s.atLeast(versions.BoundedWork) {
 		if problem := s.windowFull(op.By.Session, session, op.Number); problem != nil {

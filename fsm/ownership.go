@@ -36,7 +36,7 @@ func appendHolder(to []byte, id command.WaiterID, session command.SessionID, own
 func (e *effects) store(key nameKey, record nameRecord) {
 	s := e.m.state
 	s.meter.count(effortOfWrite + effortOfBytes(len(key.key)+len(record.value)))
-	if old, existed := s.names.put(key, record); existed {
+	if old, existed := s.names.Put(key, record); existed {
 		if old.deadline == record.deadline && old.isRedis() {
 			return // as with most changes of a counter or a collection
 		}
@@ -44,7 +44,7 @@ func (e *effects) store(key nameKey, record nameRecord) {
 	}
 	if record.deadline != 0 {
 		s.meter.count(effortOfWrite)
-		s.deadlines.put(deadlineKey{at: record.deadline, class: deadlineName, name: key}, none{})
+		s.deadlines.Put(deadlineKey{at: record.deadline, class: deadlineName, name: key}, none{})
 	}
 }
 
@@ -52,20 +52,20 @@ func (e *effects) store(key nameKey, record nameRecord) {
 func (e *effects) unlink(key nameKey, record nameRecord) {
 	s := e.m.state
 	if record.deadline != 0 {
-		s.deadlines.remove(deadlineKey{at: record.deadline, class: deadlineName, name: key})
+		s.deadlines.Remove(deadlineKey{at: record.deadline, class: deadlineName, name: key})
 	}
 }
 
 // count moves a session's numbers of holds and waiters, if it still exists.
 func (e *effects) count(id command.SessionID, holds, waiters int) {
 	s := e.m.state
-	session, ok := s.sessions.get(id)
+	session, ok := s.sessions.Get(id)
 	if !ok {
 		return
 	}
 	session.holds += uint32(holds)
 	session.waiters += uint32(waiters)
-	s.sessions.amend(id, session)
+	s.sessions.Amend(id, session)
 }
 
 // setString gives a name a Redis value. It is a grant, with a new token, when the name comes into being or its value becomes a different one; the same
@@ -101,12 +101,12 @@ func (e *effects) end(key nameKey, record nameRecord, reason string) {
 	e.ends(key, record, reason)
 	e.unlink(key, record)
 	s.dropElements(record)
-	s.deletions.put(s.deletionBucket(key), s.nextRevision())
+	s.deletions.Put(s.deletionBucket(key), s.nextRevision())
 	if record.queued > 0 {
-		s.names.put(key, nameRecord{queued: record.queued})
+		s.names.Put(key, nameRecord{queued: record.queued})
 		e.freed = append(e.freed, key)
 	} else {
-		s.names.remove(key)
+		s.names.Remove(key)
 	}
 	e.wrote(key.name(), reason)
 }
@@ -114,16 +114,16 @@ func (e *effects) end(key nameKey, record nameRecord, reason string) {
 // vanish forgets a name that nobody holds and nobody waits for any more.
 func (e *effects) vanish(key nameKey) {
 	s := e.m.state
-	s.names.remove(key)
-	s.pending.remove(key)
-	s.deletions.put(s.deletionBucket(key), s.nextRevision())
+	s.names.Remove(key)
+	s.pending.Remove(key)
+	s.deletions.Put(s.deletionBucket(key), s.nextRevision())
 	e.changed(key.name())
 }
 
 // touch brings a name up to the entry's instant before a command looks at it: what time has ended there is ended first, hand-over included (safety case S24).
 func (e *effects) touch(key nameKey) nameRecord {
 	s := e.m.state
-	record, ok := s.names.get(key)
+	record, ok := s.names.Get(key)
 	if !ok {
 		return record
 	}
@@ -147,7 +147,7 @@ func (e *effects) touch(key nameKey) nameRecord {
 func (s *state) withOwner(key nameKey) nameRecord {
 	record := s.nameAt(key)
 	if record.holding == holdingHolds {
-		a, _ := s.acquires.get(record.waiter)
+		a, _ := s.acquires.Get(record.waiter)
 		record.owner = a.owner
 	}
 	return record
@@ -156,7 +156,7 @@ func (s *state) withOwner(key nameKey) nameRecord {
 // meet is touch for a native command.
 func (e *effects) meet(name string) nameKey {
 	key := keyOf(command.Name{Key: name})
-	if record, found := e.m.state.names.get(key); record.holding == holdingHolds {
+	if record, found := e.m.state.names.Get(key); record.holding == holdingHolds {
 		e.touchHolds(key) // all that touch would do, without its copies of the row
 	} else if found {
 		e.touch(key)

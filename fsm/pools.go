@@ -20,7 +20,7 @@ type pool struct {
 // findPool brings a pool up to the entry's instant before a command looks at it: whose session has ended is no worker any more, a reservation that is over
 // is, and what waited long enough is done. The caller closes the pool.
 func (e *effects) findPool(name string) (*pool, *command.Reply) {
-	record, ok := e.m.state.pools.get(name)
+	record, ok := e.m.state.pools.Get(name)
 	if !ok {
 		problem := noPool(name)
 		return nil, &problem
@@ -71,7 +71,7 @@ func (p *pool) settle() {
 	if due {
 		p.retargetAll()
 	}
-	if due || len(lost)+len(over) > 0 || s.poolsWait.has(p.name) || p.hasWarmupTimeout() {
+	if due || len(lost)+len(over) > 0 || s.poolsWait.Has(p.name) || p.hasWarmupTimeout() {
 		p.advance()
 	}
 }
@@ -81,14 +81,14 @@ func (p *pool) close() {
 	s := p.e.m.state
 	for i, own := range p.copied {
 		if own {
-			s.partitions.put(chunkKey{p.name, uint32(i)}, p.chunks[i])
+			s.partitions.Put(chunkKey{p.name, uint32(i)}, p.chunks[i])
 		}
 	}
 	clear(p.copied)
 	if p.record == p.before {
 		return
 	}
-	s.pools.put(p.name, p.record)
+	s.pools.Put(p.name, p.record)
 	if p.record.version != p.before.version {
 		p.e.event(Event{Type: EventPoolChanged, Name: command.Name{Key: p.name}, Version: p.record.version})
 	}
@@ -108,34 +108,34 @@ func (p *pool) workers() func(yield func(string, workerRecord) bool) {
 	return p.e.m.state.workersOf(p.name)
 }
 
-func (s *state) workersOf(pool string) func(yield func(string, workerRecord) bool) {
+func (s *reader) workersOf(pool string) func(yield func(string, workerRecord) bool) {
 	return func(yield func(string, workerRecord) bool) {
-		s.workers.from(workerKey{pool: pool}, func(k workerKey, w workerRecord) bool {
+		s.workers.From(workerKey{pool: pool}, func(k workerKey, w workerRecord) bool {
 			return k.pool == pool && yield(k.worker, w)
 		})
 	}
 }
 
 func (p *pool) worker(id string) (workerRecord, bool) {
-	return p.e.m.state.workers.get(workerKey{p.name, id})
+	return p.e.m.state.workers.Get(workerKey{p.name, id})
 }
 
 // setWorker writes a worker's row and moves its place among the session's memberships and the deadlines along.
 func (p *pool) setWorker(id string, w workerRecord) {
 	p.unlinkWorker(id)
 	s := p.e.m.state
-	s.workers.put(workerKey{p.name, id}, w)
+	s.workers.Put(workerKey{p.name, id}, w)
 	if w.state == workerReserved {
-		s.deadlines.put(reservationDeadline(p.name, w), none{})
+		s.deadlines.Put(reservationDeadline(p.name, w), none{})
 	} else {
-		s.memberships.put(membershipKey{w.session, p.name, id}, none{})
+		s.memberships.Put(membershipKey{w.session, p.name, id}, none{})
 	}
 	p.record.staffed = p.change()
 }
 
 func (p *pool) removeWorker(id string) {
 	p.unlinkWorker(id)
-	p.e.m.state.workers.remove(workerKey{p.name, id})
+	p.e.m.state.workers.Remove(workerKey{p.name, id})
 	p.record.staffed = p.change()
 }
 
@@ -145,9 +145,9 @@ func (p *pool) unlinkWorker(id string) {
 	switch {
 	case !ok:
 	case old.state == workerReserved:
-		s.deadlines.remove(reservationDeadline(p.name, old))
+		s.deadlines.Remove(reservationDeadline(p.name, old))
 	default:
-		s.memberships.remove(membershipKey{old.session, p.name, id})
+		s.memberships.Remove(membershipKey{old.session, p.name, id})
 	}
 }
 
@@ -162,7 +162,7 @@ func (p *pool) part(partition int) partRecord {
 
 func (p *pool) chunk(i int) []partRecord {
 	if p.chunks[i].parts == nil {
-		p.chunks[i], _ = p.e.m.state.partitions.get(chunkKey{p.name, uint32(i)})
+		p.chunks[i], _ = p.e.m.state.partitions.Get(chunkKey{p.name, uint32(i)})
 	}
 	return p.chunks[i].parts
 }
@@ -181,7 +181,7 @@ func (p *pool) setPart(partition int, part partRecord) {
 
 // target is who should own what.
 func (p *pool) target() *ring.Table {
-	target, _ := p.e.m.state.targets.get(p.name)
+	target, _ := p.e.m.state.targets.Get(p.name)
 	return target.table
 }
 
@@ -202,11 +202,11 @@ func (p *pool) schedule() {
 func (p *pool) setDue(at command.Instant) {
 	s := p.e.m.state
 	if p.record.due != 0 {
-		s.deadlines.remove(rebalanceDeadline(p.name, p.record.due))
+		s.deadlines.Remove(rebalanceDeadline(p.name, p.record.due))
 	}
 	p.record.due = at
 	if at != 0 {
-		s.deadlines.put(rebalanceDeadline(p.name, at), none{})
+		s.deadlines.Put(rebalanceDeadline(p.name, at), none{})
 	} else {
 		p.record.changing = 0
 	}

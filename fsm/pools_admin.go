@@ -13,7 +13,7 @@ func (e *effects) createPool(op command.PoolCreate) command.Reply {
 	if problem := checkPool(op); problem != nil {
 		return *problem
 	}
-	if there, ok := s.pools.get(op.Pool); ok {
+	if there, ok := s.pools.Get(op.Pool); ok {
 		if there.partitions != op.Partitions || there.settings != op.Settings {
 			return command.Errorf(command.CodePoolExists,
 				"pool %s exists with %d partitions and other settings; POOL.ALTER changes the settings, "+
@@ -21,24 +21,26 @@ func (e *effects) createPool(op command.PoolCreate) command.Reply {
 				quote(op.Pool), there.partitions)
 		}
 		e.touchPool(op.Pool)
-		there, _ = s.pools.get(op.Pool)
+		there, _ = s.pools.Get(op.Pool)
 		return e.view().poolReply(op.Pool, there, false)
 	}
 	partitions := uint64(op.Partitions)
-	s.pools.all(func(_ string, r poolRecord) bool {
+	s.pools.All(func(_ string, r poolRecord) bool {
 		partitions += uint64(r.partitions)
 		return true
 	})
-	if s.pools.len() >= command.MaxPools || partitions > command.MaxPartitionsInAll {
-		return command.Errorf(command.CodeLimit, "there are %d pools, and with this one %d partitions; the limits are %d and %d", s.pools.len(), partitions, command.MaxPools, command.MaxPartitionsInAll)
+	if s.pools.Len() >= command.MaxPools || partitions > command.MaxPartitionsInAll {
+		return command.Errorf(command.CodeLimit,
+			"there are %d pools, and with this one %d partitions; the limits are %d and %d", s.pools.Len(),
+			partitions, command.MaxPools, command.MaxPartitionsInAll)
 	}
 	empty, err := ring.Empty(ring.WithPartitions(int(op.Partitions)), ring.WithZones(ring.Zones(op.Settings.Zones)))
 	if err != nil {
 		return command.Errorf(command.CodeGeneric, "%v", err)
 	}
 	record := poolRecord{incarnation: e.position, partitions: op.Partitions, settings: op.Settings, version: 1, staffed: 1}
-	s.pools.put(op.Pool, record)
-	s.targets.put(op.Pool, targetRecord{empty})
+	s.pools.Put(op.Pool, record)
+	s.targets.Put(op.Pool, targetRecord{empty})
 	e.event(Event{Type: EventPoolChanged, Name: command.Name{Key: op.Pool}, Version: record.version})
 	return e.view().poolReply(op.Pool, record, false)
 }
@@ -104,7 +106,7 @@ func (e *effects) alterPool(op command.PoolAlter) command.Reply {
 		p.record.settings = settings
 		p.change()
 		if rule {
-			e.m.state.targets.put(p.name, targetRecord{p.target().Zoned(ring.Zones(settings.Zones))})
+			e.m.state.targets.Put(p.name, targetRecord{p.target().Zoned(ring.Zones(settings.Zones))})
 			p.schedule()
 		}
 		p.advance()
@@ -116,7 +118,7 @@ func (e *effects) alterPool(op command.PoolAlter) command.Reply {
 // deletePool removes a pool that nobody works in.
 func (e *effects) deletePool(op command.PoolDelete) command.Reply {
 	s := e.m.state
-	if there, ok := s.pools.get(op.Pool); !ok || there.incarnation != op.Incarnation {
+	if there, ok := s.pools.Get(op.Pool); !ok || there.incarnation != op.Incarnation {
 		return command.OK()
 	}
 	p, problem := e.findPool(op.Pool)
@@ -129,22 +131,22 @@ func (e *effects) deletePool(op command.PoolDelete) command.Reply {
 	}
 	p.setDue(0)
 	for chunk := range p.chunks {
-		s.partitions.remove(chunkKey{op.Pool, uint32(chunk)})
+		s.partitions.Remove(chunkKey{op.Pool, uint32(chunk)})
 	}
 	for _, pinned := range s.pinsOf(op.Pool) {
-		s.pins.remove(pinned)
+		s.pins.Remove(pinned)
 	}
 	p.removeLoads()
-	s.policies.remove(op.Pool)
-	s.targets.remove(op.Pool)
-	s.poolsWait.remove(op.Pool)
-	s.pools.remove(op.Pool)
+	s.policies.Remove(op.Pool)
+	s.targets.Remove(op.Pool)
+	s.poolsWait.Remove(op.Pool)
+	s.pools.Remove(op.Pool)
 	e.event(Event{Type: EventPoolChanged, Name: command.Name{Key: op.Pool}, Reason: ReasonDeleted})
 	return command.OK()
 }
 
 func (s *state) pinsOf(pool string) (pins []pinKey) {
-	s.pins.from(pinKey{pool: pool}, func(k pinKey, _ string) bool {
+	s.pins.From(pinKey{pool: pool}, func(k pinKey, _ string) bool {
 		if k.pool == pool {
 			pins = append(pins, k)
 		}
@@ -167,12 +169,12 @@ func (e *effects) pin(op command.PoolPin) command.Reply {
 		return command.Errorf(command.CodeGeneric, "pool %s has partitions 0 to %d; there is no %d", quote(op.Pool), p.record.partitions-1, op.Partition)
 	case len(op.Worker) > command.MaxWorkerBytes:
 		return command.Errorf(command.CodeLimit, "a worker's id has at most %d bytes; this one has %d", command.MaxWorkerBytes, len(op.Worker))
-	case op.Worker != "" && !s.pins.has(key) && len(s.pinsOf(op.Pool)) >= command.MaxPins:
+	case op.Worker != "" && !s.pins.Has(key) && len(s.pinsOf(op.Pool)) >= command.MaxPins:
 		return command.Errorf(command.CodeLimit, "pool %s has %d pins, which is the limit", quote(op.Pool), command.MaxPins)
 	case op.Worker == "":
-		s.pins.remove(key)
+		s.pins.Remove(key)
 	default:
-		s.pins.put(key, op.Worker)
+		s.pins.Put(key, op.Worker)
 	}
 	p.retargetOrphans()
 	p.advance()

@@ -40,7 +40,7 @@ func (p *pool) retargetOrphans() {
 }
 
 func (p *pool) pins() (pins []ring.Pin) {
-	p.e.m.state.pins.from(pinKey{pool: p.name}, func(k pinKey, worker string) bool {
+	p.e.m.state.pins.From(pinKey{pool: p.name}, func(k pinKey, worker string) bool {
 		if k.pool == p.name {
 			pins = append(pins, ring.Pin{Partition: int(k.partition), ID: worker})
 		}
@@ -56,7 +56,7 @@ func (p *pool) retarget(members []ring.Member) {
 		return // limits were checked when workers joined and pins were set; the old target stays a target
 	}
 	if !next.Equal(p.target()) {
-		s.targets.put(p.name, targetRecord{next})
+		s.targets.Put(p.name, targetRecord{next})
 		p.change()
 	}
 }
@@ -129,13 +129,13 @@ func (p *pool) moves() int {
 // waitForNextEntry notes whether the pool has grants that must not be made in this entry any more.
 func (p *pool) waitForNextEntry(late bool) {
 	waits := p.e.m.state.poolsWait
-	if late == waits.has(p.name) {
+	if late == waits.Has(p.name) {
 		return
 	}
 	if late {
-		waits.put(p.name, none{})
+		waits.Put(p.name, none{})
 	} else {
-		waits.remove(p.name)
+		waits.Remove(p.name)
 	}
 }
 
@@ -238,12 +238,12 @@ func (e *effects) acknowledgePartitions(op command.PoolAcknowledge) command.Repl
 
 // grantPools makes the grants of partitions that had to wait for this entry, before any of its commands.
 func (m *machine) grantPools() {
-	if m.state.poolsWait.len() == 0 {
+	if m.state.poolsWait.Len() == 0 {
 		return
 	}
 	e := m.begin(command.Position{Index: m.state.index}, command.Request{})
 	var names []string
-	m.state.poolsWait.all(func(name string, _ none) bool {
+	m.state.poolsWait.All(func(name string, _ none) bool {
 		names = append(names, name)
 		return true
 	})

@@ -29,8 +29,8 @@ func codeLoads(c *canonical.Coder, k *chunkKey, loads *[]loadRecord) {
 }
 
 // loadsOf returns the load of every partition of a pool, or nil if none was reported.
-func (s *state) loadsOf(pool string, record poolRecord) (loads []ring.Load) {
-	s.loads.from(chunkKey{pool: pool}, func(k chunkKey, chunk []loadRecord) bool {
+func (s *reader) loadsOf(pool string, record poolRecord) (loads []ring.Load) {
+	s.loads.From(chunkKey{pool: pool}, func(k chunkKey, chunk []loadRecord) bool {
 		if k.pool != pool {
 			return false
 		}
@@ -47,7 +47,7 @@ func (s *state) loadsOf(pool string, record poolRecord) (loads []ring.Load) {
 
 func (p *pool) removeLoads() {
 	for chunk := range p.chunks {
-		p.e.m.state.loads.remove(chunkKey{p.name, uint32(chunk)})
+		p.e.m.state.loads.Remove(chunkKey{p.name, uint32(chunk)})
 	}
 }
 
@@ -62,7 +62,7 @@ func (e *effects) reportLoads(op command.PoolReport) command.Reply {
 		return *problem
 	}
 	defer p.close()
-	policy, _ := s.policies.get(p.name)
+	policy, _ := s.policies.Get(p.name)
 	interval, accepted := policy.Effective().Report, 0
 	if interval > 0 {
 		accepted = p.addSamples(op, interval/4)
@@ -70,9 +70,9 @@ func (e *effects) reportLoads(op command.PoolReport) command.Reply {
 	due := policy.Balance == command.BalanceLoad && policy.balanced.Add(interval) <= s.now
 	if due && accepted > 0 {
 		policy.balanced = s.now
-		s.policies.put(p.name, policy)
+		s.policies.Put(p.name, policy)
 		if next := p.balanced(p.target()); next != p.target() {
-			s.targets.put(p.name, targetRecord{next})
+			s.targets.Put(p.name, targetRecord{next})
 			p.change()
 			p.advance()
 		}
@@ -107,7 +107,7 @@ func (p *pool) addSamples(op command.PoolReport, gapMs int64) (accepted int) {
 		number, i := partition/chunkPartitions, partition%chunkPartitions
 		chunk := changed[number]
 		if chunk == nil {
-			stored, _ := s.loads.get(chunkKey{p.name, uint32(number)})
+			stored, _ := s.loads.Get(chunkKey{p.name, uint32(number)})
 			chunk = make([]loadRecord, len(p.chunk(number)))
 			copy(chunk, stored)
 		}
@@ -118,7 +118,7 @@ func (p *pool) addSamples(op command.PoolReport, gapMs int64) (accepted int) {
 	}
 	for number, chunk := range changed {
 		if chunk != nil {
-			s.loads.put(chunkKey{p.name, uint32(number)}, chunk)
+			s.loads.Put(chunkKey{p.name, uint32(number)}, chunk)
 			p.e.work.steps += len(chunk)
 		}
 	}

@@ -27,7 +27,7 @@ func TestLargePoolReadDoesNotBlockApply(t *testing.T) {
 		}
 		// The state changes during the read. The reply must reflect the state at its start.
 		want, _ := l.m.Read(l.now, query.Ops)
-		l.m.tables.entries = nil // clear the cache so that the table is read again
+		l.m.reads.tables.entries = nil // clear the cache so that the table is read again
 		steps := 0
 		outcome := l.m.Answer(query, l.now, Manner{Yield: func() {
 			if steps++; steps == 1 {

@@ -55,21 +55,20 @@ type PoolStats struct {
 // Pools describes every pool. It reads a copy of the state, so it does not delay Apply.
 func (h *Machine) Pools() (all []PoolStats) {
 	m := machineOf(h)
-	m.mu.RLock()
-	if m.state.pools.len() == 0 {
-		m.mu.RUnlock()
+	s := m.read()
+	defer s.close()
+	if s.pools.Len() == 0 {
 		return nil
 	}
-	s := m.freeze()
-	m.mu.RUnlock()
-	s.pools.all(func(name string, record poolRecord) bool {
+	s.freeze()
+	s.pools.All(func(name string, record poolRecord) bool {
 		all = append(all, s.poolStats(name, record))
 		return true
 	})
 	return all
 }
 
-func (s *state) poolStats(name string, record poolRecord) PoolStats {
+func (s *reader) poolStats(name string, record poolRecord) PoolStats {
 	n := s.census(name, record, s.partitionsOf(name, record))
 	stats := PoolStats{
 		Name: name, Partitions: int64(record.partitions), Unowned: n.free,
@@ -87,7 +86,7 @@ func (s *state) poolStats(name string, record poolRecord) PoolStats {
 			stats.Reserved++
 		}
 	}
-	target, _ := s.targets.get(name)
+	target, _ := s.targets.Get(name)
 	stats.CountImbalance = n.imbalance(target.table, stats.Partitions,
 		func(w *workerCensus) int64 { return w.owned })
 	stats.LoadImbalance = n.imbalance(target.table, stats.Load,

@@ -6,25 +6,28 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
 
 // policyTables are the tables that machine version 8 added to pools. They have no rows for a pool
 // that uses neither warm hand-overs nor load reports.
 type policyTables struct {
-	policies     *table[string, policyRecord]
-	preparations *table[preparationKey, preparationRecord]
-	loads        *table[chunkKey, []loadRecord]
+	policies     *table.Map[string, policyRecord]
+	preparations *table.Map[preparationKey, preparationRecord]
+	loads        *table.Map[chunkKey, []loadRecord]
 }
 
-func newPolicyTables(j *journal) policyTables {
+func newPolicyTables(j *table.Journal) policyTables {
 	return policyTables{
-		policies:     newTable(j, 40, strings.Compare, codePolicy),
-		preparations: newTable(j, 41, comparePreparations, codePreparation),
-		loads:        newTable(j, 42, compareChunks, codeLoads),
+		policies:     table.NewMap(j, 40, strings.Compare, codePolicy),
+		preparations: table.NewMap(j, 41, comparePreparations, codePreparation),
+		loads:        table.NewMap(j, 42, compareChunks, codeLoads),
 	}
 }
 
-func (t *policyTables) list() []anyTable { return []anyTable{t.policies, t.preparations, t.loads} }
+func (t *policyTables) list() []table.Table {
+	return []table.Table{t.policies, t.preparations, t.loads}
+}
 
 // policyRecord is the policy of a pool.
 type policyRecord struct {
@@ -42,8 +45,8 @@ func codePolicy(c *canonical.Coder, pool *string, r *policyRecord) {
 }
 
 // policyOf returns the policy of a pool, with its defaults filled in.
-func (s *state) policyOf(pool string) command.PoolPolicy {
-	record, _ := s.policies.get(pool)
+func (s *reader) policyOf(pool string) command.PoolPolicy {
+	record, _ := s.policies.Get(pool)
 	return record.Effective()
 }
 
@@ -71,7 +74,7 @@ func (e *effects) createPoolWithPolicy(op command.PoolCreateWithPolicy) command.
 	if problem := checkPolicy(op.Policy); problem != nil {
 		return *problem
 	}
-	existed := s.pools.has(name)
+	existed := s.pools.Has(name)
 	if existed && s.policyOf(name) != op.Policy.Effective() {
 		return command.Errorf(command.CodePoolExists, "pool %s exists with other settings for warm-up "+
 			"or balance; change them with POOL.ALTER", quote(name))
@@ -80,13 +83,13 @@ func (e *effects) createPoolWithPolicy(op command.PoolCreateWithPolicy) command.
 		return reply
 	}
 	s.setPolicy(name, op.Policy)
-	record, _ := s.pools.get(name)
+	record, _ := s.pools.Get(name)
 	return e.view().poolReply(name, record, false)
 }
 
 func (e *effects) alterPoolWithPolicy(op command.PoolAlterWithPolicy) command.Reply {
 	s, name := e.m.state, op.Alter.Pool
-	old, _ := s.policies.get(name)
+	old, _ := s.policies.Get(name)
 	policy := old.With(op.Fields, op.Policy)
 	if problem := checkPolicy(policy); problem != nil {
 		return *problem
@@ -110,10 +113,10 @@ func (e *effects) alterPoolWithPolicy(op command.PoolAlterWithPolicy) command.Re
 
 func (s *state) setPolicy(pool string, policy command.PoolPolicy) {
 	if policy == (command.PoolPolicy{}) {
-		s.policies.remove(pool)
+		s.policies.Remove(pool)
 		return
 	}
-	s.policies.put(pool, policyRecord{PoolPolicy: policy})
+	s.policies.Put(pool, policyRecord{PoolPolicy: policy})
 }
 
 // policyFields returns the fields that describe a pool's policy in its map.

@@ -8,7 +8,7 @@ import (
 // policyOp makes up an op of warm hand-overs or load reports.
 func (s *scenario) policyOp(member command.PoolMember, record poolRecord) command.Op {
 	state := s.machine.state
-	if w, ok := state.workers.get(workerKey{member.Pool, member.Worker}); ok {
+	if w, ok := state.workers.Get(workerKey{member.Pool, member.Worker}); ok {
 		member.Session = w.session
 	}
 	switch s.pick(3) {
@@ -95,23 +95,23 @@ func (s *scenario) fillPolicyTables() {
 
 // policies checks the tables of warm hand-overs and loads against the rest of the state.
 func (c *consistency) policies(s *state) {
-	s.policies.all(func(name string, r policyRecord) bool {
-		c.expect(s.pools.has(name) && r.PoolPolicy != command.PoolPolicy{}, "policy %s: %+v", name, r)
+	s.policies.All(func(name string, r policyRecord) bool {
+		c.expect(s.pools.Has(name) && r.PoolPolicy != command.PoolPolicy{}, "policy %s: %+v", name, r)
 		return true
 	})
-	s.loads.all(func(k chunkKey, loads []loadRecord) bool {
-		chunk, _ := s.partitions.get(k)
+	s.loads.All(func(k chunkKey, loads []loadRecord) bool {
+		chunk, _ := s.partitions.Get(k)
 		c.expect(s.policyOf(k.pool).Report > 0 && len(loads) == len(chunk.parts), "loads of %+v", k)
 		return true
 	})
-	s.preparations.all(func(k preparationKey, r preparationRecord) bool {
-		w, member := s.workers.get(workerKey{k.pool, r.worker})
-		target, exists := s.targets.get(k.pool)
+	s.preparations.All(func(k preparationKey, r preparationRecord) bool {
+		w, member := s.workers.Get(workerKey{k.pool, r.worker})
+		target, exists := s.targets.Get(k.pool)
 		if !member || !exists || w.state != workerActive {
 			c.expect(false, "%s prepares %+v and is not an active worker", r.worker, k)
 			return true
 		}
-		chunk, _ := s.partitions.get(chunkKey{k.pool, k.partition / chunkPartitions})
+		chunk, _ := s.partitions.Get(chunkKey{k.pool, k.partition / chunkPartitions})
 		part, slot := chunk.parts[k.partition%chunkPartitions], target.table.OwnerOf(int(k.partition))
 		c.expect(slot != ring.None && target.table.Member(slot).ID == r.worker && part.owner != r.worker,
 			"%s prepares %+v and is not its next owner", r.worker, k)

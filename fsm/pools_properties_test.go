@@ -39,7 +39,7 @@ func (w *world) seal(ops ...command.Op) []command.Reply {
 	return replies
 }
 
-func (w *world) record() poolRecord { r, _ := w.log.m.state.pools.get(w.pool); return r }
+func (w *world) record() poolRecord { r, _ := w.log.m.state.pools.Get(w.pool); return r }
 
 func (w *world) parts() (parts []partRecord) {
 	for _, part := range w.log.m.state.partitionsOf(w.pool, w.record()) {
@@ -95,7 +95,7 @@ func (w *world) pass(milliseconds int64) {
 			break
 		}
 		for worker, session := range w.sessions {
-			if r, ok := w.log.m.state.sessions.get(session); !ok || r.ended(w.log.now) {
+			if r, ok := w.log.m.state.sessions.Get(session); !ok || r.ended(w.log.now) {
 				w.permitted[worker] = true
 			}
 		}
@@ -176,13 +176,14 @@ func (w *world) settle() {
 
 // settled reports that every partition that has somebody to own it is with him.
 func (w *world) settled() bool {
-	target, _ := w.log.m.state.targets.get(w.pool)
+	target, _ := w.log.m.state.targets.Get(w.pool)
 	for partition, part := range w.parts() {
 		should := ""
 		if slot := target.table.OwnerOf(partition); slot != ring.None {
 			should = target.table.Member(slot).ID
 		}
-		if r, ok := w.log.m.state.workers.get(workerKey{w.pool, should}); ok && r.state == workerReserved {
+		if r, ok := w.log.m.state.workers.Get(workerKey{w.pool, should}); ok &&
+			r.state == workerReserved {
 			should = ""
 		}
 		if part.owner != should || part.draining != 0 {
@@ -213,7 +214,7 @@ func TestPoolsWhateverHappens(t *testing.T) {
 
 func (w *world) step(t *rapid.T) {
 	worker := fmt.Sprint("w", rapid.IntRange(0, 4).Draw(t, "worker"))
-	state, _ := w.log.m.state.workers.get(workerKey{w.pool, worker})
+	state, _ := w.log.m.state.workers.Get(workerKey{w.pool, worker})
 	switch rapid.SampledFrom([]string{"start", "start", "pass", "pass", "ack", "ack", "renew", "die", "leave", "restart", "evict", "pin", "alter", "weight", "takeover"}).Draw(t, "step") {
 	case "start":
 		w.start(worker, command.PoolJoin{Weight: rapid.Uint32Range(1, 3).Draw(t, "weight"), Zone: worker[1:], Grace: rapid.SampledFrom([]int64{0, 0, 500}).Draw(t, "grace")})

@@ -10,7 +10,7 @@ import (
 
 func (v *view) listPools() command.Reply {
 	var list []command.Reply
-	v.s.pools.all(func(name string, r poolRecord) bool {
+	v.s.pools.All(func(name string, r poolRecord) bool {
 		list = append(list, v.poolReply(name, r, false))
 		return true
 	})
@@ -18,7 +18,7 @@ func (v *view) listPools() command.Reply {
 }
 
 func (v *view) poolInfo(op command.PoolInfo) command.Reply {
-	record, ok := v.s.pools.get(op.Pool)
+	record, ok := v.s.pools.Get(op.Pool)
 	if !ok {
 		return noPool(op.Pool)
 	}
@@ -36,7 +36,7 @@ type census struct {
 
 type workerCensus struct{ owned, draining, target, preparing, load int64 }
 
-func (s *state) census(
+func (s *reader) census(
 	name string, record poolRecord, partitions func(yield func(int, partRecord) bool),
 ) census {
 	n := census{ofWorker: map[string]*workerCensus{}}
@@ -49,8 +49,7 @@ func (s *state) census(
 			n.ofWorker[r.worker].preparing++
 		}
 	}
-	// A read may switch to a copy of the state while it lists the partitions, so s is not used then.
-	target, _ := s.targets.get(name)
+	target, _ := s.targets.Get(name)
 	loads, now := s.loadsOf(name, record), s.now
 	for partition, part := range partitions {
 		if loads != nil {
@@ -85,9 +84,11 @@ func (s *state) census(
 }
 
 // partitionsOf lists the partitions of a pool in order, those that were never granted too.
-func (s *state) partitionsOf(name string, record poolRecord) func(yield func(int, partRecord) bool) {
+func (s *reader) partitionsOf(
+	name string, record poolRecord,
+) func(yield func(int, partRecord) bool) {
 	return partitionsIn(record, func(number uint32) ([]partRecord, bool) {
-		chunk, _ := s.partitions.get(chunkKey{name, number})
+		chunk, _ := s.partitions.Get(chunkKey{name, number})
 		return chunk.parts, true
 	})
 }
@@ -101,7 +102,7 @@ func (v *view) partitionsOf(
 		if !v.visit(chunkPartitions) {
 			return nil, false
 		}
-		chunk, _ := v.s.partitions.get(chunkKey{name, number}) // v.s may have become a copy
+		chunk, _ := v.s.partitions.Get(chunkKey{name, number})
 		return chunk.parts, true
 	})
 }
@@ -204,7 +205,7 @@ func sessionText(id command.SessionID) string {
 
 // membership is the map that a worker is answered; what it owns it asks for apart, since that can be long.
 func (p *pool) membership(id string, w workerRecord) command.Reply {
-	session, _ := p.e.m.state.sessions.get(w.session)
+	session, _ := p.e.m.state.sessions.Get(w.session)
 	return command.Map(
 		text("name"), text(p.name),
 		text("incarnation"), text(p.record.incarnation.String()),
@@ -225,7 +226,7 @@ func (v *view) assignment(op command.PoolAssignment) command.Reply {
 		return *problem
 	}
 	v.passed(session.deadline)
-	record, ok := v.s.pools.get(op.Member.Pool)
+	record, ok := v.s.pools.Get(op.Member.Pool)
 	if !ok {
 		return noPool(op.Member.Pool)
 	}
@@ -262,7 +263,7 @@ func (v *view) assignment(op command.PoolAssignment) command.Reply {
 // withPolicy adds to an assignment or a table what workers need to know of the pool's policy. The
 // replies of a pool without a policy stay short.
 func (v *view) withPolicy(reply command.Reply, pool string, preparing command.Reply) command.Reply {
-	if v.s.policies.has(pool) || len(preparing.Elements) > 0 {
+	if v.s.policies.Has(pool) || len(preparing.Elements) > 0 {
 		reply.Elements = append(reply.Elements, text("preparing"), preparing,
 			text("report_ms"), command.Integer(v.s.policyOf(pool).Report))
 	}
@@ -271,13 +272,13 @@ func (v *view) withPolicy(reply command.Reply, pool string, preparing command.Re
 
 // poolTable tells a router who owns what.
 func (v *view) poolTable(op command.PoolTable) command.Reply {
-	record, ok := v.s.pools.get(op.Pool)
+	record, ok := v.s.pools.Get(op.Pool)
 	if !ok {
 		return noPool(op.Pool)
 	}
 	since := sinceOf(op, record)
 	var table *poolChanges
-	if since == 0 && v.live != nil {
+	if since == 0 && v.outside != nil {
 		table = v.fullTable(op.Pool, record)
 	} else {
 		table = v.changesOf(op.Pool, record, since)
@@ -296,7 +297,7 @@ func (v *view) poolTable(op command.PoolTable) command.Reply {
 	return v.withPolicy(reply, op.Pool, v.preparationsSince(op.Pool, since))
 }
 
-func (s *state) roster(pool string) (roster []command.Reply) {
+func (s *reader) roster(pool string) (roster []command.Reply) {
 	for id, w := range s.workersOf(pool) {
 		roster = append(roster, text(id), text(w.zone), text(w.address))
 	}
@@ -305,18 +306,18 @@ func (s *state) roster(pool string) (roster []command.Reply) {
 
 // explainKey tells where a key is and why.
 func (v *view) explainKey(op command.PoolExplain) command.Reply {
-	record, ok := v.s.pools.get(op.Pool)
+	record, ok := v.s.pools.Get(op.Pool)
 	if !ok {
 		return noPool(op.Pool)
 	}
-	target, _ := v.s.targets.get(op.Pool)
+	target, _ := v.s.targets.Get(op.Pool)
 	plan := target.table.Explain(op.Key)
-	chunk, _ := v.s.partitions.get(chunkKey{op.Pool, uint32(plan.Partition / chunkPartitions)})
+	chunk, _ := v.s.partitions.Get(chunkKey{op.Pool, uint32(plan.Partition / chunkPartitions)})
 	var part partRecord
 	if chunk.parts != nil {
 		part = chunk.parts[plan.Partition%chunkPartitions]
 	}
-	owner, _ := v.s.workers.get(workerKey{op.Pool, part.owner})
+	owner, _ := v.s.workers.Get(workerKey{op.Pool, part.owner})
 	var standbys []command.Reply
 	for _, id := range plan.Standbys {
 		standbys = append(standbys, text(id))

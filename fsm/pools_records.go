@@ -7,56 +7,63 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 	"github.com/coordd/coordd/ring"
 )
 
 // poolTables are the tables of worker pools. What should be (targets) and what is (partitions) are apart: only hand-over makes one the other.
 type poolTables struct {
-	pools       *table[string, poolRecord]
-	targets     *table[string, targetRecord]
-	workers     *table[workerKey, workerRecord]
-	partitions  *table[chunkKey, chunkRecord]
-	memberships *table[membershipKey, none] // by session
-	pins        *table[pinKey, string]
-	poolsWait   *table[string, none] // pools with grants that wait for the next entry
+	pools       *table.Map[string, poolRecord]
+	targets     *table.Map[string, targetRecord]
+	workers     *table.Map[workerKey, workerRecord]
+	partitions  *table.Map[chunkKey, chunkRecord]
+	memberships *table.Map[membershipKey, none] // by session
+	pins        *table.Map[pinKey, string]
+	poolsWait   *table.Map[string, none] // pools with grants that wait for the next entry
 }
 
-func newPoolTables(j *journal) poolTables {
+func newPoolTables(j *table.Journal) poolTables {
 	return poolTables{
-		pools: newTable(j, 24, strings.Compare, func(c *canonical.Coder, k *string, v *poolRecord) {
+		pools: table.NewMap(j, 24, strings.Compare, func(c *canonical.Coder, k *string, v *poolRecord) {
 			c.Text(k)
 			codePoolRecord(c, v)
 		}),
-		targets: newTable(j, 25, strings.Compare, func(c *canonical.Coder, k *string, v *targetRecord) {
-			c.Text(k)
-			codeTargetRecord(c, v)
-		}),
-		workers: newTable(j, 26, compareWorkers, func(c *canonical.Coder, k *workerKey, v *workerRecord) {
-			c.Text(&k.pool)
-			c.Text(&k.worker)
-			codeWorkerRecord(c, v)
-		}),
-		partitions: newTable(j, 27, compareChunks, func(c *canonical.Coder, k *chunkKey, v *chunkRecord) {
-			c.Text(&k.pool)
-			c.Uint32(&k.chunk)
-			codePartRecords(c, &v.parts)
-		}),
-		memberships: newTable(j, 28, compareMemberships, func(c *canonical.Coder, k *membershipKey, _ *none) {
-			codePosition(c, &k.session)
-			c.Text(&k.pool)
-			c.Text(&k.worker)
-		}),
-		pins: newTable(j, 29, comparePins, func(c *canonical.Coder, k *pinKey, v *string) {
+		targets: table.NewMap(j, 25, strings.Compare,
+			func(c *canonical.Coder, k *string, v *targetRecord) {
+				c.Text(k)
+				codeTargetRecord(c, v)
+			}),
+		workers: table.NewMap(j, 26, compareWorkers,
+			func(c *canonical.Coder, k *workerKey, v *workerRecord) {
+				c.Text(&k.pool)
+				c.Text(&k.worker)
+				codeWorkerRecord(c, v)
+			}),
+		partitions: table.NewMap(j, 27, compareChunks,
+			func(c *canonical.Coder, k *chunkKey, v *chunkRecord) {
+				c.Text(&k.pool)
+				c.Uint32(&k.chunk)
+				codePartRecords(c, &v.parts)
+			}),
+		memberships: table.NewMap(j, 28, compareMemberships,
+			func(c *canonical.Coder, k *membershipKey, _ *none) {
+				codePosition(c, &k.session)
+				c.Text(&k.pool)
+				c.Text(&k.worker)
+			}),
+		pins: table.NewMap(j, 29, comparePins, func(c *canonical.Coder, k *pinKey, v *string) {
 			c.Text(&k.pool)
 			c.Uint32(&k.partition)
 			c.Text(v)
 		}),
-		poolsWait: newTable(j, 30, strings.Compare, func(c *canonical.Coder, k *string, _ *none) { c.Text(k) }),
+		poolsWait: table.NewMap(j, 30, strings.Compare,
+			func(c *canonical.Coder, k *string, _ *none) { c.Text(k) }),
 	}
 }
 
-func (t *poolTables) list() []anyTable {
-	return []anyTable{t.pools, t.targets, t.workers, t.partitions, t.memberships, t.pins, t.poolsWait}
+func (t *poolTables) list() []table.Table {
+	return []table.Table{t.pools, t.targets, t.workers, t.partitions, t.memberships, t.pins,
+		t.poolsWait}
 }
 
 // poolRecord is one pool.

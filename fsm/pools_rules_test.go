@@ -29,7 +29,7 @@ func TestS28_ADeleteMeansOneIncarnation(t *testing.T) {
 		}
 	}
 	w.log.do(command.PoolDelete{Pool: w.pool, Incarnation: there.incarnation})
-	if w.log.m.state.pools.has(w.pool) {
+	if w.log.m.state.pools.Has(w.pool) {
 		t.Error("its own incarnation deletes it not")
 	}
 }
@@ -63,7 +63,7 @@ func TestAPinHolds(t *testing.T) {
 		t.Errorf("%s is back and the partition with %s", to, owner)
 	}
 	w.seal(command.PoolPin{Pool: w.pool, Partition: uint32(pinned)})
-	if w.log.m.state.pins.len() != 0 {
+	if w.log.m.state.pins.Len() != 0 {
 		t.Error("the pin is still there")
 	}
 }
@@ -140,7 +140,7 @@ type poolVersion struct {
 
 func (s *scenario) poolVersions() map[string]poolVersion {
 	versions := map[string]poolVersion{}
-	s.machine.state.pools.all(func(name string, r poolRecord) bool {
+	s.machine.state.pools.All(func(name string, r poolRecord) bool {
 		versions[name] = poolVersion{r.incarnation, r.version}
 		return true
 	})
@@ -181,7 +181,7 @@ func TestALeaverKeepsNoPlace(t *testing.T) {
 	if n := w.owners(); n["w1"] != 8 {
 		t.Errorf("after a leaver was lost: %v", n)
 	}
-	if _, there := w.log.m.state.workers.get(workerKey{w.pool, "w0"}); there {
+	if _, there := w.log.m.state.workers.Get(workerKey{w.pool, "w0"}); there {
 		t.Error("it is still a worker")
 	}
 }
@@ -214,7 +214,8 @@ func TestADeletedPoolLeavesNothing(t *testing.T) {
 		t.Errorf("%v; replies %v", err, applied.Replies)
 	}
 	s := w.log.m.state
-	if s.pools.len()+s.targets.len()+s.workers.len()+s.partitions.len()+s.memberships.len()+s.pins.len()+s.poolsWait.len() != 0 {
+	if s.pools.Len()+s.targets.Len()+s.workers.Len()+s.partitions.Len()+s.memberships.Len()+
+		s.pins.Len()+s.poolsWait.Len() != 0 {
 		t.Errorf("rows are left: %v", applied.Replies)
 	}
 	told := false

@@ -336,7 +336,7 @@ func TestI11_KeepAliveAndExpiry(t *testing.T) {
 		for _, first := range []bool{true, false} {
 			w := newWorld(t, t, 4, command.PoolSettings{Drain: 100})
 			w.start("w0", command.PoolJoin{})
-			session, _ := w.log.m.state.sessions.get(w.sessions["w0"])
+			session, _ := w.log.m.state.sessions.Get(w.sessions["w0"])
 			w.log.now = session.deadline - 1 + command.Instant(late)
 			ops := []command.Op{command.SessionKeepAlive{Session: w.sessions["w0"]}, command.Expire{}}
 			if !first {
@@ -451,11 +451,11 @@ func TestPoolsRefuse(t *testing.T) {
 		{command.PoolAssignment{Member: stranger}, command.CodeNoWorker},
 		{command.PoolExplain{Pool: "q"}, command.CodeNoPool},
 	} {
-		before := w.log.m.state.sum
+		before := w.log.m.state.journal.Sum()
 		if reply := w.seal(c.op)[0]; reply.Code != c.want {
 			t.Errorf("%+v: %s", c.op, shown(reply))
 		}
-		if w.log.m.state.sum != before {
+		if w.log.m.state.journal.Sum() != before {
 			t.Errorf("%T was refused and changed something", c.op)
 		}
 	}
@@ -508,8 +508,8 @@ func TestPoolLimits(t *testing.T) {
 	for w.log.m.HasWork() {
 		w.log.do(command.Expire{})
 	}
-	if s := w.log.m.state; s.memberships.len() != 0 || s.workers.len() != 0 {
-		t.Errorf("%d memberships and %d workers are left", s.memberships.len(), s.workers.len())
+	if s := w.log.m.state; s.memberships.Len() != 0 || s.workers.Len() != 0 {
+		t.Errorf("%d memberships and %d workers are left", s.memberships.Len(), s.workers.Len())
 	}
 	var reply command.Reply
 	for i := 0; i < 20 && !reply.IsError(); i++ {

@@ -12,7 +12,7 @@ import (
 func (s *scenario) poolOp() command.Op {
 	pool := fmt.Sprint("pool-", s.pick(2))
 	member := command.PoolMember{Pool: pool, Worker: fmt.Sprint("w", s.pick(4)), Session: s.session(), SecretHash: scenarioSecret}
-	record, there := s.machine.state.pools.get(pool)
+	record, there := s.machine.state.pools.Get(pool)
 	if !there || s.pick(30) == 0 {
 		return command.PoolCreate{Pool: pool, Partitions: uint32([]int{1, 3, 70}[s.pick(3)]), Settings: command.PoolSettings{Zones: uint8(s.pick(3)), Debounce: int64(s.pick(3) * 100),
 			Drain: 100, Moves: uint32(s.pick(3))}}
@@ -46,7 +46,8 @@ func (s *scenario) poolOp() command.Op {
 // acknowledgement gives back some of what a worker owns, mostly under the right token.
 func (s *scenario) acknowledgement(member command.PoolMember, record poolRecord) command.Op {
 	ack := command.PoolAcknowledge{Member: member}
-	if w, ok := s.machine.state.workers.get(workerKey{member.Pool, member.Worker}); ok && s.pick(8) > 0 {
+	if w, ok := s.machine.state.workers.Get(workerKey{member.Pool, member.Worker}); ok &&
+		s.pick(8) > 0 {
 		ack.Member.Session = w.session
 	}
 	for partition, part := range s.machine.state.partitionsOf(member.Pool, record) {
@@ -107,34 +108,36 @@ func goldenPoolOps(session command.SessionID) []command.Op {
 func (c *consistency) pools(s *state) {
 	c.policies(s)
 	memberships, waiting := 0, 0
-	s.pools.all(func(name string, r poolRecord) bool {
+	s.pools.All(func(name string, r poolRecord) bool {
 		memberships += c.pool(s, name, r)
-		if s.poolsWait.has(name) {
+		if s.poolsWait.Has(name) {
 			waiting++
 		}
 		return true
 	})
-	c.expect(memberships == s.memberships.len(), "%d memberships, %d expected", s.memberships.len(), memberships)
-	c.expect(waiting == s.poolsWait.len(), "pools that are not there wait for the next entry")
-	c.expect(s.targets.len() == s.pools.len(), "%d targets of %d pools", s.targets.len(), s.pools.len())
-	s.pins.all(func(k pinKey, _ string) bool {
-		r, ok := s.pools.get(k.pool)
+	c.expect(memberships == s.memberships.Len(), "%d memberships, %d expected", s.memberships.Len(),
+		memberships)
+	c.expect(waiting == s.poolsWait.Len(), "pools that are not there wait for the next entry")
+	c.expect(s.targets.Len() == s.pools.Len(), "%d targets of %d pools", s.targets.Len(),
+		s.pools.Len())
+	s.pins.All(func(k pinKey, _ string) bool {
+		r, ok := s.pools.Get(k.pool)
 		c.expect(ok && k.partition < r.partitions, "a pin of %+v, which is not there", k)
 		return true
 	})
-	s.partitions.all(func(k chunkKey, chunk chunkRecord) bool {
-		r, ok := s.pools.get(k.pool)
+	s.partitions.All(func(k chunkKey, chunk chunkRecord) bool {
+		r, ok := s.pools.Get(k.pool)
 		c.expect(ok && k.chunk*chunkPartitions < r.partitions && len(chunk.parts) == min(chunkPartitions, int(r.partitions-k.chunk*chunkPartitions)), "a row of %+v with %d partitions", k, len(chunk.parts))
 		return true
 	})
-	s.workers.all(func(k workerKey, _ workerRecord) bool {
-		c.expect(s.pools.has(k.pool), "worker %+v of no pool", k)
+	s.workers.All(func(k workerKey, _ workerRecord) bool {
+		c.expect(s.pools.Has(k.pool), "worker %+v of no pool", k)
 		return true
 	})
 }
 
 func (c *consistency) pool(s *state, name string, r poolRecord) (memberships int) {
-	target, _ := s.targets.get(name)
+	target, _ := s.targets.Get(name)
 	c.expect(target.table != nil && target.table.Partitions() == int(r.partitions), "pool %s has a target of another size", name)
 	c.expect(r.staffed <= r.version && (r.due == 0 || r.changing <= r.due), "pool %s: %+v", name, r)
 	if r.due != 0 {
@@ -153,7 +156,8 @@ func (c *consistency) pool(s *state, name string, r poolRecord) (memberships int
 			continue
 		}
 		memberships++
-		c.expect(s.memberships.has(membershipKey{w.session, name, id}) && s.sessions.has(w.session), "%s of pool %s is nothing that its session has", id, name)
+		c.expect(s.memberships.Has(membershipKey{w.session, name, id}) && s.sessions.Has(w.session),
+			"%s of pool %s is nothing that its session has", id, name)
 	}
 	return memberships
 }
@@ -167,12 +171,12 @@ func (c *consistency) part(s *state, pool string, r poolRecord, target *ring.Tab
 	c.expect(uint64(part.token) <= s.tokenBase+s.index && part.changed <= r.version, "partition %d of %s is of the future: %+v", partition, pool, part)
 	if part.owner == "" {
 		c.expect(part.draining == 0, "partition %d of %s belongs to nobody, who hands it over", partition, pool)
-		w, ok := s.workers.get(workerKey{pool, should})
-		waits := s.poolsWait.has(pool) && (part.token == s.token() || r.incarnation.Index == s.index)
+		w, ok := s.workers.Get(workerKey{pool, should})
+		waits := s.poolsWait.Has(pool) && (part.token == s.token() || r.incarnation.Index == s.index)
 		c.expect(!ok || w.state != workerActive || waits, "partition %d of %s is free although %s could have it", partition, pool, should)
 		return
 	}
-	w, ok := s.workers.get(workerKey{pool, part.owner})
+	w, ok := s.workers.Get(workerKey{pool, part.owner})
 	c.expect(ok && w.state != workerReserved && part.token != 0, "partition %d of %s belongs to %s, who is not there", partition, pool, part.owner)
 	c.expect(part.draining == 0 || part.owner != should, "partition %d of %s is handed over by %s, whose it should be", partition, pool, part.owner)
 }

@@ -54,8 +54,8 @@ func (t *tableCache) add(table *poolChanges) {
 
 // fullTable returns the table of a pool, and builds it if this version is not cached.
 func (v *view) fullTable(pool string, record poolRecord) *poolChanges {
-	tables := &v.live.tables
-	if v.frozen {
+	tables := &v.outside.tables
+	if v.s.frozen {
 		tables.building.Lock()
 		defer tables.building.Unlock()
 	}
@@ -77,7 +77,7 @@ func (v *view) changesOf(pool string, record poolRecord, since uint64) *poolChan
 	}
 	owners := map[string]command.Reply{"": text("")}
 	partitions := v.partitionsOf(pool, record)
-	if since == 0 && !v.frozen {
+	if since == 0 && !v.s.frozen {
 		partitions = v.s.partitionsOf(pool, record) // tableRows has already counted them
 	}
 	for partition, part := range partitions {
@@ -102,13 +102,13 @@ func (v *view) changesOf(pool string, record poolRecord, since uint64) *poolChan
 
 // tableRows returns the number of rows that answering op visits.
 func (v *view) tableRows(op command.PoolTable) int {
-	record, ok := v.s.pools.get(op.Pool)
+	record, ok := v.s.pools.Get(op.Pool)
 	switch {
-	case !ok, v.live == nil:
+	case !ok, v.outside == nil:
 		return 1
 	case sinceOf(op, record) > 0:
 		return briefRows/2 + 1
-	case v.live.tables.find(op.Pool, record) != nil:
+	case v.outside.tables.find(op.Pool, record) != nil:
 		return 1
 	}
 	return max(briefRows/2+1, int(record.partitions))

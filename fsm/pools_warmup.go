@@ -39,8 +39,8 @@ func (r preparation) deadline(pool string) deadlineKey {
 }
 
 // preparationsOf lists the preparations of a pool by rising partition.
-func (s *state) preparationsOf(pool string) (list []preparation) {
-	s.preparations.from(preparationKey{pool: pool}, func(k preparationKey, r preparationRecord) bool {
+func (s *reader) preparationsOf(pool string) (list []preparation) {
+	s.preparations.From(preparationKey{pool: pool}, func(k preparationKey, r preparationRecord) bool {
 		if k.pool == pool {
 			list = append(list, preparation{int(k.partition), r})
 		}
@@ -78,7 +78,7 @@ func (p *pool) warmUp(waiting, owners, underway []int) (mayDrain, theirOwners []
 	}
 	for i, partition := range waiting {
 		var drains bool
-		r, begun := s.preparations.get(p.preparationKey(partition))
+		r, begun := s.preparations.Get(p.preparationKey(partition))
 		switch next, active := p.nextOwner(partition); {
 		case begun:
 			drains = r.until == 0
@@ -115,8 +115,8 @@ func (p *pool) reviewPreparations(enabled bool) (notDraining int) {
 		part := p.part(r.partition)
 		switch next, active := p.nextOwner(r.partition); {
 		case !active || next != r.worker || part.owner == r.worker:
-			s.deadlines.remove(r.deadline(p.name))
-			s.preparations.remove(p.preparationKey(r.partition))
+			s.deadlines.Remove(r.deadline(p.name))
+			s.preparations.Remove(p.preparationKey(r.partition))
 			p.setPart(r.partition, part) // the worker learns of it from the table's changes
 			continue
 		case r.until == 0:
@@ -138,16 +138,16 @@ func (p *pool) beginPreparation(partition int, worker string, timeoutMs int64) {
 	r := preparation{partition, preparationRecord{
 		worker: worker, since: s.now, until: s.now.Add(timeoutMs), version: p.change(),
 	}}
-	s.preparations.put(p.preparationKey(partition), r.preparationRecord)
-	s.deadlines.put(r.deadline(p.name), none{})
+	s.preparations.Put(p.preparationKey(partition), r.preparationRecord)
+	s.deadlines.Put(r.deadline(p.name), none{})
 }
 
 // endWait lets the partition of a preparation drain.
 func (p *pool) endWait(r preparation) {
 	s := p.e.m.state
-	s.deadlines.remove(r.deadline(p.name))
+	s.deadlines.Remove(r.deadline(p.name))
 	r.until = 0
-	s.preparations.put(p.preparationKey(r.partition), r.preparationRecord)
+	s.preparations.Put(p.preparationKey(r.partition), r.preparationRecord)
 	p.change()
 }
 
@@ -164,7 +164,7 @@ func (e *effects) readyPartitions(op command.PoolReady) command.Reply {
 	ready := 0
 	for _, named := range op.Partitions {
 		partition := int(named.Partition)
-		r, begun := s.preparations.get(preparationKey{p.name, named.Partition})
+		r, begun := s.preparations.Get(preparationKey{p.name, named.Partition})
 		if begun && r.until != 0 && r.worker == op.Member.Worker &&
 			p.part(partition).token == named.Token {
 			p.endWait(preparation{partition, r})
@@ -190,9 +190,9 @@ func (v *view) preparationsFor(member command.PoolMember) command.Reply {
 		if r.worker != member.Worker {
 			continue
 		}
-		chunk, _ := v.s.partitions.get(chunkKey{member.Pool, uint32(r.partition / chunkPartitions)})
+		chunk, _ := v.s.partitions.Get(chunkKey{member.Pool, uint32(r.partition / chunkPartitions)})
 		part := chunk.parts[r.partition%chunkPartitions]
-		owner, _ := v.s.workers.get(workerKey{member.Pool, part.owner})
+		owner, _ := v.s.workers.Get(workerKey{member.Pool, part.owner})
 		rows = append(rows, command.Integer(int64(r.partition)), command.Integer(int64(part.token)),
 			text(part.owner), text(owner.address), command.Bool(r.until == 0))
 	}

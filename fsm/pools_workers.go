@@ -77,7 +77,7 @@ func checkJoin(op command.PoolJoin) *command.Reply {
 
 // takeover refuses a worker's id to another session, unless it proves that it is the old one's successor.
 func (s *state) takeover(id string, old workerRecord, op command.PoolJoin) *command.Reply {
-	session, _ := s.sessions.get(old.session)
+	session, _ := s.sessions.Get(old.session)
 	if op.Old == old.session && subtle.ConstantTimeCompare(session.secretHash[:], op.OldSecretHash[:]) == 1 {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (p *pool) checkRoom(session command.SessionID) *command.Reply {
 		workers++
 	}
 	memberships := 0
-	p.e.m.state.memberships.from(membershipKey{session: session}, func(k membershipKey, _ none) bool {
+	p.e.m.state.memberships.From(membershipKey{session: session}, func(k membershipKey, _ none) bool {
 		if k.session == session {
 			memberships++
 		}
@@ -132,8 +132,8 @@ func (e *effects) findMember(m command.PoolMember) (*pool, workerRecord, *comman
 	return p, w, nil
 }
 
-func (s *state) memberOf(m command.PoolMember) (workerRecord, *command.Reply) {
-	w, ok := s.workers.get(workerKey{m.Pool, m.Worker})
+func (s *reader) memberOf(m command.PoolMember) (workerRecord, *command.Reply) {
+	w, ok := s.workers.Get(workerKey{m.Pool, m.Worker})
 	if !ok || w.state == workerReserved || w.session != m.Session {
 		problem := command.Errorf(command.CodeNoWorker,
 			"session %s does not own worker ID %s in pool %s; stop its work and join again",
@@ -179,8 +179,8 @@ func (p *pool) reserve(id string, w workerRecord, milliseconds int64) workerReco
 // poolAllowance is what the end of a membership counts of the work that one entry does for dead sessions: it looks at every partition of a pool.
 const poolAllowance = 64
 
-func (s *state) firstMembership(id command.SessionID) (found membershipKey, ok bool) {
-	s.memberships.from(membershipKey{session: id}, func(k membershipKey, _ none) bool {
+func (s *reader) firstMembership(id command.SessionID) (found membershipKey, ok bool) {
+	s.memberships.From(membershipKey{session: id}, func(k membershipKey, _ none) bool {
 		found, ok = k, k.session == id
 		return false
 	})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
@@ -38,13 +39,13 @@ type originRecord struct {
 }
 
 type originTables struct {
-	origins    *table[originKey, originRecord] // a pop whose key was deleted has no row
-	originKeys *table[command.WaiterID, originKey]
+	origins    *table.Map[originKey, originRecord] // a pop whose key was deleted has no row
+	originKeys *table.Map[command.WaiterID, originKey]
 }
 
-func newOriginTables(j *journal) originTables {
+func newOriginTables(j *table.Journal) originTables {
 	return originTables{
-		origins: newTable(j, 43, compareOriginKeys,
+		origins: table.NewMap(j, 43, compareOriginKeys,
 			func(c *canonical.Coder, k *originKey, v *originRecord) {
 				codeOriginKey(c, k)
 				codePosition(c, &v.pop)
@@ -53,7 +54,7 @@ func newOriginTables(j *journal) originTables {
 				c.Int(&v.next)
 				c.Data(&v.positions)
 			}),
-		originKeys: newTable(j, 44, command.Position.Compare,
+		originKeys: table.NewMap(j, 44, command.Position.Compare,
 			func(c *canonical.Coder, k *command.WaiterID, v *originKey) {
 				codePosition(c, k)
 				codeOriginKey(c, v)
@@ -88,14 +89,14 @@ func (s *state) recordOrigin(id command.WaiterID, op command.Op, key nameKey, fr
 }
 
 func (s *state) putOrigin(key originKey, origin originRecord) {
-	s.origins.put(key, origin)
-	s.originKeys.put(origin.pop, key)
+	s.origins.Put(key, origin)
+	s.originKeys.Put(origin.pop, key)
 }
 
 func (s *state) removeOrigin(id command.WaiterID) {
-	if key, found := s.originKeys.get(id); found {
-		s.origins.remove(key)
-		s.originKeys.remove(id)
+	if key, found := s.originKeys.Get(id); found {
+		s.origins.Remove(key)
+		s.originKeys.Remove(id)
 	}
 }
 
@@ -107,10 +108,10 @@ func (s *state) reservedPositions(name nameKey) (first, next int64) {
 
 // nextOrigin returns the first row of from.name at or after from.
 func (s *state) nextOrigin(from originKey) (key originKey, origin originRecord, found bool) {
-	if s.origins.len() == 0 {
+	if s.origins.Len() == 0 {
 		return key, origin, false
 	}
-	s.origins.from(from, func(k originKey, v originRecord) bool {
+	s.origins.From(from, func(k originKey, v originRecord) bool {
 		if k.name == from.name {
 			key, origin, found = k, v, true
 		}
@@ -131,13 +132,13 @@ func (s *state) updateOrigins(name nameKey, update func(originKey, originRecord)
 
 // dropOrigins keeps the elements that were popped from a key from returning.
 func (s *state) dropOrigins(name nameKey) {
-	s.updateOrigins(name, func(key originKey, _ originRecord) { s.origins.remove(key) })
+	s.updateOrigins(name, func(key originKey, _ originRecord) { s.origins.Remove(key) })
 }
 
 func (s *state) renameOrigins(from, to nameKey) {
 	s.dropOrigins(to)
 	s.updateOrigins(from, func(key originKey, origin originRecord) {
-		s.origins.remove(key)
+		s.origins.Remove(key)
 		s.putOrigin(originKey{to, key.revision}, origin)
 	})
 }
@@ -152,11 +153,11 @@ func (s *state) expireOrigins(name nameKey, expiry command.Expiry, when ...comma
 			}
 		}
 		if past || origin.expired(s.now) {
-			s.origins.remove(key)
+			s.origins.Remove(key)
 			return
 		}
 		origin.deadline = deadline
-		s.origins.put(key, origin)
+		s.origins.Put(key, origin)
 	})
 }
 
@@ -167,7 +168,7 @@ func (o originRecord) expired(now command.Instant) bool {
 // returnToOrigin applies the result of undoOfPop, unless the key was deleted or has expired.
 func (e *effects) returnToOrigin(key originKey, undo command.Op) {
 	s := e.m.state
-	origin, found := s.origins.get(key)
+	origin, found := s.origins.Get(key)
 	if !found || origin.expired(s.now) {
 		return
 	}
@@ -198,11 +199,11 @@ func (e *effects) returnItems(op command.ListPush, encodedPositions []byte) {
 	record = e.beginCollection(key, record, command.List)
 	for _, item := range op.Items {
 		at := itemKey{collection: record.parts.id}
-		if positions.Int(&at.position); s.items.has(at) { // LINSERT has filled the gap
+		if positions.Int(&at.position); s.items.Has(at) { // LINSERT has filled the gap
 			e.pushItem(&record, item, op.End)
 			continue
 		}
-		s.items.put(at, bytes.Clone(item))
+		s.items.Put(at, bytes.Clone(item))
 		record.parts.size++
 	}
 	e.storeCollection(key, record)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
 
 // popRecord is a blocking pop that waits, or that was served and is not finished yet.
@@ -40,15 +41,15 @@ type popDeadlineKey struct {
 // rows in popQueues stay until they are reached or the pop is removed, so that a push does not pay
 // for all keys of its waiters.
 type popTables struct {
-	pops         *table[command.WaiterID, popRecord]
-	popQueues    *table[popQueueKey, none]
-	sessionPops  *table[sessionPopKey, none]  // the pops that wait
-	popDeadlines *table[popDeadlineKey, none] // the pops that were served
+	pops         *table.Map[command.WaiterID, popRecord]
+	popQueues    *table.Map[popQueueKey, none]
+	sessionPops  *table.Map[sessionPopKey, none]  // the pops that wait
+	popDeadlines *table.Map[popDeadlineKey, none] // the pops that were served
 }
 
-func newPopTables(j *journal) popTables {
+func newPopTables(j *table.Journal) popTables {
 	return popTables{
-		pops: newTable(j, 36, command.Position.Compare,
+		pops: table.NewMap(j, 36, command.Position.Compare,
 			func(c *canonical.Coder, k *command.WaiterID, v *popRecord) {
 				codePosition(c, k)
 				codePosition(c, &v.session)
@@ -56,19 +57,19 @@ func newPopTables(j *journal) popTables {
 				c.Data(&v.reply)
 				c.Int((*int64)(&v.deadline))
 			}),
-		popQueues: newTable(j, 37, comparePopQueueKeys,
+		popQueues: table.NewMap(j, 37, comparePopQueueKeys,
 			func(c *canonical.Coder, k *popQueueKey, _ *none) {
 				codeNameKey(c, &k.name)
 				c.Byte((*byte)(&k.of), byte(holdingSortedSet))
 				codePosition(c, &k.id)
 			}),
-		sessionPops: newTable(j, 38,
+		sessionPops: table.NewMap(j, 38,
 			func(a, b sessionPopKey) int { return cmp.Or(a.session.Compare(b.session), a.id.Compare(b.id)) },
 			func(c *canonical.Coder, k *sessionPopKey, _ *none) {
 				codePosition(c, &k.session)
 				codePosition(c, &k.id)
 			}),
-		popDeadlines: newTable(j, 39,
+		popDeadlines: table.NewMap(j, 39,
 			func(a, b popDeadlineKey) int { return cmp.Or(cmp.Compare(a.at, b.at), a.id.Compare(b.id)) },
 			func(c *canonical.Coder, k *popDeadlineKey, _ *none) {
 				c.Int((*int64)(&k.at))
@@ -77,8 +78,8 @@ func newPopTables(j *journal) popTables {
 	}
 }
 
-func (t *popTables) list() []anyTable {
-	return []anyTable{t.pops, t.popQueues, t.sessionPops, t.popDeadlines}
+func (t *popTables) list() []table.Table {
+	return []table.Table{t.pops, t.popQueues, t.sessionPops, t.popDeadlines}
 }
 
 // decodedOp returns the pop, or nil if a damaged snapshot supplied its bytes.
@@ -101,39 +102,39 @@ func popSources(op command.Op) ([]command.Name, holding) {
 }
 
 func (s *state) addPop(id command.WaiterID, session command.SessionID, op command.Op) {
-	s.pops.put(id, popRecord{session: session, op: command.AppendOp(nil, op)})
-	s.sessionPops.put(sessionPopKey{session, id}, none{})
+	s.pops.Put(id, popRecord{session: session, op: command.AppendOp(nil, op)})
+	s.sessionPops.Put(sessionPopKey{session, id}, none{})
 	names, of := popSources(op)
 	for _, name := range names {
-		s.popQueues.put(popQueueKey{keyOf(name), of, id}, none{})
+		s.popQueues.Put(popQueueKey{keyOf(name), of, id}, none{})
 	}
 }
 
 // putPop stores a pop with a new deadline.
 func (s *state) putPop(id command.WaiterID, pop popRecord, deadline command.Instant) {
-	s.sessionPops.remove(sessionPopKey{pop.session, id})
-	s.popDeadlines.remove(popDeadlineKey{pop.deadline, id})
+	s.sessionPops.Remove(sessionPopKey{pop.session, id})
+	s.popDeadlines.Remove(popDeadlineKey{pop.deadline, id})
 	pop.deadline = deadline
-	s.pops.put(id, pop)
-	s.popDeadlines.put(popDeadlineKey{deadline, id}, none{})
+	s.pops.Put(id, pop)
+	s.popDeadlines.Put(popDeadlineKey{deadline, id}, none{})
 }
 
 // removePop removes a pop and returns the number of its keys.
 func (s *state) removePop(id command.WaiterID, pop popRecord) int {
-	s.pops.remove(id)
+	s.pops.Remove(id)
 	s.removeOrigin(id)
-	s.sessionPops.remove(sessionPopKey{pop.session, id})
-	s.popDeadlines.remove(popDeadlineKey{pop.deadline, id})
+	s.sessionPops.Remove(sessionPopKey{pop.session, id})
+	s.popDeadlines.Remove(popDeadlineKey{pop.deadline, id})
 	names, of := popSources(pop.decodedOp())
 	for _, name := range names {
-		s.popQueues.remove(popQueueKey{keyOf(name), of, id})
+		s.popQueues.Remove(popQueueKey{keyOf(name), of, id})
 	}
 	return max(len(names), 1)
 }
 
 // firstQueuedPop returns the oldest row in the queue of a key.
 func (s *state) firstQueuedPop(name nameKey, of holding) (found popQueueKey, ok bool) {
-	s.popQueues.from(popQueueKey{name: name, of: of}, func(k popQueueKey, _ none) bool {
+	s.popQueues.From(popQueueKey{name: name, of: of}, func(k popQueueKey, _ none) bool {
 		found, ok = k, k.name == name && k.of == of
 		return false
 	})
@@ -141,8 +142,8 @@ func (s *state) firstQueuedPop(name nameKey, of holding) (found popQueueKey, ok 
 }
 
 // firstSessionPop returns the oldest pop of a session that waits.
-func (s *state) firstSessionPop(session command.SessionID) (id command.WaiterID, ok bool) {
-	s.sessionPops.from(sessionPopKey{session: session}, func(k sessionPopKey, _ none) bool {
+func (s *reader) firstSessionPop(session command.SessionID) (id command.WaiterID, ok bool) {
+	s.sessionPops.From(sessionPopKey{session: session}, func(k sessionPopKey, _ none) bool {
 		id, ok = k.id, k.session == session
 		return false
 	})
@@ -152,14 +153,14 @@ func (s *state) firstSessionPop(session command.SessionID) (id command.WaiterID,
 // WaitingPops returns the number of blocking pops that wait for an element.
 func (h *Machine) WaitingPops() int {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.sessionPops.len()
+	s := m.read()
+	defer s.close()
+	return s.sessionPops.Len()
 }
 
 func (m *machine) hasPops(session command.SessionID) bool {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	_, found := m.state.firstSessionPop(session)
+	s := m.read()
+	defer s.close()
+	_, found := s.firstSessionPop(session)
 	return found
 }

@@ -24,7 +24,7 @@ func (e *effects) popWait(op command.PopWait) command.Reply {
 
 func (e *effects) popFinish(op command.PopFinish) command.Reply {
 	s := e.m.state
-	pop, found := s.pops.get(op.Waiter)
+	pop, found := s.pops.Get(op.Waiter)
 	switch {
 	case !found:
 	case !pop.served():
@@ -42,7 +42,7 @@ func (e *effects) popFinish(op command.PopFinish) command.Reply {
 // served ListMove adds to another key, whose waiters are then served too.
 func (e *effects) servePops() {
 	s := e.m.state
-	if s.popQueues.len() == 0 {
+	if s.popQueues.Len() == 0 {
 		return
 	}
 	op, lane := e.op, e.lane
@@ -63,8 +63,8 @@ func (e *effects) servePopsOf(key nameKey) {
 		if !ok {
 			return
 		}
-		s.popQueues.remove(queued)
-		pop, found := s.pops.get(queued.id)
+		s.popQueues.Remove(queued)
+		pop, found := s.pops.Get(queued.id)
 		if !found || pop.served() || !pop.session.IsZero() && !s.alive(pop.session) {
 			continue
 		}
@@ -110,8 +110,8 @@ func (e *effects) dropSessionPops(session command.SessionID, allowance int) int 
 		if !ok {
 			break
 		}
-		pop, _ := s.pops.get(id)
-		s.sessionPops.remove(sessionPopKey{session, id})
+		pop, _ := s.pops.Get(id)
+		s.sessionPops.Remove(sessionPopKey{session, id})
 		allowance -= s.removePop(id, pop)
 		e.event(Event{Type: EventPopEnded, Waiter: id})
 	}
@@ -122,11 +122,11 @@ func (e *effects) dropSessionPops(session command.SessionID, allowance int) int 
 // the first command of an entry, when no key has had a new owner in it.
 func (m *machine) returnUnclaimedPops() {
 	s := m.state
-	if s.popDeadlines.len() == 0 {
+	if s.popDeadlines.Len() == 0 {
 		return
 	}
 	var due []command.WaiterID
-	s.popDeadlines.all(func(k popDeadlineKey, _ none) bool {
+	s.popDeadlines.All(func(k popDeadlineKey, _ none) bool {
 		if k.at <= s.now {
 			due = append(due, k.id)
 		}
@@ -139,11 +139,11 @@ func (m *machine) returnUnclaimedPops() {
 	s.meter = meter{}
 	s.begin()
 	for _, id := range slices.Backward(due) { // so that a list regains its order
-		pop, _ := s.pops.get(id)
-		s.popDeadlines.remove(popDeadlineKey{pop.deadline, id})
+		pop, _ := s.pops.Get(id)
+		s.popDeadlines.Remove(popDeadlineKey{pop.deadline, id})
 		// If the key has meanwhile got another type, the elements are dropped, as its old ones were.
 		undo := undoOfPop(pop)
-		if origin, found := s.originKeys.get(id); found {
+		if origin, found := s.originKeys.Get(id); found {
 			e.returnToOrigin(origin, undo)
 		} else if undo != nil { // it was served before machine version 9
 			e.op = undo

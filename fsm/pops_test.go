@@ -14,37 +14,37 @@ import (
 // pops checks the indexes of the blocking pops, and that no pop waits for a key with elements.
 func (c *consistency) pops(s *state) {
 	waiting := 0
-	s.pops.all(func(id command.WaiterID, pop popRecord) bool {
+	s.pops.All(func(id command.WaiterID, pop popRecord) bool {
 		if pop.served() {
-			c.expect(s.popDeadlines.has(popDeadlineKey{pop.deadline, id}), "pop %s has no deadline", id)
+			c.expect(s.popDeadlines.Has(popDeadlineKey{pop.deadline, id}), "pop %s has no deadline", id)
 			return true
 		}
 		waiting++
-		c.expect(s.sessionPops.has(sessionPopKey{pop.session, id}), "pop %s has no session row", id)
+		c.expect(s.sessionPops.Has(sessionPopKey{pop.session, id}), "pop %s has no session row", id)
 		names, of := popSources(pop.decodedOp())
 		for _, name := range names {
 			if pop.session.IsZero() || s.alive(pop.session) {
-				record, _ := s.names.get(keyOf(name))
+				record, _ := s.names.Get(keyOf(name))
 				c.expect(record.holding != of, "pop %s waits although %v has elements", id, name)
-				c.expect(s.popQueues.has(popQueueKey{keyOf(name), of, id}), "pop %s is not queued", id)
+				c.expect(s.popQueues.Has(popQueueKey{keyOf(name), of, id}), "pop %s is not queued", id)
 			}
 		}
 		return true
 	})
-	c.expect(waiting == s.sessionPops.len() && s.pops.len()-waiting == s.popDeadlines.len(),
+	c.expect(waiting == s.sessionPops.Len() && s.pops.Len()-waiting == s.popDeadlines.Len(),
 		"the indexes of the pops have extra rows")
-	s.originKeys.all(func(id command.WaiterID, _ originKey) bool {
-		pop, _ := s.pops.get(id)
+	s.originKeys.All(func(id command.WaiterID, _ originKey) bool {
+		pop, _ := s.pops.Get(id)
 		c.expect(pop.served(), "pop %s has an origin but is not served", id)
 		return true
 	})
-	s.origins.all(func(key originKey, origin originRecord) bool {
-		indexed, _ := s.originKeys.get(origin.pop)
+	s.origins.All(func(key originKey, origin originRecord) bool {
+		indexed, _ := s.originKeys.Get(origin.pop)
 		c.expect(indexed == key, "the origin of pop %s is not indexed", origin.pop)
 		return true
 	})
-	s.popQueues.all(func(key popQueueKey, _ none) bool {
-		c.expect(s.pops.has(key.id), "pop %s is queued but does not exist", key.id)
+	s.popQueues.All(func(key popQueueKey, _ none) bool {
+		c.expect(s.pops.Has(key.id), "pop %s is queued but does not exist", key.id)
 		return true
 	})
 }
@@ -101,7 +101,7 @@ func TestPushServesOldestPopBeforeNextCommand(t *testing.T) {
 	l.wantReply(command.PopFinish{Waiter: first}, "nil array")
 	l.wantReply(command.PopFinish{Waiter: third}, "nil array")
 	l.wantReply(items("other"), `["c"]`)
-	if l.m.state.pops.len() != 0 {
+	if l.m.state.pops.Len() != 0 {
 		t.Error("a finished pop is still stored")
 	}
 }
@@ -201,10 +201,10 @@ func TestBlockingPopsConserveItems(t *testing.T) {
 				}
 			}
 		}
-		for l.m.state.pops.len() > 0 {
+		for l.m.state.pops.Len() > 0 {
 			l.now = l.now.Add(command.PopClaimMilliseconds)
 			l.must(command.Expire{})
-			id, _, _ := l.m.state.pops.first()
+			id, _, _ := l.m.state.pops.First()
 			l.must(command.PopFinish{Waiter: id, Discard: true})
 		}
 		for _, reply := range l.must(items("q0"), items("q1"), items("q2")) {

@@ -8,7 +8,7 @@ import (
 
 // programs keeps decoded scripts, since a fleet runs the same few for ever. Decoding depends on nothing but the bytes, so what is kept never changes an outcome.
 type programs struct {
-	mu      sync.Mutex // reads decode too, beside Apply
+	mu      sync.Mutex // concurrent reads share one cache
 	decoded map[string]*script.Program
 	bytes   int
 }

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/fsm/internal/canonical"
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
@@ -20,6 +19,12 @@ const (
 	// maximum number of names of typical length.
 	maxReplyBytes = 64 << 20
 )
+
+// readCaches are shared by the reads outside the log. Apply does not use them.
+type readCaches struct {
+	programs programs
+	tables   tableCache
+}
 
 // Query is a list of read-only ops. Answering it may take several attempts.
 type Query struct {
@@ -69,17 +74,17 @@ func (h *Machine) Read(
 
 // attempt implements Answer. If whole is set, it runs all ops even when a retry is already certain.
 func (m *machine) attempt(q *Query, clock command.Instant, options Manner, whole bool) Outcome {
-	m.mu.RLock()
+	s := m.read()
+	defer s.close()
 	v := &view{
-		s:        m.state,
-		programs: &m.programs,
-		clock:    max(clock, m.state.now),
-		live:     m,
+		s:        s,
+		programs: &m.reads.programs,
+		clock:    max(clock, s.now),
+		outside:  &m.reads,
 		rows:     briefRows,
 		manner:   options,
 		whole:    whole,
 	}
-	defer v.unlock()
 	if !q.tried {
 		q.since, q.tried = v.clock, true
 	}
@@ -103,8 +108,8 @@ func (m *machine) attempt(q *Query, clock command.Instant, options Manner, whole
 // visit counts rows that a read is about to visit. It returns false if a brief attempt has become
 // too long; its replies are then discarded.
 func (v *view) visit(rows int) bool {
-	v.meter().count(effort(rows) * effortOfVisit)
-	return v.live == nil || v.countRows(rows) // the log never releases the lock
+	v.s.meter.count(effort(rows) * effortOfVisit)
+	return v.outside == nil || v.countRows(rows) // the log never releases the lock
 }
 
 // countRows is visit outside the log, where a long read must not block Apply.
@@ -113,7 +118,7 @@ func (v *view) countRows(rows int) bool {
 	v.looked += rows
 	switch {
 	case v.rows >= 0:
-	case v.frozen:
+	case v.s.frozen:
 		v.rows = yieldRows
 		if v.manner.Yield != nil {
 			v.manner.Yield()
@@ -121,18 +126,10 @@ func (v *view) countRows(rows int) bool {
 	case v.manner.Brief:
 		v.long = true
 	default:
-		v.s, v.frozen = v.live.freeze(), true
-		v.live.mu.RUnlock()
+		v.s.freeze()
 		v.rows = yieldRows
 	}
 	return !v.long
-}
-
-// unlock releases the machine's read lock if the view still holds it.
-func (v *view) unlock() {
-	if !v.frozen {
-		v.live.mu.RUnlock()
-	}
 }
 
 // failed reports whether the attempt must be repeated, so that reading further is pointless.
@@ -148,7 +145,7 @@ func (v *view) countReply(reply *command.Reply) bool {
 // no limit.
 func (v *view) countReplyBytes(bytes int) bool {
 	v.bytes += bytes
-	return v.bytes <= maxReplyBytes || v.live == nil && !v.s.atLeast(versions.Capacity)
+	return v.bytes <= maxReplyBytes || v.outside == nil && !v.s.atLeast(versions.Capacity)
 }
 
 // array returns an array of stored values, or an error if they exceed the reply limit.
@@ -167,31 +164,4 @@ func answerTooLarge() command.Reply {
 		"the answer would take more than %d MiB, the limit of a reply; ask for less at a time",
 		maxReplyBytes>>20,
 	)
-}
-
-// freeze copies the state in constant time. Readers share the copy until the next entry is applied.
-// The caller must hold the read lock.
-func (m *machine) freeze() *state {
-	m.freezing.Lock()
-	defer m.freezing.Unlock()
-	if m.frozen == nil {
-		m.frozen = m.state.frozen()
-	}
-	return m.frozen
-}
-
-// frozen returns an immutable copy. It has every table and scalar of a snapshot, and the counts
-// that reads need.
-func (s *state) frozen() *state {
-	clone := newState()
-	scalars := canonical.Coder{Writing: true}
-	s.codeScalars(&scalars, &s.sum)
-	clone.codeScalars(&canonical.Coder{Bytes: scalars.Bytes}, &clone.sum)
-	clone.counts.locks, clone.counts.names = s.counts.locks, s.counts.names
-	clone.version = s.version
-	from := s.tables()
-	for i, table := range clone.tables() {
-		table.share(from[i])
-	}
-	return clone
 }

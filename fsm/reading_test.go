@@ -233,14 +233,3 @@ func TestScanWaitsForExpiryOnlyOnce(t *testing.T) {
 		}
 	}
 }
-
-// Fields outside the tables must be copied explicitly.
-func TestFrozenCopyKeepsVersionAndCounts(t *testing.T) {
-	s := machineWithNames(3).state
-	s.version = NewestVersion + 1
-	clone := s.frozen()
-	if clone.version != s.version || clone.now != s.now || clone.index != s.index ||
-		clone.counts.names != s.counts.names || clone.names.len() != 3 {
-		t.Errorf("the copy is %+v", clone)
-	}
-}

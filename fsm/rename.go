@@ -11,7 +11,7 @@ func (e *effects) rename(op command.Rename) command.Reply {
 	}
 	to, old, problem := e.open(op.To)
 	s := e.m.state
-	moved, _ := s.names.get(from) // opening the destination may have changed its queue
+	moved, _ := s.names.Get(from) // opening the destination may have changed its queue
 	switch {
 	case problem != nil:
 		return *problem
@@ -53,7 +53,7 @@ func (e *effects) rename(op command.Rename) command.Reply {
 // be a lock too (safety case S18).
 func (e *effects) regrantMembers(collection uint64) {
 	s, first := e.m.state, len(e.members)
-	s.members.from(memberKey{collection: collection}, func(key memberKey, member memberRecord) bool {
+	s.members.From(memberKey{collection: collection}, func(key memberKey, member memberRecord) bool {
 		if key.collection != collection {
 			return false
 		}
@@ -62,7 +62,7 @@ func (e *effects) regrantMembers(collection uint64) {
 		return true
 	})
 	for _, key := range e.members[first:] {
-		member, _ := s.members.get(key)
-		s.members.put(key, memberRecord{member.value, s.token()})
+		member, _ := s.members.Get(key)
+		s.members.Put(key, memberRecord{member.value, s.token()})
 	}
 }

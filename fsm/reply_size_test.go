@@ -34,9 +34,9 @@ func TestScriptRepliesOfTransactionAreBoundedTogether(t *testing.T) {
 			op.Ops[0] = l.redisOp("INCR n")
 			var reply command.Reply
 			allocated := bytesAllocatedBy(func() { reply = l.do(op)[0] })
-			if reply.Code != command.CodeLimit || l.m.state.names.len() != 1 || allocated > 16<<20 {
+			if reply.Code != command.CodeLimit || l.m.state.names.Len() != 1 || allocated > 16<<20 {
 				t.Errorf("version %d, %s: %q, with %d keys, after allocating %d bytes",
-					version, element, reply.Text, l.m.state.names.len(), allocated)
+					version, element, reply.Text, l.m.state.names.Len(), allocated)
 			}
 		}
 	}

@@ -14,18 +14,18 @@ func (m *machine) admit(c command.Command) (reply command.Reply, answered bool) 
 	}
 	s := m.state
 	id := c.Request.Session
-	session, ok := s.sessions.get(id)
+	session, ok := s.sessions.Get(id)
 	if !ok || session.ended(s.now) {
 		return command.Errorf(command.CodeNoSession, "session %s is unknown or has ended; the request was not run", id), true
 	}
 	if c.Request.LowWater > session.lowWater {
 		session = s.forget(id, session, c.Request.LowWater)
-		s.sessions.amend(id, session)
+		s.sessions.Amend(id, session)
 	}
 	if c.Request.Number <= session.lowWater {
 		return command.Errorf(command.CodeStaleRequest, "request %d of session %s was acknowledged by its client before (low-water mark %d); it was not run again", c.Request.Number, id, session.lowWater), true
 	}
-	if record, found := s.results.get(resultKey{id, c.Request.Number}); found {
+	if record, found := s.results.Get(resultKey{id, c.Request.Number}); found {
 		return s.recall(record), true
 	}
 	if problem := s.windowFull(id, session, c.Request.Number); problem != nil && memorable(c.Op) {
@@ -71,17 +71,17 @@ func (e *effects) resultOf(reply command.Reply) resultRecord {
 
 // keepResult puts a result among those of its session, unless the command ended it.
 func (s *state) keepResult(key resultKey, record resultRecord) {
-	session, ok := s.sessions.get(key.session)
+	session, ok := s.sessions.Get(key.session)
 	if !ok || session.dead {
 		return
 	}
-	if old, replaced := s.results.put(key, record); replaced {
+	if old, replaced := s.results.Put(key, record); replaced {
 		session.remembered--
 		session.bytes -= old.cost
 	}
 	session.remembered++
 	session.bytes += record.cost
-	s.sessions.amend(key.session, session)
+	s.sessions.Amend(key.session, session)
 }
 
 // The replies that most writes give, encoded. Rows are never changed in place, so they may share them.
@@ -124,11 +124,11 @@ func (s *state) forget(id command.SessionID, session sessionRecord, mark uint64)
 	// Numbers rarely have gaps, so the results are looked up until one is missing.
 	for ; session.remembered > 0 && session.lowWater < mark; session.lowWater++ {
 		key := resultKey{id, session.lowWater + 1}
-		record, found := s.results.get(key)
+		record, found := s.results.Get(key)
 		if !found {
 			break
 		}
-		s.results.remove(key)
+		s.results.Remove(key)
 		session.remembered, session.bytes = session.remembered-1, session.bytes-record.cost
 	}
 	if session.remembered == 0 || session.lowWater == mark {
@@ -136,7 +136,7 @@ func (s *state) forget(id command.SessionID, session sessionRecord, mark uint64)
 		return session
 	}
 	gone := s.forgotten[:0]
-	s.results.from(resultKey{id, 0}, func(k resultKey, record resultRecord) bool {
+	s.results.From(resultKey{id, 0}, func(k resultKey, record resultRecord) bool {
 		if k.session != id || k.number > mark {
 			return false
 		}
@@ -145,7 +145,7 @@ func (s *state) forget(id command.SessionID, session sessionRecord, mark uint64)
 		return true
 	})
 	for _, k := range gone {
-		s.results.remove(k)
+		s.results.Remove(k)
 	}
 	s.forgotten = gone
 	session.remembered -= uint32(len(gone))

@@ -6,13 +6,12 @@ import "github.com/coordd/coordd/fsm/command"
 // a hold or a waiter: its request number has been used, or its owner holds or awaits the lock.
 func (h *Machine) IsResent(op command.Op) bool {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	s := m.state
+	s := m.read()
+	defer s.close()
 	if numbered, is := op.(command.Numbered); is {
-		session, _ := s.sessions.get(numbered.By.Session)
+		session, _ := s.sessions.Get(numbered.By.Session)
 		if numbered.Number <= session.lowWater ||
-			s.results.has(resultKey{numbered.By.Session, numbered.Number}) {
+			s.results.Has(resultKey{numbered.By.Session, numbered.Number}) {
 			return true
 		}
 		op = numbered.Op

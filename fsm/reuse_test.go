@@ -29,21 +29,21 @@ func TestAmendedRowsRollBack(t *testing.T) {
 	s, e := m.state, m.begin(command.Position{}, command.Request{})
 	want := func(value string) {
 		t.Helper()
-		if got, _ := s.settings.get("k"); got != value {
+		if got, _ := s.settings.Get("k"); got != value {
 			t.Fatalf("the row has %q, want %q", got, value)
 		}
 	}
-	s.settings.put("k", "before")
+	s.settings.Put("k", "before")
 	s.begin()
-	s.settings.amend("k", "first")
-	s.settings.amend("k", "second")
+	s.settings.Amend("k", "first")
+	s.settings.Amend("k", "second")
 	point := e.savepoint()
-	s.settings.amend("k", "third")
-	s.settings.amend("k", "fourth")
+	s.settings.Amend("k", "third")
+	s.settings.Amend("k", "fourth")
 	want("fourth")
 	e.undoTo(point)
 	want("second")
-	s.settings.amend("k", "fifth")
+	s.settings.Amend("k", "fifth")
 	s.rollBack()
 	want("before")
 }

@@ -71,7 +71,7 @@ func (e *effects) takeBack() {
 
 // view reads as the running command does.
 func (e *effects) view() *view {
-	e.reads = view{s: e.m.state, programs: &e.m.programs, clock: e.m.state.now}
+	e.reads = view{s: &e.m.state.reader, programs: &e.m.programs, clock: e.m.state.now}
 	if e.inScript {
 		e.reads.script = e.position
 	}
@@ -152,7 +152,7 @@ func (m *machine) execute(e *effects, op command.Op) command.Reply {
 			return e.runGlobConfined(op)
 		}
 		if e.m.state.atLeast(versions.BoundedWork) {
-			if problem := e.work.charge(e.m.state, op); problem != nil {
+			if problem := e.work.charge(&e.m.state.reader, op); problem != nil {
 				if e.inScript {
 					e.refusal = problem
 				}

@@ -132,7 +132,7 @@ func TestS07_HoldsOfOneEntryHaveOneBeginning(t *testing.T) {
 	l.must(hold(by, "j"))
 	held, next := l.index, l.index+1
 	l.do(hold(by, "k"), waiting(by, 9000, "j", "k"), release(next, 0), command.HoldRelease{Name: "j", Hold: command.HoldRef{Waiter: command.WaiterID{Index: held}}, By: by}, setNX("j", "barge", 500))
-	if l.m.state.pending.len() == 0 {
+	if l.m.state.pending.Len() == 0 {
 		t.Fatal("the set is not pending")
 	}
 	l.do(setNX("k", "barge", 500))
@@ -315,8 +315,9 @@ func TestS24_HoldsSkipTheDeadAndNobodyBarges(t *testing.T) {
 	}
 	// The first writer's session and the second one's wait are over, and nobody has looked since. The set is still there, so readers wait.
 	l.now += 700
-	if reply := l.do(shared(alive, "k", "later"))[0]; reply.Code != command.CodeHeld || l.m.state.waiters.len() != 3 {
-		t.Fatalf("%s, %d places", shown(reply), l.m.state.waiters.len())
+	if reply := l.do(shared(alive, "k", "later"))[0]; reply.Code != command.CodeHeld ||
+		l.m.state.waiters.Len() != 3 {
+		t.Fatalf("%s, %d places", shown(reply), l.m.state.waiters.Len())
 	}
 	// When it is withdrawn the reader behind it joins the one who holds the name.
 	l.must(command.HoldCancel{Name: "k", Waiter: command.WaiterID{Index: 4, Offset: 2}, By: alive})

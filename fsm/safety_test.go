@@ -109,7 +109,7 @@ func TestS07_OneGrantPerNameAndEntry(t *testing.T) {
 		l.do(acquire(first, "k", 0), acquire(second, "k", 9000), acquire(third, "k", 9000))
 		l.now = 5000
 		l.do(command.Expire{}, command.SessionClose{Session: second, SecretHash: scenarioSecret})
-		if l.m.state.pending.len() != 1 || !l.m.HasWork() {
+		if l.m.state.pending.Len() != 1 || !l.m.HasWork() {
 			t.Fatal("the third owner is not pending")
 		}
 		l.expect(setNX("k", "barge", 100), "nil")
@@ -208,7 +208,7 @@ func TestS11_NoRedisCommandChangesANativeHold(t *testing.T) {
 					l.seal(writes)
 				}
 				l.do(command.Tick{})
-				record, _ := l.m.state.names.get(keyOf(name("golden:a")))
+				record, _ := l.m.state.names.Get(keyOf(name("golden:a")))
 				if record.holding != holdingHolds || l.m.state.lock(keyOf(name("golden:a"))).live != 1 {
 					t.Errorf("op %d %+v changed a name that was held (pending %t, in the same entry %t): %+v", i, op, pending, together, record)
 				}
@@ -394,7 +394,7 @@ func TestS24_NothingIsHandedToTheDeadAndNobodyBarges(t *testing.T) {
 	if got := l.do(setNX("k", "barge", 500), command.Exists{Names: []command.Name{name("k")}}); shown(got[0]) != "nil" || shown(got[1]) != "1" {
 		t.Fatalf("%s %s", shown(got[0]), shown(got[1]))
 	}
-	record, _ := l.m.state.names.get(keyOf(name("k")))
+	record, _ := l.m.state.names.Get(keyOf(name("k")))
 	if record.session != long {
 		t.Fatalf("%+v owns it", record)
 	}
@@ -479,9 +479,11 @@ func TestS36_AMachineThatDiffersSaysSo(t *testing.T) {
 	}
 	// Every part of the state is covered: a machine whose row was changed behind its back has another hash.
 	for _, damage := range []func(*state){
-		func(s *state) { s.names.put(keyOf(name("k")), nameRecord{holding: holdingString, token: 9}) },
-		func(s *state) { s.names.remove(keyOf(name("k"))) }, func(s *state) { s.revision++ }, func(s *state) { s.clockOffset++ }, func(s *state) { s.tokenBase++ },
-		func(s *state) { s.clusterName += "x" }, func(s *state) { s.settings.put("a", "b") }, func(s *state) { s.now++ },
+		func(s *state) { s.names.Put(keyOf(name("k")), nameRecord{holding: holdingString, token: 9}) },
+		func(s *state) { s.names.Remove(keyOf(name("k"))) }, func(s *state) { s.revision++ },
+		func(s *state) { s.clockOffset++ }, func(s *state) { s.tokenBase++ },
+		func(s *state) { s.clusterName += "x" }, func(s *state) { s.settings.Put("a", "b") },
+		func(s *state) { s.now++ },
 	} {
 		one, other := newTestLog(t), newTestLog(t)
 		one.do(setNX("k", "v", 500))
@@ -498,30 +500,31 @@ func TestS36_AMachineThatDiffersSaysSo(t *testing.T) {
 // The way to a state does not count for the sum of hashes, nor when the sum was asked for on the way: only what is there at the end.
 func TestS36_TheSumDependsOnTheStateAlone(t *testing.T) {
 	straight := newState()
-	straight.settings.put("a", "1")
-	straight.settings.put("b", "2")
-	straight.settleSum()
+	straight.settings.Put("a", "1")
+	straight.settings.Put("b", "2")
+	straight.journal.Settle()
 	steps := []func(*state){
-		func(s *state) { s.settings.put("a", "0") }, func(s *state) { s.settings.put("b", "2") }, func(s *state) { s.settings.put("c", "3") },
+		func(s *state) { s.settings.Put("a", "0") }, func(s *state) { s.settings.Put("b", "2") },
+		func(s *state) { s.settings.Put("c", "3") },
 		func(s *state) {
 			s.begin()
-			s.settings.put("a", "5")
-			s.settings.remove("b")
-			s.settings.put("d", "4")
+			s.settings.Put("a", "5")
+			s.settings.Remove("b")
+			s.settings.Put("d", "4")
 			s.rollBack()
 		},
-		func(s *state) { s.settings.put("a", "1") }, func(s *state) { s.settings.remove("c") },
-		func(s *state) { s.begin(); s.settings.remove("a"); s.settings.put("a", "1"); s.keep() },
+		func(s *state) { s.settings.Put("a", "1") }, func(s *state) { s.settings.Remove("c") },
+		func(s *state) { s.begin(); s.settings.Remove("a"); s.settings.Put("a", "1"); s.keep() },
 	}
 	for settled := range 1 << len(steps) {
 		s := newState()
 		for i, step := range steps {
 			step(s)
 			if settled>>i&1 == 1 {
-				s.settleSum()
+				s.journal.Settle()
 			}
 		}
-		if s.settleSum(); s.sum != straight.sum {
+		if s.journal.Settle(); s.journal.Sum() != straight.journal.Sum() {
 			t.Fatalf("the sum depends on the way, when it is asked for after the steps %b", settled)
 		}
 	}

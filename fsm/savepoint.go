@@ -4,6 +4,27 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
+// begin starts recording the changes of a command.
+func (s *state) begin() {
+	s.journal.Begin()
+	s.beganAt = s.revision
+}
+
+// keep ends the recording and keeps the changes.
+func (s *state) keep() { s.journal.End() }
+
+// rollBack ends the recording and undoes the changes.
+func (s *state) rollBack() {
+	s.rollBackTo(0, s.beganAt)
+	s.journal.End()
+}
+
+func (s *state) rollBackTo(mark int, revision uint64) {
+	s.journal.RollBackTo(mark)
+	s.hints.forget()
+	s.revision = revision
+}
+
 // savepoint marks a point in the running command to which it can be rolled back.
 type savepoint struct {
 	steps    int
@@ -20,8 +41,8 @@ type savepoint struct {
 func (e *effects) savepoint() savepoint {
 	s := e.m.state
 	return savepoint{
-		steps: len(s.steps), revision: s.revision, events: len(e.m.entry.events), freed: len(e.freed),
-		changes: e.changes.mark(), acquires: e.acquires, acquired: e.acquired,
+		steps: s.journal.Mark(), revision: s.revision, events: len(e.m.entry.events),
+		freed: len(e.freed), changes: e.changes.mark(), acquires: e.acquires, acquired: e.acquired,
 		briefly: e.briefly, members: len(e.members),
 	}
 }

@@ -146,19 +146,19 @@ func (s *scenario) elementRead(name command.Name) command.Op {
 // collections checks that the element rows agree with the names' records.
 func (c *consistency) collections(s *state) {
 	sizes := map[uint64]uint32{}
-	s.members.all(func(key memberKey, record memberRecord) bool {
+	s.members.All(func(key memberKey, record memberRecord) bool {
 		sizes[key.collection]++
-		if len(record.value) == 8 && s.scores.has(scoreKey{key.collection, scoreOf(record), key.member}) {
+		if len(record.value) == 8 && s.scores.Has(scoreKey{key.collection, scoreOf(record), key.member}) {
 			sizes[key.collection] += 1 << 16
 		}
 		return true
 	})
-	s.items.all(func(key itemKey, _ []byte) bool {
+	s.items.All(func(key itemKey, _ []byte) bool {
 		sizes[key.collection]++
 		return true
 	})
 	scores := 0
-	s.names.all(func(key nameKey, record nameRecord) bool {
+	s.names.All(func(key nameKey, record nameRecord) bool {
 		if !record.isCollection() {
 			c.expect(record.parts == nil, "%q has elements and is no collection", key.key)
 			return true
@@ -174,8 +174,8 @@ func (c *consistency) collections(s *state) {
 		return true
 	})
 	for id := range sizes {
-		c.expect(s.garbage.has(id), "collection %d has no name and is not marked as garbage", id)
+		c.expect(s.garbage.Has(id), "collection %d has no name and is not marked as garbage", id)
 	}
-	c.expect(s.garbage.len() > 0 || scores == s.scores.len(), "%d scores, %d expected",
-		s.scores.len(), scores)
+	c.expect(s.garbage.Len() > 0 || scores == s.scores.Len(), "%d scores, %d expected",
+		s.scores.Len(), scores)
 }

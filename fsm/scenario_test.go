@@ -172,7 +172,7 @@ func (s *scenario) sessionOp() command.Op {
 // endEarly means the renewals that the machine knows, or older ones.
 func (s *scenario) endEarly() command.Op {
 	op := command.SessionEndEarly{Session: s.session()}
-	s.machine.state.earlyEnds.all(func(id command.SessionID, _ int64) bool {
+	s.machine.state.earlyEnds.All(func(id command.SessionID, _ int64) bool {
 		op.Session = id
 		return s.pick(3) == 0
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
@@ -15,11 +16,12 @@ import (
 // EVAL. A client that generates scripts therefore cannot evict one that another client calls only
 // by its SHA1. Before machine version 9, all sources are in scriptAges.
 
-func newScriptQueue(j *journal, id byte) *table[uint64, string] {
-	return newTable(j, id, cmp.Compare[uint64], func(c *canonical.Coder, age *uint64, sum *string) {
-		c.Uint(age)
-		c.Text(sum)
-	})
+func newScriptQueue(j *table.Journal, id byte) *table.Map[uint64, string] {
+	return table.NewMap(j, id, cmp.Compare[uint64],
+		func(c *canonical.Coder, age *uint64, sum *string) {
+			c.Uint(age)
+			c.Text(sum)
+		})
 }
 
 func (s *state) loadScript(op command.ScriptLoad) command.Reply {
@@ -33,7 +35,7 @@ func (e *effects) cacheScript(op command.ScriptCache) command.Reply {
 // storeScript appends a source to a queue, and evicts the oldest one if the queue is full. A source
 // that is already stored moves only if requeue is set.
 func (s *state) storeScript(
-	source []byte, queue *table[uint64, string], requeue bool,
+	source []byte, queue *table.Map[uint64, string], requeue bool,
 ) command.Reply {
 	if len(source) > command.MaxScriptBytes {
 		return command.Errorf(command.CodeLimit, "a script has at most %d bytes; this one has %d",
@@ -41,31 +43,31 @@ func (s *state) storeScript(
 	}
 	sum := sha1.Sum(source)
 	name := hex.EncodeToString(sum[:])
-	if stored, found := s.scripts.get(name); found {
+	if stored, found := s.scripts.Get(name); found {
 		if !requeue {
 			return text(name)
 		}
-		s.scriptAges.remove(stored.age)
-		s.evalAges.remove(stored.age)
+		s.scriptAges.Remove(stored.age)
+		s.evalAges.Remove(stored.age)
 	}
-	if queue.len() >= command.MaxScripts {
+	if queue.Len() >= command.MaxScripts {
 		s.evictScript(queue)
 	}
 	age := s.nextRevision()
-	s.scripts.put(name, scriptRecord{source: bytes.Clone(source), age: age})
-	queue.put(age, name)
+	s.scripts.Put(name, scriptRecord{source: bytes.Clone(source), age: age})
+	queue.Put(age, name)
 	return text(name)
 }
 
-func (s *state) evictScript(queue *table[uint64, string]) {
-	age, name, _ := queue.first()
-	queue.remove(age)
-	s.scripts.remove(name)
+func (s *state) evictScript(queue *table.Map[uint64, string]) {
+	age, name, _ := queue.First()
+	queue.Remove(age)
+	s.scripts.Remove(name)
 }
 
 func (s *state) flushScripts() command.Reply {
-	for _, queue := range []*table[uint64, string]{s.scriptAges, s.evalAges} {
-		for queue.len() > 0 {
+	for _, queue := range []*table.Map[uint64, string]{s.scriptAges, s.evalAges} {
+		for queue.Len() > 0 {
 			s.evictScript(queue)
 		}
 	}

@@ -167,8 +167,8 @@ func (v *view) runWithin(op command.Script, within *confinement) command.Reply {
 		v.countEffort(effortOfOp)
 		return v.read(called)
 	}
-	caller := &scriptCaller{may, call, within, &spent, v.meter()}
-	if v.live != nil && !v.frozen { // Apply waits, so a long script starts again on a copy
+	caller := &scriptCaller{may, call, within, &spent, &v.s.meter}
+	if v.outside != nil && !v.s.frozen { // Apply waits, so a long script starts again on a copy
 		short, before := budget, v.bytes
 		short.Steps = scriptRows * stepsPerRow
 		reply, refused := script.RunWhole(program, op.Keys, op.Arguments, caller, short)
@@ -178,7 +178,7 @@ func (v *view) runWithin(op command.Script, within *confinement) command.Reply {
 		spent, v.bytes = work{}, before
 	}
 	reply := script.Run(program, op.Keys, op.Arguments, caller, budget)
-	if v.live != nil {
+	if v.outside != nil {
 		v.countRows(spent.steps / stepsPerRow)
 	} else if !v.s.atLeast(versions.Capacity) {
 		v.visit(spent.steps / stepsPerRow) // version 7 counts these steps twice
@@ -190,18 +190,18 @@ func badProgram(err error) command.Reply {
 	return command.Errorf(command.CodeMalformed, "the script's program does not decode: %s", err)
 }
 
-func (s *state) scriptSource(op command.ScriptSource) command.Reply {
-	record, ok := s.scripts.get(op.SHA1)
+func (s *reader) scriptSource(op command.ScriptSource) command.Reply {
+	record, ok := s.scripts.Get(op.SHA1)
 	if !ok {
 		return command.Nil()
 	}
 	return command.Bulk(record.source)
 }
 
-func (s *state) scriptsExist(op command.ScriptExists) command.Reply {
+func (s *reader) scriptsExist(op command.ScriptExists) command.Reply {
 	found := make([]command.Reply, len(op.SHA1s))
 	for i, name := range op.SHA1s {
-		found[i] = command.Bool(s.scripts.has(name))
+		found[i] = command.Bool(s.scripts.Has(name))
 	}
 	return command.Array(found...)
 }

@@ -118,7 +118,7 @@ func (e *effects) confinedCaller(within *confinement) func(command.Op) command.R
 
 // elements returns the number of names plus the number of elements in collections.
 func (s *state) elements() int {
-	return s.names.len() + s.members.len() + s.items.len()
+	return s.names.Len() + s.members.Len() + s.items.Len()
 }
 
 // OutOfMemory returns Redis' error for a command that would grow a full state.

@@ -41,10 +41,11 @@ func TestProtectedCallsCannotCatchRefusals(t *testing.T) {
 			body + " end " +
 			"string.gsub('a', 'a', function() pcall(xpcall, error, body) end) return 'caught'"
 		l := raised(t)
-		sum := l.m.state.sum
+		sum := l.m.state.journal.Sum()
 		reply := l.do(luaScript(t, source, nil))[0]
-		if !reply.IsError() || !strings.Contains(string(reply.Text), want) || l.m.state.sum != sum {
-			t.Errorf("%s: %s; state changed: %v", body, shown(reply), l.m.state.sum != sum)
+		if !reply.IsError() || !strings.Contains(string(reply.Text), want) ||
+			l.m.state.journal.Sum() != sum {
+			t.Errorf("%s: %s; state changed: %v", body, shown(reply), l.m.state.journal.Sum() != sum)
 		}
 	}
 }

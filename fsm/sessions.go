@@ -17,7 +17,7 @@ func (e *effects) openSession(op command.SessionOpen) command.Reply {
 		return command.Errorf(command.CodeLimit, "a client name has at most %d bytes; this one has %d", command.MaxClientNameBytes, len(op.ClientName))
 	case len(op.Metadata) > command.MaxMetadataBytes:
 		return command.Errorf(command.CodeLimit, "a session's metadata has at most %d bytes; these are %d", command.MaxMetadataBytes, len(op.Metadata))
-	case s.sessions.len() >= command.MaxSessions:
+	case s.sessions.Len() >= command.MaxSessions:
 		return command.Errorf(command.CodeLimit, "there are %d sessions, which is the limit; none was opened", command.MaxSessions)
 	}
 	session := sessionRecord{
@@ -28,8 +28,8 @@ func (e *effects) openSession(op command.SessionOpen) command.Reply {
 		clientName: op.ClientName,
 		metadata:   bytes.Clone(op.Metadata),
 	}
-	s.sessions.put(e.position, session)
-	s.deadlines.put(sessionDeadline(e.position, session), none{})
+	s.sessions.Put(e.position, session)
+	s.deadlines.Put(sessionDeadline(e.position, session), none{})
 	return s.sessionReply(e.position, session)
 }
 
@@ -40,10 +40,10 @@ func (e *effects) keepAlive(op command.SessionKeepAlive) command.Reply {
 	if problem != nil {
 		return *problem
 	}
-	s.deadlines.remove(sessionDeadline(op.Session, session))
+	s.deadlines.Remove(sessionDeadline(op.Session, session))
 	session.deadline = s.now.Add(session.ttl)
-	s.sessions.put(op.Session, session)
-	s.deadlines.put(sessionDeadline(op.Session, session), none{})
+	s.sessions.Put(op.Session, session)
+	s.deadlines.Put(sessionDeadline(op.Session, session), none{})
 	return s.sessionReply(op.Session, session)
 }
 
@@ -61,12 +61,14 @@ func (e *effects) closeSession(op command.SessionClose) command.Reply {
 }
 
 // authorize finds a session by id and secret that may renew itself and take something new.
-func (s *state) authorize(id command.SessionID, secretHash [32]byte) (sessionRecord, *command.Reply) {
+func (s *reader) authorize(
+	id command.SessionID, secretHash [32]byte,
+) (sessionRecord, *command.Reply) {
 	session, problem := s.authenticate(id, secretHash)
 	if problem != nil {
 		return session, problem
 	}
-	if note, doomed := s.ends.get(id); doomed {
+	if note, doomed := s.ends.Get(id); doomed {
 		killed := command.Errorf(command.CodeNoSession, "session %s was killed by %s: %s", id, note.actor, note.why).With(new(command.Details).Text("killed", note.why))
 		return sessionRecord{}, &killed
 	}
@@ -74,8 +76,10 @@ func (s *state) authorize(id command.SessionID, secretHash [32]byte) (sessionRec
 }
 
 // authenticate finds a live session by id and secret.
-func (s *state) authenticate(id command.SessionID, secretHash [32]byte) (sessionRecord, *command.Reply) {
-	session, ok := s.sessions.get(id)
+func (s *reader) authenticate(
+	id command.SessionID, secretHash [32]byte,
+) (sessionRecord, *command.Reply) {
+	session, ok := s.sessions.Get(id)
 	if !ok || session.ended(s.now) {
 		problem := command.Errorf(command.CodeNoSession, "session %s is unknown or has ended; what it held is lost: open a new one", id)
 		return sessionRecord{}, &problem
@@ -100,7 +104,7 @@ func (s *state) sessionReply(id command.SessionID, session sessionRecord) comman
 		command.Integer(int64(s.now)),
 		command.Integer(int64(session.deadline)),
 	)
-	if silence, agreed := s.earlyEnds.get(id); agreed {
+	if silence, agreed := s.earlyEnds.Get(id); agreed {
 		reply.Elements = append(reply.Elements, text("early_ms"), command.Integer(silence))
 	}
 	return reply
@@ -115,11 +119,11 @@ func sessionDeadline(id command.SessionID, session sessionRecord) deadlineKey {
 // endSession marks a session dead, which ends everything it holds at once for whoever looks. Giving it back is for the caller and later commands.
 func (e *effects) endSession(id command.SessionID, session sessionRecord, reason string) {
 	s := e.m.state
-	s.deadlines.remove(sessionDeadline(id, session))
+	s.deadlines.Remove(sessionDeadline(id, session))
 	session.dead = true
-	s.sessions.put(id, session)
-	s.dying.put(id, none{})
-	s.earlyEnds.remove(id)
+	s.sessions.Put(id, session)
+	s.dying.Put(id, none{})
+	s.earlyEnds.Remove(id)
 	e.noteEnd(id, session, reason)
 	e.event(Event{Type: EventSessionEnded, Session: id, Reason: reason})
 }
@@ -127,10 +131,10 @@ func (e *effects) endSession(id command.SessionID, session sessionRecord, reason
 // noteEnd keeps how a session ended, for the holds that are given back later. Sessions without such holds have nothing to be asked about.
 func (e *effects) noteEnd(id command.SessionID, session sessionRecord, reason string) {
 	s := e.m.state
-	if s.acquires.len() == 0 && s.ends.len() == 0 {
+	if s.acquires.Len() == 0 && s.ends.Len() == 0 {
 		return
 	}
-	note, doomed := s.ends.get(id)
+	note, doomed := s.ends.Get(id)
 	if !doomed {
 		note.reason = reason
 		if reason == ReasonExpired || reason == ReasonEndedEarly {
@@ -141,7 +145,7 @@ func (e *effects) noteEnd(id command.SessionID, session sessionRecord, reason st
 		note.reason = ReasonClosed
 	}
 	note.doomed, note.at = false, min(session.deadline, s.now)
-	s.ends.put(id, note)
+	s.ends.Put(id, note)
 }
 
 // giveBack releases at most so many of a dead session's belongings and results, and forgets the session when nothing is left. It answers how much of the
@@ -157,7 +161,7 @@ func (e *effects) giveBack(id command.SessionID, allowance int) int {
 		if e.hasEndedEnough() {
 			return 0
 		}
-		a, _ := s.acquires.get(belonging.id)
+		a, _ := s.acquires.Get(belonging.id)
 		if belonging.waiting {
 			e.dropClaim(belonging.id, a, ReasonSessionEnded)
 		} else {
@@ -186,18 +190,18 @@ func (e *effects) giveBack(id command.SessionID, allowance int) int {
 	for ; allowance > 0; allowance-- {
 		result, ok := s.firstResult(id)
 		if !ok {
-			s.dying.remove(id)
-			s.sessions.remove(id)
-			s.ends.remove(id)
+			s.dying.Remove(id)
+			s.sessions.Remove(id)
+			s.ends.Remove(id)
 			break
 		}
-		s.results.remove(result)
+		s.results.Remove(result)
 	}
 	return allowance
 }
 
 func (s *state) firstResult(id command.SessionID) (found resultKey, ok bool) {
-	s.results.from(resultKey{session: id}, func(k resultKey, _ resultRecord) bool {
+	s.results.From(resultKey{session: id}, func(k resultKey, _ resultRecord) bool {
 		found, ok = k, k.session == id
 		return false
 	})
@@ -208,10 +212,9 @@ func (s *state) firstResult(id command.SessionID) (found resultKey, ok bool) {
 // command.ExpireSlice: holds, waits and what the machine remembers for it.
 func (h *Machine) Belongings(id command.SessionID) int {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	s := m.state
-	session, _ := s.sessions.get(id)
+	s := m.read()
+	defer s.close()
+	session, _ := s.sessions.Get(id)
 	all := int(session.holds) + int(session.waiters) + int(session.remembered)
 	_, isMember := s.firstMembership(id)
 	if _, lost := s.firstLoss(id); lost || isMember {
@@ -224,11 +227,9 @@ func (h *Machine) Belongings(id command.SessionID) int {
 // walks all sessions, and holds nobody up.
 func (h *Machine) WaitingNodeSessions(clientName string) (ids []command.SessionID) {
 	m := machineOf(h)
-	m.mu.Lock() // copying a tree marks it as shared, which is a change
-	sessions := m.state.sessions.tree.Copy()
-	m.mu.Unlock()
-	sessions.Scan(func(id command.SessionID, r *row[sessionRecord]) bool {
-		if r.value.node && r.value.clientName == clientName && (r.value.waiters > 0 || m.hasPops(id)) {
+	s := m.readFrozen()
+	s.sessions.All(func(id command.SessionID, r sessionRecord) bool {
+		if r.node && r.clientName == clientName && (r.waiters > 0 || m.hasPops(id)) {
 			ids = append(ids, id)
 		}
 		return true

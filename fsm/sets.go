@@ -42,11 +42,11 @@ func (e *effects) setPop(op command.SetPop) command.Reply {
 		return *problem
 	}
 	record = e.beginCollection(key, record, command.MemberSet)
-	first := s.members.rank(memberKey{collection: record.parts.id})
+	first := s.members.Rank(memberKey{collection: record.parts.id})
 	random := prng(op.Seed ^ e.view().seed)
 	members := make([]command.Reply, 0, count)
 	for _, index := range random.sample(int(record.parts.size), count) {
-		member, _, _ := s.members.at(first + index)
+		member, _, _ := s.members.At(first + index)
 		s.meter.count(effortOfLookup + effortOfBytes(len(member.member)))
 		members = append(members, text(member.member))
 	}
@@ -77,7 +77,7 @@ func (e *effects) setMove(op command.SetMove) command.Reply {
 	if problem != nil {
 		return *problem
 	}
-	exists := e.m.state.members.has(memberKeyOf(from.parts.id, op.Member))
+	exists := e.m.state.members.Has(memberKeyOf(from.parts.id, op.Member))
 	if !exists || fromKey == toKey {
 		return command.Bool(exists)
 	}
@@ -138,7 +138,7 @@ func (v *view) inCombination(key memberKey, others []parts, how command.Combinat
 	for _, other := range others {
 		key.collection = other.id
 		v.countEffort(effortOfLookup + effortOfBytes(len(key.member)))
-		if v.s.members.has(key) != (how == command.Intersection) {
+		if v.s.members.Has(key) != (how == command.Intersection) {
 			return false
 		}
 	}
@@ -212,4 +212,4 @@ func (e *effects) replace(
 	return command.Integer(int64(record.parts.size))
 }
 
-func (s *state) setCombineRows(op command.SetCombine) int { return 1 + s.sizeOfAll(op.Names) }
+func (s *reader) setCombineRows(op command.SetCombine) int { return 1 + s.sizeOfAll(op.Names) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
 
 // SnapshotVersion is the snapshot format that this build writes. Every version ever released is read for ever.
@@ -26,7 +27,7 @@ const (
 // Snapshot is the state as it was at one moment. Taking one copies nothing; it may be written while the machine goes on.
 type Snapshot struct {
 	header []byte
-	tables []frozenTable
+	tables []table.Snapshot
 }
 
 // Snapshot freezes the state in constant time.
@@ -35,10 +36,10 @@ func (h *Machine) Snapshot() *Snapshot {
 	m.mu.Lock() // copying a tree marks it as shared, which is a change
 	defer m.mu.Unlock()
 	c := canonical.Coder{Writing: true}
-	m.state.codeScalars(&c, &m.state.sum)
+	m.state.codeScalars(&c, new(m.state.journal.Sum()))
 	snapshot := &Snapshot{header: c.Bytes}
-	for _, table := range m.state.tables() {
-		if frozen := table.copyForSnapshot(); frozen.id <= firstTables || frozen.rows > 0 {
+	for _, t := range m.state.tables() {
+		if frozen := t.Snapshot(); frozen.ID <= firstTables || frozen.Rows > 0 {
 			snapshot.tables = append(snapshot.tables, frozen)
 		}
 	}
@@ -70,10 +71,10 @@ func (s *Snapshot) WriteTo(w io.Writer) (written int64, err error) {
 	out.write([]byte{SnapshotVersion})
 	out.framed(s.header)
 	out.uint(uint64(len(s.tables)))
-	for _, table := range s.tables {
-		out.write([]byte{table.id})
-		out.uint(uint64(table.rows))
-		table.each(func(encoded []byte) bool {
+	for _, t := range s.tables {
+		out.write([]byte{t.ID})
+		out.uint(uint64(t.Rows))
+		t.Each(func(encoded []byte) bool {
 			out.framed(encoded)
 			return out.err == nil
 		})
@@ -124,7 +125,7 @@ func (h *Machine) Restore(r io.Reader) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.state = restored
-	m.bytes.Store(restored.bytes)
+	m.bytes.Store(restored.journal.Bytes())
 	m.memory.store(restored.memoryUsage())
 	m.hashes = hashHistory{}
 	m.hashes.add(restored.index, restored.chain)
@@ -141,7 +142,7 @@ func (s *state) readSnapshot(r io.Reader) error {
 		return &command.UnknownFormatError{What: fmt.Sprintf("a snapshot of format version %d", head[len(snapshotMagic)])}
 	}
 	c := canonical.Coder{Bytes: in.framed()}
-	var rowSum uint64 // as the writer knew it; s.sum grows with the rows that are read
+	var rowSum uint64 // as the writer knew it
 	s.codeScalars(&c, &rowSum)
 	if in.err == nil && (c.Failed || len(c.Bytes) > 0) {
 		return errors.New("its header does not decode")
@@ -158,7 +159,7 @@ func (s *state) readSnapshot(r io.Reader) error {
 		return errors.New("unexpected data follows its end")
 	case s.version > NewestVersion:
 		return unknownVersion(s.version)
-	case s.sum != rowSum:
+	case s.journal.Sum() != rowSum:
 		return errors.New(
 			"its rows do not match its header, so the build that wrote it is incompatible")
 	}
@@ -174,22 +175,22 @@ type hashingReader struct {
 }
 
 // readTables reads the tables of a snapshot in the order of their ids. The first are all there; of the later ones those that are missing are empty.
-func (h *hashingReader) readTables(tables []anyTable) error {
+func (h *hashingReader) readTables(tables []table.Table) error {
 	n := h.uint()
 	if h.err == nil && (n < firstTables || n > 256) {
 		return fmt.Errorf("it has %d tables, and every snapshot has at least %d", n, firstTables)
 	}
 	for i := uint64(0); i < n && h.err == nil; i++ {
 		id, rows := h.read(1)[0], h.uint()
-		for len(tables) > 0 && tables[0].tableID() < id && tables[0].tableID() > firstTables {
+		for len(tables) > 0 && tables[0].ID() < id && tables[0].ID() > firstTables {
 			tables = tables[1:]
 		}
 		switch {
 		case h.err != nil:
-		case len(tables) == 0 || tables[0].tableID() > id && id > firstTables:
+		case len(tables) == 0 || tables[0].ID() > id && id > firstTables:
 			return &command.UnknownFormatError{What: fmt.Sprintf("a snapshot with a table of id %d", id)}
-		case tables[0].tableID() != id || rows == 0 && id > firstTables:
-			return fmt.Errorf("table %d is missing or out of order", tables[0].tableID())
+		case tables[0].ID() != id || rows == 0 && id > firstTables:
+			return fmt.Errorf("table %d is missing or out of order", tables[0].ID())
 		}
 		if err := h.readTable(tables, rows); err != nil {
 			return err
@@ -203,7 +204,7 @@ func (h *hashingReader) readTables(tables []anyTable) error {
 }
 
 // readTable reads the rows of the first of these tables.
-func (h *hashingReader) readTable(tables []anyTable, rows uint64) error {
+func (h *hashingReader) readTable(tables []table.Table, rows uint64) error {
 	var c canonical.Coder
 	for range rows {
 		if h.err != nil {
@@ -213,8 +214,8 @@ func (h *hashingReader) readTable(tables []anyTable, rows uint64) error {
 		if h.err != nil {
 			return errors.New("a table is cut short")
 		}
-		if !tables[0].readRow(&c) {
-			return fmt.Errorf("a row of table %d does not decode", tables[0].tableID())
+		if !tables[0].ReadRow(&c) {
+			return fmt.Errorf("a row of table %d does not decode", tables[0].ID())
 		}
 	}
 	return nil

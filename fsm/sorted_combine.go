@@ -98,7 +98,7 @@ func (v *view) filterFirst(all []source, op command.SortedCombine) (members []sc
 		for _, other := range all[1:] {
 			key.collection = other.id
 			v.countEffort(effortOfLookup + effortOfBytes(len(key.member)))
-			record, exists := v.s.members.get(key)
+			record, exists := v.s.members.Get(key)
 			if exists != (op.How == command.Intersection) {
 				return true
 			}
@@ -181,6 +181,6 @@ func (e *effects) sortedCombineStore(op command.SortedCombineStore) command.Repl
 	return reply
 }
 
-func (s *state) sortedCombineRows(op command.SortedCombine) int {
+func (s *reader) sortedCombineRows(op command.SortedCombine) int {
 	return 1 + s.weightedRows(s.sizeOfAll(op.Names), rowsPerCombined)
 }

@@ -17,17 +17,17 @@ func (e *effects) putScore(record *nameRecord, member []byte, score float64) (ad
 	s := e.m.state
 	key := memberKeyOf(record.parts.id, member)
 	s.meter.count(effortOfWrite + effortOfBytes(len(member)))
-	old, exists := s.members.get(key)
+	old, exists := s.members.Get(key)
 	switch {
 	case exists && scoreOf(old) == score:
 		return false, false
 	case exists:
-		s.scores.remove(scoreKey{key.collection, scoreOf(old), key.member})
+		s.scores.Remove(scoreKey{key.collection, scoreOf(old), key.member})
 		e.alterMember(key, old, scoreValue(score))
 	default:
 		e.putMember(record, member, scoreValue(score))
 	}
-	s.scores.put(scoreKey{key.collection, score, key.member}, none{})
+	s.scores.Put(scoreKey{key.collection, score, key.member}, none{})
 	return !exists, exists
 }
 
@@ -84,7 +84,7 @@ func (e *effects) admitScore(
 	record *nameRecord,
 	wanted command.ScoredMember,
 ) (score float64, admitted bool) {
-	old, exists := e.m.state.members.get(memberKeyOf(record.parts.id, wanted.Member))
+	old, exists := e.m.state.members.Get(memberKeyOf(record.parts.id, wanted.Member))
 	score = float64(wanted.Score)
 	if !exists {
 		return score, op.Condition != command.IfPresent
@@ -107,7 +107,7 @@ func (e *effects) admitScore(
 
 // resolve returns the range that a span selects in a sorted set: the rank of its first member in
 // ascending order, and the number of members.
-func (s *state) resolve(of parts, span command.Span) (first, count int) {
+func (s *reader) resolve(of parts, span command.Span) (first, count int) {
 	size := int(of.size)
 	if size == 0 {
 		return 0, 0
@@ -119,15 +119,15 @@ func (s *state) resolve(of parts, span command.Span) (first, count int) {
 		}
 		return first, count
 	}
-	base := s.scores.rank(lowestScore(of.id))
+	base := s.scores.Rank(lowestScore(of.id))
 	rank := func(score float64, member string) int {
-		return s.scores.rank(scoreKey{of.id, score, member}) - base
+		return s.scores.Rank(scoreKey{of.id, score, member}) - base
 	}
 	low, high := 0, size
 	if span.By == command.ByScore {
 		low, high = scoreRanks(span, size, rank)
 	} else {
-		lowest, _, _ := s.scores.at(base)
+		lowest, _, _ := s.scores.At(base)
 		if span.Min.Beyond == 0 {
 			low = rank(lowest.score, successorIf(span.Min.Open, span.Min.Bytes))
 		}
@@ -185,10 +185,8 @@ func applyLimit(span command.Span, first, count int) (int, int) {
 	return first + int(span.Offset), rest
 }
 
-// eachScored iterates over a range of ranks in ascending or descending order. It counts on the
-// caller's meter, because a long read continues while Apply uses that of the state.
-func (s *state) eachScored(
-	m *meter,
+// eachScored iterates over a range of ranks in ascending or descending order.
+func (s *reader) eachScored(
 	of parts,
 	first, count int,
 	reverse bool,
@@ -202,17 +200,17 @@ func (s *state) eachScored(
 			return false
 		}
 		count--
-		m.count(effortOfBytes(len(key.member)))
+		s.meter.count(effortOfBytes(len(key.member)))
 		return yield(key.member, key.score)
 	}
-	base := s.scores.rank(lowestScore(of.id))
+	base := s.scores.Rank(lowestScore(of.id))
 	if reverse {
-		from, _, _ := s.scores.at(base + first + count - 1)
-		s.scores.before(from, step)
+		from, _, _ := s.scores.At(base + first + count - 1)
+		s.scores.Before(from, step)
 		return
 	}
-	from, _, _ := s.scores.at(base + first)
-	s.scores.from(from, step)
+	from, _, _ := s.scores.At(base + first)
+	s.scores.From(from, step)
 }
 
 func (v *view) sortedRange(op command.SortedRange) command.Reply {
@@ -237,7 +235,7 @@ func (v *view) sortedRange(op command.SortedRange) command.Reply {
 		}
 		return fits && v.visit(1)
 	}
-	v.s.eachScored(v.meter(), found, first, count, op.Span.Reverse, add)
+	v.s.eachScored(found, first, count, op.Span.Reverse, add)
 	switch {
 	case !fits:
 		return answerTooLarge()
@@ -252,7 +250,7 @@ func (v *view) sortedRank(op command.SortedRank) command.Reply {
 	if problem != nil {
 		return *problem
 	}
-	record, exists := v.s.members.get(memberKeyOf(found.id, op.Member))
+	record, exists := v.s.members.Get(memberKeyOf(found.id, op.Member))
 	switch {
 	case !exists && op.Score:
 		return command.NilArray()
@@ -260,8 +258,8 @@ func (v *view) sortedRank(op command.SortedRank) command.Reply {
 		return command.Nil()
 	}
 	score := scoreOf(record)
-	rank := v.s.scores.rank(scoreKey{found.id, score, string(op.Member)}) -
-		v.s.scores.rank(lowestScore(found.id))
+	rank := v.s.scores.Rank(scoreKey{found.id, score, string(op.Member)}) -
+		v.s.scores.Rank(lowestScore(found.id))
 	if op.Reverse {
 		rank = int(found.size) - 1 - rank
 	}
@@ -278,7 +276,7 @@ func (e *effects) takeScored(
 	reverse bool,
 ) (taken []command.Reply) {
 	taken = make([]command.Reply, 0, 2*count)
-	e.m.state.eachScored(&e.m.state.meter, *record.parts, first, count, reverse,
+	e.m.state.eachScored(*record.parts, first, count, reverse,
 		func(member string, score float64) bool {
 			taken = append(taken, text(member), command.Double(formatScore(score)))
 			return true
@@ -293,15 +291,15 @@ func (e *effects) takeScored(
 func (s *state) cutScored(from *parts, first, count int) {
 	s.meter.count(effort(count) * effortOfRemoval)
 	keys := make([]scoreKey, 0, count)
-	s.eachScored(&s.meter, *from, first, count, false, func(member string, score float64) bool {
+	s.eachScored(*from, first, count, false, func(member string, score float64) bool {
 		keys = append(keys, scoreKey{from.id, score, member})
 		return true
 	})
-	s.scores.expect(count)
-	s.members.expect(count)
+	s.scores.Expect(count)
+	s.members.Expect(count)
 	for _, key := range keys {
-		s.scores.remove(key)
-		s.members.remove(memberKey{from.id, xxhash.Sum64String(key.member), key.member})
+		s.scores.Remove(key)
+		s.members.Remove(memberKey{from.id, xxhash.Sum64String(key.member), key.member})
 	}
 	from.size -= uint32(len(keys))
 }
@@ -343,7 +341,7 @@ func (e *effects) sortedStore(op command.SortedStore) command.Reply {
 	}
 	members := make([]command.ScoredMember, 0, count)
 	s := e.m.state
-	s.eachScored(&s.meter, found, first, count, false, func(member string, score float64) bool {
+	s.eachScored(found, first, count, false, func(member string, score float64) bool {
 		members = append(members, command.ScoredMember{
 			Member: []byte(member), Score: command.Score(score),
 		})
@@ -412,8 +410,8 @@ func sortedPopReply(
 	return command.Array(taken...)
 }
 
-func (s *state) sortedRangeRows(op command.SortedRange) int {
-	record, _ := s.names.get(keyOf(op.Name))
+func (s *reader) sortedRangeRows(op command.SortedRange) int {
+	record, _ := s.names.Get(keyOf(op.Name))
 	if record.holding != holdingSortedSet || op.Counted {
 		return 1
 	}

@@ -1,13 +1,18 @@
 package fsm
 
 import (
+	"cmp"
+	"encoding/binary"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/ordered"
+	"github.com/coordd/coordd/fsm/internal/table"
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
@@ -17,11 +22,9 @@ type none struct{}
 // that need not have: never the other way round.
 const deletionBuckets = 1024
 
-// state is all that the machine knows: scalars and tables. Everything in it comes from the log, so equal logs make equal states.
-type state struct {
-	journal
-	meter meter
-
+// scalars are the parts of the state outside its tables. A reader has a copy of them, so they must
+// not contain pointers.
+type scalars struct {
 	index       uint64          // last entry applied
 	term        uint64          // of that entry
 	now         command.Instant // replicated time
@@ -30,67 +33,91 @@ type state struct {
 	chain       uint64          // the hash chain over what every entry left behind
 	clusterID   string
 	clusterName string
+	revision    uint64 // the newest revision given to a name
 
-	names      *flatTable[nameKey, nameRecord]
-	waiters    *flatTable[waiterKey, waiterRecord]
-	sessions   *table[command.SessionID, sessionRecord]
-	results    *flatTable[resultKey, resultRecord]
-	belongings *flatTable[belongingKey, none]
-	deadlines  *flatTable[deadlineKey, none]
-	pending    *flatTable[nameKey, none]       // free names whose next grant waits for the next entry
-	dying      *table[command.SessionID, none] // ended sessions that still have something to give back
-	deletions  *flatTable[uint32, uint64]      // bucket of names -> revision of its last deletion
-	settings   *table[string, string]
-	scripts    *table[string, scriptRecord]
-	scriptAges *table[uint64, string]
-	evalAges   *table[uint64, string]
+	// These follow from the tables.
+	version uint32
+	counts  counts
+}
+
+// state is all that the machine knows: scalars and tables. Everything in it comes from the log, so
+// equal logs make equal states.
+type state struct {
+	reader  // of Apply; the tables below hide its read-only ones
+	journal *table.Journal
+
+	names      *table.Flat[nameKey, nameRecord]
+	waiters    *table.Flat[waiterKey, waiterRecord]
+	sessions   *table.Map[command.SessionID, sessionRecord]
+	results    *table.Flat[resultKey, resultRecord]
+	belongings *table.Flat[belongingKey, none]
+	deadlines  *table.Flat[deadlineKey, none]
+	// free names whose next grant waits for the next entry
+	pending *table.Flat[nameKey, none]
+	// ended sessions that still have something to give back
+	dying      *table.Map[command.SessionID, none]
+	deletions  *table.Flat[uint32, uint64] // bucket of names -> revision of its last deletion
+	settings   *table.Map[string, string]
+	scripts    *table.Map[string, scriptRecord]
+	scriptAges *table.Map[uint64, string]
+	evalAges   *table.Map[uint64, string]
 	holdTables
-	versions  *table[uint32, uint64]           // machine version -> log index at which it was raised
-	earlyEnds *table[command.SessionID, int64] // live session that agreed to an early end -> how long it must be silent before, in ms
+	// machine version -> log index at which it was raised
+	versions *table.Map[uint32, uint64]
+	// live session that agreed to an early end -> how long it must be silent before, in ms
+	earlyEnds *table.Map[command.SessionID, int64]
 	poolTables
 	policyTables
 	collectionTables
 	popTables
 	originTables
-	users *table[string, command.User]
-	moves *table[string, moveRecord]
+	users *table.Map[string, command.User]
+	moves *table.Map[string, moveRecord]
 
-	version   uint32      // the newest of versions
-	counts    counts      // follows the tables, and is not coded
-	forgotten []resultKey // memory for forget
+	// These are not part of a snapshot.
+	sessionTTLs *ordered.Map[int64, int] // TTL in ms -> live sessions that have it
+	hints       holderHints
+	beganAt     uint64      // the revision before the running command
+	readers     *sync.Pool  // of *reader, for reads outside the log
+	forgotten   []resultKey // memory for forget
 }
 
 func newState() *state {
-	s := &state{counts: newCounts(), version: OldestVersion}
-	j := &s.journal
-	s.names = newFlatTable(j, 1, nameKeys, codeNameRecord)
-	s.waiters = newFlatTable(j, 2, waiterKeys, codeWaiterRecord)
-	s.sessions = newTable(j, 3, command.Position.Compare, func(c *canonical.Coder, k *command.SessionID, v *sessionRecord) {
-		codePosition(c, k)
-		codeSessionRecord(c, v)
-	})
-	s.results = newFlatTable(j, 4, resultKeys, codeResultRecord)
-	s.results.redact = redactResult
-	s.belongings = newFlatTable(j, 5, belongingKeys, codeNone)
-	s.deadlines = newFlatTable(j, 6, deadlineKeys, codeNone)
-	s.pending = newFlatTable(j, 7, nameKeys, codeNone)
-	s.dying = newTable(j, 8, command.Position.Compare, func(c *canonical.Coder, k *command.SessionID, _ *none) { codePosition(c, k) })
-	s.deletions = newFlatTable(j, 9, bucketKeys, (*canonical.Coder).Uint)
-	s.settings = newTable(j, 10, strings.Compare, func(c *canonical.Coder, k *string, v *string) {
+	s := &state{sessionTTLs: ordered.NewMap[int64, int](cmp.Compare[int64])}
+	j := table.NewJournal(&s.meter, overheadOf)
+	s.journal, s.readers, s.version = j, new(sync.Pool), OldestVersion
+	s.names = table.NewFlat(j, 1, nameKeys, codeNameRecord)
+	s.waiters = table.NewFlat(j, 2, waiterKeys, codeWaiterRecord)
+	s.sessions = table.NewMap(j, 3, command.Position.Compare,
+		func(c *canonical.Coder, k *command.SessionID, v *sessionRecord) {
+			codePosition(c, k)
+			codeSessionRecord(c, v)
+		})
+	s.results = table.NewFlat(j, 4, resultKeys, codeResultRecord)
+	s.results.Redact = redactResult
+	s.belongings = table.NewFlat(j, 5, belongingKeys, codeNone)
+	s.deadlines = table.NewFlat(j, 6, deadlineKeys, codeNone)
+	s.pending = table.NewFlat(j, 7, nameKeys, codeNone)
+	s.dying = table.NewMap(j, 8, command.Position.Compare,
+		func(c *canonical.Coder, k *command.SessionID, _ *none) { codePosition(c, k) })
+	s.deletions = table.NewFlat(j, 9, bucketKeys, (*canonical.Coder).Uint)
+	s.settings = table.NewMap(j, 10, strings.Compare, func(c *canonical.Coder, k *string, v *string) {
 		c.Text(k)
 		c.Text(v)
 	})
-	s.scripts = newTable(j, 11, strings.Compare, func(c *canonical.Coder, k *string, v *scriptRecord) {
-		c.Text(k)
-		c.Data(&v.source)
-		c.Uint(&v.age)
-	})
+	s.scripts = table.NewMap(j, 11, strings.Compare,
+		func(c *canonical.Coder, k *string, v *scriptRecord) {
+			c.Text(k)
+			c.Data(&v.source)
+			c.Uint(&v.age)
+		})
 	s.scriptAges, s.evalAges = newScriptQueue(j, 12), newScriptQueue(j, 46)
 	s.holdTables = newHoldTables(j)
-	s.earlyEnds = newTable(j, 21, command.Position.Compare, func(c *canonical.Coder, k *command.SessionID, v *int64) {
-		codePosition(c, k)
-		c.Int(v)
-	})
+	s.earlyEnds = table.NewMap(j, 21, command.Position.Compare,
+		func(c *canonical.Coder, k *command.SessionID, v *int64) {
+			codePosition(c, k)
+			c.Int(v)
+		})
 	s.versions = newVersionTable(s)
 	s.poolTables = newPoolTables(j)
 	s.policyTables = newPolicyTables(j)
@@ -99,14 +126,15 @@ func newState() *state {
 	s.originTables = newOriginTables(j)
 	s.users = newUserTable(j)
 	s.moves = newMoveTable(j)
-	s.names.watch = s.counts.name
-	s.sessions.watch = s.counts.session
+	s.names.Watch = s.counts.name
+	s.sessions.Watch = s.countSession
+	s.tableReaders = s.newTableReaders(j.View())
 	return s
 }
 
 // tables lists every table, in the order in which they lie in a snapshot.
-func (s *state) tables() []anyTable {
-	first := []anyTable{
+func (s *state) tables() []table.Table {
+	first := []table.Table{
 		s.names,
 		s.waiters,
 		s.sessions,
@@ -123,13 +151,13 @@ func (s *state) tables() []anyTable {
 	return slices.Concat(
 		first,
 		s.holdTables.list(),
-		[]anyTable{s.earlyEnds, s.versions, s.forcing},
+		[]table.Table{s.earlyEnds, s.versions, s.forcing},
 		s.poolTables.list(),
 		s.collectionTables.list(),
 		s.popTables.list(),
 		s.policyTables.list(),
-		[]anyTable{s.origins, s.originKeys, s.users, s.evalAges},
-		[]anyTable{s.moves},
+		[]table.Table{s.origins, s.originKeys, s.users, s.evalAges},
+		[]table.Table{s.moves},
 	)
 }
 
@@ -144,7 +172,7 @@ func (s *state) token() command.Token { return command.Token(s.tokenBase + s.ind
 
 // deletionBucket is the place of a name's mark. Until machine version 4, a name had the same one in
 // every database, so that a deletion in one looked like a change in another.
-func (s *state) deletionBucket(key nameKey) uint32 {
+func (s *reader) deletionBucket(key nameKey) uint32 {
 	place := key.hash
 	if s.atLeast(versions.CompactLocks) {
 		place += uint64(key.database) * (deletionBuckets / command.MaxDatabases)
@@ -153,31 +181,42 @@ func (s *state) deletionBucket(key nameKey) uint32 {
 }
 
 // revisionOf is the number that changes whenever the name does.
-func (s *state) revisionOf(key nameKey) uint64 {
-	if record, ok := s.names.get(key); ok && record.holding != holdingNone {
+func (s *reader) revisionOf(key nameKey) uint64 {
+	if record, ok := s.names.Get(key); ok && record.holding != holdingNone {
 		return record.revision
 	}
-	mark, _ := s.deletions.get(s.deletionBucket(key))
+	mark, _ := s.deletions.Get(s.deletionBucket(key))
 	return mark
 }
 
 // lifeOf is when a Redis value ends by itself, 0 for never, and whether it has. Native holds are
 // judged by their own rows; in what look answers of them, deadline is the end of the last.
-func (s *state) lifeOf(record nameRecord) (deadline command.Instant, ended bool) {
+func (s *reader) lifeOf(record nameRecord) (deadline command.Instant, ended bool) {
 	return record.deadline, record.deadline != 0 && record.deadline <= s.now
 }
 
 // alive reports whether a session exists and its time is not over.
-func (s *state) alive(id command.SessionID) bool {
-	session, ok := s.sessions.get(id)
+func (s *reader) alive(id command.SessionID) bool {
+	session, ok := s.sessions.Get(id)
 	return ok && !session.ended(s.now)
 }
 
 // unixMilliseconds is the Unix time of a replicated instant.
-func (s *state) unixMilliseconds(at command.Instant) int64 { return int64(at.Add(s.clockOffset)) }
+func (s *reader) unixMilliseconds(at command.Instant) int64 { return int64(at.Add(s.clockOffset)) }
 
 // extendChain closes an entry: the chain then covers everything that the state holds.
 func (s *state) extendChain() {
-	s.settleSum()
-	s.chain = link(s.chain, s.index, uint64(s.now), uint64(s.clockOffset), s.tokenBase, s.revision, xxhash.Sum64String(s.clusterID), xxhash.Sum64String(s.clusterName), s.sum)
+	s.journal.Settle()
+	s.chain = link(s.chain, s.index, uint64(s.now), uint64(s.clockOffset), s.tokenBase, s.revision,
+		xxhash.Sum64String(s.clusterID), xxhash.Sum64String(s.clusterName), s.journal.Sum())
+}
+
+// link makes the next element of the hash chain out of the last one and some numbers.
+func link(chain uint64, numbers ...uint64) uint64 {
+	buffer := make([]byte, 0, 128)
+	buffer = binary.LittleEndian.AppendUint64(buffer, chain)
+	for _, number := range numbers {
+		buffer = binary.LittleEndian.AppendUint64(buffer, number)
+	}
+	return xxhash.Sum64(buffer)
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
 
 // quietSetting holds the instant until which a restored cluster grants nothing.
@@ -36,8 +37,8 @@ type Succession struct {
 func (h *Machine) SuccessorWith(succession Succession) (*Machine, error) {
 	m := machineOf(h)
 	index, quiet := succession.Index, succession.QuietMs
-	m.mu.RLock()
-	defer m.mu.RUnlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	old := m.state
 	if newest := old.tokenBase + old.index; index <= newest && newest > 0 {
 		return nil, fmt.Errorf("tokens up to %d were granted, so new ones cannot begin after %d",
@@ -55,7 +56,7 @@ func (h *Machine) SuccessorWith(succession Succession) (*Machine, error) {
 	copyRows(s.scriptAges, old.scriptAges)
 	copyRows(s.evalAges, old.evalAges)
 	s.inheritMoves(old)
-	old.names.all(func(key nameKey, record nameRecord) bool {
+	old.names.All(func(key nameKey, record nameRecord) bool {
 		if _, ended := old.lifeOf(record); record.isRedis() && !ended {
 			e.store(key, nameRecord{
 				holding: record.holding, token: s.token(), revision: s.nextRevision(),
@@ -69,9 +70,9 @@ func (h *Machine) SuccessorWith(succession Succession) (*Machine, error) {
 		return nil, err
 	}
 	if quiet > 0 {
-		s.settings.put(quietSetting, strconv.FormatInt(int64(s.now.Add(quiet)), 10))
+		s.settings.Put(quietSetting, strconv.FormatInt(int64(s.now.Add(quiet)), 10))
 	} else {
-		s.settings.remove(quietSetting)
+		s.settings.Remove(quietSetting)
 	}
 	if old.clusterID != "" {
 		s.extendLineage(old.clusterID, succession)
@@ -88,36 +89,36 @@ func (s *state) inheritElements(old *state, of *parts) {
 	if of == nil {
 		return
 	}
-	old.members.from(memberKey{collection: of.id}, func(key memberKey, record memberRecord) bool {
+	old.members.From(memberKey{collection: of.id}, func(key memberKey, record memberRecord) bool {
 		if key.collection == of.id {
-			s.members.put(key, memberRecord{record.value, s.token()})
+			s.members.Put(key, memberRecord{record.value, s.token()})
 		}
 		return key.collection == of.id
 	})
-	old.items.from(firstItem(of.id), func(key itemKey, item []byte) bool {
+	old.items.From(firstItem(of.id), func(key itemKey, item []byte) bool {
 		if key.collection == of.id {
-			s.items.put(key, item)
+			s.items.Put(key, item)
 		}
 		return key.collection == of.id
 	})
-	old.scores.from(lowestScore(of.id), func(key scoreKey, _ none) bool {
+	old.scores.From(lowestScore(of.id), func(key scoreKey, _ none) bool {
 		if key.collection == of.id {
-			s.scores.put(key, none{})
+			s.scores.Put(key, none{})
 		}
 		return key.collection == of.id
 	})
 }
 
-func copyRows[K comparable, V any](to, from *table[K, V]) {
-	from.all(func(key K, value V) bool {
-		to.put(key, value)
+func copyRows[K comparable, V any](to, from *table.Map[K, V]) {
+	from.All(func(key K, value V) bool {
+		to.Put(key, value)
 		return true
 	})
 }
 
 // inheritPools recreates the pools of another state, with their pins and policies.
 func (e *effects) inheritPools(old *state) (err error) {
-	old.pools.all(func(name string, record poolRecord) bool {
+	old.pools.All(func(name string, record poolRecord) bool {
 		e.position.Offset++
 		reply := e.createPool(command.PoolCreate{
 			Pool: name, Partitions: record.partitions, Settings: record.settings,
@@ -136,26 +137,25 @@ func (e *effects) inheritPools(old *state) (err error) {
 // predecessor may still hold locks. It is 0 for a cluster without a predecessor.
 func (h *Machine) QuietUntil() command.Instant {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return command.Instant(m.state.intSetting(quietSetting))
+	s := m.read()
+	defer s.close()
+	return command.Instant(s.intSetting(quietSetting))
 }
 
 // LongestLease returns the longest time, in milliseconds, for which a client may consider a native
 // hold of this state valid without contact to the cluster. It includes lock-delays.
 func (h *Machine) LongestLease() (longest int64) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	s := m.state
-	s.sessions.all(func(_ command.SessionID, session sessionRecord) bool {
+	s := m.read()
+	defer s.close()
+	s.sessions.All(func(_ command.SessionID, session sessionRecord) bool {
 		if !session.node {
 			longest = max(longest, session.ttl)
 		}
 		return true
 	})
 	sessions, delay := longest, int64(0)
-	s.acquires.all(func(_ command.WaiterID, a acquireRecord) bool {
+	s.acquires.All(func(_ command.WaiterID, a acquireRecord) bool {
 		longest, delay = max(longest, a.ttl), max(delay, a.delay)
 		return true
 	})
@@ -166,10 +166,9 @@ func (h *Machine) LongestLease() (longest int64) {
 // left is 0 if no key expires.
 func (h *Machine) LongestValue() (name command.Name, left int64) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	s := m.state
-	s.names.all(func(key nameKey, record nameRecord) bool {
+	s := m.read()
+	defer s.close()
+	s.names.All(func(key nameKey, record nameRecord) bool {
 		if rest := int64(record.deadline - s.now); record.isRedis() && rest > left {
 			name, left = key.name(), rest
 		}

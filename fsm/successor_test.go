@@ -59,9 +59,9 @@ func TestSuccessorOfGoldenStateIsConsistent(t *testing.T) {
 	before := newTestLog(t)
 	replay(t, before.m, readFile(t, golden+"/"+current, "log.bin"))
 	before.now = before.m.Now()
-	pools := before.m.state.pools.len()
+	pools := before.m.state.pools.Len()
 	after := before.successor(1<<52, 60_000)
-	if got := after.m.state.pools.len(); pools == 0 || got != pools {
+	if got := after.m.state.pools.Len(); pools == 0 || got != pools {
 		t.Errorf("%d of %d pools are left", got, pools)
 	}
 	if after.m.Version() != before.m.Version() {

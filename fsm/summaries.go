@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/table"
+)
 
 // NameSummary describes a name of database 0 that is held, reserved or waited for.
 type NameSummary struct {
@@ -20,8 +23,13 @@ type NameSummary struct {
 	Session command.SessionID
 	Client  string
 
-	state any // a *state; see Machine.impl
+	state any // a frozen *reader; see Machine.impl
 	parts *parts
+}
+
+// membersOf returns a new reader, because several goroutines may use copies of a summary.
+func membersOf(n *NameSummary) *table.FlatReader[memberKey, memberRecord] {
+	return n.state.(*reader).members.Reader(new(table.View))
 }
 
 // Members returns the first members of a hash, set or sorted set, at most limit.
@@ -29,8 +37,7 @@ func (n *NameSummary) Members(limit int) (members []string) {
 	if n.parts == nil {
 		return nil
 	}
-	s := n.state.(*state)
-	s.members.from(memberKey{collection: n.parts.id}, func(key memberKey, _ memberRecord) bool {
+	membersOf(n).From(memberKey{collection: n.parts.id}, func(key memberKey, _ memberRecord) bool {
 		if key.collection != n.parts.id || len(members) == limit {
 			return false
 		}
@@ -43,7 +50,7 @@ func (n *NameSummary) Members(limit int) (members []string) {
 // HasMember reports whether a hash, set or sorted set has the member.
 func (n *NameSummary) HasMember(member string) (found bool) {
 	if n.parts != nil {
-		_, found = n.state.(*state).members.get(memberKeyOf(n.parts.id, []byte(member)))
+		_, found = membersOf(n).Get(memberKeyOf(n.parts.id, []byte(member)))
 	}
 	return found
 }
@@ -53,8 +60,8 @@ func (n *NameSummary) HasMember(member string) (found bool) {
 // but the summary may be copied. It returns the log index and the time of that state.
 func (h *Machine) SummarizeNames(yield func(*NameSummary)) (index uint64, now command.Instant) {
 	m := machineOf(h)
-	s := m.frozenState()
-	v := &view{s: s, clock: s.now, live: m, frozen: true}
+	s := m.readFrozen()
+	v := &view{s: s, clock: s.now, outside: &m.reads}
 	var summary NameSummary
 	v.eachName(nameKey{}, func(key nameKey, stored nameRecord) bool {
 		if record := v.judge(key, stored); !record.absent() {
@@ -78,8 +85,8 @@ func (v *view) summarize(n *NameSummary, key nameKey, record *nameRecord) {
 		n.Kind, n.Holders, n.Value = record.typeName(), 1, record.value
 	case record.holding == holdingHolds:
 		lock := v.s.lock(key)
-		hold, _ := v.s.acquires.get(record.waiter)
-		session, _ := v.s.sessions.get(record.session)
+		hold, _ := v.s.acquires.Get(record.waiter)
+		session, _ := v.s.sessions.Get(record.session)
 		n.Kind, n.Native, n.Holders = v.modeOf(*record, lock), true, int(lock.live)
 		n.Since, n.Hold = hold.since, record.waiter
 		n.Session, n.Client = record.session, session.clientName
@@ -91,18 +98,12 @@ func (v *view) summarize(n *NameSummary, key nameKey, record *nameRecord) {
 // ClientSessions counts the live sessions of clients. Unlike Counts, it omits those of nodes.
 func (h *Machine) ClientSessions() (count int) {
 	m := machineOf(h)
-	s := m.frozenState()
-	s.sessions.from(command.SessionID{}, func(_ command.SessionID, session sessionRecord) bool {
+	s := m.readFrozen()
+	s.sessions.From(command.SessionID{}, func(_ command.SessionID, session sessionRecord) bool {
 		if !session.node && !session.ended(s.now) {
 			count++
 		}
 		return true
 	})
 	return count
-}
-
-func (m *machine) frozenState() *state {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.freeze()
 }

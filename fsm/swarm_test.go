@@ -152,7 +152,7 @@ func (r *swarmRun) applyToReference(commands []command.Command) Applied {
 	isolated := s.atLeast(versions.Isolation) // earlier versions keep their faults
 	// The meter shows only the last command, and not what an entry does before its commands.
 	measurable := len(commands) == 1 && s.metered(commands[0].Op) &&
-		s.pending.len()+s.poolsWait.len()+s.popDeadlines.len() == 0
+		s.pending.Len()+s.poolsWait.Len()+s.popDeadlines.Len() == 0
 	start := allocatedBytes()
 	applied := r.sealCommands(commands...)
 	allocated, size := allocatedBytes()-start, len(r.entries[r.index-1])

@@ -142,13 +142,13 @@ func (s *scenario) endEverything() error {
 	state := s.machine.state
 	for entries := 0; ; entries++ {
 		var names []command.Name
-		state.names.all(func(key nameKey, record nameRecord) bool {
+		state.names.All(func(key nameKey, record nameRecord) bool {
 			if record.isRedis() && (record.deadline == 0 || record.deadline > s.now+100_000) {
 				names = append(names, key.name())
 			}
 			return len(names) < 500
 		})
-		if len(names) == 0 && state.deadlines.len()+state.popDeadlines.len() == 0 &&
+		if len(names) == 0 && state.deadlines.Len()+state.popDeadlines.Len() == 0 &&
 			!s.machine.HasWork() {
 			break
 		}
@@ -161,8 +161,8 @@ func (s *scenario) endEverything() error {
 	for _, table := range append(state.collectionTables.list(), state.names, state.waiters,
 		state.sessions, state.results, state.belongings, state.locks, state.acquires, state.holders,
 		state.owners, state.losses, state.pops, state.popQueues, state.origins, state.originKeys) {
-		if rows := table.copyForSnapshot().rows; rows > 0 {
-			return fmt.Errorf("table %d keeps %d rows", table.tableID(), rows)
+		if rows := table.Snapshot().Rows; rows > 0 {
+			return fmt.Errorf("table %d keeps %d rows", table.ID(), rows)
 		}
 	}
 	return nil

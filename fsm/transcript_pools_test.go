@@ -27,7 +27,7 @@ func (s *story) poolOp(t *testing.T, words []string) (op command.Op, known bool)
 	if len(words) > 2 && !strings.Contains(words[2], "=") {
 		second = words[2]
 	}
-	record, _ := s.m.state.pools.get(pool)
+	record, _ := s.m.state.pools.Get(pool)
 	settings := command.PoolSettings{Zones: uint8(number("zones", 0)), Debounce: number("debounce", 0), Drain: number("drain", 1000), Moves: uint32(number("moves", 0))}
 	member := command.PoolMember{Pool: pool, Worker: second, Session: s.sessions[option(words, "session")], SecretHash: scenarioSecret}
 	switch words[0] {

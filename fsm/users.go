@@ -7,20 +7,22 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 )
 
 // usersRevisionSetting counts the changes of the users. A successor keeps it.
 const usersRevisionSetting = command.ReservedPrefix + "users-revision"
 
-func newUserTable(j *journal) *table[string, command.User] {
-	return newTable(j, 45, strings.Compare, func(c *canonical.Coder, name *string, u *command.User) {
-		c.Text(name)
-		u.Code(c)
-	})
+func newUserTable(j *table.Journal) *table.Map[string, command.User] {
+	return table.NewMap(j, 45, strings.Compare,
+		func(c *canonical.Coder, name *string, u *command.User) {
+			c.Text(name)
+			u.Code(c)
+		})
 }
 
-func (s *state) usersRevision() uint64 {
-	text, _ := s.settings.get(usersRevisionSetting)
+func (s *reader) usersRevision() uint64 {
+	text, _ := s.settings.Get(usersRevisionSetting)
 	revision, _ := strconv.ParseUint(text, 10, 64)
 	return revision
 }
@@ -37,20 +39,20 @@ func (e *effects) changeUsers(op command.ChangeUsers) command.Reply {
 		if user := &op.Put[i]; user.Name == "" || user.Bytes() > command.MaxUserBytes {
 			return command.Errorf(command.CodeLimit,
 				"a user needs a name, and has at most %d bytes with its rules", command.MaxUserBytes)
-		} else if !s.users.has(user.Name) {
+		} else if !s.users.Has(user.Name) {
 			added++
 		}
 	}
-	if s.users.len()+added > command.MaxUsers {
+	if s.users.Len()+added > command.MaxUsers {
 		return command.Errorf(command.CodeLimit, "a cluster stores at most %d users", command.MaxUsers)
 	}
 	for _, name := range op.Remove {
-		s.users.remove(name)
+		s.users.Remove(name)
 	}
 	for _, user := range op.Put {
-		s.users.put(user.Name, user)
+		s.users.Put(user.Name, user)
 	}
-	s.settings.put(usersRevisionSetting, strconv.FormatUint(revision+1, 10))
+	s.settings.Put(usersRevisionSetting, strconv.FormatUint(revision+1, 10))
 	e.m.entry.usersChanged = true
 	return command.Integer(int64(revision + 1))
 }
@@ -59,12 +61,12 @@ func (e *effects) changeUsers(op command.ChangeUsers) command.Reply {
 // have led to them. The caller must not modify the lists within a user.
 func (h *Machine) Users() (users []command.User, revision uint64) {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	users = slices.Grow(users, m.state.users.len())
-	m.state.users.all(func(_ string, user command.User) bool {
+	s := m.read()
+	defer s.close()
+	users = slices.Grow(users, s.users.Len())
+	s.users.All(func(_ string, user command.User) bool {
 		users = append(users, user)
 		return true
 	})
-	return users, m.state.usersRevision()
+	return users, s.usersRevision()
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
@@ -21,19 +22,19 @@ const (
 // Version returns the machine version of the applied state.
 func (h *Machine) Version() uint32 {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.version
+	s := m.read()
+	defer s.close()
+	return s.version
 }
 
 // atLeast reports whether the state has this version or a later one.
-func (s *state) atLeast(version uint32) bool { return s.version >= version }
+func (s *reader) atLeast(version uint32) bool { return s.version >= version }
 
 // newVersionTable creates the table of the log index at which each version was raised. Builds that
 // know only the first version reject a snapshot that contains this table.
-func newVersionTable(s *state) *table[uint32, uint64] {
-	raises := newTable(
-		&s.journal,
+func newVersionTable(s *state) *table.Map[uint32, uint64] {
+	raises := table.NewMap(
+		s.journal,
 		22,
 		cmp.Compare[uint32],
 		func(c *canonical.Coder, version *uint32, index *uint64) {
@@ -41,9 +42,9 @@ func newVersionTable(s *state) *table[uint32, uint64] {
 			c.Uint(index)
 		},
 	)
-	raises.watch = func(_ uint32, _, _ *row[uint64]) {
+	raises.Watch = func(_ uint32, _, _ *uint64) {
 		s.version = OldestVersion
-		if newest, _, found := raises.tree.Max(); found {
+		if newest, found := raises.LastKey(); found {
 			s.version = newest
 		}
 	}
@@ -64,7 +65,7 @@ func (e *effects) raiseVersion(op command.RaiseVersion) command.Reply {
 		if op.Version >= versions.Capacity && !s.atLeast(versions.Capacity) {
 			s.beginSweep()
 		}
-		s.versions.put(op.Version, s.index)
+		s.versions.Put(op.Version, s.index)
 	}
 	return command.OK()
 }
@@ -74,7 +75,7 @@ func (e *effects) raiseVersion(op command.RaiseVersion) command.Reply {
 func (s *state) markDeletions() {
 	revision := s.nextRevision()
 	for bucket := range uint32(deletionBuckets) {
-		s.deletions.put(bucket, revision)
+		s.deletions.Put(bucket, revision)
 	}
 }
 

@@ -53,7 +53,7 @@ func TestTimedOutMultiLockFreesItsNames(t *testing.T) {
 			command.HoldCancel{Name: "a", Waiter: second, By: by})
 		l.now += 2
 		l.must(command.Expire{})
-		a, _ := l.m.state.acquires.get(behind)
+		a, _ := l.m.state.acquires.Get(behind)
 		if granted := a.stage == stageHeld; granted != corrected {
 			t.Errorf("b, which is free, was granted: %t", granted)
 		}
@@ -95,7 +95,7 @@ func TestStoredCancelsAreBounded(t *testing.T) {
 		for number := range uint64(command.MaxRememberedResults + 10) {
 			last = l.do(command.HoldCancel{Name: "k", By: by, Number: number + 1})[0]
 		}
-		session, _ := l.m.state.sessions.get(by.Session)
+		session, _ := l.m.state.sessions.Get(by.Session)
 		if within := session.remembered <= command.MaxRememberedResults; within != corrected {
 			t.Errorf("%d results are remembered", session.remembered)
 		}

@@ -35,8 +35,8 @@ func TestS10_UnknownMachineVersionStopsNode(t *testing.T) {
 	}}
 	applied := l.m.Apply(l.index+1, 1, command.AppendEntry(nil, raise))
 	other := newTestLog(t)
-	other.m.state.versions.put(NewestVersion+1, 7)
-	other.m.state.settleSum()
+	other.m.state.versions.Put(NewestVersion+1, 7)
+	other.m.state.journal.Settle()
 	for what, err := range map[string]error{
 		"log": applied.Fatal, "snapshot": newMachine().Restore(bytes.NewReader(snapshotOf(other.m))),
 	} {

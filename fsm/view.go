@@ -7,7 +7,7 @@ import (
 // view reads the state. Whether something exists is judged at the state's own instant; remaining times are counted from clock, which may be ahead of it
 // outside the log, so that they never overstate (safety case S15).
 type view struct {
-	s        *state
+	s        *reader
 	programs *programs
 	clock    command.Instant
 	// wait is the last deadline of what was read that clock has passed and the state has not: the read must wait for the entry that commits it.
@@ -18,14 +18,12 @@ type view struct {
 	seed   uint64           // of what a command in the log chooses by chance
 
 	// Of reads outside the log; see Machine.Answer.
-	live    *machine        // nil in the log
-	frozen  bool            // s is a copy, and Apply does not wait any more
+	outside *readCaches     // nil in the log
 	since   command.Instant // the clock when the read was tried first
 	settled bool            // the running op looks at many names, and minds only what ended before
 	rows    int             // that may still be looked at before something is done about it
 	looked  int             // rows that were looked at
 	bytes   int             // of the replies to the running op, about
-	own     meter           // see view.meter
 	manner  Manner
 	whole   bool // the ops are read to the end, whether or not they will have to be read again
 	long    bool // the attempt was to be brief, and is not
@@ -34,7 +32,7 @@ type view struct {
 // look is the name's record with what time has ended taken away. A name that nobody holds but somebody waits for is reserved.
 func (v *view) look(name command.Name) nameRecord {
 	key := keyOf(name)
-	record, ok := v.s.names.get(key)
+	record, ok := v.s.names.Get(key)
 	if !ok {
 		return nameRecord{}
 	}
@@ -62,11 +60,11 @@ func (v *view) judge(key nameKey, record nameRecord) nameRecord {
 
 // awaited reports that somebody in the name's queue will be granted it.
 func (v *view) awaited(key nameKey) (awaited bool) {
-	v.s.waiters.from(waiterKey{name: key}, func(k waiterKey, waiter waiterRecord) bool {
+	v.s.waiters.From(waiterKey{name: key}, func(k waiterKey, waiter waiterRecord) bool {
 		if k.name != key {
 			return false
 		}
-		session, bound := v.s.sessions.get(waiter.bound)
+		session, bound := v.s.sessions.Get(waiter.bound)
 		awaited = waiter.deadline > v.s.now && (waiter.bound.IsZero() || bound && !session.ended(v.s.now))
 		if awaited {
 			v.passed(waiter.deadline)

@@ -8,7 +8,7 @@ import (
 
 // firstWaiter is the head of a name's queue.
 func (s *state) firstWaiter(key nameKey) (found waiterKey, waiter waiterRecord, ok bool) {
-	s.waiters.from(waiterKey{name: key}, func(k waiterKey, w waiterRecord) bool {
+	s.waiters.From(waiterKey{name: key}, func(k waiterKey, w waiterRecord) bool {
 		found, waiter, ok = k, w, k.name == key
 		return false
 	})
@@ -19,7 +19,7 @@ func (s *state) firstWaiter(key nameKey) (found waiterKey, waiter waiterRecord, 
 func (s *state) nextInQueue(key nameKey) (found waiterKey, waiter waiterRecord, ok bool) {
 	if successor := s.lock(key).successor; !successor.IsZero() {
 		chosen := waiterKey{key, successor}
-		if waiter, ok := s.waiters.get(chosen); ok {
+		if waiter, ok := s.waiters.Get(chosen); ok {
 			return chosen, waiter, true
 		}
 	}
@@ -29,26 +29,28 @@ func (s *state) nextInQueue(key nameKey) (found waiterKey, waiter waiterRecord, 
 // addWaiter puts a waiter at the end of a name's queue. Most names are held or pending then; one may be free, for a waiter that wants others too.
 func (e *effects) addWaiter(key nameKey, record nameRecord, waiter waiterRecord) {
 	s := e.m.state
-	s.waiters.put(waiterKey{key, e.position}, waiter)
-	s.deadlines.put(deadlineKey{at: waiter.deadline, class: deadlineWaiter, name: key, id: e.position}, none{})
+	s.waiters.Put(waiterKey{key, e.position}, waiter)
+	s.deadlines.Put(deadlineKey{at: waiter.deadline, class: deadlineWaiter, name: key,
+		id: e.position}, none{})
 	if !waiter.bound.IsZero() {
-		s.belongings.put(belongingKey{session: waiter.bound, waiting: true, name: key, id: e.position}, none{})
+		s.belongings.Put(belongingKey{session: waiter.bound, waiting: true, name: key, id: e.position},
+			none{})
 		e.count(waiter.bound, 0, 1)
 	}
 	record.queued++
-	s.names.put(key, record)
+	s.names.Put(key, record)
 }
 
 // removeWaiter takes a waiter out of its queue.
 func (e *effects) removeWaiter(k waiterKey, waiter waiterRecord) {
 	s := e.m.state
-	s.waiters.remove(k)
-	s.deadlines.remove(deadlineKey{at: waiter.deadline, class: deadlineWaiter, name: k.name, id: k.id})
-	s.belongings.remove(belongingKey{session: waiter.bound, waiting: true, name: k.name, id: k.id})
+	s.waiters.Remove(k)
+	s.deadlines.Remove(deadlineKey{at: waiter.deadline, class: deadlineWaiter, name: k.name, id: k.id})
+	s.belongings.Remove(belongingKey{session: waiter.bound, waiting: true, name: k.name, id: k.id})
 	e.count(waiter.bound, 0, -1)
-	if record, ok := s.names.get(k.name); ok {
+	if record, ok := s.names.Get(k.name); ok {
 		record.queued--
-		s.names.put(k.name, record)
+		s.names.Put(k.name, record)
 	}
 }
 
@@ -59,7 +61,7 @@ func (e *effects) checkQueue(
 	bound command.SessionID,
 ) *command.Reply {
 	var problem command.Reply
-	session, _ := e.m.state.sessions.get(bound)
+	session, _ := e.m.state.sessions.Get(bound)
 	switch {
 	case record.queued >= command.MaxWaitersPerLock:
 		problem = command.Errorf(command.CodeLimit, "%d clients are waiting for %s, which is the limit",
@@ -75,19 +77,19 @@ func (e *effects) checkQueue(
 
 // place is a waiter's place in its queue, from 1. That of the last one, which is asked for whenever
 // somebody has come, costs no walk.
-func (s *state) place(key nameKey, id command.WaiterID) int64 {
+func (s *reader) place(key nameKey, id command.WaiterID) int64 {
 	behindAll := waiterKey{key, command.WaiterID{Index: math.MaxUint64, Offset: math.MaxUint32}}
 	last := false
-	s.waiters.before(behindAll, func(k waiterKey, _ waiterRecord) bool {
+	s.waiters.Before(behindAll, func(k waiterKey, _ waiterRecord) bool {
 		last = k == waiterKey{key, id}
 		return false
 	})
 	if last {
-		record, _ := s.names.get(key)
+		record, _ := s.names.Get(key)
 		return int64(record.queued)
 	}
 	var place int64
-	s.waiters.from(waiterKey{name: key}, func(k waiterKey, _ waiterRecord) bool {
+	s.waiters.From(waiterKey{name: key}, func(k waiterKey, _ waiterRecord) bool {
 		place++
 		return k.name == key && k.id != id
 	})

@@ -32,7 +32,7 @@ const (
 )
 
 // weightedRows converts a number of elements to rows.
-func (s *state) weightedRows(elements, rowsPerElement int) int {
+func (s *reader) weightedRows(elements, rowsPerElement int) int {
 	if s.atLeast(versions.WeightedRows) {
 		return elements * rowsPerElement
 	}
@@ -59,7 +59,7 @@ func (m *machine) mustDefer(c command.Command) bool {
 
 // charge adds the estimated rows of a read. It rejects the read that exceeds the limit and all
 // later ones.
-func (w *work) charge(s *state, op command.Op) *command.Reply {
+func (w *work) charge(s *reader, op command.Op) *command.Reply {
 	if s.atLeast(versions.Capacity) {
 		return nil // the read meters the rows that it actually visits
 	}
@@ -111,13 +111,13 @@ func (e *effects) spendOn(names []command.Name) *command.Reply {
 // Rows estimates how many rows a read-only Redis command would visit in the current state.
 func (h *Machine) Rows(op command.Op) int {
 	m := machineOf(h)
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.state.rowsOf(op)
+	s := m.read()
+	defer s.close()
+	return s.rowsOf(op)
 }
 
 // rowsOf estimates the rows that a read visits.
-func (s *state) rowsOf(op command.Op) int {
+func (s *reader) rowsOf(op command.Op) int {
 	if estimate := handlerOf(op).estimateRows; estimate != nil {
 		return estimate(s, op)
 	}
@@ -126,7 +126,7 @@ func (s *state) rowsOf(op command.Op) int {
 
 // scanPageRows returns the rows that one page of a scan over total rows visits. Before machine
 // version 4 this is always the requested page size.
-func (s *state) scanPageRows(count int64, total int) int {
+func (s *reader) scanPageRows(count int64, total int) int {
 	page := int(min(max(1, count), command.MaxScanCount))
 	if s.atLeast(versions.CompactLocks) {
 		return min(page, 1+total)
@@ -135,14 +135,14 @@ func (s *state) scanPageRows(count int64, total int) int {
 }
 
 // sizeOf returns the number of elements in the named collection.
-func (s *state) sizeOf(name command.Name) int {
-	if record, _ := s.names.get(keyOf(name)); record.parts != nil {
+func (s *reader) sizeOf(name command.Name) int {
+	if record, _ := s.names.Get(keyOf(name)); record.parts != nil {
 		return int(record.parts.size)
 	}
 	return 0
 }
 
-func (s *state) sizeOfAll(names []command.Name) (size int) {
+func (s *reader) sizeOfAll(names []command.Name) (size int) {
 	for _, name := range names {
 		size += s.sizeOf(name)
 	}
@@ -151,12 +151,12 @@ func (s *state) sizeOfAll(names []command.Name) (size int) {
 
 // overdue estimates the rows that have expired but are not removed yet, up to limit. DBSIZE visits
 // only these.
-func (s *state) overdue(limit int) (rows int) {
+func (s *reader) overdue(limit int) (rows int) {
 	end := func(id command.SessionID) {
-		session, _ := s.sessions.get(id)
+		session, _ := s.sessions.Get(id)
 		rows += 1 + int(session.holds) + int(session.waiters)
 	}
-	s.deadlines.all(func(due deadlineKey, _ none) bool {
+	s.deadlines.All(func(due deadlineKey, _ none) bool {
 		switch {
 		case due.at > s.now:
 			return false
@@ -167,7 +167,7 @@ func (s *state) overdue(limit int) (rows int) {
 		}
 		return rows < limit
 	})
-	s.dying.all(func(id command.SessionID, _ none) bool {
+	s.dying.All(func(id command.SessionID, _ none) bool {
 		end(id)
 		return rows < limit
 	})

@@ -89,9 +89,9 @@ func TestChangesOfManyElementsHaveLimits(t *testing.T) {
 		for _, version := range []uint32{5, 6} {
 			l := atVersion(t, version)
 			beyond := onCollection(c.add, c.limit+2, fmt.Sprintf(c.line, c.limit+1))(l)
-			before := l.m.state.sum
+			before := l.m.state.journal.Sum()
 			refused := l.do(beyond)[0].Code == command.CodeLimit
-			if refused != (version == 6) || refused != (l.m.state.sum == before) {
+			if refused != (version == 6) || refused != (l.m.state.journal.Sum() == before) {
 				t.Errorf("%s, version %d: refused is %t", c.line, version, refused)
 			}
 			l.must(l.redisOp(fmt.Sprintf(c.line, c.limit)))

@@ -327,14 +327,14 @@ func BenchmarkWorstCases(b *testing.B) {
 				op := c.prepare(l)
 				entry := command.Entry{Term: 1, Now: l.now, Commands: []command.Command{{Op: op}}}
 				data := command.AppendEntry(nil, entry)
-				before := l.m.state.written
+				before := l.m.state.journal.Changes()
 				start := time.Now()
 				reply := l.m.Apply(l.index+1, 1, data).Replies[0]
 				took = append(took, time.Since(start))
 				if spent = l.m.state.meter.spent; reply.Code == command.CodeLimit && spent <= effortBudgetV7 {
 					b.Fatalf("it is beyond a limit: %s", reply.Text)
 				}
-				rows = l.m.state.written - before
+				rows = l.m.state.journal.Changes() - before
 			}
 			slices.Sort(took)
 			b.ReportMetric(took[0].Seconds()*1000, "ms/Apply")

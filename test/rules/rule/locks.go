@@ -11,8 +11,8 @@ found = found && a.session == op.By.Session`)),
 	red("S12", "once", "A reentrant owner is counted once for a request.",
 		"fsm", "TestS12_OwnersOfOneSessionExcludeEachOther",
 		in("fsm", "effects.runNumbered",
-			`if record, found := s.results.get(resultKey{op.By.Session, op.Number}); found {`,
-			`if record, found := s.results.get(resultKey{op.By.Session, op.Number}); found &&
+			`if record, found := s.results.Get(resultKey{op.By.Session, op.Number}); found {`,
+			`if record, found := s.results.Get(resultKey{op.By.Session, op.Number}); found &&
 	record.lock == "never" {`)),
 	red("S12", "opt-in", "Only who wants to hold a lock more than once is counted more than once.",
 		"fsm", "TestS12_OwnersOfOneSessionExcludeEachOther",
@@ -25,9 +25,9 @@ found = found && a.session == op.By.Session`)),
 			`return party{session: a.session, owner: a.owner}`,
 			`return party{session: a.session}`),
 		in("fsm", "state.eachOfOwner",
-			`s.owners.from(ownerKey{session: session, owner: owner}, func(k ownerKey, _ none) bool {
+			`s.owners.From(ownerKey{session: session, owner: owner}, func(k ownerKey, _ none) bool {
 	return k.session == session && k.owner == owner && yield(k.name, k.id)`,
-			`s.owners.from(ownerKey{session: session}, func(k ownerKey, _ none) bool {
+			`s.owners.From(ownerKey{session: session}, func(k ownerKey, _ none) bool {
 	return k.session == session && yield(k.name, k.id)`)),
 	red("S12", "several", "An owner without an id may be several, and is never part of a circle.",
 		"fsm", "TestS12_OwnersOfOneSessionExcludeEachOther",
@@ -45,8 +45,8 @@ return party{id: id}`,
 	return c
 }
 l.s.eachOfOwner(p.session, p.owner, func(_ nameKey, other command.WaiterID) bool {
-	if record, _ := l.s.acquires.get(other); record.stage == stageWaiting {`,
-			`l.s.acquires.all(func(other command.WaiterID, record acquireRecord) bool {
+	if record, _ := l.s.acquires.Get(other); record.stage == stageWaiting {`,
+			`l.s.acquires.All(func(other command.WaiterID, record acquireRecord) bool {
 	if record.stage == stageWaiting && record.session == p.session && record.owner == p.owner {`)),
 	red("S12", "handles", "Each handle of the client is an owner of its own.",
 		"client", "TestS12_GoroutinesThatShareAHandleExcludeEachOther",
@@ -57,9 +57,9 @@ l.s.eachOfOwner(p.session, p.owner, func(_ nameKey, other command.WaiterID) bool
 	red("S23", "place-first", "A cancel takes the place first, so that a name that falls free goes to somebody else.",
 		"fsm", "TestS23_ACancelledAcquireHoldsNothing",
 		in("fsm", "effects.withdraw",
-			`a, ok := s.acquires.get(id)`,
+			`a, ok := s.acquires.Get(id)`,
 			`e.meet(name)
-a, ok := s.acquires.get(id)`)),
+a, ok := s.acquires.Get(id)`)),
 	red("S23", "holds", "A cancel ends a hold that came first, however the acquire is named.",
 		"fsm", "TestS23_ACancelIsTheLastWord",
 		in("fsm", "effects.withdraw", `e.cancelGrant(id, a, target)`, `_ = target`)),
@@ -107,7 +107,7 @@ a, ok := s.acquires.get(id)`)),
 		"fsm", "TestS24_NothingIsHandedToTheDeadAndNobodyBarges",
 		in("fsm", "effects.nextWaiter",
 			`case !waiter.bound.IsZero() && !s.alive(waiter.bound):`,
-			`case !waiter.bound.IsZero() && !s.sessions.has(waiter.bound):`)),
+			`case !waiter.bound.IsZero() && !s.sessions.Has(waiter.bound):`)),
 	red("S24", "late", "Nothing is handed to a waiter whose wait is over.",
 		"fsm", "TestS24_NothingIsHandedToTheDeadAndNobodyBarges",
 		in("fsm", "effects.nextWaiter", `case waiter.deadline <= s.now:`, `case waiter.deadline < 0:`)),
@@ -131,7 +131,7 @@ return s.withOwner(key)`,
 		"fsm", "TestS24_HoldsSkipTheDeadAndNobodyBarges",
 		in("fsm", "effects.nextWaiter",
 			`case !waiter.bound.IsZero() && !s.alive(waiter.bound):`,
-			`case !waiter.bound.IsZero() && !s.sessions.has(waiter.bound):`)),
+			`case !waiter.bound.IsZero() && !s.sessions.Has(waiter.bound):`)),
 	red("S38", "floor", "The floor of a lock outlives whoever held it, however the hold ended.",
 		"fsm", "TestS38_AFloorOutlivesItsHolder",
 		in("fsm", "acquireRecord.keptUntil",
@@ -167,12 +167,12 @@ var namespaceRules = []Rule{
 }
 for _, pair := range op.Pairs {
 	key := keyOf(pair.Name)
-	record, _ := e.m.state.names.get(key)`, `case key.key == "":
+	record, _ := e.m.state.names.Get(key)`, `case key.key == "":
 	}
 }
 for _, pair := range op.Pairs {
 	key := keyOf(pair.Name)
-	record, _ := e.m.state.names.get(key)
+	record, _ := e.m.state.names.Get(key)
 	if record.locked() {
 		return lockedError(key, record)
 	}`)),
@@ -196,9 +196,9 @@ for _, pair := range op.Pairs {
 		"transport/resp", "TestS11_NativeCommandsNeverChangeARedisHold",
 		in("fsm", "state.find",
 			`problem = &gone`,
-			`if record, _ := s.names.get(key); record.holding == holdingString &&
+			`if record, _ := s.names.Get(key); record.holding == holdingString &&
 	record.token == hold.Token {
-	s.names.remove(key)
+	s.names.Remove(key)
 }
 problem = &gone`)),
 	red("S11", "watch", "WATCH sees native grants and their ends.",

@@ -5,8 +5,8 @@ var poolRules = []Rule{
 	red("S28", "delete", "A pool is deleted by its incarnation.",
 		"fsm", "TestS28_ADeleteMeansOneIncarnation",
 		in("fsm", "effects.deletePool",
-			`if there, ok := s.pools.get(op.Pool); !ok || there.incarnation != op.Incarnation {`,
-			`if !s.pools.has(op.Pool) {`)),
+			`if there, ok := s.pools.Get(op.Pool); !ok || there.incarnation != op.Incarnation {`,
+			`if !s.pools.Has(op.Pool) {`)),
 	red("S28", "partitions", "The number of partitions is fixed when a pool is made.",
 		"fsm", "TestS28_APoolMadeAnewIsAnotherOne",
 		in("fsm", "effects.createPool",
@@ -56,7 +56,7 @@ var poolRules = []Rule{
 		"fsm", "TestAnAssignmentNeedsTheSecret",
 		in("fsm", "view.assignment",
 			`session, problem := v.s.authorize(op.Member.Session, op.Member.SecretHash)`,
-			`session, _ := v.s.sessions.get(op.Member.Session)
+			`session, _ := v.s.sessions.Get(op.Member.Session)
 var problem *command.Reply`)),
 	red("S28", "router", "A worker refuses a request for another incarnation of its pool.",
 		"client", "TestS28_RouterAndWorkerKeepToTheirPool",
@@ -73,9 +73,9 @@ var problem *command.Reply`)),
 		in("fsm", "state.readSnapshot", `return err
 }`, `return err
 }
-s.targets.all(func(pool string, target targetRecord) bool {
+s.targets.All(func(pool string, target targetRecord) bool {
 	empty, _ := target.table.Next(nil)
-	s.targets.put(pool, targetRecord{empty})
+	s.targets.Put(pool, targetRecord{empty})
 	return false
 })
 rowSum = s.sum`)),

@@ -5,8 +5,8 @@ var requestRules = []Rule{
 	red("S17", "memory", "A number that was run is answered from memory.",
 		"fsm", "TestS17_OneEffectPerNumber",
 		in("fsm", "Machine.admit",
-			`if record, found := s.results.get(resultKey{id, c.Request.Number}); found {`,
-			`if record, found := s.results.get(resultKey{id, c.Request.Number}); found &&
+			`if record, found := s.results.Get(resultKey{id, c.Request.Number}); found {`,
+			`if record, found := s.results.Get(resultKey{id, c.Request.Number}); found &&
 	record.lock == "never" {`)),
 	red("S17", "mark", "A number at or below the mark is never run.",
 		"fsm", "TestS17_OneEffectPerNumber",
@@ -29,8 +29,8 @@ var requestRules = []Rule{
 	red("S17", "clients", "The numbers of clients have one effect too.",
 		"fsm", "TestS17_AClientsNumbersHaveOneEffect",
 		in("fsm", "effects.runNumbered",
-			`if record, found := s.results.get(resultKey{op.By.Session, op.Number}); found {`,
-			`if record, found := s.results.get(resultKey{op.By.Session, op.Number}); found &&
+			`if record, found := s.results.Get(resultKey{op.By.Session, op.Number}); found {`,
+			`if record, found := s.results.Get(resultKey{op.By.Session, op.Number}); found &&
 	record.lock == "never" {`)),
 	red("S17", "bytes", "What is remembered is bounded in bytes: an answer that is too long is refused with its effects.",
 		"fsm", "TestS17_WhatIsRememberedIsBounded",

@@ -33,7 +33,7 @@ session, refusal := e.m.state.authorize(op.By.Session, op.By.Secret)`)),
 			`losses, count := e.m.state.lossesOf(op.By.Session, command.MaxLossesAnswered)
 for loss, any := e.m.state.firstLoss(op.By.Session); any; loss,
 	any = e.m.state.firstLoss(op.By.Session) {
-	e.m.state.losses.remove(loss)
+	e.m.state.losses.Remove(loss)
 }`)),
 	red("S10", "version", "An entry of a version that this build does not know stops the machine.",
 		"fsm", "TestS10_NewerFormatsStopAndMalformedBytesAreRefusedAlike",

@@ -1,4 +1,4 @@
-package fsm
+package table
 
 import (
 	"bytes"
@@ -10,26 +10,43 @@ import (
 	"github.com/coordd/coordd/fsm/internal/paged"
 )
 
-// flatTable is a table whose rows are stored encoded: the table's ID, and the bytes of the row in a
+// Flat is a table whose rows are stored encoded: the table's ID, and the bytes of the row in a
 // snapshot. The same bytes are hashed. A row needs no allocation and has no pointers.
 //
 // Strings and byte slices in decoded rows refer to the page of the row. They stay valid for ever,
 // but keep the page in memory, so they must be copied before they go into a table of pointers.
-type flatTable[K comparable, V any] struct {
-	*rowFormat[K, V]
-	tree    paged.Tree
-	journal *journal
-	bytes   int64 // this table's share of journal.bytes
-	// derived marks an index that is not part of the state hash or of snapshots.
-	derived bool
-	watch   func(key K, before, after *V) // sees each change; may be nil
-	undos   []flatChange[K]
+type Flat[K comparable, V any] struct {
+	FlatReader[K, V]
+	// Derived marks an index that is not part of the state hash or of snapshots.
+	Derived bool
+	// Watch sees each change, with nil for a missing row. It may be nil.
+	Watch func(key K, before, after *V)
+	// Redact returns the value that the state hash covers, if that differs. It may be nil.
+	Redact func(V) (hashed V, differs bool)
 
-	// These are scratch space for the goroutine that applies entries.
-	recent recentFlatRow[K, V]
-	walker rowDecoder[K, V]
-	former V
+	journal  *Journal
+	bytes    int64 // this table's share of journal.bytes
+	overhead int64 // of a row
+	undos    []flatChange[K]
+	recent   recentFlatRow[K, V]
+	former   V
 }
+
+// NewFlat returns an empty table. codeValue reads or writes the fields of a value.
+func NewFlat[K comparable, V any](
+	j *Journal, id byte, keys Keys[K], codeValue func(*canonical.Coder, *V),
+) *Flat[K, V] {
+	format := &rowFormat[K, V]{id: id, keys: keys, codeValue: codeValue}
+	t := &Flat[K, V]{journal: j, overhead: j.rowOverhead(id)}
+	t.FlatReader = FlatReader[K, V]{
+		rowFormat: format, tree: new(paged.New()), view: &j.view, writer: t,
+	}
+	t.recent.format, t.walker.format = format, format
+	return t
+}
+
+// Bytes returns the encoded size of the rows.
+func (t *Flat[K, V]) Bytes() int64 { return t.bytes }
 
 // flatChange is the undo record for one change.
 type flatChange[K any] struct {
@@ -59,21 +76,12 @@ type largeRow[K, V any] struct {
 // rows, a page that they keep in memory matters less than the cost of copying.
 const maxCopiedBytes = 8 << 10
 
-func newFlatTable[K comparable, V any](
-	j *journal, id byte, keys keyFormat[K], codeValue func(*canonical.Coder, *V),
-) *flatTable[K, V] {
-	format := &rowFormat[K, V]{id: id, keyFormat: keys, codeValue: codeValue}
-	t := &flatTable[K, V]{rowFormat: format, tree: paged.New(), journal: j}
-	t.recent.format, t.walker.format = format, format
-	return t
-}
-
-// seek makes key the recent one. It is for the goroutine that changes the table.
-func (t *flatTable[K, V]) seek(key K) *recentFlatRow[K, V] {
+// seek looks up key and caches its row.
+func (t *Flat[K, V]) seek(key K) *recentFlatRow[K, V] {
 	r := &t.recent
 	if !r.known || r.sought != key {
 		r.row, r.known, r.decoded = paged.Row{}, true, false
-		if r.seek(&t.tree, &r.cursor, key) {
+		if r.seek(t.tree, &r.cursor, key) {
 			r.row = r.cursor.Row()
 		}
 	}
@@ -89,21 +97,22 @@ func (r *recentFlatRow[K, V]) current() *V {
 	return &r.value
 }
 
-// put sets the value of a key, and returns the one that it had.
-func (t *flatTable[K, V]) put(key K, value V) (old V, replaced bool) {
+// Put sets the value of a key, and returns the one that it had.
+func (t *Flat[K, V]) Put(key K, value V) (old V, replaced bool) {
 	r := t.seek(key)
 	if replaced = r.row.Exists(); replaced {
 		old = *r.current()
 	}
 	t.walker.key, t.walker.value = key, value
 	data := t.walker.encode(&t.journal.coder)
+	t.view.measure(costOfWrite + t.meteredBytes(len(data))/writtenBytesPerUnit)
 	t.change(t.pack(data, len(data) <= maxCopiedBytes))
 	return old, replaced
 }
 
 // pack returns the row for data, which is the encoding of the walker's key and value. If it is a
 // large row and detach is set, the walker's strings are replaced by copies.
-func (t *flatTable[K, V]) pack(data []byte, detach bool) paged.Row {
+func (t *Flat[K, V]) pack(data []byte, detach bool) paged.Row {
 	if len(data) <= paged.MaxInline {
 		return paged.Row{Data: data}
 	}
@@ -111,36 +120,38 @@ func (t *flatTable[K, V]) pack(data []byte, detach bool) paged.Row {
 	if detach {
 		w.decode(paged.Row{Data: bytes.Clone(data)})
 	}
-	hash, size := t.measure(data, w.key, &w.value)
+	hash, size := t.hash(data, w.key, &w.value)
 	return paged.Row{Box: &largeRow[K, V]{w.key, w.value, hash, size}}
 }
 
-func (t *flatTable[K, V]) remove(key K) {
+// Remove deletes the row of a key, if there is one.
+func (t *Flat[K, V]) Remove(key K) {
+	t.view.measure(costOfWrite)
 	if t.tree.Len() > 0 && t.seek(key).row.Exists() {
 		t.change(paged.Row{})
 	}
 }
 
 // change is store with an undo record.
-func (t *flatTable[K, V]) change(row paged.Row) {
+func (t *Flat[K, V]) change(row paged.Row) {
 	old := t.recent.row
 	t.store(row)
 	t.journal.written++
 	if t.journal.recording {
-		t.undos = append(roomy(t.undos), flatChange[K]{t.recent.sought, old, t.recent.row})
-		t.journal.steps = append(roomy(t.journal.steps), undoer(t))
+		t.undos = append(doubled(t.undos), flatChange[K]{t.recent.sought, old, t.recent.row})
+		t.journal.steps = append(doubled(t.journal.steps), undoer(t))
 	}
 }
 
 // store sets or removes the row of the recent key. The walker must have the value of row.
-func (t *flatTable[K, V]) store(row paged.Row) {
+func (t *Flat[K, V]) store(row paged.Row) {
 	r := &t.recent
 	if r.cursor.Stale() {
 		t.tree.Seek(&r.cursor, r.prefix, &r.rowDecoder)
 	}
 	var before, after *V
 	if r.row.Exists() {
-		if t.watch != nil || t.redact != nil {
+		if t.Watch != nil || t.Redact != nil {
 			t.former = *r.current()
 		}
 		before = &t.former
@@ -157,14 +168,14 @@ func (t *flatTable[K, V]) store(row paged.Row) {
 	}
 	t.account(old, before, -1)
 	t.account(r.row, after, 1)
-	if t.watch != nil {
-		t.watch(r.sought, before, after)
+	if t.Watch != nil {
+		t.Watch(r.sought, before, after)
 	}
 }
 
 // account adds a row of the recent key to the journal's totals (sign 1) or subtracts it (sign -1).
-func (t *flatTable[K, V]) account(row paged.Row, value *V, sign int64) {
-	if !row.Exists() || t.derived {
+func (t *Flat[K, V]) account(row paged.Row, value *V, sign int64) {
+	if !row.Exists() || t.Derived {
 		return
 	}
 	var hash uint64
@@ -173,19 +184,19 @@ func (t *flatTable[K, V]) account(row paged.Row, value *V, sign int64) {
 		large := row.Box.(*largeRow[K, V])
 		hash, size = large.hash, large.size
 	} else {
-		hash, size = t.measure(row.Data, t.recent.sought, value)
+		hash, size = t.hash(row.Data, t.recent.sought, value)
 	}
 	t.journal.sum += uint64(sign) * hash
 	t.journal.bytes += sign * int64(size)
-	t.journal.overhead += sign * overheadOf(t.id)
+	t.journal.overhead += sign * t.overhead
 	t.bytes += sign * int64(size)
 }
 
-// measure returns the hash of a row and the number of bytes that it covers. value is needed only if
+// hash returns the hash of a row and the number of bytes that it covers. value is needed only if
 // the table redacts values. It may overwrite the journal's coder.
-func (t *flatTable[K, V]) measure(data []byte, key K, value *V) (hash uint64, size int) {
-	if t.redact != nil {
-		if hashed, differs := t.redact(*value); differs {
+func (t *Flat[K, V]) hash(data []byte, key K, value *V) (hash uint64, size int) {
+	if t.Redact != nil {
+		if hashed, differs := t.Redact(*value); differs {
 			d := rowDecoder[K, V]{format: t.rowFormat, key: key, value: hashed}
 			data = d.encode(&t.journal.coder)
 		}
@@ -193,14 +204,14 @@ func (t *flatTable[K, V]) measure(data []byte, key K, value *V) (hash uint64, si
 	return xxhash.Sum64(data), len(data)
 }
 
-// expect makes room at once for the undo records of so many changes.
-func (t *flatTable[K, V]) expect(changes int) {
+// Expect makes room at once for the undo records of so many changes.
+func (t *Flat[K, V]) Expect(changes int) {
 	t.undos = slices.Grow(t.undos, changes)
 	t.journal.steps = slices.Grow(t.journal.steps, changes)
 }
 
 // undo implements undoer.
-func (t *flatTable[K, V]) undo() {
+func (t *Flat[K, V]) undo() {
 	last := len(t.undos) - 1
 	c := t.undos[last]
 	t.undos = slices.Delete(t.undos, last, last+1)
@@ -210,41 +221,35 @@ func (t *flatTable[K, V]) undo() {
 }
 
 // forgetUndo implements undoer.
-func (t *flatTable[K, V]) forgetUndo() {
+func (t *Flat[K, V]) forgetUndo() {
 	clear(t.undos)
 	t.undos = t.undos[:0]
 }
 
-// rowChange is a decoded flatChange. A missing row has the zero value.
-type rowChange[K, V any] struct {
-	key             K
-	before, after   V
-	existed, exists bool
+// Change is one recorded change of a Flat. A missing row has the zero value.
+type Change[K, V any] struct {
+	Key             K
+	Before, After   V
+	Existed, Exists bool
 }
 
-// eachChange walks the running command's changes, oldest first.
-func (t *flatTable[K, V]) eachChange(yield func(rowChange[K, V])) {
+// EachChange walks the running command's changes, oldest first.
+func (t *Flat[K, V]) EachChange(yield func(Change[K, V])) {
 	for _, c := range t.undos {
 		t.walker.decode(c.old)
 		before := t.walker.value
 		t.walker.decode(c.new)
-		yield(rowChange[K, V]{c.key, before, t.walker.value, c.old.Exists(), c.new.Exists()})
+		yield(Change[K, V]{c.key, before, t.walker.value, c.old.Exists(), c.new.Exists()})
 	}
 }
 
-func (t *flatTable[K, V]) tableID() byte { return t.id }
+// ID implements Table.
+func (t *Flat[K, V]) ID() byte { return t.id }
 
-// share gives an empty table the rows of another, in constant time. It is for reading only.
-func (t *flatTable[K, V]) share(from anyTable) { t.tree = from.(*flatTable[K, V]).tree.Freeze() }
-
-// frozen returns a copy that any goroutine may read while t changes.
-func (t *flatTable[K, V]) frozen() *flatTable[K, V] {
-	return &flatTable[K, V]{rowFormat: t.rowFormat, tree: t.tree.Freeze(), journal: new(journal)}
-}
-
-func (t *flatTable[K, V]) copyForSnapshot() frozenTable {
+// Snapshot implements Table.
+func (t *Flat[K, V]) Snapshot() Snapshot {
 	tree := t.tree.Freeze()
-	return frozenTable{id: t.id, rows: tree.Len(), each: func(yield func([]byte) bool) {
+	return Snapshot{ID: t.id, Rows: tree.Len(), Each: func(yield func([]byte) bool) {
 		d := rowDecoder[K, V]{format: t.rowFormat}
 		var out canonical.Coder
 		var c paged.Cursor
@@ -261,8 +266,8 @@ func (t *flatTable[K, V]) copyForSnapshot() frozenTable {
 	}}
 }
 
-// readRow adds a row from a snapshot. Rows must come in strictly rising order.
-func (t *flatTable[K, V]) readRow(c *canonical.Coder) bool {
+// ReadRow implements Table.
+func (t *Flat[K, V]) ReadRow(c *canonical.Coder) bool {
 	scratch, w := &t.journal.coder, &t.walker
 	scratch.Bytes = append(append(scratch.Bytes[:0], t.id), c.Bytes...)
 	data := scratch.Bytes
