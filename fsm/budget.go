@@ -95,7 +95,8 @@ func (v *view) readMetered(op command.Op) command.Reply {
 		!v.s.atLeast(versions.Capacity) {
 		return v.read(op)
 	}
-	reply, _ := v.s.meter.run(effortBudget, func() command.Reply { return v.read(op) })
+	reply, _ := v.s.meter.run(effortBudget, true, func() command.Reply { return v.read(op) })
+	v.bytes = max(v.bytes, int(replySize(&reply))) // a script can return more than it has read
 	return reply
 }
 

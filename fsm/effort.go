@@ -42,18 +42,46 @@ func effortOfEqual(a, b []byte) effort {
 	return effort(len(a)) / 8
 }
 
-// meter counts the effort of the running command. It is off for native commands and housekeeping,
-// which have their own limits and must not be rejected, and whenever concurrent reads may run.
+// meter counts the effort of the running command in two ways. Handlers count what they know an op
+// to cost. The tables and the helpers that process bytes measure what it actually does, so work
+// that a handler overlooks is bounded too. From machine version 9 on, the effort is the larger of
+// the two. Their sum would count most work twice, and refuse requests that version 8 runs.
 type meter struct {
+	// on is false for native commands and housekeeping, which must not be refused.
 	on     bool
 	spent  effort
 	budget effort
 
-	measured effort // by the tables
+	measured effort
+	strict   bool  // the budget bounds measured too
+	read     *view // outside the log, the read that is being measured
 }
 
-// Measure implements table.Meter.
-func (m *meter) Measure(cost int) { m.measured += effort(cost) }
+// Measure implements table.Meter. It panics with exhausted if the budget is exceeded.
+func (m *meter) Measure(cost int) {
+	if m.measured += effort(cost); m.strict && m.measured > m.budget {
+		panic(exhausted{})
+	}
+	if m.read != nil {
+		m.read.countMeasured(effort(cost))
+	}
+}
+
+// measureComparisons measures a search in a list of prefixes or command names.
+func (m *meter) measureComparisons(list []string) {
+	const perString, bytesPerUnit = 4, 32
+	cost := 0
+	for _, text := range list {
+		cost += perString + len(text)/bytesPerUnit
+	}
+	m.Measure(cost)
+}
+
+// storedText copies a stored value for parsing.
+func (s *reader) storedText(value []byte) string {
+	s.meter.Measure(int(effortOfBytes(len(value))))
+	return string(value)
+}
 
 // exhausted is the panic value that aborts a command. meter.run recovers it.
 type exhausted struct{}
@@ -69,10 +97,12 @@ func (m *meter) count(more effort) {
 }
 
 // run calls op with the meter on. If the budget runs out, done is false and reply is the error.
-func (m *meter) run(budget effort, op func() command.Reply) (reply command.Reply, done bool) {
-	*m = meter{on: true, budget: budget}
+func (m *meter) run(
+	budget effort, strict bool, op func() command.Reply,
+) (reply command.Reply, done bool) {
+	*m = meter{on: true, budget: budget, strict: strict, read: m.read}
 	defer func() {
-		m.on = false
+		m.on, m.strict = false, false
 		switch cause := recover().(type) {
 		case nil:
 		case exhausted:
@@ -91,6 +121,12 @@ func (s *state) metered(op command.Op) bool {
 	return from != 0 && s.atLeast(from)
 }
 
+// isRedisRequest reports whether op is a Redis command, script or transaction.
+func isRedisRequest(op command.Op) bool {
+	kind := op.Kind()
+	return kind == command.KindTransaction || kind == command.KindPopWait || command.Nestable(kind)
+}
+
 // executeMetered is execute with metering. If done is false, the caller must undo the changes.
 func (m *machine) executeMetered(e *effects, op command.Op) (reply command.Reply, done bool) {
 	s := m.state
@@ -102,7 +138,8 @@ func (m *machine) executeMetered(e *effects, op command.Op) (reply command.Reply
 	if s.atLeast(versions.Capacity) {
 		budget = effortBudget
 	}
-	return s.meter.run(budget, func() command.Reply {
+	strict := s.atLeast(versions.Isolation) && isRedisRequest(op)
+	return s.meter.run(budget, strict, func() command.Reply {
 		switch op.(type) {
 		case command.MultiSet, command.Delete:
 			e.expect(op)

@@ -34,13 +34,13 @@ func registerKeys() {
 	reads(func(v *view, op command.Get) command.Reply { return v.value(op.Name) }, oneRow)
 	reads((*view).multiGet, func(_ *reader, op command.MultiGet) int { return len(op.Names) }).
 		upfront(func(_ *view, op command.MultiGet) int { return len(op.Names) }).
-		meterFrom(versions.Capacity)
+		meterFrom(versions.Capacity).unboundedIf(always)
 	reads((*view).getRefused, oneRow)
 	reads((*view).valueRange, oneRow)
 	reads((*view).length, oneRow)
 	reads((*view).exists, func(_ *reader, op command.Exists) int { return len(op.Names) }).
 		upfront(func(_ *view, op command.Exists) int { return len(op.Names) }).
-		meterFrom(versions.Capacity)
+		meterFrom(versions.Capacity).unboundedIf(always)
 	reads((*view).typeOf, oneRow)
 	reads((*view).timeToLive, oneRow)
 	reads((*view).scan, (*reader).scanRows).meterFrom(versions.Metering)
@@ -50,7 +50,7 @@ func registerKeys() {
 	reads((*view).fence, oneRow)
 	reads((*view).revisions, oneRow).
 		upfront(func(_ *view, op command.Revisions) int { return len(op.Names) }).
-		meterFrom(versions.Capacity)
+		meterFrom(versions.Capacity).unboundedIf(always)
 }
 
 func registerScripts() {

@@ -53,7 +53,7 @@ func (e *effects) openField(
 	if !exists {
 		return key, record, "0", nil
 	}
-	return key, record, string(member.value), nil
+	return key, record, e.m.state.storedText(member.value), nil
 }
 
 // putField stores the new value of a counter. An existing field keeps its token.

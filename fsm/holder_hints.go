@@ -4,7 +4,7 @@ import "github.com/coordd/coordd/fsm/command"
 
 // holderHints avoid scanning all holders of a name each time one of very many is removed, for
 // example when an operator force-unlocks 10,000 readers or their session expires. They are a cache
-// for the most recently queried name and are not part of the state.
+// for the most recently queried name and last for one entry.
 type holderHints struct {
 	name         nameKey
 	first        command.WaiterID // no acquire before this one is held

@@ -20,7 +20,7 @@ func (e *effects) increment(op command.Increment) command.Reply {
 	var present int64
 	if record.holding == holdingString {
 		var ok bool
-		if present, ok = strictInteger(string(record.value)); !ok {
+		if present, ok = strictInteger(e.m.state.storedText(record.value)); !ok {
 			return command.Errorf(command.CodeGeneric, "value is not an integer or out of range")
 		}
 	}
@@ -45,8 +45,11 @@ func (e *effects) putCounter(key nameKey, record nameRecord, value []byte) {
 
 // strictInteger reads an integer in the only spelling Redis takes: no sign but a minus, no leading zeros, no spaces.
 func strictInteger(text string) (int64, bool) {
-	n, err := strconv.ParseInt(text, 10, 64)
 	var spelled [20]byte
+	if len(text) > len(spelled) {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
 	return n, err == nil && string(strconv.AppendInt(spelled[:0], n, 10)) == text
 }
 
@@ -61,7 +64,7 @@ func (e *effects) incrementBy(op command.IncrementBy) command.Reply {
 	}
 	spelled := "0"
 	if record.holding == holdingString {
-		spelled = string(record.value)
+		spelled = e.m.state.storedText(record.value)
 	}
 	present, presentOK := e.m.state.parseFloat(spelled)
 	delta, deltaOK := e.m.state.parseFloat(op.Delta)

@@ -196,6 +196,7 @@ func (m *machine) run(entry command.Entry, replies []command.Reply) error {
 	s := m.state
 	s.now = max(s.now, entry.Now)
 	m.entry.reset()
+	s.hints.forget() // they save effort, and a restored replica does not have them
 	m.entry.memory = s.memoryUsage()
 	m.grantPending()
 	m.grantPools()

@@ -50,6 +50,7 @@ func (s *reader) moveRefusal(op command.Op) *command.Reply {
 // moveOf returns the move that a name belongs to.
 func (s *reader) moveOf(name command.Name) (move string, record moveRecord, found bool) {
 	s.moves.All(func(each string, r moveRecord) bool {
+		s.meter.measureComparisons(r.prefixes)
 		move, record, found = each, r, r.covers(name)
 		return !found
 	})

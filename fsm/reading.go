@@ -8,6 +8,8 @@ import (
 const (
 	// briefRows is how many rows a read may visit while it blocks Apply: well under a millisecond.
 	briefRows = 2048
+	// briefEffort is the same for the work that the tables measure.
+	briefEffort effort = 1_000_000
 	// scriptRows is the cost in rows of evaluating a script, excluding its commands.
 	scriptRows = 256
 	// yieldRows is how many rows a long read visits between two calls of Manner.Yield.
@@ -73,7 +75,9 @@ func (h *Machine) Read(
 }
 
 // attempt implements Answer. If whole is set, it runs all ops even when a retry is already certain.
-func (m *machine) attempt(q *Query, clock command.Instant, options Manner, whole bool) Outcome {
+func (m *machine) attempt(
+	q *Query, clock command.Instant, options Manner, whole bool,
+) (outcome Outcome) {
 	s := m.read()
 	defer s.close()
 	v := &view{
@@ -85,6 +89,16 @@ func (m *machine) attempt(q *Query, clock command.Instant, options Manner, whole
 		manner:   options,
 		whole:    whole,
 	}
+	s.meter.read = v
+	defer func() {
+		switch cause := recover().(type) {
+		case nil:
+		case notBrief:
+			outcome = Outcome{Long: true}
+		default:
+			panic(cause)
+		}
+	}()
 	if !q.tried {
 		q.since, q.tried = v.clock, true
 	}
@@ -116,20 +130,36 @@ func (v *view) visit(rows int) bool {
 func (v *view) countRows(rows int) bool {
 	v.rows -= rows
 	v.looked += rows
-	switch {
-	case v.rows >= 0:
-	case v.s.frozen:
-		v.rows = yieldRows
-		if v.manner.Yield != nil {
-			v.manner.Yield()
-		}
-	case v.manner.Brief:
-		v.long = true
-	default:
-		v.s.freeze()
-		v.rows = yieldRows
+	if v.rows < 0 {
+		v.giveWay()
 	}
 	return !v.long
+}
+
+// notBrief is the panic value that aborts a brief attempt from within a table.
+type notBrief struct{}
+
+// countMeasured is countRows for measured work, which the handler does not know about.
+func (v *view) countMeasured(more effort) {
+	if v.measured += more; v.measured > briefEffort {
+		if v.giveWay(); v.long {
+			panic(notBrief{})
+		}
+	}
+}
+
+// giveWay lets Apply and other reads continue, or fails a brief attempt.
+func (v *view) giveWay() {
+	switch {
+	case v.manner.Brief:
+		v.long = true
+		return
+	case !v.s.frozen:
+		v.s.freeze()
+	case v.manner.Yield != nil:
+		v.manner.Yield()
+	}
+	v.rows, v.measured = yieldRows, 0
 }
 
 // failed reports whether the attempt must be repeated, so that reading further is pointless.

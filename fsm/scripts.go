@@ -26,11 +26,13 @@ func (e *effects) runTransaction(op command.Transaction) command.Reply {
 	replies := make([]command.Reply, len(op.Ops))
 	for i, op := range op.Ops {
 		reply := e.m.execute(e, op)
-		// Beyond the limit the transaction will be undone. Its remaining ops still run, because
-		// their effort decides which later requests of the entry are deferred.
+		// Beyond the limit the transaction will be undone. In version 8 its remaining ops still
+		// run, because their effort decides which later requests of the entry are deferred.
 		if e.replyBytes += replySize(&reply); e.replyBytes <= maxWriteReplyBytes ||
 			!s.atLeast(versions.Capacity) {
 			replies[i] = reply
+		} else if s.atLeast(versions.Isolation) {
+			break
 		}
 	}
 	return command.Array(replies...)
@@ -78,6 +80,9 @@ func (c *scriptCaller) Spent(steps int) {
 	c.meter.count(effort(steps) * effortOfStep)
 }
 
+// Measure implements script.Measurer.
+func (c *scriptCaller) Measure(cost int) { c.meter.Measure(cost) }
+
 // Call implements script.Caller.
 func (c *scriptCaller) Call(argv [][]byte) command.Reply {
 	for _, argument := range argv {
@@ -86,7 +91,7 @@ func (c *scriptCaller) Call(argv [][]byte) command.Reply {
 			c.meter.count(effortOfArgument + effort(len(argument))*effortOfArgumentByte)
 		}
 	}
-	if c.within != nil && !mayCall(c.within, argv[0]) {
+	if c.within != nil && !mayCall(c.within, argv[0], c.meter) {
 		return forbidden("run this command")
 	}
 	op, reply, ok := c.Parse(argv)

@@ -33,6 +33,7 @@ func (v *view) runGlobConfined(op command.GlobConfined) command.Reply {
 
 // allows reports whether one of the prefixes or patterns matches text. Patterns cost effort.
 func (c *confinement) allows(allowed []string, text string, m *meter) bool {
+	m.measureComparisons(allowed)
 	if !c.globs {
 		return StartsWithAny(text, allowed)
 	}
@@ -58,7 +59,8 @@ func forbidden(what string) command.Reply {
 
 // mayCall reports whether a script may call a command. It allows unknown commands, which fail with
 // their own error.
-func mayCall(within *confinement, name []byte) bool {
+func mayCall(within *confinement, name []byte, m *meter) bool {
+	m.measureComparisons(within.Commands)
 	known := redissyntax.Lookup(name)
 	return within.AnyCommand || known == nil || slices.Contains(within.Commands, known.Name)
 }

@@ -18,15 +18,16 @@ type view struct {
 	seed   uint64           // of what a command in the log chooses by chance
 
 	// Of reads outside the log; see Machine.Answer.
-	outside *readCaches     // nil in the log
-	since   command.Instant // the clock when the read was tried first
-	settled bool            // the running op looks at many names, and minds only what ended before
-	rows    int             // that may still be looked at before something is done about it
-	looked  int             // rows that were looked at
-	bytes   int             // of the replies to the running op, about
-	manner  Manner
-	whole   bool // the ops are read to the end, whether or not they will have to be read again
-	long    bool // the attempt was to be brief, and is not
+	outside  *readCaches     // nil in the log
+	since    command.Instant // the clock when the read was tried first
+	settled  bool            // the running op looks at many names, and minds only what ended before
+	rows     int             // that may still be looked at before something is done about it
+	looked   int             // rows that were looked at
+	bytes    int             // of the replies to the running op, about
+	measured effort          // since the last giveWay
+	manner   Manner
+	whole    bool // the ops are read to the end, whether or not they will have to be read again
+	long     bool // the attempt was to be brief, and is not
 }
 
 // look is the name's record with what time has ended taken away. A name that nobody holds but somebody waits for is reserved.

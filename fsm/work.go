@@ -43,7 +43,11 @@ func (s *reader) weightedRows(elements, rowsPerElement int) int {
 func (e *effects) countWork() {
 	rows := min(e.work.rows, command.MaxRowsPerCommand) + e.work.steps/stepsPerRow +
 		len(e.changes.list)*rowsPerName + int(e.ops)*rowsPerOp
-	rows = max(rows, int(e.m.state.meter.spent/effortOfRow))
+	s := e.m.state
+	if s.atLeast(versions.Isolation) {
+		s.meter.spent = max(s.meter.spent, s.meter.measured)
+	}
+	rows = max(rows, int(s.meter.spent/effortOfRow))
 	if entry := &e.m.entry; rows >= longCommand {
 		entry.long, entry.longWork = append(entry.long, int(e.position.Offset)), entry.longWork+rows
 	}

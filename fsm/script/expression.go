@@ -160,7 +160,7 @@ func (r *runner) construct(e *Expression) value {
 	positional := len(t.list)
 	for _, f := range keyed {
 		if i, found := t.place(f.key); !found || i >= positional {
-			t.set(f.key, f.value)
+			t.set(r, f.key, f.value)
 		}
 	}
 	t.lay(r, e, positional, keyed)

@@ -230,7 +230,10 @@ func (t *table) resize(array, nodes int) {
 // one does not.
 func (r *runner) border(t *table) int {
 	l := &t.layout
-	filled := func(i int) bool { return t.hasValue(numberOf(float64(i))) }
+	filled := func(i int) bool {
+		r.measure(costOfProbe)
+		return t.hasValue(numberOf(float64(i)))
+	}
 	low, high := 0, l.array
 	if high == 0 || filled(high) {
 		if len(l.nodes) == 0 {

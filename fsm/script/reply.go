@@ -66,6 +66,7 @@ func (r *runner) takeReply(count int) {
 	if r.replyBytes -= count; r.replyBytes < 0 {
 		r.stop("bytes of reply")
 	}
+	r.measure(count / copiedBytesPerUnit)
 }
 
 func (r *runner) tableReply(t *table, depth int) command.Reply {

@@ -33,6 +33,7 @@ func RunWhole(
 	r.mainSlots = slices.Grow(r.mainSlots[:0], int(program.Slots))[:program.Slots]
 	r.frame = frame{slots: r.mainSlots, names: program.Trace.Names}
 	r.toldAt = budget.Steps
+	r.measurer, _ = caller.(Measurer)
 	r.inputs(keys, arguments)
 	defer func() {
 		switch cause := recover().(type) {
@@ -82,7 +83,8 @@ type runner struct {
 
 	program    *Program
 	caller     Caller
-	budget     Budget // what is left
+	measurer   Measurer // may be nil
+	budget     Budget   // what is left
 	limit      Budget
 	replyBytes int
 	mainSlots  []value
@@ -391,7 +393,7 @@ func (r *runner) setIndex(t *Expression, to target, v value) {
 // write sets a field, and takes the memory and the steps that this needs.
 func (r *runner) write(t *table, key, v value) {
 	fields := len(t.fields)
-	if t.set(key, v) {
+	if t.set(r, key, v) {
 		r.take(entryBytes)
 		r.weigh(stepsPerItem + stepsPerField*(len(t.fields)-fields))
 	}

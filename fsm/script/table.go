@@ -12,6 +12,9 @@ type table struct {
 	exact  bool
 	layout layout
 
+	// run pays for searches among the fields. It is nil until the script sets a key.
+	run *runner
+
 	firstField [1]field // memory for the table of one field that a status or an error is
 }
 
@@ -54,6 +57,13 @@ func (t *table) get(key value) value {
 
 // find is the place of a key among the fields.
 func (t *table) find(key value) (int, bool) {
+	if t.run != nil && len(t.fields) > 0 {
+		passes := 1 // over the key, to hash it
+		if t.index == nil {
+			passes = len(t.fields)
+		}
+		t.run.measure(costOfSearch + passes*(len(key.text)/hashedBytesPerUnit))
+	}
 	if t.index != nil {
 		i, found := t.index[keyOf(key)]
 		return i, found
@@ -70,7 +80,8 @@ func (t *table) find(key value) (int, bool) {
 func (t *table) text(name string) value { return t.get(stringOf(name)) }
 
 // set writes a field and reports whether the table grew. The key is neither nil nor NaN.
-func (t *table) set(key, v value) (grew bool) {
+func (t *table) set(r *runner, key, v value) (grew bool) {
+	t.run = r
 	if t.exact {
 		if len(t.layout.nodes) == 0 && len(t.fields) == 1 && t.hasValue(t.fields[0].key) {
 			t.reserve(t.fields[0].key) // the table of one field has no layout yet

@@ -62,3 +62,23 @@ func (r *runner) callBuiltin(id Builtin, site *Expression, arguments []value) []
 	r.weigh(stepsPerBuiltin + len(arguments)/2)
 	return builtins[id].run(r, site.Line, arguments)
 }
+
+// Measurer is a Caller that is told of work which steps do not cover: hashing the keys of tables,
+// searching for their length, and copying the reply. The unit is about a nanosecond.
+type Measurer interface {
+	Measure(cost int)
+}
+
+// The costs that a Measurer is told. They are part of machine version 9.
+const (
+	costOfSearch       = 20 // for a key among the fields of a table
+	costOfProbe        = 10 // in the search for a table's length
+	hashedBytesPerUnit = 16
+	copiedBytesPerUnit = 4
+)
+
+func (r *runner) measure(cost int) {
+	if r.measurer != nil {
+		r.measurer.Measure(cost)
+	}
+}
