@@ -43,6 +43,7 @@ func (s *reader) scriptBudget() script.Budget {
 		return script.Budget{
 			Steps: math.MaxInt32, Calls: math.MaxInt32, Bytes: maxScriptMemoryBytes,
 			Depth: maxScriptCallDepth, Whole: true, Weighted: true, Extended: true,
+			Corrected: s.atLeast(versions.Isolation),
 		}
 	case s.atLeast(versions.BoundedWork):
 		return script.WholeBudget

@@ -31,7 +31,7 @@ var hiddenWork = []struct {
 	{"digits of a key", "redis.call('SET', 'k', ('0'):rep(6e4))", "redis.pcall('INCR', 'k')", 10_000},
 	{"long keys", "for i = 1, 12 do t[('k'):rep(1e5) .. i] = i end",
 		"for _ in pairs(t) do end", 10_000},
-	{"length", "t = {[1] = 1" + counting(30, ", [2 * 2 ^ %d] = 1") + "}", "local n = #t", 300_000},
+	{"length", "t = {[1] = 1" + counting(29, ", [2 * 2 ^ %d] = 1") + "}", "local n = #t", 300_000},
 }
 
 func hiddenLoop(l *testLog, setup, statement string, rounds int) command.Op {

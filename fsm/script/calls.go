@@ -46,9 +46,18 @@ func (r *runner) variable(slot uint32) *value {
 // reread updates the value of an operand that is a local variable. Lua reads such a variable only
 // when it applies the operator, so "n + f()" sees what f assigned to n.
 func (r *runner) reread(e *Expression, v *value) {
-	if e.Op == Variable && r.slots[e.Place].kind == kindShared {
+	if e.Op == Variable && r.isSharedLocal(e.Place) {
 		*v = *r.variable(e.Place)
 	}
+}
+
+// isSharedLocal reports whether a slot belongs to the running function and another function may
+// assign to it.
+func (r *runner) isSharedLocal(slot uint32) bool {
+	if r.program.Extended {
+		return r.slots[slot].kind == kindShared
+	}
+	return r.limit.Corrected && (r.function == nil || slot >= r.function.FirstSlot)
 }
 
 // makeClosure moves each captured variable into a cell, unless it is in one already. A declaration

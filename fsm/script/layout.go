@@ -244,7 +244,9 @@ func (r *runner) border(t *table) int {
 			if high == 0 { // it has overflowed, and doubling would never change it again
 				return r.firstBorder(t)
 			}
-			low, high = high, 2*high
+			if low, high = high, 2*high; r.limit.Corrected && high > math.MaxInt32-2 {
+				return r.firstBorder(t)
+			}
 		}
 	}
 	for high-low > 1 {

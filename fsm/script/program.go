@@ -199,6 +199,11 @@ type Budget struct {
 	// programs next with a key, the levels of error, and the whole string library. It requires Whole
 	// and Weighted.
 	Extended bool
+
+	// Corrected selects two rules of Lua that machine version 9 adds. In a program that is not
+	// extended, "n + f()" sees what f assigned to the local variable n. The search for the length
+	// of a table becomes linear when it passes 2^31.
+	Corrected bool
 }
 
 // DefaultBudget is the budget of every machine. It is part of the replicated contract: another one would give other replies.

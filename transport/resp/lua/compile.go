@@ -119,6 +119,9 @@ func parseText(text string) (chunk []ast.Stmt, problem *Error) {
 		return nil, &Error{Line: 1, Text: "unexpected symbol near '#'"}
 	}
 	chunk, err := parse.Parse(bytes.NewReader([]byte(text)), "user_script")
+	if err != nil && strings.Contains(text, "goto") {
+		chunk, err = parseWithGotoAsName(text)
+	}
 	if err != nil {
 		return nil, syntaxError(text, err)
 	}
