@@ -7,35 +7,33 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// expire ends what is due at the entry's instant and goes on giving back what dead sessions held, in slices. It judges by the deadlines in the state:
-// whatever was renewed since the leader proposed it is not due.
+// expire ends one slice of what is due at the entry's instant, and continues to clean up after
+// ended sessions and deleted collections. It uses the deadlines in the state, so whatever was
+// renewed after the leader proposed it is not due.
 func (e *effects) expire() command.Reply {
 	s := e.m.state
 	allowance := command.ExpireSlice
 	e.dropped = e.m.entry.swept
+	if s.atLeast(versions.Isolation) && (s.dying.Len() > 0 || s.dueDeadlines() > holdSlice) {
+		allowance = allowance/2 + e.expireUrgent(allowance/2)
+	}
+	allowance = s.trimHistory(s.collectGarbage(e.expireInOrder(allowance)))
+	return command.Integer(int64(command.ExpireSlice - allowance))
+}
+
+// dueDeadlines returns the number of deadlines that have passed.
+func (s *state) dueDeadlines() int { return s.deadlines.Rank(deadlineKey{at: s.now.Add(1)}) }
+
+// expireInOrder handles the oldest deadlines and then ended sessions. It returns the unused
+// allowance.
+func (e *effects) expireInOrder(allowance int) int {
+	s := e.m.state
 	for allowance > 0 && !e.hasEndedEnough() {
 		due, ok := s.deadlines.FirstKey()
 		if !ok || due.at > s.now {
 			break
 		}
-		allowance--
-		switch due.class {
-		case deadlineSession:
-			session, _ := s.sessions.Get(due.id)
-			e.endSession(due.id, session, s.reasonAtDeadline(due.id))
-		case deadlineName:
-			record, _ := s.names.Get(due.name)
-			e.end(due.name, record, ReasonExpired)
-		case deadlineWaiter:
-			a, _ := s.acquires.Get(due.id)
-			e.dropClaim(due.id, a, ReasonTimeout)
-		case deadlineHold:
-			a, _ := s.acquires.Get(due.id)
-			e.endOverdue(due.id, a)
-			allowance -= s.endCost(a) - 1
-		case deadlinePool:
-			e.touchPool(strings.Clone(due.name.key)) // the pool's rows keep it
-		}
+		allowance -= e.endDue(due)
 	}
 	for allowance > 0 && !e.hasEndedEnough() {
 		id, _, ok := s.dying.First()
@@ -44,8 +42,30 @@ func (e *effects) expire() command.Reply {
 		}
 		allowance = e.giveBack(id, allowance)
 	}
-	allowance = s.collectGarbage(allowance)
-	return command.Integer(int64(command.ExpireSlice - allowance))
+	return allowance
+}
+
+// endDue handles a deadline that has passed, and returns what that takes of an allowance.
+func (e *effects) endDue(due deadlineKey) int {
+	s := e.m.state
+	switch due.class {
+	case deadlineSession:
+		session, _ := s.sessions.Get(due.id)
+		e.endSession(due.id, session, s.reasonAtDeadline(due.id))
+	case deadlineName:
+		record, _ := s.names.Get(due.name)
+		e.end(due.name, record, ReasonExpired)
+	case deadlineWaiter:
+		a, _ := s.acquires.Get(due.id)
+		e.dropClaim(due.id, a, ReasonTimeout)
+	case deadlineHold:
+		a, _ := s.acquires.Get(due.id)
+		e.endOverdue(due.id, a)
+		return s.endCost(a)
+	case deadlinePool:
+		e.touchPool(strings.Clone(due.name.key)) // the pool's rows keep it
+	}
+	return 1
 }
 
 // AwaitsExpiry reports that an Expire command may hand something over: somebody waits for a lock,

@@ -153,6 +153,9 @@ func (s *scenario) fillEveryTable(more func(index uint64) []command.Op) {
 		acquires = append(acquires, command.LockAcquire{Name: fmt.Sprint("held:", i), Session: session, SecretHash: scenarioSecret})
 	}
 	s.seal(acquires...)
+	// The entries below reclaim as much as they add, and some garbage must remain.
+	large := bytes.Fields([]byte(counting(1000, " %d")))
+	s.seal(command.SetAdd{Name: name("golden:large"), Members: large})
 	s.seal(command.SessionClose{Session: session, SecretHash: scenarioSecret}, command.SessionOpen{TTLMilliseconds: 5000, ClientName: "keeps results"},
 		command.Set{Name: name("ends"), Value: []byte("v"), Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 500}},
 		command.Delete{Names: []command.Name{name("golden:large")}},

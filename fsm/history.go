@@ -21,6 +21,8 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 		owner: a.owner, client: client, metadata: a.metadata, asked: a.asked, since: a.since,
 		ended: end.at, reason: end.reason, actor: end.actor, why: end.why,
 	}
+	// A larger history of an older version shrinks gradually, in trimHistory.
+	limit := max(command.MaxHistoryBytes, s.history.rows.Bytes())
 	for _, key := range keys {
 		age := s.nextRevision()
 		s.historyAges.Remove(s.history.add(historyKey{key, age}, &past))
@@ -28,6 +30,21 @@ func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRec
 			s.historyAges.Put(age, key)
 		}
 	}
+	for s.history.rows.Bytes() > limit && s.atLeast(versions.Isolation) {
+		s.historyAges.Remove(s.history.evictOldest())
+	}
+}
+
+func (s *reader) historyTooLarge() bool {
+	return s.history.rows.Bytes() > command.MaxHistoryBytes && s.atLeast(versions.Isolation)
+}
+
+// trimHistory evicts what exceeds the byte limit, and returns the unused allowance.
+func (s *state) trimHistory(allowance int) int {
+	for ; allowance > 0 && s.historyTooLarge(); allowance-- {
+		s.historyAges.Remove(s.history.evictOldest())
+	}
+	return allowance
 }
 
 // pastHold finds a past hold of a name, the newest that a reference fits.

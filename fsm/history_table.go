@@ -61,9 +61,14 @@ func (t *historyTable) add(key historyKey, past *pastRecord) (evicted uint64) {
 	if t.rows.Len() <= command.MaxHistory {
 		return evicted
 	}
+	return t.evictOldest()
+}
+
+// evictOldest removes the oldest row and returns its age.
+func (t *historyTable) evictOldest() uint64 {
 	oldest, _ := t.rows.FirstKey()
 	t.rows.Remove(oldest)
-	if ages, _ = t.byName.Get(oldest.name); ages.count == 1 {
+	if ages, _ := t.byName.Get(oldest.name); ages.count == 1 {
 		t.byName.Remove(oldest.name)
 	} else {
 		ages.pop()

@@ -75,17 +75,28 @@ type entryContext struct {
 // maxReusedEvents bounds the memory that stays after a large entry, to about 2 MiB.
 const maxReusedEvents = 8192
 
+// dropLargeBuffers releases the scratch memory of a large entry.
+func (m *machine) dropLargeBuffers() {
+	if e := &m.effects; max(cap(e.changes.list), cap(e.changes.former), cap(e.members),
+		cap(e.freed), cap(e.keyed.room)) > maxReusedEvents {
+		*e = effects{}
+	}
+	if c := &m.entry; len(c.granted)+len(c.members) > maxReusedEvents {
+		c.granted, c.members = nil, nil
+	}
+	if cap(m.entry.events) > maxReusedEvents {
+		m.entry.events = nil
+	}
+}
+
 // reset starts another entry. The maps keep their memory; the events of the last entry belong to whoever got them.
 func (c *entryContext) reset() {
-	if len(c.granted)+len(c.members) > maxReusedEvents {
-		c.granted, c.members = nil, nil // clearing them would slow every later entry
-	}
 	clear(c.granted)
 	clear(c.members)
 	clear(c.blocked)
 	clear(c.grants)
 	c.grants = c.grants[:0]
-	if c.reusable && cap(c.events) <= maxReusedEvents {
+	if c.reusable {
 		clear(c.events)
 		c.events = c.events[:0]
 	} else {
@@ -167,6 +178,7 @@ func (h *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 		applied.Long, applied.Pools = m.entry.long, m.entry.observed
 		applied.UsersChanged = m.entry.usersChanged
 		m.gone.notice(applied.Events)
+		m.dropLargeBuffers()
 	} else {
 		m.entry.events = nil // those of the entry before may still be in use
 		for i := range applied.Replies {
@@ -213,6 +225,7 @@ func (m *machine) run(entry command.Entry, replies []command.Reply) error {
 			return m.entry.fatal
 		}
 	}
+	m.reclaim(len(entry.Commands))
 	return nil
 }
 
@@ -271,7 +284,7 @@ func (h *Machine) HasWork() bool {
 	defer s.close()
 	at, ok := s.nextDeadline()
 	return s.pending.Len() > 0 || s.poolsWait.Len() > 0 || s.dying.Len() > 0 ||
-		s.garbage.Len() > 0 || ok && at <= s.now
+		s.garbage.Len() > 0 || s.historyTooLarge() || ok && at <= s.now
 }
 
 // SessionAlive reports whether the session exists and its time is not over.

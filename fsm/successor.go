@@ -77,6 +77,7 @@ func (h *Machine) SuccessorWith(succession Succession) (*Machine, error) {
 	if old.clusterID != "" {
 		s.extendLineage(old.clusterID, succession)
 	}
+	next.dropLargeBuffers()
 	next.entry.reset()
 	s.extendChain()
 	next.hashes.add(s.index, s.chain)

@@ -74,3 +74,7 @@ const (
 	// such command in addition to MaxEntryBytes of others.
 	MaxRequestBytes = 4 << 20
 )
+
+// MaxHistoryBytes bounds the encoded size of the past holders of all locks together, from machine
+// version 9 on. The oldest are forgotten first.
+const MaxHistoryBytes = 16 << 20

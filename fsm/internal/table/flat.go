@@ -25,7 +25,6 @@ type Flat[K comparable, V any] struct {
 	Redact func(V) (hashed V, differs bool)
 
 	journal  *Journal
-	bytes    int64 // this table's share of journal.bytes
 	overhead int64 // of a row
 	undos    []flatChange[K]
 	recent   recentFlatRow[K, V]
@@ -39,14 +38,12 @@ func NewFlat[K comparable, V any](
 	format := &rowFormat[K, V]{id: id, keys: keys, codeValue: codeValue}
 	t := &Flat[K, V]{journal: j, overhead: j.rowOverhead(id)}
 	t.FlatReader = FlatReader[K, V]{
-		rowFormat: format, tree: new(paged.New()), view: &j.view, writer: t,
+		rowFormat: format, tree: new(paged.New()), bytes: new(int64), view: &j.view, writer: t,
 	}
 	t.recent.format, t.walker.format = format, format
+	j.tables = append(j.tables, t)
 	return t
 }
-
-// Bytes returns the encoded size of the rows.
-func (t *Flat[K, V]) Bytes() int64 { return t.bytes }
 
 // flatChange is the undo record for one change.
 type flatChange[K any] struct {
@@ -189,7 +186,7 @@ func (t *Flat[K, V]) account(row paged.Row, value *V, sign int64) {
 	t.journal.sum += uint64(sign) * hash
 	t.journal.bytes += sign * int64(size)
 	t.journal.overhead += sign * t.overhead
-	t.bytes += sign * int64(size)
+	*t.bytes += sign * int64(size)
 }
 
 // hash returns the hash of a row and the number of bytes that it covers. value is needed only if
@@ -222,8 +219,7 @@ func (t *Flat[K, V]) undo() {
 
 // forgetUndo implements undoer.
 func (t *Flat[K, V]) forgetUndo() {
-	clear(t.undos)
-	t.undos = t.undos[:0]
+	t.undos = emptied(t.undos)
 }
 
 // Change is one recorded change of a Flat. A missing row has the zero value.

@@ -84,6 +84,7 @@ func (d *rowDecoder[K, V]) encode(c *canonical.Coder) []byte {
 type FlatReader[K comparable, V any] struct {
 	*rowFormat[K, V]
 	tree   *paged.Tree
+	bytes  *int64 // encoded size of the rows in tree
 	view   *View
 	writer *Flat[K, V] // for its cache; nil except in the view of the journal
 	// Nested iterations can share walker, because they keep nothing in it between two rows.
@@ -95,13 +96,13 @@ func (t *FlatReader[K, V]) Reader(v *View) *FlatReader[K, V] {
 	if v == t.view {
 		return t
 	}
-	r := &FlatReader[K, V]{rowFormat: t.rowFormat, tree: t.tree, view: v}
+	r := &FlatReader[K, V]{rowFormat: t.rowFormat, tree: t.tree, bytes: t.bytes, view: v}
 	r.walker.format = t.rowFormat
 	v.readers = append(v.readers, r)
 	return r
 }
 
-func (t *FlatReader[K, V]) freeze() { t.tree = new(t.tree.Freeze()) }
+func (t *FlatReader[K, V]) freeze() { t.tree, t.bytes = new(t.tree.Freeze()), new(*t.bytes) }
 
 // meteredBytes returns 0 if the table redacts values, whose size may then differ between builds.
 func (t *FlatReader[K, V]) meteredBytes(size int) int {
@@ -136,6 +137,9 @@ func (t *FlatReader[K, V]) find(key K) (row paged.Row) {
 
 // Len returns the number of rows.
 func (t *FlatReader[K, V]) Len() int { return t.tree.Len() }
+
+// Bytes returns the encoded size of the rows. It is 0 for a derived table.
+func (t *FlatReader[K, V]) Bytes() int64 { return *t.bytes }
 
 // Get returns the value of a key.
 func (t *FlatReader[K, V]) Get(key K) (value V, found bool) {

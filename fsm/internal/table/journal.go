@@ -32,6 +32,7 @@ type Journal struct {
 	overhead    int64
 	written     int
 	unsummed    []summer
+	tables      []undoer
 	recording   bool
 	steps       []undoer // the table of each recorded change, in order
 	coder       canonical.Coder
@@ -100,11 +101,25 @@ func (j *Journal) RollBackTo(mark int) {
 // End stops recording and keeps the changes that were not undone.
 func (j *Journal) End() {
 	j.recording = false
-	for _, table := range j.steps {
+	changed := j.steps
+	if cap(j.steps) > maxKeptRecords {
+		changed = j.tables // those whose changes were undone have large lists too
+	}
+	for _, table := range changed {
 		table.forgetUndo()
 	}
-	clear(j.steps)
-	j.steps = j.steps[:0]
+	j.steps = emptied(j.steps)
+}
+
+// maxKeptRecords is the capacity above which a scratch list is not reused.
+const maxKeptRecords = 8192
+
+func emptied[T any](list []T) []T {
+	if cap(list) > maxKeptRecords {
+		return nil
+	}
+	clear(list)
+	return list[:0]
 }
 
 // doubled grows a full list. By itself, append would copy a long one five times over.

@@ -35,6 +35,7 @@ func NewMap[K comparable, V any](
 ) *Map[K, V] {
 	t := &Map[K, V]{id: id, cost: j.rowOverhead(id), journal: j, code: code}
 	t.MapReader = MapReader[K, V]{tree: ordered.NewMap[K, *row[V]](compare), view: &j.view, writer: t}
+	j.tables = append(j.tables, t)
 	return t
 }
 
@@ -223,8 +224,7 @@ func (t *Map[K, V]) addFresh(c *canonical.Coder) (sum uint64) {
 		t.journal.bytes += int64(r.size)
 		sum += r.hash
 	}
-	clear(t.fresh)
-	t.fresh = t.fresh[:0]
+	t.fresh = emptied(t.fresh)
 	return sum
 }
 
@@ -250,9 +250,7 @@ func (t *Map[K, V]) undo() {
 
 // forgetUndo implements undoer.
 func (t *Map[K, V]) forgetUndo() {
-	clear(t.undos)
-	clear(t.saved)
-	t.undos, t.saved = t.undos[:0], t.saved[:0]
+	t.undos, t.saved = emptied(t.undos), emptied(t.saved)
 }
 
 // ID implements Table.
