@@ -11,7 +11,7 @@ import (
 )
 
 // The range of machine versions. A machine version fixes what the commands in the log mean.
-// DESIGN.md lists what each version changed.
+// internal/versions lists what each version changed.
 const (
 	// OldestVersion is the version of a log that was never raised.
 	OldestVersion = versions.Initial

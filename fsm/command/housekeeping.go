@@ -77,7 +77,7 @@ func (o *Setting) code(c *coder) { c.Text(&o.Key); c.Text(&o.Value) }
 // KindRaiseVersion raises the machine version.
 const KindRaiseVersion Kind = 6
 
-// RaiseVersion sets the machine version for the commands that follow; fsm/DESIGN.md lists the
+// RaiseVersion sets the machine version for the commands that follow; package versions lists the
 // versions. The leader proposes it once every member supports the version. The version never
 // decreases, so an older one has no effect. A build that does not know the version stops. The reply
 // is OK.

@@ -4,34 +4,71 @@ const (
 	// Initial is the version of a log that was never raised.
 	Initial uint32 = 1
 
-	// BoundedWork bounds the rows that a script reads and the holds that one entry ends, and undoes
-	// a script that exceeds a limit. It also raises the limits of scripts, multi-locks and deadlock
-	// detection.
+	// BoundedWork bounds what one command can do.
+	//   - A script that only coordd refuses leaves nothing. Scripts have script.WholeBudget, which
+	//     also counts long strings and the keys that their commands read.
+	//   - string.format, tonumber and the length of a table with holes are those of Redis.
+	//   - Deadlocks are found behind the longest queue.
+	//   - A cancel of a request that has not arrived needs room in the window, and a session's
+	//     1,024 oldest requests have more room. Stored errors keep their details.
+	//   - When a multi-lock gives up while a grant is pending, its other names go to the next
+	//     waiter.
+	//   - An entry ends at most 128 holds of one name. A forced unlock of more takes several
+	//     entries, and commands on a name where more have ended are deferred until Expire has
+	//     removed them.
+	//   - A multi-lock has up to 1,000 names instead of 64. The next owner of so many gets them one
+	//     entry later.
 	BoundedWork uint32 = 2
 
-	// Collections adds hashes, lists, sets, sorted sets and published messages.
+	// Collections adds hashes, lists, sets, sorted sets and published messages. In earlier
+	// versions, nodes do not propose these commands, and scripts find them unknown.
 	Collections uint32 = 3
 
-	// CompactLocks stores native locks and their history in fewer rows. It also adds 4 KiB names,
-	// SetOwned, Confined, combinations of sorted sets, and cjson and cmsgpack in scripts.
+	// CompactLocks stores native locks in fewer rows.
+	//   - The name's row counts and lists an exclusive hold that is alone on its name, and a past
+	//     holder has one row.
+	//   - It adds names of 4 KiB, SetOwned, Confined, combinations of sorted sets, cjson and
+	//     cmsgpack.
+	//   - A page of a scan, or a random choice of members, costs no more rows than there are.
+	//   - LPOS, LMPOP and ZMPOP refuse bad arguments with the errors of Redis.
+	//   - WATCH of an absent name ignores deletions in other databases.
 	CompactLocks uint32 = 4
 
 	// ScoreRanges parses the bounds of a score range in a script as Redis does: an empty bound is 0.
 	ScoreRanges uint32 = 5
 
-	// WeightedRows counts a copied, popped or sorted element as several rows, and defers the
-	// remaining requests of an entry whose commands have done much work.
+	// WeightedRows counts a copied, popped or sorted element as several rows. Once the long
+	// commands of an entry have done the work of 10,000 rows, its later requests are deferred.
+	// Keepalives and housekeeping still run.
 	WeightedRows uint32 = 6
 
-	// Metering counts the effort of a Redis command while it runs and undoes a command that exceeds
-	// the budget. It also spreads large queue and pool changes over several entries.
+	// Metering counts the effort of a Redis command while it runs.
+	//   - A command that exceeds the budget is undone.
+	//   - A command drops about 512 ended waits, grants 500 waiters and rebalances one large pool.
+	//     Later entries do the rest.
+	//   - Once an entry has ended 4 MiB of values, its other events carry only the first KiB of a
+	//     former holder.
 	Metering uint32 = 7
 
-	// Capacity replaces the limits on rows, steps and calls by one effort budget, raises the size
-	// limits to fit what lock libraries send, and adds the memory limit and Restricted.
+	// Capacity replaces the limits on rows, steps and calls by one effort budget, and raises the
+	// size limits to fit what lock libraries send.
+	//   - Every kind of command that is not in version 1 is metered. Scripts and transactions that
+	//     only read have the same budget outside the log, and the reply limit holds in the log too.
+	//   - It adds the memory limit, Restricted, Rename, extended scripts, blocking pops, users,
+	//     moves and the policies of pools.
+	//   - A hold with an owner ID has no row in table 5, a name's row does not repeat the owner,
+	//     and the reply to a numbered acquire or release is stored only under the client's number.
 	Capacity uint32 = 8
 
 	// Isolation keeps one request, client or worker from harming the others.
+	//   - The effort of a command is at least what the tables and the helpers for bytes measure. A
+	//     transaction stops as soon as its replies exceed the limit.
+	//   - An entry frees as much pending garbage as it adds memory, Expire first ends what clients
+	//     wait for, and the history has a limit in bytes.
+	//   - Scripts run with script.Budget.Corrected.
+	//   - After a member was granted, its collection's name gets no new owner in the same entry.
+	//   - The elements of an unfinished pop return to their place, unless their key has ended.
+	//   - Scripts of EVAL do not evict those of SCRIPT LOAD.
 	Isolation uint32 = 9
 
 	// Newest is the highest version that this build knows.
