@@ -13,3 +13,5 @@
 // OpenReadOnly looks at a stopped or copied directory without changing it. Memory keeps in memory what a disk would keep, for tests of
 // whole clusters, and forgets at a crash what was not yet synced.
 package store
+
+import _ "github.com/coordd/coordd/raftnode/store/internal/stdlog" // undoes a change by raft-wal
