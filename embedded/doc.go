@@ -1,15 +1,16 @@
-// Package embedded runs a coordd cluster inside a program.
+// Package embedded runs coordd inside a program. The command coordd serve is one such program.
 //
-// [Start] starts a cluster of one or more nodes in this process, for tests, for development and
-// for programs that run on a single machine.
+// [StartNode] starts a node. Each copy of the program starts one, and together they form a cluster:
 //
-//	cluster, err := embedded.Start(ctx, embedded.Options{})
-//	defer cluster.Stop(ctx)
-//	locks, err := client.Dial(ctx, client.Options{Endpoints: cluster.Endpoints()})
+//	config, err := embedded.LoadConfig("coordd.toml")
+//	node, err := embedded.StartNode(ctx, config)
+//	defer node.Stop(context.Background())
+//	locks, err := node.Client(ctx, client.Options{})
 //
-// [Open] starts a single node, like `coordd serve`. Use it in a program that runs on several
-// machines and includes its own lock service: each process opens a node, and they form a cluster.
+// A node leaves the process to the program. It handles no signals and never exits, and it does not
+// change the standard logger, the garbage collector, the umask or a default registry. A fatal error
+// closes [Node.Done]. docs/embedding.md covers deployment and upgrades.
 //
-// In both cases clients connect to the nodes' Redis listeners, from this process or from others.
-// For tests that need to advance time or kill leaders, use package client/clienttest.
+// [Start] starts a whole cluster in one process, for tests and for programs that run on a single
+// machine. For tests that need to advance time or kill leaders, use package client/clienttest.
 package embedded

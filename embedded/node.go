@@ -3,57 +3,166 @@ package embedded
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
+	"sync"
+	"sync/atomic"
+	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/raftnode"
+	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/httpapi"
 	"github.com/coordd/coordd/transport/resp"
 )
 
-// Node is a Raft node together with its Redis server.
+// Node is a running node with its Redis and HTTP servers. It is safe for concurrent use.
 type Node struct {
 	*raftnode.Node
 
-	server   *resp.Server
-	endpoint string
-	served   chan error
+	config    *Config
+	access    liveAccess
+	redis     *resp.Server
+	http      *httpapi.Server
+	reloader  *reloader
+	collector prometheus.Collector
+	tasks     sync.WaitGroup
+
+	redisAddress, httpAddress string // as bound; empty if off
+
+	failure  atomic.Pointer[error] // the first fatal error
+	done     chan struct{}
+	doneOnce sync.Once
+	stopping atomic.Bool
+	stopped  chan struct{}
+	stopErr  error // set before stopped is closed
 }
 
-// Open starts a node that accepts Redis clients at redisAddress, such as "127.0.0.1:7379". Port 0
-// selects a free port. Open returns before the node is ready; [raftnode.Node.WaitReady] waits until
-// it has found the peers in its configuration. The listener has no authentication and no
-// encryption, so keep it on loopback or in a private network.
-func Open(config raftnode.Config, redisAddress string) (*Node, error) {
-	listener, err := net.Listen("tcp", redisAddress)
-	if err != nil {
-		return nil, fmt.Errorf("listen for Redis clients: %w", err)
+// Endpoint returns the host:port of the node's Redis listener, for client.Options. It is empty if
+// that port is off.
+func (n *Node) Endpoint() string { return n.redisAddress }
+
+// HTTPAddr returns the host:port of the node's HTTP listener. It is empty if that port is off.
+func (n *Node) HTTPAddr() string { return n.httpAddress }
+
+// Client waits until the node is ready or ctx ends, and returns a client that reaches the node
+// without a port. The caller closes its sessions and the client before it stops the node.
+//
+// Users and quotas apply as on the Redis port, so a node with users needs Username and Password.
+// Endpoints, Dialer and TLS must not be set.
+func (n *Node) Client(ctx context.Context, opts client.Options) (*client.Client, error) {
+	if len(opts.Endpoints) > 0 || opts.Dialer != nil || opts.TLS != nil {
+		return nil, errors.New("an in-process client takes no Endpoints, Dialer or TLS; use " +
+			"client.Dial to connect over the network")
 	}
-	n := &Node{endpoint: listener.Addr().String(), served: make(chan error, 1)}
-	if config.RedisAdvertise == "" {
-		config.RedisAdvertise = n.endpoint
+	if err := n.WaitReady(ctx); err != nil {
+		return nil, err
 	}
-	if n.Node, err = raftnode.Open(config); err != nil {
-		return nil, errors.Join(err, listener.Close())
+	opts.IgnoreLeader = true // the node forwards to it
+	opts.Endpoints = []string{inProcess{}.String()}
+	opts.Dialer = func(ctx context.Context, _ string) (net.Conn, error) {
+		return n.redis.Dial(ctx, inProcess{})
 	}
-	if n.server, err = resp.NewServer(resp.Config{Node: n.Node, Admin: n.Node,
-		Logger: config.Logger}); err != nil {
-		canceled, cancel := context.WithCancel(context.Background())
-		cancel()
-		return nil, errors.Join(err, listener.Close(), n.Node.Stop(canceled))
-	}
-	go func() { n.served <- n.server.Serve(listener) }()
-	return n, nil
+	return client.Dial(ctx, opts)
 }
 
-// Endpoint returns the host:port of the node's Redis listener, for client.Options.
-func (n *Node) Endpoint() string { return n.endpoint }
+// inProcess is the address of a client in the node's process.
+type inProcess struct{}
 
-// Stop shuts down the Redis server, so that no client waits for a reply, and then the node. Work
-// that has not finished when ctx is done is aborted. Committed data is safe either way.
+// Network implements net.Addr.
+func (inProcess) Network() string { return "pipe" }
+
+// String implements net.Addr. It has a port because Redis tools parse the output of CLIENT LIST.
+func (inProcess) String() string { return "in-process:0" }
+
+// Collector returns the node's coordd_ metrics, which Config.Registerer also receives. After [Open]
+// or [Start] it has only those of the Raft node, and [Node.Handler] serves them all.
+func (n *Node) Collector() prometheus.Collector { return n.collector }
+
+// Status returns the status of the node and its cluster. A stopping node is never ready, because
+// load balancers must stop using it before its ports close.
+func (n *Node) Status() transport.Status {
+	status := n.Node.Status()
+	if n.stopping.Load() {
+		status.Ready, status.ReadyReason = false, "this node is stopping"
+	} else if err := n.Err(); err != nil && status.Ready {
+		status.Ready, status.ReadyReason = false, err.Error()
+	}
+	return status
+}
+
+// Reload reads the users and certificates again, and calls Config.Reread. After an error, which is
+// also logged, the previous ones stay in effect. The node reloads by itself within a minute of a
+// change to one of its files.
+func (n *Node) Reload() error { return usersStore{n.reloader}.Load() }
+
+func (n *Node) setUsers(users []resp.User) error { return n.redis.SetUsers(users) }
+
+// Done returns a channel that is closed when the node has failed or stopped.
+func (n *Node) Done() <-chan struct{} { return n.done }
+
+// Err returns the node's fatal error, such as a stalled disk or its removal from the cluster, or
+// nil. A failed node does not recover, and keeps its ports and data directory until Stop.
+func (n *Node) Err() error {
+	if err := n.failure.Load(); err != nil {
+		return *err
+	}
+	return n.Node.Err()
+}
+
+func (n *Node) fail(err error) {
+	n.failure.CompareAndSwap(nil, &err)
+	n.closeDone()
+}
+
+func (n *Node) closeDone() { n.doneOnce.Do(func() { close(n.done) }) }
+
+// Stop answers pending requests, transfers leadership and closes the node. Work that has not
+// finished when ctx is done is aborted. Committed data is safe either way. The error includes that
+// of [Node.Err].
+//
+// Further calls wait for the first and return its result. They give up when their ctx is done, and
+// so does the first call on a failed node, whose disk may never respond.
 func (n *Node) Stop(ctx context.Context) error {
-	err := n.server.Shutdown(ctx)
-	if served := <-n.served; !errors.Is(served, resp.ErrServerClosed) {
-		err = errors.Join(err, served)
+	if n.stopping.CompareAndSwap(false, true) {
+		go func() {
+			n.stopErr = n.shutDown(ctx)
+			close(n.stopped)
+			n.closeDone()
+		}()
+		<-n.done
 	}
-	return errors.Join(err, n.Node.Stop(ctx))
+	select {
+	case <-n.stopped:
+	case <-ctx.Done():
+	}
+	select {
+	case <-n.stopped:
+		return n.stopErr
+	default:
+		return errors.Join(n.Err(), ctx.Err())
+	}
+}
+
+// shutDown first stops the Redis server, which answers its pending requests, then the node, which
+// transfers leadership, and last the HTTP server, so that probes see the shutdown.
+func (n *Node) shutDown(ctx context.Context) error {
+	if delay := n.config.ShutdownDelay; delay > 0 {
+		n.config.logger().Info("reporting not ready; stopping after the shutdown delay", "delay", delay)
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+		case <-n.done:
+		}
+	}
+	if n.config.Registerer != nil {
+		n.config.Registerer.Unregister(n.collector)
+	}
+	err := errors.Join(n.redis.Shutdown(ctx), n.Node.Stop(ctx), n.http.Shutdown(ctx))
+	n.tasks.Wait()
+	if failure := n.Err(); failure != nil && !errors.Is(err, failure) {
+		err = errors.Join(failure, err)
+	}
+	return err
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/authority"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/internal/authority"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/transport/peer"

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/internal/buildinfo"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -24,7 +25,7 @@ func runVersion(_ context.Context, env *cli.Env, arguments []string) error {
 	if done, err := env.ParseFlags(set, arguments); done || err != nil {
 		return err
 	}
-	build := cli.ReadBuild()
+	build := buildinfo.Read()
 	if *asJSON {
 		return json.NewEncoder(env.Stdout).Encode(build)
 	}

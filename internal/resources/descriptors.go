@@ -6,13 +6,13 @@ type Connections struct{ Redis, HTTP, Peer, Gossip int }
 // defaults are the limits of a node that has enough descriptors.
 var defaults = Connections{Redis: 10_000, HTTP: 512, Peer: 512, Gossip: 128}
 
-// ConnectionsWithin divides file descriptors among the nodes of a process and their ports, so that
-// a node can still open its files when every port is full. 0 descriptors means no limit.
-func ConnectionsWithin(descriptors, nodes int) Connections {
+// ConnectionsWithin divides a node's fraction of the file descriptors among its ports, so that
+// the node can still open its files when every port is full. 0 descriptors means no limit.
+func ConnectionsWithin(descriptors int, fraction float64) Connections {
 	if descriptors == 0 {
 		return defaults
 	}
-	share := descriptors / nodes
+	share := int(float64(descriptors) * fraction)
 	// Every 8 MiB segment of the log stays open. Snapshots, listeners, outgoing gossip and the
 	// connections that are being rejected need descriptors too.
 	files := min(max(share/5, 96), 2048)

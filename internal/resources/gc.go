@@ -18,6 +18,16 @@ const (
 	minGCStep    = 2 // a smaller change is not worth stopping the process for
 )
 
+// LimitGC sets the garbage collector's limit unless GOMEMLIMIT has, so that garbage cannot outgrow
+// the available memory.
+func LimitGC() {
+	memory := Available()
+	if memory.Bytes > 0 && memory.CollectorLimit() < debug.SetMemoryLimit(-1) &&
+		memory.Source != "GOMEMLIMIT" {
+		debug.SetMemoryLimit(memory.CollectorLimit())
+	}
+}
+
 // TuneGC adapts the GC percentage to the heap size for the life of the process, unless GOGC is set.
 // GOMEMLIMIT still applies. stateLimits are the limits of the state in bytes, where 0 means none.
 func TuneGC(stateLimits ...int64) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Memory is an amount of memory that the process may use.
@@ -17,8 +18,13 @@ type Memory struct {
 }
 
 // Available is the smallest of the machine's memory, the limits of the process's cgroups, the
-// address space that RLIMIT_AS leaves, and GOMEMLIMIT.
-func Available() Memory {
+// address space that RLIMIT_AS leaves, and GOMEMLIMIT. It is measured once, before the nodes use
+// any.
+func Available() Memory { return available() }
+
+var available = sync.OnceValue(measure)
+
+func measure() Memory {
 	limits := systemMemory()
 	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
 		limits = append(limits, Memory{limit, "GOMEMLIMIT"})
@@ -35,15 +41,15 @@ func smallest(limits []Memory) (least Memory) {
 	return least
 }
 
-// StateLimit returns the bytes of state that each of the process's nodes may hold, or 0 if the
-// memory is unknown.
+// StateLimit returns the bytes of state that a node with that fraction of the memory may hold, or 0
+// if the memory is unknown.
 //
 // A fixed part is set aside for the cache of the Raft log, recent events and the clients' buffers.
 // The rest must hold the state twice, with its margin for releases: a follower reads its leader's
 // snapshot before it drops its own state, and a snapshot that is being written keeps the rows that
 // change meanwhile.
-func (m Memory) StateLimit(nodes int) int64 {
-	share := m.Bytes / int64(nodes)
+func (m Memory) StateLimit(fraction float64) int64 {
+	share := int64(float64(m.Bytes) * fraction)
 	return (share - min(256<<20, share/2)) / 5 * 2
 }
 

@@ -48,7 +48,7 @@ func TestStateLimitLeavesRoomForSnapshots(t *testing.T) {
 	for bytes := int64(64 << 20); bytes < 1<<40; bytes *= 3 {
 		for _, nodes := range []int{1, 3, 7} {
 			memory := Memory{Bytes: bytes}
-			limit := memory.StateLimit(nodes)
+			limit := memory.StateLimit(1 / float64(nodes))
 			if limit <= 0 || int64(nodes)*2*(limit+limit/8) > memory.CollectorLimit() {
 				t.Errorf("%d nodes in %d bytes may each have %d", nodes, bytes, limit)
 			}
@@ -62,7 +62,7 @@ func TestStateLimitLeavesRoomForSnapshots(t *testing.T) {
 func TestConnectionsLeaveDescriptorsForFiles(t *testing.T) {
 	for descriptors := 768; descriptors < 1<<21; descriptors += descriptors / 7 {
 		for _, nodes := range []int{1, 3} {
-			c := ConnectionsWithin(descriptors, nodes)
+			c := ConnectionsWithin(descriptors, 1/float64(nodes))
 			if left := descriptors/nodes - c.Redis - c.HTTP - c.Peer - c.Gossip; left < 96 {
 				t.Errorf("%d nodes with %d descriptors: %+v leave %d", nodes, descriptors, c, left)
 			}

@@ -60,10 +60,14 @@ var rooms = []room{
 		"it gives tests of other people's programs a whole cluster, and nothing else of the service"},
 	{"client/workergossip", []string{"client", "raftnode/gossip"}, []string{"github.com/hashicorp/go-hclog"},
 		"it gives a worker the nodes' gossip, and nothing else of a server; programs without it link neither"},
-	{"embedded", []string{"raftnode", "transport/peer/memnet", "transport/resp"}, only,
-		"it puts a node and its listener together, and does not know their users"},
-	{"cmd", []string{"cmd", "fsm", "ring", "transport", "raftnode", "client", "internal"}, nil,
-		"cmd wires the rooms together"},
+	{"embedded",
+		[]string{
+			"raftnode", "fsm", "transport", "transport/resp", "transport/httpapi", "client", "internal",
+		},
+		[]string{"github.com/prometheus/client_golang"},
+		"it assembles the server, and leaves the process to its caller"},
+	{"cmd", []string{"cmd", "embedded", "fsm", "ring", "transport", "raftnode", "client", "internal"},
+		nil, "cmd wires the rooms together"},
 	{
 		"test/jepsen-lite",
 		[]string{
@@ -115,6 +119,7 @@ var rooms = []room{
 		"it changes sources and runs tests, through the go command alone"},
 	{"internal/inspection", []string{"fsm"}, []string{"github.com/cespare/xxhash/v2"},
 		"nodes write it and listeners read it, so it knows neither"},
+	{"internal/buildinfo", []string{"transport/httpapi"}, only, "it only fills an httpapi.Build"},
 	{"internal/usersfile", []string{"internal/options", "transport/native", "transport/resp"}, only,
 		"it is a file format for the users of resp.Config"},
 	{"internal/testkit", []string{"internal", "transport/resp/wire"}, nil,

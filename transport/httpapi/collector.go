@@ -13,10 +13,16 @@ import (
 // It panics, as prometheus.Registerer.MustRegister does, when a name is taken.
 func RegisterMetrics(registry prometheus.Registerer, node StatusSource, build Build) {
 	registry.MustRegister(
-		&statusCollector{node: node, build: build},
+		NewCollector(node, build),
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
+}
+
+// NewCollector returns the metrics of RegisterMetrics without those of the runtime and the process,
+// which a program's own registry usually has.
+func NewCollector(node StatusSource, build Build) prometheus.Collector {
+	return &statusCollector{node: node, build: build}
 }
 
 // gauge is one number read out of a status.

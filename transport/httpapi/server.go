@@ -121,6 +121,9 @@ func (s *Server) Serve(listener net.Listener) error {
 	return nil
 }
 
+// Handler returns the handler of all routes, without the server's TLS and connection limits.
+func (s *Server) Handler() http.Handler { return s.http.Handler }
+
 // Shutdown stops listening, lets requests under way finish until ctx ends, then closes what is left.
 func (s *Server) Shutdown(ctx context.Context) error {
 	if s.api != nil {

@@ -127,7 +127,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *problem {
 		return problemOf(answer)
 	}
 	allowWriting(w)
-	route.answer.write(w, answer)
+	route.answer.write(w, r, answer)
 	return nil
 }
 
@@ -153,8 +153,18 @@ func (a *API) enter(waits bool) (leave func(), p *problem) {
 	}
 }
 
+// mountPrefix returns what http.StripPrefix has removed from the path of a request.
+func mountPrefix(r *http.Request) string {
+	if original, err := url.ParseRequestURI(r.RequestURI); err == nil {
+		if prefix, found := strings.CutSuffix(original.EscapedPath(), r.URL.EscapedPath()); found {
+			return prefix
+		}
+	}
+	return ""
+}
+
 // write tells the answer to a native command.
-func (a *answer) write(w http.ResponseWriter, value command.Reply) {
+func (a *answer) write(w http.ResponseWriter, r *http.Request, value command.Reply) {
 	status := a.status
 	var body []byte
 	switch a.kind {
@@ -176,7 +186,7 @@ func (a *answer) write(w http.ResponseWriter, value command.Reply) {
 	default:
 		body = appendObject(nil, value, a.shape)
 		if id, ok := value.Lookup("session"); ok && status == http.StatusCreated {
-			w.Header().Set("Location", "/v1/sessions/"+url.PathEscape(string(id.Text)))
+			w.Header().Set("Location", mountPrefix(r)+"/v1/sessions/"+url.PathEscape(string(id.Text)))
 		}
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -1,3 +1,3 @@
-// Package cli holds what the subcommands of coordd share: the process environment, exit codes,
-// logging flags and build information.
+// Package cli holds what the subcommands of coordd share: the process environment, exit codes and
+// logging flags.
 package cli

@@ -68,11 +68,3 @@ func TestBrowsersMayUseAllowedHostNames(t *testing.T) {
 		}
 	}
 }
-
-func TestAllowedHostsMustBeHostNames(t *testing.T) {
-	for _, text := range []string{"http://console.test", "*.test", "*:7480", ":7480"} {
-		if checkAllowedHost(text) == nil {
-			t.Errorf("%q was accepted", text)
-		}
-	}
-}

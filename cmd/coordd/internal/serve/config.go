@@ -2,15 +2,11 @@ package serve
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/internal/options"
-	"github.com/coordd/coordd/transport/peer"
+	"github.com/coordd/coordd/internal/usersfile"
 )
 
 // ConfigCommand describes coordd config.
@@ -37,46 +33,18 @@ func RunConfig(_ context.Context, env *cli.Env, arguments []string) error {
 	if len(operands) != 1 || operands[0] != "check" {
 		return options.Usagef("coordd config has one action: coordd config check --config FILE")
 	}
-	if err := flags.complete(set); err != nil {
+	if err := flags.complete(set, env); err != nil {
 		return err
 	}
-	auth, err := flags.access()
+	if err := flags.Validate(); err != nil {
+		return err
+	}
+	sources := usersfile.Sources{Users: flags.Users, Operators: flags.Operators, File: flags.UsersFile}
+	users, err := sources.Read()
 	if err != nil {
 		return err
 	}
-	if err := flags.checkExposure(auth); err != nil {
-		return err
-	}
-	config, err := flags.nodeConfig(flags.redisAddr.Value, flags.httpAddr.Value)
-	if err != nil {
-		return err
-	}
-	if config.TLS != nil {
-		if err := peer.CheckTLS(*config.TLS, config.ClusterName); err != nil {
-			advice := ""
-			if strings.Contains(err.Error(), peer.RoleURI(config.ClusterName)) {
-				advice = "; create it with coordd cert --cluster-name " + config.ClusterName
-			}
-			return options.Configf("%v%s", err, advice)
-		}
-	}
-	logger, err := flags.logs.Logger(env.Stderr)
-	if err != nil {
-		return err
-	}
-	flags.warn(logger)
-	if config.BootstrapExpect == 0 && len(config.Join) == 0 && isUnused(config.DataDir) {
-		logger.Warn("this node would never become ready, because its data directory is empty and it " +
-			"has neither bootstrap-expect, to found a cluster, nor join, to find one")
-	}
-	newExpiryWarner(logger).check(flags.certificates())
 	fmt.Fprintf(env.Stdout, "the settings are valid: cluster %s, data in %s, %d users\n",
-		config.ClusterName, config.DataDir, len(auth.users))
+		flags.ClusterName, flags.DataDir, len(users))
 	return nil
-}
-
-// isUnused reports whether a data directory is missing or empty.
-func isUnused(dir string) bool {
-	entries, err := os.ReadDir(dir)
-	return len(entries) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist))
 }

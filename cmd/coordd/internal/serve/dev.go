@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,10 +11,10 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/embedded"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/resources"
 	"github.com/coordd/coordd/raftnode"
-	"github.com/coordd/coordd/raftnode/store"
 )
 
 // DevCommand describes coordd dev.
@@ -38,12 +39,9 @@ type devFlags struct {
 	offset                                    options.Number
 	redisPort, httpPort, peerPort, gossipPort options.Number
 	dataDir                                   string
-	logStore                                  options.Choice
-	maxStateMemory                            options.Text
-	allowedHosts                              options.List
+	common                                    embedded.Config // of all nodes
 	asJSON                                    bool
 	logs                                      cli.LogFlags
-	electionTimeout                           time.Duration // not a flag
 }
 
 // maxDevNodes bounds the cluster of one process; more voters only make it slower.
@@ -53,9 +51,6 @@ func declareDev(set *options.Set) *devFlags {
 	f := &devFlags{
 		nodes:  options.Number{Value: 3, AtLeast: 1, AtMost: maxDevNodes},
 		offset: options.Number{AtMost: 50_000},
-	}
-	f.logStore = options.Choice{
-		Value: string(store.WAL), Of: []string{string(store.Bolt), string(store.WAL)},
 	}
 	set.Var(&f.nodes, "nodes", "number of nodes")
 	for _, p := range []struct {
@@ -72,9 +67,12 @@ func declareDev(set *options.Set) *devFlags {
 	set.Var(&f.offset, "port-offset", "added to all ports, for a second cluster beside the first")
 	set.StringVar(&f.dataDir, "data-dir", "",
 		"keep the data in this directory instead of a temporary one")
-	set.Var(&f.logStore, "log-store", "storage engine of the Raft log")
-	declareMaxStateMemory(set, &f.maxStateMemory)
-	declareAllowedHosts(set, &f.allowedHosts)
+	var all flag.FlagSet
+	f.common.AddFlags(&all)
+	for _, name := range []string{"log-store", "max-state-memory", "http-allowed-hosts"} {
+		shared := all.Lookup(name)
+		set.Var(shared.Value, name, shared.Usage)
+	}
 	set.BoolVar(&f.asJSON, "json", false,
 		"print the endpoints as one JSON object once the cluster is ready, and log as JSON")
 	f.logs.Declare(set, "error")
@@ -90,29 +88,29 @@ func RunDev(ctx context.Context, env *cli.Env, arguments []string) error {
 func RunDevWithTimeout(
 	ctx context.Context, env *cli.Env, arguments []string, electionTimeout time.Duration,
 ) (err error) {
+	resources.LimitGC()
 	resources.TuneGC()
 	began := time.Now()
 	set := options.New(DevCommand)
 	flags := declareDev(set)
-	flags.electionTimeout = electionTimeout
+	flags.common.ElectionTimeout = electionTimeout
 	if done, err := env.ParseFlags(set, arguments); done || err != nil {
 		return err
 	}
 	if flags.asJSON {
 		flags.logs.Format.Value = "json"
 	}
-	// Bind the ports first, so that a port conflict leaves no directory behind.
-	plans, err := reserveDevPorts(flags)
+	// Check the ports first, so that a port conflict leaves no directory behind.
+	configs, err := chooseDevPorts(flags)
 	if err != nil {
-		return err
+		return startError(err)
 	}
 	dir, remove, err := devDataDir(flags.dataDir)
 	if err != nil {
-		closePlans(plans)
 		return err
 	}
 	defer func() { err = errors.Join(err, remove()) }()
-	cluster, err := startDev(flags, plans, dir, env.Stderr)
+	cluster, err := startDev(ctx, flags, configs, dir, env.Stderr)
 	if err != nil {
 		return err
 	}
@@ -151,7 +149,7 @@ func devDataDir(wanted string) (dir string, remove func() error, err error) {
 }
 
 // devCluster is the nodes of one dev process.
-type devCluster struct{ nodes []*instance }
+type devCluster struct{ nodes []*embedded.Node }
 
 // wait waits for ctx or the first failure of a node.
 func (c *devCluster) wait(ctx context.Context) error {
@@ -162,8 +160,8 @@ func (c *devCluster) wait(ctx context.Context) error {
 	for _, node := range c.nodes {
 		watching.Go(func() {
 			select {
-			case err := <-node.failed:
-				cancel(err)
+			case <-node.Done():
+				cancel(failure(node))
 			case <-ctx.Done():
 			}
 		})
@@ -175,7 +173,7 @@ func (c *devCluster) wait(ctx context.Context) error {
 // waitReady waits until every node is ready.
 func (c *devCluster) waitReady(ctx context.Context, report func(string)) error {
 	for _, node := range c.nodes {
-		if err := node.waitReady(ctx, report); err != nil {
+		if err := waitReady(ctx, node, report); err != nil {
 			return err
 		}
 	}
@@ -189,7 +187,7 @@ func (c *devCluster) stop() error {
 	errs := make([]error, len(c.nodes))
 	var stopping sync.WaitGroup
 	for i, node := range c.nodes {
-		stopping.Go(func() { errs[i] = node.stop(ctx) })
+		stopping.Go(func() { errs[i] = node.Stop(ctx) })
 	}
 	stopping.Wait()
 	return errors.Join(errs...)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/embedded"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -67,13 +68,13 @@ func (l *devLayout) peerAddress(i int, wanted string) (string, error) {
 }
 
 // writeDevLayout stores the peer addresses. It runs before the first node starts.
-func writeDevLayout(dataDir string, plans []plan) error {
+func writeDevLayout(dataDir string, configs []embedded.Config) error {
 	if dataDir == "" {
 		return nil
 	}
 	layout := devLayout{}
-	for _, p := range plans {
-		layout.PeerAddresses = append(layout.PeerAddresses, p.node.PeerAddress)
+	for _, config := range configs {
+		layout.PeerAddresses = append(layout.PeerAddresses, config.PeerAddr)
 	}
 	text, err := json.Marshal(layout)
 	if err == nil {

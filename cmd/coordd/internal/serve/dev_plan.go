@@ -1,26 +1,22 @@
 package serve
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
 	"path/filepath"
 	"strconv"
+	"strings"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/embedded"
+	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/options"
-	"github.com/coordd/coordd/raftnode"
-	"github.com/coordd/coordd/raftnode/store"
+	"github.com/coordd/coordd/internal/ports"
 )
 
-// reserveDevPorts binds the client ports of all nodes and chooses their other addresses.
-func reserveDevPorts(flags *devFlags) (plans []plan, err error) {
-	defer func() {
-		if err != nil {
-			closePlans(plans)
-			plans = nil
-		}
-	}()
+// chooseDevPorts returns a configuration for each node, with addresses that are free.
+func chooseDevPorts(flags *devFlags) (configs []embedded.Config, _ error) {
 	layout, err := readDevLayout(flags.dataDir)
 	if err != nil {
 		return nil, err
@@ -29,28 +25,39 @@ func reserveDevPorts(flags *devFlags) (plans []plan, err error) {
 		return nil, err
 	}
 	for i := range flags.nodes.Value {
-		plans = append(plans, plan{node: raftnode.DefaultConfig(), allowFlush: true})
-		p := &plans[i]
-		p.allowedHosts = flags.allowedHosts.Values
-		if p.redis, err = listen("--redis-port", devAddress(flags, flags.redisPort, i)); err != nil {
-			return plans, err
-		}
-		if p.http, err = listen("--http-port", devAddress(flags, flags.httpPort, i)); err != nil {
-			return plans, err
-		}
 		peer, err := layout.peerAddress(i, devAddress(flags, flags.peerPort, i))
+		choose := func(flagName, address string, udp bool) string {
+			if err == nil {
+				address, err = devReserve(flagName, address, udp)
+			}
+			return address
+		}
+		config := flags.common
+		config.RedisAddr = choose("--redis-port", devAddress(flags, flags.redisPort, i), false)
+		config.HTTPAddr = choose("--http-port", devAddress(flags, flags.httpPort, i), false)
+		config.PeerAddr = choose("--peer-port", peer, false)
+		config.GossipAddr = choose("--gossip-port", devAddress(flags, flags.gossipPort, i), true)
 		if err != nil {
-			return plans, err
+			return nil, err
 		}
-		if p.node.PeerAddress, err = devReserve("--peer-port", peer, false); err != nil {
-			return plans, err
-		}
-		gossip := devAddress(flags, flags.gossipPort, i)
-		if p.node.GossipAddress, err = devReserve("--gossip-port", gossip, true); err != nil {
-			return plans, err
+		configs = append(configs, config)
+	}
+	return configs, checkDistinct(configs)
+}
+
+// checkDistinct rejects port ranges that overlap.
+func checkDistinct(configs []embedded.Config) error {
+	used := map[string]bool{}
+	for _, c := range configs {
+		for _, address := range []string{c.RedisAddr, c.HTTPAddr, c.PeerAddr, c.GossipAddr} {
+			if used[address] {
+				return fmt.Errorf("%s would be used twice; keep the port flags at least %d apart",
+					address, len(configs))
+			}
+			used[address] = true
 		}
 	}
-	return plans, nil
+	return nil
 }
 
 // devAddress is the loopback address of the i-th node.
@@ -62,50 +69,41 @@ func devAddress(flags *devFlags, first options.Number, i int) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(number))
 }
 
-// devReserve checks an address that the node binds later, and chooses its port when that is 0.
+// devReserve checks an address that the node binds later. It chooses the port if that is 0, because
+// every node of a new cluster lists the others.
 func devReserve(flagName, address string, udp bool) (string, error) {
-	address, err := resolvePortZero(address)
-	if err != nil {
-		return "", portError(flagName, address, err)
+	if strings.HasSuffix(address, ":0") {
+		return freeport.Address()
 	}
-	return address, probe(flagName, address, udp)
-}
-
-func closePlans(plans []plan) {
-	for i := range plans {
-		plans[i].close()
-	}
+	return address, ports.Probe(flagName, address, udp)
 }
 
 // startDev starts the nodes. If one fails, it stops the others.
-func startDev(flags *devFlags, plans []plan, dir string, logs io.Writer) (*devCluster, error) {
+func startDev(
+	ctx context.Context, flags *devFlags, configs []embedded.Config, dir string, logs io.Writer,
+) (*devCluster, error) {
 	logger, err := flags.logs.Logger(logs)
-	if err == nil {
-		err = writeDevLayout(flags.dataDir, plans)
-	}
 	if err != nil {
-		closePlans(plans)
+		return nil, err
+	}
+	if err := writeDevLayout(flags.dataDir, configs); err != nil {
 		return nil, err
 	}
 	cluster := &devCluster{}
 	var gossip []string
-	for _, p := range plans {
-		gossip = append(gossip, p.node.GossipAddress)
+	for _, config := range configs {
+		gossip = append(gossip, config.GossipAddr)
 	}
-	for i, p := range plans {
+	for i, config := range configs {
 		name := fmt.Sprintf("n%d", i+1)
-		p.logger = logger.With("node", name)
-		p.node.ClusterName, p.node.NodeID, p.node.DataDir = "dev", name, filepath.Join(dir, name)
-		p.node.Version, p.node.LogStore = cli.ReadBuild().Version, store.Kind(flags.logStore.Value)
-		p.node.Join, p.node.BootstrapExpect = gossip, len(plans)
-		p.node.RedisAdvertise, p.node.HTTPAdvertise = p.redis.Addr().String(), p.http.Addr().String()
-		p.node.RaftTimeout = flags.electionTimeout
-		p.limitResources(flags.maxStateMemory.Value, len(plans))
-		node, err := start(p)
+		config.ClusterName, config.NodeID, config.DataDir = "dev", name, filepath.Join(dir, name)
+		config.Join, config.BootstrapExpect = gossip, len(configs)
+		config.AllowFlush, config.ResourceShare = true, 1/float64(len(configs))
+		config.Logger, config.Configure = logger.With("node", name), installFailpoints
+		node, err := embedded.StartNode(ctx, config)
 		if err != nil {
-			closePlans(plans[i+1:])
 			_ = cluster.stop() // the start error matters more
-			return nil, err
+			return nil, startError(err)
 		}
 		cluster.nodes = append(cluster.nodes, node)
 	}

@@ -40,10 +40,10 @@ func (r *devReport) ready(cluster *devCluster, took time.Duration) {
 	var endpoints []string
 	for _, node := range cluster.nodes {
 		status := node.Status()
-		endpoints = append(endpoints, node.redisAddress)
+		endpoints = append(endpoints, node.Endpoint())
 		nodes = append(nodes, devNode{
-			NodeID: status.NodeID, Redis: node.redisAddress, HTTP: node.httpAddress,
-			Peer: node.node.PeerAddr(), Gossip: node.node.GossipAddr(),
+			NodeID: status.NodeID, Redis: node.Endpoint(), HTTP: node.HTTPAddr(),
+			Peer: node.PeerAddr(), Gossip: node.GossipAddr(),
 			Leader: status.Role == transport.RoleLeader,
 		})
 	}

@@ -1,6 +1,5 @@
 // Package serve implements the subcommands that run nodes: serve, dev and config.
 //
-// Flags (flags.go) are validated and turned into a plan (plan.go), whose client ports are already
-// bound. An instance (instance.go) runs the plan: one node with its Redis and HTTP servers.
-// reload.go applies changed users, certificates and gossip keys while it runs.
+// The server is package embedded. This package adds what belongs to the process: the command line
+// and environment, signals, the garbage collector's settings, output and exit codes.
 package serve

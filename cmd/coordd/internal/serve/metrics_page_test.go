@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"maps"
 	"regexp"
@@ -13,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/coordd/coordd/client"
-	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/embedded"
 	"github.com/coordd/coordd/internal/testkit/pages"
 )
 
@@ -73,35 +74,46 @@ func TestReferenceOfMetrics(t *testing.T) {
 	}
 }
 
-// nodeRegistry starts a node as coordd serve does, and returns the registry behind its /metrics.
+func TestEmbeddedNodeHasMetricsOfServe(t *testing.T) {
+	t.Parallel()
+	served := serveUsers(t, "", io.Discard)
+	served.command(t, []string{"POOL.CREATE", "pool", "PARTITIONS", "8"})
+	_, text := served.get(t, "/metrics", "")
+	var got, want []string
+	for _, match := range regexp.MustCompile(`# TYPE (coordd_\w+)`).FindAllStringSubmatch(text, -1) {
+		want = append(want, match[1])
+	}
+	families, err := nodeRegistry(t).Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, family := range families {
+		got = append(got, family.GetName())
+	}
+	if !slices.Equal(got, want) || !slices.Contains(got, "coordd_ready") {
+		t.Errorf("the embedded node has\n%s\nand serve has\n%s", got, want)
+	}
+	t.Logf("%d metric families", len(got))
+}
+
+// nodeRegistry starts a node without client ports, and returns a registry with its metrics.
 // The node has a pool, because only a metric with a value shows its type.
 func nodeRegistry(t *testing.T) *prometheus.Registry {
-	set := options.New(Command)
-	flags := declareServe(set)
-	_, err := set.Parse([]string{
-		"--data-dir", t.TempDir(), "--bootstrap-expect", "1", "--gossip-addr", off,
-		"--redis-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0", "--peer-addr", "127.0.0.1:0",
-	}, func(string) string { return "" })
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := flags.plan(slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	node, err := start(p)
+	registry := prometheus.NewRegistry()
+	node, err := embedded.StartNode(t.Context(), embedded.Config{
+		DataDir: t.TempDir(), BootstrapExpect: 1, PeerAddr: "127.0.0.1:0", GossipAddr: embedded.Off,
+		RedisAddr: embedded.Off, HTTPAddr: embedded.Off,
+		Logger: slog.New(slog.DiscardHandler), Registerer: registry,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := node.stop(context.Background()); err != nil {
+		if err := node.Stop(context.Background()); err != nil {
 			t.Error(err)
 		}
 	})
-	if err := node.waitReady(t.Context(), func(string) {}); err != nil {
-		t.Fatal(err)
-	}
-	cluster, err := client.Dial(t.Context(), client.Options{Endpoints: []string{node.redisAddress}})
+	cluster, err := node.Client(t.Context(), client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +121,7 @@ func nodeRegistry(t *testing.T) *prometheus.Registry {
 	if _, err := cluster.Do(t.Context(), "POOL.CREATE", "pool", "PARTITIONS", "8"); err != nil {
 		t.Fatal(err)
 	}
-	return node.metrics
+	return registry
 }
 
 // descriptor parses prometheus.Desc.String, because a Desc has no accessors.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/authority"
+	"github.com/coordd/coordd/internal/authority"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/coordd/coordd/transport/resp/wire"
 )

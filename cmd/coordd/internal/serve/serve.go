@@ -6,14 +6,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
-	"math"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/embedded"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/resources"
+	"github.com/coordd/coordd/raftnode"
 )
 
 // Command describes coordd serve.
@@ -36,134 +38,111 @@ Listening beyond loopback requires users, certificates or --insecure.`,
 
 // Run runs coordd serve until ctx ends or the node fails.
 func Run(ctx context.Context, env *cli.Env, arguments []string) error {
-	hangups := notifyHangups()
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
 	set := options.New(Command)
 	flags := declareServe(set)
 	if done, err := env.ParseFlags(set, arguments); done || err != nil {
 		return err
 	}
-	if err := flags.complete(set); err != nil {
+	if err := flags.complete(set, env); err != nil {
 		return err
 	}
-	logger, err := flags.logs.Logger(env.Stderr)
-	if err != nil {
-		return err
+	flags.Reread = func() (embedded.Config, error) { return reread(env, arguments, flags.Logger) }
+	flags.Configure = func(config *raftnode.Config) error {
+		resources.LimitGC()
+		resources.TuneGC(config.MaxStateMemory, flags.MaxStateBytes)
+		return installFailpoints(config)
 	}
-	if !flags.awaitNames(ctx, logger) {
+	node, err := embedded.StartNode(ctx, flags.Config)
+	if errors.Is(err, context.Canceled) {
 		return nil
+	} else if err != nil {
+		return startError(err)
 	}
-	p, err := flags.plan(logger)
-	if err != nil {
-		return err
-	}
-	p.limitResources(flags.maxStateMemory.Value, 1)
-	resources.TuneGC(p.node.MaxStateMemory, p.maxStateBytes)
-	node, err := start(p)
-	if err != nil {
-		return err
-	}
-	reread := func() (*serveFlags, error) { return readServeFlags(env, arguments) }
-	reloads := newReloader(flags, reread, p.access, node, logger)
-	node.redis.SetUserStore(usersStore{reloads})
-	go reloads.run(ctx, hangups)
+	go reloadOn(hangups, node)
 	report := &serveReport{env, flags.asJSON}
-	report.listening(p, node)
-	return waitAndStop(ctx, node, report, flags.shutdownDelay.Value)
+	report.listening(&flags.Config, node)
+	return waitAndStop(ctx, node, report, flags.ShutdownDelay)
 }
 
-// complete applies the config file and validates the combined settings.
-func (f *serveFlags) complete(set *options.Set) error {
-	if f.config != "" {
-		if err := set.ApplyFile(f.config); err != nil {
-			return err
-		}
+// startError adds the exit code to an error from starting a node.
+func startError(err error) error {
+	if _, invalid := errors.AsType[*options.ConfigError](err); invalid {
+		return err
 	}
-	f.warnings = append(set.MisspeltVariables(os.Environ()), set.Warnings...)
-	return f.check()
+	return cli.Fail(cli.ExitCannotCreate, err)
 }
 
-// readServeFlags reads the settings again, for a reload.
-func readServeFlags(env *cli.Env, arguments []string) (*serveFlags, error) {
-	set := options.New(Command)
-	flags := declareServe(set)
-	if _, err := set.Parse(arguments, env.Getenv); err != nil {
-		return nil, err
+// failure returns the node's fatal error with its exit code, or nil.
+func failure(node *embedded.Node) error { return cli.Fail(cli.ExitInternal, node.Err()) }
+
+func reloadOn(signals <-chan os.Signal, node *embedded.Node) {
+	for {
+		select {
+		case <-signals:
+			_ = node.Reload() // it is logged
+		case <-node.Done():
+			return
+		}
 	}
-	return flags, flags.complete(set)
 }
 
-// plan reads the files that the flags name and binds the client ports.
-func (f *serveFlags) plan(logger *slog.Logger) (plan, error) {
-	access, err := f.access()
-	if err != nil {
-		return plan{}, err
-	}
-	if err := f.checkExposure(access); err != nil {
-		return plan{}, err
-	}
-	f.warn(logger)
-	if err := probe("--peer-addr", f.peerAddr.Value, false); err != nil {
-		return plan{}, err
-	}
-	if f.gossipAddr.Value != off {
-		if err := probe("--gossip-addr", f.gossipAddr.Value, true); err != nil {
-			return plan{}, err
+// readyPollInterval is how often readiness is checked at startup.
+const readyPollInterval = 20 * time.Millisecond
+
+// waitReady waits until the node is ready, ctx ends or the node fails. It periodically calls
+// report with the reason why the node is not ready.
+func waitReady(ctx context.Context, node *embedded.Node, report func(reason string)) error {
+	const reportInterval = 5 * time.Second
+	ticker := time.NewTicker(readyPollInterval)
+	defer ticker.Stop()
+	reported := time.Now()
+	for {
+		status := node.Status()
+		if status.Ready {
+			return nil
+		}
+		if time.Since(reported) > reportInterval {
+			reported = time.Now()
+			report(status.ReadyReason)
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-node.Done():
+			return failure(node)
 		}
 	}
-	p := plan{
-		access: &liveAccess{}, certificates: f.certificates, sameOwner: f.sameOwners(),
-		logger: logger, allowFlush: f.allowFlush, replicaRole: f.replicaRole,
-		maxStateBytes: int64(min(uint64(f.maxStateBytes), math.MaxInt64)),
-		allowedHosts:  f.browserHosts(), sentinelAuth: f.sentinelAuth,
-	}
-	p.access.current.Store(&access)
-	if p.redis, err = listen("--redis-addr", f.redisAddr.Value); err != nil {
-		return plan{}, err
-	}
-	if f.redlockAddr.Value != off {
-		if p.redlock, err = listen("--redlock-endpoints", f.redlockAddr.Value); err != nil {
-			p.close()
-			return plan{}, err
-		}
-	}
-	httpAddress := ""
-	if f.httpAddr.Value != off {
-		if p.http, err = listen("--http-addr", f.httpAddr.Value); err != nil {
-			p.close()
-			return plan{}, err
-		}
-		httpAddress = p.http.Addr().String()
-	}
-	if p.node, err = f.nodeConfig(p.redis.Addr().String(), httpAddress); err != nil {
-		p.close()
-		return plan{}, err
-	}
-	return p, nil
 }
+
+// StopTimeout bounds a graceful stop. Unfinished work is then aborted; committed state is safe.
+const StopTimeout = 10 * time.Second
 
 // waitAndStop waits for readiness, and then for a signal or a failure. A signal stops the node
 // gracefully. A failed node might never finish stopping, so the process just exits.
 func waitAndStop(
-	ctx context.Context, node *instance, report *serveReport, delay time.Duration,
+	ctx context.Context, node *embedded.Node, report *serveReport, delay time.Duration,
 ) error {
-	err := node.waitReady(ctx, report.waiting)
+	err := waitReady(ctx, node, report.waiting)
 	if err == nil {
 		report.ready(node)
 		select {
 		case <-ctx.Done():
-		case err = <-node.failed:
+		case <-node.Done():
+			err = failure(node)
 		}
 	}
 	if err != nil && !errors.Is(err, context.Canceled) {
 		return err
 	}
 	report.stopping()
-	if err := node.drain(delay); err != nil {
-		return err
-	}
-	graceful, cancel := context.WithTimeout(context.Background(), StopTimeout)
+	graceful, cancel := context.WithTimeout(context.Background(), delay+StopTimeout)
 	defer cancel()
-	if err := node.stop(graceful); err != nil {
+	if err := node.Stop(graceful); node.Err() != nil {
+		return failure(node)
+	} else if err != nil {
 		return fmt.Errorf("the node did not stop cleanly; no acknowledged write is lost: %w", err)
 	}
 	return nil
@@ -186,11 +165,11 @@ type listeningLine struct {
 	DataDir string `json:"data_dir"`
 }
 
-func (r *serveReport) listening(p plan, node *instance) {
+func (r *serveReport) listening(config *embedded.Config, node *embedded.Node) {
 	line := listeningLine{
-		Event: "listening", NodeID: node.node.Status().NodeID, Redis: node.redisAddress,
-		HTTP: node.httpAddress, Peer: node.node.PeerAddr(), Gossip: node.node.GossipAddr(),
-		DataDir: p.node.DataDir,
+		Event: "listening", NodeID: node.Status().NodeID, Redis: node.Endpoint(),
+		HTTP: node.HTTPAddr(), Peer: node.PeerAddr(), Gossip: node.GossipAddr(),
+		DataDir: config.DataDir,
 	}
 	if r.asJSON {
 		r.json(line)
@@ -200,15 +179,16 @@ func (r *serveReport) listening(p plan, node *instance) {
 	for _, row := range [][2]string{
 		{"redis", line.Redis}, {"http", line.HTTP}, {"peer", line.Peer}, {"gossip", line.Gossip},
 	} {
-		fmt.Fprintf(r.env.Stdout, "  %-7s %s\n", row[0], cmp.Or(row[1], off))
+		fmt.Fprintf(r.env.Stdout, "  %-7s %s\n", row[0], cmp.Or(row[1], embedded.Off))
 	}
-	if p.http != nil {
+	if line.HTTP != "" {
 		scheme := "http"
-		if p.access.httpTLS() != nil {
+		if config.TLSCert != "" {
 			scheme = "https"
 		}
 		// Use the advertised address, because a wildcard address cannot be dialed.
-		fmt.Fprintf(r.env.Stdout, "  %-7s %s://%s/\n", "console", scheme, p.node.HTTPAdvertise)
+		fmt.Fprintf(r.env.Stdout, "  %-7s %s://%s/\n", "console", scheme,
+			cmp.Or(config.AdvertiseHTTPAddr, line.HTTP))
 	}
 }
 
@@ -218,7 +198,7 @@ func (r *serveReport) waiting(reason string) {
 	}
 }
 
-func (r *serveReport) ready(node *instance) {
+func (r *serveReport) ready(node *embedded.Node) {
 	status := node.Status()
 	if r.asJSON {
 		r.json(map[string]string{

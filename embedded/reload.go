@@ -1,4 +1,4 @@
-package serve
+package embedded
 
 import (
 	"context"
@@ -6,27 +6,19 @@ import (
 	"errors"
 	"log/slog"
 	"os"
-	"os/signal"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/coordd/coordd/internal/usersfile"
 	"github.com/coordd/coordd/transport/resp"
 )
 
-// liveAccess holds the current access of the Redis and HTTP ports, which a reload replaces. A nil
-// *liveAccess means no authentication and no TLS.
+// liveAccess holds the current access of the Redis and HTTP ports, which a reload replaces.
 type liveAccess struct{ current atomic.Pointer[access] }
 
-func (a *liveAccess) load() access {
-	if a == nil {
-		return access{}
-	}
-	return *a.current.Load()
-}
+func (a *liveAccess) load() access { return *a.current.Load() }
 
 // redisTLS is for the Redis port; nil without TLS.
 func (a *liveAccess) redisTLS() *tls.Config {
@@ -49,27 +41,20 @@ func dynamicTLS(load func() *tls.Config) *tls.Config {
 	}
 }
 
-// notifyHangups catches SIGHUP for the life of the process.
-func notifyHangups() <-chan os.Signal {
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP)
-	return hangups
-}
-
 // reloadInterval is how often the files are checked for changes.
 const reloadInterval = time.Minute
 
 // reloadable accepts new settings while it runs.
 type reloadable interface {
 	setUsers(users []resp.User) error // at the Redis port
-	setGossipKeys(keys [][]byte) error
+	SetGossipKeys(keys [][]byte) error
 }
 
 // reloader reloads users, certificates and gossip keys.
 type reloader struct {
-	mu           sync.Mutex                  // one reload or edit at a time
-	flags        *serveFlags                 // in effect
-	read         func() (*serveFlags, error) // reads the current settings
+	mu           sync.Mutex              // one reload or edit at a time
+	config       *Config                 // in effect
+	read         func() (*Config, error) // reads the current settings
 	live         *liveAccess
 	node         reloadable
 	logger       *slog.Logger
@@ -77,37 +62,42 @@ type reloader struct {
 	seen         []os.FileInfo // the files when they were last read; nil if missing
 }
 
-func newReloader(
-	flags *serveFlags,
-	read func() (*serveFlags, error),
-	live *liveAccess,
-	node reloadable,
-	logger *slog.Logger,
-) *reloader {
-	r := &reloader{flags: flags, read: read, live: live, node: node, logger: logger}
-	r.expiryWarner = newExpiryWarner(logger)
+func newReloader(config *Config, live *liveAccess, node reloadable) *reloader {
+	r := &reloader{config: config, read: config.reread, live: live, node: node}
+	r.logger, r.expiryWarner = config.logger(), newExpiryWarner(config.logger())
 	r.seen = r.stat()
 	return r
 }
 
-// run reloads at each signal, and when a file has changed, until ctx ends.
-func (r *reloader) run(ctx context.Context, hangups <-chan os.Signal) {
+// reread returns the current settings of a node that started with c.
+func (c *Config) reread() (*Config, error) {
+	if c.Reread == nil {
+		return c, nil
+	}
+	next, err := c.Reread()
+	if err != nil {
+		return nil, err
+	}
+	next.WatchFile = c.WatchFile
+	next.setDefaults()
+	return &next, next.check()
+}
+
+// run reloads when a file has changed, until ctx ends.
+func (r *reloader) run(ctx context.Context) {
 	ticker := time.NewTicker(reloadInterval)
 	defer ticker.Stop()
-	for signalled := false; ; {
+	for {
 		r.mu.Lock()
-		if signalled || !slices.EqualFunc(r.seen, r.stat(), sameFile) {
+		if !slices.EqualFunc(r.seen, r.stat(), sameFile) {
 			_ = r.reload() // it is logged
 		}
-		r.expiryWarner.check(r.flags.certificates())
+		r.expiryWarner.check(r.config.certificates())
 		r.mu.Unlock()
 		select {
 		case <-ctx.Done():
 			return
-		case <-hangups:
-			signalled = true
 		case <-ticker.C:
-			signalled = false
 		}
 	}
 }
@@ -116,7 +106,7 @@ func (r *reloader) run(ctx context.Context, hangups <-chan os.Signal) {
 func (r *reloader) stat() []os.FileInfo {
 	var files []os.FileInfo
 	for _, path := range []string{
-		r.flags.config, r.flags.usersFile, r.flags.tlsCert, r.flags.tlsKey, r.flags.tlsClientCA,
+		r.config.WatchFile, r.config.UsersFile, r.config.TLSCert, r.config.TLSKey, r.config.TLSClientCA,
 	} {
 		info, err := os.Stat(path)
 		if err != nil {
@@ -138,9 +128,10 @@ func sameFile(a, b os.FileInfo) bool {
 // reload applies all files, or none if one is invalid. It also logs its error. mu must be held.
 func (r *reloader) reload() error {
 	r.seen = r.stat() // before they are read, so that a later change is noticed
-	flags, next, err := r.prepare()
-	if err == nil {
-		err = r.node.setGossipKeys(flags.gossipKeys)
+	config, next, err := r.prepare()
+	// Unchanged settings must not undo a call of SetGossipKeys by the program.
+	if err == nil && config != r.config {
+		err = r.node.SetGossipKeys(config.GossipKeys)
 	}
 	if err == nil {
 		err = r.node.setUsers(next.users)
@@ -151,19 +142,20 @@ func (r *reloader) reload() error {
 		return err
 	}
 	r.live.current.Store(&next)
-	r.flags = flags
-	flags.warn(r.logger)
+	r.config = config
+	config.warn(r.logger)
 	r.seen = r.stat() // the settings may name other files now
 	r.logger.Info("reloaded users, certificates and keys", "users", len(next.users))
+	r.expiryWarner.check(config.certificates())
 	return nil
 }
 
 // prepare reads all settings and rejects changes that a running node cannot apply.
-func (r *reloader) prepare() (flags *serveFlags, next access, err error) {
-	if flags, err = r.read(); err != nil {
+func (r *reloader) prepare() (config *Config, next access, err error) {
+	if config, err = r.read(); err != nil {
 		return nil, next, err
 	}
-	if next, err = flags.access(); err != nil {
+	if next, err = config.access(); err != nil {
 		return nil, next, err
 	}
 	current := r.live.load()
@@ -173,7 +165,7 @@ func (r *reloader) prepare() (flags *serveFlags, next access, err error) {
 	case (next.redisTLS == nil) != (current.redisTLS == nil):
 		err = errors.New("enabling or disabling TLS requires a restart")
 	}
-	return flags, next, err
+	return config, next, err
 }
 
 // usersStore lets ACL LOAD read the users file. Below machine version 8, where the log cannot hold
@@ -205,11 +197,11 @@ func (s usersStore) Delete(names []string) (deleted int, err error) {
 func (s usersStore) edit(change func(usersfile.Sources) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	flags, _, err := s.prepare()
+	config, _, err := s.prepare()
 	if err != nil {
 		return err
 	}
-	if err := change(flags.userSources()); err != nil {
+	if err := change(config.userSources()); err != nil {
 		return err
 	}
 	return s.reload()

@@ -1,4 +1,4 @@
-package serve
+package embedded
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 type fakeNode func(users []resp.User)
 
 func (r fakeNode) setUsers(users []resp.User) error { r(users); return nil }
-func (fakeNode) setGossipKeys([][]byte) error       { return nil }
+func (fakeNode) SetGossipKeys([][]byte) error       { return nil }
 
 // Without a signal, a change is applied within a minute, and an invalid file is logged once.
 func TestChangedFilesAreReloadedEveryMinute(t *testing.T) {
@@ -30,8 +30,8 @@ func TestChangedFilesAreReloadedEveryMinute(t *testing.T) {
 			}
 		}
 		write("user app:apple\n")
-		flags := &serveFlags{usersFile: file}
-		first, err := flags.access()
+		config := &Config{UsersFile: file}
+		first, err := config.access()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,10 +40,9 @@ func TestChangedFilesAreReloadedEveryMinute(t *testing.T) {
 		var log strings.Builder
 		var atRedis []resp.User
 		node := fakeNode(func(users []resp.User) { atRedis = users })
-		same := func() (*serveFlags, error) { return flags, nil }
 		ctx, cancel := context.WithCancel(t.Context())
-		logger := slog.New(slog.NewTextHandler(&log, nil))
-		go newReloader(flags, same, live, node, logger).run(ctx, nil)
+		config.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		go newReloader(config, live, node).run(ctx)
 
 		waitOneInterval := func() {
 			time.Sleep(reloadInterval)

@@ -1,4 +1,4 @@
-package serve
+package embedded
 
 import (
 	"crypto/tls"
@@ -23,26 +23,26 @@ func (a access) requiresAuth() bool { return len(a.users) > 0 || a.requiresCerti
 // requiresCertificate reports whether clients must present a certificate.
 func (a access) requiresCertificate() bool { return a.httpTLS != nil && a.httpTLS.ClientCAs != nil }
 
-// access reads the files that the flags name.
-func (f *serveFlags) access() (a access, err error) {
-	if a.users, err = f.userSources().Read(); err != nil {
+// access reads the files that the settings name.
+func (c *Config) access() (a access, err error) {
+	if a.users, err = c.userSources().Read(); err != nil {
 		return a, err
 	}
-	if f.tlsCert == "" {
+	if c.TLSCert == "" {
 		return a, nil
 	}
-	certificate, err := tls.LoadX509KeyPair(f.tlsCert, f.tlsKey)
+	certificate, err := tls.LoadX509KeyPair(c.TLSCert, c.TLSKey)
 	if err != nil {
-		return a, options.Configf("--tls-cert %s with --tls-key %s: %v", f.tlsCert, f.tlsKey, err)
+		return a, options.Configf("--tls-cert %s with --tls-key %s: %v", c.TLSCert, c.TLSKey, err)
 	}
 	a.redisTLS = &tls.Config{
 		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate},
 	}
 	a.httpTLS = a.redisTLS.Clone()
-	if f.tlsClientCA == "" {
+	if c.TLSClientCA == "" {
 		return a, nil
 	}
-	authorities, err := readCertPool(f.tlsClientCA)
+	authorities, err := readCertPool(c.TLSClientCA)
 	if err != nil {
 		return a, options.Configf("--tls-client-ca: %v", err)
 	}

@@ -1,4 +1,4 @@
-package serve
+package embedded
 
 import (
 	"crypto/x509"
@@ -25,11 +25,11 @@ const (
 type certificateFile struct{ flag, path string }
 
 // certificates lists the files that are set.
-func (f *serveFlags) certificates() []certificateFile {
+func (c *Config) certificates() []certificateFile {
 	var files []certificateFile
 	for _, file := range []certificateFile{
-		{"tls-cert", f.tlsCert}, {"tls-client-ca", f.tlsClientCA},
-		{"peer-tls-cert", f.peerTLSCert}, {"peer-tls-ca", f.peerCA},
+		{"tls-cert", c.TLSCert}, {"tls-client-ca", c.TLSClientCA},
+		{"peer-tls-cert", c.PeerTLSCert}, {"peer-tls-ca", c.PeerTLSCA},
 	} {
 		if file.path != "" {
 			files = append(files, file)

@@ -1,0 +1,74 @@
+package embedded
+
+import (
+	"crypto/x509"
+	"net"
+	"net/http"
+)
+
+// Handler returns what the HTTP port serves: the API, the console, the health checks and the
+// metrics. It works even if that port is off, and may be mounted under a prefix:
+//
+//	mux.Handle("/coordd/", http.StripPrefix("/coordd", node.Handler()))
+//
+// Requests authenticate as on the HTTP port. With Config.TLSClientCA, the program's server must
+// request client certificates, which the handler verifies. A node without authentication answers
+// only health checks beyond loopback, unless Config.Insecure is set.
+func (n *Node) Handler() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		auth := n.access.load()
+		switch {
+		case r.URL.Path == "/livez" || r.URL.Path == "/readyz":
+		case auth.requiresCertificate():
+			r = withVerifiedChains(r, auth.httpTLS.ClientCAs)
+		case n.redis.Native().Open() && !n.config.Insecure && !arrivedLocally(r):
+			http.Error(w, "this coordd node has no users, so it answers only on loopback; configure "+
+				"users, or set Insecure if the network is trusted", http.StatusForbidden)
+			return
+		}
+		n.http.Handler().ServeHTTP(w, r)
+	})
+}
+
+// arrivedLocally reports whether a request came in on loopback or a Unix socket. It does not use
+// RemoteAddr, which middleware may set from a header.
+func arrivedLocally(r *http.Request) bool {
+	local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	return ok && (local.Network() == "unix" || isLoopback(local.String()))
+}
+
+// withVerifiedChains returns a copy of r whose client certificate is verified against roots. The
+// program's server may trust other CAs than the node does.
+func withVerifiedChains(r *http.Request, roots *x509.CertPool) *http.Request {
+	if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
+		return r
+	}
+	state, intermediates := *r.TLS, x509.NewCertPool()
+	for _, certificate := range state.PeerCertificates[1:] {
+		intermediates.AddCert(certificate)
+	}
+	// An error leaves no chains, which authorize rejects.
+	state.VerifiedChains, _ = state.PeerCertificates[0].Verify(x509.VerifyOptions{
+		Roots: roots, Intermediates: intermediates,
+		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	})
+	verified := *r
+	verified.TLS = &state
+	return &verified
+}
+
+// authorize applies the rules and the users of the Redis port: a request needs a verified
+// certificate if those are required, and a valid name and password if there are users. Failures are
+// counted with those of the Redis port.
+func (n *Node) authorize(r *http.Request) bool {
+	service := n.redis.Native()
+	name, password, given := r.BasicAuth()
+	certified := !n.access.load().requiresCertificate() ||
+		r.TLS != nil && len(r.TLS.VerifiedChains) > 0
+	ok := certified &&
+		(service.Open() || given && service.Authenticate([]byte(name), []byte(password)) != nil)
+	if given && !ok {
+		service.Refused(name, r.RemoteAddr)
+	}
+	return ok
+}

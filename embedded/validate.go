@@ -1,0 +1,204 @@
+package embedded
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+
+	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// Validate checks the settings and every file that they name, and logs those that are valid but
+// probably unintended. It opens no port and changes no file. StartNode does not require it.
+func (c *Config) Validate() error {
+	checked := *c
+	if _, err := checked.load(); err != nil {
+		return err
+	}
+	config, logger := checked.nodeConfig(), c.logger()
+	if config.TLS != nil {
+		if err := peer.CheckTLS(*config.TLS, config.ClusterName); err != nil {
+			advice := ""
+			if strings.Contains(err.Error(), peer.RoleURI(config.ClusterName)) {
+				advice = "; create it with coordd cert --cluster-name " + config.ClusterName
+			}
+			return options.Configf("%v%s", err, advice)
+		}
+	}
+	if config.BootstrapExpect == 0 && len(config.Join) == 0 && isUnused(config.DataDir) {
+		logger.Warn("this node would never become ready, because its data directory is empty and it " +
+			"has neither bootstrap-expect, to found a cluster, nor join, to find one")
+	}
+	newExpiryWarner(logger).check(c.certificates())
+	return nil
+}
+
+// isUnused reports whether a data directory is missing or empty.
+func isUnused(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return len(entries) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist))
+}
+
+// load completes and checks the settings, and reads the users and certificates of the client ports.
+func (c *Config) load() (auth access, err error) {
+	c.setDefaults()
+	if err := c.check(); err != nil {
+		return auth, err
+	}
+	if auth, err = c.access(); err != nil {
+		return auth, err
+	}
+	if err := c.checkExposure(auth); err != nil {
+		return auth, err
+	}
+	if err := c.nodeConfig().Validate(); err != nil {
+		return auth, options.Configf("%v", err)
+	}
+	c.warn(c.logger())
+	return auth, nil
+}
+
+// warn logs the settings that are valid but probably not what the operator intended.
+func (c *Config) warn(logger *slog.Logger) {
+	for _, warning := range c.warnings {
+		logger.Warn(warning)
+	}
+	c.userSources().Warn(logger)
+}
+
+// check rejects invalid combinations of settings before anything is opened. Every error is an
+// *options.ConfigError.
+func (c *Config) check() error {
+	if err := c.checkValues(); err != nil {
+		return err
+	}
+	switch {
+	case !(c.ResourceShare > 0 && c.ResourceShare <= 1):
+		return options.Configf("ResourceShare is %v; it must be between 0 and 1", c.ResourceShare)
+	case c.RedisAddr == Off && c.RedlockEndpoints != Off:
+		return options.Configf("--redlock-endpoints needs a Redis port, but --redis-addr is off")
+	case c.DataDir == "":
+		return options.Configf("--data-dir is missing: name a directory for this node, such as " +
+			"/var/lib/coordd")
+	case c.BootstrapExpect > 1 && len(c.Join) == 0:
+		return options.Configf("--bootstrap-expect %d needs --join with the addresses of other nodes",
+			c.BootstrapExpect)
+	case (c.TLSCert == "") != (c.TLSKey == ""):
+		return options.Configf("--tls-cert and --tls-key must be set together")
+	case c.TLSClientCA != "" && c.TLSCert == "":
+		return options.Configf("--tls-client-ca needs TLS: give --tls-cert and --tls-key too")
+	case c.peerTLSSet() != 0 && c.peerTLSSet() != 3:
+		return options.Configf("--peer-tls-cert, --peer-tls-key and --peer-tls-ca must be set together")
+	case c.GossipAddr == Off && len(c.GossipKeys) > 0:
+		return options.Configf("--gossip-key has no effect with --gossip-addr off")
+	}
+	for _, port := range c.ports(access{}) {
+		if err := port.checkAdvertised(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// peerTLSSet returns how many of the three peer TLS files are set.
+func (c *Config) peerTLSSet() (count int) {
+	for _, file := range []string{c.PeerTLSCert, c.PeerTLSKey, c.PeerTLSCA} {
+		if file != "" {
+			count++
+		}
+	}
+	return count
+}
+
+// port is a port of the node, with its listening and advertised addresses.
+type port struct {
+	name, listen, advertise string
+	udp                     bool
+	// remedy names the settings that make it safe to listen beyond loopback, and protected is whether
+	// they are set.
+	remedy    string
+	protected bool
+}
+
+// ports lists the ports. It takes the loaded users, because an empty users file protects nothing.
+func (c *Config) ports(auth access) []port {
+	clientRemedy := "--operator NAME:PASSWORD, --users-file FILE or --tls-client-ca FILE"
+	if c.UsersFile != "" {
+		clientRemedy = "operator NAME:PASSWORD in " + c.UsersFile +
+			", which names no user, or --tls-client-ca FILE"
+	}
+	authenticated := auth.requiresAuth()
+	return []port{
+		{"redis", c.RedisAddr, c.AdvertiseRedisAddr, false, clientRemedy, authenticated},
+		{
+			"redlock", c.RedlockEndpoints, cmp.Or(c.AdvertiseRedisAddr, c.RedisAddr),
+			false, clientRemedy, authenticated,
+		},
+		{"http", c.HTTPAddr, c.AdvertiseHTTPAddr, false, clientRemedy, authenticated},
+		{
+			"peer", c.PeerAddr, c.AdvertisePeerAddr, false,
+			"--peer-tls-cert, --peer-tls-key and --peer-tls-ca", c.peerTLSSet() == 3,
+		},
+		{
+			"gossip", c.GossipAddr, c.AdvertiseGossipAddr, true,
+			"--gossip-key BASE64", len(c.GossipKeys) > 0,
+		},
+	}
+}
+
+// flag returns the flag that sets the port's address.
+func (p port) flag() string {
+	if p.name == "redlock" {
+		return "--redlock-endpoints"
+	}
+	return "--" + p.name + "-addr"
+}
+
+// checkAdvertised rejects a wildcard address without an advertised address. A guess could pick a
+// network that peers cannot reach, and they would keep that address.
+func (p port) checkAdvertised() error {
+	if p.listen == Off || p.advertise != "" {
+		return nil
+	}
+	host, number, err := net.SplitHostPort(p.listen)
+	if err != nil {
+		return options.Configf("%s %s: %v", p.flag(), p.listen, err)
+	}
+	if address := net.ParseIP(host); host == "" || address != nil && address.IsUnspecified() {
+		return options.Configf("%s %s listens on every address of this machine; choose the one to "+
+			"advertise with --advertise-%s-addr HOST:%s",
+			p.flag(), p.listen, p.name, number)
+	}
+	return nil
+}
+
+// checkExposure rejects ports that other machines could use without authentication.
+func (c *Config) checkExposure(auth access) error {
+	if c.Insecure {
+		return nil
+	}
+	for _, port := range c.ports(auth) {
+		if port.listen != Off && !port.protected && !isLoopback(port.listen) {
+			return options.Configf("%s %s can be reached from other machines without authentication: set "+
+				"%s, or use --insecure if the network is trusted",
+				port.flag(), port.listen, port.remedy)
+		}
+	}
+	return nil
+}
+
+// isLoopback reports whether only this machine can reach an address. Any host name but localhost
+// counts as external, whatever it currently resolves to.
+func isLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return false
+	}
+	ip := net.ParseIP(host)
+	return strings.EqualFold(host, "localhost") || ip != nil && ip.IsLoopback()
+}
