@@ -48,15 +48,14 @@ func (l *backgroundLog) IsMonotonic() bool { return isMonotonic(l.LogStore) }
 // StoreLog implements raft.LogStore.
 func (l *backgroundLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs implements raft.LogStore. Only commands are written in the background, because other
-// entries may change the quorum.
+// StoreLogs implements raft.LogStore. Entries that may change the quorum are never written in the
+// background.
 func (l *backgroundLog) StoreLogs(logs []*raft.Log) error {
 	if err := l.flush(); err != nil {
 		return err
 	}
-	notCommand := func(log *raft.Log) bool { return log.Type != raft.LogCommand }
 	allowed := l.allowed.Load()
-	if len(logs) == 0 || allowed == nil || slices.ContainsFunc(logs, notCommand) || !(*allowed)() {
+	if len(logs) == 0 || allowed == nil || slices.ContainsFunc(logs, changesQuorum) || !(*allowed)() {
 		return l.LogStore.StoreLogs(logs)
 	}
 	w := &backgroundWrite{first: logs[0].Index, done: make(chan struct{})}
@@ -66,6 +65,10 @@ func (l *backgroundLog) StoreLogs(logs []*raft.Log) error {
 		w.err = l.LogStore.StoreLogs(logs)
 	}()
 	return nil
+}
+
+func changesQuorum(log *raft.Log) bool {
+	return log.Type != raft.LogCommand && log.Type != raft.LogNoop && log.Type != raft.LogBarrier
 }
 
 // GetLog implements raft.LogStore.

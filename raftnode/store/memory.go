@@ -318,6 +318,10 @@ func (h *memoryHandle) Set(key, value []byte) error {
 	return h.write(func(c *contents) { c.values[name] = copied })
 }
 
+func (h *memoryHandle) setAll(values map[string][]byte) error {
+	return h.write(func(c *contents) { maps.Copy(c.values, values) })
+}
+
 // Get implements raft.StableStore.
 func (h *memoryHandle) Get(key []byte) (value []byte, err error) {
 	err = h.read(func(c contents) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -25,6 +26,33 @@ const segmentBytes = 8 << 20
 type segmentStore struct {
 	*wal.WAL
 	disk *segmentDisk
+	meta *watchedMeta
+}
+
+// watchedMeta reports the steps of a segment rotation to the watchdog. The first write to a new
+// segment waits for three steps of two syncs each: CommitState, the file with its directory, and
+// SetStable.
+type watchedMeta struct {
+	types.MetaStore
+	watchdog atomic.Pointer[watchdog]
+}
+
+func (m *watchedMeta) progress() {
+	if w := m.watchdog.Load(); w != nil {
+		w.progress()
+	}
+}
+
+// CommitState implements types.MetaStore.
+func (m *watchedMeta) CommitState(state types.PersistentState) error {
+	defer m.progress()
+	return m.MetaStore.CommitState(state)
+}
+
+// SetStable implements types.MetaStore.
+func (m *watchedMeta) SetStable(key, value []byte) error {
+	m.progress()
+	return m.MetaStore.SetStable(key, value)
 }
 
 // segmentOptions configure openSegments. The zero value selects the defaults.
@@ -48,7 +76,7 @@ func openSegments(dir string, options segmentOptions) (*segmentStore, error) {
 	if err := checkBolt(filepath.Join(dir, metadb.FileName)); err != nil {
 		return nil, err
 	}
-	meta := &metadb.BoltMetaDB{}
+	meta := &watchedMeta{MetaStore: &metadb.BoltMetaDB{}}
 	disk := newSegmentDisk(notingDisk{options.disk, meta}, options.logger)
 	var log *wal.WAL
 	err := soundly(dir, func() (err error) {
@@ -67,7 +95,7 @@ func openSegments(dir string, options segmentOptions) (*segmentStore, error) {
 		disk.close()
 		return nil, errors.Join(err, meta.Close()) // the library leaves meta open and locked
 	}
-	return &segmentStore{log, disk}, nil
+	return &segmentStore{log, disk, meta}, nil
 }
 
 // Close closes the log. Files that are still queued for deletion are deleted when it is reopened.

@@ -72,6 +72,7 @@ type Stores struct {
 	noted      *notedSnapshots
 	sized      *sizedLog
 	background *backgroundLog
+	terms      *termWriter
 	watchdog   *watchdog
 	closers    []io.Closer
 }
@@ -143,6 +144,9 @@ func assemble(
 	closers []io.Closer,
 ) (*Stores, error) {
 	watchdog := newWatchdog(onFatal)
+	if segments, ok := log.(*segmentStore); ok {
+		segments.meta.watchdog.Store(watchdog)
+	}
 	sealed := &sealedLog{LogStore: log, fatal: watchdog.fatal}
 	gapless := &gaplessLog{LogStore: &watchedLog{LogStore: sealed, watchdog: watchdog}, snapshots: snapshots}
 	err := reconcile(sealed, snapshots)
@@ -153,9 +157,11 @@ func assemble(
 	}
 	sized := &sizedLog{LogStore: gapless}
 	background := &backgroundLog{LogStore: sized}
+	terms := &termWriter{StableStore: stable}
 	return &Stores{
 		Log:        &recentLog{LogStore: background},
-		Stable:     &voteKeeper{StableStore: flushingStable{stable, background}},
+		Stable:     &voteKeeper{StableStore: flushingStable{terms, background}},
+		terms:      terms,
 		background: background,
 		Snapshots:  &watchedSnapshots{noted, watchdog},
 		parts:      parts,
@@ -198,7 +204,7 @@ func openLog(options Options, kind Kind) (raft.LogStore, raft.StableStore, []io.
 		}
 		return bolt, bolt, []io.Closer{bolt}, nil
 	}
-	stable, err := openBolt(filepath.Join(dir, stableFile), false)
+	stable, err := openStable(filepath.Join(dir, stableFile))
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -219,13 +225,28 @@ func openBolt(path string, readOnly bool) (*boltStore, error) {
 	if readOnly {
 		return openChecked(path)
 	}
-	if err := checkBolt(path); err != nil {
-		return nil, err
-	}
-	if err := createBolt(path); err != nil {
+	if err := prepareBolt(path); err != nil {
 		return nil, err
 	}
 	return openUnchecked(path, false)
+}
+
+// prepareBolt checks or creates a database before it is opened for writing.
+func prepareBolt(path string) error {
+	if err := checkBolt(path); err != nil {
+		return err
+	}
+	return createBolt(path)
+}
+
+func boltOptions(readOnly bool) *bbolt.Options {
+	return &bbolt.Options{
+		Timeout:         openTimeout,
+		NoFreelistSync:  true,
+		FreelistType:    bbolt.FreelistMapType,
+		InitialMmapSize: initialMapSize,
+		ReadOnly:        readOnly,
+	}
 }
 
 // checkBolt checks a database, if it exists, and makes its last transaction durable.
@@ -257,13 +278,8 @@ func openUnchecked(path string, readOnly bool) (*boltStore, error) {
 	err := soundly(path, func() (err error) {
 		bolt, err = raftboltdb.New(raftboltdb.Options{
 			Path: path,
-			BoltOptions: &bbolt.Options{
-				Timeout:         openTimeout,
-				NoFreelistSync:  true,
-				FreelistType:    bbolt.FreelistMapType,
-				InitialMmapSize: initialMapSize,
-				ReadOnly:        readOnly,
-			},
+
+			BoltOptions: boltOptions(readOnly),
 		})
 		return err
 	})
@@ -313,14 +329,17 @@ func (s *Stores) SetWriteLimit(limit time.Duration) { s.watchdog.setLimit(limit)
 // OnWrite has a function told how long each write to the log took. It may be called at any time.
 func (s *Stores) OnWrite(wrote func(took time.Duration)) { s.watchdog.wrote.Store(&wrote) }
 
-// OnStall has a function called whenever a write to the log has taken longer than the patience, and
-// when it has ended. Stalled tells which.
-func (s *Stores) OnStall(patience time.Duration, changed func()) {
-	s.watchdog.onStall(patience, changed)
+// OnStall has a function called when a write to the log has made no progress for the timeout, and
+// when that write has ended. Stalled tells which.
+func (s *Stores) OnStall(timeout time.Duration, changed func()) {
+	s.watchdog.onStall(timeout, changed)
 }
 
-// Stalled reports whether a write to the log is under way for longer than the patience of OnStall.
+// Stalled reports whether the current write to the log has exceeded the timeout of OnStall.
 func (s *Stores) Stalled() bool { return s.watchdog.stalled() }
+
+// Writing reports whether a write to the log is in progress and has not stalled.
+func (s *Stores) Writing() bool { return s.watchdog.advanced.Load() != nil && !s.Stalled() }
 
 // NewestSnapshot gives the index and term of the last entry in the newest snapshot, 0 without one. It may be called at any time.
 func (s *Stores) NewestSnapshot() (index, term uint64) {

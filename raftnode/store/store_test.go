@@ -326,7 +326,7 @@ func TestLongRangesAreDeletedInSteps(t *testing.T) {
 	for _, part := range []struct{ first, last uint64 }{
 		{1, 2*deleteStep + 3}, {0, deleteStep}, {5, entries}, {deleteStep, entries}, {1, entries}, {7, 7},
 	} {
-		stores, err := Open(Options{Dir: t.TempDir(), OnFatal: unexpected(t)})
+		stores, err := Open(Options{Dir: t.TempDir(), Kind: Bolt, OnFatal: unexpected(t)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -23,7 +23,7 @@ type watchdog struct {
 	alarm func(error)
 
 	patience atomic.Int64
-	began    atomic.Pointer[time.Time] // of the write under way
+	advanced atomic.Pointer[time.Time] // when the current write began or last made progress
 	stalls   atomic.Pointer[func()]    // told when a stall begins, and when it ends
 	wrote    atomic.Pointer[func(time.Duration)]
 }
@@ -62,10 +62,24 @@ func (w *watchdog) onStall(patience time.Duration, changed func()) {
 	w.patience.Store(int64(patience))
 }
 
-// stalled reports whether a write has been under way for longer than the patience.
-func (w *watchdog) stalled() bool {
-	began, patience := w.began.Load(), time.Duration(w.patience.Load())
-	return patience > 0 && began != nil && time.Since(*began) >= patience
+// stalled reports whether the current write has made no progress for too long.
+func (w *watchdog) stalled() bool { return w.patience.Load() > 0 && w.untilStall() <= 0 }
+
+// untilStall returns the time that the current write has left for its next step.
+func (w *watchdog) untilStall() time.Duration {
+	left := time.Duration(w.patience.Load())
+	if advanced := w.advanced.Load(); advanced != nil {
+		left -= time.Since(*advanced)
+	}
+	return left
+}
+
+// progress records that a step of the current write has completed. A write that has stalled stays
+// stalled, because its leader has already yielded.
+func (w *watchdog) progress() {
+	if advanced, now := w.advanced.Load(), time.Now(); advanced != nil && !w.stalled() {
+		w.advanced.CompareAndSwap(advanced, &now)
+	}
 }
 
 // guard runs one write under the limit.
@@ -76,10 +90,10 @@ func (w *watchdog) guard(what string, write func() error) error {
 		first = min(patience, limit)
 	}
 	began, ended := time.Now(), make(chan struct{})
-	w.began.Store(&began)
-	timer := time.AfterFunc(first, func() { w.endure(what, first, limit, ended) })
+	w.advanced.Store(&began)
+	timer := time.AfterFunc(first, func() { w.endure(what, began, limit, ended) })
 	err := write()
-	w.began.Store(nil)
+	w.advanced.Store(nil)
 	if wrote := w.wrote.Load(); wrote != nil {
 		(*wrote)(time.Since(began))
 	}
@@ -89,12 +103,17 @@ func (w *watchdog) guard(what string, write func() error) error {
 }
 
 // endure follows a write that has taken so long already, until it ends or goes beyond its limit.
-func (w *watchdog) endure(what string, waited, limit time.Duration, ended <-chan struct{}) {
+func (w *watchdog) endure(what string, began time.Time, limit time.Duration, ended <-chan struct{}) {
+	for !w.stalled() && time.Since(began) < limit {
+		if endedWithin(ended, min(w.untilStall(), limit-time.Since(began))) {
+			return
+		}
+	}
 	if changed := w.stalls.Load(); changed != nil {
 		(*changed)()
 		defer (*changed)()
 	}
-	if waited < limit && endedWithin(ended, limit-waited) {
+	if waited := time.Since(began); waited < limit && endedWithin(ended, limit-waited) {
 		return
 	}
 	if w.follows() && limit < FollowerWriteLimit {

@@ -9,7 +9,7 @@ var crashRules = []Rule{
 		in("raftnode/store", "rewriteTail", `clear(content[found.end:])`, ``)),
 	red("S21", "bolt-creation", "A bolt file gets its name only when it is complete.",
 		"raftnode/store", "TestCrashPoints",
-		in("raftnode/store", "openBolt", `err := createBolt(path)`, `err := error(nil)`)),
+		in("raftnode/store", "prepareBolt", `return createBolt(path)`, `return nil`)),
 	red("S21", "snapshot-names", "The names of a snapshot's files are durable before it counts.",
 		"raftnode/store", "TestCrashPoints",
 		in("raftnode/store", "throttledSnapshots.Create",
