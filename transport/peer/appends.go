@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errSilent is returned to Raft instead of sending a request while the leader's disk is stalled.
-var errSilent = errors.New("this leader's disk is stalled, so it sends no requests")
+// errSilent is returned to Raft instead of sending a request while the leader yields.
+var errSilent = errors.New("this leader is yielding, so it sends no requests")
 
 // errDeposed is returned for a request that Raft built for a term that has ended.
 var errDeposed = errors.New("this node is no longer the leader of the request's term")
@@ -22,8 +22,12 @@ func (t *RaftTransport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress,
 	request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
 ) error {
-	heartbeat := request.PrevLogEntry == 0 && len(request.Entries) == 0
+	heartbeat := isHeartbeat(request)
+	t.fill(request) // before sendAppend checks that the log is still this leader's
 	err := t.sendAppend(id, target, request, response)
+	if !heartbeat {
+		t.blocked.record(id, request.Term, err == nil)
+	}
 	switch {
 	case heartbeat && err == nil:
 		t.outages.end(id)
@@ -31,6 +35,35 @@ func (t *RaftTransport) AppendEntries(
 		t.awaitFollower(id, request.Term)
 	}
 	return err
+}
+
+func isHeartbeat(request *raft.AppendEntriesRequest) bool {
+	return request.PrevLogEntry == 0 && len(request.Entries) == 0
+}
+
+// libraryEntries is how many entries Raft puts into a request.
+var libraryEntries = raft.DefaultConfig().MaxAppendEntries
+
+// fill extends a request that Raft has cut short, up to maxAppendBytes. A follower syncs once per
+// request, so Raft's limit would cap its entries per second. Raft continues after the last entry
+// that was sent. A higher MaxAppendEntries is no substitute: Raft would read that many entries for
+// each request, however large they are.
+func (t *RaftTransport) fill(request *raft.AppendEntriesRequest) {
+	if t.config.Entry == nil || len(request.Entries) < libraryEntries {
+		return
+	}
+	bytes := 0
+	for _, entry := range request.Entries {
+		bytes += len(entry.Data)
+	}
+	for bytes < maxAppendBytes && len(request.Entries) < maxFrameEntries {
+		entry := t.config.Entry(lastCompared(request) + 1)
+		if entry == nil {
+			return
+		}
+		request.Entries = append(request.Entries, entry)
+		bytes += len(entry.Data)
+	}
 }
 
 func (t *RaftTransport) sendAppend(

@@ -18,8 +18,8 @@ const (
 	raftPool = 3
 	// raftRequestsInFlight of 1 turns pipelining off, which can deadlock in hashicorp/raft after a follower refuses entries.
 	raftRequestsInFlight = 1
-	// maxAppendBytes is how much of the log one request carries, about. Its follower writes it in one
-	// go, and hears no heartbeat meanwhile.
+	// maxAppendBytes is how much of the log one request carries, about. Its follower writes it with
+	// one sync.
 	maxAppendBytes = 1 << 20
 	// maxTermJump is how far ahead of the own term another node's may be. No cluster gets there by elections; a forged request could.
 	maxTermJump = 1 << 32
@@ -48,6 +48,12 @@ type RaftConfig struct {
 	// EntryTerm returns the term of the entry at a log index, or 0 if this node's log does not have
 	// it. If it is nil, requests are not compared with committed entries.
 	EntryTerm func(index uint64) uint64
+	// Entry returns the entry at a log index, or nil if this node's log does not have it. It is used to
+	// fill requests to followers that lag. If it is nil, Raft's limit on their entries applies.
+	Entry func(index uint64) *raft.Log
+	// Writing reports that a write to this node's log is making progress. Heartbeats of the current
+	// leader do not wait for such a write. If it is nil, they do.
+	Writing func() bool
 	// Replicates reports whether this node still leads in the term and the follower is still a member.
 	// If it is nil, failed requests return at once, and Raft's own backoff applies.
 	Replicates func(follower NodeID, term uint64) bool
@@ -78,7 +84,8 @@ type RaftTransport struct {
 	screened  chan raft.RPC
 	turn      chan struct{} // full while a request is screened, or with Raft
 	hearing   sync.Mutex    // Heard is told of one leader at a time
-	silences  silences
+	silences  silences      // of all requests
+	blocked   silences      // of requests other than heartbeats
 	commits   commits
 	closed    chan struct{}
 	once      sync.Once

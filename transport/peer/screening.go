@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -21,10 +22,8 @@ func (t *RaftTransport) screen(rpc raft.RPC) raft.RPCResponse {
 		return answerClosed
 	}
 	t.hear(rpc)
-	select {
-	case t.turn <- struct{}{}:
-	case <-t.closed:
-		return answerClosed
+	if response, answered := t.awaitTurn(rpc); answered {
+		return response
 	}
 	defer func() { <-t.turn }()
 	if err := t.judge(rpc); err != nil {
@@ -48,6 +47,36 @@ func (t *RaftTransport) screen(rpc raft.RPC) raft.RPCResponse {
 	response := t.pass(rpc)
 	t.noteSender(rpc, response)
 	return response
+}
+
+// awaitTurn acquires t.turn, or answers the request without it.
+//
+// A heartbeat of the current term is answered while Raft writes to a disk that makes progress. All
+// followers rotate their segments at the same entry, and the leader would otherwise step down. The
+// response acknowledges no entry and changes nothing in Raft.
+func (t *RaftTransport) awaitTurn(rpc raft.RPC) (response raft.RPCResponse, answered bool) {
+	request, _ := rpc.Command.(*raft.AppendEntriesRequest)
+	var recheck <-chan time.Time
+	if request != nil && isHeartbeat(request) && t.config.Writing != nil {
+		ticker := time.NewTicker(heartbeatRecheck)
+		defer ticker.Stop()
+		recheck = ticker.C
+	}
+	for {
+		select {
+		case t.turn <- struct{}{}:
+			return response, false
+		case <-t.closed:
+			return answerClosed, true
+		case <-recheck:
+			if t.config.Writing() && request.Term == t.config.CurrentTerm() && t.judge(rpc) == nil {
+				response.Response = &raft.AppendEntriesResponse{
+					RPCHeader: t.Header(), Term: request.Term, Success: true,
+				}
+				return response, true
+			}
+		}
+	}
 }
 
 // noteSender reports what an accepted request shows of its sender, so that a leader or a candidate

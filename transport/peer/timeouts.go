@@ -33,6 +33,9 @@ const (
 	// replicationRecheck is how often replication that waits for a follower checks whether it is still
 	// needed. Raft's shutdown waits for it.
 	replicationRecheck = 50 * time.Millisecond
+	// heartbeatRecheck is how often a heartbeat that waits for Raft checks whether Raft is only
+	// writing. It must be well below the shortest election timeout.
+	heartbeatRecheck = 10 * time.Millisecond
 	// reloadInterval is the minimum time between two checks of the certificate files.
 	reloadInterval = 5 * time.Second
 )
