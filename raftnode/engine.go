@@ -47,8 +47,8 @@ func (n *Node) startRaft() error {
 	n.transport = peer.NewRaftTransport(n.port, peer.RaftConfig{
 		CurrentTerm: n.currentTermOr(storedTerm), Committed: n.committed, Covered: n.covered,
 		Recalled: n.recalled, Answered: n.pasts.note,
-		EntryTerm: n.entryTerm, Replicates: n.replicates,
-		Silent: n.mustYield, Stored: n.stores.AwaitEntry, Heard: n.heard,
+		EntryTerm: n.entryTerm, Entry: n.entry, Replicates: n.replicates, Writing: n.stores.Writing,
+		Silent: n.failover.Yielding, Stored: n.stores.AwaitEntry, Heard: n.failover.Heard,
 		Logger: n.hclog("raft-transport"),
 	})
 	var machine raft.BatchingFSM = &replica.Replica{
@@ -66,14 +66,21 @@ func (n *Node) startRaft() error {
 	if err := n.newRaft(machine); err != nil {
 		return err
 	}
+	n.failover.Attach(n.self().NodeID, n.raft, n.transport, n.port)
+	n.stores.ExpectVotes(n.failover.EnteringTerm)
 	n.stores.SetLeads(func() bool { return n.raft.State() == raft.Leader })
 	n.stores.WriteInBackground(n.leadsOthers)
 	n.stores.OnWrite(n.metrics.LogWritten)
 	n.raft.RegisterObserver(raft.NewObserver(n.leadership.observed, false, func(o *raft.Observation) bool {
 		switch data := o.Data.(type) {
 		case raft.RequestVoteRequest:
-			n.askedForVote(data)
-		case raft.LeaderObservation, raft.RaftState:
+			n.failover.VoteRequested(data)
+		case raft.LeaderObservation:
+			if data.LeaderID != "" {
+				n.failover.LeaderElected()
+			}
+			return true
+		case raft.RaftState:
 			return true
 		}
 		return false
@@ -126,6 +133,17 @@ func (n *Node) raftConfig() *raft.Config {
 	return c
 }
 
+// reloadRaft changes some settings of the running library, which can only replace all of them.
+func (n *Node) reloadRaft(change func(*raft.ReloadableConfig)) {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	config := n.raft.ReloadableConfig()
+	change(&config)
+	if err := n.raft.ReloadConfig(config); err != nil {
+		n.log.Error("Raft rejected a change of its settings", "error", err)
+	}
+}
+
 // currentTermOr answers Raft's term, or the stored one until Raft runs.
 func (n *Node) currentTermOr(stored uint64) func() uint64 {
 	return func() uint64 {
@@ -158,6 +176,15 @@ func (n *Node) covered() (index, term uint64) {
 func (n *Node) leads(term uint64) (commitIndex uint64, ok bool) {
 	commitIndex = n.raft.CommitIndex()
 	return commitIndex, n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
+}
+
+// entry returns an entry of Raft's log, or nil if the log does not have it.
+func (n *Node) entry(index uint64) *raft.Log {
+	entry, engine := new(raft.Log), n.engine()
+	if engine == nil || index > engine.LastIndex() || n.stores.Log.GetLog(index, entry) != nil {
+		return nil
+	}
+	return entry
 }
 
 // entryTerm returns the term of an entry in this node's log, or 0 if the log does not have it.

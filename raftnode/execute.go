@@ -9,6 +9,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode/internal/forward"
 	"github.com/coordd/coordd/raftnode/internal/request"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport"
 )
 
@@ -159,7 +160,7 @@ func (n *Node) Await(
 	err := n.progress.WaitIndex(ctx, waiter.Index)
 	if err == nil {
 		var reply command.Reply
-		if reply, err = n.waiters.Await(ctx, n.machine, name, waiter); err == nil {
+		if reply, err = n.awaitOutcome(ctx, name, waiter); err == nil {
 			err = n.suspension.check() // expiries still pass locks on to waiters
 		}
 		if err == nil {
@@ -172,6 +173,26 @@ func (n *Node) Await(
 	return command.Reply{}, transport.Errorf(command.CodeBusy,
 		"the wait for the lock was interrupted: %v; the waiter stays in the queue until it is "+
 			"cancelled", err)
+}
+
+// awaitOutcome returns the reply that ends a wait. A node that lags may find a grant whose deadline
+// has passed at the leader. It then asks the leader, because the grant may have been renewed.
+func (n *Node) awaitOutcome(
+	ctx context.Context, name string, waiter command.WaiterID,
+) (command.Reply, error) {
+	reply, err := n.waiters.Await(ctx, n.machine, name, waiter)
+	deadline, _ := reply.Lookup("deadline_ms")
+	if err != nil || reply.IsError() || deadline.Integer == 0 ||
+		command.Instant(deadline.Integer) > n.readiness.LeaderTime() {
+		return reply, err
+	}
+	read := request.New(request.Reads, n.OpenLane(), command.HoldOutcome{Name: name, Waiter: waiter})
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, forward.RetryInterval) {
+		if replies, err := n.reads.Do(ctx, read); err == nil {
+			return replies[0], nil
+		}
+	}
+	return command.Reply{}, ctx.Err()
 }
 
 // Events implements transport.Node.

@@ -40,27 +40,38 @@ func (n *Node) Sync(ctx context.Context) error {
 	return err
 }
 
-// awaitLeaderState waits until this node has applied what the leader has, and returns the leader's
-// clock at the time when it was asked.
-func (n *Node) awaitLeaderState(ctx context.Context, lane uint64) (command.Instant, error) {
+// readLeaderPosition returns the leader's applied index and clock, from a linearizable read.
+func (n *Node) readLeaderPosition(
+	ctx context.Context, lane uint64,
+) (index uint64, now command.Instant, err error) {
 	probe := request.New(request.Reads, lane, command.SessionList{Count: 1, Nodes: true})
 	replies, err := n.reads.Do(ctx, probe)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	text, _ := replies[0].Lookup("position")
 	clock, _ := replies[0].Lookup("now_ms")
 	position, err := command.ParsePosition(string(text.Text))
 	if err != nil {
-		return 0, forward.ErrReplyTooLarge
+		return 0, 0, forward.ErrReplyTooLarge
+	}
+	return position.Index, command.Instant(clock.Integer), nil
+}
+
+// awaitLeaderState waits until this node has applied what the leader has, and returns the leader's
+// clock at the time when it was asked.
+func (n *Node) awaitLeaderState(ctx context.Context, lane uint64) (command.Instant, error) {
+	index, now, err := n.readLeaderPosition(ctx, lane)
+	if err != nil {
+		return 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
 	defer cancel()
 	defer context.AfterFunc(n.running, cancel)()
-	if n.progress.WaitIndex(ctx, position.Index) != nil {
+	if n.progress.WaitIndex(ctx, index) != nil {
 		return 0, errBehind
 	}
-	return command.Instant(clock.Integer), nil
+	return now, nil
 }
 
 // readLocally answers the first ops from this node's state, as many as a client should get at once.

@@ -63,7 +63,7 @@ func (n *Node) probeMember(
 		known.since = asked
 	}
 	if time.Since(known.closed) < n.timeouts.gone || // the check scans all sessions
-		time.Since(known.since) < n.timeouts.gone && !n.dialsRefused(ctx, member) {
+		time.Since(known.since) < n.timeouts.gone && !n.failover.RefusesDials(ctx, member) {
 		return
 	}
 	known.closed = time.Now()

@@ -19,7 +19,7 @@ func (n *Node) startTerm(ctx context.Context, number uint64) (*leader.Term, erro
 		ClockTimeout:    n.timeouts.clocks,
 		TransferTimeout: n.timeouts.refusal,
 
-		Leads: n.leads, Voters: n.voters, Stalled: n.mustYield,
+		Leads: n.leads, Voters: n.voters, Stalled: n.failover.Yielding,
 		OnLost: n.leadership.look, OnFatal: n.fatal,
 		RaftShutdown: n.raftEnded, Tasks: &n.leaderTasks,
 	})

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/failover"
 	"github.com/coordd/coordd/raftnode/internal/forward"
 	"github.com/coordd/coordd/raftnode/internal/leader"
 	"github.com/coordd/coordd/raftnode/internal/syncutil"
@@ -31,8 +32,6 @@ type leadership struct {
 	observed chan raft.Observation
 	looks    chan struct{}
 
-	connectivity *connectivity
-
 	mu      sync.Mutex
 	current route
 	changed chan struct{} // closed when current changes
@@ -46,8 +45,23 @@ type leadership struct {
 func newLeadership(node *Node) *leadership {
 	return &leadership{
 		node: node, notices: make(chan bool), observed: make(chan raft.Observation, 64), looks: make(chan struct{}, 1), changed: make(chan struct{}), ended: make(chan struct{}),
-		vacant: time.Now(), connectivity: newConnectivity(node.config.timeouts().cutOff),
+		vacant: time.Now(),
 	}
+}
+
+func newFailover(n *Node) *failover.Failover {
+	return failover.New(failover.Config{
+		ElectionTimeout: n.config.RaftTimeout,
+		DialTimeout:     n.timeouts.dialCheck,
+		EarlyWindow:     n.timeouts.early,
+
+		Voters: n.voters, Lag: n.lagOf, EntryTerm: n.entryTerm, OnChange: n.leadership.look,
+		Metrics: n.metrics, Logger: n.log,
+		Stalled: func() bool { return n.stores.Stalled() },
+		SetElectionTimeout: func(timeout time.Duration) {
+			n.reloadRaft(func(c *raft.ReloadableConfig) { c.ElectionTimeout = timeout })
+		},
+	})
 }
 
 // look asks for the state of Raft to be looked at again. It never blocks.
@@ -71,7 +85,6 @@ func (l *leadership) set(next route) {
 		l.vacant = time.Now()
 	}
 	l.current = next
-	l.connectivity.update(next.known())
 	close(l.changed)
 	l.changed = make(chan struct{})
 }
@@ -130,7 +143,7 @@ func (l *leadership) run(ctx context.Context) {
 	slow := time.NewTicker(time.Second) // notices collapse; this bounds what a lost one costs
 	defer slow.Stop()
 	for {
-		term, leads := l.node.raft.CurrentTerm(), l.node.mayLead()
+		term, leads := l.node.raft.CurrentTerm(), l.node.failover.MayLead()
 		if present != nil && (!leads || present.Number() != term || present.Ended()) {
 			present.End()
 			present = nil
@@ -190,7 +203,7 @@ func (l *leadership) waitTerms(timeout time.Duration) {
 
 // publish makes the route from what Raft says.
 func (l *leadership) publish(present *leader.Term) {
-	known := l.node.leaderNow()
+	known := l.node.failover.Leader()
 	next := route{term: present}
 	switch {
 	case present != nil:

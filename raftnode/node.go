@@ -16,6 +16,7 @@ import (
 	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/datadir"
 	"github.com/coordd/coordd/raftnode/gossip"
+	"github.com/coordd/coordd/raftnode/internal/failover"
 	"github.com/coordd/coordd/raftnode/internal/forward"
 	"github.com/coordd/coordd/raftnode/internal/replica"
 	"github.com/coordd/coordd/raftnode/internal/request"
@@ -69,11 +70,13 @@ type Node struct {
 	recorder   *inspection.Recorder
 	locations  locations
 	leadership *leadership
-	suspicion  *suspicion
+	failover   *failover.Failover
+	readiness  *readinessCheck
 
 	raft      *raft.Raft // once started is closed
 	transport *peer.RaftTransport
 	raftEnd   func() raft.Future // begins Raft's end; every call answers the same future
+	reloading sync.Mutex         // see reloadRaft
 	started   chan struct{}
 	raftEnded chan struct{} // closed when Raft has ended, or its end is not waited for any more
 
@@ -104,7 +107,6 @@ type Node struct {
 	pasts           pasts
 	recalled        chan struct{} // closed when Raft may speak to other nodes
 	openRaft        func()        // closes it
-	lastHeard       atomic.Pointer[heardLeader]
 
 	contestTold atomic.Int64 // when a conflict about this node's id was last logged, on the monotonic clock; 0 for never
 }
@@ -129,6 +131,7 @@ func Open(config Config) (*Node, error) {
 		return nil, err
 	}
 	n.tasks.Go(n.live)
+	n.tasks.Go(func() { n.readiness.Run(n.running) })
 	return n, nil
 }
 
@@ -158,7 +161,8 @@ func newNode(config Config) *Node {
 	n.recalled = make(chan struct{})
 	n.openRaft = sync.OnceFunc(func() { close(n.recalled) })
 	n.leadership = newLeadership(n)
-	n.suspicion = newSuspicion(n.timeouts.early)
+	n.failover = newFailover(n)
+	n.readiness = newReadinessCheck(n)
 	forwarding := forward.Config{
 		Router: n.leadership, Send: n.sendFrame, Metrics: n.metrics, LeaderTimeout: config.LeaderHold,
 		QueueTimeout: config.queueTimeout(), OutcomeTimeout: config.OutcomeHold,
@@ -203,7 +207,8 @@ func (n *Node) open() (err error) {
 	if err := n.recall(); err != nil {
 		return err
 	}
-	n.guardDisk()
+	n.stores.SetWriteLimit(n.timeouts.disk)
+	n.stores.OnStall(n.timeouts.stall, func() { n.failover.StallChanged(n.running) })
 	n.port, err = peer.Listen(peer.Config{
 		Identity: n.identity, ListenAddress: n.config.PeerAddress, Network: n.config.Network,
 		Locate: n.roster.Locate, OtherCluster: n.metOtherCluster,
@@ -248,6 +253,7 @@ func (n *Node) live() {
 	}
 	n.tasks.Go(func() { n.leadership.drain(n.running) })
 	n.tasks.Go(func() { n.leadership.run(n.running) })
+	n.tasks.Go(func() { n.readiness.members.Run(n.running) })
 	n.tasks.Go(func() { n.reads.Run(n.running) })
 	n.tasks.Go(func() { n.keepalives.Run(n.running) })
 	n.tasks.Go(func() { n.commands.Run(n.running) })
@@ -266,7 +272,7 @@ func (n *Node) live() {
 		n.tasks.Go(func() { n.replaceMembers(n.running) })
 	}
 	if !n.config.DisableEarlyElection {
-		n.tasks.Go(func() { n.standEarly(n.running) })
+		n.tasks.Go(func() { n.failover.RunEarlyElections(n.running) })
 	}
 }
 

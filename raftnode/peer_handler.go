@@ -53,6 +53,8 @@ func (h *peerHandler) ForwardInParts(
 		respond(h.node.usersAnswer())
 	case classStatus:
 		respond(h.node.statusAnswer())
+	case classReadiness:
+		go func() { respond(h.node.readiness.report().Encode()) }()
 	case classQuestion:
 		respond(h.node.answerQuestion(payload[1:]))
 	case classCutOff:
@@ -86,8 +88,10 @@ func (h *peerHandler) Term() peer.TermAnswer {
 }
 
 // LostLeader implements peer.Handler.
-func (h *peerHandler) LostLeader(_ peer.NodeID, question peer.LostLeaderQuestion) peer.LostLeaderVerdict {
-	return h.node.judgeLoss(question)
+func (h *peerHandler) LostLeader(
+	from peer.NodeID, question peer.LostLeaderQuestion,
+) peer.LostLeaderVerdict {
+	return h.node.failover.LostLeader(from, question)
 }
 
 // Bootstrap implements peer.Handler.
@@ -104,7 +108,7 @@ type peerObserver struct{ node *Node }
 
 // ConnectionEnded implements peer.Observer.
 func (o *peerObserver) ConnectionEnded(remote peer.NodeID, _ peer.Purpose, _ bool, _ error) {
-	o.node.suspicion.connectionEnded(remote)
+	o.node.failover.ConnectionEnded(remote)
 }
 
 // DialFailed implements peer.Observer. A name that does not resolve may belong to a machine that

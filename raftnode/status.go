@@ -58,6 +58,7 @@ func (n *Node) addRaft(status *transport.Status, engine *raft.Raft) {
 			NodeID: string(server.ID), Voter: server.Suffrage == raft.Voter, Leader: server.ID == leader, Self: string(server.ID) == status.NodeID,
 			PeerAddress: string(server.Address), Gossip: "unknown",
 		}
+		member.NotReady = !member.Self && n.readiness.NotReady(targetOf(server).NodeID)
 		if seen, ok := gossiped[member.NodeID]; ok {
 			member.Gossip, member.RedisAddress, member.HTTPAddress = seen.Gossip, seen.RedisAddress, seen.HTTPAddress
 			member.Host, member.Zone = seen.Host, seen.Zone
@@ -150,7 +151,11 @@ func (n *Node) notReady(status transport.Status) string {
 		return n.toAdd()
 	case !route.known():
 		return "no leader is known"
-	case !n.isReady.Load():
+	}
+	if reason := n.readiness.Reason(); reason != "" {
+		return reason
+	}
+	if !n.isReady.Load() {
 		return "this node has not caught up with its leader yet"
 	}
 	if refusal, quiet := errors.AsType[*transport.Error](n.checkQuiet()); quiet {
@@ -170,6 +175,7 @@ func (n *Node) caughtUp(ctx context.Context, index uint64) {
 			return
 		}
 		n.users.caughtUp()
+		n.readiness.ProbeNow()
 		if !n.isReady.Swap(true) {
 			n.tasks.Go(func() { n.recordHistory(n.running) })
 		}

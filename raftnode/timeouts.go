@@ -44,13 +44,13 @@ type timeouts struct {
 	// orphaned is how long there must be no leader before members are dialled at addresses that no
 	// leader has confirmed: longer than an election.
 	orphaned time.Duration
-	// cutOff is how long there must be no leader before a node ends its clients' subscriptions and
-	// waits: several elections.
+	// cutOff is how long a node may fail to keep up with a leader before it sends its clients
+	// elsewhere: several elections.
 	cutOff time.Duration
 	// gone is how long a member may be silent before its clients lose their places in queues: far
 	// longer than an election or a pause of its process.
 	gone time.Duration
-	// stall is how long a write to the log may take before a leader lets another lead.
+	// stall is how long a step of a write to the log may take before a leader lets another lead.
 	stall time.Duration
 	// disk is how long it may take before the process ends: far longer than another node needs to
 	// lead, since the end costs the clients of this node their connections.

@@ -44,14 +44,10 @@ func (n *Node) logTooLong(limit int64) bool {
 
 // trimLog takes a snapshot and keeps at most trailing bytes of the entries that it covers.
 func (n *Node) trimLog(trailing int64) error {
-	usual := n.raft.ReloadableConfig()
-	if entries, ok := n.stores.NewestEntries(trailing); ok && entries < usual.TrailingLogs {
-		short := usual
-		short.TrailingLogs = entries
-		if err := n.raft.ReloadConfig(short); err != nil {
-			return err
-		}
-		defer func() { _ = n.raft.ReloadConfig(usual) }() // it was valid before
+	usual := n.config.TrailingLogs
+	if entries, ok := n.stores.NewestEntries(trailing); ok && entries < usual {
+		n.reloadRaft(func(c *raft.ReloadableConfig) { c.TrailingLogs = entries })
+		defer n.reloadRaft(func(c *raft.ReloadableConfig) { c.TrailingLogs = usual })
 	}
 	err := syncutil.FutureError(n.raft.Snapshot(), n.raftEnded)
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {

@@ -132,6 +132,9 @@ type Member struct {
 	HTTPAddress  string `json:"http_address,omitempty"`
 	// Gossip is alive, suspect, dead, left or unknown, as gossip sees it.
 	Gossip string `json:"gossip"`
+	// NotReady is set for another member that the leader has found not ready or cannot reach. It
+	// trails that member's own status by a few seconds at most.
+	NotReady bool `json:"not_ready,omitempty"`
 	// Host and Zone say where the node runs; they are empty when they are not known.
 	Host string `json:"host,omitempty"`
 	Zone string `json:"zone,omitempty"`
@@ -179,7 +182,7 @@ type Status struct {
 	LastIndex     uint64    `json:"last_index"`
 	NowMs         int64     `json:"now_ms"`       // replicated instant of the applied state
 	StateHash     string    `json:"state_hash"`   // hash chain at AppliedIndex, hexadecimal
-	Ready         bool      `json:"ready"`        // it can serve: a leader is known and this node has caught up once
+	Ready         bool      `json:"ready"`        // it reaches a leader and keeps up with it
 	ReadyReason   string    `json:"ready_reason"` // why not, as a sentence
 	StartedAt     time.Time `json:"started_at"`
 	Sessions      int       `json:"sessions"`

@@ -25,7 +25,9 @@ groups:
           summary: "{{ $labels.instance }} is down or cannot be scraped"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddnodedown
       - alert: CoorddNodeNotReady
-        expr: coordd_ready == 0 and on (job) max by (job) (coordd_has_leader) == 1
+        expr: >-
+          (coordd_ready == 0 or increase(coordd_readiness_losses_total[15m]) > 2) and on (job) max
+          by (job) (coordd_has_leader) == 1
         for: 5m
         labels: {severity: ticket}
         annotations:

@@ -25,6 +25,7 @@ type Metrics struct {
 	UnknownOutcomes  counter // requests whose fate could not be told
 	Stalls           counter // writes for which this leader let another lead
 	EarlyElections   counter // elections this node stood for because its leader's process had visibly died
+	ReadinessLosses  counter // times that this node stopped being ready and closed its clients
 
 	Locks Locks // what happened to locks, by their class
 	Pools Pools
@@ -165,6 +166,9 @@ var rows = []row{
 	newRow("coordd_leader_stalls_total",
 		"Disk writes that exceeded the election timeout and made this leader step down.",
 		func(m *Metrics) *counter { return &m.Stalls }),
+	newRow("coordd_readiness_losses_total",
+		"Times that this node closed its client connections because it had stopped being ready.",
+		func(m *Metrics) *counter { return &m.ReadinessLosses }),
 	newRow("coordd_early_elections_total",
 		"Elections that this node started without waiting for the election timeout.",
 		func(m *Metrics) *counter { return &m.EarlyElections }),

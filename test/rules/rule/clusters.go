@@ -173,7 +173,7 @@ case continued:`))},
 		}
 	}
 }`, in("raftnode", "peerObserver.ConnectionEnded",
-				`o.node.suspicion.connectionEnded(remote)`, `o.node.suspicion.connectionEnded(remote)
+				`o.node.failover.ConnectionEnded(remote)`, `o.node.failover.ConnectionEnded(remote)
 go o.node.evictWorkersOf(string(remote))`))))},
 	{"handover-without-asking",
 		"a partition that is to move is taken from its owner at once, without waiting until " +

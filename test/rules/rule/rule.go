@@ -62,6 +62,7 @@ var allRules = slices.Concat(memberRules, replicationRules, clockRules, tokenRul
 // The packages of the request path.
 const (
 	forward  = "raftnode/internal/forward"
+	failover = "raftnode/internal/failover"
 	leader   = "raftnode/internal/leader"
 	replica  = "raftnode/internal/replica"
 	schedule = "raftnode/internal/schedule"

@@ -1,0 +1,8 @@
+// Package failover replaces a leader sooner and more reliably than Raft's timeouts do.
+//
+// A follower campaigns at once when its leader's process has died (early.go). A leader yields
+// when its disk stalls or its followers cannot use it (yield.go). Elections back off when votes
+// take longer than the election timeout (votes.go).
+//
+// A wrong guess about a leader costs an election, never a lock.
+package failover

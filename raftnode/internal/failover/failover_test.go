@@ -1,0 +1,52 @@
+package failover
+
+import (
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/transport/peer"
+	"github.com/hashicorp/raft"
+)
+
+func TestExactlyOneOfTwoPollsSucceeds(t *testing.T) {
+	lost := peer.LostLeaderQuestion{Term: 4, Leader: "dead"}
+	agrees := func(s *suspicion, fromLowerID bool) bool {
+		s.setLost(lost)
+		return s.verdict(lost, fromLowerID, lost.Term, lost.Leader) == peer.LostLeaderYes
+	}
+	for _, lowerFirst := range []bool{false, true} {
+		// The second poll runs before the request of the first, after it, or after the whole poll.
+		for when := range 3 {
+			first, second := newSuspicion(time.Second), newSuspicion(time.Second)
+			secondWon := false
+			step := func(now int) {
+				if now == when {
+					secondWon = second.claim(lost.Term, func() bool { return agrees(first, !lowerFirst) })
+				}
+			}
+			firstWon := first.claim(lost.Term, func() bool {
+				step(0)
+				defer step(1)
+				return agrees(second, lowerFirst)
+			})
+			if step(2); firstWon == secondWon {
+				t.Errorf("lower ID first: %t, step %d: both polls return %t", lowerFirst, when, firstWon)
+			}
+		}
+	}
+}
+
+func TestVoteIsExpectedOnlyForUpToDateLog(t *testing.T) {
+	request := &raft.RequestVoteRequest{Term: 7, LastLogIndex: 10, LastLogTerm: 5}
+	for _, c := range []struct {
+		term, lastIndex, lastTerm uint64
+		want                      bool
+	}{
+		{7, 10, 5, true}, {7, 9, 5, true}, {7, 99, 4, true},
+		{7, 11, 5, false}, {7, 9, 6, false}, {7, 9, 0, false}, {8, 10, 5, false},
+	} {
+		if got := deservesVote(request, c.term, c.lastIndex, c.lastTerm); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}

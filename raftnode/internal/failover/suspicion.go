@@ -1,0 +1,101 @@
+package failover
+
+import (
+	"sync"
+	"time"
+
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// suspicion is what a follower has seen of its leader's death.
+//
+// It also lets only one follower campaign, because two would split the vote. A follower polls the
+// others first. If two polls overlap, the lower node ID wins, and a follower whose poll has
+// succeeded vetoes all later ones.
+type suspicion struct {
+	window time.Duration // for which the end of a connection counts
+	wake   chan struct{}
+	behind chan candidacy
+
+	mu      sync.Mutex
+	ended   map[peer.NodeID]time.Time // when a connection with the node last ended
+	lost    peer.LostLeaderQuestion   // the leader whose connection ended and whose port is closed
+	polling uint64                    // the term of the poll that may still succeed, or 0
+	claimed uint64                    // the term of the last poll that has succeeded
+}
+
+func newSuspicion(window time.Duration) *suspicion {
+	return &suspicion{
+		window: window, ended: make(map[peer.NodeID]time.Time), wake: make(chan struct{}, 1),
+		behind: make(chan candidacy, 1),
+	}
+}
+
+// ConnectionEnded records the end of a connection with another node. It never blocks.
+func (f *Failover) ConnectionEnded(remote peer.NodeID) {
+	s := f.suspicion
+	s.mu.Lock()
+	s.ended[remote] = time.Now()
+	s.mu.Unlock()
+	syncutil.Signal(s.wake)
+}
+
+// justEnded reports whether a connection with the node ended within the window.
+func (s *suspicion) justEnded(remote peer.NodeID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.ended[remote]) <= s.window
+}
+
+func (s *suspicion) setLost(lost peer.LostLeaderQuestion) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lost = lost
+}
+
+// claim runs a poll, and reports whether this node is the one to campaign after the term.
+func (s *suspicion) claim(term uint64, poll func() bool) bool {
+	s.mu.Lock()
+	s.polling = term
+	s.mu.Unlock()
+	agreed := poll()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	won := agreed && s.polling == term && s.claimed < term
+	if s.polling = 0; won {
+		s.claimed = term
+	}
+	return won
+}
+
+// LostLeader answers the poll of another voter.
+func (f *Failover) LostLeader(
+	from peer.NodeID, question peer.LostLeaderQuestion,
+) peer.LostLeaderVerdict {
+	if !f.attached.Load() {
+		return peer.LostLeaderNo
+	}
+	_, leader := f.raft.LeaderWithID()
+	return f.suspicion.verdict(question, from < f.self, f.raft.CurrentTerm(), peer.NodeID(leader))
+}
+
+// verdict answers a poll, given this node's term and leader.
+func (s *suspicion) verdict(
+	question peer.LostLeaderQuestion, fromLowerID bool, term uint64, leader peer.NodeID,
+) peer.LostLeaderVerdict {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.polling == question.Term && fromLowerID {
+		s.polling = 0
+	}
+	switch {
+	case term > question.Term, s.claimed == question.Term, s.polling == question.Term:
+		return peer.LostLeaderVeto
+	case s.lost == question:
+		return peer.LostLeaderYes
+	case leader == question.Leader && time.Since(s.ended[leader]) > s.window:
+		return peer.LostLeaderVeto
+	}
+	return peer.LostLeaderNo
+}

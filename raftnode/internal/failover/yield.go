@@ -1,0 +1,89 @@
+package failover
+
+import (
+	"context"
+	"math"
+
+	"github.com/coordd/coordd/transport/peer"
+	"github.com/hashicorp/raft"
+)
+
+// Raft's own leadership transfer needs a working disk and working replication. A leader that lacks
+// either yields instead: it stops sending requests, ends its leader term, and asks a voter to
+// campaign. Raft follows once it learns of the new term.
+
+// Yielding reports that this node leads but must stay silent, so that another voter takes over. The
+// only voter of a cluster never yields.
+func (f *Failover) Yielding() bool {
+	if !f.attached.Load() || f.raft.State() != raft.Leader ||
+		!f.config.Stalled() && f.yielded.Load() != f.raft.CurrentTerm() {
+		return false
+	}
+	_, others := f.config.Voters()
+	return len(others) > 0
+}
+
+// StallChanged is called when a write to the log stalls, and when it completes.
+func (f *Failover) StallChanged(ctx context.Context) {
+	f.config.OnChange()
+	if !f.Yielding() {
+		return
+	}
+	f.config.Logger.Warn(
+		"a write to the leader's disk is stalled; transferring leadership to another node",
+		"since", f.config.ElectionTimeout)
+	f.config.Metrics.Stalls.Add(1)
+	go f.askToTakeOver(ctx)
+}
+
+// Yield gives up the leadership of a term because a majority of the voters cannot use this node.
+// It does nothing if this node has yielded recently. Calls must not overlap.
+func (f *Failover) Yield(ctx context.Context, term uint64) {
+	if !f.yields.due() || !f.MayLead() || f.raft.CurrentTerm() != term {
+		return
+	}
+	f.yields.record()
+	f.yielded.Store(term)
+	f.config.OnChange()
+	f.config.Logger.Warn("a majority of the voters cannot reach this leader or receive its " +
+		"entries; transferring leadership; check the firewall and the MTU of the peer network")
+	f.askToTakeOver(ctx)
+}
+
+// askToTakeOver makes the voter with the longest log campaign at once. If that fails, the others
+// campaign after their election timeout.
+func (f *Failover) askToTakeOver(ctx context.Context) {
+	target := f.mostComplete(ctx)
+	if target.NodeID == "" {
+		return
+	}
+	request := &raft.TimeoutNowRequest{RPCHeader: f.transport.Header()}
+	id, address := raft.ServerID(target.NodeID), raft.ServerAddress(target.Address)
+	if err := f.transport.TimeoutNow(id, address, request, &raft.TimeoutNowResponse{}); err != nil {
+		f.config.Logger.Debug("the leadership transfer failed", "node", target.NodeID, "error", err)
+	}
+}
+
+// mostComplete returns the voter with the longest log, of those that respond.
+func (f *Failover) mostComplete(ctx context.Context) (best peer.Target) {
+	type answer struct {
+		from peer.Target
+		lag  uint64
+		err  error
+	}
+	_, others := f.config.Voters()
+	answers := make(chan answer, len(others))
+	for _, other := range others {
+		go func() {
+			lag, err := f.config.Lag(ctx, other)
+			answers <- answer{other, lag, err}
+		}()
+	}
+	least := uint64(math.MaxUint64)
+	for range others {
+		if a := <-answers; a.err == nil && a.lag < least {
+			best, least = a.from, a.lag
+		}
+	}
+	return best
+}

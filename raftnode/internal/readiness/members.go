@@ -1,0 +1,109 @@
+package readiness
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// failedPolls in a row make the leader list a member as not ready. After an outage of the whole
+// cluster, every member fails the first one.
+const failedPolls = 3
+
+// Member is another member of the cluster.
+type Member struct {
+	peer.Target
+	Voter bool
+}
+
+// Members is the leader's view of the other members. All exported fields are required.
+type Members struct {
+	// Timeout is that of Config.
+	Timeout time.Duration
+	// Self returns this node.
+	Self func() peer.Target
+	// Followers returns the Raft term and the other members. It returns none unless this node leads.
+	Followers func() (term uint64, members []Member)
+	// Poll requests a member's report.
+	Poll func(context.Context, peer.Target) (Report, error)
+	// Blocked returns for how long a member has responded to heartbeats but not to entries.
+	Blocked func(id peer.NodeID, term uint64) time.Duration
+	// Yield gives up the leadership of a term.
+	Yield func(ctx context.Context, term uint64)
+
+	mu       sync.Mutex
+	failures map[peer.NodeID]int // consecutive polls that did not find the member ready
+}
+
+// Run polls the members whenever this node leads, until ctx ends.
+func (m *Members) Run(ctx context.Context) {
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, m.Timeout/validTicks) {
+		term, members := m.Followers()
+		reports := m.pollAll(ctx, members)
+		m.record(members, reports)
+		if m.unusable(term, members, reports) {
+			m.Yield(ctx, term)
+		}
+	}
+}
+
+// pollAll returns the zero Report for a member that does not respond.
+func (m *Members) pollAll(ctx context.Context, members []Member) []Report {
+	ctx, cancel := context.WithTimeout(ctx, m.Timeout/failedPolls)
+	defer cancel()
+	reports := make([]Report, len(members))
+	var polls sync.WaitGroup
+	for i, member := range members {
+		polls.Go(func() {
+			if report, err := m.Poll(ctx, member.Target); err == nil {
+				reports[i] = report
+			}
+		})
+	}
+	polls.Wait()
+	return reports
+}
+
+func (m *Members) record(members []Member, reports []Report) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	failures := map[peer.NodeID]int{}
+	for i, member := range members {
+		if !reports[i].Ready {
+			failures[member.NodeID] = m.failures[member.NodeID] + 1
+		}
+	}
+	m.failures = failures
+}
+
+// unusable reports whether a majority of the voters is running but cannot use this leader. Fewer
+// could not elect another one, and may be at fault themselves.
+func (m *Members) unusable(term uint64, members []Member, reports []Report) bool {
+	voters, affected := 1, 0
+	for i, member := range members {
+		if !member.Voter {
+			continue
+		}
+		voters++
+		if reports[i].Unreachable == m.Self().NodeID ||
+			m.Blocked(member.NodeID, term) > m.Timeout*unreachableTicks/validTicks {
+			affected++
+		}
+	}
+	return affected > voters/2
+}
+
+// NotReady returns the value of Report.NotReady.
+func (m *Members) NotReady() (ids []peer.NodeID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id, failures := range m.failures {
+		if failures >= failedPolls {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

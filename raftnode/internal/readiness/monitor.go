@@ -1,0 +1,217 @@
+package readiness
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/replica"
+	"github.com/coordd/coordd/raftnode/internal/syncutil"
+	"github.com/coordd/coordd/raftnode/metrics"
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// Ages are counted in ticks of the probe timer, so a process that was paused probes again before it
+// gives up its clients.
+const (
+	// validTicks is how long a probe keeps a node ready.
+	validTicks = 10
+	// recoveryTicks is how recent a probe must be to make a node ready. The margin keeps a node with
+	// a constant lag from attracting and dropping clients in turn.
+	recoveryTicks = validTicks / 2
+	// unreachableTicks without a response make a node report its leader. That leaves time for an
+	// election before the followers drop their clients.
+	unreachableTicks = 4
+)
+
+// Config is what a Monitor needs from its node. Every field is required.
+type Config struct {
+	// Timeout is how long a probe keeps a node ready. It must exceed several elections.
+	Timeout time.Duration
+	// Leader returns the leader, which may be this node or have no ID, and a channel that is closed
+	// when that changes.
+	Leader func() (peer.Target, <-chan struct{})
+	// Probe requests the leader's report.
+	Probe    func(context.Context, peer.Target) (Report, error)
+	Progress *replica.Progress
+	Metrics  *metrics.Metrics
+	Logger   *slog.Logger
+}
+
+// Monitor tracks whether its node is ready. It is safe for concurrent use.
+type Monitor struct {
+	config Config
+	wake   chan struct{}
+
+	mu       sync.Mutex
+	tick     int
+	leader   peer.NodeID
+	reached  int       // the tick at which the leader last responded, or became known
+	applied  int       // the tick at which the newest applied probe was sent
+	last     Report    // the newest report of a leader
+	lastSent time.Time // of its probe
+	ready    bool
+	wasReady bool
+	// connected is canceled when the node is cut off. A starting node is neither ready nor cut off.
+	connected  context.Context
+	disconnect context.CancelFunc
+}
+
+// NewMonitor returns the monitor of a node that is starting.
+func NewMonitor(config Config) *Monitor {
+	m := &Monitor{config: config, wake: make(chan struct{}, 1)}
+	m.connected, m.disconnect = context.WithCancel(context.Background())
+	return m
+}
+
+// Run probes the leader until ctx ends. The node is cut off from then on.
+func (m *Monitor) Run(ctx context.Context) {
+	var probes sync.WaitGroup
+	ticker := time.NewTicker(m.config.Timeout / validTicks)
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		leader, changed := m.config.Leader()
+		if tick := m.follow(leader.NodeID); leader.NodeID != "" {
+			probes.Go(func() { m.probe(ctx, leader, tick) })
+		}
+		select {
+		case <-ticker.C:
+			m.advance()
+		case <-changed:
+		case <-m.wake:
+		case <-ctx.Done():
+		}
+	}
+	probes.Wait()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.ready = false
+	m.disconnect()
+}
+
+// ProbeNow requests a probe before the next tick. It never blocks.
+func (m *Monitor) ProbeNow() { syncutil.Signal(m.wake) }
+
+// follow records the leader and returns the current tick.
+func (m *Monitor) follow(leader peer.NodeID) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if leader != m.leader {
+		m.leader, m.reached = leader, m.tick
+	}
+	return m.tick
+}
+
+func (m *Monitor) advance() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.tick++; m.tick-m.applied <= validTicks {
+		return
+	}
+	if m.ready {
+		m.ready = false
+		m.config.Metrics.ReadinessLosses.Add(1)
+		m.config.Logger.Warn("this node is not ready; closing its client connections",
+			"reason", m.reason())
+	}
+	m.disconnect()
+}
+
+func (m *Monitor) probe(ctx context.Context, leader peer.Target, tick int) {
+	ctx, cancel := context.WithTimeout(ctx, m.config.Timeout)
+	defer cancel()
+	sent := time.Now()
+	report, err := m.config.Probe(ctx, leader)
+	if err != nil {
+		return
+	}
+	m.mu.Lock()
+	if leader.NodeID == m.leader {
+		m.reached = m.tick
+	}
+	if report.Leads && !sent.Before(m.lastSent) {
+		m.last, m.lastSent = report, sent
+	}
+	m.mu.Unlock()
+	if report.Leads && m.config.Progress.WaitIndex(ctx, report.Index) == nil {
+		m.confirm(tick)
+	}
+}
+
+// confirm records that the index of a probe has been applied.
+func (m *Monitor) confirm(sentTick int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.ready && m.tick-sentTick > recoveryTicks {
+		return
+	}
+	if m.connected.Err() != nil {
+		m.connected, m.disconnect = context.WithCancel(context.Background())
+	}
+	if m.wasReady && !m.ready {
+		m.config.Logger.Info("this node is ready again")
+	}
+	m.applied, m.ready, m.wasReady = max(m.applied, sentTick), true, true
+}
+
+// Reason returns why the node is not ready, or "" if it is.
+func (m *Monitor) Reason() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.reason()
+}
+
+func (m *Monitor) reason() string {
+	switch {
+	case m.ready:
+		return ""
+	case m.leader == "":
+		return "no leader is known"
+	case m.tick-m.reached > unreachableTicks:
+		return "this node cannot reach its leader; check the network to the leader's peer port"
+	case !m.wasReady:
+		return "this node has not caught up with its leader yet"
+	case time.Since(m.lastSent) > m.config.Timeout/2:
+		return "the leader does not serve requests yet"
+	}
+	return "this node is behind its leader; check its disk, its CPU and the network from the leader"
+}
+
+// Connected implements transport.Connector.
+func (m *Monitor) Connected() context.Context {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.connected
+}
+
+// Report returns the fields of this node's report that every member sets.
+func (m *Monitor) Report() Report {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	report := Report{Ready: m.ready}
+	if m.tick-m.reached > unreachableTicks {
+		report.Unreachable = m.leader
+	}
+	return report
+}
+
+// LeaderTime estimates the replicated time at the leader, and errs on the late side. It is 0 before
+// the first probe.
+func (m *Monitor) LeaderTime() command.Instant {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.lastSent.IsZero() {
+		return 0
+	}
+	return m.last.Now.Add(time.Since(m.lastSent).Milliseconds())
+}
+
+// NotReady reports whether the leader's last report lists a member as not ready.
+func (m *Monitor) NotReady(member peer.NodeID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Contains(m.last.NotReady, member)
+}

@@ -1,0 +1,36 @@
+package readiness
+
+import (
+	"encoding/json"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// Report is a node's response to a probe or a poll.
+type Report struct {
+	// Ready means that the node has applied the index of a recent probe.
+	Ready bool `json:"ready,omitempty"`
+	// Unreachable is the node's leader if that has not responded to several probes in a row.
+	Unreachable peer.NodeID `json:"unreachable,omitempty"`
+
+	// Leads means that the node serves as the leader. Only then are the remaining fields set.
+	Leads bool `json:"leads,omitempty"`
+	// Index is the last log index that the leader has applied, and Now its replicated time.
+	Index uint64          `json:"index,omitempty"`
+	Now   command.Instant `json:"now,omitempty"`
+	// NotReady lists the members that are not ready or do not respond.
+	NotReady []peer.NodeID `json:"not_ready,omitempty"`
+}
+
+// Encode returns the report as it is sent to other nodes.
+func (r Report) Encode() []byte {
+	encoded, _ := json.Marshal(r) // it has only plain values
+	return encoded
+}
+
+// Decode is the inverse of Encode.
+func Decode(encoded []byte) (r Report, err error) {
+	err = json.Unmarshal(encoded, &r)
+	return r, err
+}

@@ -1,0 +1,106 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/coordd/coordd/raftnode/internal/readiness"
+	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/peer"
+	"github.com/hashicorp/raft"
+)
+
+// classReadiness asks a node for its readiness.Report. Builds that do not know the class respond
+// with nothing.
+const classReadiness frameClass = 25
+
+var errNoReport = errors.New("the node runs an older build, which does not report its readiness")
+
+var _ transport.Connector = (*Node)(nil)
+
+// Connected implements transport.Connector.
+func (n *Node) Connected() context.Context { return n.readiness.Connected() }
+
+// readinessCheck connects package readiness with the node and its peers.
+type readinessCheck struct {
+	*readiness.Monitor
+	members *readiness.Members
+	node    *Node
+}
+
+func newReadinessCheck(n *Node) *readinessCheck {
+	r := &readinessCheck{node: n}
+	r.Monitor = readiness.NewMonitor(readiness.Config{
+		Timeout: n.timeouts.cutOff, Probe: r.probe,
+		Progress: &n.progress, Metrics: n.metrics, Logger: n.log,
+		Leader: func() (peer.Target, <-chan struct{}) {
+			route, changed := n.leadership.route()
+			return route.leader, changed
+		},
+	})
+	r.members = &readiness.Members{
+		Timeout: n.timeouts.cutOff, Self: n.self, Followers: r.followers, Poll: r.poll,
+		Yield:   n.failover.Yield,
+		Blocked: func(id peer.NodeID, term uint64) time.Duration { return n.transport.Blocked(id, term) },
+	}
+	return r
+}
+
+// report may block while the state machine applies an entry.
+func (r *readinessCheck) report() readiness.Report {
+	report := r.Report()
+	if route, _ := r.node.leadership.route(); route.term != nil && !route.term.Ended() {
+		report.Leads, report.NotReady = true, r.members.NotReady()
+		report.Index, report.Now = r.node.machine.AppliedIndex(), route.term.Now()
+	}
+	return report
+}
+
+// request uses the connection of forwarded commands but none of their queues, so it fails with
+// that connection and not under load.
+func (r *readinessCheck) request(ctx context.Context, to peer.Target) (readiness.Report, error) {
+	response, err := r.node.port.Forward(ctx, to, []byte{byte(classReadiness)})
+	if err != nil {
+		return readiness.Report{}, err
+	}
+	if len(response) == 0 {
+		return readiness.Report{}, errNoReport
+	}
+	return readiness.Decode(response)
+}
+
+// probe falls back to a read if the leader runs an older build.
+func (r *readinessCheck) probe(ctx context.Context, leader peer.Target) (readiness.Report, error) {
+	if leader.NodeID == r.node.self().NodeID {
+		return r.report(), nil
+	}
+	report, err := r.request(ctx, leader)
+	if errors.Is(err, errNoReport) {
+		report.Leads = true
+		report.Index, report.Now, err = r.node.readLeaderPosition(ctx, r.node.OpenLane())
+	}
+	return report, err
+}
+
+// poll counts a member of an older build as ready if it responds.
+func (r *readinessCheck) poll(ctx context.Context, member peer.Target) (readiness.Report, error) {
+	report, err := r.request(ctx, member)
+	if errors.Is(err, errNoReport) {
+		return readiness.Report{Ready: true}, nil
+	}
+	return report, err
+}
+
+func (r *readinessCheck) followers() (term uint64, members []readiness.Member) {
+	engine := r.node.raft
+	if term = engine.CurrentTerm(); engine.State() != raft.Leader {
+		return term, nil
+	}
+	for _, server := range engine.GetConfiguration().Configuration().Servers {
+		if target := targetOf(server); target.NodeID != r.node.self().NodeID {
+			members = append(members, readiness.Member{Target: target, Voter: server.Suffrage == raft.Voter})
+		}
+	}
+	return term, members
+}
