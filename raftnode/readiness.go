@@ -41,8 +41,10 @@ func newReadinessCheck(n *Node) *readinessCheck {
 	})
 	r.members = &readiness.Members{
 		Timeout: n.timeouts.cutOff, Self: n.self, Followers: r.followers, Poll: r.poll,
-		Yield:   n.failover.Yield,
-		Blocked: func(id peer.NodeID, term uint64) time.Duration { return n.transport.Blocked(id, term) },
+		Yield: n.failover.Yield,
+		Blocked: func(id peer.NodeID, term uint64) time.Duration {
+			return n.transport.Blocked(id, term)
+		},
 	}
 	return r
 }
@@ -50,7 +52,9 @@ func newReadinessCheck(n *Node) *readinessCheck {
 // report may block while the state machine applies an entry.
 func (r *readinessCheck) report() readiness.Report {
 	report := r.Report()
-	if route, _ := r.node.leadership.route(); route.term != nil && !route.term.Ended() {
+	route, _ := r.node.leadership.route()
+	// The clients of a suspended copy of a cluster must move to the original.
+	if route.term != nil && !route.term.Ended() && r.node.suspension.check() == nil {
 		report.Leads, report.NotReady = true, r.members.NotReady()
 		report.Index, report.Now = r.node.machine.AppliedIndex(), route.term.Now()
 	}
@@ -99,7 +103,8 @@ func (r *readinessCheck) followers() (term uint64, members []readiness.Member) {
 	}
 	for _, server := range engine.GetConfiguration().Configuration().Servers {
 		if target := targetOf(server); target.NodeID != r.node.self().NodeID {
-			members = append(members, readiness.Member{Target: target, Voter: server.Suffrage == raft.Voter})
+			voter := server.Suffrage == raft.Voter
+			members = append(members, readiness.Member{Target: target, Voter: voter})
 		}
 	}
 	return term, members

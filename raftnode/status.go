@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -151,17 +152,13 @@ func (n *Node) notReady(status transport.Status) string {
 		return n.toAdd()
 	case !route.known():
 		return "no leader is known"
-	}
-	if reason := n.readiness.Reason(); reason != "" {
-		return reason
-	}
-	if !n.isReady.Load() {
-		return "this node has not caught up with its leader yet"
+	case !n.isReady.Load():
+		return cmp.Or(n.readiness.Reason(), "this node has not caught up with its leader yet")
 	}
 	if refusal, quiet := errors.AsType[*transport.Error](n.checkQuiet()); quiet {
 		return refusal.Text
 	}
-	return ""
+	return n.readiness.Reason()
 }
 
 // caughtUp lets the node be ready as soon as its own machine has run the entry that the leader answered for.

@@ -78,6 +78,9 @@ func TestCopyIsSuspendedAndOriginalServes(t *testing.T) {
 				restartWithJoin(c, third, 0)
 				wantSuspended(t, c, first, second, third)
 				time.Sleep(90 * time.Second)
+				if c.Node(first).Connected().Err() == nil || c.Node(third).Connected().Err() == nil {
+					t.Error("the copy keeps its clients")
+				}
 				wantSuspended(t, c, first, second, third)
 				for i := range size {
 					c.Do(i, set("k", "v"))

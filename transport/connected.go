@@ -3,9 +3,9 @@ package transport
 import "context"
 
 // Connector is a Node that reports when it is cut off from its cluster. Servers then end their
-// standing requests, such as subscriptions and waits, so that clients move to another node.
+// standing requests and close their connections, so that clients move to another node.
 type Connector interface {
-	// Connected returns a context that is canceled once the node has had no leader for a few
-	// seconds. After the node has found a leader again, it returns a new one.
+	// Connected returns a context that is canceled once the node has failed for a few seconds to
+	// reach a leader or to keep up with it. After the node has recovered, it returns a new one.
 	Connected() context.Context
 }

@@ -86,6 +86,7 @@ type Server struct {
 	api  *rest.API // nil: no locks at this door
 	tls  *tls.Config
 
+	native         *native.Service // may be nil
 	maxConnections int
 }
 
@@ -95,8 +96,9 @@ func NewServer(config Config) *Server {
 	return &Server{
 		maxConnections: cmp.Or(max(config.MaxConnections, 0), maxConnections),
 
-		tls: config.TLS,
-		api: api,
+		native: config.Native,
+		tls:    config.TLS,
+		api:    api,
 		http: &http.Server{
 			Handler:           handler,
 			ReadHeaderTimeout: readHeaderTimeout,
@@ -111,6 +113,12 @@ func NewServer(config Config) *Server {
 
 // Serve answers on the listener, and closes it, until Shutdown is called; it then returns nil. Any other return is a failure of the listener.
 func (s *Server) Serve(listener net.Listener) error {
+	if s.native != nil {
+		// Without keep-alives, idle connections close and each request passes the load balancer again.
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		go s.native.WatchCutOff(ctx, func(cutOff bool) { s.http.SetKeepAlivesEnabled(!cutOff) })
+	}
 	limited := limitConnections(listener, s.maxConnections)
 	if s.tls != nil {
 		limited = tls.NewListener(limited, s.tls)

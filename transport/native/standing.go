@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"time"
 
 	"github.com/coordd/coordd/fsm/command"
 )
@@ -17,6 +18,28 @@ func (s *Service) Connected() context.Context {
 	return s.connector.Connected()
 }
 
+// cutOffInterval is how often WatchCutOff repeats its call.
+const cutOffInterval = 250 * time.Millisecond
+
+// WatchCutOff calls notify with true four times a second while the node is cut off, and once with
+// false when it has recovered. It returns when ctx ends, or at once if the node is not a
+// transport.Connector.
+func (s *Service) WatchCutOff(ctx context.Context, notify func(cutOff bool)) {
+	for s.connector != nil {
+		select {
+		case <-s.Connected().Done():
+		case <-ctx.Done():
+			return
+		}
+		for s.Connected().Err() != nil {
+			if notify(true); !sleep(ctx, cutOffInterval) {
+				return
+			}
+		}
+		notify(false)
+	}
+}
+
 // CutOff returns the error for a standing request if the node is cut off, and nil otherwise.
 func (s *Service) CutOff() *command.Reply {
 	if s.Connected().Err() == nil {
@@ -28,7 +51,7 @@ func (s *Service) CutOff() *command.Reply {
 
 func errCutOff() command.Reply {
 	return command.Errorf(command.CodeNoLeader,
-		"this node has had no leader for several seconds; connect to another node")
+		"this node has no leader or cannot keep up with it; connect to another node")
 }
 
 // standing returns the context for a standing request.

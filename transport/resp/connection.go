@@ -92,6 +92,7 @@ type connection struct {
 	queuedForAll atomic.Int64 // commands queued in MULTI; -1 outside
 	requestBytes atomic.Int64 // of the buffer for requests
 
+	evicted atomic.Bool                // see evictWhileCutOff
 	blocked atomic.Pointer[blockedPop] // nil unless it is in a blocking pop
 
 	masterName atomic.Pointer[string] // what it asked SENTINEL for; other goroutines read it
@@ -194,7 +195,7 @@ func (c *connection) serve() {
 			linger(c.net)
 			return
 		}
-		if c.closing || c.server.stopping.Err() != nil || !c.hangup.tookBytes() && c.fill() != nil {
+		if c.closing || c.draining() || !c.hangup.tookBytes() && c.fill() != nil {
 			c.completeAll()
 			return
 		}
@@ -306,7 +307,7 @@ func (c *connection) fill() error {
 	if err := c.net.SetReadDeadline(deadline); err != nil {
 		return err
 	}
-	if c.server.stopping.Err() != nil {
+	if c.draining() {
 		return ErrServerClosed // Shutdown may have set its wake-up before the deadline above replaced it
 	}
 	if c.overlap.oldestDone() {

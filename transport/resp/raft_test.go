@@ -66,7 +66,7 @@ func TestElementOfCutOffWaiterGoesToNextWaiter(t *testing.T) {
 	})
 }
 
-const cutOffError = "-LOADING this node has had no leader for several seconds; " +
+const cutOffError = "-LOADING this node has no leader or cannot keep up with it; " +
 	"connect to another node"
 
 func TestCutOffNodeEndsStandingRequests(t *testing.T) {

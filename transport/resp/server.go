@@ -59,6 +59,7 @@ type Server struct {
 	turningAway  atomic.Int32
 	counters     counters
 	connections  sync.WaitGroup
+	evicting     sync.Once // starts with the first connection
 
 	mu        sync.Mutex
 	closed    bool
@@ -258,6 +259,7 @@ func (s *Server) register(c *connection) (admitted, open bool) {
 	if len(s.clients) >= s.config.MaxClients {
 		return false, true
 	}
+	s.evicting.Do(func() { go s.evictWhileCutOff() })
 	s.clients[c.id] = c
 	s.connections.Add(1)
 	return true, true

@@ -25,8 +25,8 @@ type topologyNode struct {
 
 func (p topologyNode) address() string { return net.JoinHostPort(p.host, strconv.Itoa(p.port)) }
 
-// nodes returns this node, followed by the others that are up and advertise an address. Nodes that
-// share an address, such as that of a load balancer, appear once.
+// nodes returns this node, followed by the others that are ready and advertise an address. Nodes
+// that share an address, such as that of a load balancer, appear once.
 func (c *connection) nodes() []topologyNode {
 	status := c.server.config.Node.Status()
 	self := topologyNode{id: redisID(status.ClusterID, status.NodeID), self: true}
@@ -78,8 +78,8 @@ func (c *connection) refuseIfCutOff() bool {
 	return refusal != nil
 }
 
-// isUp relies on gossip. Listing a node that is down only costs a client time.
-func isUp(member transport.Member) bool { return member.Gossip == "alive" }
+// isUp needs gossip too, which is the source of the address.
+func isUp(member transport.Member) bool { return member.Gossip == "alive" && !member.NotReady }
 
 // splitAddress parses host:port. The port is 0 if the address is invalid.
 func splitAddress(address string) (host string, port int) {

@@ -22,7 +22,7 @@ func (n nodeWithMembers) Status() transport.Status {
 	return status
 }
 
-// openWithMembers starts a server whose node advertises 10.0.0.1:7379. Only one of the four other
+// openWithMembers starts a server whose node advertises 10.0.0.1:7379. Only one of the five other
 // members is up and has a distinct address.
 func openWithMembers(t *testing.T) *door {
 	return openDoor(t, func(config *Config) {
@@ -31,6 +31,7 @@ func openWithMembers(t *testing.T) *door {
 			{NodeID: "two", Gossip: "alive", RedisAddress: "two.example:7380", Voter: true},
 			{NodeID: "three", Gossip: "dead", RedisAddress: "10.0.0.3:7379", Voter: true},
 			{NodeID: "four", Gossip: "alive", Voter: true},
+			{NodeID: "six", Gossip: "alive", RedisAddress: "10.0.0.6:7379", NotReady: true},
 			{NodeID: "five", Gossip: "alive", RedisAddress: "10.0.0.1:7379", Voter: true},
 		}}
 	})

@@ -80,7 +80,7 @@ func (s *Service) watchConnectivity(added Subscriber) {
 	}
 	s.watched = connected
 	context.AfterFunc(connected, func() {
-		s.disconnect("this node has no leader", func(Kind, string) bool { return true })
+		s.disconnect("this node is not ready", func(Kind, string) bool { return true })
 	})
 }
 
