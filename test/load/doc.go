@@ -10,7 +10,7 @@
 // each load. Each node also has two probe clients that are unrelated to the load: one acquires and
 // releases a lock every 10 ms, and one renews a session every 50 ms. A load passes if
 //
-//   - no node exits,
+//   - no node exits, or drops its clients because it is not ready,
 //   - no reply is wrong, missing or an unexpected error,
 //   - the leader does not change without a cause,
 //   - no probe's session expires,

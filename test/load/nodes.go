@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"regexp"
 	"slices"
@@ -121,6 +123,45 @@ func (n *nodes) restart(node int) error {
 func (n *nodes) leader(ctx context.Context) (index int, term uint64, err error) {
 	leader, status, err := n.cluster.Leader(ctx)
 	return slices.Index(n.cluster.Nodes, leader), status.Term, err
+}
+
+// readinessLost matches the metric of a node that has dropped its clients. Releases that never drop
+// them lack it.
+var readinessLost = regexp.MustCompile(`(?m)^coordd_readiness_losses_total [1-9]`)
+
+// unready returns the running nodes that have dropped their clients since they started.
+func (n *nodes) unready(ctx context.Context) (names []string, err error) {
+	for _, v := range n.cluster.Nodes {
+		if !v.Running() {
+			continue
+		}
+		metrics, err := scrape(ctx, v.HTTPAddr)
+		if err != nil {
+			return nil, fmt.Errorf("the metrics of %s: %w", v.Name, err)
+		}
+		if readinessLost.Match(metrics) {
+			names = append(names, v.Name)
+		}
+	}
+	return names, nil
+}
+
+func scrape(ctx context.Context, address string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("unexpected status %s", response.Status)
+	}
+	return io.ReadAll(response.Body)
 }
 
 // leaderLine matches the log line of a node that became leader.

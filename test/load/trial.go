@@ -209,6 +209,9 @@ func (t *trial) measure(ctx context.Context, g *generator) error {
 	t.m.Ended = time.Now()
 	t.m.During, t.m.Keepalives, t.m.Control = t.samples()
 	t.nodes.poll()
+	if t.m.Unready, err = t.nodes.unready(ctx); err != nil {
+		return err
+	}
 	return t.readLogs(ctx, term)
 }
 

@@ -40,6 +40,8 @@ type Measured struct {
 	Report *traffic.Report
 	// Ends describes each unexpected exit of a node.
 	Ends []string
+	// Unready names the nodes that have dropped their clients because they were not ready.
+	Unready []string
 	// Leaders are the leader terms that began during the load.
 	Leaders []Term
 	// TermsUnexplained is the number of terms in which no node logged that it became leader.
@@ -97,6 +99,9 @@ func (v *Verdict) unjudged(format string, arguments ...any) {
 func (v *Verdict) judgeNodes(m Measured) {
 	for _, end := range m.Ends {
 		v.broken("a node exited: %s", end)
+	}
+	for _, node := range m.Unready {
+		v.broken("%s was not ready and dropped its clients", node)
 	}
 	killCounted := false
 	for _, term := range m.Leaders {

@@ -98,6 +98,10 @@ func TestJudge(t *testing.T) {
 			change: func(m *judge.Measured) { m.Ends = []string{"n1: panic"} },
 			broken: "n1: panic",
 		},
+		"a node that dropped its clients": {
+			change: func(m *judge.Measured) { m.Unready = []string{"n2"} },
+			broken: "n2 was not ready",
+		},
 		"a new leader": {change: func(m *judge.Measured) {
 			m.Leaders = []judge.Term{{Node: "n2", Number: 3, At: start.Add(time.Second)}}
 		}, broken: "changed 1 times"},
