@@ -124,6 +124,11 @@ var checkers = []Checker{
 			"that it was sent to",
 	},
 	{
+		Name: "availability", Always: true, Check: availability,
+		About: "while a majority is healthy, a client behind a TCP load balancer that renews a 30 s " +
+			"lock every 10 s keeps it; needs --hold 35s",
+	},
+	{
 		Name: "agreement", Always: true, NeedsLog: true, Check: agreement,
 		About: "nodes that applied the same entries have the same state",
 	},

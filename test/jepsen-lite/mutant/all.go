@@ -103,6 +103,10 @@ var hunts = map[string]struct {
 		few,
 		with(2*time.Second, short, "power-loss-all", "power-loss-majority"),
 	},
+	"cut-off-node-keeps-clients": {
+		0,
+		keeping(with(run.AvailabilityHold, time.Second, "no-outbound")),
+	},
 
 	// Those that refuse, delay or forget who waits.
 	"release-wakes-nobody":       {few, nil},

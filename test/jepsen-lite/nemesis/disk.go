@@ -105,24 +105,7 @@ func inflate(path string) error {
 const slowWrite = 250 * time.Millisecond
 
 func diskSlow(ctx context.Context, env *Env) error {
-	env.Round = max(env.Round, slowWrite)
-	victim := env.leader(ctx)
-	disk := env.Disks[victim.Name]
-	env.Printf("the disk of %s is slow", victim.Name)
-	for end := time.Now().Add(env.Hold); time.Now().Before(end); {
-		if err := disk.Freeze(); err != nil {
-			return err
-		}
-		err := cluster.Pause(ctx, env.between(50*time.Millisecond, slowWrite))
-		disk.Thaw()
-		if err != nil {
-			return err
-		}
-		if err := cluster.Pause(ctx, env.between(5*time.Millisecond, 30*time.Millisecond)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return env.slowDisks(ctx, slowWrite, env.leader(ctx))
 }
 
 // Replacement bounds how long a leader whose disk hangs may keep the others from having another.

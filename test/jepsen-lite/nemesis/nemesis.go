@@ -28,6 +28,9 @@ type Nemesis struct {
 	Workload string
 	// Guarded says that the nodes need certificates and passwords; a run with it has them.
 	Guarded bool
+	// Tolerated says that a majority of three or more nodes stays healthy and every node keeps
+	// running, so that clients behind a load balancer must keep their locks.
+	Tolerated bool
 	// Needs says what is missing on this host, as a sentence; empty when nothing is. nil needs nothing.
 	Needs func(Host) string
 	// Inject does harm and returns when it was done for long enough. It may return early with the error of the context.
@@ -94,7 +97,8 @@ type Env struct {
 
 // OfLinks reports whether it harms nothing but links.
 func (n Nemesis) OfLinks() bool {
-	return slices.ContainsFunc(slices.Concat(partitionNemeses, linkNemeses), func(one Nemesis) bool { return one.Name == n.Name })
+	all := slices.Concat(partitionNemeses, linkNemeses, partialLinkNemeses)
+	return slices.ContainsFunc(all, func(one Nemesis) bool { return one.Name == n.Name })
 }
 
 // Missing says why a nemesis cannot run here; empty if it can.
@@ -169,7 +173,7 @@ func specific() []Nemesis {
 	return slices.Concat(
 		processNemeses, partitionNemeses, linkNemeses, adminNemeses, operatorNemeses, renewalNemeses,
 		diskNemeses, rotNemeses, rogueNemeses, clockNemeses, crashNemeses, clientClockNemeses,
-		suspendNemeses, carelessNemeses,
+		suspendNemeses, carelessNemeses, partialLinkNemeses, slowDiskNemeses,
 	)
 }
 

@@ -10,14 +10,17 @@ import (
 
 var partitionNemeses = []Nemesis{
 	{Name: "isolate-one", Row: 2, Needs: senders, About: "one node cannot talk to the others",
+		Tolerated: true,
 		Inject: func(ctx context.Context, env *Env) error {
 			return env.isolated(ctx, env.anyNode().Name, network.Peer, network.Gossip)
 		}},
 	{Name: "isolate-leader", Row: 3, Needs: senders, About: "the leader cannot talk to the others; clients reach it",
+		Tolerated: true,
 		Inject: func(ctx context.Context, env *Env) error {
 			return env.isolated(ctx, env.leader(ctx).Name, network.Peer, network.Gossip)
 		}},
 	{Name: "halves", Row: 4, Needs: senders, MinNodes: 3, About: "a majority and a minority cannot talk to each other",
+		Tolerated: true,
 		Inject: func(ctx context.Context, env *Env) error {
 			names := env.shuffled()
 			minority, majority := names[:(len(names)-1)/2], names[(len(names)-1)/2:]
@@ -34,9 +37,11 @@ var partitionNemeses = []Nemesis{
 	{Name: "majorities-ring", Row: 5, Needs: senders, MinNodes: 5, About: "each node talks to a majority, and no two to the same",
 		Inject: majoritiesRing},
 	{Name: "one-way-out", Row: 6, Needs: senders, About: "the leader hears the others, and they do not hear it",
-		Inject: func(ctx context.Context, env *Env) error { return env.oneWay(ctx, true) }},
+		Tolerated: true,
+		Inject:    func(ctx context.Context, env *Env) error { return env.oneWay(ctx, true) }},
 	{Name: "one-way-in", Row: 6, Needs: senders, About: "the others hear the leader, and it does not hear them",
-		Inject: func(ctx context.Context, env *Env) error { return env.oneWay(ctx, false) }},
+		Tolerated: true,
+		Inject:    func(ctx context.Context, env *Env) error { return env.oneWay(ctx, false) }},
 	{Name: "raft-only", Row: 7, Needs: senders, About: "the leader's links for Raft are cut, gossip works",
 		Inject: func(ctx context.Context, env *Env) error {
 			return env.isolated(ctx, env.leader(ctx).Name, network.Peer)

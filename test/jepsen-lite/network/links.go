@@ -36,6 +36,11 @@ type Fault struct {
 	Loss, Duplicate float64
 	// Rate is how many bytes of each stream pass in a second; 0 does not bound it.
 	Rate int
+	// DropDialed is like a Cut with Drop, but only for connections that the sender has opened.
+	DropDialed bool
+	// MTU is the size in bytes above which a packet is lost, which blocks its stream; 0 means none.
+	// Proxies apply it to what they read from a stream at once.
+	MTU int
 }
 
 // Retransmit is how much later a piece of a stream comes that was lost once.

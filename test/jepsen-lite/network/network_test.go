@@ -316,3 +316,23 @@ func TestANodeThatMovedIsReachedAtItsNewAddressesAlone(t *testing.T) {
 		t.Error("datagrams from the old address still count as the node's")
 	}
 }
+
+func TestPartialFaultsBlockOnlyTheirTraffic(t *testing.T) {
+	large := strings.Repeat("x", 200)
+	for _, fault := range []Fault{{DropDialed: true}, {MTU: 100}} {
+		n, proxy := start(t)
+		conn := dial(t, proxy)
+		n.Set("b", "a", Client, fault)
+		conn.say(t, "small")
+		conn.hear(t, "small")
+		n.Set("a", "b", Client, fault)
+		conn.say(t, large)
+		for deadline := time.Now().Add(time.Minute); n.Effects().Held == 0; {
+			if time.Sleep(time.Millisecond); time.Now().After(deadline) {
+				t.Fatalf("%+v blocked nothing", fault)
+			}
+		}
+		n.Heal()
+		conn.hear(t, large)
+	}
+}

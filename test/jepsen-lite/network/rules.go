@@ -82,12 +82,17 @@ func ruleset(faults map[link]Fault, addresses map[string]string) string {
 		}
 		fault, port := faults[key], planePort(key.plane)
 		// Either end may have dialled; datagrams carry the port at both ends, and must not meet a rule twice.
-		for _, ports := range []string{fmt.Sprintf("th dport %d", port), fmt.Sprintf("th sport %d th dport != %d", port, port)} {
+		dialed := fmt.Sprintf("th dport %d", port)
+		for _, ports := range []string{dialed, fmt.Sprintf("th sport %d th dport != %d", port, port)} {
 			packets := fmt.Sprintf("ip saddr %s ip daddr %s meta l4proto { tcp, udp } %s", from, to, ports)
 			if fault.Cut == Reset {
 				fmt.Fprintf(&text, "add rule ip links pass %s meta l4proto tcp counter name %s reject with tcp reset\n", packets, countReset)
 			}
-			if fault.Cut != Pass {
+			if fault.MTU > 0 {
+				fmt.Fprintf(&text, "add rule ip links pass %s meta length gt %d counter name %s drop\n",
+					packets, fault.MTU, countCut)
+			}
+			if fault.Cut != Pass || fault.DropDialed && ports == dialed {
 				fmt.Fprintf(&text, "add rule ip links pass %s counter name %s drop\n", packets, countCut)
 			}
 			if fault.Loss > 0 {

@@ -105,7 +105,7 @@ func (s *stream) hand(pieces chan<- piece, next piece) bool {
 // deliver writes pieces when they are due and the link carries anything.
 func (s *stream) deliver(pieces <-chan piece, to *net.TCPConn, key link) {
 	for next := range pieces {
-		if !s.await(next.due) || !s.passable(key) || !s.squeezed(len(next.bytes), key) {
+		if !s.await(next.due) || !s.passable(len(next.bytes), key) || !s.squeezed(len(next.bytes), key) {
 			continue // it has ended; what is left is drained
 		}
 		if len(next.bytes) == 0 {
@@ -135,11 +135,12 @@ func (s *stream) await(due time.Time) bool {
 }
 
 // passable waits until the link is not cut; false when the stream ended before.
-func (s *stream) passable(key link) bool {
+func (s *stream) passable(size int, key link) bool {
 	counted := false
 	for {
 		fault, changed := s.net.fault(key)
-		if fault.Cut != Drop {
+		blocked := fault.DropDialed && key == s.request || fault.MTU > 0 && size > fault.MTU
+		if fault.Cut != Drop && !blocked {
 			return true
 		}
 		if !counted {

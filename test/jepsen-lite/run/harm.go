@@ -119,6 +119,7 @@ var errNothingMet = errors.New("no packet met it, so it has proved nothing")
 
 // inject runs one nemesis and heals. failure is why the fault has proved nothing.
 func (r *run) inject(ctx context.Context, chosen nemesis.Nemesis) (failure, err error) {
+	defer r.holdLocks(ctx, chosen)()
 	fault := Fault{Name: chosen.Name, From: history.Now()}
 	r.env.Printf = func(format string, arguments ...any) {
 		text := fmt.Sprintf(format, arguments...)

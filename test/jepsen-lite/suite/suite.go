@@ -34,6 +34,11 @@ func All() []Suite {
 			"every nemesis twice on three and twice on five nodes, eight to a run; half an hour",
 			matrix(),
 		},
+		{
+			"partial",
+			"partial failures that outlast a 30 s lock, on three and five nodes; ten minutes",
+			partial(),
+		},
 		{"nightly", "each nemesis alone, four times on three and on five nodes, 45 s each, and everything at random; about six hours", repeated(4, 45*time.Second)},
 		{"release", "as nightly, eleven times and 90 s each; a day and a half", repeated(11, 90*time.Second)},
 	}
@@ -96,6 +101,8 @@ func pr() []Run {
 		{3, "client-clock-rate,client-clock-step,client-clock-strobe,node-suspend", failpoints},
 		{5, "client-clock-slow,client-suspend,machine-suspend", failpoints},
 		{5, "power-loss-majority,kill-all", bolt},
+		{5, "no-inbound,large-packets,disk-slow-follower,disk-slow-all", nil},
+		{3, "no-outbound", lasting},
 	}
 	var runs []Run
 	for i, row := range rows {
@@ -105,6 +112,28 @@ func pr() []Run {
 			row.change(&p)
 		}
 		runs = append(runs, Run{fmt.Sprintf("%02d %d nodes %s %s", i+1, row.nodes, row.nemeses, kind(p)), p})
+	}
+	return runs
+}
+
+// lasting makes faults long enough for the availability checker. Fewer workloads keep the history
+// small.
+func lasting(p *run.Plan) {
+	p.Hold, p.Workloads = run.AvailabilityHold, []string{"lock", "waiters", "redis", "queues"}
+}
+
+// partial runs the partial failures on three nodes with proxies, and on five in namespaces.
+func partial() (runs []Run) {
+	for _, nodes := range []int{3, 5} {
+		for _, nemeses := range []string{
+			"no-outbound,no-inbound,large-packets", "isolate-one,disk-slow-follower,disk-slow-all",
+		} {
+			p := plan(nodes, time.Second, uint64(len(runs)+1), strings.Split(nemeses, ",")...)
+			if lasting(&p); nodes == 5 {
+				p.Network = network.Namespaces
+			}
+			runs = append(runs, Run{fmt.Sprintf("%d nodes %s %s", nodes, nemeses, kind(p)), p})
+		}
 	}
 	return runs
 }

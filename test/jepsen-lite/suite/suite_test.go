@@ -35,7 +35,7 @@ func TestEveryRunOfEverySuiteIsPossibleAndHasItsOwnName(t *testing.T) {
 			}
 		}
 		for _, one := range nemesis.All() {
-			if !used[one.Name] && one.Name != "none" {
+			if !used[one.Name] && one.Name != "none" && suite.Name != "partial" {
 				t.Errorf("no run of suite %s has the nemesis %s", suite.Name, one.Name)
 			}
 		}
