@@ -60,20 +60,17 @@ func (n *Node) handOver(ctx context.Context) {
 // one leaves a mark in the data directory.
 func (n *Node) shutDown(graceful bool) {
 	n.cancel()
-	if n.engine() != nil {
-		n.leadership.waitTerms(time.Second)
-		ended := n.beginRaftEnd()
-		inTime := syncutil.WaitFor(engineStopTimeout, func() { _ = ended.Error() })
-		close(n.raftEnded)
-		_ = n.transport.Close() // Raft does not close it when it ends by itself, as a removed leader does
-		if inTime && graceful && n.Err() == nil {
-			n.markEnd()
-		}
+	started := n.engine() != nil
+	if started {
+		n.stopRaft(graceful)
 	}
 	if n.port != nil {
 		_ = n.port.Close()
 	}
 	n.tasks.Wait()
+	if !started && n.engine() != nil { // the node found its cluster just as it was stopped
+		n.stopRaft(false)
+	}
 	if n.gossip != nil {
 		_ = n.gossip.Close()
 	}
@@ -82,6 +79,17 @@ func (n *Node) shutDown(graceful bool) {
 	}
 	if n.dir != nil {
 		_ = n.dir.Close()
+	}
+}
+
+func (n *Node) stopRaft(graceful bool) {
+	n.leadership.waitTerms(time.Second)
+	ended := n.beginRaftEnd()
+	inTime := syncutil.WaitFor(engineStopTimeout, func() { _ = ended.Error() })
+	close(n.raftEnded)
+	_ = n.transport.Close() // Raft does not close it when it ends by itself, as a removed leader does
+	if inTime && graceful && n.Err() == nil {
+		n.markEnd()
 	}
 }
 
