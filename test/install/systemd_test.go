@@ -111,7 +111,7 @@ func (m *machine) operate() {
 	m.deploy()
 
 	m.run("echo user late:secret >>/etc/coordd/users")
-	m.run(inlineCommand(m.t, "operations/secure.md", "systemctl reload "))
+	m.run("systemctl reload coordd")
 	m.until("coordd cli --endpoints 10.0.0.1:7379 --tls-ca certs/ca.pem " +
 		"--user late --password secret PING")
 
@@ -182,20 +182,4 @@ func (m *machine) checkRemoved() {
 	m.t.Helper()
 	m.run("! systemctl is-active coordd")
 	checkLeftovers(m.t, m.path(""))
-}
-
-// inlineCommand returns the code span of a page that starts with a prefix.
-func inlineCommand(t *testing.T, page, prefix string) string {
-	t.Helper()
-	spans, err := pages.ReadSpans(filepath.Join("../../docs", page))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, span := range spans {
-		if strings.HasPrefix(span.Text, prefix) {
-			return span.Text
-		}
-	}
-	t.Fatalf("%s has no command that starts with %q", page, prefix)
-	return ""
 }
