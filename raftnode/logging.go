@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
 	"github.com/coordd/coordd/transport/peer"
 )
@@ -38,6 +39,9 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 	if strings.Contains(message, `discarding stream with unacceptable label ""`) {
 		return // a TCP health check, which sends nothing; every node sends its cluster's name
 	}
+	if strings.Contains(message, "memberlist: Failed to resolve") {
+		return // package gossip logs such names once a minute
+	}
 	peer := ""
 	if from, another := anotherKey(message); another {
 		peer, message = "gossip of "+from, "a gossip member has another key: compare --gossip-key"
@@ -54,7 +58,7 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 			arguments = append(slices.Clone(arguments), "failures_since_last_line", skipped)
 		}
 	}
-	if afterLeaderChange(message, arguments) {
+	if afterLeaderChange(message, arguments) || isRoutine(message, arguments) {
 		level = hclog.Info
 	}
 	s.logger.Log(context.Background(), slogLevel(level), message, printable(arguments)...)
@@ -68,6 +72,22 @@ func afterLeaderChange(message string, arguments []any) bool {
 			err, isError := argument.(error)
 			return isError && peer.IsDeposed(err)
 		})
+}
+
+// isRoutine reports whether a warning of Raft describes a normal step of starting or catching up.
+func isRoutine(message string, arguments []any) bool {
+	switch message {
+	case "no known peers, aborting election", "appendEntries rejected, sending older logs":
+		return true
+	case "heartbeat timeout reached, starting election":
+		return slices.Contains(arguments, any(raft.ServerID(""))) // no leader was lost
+	case "failed to get previous log":
+		return slices.Contains(arguments, any(raft.ErrLogNotFound))
+	}
+	return slices.ContainsFunc(arguments, func(argument any) bool {
+		err, isError := argument.(error)
+		return isError && peer.IsJoining(err)
+	})
 }
 
 // printable replaces hclog's formatted values by their text.

@@ -53,7 +53,6 @@ type Node struct {
 	replaces    atomic.Pointer[string] // the member that has this node's address; nil: not known
 	membersSeen atomic.Int64           // servers in the configuration when the peer port was last told
 	asksRemoved sync.Mutex             // held by the one round that asks whether this node was removed
-	refusals    refusalLog
 	reached     atomic.Pointer[string] // where others are to dial the peer port
 	address     atomic.Pointer[string] // what it shows them: see showAddress
 	changing    chan struct{}          // see lockMembers

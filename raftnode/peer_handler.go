@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/coordd/coordd/raftnode/internal/frame"
@@ -118,53 +117,23 @@ func (o *peerObserver) DialFailed(_ peer.Target, _ peer.Purpose, _ bool, err err
 	if !ok {
 		return
 	}
-	if _, due := o.node.nameless.note(unknown.Name, time.Now()); due {
-		o.node.log.Warn("a name does not resolve yet; retrying",
-			"name", unknown.Name, "error", err)
+	if skipped, due := o.node.nameless.note(unknown.Name, time.Now()); due {
+		log := o.node.log.Warn
+		if skipped == 0 { // the first failure
+			log = o.node.log.Info
+		}
+		log("a name does not resolve yet; retrying", "name", unknown.Name, "error", err)
 	}
 }
 
 // HandshakeRefused implements peer.Observer.
-func (o *peerObserver) HandshakeRefused(remote peer.Target, _ peer.Purpose, _ bool, refusal *peer.Refusal) {
+func (o *peerObserver) HandshakeRefused(
+	_ peer.Target, _ peer.Purpose, _ bool, refusal *peer.Refusal,
+) {
 	if refusal.ByPeer && refusal.Code == peer.RefusedRemoved {
 		go o.node.confirmRemoval()
 	}
 	if refusal.DeclaresReplacement() {
 		o.node.retire(refusal.Reason)
 	}
-	if o.node.refusals.news(remote.NodeID, refusal.Code) {
-		o.node.log.Warn("a peer connection was refused", "peer", remote.String(), "reason", refusal.Error())
-	}
-}
-
-// refusalLogPause is how long the same refusal is not logged again: nodes dial many times a second.
-const refusalLogPause = 10 * time.Second
-
-// refusalLog keeps the log readable while a node that is not let in keeps trying.
-type refusalLog struct {
-	mu   sync.Mutex
-	last map[refusalKey]time.Time
-}
-
-type refusalKey struct {
-	remote peer.NodeID
-	code   peer.RefusalCode
-}
-
-// maxRefusalsKept bounds what strangers with ever new ids can make a node remember.
-const maxRefusalsKept = 256
-
-// news reports whether the refusal was not logged lately.
-func (r *refusalLog) news(remote peer.NodeID, code peer.RefusalCode) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	key := refusalKey{remote, code}
-	if time.Since(r.last[key]) < refusalLogPause {
-		return false
-	}
-	if r.last == nil || len(r.last) >= maxRefusalsKept {
-		r.last = make(map[refusalKey]time.Time)
-	}
-	r.last[key] = time.Now()
-	return true
 }

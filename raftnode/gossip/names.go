@@ -80,11 +80,16 @@ func (n *names) resolveAll(address string) (ips []net.IP, port int, err error) {
 }
 
 func (n *names) log(host string, err error) {
-	if last, ok := n.logged.Load(host); ok && time.Since(last.(time.Time)) < nameLogInterval {
+	last, again := n.logged.Load(host)
+	if again && time.Since(last.(time.Time)) < nameLogInterval {
 		return
 	}
 	n.logged.Store(host, time.Now())
-	n.logger.Warn("a name does not resolve yet; retrying", "name", host, "error", err)
+	log := n.logger.Info
+	if again {
+		log = n.logger.Warn
+	}
+	log("a name does not resolve yet; retrying", "name", host, "error", err)
 }
 
 // ownAddress returns the address to advertise until the configured name resolves.

@@ -145,9 +145,9 @@ func judgeIdentity(self, remote Identity, purpose Purpose) *Refusal {
 	case purpose == PurposeBootstrap:
 		return nil
 	case self.ClusterID == "" || remote.ClusterID == "":
-		return refuse(RefusedClusterID, "node %s (cluster id %q) and node %s (cluster id %q) share no "+
-			"cluster yet; that passes during a bootstrap, but a node that lost its data must replace "+
-			"its former member",
+		return refuse(RefusedClusterID, "node %s (cluster id %q) and node %s (cluster id %q) "+
+			noClusterYet+"; that passes during a bootstrap, but a node that lost its data must "+
+			"replace its former member",
 			self.NodeID, self.ClusterID, remote.NodeID, remote.ClusterID)
 	case self.ClusterID != remote.ClusterID:
 		return refuse(RefusedClusterID,

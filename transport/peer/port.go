@@ -279,7 +279,11 @@ func (p *Port) reportHandshake(remote Target, address string, purpose Purpose, i
 		return
 	}
 	if p.refusals.admit(time.Now(), refusal.Reason) {
-		p.logger.Warn("peer handshake refused", "peer", remote.NodeID, "address", address,
+		log := p.logger.Warn
+		if IsJoining(refusal) {
+			log = p.logger.Info
+		}
+		log("peer handshake refused", "peer", remote.NodeID, "address", address,
 			"purpose", purpose, "inbound", inbound, "by_peer", refusal.ByPeer, "reason", refusal.Reason)
 	}
 	p.config.Observer.HandshakeRefused(remote, purpose, inbound, refusal)

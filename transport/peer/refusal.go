@@ -3,6 +3,7 @@ package peer
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // RefusalCode says why one side of a handshake closed the connection. The numbers travel in the handshake and are never reused.
@@ -62,4 +63,14 @@ func AsRefusal(err error) (*Refusal, bool) {
 	var refusal *Refusal
 	ok := errors.As(err, &refusal)
 	return refusal, ok
+}
+
+// noClusterYet is in the reason of a refusal for which IsJoining is true.
+const noClusterYet = "share no cluster yet"
+
+// IsJoining reports whether a handshake was refused because one of the nodes does not belong to a
+// cluster yet. That happens briefly in every bootstrap.
+func IsJoining(err error) bool {
+	refusal, ok := AsRefusal(err)
+	return ok && refusal.Code == RefusedClusterID && strings.Contains(refusal.Reason, noClusterYet)
 }

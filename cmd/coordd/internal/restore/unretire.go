@@ -14,9 +14,9 @@ var UnretireCommand = options.Command{
 	Name:    "unretire",
 	Summary: "let a retired node start again",
 	Usage:   []string{"DIR"},
-	Details: `A node retires its data directory when it meets the cluster that replaced its own. If that
-was a mistake, stop the other cluster, and run this command for each retired directory as the user
-that runs the node. The nodes then start with all their data.
+	Details: `A node retires its data directory when it meets the cluster that replaced its own.
+If that was a mistake, stop the other cluster, and run this command for each retired directory as
+the user that runs the node. The nodes then start with all their data.
 If clients have used the other cluster, use coordd recover instead: they may still hold its locks,
 and guards have seen its higher tokens.`,
 	Examples: []options.Example{
