@@ -131,7 +131,7 @@ func (n *Node) checkReplacement(ctx context.Context, node peer.Target) error {
 	if position.stored > 0 {
 		return errors.New("the node is not a member, but its data directory is not empty")
 	}
-	return n.checkBuild(ctx, node)
+	return n.versions.CheckBuild(ctx, n.timeouts.clocks, node)
 }
 
 // replaceVoter gives the vote of old to a node. A member at the interim address shows that old had

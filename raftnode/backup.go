@@ -58,7 +58,7 @@ func (n *Node) lastIndexOf(ctx context.Context, target peer.Target) uint64 {
 	if target.NodeID == n.self().NodeID {
 		return n.raft.LastIndex()
 	}
-	answer, err := n.port.Forward(ctx, target, []byte{byte(classLastIndex)})
+	answer, err := n.ask(ctx, target, classLastIndex, nil)
 	if err != nil {
 		return 0
 	}

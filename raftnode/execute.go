@@ -48,8 +48,8 @@ func (n *Node) Stream(
 		return err
 	}
 	r := request.New(request.Commands, lane, ops...)
-	if !n.versions.newest.Load() {
-		return n.streamSupported(ctx, r, deliver)
+	if !n.versions.IsNewest() {
+		return n.versions.Stream(ctx, r, deliver, n.stream)
 	}
 	return n.stream(ctx, r, deliver)
 }

@@ -32,11 +32,7 @@ func (n *Node) watchGoneNodes(ctx context.Context, term *leader.Term) {
 			continue
 		}
 		var asking sync.WaitGroup
-		for _, server := range n.raft.GetConfiguration().Configuration().Servers {
-			member := targetOf(server)
-			if member.NodeID == n.self().NodeID {
-				continue
-			}
+		for _, member := range n.otherMembers() {
 			if absences[member.NodeID] == nil {
 				absences[member.NodeID] = &absence{}
 			}

@@ -4,21 +4,17 @@ import (
 	"context"
 	"encoding/json"
 	runtimemetrics "runtime/metrics"
-	"sync"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/raftnode/datadir"
+	"github.com/coordd/coordd/raftnode/internal/peers"
 	"github.com/coordd/coordd/raftnode/internal/request"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
 )
-
-// classInspection carries an inspection.Query as JSON. Every node answers, not only the leader.
-// Builds that do not know the class respond with nothing.
-const classInspection frameClass = 20
 
 // inspectionCatchUp is how long a member waits for the state that a query refers to.
 const inspectionCatchUp = surveyTimeout / 2
@@ -74,32 +70,31 @@ func (n *Node) awaitIndex(ctx context.Context, index uint64, timeout time.Durati
 
 // Gather implements inspection.Node.
 func (n inspector) Gather(ctx context.Context, query *inspection.Query) []inspection.Report {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
-	defer cancel()
 	status := n.Status()
 	if len(status.Members) == 0 {
 		status.Members = []transport.Member{status.Own().Member}
 	}
 	encoded, _ := json.Marshal(query) // it has only plain values
 	frame := append([]byte{byte(classInspection)}, encoded...)
-	reports := make([]inspection.Report, len(status.Members))
-	var asking sync.WaitGroup
-	for i, member := range status.Members {
-		asking.Go(func() {
-			if member.Self {
-				reports[i] = n.inspect(ctx, query)
-			} else {
-				target := peer.Target{NodeID: peer.NodeID(member.NodeID), Address: member.PeerAddress}
-				// A report can be large, and must not delay forwarded commands.
-				answer, err := n.port.ForwardApart(ctx, target, frame, nil)
-				if err != nil || json.Unmarshal(answer, &reports[i]) != nil {
-					reports[i] = inspection.Report{Missing: true}
-				}
-			}
-			reports[i].NodeID = member.NodeID
-		})
+	ask := func(ctx context.Context, to peer.Target) (report inspection.Report, _ error) {
+		if string(to.NodeID) == status.NodeID {
+			return n.inspect(ctx, query), nil
+		}
+		// A report can be large, and must not delay forwarded commands.
+		answer, err := n.port.ForwardApart(ctx, to, frame, nil)
+		if err == nil {
+			err = json.Unmarshal(answer, &report)
+		}
+		return report, err
 	}
-	asking.Wait()
+	reports := make([]inspection.Report, len(status.Members))
+	for reply := range peers.Ask(ctx, surveyTimeout, targetsOf(status.Members), ask) {
+		if reply.Err != nil {
+			reply.Value = inspection.Report{Missing: true}
+		}
+		reply.Value.NodeID = string(reply.From.NodeID)
+		reports[reply.Index] = reply.Value
+	}
 	return reports
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/peers"
 	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
@@ -66,7 +67,7 @@ type logPosition struct{ stored, applied uint64 }
 func (n *Node) positionOf(ctx context.Context, target peer.Target) (logPosition, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.timeouts.clocks)
 	defer cancel()
-	answer, err := n.port.Forward(ctx, target, []byte{byte(classStatus)})
+	answer, err := n.ask(ctx, target, classStatus, nil)
 	if err != nil {
 		return logPosition{}, err
 	}
@@ -111,30 +112,24 @@ func (n *Node) votersExcept(nodeID string) (voters []peer.Target) {
 // committed entries. Raft uses a new configuration before it is committed, so a change without such
 // a majority can neither commit nor be undone.
 func (n *Node) checkQuorum(ctx context.Context, change string, voters []peer.Target) error {
-	ctx, cancel := context.WithTimeout(ctx, min(n.timeouts.clocks, adminTimeout/3))
-	defer cancel()
 	committed := n.raft.CommitIndex()
-	live := make(chan peer.NodeID, len(voters))
-	for _, voter := range voters {
-		go func() {
-			if n.storesUpTo(ctx, voter, committed) {
-				live <- voter.NodeID
-			}
-		}()
+	works := func(ctx context.Context, voter peer.Target) (bool, error) {
+		return n.storesUpTo(ctx, voter, committed), nil
 	}
-	missing, quorum := slices.Clone(voters), len(voters)/2+1
-	for count := 0; count < quorum; count++ {
-		select {
-		case id := <-live:
-			missing = slices.DeleteFunc(missing, func(v peer.Target) bool { return v.NodeID == id })
-		case <-ctx.Done():
-			return transport.Errorf(command.CodeGeneric, "refused: %s would leave %d of %d voters "+
-				"working, and the cluster needs %d. Down or behind: %s. Start those nodes, or remove "+
-				"them first (coordd members remove %s), and then repeat this command",
-				change, count, len(voters), quorum, describeTargets(missing), missing[0].NodeID)
+	missing, count, quorum := slices.Clone(voters), 0, len(voters)/2+1
+	for reply := range peers.Ask(ctx, min(n.timeouts.clocks, adminTimeout/3), voters, works) {
+		if !reply.Value {
+			continue
 		}
+		if count++; count == quorum {
+			return nil
+		}
+		missing = slices.DeleteFunc(missing, func(voter peer.Target) bool { return voter == reply.From })
 	}
-	return nil
+	return transport.Errorf(command.CodeGeneric, "refused: %s would leave %d of %d voters "+
+		"working, and the cluster needs %d. Down or behind: %s. Start those nodes, or remove "+
+		"them first (coordd members remove %s), and then repeat this command",
+		change, count, len(voters), quorum, describeTargets(missing), missing[0].NodeID)
 }
 
 func describeTargets(targets []peer.Target) string {
@@ -143,21 +138,4 @@ func describeTargets(targets []peer.Target) string {
 		names[i] = fmt.Sprintf("%s at %s", target.NodeID, target.Address)
 	}
 	return strings.Join(names, ", ")
-}
-
-// checkBuild refuses a node that would stop at the first entry of the cluster's machine version.
-func (n *Node) checkBuild(ctx context.Context, target peer.Target) error {
-	ctx, cancel := context.WithTimeout(ctx, n.timeouts.clocks)
-	defer cancel()
-	answer, err := n.port.Forward(ctx, target, []byte{byte(classMachineVersion)})
-	if err != nil {
-		return transport.Errorf(command.CodeBusy,
-			"node %s does not report its machine version (%v); nothing was changed, retry", target, err)
-	}
-	if known, needed := buildVersionOf(answer), n.machine.Version(); known < uint64(needed) {
-		return transport.Errorf(command.CodeGeneric, "refused: node %s supports machine version %d, "+
-			"and the cluster runs version %d. Start it with the same build as the other members, and "+
-			"then repeat this command", target.NodeID, known, needed)
-	}
-	return nil
 }

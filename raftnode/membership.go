@@ -16,9 +16,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// classAdmin marks a frame that holds one adminRequest, as JSON.
-const classAdmin frameClass = 4
-
 // adminAction names what an operator wants.
 type adminAction string
 
@@ -111,7 +108,7 @@ func (n *Node) administerThere(ctx context.Context, leader peer.Target, request 
 	}
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	answer, err := n.port.Forward(ctx, leader, append([]byte{byte(classAdmin)}, payload...))
+	answer, err := n.ask(ctx, leader, classAdmin, payload)
 	if peer.Unsent(err) {
 		return transport.Errorf(command.CodeNoLeader, "the leader %s cannot be reached: %v; retry", leader, err)
 	}
@@ -189,7 +186,7 @@ func (n *Node) administerHere(ctx context.Context, request adminRequest) error {
 	case actionTransfer:
 		return n.transferHere(ctx, request.NodeID)
 	case actionFinalize:
-		return n.finalizeHere(ctx)
+		return n.versions.Finalize(ctx)
 	}
 	return transport.Errorf(command.CodeGeneric, "the action %q is unknown to this version of coordd", string(request.Action))
 }
@@ -258,7 +255,7 @@ func (n *Node) addNonvoter(ctx context.Context, target peer.Target) error {
 		if err := n.checkVacant(address); err != nil {
 			return err
 		}
-		if err := n.checkBuild(ctx, target); err != nil {
+		if err := n.versions.CheckBuild(ctx, n.timeouts.clocks, target); err != nil {
 			return err
 		}
 		return n.changed(n.raft.AddNonvoter(id, address, previous, configurationTimeout))
@@ -276,7 +273,7 @@ func (n *Node) promote(ctx context.Context, target peer.Target) error {
 		if server.Suffrage == raft.Voter {
 			return nil
 		}
-		if err := n.checkBuild(ctx, targetOf(server)); err != nil {
+		if err := n.versions.CheckBuild(ctx, n.timeouts.clocks, targetOf(server)); err != nil {
 			return err
 		}
 		change := fmt.Sprintf("making node %s a voter", server.ID)

@@ -4,24 +4,18 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode/internal/request"
 	"github.com/coordd/coordd/raftnode/internal/syncutil"
-	"github.com/hashicorp/raft"
 )
 
 // Every node holds the whole state, so the smallest Config.MaxStateMemory counts. The leader asks
 // the members for theirs and commits the smallest. The machine then enforces it entry by entry,
 // however many requests are already on their way.
-
-// classMemoryLimit asks a node for its Config.MaxStateMemory.
-const classMemoryLimit frameClass = 12
 
 const (
 	memoryInterval = time.Second
@@ -111,26 +105,10 @@ func (n *Node) updateMemoryLimit(ctx context.Context) {
 
 // smallestMemoryLimit asks all members. It is complete when every one has answered.
 func (n *Node) smallestMemoryLimit(ctx context.Context) (limit int64, complete bool) {
-	ctx, cancel := context.WithTimeout(ctx, memoryInterval)
-	defer cancel()
-	servers := n.raft.GetConfiguration().Configuration().Servers
-	limits, answered := make([]int64, len(servers)), make([]bool, len(servers))
-	var asking sync.WaitGroup
-	for i, server := range servers {
-		asking.Go(func() { limits[i], answered[i] = n.memoryLimitOf(ctx, server) })
+	limit, complete = max(n.config.MaxStateMemory, 0), true
+	for _, reply := range n.broadcast(ctx, memoryInterval, classMemoryLimit, nil) {
+		theirs, width := binary.Varint(reply.Value)
+		limit, complete = smallerLimit(limit, theirs), complete && reply.Err == nil && width > 0
 	}
-	asking.Wait()
-	for _, one := range limits {
-		limit = smallerLimit(limit, one)
-	}
-	return limit, len(servers) > 0 && !slices.Contains(answered, false)
-}
-
-func (n *Node) memoryLimitOf(ctx context.Context, server raft.Server) (limit int64, ok bool) {
-	if server.ID == raft.ServerID(n.self().NodeID) {
-		return n.config.MaxStateMemory, true
-	}
-	answer, err := n.port.Forward(ctx, targetOf(server), []byte{byte(classMemoryLimit)})
-	limit, width := binary.Varint(answer)
-	return limit, err == nil && width > 0
+	return limit, complete
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/coordd/coordd/raftnode/internal/forward"
 	"github.com/coordd/coordd/raftnode/internal/replica"
 	"github.com/coordd/coordd/raftnode/internal/request"
+	"github.com/coordd/coordd/raftnode/internal/upgrade"
 	"github.com/coordd/coordd/raftnode/metrics"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport"
@@ -96,10 +97,9 @@ type Node struct {
 	quiet       quiet
 	failure     atomic.Pointer[failure]
 
-	startedMonotonic time.Duration
-	users            userWatch
+	users userWatch
 
-	versions versionWatch
+	versions *upgrade.Versions
 	// questionHandler is what Answer was given.
 	questionHandler atomic.Pointer[func([]byte) []byte]
 	changes         replica.ChangeFeed
@@ -154,7 +154,7 @@ func newNode(config Config) *Node {
 	n.running, n.cancel = context.WithCancel(context.Background())
 	n.met = newHandshakeSightings(n.timeouts.gone)
 	n.host, _ = os.Hostname() // it is only reported
-	n.startedMonotonic = config.Clock.Monotonic()
+	n.versions = newVersions(n)
 	n.users.changed = make(chan struct{}, 1)
 	n.changing = make(chan struct{}, 1)
 	n.recalled = make(chan struct{})
@@ -259,7 +259,11 @@ func (n *Node) live() {
 	n.tasks.Go(func() { n.keepSession(n.running) })
 	n.tasks.Go(func() { n.keepMark(n.running) })
 	n.tasks.Go(func() { n.keepLogShort(n.running) })
-	n.tasks.Go(func() { n.watchVersions(n.running) })
+	n.tasks.Go(func() {
+		if n.versions.Run(n.running); n.versions.IsNewest() {
+			n.updateMemoryLimit(n.running) // a new cluster should not wait for watchMemory
+		}
+	})
 	n.tasks.Go(func() { n.watchMemory(n.running) })
 	n.tasks.Go(func() { n.users.deliver(n.running) })
 	n.tasks.Go(func() { n.compareUsers(n.running) })

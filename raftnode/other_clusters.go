@@ -162,7 +162,7 @@ func (n *Node) resolveConflict(seen bootstrap.Sighting, other bootstrap.OtherClu
 			"found running at %s", seen.ClusterID, seen.PeerAddress)
 		n.suspension.extend(reason)
 		// The other members may be unable to reach that cluster.
-		n.askAll(n.running, surveyTimeout, n.otherMembers(), classSuspend, []byte(reason))
+		n.broadcast(n.running, surveyTimeout, classSuspend, []byte(reason))
 	case other.HasOtherVoters && n.foundedAlone() && !theirs.descendsFrom(own.id):
 		n.retire(fmt.Sprintf("this node bootstrapped cluster %s alone, but cluster %s has the "+
 			"same name and several members, among them %s at %s",

@@ -10,14 +10,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/peers"
 	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport/peer"
 )
-
-// classPast asks a node for its record of the sender. Every node responds, not only the leader.
-// Builds that do not know the class respond with nothing.
-const classPast frameClass = 7
 
 // pastInterval is how often voters that have not responded are asked again.
 const pastInterval = time.Second
@@ -109,22 +106,16 @@ func (n *Node) learnPast(ctx context.Context) {
 func (n *Node) askPast(ctx context.Context, asked map[peer.NodeID]bool) *store.ForgottenError {
 	_, others := n.voters()
 	others = slices.DeleteFunc(others, func(other peer.Target) bool { return asked[other.NodeID] })
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	check := func(ctx context.Context, witness peer.Target) (*store.ForgottenError, error) {
-		answer, err := n.ask(ctx, witness, classPast, nil)
-		lost := n.checkPast(witness.NodeID, pastOf(answer))
-		if lost != nil {
-			cancel() // Raft may be running, so do not wait for the other voters
-		}
-		return lost, err
+	ask := func(ctx context.Context, to peer.Target) ([]byte, error) {
+		return n.ask(ctx, to, classPast, nil)
 	}
-	for _, reply := range askPeers(ctx, n.config.RaftTimeout, others, check) {
-		if reply.value != nil {
-			return reply.value
+	for reply := range peers.Ask(ctx, n.config.RaftTimeout, others, ask) {
+		if reply.Err != nil {
+			continue
 		}
-		if reply.err == nil {
-			asked[reply.from.NodeID] = true
+		asked[reply.From.NodeID] = true
+		if lost := n.checkPast(reply.From.NodeID, pastOf(reply.Value)); lost != nil {
+			return lost
 		}
 	}
 	return nil

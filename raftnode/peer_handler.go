@@ -11,10 +11,6 @@ import (
 	"github.com/coordd/coordd/transport/peer"
 )
 
-// frameClass is the first byte of a message from another node. The values are never reused. Those
-// of request.Class, with or without frame.AcceptsParts, are forwarded requests.
-type frameClass uint8
-
 // peerHandler answers the other nodes.
 type peerHandler struct{ node *Node }
 
@@ -39,42 +35,18 @@ func (h *peerHandler) ForwardInParts(
 		respond(nil)
 		return
 	}
-	switch frameClass(payload[0]) {
-	case classAdmin:
-		h.node.serveAdmin(payload[1:], respond)
-	case classLastIndex:
-		respond(h.node.lastIndexAnswer())
-	case classMachineVersion:
-		respond(h.node.machineVersionAnswer())
-	case classMemoryLimit:
-		respond(h.node.memoryLimitAnswer())
-	case classUsers:
-		respond(h.node.usersAnswer())
-	case classStatus:
-		respond(h.node.statusAnswer())
-	case classReadiness:
-		go func() { respond(h.node.readiness.report().Encode()) }()
-	case classQuestion:
-		respond(h.node.answerQuestion(payload[1:]))
-	case classCutOff:
-		respond(h.node.cutOffAnswer(peer.NodeID(payload[1:])))
-	case classSuspend:
-		h.node.suspension.extend(string(payload[1:]))
-		respond(nil)
-	case classInspection:
-		h.node.serveInspection(payload[1:], respond)
-	case classPast:
-		respond(h.node.pastAnswer(from))
-	default:
-		route, _ := h.node.leadership.route()
-		class := request.Class(payload[0] &^ frame.AcceptsParts)
-		var submit func([]request.Request)
-		// The sender may not know yet that the cluster grants nothing.
-		if route.term != nil && (class != request.Commands || h.node.checkQuiet() == nil) {
-			submit = route.term.Submit
-		}
-		frame.Serve(payload, submit, part, respond)
+	if handle := messageHandlers[frameClass(payload[0])]; handle != nil {
+		handle(h.node, message{from: from, body: payload[1:], respond: respond})
+		return
 	}
+	route, _ := h.node.leadership.route()
+	class := request.Class(payload[0] &^ frame.AcceptsParts)
+	var submit func([]request.Request)
+	// The sender may not know yet that the cluster grants nothing.
+	if route.term != nil && (class != request.Commands || h.node.checkQuiet() == nil) {
+		submit = route.term.Submit
+	}
+	frame.Serve(payload, submit, part, respond)
 }
 
 // Term implements peer.Handler.

@@ -2,63 +2,96 @@ package raftnode
 
 import (
 	"context"
-	"sync"
+	"slices"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/peers"
+	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
 )
 
-// classSuspend extends the receiver's suspension. The reason follows.
-const classSuspend frameClass = 30
+// frameClass is the first byte of a message from another node. The values are never reused. Those
+// of request.Class, with or without frame.AcceptsParts, are forwarded requests.
+type frameClass uint8
 
-// peerReply is the result of a request to one node.
-type peerReply[T any] struct {
-	from  peer.Target
-	value T
-	err   error
+// The messages between members. A build that does not know a class sends an empty response, which
+// the sender must handle.
+const (
+	classAdmin          frameClass = 4  // an adminRequest as JSON, for the leader
+	classLastIndex      frameClass = 5  // asks for the last index of the log
+	classMachineVersion frameClass = 6  // asks for upgrade.Versions.Report
+	classPast           frameClass = 7  // asks for the receiver's record of the sender
+	classStatus         frameClass = 8  // asks for the status as JSON
+	classQuestion       frameClass = 9  // a request of one Redis server to another
+	classMemoryLimit    frameClass = 12 // asks for Config.MaxStateMemory
+	classInspection     frameClass = 20 // an inspection.Query as JSON
+	classCutOff         frameClass = 21 // asks the leader whether the member with this ID is cut off
+	classUsers          frameClass = 22 // asks for the transport.UsersReport as JSON, if any
+	classReadiness      frameClass = 25 // asks for the readiness.Report
+	classSuspend        frameClass = 30 // extends the receiver's suspension, with this reason
+)
+
+// message is a received message without its class.
+type message struct {
+	from    peer.NodeID
+	body    []byte
+	respond func(response []byte) // must be called once, on any goroutine
 }
 
-// askPeers calls ask for all targets concurrently, and returns the results in the targets' order.
-func askPeers[T any](
-	ctx context.Context, timeout time.Duration, targets []peer.Target,
-	ask func(context.Context, peer.Target) (T, error),
-) []peerReply[T] {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	replies := make([]peerReply[T], len(targets))
-	var calls sync.WaitGroup
-	for i, target := range targets {
-		calls.Go(func() {
-			value, err := ask(ctx, target)
-			replies[i] = peerReply[T]{target, value, err}
-		})
-	}
-	calls.Wait()
-	return replies
+// messageHandlers run on the goroutine that reads the sender's connection. A handler that waits
+// must start its own.
+var messageHandlers = map[frameClass]func(*Node, message){
+	classAdmin:          func(n *Node, m message) { n.serveAdmin(m.body, m.respond) },
+	classLastIndex:      func(n *Node, m message) { m.respond(n.lastIndexAnswer()) },
+	classMachineVersion: func(n *Node, m message) { m.respond(n.versions.Report()) },
+	classPast:           func(n *Node, m message) { m.respond(n.pastAnswer(m.from)) },
+	classStatus:         func(n *Node, m message) { m.respond(n.statusAnswer()) },
+	classQuestion:       func(n *Node, m message) { m.respond(n.answerQuestion(m.body)) },
+	classMemoryLimit:    func(n *Node, m message) { m.respond(n.memoryLimitAnswer()) },
+	classInspection:     func(n *Node, m message) { n.serveInspection(m.body, m.respond) },
+	classCutOff:         func(n *Node, m message) { m.respond(n.cutOffAnswer(peer.NodeID(m.body))) },
+	classUsers:          func(n *Node, m message) { m.respond(n.usersAnswer()) },
+	classReadiness: func(n *Node, m message) {
+		go func() { m.respond(n.readiness.report().Encode()) }()
+	},
+	classSuspend: func(n *Node, m message) {
+		n.suspension.extend(string(m.body))
+		m.respond(nil)
+	},
 }
 
-// ask sends one message and returns the response.
+// ask sends a message to another node and returns the response.
 func (n *Node) ask(
 	ctx context.Context, to peer.Target, class frameClass, body []byte,
 ) ([]byte, error) {
 	return n.port.Forward(ctx, to, append([]byte{byte(class)}, body...))
 }
 
-// askAll sends the same message to all targets.
-func (n *Node) askAll(
-	ctx context.Context, timeout time.Duration, targets []peer.Target, class frameClass, body []byte,
-) []peerReply[[]byte] {
-	return askPeers(ctx, timeout, targets, func(ctx context.Context, to peer.Target) ([]byte, error) {
-		return n.ask(ctx, to, class, body)
-	})
+// broadcast sends a message to all other members. Raft must have started.
+func (n *Node) broadcast(
+	ctx context.Context, timeout time.Duration, class frameClass, body []byte,
+) []peers.Reply[[]byte] {
+	return peers.AskAll(ctx, timeout, n.otherMembers(),
+		func(ctx context.Context, to peer.Target) ([]byte, error) { return n.ask(ctx, to, class, body) })
 }
 
-// otherMembers returns the voters and non-voters of the newest configuration, except this node.
-func (n *Node) otherMembers() (others []peer.Target) {
+// members returns the voters and non-voters of the newest configuration.
+func (n *Node) members() (all []peer.Target) {
 	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
-		if target := targetOf(server); target.NodeID != n.self().NodeID {
-			others = append(others, target)
-		}
+		all = append(all, targetOf(server))
 	}
-	return others
+	return all
+}
+
+func (n *Node) otherMembers() []peer.Target {
+	self := n.self().NodeID
+	return slices.DeleteFunc(n.members(), func(m peer.Target) bool { return m.NodeID == self })
+}
+
+func targetsOf(members []transport.Member) []peer.Target {
+	targets := make([]peer.Target, len(members))
+	for i, member := range members {
+		targets[i] = peer.Target{NodeID: peer.NodeID(member.NodeID), Address: member.PeerAddress}
+	}
+	return targets
 }

@@ -3,20 +3,13 @@ package raftnode
 import (
 	"context"
 	"errors"
-	"sync"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/peers"
 	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
 )
-
-// classQuestion carries a request of the Redis server to that of another node. Builds that do not
-// know the class respond with nothing.
-const classQuestion frameClass = 9
-
-// classCutOff asks the leader whether a member, whose ID follows, is cut off from it.
-const classCutOff frameClass = 21
 
 // Answer implements transport.Asker.
 func (n *Node) Answer(answer func(question []byte) []byte) { n.questionHandler.Store(&answer) }
@@ -30,20 +23,17 @@ func (n *Node) answerQuestion(question []byte) []byte {
 
 // Ask implements transport.Asker.
 func (n *Node) Ask(ctx context.Context, question []byte) ([][]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*n.timeouts.silent())
-	defer cancel()
-	members := n.Status().Members
-	answers, failures := make([][]byte, len(members)), make([]error, len(members))
-	var asking sync.WaitGroup
-	for i, member := range members {
-		if member.Self {
-			answers[i] = n.answerQuestion(question)
-			continue
+	ask := func(ctx context.Context, to peer.Target) ([]byte, error) {
+		if to.NodeID == n.self().NodeID {
+			return n.answerQuestion(question), nil
 		}
-		target := peer.Target{NodeID: peer.NodeID(member.NodeID), Address: member.PeerAddress}
-		asking.Go(func() { answers[i], failures[i] = n.askMember(ctx, target, question) })
+		return n.askMember(ctx, to, question)
 	}
-	asking.Wait()
+	members := targetsOf(n.Status().Members)
+	answers, failures := make([][]byte, len(members)), make([]error, len(members))
+	for reply := range peers.Ask(ctx, 2*n.timeouts.silent(), members, ask) {
+		answers[reply.Index], failures[reply.Index] = reply.Value, reply.Err
+	}
 	if err := errors.Join(failures...); err != nil {
 		return nil, transport.Errorf(command.CodeBusy,
 			"not every member of the cluster responds, so the result would be incomplete: %v", err)
@@ -54,10 +44,9 @@ func (n *Node) Ask(ctx context.Context, question []byte) ([][]byte, error) {
 // askMember retries until the member responds, or until the leader confirms that it is cut off and
 // so has no standing requests. It then has no answer.
 func (n *Node) askMember(ctx context.Context, member peer.Target, question []byte) ([]byte, error) {
-	frame := append([]byte{byte(classQuestion)}, question...)
 	for !n.isCutOff(ctx, member.NodeID) {
 		attempt, cancel := context.WithTimeout(ctx, surveyTimeout)
-		answer, err := n.port.Forward(attempt, member, frame)
+		answer, err := n.ask(attempt, member, classQuestion, question)
 		cancel()
 		if err == nil || ctx.Err() != nil || n.Connected().Err() != nil {
 			return answer, err
@@ -76,7 +65,7 @@ func (n *Node) isCutOff(ctx context.Context, member peer.NodeID) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	answer, _ := n.port.Forward(ctx, route.leader, append([]byte{byte(classCutOff)}, member...))
+	answer, _ := n.ask(ctx, route.leader, classCutOff, []byte(member))
 	return len(answer) > 0
 }
 

@@ -11,10 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// classReadiness asks a node for its readiness.Report. Builds that do not know the class respond
-// with nothing.
-const classReadiness frameClass = 25
-
 var errNoReport = errors.New("the node runs an older build, which does not report its readiness")
 
 var _ transport.Connector = (*Node)(nil)
@@ -64,7 +60,7 @@ func (r *readinessCheck) report() readiness.Report {
 // request uses the connection of forwarded commands but none of their queues, so it fails with
 // that connection and not under load.
 func (r *readinessCheck) request(ctx context.Context, to peer.Target) (readiness.Report, error) {
-	response, err := r.node.port.Forward(ctx, to, []byte{byte(classReadiness)})
+	response, err := r.node.ask(ctx, to, classReadiness, nil)
 	if err != nil {
 		return readiness.Report{}, err
 	}

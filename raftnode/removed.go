@@ -2,9 +2,8 @@ package raftnode
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
 
+	"github.com/coordd/coordd/raftnode/internal/peers"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -24,22 +23,14 @@ func (n *Node) confirmRemoval() {
 
 // askOthers asks the other voters, and counts those that refuse this node as removed.
 func (n *Node) askOthers(ctx context.Context) (refused, asked int) {
-	ctx, cancel := context.WithTimeout(ctx, n.config.RaftTimeout)
-	defer cancel()
 	_, others := n.voters()
-	var removed atomic.Int64
-	var asking sync.WaitGroup
-	for _, other := range others {
-		asking.Go(func() {
-			_, err := n.port.Term(ctx, other) // only the handshake matters
-			refusal, ok := peer.AsRefusal(err)
-			if ok && refusal.ByPeer && refusal.Code == peer.RefusedRemoved {
-				removed.Add(1)
-			}
-		})
+	for reply := range peers.Ask(ctx, n.config.RaftTimeout, others, n.port.Term) {
+		refusal, ok := peer.AsRefusal(reply.Err) // only the handshake matters
+		if ok && refusal.ByPeer && refusal.Code == peer.RefusedRemoved {
+			refused++
+		}
 	}
-	asking.Wait()
-	return int(removed.Load()), len(others)
+	return refused, len(others)
 }
 
 // askWhetherRemoved asks the others when the newest configuration of this node leaves it out: such

@@ -23,10 +23,7 @@ func (n *Node) Status() transport.Status {
 		StartedAt: n.startedAt, Version: n.config.Version, DataDirectory: n.config.DataDir, Gossip: n.gossipers(), Workers: n.gossipWorkers(),
 	}
 	status.Host, status.Zone = n.host, n.config.Zone
-	status.MachineVersion, status.NewestMachineVersion = n.machine.Version(), fsm.NewestVersion
-	if held := n.versions.reason(); status.MachineVersion < fsm.NewestVersion {
-		status.VersionHeldBack, status.FinalizesInMs = held.why, held.finalizesIn.Milliseconds()
-	}
+	n.versions.AddTo(&status)
 	status.StateBytes, status.Predecessors = n.machine.StateBytes(), n.machine.Predecessors()
 	memory := n.StateMemory()
 	status.StateMemory, status.MaxStateMemory = memory.Used, memory.Limit

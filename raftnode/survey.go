@@ -4,16 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"sync"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/peers"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
 )
-
-// classStatus asks a node for its status, as JSON. Every node answers, not only the leader. Builds
-// that do not know the class respond with nothing.
-const classStatus frameClass = 8
 
 // surveyTimeout is how long a member may take to report its status.
 const surveyTimeout = time.Second
@@ -30,33 +26,33 @@ func (n *Node) statusAnswer() []byte {
 
 // Survey implements transport.Surveyor.
 func (n *Node) Survey(ctx context.Context) []transport.Health {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
-	defer cancel()
 	here := n.Status()
 	if len(here.Members) == 0 {
 		return []transport.Health{here.Own()}
 	}
-	all := make([]transport.Health, len(here.Members))
-	var asking sync.WaitGroup
-	for i, member := range here.Members {
-		if member.Self {
-			all[i] = here.Own()
-			continue
+	ask := func(ctx context.Context, to peer.Target) (transport.Health, error) {
+		if string(to.NodeID) == here.NodeID {
+			return here.Own(), nil
 		}
-		asking.Go(func() { all[i] = n.healthOf(ctx, member) })
+		return n.healthOf(ctx, to), nil
 	}
-	asking.Wait()
-	for i := range all {
-		n.locations.remember(&all[i].Member)
+	all := make([]transport.Health, len(here.Members))
+	for reply := range peers.Ask(ctx, surveyTimeout, targetsOf(here.Members), ask) {
+		health := reply.Value
+		health.Member = here.Members[reply.Index]
+		if health.Status != nil {
+			health.Host, health.Zone = health.Status.Host, health.Status.Zone
+		}
+		n.locations.remember(&health.Member)
+		all[reply.Index] = health
 	}
 	return all
 }
 
-func (n *Node) healthOf(ctx context.Context, member transport.Member) transport.Health {
-	health := transport.Health{Member: member}
-	target := peer.Target{NodeID: peer.NodeID(member.NodeID), Address: member.PeerAddress}
+// healthOf asks another node. It leaves Health.Member to the caller.
+func (n *Node) healthOf(ctx context.Context, target peer.Target) (health transport.Health) {
 	asked := time.Now()
-	answer, err := n.port.Forward(ctx, target, []byte{byte(classStatus)})
+	answer, err := n.ask(ctx, target, classStatus, nil)
 	health.RoundTrip = time.Since(asked)
 	switch {
 	case ctx.Err() != nil:
@@ -69,8 +65,6 @@ func (n *Node) healthOf(ctx context.Context, member transport.Member) transport.
 		health.Status = new(transport.Status)
 		if err := json.Unmarshal(answer, health.Status); err != nil {
 			health.Status, health.Problem = nil, "its answer is not a status: "+err.Error()
-		} else {
-			health.Host, health.Zone = health.Status.Host, health.Status.Zone
 		}
 	}
 	return health

@@ -15,9 +15,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// classLastIndex asks a node for the last index of its log. It is answered by every node, not only by the leader.
-const classLastIndex frameClass = 5
-
 // transferLag is how many entries a voter may lag behind to be made leader: a transfer to one that lags can leave Raft refusing every entry.
 const transferLag = 64
 
@@ -25,7 +22,7 @@ const transferLag = 64
 func (n *Node) lagOf(ctx context.Context, target peer.Target) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.config.RaftTimeout)
 	defer cancel()
-	answer, err := n.port.Forward(ctx, target, []byte{byte(classLastIndex)})
+	answer, err := n.ask(ctx, target, classLastIndex, nil)
 	if err != nil {
 		return 0, err
 	}

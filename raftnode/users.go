@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,10 +13,6 @@ import (
 	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport"
 )
-
-// classUsers asks a node for its transport.UsersReport, as JSON. Builds that do not know the class,
-// and nodes without a listener for clients, respond with nothing.
-const classUsers frameClass = 22
 
 // usersInterval is how often a node compares its configured users with those of the other members.
 const usersInterval = 2 * time.Second
@@ -102,31 +97,18 @@ func (n *Node) usersAnswer() []byte {
 
 // AskUsers implements transport.UserKeeper.
 func (n *Node) AskUsers(ctx context.Context) (map[string]transport.UsersReport, bool) {
-	engine := n.engine()
-	if engine == nil {
+	if n.engine() == nil {
 		return nil, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
-	defer cancel()
-	var mu sync.Mutex
 	reports, complete := map[string]transport.UsersReport{}, true
-	var asking sync.WaitGroup
-	for _, server := range engine.GetConfiguration().Configuration().Servers {
-		if string(server.ID) == string(n.self().NodeID) {
+	for _, reply := range n.broadcast(ctx, surveyTimeout, classUsers, nil) {
+		var report transport.UsersReport
+		if reply.Err != nil || json.Unmarshal(reply.Value, &report) != nil {
+			complete = false
 			continue
 		}
-		asking.Go(func() {
-			var report transport.UsersReport
-			answer, err := n.port.Forward(ctx, targetOf(server), []byte{byte(classUsers)})
-			answered := err == nil && json.Unmarshal(answer, &report) == nil
-			mu.Lock()
-			defer mu.Unlock()
-			if complete = complete && answered; answered {
-				reports[string(server.ID)] = report
-			}
-		})
+		reports[string(reply.From.NodeID)] = report
 	}
-	asking.Wait()
 	return reports, complete
 }
 

@@ -1,4 +1,4 @@
-package raftnode
+package upgrade
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode/internal/request"
-	"github.com/coordd/coordd/raftnode/internal/syncutil"
 )
 
 // A node stops at a command of a machine version that it does not know. No such command is proposed
@@ -16,24 +15,25 @@ import (
 // versionPoll is how often a waiting command checks whether the version has risen.
 const versionPoll = 5 * time.Millisecond
 
-// streamSupported is stream for a cluster that may not have the newest machine version. It rejects
-// the commands that need a later one, and runs the others.
-func (n *Node) streamSupported(
+// Stream rejects the commands of r that need a later version than the cluster has, and passes the
+// others to run. Replies are delivered in the order of the commands. It returns run's first error.
+func (v *Versions) Stream(
 	ctx context.Context, r request.Request, deliver func([]command.Reply),
+	run func(context.Context, request.Request, func([]command.Reply)) error,
 ) error {
-	if n.machine.Version() < command.VersionCapacity && isOversized(&r) {
-		n.awaitVersion(ctx, command.VersionCapacity) // otherwise the older limits reject it
+	if v.current() < command.VersionCapacity && isOversized(&r) {
+		v.awaitVersion(ctx, command.VersionCapacity) // otherwise the older limits reject it
 	}
 	for len(r.Ops) > 0 {
-		count := n.supported(r.Ops)
+		count := v.supported(r.Ops)
 		if count == 0 {
-			n.awaitVersion(ctx, command.SinceOf(r.Ops[0]))
-			count = n.supported(r.Ops)
+			v.awaitVersion(ctx, command.SinceOf(r.Ops[0]))
+			count = v.supported(r.Ops)
 		}
 		if count == 0 {
-			deliver([]command.Reply{n.unsupported(r.Ops[0])})
+			deliver([]command.Reply{v.unsupported(r.Ops[0])})
 			count = 1
-		} else if err := n.stream(ctx, r.Slice(0, count), deliver); err != nil {
+		} else if err := run(ctx, r.Slice(0, count), deliver); err != nil {
 			return err
 		}
 		r = r.Slice(count, len(r.Ops))
@@ -44,7 +44,7 @@ func (n *Node) streamSupported(
 // isOversized reports whether a write exceeds the limits before command.VersionCapacity.
 func isOversized(r *request.Request) bool {
 	for i, op := range r.Ops {
-		if r.Profiles[i].Oversized || isWrite(op) && r.Exceeds(i, request.MaxPlainBytes) {
+		if r.Profiles[i].Oversized || !op.ReadOnly() && r.Exceeds(i, request.MaxPlainBytes) {
 			return true
 		}
 	}
@@ -52,8 +52,8 @@ func isOversized(r *request.Request) bool {
 }
 
 // supported returns how many of the first ops the cluster's machine version has.
-func (n *Node) supported(ops []command.Op) int {
-	version := n.machine.Version()
+func (v *Versions) supported(ops []command.Op) int {
+	version := v.current()
 	tooNew := func(op command.Op) bool { return command.SinceOf(op) > version }
 	if i := slices.IndexFunc(ops, tooNew); i >= 0 {
 		return i
@@ -63,18 +63,23 @@ func (n *Node) supported(ops []command.Op) int {
 
 // awaitVersion waits for a version that is about to be raised, as in a new cluster. It returns as
 // soon as a member reports that it does not agree.
-func (n *Node) awaitVersion(ctx context.Context, version uint32) {
-	ctx, cancel := context.WithTimeout(ctx, n.config.queueTimeout())
+func (v *Versions) awaitVersion(ctx context.Context, version uint32) {
+	ctx, cancel := context.WithTimeout(ctx, v.config.CommandTimeout)
 	defer cancel()
-	defer context.AfterFunc(n.running, cancel)()
-	for ctx.Err() == nil && n.machine.Version() < version && !n.versions.reason().certain {
-		syncutil.Sleep(ctx, versionPoll)
+	for v.current() < version && !v.held.Load().certain {
+		select {
+		case <-time.After(versionPoll):
+		case <-ctx.Done():
+			return
+		case <-v.config.Stopped:
+			return
+		}
 	}
 }
 
-func (n *Node) unsupported(op command.Op) command.Reply {
+func (v *Versions) unsupported(op command.Op) command.Reply {
 	return command.Errorf(command.CodeGeneric,
 		"the command needs machine version %d, and the cluster has version %d; nothing was done; "+
 			"\"coordd status\" says why the version does not rise",
-		command.SinceOf(op), n.machine.Version())
+		command.SinceOf(op), v.current())
 }
