@@ -15,6 +15,8 @@
 //
 // docs/architecture.md follows a command through them, and DESIGN.md gives the reasons.
 //
+// Package upgrade raises the machine version, and package peers asks several nodes at once.
+//
 // # Concurrency
 //
 // Node.live starts the goroutines of a node. leadership.run owns the current leader term and

@@ -84,6 +84,9 @@ func isRoutine(message string, arguments []any) bool {
 	case "failed to get previous log":
 		return slices.Contains(arguments, any(raft.ErrLogNotFound))
 	}
+	if strings.HasPrefix(message, "rejecting ") && strings.Contains(message, "vote request since") {
+		return true // the request may just have arrived after the election
+	}
 	return slices.ContainsFunc(arguments, func(argument any) bool {
 		err, isError := argument.(error)
 		return isError && peer.IsJoining(err)
