@@ -30,11 +30,13 @@ func TestNewClusterRaisesVersionInFirstEntry(t *testing.T) {
 	}
 }
 
-// upgradedCluster returns a cluster that the previous release founded, and whose nodes now agree to
+var versionWithoutUsers = command.SinceOf(command.ChangeUsers{}) - 1
+
+// upgradedCluster returns a cluster that an earlier release founded, and whose nodes now agree to
 // the newest version. finalizeAfter is read at each start of a node.
 func upgradedCluster(t *testing.T, finalizeAfter *[3]time.Duration) *clustertest.Cluster {
 	t.Helper()
-	agreed := fsm.NewestVersion - 1
+	agreed := versionWithoutUsers
 	c := clustertest.Start(t, clustertest.Options{Configure: func(i int, config *raftnode.Config) {
 		config.MachineVersion, config.FinalizeAfter = agreed, finalizeAfter[i]
 	}})
@@ -49,7 +51,7 @@ func upgradedCluster(t *testing.T, finalizeAfter *[3]time.Duration) *clustertest
 		c.AwaitReady(i)
 	}
 	awaitStatus(t, c, "wait for the finalization", func(version uint32, heldBack string) bool {
-		return version == fsm.NewestVersion-1 && strings.Contains(heldBack, "is not finalized")
+		return version == versionWithoutUsers && strings.Contains(heldBack, "is not finalized")
 	})
 	return c
 }
