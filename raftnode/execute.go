@@ -117,6 +117,10 @@ func (n *Node) streamClass(
 	}
 	for continued := false; len(r.Ops) > 0; continued = true {
 		replies, err := n.executeNext(ctx, r, continued)
+		if r.Class == request.Commands && len(replies) > 0 && n.suspension.check() != nil {
+			return transport.Errorf(command.CodeUnknownOutcome,
+				"granting was suspended while the command waited, so its reply is withheld")
+		}
 		deliver(replies)
 		if err != nil {
 			return err

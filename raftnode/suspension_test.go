@@ -204,3 +204,15 @@ func TestLeaderRefusesForwardedCommandsInQuietPeriod(t *testing.T) {
 		c.Do(follower, set("k", "v"))
 	})
 }
+
+func TestCommandQueuedBeforeSuspensionGetsNoGrant(t *testing.T) {
+	inBubble(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *clustertest.Cluster) {
+		restored := startCopy(t, c, backupOf(t, c, 0), recovery.Options{})
+		c.StopNode(restored)
+		c.Config(restored).Join = []string{c.Config(0).PeerAddress}
+		c.Network.SetDelay("n0", "n1", 10*time.Millisecond)
+		c.Restart(restored)
+		_, err := c.Try(restored, lease("job", "copy", time.Hour)) // waits for the election
+		wantError(t, err, "suspended")
+	})
+}
