@@ -184,27 +184,28 @@ func TestRestoredNodeDoesNotReplaceRunningCluster(t *testing.T) {
 }
 
 func TestWipedFoundersDoNotBootstrapBesideRunningMembers(t *testing.T) {
-	slow := func(_ int, config *raftnode.Config) { config.RaftTimeout = 3 * time.Second }
-	options := clustertest.Options{Configure: slow, Patience: time.Minute}
-	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+	slow := func(i int, config *raftnode.Config) {
+		config.RaftTimeout = time.Second
+		if i >= 3 { // the founders find each other before a member reaches them
+			config.Network = slowDials{config.Network, 1500 * time.Millisecond}
+		}
+	}
+	inBubble(t, clustertest.Options{Configure: slow}, func(t *testing.T, c *clustertest.Cluster) {
 		for range 2 {
 			must(t, addVoter(t.Context(), c, 0, c.Add()))
 		}
+		time.Sleep(5 * time.Second)
+		c.Stop()
 		for i := range 3 {
-			c.Kill(i)
+			c.Config(i).DataDir, c.Config(i).OpenStores = t.TempDir(), store.NewMemory().Open
 		}
-		for range 10 { // the members dial at random times
-			time.Sleep(time.Minute)
-			for i := range 3 {
-				c.Config(i).DataDir, c.Config(i).OpenStores = t.TempDir(), store.NewMemory().Open
-				c.Restart(i)
-			}
-			time.Sleep(30 * time.Second)
-			for i := range 3 {
-				if id := c.Node(i).Status().ClusterID; id != "" {
-					t.Fatalf("node %d belongs to cluster %s", i, id)
-				}
-				c.Kill(i)
+		for i := range c.Size() {
+			c.Restart(i)
+		}
+		time.Sleep(15 * time.Second)
+		for i := range 3 {
+			if id := c.Node(i).Status().ClusterID; id != "" {
+				t.Errorf("node %d belongs to cluster %s", i, id)
 			}
 		}
 	})
