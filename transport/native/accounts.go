@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -8,24 +9,8 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 )
-
-// User configures a client identity.
-type User struct {
-	Name      string
-	Passwords []string // any one is accepted
-	Operator  bool     // may change the cluster and end the holds of others
-	Reader    bool     // may only read
-	// Hashes are the SHA-256 hashes of additional passwords.
-	Hashes [][sha256.Size]byte
-	Rights
-	// Quota needs a node that is a [transport.Changer], except for connections and requests.
-	Quota Quota
-	// Disabled keeps the user from authenticating.
-	Disabled bool
-	// Deleted means that the user has no account. It keeps authentication on even as the only user.
-	Deleted bool
-}
 
 // Account is a user as the service holds it. It keeps only the hashes of passwords.
 type Account struct {
@@ -33,16 +18,20 @@ type Account struct {
 	Operator bool
 	Reader   bool
 
-	disabled bool
-	rights   Rights
-	hashes   [][sha256.Size]byte
-	usage    *usage // nil for the anonymous account
+	disabled    bool
+	permissions access.Permissions
+	quota       Quota
+	hashes      [][sha256.Size]byte
+	usage       *usage // nil for the anonymous account
 
 	// valid ends when the user is removed or its rights change. Accounts that SetUsers replaces
 	// without such a change share it with their successors.
 	valid  context.Context
 	revoke context.CancelFunc
 }
+
+// Disabled reports whether the user is kept from authenticating.
+func (a *Account) Disabled() bool { return a.disabled }
 
 // Gone reports whether SetUsers has removed the user or changed its rights.
 func (a *Account) Gone() bool { return a != nil && a.valid != nil && a.valid.Err() != nil }
@@ -60,7 +49,7 @@ func (a *Account) Context(parent context.Context) (ctx context.Context, cancel c
 // inherit shares the validity of the previous account, which may be nil, if their rights are equal.
 func (a *Account) inherit(previous *Account) {
 	if previous != nil && a.Operator == previous.Operator && a.Reader == previous.Reader &&
-		a.disabled == previous.disabled && a.rights.equal(previous.rights) {
+		a.disabled == previous.disabled && a.permissions.Equal(&previous.permissions) {
 		a.valid, a.revoke = previous.valid, previous.revoke
 		return
 	}
@@ -76,30 +65,23 @@ type accounts struct {
 	anonymous *Account // for unauthenticated clients; nil if there are users
 }
 
-// newAccounts creates accounts that keep their usage from previous, which may be nil. If previous
-// is outdated, an account that loses a password does not continue its predecessor.
-func newAccounts(users []User, ledger *ledger, previous *accounts, outdated bool) *accounts {
+func newAccounts(open bool) *accounts {
 	a := &accounts{byName: map[string]*Account{}}
-	if previous == nil {
-		previous = &accounts{}
+	if open {
+		a.anonymous = &Account{Name: DefaultUser, Operator: true, permissions: access.Everything()}
 	}
-	if len(users) == 0 {
-		a.anonymous = &Account{Name: DefaultUser, Operator: true, rights: Rights{}.withDefaults()}
+	return a
+}
+
+// inherit gives new accounts the usage and validity of the previous ones. If those are outdated, an
+// account that loses a password does not continue its predecessor.
+func (a *accounts) inherit(previous *accounts, ledger *ledger, outdated bool) {
+	if a.open() {
 		a.anonymous.inherit(previous.anonymous)
 	}
-	for _, user := range users {
-		if user.Deleted {
-			continue
-		}
-		account := &Account{
-			Name: user.Name, Operator: user.Operator, Reader: user.Reader, disabled: user.Disabled,
-			rights: user.withDefaults(), usage: &usage{name: user.Name, ledger: ledger},
-		}
-		account.hashes = append(account.hashes, user.Hashes...)
-		for _, password := range user.Passwords {
-			account.hashes = append(account.hashes, sha256.Sum256([]byte(password)))
-		}
-		before := previous.byName[user.Name]
+	for name, account := range a.byName {
+		account.usage = &usage{name: name, ledger: ledger}
+		before := previous.byName[name]
 		if before != nil {
 			account.usage = before.usage
 			lost := func(hash [sha256.Size]byte) bool { return !slices.Contains(account.hashes, hash) }
@@ -108,9 +90,7 @@ func newAccounts(users []User, ledger *ledger, previous *accounts, outdated bool
 			}
 		}
 		account.inherit(before)
-		a.byName[user.Name] = account
 	}
-	return a
 }
 
 // Open reports whether clients need no password.
@@ -153,32 +133,38 @@ func (s *Service) Account(name string) *Account {
 	return a.byName[name]
 }
 
-// Users returns the users sorted by name, without their passwords.
-func (s *Service) Users() (users []User) {
+// Accounts returns the accounts sorted by name.
+func (s *Service) Accounts() (sorted []*Account) {
 	a := s.accounts.Load()
 	if a.open() {
-		return []User{
-			{Name: a.anonymous.Name, Operator: a.anonymous.Operator, Rights: a.anonymous.rights},
-		}
+		return []*Account{a.anonymous}
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.byName)) {
-		account := a.byName[name]
-		users = append(users, User{
-			Name: name, Operator: account.Operator, Reader: account.Reader, Rights: account.rights,
-			Disabled: account.disabled,
-		})
+		sorted = append(sorted, a.byName[name])
 	}
-	return users
+	return sorted
 }
 
-// SetUsers replaces the users. It returns the names of those that were removed or whose rights
-// changed.
-func (s *Service) SetUsers(users []User) (gone map[string]bool) { return s.setUsers(users, false) }
-
-// CorrectUsers is SetUsers for users that replace outdated ones. A user that loses a password is
-// also gone, because its clients may have authenticated after the password was removed.
-func (s *Service) CorrectUsers(users []User) (gone map[string]bool) {
-	return s.setUsers(users, true)
+// Enforce is SetUsers, or CorrectUsers if the previous users were outdated, for coordd's own
+// servers. A deleted user has no account, but keeps authentication on.
+func (s *Service) Enforce(
+	users []access.User, catalog access.Catalog, outdated bool,
+) (gone map[string]bool) {
+	a, permissions := newAccounts(len(users) == 0), catalog.Compile(users)
+	for i, u := range users {
+		if u.Deleted {
+			continue
+		}
+		a.byName[u.Name] = &Account{
+			Name: u.Name, Operator: u.Operator, Reader: u.Reader, disabled: u.Disabled,
+			hashes: u.Hashes, permissions: permissions[i],
+			quota: Quota{
+				Connections: int(u.MaxConnections), Sessions: int(u.MaxSessions), Locks: int(u.MaxLocks),
+				Waiters: int(u.MaxWaiters), Requests: int(u.MaxRequests),
+			},
+		}
+	}
+	return s.setAccounts(a, outdated)
 }
 
 // AwaitUsers waits until the node knows the cluster's current users. A node that has just started
@@ -199,30 +185,27 @@ func (s *Service) AwaitUsers(ctx context.Context, who *Account) *command.Reply {
 	return nil
 }
 
-func (s *Service) setUsers(users []User, outdated bool) (gone map[string]bool) {
+func (s *Service) setAccounts(now *accounts, outdated bool) (gone map[string]bool) {
 	s.setting.Lock()
 	defer s.setting.Unlock()
-	previous := s.accounts.Load()
-	now := newAccounts(users, s.ledger, previous, outdated)
-	s.setQuotas(users, now)
+	previous := cmp.Or(s.accounts.Load(), &accounts{})
+	now.inherit(previous, s.ledger, outdated)
+	s.setQuotas(now)
 	s.accounts.Store(now)
 	return previous.revokeChanged(now)
 }
 
 // setQuotas applies quotas, also to clients that are already connected.
-func (s *Service) setQuotas(users []User, a *accounts) {
+func (s *Service) setQuotas(a *accounts) {
 	needsLedger := false
-	for _, user := range users {
-		if user.Deleted {
-			continue
+	for _, account := range a.byName {
+		var limits *tally
+		q := account.quota
+		if q != (Quota{}) {
+			limits = new(q.tally())
 		}
-		var quota *tally
-		if user.Quota != (Quota{}) {
-			all := user.Quota.tally()
-			quota = &all
-		}
-		a.byName[user.Name].usage.quota.Store(quota)
-		needsLedger = needsLedger || user.Quota.Sessions+user.Quota.Locks+user.Quota.Waiters > 0
+		account.usage.quota.Store(limits)
+		needsLedger = needsLedger || q.Sessions+q.Locks+q.Waiters > 0
 	}
 	s.keepLedger(needsLedger)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // Quota limits a user's resources on one node. 0 means no limit.
@@ -33,7 +34,7 @@ func (q Quota) Check() error {
 }
 
 // MaxQuota is the largest allowed limit.
-const MaxQuota = 1_000_000_000
+const MaxQuota = access.MaxQuota
 
 // tally holds one count per resource.
 type tally [5]int
@@ -227,8 +228,8 @@ func (u Used) String() string {
 
 // Usage returns the usage of all quotas on this node. For requests, only the limit is set.
 func (s *Service) Usage() (all []Used) {
-	for _, user := range s.Users() {
-		all = append(all, s.Account(user.Name).Usage()...)
+	for _, account := range s.Accounts() {
+		all = append(all, account.Usage()...)
 	}
 	return all
 }

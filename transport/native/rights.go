@@ -7,107 +7,41 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport"
 )
 
-// Rights restrict a user within its role. A nil field means no restriction.
-type Rights struct {
-	// Names are the allowed prefixes of lock, election, pool and key names.
-	Names []string
-	// Channels are the allowed prefixes of channels, for publishing and subscribing.
-	Channels []string
-	// Commands are the allowed commands in lower case. Subcommands are listed as client|list, without
-	// their container command.
-	Commands []string
-	// NestedCommands are allowed in scripts and transactions, in addition to Commands.
-	NestedCommands []string
-	// NamePatterns and ChannelPatterns are glob patterns that allow more than Names and Channels.
-	NamePatterns, ChannelPatterns []string
-}
-
-// matchAll holds the empty prefix, which matches every name.
-var matchAll = []string{""}
-
-// withDefaults fills in nil prefix lists. Channels default to the name prefixes.
-func (r Rights) withDefaults() Rights {
-	if r.Commands != nil {
-		r.Commands = slices.Clone(r.Commands)
-		slices.Sort(r.Commands)
-	}
-	if r.Channels == nil {
-		r.Channels, r.ChannelPatterns = r.Names, r.NamePatterns
-	}
-	if r.Names == nil {
-		r.Names = matchAll
-	}
-	if r.Channels == nil {
-		r.Channels = matchAll
-	}
-	return r
-}
-
-func (r Rights) equal(other Rights) bool {
-	return slices.Equal(r.Names, other.Names) && slices.Equal(r.Channels, other.Channels) &&
-		slices.Equal(r.NamePatterns, other.NamePatterns) &&
-		slices.Equal(r.ChannelPatterns, other.ChannelPatterns) &&
-		slices.Equal(r.NestedCommands, other.NestedCommands) &&
-		(r.Commands == nil) == (other.Commands == nil) && slices.Equal(r.Commands, other.Commands)
-}
-
-// Rights returns the account's rights. Names and Channels are never nil.
-func (a *Account) Rights() Rights { return a.rights }
+// Permissions returns what the account may do within its role. The lists must not be modified.
+func (a *Account) Permissions() access.Permissions { return a.permissions }
 
 // Bounded reports whether the account's rights restrict its role.
-func (a *Account) Bounded() bool {
-	return a.rights.Commands != nil || !a.UsesAll() || !a.usesAllChannels()
-}
+func (a *Account) Bounded() bool { return a.permissions.Restricted() }
 
 // UsesAll reports whether the account may use every name.
-func (a *Account) UsesAll() bool { return slices.Contains(a.rights.Names, "") }
-
-func (a *Account) usesAllChannels() bool { return slices.Contains(a.rights.Channels, "") }
+func (a *Account) UsesAll() bool { return a.permissions.Names.All() }
 
 // Uses reports whether the account may use a name. A derived name counts as its underlying name.
-func (a *Account) Uses(name string) bool {
-	name = fsm.Underlying(name)
-	return fsm.StartsWithAny(name, a.rights.Names) || matchesAny(name, a.rights.NamePatterns)
-}
+func (a *Account) Uses(name string) bool { return a.permissions.Names.Has(fsm.Underlying(name)) }
 
 // UsesAllOf reports whether the account may use every name with a prefix.
 func (a *Account) UsesAllOf(prefix string) bool {
-	return fsm.StartsWithAny(fsm.Underlying(prefix), a.rights.Names)
-}
-
-func matchesAny(text string, patterns []string) bool {
-	return slices.ContainsFunc(patterns, func(p string) bool { return fsm.Matches(p, text) })
+	return a.permissions.Names.HasPrefix(fsm.Underlying(prefix))
 }
 
 // Hears reports whether the account may publish and subscribe to a channel.
-func (a *Account) Hears(channel string) bool {
-	return fsm.StartsWithAny(channel, a.rights.Channels) ||
-		matchesAny(channel, a.rights.ChannelPatterns)
-}
+func (a *Account) Hears(channel string) bool { return a.permissions.Channels.Has(channel) }
 
 // HearsAllOf reports whether the account may subscribe to every channel that a pattern matches,
 // judging by the pattern's literal prefix or, as in Redis, by its being one of the account's own.
 func (a *Account) HearsAllOf(pattern string) bool {
-	if at := strings.IndexAny(pattern, `*?[\`); at >= 0 {
-		return fsm.StartsWithAny(pattern[:at], a.rights.Channels) ||
-			slices.Contains(a.rights.ChannelPatterns, pattern)
-	}
-	return a.Hears(pattern)
+	return a.permissions.Channels.HasPattern(pattern)
 }
 
 // Runs reports whether the account may run a command, in lower case.
-func (a *Account) Runs(name string) bool {
-	_, listed := slices.BinarySearch(a.rights.Commands, name)
-	return listed || a.rights.Commands == nil
-}
+func (a *Account) Runs(name string) bool { return a.permissions.Commands.Has(name) }
 
 // RunsNested is Runs for a command in a script or a transaction.
-func (a *Account) RunsNested(name string) bool {
-	return a.Runs(name) || slices.Contains(a.rights.NestedCommands, name)
-}
+func (a *Account) RunsNested(name string) bool { return a.permissions.Commands.HasNested(name) }
 
 // The permission errors use the same texts as Redis.
 

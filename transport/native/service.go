@@ -74,9 +74,7 @@ func New(node transport.Node, users []User, logger *slog.Logger) *Service {
 		s.ledger.sync = syncer.Sync
 	}
 	s.popQueue.service = s
-	accounts := newAccounts(users, s.ledger, nil, false)
-	s.setQuotas(users, accounts)
-	s.accounts.Store(accounts)
+	s.SetUsers(users)
 	s.inspect()
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.killed, s.kill = context.WithCancel(context.Background())

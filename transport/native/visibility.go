@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 )
@@ -16,21 +15,8 @@ func (s *Service) MaySee(viewer *Account, user string) bool {
 		return true
 	}
 	other := s.Account(user)
-	if other == nil || len(other.rights.Names)+len(other.rights.NamePatterns) == 0 {
-		return false
-	}
-	foreignPrefix := func(prefix string) bool {
-		return !fsm.StartsWithAny(prefix, viewer.rights.Names)
-	}
-	foreignPattern := func(pattern string) bool {
-		literal := pattern
-		if at := strings.IndexAny(pattern, `*?[\`); at >= 0 {
-			literal = pattern[:at]
-		}
-		return foreignPrefix(literal) && !slices.Contains(viewer.rights.NamePatterns, pattern)
-	}
-	return !slices.ContainsFunc(other.rights.Names, foreignPrefix) &&
-		!slices.ContainsFunc(other.rights.NamePatterns, foreignPattern)
+	return other != nil && !other.permissions.Names.Empty() &&
+		viewer.permissions.Names.Covers(other.permissions.Names)
 }
 
 // redact returns a copy of an event without the texts that the follower may not see, or nil if it
@@ -65,7 +51,7 @@ func (a *Account) seesMove(move command.Reply) bool {
 	}
 	return slices.ContainsFunc(rowsIn(move, "prefixes"), func(moved command.Reply) bool {
 		prefix := string(moved.Text)
-		return a.Uses(prefix) || slices.ContainsFunc(a.rights.Names, func(own string) bool {
+		return a.Uses(prefix) || slices.ContainsFunc(a.permissions.Names.Prefixes, func(own string) bool {
 			return strings.HasPrefix(own, prefix)
 		})
 	})

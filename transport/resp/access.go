@@ -1,18 +1,15 @@
 package resp
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/redissyntax"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp/internal/scripts"
 )
-
-// maxUserPrefixes limits the prefixes of one user, which are logged with each of its scripts.
-const maxUserPrefixes = 256
 
 // denial is the permission that a user lacks for a request. The zero value means none.
 type denial struct {
@@ -125,55 +122,15 @@ func (r *row) channelsOf(argv [][]byte) (channels [][]byte, isPattern bool) {
 	return nil, false
 }
 
-// allowedCommands returns the sorted commands that ACL rules allow. Without rules it returns nil,
-// which means all.
-func allowedCommands(rules []string) ([]string, error) {
-	if len(rules) == 0 {
-		return nil, nil
-	}
-	allowed := map[string]bool{}
-	for i, rule := range rules {
-		target := strings.ToLower(strings.TrimLeft(rule, "+-"))
-		denies := strings.HasPrefix(rule, "-")
-		found := false
-		for _, r := range allRows {
-			if i == 0 && denies {
-				allowed[r.fullName()] = true
-			}
-			if r.matchesRule(target) {
-				allowed[r.fullName()] = !denies
-				found = true
-			}
-		}
-		if !found && !slices.Contains(absentFromCoordd, target) {
-			return nil, fmt.Errorf("there is no command and no category %q; ACL CAT lists them", rule)
-		}
-	}
-	names := make([]string, 0, len(allowed))
-	for name, is := range allowed {
-		if is {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names, nil
-}
-
-// matchesRule reports whether a rule names the command, its container or one of its categories.
-func (r *row) matchesRule(rule string) bool {
-	if strings.HasPrefix(rule, "@") {
-		return rule == "@all" || slices.Contains(strings.Fields(r.categories), rule)
-	}
-	return rule == r.fullName() || r.parent != nil && rule == r.parent.name
-}
-
 // confinementOf returns the restrictions on a user's scripts, or nil if there are none.
 func confinementOf(u *native.Account) *command.Confined {
 	if u == nil || !u.Bounded() {
 		return nil
 	}
-	rights := u.Rights()
-	bounds := &command.Confined{Names: rights.Names, Channels: rights.Channels, AnyCommand: true}
+	p := u.Permissions()
+	bounds := &command.Confined{
+		Names: p.Names.Prefixes, Channels: p.Channels.Prefixes, AnyCommand: true,
+	}
 	for _, known := range redissyntax.Commands() {
 		if u.RunsNested(known.Name) {
 			bounds.Commands = append(bounds.Commands, known.Name)
@@ -203,11 +160,10 @@ func (c *connection) confined(script command.Script) command.Op {
 	}
 	within = c.withinScriptPrefixes(within)
 	within.Op, within.Full = script, full
-	if rights := c.user.Rights(); len(rights.NamePatterns)+len(rights.ChannelPatterns) > 0 {
-		within.Names = globsOf(rights.Names, rights.NamePatterns)
-		within.Channels = globsOf(rights.Channels, rights.ChannelPatterns)
+	if p := c.user.Permissions(); len(p.Names.Patterns)+len(p.Channels.Patterns) > 0 {
+		within.Names, within.Channels = p.Names.Globs(), p.Channels.Globs()
 		for i, pattern := range within.Names {
-			within.Names[i] = globEscaper.Replace(c.endpoint) + pattern
+			within.Names[i] = access.Escape(c.endpoint) + pattern
 		}
 		return command.GlobConfined(within)
 	}
@@ -311,4 +267,9 @@ func (c *connection) filterChannels(reply command.Reply) command.Reply {
 		return !c.user.Hears(string(name.Text))
 	})
 	return reply
+}
+
+// withoutWrite removes @write from a list of categories.
+func withoutWrite(categories []string) []string {
+	return slices.DeleteFunc(categories, func(category string) bool { return category == "@write" })
 }

@@ -34,10 +34,10 @@ func aclRows() []*row {
 			(*connection).aclGetUser),
 		forOperators(sub("list", 2, "", "Lists the users and their permissions; for operators.",
 			func(c *connection, _ [][]byte) {
-				c.replyUsers(func(user native.User) string {
+				c.replyUsers(func(user *native.Account) string {
 					rules := slices.Concat([]string{"user", user.Name}, c.userFlags(user), []string{
-						accessRules("~", user.Names, user.NamePatterns),
-						cmp.Or(accessRules("&", user.Channels, user.ChannelPatterns), "resetchannels"),
+						user.Permissions().Names.Rules("~"),
+						cmp.Or(user.Permissions().Channels.Rules("&"), "resetchannels"),
 						commandRules(user),
 					})
 					return strings.Join(slices.DeleteFunc(rules, func(r string) bool { return r == "" }), " ")
@@ -45,7 +45,7 @@ func aclRows() []*row {
 			})),
 		forOperators(sub("users", 2, "", "Lists the users' names; for operators.",
 			func(c *connection, _ [][]byte) {
-				c.replyUsers(func(user native.User) string { return user.Name })
+				c.replyUsers(func(user *native.Account) string { return user.Name })
 			})),
 		harmless("whoami", 2, "", "Returns the connection's user.", func(c *connection, _ [][]byte) {
 			c.reply(bulk(c.user.Name))
@@ -62,27 +62,26 @@ func aclRows() []*row {
 }
 
 // commandRules returns the ACL rules that describe which commands a user may run.
-func commandRules(user native.User) string {
-	rules := []string{"+@all"}
-	if user.Commands != nil {
+func commandRules(user *native.Account) string {
+	rules, allowed := []string{"+@all"}, user.Permissions().Commands
+	if !allowed.All {
 		rules = []string{"-@all"}
 	}
 	for _, r := range allRows {
 		inRole := (!r.forOperators || user.Operator) && (!r.changes || !user.Reader)
-		_, listed := slices.BinarySearch(user.Commands, r.fullName())
 		switch {
-		case user.Commands == nil && !inRole:
+		case allowed.All && !inRole:
 			rules = append(rules, "-"+r.fullName())
-		case listed && inRole:
+		case !allowed.All && allowed.Has(r.fullName()) && inRole:
 			rules = append(rules, "+"+r.fullName())
 		}
 	}
 	return strings.Join(rules, " ")
 }
 
-func (c *connection) userFlags(user native.User) []string {
+func (c *connection) userFlags(user *native.Account) []string {
 	switch {
-	case user.Disabled:
+	case user.Disabled():
 		return []string{"off"}
 	case c.server.native.Open():
 		return []string{"on", "nopass"}
@@ -126,9 +125,9 @@ func dryRunReply(u *native.Account, r *row, request [][]byte) command.Reply {
 		denied.kind)
 }
 
-func (c *connection) replyUsers(line func(native.User) string) {
+func (c *connection) replyUsers(line func(*native.Account) string) {
 	var lines []command.Reply
-	for _, user := range c.server.native.Users() {
+	for _, user := range c.server.native.Accounts() {
 		lines = append(lines, bulk(line(user)))
 	}
 	c.reply(command.Array(lines...))
@@ -141,22 +140,21 @@ func (c *connection) aclGetUser(argv [][]byte) {
 		c.reply(native.NotOperator("acl|getuser"))
 		return
 	}
-	users := c.server.native.Users()
-	at := slices.IndexFunc(users, func(user native.User) bool { return user.Name == name })
-	if at < 0 {
+	user := c.server.native.Account(name)
+	if user == nil {
 		c.reply(command.Nil())
 		return
 	}
 	fields := []command.Reply{
-		bulk("flags"), bulks(c.userFlags(users[at])),
+		bulk("flags"), bulks(c.userFlags(user)),
 		bulk("passwords"), command.Array(),
-		bulk("commands"), bulk(commandRules(users[at])),
-		bulk("keys"), bulk(accessRules("~", users[at].Names, users[at].NamePatterns)),
-		bulk("channels"), bulk(accessRules("&", users[at].Channels, users[at].ChannelPatterns)),
+		bulk("commands"), bulk(commandRules(user)),
+		bulk("keys"), bulk(user.Permissions().Names.Rules("~")),
+		bulk("channels"), bulk(user.Permissions().Channels.Rules("&")),
 		bulk("selectors"), command.Array(),
 	}
 	var quotas []command.Reply
-	for _, used := range c.server.native.Account(name).Usage() {
+	for _, used := range user.Usage() {
 		quotas = append(quotas, bulk(used.String()))
 	}
 	if quotas != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // UserStore persists the users of a server for the ACL commands that change them. Each method must
@@ -48,7 +49,7 @@ func (s *Server) loadUserStore() (UserStore, error) {
 
 func aclSetUser(c *connection, argv [][]byte) (command.Reply, error) {
 	name, rules := string(argv[2]), argv[3:]
-	reply, err := c.changeUsers(c.setUser(newDraft(name), rules, false))
+	reply, err := c.changeUsers(c.setUser(access.NewUser(name), rules, false))
 	if !errors.Is(err, errUsersNotStored) {
 		return reply, err
 	}

@@ -1,93 +1,73 @@
 package resp
 
 import (
-	"crypto/sha256"
 	"errors"
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 )
 
-// draftOf makes the implicit permissions of a configured user explicit. A new user has none.
-func draftOf(user *User) *userDraft {
-	d := newDraft(user.Name)
-	d.Operator, d.Reader = user.Operator, user.Reader
-	d.Hashes = slices.Clone(user.Hashes)
-	for _, password := range user.Passwords {
-		d.Hashes = append(d.Hashes, sha256.Sum256([]byte(password)))
+// internal makes the implicit permissions of a configured user explicit. A user without a password,
+// which a UserStore passes as a new one, has none.
+func (user *User) internal() access.User {
+	u, hashes := access.NewUser(user.Name), access.Hashes(user.Hashes, user.Passwords)
+	if len(hashes) > 0 {
+		u = access.Unrestricted(user.Name)
 	}
-	d.Disabled = len(d.Hashes) == 0
-	d.Names, d.Channels = globsOf(user.Names, nil), globsOf(user.Channels, nil)
-	d.OwnChannels = len(user.Channels) > 0
-	if !d.Disabled && len(d.Names) == 0 {
-		d.Names = []string{anyName}
+	u.Hashes, u.Operator, u.Reader = hashes, user.Operator, user.Reader
+	if user.Names != nil {
+		u.Names = access.Scope{Prefixes: user.Names}.Globs()
 	}
-	if !d.Disabled && (len(user.Commands) == 0 || strings.HasPrefix(user.Commands[0], "-")) {
-		d.Commands = []string{"+@all"}
-	}
-	for _, rule := range user.Commands {
+	u.Channels, u.OwnChannels = access.Scope{Prefixes: user.Channels}.Globs(), user.Channels != nil
+	for i, rule := range user.Commands {
 		if !strings.HasPrefix(rule, "-") {
 			rule = "+" + strings.TrimLeft(rule, "+")
+			if i == 0 {
+				access.AddCommandRule(&u, "-@all")
+			}
 		}
-		d.addCommand(rule)
+		access.AddCommandRule(&u, rule)
 	}
 	q := user.Quota
-	d.MaxConnections, d.MaxSessions = uint32(q.Connections), uint32(q.Sessions)
-	d.MaxLocks, d.MaxWaiters, d.MaxRequests = uint32(q.Locks), uint32(q.Waiters), uint32(q.Requests)
-	return d
-}
-
-func quotaOf(u *command.User) Quota {
-	return Quota{
-		Connections: int(u.MaxConnections), Sessions: int(u.MaxSessions), Locks: int(u.MaxLocks),
-		Waiters: int(u.MaxWaiters), Requests: int(u.MaxRequests),
-	}
-}
-
-// digestOf is equal for configured users that differ only in how they are written: in the order of
-// passwords and prefixes, and in whether a password is hashed.
-func digestOf(user *User) string {
-	d := draftOf(user)
-	slices.SortFunc(d.Hashes, func(a, b [sha256.Size]byte) int { return slices.Compare(a[:], b[:]) })
-	slices.Sort(d.Names)
-	slices.Sort(d.Channels)
-	digest := sha256.Sum256(fmt.Appendf(nil, "%#v", d.User))
-	return fmt.Sprintf("%x", digest[:12])
+	u.MaxConnections, u.MaxSessions = uint32(q.Connections), uint32(q.Sessions)
+	u.MaxLocks, u.MaxWaiters, u.MaxRequests = uint32(q.Locks), uint32(q.Waiters), uint32(q.Requests)
+	return u
 }
 
 // applyRules applies the rules of ACL SETUSER to a configured user. It refuses what a User cannot
 // express, because an approximation would grant more than was requested.
 func applyRules(user *User, rules [][]byte) error {
-	d := draftOf(user)
-	if err := d.applyAll(rules); err != nil {
+	before := user.internal()
+	d, err := catalog.Apply(before, rules)
+	if err != nil {
 		return err
 	}
-	names, namePatterns := splitGlobs(d.Names)
-	channels, channelPatterns := splitGlobs(d.Channels)
+	names, channels := access.ScopeOf(d.Names), access.ScopeOf(d.Channels)
 	switch {
 	case d.Disabled:
 		return notInFile("a user must be 'on'; ACL DELUSER removes one")
 	case len(d.Hashes) == 0:
 		return notInFile("a user needs a password, as in >PASSWORD")
-	case len(namePatterns)+len(channelPatterns) > 0:
+	case len(names.Patterns)+len(channels.Patterns) > 0:
 		return notInFile("permissions are by prefix: a pattern must end with * and have no other " +
 			"wildcard")
-	case len(names) == 0:
+	case names.Empty():
 		return notInFile("a user needs names, as in ~billing:* or allkeys")
-	case d.OwnChannels && len(channels) == 0:
+	case d.OwnChannels && channels.Empty():
 		return notInFile("a user needs channels after resetchannels, as in &billing:*")
-	case d.Operator != user.Operator || d.Reader != user.Reader || quotaOf(&d.User) != user.Quota:
+	case d.Operator != user.Operator || d.Reader != user.Reader ||
+		!maps.Equal(access.Quotas(&d), access.Quotas(&before)):
 		return notInFile("ACL SETUSER cannot change roles and quotas")
 	}
 	user.Passwords, user.Hashes = nil, d.Hashes
-	user.Names, user.Channels, user.Commands = names, nil, d.Commands
+	user.Names, user.Channels, user.Commands = names.Prefixes, nil, d.Commands
 	if d.OwnChannels {
-		user.Channels = channels
+		user.Channels = channels.Prefixes
 	}
-	if names[0] == "" {
-		if user.Names = nil; slices.Contains(channels, "") {
+	if names.Prefixes[0] == "" {
+		if user.Names = nil; channels.All() {
 			user.Channels = nil
 		}
 	}

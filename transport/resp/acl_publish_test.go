@@ -1,12 +1,10 @@
 package resp
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/fsm/command"
 )
 
 // Direct commands are judged as in Redis 7. Scripts and transactions may also publish wherever
@@ -50,10 +48,8 @@ func TestWriteAllowsPublishOnlyInScriptsAndTransactions(t *testing.T) {
 				client.wantPrefix("EXEC", "-EXECABORT")
 			}
 		}
-		set := userSet{stored: map[string]command.User{"u": {Name: "u", Commands: rules}}}
-		stored := set.accounts()[0]
-		direct := slices.Contains(stored.Commands, "publish")
-		nested := direct || slices.Contains(stored.NestedCommands, "publish")
+		stored := catalog.Allowed(rules)
+		direct, nested := stored.Has("publish"), stored.HasNested("publish")
 		if direct != c.direct || nested != c.nested {
 			t.Errorf("%s in the log: direct is %v, and nested is %v", c.rules, direct, nested)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -76,7 +77,8 @@ type User struct {
 	Hashes [][sha256.Size]byte
 
 	// Names are prefixes of the locks, elections, pools and keys that it may use, and Channels of what
-	// it may publish and listen to. Without Names it may use all, and without Channels those of Names.
+	// it may publish and listen to. A nil Names allows all, and a nil Channels those of Names. An empty
+	// list that is not nil allows none.
 	Names, Channels []string
 	// Commands are rules as Redis' ACL has them, in order: a command, @category, or one of them behind
 	// a minus. Without any it may run all that its role may.
@@ -148,16 +150,16 @@ func validateUsers(users []User) error {
 		case user.Operator && len(user.Names)+len(user.Channels) > 0:
 			faults = append(faults, fmt.Errorf("the user %q is an operator, who acts on all names; "+
 				"it cannot be limited to some", user.Name))
-		case len(user.Names)+len(user.Channels) > maxUserPrefixes:
+		case len(user.Names)+len(user.Channels) > access.MaxPatterns:
 			faults = append(faults, fmt.Errorf("the user %q has more than %d prefixes",
-				user.Name, maxUserPrefixes))
+				user.Name, access.MaxPatterns))
 		case len(user.Passwords)+len(user.Hashes) == 0:
 			faults = append(faults, fmt.Errorf("the user %q has no password", user.Name))
 		}
 		if err := user.Quota.Check(); err != nil {
 			faults = append(faults, fmt.Errorf("the user %q: %w", user.Name, err))
 		}
-		if _, err := allowedCommands(user.Commands); err != nil {
+		if err := catalog.CheckRules(user.Commands...); err != nil {
 			faults = append(faults, fmt.Errorf("the user %q: %w", user.Name, err))
 		}
 		for _, password := range user.Passwords {

@@ -1,6 +1,10 @@
 package resp
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/coordd/coordd/internal/access"
+)
 
 // redacted replaces a secret, as in Redis.
 var redacted = []byte("(redacted)")
@@ -12,7 +16,7 @@ func (r *row) withoutSecrets(argv [][]byte) [][]byte {
 	case r.name == "auth":
 		isSecret = func(i int) bool { return i > 0 }
 	case r.name == "setuser" || r.parent != nil && r.fullName() == "coordd.users|set":
-		isSecret = func(i int) bool { return i > 2 && mayBeSecret(argv[i]) }
+		isSecret = func(i int) bool { return i > 2 && access.MayBeSecret(argv[i]) }
 	case r.name == "hello":
 		isSecret = func(i int) bool { return i > 1 && (is(argv[i-1], "auth") || is(argv[i-2], "auth")) }
 	case r.name == "session.renew" || r.name == "session.close":

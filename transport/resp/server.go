@@ -103,7 +103,7 @@ func NewServer(config Config) (*Server, error) {
 		return nil, err
 	}
 	config = config.withDefaults()
-	service := native.New(config.Node, accountsOf(config.Users), config.Logger)
+	service := native.New(config.Node, nil, config.Logger) // watchUsers sets the users
 	service.Admin, service.MaxStateBytes = config.Admin, config.MaxStateBytes
 	s := &Server{
 		config:    config,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/redissyntax"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport/native"
 )
 
@@ -69,8 +70,9 @@ const (
 
 var (
 	commandsByName map[string]*row
-	commandsSorted []*row // without the hidden ones
-	allRows        []*row // the same, and behind each its subcommands
+	commandsSorted []*row         // without the hidden ones
+	allRows        []*row         // the same, and behind each its subcommands
+	catalog        access.Catalog // allRows, for ACL rules
 )
 
 // The table is put together at start because the handlers of COMMAND and HELP read it.
@@ -105,6 +107,8 @@ func init() {
 				each.categories += " @" + family
 			}
 			allRows = append(allRows, each)
+			catalog = append(catalog,
+				access.Command{Name: each.fullName(), Categories: strings.Fields(each.categories)})
 		}
 	}
 }

@@ -1,20 +1,20 @@
 package resp
 
 import (
-	"strings"
+	"maps"
+	"slices"
 	"sync"
 
-	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/native"
 )
 
 // userSet is the users of a server: those of its own configuration and those of the cluster's log.
 // For a name that both have, the log counts. Its maps and slices are replaced, never modified.
 type userSet struct {
-	configured []User
+	configured map[string]access.User
 	digests    map[string]string // of configured, by name
-	stored     map[string]command.User
+	stored     map[string]access.User
 	revision   uint64 // of stored
 }
 
@@ -33,71 +33,26 @@ func (u *serverUsers) load() userSet {
 }
 
 func (set *userSet) configure(users []User) {
-	set.configured, set.digests = users, make(map[string]string, len(users))
+	set.configured, set.digests = map[string]access.User{}, map[string]string{}
 	for i := range users {
-		set.digests[users[i].Name] = digestOf(&users[i])
+		user := users[i].internal()
+		set.configured[user.Name], set.digests[user.Name] = user, access.Digest(user)
 	}
 }
 
-// find returns an editable copy of the user in force, or nil if there is none.
-func (set *userSet) find(name string) *userDraft {
-	if stored, found := set.stored[name]; found && stored.Deleted {
-		return nil
-	} else if found {
-		return editOf(stored)
+// find returns the user in force.
+func (set *userSet) find(name string) (user access.User, exists bool) {
+	if user, exists = set.stored[name]; !exists {
+		user, exists = set.configured[name]
 	}
-	return set.findConfigured(name)
+	return user, exists && !user.Deleted
 }
 
-func (set *userSet) findConfigured(name string) *userDraft {
-	for i := range set.configured {
-		if set.configured[i].Name == name {
-			return draftOf(&set.configured[i])
-		}
-	}
-	return nil
-}
-
-// accounts returns the users in force.
-func (set *userSet) accounts() (users []native.User) {
-	for _, user := range accountsOf(set.configured) {
-		if _, overridden := set.stored[user.Name]; !overridden {
-			users = append(users, user)
-		}
-	}
-	commands := map[string][]string{} // by rules; most users have the same few
-	for _, stored := range set.stored {
-		user := native.User{
-			Name: stored.Name, Hashes: stored.Hashes, Operator: stored.Operator, Reader: stored.Reader,
-			Disabled: stored.Disabled, Deleted: stored.Deleted, Quota: quotaOf(&stored),
-		}
-		user.Names, user.NamePatterns = splitGlobs(stored.Names)
-		if stored.OwnChannels {
-			user.Channels, user.ChannelPatterns = splitGlobs(stored.Channels)
-		}
-		if rules := strings.Join(stored.Commands, " "); rules != "+@all" {
-			if commands[rules] == nil {
-				commands[rules] = storedCommands(stored.Commands)
-			}
-			user.Commands = commands[rules]
-			user.NestedCommands = nestedCommands(append([]string{"+@all", "-@all"}, stored.Commands...))
-		}
-		users = append(users, user)
-	}
-	return users
-}
-
-// storedCommands is allowedCommands for rules from the log, and never returns nil. A newer build
-// may have written a rule about a command that this one lacks, which then has no effect.
-func storedCommands(rules []string) []string {
-	known := []string{"+@all", "-@all"}
-	for _, rule := range rules {
-		if _, err := allowedCommands([]string{rule}); err == nil {
-			known = append(known, rule)
-		}
-	}
-	allowed, _ := allowedCommands(known)
-	return allowed
+// all returns the users in force, and those that the log has deleted.
+func (set *userSet) all() []access.User {
+	byName := maps.Clone(set.configured)
+	maps.Copy(byName, set.stored)
+	return slices.Collect(maps.Values(byName))
 }
 
 // SetUsers replaces the users of Config.Users. Connections of users that are removed or whose
@@ -114,9 +69,10 @@ func (s *Server) SetUsers(configured []User) error {
 	return nil
 }
 
-// watchUsers makes the server enforce the users of the log, if its node has them.
+// watchUsers makes the server enforce its configured users, and those of the log if it has one.
 func (s *Server) watchUsers() {
 	s.users.set.configure(s.config.Users)
+	s.native.Enforce(s.users.set.all(), catalog, false)
 	s.users.overridden = map[string]string{}
 	if keeper := s.optional.users; keeper != nil {
 		keeper.ReportUsers(transport.UsersReport{Configured: s.users.set.digests})
@@ -133,7 +89,7 @@ func (s *Server) refreshUsers(starting bool) {
 	if revision == s.users.set.revision {
 		return
 	}
-	stored := make(map[string]command.User, len(users))
+	stored := make(map[string]access.User, len(users))
 	for _, user := range users {
 		stored[user.Name] = user
 	}
@@ -145,11 +101,7 @@ func (s *Server) refreshUsers(starting bool) {
 // authenticated with a password that had already been removed. s.users.mu must be held.
 func (s *Server) enforceUsers(outdated bool) {
 	set := &s.users.set
-	replace := s.native.SetUsers
-	if outdated {
-		replace = s.native.CorrectUsers
-	}
-	gone := replace(set.accounts())
+	gone := s.native.Enforce(set.all(), catalog, outdated)
 	for _, c := range s.clientsByID() {
 		c.about.mu.Lock()
 		ends := gone[c.about.userName]
@@ -180,20 +132,3 @@ func (s *Server) logOverriddenUsers() {
 
 // CheckUsers finds what is wrong with users, as NewServer and SetUsers do.
 func CheckUsers(users []User) error { return validateUsers(users) }
-
-func accountsOf(configured []User) []native.User {
-	users := make([]native.User, len(configured))
-	for i, user := range configured {
-		// The rules were read before, when the users were validated.
-		commands, _ := allowedCommands(user.Commands)
-		users[i] = native.User{
-			Name: user.Name, Passwords: user.Passwords, Operator: user.Operator, Reader: user.Reader,
-			Hashes: user.Hashes, Quota: user.Quota,
-			Rights: native.Rights{
-				Names: user.Names, Channels: user.Channels, Commands: commands,
-				NestedCommands: nestedCommands(user.Commands),
-			},
-		}
-	}
-	return users
-}

@@ -5,20 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/native"
 )
 
 const (
-	maxUserNameBytes = 256
-	maxUserPasswords = 16
-
 	// enforcementTimeout is how long a change of users waits for members that respond but lag.
 	enforcementTimeout = 3 * time.Second
 	enforcementPoll    = 10 * time.Millisecond
@@ -116,61 +111,25 @@ func (c *connection) replyUserChange(reply command.Reply, err error) {
 }
 
 // setUser applies rules to a user. initial is the state of a user that does not exist yet.
-func (c *connection) setUser(initial *userDraft, rules [][]byte, needsPassword bool) userChange {
+func (c *connection) setUser(initial access.User, rules [][]byte, needsPassword bool) userChange {
 	return func(_ context.Context, set *userSet) (op command.ChangeUsers, _ command.Reply, _ error) {
-		d := set.find(initial.Name)
-		isNew := d == nil
-		if isNew {
-			d = editOf(initial.User)
+		d, exists := set.find(initial.Name)
+		if !exists {
+			d = initial
 		}
-		err := d.applyAll(rules)
+		d, err := catalog.Apply(d, rules)
 		switch {
 		case err != nil:
-		case isNew && needsPassword && len(d.Hashes) == 0:
+		case !exists && needsPassword && len(d.Hashes) == 0:
 			err = fmt.Errorf("there is no user %.128q, and a new user needs a password", d.Name)
-		case d.Name == c.user.Name && !canChangeUsers(&d.User):
+		case d.Name == c.user.Name && !catalog.CanChangeUsers(&d):
 			err = errors.New("an operator cannot lock itself out; use another operator")
 		default:
-			err = checkStoredUser(&d.User)
+			err = access.CheckStorable(&d)
 		}
-		op.Put = []command.User{d.User}
+		op.Put = []access.User{d}
 		return op, command.OK(), err
 	}
-}
-
-// canChangeUsers reports whether a user can log in and give itself any permission.
-func canChangeUsers(u *command.User) bool {
-	allowed := storedCommands(u.Commands)
-	return u.Operator && !u.Disabled && len(u.Hashes) > 0 &&
-		(slices.Contains(allowed, "acl|setuser") || slices.Contains(allowed, "coordd.users|set"))
-}
-
-// checkStoredUser returns an error if a user must not be stored.
-func checkStoredUser(u *command.User) error {
-	patterns := slices.Concat(u.Names, u.Channels)
-	_, globs := splitGlobs(patterns)
-	switch {
-	case u.Name == "" || len(u.Name) > maxUserNameBytes || strings.Contains(u.Name, ":"):
-		return fmt.Errorf("a user name has 1 to %d bytes and no colon", maxUserNameBytes)
-	case !isOneWord(u.Name) || !isOneWord(strings.Join(patterns, "")):
-		return errors.New("user names and patterns must be printable text without blanks")
-	case len(u.Hashes) > maxUserPasswords:
-		return fmt.Errorf("the user %q has more than %d passwords", u.Name, maxUserPasswords)
-	case len(patterns) > maxUserPrefixes:
-		return fmt.Errorf("the user %q has more than %d patterns", u.Name, maxUserPrefixes)
-	case slices.ContainsFunc(globs, func(g string) bool { return len(g) > command.MaxPatternBytes }):
-		return fmt.Errorf("a pattern that is not a prefix has at most %d bytes", command.MaxPatternBytes)
-	case u.Operator && (!slices.Contains(u.Names, anyName) ||
-		u.OwnChannels && !slices.Contains(u.Channels, anyName)):
-		return fmt.Errorf("the user %q is an operator, who acts on all names and channels; it cannot "+
-			"be limited to some", u.Name)
-	}
-	return nil
-}
-
-func isOneWord(text string) bool {
-	return utf8.ValidString(text) &&
-		!strings.ContainsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
 }
 
 // deleteUsers removes users, and replies how many of them existed. The log keeps the name of a user
@@ -180,7 +139,8 @@ func (c *connection) deleteUsers(names []string) userChange {
 		reports, complete := c.server.optional.users.AskUsers(ctx)
 		existed := 0
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-			exists, configured := set.find(name) != nil, set.digests[name] != ""
+			_, exists := set.find(name)
+			configured := set.digests[name] != ""
 			for _, report := range reports {
 				configured = configured || report.Configured[name] != ""
 			}
@@ -188,7 +148,7 @@ func (c *connection) deleteUsers(names []string) userChange {
 				existed++
 			}
 			if configured || !complete && exists {
-				op.Put = append(op.Put, command.User{Name: name, Deleted: true})
+				op.Put = append(op.Put, access.User{Name: name, Deleted: true})
 			} else if exists {
 				op.Remove = append(op.Remove, name)
 			}
@@ -202,8 +162,7 @@ func (c *connection) deleteUsers(names []string) userChange {
 func (c *connection) resetUsers(names []string) userChange {
 	return func(_ context.Context, set *userSet) (op command.ChangeUsers, _ command.Reply, _ error) {
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-			if d := set.findConfigured(name); name == c.user.Name &&
-				(d == nil || !canChangeUsers(&d.User)) {
+			if d := set.configured[name]; name == c.user.Name && !catalog.CanChangeUsers(&d) {
 				return op, command.Reply{}, errors.New("an operator cannot reset itself unless the " +
 					"node configures it as an operator; use another operator")
 			}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // usersRow is COORDD.USERS. Unlike ACL, it never changes only one node.
@@ -17,10 +18,7 @@ func usersRow() *row {
 		sub("set", -3, "name [rule ...]",
 			"Applies the rules of ACL SETUSER; a new user begins with access to everything.",
 			withUsers(func(c *connection, argv [][]byte) (command.Reply, error) {
-				initial := newDraft(string(argv[2]))
-				initial.Disabled, initial.Names, initial.Commands =
-					false, []string{anyName}, []string{"+@all"}
-				return c.changeUsers(c.setUser(initial, argv[3:], true))
+				return c.changeUsers(c.setUser(access.Unrestricted(string(argv[2])), argv[3:], true))
 			})),
 		sub("remove", -3, "name [name ...]", "Removes users on all nodes.",
 			withUsers(func(c *connection, argv [][]byte) (command.Reply, error) {
@@ -51,7 +49,7 @@ func (c *connection) listUsers([][]byte) {
 	for _, name := range slices.Compact(names) {
 		user, stored := set.stored[name]
 		if !stored {
-			user = set.findConfigured(name).User
+			user = set.configured[name]
 		}
 		rows = append(rows, userRow(&user, stored, set.digests[name] != ""))
 	}
@@ -59,7 +57,7 @@ func (c *connection) listUsers([][]byte) {
 }
 
 // userRow describes a user, without the hashes of its passwords.
-func userRow(u *command.User, stored, configured bool) command.Reply {
+func userRow(u *access.User, stored, configured bool) command.Reply {
 	state, role, channels := "on", "user", u.Names
 	switch {
 	case u.Deleted:
@@ -77,10 +75,9 @@ func userRow(u *command.User, stored, configured bool) command.Reply {
 		channels = u.Channels
 	}
 	var quotas []command.Reply
-	for _, name := range slices.Sorted(maps.Keys(quotaRules)) {
-		if limit := *quotaRules[name](u); limit > 0 {
-			quotas = append(quotas, bulk(name), command.Integer(int64(limit)))
-		}
+	limits := access.Quotas(u)
+	for _, name := range slices.Sorted(maps.Keys(limits)) {
+		quotas = append(quotas, bulk(name), command.Integer(int64(limits[name])))
 	}
 	return command.Map(
 		bulk("name"), bulk(u.Name),

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -54,7 +55,7 @@ func (*startingNode) AskUsers(context.Context) (map[string]transport.UsersReport
 func TestStartingNodeDoesNotServeOutdatedUser(t *testing.T) {
 	t.Parallel()
 	valid := command.User{
-		Name: "app", Hashes: [][32]byte{sha256.Sum256([]byte("old"))}, Names: []string{anyName},
+		Name: "app", Hashes: [][32]byte{sha256.Sum256([]byte("old"))}, Names: []string{"*"},
 		Commands: []string{"+@all"},
 	}
 	disabled, rotated := valid, valid
@@ -87,6 +88,30 @@ func TestStartingNodeDoesNotServeOutdatedUser(t *testing.T) {
 		if d.server.native.Open() {
 			t.Errorf("%s: the server needs no password any more", what)
 		}
+	}
+}
+
+func digestOf(user *User) string { return access.Digest(user.internal()) }
+
+// Nodes compare digests during a rolling upgrade. These are from release 0.3.
+func TestUserDigestsAreStable(t *testing.T) {
+	for want, user := range map[string]User{
+		"8d39155ba773365d73ee2e39": {Operator: true},
+		"0c93f29045bc96abbb0a3826": {Names: []string{"b*", "a"}, Commands: []string{"GET", "-del"}},
+		"841e4144a772bfaeb9920dfb": {Channels: []string{""}, Commands: []string{"-del"}},
+		"888c3ff4ead3f78d1c99a3bd": {Commands: []string{"@all"}, Quota: Quota{Locks: 3}},
+	} {
+		user.Name, user.Passwords = "app", []string{"p"}
+		if got := digestOf(&user); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestEditDoesNotWidenEmptyNames(t *testing.T) {
+	user := User{Name: "app", Passwords: []string{"p"}, Names: []string{}}
+	if err := applyRules(&user, [][]byte{[]byte(">q")}); err == nil && user.Names == nil {
+		t.Error("a new password gave the user access to all names")
 	}
 }
 

@@ -1,4 +1,4 @@
-package resp
+package access
 
 import (
 	"crypto/sha256"
@@ -8,15 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
 )
 
-// userDraft is a user that ACL SETUSER is changing. An empty list allows nothing here, as in Redis,
-// whereas in a User it allows everything.
-type userDraft struct {
-	command.User
+// edit is the state of one ACL SETUSER.
+type edit struct {
+	User
 	anyPassword bool // nopass
 }
 
@@ -28,78 +24,65 @@ const anyName = "*"
 const maxWithdrawn = 4
 
 // ruleWords are the rules that take no value.
-var ruleWords = map[string]func(*userDraft){
-	"on":            func(d *userDraft) { d.Disabled = false },
-	"off":           func(d *userDraft) { d.Disabled = true },
-	"reset":         (*userDraft).reset,
-	"resetpass":     func(d *userDraft) { d.Hashes, d.anyPassword = nil, false },
-	"nopass":        func(d *userDraft) { d.Hashes, d.anyPassword = nil, true },
-	"resetkeys":     func(d *userDraft) { d.Names = nil },
-	"allkeys":       func(d *userDraft) { d.Names = []string{anyName} },
-	"resetchannels": func(d *userDraft) { d.Channels, d.OwnChannels = nil, true },
-	"allchannels":   func(d *userDraft) { d.Channels, d.OwnChannels = []string{anyName}, true },
-	"allcommands":   func(d *userDraft) { d.Commands = []string{"+@all"} },
-	"nocommands":    func(d *userDraft) { d.Commands = []string{"-@all"} },
+var ruleWords = map[string]func(*edit){
+	"on":            func(d *edit) { d.Disabled = false },
+	"off":           func(d *edit) { d.Disabled = true },
+	"reset":         (*edit).reset,
+	"resetpass":     func(d *edit) { d.Hashes, d.anyPassword = nil, false },
+	"nopass":        func(d *edit) { d.Hashes, d.anyPassword = nil, true },
+	"resetkeys":     func(d *edit) { d.Names = nil },
+	"allkeys":       func(d *edit) { d.Names = []string{anyName} },
+	"resetchannels": func(d *edit) { d.Channels, d.OwnChannels = nil, true },
+	"allchannels":   func(d *edit) { d.Channels, d.OwnChannels = []string{anyName}, true },
+	"allcommands":   func(d *edit) { d.Commands = []string{"+@all"} },
+	"nocommands":    func(d *edit) { d.Commands = []string{"-@all"} },
 
 	// These concern features that coordd lacks.
-	"clearselectors":        func(*userDraft) {},
-	"sanitize-payload":      func(*userDraft) {},
-	"skip-sanitize-payload": func(*userDraft) {},
+	"clearselectors":        func(*edit) {},
+	"sanitize-payload":      func(*edit) {},
+	"skip-sanitize-payload": func(*edit) {},
 }
 
 // quotaRules are the rules of the form NAME=COUNT.
-var quotaRules = map[string]func(*command.User) *uint32{
-	"connections": func(u *command.User) *uint32 { return &u.MaxConnections },
-	"sessions":    func(u *command.User) *uint32 { return &u.MaxSessions },
-	"locks":       func(u *command.User) *uint32 { return &u.MaxLocks },
-	"waiters":     func(u *command.User) *uint32 { return &u.MaxWaiters },
-	"requests":    func(u *command.User) *uint32 { return &u.MaxRequests },
+var quotaRules = map[string]func(*User) *uint32{
+	"connections": func(u *User) *uint32 { return &u.MaxConnections },
+	"sessions":    func(u *User) *uint32 { return &u.MaxSessions },
+	"locks":       func(u *User) *uint32 { return &u.MaxLocks },
+	"waiters":     func(u *User) *uint32 { return &u.MaxWaiters },
+	"requests":    func(u *User) *uint32 { return &u.MaxRequests },
 }
 
-// mayBeSecret reports whether a rule is a password, or is unknown and so may be a mistyped one.
-func mayBeSecret(rule []byte) bool {
+// MayBeSecret reports whether a rule is a password, or is unknown and so may be a mistyped one.
+func MayBeSecret(rule []byte) bool {
 	word := strings.ToLower(string(rule))
 	setting, _, assigns := strings.Cut(word, "=")
 	return ruleWords[word] == nil && strings.IndexAny(word, "~&+-") != 0 &&
 		(!assigns || setting != "role" && quotaRules[setting] == nil)
 }
 
-// newDraft returns a user that may do nothing, as a new one in Redis.
-func newDraft(name string) *userDraft {
-	d := &userDraft{User: command.User{Name: name}}
-	d.reset()
-	return d
-}
-
-// editOf returns a draft that shares no memory with user.
-func editOf(user command.User) *userDraft {
-	user.Hashes, user.Withdrawn = slices.Clone(user.Hashes), slices.Clone(user.Withdrawn)
-	user.Names, user.Channels = slices.Clone(user.Names), slices.Clone(user.Channels)
-	user.Commands = slices.Clone(user.Commands)
-	return &userDraft{User: user}
-}
-
 // reset keeps the role and the quotas, which Redis does not have.
-func (d *userDraft) reset() {
+func (d *edit) reset() {
 	d.Disabled, d.Hashes, d.anyPassword = true, nil, false
 	d.Names, d.Channels, d.OwnChannels, d.Commands = nil, nil, false, []string{"-@all"}
 }
 
-// applyAll applies the rules of ACL SETUSER in order.
-func (d *userDraft) applyAll(rules [][]byte) error {
+// Apply returns a copy of user with the rules of ACL SETUSER applied in order. Its errors never
+// quote a password.
+func (c Catalog) Apply(user User, rules [][]byte) (User, error) {
+	d := &edit{User: clone(user)}
 	for i, rule := range rules {
-		if err := d.apply(string(rule)); err != nil {
-			return fmt.Errorf("rule %d of ACL SETUSER: %w", i+1, err)
+		if err := d.apply(string(rule), c); err != nil {
+			return User{}, fmt.Errorf("rule %d of ACL SETUSER: %w", i+1, err)
 		}
 	}
 	if d.anyPassword {
-		return errors.New("a user needs a password, as in >PASSWORD; coordd has no nopass users")
+		return User{}, errors.New("a user needs a password, as in >PASSWORD; coordd has no nopass users")
 	}
-	return nil
+	return d.User, nil
 }
 
 // apply applies one rule. Its errors do not quote the rule, which may be a password.
-func (d *userDraft) apply(rule string) error {
+func (d *edit) apply(rule string, catalog Catalog) error {
 	if word := ruleWords[strings.ToLower(rule)]; word != nil {
 		word(d)
 		return nil
@@ -127,9 +110,8 @@ func (d *userDraft) apply(rule string) error {
 		d.OwnChannels = true
 		return addPattern(&d.Channels, value)
 	case '+', '-':
-		d.addCommand(rule)
-		_, err := allowedCommands([]string{rule})
-		return err
+		AddCommandRule(&d.User, rule)
+		return catalog.CheckRules(rule)
 	}
 	return d.assign(strings.ToLower(rule))
 }
@@ -137,7 +119,7 @@ func (d *userDraft) apply(rule string) error {
 var errRule = errors.New("there is no such rule; coordd has no selectors, %R~ or %W~")
 
 // assign applies coordd's own rules: role=ROLE and QUOTA=COUNT.
-func (d *userDraft) assign(rule string) error {
+func (d *edit) assign(rule string) error {
 	switch setting, value, assigns := strings.Cut(rule, "="); {
 	case assigns && setting == "role":
 		if value != "operator" && value != "user" && value != "reader" {
@@ -146,8 +128,8 @@ func (d *userDraft) assign(rule string) error {
 		d.Operator, d.Reader = value == "operator", value == "reader"
 	case assigns && quotaRules[setting] != nil:
 		count, err := strconv.ParseUint(value, 10, 32)
-		if err != nil || count > native.MaxQuota {
-			return fmt.Errorf("a quota is a number up to %d, or 0 for none", native.MaxQuota)
+		if err != nil || count > MaxQuota {
+			return fmt.Errorf("a quota is a number up to %d, or 0 for none", MaxQuota)
 		}
 		*quotaRules[setting](&d.User) = uint32(count)
 	default:
@@ -156,7 +138,7 @@ func (d *userDraft) assign(rule string) error {
 	return nil
 }
 
-func (d *userDraft) setHash(hash [sha256.Size]byte, valid bool) error {
+func (d *edit) setHash(hash [sha256.Size]byte, valid bool) error {
 	if !valid && !slices.Contains(d.Hashes, hash) && !slices.Contains(d.Withdrawn, hash) {
 		return errors.New("the user does not have that password")
 	}
@@ -170,11 +152,11 @@ func (d *userDraft) setHash(hash [sha256.Size]byte, valid bool) error {
 	return nil
 }
 
-// addCommand appends a rule and drops those that it supersedes, so repeating it adds nothing.
-func (d *userDraft) addCommand(rule string) {
+// AddCommandRule appends a rule and drops those that it supersedes, so repeating it adds nothing.
+func AddCommandRule(u *User, rule string) {
 	rule = strings.ToLower(rule)
 	what := strings.TrimLeft(rule, "+-")
-	d.Commands = append(slices.DeleteFunc(d.Commands, func(earlier string) bool {
+	u.Commands = append(slices.DeleteFunc(u.Commands, func(earlier string) bool {
 		return what == "@all" || strings.TrimLeft(earlier, "+-") == what
 	}), rule)
 }
