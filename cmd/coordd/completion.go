@@ -183,8 +183,8 @@ func choicesOf(set *options.Set, word string) (choices []string, isValue bool) {
 	if declared == nil {
 		return nil, false
 	}
-	if choice, ok := declared.Value.(*options.Choice); ok {
-		return choice.Of, true
+	if choices := options.Choices(declared.Value); choices != nil {
+		return choices, true
 	}
 	boolean, ok := declared.Value.(interface{ IsBoolFlag() bool })
 	return nil, !ok || !boolean.IsBoolFlag()

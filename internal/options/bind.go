@@ -6,6 +6,17 @@ import "flag"
 // It connects the values of this package to the plain fields of a struct.
 func Bind(value flag.Value, changed func()) flag.Value { return &bound{value, changed} }
 
+// Choices returns the words of a Choice, which may be bound, and nil for any other value.
+func Choices(value flag.Value) []string {
+	switch value := value.(type) {
+	case *bound:
+		return Choices(value.value)
+	case *Choice:
+		return value.Of
+	}
+	return nil
+}
+
 type bound struct {
 	value   flag.Value
 	changed func()
