@@ -149,8 +149,8 @@ dev: ## start three nodes in one process on loopback
 	go run ./cmd/coordd dev
 
 .PHONY: embedded
-embedded: ## run the program that embeds three nodes
-	go run -C examples/embedded .
+embedded: ## run three copies of a program that embeds a node, and kill each in turn
+	go test -count=1 -v -tags integration -run TestExample ./embedded
 
 .PHONY: pools
 pools: ## run the programs that share work out among workers

@@ -1,3 +1,6 @@
-// Command embedded carries its own lock service: three nodes in this process, which go on from
-// their data directory when they start again.
+// Command embedded is a service that includes its own coordd node. Three copies of it form a
+// cluster, elect a leader and share a worker pool. It takes the flags of coordd serve, and
+// docs/embedding.md shows how to run it.
+//
+// If the node has users, the service logs in with COORDD_USER and COORDD_PASSWORD.
 package main
