@@ -103,7 +103,9 @@ func (w *watchdog) guard(what string, write func() error) error {
 }
 
 // endure follows a write that has taken so long already, until it ends or goes beyond its limit.
-func (w *watchdog) endure(what string, began time.Time, limit time.Duration, ended <-chan struct{}) {
+func (w *watchdog) endure(
+	what string, began time.Time, limit time.Duration, ended <-chan struct{},
+) {
 	for !w.stalled() && time.Since(began) < limit {
 		if endedWithin(ended, min(w.untilStall(), limit-time.Since(began))) {
 			return

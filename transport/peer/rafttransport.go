@@ -48,8 +48,8 @@ type RaftConfig struct {
 	// EntryTerm returns the term of the entry at a log index, or 0 if this node's log does not have
 	// it. If it is nil, requests are not compared with committed entries.
 	EntryTerm func(index uint64) uint64
-	// Entry returns the entry at a log index, or nil if this node's log does not have it. It is used to
-	// fill requests to followers that lag. If it is nil, Raft's limit on their entries applies.
+	// Entry returns the entry at a log index, or nil if this node's log does not have it. It is used
+	// to fill requests to followers that lag. If it is nil, Raft's limit on their entries applies.
 	Entry func(index uint64) *raft.Log
 	// Writing reports that a write to this node's log is making progress. Heartbeats of the current
 	// leader do not wait for such a write. If it is nil, they do.

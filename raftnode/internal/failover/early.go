@@ -2,8 +2,10 @@ package failover
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/peers"
 	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
@@ -104,27 +106,14 @@ func (f *Failover) campaign(
 
 // poll reports whether quorum voters, including this node, have lost the leader and none objects.
 func (f *Failover) poll(ctx context.Context, lost peer.LostLeaderQuestion, quorum int) bool {
-	ctx, cancel := context.WithTimeout(ctx, f.config.DialTimeout)
-	defer cancel()
 	_, others := f.config.Voters()
-	verdicts := make(chan peer.LostLeaderVerdict, len(others))
-	asked := 0
-	for _, other := range others {
-		if other.NodeID == lost.Leader {
-			continue
-		}
-		asked++
-		go func() {
-			verdict, err := f.port.LostLeader(ctx, other, lost)
-			if err != nil {
-				verdict = peer.LostLeaderNo
-			}
-			verdicts <- verdict
-		}()
+	others = slices.DeleteFunc(others, func(t peer.Target) bool { return t.NodeID == lost.Leader })
+	ask := func(ctx context.Context, to peer.Target) (peer.LostLeaderVerdict, error) {
+		return f.port.LostLeader(ctx, to, lost)
 	}
 	agreed := 1
-	for range asked {
-		switch <-verdicts {
+	for reply := range peers.Ask(ctx, f.config.DialTimeout, others, ask) {
+		switch reply.Value {
 		case peer.LostLeaderVeto:
 			return false
 		case peer.LostLeaderYes:

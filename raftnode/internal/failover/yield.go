@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"github.com/coordd/coordd/raftnode/internal/peers"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -66,23 +67,11 @@ func (f *Failover) askToTakeOver(ctx context.Context) {
 
 // mostComplete returns the voter with the longest log, of those that respond.
 func (f *Failover) mostComplete(ctx context.Context) (best peer.Target) {
-	type answer struct {
-		from peer.Target
-		lag  uint64
-		err  error
-	}
 	_, others := f.config.Voters()
-	answers := make(chan answer, len(others))
-	for _, other := range others {
-		go func() {
-			lag, err := f.config.Lag(ctx, other)
-			answers <- answer{other, lag, err}
-		}()
-	}
 	least := uint64(math.MaxUint64)
-	for range others {
-		if a := <-answers; a.err == nil && a.lag < least {
-			best, least = a.from, a.lag
+	for lag := range peers.Ask(ctx, f.config.ElectionTimeout, others, f.config.Lag) {
+		if lag.Err == nil && lag.Value < least {
+			best, least = lag.From, lag.Value
 		}
 	}
 	return best

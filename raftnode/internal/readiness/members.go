@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/peers"
 	"github.com/coordd/coordd/raftnode/internal/syncutil"
 	"github.com/coordd/coordd/transport/peer"
 )
@@ -52,18 +53,15 @@ func (m *Members) Run(ctx context.Context) {
 
 // pollAll returns the zero Report for a member that does not respond.
 func (m *Members) pollAll(ctx context.Context, members []Member) []Report {
-	ctx, cancel := context.WithTimeout(ctx, m.Timeout/failedPolls)
-	defer cancel()
-	reports := make([]Report, len(members))
-	var polls sync.WaitGroup
+	targets, reports := make([]peer.Target, len(members)), make([]Report, len(members))
 	for i, member := range members {
-		polls.Go(func() {
-			if report, err := m.Poll(ctx, member.Target); err == nil {
-				reports[i] = report
-			}
-		})
+		targets[i] = member.Target
 	}
-	polls.Wait()
+	for reply := range peers.Ask(ctx, m.Timeout/failedPolls, targets, m.Poll) {
+		if reply.Err == nil {
+			reports[reply.Index] = reply.Value
+		}
+	}
 	return reports
 }
 
