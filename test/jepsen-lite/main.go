@@ -23,7 +23,10 @@ func commands() []command {
 	return []command{
 		{"run", "[flags]", "run workloads while nemeses work, and judge", runCommand},
 		{"list", "", "list workloads, nemeses, checkers and suites", listCommand},
-		{"suite", "pr|matrix|nightly|release [flags]", "many runs, with a ledger that --resume continues", suiteCommand},
+		{
+			"suite", "pr|matrix|partial|nightly|release [flags]",
+			"many runs, with a ledger that --resume continues", suiteCommand,
+		},
 		{"pools", "[flags]", "run, for a worker pool of 20 processes and 4,096 partitions", poolsCommand},
 		{"compare", "[flags]", "the same faults for coordd, etcd, Redlock and a Redis primary with a replica; or, with --recovery, how long they pause", compareCommand},
 		{"move", "[flags]", "switch locks between Redis and coordd under faults", moveCommand},

@@ -33,7 +33,7 @@ func (f *suiteFlags) adaptToExternal() {
 
 func suiteCommand(ctx context.Context, arguments []string) (check.Verdict, error) {
 	var flags suiteFlags
-	set := flag.NewFlagSet("suite pr|matrix|nightly|release", flag.ContinueOnError)
+	set := flag.NewFlagSet("suite pr|matrix|partial|nightly|release", flag.ContinueOnError)
 	set.StringVar(&flags.ledger, "ledger", "", "file to which each run adds a line; jepsen-lite-ledger.jsonl in --out if not given")
 	set.BoolVar(&flags.resume, "resume", false, "leave out the runs that the ledger has as valid for this commit, with every nemesis")
 	set.StringVar(&flags.out, "out", "", "folder for the folders of the runs; a new one below the system's temporary folder if not given")
@@ -44,7 +44,7 @@ func suiteCommand(ctx context.Context, arguments []string) (check.Verdict, error
 		if err := commandline.Parse(set, arguments); err != nil {
 			return "", err
 		}
-		return "", fmt.Errorf("name a suite first: pr, matrix, nightly or release; %w", errUsage)
+		return "", fmt.Errorf("name a suite first: pr, matrix, partial, nightly or release; %w", errUsage)
 	}
 	chosen, err := suite.Find(arguments[0])
 	if err != nil {
