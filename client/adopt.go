@@ -38,7 +38,14 @@ const MaxAdopted = 999
 // [Client.ResumeSession] does.
 func (c *Client) AdoptSession(ctx context.Context, credentials Credentials) (*Session, []*Held,
 	error) {
+	return c.adoptSession(ctx, credentials, 0)
+}
+
+func (c *Client) adoptSession(
+	ctx context.Context, credentials Credentials, renewInterval time.Duration,
+) (*Session, []*Held, error) {
 	s := c.newSession()
+	s.interval = max(0, renewInterval)
 	s.id, s.secret = credentials.Session, credentials.Secret
 	s.known.Store(true)
 	held, err := s.takeOver(ctx)

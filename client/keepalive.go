@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -12,7 +13,8 @@ import (
 
 // renewing says when the next keepalive is due, after the one that was last answered, and how long one attempt may take.
 func (s *Session) renewing() (interval, patience time.Duration) {
-	return s.lease() / 3, s.lease() / 6
+	third := s.lease() / 3
+	return min(cmp.Or(s.interval, third), third), s.lease() / 6
 }
 
 // renew sends keepalives until the session ends. An outage brings all sessions of all clients into step, since each sends its keepalive as soon as there is somebody to answer; the

@@ -148,6 +148,11 @@ type SessionOptions struct {
 
 	// Metadata is kept with the session, for people; at most 4 KiB.
 	Metadata string
+
+	// RenewInterval shortens the time between keepalives, for a program that stops its work long
+	// before [Session.Remaining] reaches 0. The default and the upper bound are a third of the TTL,
+	// or of EarlyEnd if that is set. It must not be negative.
+	RenewInterval time.Duration
 }
 
 func (o SessionOptions) withDefaults(client Options) (SessionOptions, error) {
@@ -155,6 +160,9 @@ func (o SessionOptions) withDefaults(client Options) (SessionOptions, error) {
 	setDefault(&o.Name, client.Name)
 	if o.TTL < MinSessionTTL || o.TTL > MaxSessionTTL || o.TTL%time.Millisecond != 0 {
 		return o, fmt.Errorf("session TTL %v is not a whole number of milliseconds between %v and %v", o.TTL, MinSessionTTL, MaxSessionTTL)
+	}
+	if o.RenewInterval < 0 {
+		return o, fmt.Errorf("RenewInterval %v is negative", o.RenewInterval)
 	}
 	return o, o.checkEarlyEnd()
 }

@@ -53,7 +53,7 @@ func (c *Client) resume(ctx context.Context, file *os.File, options SessionOptio
 		return nil, nil, err
 	}
 	if credentials != (Credentials{}) {
-		session, held, err := c.AdoptSession(ctx, credentials)
+		session, held, err := c.adoptSession(ctx, credentials, options.RenewInterval)
 		if !errors.Is(err, ErrLost) {
 			return session, held, err
 		}

@@ -27,6 +27,7 @@ type Session struct {
 	hurry   chan struct{} // room for one: a keepalive is wanted now
 	known   atomic.Bool   // another process may know the secret
 
+	interval     time.Duration // SessionOptions.RenewInterval
 	releaseSlots chan struct{} // has an element for each call of ReleaseLater that is being sent
 
 	mu       sync.Mutex
@@ -69,6 +70,7 @@ func (c *Client) openSession(ctx context.Context, options SessionOptions, heard 
 		return nil, fmt.Errorf("opening a session: %w", err)
 	}
 	s := c.newSession()
+	s.interval = options.RenewInterval
 	if err := s.opened(answer, sent); err != nil {
 		s.end(err)
 		return nil, fmt.Errorf("opening a session: %w", err)

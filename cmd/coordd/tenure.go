@@ -133,5 +133,18 @@ func isOutage(err error) bool {
 }
 
 func (u *tenure) session(about string) client.SessionOptions {
-	return client.SessionOptions{TTL: u.ttl.Value, Name: caller(), Metadata: about}
+	return client.SessionOptions{
+		TTL: u.ttl.Value, Name: caller(), Metadata: about,
+		RenewInterval: renewInterval(u.ttl.Value, u.schedule()),
+	}
+}
+
+// renewInterval returns the time between renewals. A grace above a sixth of the TTL brings SIGTERM
+// forward, so renewals come earlier by as much, down to a twelfth of the TTL. The longest grace
+// begins after about a fifth of the TTL.
+func renewInterval(ttl time.Duration, schedule underlock.Schedule) time.Duration {
+	if schedule.OnLost != underlock.Term {
+		return ttl / 3
+	}
+	return min(max(ttl/2-schedule.Grace, ttl/12), ttl/3)
 }
