@@ -19,6 +19,10 @@ var checkers = []Checker{
 		About: "no two clients hold a lock at the same time while each may rely on it",
 	},
 	{
+		Name: "live-contexts", NeedsLog: true, Check: liveContexts,
+		About: "no client relies on a hold that the log has ended, unless an operator ended it",
+	},
+	{
 		Name: "clock-jumps", Always: true, Check: clockJumps,
 		About: "a holder stops relying on its lock when its clock jumps past the deadline, as after " +
 			"a suspend",

@@ -27,7 +27,7 @@ var (
 	nativeWorkloads = []string{
 		"lock", "http", "keepers", "leases", "waiters", "fenced-register", "election", "admin",
 	}
-	modeWorkloads = []string{"shared", "semaphore", "multi"}
+	modeWorkloads = []string{"shared", "semaphore", "multi", "options"}
 	lockWorkloads = slices.Concat([]string{"redis"}, nativeWorkloads, modeWorkloads)
 )
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"sync"
 	"time"
@@ -168,6 +169,8 @@ func (a Assignment) dial(ctx context.Context, clock *bent.Clock) (*client.Client
 		cluster, err := client.Dial(ctx, client.Options{
 			Endpoints: a.Endpoints, Name: a.Process, DialTimeout: dialTimeout, AttemptTimeout: attemptTimeout, Username: a.User, Password: a.Password, Clock: clock.Now,
 			TLS: config,
+			// Two clients in three stay where they are, so that followers have traffic too.
+			IgnoreLeader: (a.Seed+uint64(crc32.ChecksumIEEE([]byte(a.Process))))%3 != 0,
 		})
 		if err == nil {
 			return cluster, nil

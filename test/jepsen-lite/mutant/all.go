@@ -73,6 +73,7 @@ var hunts = map[string]struct {
 	"slow-cluster-clock":         {0, with(time.Second, short, "kill-one")},
 	"deadline-from-receive":      {0, keeping(with(3*time.Second, long, "client-lag"))},
 	"later-release-dropped":      {0, with(time.Second, short, "kill-one")},
+	"cancel-ends-retry":          {few, with(time.Second, long, "pause-leader", "kill-one")},
 	"clock-in-machine":           {few, with(time.Second, short, "kill-one")},
 	"token-from-counter":         {few, with(time.Second, short, "kill-one", "kill-leader")},
 	"two-grants-in-an-entry":     {few, nil},

@@ -70,6 +70,11 @@ var All = []Workload{
 		Checkers: holdCheckers("linearizable", "waits", "fifo", "elections"),
 	},
 	{
+		Name: "options", Actors: 3, Act: optionsActor,
+		About:    "every kind of session lock with random options, deadlines, cancellations and retries",
+		Checkers: holdCheckers("live-contexts", "refusals", "waits", "fifo"),
+	},
+	{
 		Name: "exactly-once", Actors: 2, Act: onceActor,
 		About:    "numbered acquires that are retried immediately and after they ended",
 		Checkers: []string{"exclusion-log", "numbered"},

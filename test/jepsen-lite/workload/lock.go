@@ -73,7 +73,8 @@ func (a *Actor) tryLock(ctx context.Context, session *client.Session, name strin
 func (a *Actor) granted(op history.Event, held *client.Held, err error) bool {
 	if err != nil {
 		var other *client.HeldError
-		if errors.As(err, &other) {
+		// A wait that timed out names the holder too, but was not refused.
+		if errors.As(err, &other) && !errors.Is(err, context.DeadlineExceeded) {
 			op.Value = strconv.FormatUint(other.Token, 10)
 		}
 		a.Record.End(op, outcome(err), err)

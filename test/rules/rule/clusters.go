@@ -77,6 +77,10 @@ return s.extend(answer, sent)`))},
 	r.finish(true, nil)
 	return
 }`))},
+	{"cancel-ends-retry", "a late cancel ends the hold that the same owner's retry was given",
+		slices.Concat(in("client", "Session.awaitCleanups", `if !a.named {`, `if a != nil {`),
+			in("fsm", "effects.cancelGrant",
+				`if !s.atLeast(versions.Isolation) || a.session.IsZero() {`, `if s != nil {`))},
 	{"clock-in-machine", "the state machine reads the clock of its node",
 		slices.Concat(importing("time", in("fsm", "Machine.run",
 			`s.now = max(s.now, entry.Now)`,

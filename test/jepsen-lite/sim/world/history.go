@@ -14,6 +14,7 @@ type history struct {
 	mu        sync.Mutex
 	looks     []look
 	claims    []claim
+	reliances []reliance
 	renewals  []renewal
 	counters  []counting
 	registers []access

@@ -34,7 +34,11 @@ func (c *client) useHolds() {
 			if s.gone() || c.over() {
 				break
 			}
-			s.useHold()
+			if c.chance.IntN(4) == 0 {
+				s.retryHold()
+			} else {
+				s.useHold()
+			}
 			s.askTwice()
 		}
 		close(s.leave)
@@ -74,6 +78,10 @@ func (s *numberedSession) draw() command.HoldAcquire {
 	acquire := command.HoldAcquire{By: command.Credentials{Session: s.id}, Owner: onceOwner + s.client.unique()}
 	if chance.IntN(4) > 0 {
 		acquire.WaitMilliseconds = between(chance, 100*time.Millisecond, 3000*time.Millisecond).Milliseconds()
+	}
+	acquire.Reentrant = chance.IntN(3) == 0
+	if chance.IntN(6) == 0 {
+		acquire.MaxHold = between(chance, 50*time.Millisecond, 600*time.Millisecond).Milliseconds()
 	}
 	switch s.fashion() {
 	case 0, 1:

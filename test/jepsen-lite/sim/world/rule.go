@@ -17,6 +17,7 @@ const (
 	linearizable rule = "linearizable"   // answers were true at some moment between question and answer
 	exactlyOnce  rule = "exactly-once"   // a request has at most one effect
 	expiry       rule = "expiry"         // nothing live ends early
+	liveContexts rule = "live-contexts"  // no cancel ends a hold that another request relies on
 	partitions   rule = "pools"          // a partition has at most one owner at any index, with a token of its own
 	liveness     rule = "liveness"       // a healed cluster serves, and nothing stays behind
 	nodeEnds     rule = "node-ends"      // nodes end for known reasons only

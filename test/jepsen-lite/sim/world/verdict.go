@@ -11,6 +11,7 @@ import (
 // judge holds what clients were told against what was committed. It runs after the play, in true time.
 func (w *world) judge(report *Report) {
 	w.judgeClaims()
+	w.judgeReliances()
 	w.judgeLooks()
 	w.judgeRenewals()
 	w.judgePool()
