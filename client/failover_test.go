@@ -187,3 +187,16 @@ func TestPositionAdvancesWithoutEvents(t *testing.T) {
 		}
 	})
 }
+
+// The wait cannot be repeated elsewhere, because it may have been granted.
+func TestLeaseWaitFailsAtHungNode(t *testing.T) {
+	withFaults(t, func(t *testing.T, f *faultTest) {
+		result(f.other.TryLease(t.Context(), "job", time.Hour))
+		time.AfterFunc(30*time.Second, func() { f.links.hang(f.follower) })
+		ctx, began := timeout(t, 50*time.Second), time.Now()
+		_, err := f.subject.Lease(ctx, "job", time.Second)
+		if err == nil || client.Definite(err) || ctx.Err() != nil || time.Since(began) < 30*time.Second {
+			t.Errorf("Lease returned %v after %v", err, time.Since(began))
+		}
+	})
+}

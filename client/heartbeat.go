@@ -59,3 +59,33 @@ func (c *Client) monitor(ctx context.Context, to *connection, probe func()) {
 		to.close(errSilent)
 	})
 }
+
+// monitorBlocked closes a connection that is blocked in a wait when its node is hung. Such a
+// connection cannot carry a probe, so the node is judged by other connections.
+func (c *Client) monitorBlocked(ctx context.Context, blocked *connection) {
+	for wait(ctx, followPause) == nil {
+		if shared := c.established(); shared != nil && shared.endpoint == blocked.endpoint {
+			continue // superviseConnection probes this node
+		}
+		if c.isHung(ctx, blocked.endpoint) && ctx.Err() == nil {
+			c.endpoints.pass(blocked.endpoint)
+			blocked.close(errSilent)
+			return
+		}
+	}
+}
+
+// isHung reports whether several handshakes in a row time out.
+func (c *Client) isHung(ctx context.Context, endpoint string) bool {
+	for range maxSilentBeats {
+		opened, err := c.endpoints.open(ctx, endpoint, false, c.pushed)
+		if err == nil {
+			opened.close(errRetired)
+			opened.serving.Wait()
+		}
+		if !errors.Is(err, context.DeadlineExceeded) {
+			return false
+		}
+	}
+	return true
+}

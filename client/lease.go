@@ -118,7 +118,10 @@ func (c *Client) aside(ctx context.Context, words ...string) (answer wire.Value,
 	if err != nil {
 		return wire.Value{}, false, err
 	}
+	probing, stop := context.WithCancel(ctx)
+	established.serving.Go(func() { c.monitorBlocked(probing, established) })
 	defer func() {
+		stop()
 		established.close(errRetired)
 		established.serving.Wait()
 	}()
