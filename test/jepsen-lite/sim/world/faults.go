@@ -105,11 +105,12 @@ func (w *world) trouble() {
 	watching, stopWatching := context.WithCancel(context.Background())
 	var watch sync.WaitGroup
 	watch.Go(func() { m.supervise(watching) })
+	until := w.now().at + w.setup.trouble // founding and restoring may have taken seconds
 	if w.setup.quiet {
 		w.count("fault: " + control)
 		time.Sleep(w.setup.trouble)
 	}
-	for w.now().at < w.setup.trouble {
+	for w.now().at < until {
 		time.Sleep(between(m.chance, w.setup.faultEvery/4, 2*w.setup.faultEvery))
 		chosen := m.choose()
 		heal, lasting := chosen.inject(m)
