@@ -41,7 +41,8 @@ type Replica struct {
 	// OnFatal receives the error that halts the state machine.
 	OnFatal func(error)
 
-	halted bool
+	halted   bool
+	watchdog watchdog
 }
 
 // Result is the response to a log entry with commands. Its Events are nil.
@@ -78,7 +79,9 @@ func (r *Replica) ApplyBatch(logs []*raft.Log) []any {
 
 func (r *Replica) apply(log *raft.Log) any {
 	start := time.Now()
+	r.watchdog.start(r.Logger, log.Index)
 	applied := recovery.Apply(r.Machine, log)
+	r.watchdog.stop(r.Logger)
 	if applied.Fatal != nil {
 		r.logPanic(applied.Fatal)
 		r.halted = true
@@ -141,9 +144,7 @@ func (r *Replica) logPanic(err error) {
 	if failure, ok := errors.AsType[*recovery.PanicError](err); ok {
 		r.Logger.Error("the state machine panicked", "index", failure.Index,
 			"command", failure.Command, "keys", failure.Keys, "panic", fmt.Sprint(failure.Cause),
-			"remedy", fmt.Sprintf("start a build that fixes this bug, or start a new cluster with "+
-				"coordd recover DIR --data-dir NEW --until %d", failure.Index-1),
-			"stack", failure.Stack)
+			"remedy", remedyFor(failure.Index), "stack", failure.Stack)
 	}
 }
 
