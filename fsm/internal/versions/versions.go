@@ -69,6 +69,7 @@ const (
 	//   - After a member was granted, its collection's name gets no new owner in the same entry.
 	//   - The elements of an unfinished pop return to their place, unless their key has ended.
 	//   - Scripts of EVAL do not evict those of SCRIPT LOAD.
+	//   - A cancel withdraws only its own request from an acquire that several requests share.
 	Isolation uint32 = 9
 
 	// Newest is the highest version that this build knows.
