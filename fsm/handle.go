@@ -26,7 +26,8 @@ func newMachine() *machine {
 // machineOf is not a method, because the signatures of methods are reachable from their type.
 func machineOf(h *Machine) *machine {
 	if h.impl == nil { // a zero Machine, into which a snapshot is restored
-		h.impl = newMachine()
+		m := new(machine)
+		h.impl, m.impl = m, m
 	}
 	return h.impl.(*machine)
 }
