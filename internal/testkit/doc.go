@@ -8,5 +8,6 @@
 //   - jsonl stores the results of campaigns that can be resumed.
 //   - plant builds programs with planted bugs.
 //   - pages runs the commands of documentation pages, and writes generated pages.
+//   - swarm and luagen generate random commands and scripts.
 //   - repeat is the command behind "make repeat".
 package testkit

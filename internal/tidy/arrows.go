@@ -123,7 +123,7 @@ var rooms = []room{
 	{"internal/buildinfo", []string{"transport/httpapi"}, only, "it only fills an httpapi.Build"},
 	{"internal/usersfile", []string{"internal/options", "transport/native", "transport/resp"}, only,
 		"it is a file format for the users of resp.Config"},
-	{"internal/testkit/swarm", []string{"fsm/command"}, nil,
+	{"internal/testkit/swarm", []string{"fsm/command", "internal/testkit/luagen"}, nil,
 		"it generates commands, and the tests of fsm import it"},
 	{"internal/testkit", []string{"internal", "transport/resp/wire"}, nil,
 		"tests of every package use it, so it sees coordd only from outside"},
