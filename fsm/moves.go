@@ -7,6 +7,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
 	"github.com/coordd/coordd/fsm/internal/table"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // moveRecord says which service serves the names with certain prefixes.
@@ -18,7 +19,14 @@ type moveRecord struct {
 	created  command.Token // distinguishes it from an earlier move of the same name
 	since    command.Token // of the last change of side
 	attempt  uint64        // 0 before the first
+	// pending has added prefixes. Redis serves the names that only they cover.
+	pending  []string
+	revision uint64 // of the last change of pending; 0 before the first
 }
+
+// revisedMove is added to the encoded side of a record that has a revision. Other records keep the
+// encoding of machine version 8.
+const revisedMove = byte(command.SideCoordd) + 1
 
 func newMoveTable(j *table.Journal) *table.Map[string, moveRecord] {
 	return table.NewMap(j, 48, strings.Compare, func(c *canonical.Coder, name *string, r *moveRecord) {
@@ -26,10 +34,22 @@ func newMoveTable(j *table.Journal) *table.Map[string, moveRecord] {
 		c.Text(&r.redis)
 		c.Byte(&r.database, command.MaxDatabases-1)
 		canonical.List(c, &r.prefixes, func(c *canonical.Coder, prefix *string) { c.Text(prefix) })
-		c.Byte((*byte)(&r.side), byte(command.SideCoordd))
+		tag := byte(r.side)
+		if r.revision != 0 {
+			tag += revisedMove
+		}
+		if c.Byte(&tag, 2*revisedMove-1); !c.Writing {
+			r.side = command.MoveSide(tag % revisedMove)
+		}
 		c.Uint((*uint64)(&r.created))
 		c.Uint((*uint64)(&r.since))
 		c.Uint(&r.attempt)
+		if tag >= revisedMove {
+			c.Texts(&r.pending)
+			if c.Uint(&r.revision); r.revision == 0 {
+				c.Fail()
+			}
+		}
 	})
 }
 
@@ -40,10 +60,22 @@ func registerMoves() {
 	writes((*effects).putMoved)
 	writes((*effects).flipMove)
 	writes((*effects).deleteMove)
+	writes((*effects).stageMove)
+	writes((*effects).takeMove)
 }
 
 func (r moveRecord) covers(name command.Name) bool {
-	return name.Database == r.database && StartsWithAny(name.Key, r.prefixes)
+	return name.Database == r.database &&
+		(StartsWithAny(name.Key, r.prefixes) || StartsWithAny(name.Key, r.pending))
+}
+
+// sideOf returns the service that serves one of the move's keys.
+func (r moveRecord) sideOf(key string) command.MoveSide {
+	if r.side == command.SideCoordd && StartsWithAny(key, r.pending) &&
+		!StartsWithAny(key, r.prefixes) {
+		return command.SideRedis
+	}
+	return r.side
 }
 
 func moveLock(move string) nameKey {
@@ -67,14 +99,17 @@ func (e *effects) createMove(op command.MoveCreate) command.Reply {
 		return command.Errorf(command.CodeConflict, "move %s exists with other settings", quote(op.Move))
 	}
 	if problem := firstProblem(
-		tooMany("moves", s.moves.Len()+1, command.MaxMoves), s.overlappingMove(record),
+		tooMany("moves", s.moves.Len()+1, command.MaxMoves), s.overlappingMove(op.Move, record),
 	); problem != nil {
 		return *problem
 	}
-	if name, found := s.firstNameOf(record); found {
-		return command.Errorf(command.CodeConflict,
-			"coordd already has the name %s; a move needs prefixes that coordd does not use",
-			quote(name))
+	if s.atLeast(versions.Isolation) {
+		if problem := s.secondMove(op.Redis); problem != nil {
+			return *problem
+		}
+	}
+	if problem := s.nameInUse(record, moveRecord{}); problem != nil {
+		return *problem
 	}
 	s.moves.Put(op.Move, record)
 	return record.reply(op.Move)
@@ -122,10 +157,11 @@ func overlapping(prefix string, others []string) (other string, found bool) {
 }
 
 // overlappingMove ignores databases, because channels belong to none.
-func (s *state) overlappingMove(record moveRecord) (problem *command.Reply) {
+func (s *state) overlappingMove(own string, record moveRecord) (problem *command.Reply) {
 	s.moves.All(func(move string, old moveRecord) bool {
+		others := slices.Concat(old.prefixes, old.pending)
 		for _, prefix := range record.prefixes {
-			if other, found := overlapping(prefix, old.prefixes); found {
+			if other, found := overlapping(prefix, others); found && move != own {
 				problem = new(command.Errorf(command.CodeConflict,
 					"the prefix %s overlaps %s of move %s", quote(prefix), quote(other), quote(move)))
 				return false
@@ -136,14 +172,19 @@ func (s *state) overlappingMove(record moveRecord) (problem *command.Reply) {
 	return problem
 }
 
-// firstNameOf visits the whole database, because names are ordered by hash.
-func (s *state) firstNameOf(record moveRecord) (name string, found bool) {
+// nameInUse refuses a record that covers an existing name, unless old covers it too. It visits the
+// whole database, because names are ordered by hash.
+func (s *state) nameInUse(record, old moveRecord) (problem *command.Reply) {
 	s.names.From(nameKey{database: record.database}, func(key nameKey, _ nameRecord) bool {
 		s.meter.count(effortOfVisit + effort(len(record.prefixes)))
-		name, found = key.key, record.covers(key.name())
-		return !found && key.database == record.database
+		if record.covers(key.name()) && !old.covers(key.name()) {
+			problem = new(command.Errorf(command.CodeConflict,
+				"coordd already has the name %s; a move needs prefixes that coordd does not use",
+				quote(key.key)))
+		}
+		return problem == nil && key.database == record.database
 	})
-	return name, found
+	return problem
 }
 
 func (v *view) moveInfo(op command.MoveInfo) command.Reply {
@@ -162,17 +203,26 @@ func (v *view) moveInfo(op command.MoveInfo) command.Reply {
 }
 
 func (r moveRecord) reply(move string) command.Reply {
-	prefixes := make([]command.Reply, len(r.prefixes))
-	for i, prefix := range r.prefixes {
-		prefixes[i] = text(prefix)
+	array := func(prefixes []string) command.Reply {
+		replies := make([]command.Reply, len(prefixes))
+		for i, prefix := range prefixes {
+			replies[i] = text(prefix)
+		}
+		return command.Array(replies...)
 	}
-	return command.Map(
+	fields := []command.Reply{
 		text("move"), text(move), text("side"), text(r.side.String()), text("redis"), text(r.redis),
 		text("database"), command.Integer(int64(r.database)),
-		text("prefixes"), command.Array(prefixes...),
+		text("prefixes"), array(r.prefixes),
 		text("created"), command.Integer(int64(r.created)),
 		text("since"), command.Integer(int64(r.since)),
-		text("attempt"), command.Integer(int64(r.attempt)))
+		text("attempt"), command.Integer(int64(r.attempt)),
+	}
+	if r.revision != 0 {
+		fields = append(fields, text("pending"), array(r.pending),
+			text("revision"), command.Integer(int64(r.revision)))
+	}
+	return command.Map(fields...)
 }
 
 func noSuchMove(move string) command.Reply {
@@ -211,8 +261,12 @@ func (e *effects) putMoved(op command.MovePut) command.Reply {
 		return *problem
 	}
 	names, _ := command.NamesOf(op.Op)
+	side := record.side
+	if len(names) == 1 {
+		side = record.sideOf(names[0].Key)
+	}
 	switch {
-	case record.side != command.SideRedis:
+	case side != command.SideRedis:
 		return command.Errorf(command.CodeConflict,
 			"keys of move %s can be replaced only while Redis serves them", quote(op.Move))
 	case len(names) != 1 || !record.covers(names[0]) || op.TTLMilliseconds < 0:
@@ -246,15 +300,23 @@ func (e *effects) flipMove(op command.MoveFlip) command.Reply {
 		return command.Errorf(command.CodeConflict,
 			"move %s cannot change its side from %s to %s", quote(op.Move), record.side, op.Side)
 	}
-	key := e.meet(command.MoveLockPrefix + op.Move)
-	_, hold, held := s.holdOf(key, command.HoldRef{Token: op.Hold})
-	if _, _, ended := s.endOf(hold); !held || ended || hold.mode != command.Exclusive {
-		return command.Errorf(command.CodeNotHeld,
-			"%s is not held exclusively with token %d", quote(key.key), op.Hold)
+	if problem := e.checkMoveHold(op.Move, op.Hold); problem != nil {
+		return *problem
 	}
 	record.side, record.since = op.Side, s.token()
 	s.moves.Put(op.Move, record)
 	return record.reply(op.Move)
+}
+
+// checkMoveHold refuses a token that is not the current exclusive hold of the move's lock.
+func (e *effects) checkMoveHold(move string, token command.Token) *command.Reply {
+	s, key := e.m.state, e.meet(command.MoveLockPrefix+move)
+	_, hold, held := s.holdOf(key, command.HoldRef{Token: token})
+	if _, _, ended := s.endOf(hold); !held || ended || hold.mode != command.Exclusive {
+		return new(command.Errorf(command.CodeNotHeld,
+			"%s is not held exclusively with token %d", quote(key.key), token))
+	}
+	return nil
 }
 
 func (e *effects) deleteMove(op command.MoveDelete) command.Reply {

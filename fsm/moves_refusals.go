@@ -36,7 +36,7 @@ func (s *reader) moveRefusal(op command.Op) *command.Reply {
 		move, record, moved := s.moveOf(name)
 		switch {
 		case !moved:
-		case record.side == command.SideRedis:
+		case record.sideOf(name.Key) == command.SideRedis:
 			return movedError(name.Key, move, "is served by Redis; connect through a proxy")
 		case record.side == command.SideUnknown:
 			return movedError(name.Key, move, "has no side since a restore; see coordd move resolve")

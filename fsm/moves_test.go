@@ -49,6 +49,8 @@ func goldenMoveOps() []command.Op {
 		command.MovePut{Move: "shop", Attempt: 1, TTLMilliseconds: 5000, Op: setNX("lock:a", "v", 9)},
 		command.MoveFlip{Move: "shop", Attempt: 1, Hold: 2, Side: command.SideCoordd},
 		command.MoveDelete{Move: "shop", Attempt: 1}, setNX("lock:a", "v", 9000),
+		command.MoveStage{Move: "shop", Attempt: 1, Prefixes: []string{"cron:"}},
+		command.MoveTake{Move: "shop", Attempt: 1, Hold: 2},
 	}
 }
 
@@ -64,6 +66,7 @@ func (s *scenario) fillMoveTable() {
 	s.seal(command.MoveFlip{
 		Move: "shop", Attempt: attempt, Hold: command.Token(s.index), Side: command.SideCoordd,
 	})
+	s.addMovePrefixes()
 }
 
 func TestMovedNamesAreRefusedWhileRedisServes(t *testing.T) {
@@ -185,4 +188,61 @@ func TestRestoredMoveHasNoSide(t *testing.T) {
 		"-LOCKED 'lock:a' belongs to move 'shop', which has no…")
 	next.flipShop(command.SideCoordd)
 	next.expectLike(next.redisOp("GET lock:a"), `"v"`)
+}
+
+// addMovePrefixes takes one added prefix, and leaves one pending.
+func (s *scenario) addMovePrefixes() {
+	s.seal(command.MoveCreate{Move: "jobs", Redis: "redis://j:6379", Prefixes: []string{"j:a:"}},
+		command.MoveBegin{Move: "jobs"})
+	attempt := s.index
+	s.seal(command.MoveStage{Move: "jobs", Attempt: attempt, Prefixes: []string{"j:"}},
+		command.HoldAcquire{Names: []string{"move/jobs"}, TTLMilliseconds: 1000})
+	s.seal(command.MoveTake{Move: "jobs", Attempt: attempt + 1, Hold: command.Token(s.index)},
+		command.MoveStage{Move: "jobs", Attempt: attempt + 1, Prefixes: []string{"nightly:"}})
+}
+
+func TestSecondMoveOfOneRedisIsRefused(t *testing.T) {
+	l := raised(t)
+	l.must(shopMove)
+	second := command.MoveCreate{Move: "jobs", Prefixes: []string{"cron:"}}
+	for _, second.Redis = range []string{"redis://r:6379", "rediss://r:6379/2"} {
+		l.expectLike(second, "-CONFLICT this Redis already has the move 'shop'…")
+	}
+	second.Redis = "redis://r:6380"
+	l.must(second)
+}
+
+func TestPendingPrefixesStayInRedisUntilTaken(t *testing.T) {
+	l := raised(t)
+	l.must(shopMove, setNX("used:a", "v", 9000))
+	l.flipShop(command.SideCoordd)
+	l.must(setNX("lock:a", "v", 9000))
+	stage := command.MoveStage{Move: "shop", Attempt: l.beginShop()}
+	for prefix, want := range map[string]string{
+		"used:": "-CONFLICT coordd already has…", "lock:a": "-CONFLICT move 'shop' already covers…",
+		"move/": "-ERR the prefix…", "": "-ERR a prefix has…",
+	} {
+		stage.Prefixes = []string{prefix}
+		l.expectLike(stage, want)
+	}
+	stage.Prefixes = []string{"lo"}
+	l.must(stage)
+	l.expectLike(l.redisOp("EXISTS lock:a"), "1")
+	l.expectLike(l.redisOp("EXISTS long"), "-LOCKED…")
+
+	take := command.MoveTake{Move: "shop", Attempt: stage.Attempt, Hold: l.holdShop(command.Shared)}
+	l.expectLike(take, "-CONFLICT attempt…")
+	take.Attempt = l.beginShop()
+	l.expectLike(take, "-NOTHELD…")
+	l.releaseShop(take.Hold)
+	put := func(key string) command.Op {
+		return command.MovePut{Move: "shop", Attempt: take.Attempt, Op: setNX(key, "copy", 9000)}
+	}
+	l.expectLike(put("lock:a"), "-CONFLICT…")
+	l.must(put("long"))
+	take.Hold = l.holdShop(command.Exclusive)
+	l.must(take)
+	l.releaseShop(take.Hold)
+	l.expectLike(l.redisOp("EXISTS lock:a long"), "2")
+	l.expectLike(put("long"), "-CONFLICT…")
 }

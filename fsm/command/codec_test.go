@@ -42,6 +42,7 @@ func samples() []Op {
 		MoveBegin{"shop"}, MovePut{"shop", 7, 5000, Delete{[]Name{name}}},
 		MoveFlip{"shop", 7, 9, SideCoordd}, MoveDelete{"shop", 7},
 		ScriptCache{[]byte("return 2")},
+		MoveStage{"shop", 7, []string{"cron:"}}, MoveTake{"shop", 7, 9},
 		ScriptLoad{[]byte("return 1")}, ScriptSource{"abc"}, ScriptExists{[]string{"abc", "def"}}, ScriptFlush{},
 	}...)
 	list = append(list, collectionSamples(name)...)

@@ -3,7 +3,7 @@ package command
 import "github.com/coordd/coordd/fsm/internal/versions"
 
 // The kinds of moves. A move records which service, Redis or coordd, serves the names with certain
-// prefixes. They need machine version 8.
+// prefixes. They need machine version 8, and the last two version 9.
 const (
 	KindMoveCreate Kind = 370
 	KindMoveInfo   Kind = 371
@@ -11,6 +11,8 @@ const (
 	KindMovePut    Kind = 373
 	KindMoveFlip   Kind = 374
 	KindMoveDelete Kind = 375
+	KindMoveStage  Kind = 376
+	KindMoveTake   Kind = 377
 )
 
 // Limits and reserved names of moves.
@@ -94,6 +96,23 @@ type MoveDelete struct {
 	Attempt uint64 `inspect:"attempt"`
 }
 
+// MoveStage replaces the pending prefixes of a move, and ends the attempt (MOVE.STAGE). Redis
+// serves their names until a MoveTake. It fails if the state has names that only the new prefixes
+// cover. The reply is that of MoveInfo.
+type MoveStage struct {
+	Move     string   `inspect:"move"`
+	Attempt  uint64   `inspect:"attempt"`
+	Prefixes []string `inspect:"prefixes"`
+}
+
+// MoveTake is a MoveFlip to coordd that includes the pending prefixes (MOVE.TAKE). The side may be
+// coordd already.
+type MoveTake struct {
+	Move    string `inspect:"move"`
+	Attempt uint64 `inspect:"attempt"`
+	Hold    Token  `inspect:"token"`
+}
+
 // Puttable reports whether ops of the kind may stand inside a MovePut.
 func Puttable(kind Kind) bool {
 	switch kind {
@@ -121,6 +140,12 @@ func (MoveFlip) Kind() Kind { return KindMoveFlip }
 // Kind implements Op.
 func (MoveDelete) Kind() Kind { return KindMoveDelete }
 
+// Kind implements Op.
+func (MoveStage) Kind() Kind { return KindMoveStage }
+
+// Kind implements Op.
+func (MoveTake) Kind() Kind { return KindMoveTake }
+
 // ReadOnly implements Op.
 func (MoveCreate) ReadOnly() bool { return false }
 
@@ -138,6 +163,12 @@ func (MoveFlip) ReadOnly() bool { return false }
 
 // ReadOnly implements Op.
 func (MoveDelete) ReadOnly() bool { return false }
+
+// ReadOnly implements Op.
+func (MoveStage) ReadOnly() bool { return false }
+
+// ReadOnly implements Op.
+func (MoveTake) ReadOnly() bool { return false }
 
 func (o *MoveCreate) code(c *coder) {
 	c.Text(&o.Move)
@@ -169,6 +200,18 @@ func (o *MoveDelete) code(c *coder) {
 	c.Uint(&o.Attempt)
 }
 
+func (o *MoveStage) code(c *coder) {
+	c.Text(&o.Move)
+	c.Uint(&o.Attempt)
+	list(c, &o.Prefixes, func(c *coder, prefix *string) { c.Text(prefix) })
+}
+
+func (o *MoveTake) code(c *coder) {
+	c.Text(&o.Move)
+	c.Uint(&o.Attempt)
+	c.token(&o.Hold)
+}
+
 func init() {
 	const version = versions.Capacity
 	introduce(version, "move_create", nowhere[MoveCreate], keeps, native(moveCreateBytes), noEvents)
@@ -181,6 +224,12 @@ func init() {
 		native(func(o MoveFlip) int { return len(o.Move) }), noEvents)
 	introduce(version, "move_delete", nowhere[MoveDelete], keeps,
 		native(func(o MoveDelete) int { return len(o.Move) }), noEvents)
+	introduce(versions.Isolation, "move_stage", nowhere[MoveStage], keeps,
+		native(func(o MoveStage) int {
+			return moveCreateBytes(MoveCreate{Move: o.Move, Prefixes: o.Prefixes})
+		}), noEvents)
+	introduce(versions.Isolation, "move_take", nowhere[MoveTake], keeps,
+		native(func(o MoveTake) int { return len(o.Move) }), noEvents)
 }
 
 func moveCreateBytes(o MoveCreate) int {

@@ -79,6 +79,8 @@ var commands = map[string]spec{
 	"MOVE.BEGIN":  {2, roleOperator, addsNothing, noNames, plain(parseMoveBegin)},
 	"MOVE.PUT":    {6, roleOperator, addsNothing, movedKey, parseMovePut},
 	"MOVE.FLIP":   {5, roleOperator, addsNothing, noNames, plain(parseMoveFlip)},
+	"MOVE.STAGE":  {3, roleOperator, addsNothing, noNames, parseMoveStage},
+	"MOVE.TAKE":   {4, roleOperator, addsNothing, noNames, plain(parseMoveTake)},
 	"MOVE.DELETE": {3, roleOperator, addsNothing, noNames, plain(parseMoveDelete)},
 
 	"POOL.CREATE":     {2, roleUser, addsPoolState, firstName, parseCreatePool},

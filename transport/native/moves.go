@@ -78,6 +78,28 @@ func parseMoveFlip(argv [][]byte) (command.Op, *command.Reply) {
 	return nil, refuse("the side is redis or coordd, not %q", clipped(argv[4]))
 }
 
+func parseMoveStage(r request) (Call, *command.Reply) {
+	attempt, refusal := parsePositive("an attempt", r.argv[2])
+	if refusal != nil {
+		return Call{}, refusal
+	}
+	op := command.MoveStage{Move: string(r.argv[1]), Attempt: attempt}
+	for _, prefix := range r.argv[3:] {
+		op.Prefixes = append(op.Prefixes, string(prefix))
+	}
+	return Call{Op: op}, nil
+}
+
+func parseMoveTake(argv [][]byte) (command.Op, *command.Reply) {
+	attempt, refusal := parsePositive("an attempt", argv[2])
+	if refusal != nil {
+		return nil, refusal
+	}
+	token, refusal := parsePositive("a fencing token", argv[3])
+	op := command.MoveTake{Move: string(argv[1]), Attempt: attempt, Hold: command.Token(token)}
+	return op, refusal
+}
+
 func parseMoveDelete(argv [][]byte) (command.Op, *command.Reply) {
 	attempt, refusal := parsePositive("an attempt", argv[2])
 	return command.MoveDelete{Move: string(argv[1]), Attempt: attempt}, refusal

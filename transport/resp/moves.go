@@ -25,6 +25,10 @@ func moveRows() []*row {
 			"Replaces one key of a move that Redis serves; for operators."),
 		administer("move.flip", 5, "name attempt token redis|coordd",
 			"Changes the side of a move under an exclusive hold of its lock; for operators."),
+		administer("move.stage", -3, "name attempt [prefix ...]",
+			"Replaces the pending prefixes of a move; for operators."),
+		administer("move.take", 4, "name attempt token",
+			"Makes coordd serve a move with its pending prefixes; for operators."),
 		administer("move.delete", 3, "name attempt",
 			"Removes a move that has no proxies; for operators."),
 		{

@@ -70,6 +70,7 @@ const (
 	//   - The elements of an unfinished pop return to their place, unless their key has ended.
 	//   - Scripts of EVAL do not evict those of SCRIPT LOAD.
 	//   - A cancel withdraws only its own request from an acquire that several requests share.
+	//   - A move can gain prefixes, and a second move of one Redis is refused.
 	Isolation uint32 = 9
 
 	// Newest is the highest version that this build knows.
