@@ -263,3 +263,12 @@ test('leadership is handed over', () => visit('#/nodes', async (page) => {
   await page.getByRole('link', { name: 'Overview' }).click();
   await page.getByText(`The leader is ${id}. All 3 nodes are ready`).waitFor();
 }));
+
+test('the overview shows which service serves a move', async () => {
+  await dev.cli('MOVE.CREATE', 'shop', 'redis://shop.example:6379', '0', '<b>moved:');
+  await visit('', async (page) => {
+    const moves = page.getByRole('table', { name: 'Moves from Redis' });
+    await moves.getByText('<b>moved:').waitFor();
+    await moves.locator('tbody').getByText('Redis', { exact: true }).waitFor();
+  });
+});

@@ -76,6 +76,8 @@ func TestEveryOperationAnswersAsTheDocumentSays(t *testing.T) {
 	s.elections(id, with)
 	s.pools(id, with)
 	s.cluster()
+	s.native("MOVE.CREATE", "shop", "redis://r:6379", "0", "moved:")
+	s.expect(s.want(200, "GET", "/v1/moves", ""), "redis", "moves", 0, "side")
 	s.want(200, "GET", "/v1/events?after=1-0&count=3&prefix=j&name=x&name=y&lost=false", "")
 	s.want(200, "POST", "/v1/sessions/"+id+"/kill", `{"reason":"over"}`)
 	s.want(204, "DELETE", "/v1/sessions/"+id, "", with...)

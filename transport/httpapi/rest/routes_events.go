@@ -47,7 +47,7 @@ var streamRoute = &route{command: "EVENTS.SUBSCRIBE", fields: append([]field{fAf
 // routes is the table of the API.
 var routes = func() (all []*route) {
 	for _, family := range [][]*route{
-		sessionRoutes, lockRoutes, electionRoutes, poolRoutes, eventRoutes, clusterRoutes,
+		sessionRoutes, lockRoutes, electionRoutes, poolRoutes, eventRoutes, clusterRoutes, moveRoutes,
 		inspectionRoutes,
 	} {
 		all = append(all, family...)

@@ -12,6 +12,7 @@ import { note, section, table } from '../table.js';
 import { verdict } from '../verdict.js';
 import { eventTable } from './events.js';
 import { top } from './locks.js';
+import { moveList } from './moves.js';
 import { nodeTable } from './nodes.js';
 
 /** @typedef {import('../types.js').Metrics} Metrics */
@@ -38,6 +39,7 @@ export function overview(cluster) {
       warningList(metrics.value),
       numbers(metrics.value, oldest.trouble ? undefined : oldest.value),
       nodeTable(cluster, false),
+      moveList(moves),
       el('div', { class: 'pair' }, contendedList(contended), oldestList(oldest)),
       activity(metrics, period),
       losses(feed));
@@ -48,6 +50,8 @@ export function overview(cluster) {
   const oldest = new Polled(3000, signal, () => top({ count: rowsShown }, signal), draw);
   const contended = new Polled(3000, signal,
     () => top({ count: rowsShown, by: 'contention', desc: true, contended: true }, signal), draw);
+  /** @type {Polled<{moves: import('./moves.js').Move[]}>} */
+  const moves = new Polled(5000, signal, () => get('v1/moves', {}, signal), draw);
   const feed = new Feed({ lost: true }, signal);
   cluster.addEventListener('change', draw, { signal });
   feed.addEventListener('change', draw, { signal });
