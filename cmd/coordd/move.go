@@ -25,6 +25,8 @@ var moveCommand = options.Command{
 	Usage: []string{
 		"assess REDIS-URL [--watch D] [flags]",
 		"create NAME --redis URL [--prefix P]… [--redisson P]… [flags]",
+		"add NAME [--prefix P]… [--redisson P]… [flags]",
+		"remove NAME [--prefix P]… [--redisson P]… [flags]",
 		"status [NAME] [flags]",
 		"take NAME --old-password-file FILE|--locked-out [flags]",
 		"back NAME [--without-tokens] [flags]",
@@ -33,7 +35,8 @@ var moveCommand = options.Command{
 	},
 	Details: `assess lists the prefixes of locks in a Redis and says whether coordd can serve them. It
 only reads, and needs no cluster. create records the prefixes to move; Redis keeps serving them.
-Start coordd proxy, and give your programs its address and a new Redis password.
+Start coordd proxy, and give your programs its address and a new Redis password. add records
+further prefixes while the proxies run, and remove withdraws them before they are taken.
 
 status shows what would prevent a switch. take copies the keys while they are in use, pauses
 requests on them briefly, and makes coordd serve them. back does the reverse. A failed attempt
@@ -52,6 +55,11 @@ and status require an operator.`,
 			Details: `Redis keeps serving the prefixes. Next, start coordd proxy, and give your programs
 its address and a new Redis password.`,
 		},
+		"add": {
+			Summary: "add prefixes to a move while its proxies run",
+			Details: "Redis serves them, and status reports on them, until the next take.",
+		},
+		"remove": {Summary: "withdraw prefixes that were added since the last take"},
 		"status": {Summary: "show what would prevent a switch, or list the moves"},
 		"take": {
 			Summary: "make coordd serve the prefixes",
@@ -81,7 +89,9 @@ its address and a new Redis password.`,
 const moveSwitchDetails = `Copies the keys while they are in use, pauses requests on them briefly,
 and switches all proxies at once. A failed attempt changes nothing and exits with 75.`
 
-var moveActions = []string{"assess", "create", "status", "take", "back", "finish", "resolve"}
+var moveActions = []string{
+	"assess", "create", "add", "remove", "status", "take", "back", "finish", "resolve",
+}
 
 // moveRequest is the command line of "coordd move".
 type moveRequest struct {
@@ -127,11 +137,14 @@ func (r *moveRequest) declare() {
 	r.Var(&r.watch, "watch", "assess: also observe commands with MONITOR for this long")
 	r.Var(&r.sample, "sample", "assess: stop the scan after this many keys")
 	r.Var(&r.rate, "rate", "assess: keys to scan per second")
-	r.Var(&r.prefixes, "prefix", "create: move the keys and channels with this prefix; repeatable")
+	r.Var(&r.prefixes, "prefix",
+		"create, add, remove: move the keys and channels with this prefix; repeatable")
 	r.Var(&r.redisson, "redisson",
-		"create: like --prefix, with the names that Redisson derives from its locks; repeatable")
+		"create, add, remove: like --prefix, with the names that Redisson derives from its locks; "+
+			"repeatable")
 	r.Var(&r.allow, "allow", "status, take: a HOST, HOST:PORT, user=NAME or name=NAME that may stay "+
-		"connected to Redis because it uses no moved name; repeatable")
+		"connected to Redis because it uses no moved name, or a finding=ID or proxy=ID that status "+
+		"names and that you accept; repeatable")
 	r.Var(&r.window, "window", "status, take, back: how far back the proxies' findings count")
 	r.Var(&r.maxPause, "max-pause", "take, back, resolve: give up if locks would pause for longer")
 	r.StringVar(&r.oldPasswordFile, "old-password-file", "",
@@ -154,6 +167,8 @@ func (r *moveRequest) actions() map[string]moveAction {
 	return map[string]moveAction{
 		"assess": {[]string{"REDIS-URL"}, []string{"watch", "sample", "rate", "json"}, r.assess},
 		"create": {name, []string{"redis", "prefix", "redisson"}, r.create},
+		"add":    {name, []string{"prefix", "redisson"}, r.changePrefixes((*mover.Mover).Add)},
+		"remove": {name, []string{"prefix", "redisson"}, r.changePrefixes((*mover.Mover).Remove)},
 		"status": {name, []string{"redis", "allow", "window", clocks, "json"}, r.status},
 		"take": {name, []string{
 			"redis", "allow", "window", "max-pause", "old-password-file", "old-user", "locked-out",
@@ -209,11 +224,28 @@ func (r *moveRequest) assess(ctx context.Context, words []string) error {
 	return r.show(result, func() string { return result.Text(r.env.Color()) })
 }
 
-func (r *moveRequest) create(ctx context.Context, words []string) error {
+func (r *moveRequest) givenPrefixes() []string {
 	prefixes := slices.Clone(r.prefixes.Values)
 	for _, prefix := range r.redisson.Values {
 		prefixes = append(prefixes, move.RedissonPrefixes(prefix)...)
 	}
+	return move.Minimal(prefixes)
+}
+
+func (r *moveRequest) changePrefixes(
+	change func(*mover.Mover, context.Context, []string) error,
+) func(context.Context, []string) error {
+	return func(ctx context.Context, words []string) error {
+		prefixes := r.givenPrefixes()
+		if len(prefixes) == 0 {
+			return options.Usagef("give --prefix or --redisson; see coordd move --help")
+		}
+		return r.withMover(ctx, words[0], func(m *mover.Mover) error { return change(m, ctx, prefixes) })
+	}
+}
+
+func (r *moveRequest) create(ctx context.Context, words []string) error {
+	prefixes := r.givenPrefixes()
 	if r.redis.url.Value == "" || len(prefixes) == 0 {
 		return options.Usagef("coordd move create needs --redis, and --prefix or --redisson; " +
 			"coordd move assess suggests them")
@@ -227,17 +259,23 @@ func (r *moveRequest) create(ctx context.Context, words []string) error {
 		return err
 	}
 	defer conn.Close()
-	prefixes = move.Minimal(prefixes)
-	if _, err := conn.Clients(ctx); err != nil {
+	clients, err := conn.Clients(ctx)
+	if err != nil {
 		return fmt.Errorf("a switch needs %w", err)
 	}
 	if err := conn.Track(ctx, prefixes...); err != nil {
 		return fmt.Errorf("a switch needs CLIENT TRACKING at Redis: %w", err)
 	}
 	return r.ask(ctx, func(cluster *client.Client) error {
-		reply, err := cluster.Do(ctx, append([]string{
-			"MOVE.CREATE", words[0], server.URL(), strconv.Itoa(server.Database),
-		}, prefixes...)...)
+		reply, err := cluster.Do(ctx, "MOVE.INFO")
+		if err == nil {
+			err = move.CheckOnlyMove(words[0], server, move.ParseRecords(reply), clients)
+		}
+		if err == nil {
+			reply, err = cluster.Do(ctx, append([]string{
+				"MOVE.CREATE", words[0], server.URL(), strconv.Itoa(server.Database),
+			}, prefixes...)...)
+		}
 		if err != nil && strings.Contains(err.Error(), "unknown command") {
 			return errors.New("this cluster is too old for moves; upgrade all its nodes first")
 		}
@@ -255,13 +293,11 @@ func (r *moveRequest) list(ctx context.Context, _ []string) error {
 		if err != nil {
 			return err
 		}
-		records := []move.Record{}
-		rows := table.New(r.env.Color(), "MOVE", "SERVED BY", "REDIS", "PREFIXES")
-		for _, each := range reply.Elements {
-			record := move.ParseRecord(each)
-			records = append(records, record)
+		records := move.ParseRecords(reply)
+		rows := table.New(r.env.Color(), "MOVE", "SERVED BY", "REDIS", "PREFIXES", "PENDING")
+		for _, record := range records {
 			rows.Row(table.Plain(record.Name), table.Plain(record.Side.Title()),
-				table.Plain(record.Redis), table.Plain(strconv.Itoa(len(record.Prefixes))))
+				table.Plain(record.Redis), number(len(record.Prefixes)), number(len(record.Pending)))
 		}
 		return r.show(records, rows.String)
 	})

@@ -1,25 +1,24 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/proxy"
 	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 var proxyCommand = options.Command{
@@ -31,7 +30,11 @@ and everything else to Redis. Run one beside each program, or several behind a l
 Requests on other names do not depend on coordd. With --record-file, neither does a restart.
 
 Clients authenticate with their Redis credentials, which the proxy also presents to coordd unless
---coordd-user is given. --user and --redis-user are the proxy's own users.`,
+--coordd-user is given. --user and --redis-user are the proxy's own users. Password files and
+certificates are read again when they change.
+
+After SIGTERM, /readyz fails while the proxy serves for --shutdown-delay. It then ends blocked
+commands, delivers all outstanding replies, and exits.`,
 	Examples: []options.Example{
 		{Line: "coordd proxy shop --listen 127.0.0.1:6379", Says: "serve programs on this machine"},
 	},
@@ -46,6 +49,11 @@ type proxyFlags struct {
 	cert, key, recordFile      string
 	coorddUser, coorddPassword options.Text
 	permitTTL, permitWait      options.Duration
+
+	shutdownDelay, shutdownTimeout                      options.Duration
+	clientAuthority                                     string
+	passwordFile, redisPasswordFile, coorddPasswordFile string
+	shareRedisCert, ignoreRedisACL, redisOnly           bool
 }
 
 func (f *proxyFlags) declare(set *options.Set) {
@@ -65,7 +73,8 @@ func (f *proxyFlags) declare(set *options.Set) {
 		"file with the certificate that clients see (PEM); it is read again when it changes")
 	set.StringVar(&f.key, "listen-tls-key", "", "file with the key of that certificate")
 	set.StringVar(&f.recordFile, "record-file", "",
-		"file in which to keep the move's prefixes, so that the proxy can start without coordd")
+		"file in which to keep the move's prefixes, so that the proxy can start without coordd; "+
+			"it may be a read-only copy of coordd move status NAME --json")
 	set.Var(&f.coorddUser, "coordd-user",
 		"user at coordd for all clients that Redis has accepted, instead of their own")
 	set.Var(&f.coorddPassword, "coordd-password", "password of that user")
@@ -75,6 +84,27 @@ func (f *proxyFlags) declare(set *options.Set) {
 		"how long the proxy serves moved names without contact to coordd, and delays a switch if it dies")
 	set.Var(&f.permitWait, "permit-wait",
 		"how long a request on a moved name waits for a switch or for coordd before it gets LOADING")
+	f.shutdownDelay = options.Duration{AtMost: time.Hour, AllowNothing: true}
+	f.shutdownTimeout = options.Duration{
+		Value: 15 * time.Second, AtLeast: time.Second, AtMost: time.Hour,
+	}
+	set.Var(&f.shutdownDelay, "shutdown-delay",
+		"how long a stopping proxy reports that it is not ready before it closes its port")
+	set.Var(&f.shutdownTimeout, "shutdown-timeout", "how long it then waits for outstanding replies")
+	set.StringVar(&f.clientAuthority, "listen-tls-client-ca", "",
+		"file with CA certificates (PEM); clients must present a certificate from one of them")
+	set.BoolVar(&f.shareRedisCert, "share-redis-cert", false,
+		"present --redis-tls-cert to Redis also for clients that have shown no certificate")
+	set.StringVar(&f.passwordFile, "password-file", "", "file with the password of --user")
+	set.StringVar(&f.redisPasswordFile, "redis-password-file", "",
+		"file with the password or IAM token of --redis-user")
+	set.StringVar(&f.coorddPasswordFile, "coordd-password-file", "",
+		"file with the password of --coordd-user")
+	set.Variable("coordd-password-file", "COORDD_PROXY_PASSWORD_FILE")
+	set.BoolVar(&f.ignoreRedisACL, "ignore-redis-acl", false,
+		"do not apply the permissions of Redis users to the names that coordd serves")
+	set.BoolVar(&f.redisOnly, "redis-only", false, "send all requests to Redis, after coordd is "+
+		"lost; unsafe until all other proxies have stopped and their locks have expired")
 }
 
 func runProxy(ctx context.Context, env *cli.Env, arguments []string) error {
@@ -86,7 +116,7 @@ func runProxy(ctx context.Context, env *cli.Env, arguments []string) error {
 		return err
 	case len(words) != 1 || words[0] == "":
 		return options.Usagef("coordd proxy needs the name of one move; see coordd proxy --help")
-	case flags.coorddUser.Value != "" && flags.coorddPassword.Value == "":
+	case flags.coorddUser.Value != "" && flags.coorddPassword.Value+flags.coorddPasswordFile == "":
 		return options.Configf("--coordd-user needs --coordd-password or COORDD_PROXY_PASSWORD")
 	}
 	config, err := flags.config(ctx, env, words[0])
@@ -118,10 +148,18 @@ func runProxy(ctx context.Context, env *cli.Env, arguments []string) error {
 func (f *proxyFlags) config(
 	ctx context.Context, env *cli.Env, name string,
 ) (config proxy.Config, err error) {
+	password, err := proxy.NewSecret(f.where.password.Value, f.passwordFile)
+	redisPassword, redisErr := proxy.NewSecret("", f.redisPasswordFile)
+	coorddPassword, coorddErr := proxy.NewSecret(f.coorddPassword.Value, f.coorddPasswordFile)
+	if err := cmp.Or(err, redisErr, coorddErr); err != nil {
+		return config, options.Configf("a password file cannot be used: %v", err)
+	}
+	f.where.password.Value = password.Get()
 	own, err := f.where.dialOptions(0)
 	if err != nil {
 		return config, err
 	}
+	proxy.ReloadClientCertificate(own.TLS, f.where.cert, f.where.key)
 	host, _ := os.Hostname()
 	config = proxy.Config{
 		// Containers repeat both the host name and the process ID.
@@ -131,72 +169,98 @@ func (f *proxyFlags) config(
 			Endpoints: f.where.endpoints.Values, Username: own.User, Password: own.Password,
 			TLS: own.TLS, Name: "coordd-proxy",
 		},
-		CoorddUser: f.coorddUser.Value, CoorddPassword: f.coorddPassword.Value,
+		CoorddUser: f.coorddUser.Value, CoorddPassword: coorddPassword,
+		ClusterPassword: password, RedisPassword: redisPassword,
+		IgnoreRedisACL: f.ignoreRedisACL, RedisOnly: f.redisOnly,
+		ShutdownDelay: f.shutdownDelay.Value, ShutdownTimeout: f.shutdownTimeout.Value,
 		PermitTTL: f.permitTTL.Value, PermitWait: f.permitWait.Value,
 	}
 	if config.Logger, err = f.log.Logger(env.Stderr); err != nil {
 		return config, err
 	}
 	config.Logger = config.Logger.With("move", name, "proxy", config.ID)
-	if config.Record, err = f.record(ctx, name, config.Logger); err != nil {
+	if config.Record, err = f.record(ctx, name, config.Cluster); err != nil {
 		return config, err
 	}
-	config.Redis, err = f.redis.serverOf(config.Record)
+	if logger := config.Logger; f.recordFile != "" && !f.redisOnly {
+		config.SaveRecord = func(record move.Record) {
+			if err := proxy.SaveRecord(f.recordFile, record); err != nil {
+				logger.Warn("--record-file is outdated and cannot be written", "error", err)
+			}
+		}
+		config.SaveRecord(config.Record)
+	}
+	if config.Redis, err = f.redis.serverOf(config.Record); err != nil {
+		return config, err
+	}
+	proxy.ReloadClientCertificate(config.Redis.TLS, f.redis.cert, f.redis.key)
+	config.ClientRedis, err = f.clientRedis(ctx, config.Redis)
 	return config, err
 }
 
-// record reads the move from the cluster, or from --record-file if the cluster is unreachable. An
-// outdated file is safe, because the proxy compares it with the cluster before it takes a permit.
+// clientRedis returns how the connections of clients reach Redis. They get the proxy's certificate
+// only if they have shown one themselves, or the operator has said so.
+func (f *proxyFlags) clientRedis(ctx context.Context, own move.Server) (move.Server, error) {
+	server := move.Server{Address: own.Address, TLS: own.TLS}
+	if f.redis.cert == "" || f.clientAuthority != "" || f.shareRedisCert {
+		return server, nil
+	}
+	answers := func(s move.Server) bool {
+		conn, err := s.Dial(ctx, wire.RESP2)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err == nil || move.Refused(err)
+	}
+	anonymous := move.Server{Address: own.Address, TLS: own.TLS.Clone()}
+	anonymous.TLS.Certificates, anonymous.TLS.GetClientCertificate = nil, nil
+	if answers(server) && !answers(anonymous) {
+		return server, options.Configf("Redis requires client certificates, but the proxy would admit " +
+			"clients without one; give --listen-tls-client-ca, or --share-redis-cert if only trusted " +
+			"programs can reach the proxy")
+	}
+	return anonymous, nil
+}
+
+// record reads the move from the cluster, or from --record-file if the cluster is unreachable.
 func (f *proxyFlags) record(
-	ctx context.Context, name string, logger *slog.Logger,
-) (record move.Record, err error) {
+	ctx context.Context, name string, settings client.Options,
+) (move.Record, error) {
+	record, fileErr := proxy.LoadRecord(f.recordFile, name)
+	switch {
+	case f.redisOnly && fileErr != nil && f.redis.url.Value == "":
+		return record, options.Configf("--redis-only needs --redis or a valid --record-file")
+	case f.redisOnly:
+		return move.Record{Name: name, Redis: record.Redis}, nil
+	case fileErr == nil:
+		return proxy.StartRecord(ctx, settings, record)
+	}
 	cluster, err := f.where.connect(ctx, "coordd-proxy")
 	if err == nil {
 		defer func() { _ = cluster.Close() }()
 		record, err = move.Read(ctx, cluster, name)
 		err = clusterFailure(err)
 	}
-	switch {
-	case f.recordFile == "":
+	if f.recordFile == "" {
 		return record, err
-	case err == nil:
-		return record, cli.Fail(cli.ExitCannotCreate, saveRecord(f.recordFile, record))
-	case cli.ExitCode(err) != cli.ExitUnreachable:
-		return record, err
-	}
-	saved, fileErr := os.ReadFile(f.recordFile)
-	if fileErr == nil {
-		fileErr = json.Unmarshal(saved, &record)
-	}
-	if fileErr == nil && (record.Name != name || slices.Contains(record.Prefixes, "")) {
-		fileErr = errors.New("it does not describe this move")
-	}
-	if fileErr != nil {
-		return record, fmt.Errorf("%w; --record-file cannot be used either: %w", err, fileErr)
-	}
-	logger.Warn("coordd is unreachable; starting with the saved record", "error", err)
-	return record, nil
-}
-
-func saveRecord(path string, record move.Record) error {
-	content, err := json.Marshal(record)
-	if err == nil {
-		err = os.WriteFile(path+".new", content, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(path+".new", path)
 	}
 	if err != nil {
-		return fmt.Errorf("--record-file: %w", err)
+		return record, fmt.Errorf("%w; --record-file cannot be used either: %w", err, fileErr)
 	}
-	return nil
+	if err := proxy.SaveRecord(f.recordFile, record); err != nil {
+		return record, cli.Fail(cli.ExitCannotCreate, fmt.Errorf("--record-file: %w", err))
+	}
+	return record, nil
 }
 
 func (f *proxyFlags) listener() (net.Listener, error) {
 	var config *tls.Config
-	if f.cert != "" || f.key != "" {
-		var err error
-		if config, err = proxy.ServerTLS(f.cert, f.key); err != nil {
+	if f.cert != "" || f.key != "" || f.clientAuthority != "" {
+		trusted, err := endpoint.ClientTLS(f.clientAuthority, "", "")
+		if err != nil {
+			return nil, options.Configf("--listen-tls-client-ca: %v", err)
+		}
+		if config, err = proxy.ServerTLS(f.cert, f.key, trusted.RootCAs); err != nil {
 			return nil, options.Configf("--listen-tls-cert and --listen-tls-key: %v", err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport"
@@ -44,6 +45,8 @@ type nodeAnswer struct {
 	Status   *transport.Status `json:"status,omitempty"`
 	// Health is set for the one endpoint through which all members were asked.
 	Health []memberHealth `json:"health,omitempty"`
+	// Moves is set for the one endpoint that was asked for them.
+	Moves []move.Record `json:"moves,omitempty"`
 
 	err error
 }
@@ -64,6 +67,7 @@ func runStatus(ctx context.Context, env *cli.Env, arguments []string) error {
 		return err
 	}
 	members := surveyMembers(ctx, &where, answers)
+	addMoves(ctx, &where, answers)
 	if *asJSON {
 		err = writeIndented(env, answers)
 	} else {
@@ -181,7 +185,7 @@ func statusTable(env *cli.Env, answers []nodeAnswer, problems []string) string {
 	for _, note := range append(notes, problems...) {
 		text += note + "\n"
 	}
-	return clusterLine(answers) + text + versionLine(answers)
+	return clusterLine(answers) + text + versionLine(answers) + moveLines(answers)
 }
 
 // versionLine tells the machine version, and why it does not rise. It prefers the leader's view.

@@ -165,6 +165,9 @@ func TestCacheDoesNotDependOnCoordd(t *testing.T) {
 	}
 	eventually(t, "=me", func() string { return "=" + c.do("GET lock:a") })
 	f.redis.Process.Kill()
+	f.awaitMetric(`coordd_proxy_redis_up{move="shop"} 0`)
+	eventually(t, "200 OK", func() string { return f.get("/readyz") })
+	f.cluster.Nodes[0].Kill()
 	eventually(t, "503", func() string { return f.get("/readyz") })
 }
 

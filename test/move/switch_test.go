@@ -111,8 +111,8 @@ func TestUnsupportedRequestsBlockTakeAndFailAfterIt(t *testing.T) {
 		"EVALSHA "+unknownHash+" 1 lock:a", "-NOSCRIPT…",
 		"EVALSHA "+unknownHash+" 1 lock:a", "-NOSCRIPT…")
 	for _, finding := range []string{
-		`MGET mixes the moved name "lock:a" with "cart:1"`, "coordd has no command XLEN",
-		`MULTI mixes the moved name "lock:a" with "cart:1"`, "does not run on coordd",
+		`MGET mixes the moved name "lock:a" with "cart:*"`, "coordd has no command XLEN",
+		`MULTI mixes the moved name "lock:a" with "cart:*"`, "does not run on coordd",
 		"the text of script",
 	} {
 		f.awaitStatus(finding)

@@ -55,6 +55,7 @@ var Bugs = []Bug{
 	}},
 	{"no-ordering-wait", []string{"slow-redis"}, []string{"order"}, plant.Edit{
 		Package: proxyPackage, In: "upstream.owes",
-		Old: "u == nil", New: "u == nil || u == u.c.redis && u.flush() == nil",
+		Old: "u == nil", New: "u == nil || u == u.c.redis && flushed(u)",
+		Declare: "func flushed(u *upstream) bool { u.flush(); return true }",
 	}},
 }

@@ -86,6 +86,8 @@ func CheckCommand(name string, argv [][]byte) error {
 		if _, reply, ok := row.Parse(0, argv); !ok && reply.Code == command.CodeLimit {
 			return fmt.Errorf("%s exceeds a limit of coordd: %s", strings.ToUpper(name),
 				strings.TrimPrefix(string(reply.Text), "LIMIT "))
+		} else if !ok && reply.IsError() {
+			return fmt.Errorf("coordd does not support the options of a %s", strings.ToUpper(name))
 		}
 	}
 	return nil

@@ -2,12 +2,14 @@ package move
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -30,12 +32,17 @@ func (s Side) Title() string {
 	return string(s)
 }
 
-// Record is a move as the cluster stores it. Only Side, Since and Attempt ever change.
+// Record is a move as the cluster stores it. Name, Redis, Database and Created never change.
 type Record struct {
 	Name     string   `json:"move"`
 	Redis    string   `json:"redis"` // a URL without credentials
 	Database int      `json:"database"`
 	Prefixes []string `json:"prefixes"`
+	// Pending has the prefixes that were added since the last take. Redis serves the names that only
+	// they cover, whatever the side.
+	Pending []string `json:"pending,omitempty"`
+	// Revision rises when prefixes are added or removed. It is 0 before the first time.
+	Revision int64 `json:"revision,string,omitempty"`
 	// Created distinguishes the move from an earlier one of the same name.
 	Created int64 `json:"created,string"`
 
@@ -65,22 +72,73 @@ func ParseRecord(reply wire.Value) Record {
 		value, _ := reply.Lookup(key)
 		return value
 	}
-	record := Record{
+	return Record{
 		Name: string(field("move").Text), Redis: string(field("redis").Text),
 		Database: int(field("database").Integer), Created: field("created").Integer,
 		Side: Side(field("side").Text), Since: field("since").Integer,
-		Attempt: field("attempt").Integer,
+		Attempt: field("attempt").Integer, Revision: field("revision").Integer,
+		Prefixes: Texts(field("prefixes")), Pending: Texts(field("pending")),
 	}
-	for _, prefix := range field("prefixes").Elements {
-		record.Prefixes = append(record.Prefixes, string(prefix.Text))
-	}
-	return record
 }
 
-// Covers reports whether a key or channel has one of the move's prefixes.
-func (r Record) Covers(name string) bool {
-	return slices.ContainsFunc(r.Prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
+// ParseRecords converts a reply of MOVE.INFO without a name.
+func ParseRecords(reply wire.Value) []Record {
+	records := []Record{}
+	for _, each := range reply.Elements {
+		records = append(records, ParseRecord(each))
+	}
+	return records
 }
+
+// Texts returns the strings of an array.
+func Texts(array wire.Value) (texts []string) {
+	for _, element := range array.Elements {
+		texts = append(texts, string(element.Text))
+	}
+	return texts
+}
+
+// DecodeRecord reads the JSON form of a record. It fails unless that describes the named move.
+func DecodeRecord(encoded []byte, name string) (record Record, err error) {
+	if err := json.Unmarshal(encoded, &record); err != nil {
+		return record, err
+	}
+	if record.Name != name || len(record.Prefixes) == 0 || slices.Contains(record.AllPrefixes(), "") {
+		return record, errors.New("it does not describe this move")
+	}
+	return record, nil
+}
+
+// AllPrefixes returns the prefixes and the pending ones, without overlaps.
+func (r Record) AllPrefixes() []string { return Minimal(slices.Concat(r.Prefixes, r.Pending)) }
+
+// Covers reports whether a key or channel has one of the move's prefixes, or a pending one.
+func (r Record) Covers(name string) bool {
+	return fsm.StartsWithAny(name, r.Prefixes) || fsm.StartsWithAny(name, r.Pending)
+}
+
+// ServedBy reports whether a name belongs to the move, and the side serves it.
+func (r Record) ServedBy(side Side, name string) bool {
+	inCoordd := r.Side == Coordd && fsm.StartsWithAny(name, r.Prefixes)
+	return r.Covers(name) && inCoordd == (side == Coordd)
+}
+
+// State describes who serves the move, as in "served by Redis".
+func (r Record) State() string {
+	switch {
+	case r.Side == Unknown:
+		return "no side since a restore"
+	case r.Side == Coordd && len(r.Pending) > 0:
+		return "served by coordd, its added prefixes by Redis"
+	}
+	return "served by " + r.Side.Title()
+}
+
+// CopyKey returns the Redis key in which proxies keep the record once prefixes have been added.
+func (r Record) CopyKey() string { return command.MoveKeyPrefix + r.Name + ":record" }
+
+// ControlRole stands between the label and the proxy's ID in the name of its own Redis connection.
+const ControlRole = "coordd-proxy:"
 
 // Lock returns the name of the lock that proxies hold shared and a switch holds exclusively.
 func (r Record) Lock() string { return command.MoveLockPrefix + r.Name }

@@ -16,6 +16,10 @@ const ReportLifetime = 7 * 24 * time.Hour
 type Report struct {
 	Started time.Time `json:"started"`
 	Written time.Time `json:"written"`
+	// Stopped is set in the last report of a proxy that has shut down.
+	Stopped bool `json:"stopped,omitempty"`
+	// Revision is that of the prefixes which all connections of the proxy use.
+	Revision int64 `json:"revision,string,omitempty"`
 	// Commands counts requests by command, and Scripts by script hash.
 	Commands map[string]int64 `json:"commands"`
 	Scripts  map[string]int64 `json:"scripts"`
@@ -32,6 +36,12 @@ const (
 	Unsupported FindingKind = "unsupported"
 	// UnknownScript is a script of which the proxy knows only the hash, which is the Subject.
 	UnknownScript FindingKind = "unknown_script"
+	// UnreadScript is the same for a script that declares no moved name. It prevents no switch.
+	UnreadScript FindingKind = "unread_script"
+	// Warning is a use that may change at a switch, but need not concern moved names.
+	Warning FindingKind = "warning"
+	// Refusal is a request that the proxy or coordd has refused. It prevents no switch.
+	Refusal FindingKind = "refusal"
 	// Bypass is a write to Redis while coordd served.
 	Bypass FindingKind = "bypass"
 	// TokensUsed is a request for a fencing token, which would fail while Redis serves.
@@ -44,6 +54,9 @@ type Finding struct {
 	Subject string      `json:"subject"` // groups findings of one kind
 	Text    string      `json:"text"`
 	Last    time.Time   `json:"last"`
+	Count   int64       `json:"count,omitempty"`
+	// Missing is a prefix whose addition to the move resolves the finding.
+	Missing string `json:"missing,omitempty"`
 }
 
 // ReadReports returns the reports of running and recently stopped proxies, by proxy.

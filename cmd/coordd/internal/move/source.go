@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -87,4 +88,26 @@ func (c *Conn) Clients(ctx context.Context) ([]Client, error) {
 		}
 	}
 	return clients, nil
+}
+
+// CheckOnlyMove fails if a Redis has a move other than the named one. It compares the addresses of
+// the cluster's moves, and looks for proxies among the clients, which may know another address.
+func CheckOnlyMove(name string, redis Server, moves []Record, clients []Client) error {
+	refuse := func(other string) error {
+		return fmt.Errorf("this Redis already has the move %q, and the proxies of two moves would "+
+			"grant each other's locks; add prefixes with coordd move add", other)
+	}
+	for _, other := range moves {
+		if server, err := ParseURL(other.Redis); err == nil && other.Name != name &&
+			strings.EqualFold(server.Address, redis.Address) {
+			return refuse(other.Name)
+		}
+	}
+	for _, c := range clients {
+		label, labelled := strings.CutPrefix(c.Name, command.MoveKeyPrefix)
+		if other, _, _ := strings.Cut(label, ":"); labelled && other != name {
+			return refuse(other)
+		}
+	}
+	return nil
 }

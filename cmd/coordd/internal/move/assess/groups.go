@@ -52,29 +52,10 @@ func newGroups() *groups {
 	return &groups{byPrefix: map[string]*group{}, names: map[uint64]bool{}, seed: maphash.MakeSeed()}
 }
 
-// prefixOf guesses the constant start of a name: up to two segments that end in a colon and have no
-// digit, or else what precedes the first digit.
-func prefixOf(name string) string {
-	const longest = 64
-	name, _, _ = strings.Cut(name[:min(len(name), longest)], "}")
-	first, rest, found := strings.Cut(name, ":")
-	if !found {
-		if at := strings.IndexAny(name, "0123456789"); at >= 0 {
-			return name[:at]
-		}
-		return name
-	}
-	second, _, found := strings.Cut(rest, ":")
-	if !found || strings.ContainsAny(second, "0123456789") {
-		return first + ":"
-	}
-	return first + ":" + second + ":"
-}
-
 // of returns the group of a name, and whether Redisson derived the name from that of a lock.
 func (all *groups) of(name string) (g *group, derived bool) {
 	name, derived = move.RedissonName(name)
-	g = all.at(prefixOf(name))
+	g = all.at(move.PrefixOf(name))
 	g.redisson = g.redisson || derived
 	return g, derived
 }
@@ -109,8 +90,9 @@ func (g *group) isLock() bool { return g.redisson || g.locked || g.claimed }
 
 // parent returns the first segment of a prefix that has two, or else the prefix.
 func parent(prefix string) string {
-	if first, rest, _ := strings.Cut(prefix, ":"); rest != "" {
-		return first + ":"
+	namespace := move.Namespace(prefix)
+	if first, rest, _ := strings.Cut(prefix[len(namespace):], ":"); rest != "" {
+		return namespace + first + ":"
 	}
 	return prefix
 }

@@ -17,7 +17,8 @@ const (
 )
 
 var (
-	lockLike = regexp.MustCompile(`(?i)(^|[^bc])lock|mutex|(^|[^e])lease|semaphore`)
+	lockLike = regexp.MustCompile(`(?i)(^|[^bc])lock|mutex|(^|[^e])lease|semaphore|` +
+		`laravel_unique_job|laravel-queue-overlap|framework/schedule-`)
 	// redissonHolder is a client's UUID and a thread's number.
 	redissonHolder = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:\d+(:write)?$`)
 )

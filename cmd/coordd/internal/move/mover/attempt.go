@@ -62,6 +62,9 @@ func (a *attempt) open(ctx context.Context, from move.Side) (err error) {
 	if a.record.Side != from {
 		return fmt.Errorf("the side of move %s is %s", a.record.Name, a.record.Side)
 	}
+	if a.record.Revision != a.Record.Revision || a.record.Since != a.Record.Since {
+		return fmt.Errorf("move %s has changed since it was checked", a.record.Name)
+	}
 	conn, err := a.dial(ctx, move.Coordd)
 	if err != nil {
 		return err
@@ -154,17 +157,18 @@ func (a *attempt) removeCopied(ctx context.Context, in store) {
 // copyInUse makes the destination nearly equal to the source, which still serves.
 func (a *attempt) copyInUse(ctx context.Context) error {
 	keepGuard := func() error { return a.redis.keepGuard(ctx) }
-	if err := a.clear(ctx, a.destination, keepGuard); err != nil {
+	chosen := selection{a.record, a.source.side()}
+	if err := a.clear(ctx, a.destination, chosen, keepGuard); err != nil {
 		return err
 	}
 	conn, err := a.dial(ctx, a.source.side())
 	if err != nil {
 		return err
 	}
-	if a.tracker, err = startTracker(ctx, conn, a.record); err != nil {
+	if a.tracker, err = startTracker(ctx, conn, chosen); err != nil {
 		return err
 	}
-	err = a.scan(ctx, a.source, "copying from", func(keys []string) error {
+	err = a.scan(ctx, a.source, chosen, "copying from", func(keys []string) error {
 		if err := keepGuard(); err != nil {
 			return err
 		}
@@ -256,7 +260,7 @@ func (a *attempt) unlessAllExpired(ctx context.Context, keys []string) ([]string
 	return nil, err
 }
 
-// checkPrimary fails if Redis has failed over during the attempt.
+// checkPrimary fails if Redis has failed over during the attempt, or an outdated proxy has started.
 func (a *attempt) checkPrimary(ctx context.Context) error {
 	info, err := a.redis.conn.Info(ctx, "replication")
 	if err != nil {
@@ -269,5 +273,8 @@ func (a *attempt) checkPrimary(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return checkRunIDs(proxies, a.runID)
+	if err := checkRunIDs(proxies, a.runID); err != nil || !a.takesPending() {
+		return err
+	}
+	return a.checkRevision(ctx, proxies, nil)
 }

@@ -23,7 +23,8 @@ type Mover struct {
 	Redis     move.Server
 	// Window is how far back findings of proxies count.
 	Window time.Duration
-	// Allow lists hosts, addresses, users and client names that may bypass the proxies.
+	// Allow lists hosts, addresses, users and client names that may bypass the proxies, and the
+	// findings and silent proxies that the operator accepts.
 	Allow []string
 	// MaxPause bounds the time for which an attempt stops requests on moved names. A third of it is
 	// for the proxies to pause, the rest for the last changes.
@@ -90,26 +91,36 @@ func (m *Mover) Finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	switch record.Side {
-	case move.Unknown:
-		return errNoSide(record)
-	case move.Redis:
-		conn, err := m.dial(ctx, move.Coordd)
-		if err != nil {
+	if record.Side != move.Coordd {
+		if err := m.clearCopies(ctx, record); err != nil {
 			return err
 		}
-		defer conn.Close()
-		if err := m.clear(ctx, &coorddStore{conn, record}, func() error { return nil }); err != nil {
-			return err
-		}
+	} else if len(record.Pending) > 0 {
+		return fmt.Errorf("the added prefixes %q are still in Redis; take or remove them first",
+			record.Pending)
 	}
 	attempt := strconv.FormatInt(record.Attempt, 10)
 	if _, err := m.Cluster.Do(ctx, "MOVE.DELETE", record.Name, attempt); err != nil {
 		return err
 	}
 	m.printf("%s is finished; its names stay in %s.", record.Name, record.Side.Title())
+	if record.Revision != 0 {
+		m.deleteCopy(ctx)
+	}
 	_, err = m.Cluster.Do(ctx, "DEL", record.ReportsKey())
 	return err
+}
+
+// deleteCopy removes the proxies' copy of the record from Redis, which may be gone already.
+func (m *Mover) deleteCopy(ctx context.Context) {
+	conn, err := m.dial(ctx, move.Redis)
+	if err == nil {
+		_, err = conn.Do(ctx, "DEL", m.Record.CopyKey())
+		_ = conn.Close()
+	}
+	if err != nil {
+		m.printf("the unused key %s remains in Redis: %v", m.Record.CopyKey(), err)
+	}
 }
 
 func errNoSide(record move.Record) error {
@@ -149,7 +160,7 @@ func (m *Mover) Take(ctx context.Context, old OldAccess) error {
 		}
 		m.printf("Redis refuses the old password")
 	}
-	record, err := m.switchSide(ctx, move.Redis, move.Coordd)
+	record, err := m.switchSide(ctx, m.Record.Side, move.Coordd)
 	if err == nil {
 		m.printf("%[1]s is served by coordd; new locks get tokens above %[2]d. "+
 			"To return: coordd move back %[1]s", record.Name, record.Since)
@@ -171,11 +182,11 @@ func (m *Mover) Back(ctx context.Context, withoutTokens bool) error {
 
 // precheck refuses a switch that the status forbids. done means that the side is the wanted one.
 func (m *Mover) precheck(ctx context.Context, to move.Side, withoutTokens bool) (bool, error) {
-	switch m.Record.Side {
-	case to:
+	switch {
+	case m.Record.Side == to && (to == move.Redis || len(m.Record.Pending) == 0):
 		m.printf("%s is already served by %s.", m.Record.Name, to.Title())
 		return true, nil
-	case move.Unknown:
+	case m.Record.Side == move.Unknown:
 		return false, errNoSide(m.Record)
 	}
 	status, err := m.Status(ctx)
@@ -189,6 +200,8 @@ func (m *Mover) precheck(ctx context.Context, to move.Side, withoutTokens bool) 
 			check.Blocks == BlocksBoth {
 			m.printf("%s", check)
 			stops++
+		} else if check.Warning && to == move.Coordd {
+			m.printf("%s", check)
 		}
 	}
 	if stops > 0 {

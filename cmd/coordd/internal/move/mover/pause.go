@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,8 +33,15 @@ func (a *attempt) underPause(
 		if err := last(ctx); err != nil {
 			return err
 		}
-		reply, err := a.Cluster.Do(ctx, "MOVE.FLIP", a.record.Name,
-			strconv.FormatInt(a.record.Attempt, 10), strconv.FormatUint(token, 10), string(a.to))
+		request := []string{
+			"MOVE.TAKE", a.record.Name, strconv.FormatInt(a.record.Attempt, 10),
+			strconv.FormatUint(token, 10),
+		}
+		if !a.takesPending() {
+			request[0] = "MOVE.FLIP"
+			request = append(request, string(a.to))
+		}
+		reply, err := a.Cluster.Do(ctx, request...)
 		_, answered := errors.AsType[*client.ServerError](err)
 		record, a.mayHaveFlipped = move.ParseRecord(reply), !answered || !client.Definite(err)
 		return err
@@ -43,12 +51,22 @@ func (a *attempt) underPause(
 			"raise --max-pause", hold.Round(time.Millisecond))
 	}
 	switch {
-	case record.Side == a.to:
+	case a.succeeded(record):
 		return record, nil
 	case !a.mayHaveFlipped:
 		return record, &RetryError{err}
 	}
 	return a.learnOutcome(ctx, err)
+}
+
+func (a *attempt) takesPending() bool {
+	return a.to == move.Coordd && a.record.Side != move.Unknown && len(a.record.Pending) > 0
+}
+
+// succeeded reports whether the destination serves all keys that the attempt has copied.
+func (a *attempt) succeeded(now move.Record) bool {
+	left := func(prefix string) bool { return !now.ServedBy(move.Coordd, prefix) }
+	return now.Side == a.to && (!a.takesPending() || !slices.ContainsFunc(a.record.Pending, left))
 }
 
 // learnOutcome settles a MOVE.FLIP without a reply. A new attempt makes sure that it cannot take
@@ -58,14 +76,14 @@ func (a *attempt) learnOutcome(ctx context.Context, cause error) (move.Record, e
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	record, err := move.Read(ctx, a.Cluster, a.record.Name)
-	if err == nil && record.Side != a.to && record.Attempt == a.record.Attempt {
+	if err == nil && !a.succeeded(record) && record.Attempt == a.record.Attempt {
 		record, err = a.begin(ctx)
 	}
 	switch {
 	case err != nil:
 		return record, fmt.Errorf("the switch may or may not have happened (%w), and the proxies "+
 			"follow either outcome; ask coordd move status %s", err, a.record.Name)
-	case record.Side != a.to:
+	case !a.succeeded(record):
 		return record, &RetryError{cause}
 	}
 	return record, nil

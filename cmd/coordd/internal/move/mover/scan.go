@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
 )
 
 // batchKeys is the number of keys in one round trip.
@@ -26,40 +28,72 @@ func (p *progress) report(format string, arguments ...any) {
 	}
 }
 
-// scan calls each with the moved keys of every page of a SCAN, which may be none. A key that exists
-// throughout is among them.
-func (m *Mover) scan(ctx context.Context, in store, doing string, each func([]string) error) error {
+// selection is the keys of a move that one side serves.
+type selection struct {
+	record move.Record
+	side   move.Side
+}
+
+func (s selection) has(key string) bool { return s.record.ServedBy(s.side, key) }
+
+// pattern returns a glob that matches all selected keys and few others, so that a scan does not
+// transfer the names of a large cache.
+func (s selection) pattern() string {
+	prefixes := s.record.AllPrefixes()
+	var pattern []byte
+	for at := 0; !slices.ContainsFunc(prefixes, func(p string) bool { return len(p) == at }); at++ {
+		var seen [256]bool
+		pattern = append(pattern, '[')
+		for _, prefix := range prefixes {
+			if !seen[prefix[at]] {
+				seen[prefix[at]], pattern = true, append(pattern, '\\', prefix[at])
+			}
+		}
+		pattern = append(pattern, ']')
+	}
+	return string(pattern) + "*"
+}
+
+// scan calls each with the chosen keys of every page of a SCAN, which may be none. A key that
+// exists throughout is among them.
+func (m *Mover) scan(
+	ctx context.Context, in store, chosen selection, doing string, each func([]string) error,
+) error {
 	size, err := in.connection().Do(ctx, "DBSIZE")
 	if err != nil {
 		return fmt.Errorf("scan %s: %w", in.side().Title(), err)
 	}
 	progress, seen, found := m.newProgress(), 0, 0
-	for cursor := "0"; ; {
-		page, err := in.connection().Do(ctx, "SCAN", cursor, "COUNT", strconv.Itoa(batchKeys))
+	request := []string{"SCAN", "0", "COUNT", strconv.Itoa(batchKeys)}
+	if in.side() == move.Redis {
+		request = append(request, "MATCH", chosen.pattern())
+	}
+	for {
+		page, err := in.connection().Do(ctx, request...)
 		if err != nil {
 			return fmt.Errorf("scan %s: %w", in.side().Title(), err)
 		}
 		var keys []string
 		for _, key := range page.Elements[1].Elements {
-			if m.Record.Covers(string(key.Text)) {
+			if chosen.has(string(key.Text)) {
 				keys = append(keys, string(key.Text))
 			}
 		}
 		if err := each(keys); err != nil {
 			return err
 		}
-		if cursor = string(page.Elements[0].Text); cursor == "0" {
+		if request[1] = string(page.Elements[0].Text); request[1] == "0" {
 			return nil
 		}
-		seen, found = seen+len(page.Elements[1].Elements), found+len(keys)
+		seen, found = seen+batchKeys, found+len(keys)
 		progress.report("%s %s: scanned %d of about %d keys, %d with the move's prefixes",
 			doing, in.side().Title(), seen, size.Integer, found)
 	}
 }
 
-// clear deletes all moved keys of a service that does not serve them. It calls step for each page.
-func (m *Mover) clear(ctx context.Context, in store, step func() error) error {
-	return m.scan(ctx, in, "clearing", func(keys []string) error {
+// clear deletes keys in the service that does not serve them. It calls step for each page.
+func (m *Mover) clear(ctx context.Context, in store, chosen selection, step func() error) error {
+	return m.scan(ctx, in, chosen, "clearing", func(keys []string) error {
 		if err := step(); err != nil {
 			return err
 		}

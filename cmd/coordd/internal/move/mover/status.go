@@ -2,6 +2,7 @@ package mover
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"net"
@@ -43,10 +44,15 @@ const (
 type Check struct {
 	Blocks Blocks `json:"blocks"`
 	Text   string `json:"text"`
+	// Warning is set for a check that needs attention, but prevents no switch.
+	Warning bool `json:"warning,omitempty"`
 }
 
 // String returns the check's line.
 func (c Check) String() string {
+	if c.Warning {
+		return "warn  " + c.Text
+	}
 	switch c.Blocks {
 	case BlocksNone:
 		return "ok    " + c.Text
@@ -58,11 +64,7 @@ func (c Check) String() string {
 
 // String formats the status for a terminal.
 func (s Status) String() string {
-	served := "served by " + s.Side.Title()
-	if s.Side == move.Unknown {
-		served = "no side since a restore"
-	}
-	text := fmt.Sprintf("%s: %s; %s, observed for %s\n", s.Name, served,
+	text := fmt.Sprintf("%s: %s; %s, observed for %s\n", s.Name, s.State(),
 		count(len(s.Proxies), "proxy", "proxies"), time.Duration(s.ObservedSeconds)*time.Second)
 	for _, check := range s.Checks {
 		text += check.String() + "\n"
@@ -71,7 +73,11 @@ func (s Status) String() string {
 }
 
 func (s *Status) add(blocks Blocks, format string, arguments ...any) {
-	s.Checks = append(s.Checks, Check{blocks, fmt.Sprintf(format, arguments...)})
+	s.Checks = append(s.Checks, Check{Blocks: blocks, Text: fmt.Sprintf(format, arguments...)})
+}
+
+func (s *Status) warn(format string, arguments ...any) {
+	s.Checks = append(s.Checks, Check{Warning: true, Text: fmt.Sprintf(format, arguments...)})
 }
 
 // Status checks the conditions of a switch. It changes nothing.
@@ -83,15 +89,18 @@ func (m *Mover) Status(ctx context.Context) (status Status, err error) {
 	if status.Side == move.Unknown {
 		status.add(BlocksBoth, "%v", errNoSide(m.Record))
 	}
-	if len(status.Proxies) == 0 && status.Side == move.Redis {
+	if len(status.Proxies) == 0 && (status.Side == move.Redis || len(status.Pending) > 0) {
 		status.add(BlocksTake, "no proxy is running; start them with coordd proxy %s", m.Record.Name)
+	}
+	// The reports are read last, because a proxy takes a moment to report a request.
+	redis := Status{Proxies: status.Proxies}
+	if err := m.checkRedis(ctx, &redis); err != nil {
+		redis.add(BlocksBoth, "%v", err)
 	}
 	if err := m.checkReports(ctx, &status); err != nil {
 		return status, err
 	}
-	if err := m.checkRedis(ctx, &status); err != nil {
-		status.add(BlocksBoth, "%v", err)
-	}
+	status.Checks = append(status.Checks, redis.Checks...)
 	return status, ctx.Err()
 }
 
@@ -137,19 +146,24 @@ func (m *Mover) checkReports(ctx context.Context, status *Status) error {
 		maps.Copy(commands, report.Commands)
 		maps.Copy(scripts, report.Scripts)
 		for key, finding := range report.Findings {
-			if time.Since(finding.Last) <= m.Window && finding.Last.After(findings[key].Last) {
-				findings[key] = finding
+			if finding.Kind == move.UnreadScript {
+				key = string(finding.Kind)
 			}
+			if time.Since(finding.Last) > m.Window || m.Record.Covers(finding.Missing) {
+				continue
+			}
+			total := findings[key].Count + max(finding.Count, 1)
+			if finding.Last.Before(findings[key].Last) {
+				finding = findings[key]
+			}
+			finding.Count = total
+			findings[key] = finding
 		}
 	}
 	unsupported := false
 	for _, key := range slices.Sorted(maps.Keys(findings)) {
 		finding := findings[key]
-		blocks, advice := BlocksTake, ""
-		switch finding.Kind {
-		case move.TokensUsed:
-			blocks, advice = BlocksBack, "; coordd move back needs --without-tokens"
-		case move.UnknownScript:
+		if finding.Kind == move.UnknownScript {
 			known, err := m.Cluster.Do(ctx, "SCRIPT", "EXISTS", finding.Subject)
 			if err != nil {
 				return err
@@ -157,12 +171,10 @@ func (m *Mover) checkReports(ctx context.Context, status *Status) error {
 			if len(known.Elements) == 1 && known.Elements[0].Integer == 1 {
 				continue
 			}
-			unsupported = true
-		case move.Unsupported:
-			unsupported = true
 		}
-		status.add(blocks, "%s (%s ago)%s", finding.Text,
-			max(0, time.Since(finding.Last)).Round(time.Second), advice)
+		m.addFinding(status, key, finding)
+		unsupported = unsupported || finding.Kind == move.UnknownScript ||
+			finding.Kind == move.Unsupported || finding.Kind == move.Refusal && finding.Subject == "coordd"
 	}
 	if !unsupported {
 		status.add(BlocksNone, "%s and %s seen on moved names; all run on coordd",
@@ -170,6 +182,21 @@ func (m *Mover) checkReports(ctx context.Context, status *Status) error {
 		status.add(BlocksNone, "no request mixes moved and other names")
 	}
 	return nil
+}
+
+func (m *Mover) addFinding(status *Status, key string, finding move.Finding) {
+	text := fmt.Sprintf("%s (%s, last %s ago)", finding.Text,
+		count(int(finding.Count), "time", "times"), max(0, time.Since(finding.Last)).Round(time.Second))
+	id := fmt.Sprintf("finding=%.3x", sha256.Sum256([]byte(key)))
+	switch kind := finding.Kind; {
+	case kind == move.TokensUsed:
+		status.add(BlocksBack, "%s; coordd move back needs --without-tokens", text)
+	case kind == move.Refusal, kind == move.Warning, kind == move.UnreadScript,
+		slices.Contains(m.Allow, id):
+		status.warn("%s", text)
+	default:
+		status.add(BlocksTake, "%s [%s]", text, id)
+	}
 }
 
 func (m *Mover) checkRedis(ctx context.Context, status *Status) error {
@@ -181,9 +208,16 @@ func (m *Mover) checkRedis(ctx context.Context, status *Status) error {
 	if err := checkRunIDs(status.Proxies, info["run_id"]); err != nil {
 		return err
 	}
-	bypassing, err := m.bypassing(ctx, redis)
+	bypassing, unseen, err := m.bypassing(ctx, redis)
 	if err != nil {
 		return err
+	}
+	clients, err := redis.Clients(ctx)
+	if err != nil {
+		return err
+	}
+	if err := m.checkRevision(ctx, status.Proxies, clients); err != nil {
+		status.add(BlocksTake, "%v", err)
 	}
 	const listed = 10
 	for _, c := range bypassing[:min(len(bypassing), listed)] {
@@ -193,35 +227,13 @@ func (m *Mover) checkRedis(ctx context.Context, status *Status) error {
 	if more := len(bypassing) - listed; more > 0 {
 		status.add(BlocksTake, "%s the proxies", count(more, "more bypasses", "more bypass"))
 	}
-	if len(bypassing) == 0 {
+	if len(bypassing) == 0 && unseen > 0 {
+		status.warn("%s to Redis ended too soon to be checked; no other bypasses the proxies",
+			count(unseen, "connection", "connections"))
+	} else if len(bypassing) == 0 {
 		status.add(BlocksNone, "no connection to Redis bypasses the proxies")
 	}
 	return m.checkClocks(ctx, redis)
-}
-
-// bypassing lists the connections that have no label and are not allowed. A proxy labels a
-// connection just after it has opened or authenticated it, so only one that stays without counts.
-func (m *Mover) bypassing(ctx context.Context, redis *move.Conn) (found []move.Client, err error) {
-	const looks, interval = 3, 200 * time.Millisecond
-	var suspects map[string]bool
-	for look := 1; ; look++ {
-		clients, err := redis.Clients(ctx)
-		if err != nil {
-			return nil, err
-		}
-		found = slices.DeleteFunc(clients, func(c move.Client) bool {
-			return strings.HasPrefix(c.Name, m.Record.Label()) || m.allowed(c) ||
-				look > 1 && !suspects[c.ID]
-		})
-		if len(found) == 0 || look == looks {
-			return found, nil
-		}
-		suspects = map[string]bool{}
-		for _, c := range found {
-			suspects[c.ID] = true
-		}
-		time.Sleep(interval)
-	}
 }
 
 func (m *Mover) allowed(c move.Client) bool {

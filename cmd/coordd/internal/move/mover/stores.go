@@ -32,6 +32,7 @@ type store interface {
 
 // readScript returns the type, PTTL and contents of each key. It leaves out the contents of a key
 // that is longer than ARGV[1] bytes or ARGV[2] elements, so that Redis is not blocked by one.
+// ARGV[3], if given, is the command that returns the TTL of a hash field.
 const readScript = `
 local result = {}
 for i, key in ipairs(KEYS) do
@@ -43,6 +44,11 @@ for i, key in ipairs(KEYS) do
     contents = {redis.call('get', key)}
   elseif kind == 'hash' and redis.call('hlen', key) <= most then
     contents = redis.call('hgetall', key)
+    for at = 1, ARGV[3] and #contents or 0, 2 do
+      local left = redis.pcall(ARGV[3], key, 'fields', 1, contents[at])[1]
+      if not left then break end
+      if left >= 0 then kind = 'hash with expiring fields' end
+    end
   elseif kind == 'list' and redis.call('llen', key) <= most then
     contents = redis.call('lrange', key, 0, -1)
   elseif kind == 'set' and redis.call('scard', key) <= most then
@@ -71,14 +77,14 @@ const (
 // later than its original, whatever the two clocks say.
 func read(ctx context.Context, from store, keys []string) (entries []entry, err error) {
 	eval := "EVAL"
+	arguments := []string{strconv.Itoa(command.MaxValueBytes), strconv.Itoa(maxElements), "hpttl"}
 	if from.side() == move.Coordd {
-		eval = "EVAL_RO" // it needs no log entry
+		eval, arguments = "EVAL_RO", arguments[:2] // it needs no log entry
 	}
 	var commands [][]string
 	for some := range slices.Chunk(keys, keysPerScript) {
 		commands = append(commands, slices.Concat(
-			[]string{eval, readScript, strconv.Itoa(len(some))}, some,
-			[]string{strconv.Itoa(command.MaxValueBytes), strconv.Itoa(maxElements)}))
+			[]string{eval, readScript, strconv.Itoa(len(some))}, some, arguments))
 	}
 	replies, err := from.connection().Pipeline(ctx, commands...)
 	if err != nil {

@@ -19,6 +19,7 @@ type tracker struct {
 	markerPrefix string // of all attempts
 	ownMarkers   string // the prefix of this attempt's markers
 	markers      int
+	chosen       selection
 
 	mu       sync.Mutex
 	changed  map[string]bool
@@ -28,14 +29,15 @@ type tracker struct {
 }
 
 // startTracker takes over a connection to the source.
-func startTracker(ctx context.Context, conn *move.Conn, record move.Record) (*tracker, error) {
+func startTracker(ctx context.Context, conn *move.Conn, chosen selection) (*tracker, error) {
+	record := chosen.record
 	t := &tracker{
-		conn: conn, markerPrefix: record.MarkerPrefix(),
+		conn: conn, chosen: chosen, markerPrefix: record.MarkerPrefix(),
 		ownMarkers: fmt.Sprintf("%s%d:", record.MarkerPrefix(), record.Attempt),
 		changed:    map[string]bool{}, reported: map[string]bool{}, news: make(chan struct{}, 1),
 	}
 	conn.OnPush = t.receive
-	err := conn.Track(ctx, append(slices.Clone(record.Prefixes), t.markerPrefix)...)
+	err := conn.Track(ctx, append(record.AllPrefixes(), t.markerPrefix)...)
 	if err == nil {
 		// coordd reports a loss of changes only to a client that has read something.
 		_, err = conn.Do(ctx, "EXISTS", t.ownMarkers)
@@ -69,7 +71,7 @@ func (t *tracker) note(keys []string, err error) {
 		switch {
 		case strings.HasPrefix(key, t.ownMarkers):
 			t.reported[key] = true
-		case !strings.HasPrefix(key, t.markerPrefix):
+		case t.chosen.has(key):
 			t.changed[key] = true
 		}
 	}

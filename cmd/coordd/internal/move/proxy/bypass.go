@@ -13,7 +13,7 @@ import (
 // watchBypass reports writes to moved keys in Redis while coordd serves them.
 func (p *Proxy) watchBypass(ctx context.Context) {
 	for ; ctx.Err() == nil; sleep(ctx, retryInterval) {
-		if side, _ := p.gate.state(); side != move.Coordd {
+		if side, _ := p.gate.state(); side != move.Coordd || p.control.down.Load() {
 			continue
 		}
 		err := p.trackRedis(ctx)
@@ -25,14 +25,16 @@ func (p *Proxy) watchBypass(ctx context.Context) {
 	}
 }
 
-// trackRedis returns nil when coordd has stopped serving.
+// trackRedis returns nil when coordd has stopped serving, or serves more prefixes.
 func (p *Proxy) trackRedis(ctx context.Context) error {
-	conn, err := p.Redis.Dial(ctx, wire.RESP3)
+	conn, err := p.ownRedis("bypass").Dial(ctx, wire.RESP3)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if err := conn.Track(ctx, p.Record.Prefixes...); err != nil {
+	record := p.table.Load().Record
+	_, replaced := p.control.primary()
+	if err := conn.Track(ctx, record.Prefixes...); err != nil {
 		return err
 	}
 	p.metrics.watchingBypass.Set(1)
@@ -60,9 +62,15 @@ func (p *Proxy) trackRedis(ctx context.Context) error {
 			if err := p.checkWritten(ctx, keys); err != nil {
 				return err
 			}
+		case <-replaced.Done():
+			return nil
 		case <-time.After(pollInterval):
+			// Redis would close an idle connection. The reader ignores the reply.
+			if _, err := conn.Write(wire.AppendRequest(nil, "EXISTS", record.GuardKey())); err != nil {
+				return err
+			}
 		}
-		if side, _ := p.gate.state(); side != move.Coordd {
+		if !p.servedByCoordd() || p.table.Load().Record.Since != record.Since {
 			return nil
 		}
 	}
@@ -78,7 +86,7 @@ func (p *Proxy) checkWritten(ctx context.Context, keys []string) error {
 	p.gate.leave(permit) // a slow Redis must not delay a switch
 	const sampled = 100
 	keys = keys[:min(len(keys), sampled)]
-	if permit.side != move.Coordd || len(keys) == 0 {
+	if permit.table.Record.Side != move.Coordd || len(keys) == 0 {
 		return nil
 	}
 	guard := []string{"EXISTS", p.Record.GuardKey()}
@@ -87,7 +95,7 @@ func (p *Proxy) checkWritten(ctx context.Context, keys []string) error {
 		questions = append(questions, []string{"EXISTS", key})
 	}
 	var replies []wire.Value
-	err := p.control.use(ctx, func(conn *move.Conn) (err error) {
+	err := p.control.use(ctx, func(ctx context.Context, conn *move.Conn) (err error) {
 		replies, err = conn.Pipeline(ctx, append(questions, guard)...)
 		return err
 	})

@@ -2,41 +2,47 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"sync/atomic"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // clientState mirrors what Redis knows about a connection. Commands that change it wait for Redis'
 // reply, because the routing of the next request depends on whether they succeeded.
 type clientState struct {
-	authenticated      bool
-	user, password     string
-	credentialsChecked bool
-	database           int
-	name               string // as the client knows it
-	caching            caching
+	authenticated bool
+	credentials
+	database int
+	name     string // as the client knows it
+	caching  caching
 
 	// CLIENT REPLY is carried out by the proxy, which must see every reply.
 	repliesOff, skipNext bool
 	muted                bool // for the current request
 
 	// The goroutines of upstreams read these.
-	resp3, monitoring atomic.Bool
+	resp3, monitoring, tracking atomic.Bool
 }
 
 // caching mirrors CLIENT TRACKING.
 type caching struct {
 	on, optIn bool
+	prefixes  [][]byte
 	// exception is CLIENT CACHING for the current request, and nextException for the next.
 	exception, nextException bool
 }
 
 // applies reports whether the client may cache the reply to the current request. Invalidations
 // would have to come from whichever side serves.
-func (c caching) applies() bool { return c.on && c.optIn == c.exception }
+func (c caching) applies(table *routing.Table) bool {
+	return c.on && c.optIn == c.exception &&
+		(c.prefixes == nil || slices.ContainsFunc(c.prefixes, table.MayMatch))
+}
 
 func (s *clientState) protocol() wire.Protocol {
 	if s.resp3.Load() {
@@ -57,7 +63,7 @@ func (c *connection) beginRequest() {
 // identify names the Redis connection as one of this move's proxies, and so learns whether it is
 // authenticated.
 func (c *connection) identify() error {
-	setName := words("CLIENT", "SETNAME", c.proxy.Record.Label()+c.name)
+	setName := words("CLIENT", "SETNAME", c.proxy.label+c.name)
 	var accepted atomic.Bool
 	err := c.send(c.redis, setName, expectation{hidden: true, edit: func(reply []byte) []byte {
 		accepted.Store(!bytes.HasPrefix(reply, []byte("-NOAUTH")))
@@ -73,6 +79,9 @@ func (c *connection) identify() error {
 	}
 	c.authenticated = accepted.Load()
 	c.requests.Unauthenticated = !c.authenticated
+	if err == nil && c.authenticated && !c.redis.standIn {
+		c.proxy.noteLogin(c.lasting, c.credentials)
+	}
 	return err
 }
 
@@ -91,7 +100,6 @@ func (c *connection) login(argv [][]byte, apply func()) error {
 	if err := c.change(argv, apply); err != nil {
 		return err
 	}
-	c.credentialsChecked = false
 	return c.identify()
 }
 
@@ -99,11 +107,8 @@ func (c *connection) auth(argv [][]byte) error { return c.login(argv, c.prepareA
 
 // prepareAuth returns the function that records a successful AUTH.
 func (c *connection) prepareAuth(argv [][]byte) (apply func()) {
-	user, password := "", string(argv[len(argv)-1])
-	if len(argv) == 3 {
-		user = string(argv[1])
-	}
-	return func() { c.user, c.password = user, password }
+	parsed := parseAuth(argv)
+	return func() { c.credentials = parsed }
 }
 
 func (c *connection) hello(argv [][]byte) error { return c.login(c.prepareHello(argv)) }
@@ -125,7 +130,7 @@ func (c *connection) prepareHello(argv [][]byte) (labelled [][]byte, apply func(
 			i++
 			name := string(argv[i])
 			changes = append(changes, func() { c.name = name })
-			argv[i] = []byte(c.proxy.Record.Label() + name)
+			argv[i] = []byte(c.proxy.label + name)
 		}
 	}
 	return argv, func() {
@@ -147,6 +152,7 @@ func (c *connection) reset(argv [][]byte) error {
 		c.endTransaction()
 		c.setProtocol(wire.RESP2)
 		c.monitoring.Store(false)
+		c.tracking.Store(false)
 		c.subscriptions.reset()
 	})
 }
@@ -161,6 +167,10 @@ func (c *connection) monitor(argv [][]byte) error {
 	}})
 }
 
+func (c *connection) quit(argv [][]byte) error {
+	return cmp.Or(c.pass(argv), c.drain(), errStopping)
+}
+
 func (c *connection) replicate([][]byte) error {
 	return c.refuse("ERR coordd proxy does not pass replication on; connect to Redis itself")
 }
@@ -172,7 +182,12 @@ func (c *connection) clientCommand(argv [][]byte) error {
 	case is(argv, 1, "reply") && len(argv) == 3 && c.authenticated:
 		return c.clientReply(argv)
 	case is(argv, 1, "tracking"):
-		return c.change(argv, func() { c.caching = c.proxy.parseTracking(argv) })
+		return c.change(argv, func() {
+			c.caching = parseTracking(argv)
+			c.tracking.Store(c.caching.on)
+		})
+	case is(argv, 1, "list"), is(argv, 1, "info"):
+		return c.send(c.redis, argv, expectation{edit: c.withoutLabels})
 	case is(argv, 1, "caching"):
 		c.caching.nextException = true
 	}
@@ -188,13 +203,13 @@ func (c *connection) withLabel(argv [][]byte) [][]byte {
 	if c.authenticated {
 		c.name = string(argv[2])
 	}
-	return [][]byte{argv[0], argv[1], []byte(c.proxy.Record.Label() + string(argv[2]))}
+	return [][]byte{argv[0], argv[1], []byte(c.proxy.label + string(argv[2]))}
 }
 
 // withoutLabel edits the reply to CLIENT GETNAME.
 func (c *connection) withoutLabel(reply []byte) []byte {
 	labelled, _ := cutBulk(reply)
-	name, found := bytes.CutPrefix(labelled, []byte(c.proxy.Record.Label()))
+	name, found := bytes.CutPrefix(labelled, []byte(c.proxy.label))
 	switch {
 	case !found:
 		return reply
@@ -202,6 +217,16 @@ func (c *connection) withoutLabel(reply []byte) []byte {
 		return wire.AppendNil(nil, c.protocol())
 	}
 	return wire.AppendBulk(nil, name)
+}
+
+// withoutLabels edits the reply to CLIENT LIST, in which programs look for their workers by name.
+func (c *connection) withoutLabels(reply []byte) []byte {
+	_, text, _ := bytes.Cut(reply, []byte("\r\n"))
+	if reply[0] != '$' && reply[0] != '=' || len(text) < 2 {
+		return reply
+	}
+	text = bytes.ReplaceAll(text, []byte(" name="+c.proxy.label), []byte(" name="))
+	return fmt.Appendf(nil, "%c%d\r\n%s", reply[0], len(text)-2, text)
 }
 
 func (c *connection) clientReply(argv [][]byte) error {
@@ -220,16 +245,14 @@ func (c *connection) clientReply(argv [][]byte) error {
 }
 
 // parseTracking reads a CLIENT TRACKING that Redis has accepted.
-func (p *Proxy) parseTracking(argv [][]byte) caching {
+func parseTracking(argv [][]byte) caching {
 	state := caching{on: is(argv, 2, "on")}
-	prefixes, overlaps := false, false
 	for i := 3; i < len(argv); i++ {
 		state.optIn = state.optIn || is(argv, i, "optin")
 		if is(argv, i, "prefix") {
 			i++
-			prefixes, overlaps = true, overlaps || p.mayMatch(string(argv[i]))
+			state.prefixes = append(state.prefixes, bytes.Clone(argv[i]))
 		}
 	}
-	state.on = state.on && (overlaps || !prefixes)
 	return state
 }

@@ -2,14 +2,17 @@ package proxy
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"math"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -22,12 +25,21 @@ const (
 )
 
 const (
-	// closingWait is how long a connection that ends waits for outstanding replies.
-	closingWait = 2 * time.Second
-	// flushTimeout is how long its client then has to read them.
+	// closingWait is how long a connection that its client has ended waits for outstanding replies.
+	closingWait = 10 * time.Second
+	// flushTimeout is how long the client then has to read them.
 	flushTimeout = 10 * time.Second
+	// lingerTimeout is how long a stopping proxy waits for the client to close its end.
+	lingerTimeout = time.Second
 	// longWait is the time after which a waiting connection checks whether its client has gone.
 	longWait = 100 * time.Millisecond
+)
+
+var (
+	requestLimits = wire.RequestLimits{Arguments: math.MaxInt32, RequestBytes: maxRequestBytes}
+	// interrupted is a deadline that has passed.
+	interrupted = time.Unix(1, 0)
+	errStopping = errors.New("the connection is being closed")
 )
 
 // connection serves one client. Unless noted, its fields belong to the goroutine that runs serve.
@@ -47,11 +59,16 @@ type connection struct {
 	helpers  sync.WaitGroup
 
 	redis, coordd *upstream // nil until needed
-	coorddState   *coorddState
+	coorddState   coorddState
 	// last is the only upstream that may owe replies, which keeps them in order.
 	last *upstream
-	// blocking is set while a request that can wait for ever may be outstanding.
-	blocking bool
+	// sharedRedis is redis for other goroutines.
+	sharedRedis atomic.Pointer[upstream]
+	usesMoved   atomic.Bool
+
+	table *routing.Table
+	// adopted is the revision of the prefixes by which all outstanding requests were classified.
+	adopted atomic.Int64
 
 	clientState
 	tx            *transaction // nil outside MULTI
@@ -62,9 +79,7 @@ type connection struct {
 func newConnection(ctx context.Context, p *Proxy, client net.Conn) *connection {
 	c := &connection{proxy: p, client: client, lasting: ctx}
 	c.ctx, c.cancel = context.WithCancel(ctx)
-	c.requests = wire.NewRequests(client, wire.RequestLimits{
-		Arguments: math.MaxInt32, RequestBytes: maxRequestBytes,
-	})
+	c.requests = wire.NewRequests(client, requestLimits)
 	c.output = wire.NewOutput(client, maxOutputBytes)
 	c.setProtocol(wire.RESP2)
 	return c
@@ -72,28 +87,68 @@ func newConnection(ctx context.Context, p *Proxy, client net.Conn) *connection {
 
 func (c *connection) serve() {
 	context.AfterFunc(c.ctx, c.stopReading)
+	if secure, is := c.client.(*tls.Conn); is && secure.Handshake() != nil {
+		c.cancel() // an interrupted handshake cannot be resumed
+		_ = c.client.Close()
+		return
+	}
 	err := c.readRequests()
 	if protocol, is := errors.AsType[*wire.ProtocolError](err); is {
 		_ = c.refuse("ERR " + protocol.Error()) // the connection closes anyway
 	}
-	if c.last != nil && !c.blocking && c.last.flush() == nil {
-		select {
-		case <-c.last.drained():
-		case <-c.ctx.Done():
-		case <-time.After(closingWait):
-		}
-	}
+	c.awaitLastReplies()
+	linger := c.ctx.Err() == nil || c.proxy.draining.Load()
 	c.cancel()
 	c.helpers.Wait()
 	_ = c.client.SetWriteDeadline(time.Now().Add(flushTimeout))
-	_ = c.output.Flush() // nothing more can be told to a client that fails here
-	c.client.Close()
+	if c.output.Flush() == nil && linger && closeWrite(c.client) {
+		// Closing a socket that has unread requests resets it, which discards the last replies.
+		timer := time.AfterFunc(lingerTimeout, func() { _ = c.client.Close() })
+		defer timer.Stop()
+		for err = os.ErrDeadlineExceeded; c.woken(err); {
+			_, err = io.Copy(io.Discard, c.client)
+		}
+	}
+	_ = c.client.Close()
+}
+
+func (c *connection) awaitLastReplies() {
+	if c.last == nil {
+		return
+	}
+	c.last.flush()
+	var timeout <-chan time.Time // a shutdown has its own
+	if !c.stopping.Load() || !c.proxy.draining.Load() {
+		timeout = time.After(closingWait)
+		if c.last.blocked() { // Redis must not pop an element for a client that has gone
+			c.usesMoved.Store(false)
+			closeWrite(c.last.conn)
+		}
+	}
+	select {
+	case <-c.last.drained():
+	case <-c.ctx.Done():
+	case <-timeout:
+	}
+}
+
+func closeWrite(conn net.Conn) bool {
+	half, can := conn.(interface{ CloseWrite() error })
+	return can && half.CloseWrite() == nil
 }
 
 // stopReading makes serve finish the outstanding requests and return. Any goroutine may call it.
 func (c *connection) stopReading() {
 	c.stopping.Store(true)
-	_ = c.client.SetReadDeadline(time.Unix(1, 0))
+	c.wake()
+}
+
+// wake interrupts a read from the client. Any goroutine may call it.
+func (c *connection) wake() { _ = c.client.SetReadDeadline(interrupted) }
+
+// woken reports whether a read has failed because of wake, and then allows further reads.
+func (c *connection) woken(err error) bool {
+	return errors.Is(err, os.ErrDeadlineExceeded) && c.client.SetReadDeadline(time.Time{}) == nil
 }
 
 func (c *connection) readRequests() error {
@@ -114,32 +169,25 @@ func (c *connection) readRequests() error {
 // fill sends what was routed and reads more. It connects to Redis only when the client has sent
 // something, so that TCP health checks do not appear there as unnamed connections.
 func (c *connection) fill() error {
-	if err := c.last.flush(); err != nil {
-		return err
-	}
+	c.last.flush()
 	if c.stopping.Load() {
-		return io.EOF
+		return errStopping
 	}
-	if err := c.requests.Fill(); err != nil || c.redis != nil {
+	c.adoptRevision()
+	if err := c.requests.Fill(); c.woken(err) {
+		return nil
+	} else if err != nil || c.redis != nil {
 		return err
 	}
-	conn, err := c.proxy.Redis.Open(c.ctx)
-	if err != nil {
-		return err
-	}
-	c.redis = c.newUpstream(conn, nil)
-	return c.identify()
+	return c.connectRedis()
 }
 
 // drain waits until all earlier requests are answered.
 func (c *connection) drain() error {
 	if c.last != nil {
-		if err := c.last.flush(); err != nil {
-			return err
-		}
+		c.last.flush()
 		c.await(c.last.drained(), nil)
 	}
-	c.blocking = false
 	return c.ctx.Err()
 }
 
@@ -180,7 +228,7 @@ func (c *connection) watchClient() (stop func()) {
 	go func() {
 		defer close(done)
 		var err error
-		for err == nil {
+		for err == nil || c.woken(err) && !stopped.Load() {
 			err = c.requests.Extend()
 		}
 		if !errors.Is(err, wire.ErrAhead) && !stopped.Load() {
@@ -189,7 +237,7 @@ func (c *connection) watchClient() (stop func()) {
 	}()
 	return func() {
 		stopped.Store(true)
-		_ = c.client.SetReadDeadline(time.Unix(1, 0))
+		c.wake()
 		<-done
 		_ = c.client.SetReadDeadline(time.Time{})
 		c.watching = false

@@ -6,16 +6,22 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
+// controlTimeout bounds one use of the control connection.
+const controlTimeout = 2 * time.Second
+
 // control is the proxy's own connection to Redis.
 type control struct {
-	server    move.Server
-	reachable atomic.Bool
+	server  func() move.Server
+	version string // of Redis at the start
+	// down is set while Redis does not answer, or is not a primary that serves.
+	down atomic.Bool
 
 	connMu sync.Mutex
 	conn   *move.Conn // nil after a failure
@@ -26,8 +32,8 @@ type control struct {
 	replace  context.CancelCauseFunc
 }
 
-func newControl(ctx context.Context, server move.Server) (*control, error) {
-	conn, info, err := move.DialSource(ctx, server)
+func newControl(ctx context.Context, server func() move.Server) (*control, error) {
+	conn, info, err := move.DialSource(ctx, server())
 	if err != nil {
 		return nil, err
 	}
@@ -35,8 +41,7 @@ func newControl(ctx context.Context, server move.Server) (*control, error) {
 		conn.Close()
 		return nil, fmt.Errorf("the proxy's Redis user needs COMMAND GETKEYS: %w", err)
 	}
-	c := &control{server: server, conn: conn}
-	c.reachable.Store(true)
+	c := &control{server: server, conn: conn, version: info["redis_version"]}
 	c.setRunID(info["run_id"])
 	return c, nil
 }
@@ -59,20 +64,39 @@ func (c *control) setRunID(runID string) {
 	c.replaced, c.replace = context.WithCancelCause(context.Background())
 }
 
-// use calls do with the connection, which it replaces after an error.
-func (c *control) use(ctx context.Context, do func(*move.Conn) error) (err error) {
+// use calls do with the connection. After a network error it tries once more with a new one.
+func (c *control) use(ctx context.Context, do func(context.Context, *move.Conn) error) error {
 	c.connMu.Lock()
 	defer c.connMu.Unlock()
+	reused := c.conn != nil
+	err := c.try(ctx, do)
+	if err != nil && reused && c.conn == nil {
+		err = c.try(ctx, do)
+	}
+	return err
+}
+
+func (c *control) try(ctx context.Context, do func(context.Context, *move.Conn) error) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
+	defer cancel()
 	if c.conn == nil {
-		if c.conn, err = c.server.Dial(ctx, wire.RESP3); err != nil {
+		if c.conn, err = c.server().Dial(ctx, wire.RESP3); err != nil {
 			return err
 		}
 	}
-	if err = do(c.conn); err != nil {
-		c.conn.Close()
-		c.conn = nil
+	err = do(ctx, c.conn)
+	if _, answered := errors.AsType[wire.ReplyError](err); err != nil && !answered {
+		c.close()
 	}
 	return err
+}
+
+// close needs connMu, unless nothing else uses the connection any more.
+func (c *control) close() {
+	if c.conn != nil {
+		_ = c.conn.Close()
+		c.conn = nil
+	}
 }
 
 // keysOf asks Redis for the keys of a command that coordd does not know. Long keys are cut off
@@ -82,7 +106,7 @@ func (c *control) keysOf(ctx context.Context, argv [][]byte) (keys [][]byte, err
 	for _, argument := range argv {
 		question = append(question, string(argument[:min(len(argument), command.MaxMovePrefixSize)]))
 	}
-	err = c.use(ctx, func(conn *move.Conn) error {
+	err = c.use(ctx, func(ctx context.Context, conn *move.Conn) error {
 		reply, err := conn.Do(ctx, question...)
 		if refusal, _ := errors.AsType[wire.ReplyError](err); refusal.Code() == "ERR" {
 			return nil // the command has no keys, or Redis will refuse it too
@@ -95,24 +119,56 @@ func (c *control) keysOf(ctx context.Context, argv [][]byte) (keys [][]byte, err
 	return keys, err
 }
 
-// watchPrimary closes all clients when Redis fails over, so that none stays with the old primary.
+// watchPrimary follows outages and failovers of Redis.
 func (p *Proxy) watchPrimary(ctx context.Context) {
-	for ctx.Err() == nil {
-		sleep(ctx, pollInterval)
-		var info map[string]string
-		err := p.control.use(ctx, func(conn *move.Conn) (err error) {
-			if info, err = conn.Info(ctx); err == nil && info["role"] != "master" {
-				err = errors.New("the address leads to a replica")
-			}
-			return err
-		})
-		if p.control.reachable.Swap(err == nil) && err != nil && ctx.Err() == nil {
-			p.Logger.Warn("cannot reach the Redis primary", "error", err)
+	for failed := false; ctx.Err() == nil; {
+		if p.control.down.Load() {
+			sleep(ctx, retryInterval)
+		} else {
+			sleep(ctx, pollInterval)
 		}
-		if known, _ := p.control.primary(); err == nil && info["run_id"] != known {
-			p.Logger.Warn("Redis has failed over or restarted; closing all client connections")
-			p.eachConnection(func(c *connection) { c.cancel() })
-			p.control.setRunID(info["run_id"])
+		err := p.checkPrimary(ctx)
+		if err != nil && !failed && ctx.Err() == nil {
+			p.Logger.Warn("cannot use the Redis primary", "error", err)
 		}
+		failed = err != nil
 	}
+}
+
+func (p *Proxy) checkPrimary(ctx context.Context) error {
+	var info map[string]string
+	err := p.control.use(ctx, func(ctx context.Context, conn *move.Conn) (err error) {
+		switch info, err = conn.Info(ctx); {
+		case err != nil:
+			return err
+		case info["role"] != "master":
+			return errors.New("the address leads to a replica")
+		case info["loading"] == "1":
+			return errors.New("it is loading its data")
+		}
+		return p.readSettings(ctx, conn)
+	})
+	if known, _ := p.control.primary(); err == nil && info["run_id"] != known {
+		p.Logger.Warn("Redis has failed over or restarted; closing the connections to it")
+		p.eachConnection((*connection).dropRedis)
+		p.control.setRunID(info["run_id"])
+	}
+	if move.Refused(err) {
+		p.found(move.Unsupported, "login", "Redis refuses the proxy's own user")
+	} else if err == nil {
+		p.observed.resolved(move.Unsupported, "login")
+	}
+	// A Redis that refuses the proxy's own user still serves the clients.
+	_, answered := errors.AsType[wire.ReplyError](err)
+	down := err != nil && !answered
+	p.control.down.Store(down)
+	p.eachConnection(func(c *connection) { c.followRedis(down) })
+	return err
+}
+
+func (p *Proxy) readSettings(ctx context.Context, conn *move.Conn) error {
+	if err := p.syncRecord(ctx, conn); err != nil {
+		return err
+	}
+	return p.readUsers(ctx, conn)
 }

@@ -3,10 +3,12 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"sync/atomic"
+	"regexp"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -14,8 +16,8 @@ import (
 func (c *connection) coorddServer() move.Server {
 	p := c.proxy
 	server := move.Server{TLS: p.Cluster.TLS, User: c.user, Password: c.password}
-	if p.CoorddUser != "" || p.CoorddPassword != "" {
-		server.User, server.Password = p.CoorddUser, p.CoorddPassword
+	if password := p.CoorddPassword.Get(); p.CoorddUser != "" || password != "" {
+		server.User, server.Password = p.CoorddUser, password
 	}
 	if c.database == p.Record.Database {
 		server.Database = c.database
@@ -23,85 +25,105 @@ func (c *connection) coorddServer() move.Server {
 	return server
 }
 
-// dialNode connects to a node. avoid makes later connections try another node first.
-func (p *Proxy) dialNode(
-	ctx context.Context, server move.Server, protocol wire.Protocol,
-) (conn *move.Conn, avoid func(), err error) {
-	endpoints := p.Cluster.Endpoints
-	conn, index, err := server.DialAny(ctx, protocol, endpoints, int(p.endpoint.Load()))
-	if err != nil {
-		return nil, nil, err
-	}
-	p.endpoint.Store(int64(index))
-	avoid = func() { p.endpoint.CompareAndSwap(int64(index), int64((index+1)%len(endpoints))) }
-	if _, err := conn.Do(ctx, append([]string{"MOVE.CONFINE"}, p.Record.Prefixes...)...); err != nil {
-		conn.Close()
-		avoid()
-		return nil, nil, err
-	}
-	return conn, avoid, nil
+// node is the coordd node behind one connection.
+type node struct {
+	proxy    *Proxy
+	index    int
+	failures int64 // when the connection was opened
 }
 
-// coorddReady reports whether the next request can use the present connection to coordd. One whose
-// node has no leader is replaced once it owes nothing.
-func (c *connection) coorddReady() bool {
-	return c.coordd.usable() && c.coorddState.server == c.coorddServer() &&
-		c.coorddState.protocol == c.protocol() && (!c.coorddState.avoided.Load() || c.coordd.owes())
+// avoid makes all connections leave the node before their next request.
+func (n *node) avoid() {
+	p := n.proxy
+	if p.nodeFailures[n.index].CompareAndSwap(n.failures, n.failures+1) {
+		p.endpoint.CompareAndSwap(int64(n.index), int64((n.index+1)%len(p.nodeFailures)))
+	}
+}
+
+func (n *node) avoided() bool { return n.proxy.nodeFailures[n.index].Load() != n.failures }
+
+// dialNode connects to a node, and confines scripts to the prefixes of the table.
+func (p *Proxy) dialNode(
+	ctx context.Context, server move.Server, protocol wire.Protocol, table *routing.Table,
+) (*move.Conn, *node, error) {
+	conn, index, err := server.DialAny(ctx, protocol, p.Cluster.Endpoints, int(p.endpoint.Load()))
+	n := &node{p, index, p.nodeFailures[index].Load()}
+	p.endpoint.Store(int64(index))
+	if err == nil {
+		confine := append([]string{"MOVE.CONFINE"}, table.Record.AllPrefixes()...)
+		if _, err = conn.Do(ctx, confine...); err != nil {
+			_ = conn.Close()
+		}
+	}
+	switch user := cmp.Or(server.User, "default"); {
+	case err == nil:
+		p.observed.resolved(move.Unsupported, "user "+user)
+		return conn, n, nil
+	case move.Refused(err):
+		p.found(move.Unsupported, "user "+user, fmt.Sprintf("coordd refuses the Redis user %.40q; "+
+			"give it the same user, or start the proxies with --coordd-user", user))
+	case !errors.Is(ctx.Err(), context.Canceled):
+		n.avoid()
+	}
+	return nil, nil, err
 }
 
 // coorddState describes a connection to coordd.
 type coorddState struct {
 	server   move.Server
 	protocol wire.Protocol
-	avoided  atomic.Bool // its node has failed to serve
+	revision int64
+}
+
+func (c *connection) wantedCoorddState() coorddState {
+	return coorddState{c.coorddServer(), c.protocol(), c.table.Record.Revision}
+}
+
+// coorddReady reports whether the next request can use the present connection to coordd. One whose
+// node has failed is replaced once it owes nothing.
+func (c *connection) coorddReady() bool {
+	return c.coordd.usable() && c.coorddState == c.wantedCoorddState() &&
+		(!c.coordd.node.avoided() || c.coordd.owes())
 }
 
 // dialCoordd replaces the connection to coordd, which must owe no replies.
 func (c *connection) dialCoordd() error {
-	if c.coordd != nil {
-		c.coordd.conn.Close()
-		c.coordd = nil
-	}
-	state := &coorddState{server: c.coorddServer(), protocol: c.protocol()}
-	conn, avoid, err := c.proxy.dialNode(c.ctx, state.server, state.protocol)
+	c.coordd.retire()
+	c.coordd, c.coorddState = nil, c.wantedCoorddState()
+	ctx, cancel := context.WithTimeout(c.ctx, coorddTimeout)
+	defer cancel()
+	conn, node, err := c.proxy.dialNode(ctx, c.coorddState.server, c.protocol(), c.table)
 	if move.Refused(err) {
-		return refusal("NOPERM coordd serves this name and refuses the user: " + err.Error())
+		return c.proxy.refused(reasonCoordd, userRefused(err))
 	} else if err != nil {
-		return cmp.Or(c.ctx.Err(), c.unavailable(err.Error()))
+		if c.ctx.Err() != nil {
+			return c.ctx.Err()
+		}
+		return c.unavailable(err.Error())
 	}
-	c.coorddState = state
-	c.coordd = c.newUpstream(conn.Conn, func() {
-		avoid()
-		state.avoided.Store(true)
-	})
+	c.coordd = c.start(&upstream{conn: conn.Conn, node: node})
 	return nil
 }
 
-// checkCredentials finds out, while Redis serves, whether coordd would accept this client. It does
-// not delay the request. Credentials that coordd has accepted are not tried again.
-func (c *connection) checkCredentials() {
-	if c.credentialsChecked {
+func userRefused(err error) refusal {
+	return refusal("NOPERM coordd serves this name and refuses the user: " + err.Error())
+}
+
+// coorddRefusal matches the errors with which coordd refuses what Redis may have run, also within
+// the reply to EXEC. Other errors, such as WRONGTYPE or those of a script, belong to the program.
+var coorddRefusal = regexp.MustCompile(`(?m)^-(NOPERM|LIMIT|OOM|LOCKED|BUSY|LOADING|TRYAGAIN|` +
+	`ERR (?i:syntax error|unknown (?:redis )?command|unsupported|ACL failure))`)
+
+// noteError reports a refusal by coordd. It leaves out the rest of the text, which may have values.
+func (n *node) noteError(reply []byte) {
+	match := coorddRefusal.FindSubmatch(reply)
+	if match == nil {
 		return
 	}
-	c.credentialsChecked = true
-	p, server := c.proxy, c.coorddServer()
-	key := [2]string{server.User, server.Password}
-	if _, known := p.credentials.LoadOrStore(key, true); known {
-		return
+	reason := reasonCoordd
+	if string(match[1]) == "LOADING" {
+		reason = reasonUnavailable
+		n.avoid()
 	}
-	go func() {
-		user := cmp.Or(server.User, "default")
-		conn, _, err := p.dialNode(c.lasting, server, wire.RESP3)
-		if err == nil {
-			conn.Close()
-			p.observed.resolved(move.Unsupported, "user "+user)
-			return
-		}
-		if move.Refused(err) {
-			p.found(move.Unsupported, "user "+user, fmt.Sprintf("coordd refuses the Redis user %.40q; "+
-				"give it the same user, or start the proxies with --coordd-user", user))
-		}
-		sleep(c.lasting, pollInterval)
-		p.credentials.Delete(key)
-	}()
+	n.proxy.noteRefusal(reason, "coordd answered "+string(match[1]))
 }

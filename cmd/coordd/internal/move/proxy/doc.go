@@ -3,5 +3,6 @@
 //
 // Each client has one goroutine that reads and routes its requests (connection.go, route.go), and
 // one for each upstream connection that passes replies back (upstream.go). Requests on moved names
-// need the proxy's permit (permit.go, keeper.go). See ../DESIGN.md.
+// need the proxy's permit (admit.go, permit.go, keeper.go). While Redis is down, a stand-in takes
+// the place of its connections (redis.go, standin.go). See ../DESIGN.md.
 package proxy

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 )
 
 // The proxy learns of a waiting switch from events. It also asks at these intervals, in case the
@@ -29,22 +31,49 @@ type keeper struct {
 
 func (p *Proxy) keepPermit(ctx context.Context) {
 	k := &keeper{Proxy: p, queueChanged: make(chan struct{}, 1)}
-	for k.cluster == nil {
-		var err error
-		if k.cluster, err = client.Dial(ctx, p.Cluster); ctx.Err() != nil {
-			return
-		} else if err != nil {
+	for ctx.Err() == nil {
+		if cluster, password, err := p.dialCluster(ctx); err != nil {
+			k.fail(ctx, err)
+		} else {
+			k.cluster = cluster
+			k.runClient(ctx, password)
+		}
+	}
+}
+
+func (p *Proxy) dialCluster(ctx context.Context) (_ *client.Client, password string, _ error) {
+	settings := p.Cluster
+	password = p.ClusterPassword.Get()
+	settings.Password = cmp.Or(password, settings.Password)
+	cluster, err := client.Dial(ctx, settings)
+	return cluster, password, err
+}
+
+// runClient returns when the proxy stops, or when coordd has accepted a new password.
+func (k *keeper) runClient(ctx context.Context, password string) {
+	defer func() { _ = k.cluster.Close() }()
+	current, outdated := context.WithCancel(ctx)
+	var helpers sync.WaitGroup
+	helpers.Go(func() { k.watchQueue(current) })
+	helpers.Go(func() { k.writeReports(current, k.cluster) })
+	helpers.Go(func() {
+		defer outdated()
+		for ; ctx.Err() == nil; sleep(ctx, pollInterval) {
+			if k.ClusterPassword.Get() == password {
+				continue
+			}
+			if cluster, _, err := k.dialCluster(ctx); err == nil {
+				_ = cluster.Close()
+				return
+			}
+		}
+	})
+	for current.Err() == nil {
+		if err := k.runSession(ctx, current); err != nil {
 			k.fail(ctx, err)
 		}
 	}
-	defer func() { _ = k.cluster.Close() }()
-	var helpers sync.WaitGroup
-	defer helpers.Wait()
-	helpers.Go(func() { k.watchQueue(ctx) })
-	helpers.Go(func() { p.writeReports(ctx, k.cluster) })
-	for ctx.Err() == nil {
-		k.fail(ctx, k.runSession(ctx))
-	}
+	helpers.Wait()
 }
 
 func (k *keeper) fail(ctx context.Context, err error) {
@@ -72,16 +101,18 @@ func (k *keeper) watchQueue(ctx context.Context) {
 	}
 }
 
-// runSession holds permits until the session or the Redis primary is lost. The session's metadata
-// tells a switch which Redis process this proxy uses.
-func (k *keeper) runSession(ctx context.Context) error {
+// runSession holds permits until the session is lost. It returns nil, after the outstanding
+// replies, when current has ended or Redis has failed over. The session's metadata tells a switch
+// which Redis process this proxy uses.
+func (k *keeper) runSession(ctx, current context.Context) error {
 	if _, err := k.readRecord(ctx); err != nil {
 		return err
 	}
 	runID, replaced := k.control.primary()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(replaced, func() { cancel(context.Cause(replaced)) })()
+	current, cancel := context.WithCancel(current)
+	defer cancel()
+	defer context.AfterFunc(replaced, cancel)()
+	defer context.AfterFunc(current, func() { notify(k.queueChanged) })()
 	session, err := k.cluster.OpenSession(ctx, client.SessionOptions{
 		TTL: k.PermitTTL, Name: k.Record.Label() + k.ID, Metadata: runID,
 	})
@@ -91,17 +122,24 @@ func (k *keeper) runSession(ctx context.Context) error {
 	defer func() {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
+		if ctx.Err() != nil {
+			k.observed.update(func(r *move.Report) { r.Stopped = true })
+			_ = k.writeReport(closing, k.cluster) // otherwise the proxy counts as unreachable
+		}
 		_ = session.Close(closing) // otherwise it expires
 	}()
-	for {
+	for current.Err() == nil {
 		held, err := session.RWLock(k.Record.Lock()).RLock(ctx)
 		if err == nil {
-			err = held.Do(ctx, func(ctx context.Context, _ uint64) error { return k.hold(ctx, held) })
+			err = held.Do(ctx, func(ctx context.Context, _ uint64) error {
+				return k.hold(ctx, current, held)
+			})
 		}
 		if err != nil {
 			return err
 		}
 	}
+	return nil
 }
 
 func (k *keeper) readRecord(ctx context.Context) (move.Record, error) {
@@ -109,21 +147,24 @@ func (k *keeper) readRecord(ctx context.Context) (move.Record, error) {
 	if err == nil && record.Created != k.Record.Created {
 		err = fmt.Errorf("%w: %q was created again; restart this proxy", move.ErrNoMove, record.Name)
 	}
+	if err == nil {
+		k.setRecord(record)
+	}
 	return record, err
 }
 
 // hold serves under one permit. It returns nil when a switch waits and no reply is outstanding.
-func (k *keeper) hold(ctx context.Context, held *client.Held) error {
+func (k *keeper) hold(ctx, current context.Context, held *client.Held) error {
 	record, err := k.readRecord(ctx)
 	if err != nil {
 		return err
 	}
 	p := &permit{
-		remaining: held.Remaining, side: record.Side, since: record.Since,
+		remaining: held.Remaining, table: routing.NewTable(record),
 		unused: make(chan struct{}, 1),
 	}
-	if side, _ := k.gate.state(); side != p.side || k.failure != "" {
-		k.Logger.Info("permit granted", "side", p.side)
+	if side, _ := k.gate.state(); side != record.Side || k.failure != "" {
+		k.Logger.Info("permit granted", "side", record.Side)
 	}
 	k.failure = ""
 	const switching = "a switch is in progress"
@@ -131,13 +172,13 @@ func (k *keeper) hold(ctx context.Context, held *client.Held) error {
 	for paused := false; ; {
 		interval := pollInterval
 		switch {
-		case paused:
+		case paused || current.Err() != nil:
 			k.gate.close(switching)
 			if !k.gate.inUse(p) {
 				return nil
 			}
 			interval = pausedPollInterval
-		case p.side == move.Unknown:
+		case record.Side == move.Unknown:
 			k.gate.close("the move has no side since a restore; see coordd move resolve")
 		default:
 			k.gate.open(p)
@@ -149,6 +190,9 @@ func (k *keeper) hold(ctx context.Context, held *client.Held) error {
 			continue
 		case <-k.queueChanged:
 		case <-time.After(interval):
+			if !paused {
+				_, _ = k.readRecord(ctx) // for added prefixes; the next interval tries again
+			}
 		}
 		// While the lock is held shared, only an exclusive waiter can lead its queue.
 		if info, err := k.cluster.Info(ctx, k.Record.Lock()); err == nil {

@@ -12,11 +12,20 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 )
 
+// The reasons for which a request on moved names is refused.
+const (
+	reasonUnavailable = "unavailable"
+	reasonUnsupported = "unsupported"
+	reasonPermission  = "permission"
+	reasonCoordd      = "coordd"
+)
+
 type metrics struct {
 	registry *prometheus.Registry
 
 	other, movedToRedis, movedToCoordd  prometheus.Counter
-	noPermit, unsupported, lateReplies  prometheus.Counter
+	noRedis, lateReplies                prometheus.Counter
+	refused                             *prometheus.CounterVec
 	bypassed, orderWaits, permitSeconds prometheus.Counter
 	connections, watchingBypass         prometheus.Gauge
 }
@@ -47,21 +56,27 @@ func newMetrics(p *Proxy) *metrics {
 		_, waiting := p.gate.state()
 		return waiting == ""
 	})
-	flag("served_by_coordd", "Whether coordd served moved names under the last permit.", func() bool {
-		side, _ := p.gate.state()
-		return side == move.Coordd
+	flag("served_by_coordd", "Whether coordd served moved names under the last permit.",
+		p.servedByCoordd)
+	flag("redis_up", "Whether the Redis primary answers.", func() bool {
+		return !p.control.down.Load()
 	})
 	requests := factory.NewCounterVec(prometheus.CounterOpts(options("requests_total",
 		"Requests that were passed on.")), []string{"names", "service"})
 	refused := factory.NewCounterVec(prometheus.CounterOpts(options("refused_total",
-		"Requests on moved names that the proxy refused.")), []string{"reason"})
+		"Requests on moved names that the proxy or coordd refused.")), []string{"reason"})
+	for _, reason := range []string{
+		reasonUnavailable, reasonUnsupported, reasonPermission, reasonCoordd,
+	} {
+		refused.WithLabelValues(reason) // an alert needs the zero before the first increase
+	}
 	return &metrics{
 		registry:      registry,
 		other:         requests.WithLabelValues("other", "redis"),
 		movedToRedis:  requests.WithLabelValues("moved", "redis"),
 		movedToCoordd: requests.WithLabelValues("moved", "coordd"),
-		noPermit:      refused.WithLabelValues("unavailable"),
-		unsupported:   refused.WithLabelValues("unsupported"),
+		refused:       refused,
+		noRedis:       counter("redis_unavailable_total", "Requests refused because Redis was down."),
 		lateReplies: counter("late_replies_total",
 			"Connections closed because a reply arrived after the end of its permit."),
 		bypassed: counter("bypassed_writes_total",
@@ -76,8 +91,8 @@ func newMetrics(p *Proxy) *metrics {
 	}
 }
 
-// Handler serves /livez, /readyz and /metrics. Readiness depends on Redis only, because a proxy
-// without coordd still serves the cache.
+// Handler serves /livez, /readyz and /metrics. A proxy is ready while it can serve the names of
+// either service.
 func (p *Proxy) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(p.metrics.registry, promhttp.HandlerOpts{}))
@@ -85,7 +100,12 @@ func (p *Proxy) Handler() http.Handler {
 		fmt.Fprintln(w, "ok")
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if !p.control.reachable.Load() {
+		if p.draining.Load() {
+			http.Error(w, "the proxy is stopping", http.StatusServiceUnavailable)
+			return
+		}
+		side, waiting := p.gate.state()
+		if p.control.down.Load() && (side != move.Coordd || waiting != "") {
 			http.Error(w, "the Redis primary is unreachable", http.StatusServiceUnavailable)
 			return
 		}

@@ -1,7 +1,9 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"strings"
 	"sync"
@@ -23,30 +25,47 @@ type mirror struct {
 	sent     map[subscription]bool
 	awaited  []subscription // of the requests without a reply; the zero value for a PING
 	failures map[subscription]string
+	refused  string        // why coordd has refused the login, or ""
 	changed  chan struct{} // closed and replaced when a reply has arrived
 }
 
-func (c *connection) newMirror() *mirror {
+// mirror returns the connection's mirror, which it starts at the first call.
+func (c *connection) mirror() *mirror {
+	if c.subscriptions.mirror != nil {
+		return c.subscriptions.mirror
+	}
 	m := &mirror{
 		c: c, wake: make(chan struct{}, 1), changed: make(chan struct{}),
 		wanted: map[subscription]bool{}, sent: map[subscription]bool{},
 		failures: map[subscription]string{},
 	}
-	server := c.coorddServer()
+	c.subscriptions.mirror = m
+	p, server := c.proxy, c.coorddServer()
 	c.helpers.Go(func() {
 		for ; c.ctx.Err() == nil; sleep(c.ctx, retryInterval) {
-			conn, avoid, err := c.proxy.dialNode(c.ctx, server, wire.RESP3)
-			if err != nil {
+			server.Password = cmp.Or(p.CoorddPassword.Get(), server.Password)
+			conn, node, err := p.dialNode(c.ctx, server, wire.RESP3, p.table.Load())
+			if m.dialed(err); err != nil {
 				sleep(c.ctx, pollInterval/2)
 				continue
 			}
 			if m.serve(conn); c.ctx.Err() == nil {
-				avoid()
+				node.avoid()
 				m.disconnected()
 			}
 		}
 	})
 	return m
+}
+
+func (m *mirror) dialed(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.refused = ""; move.Refused(err) {
+		m.refused = string(userRefused(err))
+		close(m.changed)
+		m.changed = make(chan struct{})
+	}
 }
 
 // add returns the subscriptions that are new.
@@ -92,6 +111,9 @@ func (m *mirror) removeNames(family string, names [][]byte) {
 func (m *mirror) progress(subscriptions []subscription) (changed <-chan struct{}, failure string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.refused != "" {
+		return nil, m.refused
+	}
 	outstanding := map[subscription]bool{}
 	for _, s := range m.awaited {
 		outstanding[s] = true
@@ -169,7 +191,7 @@ func (m *mirror) requests(ping bool) (requests []byte) {
 		}
 	}
 	for s := range m.wanted {
-		if !m.sent[s] {
+		if !m.sent[s] || ping && m.failures[s] != "" {
 			m.sent[s] = true
 			m.awaited = append(m.awaited, s)
 			requests = wire.AppendRequest(requests, s.family+"subscribe", s.name)
@@ -185,7 +207,7 @@ func (m *mirror) requests(ping bool) (requests []byte) {
 func (m *mirror) receive(value wire.Value) error {
 	if parts := value.Elements; value.Type == wire.Push && len(parts) >= 3 {
 		if family, isMessage := strings.CutSuffix(string(parts[0].Text), "message"); isMessage {
-			if channel := parts[len(parts)-2].Text; !m.c.proxy.Record.Covers(string(channel)) {
+			if channel := parts[len(parts)-2].Text; !m.c.proxy.table.Load().Covers(channel) {
 				return nil
 			}
 			return m.c.forward(subscription{family, string(parts[1].Text)}, value)
@@ -196,8 +218,17 @@ func (m *mirror) receive(value wire.Value) error {
 	if len(m.awaited) == 0 {
 		return nil
 	}
-	if delete(m.failures, m.awaited[0]); value.Type == wire.Error {
-		m.failures[m.awaited[0]] = string(value.Text)
+	s := m.awaited[0]
+	if value.Type == wire.Error {
+		m.failures[s] = string(value.Text)
+		if move.Refused(value.Err()) && m.wanted[s] {
+			m.c.proxy.found(move.Unsupported, "channel "+move.PrefixOf(s.name),
+				fmt.Sprintf("coordd refuses a subscription to %.60q: %s", s.name, value.Text))
+		}
+	} else if m.failures[s] != "" {
+		if delete(m.failures, s); m.wanted[s] {
+			m.c.proxy.observed.resolved(move.Unsupported, "channel "+move.PrefixOf(s.name))
+		}
 	}
 	m.awaited = m.awaited[1:]
 	close(m.changed)

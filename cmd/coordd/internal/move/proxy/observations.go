@@ -9,12 +9,14 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 )
 
 // The limits keep a report within the size of one value in coordd.
 const (
 	maxCounted      = 200 // commands, and scripts
 	maxFindings     = 32
+	maxUnread       = 8 // findings about scripts that do not move
 	maxFindingBytes = 200
 
 	reportInterval = 10 * time.Second
@@ -54,23 +56,63 @@ func (o *observations) count(counts map[string]int64, key string) {
 	}
 }
 
-// found records a finding, and logs it now and then.
+// update changes the report and has it written soon.
+func (o *observations) update(change func(*move.Report)) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	change(&o.report)
+	notify(o.urgent)
+}
+
+// report records a problem that prevents a switch. problem may be nil.
+func (p *Proxy) report(problem *routing.Problem) {
+	if problem != nil {
+		p.record(move.Finding{
+			Kind: move.Unsupported, Subject: problem.Subject, Text: problem.Text,
+			Missing: problem.Missing,
+		})
+	}
+}
+
+// refused records the refusal of a request on moved names, and returns it.
+func (p *Proxy) refused(reason string, reply refusal) error {
+	p.noteRefusal(reason, string(reply))
+	return reply
+}
+
+func (p *Proxy) noteRefusal(reason, text string) {
+	p.metrics.refused.WithLabelValues(reason).Inc()
+	p.found(move.Refusal, reason, "a request was refused: "+text)
+}
+
 func (p *Proxy) found(kind move.FindingKind, subject, text string) {
+	p.record(move.Finding{Kind: kind, Subject: subject, Text: text})
+}
+
+// record stores a finding, and logs it now and then.
+func (p *Proxy) record(f move.Finding) {
 	o := p.observed
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	key, now := string(kind)+" "+subject, time.Now()
-	if _, known := o.report.Findings[key]; !known && len(o.report.Findings) >= maxFindings {
-		key = string(kind) // each kind keeps one place
+	key := string(f.Kind) + " " + f.Subject
+	switch _, known := o.report.Findings[key]; {
+	case known:
+	case f.Kind == move.UnreadScript && len(o.report.Findings) >= maxUnread:
+		return
+	case len(o.report.Findings) >= maxFindings:
+		key, f.Missing = string(f.Kind), "" // each kind keeps one place
 	}
-	text = strings.ToValidUTF8(text[:min(len(text), maxFindingBytes)], "?")
-	if now.Sub(o.report.Findings[key].Last) > time.Second {
+	old := o.report.Findings[key]
+	f.Text = strings.ToValidUTF8(f.Text[:min(len(f.Text), maxFindingBytes)], "?")
+	f.Last, f.Count = time.Now(), old.Count+1
+	if f.Last.Sub(old.Last) > time.Second {
 		notify(o.urgent)
 	}
-	o.report.Findings[key] = move.Finding{Kind: kind, Subject: subject, Text: text, Last: now}
-	if kind != move.TokensUsed && now.Sub(o.logged[key]) > findingLogInterval {
-		o.logged[key] = now
-		p.Logger.Warn(text, "finding", kind)
+	o.report.Findings[key] = f
+	if f.Kind != move.TokensUsed && f.Kind != move.UnreadScript &&
+		f.Last.Sub(o.logged[key]) > findingLogInterval {
+		o.logged[key] = f.Last
+		p.Logger.Warn(f.Text, "finding", f.Kind, "count", f.Count)
 	}
 }
 
@@ -119,6 +161,25 @@ func (o *observations) encode() ([]byte, error) {
 	return json.Marshal(o.report)
 }
 
+func (p *Proxy) writeReport(ctx context.Context, cluster *client.Client) error {
+	report, err := p.observed.encode()
+	if err == nil {
+		_, err = cluster.Do(ctx, "HSET", p.Record.ReportsKey(), p.ID, string(report))
+	}
+	return err
+}
+
+// recheckEvents keeps the findings of standing subscriptions recent.
+func (p *Proxy) recheckEvents(ctx context.Context) {
+	for ; ctx.Err() == nil; sleep(ctx, reportInterval) {
+		p.eachConnection(func(c *connection) {
+			for _, channels := range c.subscriptions.list() {
+				c.checkEvents(channels)
+			}
+		})
+	}
+}
+
 // writeReports keeps the proxy's report in coordd up to date. It writes only under a permit, so
 // that a proxy of a finished move leaves nothing behind.
 func (p *Proxy) writeReports(ctx context.Context, cluster *client.Client) {
@@ -127,10 +188,7 @@ func (p *Proxy) writeReports(ctx context.Context, cluster *client.Client) {
 		if _, waiting := p.gate.state(); waiting != "" {
 			continue
 		}
-		report, err := p.observed.encode()
-		if err == nil {
-			_, err = cluster.Do(ctx, "HSET", p.Record.ReportsKey(), p.ID, string(report))
-		}
+		err := p.writeReport(ctx, cluster)
 		if err == nil {
 			err = p.observed.loadScripts(ctx, cluster)
 		}

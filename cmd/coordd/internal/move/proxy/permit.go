@@ -5,19 +5,22 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 )
 
 // permit is one shared hold of the move's lock. The side cannot change while it lasts.
 type permit struct {
 	remaining func() time.Duration // for which the hold is certain
-	side      move.Side
-	since     int64 // identifies the period between two switches
-	uses      int   // requests that await their replies; guarded by gate.mu
+	table     *routing.Table       // of the record at the grant
+	uses      int                  // requests that await their replies; guarded by gate.mu
 	unused    chan struct{}
 }
 
 // certain reports whether no switch can have begun since the permit was granted.
 func (p *permit) certain() bool { return p.remaining() > 0 }
+
+// since identifies the period between two switches.
+func (p *permit) since() int64 { return p.table.Record.Since }
 
 // gate hands out the current permit to requests.
 type gate struct {
@@ -25,6 +28,7 @@ type gate struct {
 	current *permit       // nil while requests must wait
 	opened  chan struct{} // closed when current is set
 	reason  string        // why current is nil
+	closed  time.Time     // when current became nil
 	side    move.Side     // of the last permit
 }
 
@@ -54,7 +58,7 @@ func (g *gate) open(p *permit) {
 	if g.current == nil {
 		close(g.opened)
 	}
-	g.current, g.side = p, p.side
+	g.current, g.side = p, p.table.Record.Side
 }
 
 // close makes new requests wait. The reason is shown to those that wait in vain.
@@ -62,7 +66,7 @@ func (g *gate) close(reason string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.current != nil || g.opened == nil {
-		g.opened = make(chan struct{})
+		g.opened, g.closed = make(chan struct{}), time.Now()
 	}
 	g.current, g.reason = nil, reason
 }
@@ -82,4 +86,14 @@ func (g *gate) state() (side move.Side, reason string) {
 		return g.side, ""
 	}
 	return g.side, g.reason
+}
+
+// closedFor returns for how long there has been no permit.
+func (g *gate) closedFor() time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.current != nil {
+		return 0
+	}
+	return time.Since(g.closed)
 }

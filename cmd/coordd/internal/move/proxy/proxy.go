@@ -12,19 +12,35 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 )
 
 // Config holds the settings of a proxy.
 type Config struct {
+	// Record is the move at the start. Its prefixes and its side may be outdated.
 	Record move.Record
+	// SaveRecord, if set, is called when the record has changed.
+	SaveRecord func(move.Record)
 	// ID names this process to operators. It must be unique and have no spaces.
 	ID string
 	// Redis has the proxy's own credentials. Clients authenticate with theirs.
 	Redis move.Server
+	// ClientRedis is Redis for the connections of clients, which must not gain its certificate.
+	ClientRedis move.Server
 	// Cluster has the addresses of coordd and the proxy's own credentials.
 	Cluster client.Options
 	// CoorddUser and CoorddPassword, if set, replace the clients' credentials at coordd.
-	CoorddUser, CoorddPassword string
+	CoorddUser     string
+	CoorddPassword *Secret
+	// RedisPassword and ClusterPassword, if set, replace the passwords in Redis and Cluster.
+	RedisPassword, ClusterPassword *Secret
+	// IgnoreRedisACL leaves the permissions on moved names to coordd alone.
+	IgnoreRedisACL bool
+	// RedisOnly sends every request to Redis, without contact to coordd.
+	RedisOnly bool
+	// ShutdownDelay is how long a stopping proxy still serves while it reports that it is not ready.
+	// ShutdownTimeout is how long it then waits for outstanding replies.
+	ShutdownDelay, ShutdownTimeout time.Duration
 	// PermitTTL is the TTL of the proxy's session. A dead proxy blocks switches for this long.
 	PermitTTL time.Duration
 	// PermitWait is how long a request on a moved name waits for a permit.
@@ -35,7 +51,10 @@ type Config struct {
 // Proxy serves the clients of one move.
 type Proxy struct {
 	Config
-	prefixes *prefixSet
+	label    string // begins the names of its Redis connections
+	users    redisUsers
+	dryRuns  dryRuns
+	draining atomic.Bool
 	gate     gate
 	control  *control
 	scripts  scriptCache
@@ -43,8 +62,12 @@ type Proxy struct {
 	metrics  *metrics
 	// endpoint is the index of the coordd node that new connections try first.
 	endpoint atomic.Int64
-	// credentials has the users and passwords that coordd has accepted, or is being asked about.
-	credentials sync.Map
+	// nodeFailures counts, for each endpoint, how often its node has failed to serve.
+	nodeFailures []atomic.Int64
+
+	recordMu sync.Mutex // held while table is replaced
+	table    atomic.Pointer[routing.Table]
+	copied   atomic.Int64 // the last revision of which Redis had a copy
 
 	mu          sync.Mutex
 	connections map[*connection]bool
@@ -52,45 +75,78 @@ type Proxy struct {
 
 // New checks that Redis is reachable and supported. It does not need coordd.
 func New(ctx context.Context, config Config) (*Proxy, error) {
-	config.Redis.Name = config.Record.Label() + "control"
 	p := &Proxy{
-		Config: config, prefixes: newPrefixSet(config.Record.Prefixes),
+		Config: config, label: config.Record.Label(),
 		observed: newObservations(), connections: map[*connection]bool{},
+		dryRuns:      dryRuns{byKind: map[requestKind]*dryRun{}, added: make(chan struct{}, 1)},
+		nodeFailures: make([]atomic.Int64, len(config.Cluster.Endpoints)),
 	}
+	if p.RedisOnly { // without the move's label, its connections prevent a switch
+		p.Record.Prefixes, p.Record.Pending, p.label = nil, nil, "coordd-redis-only:"
+	}
+	p.table.Store(routing.NewTable(p.Record))
 	p.gate.close("coordd has not been reached yet")
 	p.metrics = newMetrics(p)
 	var err error
-	p.control, err = newControl(ctx, config.Redis)
+	p.control, err = newControl(ctx, func() move.Server { return p.ownRedis(move.ControlRole + p.ID) })
+	if err == nil {
+		err = p.control.use(ctx, p.readSettings)
+	}
 	return p, err
 }
 
-// Serve accepts clients until ctx ends. It then lets outstanding requests finish and releases the
-// permit.
+func (p *Proxy) servedByCoordd() bool {
+	side, _ := p.gate.state()
+	return side == move.Coordd
+}
+
+// Serve accepts clients until ShutdownDelay after ctx has ended. It then ends blocked commands,
+// delivers the outstanding replies and releases the permit.
 func (p *Proxy) Serve(ctx context.Context, listener net.Listener) error {
+	tasks := []func(context.Context){p.watchPrimary, p.reloadSecrets}
+	if !p.RedisOnly {
+		tasks = append(tasks, p.keepPermit, p.watchBypass, p.confirmRevisions, p.runDryRuns,
+			p.recheckEvents)
+	}
+	return p.serve(ctx, listener, tasks...)
+}
+
+// serve runs the tasks until the last client has gone.
+func (p *Proxy) serve(
+	ctx context.Context, listener net.Listener, tasks ...func(context.Context),
+) error {
 	var background, clients sync.WaitGroup
 	lasting, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer p.control.close()
 	defer background.Wait()
 	defer stop()
-	background.Go(func() { p.keepPermit(lasting) })
-	background.Go(func() { p.watchPrimary(lasting) })
-	background.Go(func() { p.watchBypass(lasting) })
-
-	defer clients.Wait()
-	defer p.eachConnection((*connection).stopReading)
-	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
+	for _, task := range tasks {
+		background.Go(func() { task(lasting) })
+	}
+	defer func() {
+		done := make(chan struct{})
+		go func() {
+			clients.Wait()
+			close(done)
+		}()
+		p.stopClients(lasting, done)
+	}()
+	defer context.AfterFunc(ctx, func() {
+		p.draining.Store(true)
+		p.Logger.Info("stopping", "delay", p.ShutdownDelay)
+		sleep(lasting, p.ShutdownDelay)
+		_ = listener.Close()
+	})()
 	for {
 		accepted, err := listener.Accept()
 		switch {
-		case ctx.Err() != nil:
-			if err == nil {
-				accepted.Close()
-			}
+		case errors.Is(err, net.ErrClosed) && ctx.Err() != nil:
 			return nil
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("accept clients: %w", err)
 		case err != nil: // as when there are no file descriptors left
 			p.Logger.Warn("cannot accept a client", "error", err)
-			sleep(ctx, retryInterval)
+			sleep(lasting, retryInterval)
 			continue
 		}
 		c := newConnection(lasting, p, accepted)

@@ -3,13 +3,13 @@ package proxy
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -19,7 +19,7 @@ var handlers = map[string]func(*connection, [][]byte) error{
 	"reset": (*connection).reset, "client": (*connection).clientCommand,
 	"monitor": (*connection).monitor, "script": (*connection).scriptCommand,
 	"sync": (*connection).replicate, "psync": (*connection).replicate,
-	"replconf": (*connection).replicate,
+	"replconf": (*connection).replicate, "quit": (*connection).quit,
 
 	"multi": (*connection).multi, "watch": (*connection).watchKeys, "unwatch": (*connection).unwatch,
 
@@ -44,28 +44,68 @@ func (c *connection) handle(argv [][]byte) error {
 		}
 	}
 	c.beginRequest()
+	c.refreshTable()
 	if c.tx != nil {
 		return c.inTransaction(string(name), argv)
 	}
 	if handler := handlers[string(name)]; handler != nil {
+		if err := c.connectRedis(); err != nil {
+			return err
+		}
 		return handler(c, argv)
 	}
-	use, err := c.classify(argv)
-	switch {
-	case err != nil:
+	r, err := c.classify(argv)
+	if err != nil {
 		return err
-	case use != nil:
-		return c.serveMoved(use, argv)
 	}
-	err = c.pass(argv)
-	c.blocking = c.blocking || mayBlock[string(name)]
-	return err
+	if r.script.hash != "" && !c.otherDatabase() && (r.Route != nil || c.proxy.control.down.Load()) {
+		layout := routing.RenewalOf(r.script.hash, r.script.analysis)
+		if parts := c.table.Split(layout, argv); parts != nil {
+			return c.renew(parts)
+		}
+	}
+	if r.Route != nil {
+		return c.serveMoved(r)
+	}
+	if err := c.connectRedis(); err != nil {
+		return err
+	}
+	switch {
+	case mayBlock[string(name)]:
+		return c.passBlocking(argv)
+	case !c.authenticated || c.otherDatabase():
+	case string(name) == "keys" || string(name) == "scan":
+		c.proxy.report(c.table.Search(argv))
+	case r.script.hash != "" && r.script.check == nil:
+		c.proxy.noteUnreadScript(r.script.hash)
+	}
+	return c.pass(argv)
 }
 
 // pass sends a request without moved names to Redis.
 func (c *connection) pass(argv [][]byte) error {
 	c.proxy.metrics.other.Inc()
-	return c.send(c.redis, argv, expectation{})
+	return c.send(c.redis, argv, expectation{stateless: true})
+}
+
+// passBlocking is pass for a command that a shutdown must be able to end.
+func (c *connection) passBlocking(argv [][]byte) error {
+	if u := c.redis; !u.askedID && c.authenticated && !c.caching.exception {
+		u.askedID = true
+		// The ID is stored only when the reply comes, but the command cannot block before that.
+		err := c.send(u, words("CLIENT", "ID"), expectation{
+			hidden: true, stateless: true, edit: func(reply []byte) []byte {
+				id, _ := wire.ParseInteger(bytes.TrimSpace(reply[1:])) // 0 after an error
+				u.clientID.Store(id)
+				return reply
+			},
+		})
+		if err != nil {
+			return err
+		}
+	}
+	c.proxy.metrics.other.Inc()
+	return c.send(c.redis, argv, expectation{stateless: true, blocking: cloneArguments(argv)})
 }
 
 // send queues a request. Before it changes from one service to the other, it waits for all replies:
@@ -79,6 +119,7 @@ func (c *connection) send(to *upstream, argv [][]byte, e expectation) error {
 		}
 	}
 	c.last, e.hidden = to, e.hidden || c.muted
+	e.revision = c.table.Record.Revision
 	return to.enqueue(argv, e)
 }
 
@@ -111,122 +152,21 @@ func (c *connection) finish(err error) error {
 	return err
 }
 
-func (c *connection) serveMoved(use *usage, argv [][]byte) error {
-	argv, err := c.observe(use, argv)
-	if err != nil {
+func (c *connection) serveMoved(r request) error {
+	if err := c.observe(&r); err != nil {
 		return c.finish(err)
 	}
-	if at := move.TimeoutIndex(use.command, len(argv)); at > 0 {
-		if seconds, err := strconv.ParseFloat(string(argv[at]), 64); err == nil &&
+	if at := move.TimeoutIndex(r.Command, len(r.argv)); at > 0 {
+		if seconds, err := strconv.ParseFloat(string(r.argv[at]), 64); err == nil &&
 			seconds >= 0 && seconds < maxBlockSeconds {
-			return c.finish(c.poll(use, argv, at, time.Duration(seconds*float64(time.Second))))
+			return c.finish(c.poll(&r, at, time.Duration(seconds*float64(time.Second))))
 		}
 	}
-	permit, to, err := c.admit(use)
+	permit, to, err := c.admit(&r)
 	if err != nil {
 		return c.finish(err)
 	}
-	return c.send(to, argv, expectation{permit: permit})
-}
-
-// observe counts a request on moved names and notes what would prevent a switch. It returns the
-// request to send.
-func (c *connection) observe(use *usage, argv [][]byte) ([][]byte, error) {
-	if !c.authenticated {
-		return nil, refusal("NOAUTH Authentication required.")
-	}
-	p := c.proxy
-	p.observed.count(p.observed.report.Commands, use.command)
-	if move.IsScript(use.command) {
-		return c.observeScript(use, argv)
-	}
-	if side, _ := p.gate.state(); side != move.Coordd && use.unsupported == "" {
-		if err := move.CheckCommand(use.command, argv); err != nil {
-			use.unsupported = err.Error()
-		}
-	}
-	return argv, nil
-}
-
-// admit returns a permit and the upstream of its side, to which a request can be sent at once. It
-// never waits while it has a permit, because that would delay a switch.
-func (c *connection) admit(use *usage) (*permit, *upstream, error) {
-	p := c.proxy
-	if use.unsupported != "" {
-		p.found(move.Unsupported, use.command, use.unsupported)
-	}
-	var timeout <-chan time.Time
-	for {
-		permit, opened := p.gate.enter()
-		if permit == nil {
-			if timeout == nil {
-				timeout = time.After(p.PermitWait)
-			}
-			if err := c.awaitPermit(opened, timeout); err != nil {
-				return nil, nil, err
-			}
-			continue
-		}
-		to, requests := c.redis, p.metrics.movedToRedis
-		if permit.side == move.Coordd {
-			to, requests = c.coordd, p.metrics.movedToCoordd
-		}
-		err := c.checkSide(use, permit.side)
-		waits := c.blocking || c.last != to && c.last.owes()
-		if err == nil && !waits && (to == c.redis || c.coorddReady()) {
-			requests.Inc()
-			return permit, to, nil
-		}
-		p.gate.leave(permit)
-		switch {
-		case err != nil:
-			p.metrics.unsupported.Inc()
-		case waits:
-			p.metrics.orderWaits.Inc()
-			err = c.drain()
-		default:
-			err = c.dialCoordd()
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-	}
-}
-
-func (c *connection) awaitPermit(opened <-chan struct{}, timeout <-chan time.Time) error {
-	if err := c.last.flush(); err != nil { // the switch waits for the replies to these
-		return err
-	}
-	began := time.Now()
-	open := c.await(opened, timeout)
-	c.proxy.metrics.permitSeconds.Add(time.Since(began).Seconds())
-	if open || c.ctx.Err() != nil {
-		return c.ctx.Err()
-	}
-	_, reason := c.proxy.gate.state()
-	return c.unavailable(reason)
-}
-
-// unavailable returns the error that clients retry: the request was not sent.
-func (c *connection) unavailable(reason string) error {
-	c.proxy.metrics.noPermit.Inc()
-	return refusal(fmt.Sprintf("LOADING coordd proxy cannot serve the names of move %s: %s",
-		c.proxy.Record.Name, reason))
-}
-
-// checkSide refuses what the serving side cannot do.
-func (c *connection) checkSide(use *usage, side move.Side) error {
-	switch {
-	case side == move.Redis && use.tokens:
-		return refusal("ERR there are no fencing tokens while Redis serves this name")
-	case side == move.Redis:
-		c.checkCredentials()
-	case use.unsupported != "":
-		return refusal("ERR coordd proxy: " + use.unsupported)
-	case use.tokens:
-		c.proxy.found(move.TokensUsed, "", "clients ask for fencing tokens, which Redis does not have")
-	}
-	return nil
+	return c.send(to, r.argv, expectation{permit: permit, stateless: true, ifAccepted: r.ifAccepted})
 }
 
 const (
@@ -237,11 +177,11 @@ const (
 
 // poll serves a blocking command as a series of short waits, so that a switch can come between
 // them. argv[at] is the timeout, of which 0 means none.
-func (c *connection) poll(use *usage, argv [][]byte, at int, timeout time.Duration) error {
+func (c *connection) poll(r *request, at int, timeout time.Duration) error {
 	if err := c.drain(); err != nil {
 		return err
 	}
-	argv = slices.Clone(argv)
+	argv := slices.Clone(r.argv)
 	defer c.watchClient()()
 	for end := time.Now().Add(timeout); ; {
 		slice := blockSlice
@@ -249,19 +189,32 @@ func (c *connection) poll(use *usage, argv [][]byte, at int, timeout time.Durati
 			slice = min(slice, max(time.Until(end), 2*time.Millisecond))
 		}
 		argv[at] = strconv.AppendFloat(nil, slice.Seconds(), 'f', 3, 64)
-		permit, to, err := c.admit(use)
+		permit, to, err := c.admit(r)
 		if err != nil {
 			return err
 		}
-		reply, err := c.call(to, argv, expectation{permit: permit, hidden: true})
+		reply, err := c.call(to, argv, expectation{
+			permit: permit, hidden: true, ifAccepted: r.ifAccepted,
+		})
 		if err != nil {
 			return err
 		}
-		empty := slices.Contains([]string{"_\r\n", "*-1\r\n", "$-1\r\n"}, string(reply))
-		if !empty || timeout > 0 && time.Now().After(end) {
+		if !isNil(reply) || timeout > 0 && time.Now().After(end) {
 			return c.answer(reply)
 		}
+		if c.stopping.Load() {
+			return errStopping
+		}
+		c.adoptRevision()
 	}
+}
+
+func cloneArguments(argv [][]byte) [][]byte {
+	cloned := make([][]byte, len(argv))
+	for i, argument := range argv {
+		cloned[i] = bytes.Clone(argument)
+	}
+	return cloned
 }
 
 func words(text ...string) [][]byte {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,7 +9,9 @@ import (
 	"sync/atomic"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // The limits of the script cache. A script that it has dropped is learned again.
@@ -19,9 +22,12 @@ const (
 
 // script is an entry of the cache.
 type script struct {
-	source []byte       // nil if a client has only been asked for it
-	check  func() error // why coordd would refuse it
-	shared *atomic.Bool // it has been queued for coordd's script cache
+	hash     string          // empty for a request that runs no script
+	source   []byte          // nil if the text is unknown, or too long for coordd
+	analysis *routing.Script // nil if the text is unknown or invalid
+	check    func() error    // why coordd would refuse it; nil if the text is unknown
+	size     int             // of the text, which also bounds the analysis
+	shared   *atomic.Bool    // it has been queued for coordd's script cache
 }
 
 // scriptCache remembers the texts of scripts, which Redis does not return.
@@ -32,37 +38,42 @@ type scriptCache struct {
 }
 
 // learn stores a script's text. One that is too long for coordd is remembered without it.
-func (s *scriptCache) learn(source []byte) (hash string, learned script) {
-	hash = move.ScriptHash(source)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if learned = s.byHash[hash]; learned.check != nil {
-		return hash, learned
+func (s *scriptCache) learn(source []byte) (learned script, isNew bool) {
+	if learned = s.lookup(move.ScriptHash(source)); learned.check != nil {
+		return learned, false
 	}
+	learned.analysis, learned.size = routing.Analyze(source), len(source)
 	if len(source) > command.MaxScriptBytes {
 		err := move.CheckScript(source)
 		learned.check = func() error { return err }
 	} else {
 		text := slices.Clone(source)
-		learned = script{
-			source: text, shared: new(atomic.Bool),
-			check: sync.OnceValue(func() error { return move.CheckScript(text) }),
-		}
+		learned.source, learned.shared = text, new(atomic.Bool)
+		learned.check = sync.OnceValue(func() error { return move.CheckScript(text) })
 	}
-	s.store(hash, learned)
-	return hash, learned
-}
-
-// lookup returns a script, whose check is nil if it is unknown. If ask is set, first reports that
-// no client has been asked for an unknown script before.
-func (s *scriptCache) lookup(hash string, ask bool) (found script, first bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	found, known := s.byHash[hash]
-	if !known && ask {
+	s.store(learned.hash, learned)
+	return learned, true
+}
+
+func (s *scriptCache) lookup(hash string) script {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found := s.byHash[hash]
+	found.hash = hash
+	return found
+}
+
+// askOnce reports whether no client has been asked for an unknown script before.
+func (s *scriptCache) askOnce(hash string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, known := s.byHash[hash]
+	if !known {
 		s.store(hash, script{})
 	}
-	return found, !known && ask
+	return !known
 }
 
 func (s *scriptCache) store(hash string, entry script) {
@@ -73,22 +84,72 @@ func (s *scriptCache) store(hash string, entry script) {
 		if len(s.byHash) < maxCachedScripts && s.bytes < maxCachedScriptBytes {
 			break
 		}
-		s.bytes -= len(dropped.source)
+		s.bytes -= dropped.size
 		delete(s.byHash, old)
 	}
+	s.bytes += entry.size - s.byHash[hash].size
 	s.byHash[hash] = entry
-	s.bytes += len(entry.source)
 }
 
-func (p *Proxy) learnScript(source []byte) (string, script) {
-	hash, learned := p.scripts.learn(source)
-	p.observed.resolved(move.UnknownScript, hash)
-	return hash, learned
+func (p *Proxy) learnScript(source []byte) script {
+	learned, isNew := p.scripts.learn(source)
+	if isNew {
+		p.observed.resolved(move.UnknownScript, learned.hash)
+		p.observed.resolved(move.UnreadScript, learned.hash)
+		// Behind a load balancer, the next renewal may reach a proxy that has only the hash.
+		if routing.RenewalOf(learned.hash, learned.analysis) != (routing.Renewal{}) &&
+			learned.check() == nil && !learned.shared.Swap(true) {
+			p.observed.share(learned.source)
+		}
+	}
+	return learned
+}
+
+// scriptOf returns the script that a request runs.
+func (c *connection) scriptOf(argv [][]byte) script {
+	const hashLength = 40
+	switch {
+	case len(argv) < 3 || !c.authenticated || c.proxy.RedisOnly:
+	case is(argv, 0, "eval") || is(argv, 0, "eval_ro"):
+		return c.proxy.learnScript(argv[1])
+	case (is(argv, 0, "evalsha") || is(argv, 0, "evalsha_ro")) && len(argv[1]) == hashLength:
+		return c.proxy.scripts.lookup(strings.ToLower(string(argv[1])))
+	}
+	return script{}
+}
+
+// withText replaces the hash of a known script with its text, so that the script runs on either
+// side without being loaded there.
+func (s script) withText(argv [][]byte) [][]byte {
+	suffix, byHash := strings.CutPrefix(strings.ToLower(string(argv[0])), "evalsha")
+	if !byHash || s.source == nil {
+		return argv
+	}
+	return slices.Concat([][]byte{[]byte("eval" + suffix), s.source}, argv[2:])
 }
 
 func (c *connection) scriptCommand(argv [][]byte) error {
-	c.noteScriptLoad(argv)
-	return c.pass(argv)
+	if c.noteScriptLoad(argv); !is(argv, 1, "exists") || c.proxy.RedisOnly {
+		return c.pass(argv)
+	}
+	// A script that only Redis has would fail on moved names, so the client must load it again.
+	known := make([]bool, len(argv)-2)
+	for i, hash := range argv[2:] {
+		known[i] = c.proxy.scripts.lookup(strings.ToLower(string(hash))).check != nil
+	}
+	standIn := c.redis.standIn && c.authenticated
+	c.proxy.metrics.other.Inc()
+	return c.send(c.redis, argv, expectation{stateless: true, edit: func(reply []byte) []byte {
+		inRedis := bytes.Fields(reply)[1:]
+		if !standIn && (reply[0] != '*' || len(inRedis) != len(known)) {
+			return reply
+		}
+		edited := wire.AppendArrayHeader(nil, len(known))
+		for i, has := range known {
+			edited = wire.AppendBoolean(edited, wire.RESP2, has && (standIn || string(inRedis[i]) == ":1"))
+		}
+		return edited
+	}})
 }
 
 func (c *connection) noteScriptLoad(argv [][]byte) {
@@ -97,44 +158,48 @@ func (c *connection) noteScriptLoad(argv [][]byte) {
 	}
 }
 
-// observeScript is observe for a script. It replaces the hash of a known script with its text, so
-// that the script runs on either side without being loaded there.
-func (c *connection) observeScript(use *usage, argv [][]byte) ([][]byte, error) {
-	p := c.proxy
-	var hash string
-	var known script
-	if textCommand := strings.Replace(use.command, "sha", "", 1); textCommand == use.command {
-		hash, known = p.learnScript(argv[1])
-	} else {
-		const hashLength = 40
-		if len(argv[1]) != hashLength {
-			return argv, nil // both services refuse it
+// observeScript is the part of observe for a script.
+func (c *connection) observeScript(r *request, inRedis bool) error {
+	p, s := c.proxy, r.script
+	if s.check == nil {
+		// The text may show that the request is acceptable, so ask for it instead of refusing.
+		refused := !inRedis && (r.Unsupported != nil || r.denied != "")
+		if c.tx == nil && (refused || inRedis && p.scripts.askOnce(s.hash)) {
+			return refusal("NOSCRIPT No matching script. Please use EVAL.")
 		}
-		hash = strings.ToLower(string(argv[1]))
-		side, _ := p.gate.state()
-		var first bool
-		if known, first = p.scripts.lookup(hash, c.tx == nil && side != move.Coordd); first {
-			return nil, refusal("NOSCRIPT No matching script. Please use EVAL.")
-		}
-		if known.source != nil {
-			argv = slices.Concat([][]byte{[]byte(textCommand), known.source}, argv[2:])
-		}
-		if known.check == nil && side != move.Coordd {
-			p.found(move.UnknownScript, hash, fmt.Sprintf(
-				"the text of script %.40q is unknown; load it with coordd cli SCRIPT LOAD", hash))
-			if now, _ := p.scripts.lookup(hash, false); now.check != nil { // another client was quicker
-				p.observed.resolved(move.UnknownScript, hash)
-			}
+		if inRedis {
+			p.noteMissingText(move.UnknownScript, s.hash, fmt.Sprintf(
+				"the text of script %.40q is unknown; send SCRIPT FLUSH to Redis, or load the "+
+					"script through a proxy", s.hash))
 		}
 	}
-	p.observed.count(p.observed.report.Scripts, hash)
-	if known.check != nil && use.unsupported == "" {
-		if err := known.check(); err != nil {
-			use.unsupported = fmt.Sprintf("script %.8s does not run on coordd: %v", hash, err)
-			use.command += " " + hash[:8] // a finding of its own
-		} else if !known.shared.Swap(true) {
-			p.observed.share(known.source)
-		}
+	p.observed.count(p.observed.report.Scripts, s.hash)
+	r.argv = s.withText(r.argv)
+	if s.check == nil || r.Unsupported != nil {
+		return nil
 	}
-	return argv, nil
+	if err := s.check(); err != nil {
+		r.Unsupported = &routing.Problem{
+			Subject: "script " + s.hash[:8],
+			Text:    fmt.Sprintf("script %.8s does not run on coordd: %v", s.hash, err),
+		}
+	} else if !s.shared.Swap(true) {
+		p.observed.share(s.source)
+	}
+	return nil
+}
+
+// noteUnreadScript records a script that declares no moved name, but could compute one.
+func (p *Proxy) noteUnreadScript(hash string) {
+	if record := p.table.Load().Record; record.Side != move.Coordd || len(record.Pending) > 0 {
+		p.noteMissingText(move.UnreadScript, hash, "scripts on other keys were seen only by their "+
+			"hashes; send SCRIPT FLUSH to Redis, so that they are checked for moved names")
+	}
+}
+
+func (p *Proxy) noteMissingText(kind move.FindingKind, hash, text string) {
+	p.found(kind, hash, text)
+	if p.scripts.lookup(hash).check != nil { // another client has sent it meanwhile
+		p.observed.resolved(kind, hash)
+	}
 }

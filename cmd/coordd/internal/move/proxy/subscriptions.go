@@ -2,10 +2,16 @@ package proxy
 
 import (
 	"bytes"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/redisacl"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -44,12 +50,48 @@ func (s *subscriptions) reset() {
 	s.mirror.remove(func(subscription) bool { return true })
 }
 
+// list returns the confirmed names by family.
+func (s *subscriptions) list() map[string][][]byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[string][][]byte{}
+	for family, names := range s.confirmed {
+		all[family] = words(slices.Collect(maps.Keys(names))...)
+	}
+	return all
+}
+
+func parseSubscribe(name []byte) (family string, removes bool) {
+	return strings.CutSuffix(strings.TrimSuffix(strings.ToLower(string(name)), "subscribe"), "un")
+}
+
+// checkEvents reports subscriptions to the keyspace events of moved keys, which come from Redis
+// only. Any goroutine may call it.
+func (c *connection) checkEvents(channels [][]byte) {
+	for _, channel := range channels {
+		if some, only := c.proxy.table.Load().Events(channel); some {
+			kind := move.Warning
+			if only {
+				kind = move.Unsupported
+			}
+			c.proxy.found(kind, "events", fmt.Sprintf("a subscriber of %.60q gets a false del for "+
+				"each moved key at the switch, and no events for them afterwards", channel))
+		}
+	}
+}
+
 func (c *connection) subscribe(argv [][]byte) error {
-	start := strings.TrimSuffix(strings.ToLower(string(argv[0])), "subscribe")
-	family, removes := strings.CutSuffix(start, "un")
+	family, removes := parseSubscribe(argv[0])
 	mirror := c.subscriptions.mirror
 	switch {
 	case !removes && c.authenticated:
+		c.checkEvents(argv[1:])
+		if user, known := c.proxy.users.lookup(c.userName()); known && c.redis.standIn &&
+			slices.ContainsFunc(argv[1:], func(channel []byte) bool {
+				return !user.Allows(family+"subscribe", redisacl.Channel, string(channel))
+			}) {
+			return c.finish(c.proxy.refused(reasonPermission, c.noPermission(family+"subscribe")))
+		}
 		if err := c.mirrorSubscriptions(family, argv[1:]); err != nil {
 			return c.finish(err)
 		}
@@ -67,35 +109,20 @@ func (c *connection) subscribe(argv [][]byte) error {
 // between the confirmation and a message. A pattern that also matches other channels does not
 // depend on coordd.
 func (c *connection) mirrorSubscriptions(family string, names [][]byte) error {
-	var wanted []subscription
-	required := false
-	for _, name := range names {
-		start, partial := string(name), false
-		if at := strings.IndexAny(start, `*?[\`); family == "p" && at >= 0 {
-			start, partial = start[:at], c.proxy.mayMatch(start[:at])
-		}
-		moved := c.proxy.Record.Covers(start)
-		if required = required || moved; moved || partial {
-			wanted = append(wanted, subscription{family, string(name)})
-		}
-	}
+	wanted, required := c.movedSubscriptions(family, names)
 	if len(wanted) == 0 {
 		return nil
 	}
-	if c.subscriptions.mirror == nil {
-		c.subscriptions.mirror = c.newMirror()
-	}
-	mirror := c.subscriptions.mirror
+	p, mirror := c.proxy, c.mirror()
 	added := mirror.add(wanted, required)
-	if _, waiting := c.proxy.gate.state(); !required && waiting != "" {
+	if _, waiting := p.gate.state(); !required && waiting != "" {
 		return nil
 	}
-	if err := c.last.flush(); err != nil {
-		return err
-	}
-	for timeout := time.After(c.proxy.PermitWait); ; {
+	c.last.flush()
+	for timeout := time.After(p.PermitWait - p.gate.closedFor()); ; {
 		changed, failure := mirror.progress(wanted)
-		if changed == nil && failure == "" {
+		// While Redis serves, a refusal by coordd is a finding, and the mirror tries again.
+		if changed == nil && (failure == "" || !slices.ContainsFunc(wanted, c.inCoordd)) {
 			return nil
 		}
 		if changed != nil && c.await(changed, timeout) {
@@ -106,10 +133,30 @@ func (c *connection) mirrorSubscriptions(family string, names [][]byte) error {
 		}
 		mirror.remove(func(s subscription) bool { return added[s] })
 		if changed == nil {
-			return refusal(failure)
+			return p.refused(reasonCoordd, refusal(failure))
 		}
 		return c.unavailable("coordd did not confirm the subscription")
 	}
+}
+
+func (c *connection) inCoordd(s subscription) bool { return c.table.SideOf(s.name) == move.Coordd }
+
+// movedSubscriptions returns those that can match moved channels. required is set if one of them
+// matches no others.
+func (c *connection) movedSubscriptions(
+	family string, names [][]byte,
+) (wanted []subscription, required bool) {
+	for _, name := range names {
+		start := name
+		if family == "p" {
+			start = routing.LiteralStart(name)
+		}
+		moved := c.table.Covers(start)
+		if required = required || moved; moved || len(start) < len(name) && c.table.MayMatch(start) {
+			wanted = append(wanted, subscription{family, string(name)})
+		}
+	}
+	return wanted, required
 }
 
 // confirm passes on one confirmation from Redis, and reports whether it is the request's last.

@@ -2,13 +2,14 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 	"sync/atomic"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -19,8 +20,8 @@ type transaction struct {
 	// The goroutine of the Redis upstream sets these.
 	opened, failed atomic.Bool
 
-	moved   *usage     // nil while no command uses a moved name
-	other   string     // describes the first command that only Redis can run
+	moved   *request   // nil while no command uses a moved name
+	other   []byte     // the key or the name of the first command that only Redis can run
 	copies  [][][]byte // of the commands, until other is set
 	queued  int        // commands that Redis has been sent
 	aborted bool       // the proxy has refused a command
@@ -33,8 +34,8 @@ type transaction struct {
 
 // watchState mirrors WATCH.
 type watchState struct {
-	other string // describes a watched key that is not moved
-	moved *usage
+	other []byte // a watched key that is not moved
+	moved *request
 	// at and since say where and when moved keys were watched. If either differs at EXEC, the
 	// transaction fails as if a key had changed.
 	at    *upstream
@@ -61,12 +62,12 @@ func (c *connection) multi(argv [][]byte) error {
 
 func (c *connection) inTransaction(name string, argv [][]byte) error {
 	tx := c.tx
-	use, err := c.classify(argv)
+	r, err := c.classify(argv)
 	if err != nil {
 		return err
 	}
 	// If Redis has refused MULTI, it runs commands at once, and these would have no permit.
-	special := use != nil || handlers[name] != nil || name == "exec" && c.watch.moved != nil
+	special := r.Route != nil || handlers[name] != nil || name == "exec" && c.watch.moved != nil
 	if special && !tx.opened.Load() {
 		if err := c.drain(); err != nil {
 			return err
@@ -86,8 +87,10 @@ func (c *connection) inTransaction(name string, argv [][]byte) error {
 		return c.reset(argv)
 	case name == "multi" && len(argv) == 1, name == "watch" && len(argv) > 1:
 		return c.pass(argv) // Redis refuses them without queuing
-	case use != nil:
-		return c.queueMoved(use, argv)
+	case name == "quit":
+		return c.quit(argv)
+	case r.Route != nil:
+		return c.queueMoved(r)
 	case changesReplies(name, argv):
 		tx.aborted = true
 		return c.refuse("ERR Command not allowed inside a transaction")
@@ -108,11 +111,11 @@ func (c *connection) inTransaction(name string, argv [][]byte) error {
 		tx.onSuccess(apply)
 		tx.logsIn = true
 	}
-	if tx.other == "" && !neutral[name] {
+	if tx.other == nil && !neutral[name] {
 		tx.other, tx.copies = describe(name, argv), nil
 	}
 	c.proxy.metrics.other.Inc()
-	return c.queue(argv)
+	return c.queue(argv, nil)
 }
 
 // onSuccess calls apply after EXEC if the command that is queued next has succeeded.
@@ -135,56 +138,54 @@ func changesReplies(name string, argv [][]byte) bool {
 	return handlers[name] != nil && strings.HasSuffix(name, "subscribe")
 }
 
-// describe names a command and its first key.
-func describe(name string, argv [][]byte) string {
+// describe returns the first key of a command, or else its name.
+func describe(name string, argv [][]byte) []byte {
 	if names, _ := move.NamesOf(name, argv); len(names) > 0 {
-		return fmt.Sprintf("%.60q", names[0])
+		return append([]byte{}, names[0]...)
 	}
-	return strings.ToUpper(name)
+	return []byte(strings.ToUpper(name))
 }
 
-func (c *connection) queue(argv [][]byte) error {
+func (c *connection) queue(argv [][]byte, ifAccepted *routing.Problem) error {
 	tx := c.tx
 	tx.keep(argv)
 	tx.queued++
-	return c.send(c.redis, argv, expectation{edit: func(reply []byte) []byte {
+	check := func(reply []byte) []byte {
 		if isError(reply) {
 			tx.failed.Store(true)
 		}
 		return reply
-	}})
+	}
+	return c.send(c.redis, argv, expectation{ifAccepted: ifAccepted, edit: check})
 }
 
 func (tx *transaction) keep(argv [][]byte) {
-	if tx.other != "" {
+	if tx.other != nil {
 		return
 	}
-	kept := make([][]byte, len(argv))
-	for i, argument := range argv {
-		kept[i] = bytes.Clone(argument)
-	}
-	tx.copies = append(tx.copies, kept)
+	tx.copies = append(tx.copies, cloneArguments(argv))
 }
 
-func (c *connection) queueMoved(use *usage, argv [][]byte) error {
+// join adds the moved names of a command to those of the transaction.
+func (tx *transaction) join(r *request) {
+	if tx.moved == nil {
+		tx.moved = &request{Route: &routing.Route{Command: "multi"}}
+	}
+	tx.moved.Join(r.Route)
+	tx.moved.denied = cmp.Or(tx.moved.denied, r.denied)
+}
+
+func (c *connection) queueMoved(r request) error {
 	tx := c.tx
-	argv, err := c.observe(use, argv)
-	if err != nil {
+	if err := c.observe(&r); err != nil {
 		tx.aborted = true
 		return c.finish(err)
 	}
-	if tx.moved == nil {
-		tx.moved = &usage{command: "multi", example: use.example}
-	}
-	tx.moved.tokens = tx.moved.tokens || use.tokens
-	if use.unsupported != "" {
-		tx.moved.unsupported = use.unsupported
-	}
-	if use.command == "fence" { // Redis does not know it
-		tx.keep(argv)
+	if tx.join(&r); r.Command == "fence" { // Redis does not know it
+		tx.keep(r.argv)
 		return c.answer(wire.AppendStatus(nil, "QUEUED"))
 	}
-	return c.queue(argv)
+	return c.queue(r.argv, r.ifAccepted)
 }
 
 func (c *connection) endTransaction() {
@@ -202,10 +203,10 @@ func (c *connection) endWatches() {
 
 func (c *connection) exec(argv [][]byte) error {
 	tx, watch := c.tx, c.watch
-	use := tx.moved
-	if use == nil && watch.moved != nil {
-		use = &usage{command: "multi", example: watch.moved.example}
+	if watch.moved != nil {
+		tx.join(watch.moved)
 	}
+	use := tx.moved
 	defer c.endTransaction()
 	if len(argv) > 1 {
 		return c.pass(argv) // Redis aborts the transaction
@@ -222,10 +223,10 @@ func (c *connection) exec(argv [][]byte) error {
 	case use == nil:
 		c.proxy.metrics.other.Inc()
 		return c.execInRedis(tx, argv, nil)
-	case tx.other != "":
-		use.mixesWith(tx.other)
-	case watch.other != "":
-		use.mixesWith("the watched key " + watch.other)
+	case tx.other != nil:
+		use.MixesWith(string(tx.other))
+	case watch.other != nil:
+		use.MixesWith(string(watch.other))
 	}
 	permit, to, err := c.admit(use)
 	if text, refused := errors.AsType[refusal](err); refused {
@@ -235,7 +236,7 @@ func (c *connection) exec(argv [][]byte) error {
 		return err
 	}
 	switch {
-	case watch.moved != nil && (watch.lost || watch.at != to || watch.since != permit.since):
+	case watch.moved != nil && (watch.lost || watch.at != to || watch.since != permit.since()):
 		c.proxy.gate.leave(permit)
 		return c.abort(wire.AppendNilArray(nil, c.protocol()))
 	case to == c.redis:
@@ -269,7 +270,6 @@ func (c *connection) execInRedis(tx *transaction, exec [][]byte, permit *permit)
 	if err != nil || !tx.logsIn {
 		return err
 	}
-	c.credentialsChecked = false
 	return c.identify()
 }
 
@@ -284,7 +284,14 @@ func (c *connection) execInCoordd(tx *transaction, exec [][]byte, permit *permit
 		c.proxy.gate.leave(permit)
 		return err
 	}
-	if err := c.send(c.coordd, exec, expectation{permit: permit}); err != nil {
+	node := c.coordd.node
+	check := func(reply []byte) []byte {
+		if !isError(reply) {
+			node.noteError(reply)
+		}
+		return reply
+	}
+	if err := c.send(c.coordd, exec, expectation{permit: permit, edit: check}); err != nil {
 		return err
 	}
 	c.watch.at = nil // EXEC ends the watches
@@ -304,25 +311,25 @@ func (c *connection) watchKeys(argv [][]byte) error {
 	switch {
 	case err != nil:
 		return err
-	case use == nil:
+	case use.Route == nil:
 		if len(argv) > 1 {
 			c.watch.other = describe("watch", argv)
 		}
 		return c.pass(argv)
 	}
-	if _, err := c.observe(use, argv); err != nil {
+	if err := c.observe(&use); err != nil {
 		return c.finish(err)
 	}
 	watch := &c.watch
 	first := watch.moved == nil
-	watch.moved = use
-	permit, to, err := c.admit(use)
+	watch.moved = &use
+	permit, to, err := c.admit(&use)
 	if err != nil {
 		watch.lost = true // a pipelined EXEC must not run unguarded
 		return c.finish(err)
 	}
-	watch.lost = watch.lost || !first && (watch.at != to || watch.since != permit.since)
-	watch.at, watch.since = to, permit.since
+	watch.lost = watch.lost || !first && (watch.at != to || watch.since != permit.since())
+	watch.at, watch.since = to, permit.since()
 	if err := c.clearStaleWatches(to); err != nil {
 		c.proxy.gate.leave(permit)
 		return err

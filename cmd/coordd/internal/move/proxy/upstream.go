@@ -1,14 +1,16 @@
 package proxy
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -18,6 +20,8 @@ const (
 	coorddTimeout = 5 * time.Second
 	// keptBufferBytes is the largest buffer that is kept for the next request or reply.
 	keptBufferBytes = 256 << 10
+	// backlogBytes is the unread output at which the proxy stops reading a client's replies.
+	backlogBytes = 1 << 20
 )
 
 // expectation says what to do with the reply to a request.
@@ -30,28 +34,43 @@ type expectation struct {
 	edit func(reply []byte) []byte
 	// change is set for a request that is answered with confirmations of subscriptions.
 	change *subscriptionChange
+	// stateless is set if the connection can go on when the request's outcome is unknown.
+	stateless bool
+	// blocking is a copy of a request that can wait for ever.
+	blocking [][]byte
+	// ifAccepted is reported if Redis answers without an error.
+	ifAccepted *routing.Problem
+	revision   int64 // of the prefixes by which the request was classified
 }
 
 // upstream is one client's connection to Redis or coordd.
 type upstream struct {
-	c      *connection
-	conn   net.Conn
-	buffer []byte // requests that are not written yet; used by the client's goroutine
-	// unreliable is nil for Redis. For coordd it is called when the node should be avoided.
-	unreliable func()
+	c        *connection
+	conn     net.Conn
+	buffer   []byte       // requests that are not written yet; used by the client's goroutine
+	node     *node        // nil for Redis
+	standIn  bool         // conn leads to a standIn
+	askedID  bool         // used by the client's goroutine
+	clientID atomic.Int64 // in Redis; 0 if unknown
+	// hurry is notified when replies must be read although the client does not read them.
+	hurry   chan struct{}
+	flushed chan struct{} // closed when the client has read its backlog; used by the reader
 
 	mu      sync.Mutex
 	pending []expectation // pending[head:] are outstanding
 	head    int
 	idle    chan struct{} // if not nil, closed when nothing is outstanding
 	broken  bool
+	// permits and blockers count the outstanding requests that have a permit, or can block.
+	permits, blockers int
 }
 
 var errBroken = errors.New("the upstream connection has ended")
 
-func (c *connection) newUpstream(conn net.Conn, unreliable func()) *upstream {
-	u := &upstream{c: c, conn: conn, unreliable: unreliable}
-	stop := context.AfterFunc(c.ctx, func() { conn.Close() })
+// start begins to read the replies of a new upstream.
+func (c *connection) start(u *upstream) *upstream {
+	u.c, u.hurry = c, make(chan struct{}, 1)
+	stop := context.AfterFunc(c.ctx, func() { _ = u.conn.Close() })
 	c.helpers.Go(func() {
 		defer stop()
 		defer u.fail()
@@ -69,24 +88,56 @@ func (u *upstream) enqueue(argv [][]byte, e expectation) error {
 		u.release(e)
 		return errBroken
 	}
-	if u.unreliable != nil && u.head == len(u.pending) {
+	if u.node != nil && u.head == len(u.pending) {
 		_ = u.conn.SetDeadline(time.Now().Add(coorddTimeout))
 	}
 	u.pending = append(u.pending, e)
+	if u.count(e, 1); e.permit != nil {
+		notify(u.hurry)
+	}
 	u.buffer = wire.AppendRequest(u.buffer, argv...)
 	return nil
 }
 
-// flush writes the buffered requests. u may be nil.
-func (u *upstream) flush() error {
-	if u == nil || len(u.buffer) == 0 {
-		return nil
+func (u *upstream) count(e expectation, change int) {
+	if e.permit != nil {
+		u.permits += change
 	}
-	_, err := u.conn.Write(u.buffer)
+	if e.blocking != nil {
+		u.blockers += change
+	}
+}
+
+// flush writes the buffered requests. u may be nil.
+func (u *upstream) flush() {
+	if u == nil || len(u.buffer) == 0 {
+		return
+	}
+	_, _ = u.conn.Write(u.buffer) // the reader fails too, after the replies that have arrived
 	if u.buffer = u.buffer[:0]; cap(u.buffer) > keptBufferBytes {
 		u.buffer = nil
 	}
-	return err
+}
+
+// retire closes an upstream that owes nothing, without closing the client. u may be nil.
+func (u *upstream) retire() {
+	if u == nil {
+		return
+	}
+	u.mu.Lock()
+	u.broken = true
+	u.mu.Unlock()
+	_ = u.conn.Close()
+}
+
+// blocked reports whether a request that can wait for ever is outstanding. u may be nil.
+func (u *upstream) blocked() bool {
+	if u == nil {
+		return false
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.blockers > 0
 }
 
 // usable reports whether u exists and has not failed.
@@ -117,6 +168,7 @@ func (u *upstream) drained() <-chan struct{} {
 		u.idle = make(chan struct{})
 	}
 	idle := u.idle
+	notify(u.hurry)
 	if u.head == len(u.pending) {
 		close(idle)
 		u.idle = nil
@@ -130,24 +182,39 @@ func (u *upstream) release(e expectation) {
 	}
 }
 
-// fail closes the client if outcomes are unknown or its state in Redis is lost. An idle connection
-// to coordd is replaced when it is needed again.
+var replyUnknown = wire.AppendError(nil,
+	"ERR coordd proxy lost its connection to Redis; the request may or may not have run")
+
+// fail closes the client, unless it can go on with a new upstream connection.
 func (u *upstream) fail() {
+	c := u.c
+	_ = u.conn.Close()
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.conn.Close()
-	u.broken = true
 	owed := u.pending[u.head:]
-	if u.unreliable != nil && len(owed) > 0 && u.c.ctx.Err() == nil {
-		u.unreliable()
+	survives := len(owed) == 0
+	if u.node == nil && !u.broken {
+		survives = c.outlivesRedis() &&
+			!slices.ContainsFunc(owed, func(e expectation) bool { return !e.stateless })
+	} else if u.node != nil && !survives && c.ctx.Err() == nil {
+		u.node.avoid()
 	}
-	if u.unreliable == nil || len(owed) > 0 {
-		u.c.cancel()
+	if !survives {
+		c.cancel()
 	}
 	for _, e := range owed {
-		u.release(e)
+		if u.release(e); c.ctx.Err() == nil && c.pushReply(e, replyUnknown) != nil {
+			c.cancel()
+		}
 	}
-	u.pending, u.head = nil, 0
+	if c.startWriting() != nil {
+		c.cancel()
+	}
+	u.broken, u.pending, u.head, u.permits, u.blockers = true, nil, 0, 0, 0
+	if u.idle != nil {
+		close(u.idle)
+		u.idle = nil
+	}
 }
 
 func (u *upstream) readReplies() {
@@ -155,14 +222,46 @@ func (u *upstream) readReplies() {
 	var reply []byte
 	for {
 		var err error
-		if reply, err = replies.ReadRaw(reply[:0]); err != nil || u.deliver(reply) != nil {
+		if reply, err = replies.ReadRaw(reply[:0]); err != nil {
 			return
 		}
-		if replies.Buffered() == 0 && u.c.output.Push(func(to []byte) []byte { return to }) != nil {
+		if u.deliver(reply) != nil || replies.Buffered() == 0 && u.c.startWriting() != nil {
+			u.c.cancel()
 			return
+		}
+		if u.node == nil && !u.standIn {
+			u.awaitClient()
 		}
 		if cap(reply) > keptBufferBytes {
 			reply = nil
+		}
+	}
+}
+
+// awaitClient leaves the replies for a slow client in Redis, where its output limits apply. It does
+// not wait while a switch or the client's next request depends on those replies.
+func (u *upstream) awaitClient() {
+	for u.c.output.Waiting() > backlogBytes {
+		u.mu.Lock()
+		needed := u.permits > 0 || u.idle != nil
+		u.mu.Unlock()
+		if needed {
+			return
+		}
+		if u.flushed == nil {
+			flushed := make(chan struct{})
+			u.flushed = flushed
+			go func() {
+				defer close(flushed)
+				_ = u.c.output.Flush() // the next reply fails in the same way
+			}()
+		}
+		select {
+		case <-u.flushed:
+			u.flushed = nil
+		case <-u.hurry:
+		case <-u.c.ctx.Done():
+			return
 		}
 	}
 }
@@ -174,7 +273,7 @@ func (u *upstream) deliver(reply []byte) error {
 	c := u.c
 	u.mu.Lock()
 	var e expectation
-	expected := u.head < len(u.pending)
+	expected, only := u.head < len(u.pending), u.head+1 == len(u.pending)
 	if expected {
 		e = u.pending[u.head]
 	}
@@ -184,23 +283,22 @@ func (u *upstream) deliver(reply []byte) error {
 		if last, err := c.confirm(e.change, reply); err != nil || !last {
 			return err
 		}
-	case !expected || u.unreliable == nil && c.isMessage(reply):
+	case !expected || u.node == nil && c.isMessage(reply):
 		return c.appendMessage(reply)
 	case e.permit != nil && !e.permit.certain():
 		// A switch may have copied the keys before the request ran, so its effect may be lost.
 		c.proxy.metrics.lateReplies.Inc()
 		return errLateReply
+	case e.blocking != nil && only && c.stopping.Load() && isNil(reply):
+		return errStopping // the shutdown has ended the wait, which is not a timeout
 	default:
-		if u.unreliable != nil && bytes.HasPrefix(reply, []byte("-LOADING")) {
-			u.unreliable()
+		if u.node != nil && isError(reply) {
+			u.node.noteError(reply)
+		} else if u.node == nil && !isError(reply) {
+			c.proxy.report(e.ifAccepted)
 		}
-		if e.edit != nil {
-			reply = e.edit(reply)
-		}
-		if !e.hidden {
-			if err := c.appendOutput(reply); err != nil {
-				return err
-			}
+		if err := c.pushReply(e, reply); err != nil {
+			return err
 		}
 	}
 	u.complete(e)
@@ -212,13 +310,14 @@ func (u *upstream) complete(e expectation) {
 	u.release(e)
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	u.count(e, -1)
 	u.pending[u.head] = expectation{}
 	if u.head++; u.head > len(u.pending)/2 {
 		kept := copy(u.pending, u.pending[u.head:])
 		clear(u.pending[kept:])
 		u.pending, u.head = u.pending[:kept], 0
 	}
-	if u.unreliable != nil {
+	if u.node != nil {
 		var deadline time.Time
 		if len(u.pending) > 0 {
 			deadline = time.Now().Add(coorddTimeout)
@@ -229,6 +328,20 @@ func (u *upstream) complete(e expectation) {
 		close(u.idle)
 		u.idle = nil
 	}
+}
+
+func (c *connection) pushReply(e expectation, reply []byte) error {
+	if e.edit != nil {
+		reply = e.edit(reply)
+	}
+	if e.hidden {
+		return nil
+	}
+	return c.appendOutput(reply)
+}
+
+func (c *connection) startWriting() error {
+	return c.output.Push(func(to []byte) []byte { return to })
 }
 
 func (c *connection) appendOutput(reply []byte) error {
@@ -244,3 +357,7 @@ func (c *connection) appendMessage(message []byte) error {
 }
 
 func isError(reply []byte) bool { return reply[0] == '-' || reply[0] == '!' }
+
+func isNil(reply []byte) bool {
+	return string(reply) == "_\r\n" || string(reply[1:]) == "-1\r\n" && reply[0] != ':'
+}

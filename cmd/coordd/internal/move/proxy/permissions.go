@@ -1,0 +1,183 @@
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/redisacl"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/redissyntax"
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// credentials are those of a client. The zero value stands for a client that has not sent AUTH.
+type credentials struct{ user, password string }
+
+func (c credentials) userName() string { return cmp.Or(c.user, "default") }
+
+func parseAuth(argv [][]byte) credentials {
+	parsed := credentials{"default", string(argv[len(argv)-1])}
+	if len(argv) == 3 {
+		parsed.user = string(argv[1])
+	}
+	return parsed
+}
+
+// maxLogins bounds the credentials that are remembered for an outage of Redis.
+const maxLogins = 4096
+
+// redisUsers is the proxy's copy of the users of Redis.
+type redisUsers struct {
+	// byName is nil until ACL LIST has succeeded.
+	byName atomic.Pointer[map[string]*redisacl.User]
+	lines  []string // from which byName was parsed; guarded by the control connection
+
+	mu     sync.Mutex
+	logins map[credentials]bool // that Redis has accepted
+}
+
+// lookup returns a user, or nil if Redis has none of that name. known is false without a copy.
+func (r *redisUsers) lookup(name string) (user *redisacl.User, known bool) {
+	if users := r.byName.Load(); users != nil {
+		return (*users)[name], true
+	}
+	return nil, false
+}
+
+// acceptsOffline reports whether Redis has accepted the credentials before, and still listed them
+// when it was last reached. The list alone would miss checks that a provider adds.
+func (r *redisUsers) acceptsOffline(c credentials) bool {
+	user, _ := r.lookup(c.userName())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.logins[c] && user.Accepts(c.password)
+}
+
+// noteLogin records credentials that Redis has accepted.
+func (p *Proxy) noteLogin(ctx context.Context, c credentials) {
+	r := &p.users
+	if user, known := r.lookup(c.userName()); known && user == nil {
+		// The user is new. If this fails, watchPrimary tries again.
+		_ = p.control.use(ctx, p.readUsers)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.logins == nil || len(r.logins) >= maxLogins {
+		r.logins = map[credentials]bool{}
+	}
+	r.logins[c] = true
+}
+
+// readUsers refreshes the copy. If Redis refuses, the last copy stays in use.
+func (p *Proxy) readUsers(ctx context.Context, conn *move.Conn) error {
+	if p.IgnoreRedisACL || p.RedisOnly {
+		return nil
+	}
+	list := func(arguments ...string) ([]string, error) {
+		reply, err := conn.Do(ctx, arguments...)
+		return move.Texts(reply), err
+	}
+	lines, err := list("ACL", "LIST")
+	if err == nil && !slices.Equal(lines, p.users.lines) {
+		var users map[string]*redisacl.User
+		categories := map[string][]string{}
+		users, err = redisacl.Parse(lines, func(name string) (_ []string, err error) {
+			if categories[name] == nil {
+				categories[name], err = list("ACL", "CAT", name)
+			}
+			return categories[name], err
+		})
+		if err == nil {
+			p.users.lines = lines
+			p.users.byName.Store(&users)
+		}
+	}
+	if _, refused := errors.AsType[wire.ReplyError](err); refused {
+		p.found(move.Unsupported, "acl", "the proxy cannot apply the permissions of Redis users; "+
+			"allow its user ACL LIST and ACL CAT, or give --ignore-redis-acl")
+		return nil
+	} else if err == nil {
+		p.observed.resolved(move.Unsupported, "acl")
+	}
+	return err
+}
+
+// denied returns the command of a request that the client's Redis user may not run, or "".
+func (c *connection) denied(r *request) (name string) {
+	user, known := c.proxy.users.lookup(c.userName())
+	if !known || user.Unrestricted() {
+		return ""
+	}
+	name = r.Command
+	if name == "object" || name == "memory" {
+		name += "|" + strings.ToLower(string(r.argv[1]))
+	}
+	if !allows(user, name, r.Names...) {
+		return name
+	}
+	if !move.IsScript(name) {
+		return ""
+	}
+	if r.script.analysis == nil {
+		if !allows(user, "", c.table.Record.AllPrefixes()...) {
+			return name
+		}
+		return ""
+	}
+	name = ""
+	r.script.analysis.Accesses(r.argv, func(a routing.Access) {
+		// coordd confines scripts to the moved names, so only those need a check.
+		var names []string
+		if c.table.Covers(a.Name) {
+			names = []string{string(a.Name)}
+		} else if !a.Complete {
+			names = slices.DeleteFunc(c.table.Record.AllPrefixes(), func(prefix string) bool {
+				return !strings.HasPrefix(prefix, string(a.Name))
+			})
+		}
+		for i := 0; i < len(names) && !a.Complete; i++ {
+			names[i] += "\xff" // only a pattern with a wildcard covers the unknown rest
+		}
+		if !allows(user, a.Command, names...) {
+			name = cmp.Or(a.Command, r.Command)
+		}
+	})
+	return name
+}
+
+// allows checks one command. An empty name stands for any command on keys or channels.
+func allows(user *redisacl.User, name string, names ...string) bool {
+	if name == "" {
+		return !slices.ContainsFunc(redissyntax.Commands(), func(row *redissyntax.Command) bool {
+			return (row.FirstKey > 0 || row.Name == "publish") && !allows(user, row.Name, names...)
+		})
+	}
+	need := redisacl.Write
+	switch row := redissyntax.Lookup([]byte(name)); {
+	case move.IsPublish(name):
+		need = redisacl.Channel
+	case name == "fence": // Redis does not know it
+		name, need = "get", redisacl.Read
+	case row != nil && row.Flags&redissyntax.Write == 0, name == "watch",
+		strings.HasSuffix(name, "_ro"), strings.Contains(name, "|"):
+		need = redisacl.Read
+	}
+	underlying := make([]string, len(names))
+	for i, each := range names {
+		underlying[i] = fsm.Underlying(each)
+	}
+	return user.Allows(name, need, underlying...)
+}
+
+func (c *connection) noPermission(name string) refusal {
+	return refusal(fmt.Sprintf("NOPERM the Redis user %.40q has no permissions to run '%.40s' on "+
+		"this name", c.userName(), name))
+}
