@@ -13,6 +13,7 @@ description: |
 contents:
   - {src: "${BINARY}", dst: /usr/bin/coordd, expand: true, file_info: {mode: 0755}}
   - {src: deploy/linux/coordd.service, dst: /usr/lib/systemd/system/coordd.service}
+  - {src: deploy/linux/coordd-proxy@.service, dst: /usr/lib/systemd/system/coordd-proxy@.service}
   - src: deploy/linux/coordd.toml
     dst: /etc/coordd/coordd.toml
     type: config|noreplace

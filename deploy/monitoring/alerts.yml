@@ -111,6 +111,33 @@ groups:
         annotations:
           summary: "a client bypasses the proxies of move {{ $labels.move }}"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddmovebypassed
+      - alert: CoorddMoveRequestsRefused
+        expr: sum by (job, move, reason) (increase(coordd_proxy_refused_total[5m])) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "requests of move {{ $labels.move }} are refused: {{ $labels.reason }}"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddmoverequestsrefused
+      - alert: CoorddProxyWithoutPermit
+        expr: coordd_proxy_permit == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "proxy {{ $labels.instance }} cannot serve the names of move {{ $labels.move }}"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddproxywithoutpermit
+      - alert: CoorddProxyWithoutRedis
+        expr: coordd_proxy_redis_up == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "proxy {{ $labels.instance }} cannot reach Redis"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddproxywithoutredis
+      - alert: CoorddProxyDown
+        expr: up{job=~"proxy-coordd.*"} == 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "proxy {{ $labels.instance }} is down"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddproxydown
       - alert: CoorddCertificateEnds
         expr: coordd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: ticket}

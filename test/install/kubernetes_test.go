@@ -21,6 +21,7 @@ import (
 // manifest holds the objects in deploy/kubernetes.
 type manifest struct {
 	nodes    *apps.StatefulSet
+	proxies  *apps.Deployment
 	services map[string]*core.Service
 	budget   *policy.PodDisruptionBudget
 	network  *networking.NetworkPolicy
@@ -54,6 +55,11 @@ func decodeManifest(t *testing.T, text string) manifest {
 		case "policy/v1 PodDisruptionBudget":
 			m.budget = new(policy.PodDisruptionBudget)
 			object = m.budget
+		case "v1 ConfigMap":
+			object = new(core.ConfigMap)
+		case "apps/v1 Deployment":
+			m.proxies = new(apps.Deployment)
+			object = m.proxies
 		case "apps/v1 StatefulSet":
 			m.nodes = new(apps.StatefulSet)
 			object = m.nodes

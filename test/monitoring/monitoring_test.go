@@ -58,7 +58,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 	p.awaitAlert("CoorddPoolWarmupTimeouts")
 	p.awaitAlert("CoorddPoolHandoverOverdue")
 	p.awaitAlert("CoorddPoolPartitionsUnowned")
-	proxyJob, bypass := w.startMove()
+	proxyJob, bypass, breakProxy := w.startMove()
 	p.configure(targets, w.guardedJobs()+proxyJob)
 	p.reload()
 	for i := 0; i < 120 && !p.fired["CoorddMoveBypassed"]; i++ {
@@ -67,6 +67,7 @@ func TestAlertsAndDashboard(t *testing.T) {
 		p.poll()
 	}
 	p.awaitAlert("CoorddMoveBypassed")
+	breakProxy(p.awaitAlert)
 	w.tryPasswords()
 	p.awaitAlert("CoorddWrongPasswords")
 	w.refuseRenewal()

@@ -1,0 +1,93 @@
+{{- $name := .Release.Name -}}
+{{- $help := "give --set-file record=FILE with the output of coordd move status NAME --json" -}}
+{{- $move := required $help (fromJson .Values.record).move -}}
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: {{ $name }}}
+data:
+  record.json: {{ quote .Values.record }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: {{ $name }}}
+spec:
+  replicas: {{ .Values.replicas }}
+  strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 1}}
+  selector: {matchLabels: {coordd-proxy: {{ $name }}}}
+  template:
+    metadata: {labels: {coordd-proxy: {{ $name }}}}
+    spec:
+      # After the drain, a proxy waits up to 15 s for replies and 10 s for clients to read them.
+      terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      tolerations: {{ toJson .Values.tolerations }}
+      topologySpreadConstraints:
+        {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
+        - topologyKey: {{ . }}
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {matchLabels: {coordd-proxy: {{ $name }}}}
+        {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: proxy
+          image: {{ quote .Values.image }}
+          args:
+            - proxy
+            - {{ quote $move }}
+            - --listen=0.0.0.0:6379
+            - --listen-http=0.0.0.0:7481
+            - --record-file=/var/lib/coordd-proxy/record.json
+            - --shutdown-delay={{ .Values.drainSeconds }}s
+            - --endpoints={{ join "," .Values.endpoints }}
+            {{- if .Values.tls }}
+            - --tls-ca=/etc/coordd-proxy/ca.pem
+            {{- end }}
+            {{- with .Values.user }}
+            - {{ printf "--user=%s" . | quote }}
+            - --password-file=/etc/coordd-proxy/password
+            {{- end }}
+            {{- with .Values.redisUser }}
+            - {{ printf "--redis-user=%s" . | quote }}
+            - --redis-password-file=/etc/coordd-proxy/redis-password
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: http, containerPort: 7481}
+          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2}
+          livenessProbe: {httpGet: {path: /livez, port: http}, timeoutSeconds: 5}
+          resources:
+            requests: {cpu: {{ quote .Values.cpu }}, memory: {{ quote .Values.memory }}}
+            limits: {memory: {{ quote .Values.memory }}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: record, mountPath: /var/lib/coordd-proxy, readOnly: true}
+            {{- if .Values.secretName }}
+            - {name: secret, mountPath: /etc/coordd-proxy, readOnly: true}
+            {{- end }}
+      volumes:
+        - {name: record, configMap: {name: {{ $name }}}}
+        {{- with .Values.secretName }}
+        - {name: secret, secret: {secretName: {{ quote . }}}}
+        {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: {{ $name }}}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {coordd-proxy: {{ $name }}}}

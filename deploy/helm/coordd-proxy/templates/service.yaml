@@ -1,0 +1,36 @@
+{{- $name := .Release.Name -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  # The alert rules treat every job whose name begins with "coordd" as a cluster.
+  labels: {coordd-proxy: {{ $name }}, job: proxy-coordd}
+spec:
+  selector: {coordd-proxy: {{ $name }}}
+  ports:
+    - {name: redis, port: 6379}
+    - {name: http, port: 7481}
+{{- with .Values.clients }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: {{ $name }}}
+spec:
+  podSelector: {matchLabels: {coordd-proxy: {{ $name }}}}
+  policyTypes: [Ingress]
+  ingress:
+    - {ports: [{port: 6379}], from: {{ toJson . }}}
+    - {ports: [{port: 7481}]}
+{{- end }}
+{{- if .Values.serviceMonitor.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ $name }}
+  labels: {{ toJson .Values.serviceMonitor.labels }}
+spec:
+  jobLabel: job
+  selector: {matchLabels: {coordd-proxy: {{ $name }}}}
+  endpoints: [{port: http, interval: 15s}]
+{{- end }}

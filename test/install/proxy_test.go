@@ -1,0 +1,48 @@
+package install
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestProxyChart(t *testing.T) {
+	const chart = "../../deploy/helm/coordd-proxy"
+	if output, err := helm(t, "template", "shop", chart).CombinedOutput(); err == nil {
+		t.Errorf("the chart accepts a missing record:\n%s", output)
+	}
+	values := []string{
+		chart, "--set-literal", `record={"move": "shop", "prefixes": ["lock:"]}`,
+		"--set", "serviceMonitor.enabled=true,clients[0].podSelector.matchLabels.role=client",
+	}
+	run(t, helm(t, append([]string{"lint", "--strict"}, values...)...))
+	m := decodeManifest(t, run(t, helm(t, append([]string{"template", "shop"}, values...)...)))
+	pod := m.proxies.Spec.Template
+	if !selects(t, m.budget.Spec.Selector, pod.Labels) ||
+		!selects(t, &m.network.Spec.PodSelector, pod.Labels) ||
+		!selects(t, &m.monitor.Spec.Selector, m.services["shop"].Labels) {
+		t.Error("a selector does not match the proxies")
+	}
+	// The program accepts the flags, and gets as far as the Secret, which is not mounted here.
+	output, _ := exec.Command(build(t), pod.Spec.Containers[0].Args...).CombinedOutput()
+	if !strings.Contains(string(output), "open /etc/coordd-proxy/password") {
+		t.Errorf("the proxy's arguments: %s", output)
+	}
+}
+
+func TestProxyUnitIsValid(t *testing.T) {
+	unit, err := os.ReadFile("../../deploy/linux/coordd-proxy@.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "coordd-proxy@shop.service")
+	text := strings.Replace(string(unit), "/usr/bin/coordd", build(t), 1)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if output := run(t, exec.Command("systemd-analyze", "verify", file)); output != "" {
+		t.Errorf("systemd-analyze verify: %s", output)
+	}
+}
