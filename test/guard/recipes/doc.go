@@ -1,5 +1,5 @@
-// Package recipes runs the code in docs/choosing.md and docs/moving.md: alternatives to locks on a
-// real PostgreSQL, and the same lock before and after a migration to coordd, on real servers. It
+// Package recipes runs the code in docs/choosing.md and docs/coming-from.md: alternatives to locks
+// on a real PostgreSQL, and the same lock before and after a move to coordd, on real servers. It
 // also extracts the programs in docs/getting-started.md and docs/workers.md and runs them in empty
 // directories. Tests are skipped if their servers are not installed.
 package recipes
