@@ -35,6 +35,7 @@ var commands = []command{
 	{"growth", "how costs grow with collections, beside redis-server", growthCommand},
 	{"openapi", "the HTTP API is what openapi.json says, also to generated clients", openapiCommand},
 	{"move", "libraries hold, renew and wait while coordd move switches both ways", moveCommand},
+	{"applications", "Celery, BullMQ and Spring run through a whole move", applicationsCommand},
 	{"assess", "coordd move assess names the libraries", assessCommand},
 	{"differential", "random command sequences, byte for byte against redis-server", differentialCommand},
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/coordd/coordd/internal/localmove"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/test/compat/applications"
 	"github.com/coordd/coordd/test/compat/foreign"
 	"github.com/coordd/coordd/test/compat/lines"
 )
@@ -122,4 +124,17 @@ func acrossSwitches(
 		return false, fmt.Sprintf("FAILED: %s (%v, %v)", report, ended, err)
 	}
 	return true, report
+}
+
+func applicationsCommand(*flag.FlagSet) func(context.Context, *setup) error {
+	return func(ctx context.Context, s *setup) error {
+		binary, err := s.program(ctx)
+		if err != nil {
+			return err
+		}
+		return applications.Run(ctx, applications.Plan{
+			Binary: binary, Sources: filepath.Join(s.module, "applications"), Folder: s.work,
+			Group: s.group, Out: s.out,
+		})
+	}
 }
