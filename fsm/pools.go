@@ -71,7 +71,8 @@ func (p *pool) settle() {
 	if due {
 		p.retargetAll()
 	}
-	if due || len(lost)+len(over) > 0 || s.poolsWait.Has(p.name) || p.hasWarmupTimeout() {
+	if due || len(lost)+len(over) > 0 || s.poolsWait.Has(p.name) ||
+		p.hasWarmupTimeout() || p.hasDrainTimeout() {
 		p.advance()
 	}
 }

@@ -130,6 +130,7 @@ func (e *effects) deletePool(op command.PoolDelete) command.Reply {
 		return command.Errorf(command.CodePoolBusy, "pool %s has workers, such as %s (%s); let them leave, or evict them", quote(op.Pool), quote(id), w.state)
 	}
 	p.setDue(0)
+	p.setDrainTimeout(0)
 	for chunk := range p.chunks {
 		s.partitions.Remove(chunkKey{op.Pool, uint32(chunk)})
 	}

@@ -68,7 +68,7 @@ func (p *pool) advance() {
 	target := p.target()
 	p.e.work.steps += target.Partitions()
 	crew := p.crew(target)
-	owned, underway := make([]int, len(crew.ids)), make([]int, len(crew.ids))
+	workers := make([]ownerMoves, len(crew.ids))
 	var waiting, owners []int // partitions that are to be asked back, and the numbers of their owners
 	late := false
 	ids := idsBySlot(target)
@@ -86,31 +86,26 @@ func (p *pool) advance() {
 			}
 			p.setPart(partition, partRecord{owner: ids[slot], token: s.token()})
 			p.observe(PoolGrant, 1, 0)
-			owned[crew.bySlot[slot]]++
+			workers[crew.bySlot[slot]].owned++
 		case slot != ring.None && part.owner == ids[slot]:
-			owned[crew.bySlot[slot]]++
+			workers[crew.bySlot[slot]].owned++
 			if part.draining != 0 { // it need not be handed over after all
 				part.draining = 0
 				p.setPart(partition, part)
 			}
 		default:
 			owner := crew.number[part.owner]
-			owned[owner]++
+			workers[owner].owned++
 			if part.draining != 0 {
-				underway[owner]++
+				p.countDrain(&workers[owner], part.draining)
 			} else {
 				waiting, owners = append(waiting, partition), append(owners, owner)
 			}
 		}
 	}
-	waiting, owners = p.warmUp(waiting, owners, underway)
-	for _, i := range ring.Pace(owners, underway, owned, p.moves()) {
-		part := p.part(waiting[i])
-		part.draining = max(1, s.now)
-		p.setPart(waiting[i], part)
-	}
+	p.beginMoves(waiting, owners, workers)
 	for number, id := range crew.ids {
-		if w, _ := p.worker(id); w.state == workerLeaving && owned[number] == 0 {
+		if w, _ := p.worker(id); w.state == workerLeaving && workers[number].owned == 0 {
 			p.removeWorker(id)
 			p.tell(id, w.session, "left")
 		}

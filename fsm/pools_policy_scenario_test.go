@@ -91,10 +91,23 @@ func (s *scenario) fillPolicyTables() {
 		s.now += 100
 		s.seal(reports...)
 	}
+	// A hand-over that delays others leaves a drain timeout.
+	settings := command.PoolSettings{Drain: 60_000, Moves: 1}
+	s.seal(command.PoolCreate{Pool: "delayed", Partitions: 4, Settings: settings})
+	for _, id := range []string{"first", "second"} {
+		s.seal(command.PoolJoin{Weight: 1, Member: command.PoolMember{
+			Pool: "delayed", Worker: id, Session: session, SecretHash: scenarioSecret,
+		}})
+	}
 }
 
 // policies checks the tables of warm hand-overs and loads against the rest of the state.
 func (c *consistency) policies(s *state) {
+	s.drainTimeouts.All(func(name string, at command.Instant) bool {
+		c.expect(s.pools.Has(name), "drain timeout of the absent pool %s", name)
+		c.deadlines[drainDeadline(name, at)] = none{}
+		return true
+	})
 	s.policies.All(func(name string, r policyRecord) bool {
 		c.expect(s.pools.Has(name) && r.PoolPolicy != command.PoolPolicy{}, "policy %s: %+v", name, r)
 		return true

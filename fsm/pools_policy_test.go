@@ -88,7 +88,8 @@ func TestWarmupDrainsOnlyWhatIsReady(t *testing.T) {
 		t.Fatalf("after one is ready: %+v", w.stats())
 	}
 	w.acknowledge("w0", false)
-	if got := w.stats(); got.Preparing != 3 || w.owners()["w1"] != 1 {
+	// Now that there are two owners, one worker gets two of the three slots.
+	if got := w.stats(); got.Preparing != 2 || w.owners()["w1"] != 1 {
 		t.Fatalf("after the first move: %+v, %v", got, w.owners())
 	}
 }
@@ -236,7 +237,7 @@ func TestPoolsWithPolicyKeepInvariants(t *testing.T) {
 			default:
 				w.step(rt)
 			}
-			if got := w.stats(); got.Preparing > int64(moves) || got.Draining > int64(moves) {
+			if got := w.stats(); got.Preparing > int64(moves) || got.Draining-got.Overdue > int64(moves) {
 				rt.Fatalf("%+v", got)
 			}
 			if router.refresh(rt); step == 9 {

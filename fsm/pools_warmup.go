@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
 	"github.com/coordd/coordd/ring"
@@ -64,17 +66,29 @@ func (p *pool) hasWarmupTimeout() bool {
 }
 
 // warmUp returns those of the waiting partitions that may drain, with their owners, and begins
-// preparations for the others. underway counts the draining partitions of each owner. A partition
-// counts towards the limit on moves from the start of its preparation.
-func (p *pool) warmUp(waiting, owners, underway []int) (mayDrain, theirOwners []int) {
+// preparations for the others. A partition takes a slot from the start of its preparation. Until it
+// is ready, it counts towards the share of its next owner, and then towards that of its owner.
+func (p *pool) warmUp(waiting, owners []int, workers []ownerMoves) (mayDrain, theirOwners []int) {
 	s := p.e.m.state
 	timeout := s.policyOf(p.name).Warmup
-	moving := p.reviewPreparations(timeout > 0)
+	notDraining := p.reviewPreparations(timeout > 0)
 	if timeout == 0 {
 		return waiting, owners
 	}
-	for _, draining := range underway {
-		moving += draining
+	slots := p.slotsAfterDrains(workers)
+	preparing := map[string]int{} // by next owner
+	for _, r := range notDraining {
+		if i, found := slices.BinarySearch(waiting, r.partition); found && r.until == 0 {
+			// A partition that only waits for a slow owner must not delay the others.
+			if owner := owners[i]; workers[owner].overdue == 0 && slots.allows(owner) {
+				slots.take(owner)
+			} else {
+				slots.moving[owner]++
+			}
+		} else {
+			slots.free--
+			preparing[r.worker]++
+		}
 	}
 	for i, partition := range waiting {
 		var drains bool
@@ -86,9 +100,10 @@ func (p *pool) warmUp(waiting, owners, underway []int) (mayDrain, theirOwners []
 			// The next owner is absent. Only an owner that wants to leave does not wait for it.
 			owner, _ := p.worker(p.part(partition).owner)
 			drains = owner.state != workerActive
-		case moving < p.moves():
+		case slots.allows(owners[i]) && preparing[next] < slots.perWorker:
 			p.beginPreparation(partition, next, timeout)
-			moving++
+			slots.free--
+			preparing[next]++
 		}
 		if drains {
 			mayDrain, theirOwners = append(mayDrain, partition), append(theirOwners, owners[i])
@@ -108,8 +123,8 @@ func (p *pool) nextOwner(partition int) (id string, active bool) {
 }
 
 // reviewPreparations removes the preparations that are complete or pointless, and ends the wait of
-// those that have timed out. It returns how many of the rest are not draining yet.
-func (p *pool) reviewPreparations(enabled bool) (notDraining int) {
+// those that have timed out. It returns those of the rest that are not draining yet.
+func (p *pool) reviewPreparations(enabled bool) (notDraining []preparation) {
 	s := p.e.m.state
 	for _, r := range s.preparationsOf(p.name) {
 		part := p.part(r.partition)
@@ -121,13 +136,13 @@ func (p *pool) reviewPreparations(enabled bool) (notDraining int) {
 			continue
 		case r.until == 0:
 		case r.until <= s.now:
-			p.endWait(r)
+			p.endWait(&r)
 			p.observe(PoolWarmupTimeout, 1, s.now-r.since)
 		case !enabled:
-			p.endWait(r)
+			p.endWait(&r)
 		}
 		if part.draining == 0 {
-			notDraining++
+			notDraining = append(notDraining, r)
 		}
 	}
 	return notDraining
@@ -143,7 +158,7 @@ func (p *pool) beginPreparation(partition int, worker string, timeoutMs int64) {
 }
 
 // endWait lets the partition of a preparation drain.
-func (p *pool) endWait(r preparation) {
+func (p *pool) endWait(r *preparation) {
 	s := p.e.m.state
 	s.deadlines.Remove(r.deadline(p.name))
 	r.until = 0
@@ -167,7 +182,7 @@ func (e *effects) readyPartitions(op command.PoolReady) command.Reply {
 		r, begun := s.preparations.Get(preparationKey{p.name, named.Partition})
 		if begun && r.until != 0 && r.worker == op.Member.Worker &&
 			p.part(partition).token == named.Token {
-			p.endWait(preparation{partition, r})
+			p.endWait(&preparation{partition, r})
 			p.observe(PoolWarmup, 1, s.now-r.since)
 			ready++
 		}

@@ -68,6 +68,7 @@ type state struct {
 	earlyEnds *table.Map[command.SessionID, int64]
 	poolTables
 	policyTables
+	drainTimeouts *table.Map[string, command.Instant]
 	collectionTables
 	popTables
 	originTables
@@ -121,6 +122,7 @@ func newState() *state {
 	s.versions = newVersionTable(s)
 	s.poolTables = newPoolTables(j)
 	s.policyTables = newPolicyTables(j)
+	s.drainTimeouts = newDrainTimeoutTable(j)
 	s.collectionTables = newCollectionTables(j)
 	s.popTables = newPopTables(j)
 	s.originTables = newOriginTables(j)
@@ -158,6 +160,7 @@ func (s *state) tables() []table.Table {
 		s.policyTables.list(),
 		[]table.Table{s.origins, s.originKeys, s.users, s.evalAges},
 		[]table.Table{s.moves},
+		[]table.Table{s.drainTimeouts},
 	)
 }
 

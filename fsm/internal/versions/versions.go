@@ -66,6 +66,7 @@ const (
 	//   - An entry frees as much pending garbage as it adds memory, Expire first ends what clients
 	//     wait for, and the history has a limit in bytes.
 	//   - Scripts run with script.Budget.Corrected.
+	//   - One worker gets at most three quarters of a pool's moves, and overdue drains take none.
 	//   - After a member was granted, its collection's name gets no new owner in the same entry.
 	//   - The elements of an unfinished pop return to their place, unless their key has ended.
 	//   - Scripts of EVAL do not evict those of SCRIPT LOAD.

@@ -1,0 +1,126 @@
+package fsm
+
+import (
+	"strings"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
+	"github.com/coordd/coordd/fsm/internal/versions"
+)
+
+// moveSlots shares a pool's limit on concurrent moves among its workers. Two rules keep a hung
+// worker from blocking the others: one worker gets at most three quarters of the slots, and an
+// overdue drain counts only towards its owner's share. The second rule covers several hung workers
+// and a limit of one. Neither applies before versions.Isolation.
+type moveSlots struct {
+	free      int // negative if the limit is exceeded
+	perWorker int
+	moving    []int // by the number of the owner
+}
+
+func (m *moveSlots) allows(owner int) bool { return m.free > 0 && m.moving[owner] < m.perWorker }
+
+func (m *moveSlots) take(owner int) {
+	m.moving[owner]++
+	m.free--
+}
+
+// ownerMoves counts the partitions of one worker.
+type ownerMoves struct {
+	owned, draining, overdue int
+	timeout                  command.Instant // when its next drain becomes overdue; 0 for never
+}
+
+// countDrain adds a drain that began at since.
+func (p *pool) countDrain(w *ownerMoves, since command.Instant) {
+	s := p.e.m.state
+	w.draining++
+	switch at := since.Add(p.record.settings.Drain); {
+	case !s.atLeast(versions.Isolation):
+	case at <= s.now:
+		w.overdue++
+	case w.timeout == 0 || at < w.timeout:
+		w.timeout = at
+	}
+}
+
+// slotsAfterDrains returns the slots that the current drains leave.
+func (p *pool) slotsAfterDrains(workers []ownerMoves) moveSlots {
+	slots := moveSlots{free: p.moves(), perWorker: p.moves(), moving: make([]int, len(workers))}
+	owners := 0
+	for number, w := range workers {
+		slots.moving[number] = w.draining
+		slots.free -= w.draining - w.overdue
+		owners += min(1, w.owned)
+	}
+	if owners > 1 && p.e.m.state.atLeast(versions.Isolation) {
+		slots.perWorker = max(1, p.moves()*3/4)
+	}
+	return slots
+}
+
+// beginMoves starts the preparations and drains for which there are slots. waiting lists the
+// partitions that must move, in rising order, and owners the numbers of their owners. A worker
+// drains at most half of what it owns, so that it has capacity left for the rest.
+func (p *pool) beginMoves(waiting, owners []int, workers []ownerMoves) {
+	delayed := len(waiting)
+	waiting, owners = p.warmUp(waiting, owners, workers)
+	slots := p.slotsAfterDrains(workers)
+	for i, owner := range owners {
+		if w := &workers[owner]; slots.allows(owner) && w.draining < (w.owned+1)/2 {
+			part := p.part(waiting[i])
+			part.draining = max(1, p.e.m.state.now)
+			p.setPart(waiting[i], part)
+			p.countDrain(w, part.draining)
+			slots.take(owner)
+			delayed--
+		}
+	}
+	var next command.Instant
+	for _, w := range workers {
+		if delayed > 0 && w.timeout != 0 && (next == 0 || w.timeout < next) {
+			next = w.timeout
+		}
+	}
+	p.setDrainTimeout(next)
+}
+
+// newDrainTimeoutTable creates the table that has, for each pool with delayed moves, the instant at
+// which the next drain becomes overdue and frees its slot.
+func newDrainTimeoutTable(j *table.Journal) *table.Map[string, command.Instant] {
+	return table.NewMap(j, 49, strings.Compare,
+		func(c *canonical.Coder, pool *string, at *command.Instant) {
+			c.Text(pool)
+			c.Int((*int64)(at))
+		})
+}
+
+// drainDeadline returns the key of a drain timeout. Its offset is above those of preparations.
+func drainDeadline(pool string, at command.Instant) deadlineKey {
+	id := command.Position{Offset: command.MaxPoolPartitions + 1}
+	return deadlineKey{at: at, class: deadlinePool, name: poolKey(pool), id: id}
+}
+
+// setDrainTimeout moves the pool's drain timeout; 0 removes it.
+func (p *pool) setDrainTimeout(at command.Instant) {
+	s := p.e.m.state
+	old, found := s.drainTimeouts.Get(p.name)
+	if old == at {
+		return
+	}
+	if found {
+		s.deadlines.Remove(drainDeadline(p.name, old))
+		s.drainTimeouts.Remove(p.name)
+	}
+	if at != 0 {
+		s.deadlines.Put(drainDeadline(p.name, at), none{})
+		s.drainTimeouts.Put(p.name, at)
+	}
+}
+
+// hasDrainTimeout reports whether the pool's drain timeout has passed.
+func (p *pool) hasDrainTimeout() bool {
+	at, found := p.e.m.state.drainTimeouts.Get(p.name)
+	return found && at <= p.e.m.state.now
+}
