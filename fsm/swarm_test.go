@@ -29,7 +29,7 @@ const (
 	swarmEntries = 200
 	swarmRows    = 150_000
 
-	// A request may allocate a fixed amount for pages and scratch space, and the rest in proportion
+	// An entry may allocate a fixed amount for pages and scratch space, and the rest in proportion
 	// to its own size and to the effort that it is charged.
 	allocationFixed     = 2 << 20
 	allocationPerByte   = 64
@@ -148,21 +148,17 @@ func (r *swarmRun) runEntry() {
 }
 
 func (r *swarmRun) applyToReference(commands []command.Command) Applied {
-	s := r.machine.state
-	isolated := s.atLeast(versions.Isolation) // earlier versions keep their faults
-	// The meter shows only the last command, and not what an entry does before its commands.
-	measurable := len(commands) == 1 && s.metered(commands[0].Op) &&
-		s.pending.Len()+s.poolsWait.Len()+s.popDeadlines.Len() == 0
+	isolated := r.machine.state.atLeast(versions.Isolation) // earlier versions keep their faults
 	start := allocatedBytes()
 	applied := r.sealCommands(commands...)
 	allocated, size := allocatedBytes()-start, len(r.entries[r.index-1])
 	r.check(applied.Fatal)
-	allowed := allocationFixed + allocationPerByte*size + allocationPerEffort*int(s.meter.spent)
-	if isolated && measurable && allocated > allowed {
-		r.t.Errorf("a request of %d bytes allocated %d bytes for an effort of %d",
-			size, allocated, s.meter.spent)
+	charged := r.chargedEffort(commands)
+	if isolated && allocated > allocationFixed+allocationPerByte*size+allocationPerEffort*charged {
+		r.t.Errorf("an entry of %d bytes and %d commands allocated %d bytes for an effort of %d",
+			size, len(commands), allocated, charged)
 	}
-	r.rows += r.machine.entry.longWork + size/100
+	r.rows += r.machine.entry.longWork + size/200
 	r.observe(commands, applied)
 	r.checkNameTokens(applied.Events)
 	for i, c := range commands {
@@ -173,6 +169,17 @@ func (r *swarmRun) applyToReference(commands []command.Command) Applied {
 		}
 	}
 	return applied
+}
+
+// chargedEffort returns an upper bound for the last entry, which records only its long commands.
+func (r *swarmRun) chargedEffort(commands []command.Command) int {
+	rows := r.machine.entry.longWork
+	for _, c := range commands {
+		if c.Lane != probeLane {
+			rows += longCommand
+		}
+	}
+	return rows * int(effortOfRow)
 }
 
 // checkNameTokens checks that each exclusive owner of a name has a higher token than the last.

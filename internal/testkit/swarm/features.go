@@ -24,6 +24,7 @@ type features struct {
 	fills    []form
 	options  map[*term]int // rate of each optional term
 	sizes    []int
+	depth    int // most requests of an ordinary pipeline
 
 	keys, members, databases          int // how many are in frequent use
 	keyBytes, memberBytes, valueBytes int // of the long ones
@@ -56,6 +57,13 @@ func chooseFeatures(seed uint64, server bool) features {
 		mixed: pick(r, 0, 3, 30), invalid: pick(r, 0, 0, 5),
 		transactions: pick(r, 0, 10, 40), scripts: pick(r, 0, 10, 50),
 		programs: pick(r, 0, 0, 5), bursts: pick(r, 0, 0, 5),
+	}
+	f.depth = pick(r, 1, 8, 24)
+	// Independent choices are rarely large in every dimension at once.
+	if r.IntN(4) == 0 {
+		f.large, f.long, f.depth, f.bursts, f.scripts = 50, 80, 1, 0, pick(r, 10, 80)
+		f.sizes[0] = around(r, Thresholds[len(Thresholds)-2:])
+		f.valueBytes = around(r, byteThresholds[len(byteThresholds)-1:])
 	}
 	families := []string{"string", "hash", "list", "set", "zset"}
 	if server {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/coordd/coordd/internal/testkit/luagen"
 )
@@ -90,9 +91,15 @@ func (g *Generator) Next() (pipeline []Request) {
 		}
 		return pipeline
 	}
-	for n := pick(g.random, 1, 1, 1, 4, 24); n > 0 && g.room > 0; n-- {
+	for n := pick(g.random, 1, 1+g.random.IntN(g.depth)); n > 0 && g.room > 0; n-- {
 		if g.chance(g.transactions) {
-			add(true, g.commands(g.count())...)
+			commands := g.commands(g.count())
+			if !g.chance(g.invalid) { // a native command would abort the transaction
+				commands = slices.DeleteFunc(commands, func(argv []string) bool {
+					return strings.Contains(argv[0], ".")
+				})
+			}
+			add(true, commands...)
 		} else {
 			add(false, g.commands(1)...)
 		}
@@ -140,18 +147,20 @@ func (g *Generator) command(f form) []string {
 	return argv
 }
 
-// script returns an EVAL that runs a command, processes its reply in a loop, and returns or fails.
+// script returns an EVAL that runs a command, processes its reply or a value in a loop, and then
+// returns or fails.
 func (g *Generator) script(argv []string) []string {
-	const call = "redis.pcall(unpack(ARGV, 2))"
+	const call = "redis.pcall(unpack(ARGV, 3))"
 	source := fmt.Sprintf("local t, r = {}, %s for i = 1, tonumber(ARGV[1]) do %s = %s end %s", call,
 		pick(g.random, "t[i]", "t[i]", "t[1]", "t[i .. '']"),
-		pick(g.random, call, call, "r", "{r, i}", "ARGV[#ARGV]", "ARGV[#ARGV] .. i",
+		pick(g.random, call, "r", "{r, ARGV[2]}", "ARGV[2]", "ARGV[2] .. i",
 			"cjson.encode(r)", "cmsgpack.pack(r)"),
 		pick(g.random, "return t", "return t", "return r", "return #t", "return table.concat(t)",
 			"for k in pairs(t) do r = k end return r", "error('failed')"))
-	g.room -= len(source)
+	value := g.value()
+	g.room -= len(source) + len(value)
 	name := pick(g.random, "EVAL", "EVAL", "EVAL", "EVAL_RO")
-	return slices.Concat([]string{name, source, "0", strconv.Itoa(g.count())}, argv)
+	return slices.Concat([]string{name, source, "0", strconv.Itoa(g.count()), value}, argv)
 }
 
 func (g *Generator) expand(argv []string, terms []term) []string {
