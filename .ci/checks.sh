@@ -88,3 +88,6 @@ harness() { go run ./test/jepsen-lite "$@"; }
 
 # full COMMAND... runs tests with their full counts; see internal/testsize.
 full() { COORDD_TEST_FULL=1 "$@"; }
+
+# swarm_test runs the swarm test of the state machine under the race detector.
+swarm_test() { CGO_ENABLED=1 go_test . -race -vet=off -run '^TestSwarm$' ./fsm "$@"; }
