@@ -4,7 +4,7 @@ package rule
 var sessionRules = []Rule{
 	red("S3", "position", "A session is named by its place in the log: an entry, and the place in it.",
 		"fsm", "TestS03_SessionsOfOneEntryAreDifferent",
-		in("fsm", "Machine.runCommand",
+		in("fsm", "machine.runCommand",
 			`command.Position{Index: m.state.index, Offset: place}`,
 			`command.Position{Index: m.state.index}`)),
 	red("S4", "no-memory", "A keepalive is never answered from memory.",

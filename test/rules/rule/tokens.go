@@ -14,11 +14,11 @@ c.Uint(&forgotten)`)),
 return already`, `return false`)),
 	red("S7", "lane", "What a connection sent behind a command that has to wait for the next entry waits too.",
 		"fsm", "TestS07_OneGrantPerNameAndEntry",
-		in("fsm", "Machine.runCommand", `e.takeBack()
+		in("fsm", "machine.runCommand", `e.takeBack()
 m.entry.block(from)`, `e.takeBack()`)),
 	red("S7", "whole", "A command that has to wait for the next entry is taken back whole.",
 		"fsm", "TestS07_OneGrantPerNameAndEntry",
-		in("fsm", "Machine.runCommand", `if e.grantsTwice() || e.crowded {
+		in("fsm", "machine.runCommand", `if e.grantsTwice() || e.crowded {
 	e.takeBack()`, `if e.grantsTwice() || e.crowded {
 	m.state.keep()`)),
 	red("S7", "holds", "A second beginning of ownership by hand-over stays pending, of sets too.",
