@@ -106,7 +106,7 @@ var hunts = map[string]struct {
 	},
 	"cut-off-node-keeps-clients": {
 		0,
-		keeping(with(run.AvailabilityHold, time.Second, "no-outbound")),
+		keeping(with(run.AvailabilityHold, time.Second, "isolate-one")),
 	},
 
 	// Those that refuse, delay or forget who waits.

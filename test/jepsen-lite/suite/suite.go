@@ -101,8 +101,8 @@ func pr() []Run {
 		{3, "client-clock-rate,client-clock-step,client-clock-strobe,node-suspend", failpoints},
 		{5, "client-clock-slow,client-suspend,machine-suspend", failpoints},
 		{5, "power-loss-majority,kill-all", bolt},
-		{5, "no-inbound,large-packets,disk-slow-follower,disk-slow-all", nil},
-		{3, "no-outbound", lasting},
+		{5, "no-outbound,no-inbound,large-packets,disk-slow-follower,disk-slow-all", nil},
+		{3, "isolate-one", lasting},
 	}
 	var runs []Run
 	for i, row := range rows {
