@@ -88,6 +88,7 @@ func (s *cliSession) once(ctx context.Context, arguments []string) error {
 	last := time.Now().Add(electionWait)
 	reply, err := s.exchange(ctx, arguments)
 	for err == nil && lacksLeader(reply) && time.Now().Before(last) {
+		s.disconnect() // a node without a leader closes older connections, perhaps during the retry
 		select {
 		case <-time.After(electionPause):
 		case <-ctx.Done():
