@@ -192,6 +192,9 @@ func (n *Node) awaitsAddition() bool {
 
 // toAdd says what adds this node.
 func (n *Node) toAdd() string {
+	if n.dir.Identity().Promise != nil { // a founder is in the first configuration already
+		return "this node has bootstrapped its cluster with others, and waits for the first leader"
+	}
 	id, address := n.self().NodeID, n.self().Address
 	if old := n.replaces.Load(); old != nil && *old != "" {
 		how := fmt.Sprintf("coordd members remove %s, then coordd members add %s %s", *old, id, address)
