@@ -17,6 +17,9 @@ import (
 const (
 	// nameInterval is how often the advertised name is resolved.
 	nameInterval = 2 * time.Second
+	// moveAnnouncements is how often a new address is announced, once per nameInterval. A node that
+	// did not accept the leave refuses the address until the member has been dead for reclaimAfter.
+	moveAnnouncements = 4
 	// nameLogInterval is the minimum time between two log messages about one name.
 	nameLogInterval = time.Minute
 )
@@ -110,27 +113,33 @@ func ownAddress(bound string) string {
 // followName keeps the advertised address at what the advertised name resolves to, until ctx ends.
 // At the start, the name may be missing or still point to the node's previous machine.
 func (g *Gossip) followName(ctx context.Context, config Config, settings memberlist.Config) {
-	var failed error
+	restart, announcements := false, 0
 	for sleep(ctx, nameInterval); ctx.Err() == nil; sleep(ctx, nameInterval) {
 		ips, _, err := g.names.resolveAll(config.AdvertiseAddress)
 		if err == nil && !slices.ContainsFunc(ips, net.ParseIP(settings.AdvertiseAddr).Equal) {
-			settings.AdvertiseAddr = preferIPv4(ips)
-		} else if failed == nil {
-			continue
+			settings.AdvertiseAddr, restart = preferIPv4(ips), true
 		}
-		if failed = g.restart(ctx, settings, config.MaxConnections); failed != nil {
-			g.names.logger.Warn("cannot restart gossip at the advertised address", "error", failed)
-			continue
+		if restart {
+			if err := g.restart(ctx, settings, config.MaxConnections); err != nil {
+				g.names.logger.Warn("cannot restart gossip at the advertised address", "error", err)
+				continue
+			}
+			restart, announcements = false, moveAnnouncements
 		}
-		for _, member := range g.others() { // the new member knows none of them
-			if ctx.Err() != nil {
-				return
-			}
-			if _, err := g.Join([]string{member.GossipAddress}); err == nil {
-				break
-			}
+		if announcements > 0 {
+			announcements--
+			g.announce()
 		}
 	}
+}
+
+// announce exchanges the lists of members with each other node.
+func (g *Gossip) announce() {
+	var joins sync.WaitGroup
+	for _, member := range g.others() {
+		joins.Go(func() { _, _ = g.Join([]string{member.GossipAddress}) })
+	}
+	joins.Wait()
 }
 
 // restart replaces the running member, because memberlist cannot change its address.
