@@ -46,7 +46,6 @@ var replicationRules = []Rule{
 			`n.progress.waitIndex(ctx, index)`, `n.progress.waitIndex(ctx, 1)`)),
 	red("S10", "absent", "A member that does not respond holds the machine version back.",
 		"raftnode", "TestS10_AbsentMemberHoldsMachineVersionBack",
-		in("raftnode", "Node.versionOf",
-			`return memberVersion{fsm.OldestVersion, held,`,
-			`return memberVersion{fsm.NewestVersion, held,`)),
+		in("raftnode/internal/upgrade", "Versions.poll",
+			`one = support{agreed: fsm.OldestVersion,`, `one = support{agreed: fsm.NewestVersion,`)),
 }
