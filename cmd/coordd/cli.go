@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
+	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/cmd/coordd/internal/replyformat"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/options"
@@ -37,7 +38,7 @@ overloaded. A command on the command line waits up to 5 s for a leader.`,
 // cliSession is one run of the cli: what was asked for, and the connection while there is one.
 type cliSession struct {
 	env      *cli.Env
-	reach    reach
+	reach    remote.Flags
 	database options.Number
 	write    func(wire.Value) []byte
 	conn     *endpoint.Conn
@@ -47,7 +48,7 @@ func runCLI(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(cliCommand)
 	set.StopAtOperand = true
 	s := &cliSession{env: env, database: options.Number{AtMost: command.MaxDatabases - 1}}
-	s.reach.declare(set)
+	s.reach.Declare(set)
 	set.Var(&s.database, "n", "number of the database, 0 to 15")
 	raw := set.Bool("raw", false, "print replies without formatting")
 	asJSON := set.Bool("json", false, "write each reply as a line of JSON")
@@ -119,22 +120,19 @@ func (s *cliSession) show(reply wire.Value) error {
 		return err
 	}
 	if refusal := reply.Err(); refusal != nil {
-		return cli.Fail(cli.ExitCode(replyFailure(refusal)), errShown)
+		return cli.Fail(cli.ExitCode(remote.ReplyFailure(refusal)), cli.ErrShown)
 	}
 	return nil
 }
 
-// errShown is a failure that needs no further words.
-var errShown = errors.New("")
-
 // exchange sends one command over the connection, which it makes when there is none, to the first endpoint that answers.
 func (s *cliSession) exchange(ctx context.Context, arguments []string) (wire.Value, error) {
 	if s.conn == nil {
-		dialOptions, err := s.reach.dialOptions(s.database.Value)
+		dialOptions, err := s.reach.DialOptions(s.database.Value)
 		if err != nil {
 			return wire.Value{}, err
 		}
-		if s.conn, err = endpoint.DialAny(ctx, s.reach.endpoints.Values, dialOptions); err != nil {
+		if s.conn, err = endpoint.DialAny(ctx, s.reach.Endpoints.Values, dialOptions); err != nil {
 			return wire.Value{}, err
 		}
 		s.conn.OnPush = func(push wire.Value) { _, _ = s.env.Stdout.Write(s.write(push)) }
@@ -164,7 +162,7 @@ func (s *cliSession) drain(ctx context.Context) error {
 		arguments, err := splitLine(line)
 		if err != nil {
 			fmt.Fprintf(s.env.Stderr, "coordd: %v: %s\n", err, line)
-			failed = cli.Fail(cli.ExitFailure, errShown)
+			failed = cli.Fail(cli.ExitFailure, cli.ErrShown)
 			continue
 		}
 		if len(arguments) == 0 {

@@ -3,7 +3,11 @@ package main
 import (
 	"context"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/admin"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/lockcmd"
+	"github.com/coordd/coordd/cmd/coordd/internal/movecmd"
+	"github.com/coordd/coordd/cmd/coordd/internal/poolcmd"
 	"github.com/coordd/coordd/cmd/coordd/internal/restore"
 	"github.com/coordd/coordd/cmd/coordd/internal/serve"
 )
@@ -23,30 +27,30 @@ func init() {
 		{"dev", serve.DevCommand.Summary, serve.RunDev},
 		{"serve", serve.Command.Summary, serve.Run},
 		{"config", serve.ConfigCommand.Summary, serve.RunConfig},
-		{"lock", lockCommand.Summary, runLock},
-		{"elect", electCommand.Summary, runElect},
-		{"locks", locksCommand.Summary, runLocks},
-		{"lock-info", lockInfoCommand.Summary, runLockInfo},
-		{"history", historyCommand.Summary, runHistory},
-		{"check", checkCommand.Summary, runCheck},
-		{"watch", watchCommand.Summary, runWatch},
-		{"sessions", sessionsCommand.Summary, runSessions},
-		{"force-unlock", forceUnlockCommand.Summary, runForceUnlock},
-		{"pool", poolCommand.Summary, runPool},
-		{"move", moveCommand.Summary, runMove},
-		{"proxy", proxyCommand.Summary, runProxy},
+		{"lock", lockcmd.LockCommand.Summary, lockcmd.RunLock},
+		{"elect", lockcmd.ElectCommand.Summary, lockcmd.RunElect},
+		{"locks", lockcmd.LocksCommand.Summary, lockcmd.RunLocks},
+		{"lock-info", lockcmd.LockInfoCommand.Summary, lockcmd.RunLockInfo},
+		{"history", lockcmd.HistoryCommand.Summary, lockcmd.RunHistory},
+		{"check", lockcmd.CheckCommand.Summary, lockcmd.RunCheck},
+		{"watch", lockcmd.WatchCommand.Summary, lockcmd.RunWatch},
+		{"sessions", lockcmd.SessionsCommand.Summary, lockcmd.RunSessions},
+		{"force-unlock", lockcmd.ForceUnlockCommand.Summary, lockcmd.RunForceUnlock},
+		{"pool", poolcmd.Command.Summary, poolcmd.Run},
+		{"move", movecmd.Command.Summary, movecmd.Run},
+		{"proxy", movecmd.ProxyCommand.Summary, movecmd.RunProxy},
 		{"cli", cliCommand.Summary, runCLI},
-		{"status", statusCommand.Summary, runStatus},
-		{"members", membersCommand.Summary, runMembers},
-		{"transfer", transferCommand.Summary, runTransfer},
-		{"users", usersCommand.Summary, runUsers},
-		{"upgrade", upgradeCommand.Summary, runUpgrade},
-		{"backup", backupCommand.Summary, runBackup},
+		{"status", admin.StatusCommand.Summary, admin.RunStatus},
+		{"members", admin.MembersCommand.Summary, admin.RunMembers},
+		{"transfer", admin.TransferCommand.Summary, admin.RunTransfer},
+		{"users", admin.UsersCommand.Summary, admin.RunUsers},
+		{"upgrade", admin.UpgradeCommand.Summary, admin.RunUpgrade},
+		{"backup", admin.BackupCommand.Summary, admin.RunBackup},
 		{"restore", restore.Command.Summary, restore.Run},
 		{"recover", restore.RecoverCommand.Summary, restore.RunRecover},
 		{"unretire", restore.UnretireCommand.Summary, restore.RunUnretire},
 		{"inspect", inspectCommand.Summary, runInspect},
-		{"cert", certCommand.Summary, runCert},
+		{"cert", admin.CertCommand.Summary, admin.RunCert},
 		{"completion", completionCommand.Summary, runCompletion},
 		{"version", versionCommand.Summary, runVersion},
 	}

@@ -8,7 +8,12 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/admin"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/movecmd"
+	"github.com/coordd/coordd/cmd/coordd/internal/poolcmd"
+	"github.com/coordd/coordd/cmd/coordd/internal/remote"
+	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -77,7 +82,7 @@ func runCompletion(_ context.Context, env *cli.Env, arguments []string) error {
 	}
 	script, known := completionScripts[words[0]]
 	if !known {
-		return unknownWord("completion for", words[0], shells, "coordd completion --help")
+		return cli.UnknownWord("completion for", words[0], shells, "coordd completion --help")
 	}
 	_, err = fmt.Fprint(env.Stdout, script)
 	return err
@@ -103,11 +108,11 @@ func runComplete(ctx context.Context, env *cli.Env, arguments []string) error {
 
 // actions are the words that some subcommands take first.
 var actions = map[string][]string{
-	"members":    {"add", "remove", "move"},
+	"members":    admin.MembersActions,
 	"config":     {"check"},
 	"sessions":   {"list", "info", "kill"},
-	"pool":       poolActions,
-	"move":       moveActions,
+	"pool":       poolcmd.Actions,
+	"move":       movecmd.Actions,
 	"elect":      {"campaign", "observe", "resign", "transfer"},
 	"inspect":    {"log", "snapshot"},
 	"completion": {"bash", "zsh", "fish"},
@@ -152,7 +157,9 @@ func candidates(ctx context.Context, env *cli.Env, words []string) (found []stri
 	case slices.Contains(namesLocks, before[0]):
 		found = append(found, lockNames(ctx, env, last)...)
 	case before[0] == "pool" && len(before) > 1:
-		found = append(found, poolNames(ctx, env, before[1:])...)
+		ctx, cancel := context.WithTimeout(ctx, completionTimeout)
+		defer cancel()
+		found = append(found, poolcmd.Complete(ctx, env, before[1:])...)
 	}
 	return found
 }
@@ -160,7 +167,7 @@ func candidates(ctx context.Context, env *cli.Env, words []string) (found []stri
 // flagsOf lets a subcommand declare its flags, and no more.
 func flagsOf(ctx context.Context, name, action string) (declared *options.Set) {
 	var arguments []string
-	if name == poolCommand.Name && action == "work" { // it has its own set of flags
+	if name == poolcmd.Command.Name && action == "work" { // it has its own set of flags
 		arguments = []string{action}
 	}
 	for _, c := range commands {
@@ -200,44 +207,19 @@ const (
 func lockNames(ctx context.Context, env *cli.Env, prefix string) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	q := newQuery(env, completionCommand)
+	q := remote.NewQuery(env, completionCommand)
 	if _, err := q.Parse(nil, env.Getenv); err != nil {
 		return nil
 	}
 	glob := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(prefix) + "*"
-	_ = q.ask(ctx, func(cluster *client.Client) error { // no names are no failure
+	_ = q.Ask(ctx, func(cluster *client.Client) error { // no names are no failure
 		page, err := cluster.LocksPage(ctx, client.ListOptions{Match: glob, Count: completionCount})
 		for _, info := range page.Locks {
-			if printable(info.Name) == info.Name {
+			if table.Printable(info.Name) == info.Name {
 				names = append(names, info.Name)
 			}
 		}
 		return err
 	})
 	return names
-}
-
-// poolNames asks for the names of pools, or of the workers of one, that may follow these words of coordd pool.
-func poolNames(ctx context.Context, env *cli.Env, before []string) (names []string) {
-	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
-	defer cancel()
-	r := &poolRequest{query: newQuery(env, completionCommand)}
-	operands := r.actions()[before[0]].operands
-	if len(before) > len(operands) {
-		return nil
-	}
-	wanted := operands[len(before)-1]
-	if _, err := r.Parse(nil, env.Getenv); err != nil || wanted != "POOL" && wanted != "WORKER" {
-		return nil
-	}
-	conn, err := r.where.dial(ctx)
-	if err != nil {
-		return nil
-	}
-	defer conn.Close()
-	r.conn = conn
-	if names, err = r.namesFor(ctx, wanted, before); err != nil {
-		return nil // no names are no failure
-	}
-	return slices.DeleteFunc(names, func(name string) bool { return printable(name) != name })
 }

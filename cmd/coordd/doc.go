@@ -17,8 +17,7 @@
 //	coordd completion completion for bash, zsh and fish
 //	coordd version    what was built
 //
-// This package holds the table of subcommands (commands.go) and those that talk to a cluster, one
-// file each. internal/serve runs nodes, internal/restore seeds a new cluster, internal/cli holds
-// exit codes and what else all subcommands share, and internal/options parses flags, environment
-// variables and the config file.
+// This package holds the table of subcommands (commands.go), cli, inspect and completion. Each
+// group of subcommands has a package under internal: serve, lockcmd, poolcmd, movecmd, admin and
+// restore. They share the packages cli, remote and table.
 package main

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 )
 
 // The page lists the codes that the help lists, in the same words.
@@ -48,7 +49,7 @@ func TestExitCodesOfTheClientsErrors(t *testing.T) {
 		{answered("LIMIT too many locks"), cli.ExitFailure},
 	} {
 		for _, err := range []error{one.err, fmt.Errorf("lock %q: %w", "job", one.err)} {
-			if got := cli.ExitCode(clusterFailure(err)); got != one.want {
+			if got := cli.ExitCode(remote.ClusterFailure(err)); got != one.want {
 				t.Errorf("%v: exit code %d, want %d", err, got, one.want)
 			}
 		}

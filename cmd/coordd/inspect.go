@@ -76,7 +76,8 @@ func runInspect(ctx context.Context, env *cli.Env, arguments []string) error {
 	}
 	show, known := map[string]func(context.Context, io.Writer, *inspect.Directory, bool) error{"log": inspectLog, "snapshot": inspectSnapshot}[operands[0]]
 	if !known {
-		return unknownWord("thing to inspect", operands[0], []string{"log", "snapshot"}, "coordd inspect --help")
+		return cli.UnknownWord("thing to inspect", operands[0], []string{"log", "snapshot"},
+			"coordd inspect --help")
 	}
 	if len(operands) != 2 {
 		return options.Usagef("inspect %s takes one directory: coordd inspect %s DIR", operands[0], operands[0])

@@ -60,7 +60,7 @@ func TestRemovalSurvivesLostReply(t *testing.T) {
 		_, address := startServer(t, resp.Config{Node: leader, Admin: leader})
 		var out, stderr strings.Builder
 		code := run(t.Context(), []string{
-			"members", "remove", short(leaving), "--endpoints", address,
+			"members", "remove", leaving[:8], "--endpoints", address,
 		}, strings.NewReader(""), &out, &stderr, func(string) string { return "" })
 		if code != cli.ExitOK || out.String() != "removed "+leaving+"\n" {
 			t.Errorf("applies %v: exit code %d, %s%s", applies, code, &out, &stderr)
@@ -90,7 +90,7 @@ func TestRemovalWaitsForNodeToStop(t *testing.T) {
 	}
 	_, leaderAt := startServer(t, resp.Config{Node: leader, Admin: leader})
 	var stopped atomic.Bool
-	time.AfterFunc(2*changePollInterval, func() {
+	time.AfterFunc(2*200*time.Millisecond, func() {
 		stopped.Store(true)
 		_ = removed.Shutdown(context.Background())
 	})
@@ -116,21 +116,4 @@ func startServer(t *testing.T, config resp.Config) (server *resp.Server, address
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = server.Shutdown(context.Background()) })
 	return server, listener.Addr().String()
-}
-
-// Only IDs that status abbreviates may be given as a prefix.
-func TestFullID(t *testing.T) {
-	twin := "52d9cd16-1000-4000-8000-000000000003"
-	members := []transport.Member{
-		{NodeID: "n10"}, {NodeID: staying}, {NodeID: leaving}, {NodeID: twin},
-	}
-	for wanted, want := range map[string]string{
-		"n1": "n1", "n10": "n10", "61aa": "61aa", "61aa0b7c": leaving, "61aa0b7c-00": leaving,
-		staying: staying, "52d9cd16-1": twin, "52d9cd16": "",
-	} {
-		got, err := fullID(members, wanted)
-		if got != want || (err != nil) != (want == "") {
-			t.Errorf("%s: %q, %v; want %q", wanted, got, err, want)
-		}
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -38,7 +39,7 @@ func dispatch(ctx context.Context, env *cli.Env, arguments []string) error {
 		return help(ctx, env, arguments[1:])
 	case "--version", "-version":
 		name = "version"
-	case keepCommand:
+	case cli.KeepCommand:
 		return runKeep(ctx, env, arguments[1:])
 	case completeCommand:
 		return runComplete(ctx, env, arguments[1:])
@@ -52,7 +53,7 @@ func dispatch(ctx context.Context, env *cli.Env, arguments []string) error {
 	for _, c := range commands {
 		known = append(known, c.name)
 	}
-	return unknownWord("subcommand", name, known, "coordd help")
+	return cli.UnknownWord("subcommand", name, known, "coordd help")
 }
 
 // help shows the overview, or the help of the subcommand it is asked about.
@@ -84,10 +85,18 @@ More: coordd SUBCOMMAND --help
 `, cli.ExitCodeTable())
 }
 
-// unknownWord refuses a word that is none of the known ones, with the one that was probably meant.
-func unknownWord(what, word string, known []string, more string) error {
-	if meant := options.Suggest(word, known); meant != "" {
-		return options.Usagef("there is no %s %q; did you mean %q? See %s", what, word, meant, more)
+// runKeep makes this process the keeper that its front wants, and runs the subcommand that the
+// front runs too.
+func runKeep(ctx context.Context, env *cli.Env, arguments []string) error {
+	if len(arguments) < 2 {
+		return options.Usagef("the subcommand %q is internal; see coordd lock --help", cli.KeepCommand)
 	}
-	return options.Usagef("there is no %s %q; see %s", what, word, more)
+	inherited, err := underlock.ParseKeeperArguments(arguments[0])
+	if err != nil {
+		return options.Usagef("%v", err)
+	}
+	if env.Keeper, err = underlock.AttachKeeper(inherited, env.Stderr); err != nil {
+		return cli.Fail(cli.ExitInternal, err)
+	}
+	return dispatch(ctx, env, arguments[1:])
 }

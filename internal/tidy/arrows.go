@@ -26,8 +26,8 @@ var rooms = []room{
 	{"transport", []string{"transport", "fsm", "internal/inspection", "internal/access"}, nil,
 		"a door knows the node only through the interfaces of package transport, so that it can be tested without Raft"},
 	{"transport/native",
-		[]string{"transport", "transport/resp/wire", "fsm", "internal/inspection", "internal/access"}, nil,
-		"native commands are read in one place for every door, so that place knows none of them"},
+		[]string{"transport", "transport/resp/wire", "fsm", "internal/inspection", "internal/access"},
+		nil, "native commands are read in one place for every door, so that place knows none of them"},
 	{"transport/resp/wire", nil, only,
 		"the codec is shared with the client, which must stay small"},
 	{

@@ -77,8 +77,8 @@ type User struct {
 	Hashes [][sha256.Size]byte
 
 	// Names are prefixes of the locks, elections, pools and keys that it may use, and Channels of what
-	// it may publish and listen to. A nil Names allows all, and a nil Channels those of Names. An empty
-	// list that is not nil allows none.
+	// it may publish and listen to. A nil Names allows all, and a nil Channels those of Names. An
+	// empty list that is not nil allows none.
 	Names, Channels []string
 	// Commands are rules as Redis' ACL has them, in order: a command, @category, or one of them behind
 	// a minus. Without any it may run all that its role may.

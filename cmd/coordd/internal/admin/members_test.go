@@ -1,0 +1,38 @@
+package admin
+
+import (
+	"testing"
+
+	"github.com/coordd/coordd/transport"
+)
+
+func TestWaitingNodeAtAMembersAddressReplacesIt(t *testing.T) {
+	members := []transport.Member{{NodeID: "old", PeerAddress: "db1:7580"}}
+	for address, want := range map[string]string{
+		"db1:7580": "a node waits to replace a member: coordd members remove old, then " +
+			"coordd members add new db1:7580\n",
+		"db2:7580": "a node waits to be added: coordd members add new db2:7580\n",
+	} {
+		if got := waitingNode(members, "new", address); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// Only IDs that status abbreviates may be given as a prefix.
+func TestFullID(t *testing.T) {
+	staying, leaving := "52d9cd16-0000-4000-8000-000000000001", "61aa0b7c-0000-4000-8000-000000000002"
+	twin := "52d9cd16-1000-4000-8000-000000000003"
+	members := []transport.Member{
+		{NodeID: "n10"}, {NodeID: staying}, {NodeID: leaving}, {NodeID: twin},
+	}
+	for wanted, want := range map[string]string{
+		"n1": "n1", "n10": "n10", "61aa": "61aa", "61aa0b7c": leaving, "61aa0b7c-00": leaving,
+		staying: staying, "52d9cd16-1": twin, "52d9cd16": "",
+	} {
+		got, err := fullID(members, wanted)
+		if got != want || (err != nil) != (want == "") {
+			t.Errorf("%s: %q, %v; want %q", wanted, got, err, want)
+		}
+	}
+}

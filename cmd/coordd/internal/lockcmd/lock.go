@@ -1,0 +1,282 @@
+package lockcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/remote"
+	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/options"
+)
+
+// LockCommand describes coordd lock.
+var LockCommand = options.Command{
+	Name:    "lock",
+	Summary: "run a command while holding a lock",
+	Usage:   []string{"NAME [NAME…] [flags] -- COMMAND [ARGUMENT…]"},
+	Details: `Acquires the lock, waiting if necessary, runs the command, and releases the lock when
+the command exits. Several names are acquired atomically: none is held while waiting for the
+others. The command gets these environment variables:
+  COORDD_FENCING_TOKEN    token of this grant; send it with each write and reject older tokens
+  COORDD_LOCK_NAME        the first NAME; COORDD_LOCK_NAMES has all of them, one per line
+  COORDD_LOCK_HOLD        ID of this grant, for coordd check
+  COORDD_LOCK_DEADLINE_MS the lock's deadline at the start, in ms on the clock of /proc/uptime
+
+If the lock is lost, because the cluster is unreachable or an operator revoked it, the command
+and its descendants get SIGTERM, and SIGKILL after the grace period. All have exited before
+another client can get the lock, even if coordd itself is killed. Only processes that start their
+own session, as daemons do, are exempt. Processes that outlive the command are stopped before the
+lock is released.
+
+Signals are forwarded to the command, Ctrl-Z suspends it (the lock stays held), and it uses the
+standard streams directly.
+
+The exit code is the command's, or 128 plus the signal that ended it. coordd's own codes come
+with a line on stderr: 75 the lock is held (0 with --skip-if-held); 69 the cluster is unreachable
+or has no leader; 70 the lock was lost; 64 the command line is wrong; 126 and 127 the command
+cannot be run or was not found.`,
+	Examples: []options.Example{
+		{Line: "coordd lock nightly-report -- ./report.sh", Says: "one at a time, in the order of arrival"},
+		{Line: "coordd lock deploy --wait 5m -- ./deploy.sh production", Says: "give up after five minutes"},
+		{Line: "coordd lock nightly-report --skip-if-held --at-least 50s -- ./report.sh",
+			Says: "run a cron job once a minute across machines whose clocks differ by less than 50 s"},
+		{Line: "coordd lock disk-a disk-b -- ./copy.sh", Says: "both or none"},
+		{Line: "coordd lock index --shared -- ./read.sh",
+			Says: "share with other readers, and exclude writers"},
+		{Line: "coordd lock encoders --permits 1/4 -- ./encode.sh", Says: "four at a time"},
+		{Line: "coordd lock db -- sh -c 'psql -v token=$COORDD_FENCING_TOKEN -f migrate.sql'", Says: "pass the token on"},
+	},
+}
+
+// lockRequest is what the command line of lock asks for.
+type lockRequest struct {
+	where      remote.Flags
+	names      []string
+	command    []string
+	tenure     SessionFlags
+	wait       options.Duration
+	forever    bool
+	skipIfHeld bool
+	shared     bool
+	permits    permits
+	atLeast    options.Duration
+}
+
+// longestWait is the longest wait, and the longest floor, that the cluster accepts.
+const longestWait = 24 * time.Hour
+
+// RunLock runs coordd lock.
+func RunLock(_ context.Context, env *cli.Env, arguments []string) error {
+	request, done, err := parseLock(env, arguments)
+	if done || err != nil {
+		return err
+	}
+	path, err := FindCommand(request.command[0])
+	if err != nil {
+		return err
+	}
+	take := func(ctx context.Context) (underlock.Lock, []string, error) {
+		return request.take(ctx, env)
+	}
+	if request.forever || request.tenure.Restart {
+		take = request.tenure.RetryOutages(env, take)
+	}
+	job := underlock.Job{
+		Path: path, Arguments: request.command, Schedule: request.tenure.Schedule(),
+	}
+	err = RunUnderLock(env, LockCommand.Name, arguments, request.tenure.Restart, job, take)
+	if request.skipIfHeld && isBusy(err) {
+		if cli.IsTerminal(env.Stderr) { // cron would send a letter
+			fmt.Fprintf(env.Stderr, "coordd: skipped: %v\n", err)
+		}
+		return nil
+	}
+	return err
+}
+
+// isBusy reports whether somebody else had the lock.
+func isBusy(err error) bool {
+	var held *client.HeldError
+	return errors.As(err, &held)
+}
+
+func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
+	r := &lockRequest{
+		wait:    options.Duration{AtMost: longestWait, AllowNothing: true},
+		atLeast: options.Duration{AtMost: longestWait, AllowNothing: true},
+	}
+	set := options.New(LockCommand)
+	r.where.Declare(set)
+	r.tenure.declare(set)
+	set.Var(&r.wait, "wait", "how long to wait for the lock; 0 tries once; without the flag there is no limit")
+	set.BoolVar(&r.skipIfHeld, "skip-if-held", false, "do nothing, with exit code 0, when the lock is taken; implies --wait 0 unless it is given")
+	set.BoolVar(&r.shared, "shared", false, "share the lock with other holders that use --shared")
+	set.Var(&r.permits, "permits",
+		"take N of the M permits of a semaphore; all clients must use the same M")
+	set.Var(&r.atLeast, "at-least", "keep the name reserved for this long after the grant, even if "+
+		"the command exits or is killed earlier")
+	set.WithoutVariables("wait", "skip-if-held", "shared", "permits", "at-least")
+	words, command, hasCommand := CutCommand(arguments)
+	names, done, err := env.Parse(set, words)
+	if mistake, ok := errors.AsType[*options.UsageError](err); ok && !hasCommand {
+		err = options.Usagef("%s; a command goes after two dashes: coordd lock NAME -- COMMAND",
+			mistake.Text)
+	}
+	if done || err != nil {
+		return nil, done, err
+	}
+	r.forever = !set.Given("wait") && !r.skipIfHeld
+	switch {
+	case len(names) == 0:
+		return nil, false, options.Usagef("specify which lock to take: coordd lock NAME -- COMMAND")
+	case !hasCommand || len(command) == 0:
+		missing := "COMMAND"
+		if !hasCommand && len(names) > 1 {
+			missing = strings.Join(names[1:], " ")
+		}
+		return nil, false, options.Usagef(
+			"specify the command after two dashes: coordd lock %s -- %s", names[0], missing)
+	case len(names) > client.MaxNames:
+		return nil, false, options.Usagef("%d names are too many; at most %d can be locked together",
+			len(names), client.MaxNames)
+	case len(names) > 1 && (r.shared || r.permits.limit > 0):
+		return nil, false, options.Usagef("several names are taken exclusively: leave out --shared and --permits")
+	case r.shared && r.permits.limit > 0:
+		return nil, false, options.Usagef("--shared and --permits cannot be used together")
+	}
+	r.names, r.command = names, command
+	return r, false, errors.Join(checkLockNames(names...), r.tenure.Check())
+}
+
+// CutCommand splits the words at the first pair of dashes. No command begins with a dash: if one
+// follows, names do, as in "-- -job -- COMMAND", and the command stands after the second pair.
+func CutCommand(arguments []string) (before, command []string, found bool) {
+	at := slices.Index(arguments, "--")
+	if at < 0 {
+		return arguments, nil, false
+	}
+	rest := arguments[at+1:]
+	if len(rest) > 0 && strings.HasPrefix(rest[0], "-") {
+		if next := slices.Index(rest, "--"); next >= 0 {
+			return arguments[:at+1+next], rest[next+1:], true
+		}
+	}
+	return arguments[:at], rest, true
+}
+
+// about is what others see of this holder: what runs, without its arguments, which may be nobody else's business.
+func (r *lockRequest) about() string {
+	const longest = 200
+	text := "coordd lock: " + r.command[0]
+	return text[:min(len(text), longest)]
+}
+
+// take takes the lock, in the keeper.
+func (r *lockRequest) take(ctx context.Context, env *cli.Env) (underlock.Lock, []string, error) {
+	lock, err := r.tenure.open(ctx, &r.where, r.about())
+	if err != nil {
+		return nil, nil, err
+	}
+	held, err := r.acquire(ctx, env, lock.session)
+	if err != nil {
+		return nil, nil, errors.Join(err, lock.abandon())
+	}
+	lock.hold(held)
+	return lock, lock.environment(os.Environ()), nil
+}
+
+// acquiring is a way to take a lock: at once or not at all, and with a wait.
+type acquiring struct {
+	try, wait func(context.Context) (*client.Held, error)
+}
+
+// how says in which way the lock is taken.
+func (r *lockRequest) how(session *client.Session) acquiring {
+	more := []client.LockOption{client.Owner(remote.Caller()), client.Metadata(r.about())}
+	if r.atLeast.Value > 0 {
+		more = append(more, client.AtLeast(r.atLeast.Value))
+	}
+	switch {
+	case r.permits.limit > 0:
+		semaphore := session.Semaphore(r.names[0], r.permits.limit, more...)
+		return acquiring{
+			func(ctx context.Context) (*client.Held, error) { return semaphore.TryAcquire(ctx, r.permits.count) },
+			func(ctx context.Context) (*client.Held, error) { return semaphore.Acquire(ctx, r.permits.count) },
+		}
+	case len(r.names) > 1:
+		locks := session.MultiLock(r.names, more...)
+		return acquiring{locks.TryLock, locks.Lock}
+	case r.shared:
+		lock := session.RWLock(r.names[0], more...)
+		return acquiring{lock.TryRLock, lock.RLock}
+	}
+	lock := session.Mutex(r.names[0], more...)
+	return acquiring{lock.TryLock, lock.Lock}
+}
+
+// acquire takes the lock at once or waits for it.
+func (r *lockRequest) acquire(
+	ctx context.Context, env *cli.Env, session *client.Session,
+) (*client.Held, error) {
+	lock := r.how(session)
+	held, err := lock.try(ctx)
+	var taken *client.HeldError
+	if err == nil || !errors.As(err, &taken) || !r.forever && r.wait.Value == 0 {
+		return held, remote.ClusterFailure(err)
+	}
+	if cli.IsTerminal(env.Stderr) {
+		fmt.Fprintf(env.Stderr, "coordd: waiting: %v\n", taken)
+	}
+	waiting := ctx
+	if !r.forever {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithTimeout(ctx, r.wait.Value)
+		defer cancel()
+	}
+	held, err = lock.wait(waiting)
+	switch {
+	case err == nil:
+		return held, nil
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case errors.Is(err, context.DeadlineExceeded):
+		errors.As(err, &taken) // who has it now, as far as that is known
+		return nil,
+			cli.Fail(cli.ExitTemporary, fmt.Errorf("not acquired within %v: %w", r.wait.Value, taken))
+	case errors.Is(err, client.ErrLost):
+		return nil, cli.Fail(cli.ExitUnreachable, fmt.Errorf("the cluster was unreachable for more "+
+			"than %v while waiting for the lock: %w", r.tenure.TTL.Value, err))
+	}
+	return nil, remote.ClusterFailure(err)
+}
+
+// maxNameBytes is the longest name of a lock.
+const maxNameBytes = command.MaxNameBytes
+
+// checkLockNames refuses what the cluster would refuse, before anything is asked of it.
+func checkLockNames(names ...string) error {
+	seen := map[string]bool{}
+	for _, name := range names {
+		switch {
+		case name == "":
+			return options.Usagef("the name of a lock must not be empty")
+		case len(name) > maxNameBytes:
+			return options.Usagef("the name %.20s… has %d bytes; a lock's name has at most %d", name,
+				len(name), maxNameBytes)
+		case strings.HasPrefix(name, "coordd:"):
+			return options.Usagef("names that begin with coordd: are reserved, so %q cannot be a lock", name)
+		case seen[name]:
+			return options.Usagef("%q is named twice", name)
+		}
+		seen[name] = true
+	}
+	return nil
+}

@@ -1,0 +1,160 @@
+package lockcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/remote"
+	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
+	"github.com/coordd/coordd/internal/options"
+)
+
+// SessionFlags is the flags that say how a lock is kept while a command runs, and what becomes of
+// the command when it cannot be.
+type SessionFlags struct {
+	TTL    options.Duration
+	OnLost options.Choice
+	Grace  options.Duration
+	Set    *options.Set
+
+	Restart bool
+	Reached bool // the cluster has answered before
+}
+
+// The bounds of what can be asked for.
+const (
+	MinTTL = time.Second
+	MaxTTL = 24 * time.Hour
+)
+
+func (u *SessionFlags) declare(set *options.Set) {
+	u.Set = set
+	u.TTL = options.Duration{Value: client.DefaultSessionTTL, AtLeast: MinTTL, AtMost: MaxTTL}
+	u.OnLost = options.Choice{
+		Value: string(underlock.Term), Of: []string{string(underlock.Term), string(underlock.Kill),
+			string(underlock.Ignore)},
+	}
+	u.Grace = options.Duration{AtMost: MaxTTL, AllowNothing: true}
+	set.Var(&u.TTL, "ttl",
+		"how long the lock lasts without a renewal; it is renewed every third of this time")
+	set.Var(&u.OnLost, "on-lost", "what to do with the command if the lock is lost")
+	set.Var(&u.Grace, "grace",
+		"time between SIGTERM and SIGKILL, at most half the TTL; by default a sixth of it, at most 5s")
+	set.BoolVar(&u.Restart, "restart", false,
+		"if the lock is lost, reacquire it and rerun the command")
+	set.WithoutVariables("ttl", "on-lost", "grace", "restart")
+}
+
+// Check refuses a grace that leaves no time to renew.
+func (u *SessionFlags) Check() error {
+	if u.Set.Given("grace") && u.Grace.Value > u.TTL.Value/2 {
+		return options.Usagef("--grace %s leaves too little of --ttl %s for renewals; it may be "+
+			"half of it at most", u.Grace.Value, u.TTL.Value)
+	}
+	if u.Restart && u.OnLost.Value == string(underlock.Ignore) {
+		return options.Usagef("--restart and --on-lost=ignore cannot be used together: a command " +
+			"that continues without the lock is not restarted")
+	}
+	return nil
+}
+
+// Schedule returns when to stop a command whose session is not renewed.
+func (u *SessionFlags) Schedule() underlock.Schedule {
+	grace := time.Duration(-1)
+	if u.Set.Given("grace") {
+		grace = u.Grace.Value
+	}
+	return underlock.NewSchedule(underlock.OnLost(u.OnLost.Value), u.TTL.Value, grace)
+}
+
+// open opens the session that is to hold the lock, with a connection of its own.
+func (u *SessionFlags) open(
+	ctx context.Context, where *remote.Flags, about string,
+) (*heldLock, error) {
+	cluster, err := where.Connect(ctx, remote.Caller())
+	if err != nil {
+		return nil, err
+	}
+	session, err := cluster.OpenSession(ctx, u.Session(about))
+	if err != nil {
+		return nil, errors.Join(remote.ClusterFailure(err), cluster.Close())
+	}
+	u.Reached = true
+	return &heldLock{cluster: cluster, session: session}, nil
+}
+
+// resume continues the session that an earlier process has left in a file, or opens one and keeps
+// it there. held is what the session holds.
+func (u *SessionFlags) resume(
+	ctx context.Context, where *remote.Flags, about, file string,
+) (lock *heldLock, held []*client.Held, err error) {
+	cluster, err := where.Connect(ctx, remote.Caller())
+	if err != nil {
+		return nil, nil, err
+	}
+	session, held, err := cluster.ResumeSession(ctx, file, u.Session(about))
+	if errors.Is(err, client.ErrSessionInUse) {
+		err = cli.Fail(cli.ExitTemporary, err)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(remote.ClusterFailure(err), cluster.Close())
+	}
+	u.Reached = true
+	return &heldLock{cluster: cluster, session: session}, held, nil
+}
+
+// Pauses between attempts to reach a cluster that does not answer.
+const (
+	firstOutagePause = 100 * time.Millisecond
+	lastOutagePause  = 5 * time.Second
+)
+
+// RetryOutages makes take wait for a cluster that has answered before and does not now, however
+// long that lasts. One that never answered may be a wrong address.
+func (u *SessionFlags) RetryOutages(env *cli.Env, take underlock.Take) underlock.Take {
+	return func(ctx context.Context) (underlock.Lock, []string, error) {
+		pause := firstOutagePause
+		for {
+			lock, environment, err := take(ctx)
+			if err == nil || !u.Reached || !isOutage(err) || ctx.Err() != nil {
+				return lock, environment, err
+			}
+			if pause == firstOutagePause {
+				fmt.Fprintf(env.Stderr, "coordd: waiting for the cluster: %v\n", err)
+			}
+			select {
+			case <-time.After(pause):
+			case <-ctx.Done():
+			}
+			pause = min(2*pause, lastOutagePause)
+		}
+	}
+}
+
+// isOutage reports whether an error says that the cluster cannot be reached, or has no leader.
+func isOutage(err error) bool {
+	coded, ok := errors.AsType[*cli.Error](err)
+	return errors.Is(err, client.ErrLost) || ok && coded.Code == cli.ExitUnreachable
+}
+
+// Session returns the options of a session with the given metadata.
+func (u *SessionFlags) Session(about string) client.SessionOptions {
+	return client.SessionOptions{
+		TTL: u.TTL.Value, Name: remote.Caller(), Metadata: about,
+		RenewInterval: renewInterval(u.TTL.Value, u.Schedule()),
+	}
+}
+
+// renewInterval returns the time between renewals. A grace above a sixth of the TTL brings SIGTERM
+// forward, so renewals come earlier by as much, down to a twelfth of the TTL. The longest grace
+// begins after about a fifth of the TTL.
+func renewInterval(ttl time.Duration, schedule underlock.Schedule) time.Duration {
+	if schedule.OnLost != underlock.Term {
+		return ttl / 3
+	}
+	return min(max(ttl/2-schedule.Grace, ttl/12), ttl/3)
+}

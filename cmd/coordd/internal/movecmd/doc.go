@@ -1,0 +1,2 @@
+// Package movecmd implements coordd move and coordd proxy.
+package movecmd

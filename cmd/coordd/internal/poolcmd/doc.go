@@ -1,0 +1,2 @@
+// Package poolcmd implements coordd pool.
+package poolcmd

@@ -1,0 +1,3 @@
+// Package remote holds what the subcommands that talk to a cluster share: the connection flags,
+// --json, and the exit codes of failed requests.
+package remote
