@@ -59,8 +59,8 @@ func (s *numberedSession) retryHold() {
 	})
 }
 
-// judgeReliances checks that no cancel ended a hold while a retry relied on it. judgeRenewals covers
-// the holds that ended with their sessions.
+// judgeReliances checks that no cancel ended a hold while a retry relied on it. judgeRenewals
+// covers the holds that ended with their sessions.
 func (w *world) judgeReliances() {
 	w.counts["retried holds"] = len(w.history.reliances)
 	for _, one := range w.history.reliances {
