@@ -16,20 +16,21 @@ import (
 type record struct {
 	world *world
 
-	mu      sync.Mutex
-	twin    *fsm.Machine
-	last    uint64        // the highest index that any node ran
-	base    command.Token // token = base + index
-	entries map[uint64]*entry
-	holds   map[command.Name][]*hold                   // of each name, in the order of the log
-	queues  map[command.Name]map[command.WaiterID]bool // who waits
-	owners  map[command.Name]map[string]bool           // who has held it under an owner id that is used once
-	pool    poolRecord
-	grants  *grants.Judge
-	ends    []sessionEnd
-	closed  map[command.SessionID]bool // by their clients
-	read    []command.Name             // names that clients read
-	shown   map[command.Name][]version
+	mu        sync.Mutex
+	twin      *fsm.Machine
+	last      uint64        // the highest index that any node ran
+	base      command.Token // token = base + index
+	entries   map[uint64]*entry
+	holds     map[command.Name][]*hold                   // of each name, in the order of the log
+	queues    map[command.Name]map[command.WaiterID]bool // who waits
+	owners    map[command.Name]map[string]bool           // who has held it under an owner id that is used once
+	pool      poolRecord
+	grants    *grants.Judge
+	ends      []sessionEnd
+	closed    map[command.SessionID]bool // by their clients
+	read      []command.Name             // names that clients read
+	shown     map[command.Name][]version
+	handovers handovers
 }
 
 // version is what a read of a name answers from a moment on, until the next version.
@@ -138,6 +139,7 @@ func (r *record) follow(index uint64, data []byte, applied fsm.Applied, at momen
 	}
 	r.enqueue(index, decoded.Commands, applied)
 	r.followPool(index, decoded.Commands, applied, at)
+	r.handovers.note(r.twin, applied, at.at)
 	r.judgeGrants(index, decoded.Commands, applied)
 	served := make(map[command.Name]command.WaiterID)
 	for _, event := range applied.Events {
