@@ -7,6 +7,7 @@ metadata:
   labels: {coordd-proxy: {{ $name }}, job: proxy-coordd}
 spec:
   selector: {coordd-proxy: {{ $name }}}
+  sessionAffinity: ClientIP # a proxy closes the connections of a queue worker in a safe order
   ports:
     - {name: redis, port: 6379}
     - {name: http, port: 7481}

@@ -65,6 +65,7 @@ type connection struct {
 	// sharedRedis is redis for other goroutines.
 	sharedRedis atomic.Pointer[upstream]
 	usesMoved   atomic.Bool
+	hasBlocked  atomic.Bool // it has sent a blocking command to Redis
 
 	table *routing.Table
 	// adopted is the revision of the prefixes by which all outstanding requests were classified.

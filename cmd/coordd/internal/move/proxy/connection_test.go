@@ -38,6 +38,23 @@ func TestShutdownDoesNotReportTimeoutOfBlockedCommand(t *testing.T) {
 	c.expectEnd()
 }
 
+func TestShutdownClosesPoppingConnectionsFirst(t *testing.T) {
+	f := newFixture(t)
+	worker, second := f.client(), f.client()
+	second.roundTrip("PING", f.redis)
+	worker.roundTrip("BRPOP jobs 0", f.redis)
+	worker.send("BRPOP jobs 0")
+	pop := f.redis.receive("BRPOP jobs 0")
+	f.stop()
+	unblock := f.redis.receive("CLIENT UNBLOCK 7")
+	pop.send("+job")
+	worker.expect("+job")
+	second.roundTrip("HSET unacked 1 job", f.redis)
+	unblock.send(":0")
+	worker.expectEnd()
+	second.expectEnd()
+}
+
 func TestShutdownDeliversElementOfMovedList(t *testing.T) {
 	f := newFixture(t)
 	c := f.client()

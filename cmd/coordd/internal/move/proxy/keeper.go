@@ -77,7 +77,11 @@ func (k *keeper) runClient(ctx context.Context, password string) {
 }
 
 func (k *keeper) fail(ctx context.Context, err error) {
-	k.gate.close(err.Error())
+	reason := err.Error()
+	if _, unreachable := errors.AsType[*client.UnreachableError](err); unreachable {
+		reason = "coordd is unreachable or has no leader" // the error describes the proxy's own request
+	}
+	k.gate.close(reason)
 	if ctx.Err() == nil && err.Error() != k.failure {
 		k.failure = err.Error()
 		k.Logger.Warn("no permit; requests on moved names fail", "error", err)

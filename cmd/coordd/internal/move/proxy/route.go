@@ -90,6 +90,7 @@ func (c *connection) pass(argv [][]byte) error {
 
 // passBlocking is pass for a command that a shutdown must be able to end.
 func (c *connection) passBlocking(argv [][]byte) error {
+	c.hasBlocked.Store(true)
 	if u := c.redis; !u.askedID && c.authenticated && !c.caching.exception {
 		u.askedID = true
 		// The ID is stored only when the reply comes, but the command cannot block before that.

@@ -9,10 +9,22 @@ import (
 )
 
 // stopClients ends all connections without losing a reply. It returns when done is closed.
+//
+// Connections that have sent blocking commands end first. A worker such as Celery's records a
+// popped job through a second connection, and drops the job if that one has closed.
 func (p *Proxy) stopClients(ctx context.Context, done <-chan struct{}) {
-	p.eachConnection((*connection).stopReading)
 	timeout, warned := time.After(p.ShutdownTimeout), false
-	for {
+	for began := time.Now(); ; {
+		workers := false
+		p.eachConnection(func(c *connection) {
+			if c.hasBlocked.Load() {
+				workers = true
+				c.stopReading()
+			}
+		})
+		if !workers || time.Since(began) > p.ShutdownTimeout/2 {
+			p.eachConnection((*connection).stopReading)
+		}
 		if err := p.unblockClients(ctx); err != nil && !warned {
 			warned = true
 			p.Logger.Warn("cannot end blocked commands; waiting for their timeouts", "error", err)
@@ -35,7 +47,7 @@ func (p *Proxy) stopClients(ctx context.Context, done <-chan struct{}) {
 func (p *Proxy) unblockClients(ctx context.Context) error {
 	var commands [][]string
 	p.eachConnection(func(c *connection) {
-		if u := c.sharedRedis.Load(); u.blocked() {
+		if u := c.sharedRedis.Load(); c.stopping.Load() && u.blocked() {
 			commands = append(commands, []string{"CLIENT", "UNBLOCK", fmt.Sprint(u.clientID.Load())})
 		}
 	})
