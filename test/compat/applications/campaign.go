@@ -42,10 +42,10 @@ type campaign struct {
 	proxies []*localmove.Server
 	primary *process.Process
 
-	redis, replica, balancer, balancerAdmin string // addresses
+	redis, replica, balancer, sticky, balancerAdmin string // addresses
 }
 
-// Run carries out the campaign, which takes about six minutes. It fails if a lock has two holders
+// Run carries out the campaign, which takes about seven minutes. It fails if a lock has two holders
 // or is lost while its service is up, if a job is lost outside the Redis failover, or if an
 // application stops making progress.
 func Run(ctx context.Context, plan Plan) (err error) {
@@ -113,9 +113,7 @@ func (c *campaign) restartProxies(ctx context.Context) error {
 		if err := proxy.Start(ctx); err != nil {
 			return err
 		}
-		if err := c.observe(ctx, drainTime, ""); err != nil {
-			return err
-		}
+		sleep(ctx, 2*drainTime)
 	}
 	return nil
 }
@@ -136,15 +134,20 @@ func (c *campaign) stopCluster(ctx context.Context) error {
 	}, func() error { return c.cluster.Start(ctx) })
 }
 
-// outage keeps a service down for longer than the TTL. It counts as down from a second before,
-// for the jobs in transit, until the applications have recovered.
+// outage keeps a service down for longer than the TTL. It counts as down until the applications
+// have recovered. Jobs that were queued earlier must be done before it stops.
 func (c *campaign) outage(
 	ctx context.Context, service string, stop func(), restore func() error,
 ) error {
 	if err := c.record("down", service); err != nil {
 		return err
 	}
-	sleep(ctx, time.Second)
+	err := c.await(ctx, func(events []event, before int) []string {
+		return judge(events, before).unfinished
+	})
+	if err != nil {
+		return err
+	}
 	stop()
 	if err := errors.Join(c.observe(ctx, ttl+time.Second, service), restore()); err != nil {
 		return err

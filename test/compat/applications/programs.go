@@ -60,14 +60,15 @@ func (c *campaign) startApplications() error {
 	in := func(path string) string { return filepath.Join(c.Sources, path) }
 	for i, instance := range instances {
 		for name, argv := range map[string][]string{
-			"celery": {in("celery/.venv/bin/python"), in("celery/shop.py")},
-			"bullmq": {"node", in("bullmq/shop.mjs")},
+			"celery": {in("celery/.venv/bin/python"), in("celery/shop.py"), c.sticky},
+			"bullmq": {"node", in("bullmq/shop.mjs"), c.balancer},
 			"spring": {
 				"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp",
 				in("spring/target/classes") + ":" + in("spring/target/"+redissonVersions[i]+"/*"), "Shop",
+				c.balancer,
 			},
 		} {
-			argv = append(argv, c.balancer, instance, c.history.Name(), fmt.Sprint(ttl.Milliseconds()))
+			argv = append(argv, instance, c.history.Name(), fmt.Sprint(ttl.Milliseconds()))
 			if _, err := c.start(name+"-"+instance, argv...); err != nil {
 				return err
 			}

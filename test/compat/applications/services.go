@@ -16,11 +16,16 @@ import (
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
+// balancerConfig spreads connections over both proxies. The second port keeps its clients at one
+// proxy, as balancing by source address would; Celery needs that.
 const balancerConfig = `global
   stats socket ipv4@%s level admin
 listen proxies
   mode tcp
   bind %s
+  bind %s id 2
+  stick-table type integer size 2
+  stick on so_id if { so_id 2 }
   timeout connect 5s
   timeout client 1h
   timeout server 1h
@@ -38,7 +43,9 @@ func prefixes(group string) []string {
 
 // startServices starts Redis with a replica, a cluster, two proxies and a load balancer.
 func (c *campaign) startServices(ctx context.Context) (err error) {
-	for _, address := range []*string{&c.redis, &c.replica, &c.balancer, &c.balancerAdmin} {
+	for _, address := range []*string{
+		&c.redis, &c.replica, &c.balancer, &c.sticky, &c.balancerAdmin,
+	} {
 		if *address, err = freeport.Address(); err != nil {
 			return err
 		}
@@ -62,7 +69,7 @@ func (c *campaign) startServices(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	config := fmt.Appendf(nil, balancerConfig, c.balancerAdmin, c.balancer, c.redis)
+	config := fmt.Appendf(nil, balancerConfig, c.balancerAdmin, c.balancer, c.sticky, c.redis)
 	for _, name := range []string{"proxy-1", "proxy-2"} {
 		proxy, err := c.move.StartProxy(ctx, name, "--shutdown-delay", drainTime.String())
 		if err != nil {

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from celery import Celery, signals
 from django.conf import settings
 from django.core.cache import cache
+from django_redis import get_redis_connection
 from redis.exceptions import LockNotOwnedError
 
 ADDRESS, INSTANCE, HISTORY, TTL_MS = sys.argv[1:]
@@ -54,6 +55,8 @@ numbers = itertools.count()
 
 
 def produce() -> None:
+    if get_redis_connection().llen("celery") > 10:  # the workers may be slower
+        return
     job = f"{INSTANCE}-{next(numbers)}"
     work.delay(job)
     record("queued", job)
