@@ -30,10 +30,13 @@ const (
 	swarmRows    = 150_000
 
 	// An entry may allocate a fixed amount for pages and scratch space, and the rest in proportion
-	// to its own size and to the effort that it is charged.
-	allocationFixed     = 2 << 20
-	allocationPerByte   = 64
-	allocationPerEffort = 4
+	// to its size and to the effort that it is charged. One unit of effort pays for copying up to
+	// four bytes. A buffer that grows by append and is then stored allocates up to eight times its
+	// final size.
+	allocationFixed      = 2 << 20
+	allocationPerCommand = 1 << 20 // an entry records the effort only of its long commands
+	allocationPerByte    = 64
+	allocationPerEffort  = 4 * 8
 )
 
 // TestSwarm applies each seed's log to two machines. The reference runs alone. The subject also
@@ -153,8 +156,8 @@ func (r *swarmRun) applyToReference(commands []command.Command) Applied {
 	applied := r.sealCommands(commands...)
 	allocated, size := allocatedBytes()-start, len(r.entries[r.index-1])
 	r.check(applied.Fatal)
-	charged := r.chargedEffort(commands)
-	if isolated && allocated > allocationFixed+allocationPerByte*size+allocationPerEffort*charged {
+	charged := r.machine.entry.longWork * int(effortOfRow)
+	if isolated && allocated > allowedAllocation(commands, size, charged) {
 		r.t.Errorf("an entry of %d bytes and %d commands allocated %d bytes for an effort of %d",
 			size, len(commands), allocated, charged)
 	}
@@ -171,15 +174,14 @@ func (r *swarmRun) applyToReference(commands []command.Command) Applied {
 	return applied
 }
 
-// chargedEffort returns an upper bound for the last entry, which records only its long commands.
-func (r *swarmRun) chargedEffort(commands []command.Command) int {
-	rows := r.machine.entry.longWork
+func allowedAllocation(commands []command.Command, size, charged int) int {
+	allowed := allocationFixed + allocationPerByte*size + allocationPerEffort*charged
 	for _, c := range commands {
 		if c.Lane != probeLane {
-			rows += longCommand
+			allowed += allocationPerCommand
 		}
 	}
-	return rows * int(effortOfRow)
+	return allowed
 }
 
 // checkNameTokens checks that each exclusive owner of a name has a higher token than the last.
