@@ -184,11 +184,12 @@ go o.node.evictWorkersOf(string(remote))`))))},
 	{"handover-without-asking",
 		"a partition that is to move is taken from its owner at once, without waiting until " +
 			"that has stopped",
-		slices.Concat(in("fsm", "pool.advance",
-			`part.draining = max(1, s.now)
-p.setPart(waiting[i], part)`,
-			`p.setPart(waiting[i], partRecord{token: part.token})
-late = true`))},
+		in("fsm", "pool.advance",
+			`p.beginMoves(waiting, owners, workers)`,
+			`for _, partition := range waiting[:min(len(owners), p.moves())] {
+	p.setPart(partition, partRecord{token: p.part(partition).token})
+	late = true
+}`)},
 	{"entries-of-another-term",
 		"an entry that was stamped in another term than Raft gave it is run (S2)", without("S2/machine")},
 	{"no-fsync", "the log is not synced to disk",
