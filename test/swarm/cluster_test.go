@@ -4,6 +4,7 @@ package swarm
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"math/rand/v2"
 	"os"
@@ -69,7 +70,12 @@ func TestClusterServesLocksAfterSwarm(t *testing.T) {
 		node.Kill()
 	}
 	restart := time.Now()
-	must(t, cluster.Start(ctx))
+	err := cluster.Start(ctx)
+	// Without a snapshot, a node needs as long to replay the log as it took to apply it.
+	for errors.Is(err, context.DeadlineExceeded) && time.Since(restart) < *duration {
+		err = cluster.WaitReady(ctx)
+	}
+	must(t, err)
 	index, err := cluster.SameState(ctx)
 	must(t, err)
 	t.Logf("equal states at index %d, %s after the restart", index, time.Since(restart))
@@ -112,7 +118,7 @@ func runSeed(t *testing.T, cluster *localcluster.Cluster, clients []client, seed
 		running.Go(func() { clients[i].run(ctx) })
 	}
 	switch node := cluster.Nodes[seed%uint64(len(cluster.Nodes))]; {
-	case seed%20 == 3 && node.Running():
+	case seed%20 == 3 && cluster.WaitReady(ctx) == nil: // otherwise no quorum would be left
 		node.Kill()
 		must(t, node.Start())
 	case seed%4 == 0:
