@@ -21,7 +21,8 @@ type scenario struct {
 }
 
 func newScenario(pick func(int) int) *scenario {
-	return &scenario{pick: pick, machine: newMachine(), term: 1, now: 1000, numbers: map[command.SessionID]uint64{}}
+	return &scenario{pick: pick, machine: newMachine(), term: 1, now: 1000,
+		numbers: map[command.SessionID]uint64{}}
 }
 
 var scenarioSecret = [32]byte{7}

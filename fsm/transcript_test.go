@@ -41,7 +41,8 @@ type story struct {
 }
 
 func newStory() *story {
-	return &story{m: newMachine(), now: 1000, sessions: map[string]command.SessionID{}, waiters: map[string]command.WaiterID{}, watches: map[string]command.Watch{}}
+	return &story{m: newMachine(), now: 1000, sessions: map[string]command.SessionID{},
+		waiters: map[string]command.WaiterID{}, watches: map[string]command.Watch{}}
 }
 
 func (s *story) tell(t *testing.T, d *datadriven.TestData) string {

@@ -182,7 +182,7 @@ func TestUnretiredClusterKeepsItsLocks(t *testing.T) {
 }
 
 func TestUndeclaredReplacementFromOlderBuildIsIgnored(t *testing.T) {
-	inBubble(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *clustertest.Cluster) {
+	inBubble(t, clustertest.Options{Nodes: 1}, func(_ *testing.T, c *clustertest.Cluster) {
 		c.Node(0).RefusedAsReplaced("cluster a was replaced by cluster b, which was restored or " +
 			"recovered from it and runs at drill:7580")
 		c.Do(0, set("k", "v"))

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// WriteHelp writes what --help shows: what the command does, its flags with defaults and variables, and examples.
+// WriteHelp writes what --help shows: what the command does, its flags with defaults and variables,
+// and examples.
 func (s *Set) WriteHelp(w io.Writer) {
 	command := s.Command.forAction(s.helpAction)
 	var text strings.Builder

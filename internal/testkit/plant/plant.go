@@ -52,7 +52,8 @@ func Changed(repository string, edits []Edit) (map[string]string, error) {
 	return files, nil
 }
 
-// Write writes the changed files into the folder, which is made, and says which file of the repository each of them is to replace.
+// Write writes the changed files into the folder, which is made, and says which file of the
+// repository each of them is to replace.
 func Write(repository, folder string, edits []Edit) (map[string]string, error) {
 	files, err := Changed(repository, edits)
 	if err != nil {
@@ -76,7 +77,8 @@ func writeFiles(repository, folder string, files map[string]string) (map[string]
 	return replace, nil
 }
 
-// Overlay is Write with a file for the flag -overlay of the go command, which it returns. The repository must be an absolute path.
+// Overlay is Write with a file for the flag -overlay of the go command, which it returns. The
+// repository must be an absolute path.
 func Overlay(repository, folder string, edits []Edit) (string, error) {
 	replace, err := Write(repository, folder, edits)
 	if err != nil {

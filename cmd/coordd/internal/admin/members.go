@@ -55,7 +55,8 @@ func RunMembers(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(MembersCommand)
 	var where remote.Flags
 	where.Declare(set)
-	asJSON := set.Bool("json", false, "write one JSON array, an object for each member; with --watch a line of JSON for each change")
+	asJSON := set.Bool("json", false,
+		"write one JSON array, an object for each member; with --watch a line of JSON for each change")
 	workers := set.Bool("workers", false, "list the pool workers that take part in gossip")
 	watch := set.Bool("watch", false, "show who joins, leaves and fails, as it is seen")
 	count := options.Number{AtMost: 1 << 30}
@@ -91,7 +92,8 @@ func RunMembers(ctx context.Context, env *cli.Env, arguments []string) error {
 		return options.Usagef("move takes a node id and its new peer address: " +
 			"coordd members move NODE-ID HOST:PORT; coordd members shows the ids")
 	case operands[0] == "add":
-		return options.Usagef("add takes a node id and a peer address: coordd members add NODE-ID HOST:PORT")
+		return options.Usagef(
+			"add takes a node id and a peer address: coordd members add NODE-ID HOST:PORT")
 	case operands[0] == "remove":
 		return options.Usagef("remove takes a node id: coordd members remove NODE-ID; " +
 			"coordd members shows the ids")
@@ -99,7 +101,8 @@ func RunMembers(ctx context.Context, env *cli.Env, arguments []string) error {
 	return cli.UnknownWord("action", operands[0], MembersActions, "coordd members --help")
 }
 
-// administer sends an operator's command to the first endpoint that answers, and tells what was done.
+// administer sends an operator's command to the first endpoint that answers, and tells what was
+// done.
 func administer(
 	ctx context.Context, env *cli.Env, where *remote.Flags, done string, request ...string,
 ) error {

@@ -118,7 +118,9 @@ func askAll(ctx context.Context, where *remote.Flags) ([]nodeAnswer, error) {
 	return answers, nil
 }
 
-func askStatus(ctx context.Context, address string, dialOptions endpoint.Options) (*transport.Status, error) {
+func askStatus(
+	ctx context.Context, address string, dialOptions endpoint.Options,
+) (*transport.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, remote.AnswerTimeout)
 	defer cancel()
 	conn, err := endpoint.Dial(ctx, address, dialOptions)
@@ -145,7 +147,8 @@ func statusOver(ctx context.Context, conn *endpoint.Conn) (*transport.Status, er
 	return &status, nil
 }
 
-// unreachableUnlessOne fails when no endpoint told its status. The table has told the reasons already.
+// unreachableUnlessOne fails when no endpoint told its status. The table has told the reasons
+// already.
 func unreachableUnlessOne(answers []nodeAnswer) error {
 	for _, answer := range answers {
 		if answer.err == nil {
@@ -216,7 +219,8 @@ func versionLine(answers []nodeAnswer) string {
 		best.MachineVersion, best.VersionHeldBack)
 }
 
-// clusterLine names the clusters that answered; more than one means that the endpoints do not belong together.
+// clusterLine names the clusters that answered; more than one means that the endpoints do not
+// belong together.
 func clusterLine(answers []nodeAnswer) string {
 	seen := map[string]bool{}
 	line := ""

@@ -56,7 +56,8 @@ func RunForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 		return err
 	}
 	return q.Ask(ctx, func(cluster *client.Client) error {
-		forced, err := cluster.ForceUnlock(ctx, words[0], client.Force{Reason: reason.Value, ID: hold.Value, Now: *now})
+		forced, err := cluster.ForceUnlock(ctx, words[0],
+			client.Force{Reason: reason.Value, ID: hold.Value, Now: *now})
 		if errors.Is(err, client.ErrLost) {
 			return cli.Fail(cli.ExitFailure, fmt.Errorf("%q is not held: nothing was done", words[0]))
 		}

@@ -44,15 +44,18 @@ with a line on stderr: 75 the lock is held (0 with --skip-if-held); 69 the clust
 or has no leader; 70 the lock was lost; 64 the command line is wrong; 126 and 127 the command
 cannot be run or was not found.`,
 	Examples: []options.Example{
-		{Line: "coordd lock nightly-report -- ./report.sh", Says: "one at a time, in the order of arrival"},
-		{Line: "coordd lock deploy --wait 5m -- ./deploy.sh production", Says: "give up after five minutes"},
+		{Line: "coordd lock nightly-report -- ./report.sh",
+			Says: "one at a time, in the order of arrival"},
+		{Line: "coordd lock deploy --wait 5m -- ./deploy.sh production",
+			Says: "give up after five minutes"},
 		{Line: "coordd lock nightly-report --skip-if-held --at-least 50s -- ./report.sh",
 			Says: "run a cron job once a minute across machines whose clocks differ by less than 50 s"},
 		{Line: "coordd lock disk-a disk-b -- ./copy.sh", Says: "both or none"},
 		{Line: "coordd lock index --shared -- ./read.sh",
 			Says: "share with other readers, and exclude writers"},
 		{Line: "coordd lock encoders --permits 1/4 -- ./encode.sh", Says: "four at a time"},
-		{Line: "coordd lock db -- sh -c 'psql -v token=$COORDD_FENCING_TOKEN -f migrate.sql'", Says: "pass the token on"},
+		{Line: "coordd lock db -- sh -c 'psql -v token=$COORDD_FENCING_TOKEN -f migrate.sql'",
+			Says: "pass the token on"},
 	},
 }
 
@@ -116,8 +119,10 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 	set := options.New(LockCommand)
 	r.where.Declare(set)
 	r.tenure.declare(set)
-	set.Var(&r.wait, "wait", "how long to wait for the lock; 0 tries once; without the flag there is no limit")
-	set.BoolVar(&r.skipIfHeld, "skip-if-held", false, "do nothing, with exit code 0, when the lock is taken; implies --wait 0 unless it is given")
+	set.Var(&r.wait, "wait",
+		"how long to wait for the lock; 0 tries once; without the flag there is no limit")
+	set.BoolVar(&r.skipIfHeld, "skip-if-held", false,
+		"do nothing, with exit code 0, when the lock is taken; implies --wait 0 unless it is given")
 	set.BoolVar(&r.shared, "shared", false, "share the lock with other holders that use --shared")
 	set.Var(&r.permits, "permits",
 		"take N of the M permits of a semaphore; all clients must use the same M")
@@ -148,7 +153,8 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 		return nil, false, options.Usagef("%d names are too many; at most %d can be locked together",
 			len(names), client.MaxNames)
 	case len(names) > 1 && (r.shared || r.permits.limit > 0):
-		return nil, false, options.Usagef("several names are taken exclusively: leave out --shared and --permits")
+		return nil, false, options.Usagef(
+			"several names are taken exclusively: leave out --shared and --permits")
 	case r.shared && r.permits.limit > 0:
 		return nil, false, options.Usagef("--shared and --permits cannot be used together")
 	}
@@ -172,7 +178,8 @@ func CutCommand(arguments []string) (before, command []string, found bool) {
 	return arguments[:at], rest, true
 }
 
-// about is what others see of this holder: what runs, without its arguments, which may be nobody else's business.
+// about is what others see of this holder: what runs, without its arguments, which may be nobody
+// else's business.
 func (r *lockRequest) about() string {
 	const longest = 200
 	text := "coordd lock: " + r.command[0]
@@ -208,8 +215,12 @@ func (r *lockRequest) how(session *client.Session) acquiring {
 	case r.permits.limit > 0:
 		semaphore := session.Semaphore(r.names[0], r.permits.limit, more...)
 		return acquiring{
-			func(ctx context.Context) (*client.Held, error) { return semaphore.TryAcquire(ctx, r.permits.count) },
-			func(ctx context.Context) (*client.Held, error) { return semaphore.Acquire(ctx, r.permits.count) },
+			func(ctx context.Context) (*client.Held, error) {
+				return semaphore.TryAcquire(ctx, r.permits.count)
+			},
+			func(ctx context.Context) (*client.Held, error) {
+				return semaphore.Acquire(ctx, r.permits.count)
+			},
 		}
 	case len(r.names) > 1:
 		locks := session.MultiLock(r.names, more...)

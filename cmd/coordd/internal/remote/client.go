@@ -37,7 +37,8 @@ func (r *Flags) Connect(ctx context.Context, name string) (*client.Client, error
 	return nil, unreachable(err)
 }
 
-// unreachable says where to look when nobody answers, or nobody who could serve. Only nodes that have too much to do are a matter of a better moment.
+// unreachable says where to look when nobody answers, or nobody who could serve. Only nodes that
+// have too much to do are a matter of a better moment.
 func unreachable(err error) error {
 	var answered *client.ServerError
 	switch {
@@ -67,7 +68,8 @@ func ClusterFailure(err error) error {
 		return nil
 	case errors.As(err, &held):
 		return cli.Fail(cli.ExitTemporary, err)
-	case errors.As(err, &unheard): // before the next: it holds the last answer of a node that could not serve
+	// before the next: it holds the last answer of a node that could not serve
+	case errors.As(err, &unheard):
 		return unreachable(err)
 	case errors.As(err, &answered):
 		return cli.Fail(cli.ExitFailure, withAdvice(answered, err))
@@ -105,6 +107,7 @@ func Caller() string {
 		pid = os.Getppid() // what was typed
 	}
 	const maxClientName = 256
-	text := strings.ReplaceAll(fmt.Sprintf("%s@%s[%d]", name, host, pid), " ", "-") // the cluster takes no blanks in a client's name
+	// the cluster takes no blanks in a client's name
+	text := strings.ReplaceAll(fmt.Sprintf("%s@%s[%d]", name, host, pid), " ", "-")
 	return text[:min(len(text), maxClientName)]
 }

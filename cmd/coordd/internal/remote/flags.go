@@ -42,7 +42,8 @@ func (r *Flags) Declare(set *options.Set) {
 	set.StringVar(&r.Cert, "tls-cert", "",
 		"file with the client certificate, if the cluster requires one; implies --tls")
 	set.StringVar(&r.Key, "tls-key", "", "file with the private key of --tls-cert")
-	// The usual names would be those of the server's certificate, which a client on the same machine must not take for its own.
+	// The usual names would be those of the server's certificate, which a client on the same machine
+	// must not take for its own.
 	set.Variable("tls-cert", "COORDD_CLIENT_CERT")
 	set.Variable("tls-key", "COORDD_CLIENT_KEY")
 	set.Group("Connection", "endpoints", "user", "password", "tls", "tls-ca FILE", "tls-cert FILE",
@@ -52,7 +53,8 @@ func (r *Flags) Declare(set *options.Set) {
 // DialOptions turns the flags into what package endpoint wants.
 func (r *Flags) DialOptions(database int) (endpoint.Options, error) {
 	if r.user.Value != "" && r.Password.Value == "" {
-		return endpoint.Options{}, options.Configf("--user %s needs a password: give --password or COORDD_PASSWORD", r.user.Value)
+		return endpoint.Options{}, options.Configf(
+			"--user %s needs a password: give --password or COORDD_PASSWORD", r.user.Value)
 	}
 	var config *tls.Config
 	if r.useTLS || r.authority != "" || r.Cert != "" || r.Key != "" {
