@@ -40,7 +40,7 @@ func (o *outcomes) of(waiter command.WaiterID) (at time.Duration, known bool) {
 // handovers has the deadlines of the grants to waiters. The record's mutex guards it.
 type handovers struct {
 	deadlines map[command.WaiterID]time.Duration // in replicated time
-	lead      time.Duration                      // the most by which replicated time has been ahead of true time
+	lead      time.Duration                      // the maximum of replicated minus true time
 }
 
 func (h *handovers) note(twin *fsm.Machine, applied fsm.Applied, at time.Duration) {

@@ -16,20 +16,21 @@ import (
 type record struct {
 	world *world
 
-	mu        sync.Mutex
-	twin      *fsm.Machine
-	last      uint64        // the highest index that any node ran
-	base      command.Token // token = base + index
-	entries   map[uint64]*entry
-	holds     map[command.Name][]*hold                   // of each name, in the order of the log
-	queues    map[command.Name]map[command.WaiterID]bool // who waits
-	owners    map[command.Name]map[string]bool           // who has held it under an owner id that is used once
-	pool      poolRecord
-	grants    *grants.Judge
-	ends      []sessionEnd
-	closed    map[command.SessionID]bool // by their clients
-	read      []command.Name             // names that clients read
-	shown     map[command.Name][]version
+	mu      sync.Mutex
+	twin    *fsm.Machine
+	last    uint64        // the highest index that any node ran
+	base    command.Token // token = base + index
+	entries map[uint64]*entry
+	holds   map[command.Name][]*hold                   // of each name, in the order of the log
+	queues  map[command.Name]map[command.WaiterID]bool // who waits
+	owners  map[command.Name]map[string]bool           // who has held it under an owner id that is used once
+	pool    poolRecord
+	grants  *grants.Judge
+	ends    []sessionEnd
+	closed  map[command.SessionID]bool // by their clients
+	read    []command.Name             // names that clients read
+	shown   map[command.Name][]version
+
 	handovers handovers
 }
 
