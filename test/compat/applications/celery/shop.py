@@ -3,18 +3,20 @@
 import itertools
 import logging
 import os
+import signal
+import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable
 
-from celery import Celery, signals
+from celery import Celery
 from django.conf import settings
 from django.core.cache import cache
 from django_redis import get_redis_connection
 from redis.exceptions import LockNotOwnedError
 
-ADDRESS, INSTANCE, HISTORY, TTL_MS = sys.argv[1:]
+ADDRESS, INSTANCE, HISTORY, TTL_MS = sys.argv[1:5]
 TTL = int(TTL_MS) / 1000
 GROUPS = ("moved", "added", "outside")
 history = os.open(HISTORY, os.O_WRONLY | os.O_APPEND)
@@ -85,12 +87,15 @@ def hold(name: str) -> None:
             logging.warning("renew %s: %r", name, error)
 
 
-@signals.worker_ready.connect
-def start(**_: object) -> None:
+if sys.argv[-1] == "worker":
+    app.worker_main(["worker", "--concurrency=1", f"--hostname={INSTANCE}"])
+else:
+    # The campaign gives this process its own group, which also has the worker and its pool.
+    signal.signal(signal.SIGTERM, lambda *_: os.killpg(os.getpid(), signal.SIGKILL))
     repeat(produce)
     for group in GROUPS:
         repeat(contend, f"{group}:order")
         repeat(hold, f"{group}:leader")
-
-
-app.worker_main(["worker", "--concurrency=1", f"--hostname={INSTANCE}"])
+    # Celery exits if it loses its broker during an acknowledgement, so it needs a supervisor.
+    while True:
+        subprocess.run([sys.executable, *sys.argv, "worker"], check=False)
