@@ -56,8 +56,11 @@ func startNode(t *testing.T, config embedded.Config) *embedded.Node {
 	return node
 }
 
+// initialStderr is saved because go test -json replaces os.Stderr before the tests run.
+var initialStderr = os.Stderr
+
 func TestNodeLeavesProcessUnchanged(t *testing.T) {
-	if log.Writer() != os.Stderr || log.Flags() != log.LstdFlags {
+	if log.Writer() != initialStderr || log.Flags() != log.LstdFlags {
 		t.Errorf("the standard logger writes to %T with flags %d", log.Writer(), log.Flags())
 	}
 	globals := func() string {
