@@ -41,19 +41,21 @@ type message struct {
 // messageHandlers run on the goroutine that reads the sender's connection. A handler that waits
 // must start its own.
 var messageHandlers = map[frameClass]func(*Node, message){
-	classAdmin:          func(n *Node, m message) { n.serveAdmin(m.body, m.respond) },
-	classLastIndex:      func(n *Node, m message) { m.respond(n.lastIndexAnswer()) },
-	classMachineVersion: func(n *Node, m message) { m.respond(n.versions.Report()) },
-	classPast:           func(n *Node, m message) { m.respond(n.pastAnswer(m.from)) },
-	classStatus:         func(n *Node, m message) { m.respond(n.statusAnswer()) },
-	classQuestion:       func(n *Node, m message) { m.respond(n.answerQuestion(m.body)) },
-	classMemoryLimit:    func(n *Node, m message) { m.respond(n.memoryLimitAnswer()) },
-	classInspection:     func(n *Node, m message) { n.serveInspection(m.body, m.respond) },
-	classCutOff:         func(n *Node, m message) { m.respond(n.cutOffAnswer(peer.NodeID(m.body))) },
-	classUsers:          func(n *Node, m message) { m.respond(n.usersAnswer()) },
-	classReadiness: func(n *Node, m message) {
-		go func() { m.respond(n.readiness.report().Encode()) }()
+	classAdmin:     func(n *Node, m message) { n.serveAdmin(m.body, m.respond) },
+	classLastIndex: func(n *Node, m message) { m.respond(n.lastIndexAnswer()) },
+	classMachineVersion: func(n *Node, m message) {
+		go func() { m.respond(n.versions.Report()) }() // a long entry must not delay probes
 	},
+	classPast: func(n *Node, m message) { m.respond(n.pastAnswer(m.from)) },
+	classStatus: func(n *Node, m message) {
+		go func() { m.respond(n.statusAnswer()) }() // a long entry must not delay probes
+	},
+	classQuestion:    func(n *Node, m message) { m.respond(n.answerQuestion(m.body)) },
+	classMemoryLimit: func(n *Node, m message) { m.respond(n.memoryLimitAnswer()) },
+	classInspection:  func(n *Node, m message) { n.serveInspection(m.body, m.respond) },
+	classCutOff:      func(n *Node, m message) { m.respond(n.cutOffAnswer(peer.NodeID(m.body))) },
+	classUsers:       func(n *Node, m message) { m.respond(n.usersAnswer()) },
+	classReadiness:   func(n *Node, m message) { m.respond(n.readiness.report().Encode()) },
 	classSuspend: func(n *Node, m message) {
 		n.suspension.extend(string(m.body))
 		m.respond(nil)

@@ -45,14 +45,15 @@ func newReadinessCheck(n *Node) *readinessCheck {
 	return r
 }
 
-// report may block while the state machine applies an entry.
+// report must not use the state machine. A long entry holds its lock, and would make a busy leader
+// look unreachable.
 func (r *readinessCheck) report() readiness.Report {
 	report := r.Report()
 	route, _ := r.node.leadership.route()
 	// The clients of a suspended copy of a cluster must move to the original.
 	if route.term != nil && !route.term.Ended() && r.node.suspension.check() == nil {
 		report.Leads, report.NotReady = true, r.members.NotReady()
-		report.Index, report.Now = r.node.machine.AppliedIndex(), route.term.Now()
+		report.Index, report.Now = r.node.progress.StampedIndex(), route.term.Now()
 	}
 	return report
 }

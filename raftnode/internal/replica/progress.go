@@ -13,6 +13,7 @@ import (
 type Progress struct {
 	mu      sync.Mutex
 	index   uint64
+	stamped uint64 // see StampedIndex
 	instant command.Instant
 	changed chan struct{} // closed at the next change; nil while no goroutine waits
 }
@@ -22,6 +23,9 @@ func (p *Progress) Publish(index uint64, instant command.Instant) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.index, p.instant = max(p.index, index), max(p.instant, instant)
+	if instant != 0 {
+		p.stamped = max(p.stamped, index)
+	}
 	p.wake()
 }
 
@@ -29,7 +33,7 @@ func (p *Progress) Publish(index uint64, instant command.Instant) {
 func (p *Progress) reset(index uint64, instant command.Instant) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.index, p.instant = index, instant
+	p.index, p.stamped, p.instant = index, index, instant
 	p.wake()
 }
 
@@ -38,6 +42,14 @@ func (p *Progress) wake() {
 		close(p.changed)
 		p.changed = nil
 	}
+}
+
+// StampedIndex returns the index of the last applied entry that had an instant. Every node
+// publishes that index, unlike a barrier's. It does not wait for an entry that is being applied.
+func (p *Progress) StampedIndex() uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.stamped
 }
 
 // Instant returns the replicated time of the state.

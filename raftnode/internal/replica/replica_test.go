@@ -38,3 +38,12 @@ func TestPanicInApplyStopsNodeAndLogsIndex(t *testing.T) {
 		t.Error("a half applied state was saved")
 	}
 }
+
+func TestStampedIndexSkipsBarriers(t *testing.T) {
+	var progress Progress
+	progress.Publish(7, 100)
+	progress.Publish(9, 0)
+	if got := progress.StampedIndex(); got != 7 {
+		t.Errorf("got index %d, want 7", got)
+	}
+}
