@@ -130,7 +130,7 @@ s.tokenBase = 0`))},
 }`,
 			`return err
 }
-s.deadlines, rowSum = newState().deadlines, s.sum`))},
+s.deadlines, rowSum = newState().deadlines, s.journal.Sum()`))},
 	{"no-duplicate-suppression", "a request that is sent again is run again", without("S17/memory")},
 	{"results-not-in-snapshot", "remembered results are missing from the snapshot",
 		slices.Concat(in("fsm", "state.readSnapshot",
@@ -138,7 +138,7 @@ s.deadlines, rowSum = newState().deadlines, s.sum`))},
 }`,
 			`return err
 }
-s.results, rowSum = newState().results, s.sum`))},
+s.results, rowSum = newState().results, s.journal.Sum()`))},
 	{"new-number-on-retry", "a request whose outcome is unknown is sent again under a new number",
 		without("S17/same-number")},
 	{"cut-off-node-keeps-clients", "a node that is not ready keeps its ordinary connections open",

@@ -78,14 +78,14 @@ s.targets.All(func(pool string, target targetRecord) bool {
 	s.targets.Put(pool, targetRecord{empty})
 	return false
 })
-rowSum = s.sum`)),
+rowSum = s.journal.Sum()`)),
 	red("I4", "release-first", "A partition is granted only when nobody owns it.",
 		"fsm", "TestPoolsWhateverHappens",
 		in("fsm", "pool.advance",
 			`owner := crew.number[part.owner]`,
 			`if slot != ring.None && crew.takes[slot] && part.token != s.token() {
 	p.setPart(partition, partRecord{owner: target.Member(slot).ID, token: s.token()})
-	owned[crew.number[target.Member(slot).ID]]++
+	workers[crew.number[target.Member(slot).ID]].owned++
 	continue
 }
 owner := crew.number[part.owner]`)),
