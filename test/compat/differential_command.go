@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"maps"
 	"net"
 	"os/exec"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/differential"
 )
@@ -57,6 +59,9 @@ func (c *comparison) run(ctx context.Context, s *setup) error {
 	if err != nil {
 		return err
 	}
+	if err := copyMemoryLimit(subject.Address, oracle.Address, c.replyTimeout); err != nil {
+		return fmt.Errorf("copying maxmemory: %w", err)
+	}
 	began := time.Now()
 	campaign := c.campaign(s, oracle.Address, subject.Address)
 	if subject.IsCoordd && len(subject.Nodes) > 0 {
@@ -70,6 +75,21 @@ func (c *comparison) run(ctx context.Context, s *setup) error {
 	report.Differing += differing
 	// The sequences are reported even if a scenario could not be played.
 	return errors.Join(c.report(s, report, time.Since(began)), err)
+}
+
+// copyMemoryLimit gives the oracle the subject's maxmemory. coordd has a limit by default, and
+// Redis has none.
+func copyMemoryLimit(subject, oracle string, timeout time.Duration) error {
+	setting, err := respclient.Once(subject, timeout, "CONFIG", "GET", "maxmemory")
+	if err != nil {
+		return err
+	}
+	if len(setting.Elements) != 2 {
+		return fmt.Errorf("unexpected reply %v", setting)
+	}
+	limit := string(setting.Elements[1].Text)
+	reply, err := respclient.Once(oracle, timeout, "CONFIG", "SET", "maxmemory", limit)
+	return errors.Join(err, reply.Err())
 }
 
 func (c *comparison) campaign(s *setup, oracle, subject string) *differential.Campaign {

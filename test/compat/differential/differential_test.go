@@ -72,10 +72,12 @@ func TestGenerateMakesEveryCommand(t *testing.T) {
 	}
 }
 
-// offeredCommands returns the commands of the state machine and of transactions and scripts.
+// offeredCommands returns the commands of the state machine and those that the server handles.
 func offeredCommands() []string {
 	names := strings.Fields(`BLPOP BRPOP BLMOVE BRPOPLPUSH BLMPOP BZPOPMIN BZPOPMAX BZMPOP
-		MULTI EXEC DISCARD WATCH UNWATCH EVAL EVALSHA EVAL_RO EVALSHA_RO SCRIPT`)
+		MULTI EXEC DISCARD WATCH UNWATCH EVAL EVALSHA EVAL_RO EVALSHA_RO SCRIPT
+		HELLO AUTH CLIENT SELECT PING ECHO QUIT RESET
+		INFO ROLE COMMAND CONFIG TIME WAIT WAITAOF HELP LASTSAVE FLUSHDB FLUSHALL`)
 	for _, command := range redissyntax.Commands() {
 		if command.Flags&redissyntax.Messages == 0 {
 			names = append(names, strings.ToUpper(command.Name))
