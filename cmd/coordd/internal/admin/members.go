@@ -119,7 +119,7 @@ func firstStatus(ctx context.Context, where *remote.Flags) (*transport.Status, e
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	return statusOver(ctx, conn)
 }
 

@@ -127,7 +127,7 @@ func askStatus(
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	return statusOver(ctx, conn)
 }
 

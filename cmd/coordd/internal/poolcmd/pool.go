@@ -212,7 +212,7 @@ func (r *poolRequest) run(ctx context.Context, name string, words []string) erro
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	r.conn = conn
 	return action.do(ctx, words)
 }
@@ -245,7 +245,7 @@ func Complete(ctx context.Context, env *cli.Env, before []string) (names []strin
 	if err != nil {
 		return nil
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	r.conn = conn
 	if names, err = r.namesFor(ctx, wanted, before); err != nil {
 		return nil // no names are no failure

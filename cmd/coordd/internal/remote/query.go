@@ -52,7 +52,7 @@ func (q *Query) Ask(ctx context.Context, question func(*client.Client) error) er
 	if err != nil {
 		return err
 	}
-	defer cluster.Close()
+	defer func() { _ = cluster.Close() }()
 	return ClusterFailure(question(cluster))
 }
 
