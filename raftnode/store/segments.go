@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
-	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
@@ -71,7 +70,7 @@ func openSegments(dir string, options segmentOptions) (*segmentStore, error) {
 		options.logger = hclog.NewNullLogger()
 	}
 	if options.disk == nil {
-		options.disk = fs.New()
+		options.disk = segmentFS()
 	}
 	if err := checkBolt(filepath.Join(dir, metadb.FileName)); err != nil {
 		return nil, err

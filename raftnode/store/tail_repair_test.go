@@ -10,7 +10,6 @@ import (
 
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
-	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
 )
 
@@ -25,7 +24,7 @@ type hookedDisk struct {
 }
 
 func newHookedDisk() *hookedDisk {
-	return &hookedDisk{fs.New(), func() {}, func([]byte) {}, func() {}}
+	return &hookedDisk{segmentFS(), func() {}, func([]byte) {}, func() {}}
 }
 
 func (d *hookedDisk) Create(dir, name string, size uint64) (types.WritableFile, error) {

@@ -1,0 +1,11 @@
+//go:build !linux
+
+package store
+
+import (
+	"github.com/hashicorp/raft-wal/fs"
+	"github.com/hashicorp/raft-wal/types"
+)
+
+// segmentFS returns the file system for segment files. Zeroing ahead helps only with fdatasync.
+func segmentFS() types.VFS { return fs.New() }
