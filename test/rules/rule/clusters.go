@@ -199,6 +199,7 @@ go o.node.evictWorkersOf(string(remote))`))))},
 	if c == &h.disk.synced {
 		continue
 	}`),
+			in("raftnode/store", "zeroingFile.Sync", `return f.syncData()`, `return nil`),
 			in("raftnode/store", "openUnchecked",
 				`Path: path,`,
 				`NoSync: true,
