@@ -91,11 +91,13 @@ func (e *effects) putMember(record *nameRecord, member, value []byte) (added boo
 	if exists && bytes.Equal(old.value, value) {
 		return false
 	}
+	stored := bytes.Clone(value)
 	if !exists {
 		record.parts.size++
+		e.m.tracer.member(TraceMemberAdded, key.member, stored)
 	}
 	e.members = append(e.members, key)
-	s.members.Put(key, memberRecord{bytes.Clone(value), s.token()})
+	s.members.Put(key, memberRecord{stored, s.token()})
 	return !exists
 }
 
@@ -114,6 +116,7 @@ func (e *effects) removeMember(record *nameRecord, member []byte) (old memberRec
 	if old, removed = s.members.Get(key); removed {
 		s.members.Remove(key)
 		record.parts.size--
+		e.m.tracer.member(TraceMemberRemoved, key.member, nil)
 		if record.holding == holdingSortedSet {
 			s.scores.Remove(scoreKey{key.collection, scoreOf(old), key.member})
 		}

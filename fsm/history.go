@@ -11,11 +11,13 @@ func textOf(token command.Token) string { return strconv.FormatUint(uint64(token
 
 // keepHistory remembers a hold that ends, for each of its names: the last few of a name, and of all names together so many. The oldest go first.
 func (e *effects) keepHistory(keys []nameKey, id command.WaiterID, a *acquireRecord, end *ending) {
-	s, client := e.m.state, ""
+	s := e.m.state
+	var session sessionRecord
 	if !a.session.IsZero() {
-		session, _ := s.sessions.Get(a.session)
-		client = session.clientName
+		session, _ = s.sessions.Get(a.session)
 	}
+	e.m.tracer.end(id, a, end, &session)
+	client := session.clientName
 	past := pastRecord{
 		id: id, token: a.token, mode: a.modeName(), permits: a.permits, session: a.session,
 		owner: a.owner, client: client, metadata: a.metadata, asked: a.asked, since: a.since,

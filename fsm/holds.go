@@ -177,6 +177,7 @@ func (e *effects) grant(id command.WaiterID, a acquireRecord) {
 	e.own(id, &a)
 	e.moved += len(keys)
 	e.tellHold(EventBegan, id, &a, &ending{})
+	e.m.tracer.grant(id, &a)
 }
 
 // tellHold has an event of the beginning or the end of a hold, for each of its names.

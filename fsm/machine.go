@@ -31,6 +31,7 @@ type machine struct {
 	gone     goneWaiters
 	programs programs
 	reads    readCaches
+	tracer   tracer
 	running  int // place of the newest command of the entry, from 1; see InterruptedAt
 }
 
@@ -161,6 +162,7 @@ func (h *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.running = 0
+	m.tracer.reset()
 	entry, err := m.decoder.Decode(data)
 	defer m.decoder.Reset()
 	var unknown *command.UnknownFormatError

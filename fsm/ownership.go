@@ -36,6 +36,7 @@ func appendHolder(to []byte, id command.WaiterID, session command.SessionID, own
 func (e *effects) store(key nameKey, record nameRecord) {
 	s := e.m.state
 	s.meter.count(effortOfWrite + effortOfBytes(len(key.key)+len(record.value)))
+	e.m.tracer.write(key, &record, e.op)
 	if old, existed := s.names.Put(key, record); existed {
 		if old.deadline == record.deadline && old.isRedis() {
 			return // as with most changes of a counter or a collection
@@ -99,6 +100,7 @@ func (e *effects) end(key nameKey, record nameRecord, reason string) {
 	s := e.m.state
 	s.meter.count(effortOfEnd)
 	e.ends(key, record, reason)
+	e.m.tracer.delete(key, &record, reason)
 	e.unlink(key, record)
 	s.dropElements(record)
 	s.deletions.Put(s.deletionBucket(key), s.nextRevision())

@@ -17,6 +17,7 @@ type effects struct {
 	inScript bool
 	events   int // of the entry, before this command
 	observed int // likewise
+	traced   int // likewise
 	changes  ownershipChanges
 	keyed    keyedNames
 	freed    []nameKey        // names whose next waiter is to be granted when the command is done
@@ -49,7 +50,7 @@ func (m *machine) begin(position command.Position, request command.Request) *eff
 	e := &m.effects
 	e.m, e.position, e.request, e.inScript, e.events = m, position, request, false, len(m.entry.events)
 	e.lane, e.op, e.inTransaction, e.keptByClient = 0, nil, false, false
-	e.observed = len(m.entry.observed)
+	e.observed, e.traced = len(m.entry.observed), len(m.tracer.Steps)
 	e.freed, e.acquires, e.acquired, e.briefly = e.freed[:0], command.WaiterID{}, "", false
 	e.numbered, e.role = false, roleWaiter
 	e.changes.reset()
@@ -67,6 +68,7 @@ func (e *effects) takeBack() {
 	clear(e.m.entry.events[e.events:])
 	e.m.entry.events = e.m.entry.events[:e.events]
 	e.m.entry.observed = e.m.entry.observed[:e.observed]
+	e.m.tracer.truncate(e.traced)
 }
 
 // view reads as the running command does.
@@ -113,6 +115,7 @@ func (m *machine) runCommand(c command.Command, place uint32) command.Reply {
 	}
 	m.state.keep()
 	e.publish()
+	m.tracer.request(&c, &reply, e.traced)
 	if e.goesOn {
 		m.entry.block(from)
 		return command.Again()
@@ -177,10 +180,12 @@ func (m *machine) execute(e *effects, op command.Op) command.Reply {
 func (e *effects) touchNamesOf(op command.Op) {
 	if get, ok := op.(command.Get); ok {
 		e.touch(keyOf(underlying(get.Name)))
+		e.m.tracer.read(get.Name)
 		return // as below, without a list
 	}
 	names, _ := command.NamesOf(op)
 	for _, name := range names {
 		e.touch(keyOf(underlying(name)))
+		e.m.tracer.read(name)
 	}
 }

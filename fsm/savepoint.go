@@ -36,6 +36,7 @@ type savepoint struct {
 	acquired string
 	briefly  bool
 	members  int
+	traced   int
 }
 
 func (e *effects) savepoint() savepoint {
@@ -43,7 +44,7 @@ func (e *effects) savepoint() savepoint {
 	return savepoint{
 		steps: s.journal.Mark(), revision: s.revision, events: len(e.m.entry.events),
 		freed: len(e.freed), changes: e.changes.mark(), acquires: e.acquires, acquired: e.acquired,
-		briefly: e.briefly, members: len(e.members),
+		briefly: e.briefly, members: len(e.members), traced: len(e.m.tracer.Steps),
 	}
 }
 
@@ -55,4 +56,5 @@ func (e *effects) undoTo(p savepoint) {
 	e.acquires, e.acquired, e.briefly = p.acquires, p.acquired, p.briefly
 	e.members = e.members[:p.members]
 	e.changes.backTo(p.changes)
+	e.m.tracer.truncate(p.traced)
 }

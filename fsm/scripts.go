@@ -17,6 +17,7 @@ func (e *effects) runTransaction(op command.Transaction) command.Reply {
 	for _, watch := range op.Watches {
 		key := keyOf(underlying(watch.Name))
 		e.touch(key)
+		e.m.tracer.read(watch.Name)
 		if s.revisionOf(key) != watch.Revision {
 			return command.NilArray()
 		}

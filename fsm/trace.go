@@ -1,0 +1,188 @@
+package fsm
+
+import "github.com/coordd/coordd/fsm/command"
+
+// Trace describes how an entry used keys and native locks, for diagnostics. Unlike events, it has
+// deadlines, the members of collections, and the requests that changed nothing. It omits whatever
+// was rolled back. Tracing reads no table, so it affects neither replies nor work budgets.
+type Trace struct {
+	Steps    []TraceStep
+	Requests []TraceRequest // in the order of their steps
+}
+
+// TraceRequest is a command that ran. Successful native acquires and releases are omitted.
+type TraceRequest struct {
+	Op       command.Op // without Restricted and Numbered around it
+	Node     command.SessionID
+	Lane     uint64
+	From, To int // it caused Steps[From:To]
+}
+
+// TraceKind says what a TraceStep did, and so which of its fields are set.
+type TraceKind uint8
+
+// The kinds of steps. A member's step belongs to the key of the next TraceWrite or TraceDelete.
+const (
+	TraceRead          TraceKind = iota + 1 // a Redis key was read or watched
+	TraceWrite                              // a Redis key got a value, elements or a deadline
+	TraceDelete                             // a Redis key was deleted, or expired
+	TraceMemberAdded                        // Text and Value
+	TraceMemberRemoved                      // Text
+	TraceGrant                              // a native hold began
+	TraceEnd                                // a native hold ended
+)
+
+// TraceStep is one access to a key, or one change of a native hold on one of its names.
+type TraceStep struct {
+	Kind     TraceKind
+	Type     command.Collection // of a written key; 0 for a string
+	IfAbsent bool               // the write was conditional on the key's absence
+	SetsTTL  bool               // the write was a SET or EXPIRE that left a deadline
+	Waited   bool               // the hold was granted from the queue
+	Shared   bool               // the hold was a reader or a permit
+	Name     command.Name
+	Token    command.Token
+	Deadline command.Instant // 0 for none
+	Value    []byte
+	Text     string // a member, or the client name of an ended hold's session
+	Reason   string
+
+	Hold         command.WaiterID
+	Session      command.SessionID
+	Since, Ended command.Instant
+	TTLMs        int64 // of the hold or its session
+}
+
+// EnableTrace makes the machine trace the following entries. Only the goroutine that calls Apply
+// may call it.
+//
+//go:noinline
+func (h *Machine) EnableTrace() { machineOf(h).tracer.enabled = true }
+
+// Trace returns the trace of the last entry. It is valid until the next one, and must not be
+// modified. Only the goroutine that calls Apply may call it.
+//
+//go:noinline
+func (h *Machine) Trace() Trace { return machineOf(h).tracer.Trace }
+
+type tracer struct {
+	Trace
+	enabled bool
+}
+
+func (t *tracer) reset() {
+	if max(cap(t.Steps), cap(t.Requests)) > maxReusedEvents {
+		t.Trace = Trace{}
+	}
+	t.truncate(0)
+	clear(t.Requests)
+	t.Requests = t.Requests[:0]
+}
+
+func (t *tracer) truncate(steps int) {
+	clear(t.Steps[steps:])
+	t.Steps = t.Steps[:steps]
+}
+
+func (t *tracer) add(kind TraceKind, name command.Name) *TraceStep {
+	t.Steps = roomy(t.Steps)[:len(t.Steps)+1] // the spare capacity is always zero
+	step := &t.Steps[len(t.Steps)-1]
+	step.Kind, step.Name = kind, name
+	return step
+}
+
+func (t *tracer) read(name command.Name) {
+	if t.enabled {
+		t.add(TraceRead, name)
+	}
+}
+
+func (t *tracer) write(key nameKey, record *nameRecord, op command.Op) {
+	if !t.enabled {
+		return
+	}
+	step := t.add(TraceWrite, key.name())
+	step.Token, step.Deadline, step.Value = record.token, record.deadline, record.value
+	if record.isCollection() {
+		step.Type = command.Collection(record.holding)
+	}
+	switch op := op.(type) {
+	case command.Set:
+		step.IfAbsent, step.SetsTTL = op.Condition == command.IfAbsent, record.deadline != 0
+	case command.SetOwned:
+		step.IfAbsent, step.SetsTTL = true, record.deadline != 0
+	case command.MultiSet:
+		step.IfAbsent = op.IfAbsent
+	case command.ExpireKey:
+		step.SetsTTL = true
+	}
+}
+
+func (t *tracer) delete(key nameKey, record *nameRecord, reason string) {
+	if t.enabled {
+		step := t.add(TraceDelete, key.name())
+		step.Token, step.Deadline, step.Reason = record.token, record.deadline, reason
+	}
+}
+
+func (t *tracer) member(kind TraceKind, member string, value []byte) {
+	if t.enabled {
+		step := t.add(kind, command.Name{})
+		step.Text, step.Value = member, value
+	}
+}
+
+func (t *tracer) grant(id command.WaiterID, a *acquireRecord) {
+	if !t.enabled {
+		return
+	}
+	for _, name := range a.names {
+		step := t.add(TraceGrant, command.Name{Key: name})
+		step.Token, step.Hold, step.Session = a.token, id, a.session
+	}
+}
+
+func (t *tracer) end(id command.WaiterID, a *acquireRecord, end *ending, session *sessionRecord) {
+	if !t.enabled {
+		return
+	}
+	ttl, deadline := a.ttl, a.deadline
+	switch {
+	case end.reason == ReasonMaxHold:
+		ttl = a.maxHold
+	case !a.session.IsZero():
+		ttl, deadline = session.ttl, session.deadline
+	}
+	for _, name := range a.names {
+		step := t.add(TraceEnd, command.Name{Key: name})
+		step.Token, step.Hold, step.Session, step.Text = a.token, id, a.session, session.clientName
+		step.Since, step.Ended, step.Reason = a.since, end.at, end.reason
+		step.TTLMs, step.Deadline, step.Waited = ttl, deadline, a.since > a.asked
+		step.Shared = a.mode == command.Shared || a.mode == command.Semaphore
+	}
+}
+
+// request ends the steps of a command, which began at the given one.
+func (t *tracer) request(c *command.Command, reply *command.Reply, from int) {
+	if !t.enabled {
+		return
+	}
+	op := c.Op
+	if restricted, is := op.(command.Restricted); is {
+		op = restricted.Op
+	}
+	if numbered, is := op.(command.Numbered); is {
+		op = numbered.Op
+	}
+	// The decoder reuses the memory of these ops when the entry has been applied.
+	switch native := op.(type) {
+	case command.HoldAcquire, command.Numbered:
+		return
+	case command.HoldRelease:
+		if !reply.IsError() {
+			return
+		}
+		op = command.HoldRelease{Name: native.Name, Hold: native.Hold, By: native.By}
+	}
+	t.Requests = append(t.Requests, TraceRequest{op, c.Request.Session, c.Lane, from, len(t.Steps)})
+}
