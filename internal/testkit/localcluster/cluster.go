@@ -38,6 +38,9 @@ type Plan struct {
 	Nodes  int
 	// Votes makes each node listen on an extra port as an independent server for Redlock clients.
 	Votes bool
+	// Adjust, if set, is called once for each node in order. It may change the node's data directory
+	// and advertised addresses.
+	Adjust func(*Place) error
 }
 
 // Cluster is a cluster of processes.
@@ -89,6 +92,11 @@ func (c *Cluster) prepare(gossip string, flags ...string) (*Node, error) {
 	layout := Place{
 		ID: id, DataDir: filepath.Join(c.plan.Folder, id),
 		Redis: addresses[0], HTTP: addresses[1], Peer: addresses[2], Gossip: gossip,
+	}
+	if c.plan.Adjust != nil {
+		if err := c.plan.Adjust(&layout); err != nil {
+			return nil, err
+		}
 	}
 	n := &Node{
 		Name: id, RedisAddr: layout.Redis, HTTPAddr: layout.HTTP, DataDir: layout.DataDir, Group: c.group,

@@ -1,5 +1,5 @@
 // Package relay is a TCP relay on loopback that injects faults: it can hold bytes and deliver them
-// later, lose them, or close connections.
+// later, lose them, or close connections. It can also emulate the latency of a network.
 package relay
 
 import (
@@ -29,11 +29,15 @@ const (
 	lost
 )
 
+// bufferBytes is the size of one read.
+const bufferBytes = 64 << 10
+
 // Relay forwards connections to one server. Its methods may be called concurrently.
 type Relay struct {
 	// Address is where clients connect.
 	Address  string
 	target   string
+	delay    time.Duration
 	listener net.Listener
 	serving  sync.WaitGroup
 
@@ -47,13 +51,17 @@ type Relay struct {
 }
 
 // New starts a relay to the server at target.
-func New(target string) (*Relay, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+func New(target string) (*Relay, error) { return NewDelayed("127.0.0.1:0", target, 0) }
+
+// NewDelayed starts a relay at address that delays the bytes of each direction by at least delay.
+// It delays neither the TCP handshake nor acknowledgements.
+func NewDelayed(address, target string, delay time.Duration) (*Relay, error) {
+	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, err
 	}
 	r := &Relay{
-		Address: listener.Addr().String(), target: target, listener: listener,
+		Address: listener.Addr().String(), target: target, delay: delay, listener: listener,
 		sockets: map[net.Conn]Direction{},
 	}
 	r.changed = sync.NewCond(&r.mu)
@@ -149,9 +157,13 @@ func (r *Relay) serve(client net.Conn) {
 	if !r.add(server, ToServer) {
 		return
 	}
+	forward := r.forward
+	if r.delay > 0 {
+		forward = r.forwardDelayed
+	}
 	var both sync.WaitGroup
-	both.Go(func() { r.forward(client, server, ToServer) })
-	both.Go(func() { r.forward(server, client, ToClient) })
+	both.Go(func() { forward(client, server, ToServer) })
+	both.Go(func() { forward(server, client, ToClient) })
 	both.Wait()
 }
 
@@ -169,7 +181,7 @@ func (r *Relay) remove(socket net.Conn) {
 // forward copies one direction. After a failure it closes only the destination, because the other
 // direction may still have held bytes to deliver.
 func (r *Relay) forward(from, to net.Conn, d Direction) {
-	buffer := make([]byte, 64<<10)
+	buffer := make([]byte, bufferBytes)
 	for {
 		n, err := from.Read(buffer)
 		if errors.Is(err, io.EOF) {
