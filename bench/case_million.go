@@ -80,7 +80,7 @@ func compareWithEmpty(ctx context.Context, p *plan, place *workplace, onFull cyc
 		return err
 	}
 	defer empty.Stop()
-	addresses, err := leaderFirst(ctx, empty)
+	addresses, err := leaderFirst(ctx, &empty.Cluster)
 	if err != nil {
 		return err
 	}

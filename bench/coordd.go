@@ -28,7 +28,7 @@ func nodes(
 	if p.proxy {
 		return place.coordd, []string{place.coordd.Address}, nil
 	}
-	addresses, err := leaderFirst(ctx, place.coordd)
+	addresses, err := leaderFirst(ctx, &place.coordd.Cluster)
 	return place.coordd, addresses, err
 }
 
@@ -70,7 +70,7 @@ func startCluster(ctx context.Context, p *plan, place *workplace) (*cluster.Clus
 
 // leaderFirst lists the client addresses with the leader's first, so that a single client always
 // uses the leader.
-func leaderFirst(ctx context.Context, servers *cluster.Cluster) ([]string, error) {
+func leaderFirst(ctx context.Context, servers *localcluster.Cluster) ([]string, error) {
 	leader, _, err := servers.Leader(ctx)
 	if err != nil {
 		return nil, err

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -20,39 +22,26 @@ import (
 
 // startEtcd measures etcd's mutex on three members. Each client has its own session, because
 // goroutines of one session would share the lock.
-func startEtcd(ctx context.Context, _ *plan, place *workplace) (system, error) {
-	program := filepath.Join(place.folder, "etcd")
-	rivals := filepath.Join(checkout.Root(ctx), "bench", "compare", "rivals")
-	if err := localcluster.BuildProgram(ctx, rivals, "./etcdserver", program); err != nil {
-		return nil, fmt.Errorf("%w: %w", errSkipped, err)
+func startEtcd(ctx context.Context, p *plan, place *workplace) (system, error) {
+	if p.etcd == "" {
+		var err error
+		if p.etcd, err = buildEtcd(ctx, place.folder); err != nil {
+			return nil, fmt.Errorf("%w: %w", errSkipped, err)
+		}
 	}
-	s := goSystem{}
-	endpoints, err := startMembers(place, program, &s)
+	members, err := foundEtcd(ctx, place.group,
+		localcluster.Plan{Binary: p.etcd, Folder: place.folder, Nodes: 3})
 	if err != nil {
 		return nil, err
 	}
-	clients := make([]*clientv3.Client, len(endpoints))
-	for i, endpoint := range endpoints {
-		clients[i], err = clientv3.New(clientv3.Config{
-			Endpoints: []string{endpoint}, DialTimeout: startTimeout, Logger: zap.NewNop(),
-		})
-		if err != nil {
-			return nil, err
-		}
-		ready, cancel := context.WithTimeout(ctx, startTimeout)
-		_, err := clients[i].Get(ready, "bench")
-		cancel()
-		if err != nil {
-			return nil, fmt.Errorf("etcd is not ready: %w", err)
-		}
+	addresses, err := leaderFirst(ctx, members)
+	if err != nil {
+		return nil, err
 	}
-	for i, endpoint := range endpoints { // a single client uses the leader, as with coordd
-		status, err := clients[i].Status(ctx, endpoint)
-		if err != nil {
+	clients := make([]*clientv3.Client, len(addresses))
+	for i, address := range addresses {
+		if clients[i], err = dialEtcd(address); err != nil {
 			return nil, err
-		}
-		if status.Leader == status.Header.MemberId {
-			clients[0], clients[i] = clients[i], clients[0]
 		}
 	}
 	var mu sync.Mutex
@@ -70,7 +59,7 @@ func startEtcd(ctx context.Context, _ *plan, place *workplace) (system, error) {
 		}
 		return sessions[client], nil
 	}
-	s.cycle = func(ctx context.Context, client int, lock string) error {
+	return served(members.Nodes, func(ctx context.Context, client int, lock string) error {
 		session, err := sessionOf(client)
 		if err != nil {
 			return err
@@ -80,40 +69,83 @@ func startEtcd(ctx context.Context, _ *plan, place *workplace) (system, error) {
 			return err
 		}
 		return mutex.Unlock(ctx)
-	}
-	return s, nil
+	}), nil
 }
 
-// startTimeout is how long a member may take to become ready.
-const startTimeout = 30 * time.Second
+// buildEtcd builds the version of etcd that go.mod names, and returns the program's path.
+func buildEtcd(ctx context.Context, folder string) (string, error) {
+	program := filepath.Join(folder, "etcd")
+	rivals := filepath.Join(checkout.Root(ctx), "bench", "compare", "rivals")
+	return program, localcluster.BuildProgram(ctx, rivals, "./etcdserver", program)
+}
 
-// startMembers starts three members with etcd's default settings.
-func startMembers(place *workplace, program string, s *goSystem) (endpoints []string, err error) {
-	var addresses [6]string // three client addresses, then three peer addresses
-	for i := range addresses {
-		address, err := freeport.Address()
-		if err != nil {
+func dialEtcd(address string) (*clientv3.Client, error) {
+	return clientv3.New(clientv3.Config{Endpoints: []string{address}, Logger: zap.NewNop()})
+}
+
+// foundEtcd is [localcluster.Found] for etcd with its default settings. The RedisAddr of a node is
+// its client address.
+func foundEtcd(
+	ctx context.Context, group *process.Group, layout localcluster.Plan,
+) (*localcluster.Cluster, error) {
+	members := &localcluster.Cluster{}
+	var peers []string
+	for i := range layout.Nodes {
+		name := fmt.Sprintf("etcd-%d", i+1)
+		at := localcluster.Place{DataDir: filepath.Join(layout.Folder, name)}
+		var err error
+		if at.Redis, err = freeport.Address(); err != nil {
 			return nil, err
 		}
-		addresses[i] = "http://" + address
-	}
-	name := func(i int) string { return fmt.Sprintf("etcd-%d", i+1) }
-	var all []string
-	for i, peer := range addresses[3:] {
-		all = append(all, name(i)+"="+peer)
-	}
-	for i, address := range addresses[:3] {
-		peer := addresses[3+i]
-		member, err := place.group.Start(process.Spec{Name: name(i), Path: program, Args: []string{
-			"--name", name(i), "--data-dir", filepath.Join(place.folder, name(i)),
-			"--log-level", "warn", "--listen-client-urls", address, "--advertise-client-urls", address,
-			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-			"--initial-cluster", strings.Join(all, ","),
-		}})
-		if err != nil {
+		if at.Peer, err = freeport.Address(); err != nil {
 			return nil, err
 		}
-		s.servers = append(s.servers, member)
+		if layout.Adjust != nil {
+			if err := layout.Adjust(&at); err != nil {
+				return nil, err
+			}
+		}
+		clientURL, peerURL := "http://"+at.Redis, "http://"+cmp.Or(at.PeerAdvertise, at.Peer)
+		peers = append(peers, name+"="+peerURL)
+		members.Nodes = append(members.Nodes, &localcluster.Node{
+			Name: name, RedisAddr: at.Redis, DataDir: at.DataDir, Group: group, Asked: etcdStatus,
+			Spec: process.Spec{Name: name, Path: layout.Binary, Args: []string{
+				"--name", name, "--data-dir", at.DataDir, "--log-level", "warn",
+				"--listen-client-urls", clientURL, "--advertise-client-urls", clientURL,
+				"--listen-peer-urls", "http://" + at.Peer, "--initial-advertise-peer-urls", peerURL,
+			}},
+		})
 	}
-	return addresses[:3], nil
+	for _, node := range members.Nodes {
+		node.Further = []string{"--initial-cluster", strings.Join(peers, ",")}
+	}
+	return members, members.Start(ctx)
+}
+
+func etcdStatus(ctx context.Context, node *localcluster.Node) (localcluster.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	// etcd's client would back off for a second if the port is closed.
+	probe, err := new(net.Dialer).DialContext(ctx, "tcp", node.RedisAddr)
+	if err != nil {
+		return localcluster.Status{}, err
+	}
+	_ = probe.Close()
+	conn, err := dialEtcd(node.RedisAddr)
+	if err != nil {
+		return localcluster.Status{}, err
+	}
+	defer func() { _ = conn.Close() }()
+	reply, err := conn.Status(ctx, node.RedisAddr)
+	if err != nil {
+		return localcluster.Status{}, err
+	}
+	status := localcluster.Status{
+		Term: reply.RaftTerm, CommitIndex: reply.RaftIndex,
+		Ready: reply.Leader != 0, ReadyReason: strings.Join(reply.Errors, "; "),
+	}
+	if reply.Leader == reply.Header.MemberId {
+		status.Role = localcluster.Leader
+	}
+	return status, nil
 }

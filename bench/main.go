@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coordd/coordd/bench/internal/volume"
 	"github.com/coordd/coordd/internal/process"
 )
 
@@ -27,6 +28,7 @@ type plan struct {
 	logStore string
 	proxy    bool
 	coordd   string
+	etcd     string
 	previous string // a commit, or the path of a program
 	json     string
 	docs     string
@@ -48,13 +50,17 @@ func (p *plan) mostClients() int {
 }
 
 func main() {
+	volume.ServeIfChild()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var err error
-	if len(os.Args) > 1 && os.Args[1] == raftNodeCommand {
-		err = runRaftNode(ctx, os.Args[2:], os.Stdin, os.Stdout)
-	} else {
-		err = run(ctx, os.Args[1:], os.Stdout)
+	switch args := os.Args[1:]; {
+	case len(args) > 0 && args[0] == raftNodeCommand:
+		err = runRaftNode(ctx, args[1:], os.Stdin, os.Stdout)
+	case len(args) > 0 && args[0] == "zones":
+		err = runZones(ctx, args[1:], os.Stdout)
+	default:
+		err = run(ctx, args, os.Stdout)
 	}
 	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -105,6 +111,7 @@ func parse(args []string) (*plan, error) {
 		"how coordd and raft store their logs: bolt or wal")
 	set.BoolVar(&p.proxy, "proxy", false, "lead the clients of coordd through haproxy instead of spreading them over the nodes")
 	set.StringVar(&p.coordd, "coordd", "", "use this coordd program instead of building one from the repository")
+	set.StringVar(&p.etcd, "etcd", "", "use this etcd program instead of building one")
 	set.StringVar(&p.previous, "previous", "50b6563",
 		"the commit, or the path of the coordd program, that the systems …-previous run")
 	set.StringVar(&p.json, "json", "", "also write every measurement to this file as JSON")
@@ -113,7 +120,8 @@ func parse(args []string) (*plan, error) {
 	p.addCaseFlags(set)
 	set.Usage = func() {
 		fmt.Fprint(set.Output(), "bench measures acquire and release cycles on coordd, and on etcd, "+
-			"Redis, Redlock and raft beside it.\n\nUsage: go run -C bench . [flags]\n\n")
+			"Redis, Redlock and raft beside it.\n\nUsage: go run -C bench . [flags]\n"+
+			"       go run -C bench . zones [flags]   with emulated links and volumes\n\n")
 		set.PrintDefaults()
 	}
 	if err := set.Parse(args); err != nil {

@@ -56,6 +56,12 @@ func measure(ctx context.Context, p *plan, place *workplace) (*results, error) {
 		}
 		systems[name] = started
 	}
+	return r, r.runRounds(ctx, systems, place.out)
+}
+
+// runRounds measures running systems in turns.
+func (r *results) runRounds(ctx context.Context, systems map[string]system, out io.Writer) error {
+	p := r.plan
 	// Round 0 is not counted: a system opens its connections and sessions in its first turn.
 	for round := range 1 + p.rounds {
 		for _, clients := range p.crowds {
@@ -71,12 +77,12 @@ func measure(ctx context.Context, p *plan, place *workplace) (*results, error) {
 					continue
 				}
 				if err != nil {
-					return nil, fmt.Errorf("%s with %s clients: %w", name, clients, err)
+					return fmt.Errorf("%s with %s clients: %w", name, clients, err)
 				}
 				if round == 0 {
 					continue
 				}
-				fmt.Fprintf(place.out, "round %d: %-15s %-13s %8.0f cycles/s  p50 %9s  p99 %9s  %s  "+
+				_, _ = fmt.Fprintf(out, "round %d: %-15s %-13s %8.0f cycles/s  p50 %9s  p99 %9s  %s  "+
 					"%d errors %s\n", round, name, clients, sample.PerSecond(), short(sample.P50),
 					short(sample.P99), perCycle, sample.Errors, sample.FirstError)
 				r.Measurements = append(r.Measurements,
@@ -84,7 +90,7 @@ func measure(ctx context.Context, p *plan, place *workplace) (*results, error) {
 			}
 		}
 	}
-	return r, nil
+	return nil
 }
 
 func short(d time.Duration) string { return fmt.Sprintf("%.2f ms", float64(d.Microseconds())/1000) }

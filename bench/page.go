@@ -7,24 +7,50 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/coordd/coordd/internal/testkit/pages"
 	"github.com/coordd/coordd/test/jepsen-lite/document"
 )
 
-// The markers around the table in docs/performance.md.
+// The markers around the tables in README.md and docs/performance.md.
 const (
 	pageBegin = "<!-- cycles: written by go run -C bench . --docs .. -->"
 	pageEnd   = "<!-- end of cycles -->"
 )
 
-// document writes the table and the plot into the docs directory under root.
+// document writes the table and the plot into the docs directory under root, and the main figures
+// into README.md.
 func (r *results) document(root string) error {
 	docs := filepath.Join(root, "docs")
 	text := "\n\n" + r.page() + "\n"
-	err := document.Replace(filepath.Join(docs, "performance.md"), pageBegin, pageEnd, text)
+	err := document.Replace(performancePage(root), pageBegin, pageEnd, text)
+	if err != nil {
+		return err
+	}
+	text = "\n\n" + r.headline() + "\n"
+	err = document.Replace(filepath.Join(root, "README.md"), pageBegin, pageEnd, text)
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(docs, "cycles.svg"), []byte(r.plot()), 0o644)
+}
+
+// headline returns the table of the README.
+func (r *results) headline() string {
+	text := pages.Header("", "One client: median time of a cycle", "256 clients: cycles per second")
+	for _, row := range []struct{ system, title string }{
+		{"coordd", "coordd, with a Redis lock library"}, {"etcd", "etcd"},
+		{"redis", "One Redis, not replicated"},
+	} {
+		var latency, rate string
+		if m, found := r.median(row.system, crowd{Clients: 1}); found {
+			latency = milliseconds(m.P50) + " ms"
+		}
+		if m, found := r.median(row.system, crowd{Clients: 256}); found {
+			rate = thousands(m.PerSecond)
+		}
+		text += pages.Row(row.title, latency, rate)
+	}
+	return text
 }
 
 // page returns the table of medians and the main ratios.

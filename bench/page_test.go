@@ -105,25 +105,41 @@ func TestPlotIsValidSVG(t *testing.T) {
 	}
 }
 
-func TestDocumentWritesTableAndPlot(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("..", "docs", "performance.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+// copyPages returns a folder with copies of the pages that the benchmarks update.
+func copyPages(t *testing.T) string {
+	t.Helper()
 	root := t.TempDir()
 	if err := os.Mkdir(filepath.Join(root, "docs"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(root, "docs", "performance.md")
-	if err := os.WriteFile(path, text, 0o600); err != nil {
+	for _, page := range []string{"README.md", "docs/performance.md"} {
+		text := readPage(t, "..", page)
+		if err := os.WriteFile(filepath.Join(root, page), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return root
+}
+
+func readPage(t *testing.T, root, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, page))
+	if err != nil {
 		t.Fatal(err)
 	}
-	if err := measured(map[string]float64{"native": 4321}).document(root); err != nil {
+	return string(text)
+}
+
+func TestDocumentWritesTableAndPlot(t *testing.T) {
+	root := copyPages(t)
+	if err := measured(map[string]float64{"native": 4321, "redis": 8765}).document(root); err != nil {
 		t.Fatal(err)
 	}
-	written, err := os.ReadFile(path)
-	if err != nil || !strings.Contains(string(written), "| coordd, Go client | 4,321,") {
-		t.Errorf("the table was not written (%v)", err)
+	if !strings.Contains(readPage(t, root, "docs/performance.md"), "| coordd, Go client | 4,321,") {
+		t.Error("the table was not written")
+	}
+	if !strings.Contains(readPage(t, root, "README.md"), "| | 8,765 |") {
+		t.Error("the README was not updated")
 	}
 	if _, err := os.Stat(filepath.Join(root, "docs", "cycles.svg")); err != nil {
 		t.Error(err)

@@ -40,14 +40,19 @@ func startRedisShared(ctx context.Context, _ *plan, place *workplace) (system, e
 	return served(server.Nodes, run), err
 }
 
+// dialShared opens one connection, on which rueidis pipelines the commands of all goroutines.
+func dialShared(address string) (rueidis.Client, error) {
+	return rueidis.NewClient(rueidis.ClientOption{
+		InitAddress: []string{address}, ForceSingleClient: true,
+		DisableCache: true, PipelineMultiplex: -1,
+	})
+}
+
 // sharedCycle locks with SET NX over rueidis, which pipelines the commands of all goroutines.
 func sharedCycle(addresses []string) (cycle, error) {
 	var connections []rueidis.Client
 	for i := range sharedConnections {
-		conn, err := rueidis.NewClient(rueidis.ClientOption{
-			InitAddress: []string{addresses[i%len(addresses)]}, ForceSingleClient: true,
-			DisableCache: true, PipelineMultiplex: -1,
-		})
+		conn, err := dialShared(addresses[i%len(addresses)])
 		if err != nil {
 			return nil, err
 		}

@@ -64,8 +64,11 @@ type entry struct {
 	start func(context.Context, *plan, *workplace) (system, error)
 }
 
+// startNative measures the Go client with four sessions.
+var startNative = nativeAt(nodes, releaseNow, 0, 1, 2, 1)
+
 var entries = []entry{
-	{"native", "coordd, Go client", false, nativeAt(nodes, releaseNow, 0, 1, 2, 1)},
+	{"native", "coordd, Go client", false, startNative},
 	{"native-later", "coordd, Go client, `ReleaseLater`", false,
 		nativeAt(nodes, releaseLater, 0, 1, 2, 1)},
 	{"native-one", "coordd, one session at a follower", false, nativeAt(nodes, releaseNow, 1)},

@@ -74,8 +74,24 @@ func writeRecovery(root string, plan trial.Plan, commit string, all []trial.Paus
 	if err := document.Replace(page, recoveryBegin, recoveryEnd, text.String()+"\n"); err != nil {
 		return err
 	}
+	if err := writeRecoveryHeadline(root, all); err != nil {
+		return err
+	}
 	picture := filepath.Join(filepath.Dir(page), "recovery.svg")
 	return os.WriteFile(picture, []byte(plot.String()), 0o644)
+}
+
+// writeRecoveryHeadline writes the pauses after kills of coordd's leader into the README.
+func writeRecoveryHeadline(root string, all []trial.Pauses) error {
+	for _, one := range all {
+		if one.System == "coordd" && one.Loss == trial.LossKill {
+			text := fmt.Sprintf("\n\nWhen the leader is killed, clients pause for a median of %d ms. "+
+				"The longest pause was %d ms.\n\n",
+				one.Quantile(50).Milliseconds(), one.Quantile(100).Milliseconds())
+			return document.Replace(filepath.Join(root, "README.md"), recoveryBegin, recoveryEnd, text)
+		}
+	}
+	return nil
 }
 
 // The markers around the recovery table.

@@ -60,3 +60,24 @@ func TestOnlyValidComparisonIsWritten(t *testing.T) {
 		t.Error("the test's TTL equals the default, so the command would omit it")
 	}
 }
+
+func TestRecoveryHeadlineHasKillsOfCoordd(t *testing.T) {
+	readme, err := os.ReadFile(filepath.Join("..", "..", "README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "README.md")
+	if err := os.WriteFile(path, readme, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := writeRecoveryHeadline(filepath.Dir(path), []trial.Pauses{
+		{System: "etcd", Loss: trial.LossKill}, {System: "coordd", Loss: trial.LossCut},
+		{System: "coordd", Loss: trial.LossKill, Each: []time.Duration{0, time.Second, time.Minute}},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	readme, err = os.ReadFile(path)
+	if err != nil || !regexp.MustCompile(` 1000 ms.* 60000 ms`).Match(readme) {
+		t.Errorf("the README lacks the median and the longest pause (%v)", err)
+	}
+}
