@@ -188,7 +188,8 @@ func (s scenario) measure(ctx context.Context, t *turn) (o observations, err err
 		return o, err
 	}
 	defer t.client.close(ctx)
-	if err := s.run(ctx, t); err != nil {
+	cpu, err := ticksDuring(func() error { return s.run(ctx, t) })
+	if err != nil {
 		return o, err
 	}
 	after, err := t.leader.node.Status(ctx)
@@ -197,7 +198,7 @@ func (s scenario) measure(ctx context.Context, t *turn) (o observations, err err
 	}
 	writes, err := t.leader.disk.Writes()
 	return observations{
-		latencies: t.latencies, refused: t.refused, elections: after.Term - before.Term,
+		latencies: t.latencies, refused: t.refused, elections: after.Term - before.Term, cpu: cpu,
 		writes: writes - writesBefore, commits: after.CommitIndex - before.CommitIndex,
 	}, err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/coordd/coordd/internal/checkout"
@@ -16,6 +17,7 @@ import (
 // observations are the results of one or more turns of a system.
 type observations struct {
 	latencies       []time.Duration
+	cpu             cpuTicks
 	refused         int    // attempts on free locks that timed out
 	writes, commits uint64 // device writes and log entries of the leader
 	elections       uint64 // that no kill has caused
@@ -24,6 +26,8 @@ type observations struct {
 
 func (o *observations) add(other observations) {
 	o.latencies = append(o.latencies, other.latencies...)
+	o.cpu.busy += other.cpu.busy
+	o.cpu.total += other.cpu.total
 	o.refused += other.refused
 	o.writes += other.writes
 	o.commits += other.commits
@@ -40,6 +44,9 @@ func (o *observations) summary(limit time.Duration) string {
 	text := milliseconds(p50) + " / " + milliseconds(stats.Percentile(o.latencies, 99))
 	if limit > 0 {
 		text += fmt.Sprintf(" (%s×)", quotient(p50, limit))
+	}
+	if o.cpu.saturated() {
+		text += " " + saturatedMark
 	}
 	if o.elections > 0 {
 		text += ", leader changed"
@@ -130,6 +137,9 @@ func (t *zonesTable) markdown(headlineOnly bool) string {
 		if row.headline || !headlineOnly {
 			text += pages.Row(append([]string{row.title, row.limit}, row.cells...)...)
 		}
+	}
+	if strings.Contains(text, saturatedMark) {
+		text += "\n" + saturatedNote
 	}
 	return text
 }

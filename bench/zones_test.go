@@ -112,6 +112,23 @@ func TestCalibrationTolerance(t *testing.T) {
 	}
 }
 
+func TestSaturatedCellsAreMarked(t *testing.T) {
+	for stat, want := range map[string]bool{
+		"cpu  50 0 30 5 5 0 5 5 0 0\n": true, "cpu  30 0 20 5 45 0 0 0 0 0\n": false,
+	} {
+		cpu, err := parseCPUTicks(stat)
+		if err != nil {
+			t.Fatal(err)
+		}
+		table, pooled := zonesTable{systems: []string{"a"}}, make([]observations, 1)
+		pooled[0].add(observations{latencies: []time.Duration{ms}, cpu: cpu})
+		table.addLatencies(scenario{}, ms, pooled)
+		if text := table.markdown(false); strings.Contains(text, saturatedNote) != want {
+			t.Errorf("%q gave\n%s", stat, text)
+		}
+	}
+}
+
 func TestZonesDocumentsPooledRounds(t *testing.T) {
 	root := copyPages(t)
 	p, err := parseZones([]string{"--docs", root, "--rounds", "3"})
