@@ -59,6 +59,7 @@ func (n *Node) startRaft() error {
 		OnAwaited: n.transport.TellCommitted, OnFatal: n.fatal,
 		OnUsersChanged: n.users.signal,
 		OnRestored:     func() { n.quiet.begin(n.machine.QuietUntil()) },
+		Replay:         &n.replay,
 	}
 	if n.config.AroundMachine != nil {
 		machine = n.config.AroundMachine(machine)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/replica"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -70,6 +71,15 @@ func (n *Node) TrimLog(most, trailing int64) (entries uint64, err error) {
 	first, errFirst := n.stores.Log.FirstIndex()
 	last, errLast := n.stores.Log.LastIndex()
 	return last - first + 1, errors.Join(err, errFirst, errLast)
+}
+
+// ReplayTime lets a test account for slow entries, which take no time in a synctest bubble.
+func (n *Node) ReplayTime() *replica.ReplayTime { return &n.replay }
+
+// NewestSnapshotIndex returns the last index in the newest snapshot, or 0 without one.
+func (n *Node) NewestSnapshotIndex() uint64 {
+	index, _ := n.stores.NewestSnapshot()
+	return index
 }
 
 // BelieveRemoved lets the node refuse another one as removed, as after an entry that only it has.

@@ -64,6 +64,7 @@ type Node struct {
 
 	machine    *fsm.Machine
 	progress   replica.Progress
+	replay     replica.ReplayTime
 	waiters    replica.Waiters
 	events     *transport.EventLog
 	activity   *transport.Activity

@@ -9,21 +9,27 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft takes a snapshot and truncates the log by numbers of entries. Entries can be large, so their
-// size counts too.
+// Raft takes a snapshot and truncates the log by numbers of entries. Entries can be large or slow
+// to apply, so their size and time count too.
 const (
 	// maxLogBytes after the newest snapshot trigger another one. A larger state raises the limit,
 	// so that snapshots write no more than the log does.
 	maxLogBytes = 256 << 20
+	// maxReplayTime spent on the entries after the newest snapshot triggers another one. A large
+	// state raises the limit to replayTimePerMiB of the snapshot, so that a busy node does not spend
+	// most of its time on snapshots.
+	maxReplayTime    = 10 * time.Second
+	replayTimePerMiB = 100 * time.Millisecond
 	// maxTrailingBytes is what stays in the log for followers that lag.
 	maxTrailingBytes = 64 << 20
 	trimInterval     = time.Second
 )
 
-// keepLogShort has Raft take a snapshot whenever the log has grown by too many bytes.
+// keepLogShort has Raft take a snapshot whenever the log has grown by too many bytes, or
+// would take too long to apply again after a restart.
 func (n *Node) keepLogShort(ctx context.Context) {
 	for syncutil.Sleep(ctx, trimInterval); ctx.Err() == nil; syncutil.Sleep(ctx, trimInterval) {
-		if !n.logTooLong(maxLogBytes) {
+		if !n.logTooLong(maxLogBytes) && !n.replayTooLong() {
 			continue
 		}
 		if err := n.trimLog(maxTrailingBytes); err != nil && ctx.Err() == nil {
@@ -35,11 +41,21 @@ func (n *Node) keepLogShort(ctx context.Context) {
 func (n *Node) logTooLong(limit int64) bool {
 	newest, _ := n.stores.NewestSnapshot()
 	grown := n.stores.LogBytes(newest)
-	if grown <= limit {
-		return false
-	}
+	return grown > limit && grown > n.snapshotBytes()
+}
+
+func (n *Node) replayTooLong() bool {
+	replay := n.replay.Load()
+	return replay > maxReplayTime && replay > time.Duration(n.snapshotBytes()>>20)*replayTimePerMiB
+}
+
+// snapshotBytes returns the size of the newest snapshot, or 0 if it is unknown.
+func (n *Node) snapshotBytes() int64 {
 	snapshots, err := n.stores.Snapshots.List()
-	return err != nil || len(snapshots) == 0 || grown > snapshots[0].Size
+	if err != nil || len(snapshots) == 0 {
+		return 0
+	}
+	return snapshots[0].Size
 }
 
 // trimLog takes a snapshot and keeps at most trailing bytes of the entries that it covers.

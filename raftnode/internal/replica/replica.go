@@ -21,6 +21,7 @@ import (
 type Replica struct {
 	Machine  *fsm.Machine
 	Progress *Progress
+	Replay   *ReplayTime
 	Waiters  *Waiters
 	Changes  *ChangeFeed
 	Events   *transport.EventLog
@@ -98,6 +99,7 @@ func (r *Replica) apply(log *raft.Log) any {
 	}
 	shared := len(applied.Events) > 0 && r.Changes.publish(applied.Events)
 	r.Metrics.Applied(len(applied.Replies), time.Since(start))
+	r.Replay.Add(took)
 	r.Metrics.LongCommands.Add(len(applied.Long))
 	if r.OnApplied != nil {
 		r.OnApplied(log.Index, log.Term, log.Data, applied.Finish())
@@ -154,7 +156,7 @@ func (r *Replica) Snapshot() (raft.FSMSnapshot, error) {
 	if r.halted {
 		return nil, errHalted
 	}
-	return snapshot{r.Machine.Snapshot()}, nil
+	return snapshot{r.Machine.Snapshot(), r.Replay.beginSnapshot()}, nil
 }
 
 // Restore implements raft.FSM.
@@ -175,20 +177,28 @@ func (r *Replica) Restore(source io.ReadCloser) error {
 	r.Origins.Reset()
 	r.Progress.reset(r.Machine.AppliedIndex(), r.Machine.Now())
 	r.Waiters.notifyAll()
+	r.Replay.reset()
 	r.Events.Restart(r.Machine.AppliedIndex())
 	r.OnUsersChanged()
 	r.OnRestored()
 	return nil
 }
 
-type snapshot struct{ state *fsm.Snapshot }
+type snapshot struct {
+	state  *fsm.Snapshot
+	stored func()
+}
 
 // Persist implements raft.FSMSnapshot.
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	if _, err := s.state.WriteTo(sink); err != nil {
 		return errors.Join(fmt.Errorf("write a snapshot: %w", err), sink.Cancel())
 	}
-	return sink.Close()
+	if err := sink.Close(); err != nil {
+		return err
+	}
+	s.stored()
+	return nil
 }
 
 // Release implements raft.FSMSnapshot.
