@@ -24,7 +24,7 @@ func (s *slot) prefix() Prefix { return Prefix{s.high, s.low} }
 // leaf holds rows in order.
 type leaf struct {
 	page       []byte
-	boxes      *[leafRows]any // parallel to slots; nil if no row was boxed
+	boxes      *[leafRows]*Box // parallel to slots; nil if no row was boxed
 	generation uint64
 	count      uint8
 	next       uint8  // the position after the row that was inserted last
@@ -90,7 +90,7 @@ func (l *leaf) store(at int, row Row, small bool) {
 	l.live -= s.size
 	s.size = 0
 	if row.Box != nil && l.boxes == nil {
-		l.boxes = new([leafRows]any)
+		l.boxes = new([leafRows]*Box)
 	}
 	if l.boxes != nil {
 		l.boxes[at] = row.Box

@@ -19,10 +19,16 @@ func (p Prefix) compare(other Prefix) int {
 }
 
 // Row is either 1 to MaxInline bytes or a boxed value. The zero Row stands for no row.
+//
+// It must stay within four words: the compiler copies larger structs through memory, and every
+// access to a table passes several rows.
 type Row struct {
 	Data []byte
-	Box  any
+	Box  *Box
 }
+
+// Box holds a row that is not stored in a page.
+type Box struct{ Value any }
 
 // Exists reports whether r is not the zero Row.
 func (r Row) Exists() bool { return r.Data != nil || r.Box != nil }

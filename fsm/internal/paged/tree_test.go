@@ -21,7 +21,7 @@ func (k testKey) Compare(row Row) int {
 func decode(row Row) (testKey, string) {
 	data := row.Data
 	if row.Box != nil {
-		data = *row.Box.(*[]byte)
+		data = *row.Box.Value.(*[]byte)
 	}
 	return testKey(binary.BigEndian.Uint32(data)), string(data[4:])
 }
@@ -62,7 +62,7 @@ func (p *pair) put(key testKey, value string) (stored Row) {
 	data := append(binary.BigEndian.AppendUint32(nil, uint32(key)), value...)
 	row := Row{Data: data}
 	if len(data) > MaxInline {
-		row = Row{Box: &data}
+		row = Row{Box: &Box{&data}}
 	}
 	if p.seek(key) {
 		stored = p.tree.Replace(&p.cursor, row)

@@ -118,7 +118,7 @@ func (t *Flat[K, V]) pack(data []byte, detach bool) paged.Row {
 		w.decode(paged.Row{Data: bytes.Clone(data)})
 	}
 	hash, size := t.hash(data, w.key, &w.value)
-	return paged.Row{Box: &largeRow[K, V]{w.key, w.value, hash, size}}
+	return paged.Row{Box: &paged.Box{Value: &largeRow[K, V]{w.key, w.value, hash, size}}}
 }
 
 // Remove deletes the row of a key, if there is one.
@@ -178,7 +178,7 @@ func (t *Flat[K, V]) account(row paged.Row, value *V, sign int64) {
 	var hash uint64
 	var size int
 	if row.Box != nil {
-		large := row.Box.(*largeRow[K, V])
+		large := row.Box.Value.(*largeRow[K, V])
 		hash, size = large.hash, large.size
 	} else {
 		hash, size = t.hash(row.Data, t.recent.sought, value)

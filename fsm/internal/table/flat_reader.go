@@ -51,11 +51,13 @@ func (d *rowDecoder[K, V]) Compare(row paged.Row) int {
 
 func (d *rowDecoder[K, V]) decodeKey(row paged.Row) {
 	if row.Box != nil {
-		d.key = row.Box.(*largeRow[K, V]).key
+		d.key = row.Box.Value.(*largeRow[K, V]).key
 		return
 	}
 	var zero K
-	d.key, d.coder = zero, canonical.Coder{Bytes: row.Data[1:], Shared: true, Arena: &d.lists}
+	d.key = zero
+	c := &d.coder // set in place, which is faster than copying a new Coder
+	c.Bytes, c.Failed, c.Shared, c.Arena = row.Data[1:], false, true, &d.lists
 	d.format.keys.Code(&d.coder, &d.key)
 }
 
@@ -64,7 +66,7 @@ func (d *rowDecoder[K, V]) decode(row paged.Row) {
 	var zero V
 	d.value = zero
 	if row.Box != nil {
-		large := row.Box.(*largeRow[K, V])
+		large := row.Box.Value.(*largeRow[K, V])
 		d.key, d.value = large.key, large.value
 	} else if row.Data != nil {
 		d.decodeKey(row)
@@ -74,7 +76,7 @@ func (d *rowDecoder[K, V]) decode(row paged.Row) {
 
 // encode writes the table's ID, key and value to the memory of c.
 func (d *rowDecoder[K, V]) encode(c *canonical.Coder) []byte {
-	*c = canonical.Coder{Writing: true, Bytes: append(c.Bytes[:0], d.format.id)}
+	c.Writing, c.Failed, c.Bytes = true, false, append(c.Bytes[:0], d.format.id)
 	d.format.keys.Code(c, &d.key)
 	d.format.codeValue(c, &d.value)
 	return c.Bytes
@@ -116,7 +118,7 @@ func (t *FlatReader[K, V]) meteredBytes(size int) int {
 func (t *FlatReader[K, V]) measureRead(cost int, row paged.Row) {
 	size := len(row.Data)
 	if row.Box != nil {
-		size = row.Box.(*largeRow[K, V]).size
+		size = row.Box.Value.(*largeRow[K, V]).size
 	}
 	t.view.measure(cost + t.meteredBytes(size)/readBytesPerUnit)
 }
@@ -143,6 +145,9 @@ func (t *FlatReader[K, V]) Bytes() int64 { return *t.bytes }
 
 // Get returns the value of a key.
 func (t *FlatReader[K, V]) Get(key K) (value V, found bool) {
+	if t.tree.Len() == 0 { // as many tables are; this saves the call
+		return value, false
+	}
 	row := t.find(key)
 	switch {
 	case !row.Exists():
