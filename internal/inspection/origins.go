@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"cmp"
 	"hash/maphash"
 	"maps"
 	"slices"
@@ -114,6 +115,19 @@ func (o *Origins) Disconnect(lane uint64) {
 		delete(o.lanes, o.closed[0])
 		o.closed = o.closed[1:]
 	}
+}
+
+func (o *Origins) ofLane(lane uint64) *Client {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.lanes[lane]
+}
+
+// ofHold returns the client of a native hold, or nil.
+func (o *Origins) ofHold(hold *Hold) *Client {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.ids[cmp.Or(hold.Session, hold.ID)].client
 }
 
 // Connections counts the lanes that are connected.

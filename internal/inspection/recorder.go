@@ -17,6 +17,8 @@ type Query struct {
 	// A positive Step asks for the member's resources, and for a series that ends at End.
 	Step time.Duration `json:"step,omitempty"`
 	End  time.Time     `json:"end,omitzero"`
+	// Holds asks for past holds and overruns.
+	Holds *HoldQuery `json:"holds,omitempty"`
 }
 
 // Subject is something whose origin is wanted: a session or hold, a Redis key, or a member of one.
@@ -40,11 +42,12 @@ type Finding struct {
 type Report struct {
 	NodeID string `json:"-"`
 	// Missing means that the member did not respond, or runs a build without inspection.
-	Missing   bool       `json:"-"`
-	Findings  []Finding  `json:"findings,omitempty"` // one for each subject
-	Conflicts []Conflict `json:"conflicts,omitempty"`
-	Resources Resources  `json:"resources,omitzero"`
-	Series    []Point    `json:"series,omitempty"`
+	Missing   bool        `json:"-"`
+	Findings  []Finding   `json:"findings,omitempty"` // one for each subject
+	Conflicts []Conflict  `json:"conflicts,omitempty"`
+	Resources Resources   `json:"resources,omitzero"`
+	Series    []Point     `json:"series,omitempty"`
+	Holds     *HoldReport `json:"holds,omitempty"`
 }
 
 // Resources is a node's use of its machine. Sizes are in bytes, and 0 if they are unknown.
@@ -76,6 +79,7 @@ type Recorder struct {
 	Origins   Origins
 	Conflicts Conflicts
 	History   History
+	Holds     Holds
 
 	// GrantTimes returns a view of the grant times so far, and Measure returns what the node knows
 	// about its resources. Both must be set before the first query.
@@ -107,6 +111,9 @@ func (r *Recorder) Answer(query *Query) (report Report) {
 	}
 	if query.Conflicts {
 		report.Conflicts = r.Conflicts.recent(time.Now())
+	}
+	if query.Holds != nil {
+		report.Holds = r.Holds.answer(query.Holds)
 	}
 	if query.Step > 0 {
 		report.Resources, report.Series = r.resources(), r.History.series(query.End, query.Step)

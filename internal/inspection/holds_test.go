@@ -1,0 +1,412 @@
+package inspection
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/redissyntax"
+	"github.com/coordd/coordd/transport/resp/lua"
+)
+
+// scripts have the shapes of lock libraries' scripts. Each takes one key and the holder.
+var scripts = map[string]string{
+	"release": `if call('get', k) == me then call('unlink', k) end`,
+	"renew":   `if call('get', k) == me then call('set', k, me, 'px', 500) end`,
+	"obtain": `local v = call('get', k)
+		if v == me then call('pexpire', k, 500) elseif not v then call('set', k, me, 'px', 500) end`,
+	"guarded": `if call('get', k) == me then call('incr', 'result') end`,
+	"swap":    `if call('get', k) == me then call('set', k, 'next', 'px', 500) end`,
+	"hlock": `if call('exists', k) == 0 or call('hexists', k, me) == 1 then
+		call('hincrby', k, me, 1) call('pexpire', k, 500) end`,
+	"hrenew": `if call('hexists', k, me) == 1 then call('pexpire', k, 500) end`,
+	"hunlock": `if call('get', 'latch') or call('hexists', k, me) == 0 then return end
+		if call('hincrby', k, me, -1) == 0 then call('del', k) call('set', 'latch', 1, 'px', 9) end`,
+	"rlock": `if not call('hget', k, 'mode') then call('hset', k, 'mode', 'read') end
+		call('hincrby', k, me, 1) call('pexpire', k, 500)`,
+	"runlock": `if call('hget', k, 'mode') == 'read' then call('hdel', k, me) end`,
+	"zlock":   `if call('zcard', k) == 0 then call('zadd', k, 1, me) call('pexpire', k, 500) end`,
+	"zunlock": `if call('zscore', k, me) then call('zrem', k, me) end`,
+	"spin":    `if call('get', k) == me then call('del', k) while true do end end`,
+	"cache":   `call('hset', k, me, 'data') call('pexpire', k, 500)`,
+}
+
+// testCluster has one machine, and the recorders of two nodes. Client A uses the first node, and
+// the others use the second. A2 is another connection of A. X and Y have no names.
+type testCluster struct {
+	Node
+	t         testing.TB
+	machine   *fsm.Machine
+	index     uint64
+	now       command.Instant
+	database  uint8
+	nodes     [2]Recorder
+	announced int
+	suspects  []Overrun
+}
+
+var testLanes = map[string]uint64{"A": 1, "B": 2, "C": 3, "A2": 4, "X": 5, "Y": 6}
+
+func nodeOfLane(lane uint64) int { return int(min(lane-1, 1)) }
+
+func sessionOfNode(i int) command.SessionID { return command.SessionID{Index: uint64(1e9 + i)} }
+
+func newTestCluster(t testing.TB) *testCluster {
+	c := &testCluster{t: t, machine: fsm.New(), now: 1000}
+	c.machine.EnableTrace()
+	for i := range c.nodes {
+		holds := &c.nodes[i].Holds
+		holds.Origins = &c.nodes[i].Origins
+		holds.OnOverrun = func(uint64, Overrun) { c.announced++ }
+		holds.OnSuspect = func(_ uint64, o Overrun) { c.suspects = append(c.suspects, o) }
+	}
+	for name, lane := range testLanes {
+		c.nodes[nodeOfLane(lane)].Origins.Connect(lane,
+			&Client{Name: strings.Trim(name, "2XY"), Address: fmt.Sprintf("10.0.0.1:%d", lane)})
+	}
+	c.apply("A", command.RaiseVersion{Version: fsm.NewestVersion})
+	return c
+}
+
+// apply returns the position of the op.
+func (c *testCluster) apply(client string, op command.Op) command.Position {
+	c.t.Helper()
+	c.index++
+	c.machine.Apply(c.index, 1, command.AppendEntry(nil, command.Entry{
+		Term: 1, Now: c.now, Commands: []command.Command{{Lane: testLanes[client], Op: op}},
+	}))
+	trace := c.machine.Trace()
+	if _, keepalive := op.(command.SessionRenew); !keepalive && len(trace.Requests) > 0 {
+		trace.Requests[0].Node = sessionOfNode(nodeOfLane(testLanes[client]))
+	}
+	for i := range c.nodes {
+		entry := Entry{c.index, c.now, sessionOfNode(i), i == 0, trace}
+		if err := c.nodes[i].Holds.Apply(entry); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	for _, suspect := range c.suspects {
+		VerifyDelete(context.Background(), c, c.index, suspect)
+	}
+	c.suspects = nil
+	return command.Position{Index: c.index}
+}
+
+func (c *testCluster) Gather(_ context.Context, query *Query) []Report {
+	reports := make([]Report, len(c.nodes))
+	for i := range c.nodes {
+		encoded, err := json.Marshal(c.nodes[i].Answer(query))
+		if err != nil || json.Unmarshal(encoded, &reports[i]) != nil {
+			c.t.Fatalf("report %s: %v", encoded, err)
+		}
+	}
+	return reports
+}
+
+// run takes steps that are separated by semicolons: a duration that passes, or a client followed by
+// a command, a script, or "lock KEY VALUE".
+func (c *testCluster) run(steps string) {
+	c.t.Helper()
+	for step := range strings.SplitSeq(steps, ";") {
+		words := strings.Fields(step)
+		if passed, err := time.ParseDuration(words[0]); err == nil {
+			c.now = c.now.Add(passed.Milliseconds())
+		} else {
+			c.apply(words[0], c.parse(words[1:]))
+		}
+	}
+}
+
+func (c *testCluster) parse(words []string) command.Op {
+	switch words[0] {
+	case "lock":
+		words = []string{"SET", words[1], words[2], "NX", "PX", "500"}
+	case "MULTI":
+		return command.Transaction{Ops: []command.Op{c.parse(words[1:])}}
+	case "CONFINED":
+		return command.Confined{Op: c.parse(words[1:]), Names: []string{""}, AnyCommand: true}
+	}
+	var argv [][]byte
+	for _, word := range words {
+		argv = append(argv, []byte(word))
+	}
+	if source, found := scripts[words[0]]; found {
+		program, err := lua.Compile([]byte("local k, me = KEYS[1], ARGV[1] " +
+			strings.ReplaceAll(source, "call(", "redis.call(")))
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		return command.Script{
+			Program: program.Encode(), Database: c.database, Keys: argv[1:2], Arguments: argv[2:],
+		}
+	}
+	op, reply, ok := redissyntax.Parse(c.database, argv)
+	if !ok {
+		c.t.Fatalf("%v: %s", words, reply.Text)
+	}
+	return op
+}
+
+// ask asks about one lock, or about all if the name is empty.
+func (c *testCluster) ask(name string) HoldReport {
+	return MergeHolds(c.Gather(context.Background(), &Query{Holds: &HoldQuery{
+		Database: c.database, Name: []byte(name), Allowed: [][]byte{[]byte("*")}, Count: 99,
+	}}), 99)
+}
+
+func describe(h Hold) string {
+	if h.Client == nil {
+		return string(clip(h.Holder, 9)) + "@?"
+	}
+	return string(clip(h.Holder, 9)) + "@" + h.Client.Name
+}
+
+func (c *testCluster) wantOverruns(want string) {
+	c.t.Helper()
+	var lines []string
+	for _, o := range c.ask("").Overruns {
+		line := fmt.Sprint(describe(o.Hold), " ", o.Action, " ", o.LateMs())
+		for _, successor := range o.Successors {
+			line += " " + describe(successor)
+		}
+		if more := o.SuccessorCount - len(o.Successors); more != 0 {
+			line += " +" + strconv.Itoa(more)
+		}
+		lines = append(lines, line)
+	}
+	if got := strings.Join(lines, "; "); got != want || c.announced != len(lines) {
+		c.t.Errorf("got %q with %d announcements, want %q", got, c.announced, want)
+	}
+}
+
+const handedOver = "A lock k aa; 600ms; B lock k bb; 100ms; "
+
+func TestRedisOverruns(t *testing.T) {
+	long := strings.Repeat("v", command.MaxValueBytes)
+	for name, test := range map[string][2]string{
+		"DELEX":       {handedOver + "A DELEX k IFEQ aa", "aa@A release 200 bb@B"},
+		"SET IFEQ":    {handedOver + "A SET k aa IFEQ aa PX 500", "aa@A renew 200 bb@B"},
+		"script":      {handedOver + "A CONFINED release k aa", "aa@A release 200 bb@B"},
+		"transaction": {handedOver + "A MULTI renew k aa", "aa@A renew 200 bb@B"},
+		"other node":  {handedOver + "C release k aa", "aa@A release 200 bb@B"},
+		"resent":      {handedOver + "A release k aa; 1s; A release k aa", "aa@A release 200 bb@B"},
+		"renew, then release": {
+			handedOver + "A renew k aa; 1s; C lock k cc; A release k aa", "aa@A release 1200 bb@B cc@C",
+		},
+		"later holder":  {handedOver + "A renew k aa; 1s; C lock k cc", "aa@A renew 200 bb@B"},
+		"no successor":  {"A lock k aa; 400ms; A renew k aa; 1s; A release k aa", "aa@A release 500"},
+		"SETNX, EXPIRE": {"A SETNX k aa; A PEXPIRE k 500; 1s; A release k aa", "aa@A release 500"},
+		"long value":    {"A lock k " + long + "; 1s; A release k " + long, "vvvvvvvvv@A release 500"},
+		"many successors": {
+			"A lock k aa; 1s; " + strings.Repeat("B lock k bb; B DEL k; ", 100) + "A release k aa",
+			"aa@A release 500 bb@B bb@B bb@B bb@B +96",
+		},
+		"reused identity": {
+			"A obtain k aa; 1s; A obtain k aa; 600ms; B obtain k bb; A release k aa",
+			"aa@A release 100 bb@B",
+		},
+		"re-entered hash": {
+			"A hlock k aa; A hlock k aa; 1s; B hlock k bb; A hunlock k aa; A hunlock k aa",
+			"aa@A release 500 bb@B",
+		},
+		"two unlocks with one latch": {
+			"A hlock k aa; B hlock j bb; 1s; A hunlock k aa; B hunlock j bb",
+			"bb@B release 500; aa@A release 500",
+		},
+		"watchdog":   {"A hlock k aa; 1s; A hrenew k aa; A hrenew k aa", "aa@A renew 500"},
+		"readers":    {"A rlock k aa; B rlock k bb; 1s; B runlock k bb", "bb@B release 500"},
+		"sorted set": {"A zlock k aa; 1s; B zlock k bb; A zunlock k aa", "aa@A release 500 bb@B"},
+		"DEL":        {"A lock k 1; 1s; B lock k 1; A DEL k; B DEL k", "1@A delete 500 1@B"},
+		"UNLINK":     {handedOver + "A UNLINK k", "aa@A delete 200 bb@B"},
+		"DEL of unnamed clients": {
+			"X lock k 1; Y lock k 1; 1s; Y lock k 1; X DEL k; 1s; Y DEL k", "1@ delete 500 1@",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newTestCluster(t)
+			c.database = 3
+			c.run(test[0])
+			c.wantOverruns(test[1])
+		})
+	}
+}
+
+func TestNoOverrunWithoutEvidence(t *testing.T) {
+	for name, steps := range map[string]string{
+		"expiry":               handedOver + "B release k bb",
+		"resent release":       "A lock k aa; A release k aa; 1s; B lock k bb; A release k aa",
+		"failed attempt":       handedOver + "C lock k cc; C release k cc",
+		"lost grant":           "A lock k aa; A2 lock k aa; 1s; B lock k bb; A2 release k aa",
+		"lost grant, retry":    handedOver + "A2 lock k aa; A2 release k aa",
+		"lost grant, script":   "A zlock k aa; A2 zlock k aa; 1s; A2 zunlock k aa",
+		"new attempt":          "A obtain k aa; 1s; B obtain k bb; A obtain k aa; A release k aa",
+		"other arguments":      "A hlock k aa; 1s; B hlock k bb; A hlock k aa 9; A hunlock k aa",
+		"attempt after SET NX": handedOver + "A obtain k aa",
+		"new hold":             "A obtain k aa; 1s; A obtain k aa; A release k aa; A release k aa",
+		"constant value":       "A lock k on; 1s; B lock k on; B release k on; B release k on",
+		"value set again":      "A lock k aa; 1s; B SET k aa; B release k aa",
+		"guarded write":        handedOver + "A guarded k aa",
+		"compare and swap":     handedOver + "A swap k aa; A SET k cc IFEQ aa",
+		"deleted, not expired": "A lock k aa; B DEL k; 1s; A release k aa",
+		"other key":            handedOver + "A release j aa",
+		"cache":                "A SET k aa PX 500; 1s; B SET k bb PX 500; A release k aa; A DEL k",
+		"cached hash":          "A cache k aa; 1s; A hrenew k aa",
+		"reader that has left": "A rlock k aa; B rlock k bb; A runlock k aa; 1s; A runlock k aa",
+		"DEL of nothing":       "A lock k aa; 1s; A DEL k; B lock k bb; A DEL k",
+		"DEL by a third":       handedOver + "C DEL k; B DEL k",
+		"DEL in a pool":        "A lock k 1; 1s; A2 lock k 1; A DEL k",
+		"DEL in unnamed pool":  "X lock k 1; 1s; Y lock k 1; X DEL k; Y lock k 1; Y DEL k",
+		"DEL after an attempt": handedOver + "A lock k a2; A DEL k",
+		"DEL much later":       "A lock k aa; 1h; B lock k bb; A DEL k",
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newTestCluster(t)
+			c.run(steps)
+			c.wantOverruns("")
+		})
+	}
+}
+
+func TestExpensiveTrialsAreSkipped(t *testing.T) {
+	c := newTestCluster(t)
+	trials := &c.nodes[0].Holds.trials
+	for range 200 {
+		before := trials.index
+		if c.run("A lock k aa; 1s; A spin k aa"); trials.index == before {
+			if before == 0 {
+				t.Error("the first script was not tried")
+			}
+			return
+		}
+	}
+	t.Error("every script ran to the end of its budget")
+}
+
+func TestDatabasesAreSeparate(t *testing.T) {
+	c := newTestCluster(t)
+	c.run(handedOver + "B DEL k")
+	c.database = 1
+	c.run("A release k aa; A DELEX k IFEQ aa")
+	if c.wantOverruns(""); len(c.ask("k").Holds) > 0 {
+		t.Error("database 1 has the history of database 0")
+	}
+}
+
+func TestNativeOverruns(t *testing.T) {
+	lease := command.HoldAcquire{Names: []string{"k"}, TTLMilliseconds: 500}
+	inSession := func(c *testCluster, waitMs int64) (command.Credentials, command.HoldRef) {
+		open := command.SessionOpen{TTLMilliseconds: 2000, ClientName: "job"}
+		by := command.Credentials{Session: c.apply("A", open)}
+		c.nodes[0].Origins.Claim(by.Session, &Client{Name: "A"}, c.now, c.now+2000)
+		acquire := command.HoldAcquire{Names: lease.Names, By: by, WaitMilliseconds: waitMs}
+		return by, command.HoldRef{Waiter: c.apply("A", acquire)}
+	}
+	t.Run("lease", func(t *testing.T) {
+		c := newTestCluster(t)
+		hold := command.HoldRef{Token: command.Token(c.apply("A", lease).Index)}
+		c.run("1s; B lock k bb")
+		c.apply("A", command.HoldRenew{Name: "k", Hold: hold})
+		c.wantOverruns("@A renew 500 bb@B")
+	})
+	t.Run("session", func(t *testing.T) {
+		c := newTestCluster(t)
+		by, hold := inSession(c, 0)
+		c.run("3s; B lock k bb")
+		c.apply("A", command.SessionRenew{By: by})
+		c.wantOverruns("job@A renew 1000 bb@B")
+		release := command.HoldRelease{Name: "k", Hold: hold, By: by}
+		c.apply("A", command.Numbered{By: by, Number: 1, Op: release})
+		c.wantOverruns("job@A release 1000 bb@B")
+	})
+	t.Run("native successor", func(t *testing.T) {
+		c := newTestCluster(t)
+		c.run("B lock k bb; 1s")
+		by, hold := inSession(c, 0)
+		c.run("B release k bb")
+		c.wantOverruns("bb@B release 500 @A")
+		for range 2 {
+			c.apply("A", command.HoldRelease{Name: "k", Hold: hold, By: by})
+			c.run("1m")
+		}
+		c.wantOverruns("bb@B release 500 job@A")
+	})
+	t.Run("grant to a paused waiter", func(t *testing.T) {
+		c := newTestCluster(t)
+		c.run("B lock k bb")
+		by, _ := inSession(c, 9000)
+		c.run("100ms; B DEL k; 3s; B lock k bb")
+		c.apply("A", command.SessionRenew{By: by})
+		c.wantOverruns("")
+	})
+}
+
+func TestSnapshotKeepsOverrunsAndForgetsExpiredHolds(t *testing.T) {
+	c := newTestCluster(t)
+	c.run("A lock j aa; " + handedOver + "A release k aa; B DEL j")
+	for i := range c.nodes {
+		c.nodes[i].Holds.Reset()
+	}
+	c.run("1s; A release j aa; B release k bb")
+	if c.wantOverruns("aa@A release 200 bb@B"); c.ask("k").Since != c.now {
+		t.Errorf("the records begin at %d, want %d", c.ask("k").Since, c.now)
+	}
+}
+
+func TestHistoryOfRedisLock(t *testing.T) {
+	c := newTestCluster(t)
+	c.run(handedOver + "C release k bb; A hlock k aa; 20ms; A hunlock k aa; A SETNX k a3; 1s; " +
+		"B DEL k; A lock k a4; 1ms; B SET k data; B DEL k; B lock k b5; 1ms")
+	c.apply("C", command.ForceUnlock{Name: "k", Actor: "ops", Reason: "stuck"})
+	got := ""
+	for _, h := range c.ask("k").Holds {
+		got += fmt.Sprintln(describe(h.Hold), h.Token, h.Ended-h.Since, h.TTLMs, h.Reason+h.Actor+h.Why)
+	}
+	want := "b5@B 12 1 500 forcedopsstuck\na4@A 9 1 500 overwritten\na3@A 7 1000 0 deleted\n" +
+		"aa@A 5 20 500 released\nbb@B 3 100 500 released\naa@A 2 500 500 expired\n"
+	if got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestClassStatistics(t *testing.T) {
+	c := newTestCluster(t)
+	c.run("A lock late:1 aa; A lock crash:1 aa; A SETNX stuck:1 aa; A SET data:1 x; " +
+		"A lock tight:1 aa; A lock fine:1 aa; 100ms; A DEL fine:1; 350ms; A renew tight:1 aa; " +
+		"50ms; A DEL tight:1; 1s; A release late:1 aa; B DEL crash:1; A SETNX stuck:2 aa")
+	got := ""
+	for _, class := range c.ask("").Classes {
+		level, _ := class.Advice()
+		got += fmt.Sprintf("%s %s %d/%d %d%% %d%s\n", class.Name, level, class.Ended.MaxMs,
+			class.Ended.MedianTTLMs, class.UsedPercent(), class.WithoutTTL(), class.Unending.Name)
+	}
+	want := "late bad 500/500 300% 0\ncrash warn 500/500 0% 0\nstuck warn 0/0 0% 2stuck:1\n" +
+		"tight warn 500/500 90% 0\nfine good 100/500 20% 0\n"
+	if got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestMemberWithoutHoldsIsMissing(t *testing.T) {
+	merged := MergeHolds([]Report{
+		{NodeID: "down", Missing: true}, {NodeID: "older build"},
+		{Holds: &HoldReport{Since: 9}}, {Holds: &HoldReport{Since: 5}}, {Holds: &HoldReport{}},
+	}, 1)
+	if fmt.Sprint(merged.Missing, merged.Since) != "[down older build] 5" {
+		t.Errorf("%+v", merged)
+	}
+}
+
+func BenchmarkLateScript(b *testing.B) {
+	c := newTestCluster(b)
+	c.run("A hlock k aa; 1s; B DEL k")
+	holds, script := &c.nodes[0].Holds, c.parse([]string{"hunlock", "k", "aa"}).(command.Script)
+	for b.Loop() {
+		holds.trials.run(&script, []*record{holds.records.byName[hashKey("k")]}, c.now)
+	}
+}
