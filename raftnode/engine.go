@@ -54,6 +54,7 @@ func (n *Node) startRaft() error {
 	var machine raft.BatchingFSM = &replica.Replica{
 		Machine: n.machine, Progress: &n.progress, Waiters: &n.waiters, Events: n.events,
 		Activity: n.activity, Changes: &n.changes, Metrics: n.metrics, Logger: n.log,
+		Holds: &n.recorder.Holds, LeadsTerm: n.leadsTerm,
 		Origins:         &n.recorder.Origins,
 		OnConfiguration: n.configured, OnApplied: n.config.OnApplied,
 		OnAwaited: n.transport.TellCommitted, OnFatal: n.fatal,

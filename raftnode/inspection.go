@@ -26,10 +26,13 @@ type inspector struct{ *Node }
 func (n *Node) Inspection() inspection.Node { return inspector{n} }
 
 func (n *Node) newRecorder() *inspection.Recorder {
-	return &inspection.Recorder{
+	n.machine.EnableTrace()
+	recorder := &inspection.Recorder{
 		GrantTimes: func() inspection.GrantTimes { return n.metrics.Locks.GrantTimes() },
 		Measure:    n.measureResources,
 	}
+	recorder.Holds.Origins = &recorder.Origins
+	return recorder
 }
 
 // Recorder implements inspection.Node.

@@ -69,6 +69,7 @@ type Node struct {
 	events     *transport.EventLog
 	activity   *transport.Activity
 	recorder   *inspection.Recorder
+	overruns   *overrunReporter
 	locations  locations
 	leadership *leadership
 	failover   *failover.Failover
@@ -147,6 +148,7 @@ func newNode(config Config) *Node {
 	n.metrics.Locks.Queues = n.machine.Queues
 	n.metrics.Pools.Stats = n.machine.Pools
 	n.recorder = n.newRecorder()
+	n.overruns = newOverrunReporter(n)
 	address := config.PeerAdvertise
 	setDefault(&address, config.PeerAddress)
 	n.reached.Store(&address)

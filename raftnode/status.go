@@ -172,6 +172,8 @@ func (n *Node) caughtUp(ctx context.Context, index uint64) {
 		n.readiness.ProbeNow()
 		if !n.isReady.Swap(true) {
 			n.tasks.Go(func() { n.recordHistory(n.running) })
+			n.tasks.Go(func() { n.overruns.logOverruns(n.running) })
+			n.tasks.Go(func() { n.overruns.verifySuspects(n.running) })
 		}
 	})
 }

@@ -2,35 +2,33 @@ package metrics
 
 import (
 	"strings"
-	"unicode/utf8"
+
+	"github.com/coordd/coordd/internal/inspection"
 )
 
-// Limits on classes. Each class adds about 30 Prometheus series.
 const (
-	maxClasses     = 200
-	maxClassBytes  = 128 // bytes
-	otherClass     = "other"
-	classSeparator = ":/"
+	maxClasses = inspection.MaxClasses // each adds about 30 Prometheus series
+	otherClass = inspection.OtherClass
 )
 
-// of returns the class of a name, which is the part before its last colon or slash. Names without a
-// separator, and names whose class exceeds the limits, are in the class "other". mu must be held.
+// of returns the counters for the class of a name. mu must be held.
 func (l *Locks) of(name string) *class {
-	end := strings.LastIndexAny(name, classSeparator)
-	if end <= 0 || end > maxClassBytes {
-		return &l.other
+	if c := l.classes[name[:max(strings.LastIndexAny(name, ":/"), 0)]]; c != nil {
+		return c // most classes have no ID
 	}
-	c := l.classes[name[:end]]
+	var buffer [inspection.MaxClassBytes]byte
+	label := inspection.AppendClass(buffer[:0], name)
+	c := l.classes[string(label)]
 	if c != nil {
 		return c
 	}
-	if len(l.classes) >= maxClasses || name[:end] == otherClass || !utf8.ValidString(name[:end]) {
+	if len(l.classes) >= maxClasses || string(label) == otherClass {
 		return &l.other
 	}
 	if l.classes == nil {
 		l.classes = make(map[string]*class)
 	}
 	c = new(class)
-	l.classes[strings.Clone(name[:end])] = c // name may point into a large log entry
+	l.classes[string(label)] = c
 	return c
 }

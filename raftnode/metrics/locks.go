@@ -9,8 +9,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Locks counts lock events by class of name. All nodes report the same counts, except for events
-// from before they started. It is safe for concurrent use.
+// Locks counts lock events by class of name. All nodes report the same counts, except for overruns
+// and events from before they started. It is safe for concurrent use.
 type Locks struct {
 	// Queues calls yield with the name of each queue, once per waiter. It must be set before the first
 	// entry is applied.
@@ -26,6 +26,7 @@ type Locks struct {
 // class holds the counters for the names of one class.
 type class struct {
 	grants    uint64
+	overruns  uint64
 	holding   durations
 	waiting   durations
 	ends      map[string]uint64 // ended holds, by reason
@@ -76,6 +77,13 @@ func count(reasons *map[string]uint64, reason string) {
 	(*reasons)[reason]++
 }
 
+// AddOverrun counts a holder that used a lock after its expiry. Only one node counts each.
+func (l *Locks) AddOverrun(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.of(name).overruns++
+}
+
 // Restored discards the start times of holds and waits. Call it when the node restores a snapshot,
 // which does not contain them.
 func (l *Locks) Restored() {
@@ -92,6 +100,9 @@ var (
 		"Grants of locks and creations of Redis keys.", byClass, nil)
 	lockEnds = prometheus.NewDesc("coordd_lock_ends_total",
 		"Holds that ended, by reason.", byReason, nil)
+	lockOverruns = prometheus.NewDesc("coordd_lock_overruns_total",
+		"Holders that released or renewed a lock after it had expired. One node counts each, so "+
+			"sum over the nodes.", byClass, nil)
 	lockHolding = prometheus.NewDesc("coordd_lock_hold_seconds",
 		"Time for which locks were held.", byClass, nil)
 	lockWaiting = prometheus.NewDesc("coordd_lock_wait_seconds",
@@ -104,7 +115,7 @@ var (
 
 func (l *Locks) describe(descriptions chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		lockGrants, lockEnds, lockHolding, lockWaiting, lockWaitsAbandoned, lockWaiters,
+		lockGrants, lockEnds, lockOverruns, lockHolding, lockWaiting, lockWaitsAbandoned, lockWaiters,
 	} {
 		descriptions <- d
 	}
@@ -140,6 +151,7 @@ func (c *class) collect(name string, waiters int, to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(of, prometheus.CounterValue, float64(n), labels...)
 	}
 	counter(lockGrants, c.grants, name)
+	counter(lockOverruns, c.overruns, name)
 	to <- prometheus.MustNewConstMetric(lockWaiters, prometheus.GaugeValue, float64(waiters), name)
 	to <- c.holding.metric(lockHolding, name)
 	to <- c.waiting.metric(lockWaiting, name)

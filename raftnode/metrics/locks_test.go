@@ -86,11 +86,28 @@ func TestLocksAreCountedByClass(t *testing.T) {
 	}
 }
 
+func TestIDsDoNotUseUpClasses(t *testing.T) {
+	m := New()
+	for i := range 3 * maxClasses {
+		name := fmt.Sprintf("order:%08x-7b1c-4e0a-9d3f-5a6b7c8d9e0f:pay", i)
+		m.Locks.Add(1, []fsm.Event{event(fsm.EventBegan, name, uint64(i), "")})
+	}
+	m.Locks.AddOverrun("invoice:7")
+	for metric, want := range map[string]string{
+		"coordd_lock_grants_total":   "invoice 0\norder:* 600\nother 0",
+		"coordd_lock_overruns_total": "invoice 1\norder:* 0\nother 0",
+	} {
+		if got := gathered(t, m, metric); got != want {
+			t.Errorf("%s: got\n%s\nwant\n%s", metric, got, want)
+		}
+	}
+}
+
 // Generated names and invalid UTF-8 cannot create an unbounded number of series.
 func TestNumberOfClassesIsBounded(t *testing.T) {
 	m := New()
 	for i := range 3 * maxClasses {
-		m.Locks.Add(1, []fsm.Event{event(fsm.EventBegan, fmt.Sprintf("job:%d:x", i), uint64(i), "")})
+		m.Locks.Add(1, []fsm.Event{event(fsm.EventBegan, fmt.Sprintf("job%d:x", i), uint64(i), "")})
 	}
 	m.Locks.Add(1, []fsm.Event{
 		event(fsm.EventBegan, "\xff:1", 1, ""),

@@ -27,8 +27,11 @@ type Replica struct {
 	Events   *transport.EventLog
 	Activity *transport.Activity
 	Origins  *inspection.Origins
+	Holds    *inspection.Holds
 	Metrics  *metrics.Metrics
 	Logger   *slog.Logger
+	// LeadsTerm reports whether this node is the leader of a term.
+	LeadsTerm func(term uint64) bool
 	// OnConfiguration receives each committed configuration.
 	OnConfiguration func(index uint64, configuration raft.Configuration)
 	// OnApplied receives each applied entry. It may be nil.
@@ -106,6 +109,7 @@ func (r *Replica) apply(log *raft.Log) any {
 		applied = fsm.Draft{Applied: applied.Applied} // the replies are shared now
 		shared = true
 	}
+	r.recordHolds(log, applied.Now)
 	r.Origins.Apply(applied.Now, r.Changes.ownSession(), applied.Events)
 	r.Progress.Publish(applied.Index, applied.Now)
 	r.Waiters.notify(applied.Events)
@@ -139,6 +143,17 @@ func handedOver(events []fsm.Event) string {
 		}
 	}
 	return ""
+}
+
+func (r *Replica) recordHolds(log *raft.Log, now command.Instant) {
+	err := r.Holds.Apply(inspection.Entry{
+		Index: log.Index, Now: now, Node: r.Changes.ownSession(), Proposed: r.LeadsTerm(log.Term),
+		Trace: r.Machine.Trace(),
+	})
+	if err != nil {
+		r.Logger.Error("a bug has discarded the records of past holds; locks are not affected",
+			"error", err)
+	}
 }
 
 // logPanic logs what an operator needs to get past an entry at which the state machine panics.
@@ -175,6 +190,7 @@ func (r *Replica) Restore(source io.ReadCloser) error {
 	r.Changes.publish(nil)
 	r.Metrics.Locks.Restored()
 	r.Origins.Reset()
+	r.Holds.Reset()
 	r.Progress.reset(r.Machine.AppliedIndex(), r.Machine.Now())
 	r.Waiters.notifyAll()
 	r.Replay.reset()

@@ -16,10 +16,11 @@ func TestPanicInApplyStopsNodeAndLogsIndex(t *testing.T) {
 	var logged bytes.Buffer
 	var failures []error
 	r := &Replica{
-		Origins: new(inspection.Origins),
-		Machine: &fsm.Machine{}, // has no state, so it panics
-		Logger:  slog.New(slog.NewTextHandler(&logged, nil)),
-		OnFatal: func(err error) { failures = append(failures, err) },
+		Origins: new(inspection.Origins), Holds: new(inspection.Holds),
+		LeadsTerm: func(uint64) bool { return false },
+		Machine:   &fsm.Machine{}, // has no state, so it panics
+		Logger:    slog.New(slog.NewTextHandler(&logged, nil)),
+		OnFatal:   func(err error) { failures = append(failures, err) },
 	}
 	data := command.AppendEntry(nil, command.Entry{Term: 1})
 	responses := r.ApplyBatch([]*raft.Log{{Index: 7, Term: 1, Data: data}, {Index: 8, Data: data}})
