@@ -42,6 +42,9 @@ func (r *release) start() {
 	last, loss := one.drop()
 	switch {
 	case s.ctx.Err() != nil: // it goes with its session
+		if last && loss == nil {
+			s.reportLateRelease(one)
+		}
 		r.finish(true, nil)
 	case loss != nil && last:
 		r.inBackground(func() {
