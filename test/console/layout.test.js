@@ -14,7 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { commands, coordd } from './coordd.js';
 import { launch, onPage, signIn } from './browser.js';
-import { dial } from './redis.js';
+import { dial, overrun } from './redis.js';
 import { join as joinPool, open, redissonField, seed } from './seed.js';
 import { startServers } from './servers.js';
 
@@ -54,6 +54,8 @@ before(async () => {
     locks: ['#/locks', /^\d+ shown$/],
     lock: ['#/locks/payout%3A4711', '2 waiting.'],
     redisson: ['#/locks/inventory%3Asku-1', 'Held by checkout-5d8f'],
+    overruns: ['#/overruns', 'Two holders at once'],
+    overrun: ['#/locks/invoice%3A7', 'Two holders at once'],
     sessions: ['#/sessions', /^\d+ shown$/],
     session: [`#/sessions/${session}`, 'unless its client renews it'],
     pools: ['#/pools', 'workers own'],
@@ -79,6 +81,8 @@ async function traffic(meanwhile) {
   const cron = await dial(servers[2].redis, { ...shop, name: 'cron-2', library: 'redis-py' });
   await java.redissonLock('inventory:sku-1', redissonField(71));
   await cron.send('SET', 'nightly-export', '6c7c79fc9d9542149b165e0d', 'NX', 'PX', '1800000');
+  await cron.send('SETNX', 'import:catalog', 'cron-2');
+  await overrun('invoice:7', cron, java);
   let running = true;
   const load = async () => {
     for (let i = 0; running; i++) {

@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** A reentrant lock in a hash, with the commands and replies of Redisson's. */
 const hashLock = `
@@ -46,4 +47,24 @@ export async function dial(address, { name, library, user, password }) {
       send('EVAL', hashLock, '1', key, field),
     close: () => socket.destroy(),
   };
+}
+
+/**
+ * Lets a holder work for three times its TTL, while a successor takes the lock.
+ * @param {string} key
+ * @param {Awaited<ReturnType<typeof dial>>} holder
+ * @param {Awaited<ReturnType<typeof dial>>} successor
+ */
+export async function overrun(key, holder, successor) {
+  const [first, second] = ['9f3c52d07a1e', '41be88c6d5f0'];
+  await holder.send('SET', key, first, 'NX', 'PX', '500');
+  while (await successor.send('EXISTS', key) === ':1') {
+    await sleep(50);
+  }
+  await sleep(200);
+  await successor.send('SET', key, second, 'NX', 'PX', '30000');
+  await sleep(750);
+  await holder.send('DELEX', key, 'IFEQ', first);
+  await sleep(300);
+  await successor.send('DELEX', key, 'IFEQ', second);
 }

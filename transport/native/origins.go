@@ -56,18 +56,25 @@ func (l *originLookup) complete(
 		if finding.Since != 0 && l.subjects[i].Member == 0 {
 			setField(row, "since_ms", command.Integer(int64(finding.Since)))
 		}
-		if client := finding.Client; client != nil && s.MaySee(viewer, client.User) {
-			setField(row, "origin", command.Map(
-				text("name"), text(client.Name),
-				text("library"), text(client.Library),
-				text("user"), text(client.User),
-				text("address"), text(client.Address),
-				text("node_id"), text(finding.NodeID),
-				text("renewed"), command.Bool(finding.Renewed),
-			))
-		}
+		s.addOrigin(row, viewer, finding.Origin, finding.NodeID)
 	}
 	return missingNodes(reports)
+}
+
+// addOrigin adds "origin" to a row if its client is known and visible to the viewer.
+func (s *Service) addOrigin(
+	row *command.Reply, viewer *Account, origin inspection.Origin, nodeID string,
+) {
+	if client := origin.Client; client != nil && s.MaySee(viewer, client.User) {
+		setField(row, "origin", command.Map(
+			text("name"), text(client.Name),
+			text("library"), text(client.Library),
+			text("user"), text(client.User),
+			text("address"), text(client.Address),
+			text("node_id"), text(nodeID),
+			text("renewed"), command.Bool(origin.Renewed),
+		))
+	}
 }
 
 func missingNodes(reports []inspection.Report) command.Reply {

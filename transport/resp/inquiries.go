@@ -28,6 +28,10 @@ func inquiryRows() []*row {
 		"Lists locks and Redis keys, ordered by since (the default), deadline, name, kind, queued, "+
 			"conflicts or contention. It visits all names.")
 	top.categories = "@read @slow"
+	overruns := reads("lock.overruns", -1, false, "[MATCH glob] [COUNT n]",
+		"Lists the holders that used a lock after it had expired, and compares hold times with TTLs "+
+			"for each class of locks.")
+	overruns.categories = top.categories
 	return []*row{
 		check, force,
 		reads("lock.info", 2, true, "name",
@@ -38,10 +42,10 @@ func inquiryRows() []*row {
 		reads("lock.inspect", 2, true, "name",
 			"Returns LOCK.INFO with the content of a Redis key, and the client, user and address of "+
 				"each holder and waiter."),
-		top,
+		top, overruns,
 		reads("lock.history", -2, true,
-			"name [COUNT n]",
+			"name [COUNT n] [ALL [DB n]]",
 			"Lists the previous holders of a lock, with their tokens, wait and hold times, and why "+
-				"each hold ended."),
+				"each hold ended. ALL includes Redis locks and overruns."),
 	}
 }

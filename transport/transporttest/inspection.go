@@ -15,7 +15,8 @@ type inspector struct{ *Node }
 
 // newRecorder returns a recorder that knows grant times only from its own records.
 func (n *Node) newRecorder() *inspection.Recorder {
-	return &inspection.Recorder{
+	n.machine.EnableTrace()
+	recorder := &inspection.Recorder{
 		GrantTimes: func() inspection.GrantTimes {
 			return func(command.Token) (command.Instant, bool) { return 0, false }
 		},
@@ -23,6 +24,8 @@ func (n *Node) newRecorder() *inspection.Recorder {
 			return inspection.Resources{StateMemory: n.machine.Memory().Used}
 		},
 	}
+	recorder.Holds.Origins = &recorder.Origins
+	return recorder
 }
 
 // Recorder implements inspection.Node.

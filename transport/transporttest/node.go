@@ -114,6 +114,10 @@ func (n *Node) apply(ops ...command.Op) []command.Reply {
 			n.gone[event.Waiter] = event.Reason
 		}
 	}
+	traced := inspection.Entry{Index: n.index, Now: outcome.Now, Trace: n.machine.Trace()}
+	if err := n.recorder.Holds.Apply(traced); err != nil {
+		panic(err)
+	}
 	n.recorder.Origins.Apply(outcome.Now, command.SessionID{}, outcome.Events)
 	n.events.Add(n.index, outcome.Now, outcome.Events)
 	n.activity.Add(outcome.Now, len(outcome.Replies), outcome.Events)

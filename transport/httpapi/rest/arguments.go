@@ -231,7 +231,7 @@ func (r *route) words(g *given) ([]string, *problem) {
 		}
 		words = append(words, more...)
 	}
-	return words, nil
+	return append(words, r.always...), nil
 }
 
 // checkPresence refuses a request that lacks something, or says two things where one is meant.

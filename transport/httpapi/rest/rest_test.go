@@ -42,6 +42,7 @@ func TestEveryOperationAnswersAsTheDocumentSays(t *testing.T) {
 	}
 	s.want(204, "POST", "/v1/locks/job/cancel", of(fmt.Sprintf(`,"waiter":%q`, place.text("waiter"))), with...)
 	s.want(200, "GET", "/v1/locks/job/history?count=5", "")
+	s.want(200, "GET", "/v1/overruns", "")
 
 	// Holds without a session, sets and semaphores.
 	brief := s.want(200, "POST", "/v1/locks/brief/acquire", `{"ttl_ms":5000,"mode":"exclusive"}`)

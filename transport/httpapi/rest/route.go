@@ -19,6 +19,7 @@ type route struct {
 	group   string // tag of the OpenAPI document
 	summary string // one sentence
 	fields  []field
+	always  []string // options that every request gets, after those of the fields
 	one     []string // exactly one of these fields must be there
 	answer  answer
 

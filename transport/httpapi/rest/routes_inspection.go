@@ -44,6 +44,17 @@ var inspectionRoutes = []*route{
 		answer: answer{status: http.StatusOK, shape: topShape, says: "a page of names"},
 	},
 	{
+		method: http.MethodGet, pattern: "/v1/overruns", id: "listOverruns", command: "LOCK.OVERRUNS",
+		group: "locks",
+		summary: "Lists the holders that used a lock after it had expired, and compares hold times " +
+			"with TTLs for each class of locks. It asks every member.",
+		fields: []field{fMatch, {
+			name: "count", in: inQuery, kind: number, option: "COUNT", least: 1, most: native.MaxOverruns,
+			about: "maximum number of overruns, 20 by default",
+		}},
+		answer: answer{status: http.StatusOK, shape: overrunsShape, says: "overruns and classes"},
+	},
+	{
 		method: http.MethodGet, pattern: "/v1/metrics", id: "getMetrics", command: "COORDD.METRICS",
 		group: "cluster",
 		summary: "Returns the resources of every member, and the cluster's rates and commit latency " +

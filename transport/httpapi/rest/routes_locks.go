@@ -59,9 +59,15 @@ var lockRoutes = []*route{
 		fields:  []field{fName},
 		answer:  answer{status: http.StatusOK, shape: lockShape, says: "the name"}},
 	{method: http.MethodGet, pattern: "/v1/locks/{name}/history", id: "getLockHistory", command: "LOCK.HISTORY", group: "locks",
-		summary: "Lists the previous holders of a lock, and why each hold ended.",
-		fields:  []field{fName, {name: "count", in: inQuery, kind: number, option: "COUNT", least: 1, most: command.MaxHistoryPerLock, about: "how many"}},
-		answer:  answer{kind: listed, status: http.StatusOK, shape: historyShape, list: "history", says: "past holders"}},
+		summary: "Lists the previous holders of a native or Redis lock, why each hold ended, and the " +
+			"lock's overruns. It asks every member.",
+		fields: []field{fName,
+			{name: "count", in: inQuery, kind: number, option: "COUNT", least: 1,
+				most: command.MaxHistoryPerLock, about: "how many"},
+			{name: "database", in: inQuery, kind: number, option: "DB", most: command.MaxDatabases - 1,
+				about: "the Redis database, 0 by default"}},
+		always: []string{"ALL"},
+		answer: answer{status: http.StatusOK, shape: historyShape, says: "past holders"}},
 	{method: http.MethodPost, pattern: "/v1/locks/{name}/acquire", id: "acquireLock", command: "LOCK.ACQUIRE", group: "locks",
 		summary: "Acquires a lock, and optionally waits in its queue. If the client disconnects, it " +
 			"leaves the queue, unless the request has a number.",

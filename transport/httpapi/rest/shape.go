@@ -165,9 +165,10 @@ var (
 	pastShape     = &shape{"PastHolder", "A previous holder of a lock.", []property{
 		pToken, pWaiter, pMode, pPermits, pSession, pOwner, pClient, pMeta, pWaited, pHeld, pSince,
 		{name: "ended_ms", is: aNumber, about: "cluster time at which it ended"}, pReason, pActor,
-		pWhy}}
-	historyShape = &shape{"History", "The last holders of a lock.", []property{{name: "history", is: objects, of: pastShape, about: "newest first"}}}
-	forcedShape  = &shape{"ForceUnlocked", "What a force-unlock did.", []property{
+		pWhy, pLockValue, pLastTTL, pOrigin}}
+	historyShape = &shape{"History", "The last holders of a lock.", join(holdReportProperties,
+		[]property{{name: "history", is: objects, of: pastShape, about: "newest first"}})}
+	forcedShape = &shape{"ForceUnlocked", "What a force-unlock did.", []property{
 		{name: "ended", is: aNumber, about: "holds that ended"},
 		{name: "until_ms", is: aNumber,
 			about: "cluster time by which the lock can be granted again; 0 means now"}, pNow}}

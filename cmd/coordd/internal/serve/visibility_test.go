@@ -3,8 +3,10 @@ package serve
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // get requests a path with the given headers, of which Host is one. user's password is x.
@@ -44,6 +46,38 @@ func TestHTTPHidesForeignSessions(t *testing.T) {
 			if status != http.StatusOK || strings.Contains(body, "payroll") != want {
 				t.Errorf("GET %s as %s: %d %s", path, user, status, body)
 			}
+		}
+	}
+}
+
+func TestOverrunsHideForeignNamesClientsAndValues(t *testing.T) {
+	t.Parallel()
+	s := serveUsers(t, "user alice:x\nlimit alice names t:1: shared:\n"+
+		"user payroll:x\nlimit payroll names t:2: shared:\n"+
+		"user auditor:x\nlimit auditor commands lock.overruns lock.history\n", io.Discard)
+	do := func(line string) int64 {
+		return s.command(t, []string{"AUTH", "payroll", "x"}, strings.Fields(line)).Integer
+	}
+	for _, key := range []string{"t:2:job", "shared:job"} {
+		do("SET " + key + " secret NX PX 1")
+		for do("EXISTS "+key) == 1 {
+			time.Sleep(time.Millisecond)
+		}
+		do("DELEX " + key + " IFEQ secret")
+	}
+	for _, test := range []struct{ user, path, want string }{
+		{"payroll", "/v1/overruns", "t:2:job t:* shared:job payroll secret"},
+		{"alice", "/v1/overruns", "shared:job secret"},
+		{"alice", "/v1/overruns?match=t:2:*", ""},
+		{"alice", "/v1/locks/shared:job/history", "shared:job secret"},
+		{"auditor", "/v1/overruns", "t:2:job t:* shared:job payroll"},
+		{"auditor", "/v1/locks/shared:job/history", "shared:job payroll"},
+	} {
+		status, body := s.get(t, test.path, test.user)
+		shown := slices.DeleteFunc(strings.Fields("t:2:job t:* shared:job payroll secret"),
+			func(text string) bool { return !strings.Contains(body, text) })
+		if status != http.StatusOK || strings.Join(shown, " ") != test.want {
+			t.Errorf("GET %s as %s shows %q: %d %s", test.path, test.user, shown, status, body)
 		}
 	}
 }

@@ -40,6 +40,13 @@ export function duration(ms) {
 }
 
 /**
+ * Like duration, with tenths of a second up to ten seconds.
+ * @param {number} ms
+ */
+export const preciseDuration = (ms) =>
+  (ms >= 1000 && ms < 10_000 ? `${Math.round(ms / 100) / 10}\u00a0s` : duration(ms));
+
+/**
  * @param {number} large
  * @param {string} unit
  * @param {number} rest

@@ -9,6 +9,7 @@ import { verdict } from './verdict.js';
 import { events } from './views/events.js';
 import { locks } from './views/locks.js';
 import { nodeLink, nodes } from './views/nodes.js';
+import { overruns } from './views/overruns.js';
 import { overview } from './views/overview.js';
 import { pools } from './views/pools.js';
 import { sessions } from './views/sessions.js';
@@ -22,7 +23,7 @@ import { sessions } from './views/sessions.js';
  */
 
 /** @type {Record<string, (cluster: Cluster, query: URLSearchParams) => View>} */
-const views = { '': overview, locks, sessions, pools, nodes, events };
+const views = { '': overview, locks, overruns, sessions, pools, nodes, events };
 
 const cluster = new Cluster();
 /** @type {{name: string, view: View} | null} */

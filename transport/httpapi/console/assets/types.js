@@ -150,4 +150,57 @@
  * @property {Point[]} points
  */
 
+/**
+ * @typedef {object} Hold a past or current hold of a native or Redis lock
+ * @property {string} token
+ * @property {number} since_ms
+ * @property {number} [ended_ms] 0 or missing while it lasts
+ * @property {string} [waiter] empty for a Redis lock
+ * @property {string} [session]
+ * @property {string} [owner]
+ * @property {string} [client]
+ * @property {string} [value]
+ * @property {number} [ttl_ms]
+ * @property {string} [reason]
+ * @property {string} [actor]
+ * @property {string} [why]
+ * @property {Origin} [origin]
+ */
+
+/**
+ * @typedef {object} Overrun
+ * @property {string} name
+ * @property {number} database
+ * @property {string} action
+ * @property {number} at_ms
+ * @property {number} late_ms
+ * @property {Hold} holder
+ * @property {number} successors_total
+ * @property {Hold[]} successors
+ */
+
+/**
+ * @typedef {object} HoldReport what /v1/overruns and the history of a lock have in common
+ * @property {number} now_ms
+ * @property {number} known_since_ms
+ * @property {string[]} missing_nodes
+ * @property {Overrun[]} overruns
+ */
+
+/**
+ * @typedef {object} LockClass
+ * @property {string} class
+ * @property {string} level
+ * @property {string} advice
+ * @property {number} overruns
+ * @property {number} holds
+ * @property {number} expired
+ * @property {number} held_p50_ms
+ * @property {number} held_max_ms
+ * @property {number} ttl_ms
+ * @property {number} ttl_used_percent
+ * @property {number} without_ttl
+ * @property {{name: string, database: number, since_ms: number}} [oldest_without_ttl]
+ */
+
 export {};

@@ -4,12 +4,11 @@ import { get, path, post } from '../api.js';
 import { perform } from '../act.js';
 import { heard, wallTime } from '../clock.js';
 import { el, onAct } from '../dom.js';
-import { Feed } from '../feed.js';
-import { count, counted, duration, plain, reasonText, timeOfDay } from '../format.js';
+import { count, counted, duration, plain, timeOfDay } from '../format.js';
+import { historySections } from '../history.js';
 import {
   elapsed, isRedissonField, kindText, originCells, originFacts, remaining, unknownOrigin,
 } from '../holders.js';
-import { pastValues } from '../past.js';
 import { watched } from '../watched.js';
 import { facts, note, section, table } from '../table.js';
 
@@ -25,16 +24,14 @@ import { facts, note, section, table } from '../table.js';
  */
 export function lock(cluster, name, into, signal) {
   const load = async () => {
-    const [info, { history }] = await Promise.all([
+    const [info, history] = await Promise.all([
       get(path`locks/${name}/inspect`, {}, signal), get(path`locks/${name}/history`, {}, signal),
     ]);
     heard(info.now_ms);
     return { info, history };
   };
-  const feed = new Feed({ name }, signal);
-  const seen = watched(into, signal, load, ({ info, history }) =>
-    page(cluster, name, info, history.concat(pastValues(feed.events))));
-  feed.addEventListener('change', seen.draw, { signal });
+  const seen = watched(into, signal, load,
+    ({ info, history }) => page(cluster, name, info, history));
   onAct(into, {
     force: async ({ waiter, mode }) => {
       await force(name, mode === 'redis', waiter);
@@ -47,7 +44,7 @@ export function lock(cluster, name, into, signal) {
  * @param {Cluster} cluster
  * @param {string} name
  * @param {Lock} info
- * @param {any[]} history
+ * @param {Parameters<typeof historySections>[0]} history
  */
 function page(cluster, name, info, history) {
   const free = info.state === 'free';
@@ -64,7 +61,7 @@ function page(cluster, name, info, history) {
         disabled: !cluster.operator },
       'Force unlock…'),
     !cluster.operator && el('small', {}, ' Only operators can do this.')),
-    section('h3', 'History', past(history)),
+    ...historySections(history, currentHolds(info)),
   ];
 }
 
@@ -193,22 +190,17 @@ function waiters(info) {
     omitted(info.queued - info.waiters.length));
 }
 
-/** @param {any[]} history */
-function past(history) {
-  if (history.length === 0) {
-    return note('No previous holders.');
+/**
+ * @param {Lock} info
+ * @returns {import('../types.js').Hold[]}
+ */
+function currentHolds(info) {
+  if (info.mode !== 'redis') {
+    return info.holders.map((holder) => ({ token: info.token, ...holder }));
   }
-  history.sort((a, b) => b.ended_ms - a.ended_ms);
-  return table('History', ['Holder', 'Ended', 'Token', 'Held for', 'Reason'],
-    history.slice(0, 32).map((one) => ({
-      key: `${one.token} ${one.waiter}`,
-      class: one.actor ? 'bad' : '',
-      cells: [one.value === undefined ? partyName(one) : one.value,
-        timeOfDay(wallTime(one.ended_ms)), one.token,
-        isNaN(one.held_ms) ? '–' : duration(one.held_ms),
-        el('span', { class: 'long-text' }, reasonText(one.reason),
-          one.actor && ` by ${plain(one.actor)}: “${plain(one.why)}”`)],
-    })));
+  const { token, since_ms: since, origin } = info;
+  const value = info.value || redissonFields(info)[0]?.member;
+  return since ? [{ token, since_ms: since, value, origin }] : [];
 }
 
 /**

@@ -14,6 +14,7 @@ import { eventTable } from './events.js';
 import { top } from './locks.js';
 import { moveList } from './moves.js';
 import { nodeTable } from './nodes.js';
+import { loadOverruns, overrunWarning } from './overruns.js';
 
 /** @typedef {import('../types.js').Metrics} Metrics */
 /** @typedef {import('../types.js').TopPage} TopPage */
@@ -36,7 +37,7 @@ export function overview(cluster) {
     const { level, title, text } = verdict(cluster);
     show(element,
       el('section', { class: `verdict ${level}` }, el('h1', {}, title), el('p', {}, text)),
-      warningList(metrics.value),
+      warningList(metrics.value, overrunWarning(overruns.value)),
       numbers(metrics.value, oldest.trouble ? undefined : oldest.value),
       nodeTable(cluster, false),
       moveList(moves),
@@ -52,6 +53,7 @@ export function overview(cluster) {
     () => top({ count: rowsShown, by: 'contention', desc: true, contended: true }, signal), draw);
   /** @type {Polled<{moves: import('./moves.js').Move[]}>} */
   const moves = new Polled(5000, signal, () => get('v1/moves', {}, signal), draw);
+  const overruns = new Polled(15_000, signal, () => loadOverruns(1, signal), draw);
   const feed = new Feed({ lost: true }, signal);
   cluster.addEventListener('change', draw, { signal });
   feed.addEventListener('change', draw, { signal });
@@ -65,11 +67,17 @@ export function overview(cluster) {
   return { element, title: 'Overview', go() {}, stop: () => controller.abort() };
 }
 
-/** @param {Metrics | undefined} metrics */
-function warningList(metrics) {
+/**
+ * @param {Metrics | undefined} metrics
+ * @param {HTMLElement | undefined} overrun
+ */
+function warningList(metrics, overrun) {
   const all = warnings(metrics?.nodes ?? []);
   const items = all.slice(0, rowsShown).map(({ level, text }) =>
     el('li', { class: level }, text, ' ', el('a', { href: '#/nodes' }, 'Details')));
+  if (overrun) {
+    items.unshift(overrun);
+  }
   if (all.length > rowsShown) {
     items.push(el('li', { class: 'warn' }, `${count(all.length - rowsShown)} more warnings. `,
       el('a', { href: '#/nodes' }, 'Details')));

@@ -1,0 +1,124 @@
+// The past of a lock: its overruns, its timeline and its previous holders.
+
+import { now, wallTime } from './clock.js';
+import { el } from './dom.js';
+import { count, plain, preciseDuration, reasonText, shortID, timeOfDay } from './format.js';
+import { note, section, table } from './table.js';
+import { timeline } from './timeline.js';
+
+/** @typedef {import('./types.js').Hold} Hold */
+/** @typedef {import('./types.js').Overrun} Overrun */
+/** @typedef {import('./types.js').HoldReport} HoldReport */
+
+const barsShown = 12;
+const overrunsShown = 3;
+
+/** @param {Hold} hold */
+export function holdName({ client, origin, value, session, waiter, owner }) {
+  const name = client || origin?.name || origin?.address || value ||
+    (session && `session ${session}`) || (waiter ? `hold ${waiter}` : 'Unknown client');
+  return plain(owner && owner !== name ? `${name} (${owner})` : name);
+}
+
+/** @param {Hold} hold */
+const keyOf = ({ token, waiter, value }) => `${token} ${waiter || value}`;
+
+/**
+ * Names the holder whose lock was deleted, or else the first successor. It is empty for none.
+ * @param {Overrun} overrun
+ */
+export function successorText({ action, successors, successors_total: total }) {
+  const named = successors.at(action === 'delete' ? -1 : 0);
+  return named ? holdName(named) + (total > 1 ? ` and ${count(total - 1)} more` : '') : '';
+}
+
+/**
+ * @param {Hold} hold
+ * @param {Overrun[]} overruns
+ */
+const overrunOf = (hold, overruns) => overruns.find(({ holder }) => keyOf(holder) === keyOf(hold));
+
+/**
+ * @param {Hold} hold
+ * @param {Overrun[]} overruns
+ * @param {number} end of the drawing
+ * @returns {import('./timeline.js').Bar}
+ */
+const barOf = (hold, overruns, end) => ({
+  label: holdName(hold), token: hold.token, since: hold.since_ms,
+  until: Math.min(hold.ended_ms || end, end), late: overrunOf(hold, overruns)?.at_ms,
+});
+
+/**
+ * Explains an overrun, and draws it up to shortly after the late request.
+ * @param {Overrun} overrun
+ */
+export function overrunCard(overrun) {
+  const { holder, successors, action, at_ms: at } = overrun;
+  const end = Math.min(at + (at - holder.since_ms) / 4, Math.max(now(), at));
+  const did = action === 'delete' ? 'deleted its successor’s lock'
+    : `tried to ${plain(action)} the lock`;
+  return el('div', { class: 'overrun', 'data-key': keyOf(holder) },
+    el('p', { class: 'long-text' }, `At ${timeOfDay(wallTime(at))}, `,
+      el('strong', {}, holdName(holder)), ` ${did}, ${preciseDuration(overrun.late_ms)} after its `,
+      `TTL of ${preciseDuration(holder.ttl_ms ?? 0)} had run out. Meanwhile `,
+      successors.length > 0 ? el('strong', {}, successorText(overrun)) : 'no other client',
+      ' held it.'),
+    timeline([holder, ...successors].map((hold) => barOf(hold, [overrun], end))));
+}
+
+/** @param {HoldReport} report */
+export const coverage = ({ known_since_ms: since, missing_nodes: missing }) => note(
+  `The records of Redis locks and overruns go back to ${timeOfDay(wallTime(since))}.`,
+  missing.length > 0 &&
+    ` Clients may be missing, because ${missing.map(shortID).join(' and ')} did not report.`);
+
+/**
+ * @param {HoldReport & {history: Hold[]}} report
+ * @param {Hold[]} current the holders at this moment
+ */
+export function historySections(report, current) {
+  const { history, overruns } = report;
+  const ended = new Set(history.map(keyOf));
+  const holds = [...current.filter((hold) => !ended.has(keyOf(hold))), ...history];
+  const end = Math.max(now(), report.now_ms);
+  const drawn = overruns.slice(0, 1).flatMap((one) => [one.holder, ...one.successors].map(keyOf));
+  return [
+    overruns.length > 0 && section('h3', 'Overruns',
+      ...overruns.slice(0, overrunsShown).map(overrunCard),
+      overruns.length > overrunsShown && note(`The newest ${overrunsShown} are shown.`)),
+    section('h3', 'History',
+      history.length > 0 && holds.some((hold) => !drawn.includes(keyOf(hold))) &&
+        timeline(holds.slice(0, barsShown).map((hold) => barOf(hold, overruns, end))),
+      history.length > 0 ? historyTable(history, overruns) : note('No previous holders.'),
+      coverage(report)),
+  ];
+}
+
+/**
+ * @param {Hold[]} history
+ * @param {Overrun[]} overruns
+ */
+function historyTable(history, overruns) {
+  return table('History', ['Holder', 'Ended', 'Token', 'Held for', 'TTL', 'Reason'],
+    history.map((hold) => {
+      const overrun = overrunOf(hold, overruns);
+      const name = holdName(hold);
+      const details = [hold.origin?.address, hold.value].map((text) => plain(text ?? ''))
+        .filter((text) => text && text !== name);
+      return {
+        key: keyOf(hold),
+        class: hold.actor || overrun ? 'bad' : '',
+        cells: [
+          el('span', { class: 'long-text' }, name,
+            details.flatMap((text) => [' ', el('small', { class: 'name' }, text)])),
+          timeOfDay(wallTime(hold.ended_ms ?? 0)), hold.token,
+          preciseDuration((hold.ended_ms ?? 0) - hold.since_ms),
+          hold.ttl_ms ? preciseDuration(hold.ttl_ms) : hold.waiter ? '–' : 'none',
+          el('span', { class: 'long-text' }, reasonText(hold.reason ?? ''),
+            hold.actor && ` by ${plain(hold.actor)}: “${plain(hold.why ?? '')}”`,
+            overrun && `; its holder was ${preciseDuration(overrun.late_ms)} late`),
+        ],
+      };
+    }));
+}

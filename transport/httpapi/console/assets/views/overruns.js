@@ -1,0 +1,132 @@
+// The holders that outlived their locks, and hold times against TTLs for each class of locks.
+
+import { get } from '../api.js';
+import { heard, wallTime } from '../clock.js';
+import { el, onAct, show } from '../dom.js';
+import { count, counted, plain, preciseDuration, timeOfDay } from '../format.js';
+import { coverage, holdName, overrunCard, successorText } from '../history.js';
+import { elapsed, lockLink } from '../holders.js';
+import { Polled } from '../polled.js';
+import { note, section, sorted, table } from '../table.js';
+
+/** @typedef {import('../types.js').Overrun} Overrun */
+/** @typedef {import('../types.js').LockClass} LockClass */
+/** @typedef {import('../types.js').HoldReport & {classes: LockClass[]}} Report */
+
+const rowsShown = 20;
+const recentMs = 3_600_000;
+/** @type {Record<string, string>} */
+const requests = { release: 'Release', renew: 'Renewal', delete: 'Plain DEL' };
+
+/**
+ * @param {number} most overruns
+ * @param {AbortSignal} signal
+ * @returns {Promise<Report>}
+ */
+export async function loadOverruns(most, signal) {
+  const report = await get('v1/overruns', { count: most }, signal);
+  heard(report.now_ms);
+  return report;
+}
+
+export function overruns() {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const element = el('div', { class: 'page' });
+  let chosen = '';
+  const draw = () => show(element,
+    el('section', {}, el('h1', {}, 'Overruns'),
+      note('An overrun is a holder that released or renewed a lock after it had expired. ',
+        'Another client may have done the same work meanwhile.')),
+    el('p', { class: 'failure', role: 'status' }, report.trouble),
+    report.value ? page(report.value, chosen) : !report.trouble && note('Loading…'));
+  const report = new Polled(3000, signal, () => loadOverruns(rowsShown, signal), draw);
+  addEventListener(sorted, draw, { signal });
+  onAct(element, {
+    choose({ overrun = '' }) {
+      chosen = overrun;
+      draw();
+      element.querySelector('.chosen-overrun')?.scrollIntoView({ block: 'nearest' });
+    },
+  });
+  draw();
+  return { element, title: 'Overruns', go() {}, stop: () => controller.abort() };
+}
+
+/**
+ * The overview's warning about an overrun within the last hour.
+ * @param {Report | undefined} report
+ */
+export function overrunWarning(report) {
+  const last = report?.overruns.find(({ at_ms: at }) => report.now_ms - at < recentMs);
+  return last && el('li', { class: 'warn long-text' },
+    `A holder outlived the lock ${plain(last.name)} at ${timeOfDay(wallTime(last.at_ms))}. `,
+    el('a', { href: '#/overruns' }, 'See overruns'));
+}
+
+/** @param {Overrun} overrun */
+const keyOf = ({ database, name, holder }) =>
+  JSON.stringify([database, name, holder.token, holder.waiter, holder.value]);
+
+/**
+ * Only database 0 has pages for its locks.
+ * @param {{name: string, database: number}} lock
+ */
+const nameOf = ({ name, database }) => (database === 0 ? lockLink(name)
+  : el('span', { class: 'name' }, `${plain(name)} (database ${database})`));
+
+/**
+ * @param {Report} report
+ * @param {string} chosen
+ */
+function page(report, chosen) {
+  const shown = report.overruns.find((one) => keyOf(one) === chosen) ?? report.overruns[0];
+  const omitted = report.classes.reduce((sum, one) => sum + one.overruns, -report.overruns.length);
+  return [
+    shown ? el('section', { class: 'chosen-overrun' }, el('h2', {}, nameOf(shown)),
+      overrunCard(shown)) : el('p', { class: 'lead' }, 'No overruns are recorded.'),
+    shown && section('h2', 'Recent overruns', overrunTable(report.overruns),
+      omitted > 0 && note(`${counted(omitted, 'older overrun')} not shown.`)),
+    report.classes.length > 0 && section('h2', 'Classes of locks', classTable(report.classes),
+      note('TTL used is the most of its TTL that a holder needed before it renewed or released.')),
+    coverage(report),
+  ];
+}
+
+/** @param {Overrun[]} list */
+const overrunTable = (list) => table('Recent overruns',
+  ['Lock', 'Time', 'Holder', 'TTL', 'Late by', 'Request', 'Held meanwhile by', ''],
+  list.map((one) => ({
+    key: keyOf(one),
+    class: one.successors_total > 0 ? 'bad' : 'warn',
+    cells: [nameOf(one), timeOfDay(wallTime(one.at_ms)),
+      el('span', { class: 'long-text' }, holdName(one.holder)),
+      preciseDuration(one.holder.ttl_ms ?? 0), preciseDuration(one.late_ms),
+      requests[one.action] ?? plain(one.action),
+      el('span', { class: 'long-text' }, successorText(one) || 'No other client'),
+      el('button', { type: 'button', 'data-act': 'choose', 'data-overrun': keyOf(one) },
+        'Timeline')],
+  })));
+
+/** @param {LockClass[]} classes */
+const classTable = (classes) => table('Classes of locks',
+  ['Class', 'Overruns', 'Holds', 'Expired', 'Median', 'Longest', 'TTL', 'TTL used', 'No TTL'],
+  classes.map((one) => {
+    const oldest = one.oldest_without_ttl;
+    const measured = one.overruns > 0 || (one.ttl_ms > 0 && one.holds > one.expired);
+    return {
+      key: one.class,
+      class: one.level,
+      values: [one.class, one.overruns, one.holds, one.expired, one.held_p50_ms, one.held_max_ms,
+        one.ttl_ms, one.ttl_used_percent, one.without_ttl],
+      cells: [
+        [el('strong', { class: 'name' }, plain(one.class)),
+          el('span', { class: 'long-text advice' }, one.advice,
+            oldest && [' ', nameOf(oldest), ` has had no TTL for ${elapsed(oldest.since_ms)}.`])],
+        count(one.overruns), count(one.holds), count(one.expired),
+        ...[one.held_p50_ms, one.held_max_ms].map((ms) => (one.holds ? preciseDuration(ms) : '–')),
+        one.ttl_ms ? preciseDuration(one.ttl_ms) : '–',
+        measured ? `${count(one.ttl_used_percent)}%` : '–', count(one.without_ttl),
+      ],
+    };
+  }));

@@ -1,0 +1,80 @@
+package native
+
+import (
+	"context"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
+)
+
+// MaxOverruns is the largest COUNT of LOCK.OVERRUNS.
+const MaxOverruns = inspection.MaxOverruns
+
+const defaultOverruns = 20
+
+// parseOverruns parses LOCK.OVERRUNS.
+func parseOverruns(r request) (Call, *command.Reply) {
+	count, match := uint64(defaultOverruns), ""
+	o := &options{command: "LOCK.OVERRUNS", left: r.argv[1:]}
+	for o.more() {
+		if !o.number("count", 1, MaxOverruns, &count) &&
+			!o.text("match", "a pattern", command.MaxPatternBytes, &match) {
+			o.unknown()
+		}
+	}
+	return inspectionCall(func(ctx context.Context, s *Service) command.Reply {
+		return s.overruns(ctx, r.who.Account, match, int(count))
+	}), o.problem()
+}
+
+func (s *Service) overruns(
+	ctx context.Context, viewer *Account, match string, count int,
+) command.Reply {
+	_, read, refusal := s.readWithMoment(ctx)
+	if refusal != nil {
+		return *refusal
+	}
+	query := &inspection.HoldQuery{Match: []byte(match), Count: count}
+	for _, glob := range viewer.permissions.Names.Globs() {
+		query.Allowed = append(query.Allowed, []byte(glob))
+	}
+	report := s.gatherHolds(ctx, read, query)
+	if report.Since == 0 { // an empty reply would say that there are no overruns
+		return command.Errorf(command.CodeBusy, "no node reported its records in time; try again")
+	}
+	classes := make([]command.Reply, len(report.Classes))
+	for i := range report.Classes {
+		classes[i] = classReply(&report.Classes[i])
+	}
+	reply := holdView{s, viewer}.report(&report, read)
+	setField(&reply, "classes", command.Array(classes...))
+	return reply
+}
+
+func classReply(c *inspection.Class) command.Reply {
+	level, advice := c.Advice()
+	row := command.Map(
+		text("class"), text(c.Name),
+		text("level"), text(level),
+		text("advice"), text(advice),
+		text("overruns"), command.Integer(int64(c.Overruns.Count)),
+		text("overlaps"), command.Integer(int64(c.Overruns.Overlaps)),
+		text("holds"), command.Integer(int64(c.Ended.Count)),
+		text("since_ms"), command.Integer(int64(c.Ended.Since)),
+		text("expired"), command.Integer(int64(c.Ended.Expired)),
+		text("held_p50_ms"), command.Integer(c.Ended.MedianMs),
+		text("held_p99_ms"), command.Integer(c.Ended.P99Ms),
+		text("held_max_ms"), command.Integer(c.Ended.MaxMs),
+		text("ttl_ms"), command.Integer(c.Ended.MedianTTLMs),
+		text("ttl_used_percent"), command.Integer(c.UsedPercent()),
+		text("without_ttl"), command.Integer(int64(c.WithoutTTL())),
+	)
+	if oldest := &c.Unending; oldest.Count > 0 {
+		setField(&row, "oldest_without_ttl", command.Map(
+			text("name"), command.Bulk(oldest.Name),
+			text("database"), command.Integer(int64(oldest.Database)),
+			text("since_ms"), command.Integer(int64(oldest.Since)),
+		))
+	}
+	return row
+}
