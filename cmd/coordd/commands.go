@@ -32,6 +32,7 @@ func init() {
 		{"locks", lockcmd.LocksCommand.Summary, lockcmd.RunLocks},
 		{"lock-info", lockcmd.LockInfoCommand.Summary, lockcmd.RunLockInfo},
 		{"history", lockcmd.HistoryCommand.Summary, lockcmd.RunHistory},
+		{"overruns", lockcmd.OverrunsCommand.Summary, lockcmd.RunOverruns},
 		{"check", lockcmd.CheckCommand.Summary, lockcmd.RunCheck},
 		{"watch", lockcmd.WatchCommand.Summary, lockcmd.RunWatch},
 		{"sessions", lockcmd.SessionsCommand.Summary, lockcmd.RunSessions},

@@ -4,7 +4,7 @@
 //	coordd serve      one node
 //	coordd lock       run a command while holding a lock
 //	coordd elect      run a command while leading; observe; hand over
-//	coordd locks, lock-info, history, check, watch, sessions
+//	coordd locks, lock-info, history, overruns, check, watch, sessions
 //	                  what is held, by whom, and what changes
 //	coordd force-unlock
 //	                  take a lock away

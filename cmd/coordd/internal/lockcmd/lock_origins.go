@@ -2,7 +2,6 @@ package lockcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -44,8 +43,7 @@ func inspectLock(
 	ctx context.Context, cluster *client.Client, name string,
 ) (client.LockDetails, error) {
 	details, err := cluster.Inspect(ctx, name)
-	if refused, ok := errors.AsType[*client.ServerError](err); ok &&
-		(refused.Code == "ERR" || refused.Code == "NOPERM") {
+	if isUnsupported(err) {
 		details.LockInfo, err = cluster.Info(ctx, name)
 	}
 	return details, err

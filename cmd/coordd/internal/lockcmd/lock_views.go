@@ -69,6 +69,12 @@ type pastHolderView struct {
 	Ended    string `json:"ended"`
 	Actor    string `json:"actor,omitempty"`
 	Why      string `json:"why,omitempty"`
+
+	AgoMs   int64        `json:"ago_ms,omitempty"`
+	Value   string       `json:"value,omitempty"`
+	TTLMs   int64        `json:"ttl_ms,omitempty"`
+	Origin  *originView  `json:"origin,omitempty"`
+	Overrun *overrunView `json:"overrun,omitempty"`
 }
 
 func viewOfLock(info client.LockInfo) lockView {
@@ -91,13 +97,6 @@ func viewOfLock(info client.LockInfo) lockView {
 func viewOfWaiter(w client.Waiter) waiterView {
 	party := partyView{w.Session, w.Owner, w.Client, w.ID, w.Mode, w.Permits, w.Metadata}
 	return waiterView{partyView: party, Place: w.Place, WaitingMs: w.Waiting.Milliseconds()}
-}
-
-func viewOfPast(p client.PastHolder) pastHolderView {
-	return pastHolderView{
-		partyView: partyView{p.Session, p.Owner, p.Client, p.ID, p.Mode, p.Permits, p.Metadata}, Token: tokenText(p.Token),
-		WaitedMs: p.Waited.Milliseconds(), HeldMs: p.Held.Milliseconds(), Ended: p.Reason, Actor: p.Actor, Why: p.Why,
-	}
 }
 
 func tokenText(token uint64) string { return strconv.FormatUint(token, 10) }

@@ -1,6 +1,7 @@
 package lockcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -18,7 +19,8 @@ var LocksCommand = options.Command{
 	Usage:   []string{"[PATTERN] [flags]"},
 	Details: `PATTERN is a glob: * matches any text, ? one character. Quote it to prevent shell
 expansion.
-LEFT is how long the lock stays held without a renewal. QUEUED is the number of waiters.`,
+LEFT is how long the lock stays held without a renewal. QUEUED is the number of waiters.
+Without --all, it says how many Redis keys it left out; after a list, on standard error.`,
 	Examples: []options.Example{
 		{Line: "coordd locks", Says: "all of them"},
 		{Line: "coordd locks 'billing:*'", Says: "those of one application"},
@@ -51,16 +53,59 @@ func RunLocks(ctx context.Context, env *cli.Env, arguments []string) error {
 			rows.Row(table.Text(info.Name), stateCell(info), modeCell(info), tokenCell(info.Token),
 				holderCell(info), leftCell(info), table.Number(info.Queued))
 		}
-		return q.Show(views, func() string {
-			if len(views) == 0 && !list.All {
-				return "no native lock is held, reserved or waited for; --all includes Redis keys\n"
+		empty, omitted := "nothing is held, reserved or waited for\n", ""
+		if !list.All {
+			keys, err := countRedisKeys(ctx, cluster, list)
+			if err != nil {
+				return err
 			}
-			if len(views) == 0 {
-				return "nothing is held, reserved or waited for\n"
-			}
-			return rows.String()
-		})
+			omitted = omittedText(keys, views)
+			empty = "no native lock is held, reserved or waited for; " + omitted
+		}
+		if len(views) == 0 && !q.AsJSON {
+			return q.Show(views, func() string { return empty })
+		}
+		if err := q.Show(views, rows.String); err != nil {
+			return err
+		}
+		_, err := fmt.Fprint(env.Stderr, omitted) // programs that read the list expect only rows
+		return err
 	})
+}
+
+// countRedisKeys counts the matching keys of database 0. LOCK.TOP does that in one request, but it
+// waits for nodes that do not respond, so it is used only for more than one page.
+func countRedisKeys(
+	ctx context.Context, cluster *client.Client, list client.ListOptions,
+) (keys int, _ error) {
+	list.All = true
+	names := 0
+	for info, err := range cluster.Locks(ctx, list) {
+		if err != nil {
+			return 0, err
+		}
+		if info.Mode == client.ModeRedis {
+			keys++
+		}
+		if names++; names == list.Count {
+			top, err := read(ctx, cluster,
+				"LOCK.TOP", "KIND", "redis", "COUNT", "1", "MATCH", cmp.Or(list.Match, "*"))
+			if err == nil {
+				return int(top.number("total")), nil
+			}
+		}
+	}
+	return keys, nil
+}
+
+// omittedText does not count the Redis keys that are listed because they have native waiters.
+func omittedText(keys int, listed []lockView) string {
+	for i := range listed {
+		if listed[i].Mode == client.ModeRedis {
+			keys--
+		}
+	}
+	return table.Counted(max(keys, 0), "Redis key") + " left out (--all includes Redis keys)\n"
 }
 
 // holderCell is the first holder of a lock, and how many more there are.
@@ -144,62 +189,4 @@ func more(shown, total int, of string) string {
 		return ""
 	}
 	return fmt.Sprintf("and %d more %s\n", total-shown, of)
-}
-
-// HistoryCommand describes coordd history.
-var HistoryCommand = options.Command{
-	Name:    "history",
-	Summary: "show the past holders of a lock",
-	Usage:   []string{"NAME [flags]"},
-	Details: `The newest hold comes first. The cluster keeps 32 for each lock, and 100,000 in total.
-ENDED says how the hold ended: released, expired, closed (its session was closed), session_ended
-(its session expired), max_hold, transferred, cancelled, or forced or killed (by an operator).`,
-	Examples: []options.Example{
-		{Line: "coordd history nightly-report",
-			Says: "past holders, their durations, and how each hold ended"},
-		{Line: "coordd history nightly-report --count 1", Says: "only the last"},
-	},
-}
-
-// RunHistory runs coordd history.
-func RunHistory(ctx context.Context, env *cli.Env, arguments []string) error {
-	q := remote.NewQuery(env, HistoryCommand)
-	count := options.Number{AtLeast: 0, AtMost: 1000}
-	q.Var(&count, "count", "maximum number of rows; 0: all")
-	q.WithoutVariables("count")
-	words, done, err := q.Operands(arguments, 1, 1, "the name of a lock")
-	if done || err != nil {
-		return err
-	}
-	return q.Ask(ctx, func(cluster *client.Client) error {
-		past, err := cluster.History(ctx, words[0], count.Value)
-		if err != nil {
-			return err
-		}
-		views := []pastHolderView{}
-		rows := table.New(env.Color(), "TOKEN", "HOLD", "HOLDER", "SESSION", "WAITED", "HELD", "ENDED",
-			"BY", "WHY")
-		for _, p := range past {
-			views = append(views, viewOfPast(p))
-			rows.Row(tokenCell(p.Token), table.Plain(p.ID), partyCell(p.Client, p.Session),
-				table.Plain(p.Session), table.Plain(table.Span(p.Waited)), table.Plain(table.Span(p.Held)),
-				endedCell(p.Reason),
-				table.Text(p.Actor), table.Text(p.Why))
-		}
-		return q.Show(views, func() string {
-			if len(views) == 0 {
-				return "no past holders are recorded\n"
-			}
-			return rows.String()
-		})
-	})
-}
-
-// endedCell marks the ends that the holder did not choose.
-func endedCell(reason string) table.Cell {
-	switch reason {
-	case "released", "closed", "transferred", "cancelled":
-		return table.Plain(reason)
-	}
-	return table.Bad(reason)
 }

@@ -49,7 +49,9 @@ func SpanCell(d time.Duration) Cell {
 // Printable is text of others as it may stand on a terminal: a control character could move the
 // cursor or worse.
 func Printable(text string) string {
-	if strings.IndexFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) < 0 {
+	// Invalid UTF-8 reads as the replacement character, and may be an 8-bit control code.
+	unsafe := func(r rune) bool { return !strconv.IsPrint(r) || r == '\uFFFD' }
+	if !strings.ContainsFunc(text, unsafe) {
 		return text
 	}
 	quoted := strconv.Quote(text)

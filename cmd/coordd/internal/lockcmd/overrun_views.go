@@ -1,0 +1,163 @@
+package lockcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/table"
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// fields reads a map of a reply. Missing fields are zero.
+type fields struct{ wire.Value }
+
+func (f fields) field(name string) fields {
+	value, _ := f.Lookup(name)
+	return fields{value}
+}
+
+func (f fields) text(name string) string  { return string(f.field(name).Text) }
+func (f fields) number(name string) int64 { return f.field(name).Integer }
+
+func (f fields) list(name string) (list []fields) {
+	for _, element := range f.field(name).Elements {
+		list = append(list, fields{element})
+	}
+	return list
+}
+
+func (f fields) origin() *originView {
+	o := f.field("origin")
+	return viewOfOrigin(client.Origin{
+		Name: o.text("name"), Library: o.text("library"), User: o.text("user"),
+		Address: o.text("address"), NodeID: o.text("node_id"),
+	})
+}
+
+// isUnsupported reports that the node's build or the user's list of commands lacks a request.
+func isUnsupported(err error) bool {
+	refused, is := errors.AsType[*client.ServerError](err)
+	return is && (refused.Code == "ERR" || refused.Code == "NOPERM")
+}
+
+// coverageView says how complete the records are.
+type coverageView struct {
+	KnownForMs   int64    `json:"known_for_ms"`
+	MissingNodes []string `json:"missing_nodes,omitempty"`
+}
+
+type overrunView struct {
+	Name            string         `json:"name"`
+	Database        int64          `json:"database"`
+	Class           string         `json:"class"`
+	Action          string         `json:"action"`
+	AgoMs           int64          `json:"ago_ms"`
+	LateMs          int64          `json:"late_ms"`
+	Holder          recordedView   `json:"holder"`
+	SuccessorsTotal int64          `json:"successors_total"`
+	Successors      []recordedView `json:"successors"`
+}
+
+// recordedView is a hold that is part of an overrun.
+type recordedView struct {
+	Token   string      `json:"token"`
+	Hold    string      `json:"hold,omitempty"`
+	Session string      `json:"session,omitempty"`
+	Client  string      `json:"client,omitempty"`
+	Value   string      `json:"value,omitempty"`
+	TTLMs   int64       `json:"ttl_ms,omitempty"`
+	Origin  *originView `json:"origin,omitempty"`
+}
+
+func viewOfCoverage(reply fields) coverageView {
+	view := coverageView{KnownForMs: max(reply.number("now_ms")-reply.number("known_since_ms"), 0)}
+	for _, id := range reply.list("missing_nodes") {
+		view.MissingNodes = append(view.MissingNodes, string(id.Text))
+	}
+	return view
+}
+
+func (c coverageView) text(of string) string {
+	text := fmt.Sprintf("The records of %s go back %s.\n", of, span(c.KnownForMs))
+	if len(c.MissingNodes) > 0 {
+		text += fmt.Sprintf("Clients may be missing, because these nodes did not report: %s\n",
+			table.Printable(strings.Join(c.MissingNodes, ", ")))
+	}
+	return text
+}
+
+func viewsOfOverruns(reply fields) []overrunView {
+	views := []overrunView{}
+	for _, o := range reply.list("overruns") {
+		view := overrunView{
+			Name: o.text("name"), Database: o.number("database"), Class: o.text("class"),
+			Action: o.text("action"), AgoMs: max(reply.number("now_ms")-o.number("at_ms"), 0),
+			LateMs: o.number("late_ms"), Holder: viewOfRecorded(o.field("holder")),
+			SuccessorsTotal: o.number("successors_total"), Successors: []recordedView{},
+		}
+		for _, successor := range o.list("successors") {
+			view.Successors = append(view.Successors, viewOfRecorded(successor))
+		}
+		views = append(views, view)
+	}
+	return views
+}
+
+func viewOfRecorded(hold fields) recordedView {
+	return recordedView{
+		Token: tokenText(uint64(hold.number("token"))), Hold: hold.text("waiter"),
+		Session: hold.text("session"), Client: hold.text("client"), Value: hold.text("value"),
+		TTLMs: hold.number("ttl_ms"), Origin: hold.origin(),
+	}
+}
+
+// String returns the best name of the holder, and its token.
+func (h recordedView) String() string {
+	origin := cmp.Or(h.Origin, &originView{})
+	name := cmp.Or(h.Client, origin.Name, origin.Address, h.Value)
+	if name == "" && h.Session != "" {
+		name = "session " + h.Session
+	}
+	return fmt.Sprintf("%s (token %s)", table.Printable(cmp.Or(name, "an unknown client")), h.Token)
+}
+
+// successors names the holder whose lock was deleted, or else the first. It is empty for none.
+func (o *overrunView) successors() string {
+	if len(o.Successors) == 0 {
+		return ""
+	}
+	named := o.Successors[0]
+	if o.Action == "delete" {
+		named = o.Successors[len(o.Successors)-1]
+	}
+	if o.SuccessorsTotal > 1 {
+		return fmt.Sprintf("%s and %d more", named, o.SuccessorsTotal-1)
+	}
+	return named.String()
+}
+
+// sentences tells what happened, in two lines.
+func (o *overrunView) sentences() string {
+	did := "tried to " + table.Printable(o.Action) + " the lock"
+	if o.Action == "delete" {
+		did = "deleted its successor's lock"
+	}
+	return fmt.Sprintf("Overrun %s ago: %s %s %s after the expiry.\n  Meanwhile %s held it.\n",
+		span(o.AgoMs), o.Holder, did, span(o.LateMs), cmp.Or(o.successors(), "no other client"))
+}
+
+func span(ms int64) string { return table.Span(time.Duration(ms) * time.Millisecond) }
+
+// ttlCell shows no TTL as a dash.
+func ttlCell(ms int64) table.Cell { return table.SpanCell(time.Duration(ms) * time.Millisecond) }
+
+func nameText(name string, database int64) string {
+	if database != 0 {
+		return fmt.Sprintf("%s (database %d)", table.Printable(name), database)
+	}
+	return table.Printable(name)
+}
