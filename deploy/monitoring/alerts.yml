@@ -80,6 +80,17 @@ groups:
         annotations:
           summary: "{{ $labels.job }} refuses requests for held locks ({{ $labels.limit }} limit)"
           runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddleaserequestrefused
+      - alert: CoorddLockOverrun
+        # increase() misses the overruns that a new class had before its first scrape.
+        expr: >-
+          sum by (job, class) (increase(coordd_lock_overruns_total[15m]) > 0 or
+          coordd_lock_overruns_total > 0 and count_over_time(coordd_lock_overruns_total[15m])
+          < ignoring (class) group_left ()
+          count_over_time(coordd_lock_overruns_total{class="other"}[15m]))
+        labels: {severity: ticket}
+        annotations:
+          summary: "Holders outlived locks of the class {{ $labels.class }} in {{ $labels.job }}"
+          runbook_url: https://github.com/coordd/coordd/blob/main/docs/alerts.md#coorddlockoverrun
       - alert: CoorddOutcomesUnknown
         expr: sum by (job) (increase(coordd_unknown_outcomes_total[5m])) > 10
         labels: {severity: ticket}

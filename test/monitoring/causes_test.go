@@ -172,6 +172,26 @@ func (w *world) refuseRenewal() {
 	}
 }
 
+// releaseLate causes one overrun, in a class that has never been scraped.
+func (w *world) releaseLate() {
+	w.t.Helper()
+	c, err := dial(w.cluster.Nodes[0].RedisAddr)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+	result, err := c.DoLines("SET late:1 me NX PX 1", "EXISTS late:1")
+	for err == nil && result.Integer == 1 {
+		result, err = c.DoLines("EXISTS late:1")
+	}
+	if err == nil {
+		_, err = c.DoLines("DELEX late:1 IFEQ me")
+	}
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
 // fill appends the given items to a list until the node's state is full.
 func (w *world) fill(node guardedNode, items string) {
 	w.t.Helper()

@@ -72,6 +72,8 @@ func TestAlertsAndDashboard(t *testing.T) {
 	p.awaitAlert("CoorddWrongPasswords")
 	w.refuseRenewal()
 	p.awaitAlert("CoorddLeaseRequestRefused")
+	w.releaseLate()
+	p.awaitAlert("CoorddLockOverrun")
 	w.fill(w.sizeLimited, strings.Repeat("x", 10_000))
 	p.awaitAlert("CoorddStateNearlyFull")
 	w.fill(w.memoryLimited, "x"+strings.Repeat(" x", 999))
