@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"sync"
@@ -29,6 +30,8 @@ type Order struct {
 	Loops int
 	// Move, if set, makes it a scenario across both switches of that move.
 	Move *localmove.Move
+	// HoldUntil, if set, makes it take all Names with the TTL, and release them when this ends.
+	HoldUntil io.Reader
 }
 
 // Worker is one running worker and what it has said.
@@ -38,7 +41,7 @@ type Worker struct {
 	log     *lineLog
 }
 
-// Lines returns what the worker said; call it once the worker has ended.
+// Lines returns what the worker has said so far.
 func (w *Worker) Lines() ([]lines.Line, error) { return w.log.result() }
 
 // Start starts the client's worker.
@@ -56,6 +59,9 @@ func (w *Workshop) Start(
 	if order.Duration > 0 {
 		spec.Args = append(spec.Args, "--mode", "campaign", "--loops", strconv.Itoa(order.Loops),
 			"--duration", order.Duration.String(), "--ttl", order.TTL.String())
+	}
+	if spec.Stdin = order.HoldUntil; spec.Stdin != nil {
+		spec.Args = append(spec.Args, "--mode", "hold", "--ttl", order.TTL.String())
 	}
 	if m := order.Move; m != nil {
 		spec.Args = append(spec.Args, "--mode", "switches", "--move", m.Name, "--coordd", m.Binary,

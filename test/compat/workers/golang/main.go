@@ -31,7 +31,7 @@ func main() {
 	flag.StringVar(&o.client, "client", "", "which client to run")
 	flag.StringVar(&o.address, "address", "",
 		"the address to give to it; some take several, separated by commas")
-	flag.StringVar(&o.mode, "mode", "scenario", "scenario, campaign, scale or switches")
+	flag.StringVar(&o.mode, "mode", "scenario", "scenario, campaign, hold, scale or switches")
 	flag.StringVar(&o.move.Name, "move", "", "the move to switch")
 	flag.StringVar(&o.move.Binary, "coordd", "", "the program that switches it")
 	flag.StringVar(&o.move.Endpoints, "endpoints", "", "the cluster that has it")
@@ -64,6 +64,9 @@ func (o order) run() error {
 		return err
 	}
 	defer client.Close()
+	if o.mode == "hold" {
+		return runHold(client, o.names, o.ttl, strings.HasPrefix(o.client, "redisson"))
+	}
 	if o.mode == "campaign" {
 		c := &campaign{
 			client: client, names: o.names, ttl: o.ttl, fence: o.fence && !has(client, hidden),
