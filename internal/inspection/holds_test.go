@@ -223,6 +223,7 @@ func TestRedisOverruns(t *testing.T) {
 		"readers":    {"A rlock k aa; B rlock k bb; 1s; B runlock k bb", "bb@B release 500"},
 		"sorted set": {"A zlock k aa; 1s; B zlock k bb; A zunlock k aa", "aa@A release 500 bb@B"},
 		"DEL":        {"A lock k 1; 1s; B lock k 1; A DEL k; B DEL k", "1@A delete 500 1@B"},
+		"ZREM":       {"A zlock k aa; 1s; A ZREM k cc; 1s; A ZREM k aa", "aa@A release 1500"},
 		"UNLINK":     {handedOver + "A UNLINK k", "aa@A delete 200 bb@B"},
 		"DEL of unnamed clients": {
 			"X lock k 1; Y lock k 1; 1s; Y lock k 1; X DEL k; 1s; Y DEL k", "1@ delete 500 1@",
@@ -256,7 +257,7 @@ func TestNoOverrunWithoutEvidence(t *testing.T) {
 		"deleted, not expired": "A lock k aa; B DEL k; 1s; A release k aa",
 		"other key":            handedOver + "A release j aa",
 		"cache":                "A SET k aa PX 500; 1s; B SET k bb PX 500; A release k aa; A DEL k",
-		"cached hash":          "A cache k aa; 1s; A hrenew k aa",
+		"cached hash":          "A cache k aa; 1s; A hrenew k aa; A HDEL k aa",
 		"reader that has left": "A rlock k aa; B rlock k bb; A runlock k aa; 1s; A runlock k aa",
 		"DEL of nothing":       "A lock k aa; 1s; A DEL k; B lock k bb; A DEL k",
 		"DEL by a third":       handedOver + "C DEL k; B DEL k",

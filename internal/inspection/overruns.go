@@ -37,6 +37,12 @@ func (h *Holds) examineRequest() {
 			if op.Condition == command.IfEqual {
 				h.compared(op.Name, op.Operand, LateRelease)
 			}
+		case command.MemberRemove:
+			for r := range h.records.named(hashName(op.Name)) {
+				if r.stage != stageHeld && r.of == op.Type && h.request.presents(r.identity) {
+					h.late(r, LateRelease)
+				}
+			}
 		case command.Delete:
 			h.deleted()
 		case command.HoldRelease:
