@@ -59,6 +59,7 @@ type field struct {
 	option      string              // native option; empty: the value stands for itself, in the table's order
 	words       map[string][]string // choice
 	least, most int64               // number: its limits; text: bytes; texts and pairs: how many
+	leastIfSet  int64               // number: the smallest value besides 0; the command checks it
 	required    bool
 	fallback    string   // text: stands for a value that is not given
 	pattern     string   // of a text, or of each of the texts, as the document says it

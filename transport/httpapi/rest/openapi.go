@@ -206,9 +206,13 @@ func (f *field) schema() object {
 	}
 	switch f.kind {
 	case number:
-		return object{
+		schema := object{
 			"type": "integer", "format": wholeNumber, "minimum": f.least, "maximum": f.most,
 		}
+		if f.leastIfSet > 0 {
+			schema["if"], schema["then"] = object{"minimum": 1}, object{"minimum": f.leastIfSet}
+		}
+		return schema
 	case flag:
 		return object{"type": "boolean"}
 	case choice:

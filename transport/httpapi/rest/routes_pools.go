@@ -42,6 +42,7 @@ var (
 		},
 		{
 			name: "report_ms", in: inBody, kind: number, option: "REPORT", most: command.MaxReport,
+			leastIfSet: command.MinReport,
 			about: "time between load reports, at least 100; by default 0, which means 10000 if " +
 				"balance is load, and otherwise no reports",
 		},
