@@ -50,6 +50,7 @@ type entry struct {
 
 // hold is one ownership of a name. Moments are those at which the first node ran the entry.
 type hold struct {
+	id           command.WaiterID
 	token        command.Token
 	holder       string
 	mode         string // of a native hold
@@ -257,7 +258,9 @@ func (r *record) begin(index uint64, event fsm.Event, at moment) {
 		}
 		r.owners[event.Name][event.Holder] = true
 	}
-	r.holds[event.Name] = append(holds, &hold{token: event.Token, holder: event.Holder, mode: event.Mode, began: at})
+	r.holds[event.Name] = append(holds, &hold{
+		id: event.Waiter, token: event.Token, holder: event.Holder, mode: event.Mode, began: at,
+	})
 }
 
 // checkCompany wants that a new holder may be beside those who hold the name already.

@@ -2,6 +2,7 @@ package world
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
@@ -11,7 +12,7 @@ import (
 // reliance is a hold that a client used, up to the moment before it sent its release.
 type reliance struct {
 	name   command.Name
-	token  command.Token
+	id     command.WaiterID // an owner can hold a read lock twice with the same token
 	holder string
 	until  moment
 }
@@ -53,7 +54,8 @@ func (s *numberedSession) retryHold() {
 	holder := fmt.Sprintf("session %s owner %s", s.id, acquire.Owner)
 	c.granted(name, holder, reply, asked)
 	c.rest(150 * time.Millisecond)
-	add(c.world.history, &c.world.history.reliances, reliance{name, token, holder, c.world.now()})
+	id, _ := command.ParsePosition(text(reply, "waiter")) // judgeReliances reports a missing one
+	add(c.world.history, &c.world.history.reliances, reliance{name, id, holder, c.world.now()})
 	_, _ = s.numbered(command.HoldRelease{
 		Name: name.Key, Hold: command.HoldRef{Token: token}, By: acquire.By, Owner: acquire.Owner,
 	})
@@ -64,9 +66,14 @@ func (s *numberedSession) retryHold() {
 func (w *world) judgeReliances() {
 	w.counts["retried holds"] = len(w.history.reliances)
 	for _, one := range w.history.reliances {
-		// A reader may get the same token again, in which case find returns the later hold.
-		h := w.record.find(one.name, one.token, one.holder)
-		if h != nil && h.reason == fsm.ReasonCancelled && h.ended.order < one.until.order {
+		holds := w.record.holds[one.name]
+		i := slices.IndexFunc(holds, func(h *hold) bool { return h.id == one.id })
+		if i < 0 {
+			w.violate(durable, "%q relied on hold %s of %q, which was never committed",
+				one.holder, one.id, one.name.Key)
+			continue
+		}
+		if h := holds[i]; h.reason == fsm.ReasonCancelled && h.ended.order < one.until.order {
 			w.violate(liveContexts, "%q relied on %q until %s, and a cancel ended the hold at %s",
 				one.holder, one.name.Key, one.until.at, h.ended.at)
 		}
