@@ -5,6 +5,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode/internal/leader"
+	"github.com/hashicorp/raft"
 )
 
 // startTerm starts this node's leadership of a Raft term, with the tasks that only a leader runs.
@@ -19,7 +20,7 @@ func (n *Node) startTerm(ctx context.Context, number uint64) (*leader.Term, erro
 		ClockTimeout:    n.timeouts.clocks,
 		TransferTimeout: n.timeouts.refusal,
 
-		Leads: n.leads, Voters: n.voters, Stalled: n.failover.Yielding,
+		Leads: n.leads, Voters: n.voters, Stalled: n.cannotResolve,
 		OnLost: n.leadership.look, OnFatal: n.fatal,
 		RaftShutdown: n.raftEnded, Tasks: &n.leaderTasks,
 	})
@@ -31,4 +32,10 @@ func (n *Node) startTerm(ctx context.Context, number uint64) (*leader.Term, erro
 	}
 	term.Go(func(ctx context.Context) { n.watchGoneNodes(ctx, term) })
 	return term, nil
+}
+
+// cannotResolve reports that Raft may not resolve its futures for a long time. A leader that steps
+// down fails them only after it has stored the new term.
+func (n *Node) cannotResolve() bool {
+	return n.failover.Yielding() || n.stores.Stalled() && n.raft.State() != raft.Leader
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -14,32 +15,52 @@ import (
 // no follower's response reaches Raft before await has returned, and the leader alone is not a
 // quorum.
 //
-// At most one write is in progress, and every other use of the stores waits for it.
+// One write is in progress at a time, and the entries that arrive meanwhile share the next one.
+// Every other use of the stores waits for both.
 type backgroundLog struct {
 	raft.LogStore
 	allowed atomic.Pointer[func() bool]
-	last    atomic.Pointer[backgroundWrite]
+
+	mu      sync.Mutex
+	current *backgroundWrite // in progress or failed; nil if all entries are durable
+	next    *backgroundWrite // collects entries until current is done; may be nil
 }
 
-// backgroundWrite is a StoreLogs call that returned before its entries were durable.
+// maxQueuedBytes is the size of the next write from which StoreLogs blocks.
+const maxQueuedBytes = 1 << 20
+
+// backgroundWrite has entries for which StoreLogs returned before they were durable.
 type backgroundWrite struct {
-	first uint64 // index of the first entry; all earlier entries are durable
+	logs  []*raft.Log // not empty
+	bytes int
 	done  chan struct{}
-	err   error // set before done is closed
+	err   error // set under the mutex, before done is closed
 }
 
 // await blocks until the log is durable up to index. No write follows a failed one, so its error is
 // permanent.
 func (l *backgroundLog) await(index uint64) error {
-	w := l.last.Load()
-	if w == nil || index < w.first {
+	w := l.writeOf(index)
+	if w == nil {
 		return nil
 	}
 	<-w.done
 	return w.err
 }
 
-// flush waits for the write in progress.
+// writeOf returns the last unfinished or failed write with entries up to index, or nil.
+func (l *backgroundLog) writeOf(index uint64) *backgroundWrite {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, w := range [...]*backgroundWrite{l.next, l.current} {
+		if w != nil && w.logs[0].Index <= index {
+			return w
+		}
+	}
+	return nil
+}
+
+// flush waits until all entries are durable.
 func (l *backgroundLog) flush() error { return l.await(1<<64 - 1) }
 
 // IsMonotonic implements raft.MonotonicLogStore by asking the wrapped store.
@@ -51,19 +72,66 @@ func (l *backgroundLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*ra
 // StoreLogs implements raft.LogStore. Entries that may change the quorum are never written in the
 // background.
 func (l *backgroundLog) StoreLogs(logs []*raft.Log) error {
-	if err := l.flush(); err != nil {
-		return err
-	}
 	allowed := l.allowed.Load()
 	if len(logs) == 0 || allowed == nil || slices.ContainsFunc(logs, changesQuorum) || !(*allowed)() {
+		if err := l.flush(); err != nil {
+			return err
+		}
 		return l.LogStore.StoreLogs(logs)
 	}
-	w := &backgroundWrite{first: logs[0].Index, done: make(chan struct{})}
-	l.last.Store(w)
-	go func() {
-		defer close(w.done)
-		w.err = l.LogStore.StoreLogs(logs)
-	}()
+	if blocker := l.enqueue(logs); blocker != nil {
+		<-blocker.done
+		return blocker.err
+	}
+	return nil
+}
+
+// enqueue adds entries to the next write. It returns the current write if that has failed, or if
+// the caller must wait for it because the next one is full.
+func (l *backgroundLog) enqueue(logs []*raft.Log) (blocker *backgroundWrite) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.current != nil && l.current.err != nil {
+		return l.current
+	}
+	if l.next == nil {
+		l.next = &backgroundWrite{done: make(chan struct{})}
+	}
+	l.next.logs = append(l.next.logs, logs...)
+	for _, log := range logs {
+		l.next.bytes += len(log.Data)
+	}
+	if l.current == nil {
+		l.current, l.next = l.next, nil
+		go l.write(l.current)
+	} else if l.next.bytes >= maxQueuedBytes {
+		return l.current
+	}
+	return nil
+}
+
+// write performs w and the writes that follow it.
+func (l *backgroundLog) write(w *backgroundWrite) {
+	for w != nil {
+		w = l.finish(l.LogStore.StoreLogs(w.logs))
+	}
+}
+
+// finish ends the current write, and returns the one to perform next. A failure also ends that one,
+// because the log must have no gap.
+func (l *backgroundLog) finish(err error) *backgroundWrite {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.current.err = err
+	close(l.current.done)
+	if err == nil {
+		l.current, l.next = l.next, nil
+		return l.current
+	}
+	if l.next != nil {
+		l.next.err = err
+		close(l.next.done)
+	}
 	return nil
 }
 

@@ -34,13 +34,15 @@ func writingInBackground(t *testing.T, failure error) *Stores {
 
 func TestOperationsWaitForBackgroundWrite(t *testing.T) {
 	configuration := &raft.Log{Index: 3, Term: 1, Type: raft.LogConfiguration}
+	large := &raft.Log{Index: 3, Term: 1, Data: make([]byte, maxQueuedBytes)}
 	for _, c := range []struct {
 		what   string
 		do     func(*Stores) error
 		writes time.Duration
 	}{
 		{"AwaitEntry", func(s *Stores) error { return s.AwaitEntry(2) }, 1},
-		{"a command", func(s *Stores) error { return s.Log.StoreLogs(entriesFrom(3, 3)) }, 1},
+		{"a command", func(s *Stores) error { return s.Log.StoreLogs(entriesFrom(3, 3)) }, 0},
+		{"a full queue", func(s *Stores) error { return s.Log.StoreLog(large) }, 1},
 		{"a configuration", func(s *Stores) error { return s.Log.StoreLog(configuration) }, 2},
 		{"a term", func(s *Stores) error { return s.Stable.SetUint64([]byte(currentTermKey), 2) }, 2},
 		{"DeleteRange", func(s *Stores) error { return s.Log.DeleteRange(2, 2) }, 2},
@@ -70,5 +72,51 @@ func TestFailedBackgroundWriteIsPermanent(t *testing.T) {
 			}
 		}
 		must(t, stores.AwaitEntry(1))
+	})
+}
+
+func TestQueuedEntriesShareOneBackgroundWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stores, start := writingInBackground(t, nil), time.Now()
+		for index := uint64(3); index <= 9; index++ {
+			must(t, stores.Log.StoreLogs(entriesFrom(index, index)))
+		}
+		for _, c := range []struct {
+			index  uint64
+			writes time.Duration
+		}{{1, 0}, {2, 1}, {3, 2}, {9, 2}} {
+			must(t, stores.AwaitEntry(c.index))
+			if took := time.Since(start); took != c.writes*slowWrite {
+				t.Errorf("entry %d was durable after %s, want %s", c.index, took, c.writes*slowWrite)
+			}
+		}
+		if last, err := stores.Log.LastIndex(); last != 9 || err != nil {
+			t.Errorf("the log ends at %d: %v", last, err)
+		}
+	})
+}
+
+// scriptedLog blocks each write until the test sends its result.
+type scriptedLog struct {
+	raft.LogStore
+	results chan error
+}
+
+func (l scriptedLog) StoreLogs([]*raft.Log) error { return <-l.results }
+
+// A second write would block, which fails the test.
+func TestEntriesQueuedBehindFailedWriteAreNotWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, full := scriptedLog{results: make(chan error)}, errors.New("the disk is full")
+		log, always := &backgroundLog{LogStore: disk}, func() bool { return true }
+		log.allowed.Store(&always)
+		must(t, log.StoreLogs(entriesFrom(2, 2)))
+		must(t, log.StoreLogs(entriesFrom(3, 3)))
+		disk.results <- full
+		for _, err := range []error{log.await(3), log.await(2), log.StoreLogs(entriesFrom(4, 4))} {
+			if !errors.Is(err, full) {
+				t.Errorf("got %v, want the write error", err)
+			}
+		}
 	})
 }

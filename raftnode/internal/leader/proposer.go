@@ -22,6 +22,9 @@ import (
 // transfer.
 const transferRetry = 10 * time.Millisecond
 
+// stallRecheck is how often an ended term checks whether its entries wait for a stalled disk.
+const stallRecheck = 50 * time.Millisecond
+
 // proposer turns the scheduler's batches into log entries and returns their results to it. The
 // goroutine of run owns everything but the inbox.
 type proposer struct {
@@ -81,6 +84,7 @@ func (p *proposer) run(ctx context.Context) {
 	var arrived []request.Request
 	for stop := ctx.Done(); ; {
 		runtime.Gosched() // lets goroutines that are about to submit share the entry
+		p.abandonOverdue()
 		if p.closing = ctx.Err() != nil; p.closing {
 			stop = nil
 			p.close()
@@ -99,7 +103,6 @@ func (p *proposer) run(ctx context.Context) {
 		case <-timer.C:
 		case <-stop:
 		}
-		p.abandonOverdue()
 	}
 }
 
@@ -143,6 +146,9 @@ func (p *proposer) nextWake(due time.Duration) time.Duration {
 	}
 	if len(p.inFlight) > 0 {
 		wake = min(wake, max(p.inFlight[0].at+CommitTimeout-now, time.Millisecond))
+	}
+	if p.closing {
+		wake = min(wake, stallRecheck)
 	}
 	return wake
 }
