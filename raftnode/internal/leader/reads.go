@@ -22,6 +22,8 @@ const (
 	maxRemoteReadBytes = 64 << 10
 	// maxScans is how many reads of many names run at once. Other reads never wait for them.
 	maxScans = 2
+	// maxRounds is how many rounds may overlap. The reads that arrive meanwhile share the next one.
+	maxRounds = 8
 )
 
 // reader answers linearizable reads in rounds. One round confirms leadership for all requests that
@@ -50,7 +52,7 @@ func newReader(t *Term) *reader {
 func (r *reader) run(ctx context.Context) {
 	var answering sync.WaitGroup
 	defer answering.Wait()
-	var requests []request.Request
+	rounds := make(chan struct{}, maxRounds) // a semaphore
 	for {
 		select {
 		case <-r.wake:
@@ -58,20 +60,31 @@ func (r *reader) run(ctx context.Context) {
 			r.close()
 			return
 		}
+		rounds <- struct{}{} // every round ends with ctx
 		r.awaitExpected(ctx)
-		if requests = r.take(requests); len(requests) == 0 {
+		requests := r.take(nil)
+		if len(requests) == 0 {
+			<-rounds
 			continue
 		}
 		r.linger.started(len(requests), time.Now())
-		if !r.round(ctx) {
-			request.Reject(requests, request.NotProposed)
-			continue
-		}
-		r.Metrics.ReadRounds.Add(1)
-		r.Metrics.Reads.Add(len(requests))
-		for i := range requests {
-			r.answer(ctx, &requests[i], &answering)
-		}
+		answering.Go(func() {
+			r.serve(ctx, requests, &answering)
+			<-rounds
+		})
+	}
+}
+
+// serve answers requests after a round of their own.
+func (r *reader) serve(ctx context.Context, requests []request.Request, answering *sync.WaitGroup) {
+	if !r.round(ctx) {
+		request.Reject(requests, request.NotProposed)
+		return
+	}
+	r.Metrics.ReadRounds.Add(1)
+	r.Metrics.Reads.Add(len(requests))
+	for i := range requests {
+		r.answer(ctx, &requests[i], answering)
 	}
 }
 

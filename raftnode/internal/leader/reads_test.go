@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -195,4 +196,30 @@ func TestRemoteReadGetsOnlyFirstLargeReply(t *testing.T) {
 			t.Errorf("remote %t: %d replies at once, want %d", remote, got, want)
 		}
 	}
+}
+
+// delayedPeers reports the term that the other voters had when they were asked, 10 ms later.
+type delayedPeers struct{ term atomic.Uint64 }
+
+func (d *delayedPeers) Term(context.Context, peer.Target) (peer.TermAnswer, error) {
+	answer := peer.TermAnswer{Term: d.term.Load()}
+	time.Sleep(10 * time.Millisecond)
+	return answer, nil
+}
+
+func TestS16_ReadIsNotConfirmedByEarlierRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, peers := newReadTerm(t, 0, 5, 5), &delayedPeers{}
+		b.config.Peers = peers
+		peers.term.Store(5)
+		b.Go(b.reader.run)
+		first := b.read(optest.Get("k"))
+		time.Sleep(time.Millisecond)
+		peers.term.Store(6)
+		second := b.read(optest.Get("k"))
+		if one, two := <-first, <-second; one.Outcome != request.Done ||
+			two.Outcome != request.NotProposed {
+			t.Errorf("the read before the election got %+v, and the one after it %+v", one, two)
+		}
+	})
 }
