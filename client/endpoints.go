@@ -116,11 +116,13 @@ func (e *endpoints) greet(ctx context.Context, opened *connection, unrelated boo
 	return e.pin.admit(opened.node.cluster, unrelated)
 }
 
-// CONCURRENT lets the node read on while it commits acquires and releases, because the callers that
-// share a connection rely on no order among them. A node ignores unknown capabilities.
+// CONCURRENT and CONCURRENT-CHECKS let the node read on while it runs acquires, releases, checks
+// and keepalives, because the callers that share a connection rely on no order among them. A node
+// ignores unknown capabilities.
 var (
-	capabilities = wire.AppendRequest(nil, "CLIENT", "CAPA", "CONCURRENT", "SHORT-GRANTS")
-	fullGrants   = wire.AppendRequest(nil, "CLIENT", "CAPA", "FULL-GRANTS")
+	capabilities = wire.AppendRequest(nil,
+		"CLIENT", "CAPA", "CONCURRENT", "CONCURRENT-CHECKS", "SHORT-GRANTS")
+	fullGrants = wire.AppendRequest(nil, "CLIENT", "CAPA", "FULL-GRANTS")
 )
 
 func (e *endpoints) dial(ctx context.Context, endpoint string) (net.Conn, error) {

@@ -32,6 +32,7 @@ func clientRows() []*row {
 			(*connection).clientCaching),
 		sub("capa", -3, "capability [capability ...]",
 			"Declares capabilities. CONCURRENT lets numbered acquires and releases run in any order. "+
+				"CONCURRENT-CHECKS extends that to FENCE.CHECK and SESSION.RENEW. "+
 				"SHORT-GRANTS shortens the replies of numbered acquires, and FULL-GRANTS undoes that.",
 			(*connection).clientCapa),
 		sub("getname", 2, "", "Returns the connection's name.", (*connection).clientGetName),

@@ -9,7 +9,7 @@ import (
 
 // maxConcurrentBatches limits the in-flight batches of one connection. Their total size is limited
 // to that of one batch.
-const maxConcurrentBatches = 4
+const maxConcurrentBatches = 16
 
 // overlap lets a connection keep reading while its acquires and releases are being committed.
 // Otherwise, callers that share the connection would wait for another caller's commit before their
@@ -17,6 +17,7 @@ const maxConcurrentBatches = 4
 // request order.
 type overlap struct {
 	allowed  bool
+	checks   bool               // checks and keepalives may overlap too
 	inFlight []*concurrentBatch // oldest first
 	bytes    int                // total size of inFlight
 	spare    []slot             // empty; reuses the memory of the last completed batch
@@ -35,13 +36,17 @@ type concurrentBatch struct {
 // clientCapa handles CLIENT CAPA. Unknown capabilities are ignored, as in Redis.
 func (c *connection) clientCapa(argv [][]byte) {
 	c.overlap.allowed = c.overlap.allowed || hasOption(argv[2:], "concurrent")
+	c.overlap.checks = c.overlap.checks || hasOption(argv[2:], "concurrent-checks")
 	c.chooseGrants(argv[2:])
 	c.reply(command.OK())
 }
 
-// needsOrder is false for ops that have their own request number and do not refer to the request
-// buffer.
-func needsOrder(op command.Op) bool {
+// needsOrder is false for ops that have their own request number or may be repeated, and do not
+// refer to the request buffer.
+func (o *overlap) needsOrder(op command.Op) bool {
+	if kind := op.Kind(); kind == command.KindHoldCheck || kind == command.KindSessionRenew {
+		return !o.checks
+	}
 	numbered, ok := op.(command.Numbered)
 	return !ok ||
 		numbered.Op.Kind() != command.KindHoldAcquire && numbered.Op.Kind() != command.KindHoldRelease
@@ -53,7 +58,7 @@ func (c *connection) mayOverlap() bool {
 	b := &c.batch
 	return c.overlap.allowed && !c.dropped && c.tracker == nil &&
 		c.user != nil && !c.user.HasQuota() && len(c.quota.tickets) == 0 &&
-		len(b.ops) == len(b.slots) && !slices.ContainsFunc(b.ops, needsOrder)
+		len(b.ops) == len(b.slots) && !slices.ContainsFunc(b.ops, c.overlap.needsOrder)
 }
 
 // advance runs the batch. If batches may overlap, it writes the replies of the finished ones and

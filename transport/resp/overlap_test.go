@@ -154,3 +154,31 @@ func TestDisconnectCancelsConcurrentBatches(t *testing.T) {
 	resetConnection(t, h.conn)
 	eventually(t, "the connection ends", func() bool { return h.door.server.Stats().Clients == 0 })
 }
+
+func TestChecksAndKeepalivesOverlapOnlyWithTheirCapability(t *testing.T) {
+	t.Parallel()
+	for _, optIn := range []bool{false, true} {
+		for _, renew := range []bool{false, true} {
+			capabilities := "CONCURRENT"
+			if optIn {
+				capabilities += " CONCURRENT-CHECKS"
+			}
+			h, between := newBlockedClient(t, capabilities), "FENCE.CHECK job1 1"
+			if renew {
+				between = "SESSION.RENEW " + h.session
+			}
+			if h.send(request(between)); optIn {
+				h.overtake(2)
+			} else {
+				h.acquire(2)
+				h.wantLocksAfterPause(0)
+			}
+			h.outcome <- nil
+			h.wantGrants(1, 1)
+			if got := show(h.next()); strings.HasPrefix(got, "-") {
+				t.Errorf("%s got %s", between, got)
+			}
+			h.wantGrants(2, 2)
+		}
+	}
+}
