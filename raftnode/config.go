@@ -67,7 +67,8 @@ type Config struct {
 	// RaftTimeout is how long a follower waits for its leader before it stands for election, how long an election takes before it is repeated, and how long a
 	// leader leads without hearing a majority. 0 means 300 ms; at least 50 ms. It must be longer than the slowest usual fsync.
 	RaftTimeout time.Duration
-	// EntriesInFlight is how many log entries a leader keeps unfinished at once, 1 to 8. 0 means 2.
+	// EntriesInFlight is how many log entries a leader keeps unfinished at once, 1 to 8. 0 means 8.
+	// More than two are in flight only while they are small.
 	EntriesInFlight int
 	// NoBulkBackoff has no effect.
 	//
@@ -130,7 +131,7 @@ type Config struct {
 const (
 	DefaultClusterName     = "coordd"
 	DefaultRaftTimeout     = 300 * time.Millisecond
-	DefaultEntriesInFlight = 2
+	DefaultEntriesInFlight = 8
 	DefaultLeaderHold      = 900 * time.Millisecond
 	DefaultOutcomeHold     = 10 * time.Second
 	DefaultNodeSessionTTL  = 60 * time.Second

@@ -1,6 +1,7 @@
 package raftnode_test
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -39,6 +40,32 @@ func TestFailoverOnSlowDisksNeedsOneElection(t *testing.T) {
 			}
 			wantClientsKept(t, c, leader)
 		})
+	}
+}
+
+// The followers have received the same entries, but still write the first of them.
+func TestFailoverWithQueuedAppendsNeedsOneElection(t *testing.T) {
+	const write = 60 * time.Millisecond
+	failover := func(t *testing.T, c *clustertest.Cluster) {
+		leader, follower := c.Leader(), c.Follower()
+		setDelays(c, time.Millisecond, write)
+		// The follower with the lower ID is the candidate. The other one writes faster.
+		c.Disk(max((leader+1)%3, (leader+2)%3)).SetSyncDelay(write / 10)
+		term := c.Node(leader).Status().Term
+		var writers sync.WaitGroup
+		for _, key := range []string{"a", "b", "c"} {
+			writers.Go(func() { c.Do(follower, set(key, "v")) })
+			time.Sleep(write / 6)
+		}
+		c.Kill(leader)
+		writers.Wait()
+		c.Do(follower, set("k", "v"))
+		if terms := c.Node(follower).Status().Term - term; terms != 1 {
+			t.Errorf("the failover took %d terms", terms)
+		}
+	}
+	for range 10 { // the order of the appends and the election varies
+		inBubble(t, clustertest.Options{}, failover)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // commitParts is how often, per RaftTimeout, a leader with nothing else to send tells its followers
-// what is committed: 20 ms by default. An entry that ends a wait is told at once.
+// what is committed: 20 ms by default. A follower with a pipeline is notified at once.
 const commitParts = 15
 
 // How often, at least, Raft looks whether a snapshot is due: with the default threshold, and with the smallest.
@@ -57,7 +57,7 @@ func (n *Node) startRaft() error {
 		Holds: &n.recorder.Holds, LeadsTerm: n.leadsTerm,
 		Origins:         &n.recorder.Origins,
 		OnConfiguration: n.configured, OnApplied: n.config.OnApplied,
-		OnAwaited: n.transport.TellCommitted, OnFatal: n.fatal,
+		OnCommitted: n.transport.TellCommitted, OnFatal: n.fatal,
 		OnUsersChanged: n.users.signal,
 		OnRestored:     func() { n.quiet.begin(n.machine.QuietUntil()) },
 		Replay:         &n.replay,

@@ -42,6 +42,9 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 	if strings.Contains(message, "memberlist: Failed to resolve") {
 		return // package gossip logs such names once a minute
 	}
+	if isPipelineChange(message) {
+		return
+	}
 	peer := ""
 	if from, another := anotherKey(message); another {
 		peer, message = "gossip of "+from, "a gossip member has another key: compare --gossip-key"
@@ -62,6 +65,13 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 		level = hclog.Info
 	}
 	s.logger.Log(context.Background(), slogLevel(level), message, printable(arguments)...)
+}
+
+// isPipelineChange reports whether a line of Raft only says that a pipeline has started or ended.
+// Raft continues with single requests, and logs their failures.
+func isPipelineChange(message string) bool {
+	return message == "pipelining replication" || message == "aborting pipeline replication" ||
+		message == "failed to pipeline appendEntries"
 }
 
 // afterLeaderChange reports whether a line of Raft only says that this node has stopped leading.

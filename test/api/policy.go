@@ -32,10 +32,10 @@ var project = policy{
 		"fsm/command.MaxNameBytes":    raisedLimit,
 		"fsm/command.MaxNamesPerLock": raisedLimit,
 	},
-	// All of these were released in 50b6563.
 	accepted: map[string]string{
 		"client/guard/sqlguard.UnknownError: changed from UnknownError to " +
 			"github.com/coordd/coordd/client/guard.UnknownError": "it is an alias of the same struct",
+		"raftnode.DefaultEntriesInFlight: value changed from 2 to 8":             "it is a default",
 		"raftnode.DefaultLeaderHold: value changed from 2500000000 to 900000000": "it is a default",
 		"raftnode/metrics.Metrics: old is comparable, new is not":                usedByPointer,
 		"transport/resp/wire.Replies: old is comparable, new is not":             usedByPointer,

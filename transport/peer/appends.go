@@ -23,7 +23,7 @@ func (t *RaftTransport) AppendEntries(
 	request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
 ) error {
 	heartbeat := isHeartbeat(request)
-	t.fill(request) // before sendAppend checks that the log is still this leader's
+	t.fill(request) // before prepareAppend checks that the log is still this leader's
 	err := t.sendAppend(id, target, request, response)
 	if !heartbeat {
 		t.blocked.record(id, request.Term, err == nil)
@@ -52,10 +52,7 @@ func (t *RaftTransport) fill(request *raft.AppendEntriesRequest) {
 	if t.config.Entry == nil || len(request.Entries) < libraryEntries {
 		return
 	}
-	bytes := 0
-	for _, entry := range request.Entries {
-		bytes += len(entry.Data)
-	}
+	bytes := entryBytes(request.Entries)
 	for bytes < maxAppendBytes && len(request.Entries) < maxFrameEntries {
 		entry := t.config.Entry(lastCompared(request) + 1)
 		if entry == nil {
@@ -70,6 +67,16 @@ func (t *RaftTransport) sendAppend(
 	id raft.ServerID, target raft.ServerAddress,
 	request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
 ) error {
+	if err := t.prepareAppend(request); err != nil {
+		return err
+	}
+	err := callRaft(t.streams, methodAppend, t.NetworkTransport.AppendEntries,
+		id, target, request, response)
+	return t.finishAppend(id, request, response, err)
+}
+
+// prepareAppend checks and limits a request. Every append passes it before it is sent.
+func (t *RaftTransport) prepareAppend(request *raft.AppendEntriesRequest) error {
 	if t.config.Silent != nil && t.config.Silent() {
 		return errSilent
 	}
@@ -79,11 +86,17 @@ func (t *RaftTransport) sendAppend(
 	if request.Term < t.config.CurrentTerm() {
 		return errDeposed
 	}
-	// Raft sees the truncated request, and sends the remaining entries next.
+	// The caller sees the truncated request, and sends the remaining entries next.
 	request.Entries = limitEntries(request.Entries, maxAppendBytes)
 	limitCommit(request) // followers that run older builds do not limit it
-	err := callRaft(t.streams, methodAppend, t.NetworkTransport.AppendEntries,
-		id, target, request, response)
+	return nil
+}
+
+// finishAppend handles the outcome of a request. Raft may see the response only if it returns nil.
+func (t *RaftTransport) finishAppend(
+	id raft.ServerID, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
+	err error,
+) error {
 	t.silences.record(id, request.Term, err == nil)
 	if err == nil && response.Success {
 		// Raft also counts the leader, whose own write may still be in progress.
@@ -91,7 +104,6 @@ func (t *RaftTransport) sendAppend(
 			return fmt.Errorf("this leader could not store what it has sent: %w", err)
 		}
 		t.config.Answered(NodeID(id), request.Term, request.LeaderCommitIndex)
-		t.appended(id, target, request)
 	}
 	return errors.Join(err, t.judgeTerm(NodeID(id), response.Term))
 }
@@ -100,6 +112,21 @@ func (t *RaftTransport) sendAppend(
 // the leader's.
 func lastCompared(request *raft.AppendEntriesRequest) uint64 {
 	return request.PrevLogEntry + uint64(len(request.Entries))
+}
+
+// lastEntry identifies the entry at lastCompared.
+func lastEntry(request *raft.AppendEntriesRequest) (index, term uint64) {
+	if len(request.Entries) == 0 {
+		return request.PrevLogEntry, request.PrevLogTerm
+	}
+	return lastCompared(request), request.Entries[len(request.Entries)-1].Term
+}
+
+func entryBytes(entries []*raft.Log) (bytes int) {
+	for _, entry := range entries {
+		bytes += len(entry.Data)
+	}
+	return bytes
 }
 
 // limitCommit lets a request commit only entries that it compares (Raft paper, Figure 2,

@@ -1,6 +1,7 @@
 package peer_test
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 
@@ -120,4 +121,30 @@ func TestVoteRequestSurvivesDeadIdleConnections(t *testing.T) {
 			b.port.DropConnections()
 		}
 	})
+}
+
+func TestEntryIsNotAcknowledgedUntilDurableOnBothSides(t *testing.T) {
+	upToFive := func(index uint64) error {
+		if index > 5 {
+			return errors.New("the disk is full")
+		}
+		return nil
+	}
+	agree := func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil) }
+	for side, disks := range [][2]func(uint64) error{{upToFive, nil}, {nil, upToFive}} {
+		synctest.Test(t, func(t *testing.T) {
+			from, _, a, b := pairWithDisks(t, agree, disks[0], disks[1])
+			for _, span := range [][2]uint64{{5, 5}, {6, 6}, {3, 5}, {3, 6}} {
+				first, last := span[0], span[1]
+				err := from.AppendEntries(raft.ServerID(b.identity.NodeID),
+					raft.ServerAddress(b.identity.Address), &raft.AppendEntriesRequest{
+						RPCHeader: header(from, a), Term: 5, PrevLogEntry: first - 1,
+						Entries: logOf(5, first, last),
+					}, &raft.AppendEntriesResponse{})
+				if (err == nil) != (last == 5) {
+					t.Errorf("side %d, entries %d to %d: got error %v", side, first, last, err)
+				}
+			}
+		})
+	}
 }

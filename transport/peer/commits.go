@@ -1,86 +1,86 @@
 package peer
 
 import (
+	"slices"
 	"sync"
-
-	"github.com/hashicorp/raft"
 )
 
-// commits tracks which followers have an entry but do not know yet that it is committed.
+// commits has the newest entry that is known to be committed, and the pipelines that announce it.
 type commits struct {
-	mu        sync.Mutex
-	term      uint64 // the last term in which this node was the leader
-	awaited   uint64 // the newest entry of that term that followers should apply immediately
-	followers map[raft.ServerID]*follower
+	mu          sync.Mutex
+	index, term uint64
+	pipelines   []*pipeline
 }
 
-// follower is a follower's progress in one term.
-type follower struct {
-	address    raft.ServerAddress
-	matchIndex uint64 // its log matches the leader's up to this index
-	sentCommit uint64 // the highest commit index sent to it
-	notifying  bool   // a notification is in flight
-}
-
-// TellCommitted notifies each follower that an entry is committed, as soon as the follower has it.
-// Raft would do so only with the next entry or after a timeout, which delays the grant for a client
-// that waits at a follower. The entry must be committed and belong to the given term. The call
-// never blocks, and does nothing unless this node was the leader in that term.
+// TellCommitted notifies the followers that an entry is committed. Raft would do so only with the
+// next entry or after a timeout, which delays events and grants at followers. That still applies to
+// a follower without a pipeline.
+//
+// The entry must be committed and belong to the given term. The call never blocks, and does nothing
+// unless this node is the leader of that term.
 func (t *RaftTransport) TellCommitted(index, term uint64) {
 	c := &t.commits
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if term != c.term {
-		return
-	}
-	c.awaited = max(c.awaited, index)
-	for id, f := range c.followers {
-		t.notify(id, f)
+	c.index, c.term = index, term
+	for _, p := range c.pipelines {
+		select {
+		case p.notify <- struct{}{}:
+		default:
+		}
 	}
 }
 
-// appended records that a follower accepted a request.
-func (t *RaftTransport) appended(
-	id raft.ServerID, address raft.ServerAddress, request *raft.AppendEntriesRequest,
-) {
-	c := &t.commits
+// indexIn returns the index of the newest committed entry if it belongs to the term, or else 0.
+func (c *commits) indexIn(term uint64) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if request.Term < c.term {
-		return
+	if term != c.term {
+		return 0
 	}
-	if request.Term > c.term || c.followers == nil {
-		c.term, c.awaited, c.followers = request.Term, 0, map[raft.ServerID]*follower{}
-	}
-	f := c.followers[id]
-	if f == nil {
-		f = &follower{}
-		c.followers[id] = f
-	}
-	f.address, f.matchIndex = address, max(f.matchIndex, lastCompared(request))
-	f.sentCommit = max(f.sentCommit, request.LeaderCommitIndex)
-	t.notify(id, f)
+	return c.index
 }
 
-// notify sends a commit notification if one is due. It is the empty AppendEntries request that Raft
-// would send later: the follower checks its log against it and commits no further than the match. A
-// lost notification is not resent. commits.mu must be held.
-func (t *RaftTransport) notify(id raft.ServerID, f *follower) {
-	c := &t.commits
-	if f.notifying || f.sentCommit >= c.awaited || f.matchIndex < c.awaited {
-		return
-	}
-	f.notifying, f.sentCommit = true, c.awaited
-	address, notice := f.address, &raft.AppendEntriesRequest{
-		Term: c.term, PrevLogEntry: c.awaited, PrevLogTerm: c.term, LeaderCommitIndex: c.awaited,
-	}
-	go func() {
-		notice.RPCHeader = t.Header()
-		_ = t.sendAppend(id, address, notice, &raft.AppendEntriesResponse{})
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if f.notifying = false; c.followers[id] == f {
-			t.notify(id, f)
+func (c *commits) subscribe(p *pipeline) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pipelines = append(c.pipelines, p)
+}
+
+func (c *commits) unsubscribe(p *pipeline) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pipelines = slices.DeleteFunc(c.pipelines, func(other *pipeline) bool { return other == p })
+}
+
+// notifyOfCommits sends commit notifications until the pipeline stops.
+func (p *pipeline) notifyOfCommits() {
+	for {
+		select {
+		case <-p.notify:
+		case <-p.stopped:
+			return
 		}
-	}()
+		p.writing <- struct{}{}
+		if p.encodeCommit() {
+			if err := p.conn.send(); err != nil {
+				p.stop(err)
+			}
+		}
+		<-p.writing
+	}
+}
+
+// encodeCommit buffers a notification if the follower was sent a committed entry, but no commit
+// index that covers it. A notification is the empty append that Raft would send later, so the
+// follower compares its log first. It has no response. p.writing must be held.
+func (p *pipeline) encodeCommit() bool {
+	notice := p.tail
+	notice.LeaderCommitIndex = p.transport.commits.indexIn(notice.Term)
+	if p.transport.prepareAppend(&notice) != nil ||
+		notice.LeaderCommitIndex <= p.tail.LeaderCommitIndex {
+		return false
+	}
+	p.encode(frameNotice, &notice)
+	return true
 }

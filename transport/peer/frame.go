@@ -30,6 +30,8 @@ const (
 	frameAlive frameKind = 4
 	// framePart answers a request in part: the rest comes later. Only those who ask for parts get any.
 	framePart frameKind = 5
+	// frameNotice is a Raft request without a response. It is sent only in a pipeline.
+	frameNotice frameKind = 6
 )
 
 // method says what a request asks for. The numbers travel and are never reused.

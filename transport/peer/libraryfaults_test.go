@@ -200,8 +200,7 @@ func TestHeartbeatsThatTakeTheWayOfAllRequestsDoNotLetLogsDiverge(t *testing.T) 
 }
 
 // raft#612. With requests in flight behind one that a follower refuses, a pipeline can wait for itself for ever: heartbeats go on, and the follower gets nothing any more.
-// Nothing is ever sent through a pipeline here, so there is nothing to show without the guard; with it a follower whose disk fails again and again gets everything.
-func TestWithoutPipeliningAFollowerWhoseDiskFailedGetsEverything(t *testing.T) {
+func TestFollowerWithFailingDiskGetsEveryEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
 		hosts := []string{"a", "b", "c"}
@@ -211,9 +210,6 @@ func TestWithoutPipeliningAFollowerWhoseDiskFailedGetsEverything(t *testing.T) {
 			bootstrap(t, d, host, hosts...)
 			nodes[i] = startControlled(t, network, host, d, nil)
 			nodes[i].takeNotices(t)
-		}
-		if _, err := nodes[0].transport.AppendEntriesPipeline("id-b", "b:7580"); !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
-			t.Fatalf("a pipeline can be had: %v", err)
 		}
 		for _, from := range hosts {
 			for _, to := range hosts {

@@ -15,11 +15,12 @@ import (
 // encoding. Nothing was sent.
 var errUnframed = errors.New("the node does not accept framed Raft requests")
 
-// raftConn carries framed Raft requests, one at a time.
+// raftConn carries framed Raft requests: one at a time, unless it belongs to a pipeline.
 type raftConn struct {
 	conn   *trackedConn
 	reader *bufio.Reader
 	buffer []byte // for the next write
+	merges bool   // a response has shown that the peer merges queued appends
 }
 
 func newRaftConn(conn *trackedConn) *raftConn {
@@ -43,6 +44,14 @@ func (c *raftConn) exchange(rpcMethod method, request any, timeout time.Duration
 	if err := c.send(); err != nil {
 		return frame{}, err
 	}
+	f, err := c.readResponse(rpcMethod)
+	c.merges = f.id > 0
+	return f, err
+}
+
+// readResponse reads a response frame. Its ID is the number of requests that it answers, or 0 from
+// a release that does not merge appends.
+func (c *raftConn) readResponse(rpcMethod method) (frame, error) {
 	f, err := readFrame(c.reader)
 	if err == nil && (f.method != rpcMethod || f.kind != frameAnswer && f.kind != frameError) {
 		err = fmt.Errorf("unexpected response frame of kind %d and method %d", f.kind, f.method)
@@ -116,6 +125,18 @@ func (s *raftStreams) get(to Target) (c *raftConn, reused bool, err error) {
 	return newRaftConn(conn), false, nil
 }
 
+// getMerging returns an idle connection if its peer merges queued appends, or else nil.
+func (s *raftStreams) getMerging(to Target) *raftConn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	idle := s.idle[to]
+	if len(idle) == 0 || !idle[len(idle)-1].merges {
+		return nil
+	}
+	s.idle[to] = idle[:len(idle)-1]
+	return idle[len(idle)-1]
+}
+
 // put returns a connection to the idle pool.
 func (s *raftStreams) put(to Target, c *raftConn) {
 	s.mu.Lock()
@@ -147,29 +168,4 @@ func (s *raftStreams) open(to Target, timeout time.Duration, framed bool) (*trac
 		delete(s.unframed, to.NodeID)
 	}
 	return conn, nil
-}
-
-// serve handles a peer's framed requests until the connection is closed.
-func (s *raftStreams) serve(conn *trackedConn) {
-	defer func() { _ = conn.Close() }()
-	for c := newRaftConn(conn); !s.ended(); {
-		f, err := readFrame(c.reader)
-		if err != nil {
-			return
-		}
-		request, err := decodeRaftRequest(f)
-		if err != nil {
-			s.port.logger.Warn("a Raft connection was closed", "peer", conn.remote.NodeID, "reason", err)
-			return
-		}
-		if result := s.handle(raft.RPC{Command: request}); result.Error != nil {
-			text := []byte(result.Error.Error())
-			c.buffer = appendFrame(c.buffer, frame{kind: frameError, method: f.method, payload: text})
-		} else {
-			c.buffer = appendRaftFrame(c.buffer, frameAnswer, f.method, result.Response)
-		}
-		if s.ended() || c.send() != nil {
-			return
-		}
-	}
 }

@@ -28,7 +28,12 @@ var errRaftMessage = errors.New("a Raft message is truncated or has trailing byt
 
 // appendRaftFrame appends the frame of a request or response to buffer.
 func appendRaftFrame(buffer []byte, kind frameKind, rpcMethod method, message any) []byte {
-	c := raftCoder{bytes: appendFrame(buffer, frame{kind: kind, method: rpcMethod})}
+	return appendRaftMessage(buffer, frame{kind: kind, method: rpcMethod}, message)
+}
+
+// appendRaftMessage is appendRaftFrame for a given header, which must have no payload.
+func appendRaftMessage(buffer []byte, head frame, message any) []byte {
+	c := raftCoder{bytes: appendFrame(buffer, head)}
 	c.message(message)
 	binary.BigEndian.PutUint32(c.bytes[len(buffer):], uint32(len(c.bytes)-len(buffer)-frameLengthSize))
 	return c.bytes
@@ -46,7 +51,7 @@ func decodeRaft(payload []byte, message any) error {
 // decodeRaftRequest decodes the request in a frame.
 func decodeRaftRequest(f frame) (request any, err error) {
 	switch {
-	case f.kind != frameRequest:
+	case f.kind != frameRequest && f.kind != frameNotice:
 		return nil, fmt.Errorf("a frame of kind %d is not a request", f.kind)
 	case f.method == methodAppend:
 		request = &raft.AppendEntriesRequest{}

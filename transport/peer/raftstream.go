@@ -3,6 +3,7 @@ package peer
 import (
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,6 +20,7 @@ type raftStreams struct {
 	closed   chan struct{}
 	once     sync.Once
 	handle   func(raft.RPC) raft.RPCResponse // answers a request that came in a frame
+	backlog  atomic.Int64                    // frames that were read, and are not handled yet
 
 	mu       sync.Mutex
 	idle     map[Target][]*raftConn

@@ -16,7 +16,7 @@ import (
 const (
 	// raftPool is how many idle connections to one node Raft keeps.
 	raftPool = 3
-	// raftRequestsInFlight of 1 turns pipelining off, which can deadlock in hashicorp/raft after a follower refuses entries.
+	// raftRequestsInFlight of 1 turns off the library's own pipeline, which can deadlock.
 	raftRequestsInFlight = 1
 	// maxAppendBytes is how much of the log one request carries, about. Its follower writes it with
 	// one sync.
@@ -69,6 +69,7 @@ type RaftConfig struct {
 // RaftTransport is the raft.Transport over a Port. It is raft's own network transport with these
 // changes:
 //   - Requests travel in frames. Snapshots, and requests to older releases, are the library's.
+//   - Appends are pipelined, and a follower merges those that wait into one write.
 //   - Addresses carry the id of the node that is meant.
 //   - Heartbeats take the same way as all other requests. Raft's fast path for them changes term
 //     and state beside its main loop, from which logs can diverge.
@@ -207,11 +208,6 @@ func (t *RaftTransport) DecodePeer(encoded []byte) raft.ServerAddress {
 // meant is the address under which the stream layer learns whom Raft means.
 func meant(id raft.ServerID, address raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(Target{NodeID: NodeID(id), Address: string(address)}.String())
-}
-
-// AppendEntriesPipeline tells raft that requests go one at a time.
-func (t *RaftTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
-	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
 // maySpeak refuses to ask for votes before Recalled is closed.

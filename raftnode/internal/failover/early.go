@@ -95,6 +95,11 @@ func (f *Failover) campaign(
 ) bool {
 	deadline := time.Now().Add(f.config.EarlyWindow)
 	for time.Now().Before(deadline) && ctx.Err() == nil && needed() {
+		// A candidate would refuse the queued appends, and lose to a voter that has stored them.
+		if f.transport.HasBacklog() {
+			syncutil.Sleep(ctx, time.Millisecond)
+			continue
+		}
 		if f.suspicion.claim(lost.Term, func() bool { return f.poll(ctx, lost, quorum) && needed() }) {
 			f.config.Metrics.EarlyElections.Add(1)
 			return f.transport.StandNow(ctx) == nil // it fails only when the node stops

@@ -36,8 +36,8 @@ type Replica struct {
 	OnConfiguration func(index uint64, configuration raft.Configuration)
 	// OnApplied receives each applied entry. It may be nil.
 	OnApplied func(index, term uint64, entry []byte, applied fsm.Applied)
-	// OnAwaited is called for an entry that followers should apply without delay.
-	OnAwaited func(index, term uint64)
+	// OnCommitted receives the last of the committed entries that are about to be applied.
+	OnCommitted func(index, term uint64)
 	// OnUsersChanged is called when the users of the state may have changed.
 	OnUsersChanged func()
 	// OnRestored is called after a snapshot has replaced the state.
@@ -66,6 +66,10 @@ func (r *Replica) Apply(log *raft.Log) any { return r.ApplyBatch([]*raft.Log{log
 // ApplyBatch implements raft.BatchingFSM. The response to a command is a Result, or an error if the
 // replica has halted.
 func (r *Replica) ApplyBatch(logs []*raft.Log) []any {
+	if len(logs) > 0 {
+		last := logs[len(logs)-1]
+		r.OnCommitted(last.Index, last.Term)
+	}
 	responses := make([]any, len(logs))
 	for i, log := range logs {
 		switch {
@@ -93,10 +97,6 @@ func (r *Replica) apply(log *raft.Log) any {
 		return errHalted
 	}
 	took := time.Since(start)
-	// Otherwise followers would start a long entry only with the next one, which a client awaits.
-	if unblocksClients(applied.Events) || len(applied.Long) > 0 || applied.UsersChanged {
-		r.OnAwaited(log.Index, log.Term)
-	}
 	if applied.UsersChanged {
 		r.OnUsersChanged()
 	}
@@ -122,17 +122,6 @@ func (r *Replica) apply(log *raft.Log) any {
 		r.Machine.ReuseEvents()
 	}
 	return Result{Draft: applied, Took: took, HandedOver: lock}
-}
-
-// unblocksClients reports whether a client may be blocked until one of the events.
-func unblocksClients(events []fsm.Event) bool {
-	for i := range events {
-		switch events[i].Type {
-		case fsm.EventWaiterGranted, fsm.EventLost, fsm.EventPublished, fsm.EventFilled:
-			return true
-		}
-	}
-	return false
 }
 
 func handedOver(events []fsm.Event) string {

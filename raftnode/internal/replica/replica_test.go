@@ -17,10 +17,11 @@ func TestPanicInApplyStopsNodeAndLogsIndex(t *testing.T) {
 	var failures []error
 	r := &Replica{
 		Origins: new(inspection.Origins), Holds: new(inspection.Holds),
-		LeadsTerm: func(uint64) bool { return false },
-		Machine:   &fsm.Machine{}, // has no state, so it panics
-		Logger:    slog.New(slog.NewTextHandler(&logged, nil)),
-		OnFatal:   func(err error) { failures = append(failures, err) },
+		OnCommitted: func(_, _ uint64) {},
+		LeadsTerm:   func(uint64) bool { return false },
+		Machine:     &fsm.Machine{}, // has no state, so it panics
+		Logger:      slog.New(slog.NewTextHandler(&logged, nil)),
+		OnFatal:     func(err error) { failures = append(failures, err) },
 	}
 	data := command.AppendEntry(nil, command.Entry{Term: 1})
 	responses := r.ApplyBatch([]*raft.Log{{Index: 7, Term: 1, Data: data}, {Index: 8, Data: data}})

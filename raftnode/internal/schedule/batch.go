@@ -22,6 +22,8 @@ const (
 type Batch struct {
 	slots      []slot
 	items      []*item // each request once; set by Start
+	bytes      int     // of its commands; set by Start
+	cost       int     // likewise
 	slow       bool    // it was filled from the slow queue
 	proposedAt time.Duration
 }

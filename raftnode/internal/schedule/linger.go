@@ -3,14 +3,8 @@ package schedule
 import "time"
 
 const (
-	// maxLinger is the longest that an idle log waits for expected requests.
+	// maxLinger is the longest that an idle log waits for an expected release.
 	maxLinger = 5 * time.Millisecond
-	// minConcurrency is the number of concurrent commands below which none are expected.
-	minConcurrency = 3
-	// lingerPerCommand limits the wait at low concurrency, where it gains little.
-	lingerPerCommand = 300 * time.Microsecond
-	// concurrencyDecay is about how many batches a peak of concurrency is remembered for.
-	concurrencyDecay = 8
 	// If a release is late, the next skippedHandOvers batches expect none, unless the last
 	// steadyHandOvers batches all handed the lock over. Holders may work for long, or the release
 	// may be behind the acquire on one connection.
@@ -18,25 +12,20 @@ const (
 	steadyHandOvers  = 3
 )
 
-// linger is the batching rule of an idle log. An entry costs far more than a command, so a batch
-// waits briefly for the requests that the previous batch is expected to cause:
-//
-//   - Clients that were just answered send their next commands, within about one commit latency.
-//   - The new holder of a contended lock releases it, within about three. An acquire that can only
-//     join that lock's queue loses nothing by sharing the release's entry.
+// linger is the only batching delay of an idle log. The new holder of a contended lock is expected
+// to release it within about three commit latencies. An acquire that can only join that lock's
+// queue loses nothing by sharing the release's entry, which halves the commits.
 type linger struct {
-	concurrency float64       // recent peak of commands in flight and waiting
-	appliedAt   time.Duration // of the last batch
-	latency     time.Duration // of the last batch, from proposal to result
-	lock        string        // whose release is expected, or empty
-	handOvers   int           // consecutive batches that handed a lock over
-	skip        int           // batches that will expect no release
+	appliedAt time.Duration // of the last batch
+	latency   time.Duration // of the last batch, from proposal to result
+	lock      string        // whose release is expected, or empty
+	handOvers int           // consecutive batches that handed a lock over
+	skip      int           // batches that will expect no release
 }
 
-// applied records a batch, and the commands that were queued when it completed.
-func (l *linger) applied(now, latency time.Duration, queued int, handedOver string) {
+// applied records a batch.
+func (l *linger) applied(now, latency time.Duration, handedOver string) {
 	l.appliedAt, l.latency, l.lock = now, latency, handedOver
-	l.concurrency = max(float64(queued), l.concurrency-l.concurrency/concurrencyDecay)
 	if l.skip > 0 {
 		l.lock, l.skip = "", l.skip-1
 	}
@@ -45,18 +34,10 @@ func (l *linger) applied(now, latency time.Duration, queued int, handedOver stri
 	}
 }
 
-// delay returns how much longer the waiting commands should wait for others.
-func (l *linger) delay(now time.Duration, waiting int, awaitsRelease bool) time.Duration {
-	const enough = 7.0 / 8 // some clients think before they send again
-	var expected time.Duration
-	switch {
-	case awaitsRelease:
-		expected = 3 * l.latency
-	case l.concurrency >= minConcurrency && float64(waiting) < l.concurrency*enough:
-		expected = min(l.latency, time.Duration(l.concurrency*float64(lingerPerCommand)))
-	}
-	delay := max(l.appliedAt+min(expected, maxLinger)-now, 0)
-	if awaitsRelease && delay == 0 && l.handOvers < steadyHandOvers {
+// delay returns how much longer acquires should wait for the release.
+func (l *linger) delay(now time.Duration) time.Duration {
+	delay := max(l.appliedAt+min(3*l.latency, maxLinger)-now, 0)
+	if delay == 0 && l.handOvers < steadyHandOvers {
 		l.skip = skippedHandOvers
 	}
 	return delay

@@ -36,6 +36,7 @@ type Scheduler struct {
 	queue      request.FairQueue[*item]
 	slow       slowQueue
 	inFlight   []*Batch
+	cheap      cheapShapes
 	linger     linger
 	// The commands of all requests without a result.
 	queuedKeepalives, queuedCommands int
@@ -98,14 +99,8 @@ func (s *Scheduler) tooLarge(encoded []byte) bool {
 	return !s.AllowLarge || len(encoded) > command.MaxRequestBytes+command.OpOverheadBytes
 }
 
-// Full reports whether MaxInFlight batches are in flight.
-func (s *Scheduler) Full() bool { return len(s.inFlight) >= s.MaxInFlight }
-
 // Due reports whether the waiting commands are worth a batch. A positive wait is the time after
 // which Due or Next may give another answer without any other event.
-//
-// While batches are in flight, the next one is due when it would be as large as those. Batches
-// therefore grow with the load. An idle log lingers only for requests that it expects.
 func (s *Scheduler) Due(now time.Duration) (due bool, wait time.Duration) {
 	inFlight := 0
 	for _, b := range s.inFlight {
@@ -116,10 +111,12 @@ func (s *Scheduler) Due(now time.Duration) (due bool, wait time.Duration) {
 		return false, 0
 	}
 	if len(s.inFlight) > 0 {
-		return waiting >= inFlight && !s.awaitsRelease(), s.slow.pause(now)
+		return worthEntry(waiting, inFlight) && !s.awaitsRelease(), s.slow.pause(now)
 	}
-	if wait = s.linger.delay(now, waiting, s.awaitsRelease()); wait > 0 {
-		return false, wait
+	if s.awaitsRelease() {
+		if wait = s.linger.delay(now); wait > 0 {
+			return false, wait
+		}
 	}
 	return true, s.slow.pause(now)
 }
@@ -167,6 +164,7 @@ func (s *Scheduler) Shrink(b *Batch) {
 func (s *Scheduler) Start(b *Batch, now time.Duration) {
 	b.proposedAt = now
 	for _, slot := range b.slots {
+		b.bytes, b.cost = b.bytes+len(slot.item.Encoded[slot.index]), b.cost+s.cheap.cost(slot)
 		if !slot.item.inFlight {
 			slot.item.inFlight = true
 			slot.item.entries++
@@ -194,7 +192,8 @@ type Report struct {
 // requests keep their positions in the queue.
 func (s *Scheduler) Applied(b *Batch, report Report, now time.Duration) (again int) {
 	s.complete(b)
-	s.linger.applied(now, now-b.proposedAt, s.Queued(), report.HandedOver)
+	s.linger.applied(now, now-b.proposedAt, report.HandedOver)
+	s.cheap.learn(b, report)
 	again = b.distribute(report.Replies)
 	cause := s.slow.applied(b, report, now)
 	if cause != nil {

@@ -468,7 +468,7 @@ func (m *troublemaker) disks(delay time.Duration, places ...int) func() {
 	}
 	return func() {
 		for _, place := range places {
-			m.world.cluster.Disk(place).SetSyncDelay(0)
+			m.world.cluster.Disk(place).SetSyncDelay(m.world.setup.syncTime)
 		}
 	}
 }
@@ -481,7 +481,7 @@ func (m *troublemaker) pauseLeader() (func(), time.Duration) {
 	lasting := between(m.chance, 50*time.Millisecond, 3*m.world.setup.raftTimeout)
 	m.world.cluster.Disk(leader).SetSyncDelay(lasting)
 	return func() {
-		m.world.cluster.Disk(leader).SetSyncDelay(0)
+		m.world.cluster.Disk(leader).SetSyncDelay(m.world.setup.syncTime)
 		heal()
 	}, lasting
 }

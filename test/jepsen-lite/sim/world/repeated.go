@@ -56,7 +56,7 @@ func (r *repeater) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &repeating{Conn: conn, repeater: r}, nil
+	return &repeating{Conn: &appendCounter{Conn: conn, count: r.count}, repeater: r}, nil
 }
 
 // repeating is a connection that a node has dialled.

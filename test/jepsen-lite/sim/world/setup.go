@@ -21,6 +21,7 @@ type setup struct {
 	sessionTTL      time.Duration // of clients
 	drift           float64       // no clock's rate is further from 1
 	link            memnet.Link   // of every direction, while nothing is wrong
+	syncTime        time.Duration // of every disk, likewise
 	trouble         time.Duration // how long faults are injected
 	faultEvery      time.Duration // about
 	faultsAtOnce    int
@@ -52,7 +53,7 @@ func draw(seed uint64) setup {
 		snapshotEvery:   pick[uint64](r, 15, 50, 200),
 		trailing:        pick[uint64](r, 4, 20, 100),
 		snapshotPause:   pick[time.Duration](r, 100, 400, 1500) * time.Millisecond,
-		entriesInFlight: pick(r, 1, 2, 2, 4),
+		entriesInFlight: pick(r, 1, 2, 4, 8, 8, 8, 8, 8),
 		nodeSessionTTL:  pick[time.Duration](r, 2, 4, 60) * time.Second,
 		sessionTTL:      pick[time.Duration](r, 1500, 2500, 5000) * time.Millisecond,
 		drift:           pick(r, 0, 0.02, 0.1),
@@ -72,6 +73,7 @@ func draw(seed uint64) setup {
 	}
 	s.quiet = r.IntN(16) == 0
 	s.restored = r.IntN(3) == 0
+	s.syncTime = pick[time.Duration](r, 0, 1, 3, 8) * time.Millisecond
 	return s
 }
 

@@ -147,6 +147,9 @@ func (w *world) play() {
 	if w.setup.restored {
 		w.restore()
 	}
+	for place := range w.setup.nodes {
+		w.cluster.Disk(place).SetSyncDelay(w.setup.syncTime)
+	}
 	clients := w.startClients()
 	w.trouble()
 	w.heal()

@@ -50,15 +50,21 @@ func TestSeeds(t *testing.T) {
 	if testing.Short() {
 		last = 2
 	}
+	pipelined, merged := 0, 0
 	for seed := uint64(1); seed <= last; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			report := Play(t, seed, Options{})
 			for _, violation := range append(report.Violations, report.Undecided...) {
 				t.Error(violation)
 			}
+			pipelined += report.Counts[pipelinedAppends]
+			merged += report.Counts[mergedAppends]
 			if t.Failed() {
 				t.Logf("see it again, or something like it: go run ./test/jepsen-lite/sim --repeat %d", seed)
 			}
 		})
+	}
+	if pipelined == 0 || merged == 0 {
+		t.Errorf("%d appends were pipelined and %d merged", pipelined, merged)
 	}
 }
