@@ -45,12 +45,7 @@ func laterReleases(run *Run) Result {
 		return compactedAway(of)
 	}
 	grants, faults := run.grantsBySession(), run.faultTimes()
-	confirmed := map[string]int64{} // by the hold's ID
-	for _, event := range run.Events {
-		if event.Type == history.Note && event.Op == workload.OpReleased {
-			confirmed[event.ID] = event.At
-		}
-	}
+	confirmed := run.confirmedEnds()
 	violations, seen, judged := run.refusedByOwnRelease(), 0, 0
 	for _, operation := range run.Operations {
 		call := operation.Invoke
@@ -79,6 +74,22 @@ func laterReleases(run *Run) Result {
 	}
 	says := fmt.Sprintf("%d %s; %d were due before a later grant to their session", seen, of, judged)
 	return found("", of+" and were due", judged, says, violations)
+}
+
+// confirmedEnds returns when clients knew that a release had ended a hold, by the hold's ID. With a
+// pending re-entry, a confirmed release may only have lowered the count.
+func (r *Run) confirmedEnds() map[string]int64 {
+	confirmed, reentered := map[string]int64{}, map[string]bool{}
+	for _, event := range r.Events {
+		switch {
+		case event.Type != history.Note:
+		case event.Op == workload.OpReentryPending:
+			reentered[event.ID] = true
+		case event.Op == workload.OpReleased && !reentered[event.ID]:
+			confirmed[event.ID] = event.At
+		}
+	}
+	return confirmed
 }
 
 // quietAfter returns the first instant that is faultGrace after an instant and after every fault

@@ -51,6 +51,10 @@ func TestLaterReleases(t *testing.T) {
 	confirmed := func() *script {
 		return releasedLater().note(10, ofHold(workload.OpReleased, "l", 3))
 	}
+	reentered := func() *script {
+		return releasedLater().note(2, ofHold(workload.OpReentryPending, "l", 3)).
+			note(10, ofHold(workload.OpReleased, "l", 3))
+	}
 	duringFault := func() *script {
 		return releasedLater().note(1, history.Event{Process: "nemesis", Op: "cut", Value: "begin"}).
 			note(5000, history.Event{Process: "nemesis", Op: "cut", Value: "end"})
@@ -65,6 +69,8 @@ func TestLaterReleases(t *testing.T) {
 		{"confirmed and committed", grantAt(confirmed(), 20), 4, Valid, "1 were due"},
 		{"confirmed and lost", grantAt(confirmed(), 20), 0, Invalid, "still held it at entry 5"},
 		{"confirmed too early", grantAt(confirmed(), 20), 6, Invalid, "still held it at entry 5"},
+		{"a re-entry ends later", grantAt(reentered(), 20), 6, Unknown, "0 were due"},
+		{"a re-entry never ends", grantAt(reentered(), 11_000), 0, Invalid, "still held it"},
 		{"overtaken before it was due", grantAt(releasedLater(), 20), 6, Unknown, "0 were due"},
 		{"never finished", grantAt(releasedLater(), 11_000), 0, Invalid, "still held it"},
 		{"delayed by a fault", grantAt(duringFault(), 11_000), 6, Unknown, "0 were due"},

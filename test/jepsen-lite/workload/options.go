@@ -33,9 +33,7 @@ func optionsActor(ctx context.Context, a *Actor) {
 				continue
 			}
 			if reentrant && a.Random.IntN(2) == 0 {
-				if inner, err := acquire(); err == nil {
-					a.interrupted(inner.Release) // the outer hold must survive this
-				}
+				a.reenter(held, acquire)
 			}
 			if a.Random.IntN(8) == 0 {
 				a.interrupted(held.Check)
@@ -43,6 +41,23 @@ func optionsActor(ctx context.Context, a *Actor) {
 			a.releaseOrAbandon(held, a.hold(ctx, held, 80*time.Millisecond))
 		}
 	})
+}
+
+// OpReentryPending is a note: the caller has stopped waiting for a re-entry of a hold, or for the
+// release of that re-entry. The hold lasts until the client has undone it in the background.
+const OpReentryPending = "reentry-pending"
+
+// reenter acquires and releases a held lock. The outer hold must survive that.
+func (a *Actor) reenter(outer *client.Held, acquire func() (*client.Held, error)) {
+	inner, err := acquire()
+	if err == nil {
+		ctx, cancel := a.drawContext()
+		defer cancel()
+		err = inner.Release(ctx)
+	}
+	if err != nil {
+		a.Record.Note(history.Event{Op: OpReentryPending, Key: keyOf(outer.Names()), ID: outer.ID()})
+	}
 }
 
 func (a *Actor) drawOptions() (options []client.LockOption, reentrant bool) {
