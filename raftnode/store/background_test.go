@@ -76,24 +76,21 @@ func TestFailedBackgroundWriteIsPermanent(t *testing.T) {
 }
 
 func TestQueuedEntriesShareOneBackgroundWrite(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		stores, start := writingInBackground(t, nil), time.Now()
-		for index := uint64(3); index <= 9; index++ {
-			must(t, stores.Log.StoreLogs(entriesFrom(index, index)))
-		}
-		for _, c := range []struct {
-			index  uint64
-			writes time.Duration
-		}{{1, 0}, {2, 1}, {3, 2}, {9, 2}} {
-			must(t, stores.AwaitEntry(c.index))
-			if took := time.Since(start); took != c.writes*slowWrite {
-				t.Errorf("entry %d was durable after %s, want %s", c.index, took, c.writes*slowWrite)
+	for awaited, writes := range map[uint64]time.Duration{1: 0, 2: 1, 3: 2, 9: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			stores, start := writingInBackground(t, nil), time.Now()
+			for index := uint64(3); index <= 9; index++ {
+				must(t, stores.Log.StoreLogs(entriesFrom(index, index)))
 			}
-		}
-		if last, err := stores.Log.LastIndex(); last != 9 || err != nil {
-			t.Errorf("the log ends at %d: %v", last, err)
-		}
-	})
+			must(t, stores.AwaitEntry(awaited))
+			if took := time.Since(start); took != writes*slowWrite {
+				t.Errorf("entry %d was durable after %s, want %s", awaited, took, writes*slowWrite)
+			}
+			if last, err := stores.Log.LastIndex(); last != 9 || err != nil {
+				t.Errorf("the log ends at %d: %v", last, err)
+			}
+		})
+	}
 }
 
 // scriptedLog blocks each write until the test sends its result.
