@@ -33,6 +33,18 @@ func (l *readLinger) enough(waiting int) bool {
 	return l.recent < busyReads || l.rounds%probeRounds != 0 && waiting >= l.expected
 }
 
+// awaitRound keeps short rounds from overlapping above half of the busy rate, where that would
+// cost more CPU time than it saves latency. Rounds between distant nodes still overlap.
+func (l *readLinger) awaitRound(done <-chan struct{}) {
+	if l.recent < busyReads/2 {
+		return
+	}
+	select {
+	case <-done:
+	case <-time.After(maxReadLinger):
+	}
+}
+
 // awaitExpected returns when the next round should begin.
 func (r *reader) awaitExpected(ctx context.Context) {
 	if r.linger.enough(r.len()) {

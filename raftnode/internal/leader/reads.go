@@ -68,10 +68,13 @@ func (r *reader) run(ctx context.Context) {
 			continue
 		}
 		r.linger.started(len(requests), time.Now())
+		done := make(chan struct{})
 		answering.Go(func() {
 			r.serve(ctx, requests, &answering)
+			close(done)
 			<-rounds
 		})
+		r.linger.awaitRound(done)
 	}
 }
 

@@ -111,12 +111,11 @@ func (s *Scheduler) Due(now time.Duration) (due bool, wait time.Duration) {
 		return false, 0
 	}
 	if len(s.inFlight) > 0 {
-		return worthEntry(waiting, inFlight) && !s.awaitsRelease(), s.slow.pause(now)
+		load := max(inFlight, s.linger.expectedCommands())
+		return worthEntry(waiting, load) && !s.awaitsRelease(), s.slow.pause(now)
 	}
-	if s.awaitsRelease() {
-		if wait = s.linger.delay(now); wait > 0 {
-			return false, wait
-		}
+	if wait = s.linger.delay(now, waiting, s.awaitsRelease()); wait > 0 {
+		return false, wait
 	}
 	return true, s.slow.pause(now)
 }
@@ -192,7 +191,7 @@ type Report struct {
 // requests keep their positions in the queue.
 func (s *Scheduler) Applied(b *Batch, report Report, now time.Duration) (again int) {
 	s.complete(b)
-	s.linger.applied(now, now-b.proposedAt, report.HandedOver)
+	s.linger.applied(now, now-b.proposedAt, s.Queued(), report.HandedOver)
 	s.cheap.learn(b, report)
 	again = b.distribute(report.Replies)
 	cause := s.slow.applied(b, report, now)

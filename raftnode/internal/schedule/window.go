@@ -15,9 +15,9 @@ const (
 
 // worthEntry reports whether the waiting commands justify another entry. An entry costs far more
 // CPU time than a command, so batches grow with the load. At a steady rate, a command then waits
-// for at most about a third of a commit.
-func worthEntry(waiting, inFlight int) bool {
-	return inFlight < lightLoad || waiting*batchDivisor >= inFlight
+// for at most about a third of a commit. load is the number of commands in flight or expected.
+func worthEntry(waiting, load int) bool {
+	return load < lightLoad || waiting*batchDivisor >= load
 }
 
 // Full reports whether no further batch may be proposed. More than minWindow batches are in flight
