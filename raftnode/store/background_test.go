@@ -79,6 +79,7 @@ func TestQueuedEntriesShareOneBackgroundWrite(t *testing.T) {
 	for awaited, writes := range map[uint64]time.Duration{1: 0, 2: 1, 3: 2, 9: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			stores, start := writingInBackground(t, nil), time.Now()
+			defer time.Sleep(2 * slowWrite) // after a failure, the writes must end before the bubble
 			for index := uint64(3); index <= 9; index++ {
 				must(t, stores.Log.StoreLogs(entriesFrom(index, index)))
 			}
