@@ -58,6 +58,10 @@ check_format() {
 # default step builds, in which type checking would spend minutes on dependencies.
 lint_modules() {
   local module status=0
+  # Cached issues carry the paths of the checkout that found them, and new-from-rev drops the issues
+  # with another checkout's paths. So each checkout has its own cache.
+  GOLANGCI_LINT_CACHE=$(git rev-parse --absolute-git-dir)/golangci-lint-cache
+  export GOLANGCI_LINT_CACHE
   for module in $(all_modules); do
     echo "module $module"
     case $module in

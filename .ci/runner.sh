@@ -74,6 +74,10 @@ main() {
   trap 'rm -rf "$logs"' EXIT
   PATH=$(go env GOPATH)/coordd-tools/bin:$PATH:/usr/sbin:/sbin
   export PIP_COMPILE=0 # compiling everything that pip installs would take a minute
+  # With -trimpath, the build cache serves every checkout, also those of released commits. The
+  # released programs are built without cgo, and so is everything here except the race detector.
+  GOFLAGS="$(go env GOFLAGS) -trimpath"
+  export GOFLAGS CGO_ENABLED=0
   go version
   execute setup 1800 ".ci/setup $needed"
   for name; do execute "$name" "${limits[$name]}" "${commands[$name]}"; done

@@ -53,6 +53,7 @@ func countedKeys(argv [][]byte) ([][]byte, error) {
 	return names, nil
 }
 
+//nolint:staticcheck // The text is the reply of Redis, which begins with a capital letter.
 var errNumberOfNames = errors.New("Invalid arguments specified for command")
 
 // calls returns the handler of the native command with the upper-case name.

@@ -232,7 +232,7 @@ func TestStreamsThatArriveTogetherShareOneListing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer listener.Close()
+	defer func() { _ = listener.Close() }()
 	listings := 0
 	sender := ByOwner(func() map[int]string {
 		listings++
