@@ -1,7 +1,7 @@
 package main
 
 // releases are the commits whose exported names must stay, oldest first.
-var releases = []string{"18a9a77", "50b6563", "4ddb9c23", "b36d4f13"}
+var releases = []string{"18a9a77", "50b6563", "4ddb9c23", "b36d4f13", "452de06b"}
 
 const (
 	raisedLimit   = "it is a limit, and all that was accepted still is"
@@ -25,20 +25,8 @@ var project = policy{
 		"transport/peer/memnet", "transport/resp/admission", "transport/resp/lua",
 		"transport/resp/wire", "transport/socket", "transport/transporttest",
 	},
-	added: map[string]string{
-		"raftnode/gossip.Config.CutOff":    "only the node knows whether it may confirm workers",
-		"raftnode/store.(*Memory).Observe": "clustertest must see writes below the stores' wrappers",
-		"raftnode/store.MemoryWrite":       "it is what Observe reports",
-
-		"raftnode/bootstrap.Configuration.Suspended": "a node that joins must avoid a suspended copy",
-		"raftnode/datadir.ReadIdentity":              "a directory is verified without its lock",
-		"raftnode/store.(*Stores).RaiseBound":        "only the node knows what is committed",
-		"raftnode/store.Verify":                      "only the store can read all of its files",
-
-		"transport/native.Catalog":                "the Redis port lists these commands",
-		"raftnode/clustertest.Options.Unchecked":  "checks of Raft must not fail the tests of users",
-		"transport/transporttest.NewFrozenNodeAt": "a node's machine version cannot be lowered",
-	},
+	// A release empties this list.
+	added: map[string]string{},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",
 
