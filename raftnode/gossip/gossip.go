@@ -64,11 +64,13 @@ type Config struct {
 	Logger hclog.Logger
 
 	lookup func(host string) ([]net.IP, error) // net's when nil; tests have names of their own
+	source func(to net.IP) net.IP              // routeSource when nil
 }
 
 // Gossip is a running member. Its methods may be called from many goroutines.
 type Gossip struct {
 	seeds   []string
+	bound   net.TCPAddr
 	table   *table
 	keys    *memberlist.Keyring // nil for gossip in the clear
 	current atomic.Pointer[memberlist.Memberlist]
@@ -124,6 +126,7 @@ func Start(config Config) (*Gossip, error) {
 	settings.BindPort = cmp.Or(settings.BindPort, settings.AdvertisePort)
 	g := &Gossip{
 		seeds: config.Seeds, table: table, keys: settings.Keyring, names: names, cancel: cancel,
+		bound: net.TCPAddr{IP: net.ParseIP(settings.BindAddr), Port: settings.BindPort},
 	}
 	g.current.Store(list)
 	table.answers = g.answers
@@ -158,11 +161,13 @@ func settings(config Config, table *table, names *names) (s *memberlist.Config, 
 	}
 	s.AdvertisePort = s.BindPort
 	if config.AdvertiseAddress != "" {
-		s.AdvertiseAddr, s.AdvertisePort, err = names.resolve(config.AdvertiseAddress)
-		if _, unknown := errors.AsType[*net.DNSError](err); unknown {
-			s.AdvertiseAddr = ownAddress(s.BindAddr)
-		} else if err != nil {
+		ips, port, err := names.advertised(config, s.BindAddr)
+		if _, unknown := errors.AsType[*net.DNSError](err); err != nil && !unknown {
 			return nil, fmt.Errorf("gossip advertise address %q: %w", config.AdvertiseAddress, err)
+		}
+		s.AdvertiseAddr, s.AdvertisePort = ownAddress(s.BindAddr), port
+		if len(ips) > 0 {
+			s.AdvertiseAddr = preferIPv4(ips)
 		}
 	}
 	s.Name, s.Label = config.NodeID, cmp.Or(config.Worker.ClusterName, config.Meta.ClusterName)
@@ -205,7 +210,8 @@ func (g *Gossip) missing() []string {
 	for _, address := range append(dead, g.seeds...) {
 		ips, port, _ := g.names.resolveAll(address) // resolveAll logs a name that does not resolve
 		for _, ip := range ips {
-			if one := net.JoinHostPort(ip.String(), strconv.Itoa(port)); !alive[one] {
+			own := ip.IsLoopback() && g.bound.IP.IsUnspecified() && port == g.bound.Port
+			if one := net.JoinHostPort(ip.String(), strconv.Itoa(port)); !alive[one] && !own {
 				missing = append(missing, one)
 			}
 		}

@@ -97,28 +97,13 @@ func (n *names) log(host string, err error) {
 	log("a name does not resolve yet; retrying", "name", host, "error", err)
 }
 
-// ownAddress returns the address to advertise until the configured name resolves.
-func ownAddress(bound string) string {
-	if ip := net.ParseIP(bound); ip != nil && !ip.IsUnspecified() {
-		return bound
-	}
-	addresses, _ := net.InterfaceAddrs() // on error, fall back to loopback
-	for _, address := range addresses {
-		network, ok := address.(*net.IPNet)
-		if ok && network.IP.To4() != nil && network.IP.IsGlobalUnicast() {
-			return network.IP.String()
-		}
-	}
-	return "127.0.0.1"
-}
-
 // followName keeps the advertised address at what the advertised name resolves to, until ctx ends.
 // At the start, the name may be missing or still point to the node's previous machine.
 func (g *Gossip) followName(ctx context.Context, config Config, settings memberlist.Config) {
 	restart, announcements := false, 0
 	for syncutil.Sleep(ctx, nameInterval); ctx.Err() == nil; syncutil.Sleep(ctx, nameInterval) {
-		ips, _, err := g.names.resolveAll(config.AdvertiseAddress)
-		if err == nil && !slices.ContainsFunc(ips, net.ParseIP(settings.AdvertiseAddr).Equal) {
+		ips, _, _ := g.names.advertised(config, settings.BindAddr) // resolveAll logs a failure
+		if len(ips) > 0 && !slices.ContainsFunc(ips, net.ParseIP(settings.AdvertiseAddr).Equal) {
 			settings.AdvertiseAddr, restart = preferIPv4(ips), true
 		}
 		if restart {
