@@ -30,3 +30,10 @@ func TestHealthyFirstStartLogsNoWarnings(t *testing.T) {
 		})
 	}
 }
+
+type writerFunc func([]byte)
+
+func (f writerFunc) Write(line []byte) (int, error) {
+	f(line)
+	return len(line), nil
+}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package raftnode_test
 
 import (
@@ -158,11 +160,4 @@ func TestNodeOfAnotherClusterWithSameIDDoesNotStopMember(t *testing.T) {
 		t.Fatal("the conflict was not logged")
 	}
 	c.Do(0, set("k", "v"))
-}
-
-type writerFunc func([]byte)
-
-func (f writerFunc) Write(line []byte) (int, error) {
-	f(line)
-	return len(line), nil
 }

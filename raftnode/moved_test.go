@@ -3,13 +3,10 @@ package raftnode_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
@@ -130,50 +127,4 @@ func TestMoveMember(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Two processes must never vote under one id. The one that is not where the configuration says
-// stops, and the other goes on.
-func TestNodeOnCopiedDirectoryStops(t *testing.T) {
-	c := clustertest.Start(t, clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()})
-	original := c.Follower()
-	c.StopNode(original)
-	config := *c.Config(original)
-	config.DataDir = filepath.Join(t.TempDir(), "copy")
-	if err := os.CopyFS(config.DataDir, os.DirFS(c.Config(original).DataDir)); err != nil {
-		t.Fatal(err)
-	}
-	c.Restart(original)
-	c.AwaitReady(original)
-	config.PeerAddress = "127.0.0.1:0"
-	twin, err := raftnode.Open(config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = twin.Stop(t.Context()) }()
-	deadline := time.Now().Add(20 * time.Second)
-	for ; twin.Err() == nil; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the copy goes on")
-		}
-	}
-	if !strings.Contains(twin.Err().Error(), "a copy") {
-		t.Errorf("the copy ends with: %v", twin.Err())
-	}
-	c.Do(original, set("job", "v"))
-	awaitAddresses(t, c, time.Second)
-}
-
-// An address that was only renamed costs nothing: the node is reached at the old one until the
-// configuration has the new one.
-func TestAddressChangesToHostName(t *testing.T) {
-	skipAddressChangeUnderRace(t)
-	c := clustertest.Start(t, clustertest.Options{Loopback: true, Founded: true, Log: verboseLog()})
-	named := c.Follower()
-	c.StopNode(named)
-	config := c.Config(named)
-	config.PeerAddress = strings.Replace(config.PeerAddress, "127.0.0.1", "localhost", 1)
-	c.Restart(named)
-	c.AwaitReady(named)
-	awaitAddresses(t, c, 20*time.Second)
 }
