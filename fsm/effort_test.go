@@ -1,63 +1,88 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
-	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Nodes of different builds must stop a command at the same point, so the effort of each worst case
-// is pinned. A stopped command must leave no changes, and deferred work must finish in small steps.
-func TestWorstCasesDoBoundedWork(t *testing.T) {
+// worstCaseRules are the versions at which the worst cases run: the first one that bounds work, and
+// the newest.
+var worstCaseRules = []struct {
+	version uint32
+	budget  effort
+	pinned  string
+}{
+	{7, effortBudgetV7, "testdata/efforts.txt"},
+	{NewestVersion, effortBudget, "testdata/efforts_newest.txt"},
+}
+
+// TestSomeWorstCasesDoBoundedWork is a sample of TestWorstCasesDoBoundedWork, with a command that
+// finishes, one that is stopped and one that defers work.
+func TestSomeWorstCasesDoBoundedWork(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it fills states up to the limits")
+	sample := []string{
+		"transaction of 1,024 scripts", "script of SET, then an endless loop", "end of 10,000 readers",
 	}
-	var efforts strings.Builder
-	for _, c := range worstCases {
-		l := atVersion(t, 7)
-		op, s := c.prepare(l), l.m.state
-		apply := func(op command.Op) command.Reply {
-			before := s.journal.Changes()
-			l.index++
-			entry := command.Entry{Term: 1, Now: l.now, Commands: []command.Command{{Op: op}}}
-			reply := l.m.Apply(l.index, 1, command.AppendEntry(nil, entry)).Replies[0]
-			if rows := s.journal.Changes() - before; rows > command.MaxRowsPerCommand/2 &&
-				s.meter.spent == 0 {
-				t.Errorf("%s: one entry wrote %d rows", c.name, rows)
+	for _, rules := range worstCaseRules {
+		pinned, found := "\n"+string(readFile(t, ".", rules.pinned)), 0
+		for _, c := range worstCases {
+			if !slices.Contains(sample, c.name) {
+				continue
 			}
-			return reply
-		}
-		sum := s.journal.Sum()
-		reply := apply(op)
-		refused := reply.Code == command.CodeLimit
-		if refused != (s.meter.spent > effortBudgetV7) || refused && s.journal.Sum() != sum {
-			t.Errorf("%s: %s after an effort of %d", c.name, shown(reply), s.meter.spent)
-		}
-		if s.meter.spent > 0 {
-			fmt.Fprintf(&efforts, "%s: %d\n", c.name, s.meter.spent)
-		}
-		for entries := 0; l.m.HasWork() || reply.Type == command.ReplyAgain; entries++ {
-			if reply.Type == command.ReplyAgain {
-				reply = apply(op)
-			}
-			if apply(command.Expire{}); entries > 500 {
-				t.Fatalf("%s: there is still work", c.name)
+			found++
+			line := runWorstCase(atVersion(t, rules.version), rules.budget, c.name, c.prepare)
+			if !strings.Contains(pinned, "\n"+line) {
+				t.Errorf("%s lacks the line %q", rules.pinned, line)
 			}
 		}
-	}
-	const pinned = "testdata/efforts.txt"
-	if *rewriteGolden && !released["v9"] {
-		if err := os.WriteFile(pinned, []byte(efforts.String()), 0o644); err != nil {
-			t.Fatal(err)
+		if found != len(sample) {
+			t.Errorf("found %d of the cases %q", found, sample)
 		}
 	}
-	if want := string(readFile(t, ".", pinned)); efforts.String() != want {
-		t.Error(firstDifference(efforts.String(), want))
+}
+
+// runWorstCase checks that a stopped command leaves no changes, and that deferred work finishes in
+// small steps. It returns the line that pins the command's effort, or "" if it is not metered.
+func runWorstCase(
+	l *testLog, budget effort, name string, prepare func(*testLog) command.Op,
+) (pinned string) {
+	t, op, s := l.t, prepare(l), l.m.state
+	apply := func(op command.Op) command.Reply {
+		before := s.journal.Changes()
+		l.index++
+		entry := command.Entry{Term: 1, Now: l.now, Commands: []command.Command{{Op: op}}}
+		reply := l.m.Apply(l.index, 1, command.AppendEntry(nil, entry)).Replies[0]
+		if rows := s.journal.Changes() - before; rows > command.MaxRowsPerCommand/2 &&
+			s.meter.spent == 0 {
+			t.Errorf("%s: one entry wrote %d rows", name, rows)
+		}
+		return reply
 	}
+	sum := s.journal.Sum()
+	reply := apply(op)
+	refused := reply.Code == command.CodeLimit
+	// From version 8 on, the budget admits replies that exceed their own limit.
+	stopped := refused && !bytes.HasPrefix(reply.Text, []byte("the answer would take"))
+	if stopped != (s.meter.spent > budget) || refused && s.journal.Sum() != sum {
+		t.Errorf("%s: %s with the meter at %+v", name, shown(reply), s.meter)
+	}
+	if s.meter.spent > 0 {
+		pinned = fmt.Sprintf("%s: %d\n", name, s.meter.spent)
+	}
+	for entries := 0; l.m.HasWork() || reply.Type == command.ReplyAgain; entries++ {
+		if reply.Type == command.ReplyAgain {
+			reply = apply(op)
+		}
+		if apply(command.Expire{}); entries > 500 {
+			t.Fatalf("%s: there is still work", name)
+		}
+	}
+	return pinned
 }
 
 func TestOlderLogsKeepTheirLargeTransactions(t *testing.T) {

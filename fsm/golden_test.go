@@ -24,7 +24,7 @@ const golden = "testdata/golden"
 // released names the files that are never written again. They are added here by the commit that releases what they hold.
 var released = map[string]bool{
 	"v1": true, "v2": true, "v3": true, "v4": true, "v5": true, "v6": true, "v7": true, "v8": true,
-	"v9": true, "v10": true, "v11": true,
+	"v9": true, "v10": true, "v11": true, "v12": true,
 }
 
 // current is the newest set of files: it has every kind and every table.
