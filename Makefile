@@ -8,7 +8,7 @@ MAKEFLAGS += --warn-undefined-variables --no-builtin-rules
 
 # How long each fuzz target runs with "make fuzz".
 FUZZ_TIME ?= 5m
-# Flags for compat (kill-leader), differential, failover and bench, as in: make bench ARGS="--clients 64"
+# Flags for compat (kill-leader), differential and bench, as in: make bench ARGS="--clients 64"
 ARGS ?=
 # The commit that "make repeat" compares with, and how often it runs each test.
 BASE ?= HEAD
@@ -87,8 +87,7 @@ spec: ## search the model of leases and tokens with spin
 differential: ## compare random command sequences byte for byte with redis-server
 	go run -C test/compat . differential $(ARGS)
 
-.PHONY: upgrade rolling
-rolling: upgrade
+.PHONY: upgrade
 upgrade: ## upgrade from each release, roll back and finalize, under load
 	go run -C test/compat . upgrade $(ARGS)
 
@@ -99,10 +98,6 @@ wipe: ## wipe each node in turn under load; the cluster replaces it by itself
 .PHONY: openapi
 openapi: ## hold the HTTP API against its OpenAPI document
 	go run -C test/compat . openapi
-
-.PHONY: failover
-failover: ## measure how long clients pause when the leader dies
-	go run -C test/compat . failover $(ARGS)
 
 .PHONY: load
 load: ## put loads on three nodes and judge what that does to others, as in: make load ARGS="--loads incr"

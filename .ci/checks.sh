@@ -1,12 +1,13 @@
 # The steps of .ci/run that are more than one command. This file is sourced.
 # shellcheck shell=bash
 
-# go_test MODULE ARGUMENT... runs go test, lists the skipped tests, and fails if no test ran.
+# go_test MODULE ARGUMENT... runs go test, lists the skipped tests, and fails if no test ran. It
+# uses no cached result, because the cache does not know about the programs that a test builds.
 go_test() {
   local events status=0
   events=$(mktemp)
   gotestsum --format standard-quiet --jsonfile "$events" --raw-command -- \
-    go test -C "$1" -json -timeout 30m "${@:2}" || status=$?
+    go test -C "$1" -json -count=1 -timeout 30m "${@:2}" || status=$?
   if [ "$status" -eq 0 ] && ! grep -q '"Action":"pass".*"Test":' "$events"; then
     echo 'FAIL: no test ran'
     status=1
@@ -18,16 +19,22 @@ go_test() {
 # all_modules prints the directory of every module.
 all_modules() { git ls-files go.mod '*/go.mod' | xargs -n1 dirname; }
 
-# integration_tests runs the tests that the build tag adds, without repeating the others.
+# tool_packages matches the directories of the test tools in the root module.
+readonly tool_packages='/(internal/(testkit|freeport)|test/(jepsen-lite|load|rules))/'
+
+# integration_tests product|tools runs the tests that the build tag adds to one of the two groups of
+# packages, without repeating the others.
 integration_tests() {
-  local format='{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' names
-  format+='{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}'
+  local format='{{range .TestGoFiles}}./{{$.ImportPath}}/{{println .}}{{end}}' names select=-vE
+  format+='{{range .XTestGoFiles}}./{{$.ImportPath}}/{{println .}}{{end}}'
+  [ "$1" = product ] || select=-E
   local -a files packages
   mapfile -t files < <(comm -13 <(go list -f "$format" ./... | sort) \
-    <(go list -tags integration -f "$format" ./... | sort))
+    <(go list -tags integration -f "$format" ./... | sort) |
+    sed 's|github.com/coordd/coordd/||' | grep "$select" "$tool_packages")
   mapfile -t packages < <(dirname "${files[@]}" | sort -u)
   names=$(sed -nE 's/^func ((Test|Fuzz|Example)\w*)\(.*/\1/p' "${files[@]}" | paste -sd '|')
-  COORDD_TEST_FULL=1 go_test . -count=1 -tags integration -run "^($names)\$" "${packages[@]}"
+  COORDD_TEST_FULL=1 go_test . -tags integration -run "^($names)\$" "${packages[@]}"
 }
 
 # race_tests PATTERN FLAG... runs the short tests of raftnode and of the packages that match. It
@@ -96,6 +103,17 @@ test_console() {
   npm --prefix test/console ci --no-audit --no-fund
   npm --prefix test/console test
 }
+
+# measure_ring prints the results, and leaves the pages in the checkout as they are.
+measure_ring() {
+  local pages
+  pages=$(mktemp -d)
+  cp bench/RESULTS.md "$pages"
+  go run -C bench ./ringbench --docs "$pages"
+  rm -r "$pages"
+}
+
+check_workflow() { actionlint .github/workflows/*.yml; }
 
 compat() { go run -C test/compat . "$@"; }
 guard() { go run -C test/guard . "$@"; }

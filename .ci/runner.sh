@@ -54,12 +54,28 @@ list_steps() {
   done
 }
 
+# list_tests prints the calls of go_test that the steps make, and runs none of them. The fields are
+# separated by tabs: the step, the value of COORDD_TEST_FULL, the module and the arguments.
+list_tests() (
+  source .ci/checks.sh
+  go_test() { local IFS=$'\t'; printf '%s\t%s\t%s\n' "$step" "${COORDD_TEST_FULL:-0}" "$*" >&3; }
+  go() { [ "$1" != list ] || command go "$@"; }
+  local step
+  local -a words
+  for step in "${steps[@]}"; do
+    eval "words=(${commands[$step]})"
+    [ "${words[0]}" != full ] || words=("${words[@]:1}")
+    if [[ $(declare -f "${words[0]}") == *go_test* ]]; then (eval "${commands[$step]}") 3>&1 >&2; fi
+  done
+)
+
 main() {
   local name needed=gotestsum
   case $* in
     '') set -- "${default_steps[@]}" ;;
     all) set -- "${steps[@]}" ;;
     list) list_steps; return ;;
+    tests) list_tests; return ;;
   esac
   for name; do
     if [ -z "${commands[$name]:-}" ]; then

@@ -1,6 +1,6 @@
-.PHONY: all test clients shipped scale kill-leader mixed restart kill-all pause failover batching growth upgrade openapi differential move assess rolling wipe
+.PHONY: all test clients shipped scale kill-leader mixed restart kill-all batching growth upgrade openapi differential move assess wipe
 
-COMMANDS := clients shipped scale mixed restart kill-all pause failover batching growth upgrade openapi differential move assess rolling wipe
+COMMANDS := clients shipped scale mixed restart kill-all batching growth upgrade openapi differential move assess wipe
 
 # Who works while leaders are killed: as many at a time as two processors bear.
 GROUPS := redisson-lock,redisson-fair,redisson-read-write,redisson-fenced,redisson-spin,redisson-multi,redisson-permit \
@@ -9,7 +9,7 @@ GROUPS := redisson-lock,redisson-fair,redisson-read-write,redisson-fenced,rediss
 	redsync,redislock,rueidislock,valkeylock,goredis,phpredis,symfony-lock,redis-rb,rslock \
 	redis-py-lock,python-redis-lock,redbeat,pottery,idiom,redlock,redis-semaphore
 
-all: test $(filter-out rolling,$(COMMANDS)) kill-leader
+all: test $(COMMANDS) kill-leader
 
 test:
 	go test ./...

@@ -23,7 +23,7 @@ import (
 
 // releases maps the name of each release to its commit.
 var releases = map[string]string{
-	"0.1": "18a9a77", "0.2": "50b6563", "0.3": "4ddb9c23", "0.4": "b36d4f13",
+	"0.1": "18a9a77", "0.2": "50b6563", "0.3": "4ddb9c23", "0.4": "b36d4f13", "0.5": "452de06b",
 }
 
 // upgradeFleet lists the third-party clients that run during the upgrade, in addition to coordd's
@@ -44,7 +44,7 @@ type upgrade struct {
 }
 
 func upgradeCommand(set *flag.FlagSet) func(context.Context, *setup) error {
-	from := set.String("from", "0.4,0.3,0.2,0.1",
+	from := set.String("from", "0.5,0.4,0.3,0.2,0.1",
 		"the releases to upgrade from: names, commits, or paths of their programs")
 	k := killLeader{ttl: 3 * time.Second, loops: 2, names: 5, harm: "A node was replaced"}
 	set.DurationVar(&k.duration, "limit", 5*time.Minute,

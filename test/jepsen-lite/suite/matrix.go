@@ -52,7 +52,7 @@ var elsewhere = []struct {
 	name, where string
 }{
 	{27, "snapshots all the time", "in every run: one after each hundred entries; with `--compact` also sent to nodes that lag; in every play of the simulation"},
-	{29, "mixed versions", "nowhere yet: there is one version"},
+	{29, "mixed versions", "in `go run -C test/compat . upgrade`"},
 }
 
 // Matrix writes, as a table, what a ledger shows about each nemesis: how often it worked, on how many nodes, and how the runs in which it worked or failed were judged; and how often the like was injected in plays of the

@@ -1,0 +1,82 @@
+# Runs each step of .ci/run as a job: the default steps for every change, and the campaigns at night.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      kind:
+        description: The steps to run
+        type: choice
+        options: [default, campaign]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      steps: ${{ steps.list.outputs.steps }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        shell: bash
+        env:
+          KIND: ${{ inputs.kind || (github.event_name == 'schedule' && 'campaign' || 'default') }}
+        run: |
+          steps=$(.ci/run list | awk -v kind="$KIND" '$2 == kind { print $1 }' | jq -Rcn '[inputs]')
+          echo "steps=$steps" >>"$GITHUB_OUTPUT"
+
+  step:
+    name: ${{ matrix.step }}
+    needs: list
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150 # .ci/run has a shorter limit for each step
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.list.outputs.steps) }}
+    # .ci/setup installs Debian's packages. Faults of disks and networks need a privileged root.
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --volume /dev:/dev
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the linters, the API check and the upgrades need the released commits
+      - run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          apt-get update && apt-get install -y --no-install-recommends bzip2 zstd
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/go-build
+            /go/pkg/mod
+            /go/coordd-tools
+          key: ${{ matrix.step }}-${{ hashFiles('**/go.sum', '.ci/setup') }}
+      - name: Install micromamba, with which .ci/setup installs what Debian lacks
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/run "$STEP"
+        env:
+          STEP: ${{ matrix.step }}
+
+  # A branch protection rule can require this job instead of each step.
+  passed:
+    if: always()
+    needs: step
+    runs-on: ubuntu-24.04
+    steps:
+      - run: test "$RESULT" = success
+        env:
+          RESULT: ${{ needs.step.result }}
