@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"path/filepath"
 
@@ -25,14 +26,19 @@ func ReadBackup(source io.Reader) (*fsm.Machine, error) {
 // Survivor is the state found in the data directory of a stopped node.
 type Survivor struct {
 	State *fsm.Machine
-	// Index and Term identify the node's last log entry. Among several survivors, the one with the
-	// highest term, and then the highest index, is the most up to date.
+	// Index and Term identify the node's last usable log entry. Among several survivors, the one with
+	// the highest term, and then the highest index, is the most up to date.
 	Index, Term uint64
+	// Reached is the highest index that the node provably had. It exceeds Index if entries are lost.
+	Reached uint64
+	// Damage describes the damage that cost a snapshot or entries, one piece per line. It may be nil.
+	Damage error
 }
 
 // ReadNode reads the data directory of a stopped node, or a copy of it, without modifying it. It
 // also applies entries that are not known to be committed, because a client may have seen their
-// results.
+// results. If files are damaged, it takes the newest usable snapshot and the intact entries that
+// directly follow it.
 func ReadNode(dir string) (survivor Survivor, err error) { return Replay{}.ReadNode(dir) }
 
 // ReadNodeUntil is like ReadNode, but applies no entry after the given index. Use it to recover
@@ -64,74 +70,111 @@ func (r Replay) ReadNodeUntil(dir string, until uint64) (Survivor, error) {
 const wholeLog = math.MaxUint64
 
 func (r Replay) readNode(dir string, until uint64) (survivor Survivor, err error) {
-	stores, err := store.OpenReadOnly(filepath.Join(dir, datadir.RaftDirName))
+	stores, err := store.OpenSalvage(filepath.Join(dir, datadir.RaftDirName))
 	if err != nil {
 		return survivor, fmt.Errorf("%w (if a node runs there, stop it first)", err)
 	}
 	defer func() { err = errors.Join(err, stores.Close()) }()
-	snapshots, err := stores.Snapshots()
+	newest, err := r.restoreSnapshot(&survivor, stores, wholeLog)
+	if err == nil {
+		err = survivor.findEnd(stores, newest)
+	}
 	if err != nil {
 		return survivor, err
 	}
-	first, last, err := stores.Bounds()
-	if err != nil {
-		return survivor, err
+	if identity, err := datadir.ReadIdentity(dir); err == nil && identity.Raft != nil {
+		survivor.Reached = max(survivor.Reached, identity.Raft.Commit)
 	}
-	if len(snapshots) > 0 {
-		survivor.Index, survivor.Term = snapshots[0].Index, snapshots[0].Term
-	}
-	newest := survivor.Index
-	if last > newest {
-		entry, err := stores.Entry(last)
-		if err != nil {
-			return survivor, fmt.Errorf("log entry %d cannot be read: %w", last, err)
-		}
-		survivor.Index, survivor.Term = entry.Index, entry.Term
-	}
-	if survivor.Index == 0 {
-		return survivor, fmt.Errorf("%s: this node has not been part of a cluster", dir)
-	}
-	until = min(until, survivor.Index)
-
-	survivor.State = fsm.New()
-	if r.IgnoreHashes {
-		survivor.State.IgnoreHashes()
-	}
-	begin, err := restoreSnapshot(survivor.State, stores, snapshots, until)
 	switch {
-	case err != nil || begin == until:
-		return survivor, err
-	case until < newest && !leadsToSnapshot(stores, begin, snapshots[0]):
-		return survivor, fmt.Errorf("%s: the entries up to %d have been compacted; the newest "+
-			"snapshot ends with entry %d", dir, until, newest)
-	case first > begin+1:
-		return survivor, fmt.Errorf("%s: the log begins with entry %d, and the newest snapshot ends "+
-			"with %d: entries are missing", dir, first, begin)
+	case survivor.Reached == 0 && survivor.Damage == nil:
+		return survivor, fmt.Errorf("%s: this node has not been part of a cluster", dir)
+	case survivor.Index == 0:
+		return survivor, errors.Join(fmt.Errorf("%s has no usable snapshot, and its first log entries "+
+			"are missing; use another node, or coordd restore with a backup", dir), survivor.Damage)
 	}
-	return survivor, replay(survivor.State, stores, begin+1, until)
+	begin := newest
+	if until < newest.Index {
+		if begin, err = r.restoreSnapshot(&survivor, stores, until); err != nil {
+			return survivor, err
+		}
+		if begin.Index < until && !leadsToSnapshot(stores, begin.Index, newest) {
+			return survivor, fmt.Errorf("%s: the entries up to %d have been compacted; the newest "+
+				"snapshot ends with entry %d", dir, until, newest.Index)
+		}
+	}
+	return survivor, replay(survivor.State, stores, begin.Index+1, min(until, survivor.Index))
 }
 
-// restoreSnapshot restores the newest snapshot at or before the index until, and returns its index,
-// or 0 if there is none.
-func restoreSnapshot(
-	machine *fsm.Machine, stores *store.Reader, snapshots []raft.SnapshotMeta, until uint64,
-) (end uint64, err error) {
-	for _, meta := range snapshots {
+// restoreSnapshot sets the state to the newest usable snapshot at or before the index until, and
+// returns that snapshot. If there is none, the state is empty and the snapshot's index is 0.
+func (r Replay) restoreSnapshot(
+	survivor *Survivor, stores *store.Salvage, until uint64,
+) (raft.SnapshotMeta, error) {
+	reset := func() *fsm.Machine {
+		survivor.State = fsm.New()
+		if r.IgnoreHashes {
+			survivor.State.IgnoreHashes()
+		}
+		return survivor.State
+	}
+	for _, meta := range stores.Snapshots {
 		if meta.Index > until {
 			continue
 		}
-		_, source, err := stores.OpenSnapshot(meta.ID)
-		if err != nil {
-			return 0, err
+		damage, err := stores.Restore(meta.ID, reset().Restore)
+		if damage == nil || err != nil {
+			return meta, err
 		}
-		return meta.Index, errors.Join(machine.Restore(source), source.Close())
+		survivor.Damage = errors.Join(survivor.Damage, damage)
 	}
-	return 0, nil
+	reset()
+	return raft.SnapshotMeta{}, nil
 }
 
-// leadsToSnapshot reports whether the log has the entries after begin up to the snapshot. A crash
-// can leave entries of a divergent history below a snapshot that came from the leader.
-func leadsToSnapshot(stores *store.Reader, begin uint64, snapshot raft.SnapshotMeta) bool {
+// findEnd finds the last entry that follows a snapshot without a gap.
+func (s *Survivor) findEnd(stores *store.Salvage, snapshot raft.SnapshotMeta) error {
+	s.Index, s.Term = snapshot.Index, snapshot.Term
+	cause := checkHistory(stores, snapshot.Index)
+	for cause == nil {
+		entry, err := stores.Entry(s.Index + 1)
+		if _, denied := errors.AsType[*fs.PathError](err); denied {
+			return err
+		}
+		switch {
+		case err != nil:
+			cause = err
+		case entry.Term < s.Term:
+			cause = fmt.Errorf("log entry %d was superseded in term %d", entry.Index, s.Term)
+		default:
+			s.Index, s.Term = entry.Index, entry.Term
+		}
+	}
+	s.Reached = max(s.Index, stores.Reached(s.Term))
+	if errors.Is(cause, raft.ErrLogNotFound) {
+		cause = fmt.Errorf("log entry %d is missing", s.Index+1)
+	}
+	if s.Reached > s.Index {
+		s.Damage = errors.Join(s.Damage, cause)
+	}
+	return nil
+}
+
+// checkHistory fails if the log contradicts a snapshot that ends at or after the given index. A
+// crash can leave entries of a divergent history beside a snapshot that came from the leader.
+func checkHistory(stores *store.Salvage, from uint64) error {
+	for _, snapshot := range stores.Snapshots {
+		if snapshot.Index < from {
+			continue
+		}
+		if entry, err := stores.Entry(snapshot.Index); err == nil && entry.Term != snapshot.Term {
+			return fmt.Errorf("the log was superseded by snapshot %s", snapshot.ID)
+		}
+	}
+	return nil
+}
+
+// leadsToSnapshot reports whether the log has the entries after begin up to the snapshot.
+func leadsToSnapshot(stores *store.Salvage, begin uint64, snapshot raft.SnapshotMeta) bool {
 	if _, err := stores.Entry(begin + 1); err != nil {
 		return false
 	}
@@ -139,7 +182,7 @@ func leadsToSnapshot(stores *store.Reader, begin uint64, snapshot raft.SnapshotM
 	return err == nil && entry.Term == snapshot.Term
 }
 
-func replay(machine *fsm.Machine, stores *store.Reader, first, last uint64) error {
+func replay(machine *fsm.Machine, stores *store.Salvage, first, last uint64) error {
 	for index := first; index <= last; index++ {
 		entry, err := stores.Entry(index)
 		if err != nil {

@@ -29,6 +29,9 @@ type Options struct {
 	// case tokens are derived from the clock, and exceed those of any cluster that wrote fewer than
 	// 100,000 log entries per second on average.
 	TokenFloor uint64
+	// Reached is the highest log index that the former cluster is known to have had, if the state
+	// lacks its last entries. Those entries may have granted tokens, so new tokens start above it.
+	Reached uint64
 	// Quiet is how long the new cluster grants nothing after it starts. A negative value selects the
 	// longest lease in the state, but at least a minute.
 	Quiet time.Duration
@@ -81,7 +84,7 @@ func lastToken(former *fsm.Machine, options Options) (uint64, error) {
 		return 0, fmt.Errorf("a token floor is at most %d", uint64(MaxTokenFloor))
 	}
 	if options.TokenFloor > 0 {
-		return options.TokenFloor + tokenMargin, nil
+		return max(options.TokenFloor, options.Reached) + tokenMargin, nil
 	}
 	then := time.UnixMilli(int64(former.Now()) + former.ClockOffset())
 	if options.Now.Before(then.Add(-clockTolerance)) {
@@ -89,7 +92,11 @@ func lastToken(former *fsm.Machine, options Options) (uint64, error) {
 			"clock, which determines the first token, or give a token floor",
 			options.Now.UTC().Format(time.RFC3339), then.UTC().Format(time.RFC3339))
 	}
-	return clockToken(former, then, options.Now), nil
+	token := clockToken(former, options.Reached, then, options.Now)
+	if options.Reached > 0 {
+		token = max(token, options.Reached+tokenMargin)
+	}
+	return token, nil
 }
 
 // Above returns an empty state whose tokens start above floor.

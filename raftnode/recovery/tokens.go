@@ -25,9 +25,10 @@ func shortToken(at time.Time) uint64 {
 
 // clockToken returns the token above which a successor starts if no floor is given. The scale
 // depends only on the state, so that a later restore of the same state always starts higher. then
-// is the time of the state.
-func clockToken(former *fsm.Machine, then, now time.Time) uint64 {
-	if former.Version() >= shortTokenVersion && former.AppliedIndex() < shortToken(then) {
+// is the time of the state, and reached is Options.Reached.
+func clockToken(former *fsm.Machine, reached uint64, then, now time.Time) uint64 {
+	reached = max(reached, former.AppliedIndex())
+	if former.Version() >= shortTokenVersion && reached < shortToken(then) {
 		return shortToken(now)
 	}
 	return uint64(now.UnixMicro())

@@ -323,7 +323,6 @@ func TestCrashPoints(t *testing.T) {
 			runCrashWorkload(t, kind, workload, dir)
 			return
 		}
-		t.Setenv("TMPDIR", crashpoints.TempDir(t)) // OpenReadOnly copies the segments
 		steps, points := crashSteps(), crashpoints.Record(t, "steps", nil)
 		images := crashpoints.Check(t, points, func(p crashpoints.Point, dir string) error {
 			return checkImage(dir, kind, steps, len(p.Notes), "")
@@ -350,7 +349,6 @@ func TestCrashPointsOfRestart(t *testing.T) {
 			runCrashWorkload(t, kind, workload, dir)
 			return
 		}
-		t.Setenv("TMPDIR", crashpoints.TempDir(t))
 		steps := crashSteps()
 		// One kill per kind of step and of file: the last one, where the most data is at risk.
 		kills := map[string]crashpoints.Point{}

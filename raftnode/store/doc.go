@@ -12,9 +12,9 @@
 //
 // A file beside the log records how far it must reach: see Stores.RaiseBound and Stores.Check.
 //
-// OpenReadOnly and Verify look at a stopped or copied directory without changing it. Memory keeps
-// in memory what a disk would keep, for tests of whole clusters, and forgets at a crash what was
-// not yet synced.
+// OpenReadOnly and Verify look at a stopped or copied directory without changing it, and
+// OpenSalvage reads what is intact in a damaged one. Memory keeps in memory what a disk would keep,
+// for tests of whole clusters, and forgets at a crash what was not yet synced.
 package store
 
 import _ "github.com/coordd/coordd/raftnode/store/internal/stdlog" // undoes a change by raft-wal

@@ -6,10 +6,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	"github.com/hashicorp/raft-wal/metadb"
+	"github.com/hashicorp/raft-wal/fs"
 )
 
 // snapshotDir is where the library keeps snapshots below the directory it is given.
@@ -22,8 +22,6 @@ type Reader struct {
 	parts   []part
 	stable  *boltStore
 	closers []io.Closer
-	// scratch is a copy of segment files that Close removes; the library has no way of opening them without writing.
-	scratch string
 }
 
 // Vote is what a node keeps about elections.
@@ -72,37 +70,25 @@ func (r *Reader) openDatabase(name string) error {
 	return nil
 }
 
-// openSegments copies the segment files and opens the copy.
+// openSegments opens the segment files with the checks and repairs of a start, but keeps the
+// repairs in memory.
 func (r *Reader) openSegments(salvage bool) error {
 	if err := r.openDatabase(stableFile); err != nil {
 		return err
 	}
-	source := filepath.Join(r.dir, walDir)
-	lock, err := openBolt(filepath.Join(source, metadb.FileName), true)
+	dir := filepath.Join(r.dir, walDir)
+	meta, err := readSegmentMeta(dir)
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
-	r.scratch, err = os.MkdirTemp("", "coordd-inspect-")
+	log, err := openSegmentsWith(dir, &overlayMeta{MetaStore: meta}, segmentOptions{
+		logger: hclog.NewNullLogger(), disk: overlayDisk{fs.New(), map[string]*overlayFile{}},
+		salvage: salvage, readOnly: true,
+	})
 	if err != nil {
-		return err
+		return fmt.Errorf("cannot open the log in %s: %w", dir, err)
 	}
-	if err := os.CopyFS(r.scratch, os.DirFS(source)); err != nil {
-		return fmt.Errorf("cannot copy the log for reading: %w", err)
-	}
-	log, err := openSegments(r.scratch, segmentOptions{salvage: salvage})
-	var damaged *DamagedFileError
-	if errors.As(err, &damaged) {
-		damaged.Path = filepath.Join(source, strings.TrimPrefix(damaged.Path, r.scratch))
-		err = damaged // the text of an error that wraps it names the copy
-	}
-	if lost, ok := errors.AsType[*ForgottenError](err); ok {
-		lost.Part = filepath.Join(source, filepath.Base(lost.Part))
-	}
-	if err != nil {
-		return fmt.Errorf("cannot open the log in %s: %w", source, err)
-	}
-	r.log.LogStore, log.dir = log, source
+	r.log.LogStore = log
 	r.closers = append(r.closers, log)
 	return nil
 }
@@ -169,10 +155,4 @@ func (r *Reader) OpenSnapshot(id string) (raft.SnapshotMeta, io.ReadCloser, erro
 }
 
 // Close ends the reading.
-func (r *Reader) Close() error {
-	err := closeAll(r.closers)
-	if r.scratch != "" {
-		err = errors.Join(err, os.RemoveAll(r.scratch))
-	}
-	return err
-}
+func (r *Reader) Close() error { return closeAll(r.closers) }

@@ -11,6 +11,7 @@ import (
 	"github.com/coordd/coordd/internal/checkedjson"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
+	"go.etcd.io/bbolt"
 )
 
 // segmentMeta is raft-wal's metadata in the library's file format, with a checksum on the list of
@@ -35,11 +36,29 @@ func openSegmentMeta(dir string) (*segmentMeta, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &segmentMeta{&stableStore{db, metadb.MetaBucket}, &stableStore{db, metadb.StableBucket}}
+	m := segmentMetaIn(db)
 	if err := m.addChecksum(dir); err != nil {
 		return nil, errors.Join(err, m.Close())
 	}
 	return m, nil
+}
+
+// readSegmentMeta opens the metadata of the log in dir for reading. It fails if a node uses it.
+func readSegmentMeta(dir string) (*segmentMeta, error) {
+	path := filepath.Join(dir, metadb.FileName)
+	checked, err := openBolt(path, true)
+	if err != nil {
+		return nil, err
+	}
+	db, err := openDatabase(path, boltOptions(true))
+	if err := errors.Join(err, checked.Close()); err != nil {
+		return nil, err
+	}
+	return segmentMetaIn(db), nil
+}
+
+func segmentMetaIn(db *bbolt.DB) *segmentMeta {
+	return &segmentMeta{&stableStore{db, metadb.MetaBucket}, &stableStore{db, metadb.StableBucket}}
 }
 
 // addChecksum rewrites a list that an older release has stored.

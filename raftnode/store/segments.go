@@ -27,7 +27,7 @@ type segmentStore struct {
 	*wal.WAL
 	disk *segmentDisk
 	meta *watchedMeta
-	dir  string // for messages; the original's if the log is a copy
+	dir  string
 }
 
 // checkedFiler names the segment that the library finds missing or corrupt when it opens the log.
@@ -82,6 +82,8 @@ type segmentOptions struct {
 	logger hclog.Logger
 	// salvage accepts a log that has lost its newest segment, so that the rest can be read.
 	salvage bool
+	// readOnly says that disk keeps its changes in memory.
+	readOnly bool
 	// Tests replace the file system and the size of a segment in bytes.
 	disk types.VFS
 	size int
@@ -97,7 +99,7 @@ func openSegments(dir string, options segmentOptions) (*segmentStore, error) {
 	}
 	metaPath := filepath.Join(dir, metadb.FileName)
 	err := checkBolt(metaPath)
-	if err == nil && !options.salvage {
+	if err == nil {
 		err = checkMetaPages(metaPath)
 	}
 	if err != nil {
@@ -107,10 +109,17 @@ func openSegments(dir string, options segmentOptions) (*segmentStore, error) {
 	if err != nil {
 		return nil, err
 	}
+	return openSegmentsWith(dir, stored, options)
+}
+
+// openSegmentsWith opens the segment files that stored lists. On error it closes stored.
+func openSegmentsWith(
+	dir string, stored types.MetaStore, options segmentOptions,
+) (*segmentStore, error) {
 	meta := &watchedMeta{MetaStore: stored}
 	disk := newSegmentDisk(notingDisk{options.disk, meta}, options.logger)
 	var log *wal.WAL
-	err = soundly(dir, func() (err error) {
+	err := soundly(dir, func() (err error) {
 		if err := repairTail(dir, meta, options); err != nil {
 			return err
 		}

@@ -58,8 +58,10 @@ func repairTail(dir string, meta types.MetaStore, options segmentOptions) error 
 			return fmt.Errorf("cannot make the end of the log durable: %w", err)
 		}
 	}
-	if err := durable.SyncDirectory(dir); err != nil {
-		return err
+	if !options.readOnly {
+		if err := durable.SyncDirectory(dir); err != nil {
+			return err
+		}
 	}
 	if found.entries > 0 && !noted {
 		if err := noteWritten(meta, name); err != nil {

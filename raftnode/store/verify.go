@@ -54,7 +54,7 @@ func verifyLog(dir string, known Mark, recorded bound, snapshot uint64) (err err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 	paths := []string{r.stable.path}
-	if r.scratch != "" {
+	if _, segments := r.log.LogStore.(*segmentStore); segments {
 		paths = append(paths, filepath.Join(dir, walDir, metadb.FileName))
 	}
 	for _, path := range paths {

@@ -26,7 +26,13 @@ var project = policy{
 		"transport/resp/wire", "transport/socket", "transport/transporttest",
 	},
 	// A release empties this list.
-	added: map[string]string{},
+	added: map[string]string{
+		"raftnode/recovery.Options.Reached":  "tokens must start above dropped entries",
+		"raftnode/recovery.Survivor.Damage":  "coordd recover says why it drops entries",
+		"raftnode/recovery.Survivor.Reached": "coordd recover says which entries it drops",
+		"raftnode/store.OpenSalvage":         "only the store can read its damaged files",
+		"raftnode/store.Salvage":             "it is what OpenSalvage returns",
+	},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",
 

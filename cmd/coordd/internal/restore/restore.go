@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -45,7 +46,9 @@ var RecoverCommand = options.Command{
 	Details: `For a cluster that has permanently lost its quorum. OLD-DIR is the data directory of a
 stopped node, and is not modified. If several nodes survived, use the one with the highest term,
 and then the highest log index. This command prints both. Nodes of the former cluster retire
-when they meet the new one; for a drill, pass --replace=false.` + commonDetails,
+when they meet the new one; for a drill, pass --replace=false.
+If OLD-DIR is damaged, it takes the newest usable snapshot and the intact entries after it, and
+prints which entries it drops.` + commonDetails,
 	Examples: []options.Example{
 		{Line: "coordd recover /var/lib/coordd.old --data-dir /var/lib/coordd",
 			Says: "then start the node"},
@@ -65,6 +68,8 @@ type seeder struct {
 	tokenFloor uint64
 	grantAfter options.Duration
 	replace    bool
+	// reached is the last log index of the former cluster, if entries are dropped.
+	reached uint64
 }
 
 func newSeeder(command options.Command, replace bool) *seeder {
@@ -104,6 +109,7 @@ func (s *seeder) source(
 func (s *seeder) prepare(env *cli.Env, former *fsm.Machine) error {
 	wanted := recovery.Options{
 		TokenFloor: s.tokenFloor, Quiet: s.grantAfter.Value, Now: time.Now(), Replace: s.replace,
+		Reached: s.reached,
 	}
 	if !s.set.Given("grant-after") {
 		wanted.Quiet = -1
@@ -185,11 +191,15 @@ func RunRecover(_ context.Context, env *cli.Env, arguments []string) error {
 	}
 	fmt.Fprintf(env.Stdout, "%s ends in term %d with log index %d\n",
 		path, survivor.Term, survivor.Index)
-	if until > 0 && until < survivor.Index {
-		fmt.Fprintf(env.Stdout, "entries %d to %d are dropped\n", until+1, survivor.Index)
-		if s.tokenFloor > 0 { // the dropped entries may have granted tokens
-			s.tokenFloor = max(s.tokenFloor, survivor.Index)
-		}
+	if survivor.Damage != nil {
+		_, _ = fmt.Fprintln(env.Stdout, survivor.Damage)
+	}
+	if kept := cmp.Or(until, survivor.Index); kept < survivor.Reached {
+		_, _ = fmt.Fprintf(env.Stdout, "entries %d to %d are dropped\n", kept+1, survivor.Reached)
+		s.reached = survivor.Reached
+	}
+	if survivor.Index < survivor.Reached {
+		_, _ = fmt.Fprintln(env.Stdout, "later entries may be lost too; another node may have more")
 	}
 	return s.prepare(env, survivor.State)
 }

@@ -1,0 +1,45 @@
+package restore_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/cmd/coordd/internal/restore"
+	"github.com/coordd/coordd/raftnode/store"
+	"github.com/hashicorp/raft"
+)
+
+func TestRecoverReportsDroppedEntriesAndSkipsTheirTokens(t *testing.T) {
+	old := t.TempDir()
+	stores, err := store.Open(store.Options{
+		Dir: filepath.Join(old, "raft"), OnFatal: func(err error) { t.Error(err) },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, data := range []string{"first", "second", "third", "fourth"} {
+		entry := &raft.Log{Index: uint64(i + 1), Term: 1, Type: raft.LogNoop, Data: []byte(data)}
+		err = errors.Join(err, stores.Log.StoreLog(entry))
+	}
+	segments, _ := filepath.Glob(filepath.Join(old, "raft", "wal", "*.wal"))
+	content, unread := os.ReadFile(segments[0])
+	content = bytes.Replace(content, []byte("third"), []byte("THIRD"), 1)
+	err = errors.Join(err, unread, stores.Close(), os.WriteFile(segments[0], content, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var out bytes.Buffer
+	err = restore.RunRecover(t.Context(), &cli.Env{Stdout: &out, Stderr: &out},
+		[]string{old, "--data-dir", t.TempDir(), "--token-floor", "1"})
+	for _, want := range []string{segments[0], "entries 3 to 4 are dropped", "above 1000004"} {
+		if err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("error %v, and want %q in:\n%s", err, want, &out)
+		}
+	}
+}
