@@ -20,42 +20,70 @@ type subcommand struct {
 	run     func(ctx context.Context, env *cli.Env, arguments []string) error
 }
 
-// commands is filled at start instead of in its declaration, because help reads the table that it stands in.
-var commands []subcommand
+// commandGroup is a section of the help.
+type commandGroup struct {
+	task     string
+	commands []subcommand
+}
+
+// These are filled by init, because completion is a subcommand and reads them.
+var (
+	commandGroups []commandGroup
+	commands      []subcommand // of all groups
+)
 
 func init() {
-	commands = []subcommand{
-		{"dev", serve.DevCommand.Summary, serve.RunDev},
-		{"init", admin.InitCommand.Summary, admin.RunInit},
-		{"serve", serve.Command.Summary, serve.Run},
-		{"config", serve.ConfigCommand.Summary, serve.RunConfig},
-		{"lock", lockcmd.LockCommand.Summary, lockcmd.RunLock},
-		{"elect", lockcmd.ElectCommand.Summary, lockcmd.RunElect},
-		{"locks", lockcmd.LocksCommand.Summary, lockcmd.RunLocks},
-		{"lock-info", lockcmd.LockInfoCommand.Summary, lockcmd.RunLockInfo},
-		{"history", lockcmd.HistoryCommand.Summary, lockcmd.RunHistory},
-		{"overruns", lockcmd.OverrunsCommand.Summary, lockcmd.RunOverruns},
-		{"check", lockcmd.CheckCommand.Summary, lockcmd.RunCheck},
-		{"watch", lockcmd.WatchCommand.Summary, lockcmd.RunWatch},
-		{"sessions", lockcmd.SessionsCommand.Summary, lockcmd.RunSessions},
-		{"force-unlock", lockcmd.ForceUnlockCommand.Summary, lockcmd.RunForceUnlock},
-		{"guard-sql", guardsql.Command.Summary, guardsql.Run},
-		{"pool", poolcmd.Command.Summary, poolcmd.Run},
-		{"move", movecmd.Command.Summary, movecmd.Run},
-		{"proxy", movecmd.ProxyCommand.Summary, movecmd.RunProxy},
-		{"cli", cliCommand.Summary, runCLI},
-		{"status", admin.StatusCommand.Summary, admin.RunStatus},
-		{"members", admin.MembersCommand.Summary, admin.RunMembers},
-		{"transfer", admin.TransferCommand.Summary, admin.RunTransfer},
-		{"users", admin.UsersCommand.Summary, admin.RunUsers},
-		{"upgrade", admin.UpgradeCommand.Summary, admin.RunUpgrade},
-		{"backup", admin.BackupCommand.Summary, admin.RunBackup},
-		{"restore", restore.Command.Summary, restore.Run},
-		{"recover", restore.RecoverCommand.Summary, restore.RunRecover},
-		{"unretire", restore.UnretireCommand.Summary, restore.RunUnretire},
-		{"inspect", inspectCommand.Summary, runInspect},
-		{"cert", admin.CertCommand.Summary, admin.RunCert},
-		{"completion", completionCommand.Summary, runCompletion},
-		{"version", versionCommand.Summary, runVersion},
+	commandGroups = []commandGroup{
+		{"Try it", []subcommand{
+			{"dev", serve.DevCommand.Summary, serve.RunDev},
+			{"cli", cliCommand.Summary, runCLI},
+		}},
+		{"Use locks", []subcommand{
+			{"lock", lockcmd.LockCommand.Summary, lockcmd.RunLock},
+			{"elect", lockcmd.ElectCommand.Summary, lockcmd.RunElect},
+			{"check", lockcmd.CheckCommand.Summary, lockcmd.RunCheck},
+			{"guard-sql", guardsql.Command.Summary, guardsql.Run},
+			{"pool", poolcmd.Command.Summary, poolcmd.Run},
+		}},
+		{"Inspect locks", []subcommand{
+			{"locks", lockcmd.LocksCommand.Summary, lockcmd.RunLocks},
+			{"lock-info", lockcmd.LockInfoCommand.Summary, lockcmd.RunLockInfo},
+			{"history", lockcmd.HistoryCommand.Summary, lockcmd.RunHistory},
+			{"overruns", lockcmd.OverrunsCommand.Summary, lockcmd.RunOverruns},
+			{"watch", lockcmd.WatchCommand.Summary, lockcmd.RunWatch},
+			{"sessions", lockcmd.SessionsCommand.Summary, lockcmd.RunSessions},
+			{"force-unlock", lockcmd.ForceUnlockCommand.Summary, lockcmd.RunForceUnlock},
+		}},
+		{"Set up a cluster", []subcommand{
+			{"init", admin.InitCommand.Summary, admin.RunInit},
+			{"config", serve.ConfigCommand.Summary, serve.RunConfig},
+			{"serve", serve.Command.Summary, serve.Run},
+			{"users", admin.UsersCommand.Summary, admin.RunUsers},
+			{"cert", admin.CertCommand.Summary, admin.RunCert},
+		}},
+		{"Operate a cluster", []subcommand{
+			{"status", admin.StatusCommand.Summary, admin.RunStatus},
+			{"members", admin.MembersCommand.Summary, admin.RunMembers},
+			{"transfer", admin.TransferCommand.Summary, admin.RunTransfer},
+			{"upgrade", admin.UpgradeCommand.Summary, admin.RunUpgrade},
+			{"backup", admin.BackupCommand.Summary, admin.RunBackup},
+		}},
+		{"Repair a cluster", []subcommand{
+			{"restore", restore.Command.Summary, restore.Run},
+			{"recover", restore.RecoverCommand.Summary, restore.RunRecover},
+			{"unretire", restore.UnretireCommand.Summary, restore.RunUnretire},
+			{"inspect", inspectCommand.Summary, runInspect},
+		}},
+		{"Move from Redis", []subcommand{
+			{"move", movecmd.Command.Summary, movecmd.Run},
+			{"proxy", movecmd.ProxyCommand.Summary, movecmd.RunProxy},
+		}},
+		{"Other", []subcommand{
+			{"completion", completionCommand.Summary, runCompletion},
+			{"version", versionCommand.Summary, runVersion},
+		}},
+	}
+	for _, group := range commandGroups {
+		commands = append(commands, group.commands...)
 	}
 }

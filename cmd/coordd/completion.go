@@ -130,6 +130,9 @@ func candidates(ctx context.Context, env *cli.Env, words []string) (found []stri
 		}
 		return append(found, "help")
 	}
+	if len(before) == 1 && before[0] == "help" {
+		return append(candidates(ctx, env, words[1:]), exitCodesTopic)
+	}
 	action := ""
 	if len(before) > 1 {
 		action = before[1]

@@ -56,10 +56,16 @@ func dispatch(ctx context.Context, env *cli.Env, arguments []string) error {
 	return cli.UnknownWord("subcommand", name, known, "coordd help")
 }
 
-// help shows the overview, or the help of the subcommand it is asked about.
+const exitCodesTopic = "exit-codes"
+
+// help shows the overview, a topic, or the help of a subcommand.
 func help(ctx context.Context, env *cli.Env, arguments []string) error {
 	if len(arguments) == 0 {
 		writeOverview(env.Stdout)
+		return nil
+	}
+	if arguments[0] == exitCodesTopic {
+		fmt.Fprint(env.Stdout, cli.ExitCodeTable())
 		return nil
 	}
 	return dispatch(ctx, env, append(arguments[:len(arguments):len(arguments)], "--help"))
@@ -68,21 +74,20 @@ func help(ctx context.Context, env *cli.Env, arguments []string) error {
 func writeOverview(w io.Writer) {
 	fmt.Fprint(w, `coordd is a lock service that speaks the Redis protocol: Redis lock clients work
 unchanged, and every grant is committed by a Raft majority and has a fencing token.
-
-Subcommands:
 `)
-	for _, c := range commands {
-		fmt.Fprintf(w, "  %-13s %s\n", c.name, c.summary)
+	for _, group := range commandGroups {
+		fmt.Fprintf(w, "\n%s:\n", group.task)
+		for _, c := range group.commands {
+			fmt.Fprintf(w, "  %-13s %s\n", c.name, c.summary)
+		}
 	}
 	fmt.Fprint(w, `
-To try it:
+Example:
   coordd dev                             # three nodes on this machine
   coordd cli SET job me NX PX 30000      # in another terminal
   coordd cli FENCE job me
 
-More: coordd SUBCOMMAND --help
-
-`, cli.ExitCodeTable())
+More: coordd SUBCOMMAND --help, coordd help `+exitCodesTopic+"\n")
 }
 
 // runKeep makes this process the keeper that its front wants, and runs the subcommand that the
