@@ -90,14 +90,24 @@ type Example struct {
 	Problem problem
 	Weight  int64 // decides between equal problems
 	Name    []byte
+	// Last is when any lock of the class last had this problem; 0 in the records of older builds.
+	Last command.Instant
 }
 
-func (e *Example) consider(p problem, weight int64, name []byte) {
-	if p > e.Problem || p == e.Problem && p != problemNone && weight > e.Weight {
+func (e *Example) consider(other Example) {
+	if other.Problem < e.Problem || other.Problem == problemNone {
+		return
+	}
+	worse := other.Problem > e.Problem
+	if worse || other.Last > e.Last {
+		e.Last = other.Last
+	}
+	if worse || other.Weight > e.Weight {
+		name := other.Name
 		if len(name) > maxExampleBytes {
 			name = append(name[:maxExampleBytes-3:maxExampleBytes-3], "..."...)
 		}
-		if e.Problem, e.Weight = p, weight; string(name) != string(e.Name) {
+		if e.Problem, e.Weight = other.Problem, other.Weight; string(name) != string(e.Name) {
 			e.Name = append([]byte(nil), name...)
 		}
 	}
@@ -137,7 +147,7 @@ func (c *Counted) addRow(r *row, name []byte) {
 	if p == problemNearlyExpired {
 		weight = int64(r.used)
 	}
-	c.Worst.consider(p, weight, name)
+	c.Worst.consider(Example{p, weight, name, r.ended})
 	e.Expired += one(r.flags.ending() == endExpired)
 	e.Deleted += one(r.flags.ending() == endDeleted)
 	e.Forced += one(r.flags.ending() == endForced)
@@ -154,7 +164,7 @@ func (c *Counted) addOverrun(o *Overrun) {
 	if o.Hold.TTLMs > 0 {
 		single.Overruns.UsedPercent = 100 * o.neededMs() / o.Hold.TTLMs
 	}
-	single.Worst = Example{problemOverrun, o.neededMs(), o.Name}
+	single.Worst = Example{problemOverrun, o.neededMs(), o.Name, o.At}
 	if o.Action == LateDelete {
 		single.Worst.Problem = problemLateDelete
 	}
@@ -181,7 +191,7 @@ func (c *Counted) combine(other *Counted, join func(a, b int) int) {
 	}
 	o.Count, o.Overlaps = join(o.Count, p.Count), join(o.Overlaps, p.Overlaps)
 	o.Deletes, o.UsedPercent = join(o.Deletes, p.Deletes), max(o.UsedPercent, p.UsedPercent)
-	c.Worst.consider(other.Worst.Problem, other.Worst.Weight, other.Worst.Name)
+	c.Worst.consider(other.Worst)
 }
 
 // merge adds what another member knows about the same holds. Either may have missed some, so a
@@ -217,6 +227,14 @@ func (c *Class) problem() problem {
 		return problemUnfollowed
 	}
 	return problemNone
+}
+
+// LastCause returns when the problem that Advice describes last occurred, or 0 if that is unknown.
+func (c *Class) LastCause() command.Instant {
+	if c.Worst.Problem != c.problem() {
+		return 0
+	}
+	return c.Worst.Last
 }
 
 // Advice returns one sentence about the class's most serious problem, and its level: "bad", "warn"

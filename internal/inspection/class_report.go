@@ -78,7 +78,7 @@ func (h *Holds) ofClasses(query *HoldQuery, index uint64) *HoldReport {
 	for _, hold := range c.unending {
 		if name := string(hold.Name); filter.matches(name) {
 			totals := classes.of(name)
-			totals.Worst.consider(problemNoTTL, 0, hold.Name)
+			totals.Worst.consider(Example{problemNoTTL, 0, hold.Name, hold.Since})
 			total := &totals.Unending
 			if total.Count++; total.Count == 1 || hold.Since < total.Since {
 				total.Name, total.Database, total.Since = hold.Name, hold.Database, hold.Since
@@ -109,7 +109,7 @@ func (c *census) addTallies(classes classTable, filter nameFilter, from command.
 	uncounted, problem := c.tallies.Uncounted, c.tallies.UncountedProblem
 	for _, class := range slices.Sorted(maps.Keys(c.tallies.ByClass)) {
 		t := c.tallies.ByClass[class]
-		switch all, some := filter.covers(t); {
+		switch all, some := filter.covers(class, t); {
 		case all:
 			for i := range t.Hours {
 				if t.Hours[i].Last >= from {

@@ -70,6 +70,25 @@ func TestNeedIsTheGapBeforeTheFirstLateRequest(t *testing.T) {
 	}
 }
 
+func TestLastCauseIsThatOfTheWorstProblem(t *testing.T) {
+	var class Class
+	for _, e := range []Example{
+		{problemExpired, 9, []byte("a"), 90}, {problemOverrun, 5, []byte("b"), 20},
+		{problemOverrun, 1, []byte("c"), 30}, {problemOverrun, 2, []byte("d"), 10},
+		{problemExpired, 9, []byte("e"), 95},
+	} {
+		class.Worst.consider(e)
+	}
+	class.Overruns.Count = 3
+	if string(class.Worst.Name) != "b" || class.LastCause() != 30 {
+		t.Errorf("the example is %+v", class.Worst)
+	}
+	class.Overruns.Deletes = 1 // reported by an older build, without an example
+	if at := class.LastCause(); at != 0 {
+		t.Errorf("the time of another problem is reported: %d", at)
+	}
+}
+
 func TestCountsDoNotDependOnEviction(t *testing.T) {
 	c := newTestCluster(t)
 	c.run("A lock order:a aa; A lock order:b aa; C DEL order:b; 1s; A release order:a aa; 2h")
@@ -88,7 +107,7 @@ func TestCountsDoNotDependOnEviction(t *testing.T) {
 		t.Errorf("nothing was evicted, or the history does not say so: %+v", c.ask("order:b"))
 	}
 	for _, how := range []string{stopClean, stopCrash} {
-		for _, match := range []string{"", "order:*", "*"} {
+		for _, match := range []string{"", "order:*", "*", "order"} {
 			got := c.class(HoldQuery{Match: []byte(match)})
 			if e := got.Ended; e.Count != floodHolds+expiries+2 || e.Expired != expiries+1 ||
 				e.Deleted != 1 || got.Overruns.Count != expiries+1 || got.Since != 1000 {
@@ -105,6 +124,10 @@ func TestCountsDoNotDependOnEviction(t *testing.T) {
 	part := c.query(HoldQuery{Allowed: [][]byte{[]byte("order:a*")}})
 	if len(part.Classes) > 0 || part.Since != c.now {
 		t.Errorf("a part of the class: %+v", part)
+	}
+	foreign := HoldQuery{Allowed: [][]byte{[]byte("mail:*")}, Match: []byte("order")}
+	if got := c.query(foreign); len(got.Classes)+len(got.Overruns) > 0 {
+		t.Errorf("a class outside the permissions: %+v", got)
 	}
 	if other := c.query(HoldQuery{Match: []byte("mail:*")}); other.Since != 1000 {
 		t.Errorf("another class: %+v", other)

@@ -25,7 +25,8 @@ type HoldQuery struct {
 	Name     []byte `json:"name,omitempty"`
 	Native   bool   `json:"native,omitempty"` // include native holds, which older builds cannot show
 
-	// A name must match one of the globs in Allowed, and Match unless that is empty.
+	// A name must match one of the globs in Allowed, and Match unless that is empty. Match is a
+	// glob or a class.
 	Allowed [][]byte `json:"allowed,omitempty"`
 	Match   []byte   `json:"match,omitempty"`
 
@@ -84,44 +85,47 @@ func (q *HoldQuery) cursorOf(o *Overrun) Cursor {
 // follows reports whether a place is on the requested page or a later one.
 func (q *HoldQuery) follows(c Cursor) bool { return q.After == Cursor{} || q.After.compare(c) < 0 }
 
-// nameFilter has lists of globs. A name must match one glob of each.
-type nameFilter [][]string
+// nameFilter selects the names that are allowed and were asked for.
+type nameFilter struct {
+	allowed []string // globs
+	match   string   // a glob or a class; empty for all names
+}
 
 func (q *HoldQuery) filter() nameFilter {
-	filter := nameFilter{nil}
+	filter := nameFilter{match: string(q.Match)}
 	for _, glob := range q.Allowed {
-		filter[0] = append(filter[0], string(glob))
-	}
-	if len(q.Match) > 0 {
-		filter = append(filter, []string{string(q.Match)})
+		filter.allowed = append(filter.allowed, string(glob))
 	}
 	return filter
 }
 
-func (f nameFilter) passes(test func(glob string) bool) bool {
-	for _, globs := range f {
-		if !slices.ContainsFunc(globs, test) {
-			return false
-		}
-	}
-	return true
+// passes applies a test to the globs, for names of the given class.
+func (f nameFilter) passes(class []byte, test func(glob string) bool) bool {
+	return slices.ContainsFunc(f.allowed, test) &&
+		(f.match == "" || f.match == string(class) || test(f.match))
 }
 
 func (f nameFilter) matches(name string) bool {
-	return f.passes(func(glob string) bool { return fsm.Matches(glob, name) })
+	var buffer [MaxClassBytes]byte
+	class := buffer[:0]
+	if f.match != "" {
+		class = AppendClass(class, name)
+	}
+	return f.passes(class, func(glob string) bool { return fsm.Matches(glob, name) })
 }
 
-// covers reports whether all names of a tally certainly match, and whether some of them may.
-func (f nameFilter) covers(t *tally) (all, some bool) {
+// covers reports whether all names of a class's tally certainly match, and whether some of them
+// may.
+func (f nameFilter) covers(class string, t *tally) (all, some bool) {
 	if !t.Several {
 		all = f.matches(t.Prefix)
 		return all, all
 	}
-	all = f.passes(func(glob string) bool { // the second match fails if the star is escaped
+	all = f.passes([]byte(class), func(glob string) bool {
 		return strings.HasSuffix(glob, "*") && fsm.Matches(glob, t.Prefix) &&
-			fsm.Matches(glob, t.Prefix+"\x00")
+			fsm.Matches(glob, t.Prefix+"\x00") // this match fails if the star is escaped
 	})
-	some = f.passes(func(glob string) bool {
+	some = f.passes([]byte(class), func(glob string) bool {
 		literal := glob[:strings.IndexAny(glob+"*", `*?[\`)]
 		return strings.HasPrefix(t.Prefix, literal) || strings.HasPrefix(literal, t.Prefix)
 	})

@@ -77,6 +77,9 @@ func (v holdView) class(c *inspection.Class, recordsSince command.Instant) comma
 		text("sampled"), command.Integer(int64(c.Ended.Sampled)),
 		text("known_since_unix_ms"), v.unix(cmp.Or(c.Since, recordsSince)),
 	)
+	if at := c.LastCause(); at != 0 {
+		setField(&row, "last_cause_unix_ms", v.unix(at))
+	}
 	if oldest := &c.Unending; oldest.Count > 0 {
 		setField(&row, "oldest_without_ttl", command.Map(
 			text("name"), command.Bulk(oldest.Name),

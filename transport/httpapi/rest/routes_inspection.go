@@ -47,7 +47,7 @@ var inspectionRoutes = []*route{
 		method: http.MethodGet, pattern: "/v1/overruns", id: "listOverruns", command: "LOCK.OVERRUNS",
 		group: "locks",
 		summary: "Lists the holders that used a lock after it had expired, and compares hold times " +
-			"with TTLs for each class of locks. It asks every member.",
+			"with TTLs for each class of locks. It asks every member. The pattern may also be a class.",
 		fields: []field{fMatch, fSinceUnix, fCursor, {
 			name: "count", in: inQuery, kind: number, option: "COUNT", least: 1, most: native.MaxOverruns,
 			about: "maximum number of overruns, 20 by default",

@@ -59,6 +59,8 @@ var (
 		pClass,
 		{name: "level", about: "good, warn or bad"},
 		{name: "advice", about: "one sentence for people; its wording may change"},
+		{name: "last_cause_unix_ms", is: aNumber, rare: true,
+			about: "Unix time at which the problem of the advice last occurred, if that is known"},
 		{name: "overruns", is: aNumber, about: "recorded overruns"},
 		{name: "overlaps", is: aNumber, about: "overruns during which another hold began"},
 		{name: "holds", is: aNumber, about: "recorded holds that have ended"},

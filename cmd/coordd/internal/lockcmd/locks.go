@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -20,7 +22,9 @@ var LocksCommand = options.Command{
 	Details: `PATTERN is a glob: * matches any text, ? one character. Quote it to prevent shell
 expansion.
 LEFT is how long the lock stays held without a renewal. QUEUED is the number of waiters.
-Without --all, it says how many Redis keys it left out; after a list, on standard error.`,
+Without --all, it lists the native locks, and counts the Redis keys on standard error. If no
+native lock matches, the text output lists the matching Redis keys, or else the locks of the
+class PATTERN, as coordd overruns prints it.`,
 	Examples: []options.Example{
 		{Line: "coordd locks", Says: "all of them"},
 		{Line: "coordd locks 'billing:*'", Says: "those of one application"},
@@ -43,34 +47,82 @@ func RunLocks(ctx context.Context, env *cli.Env, arguments []string) error {
 		list.Match = words[0]
 	}
 	return q.Ask(ctx, func(cluster *client.Client) error {
-		views := []lockView{}
-		rows := table.New(env.Color(), "NAME", "STATE", "MODE", "TOKEN", "HOLDER", "LEFT", "QUEUED")
-		for info, err := range cluster.Locks(ctx, list) {
-			if err != nil {
-				return err
-			}
-			views = append(views, viewOfLock(info))
-			rows.Row(table.Text(info.Name), stateCell(info), modeCell(info), tokenCell(info.Token),
-				holderCell(info), leftCell(info), table.Number(info.Queued))
+		infos, err := listLocks(ctx, cluster, list, "")
+		// The JSON is not widened, because programs test whether it is empty.
+		if err == nil && len(infos) == 0 && !q.AsJSON {
+			infos, err = listMoreLocks(ctx, cluster, list)
+			list.All = true
 		}
-		empty, omitted := "nothing is held, reserved or waited for\n", ""
+		if err != nil {
+			return err
+		}
+		views, omitted := []lockView{}, ""
+		for _, info := range infos {
+			views = append(views, viewOfLock(info))
+		}
 		if !list.All {
 			keys, err := countRedisKeys(ctx, cluster, list)
 			if err != nil {
 				return err
 			}
 			omitted = omittedText(keys, views)
-			empty = "no native lock is held, reserved or waited for; " + omitted
 		}
-		if len(views) == 0 && !q.AsJSON {
-			return q.Show(views, func() string { return empty })
-		}
-		if err := q.Show(views, rows.String); err != nil {
+		if err := q.Show(views, func() string { return locksText(env, infos, list.Match) }); err != nil {
 			return err
 		}
-		_, err := fmt.Fprint(env.Stderr, omitted) // programs that read the list expect only rows
+		_, err = fmt.Fprint(env.Stderr, omitted) // programs that read the list expect only rows
 		return err
 	})
+}
+
+// listLocks returns the matching locks. If class is not empty, it returns only those of that class.
+func listLocks(
+	ctx context.Context, cluster *client.Client, list client.ListOptions, class string,
+) (infos []client.LockInfo, _ error) {
+	for info, err := range cluster.Locks(ctx, list) {
+		if err != nil {
+			return nil, err
+		}
+		if class == "" || string(inspection.AppendClass(nil, info.Name)) == class {
+			infos = append(infos, info)
+		}
+	}
+	return infos, nil
+}
+
+// listMoreLocks returns the Redis keys that match a pattern, or else the locks of that class.
+func listMoreLocks(
+	ctx context.Context, cluster *client.Client, list client.ListOptions,
+) (infos []client.LockInfo, err error) {
+	pattern := list.Match
+	if !list.All {
+		list.All = true
+		infos, err = listLocks(ctx, cluster, list, "")
+	}
+	if err != nil || len(infos) > 0 || pattern == "" {
+		return infos, err
+	}
+	list.Match = pattern[:strings.IndexAny(pattern+"*", `*?[\`)] + "*"
+	if pattern == inspection.OtherClass {
+		list.Match = ""
+	}
+	return listLocks(ctx, cluster, list, pattern)
+}
+
+func locksText(env *cli.Env, infos []client.LockInfo, pattern string) string {
+	switch {
+	case len(infos) == 0 && pattern == "":
+		return "nothing is held, reserved or waited for\n"
+	case len(infos) == 0:
+		return fmt.Sprintf("no lock that is held, reserved or waited for matches %q; a library may "+
+			"add a prefix to its names\n", pattern)
+	}
+	rows := table.New(env.Color(), "NAME", "STATE", "MODE", "TOKEN", "HOLDER", "LEFT", "QUEUED")
+	for _, info := range infos {
+		rows.Row(table.Text(info.Name), stateCell(info), modeCell(info), tokenCell(info.Token),
+			holderCell(info), leftCell(info), table.Number(info.Queued))
+	}
+	return rows.String()
 }
 
 // countRedisKeys counts the matching keys of database 0. LOCK.TOP does that in one request, but it
@@ -105,7 +157,10 @@ func omittedText(keys int, listed []lockView) string {
 			keys--
 		}
 	}
-	return table.Counted(max(keys, 0), "Redis key") + " left out (--all includes Redis keys)\n"
+	if keys <= 0 {
+		return ""
+	}
+	return table.Counted(keys, "Redis key") + " left out (--all includes Redis keys)\n"
 }
 
 // holderCell is the first holder of a lock, and how many more there are.

@@ -22,10 +22,12 @@ time from the expiry to that request, and MEANWHILE names who held the lock in b
 The second table has a row for each class: a name up to its last : or /, with * for each ID.
 DELETED counts the holds that were deleted or overwritten without their value. MEDIAN and MAX
 are hold times. USED is the most of its TTL that a holder needed before it renewed or released.
-NO-TTL counts holds without a TTL. PATTERN is a glob for lock names. Times are local.`,
+NO-TTL counts holds without a TTL. LEVEL is good, warn or bad.
+PATTERN is a glob for lock names, or a class. Times are local.`,
 	Examples: []options.Example{
 		{Line: "coordd overruns", Says: "for native and Redis locks"},
 		{Line: "coordd overruns 'billing:*'", Says: "those of one application"},
+		{Line: "coordd overruns invoice", Says: "those of the class that contains invoice:7"},
 		{Line: "coordd overruns --since 12h", Says: "all of last night"},
 		{Line: "coordd overruns --json", Says: "for programs, with the address of each client"},
 	},
@@ -42,6 +44,7 @@ type classView struct {
 	Class            string        `json:"class"`
 	Level            string        `json:"level"`
 	Advice           string        `json:"advice"`
+	LastCause        moment        `json:"last_cause,omitempty"`
 	Overruns         int64         `json:"overruns"`
 	Overlaps         int64         `json:"overlaps"`
 	Holds            int64         `json:"holds"`
@@ -77,8 +80,9 @@ func RunOverruns(ctx context.Context, env *cli.Env, arguments []string) error {
 		return err
 	}
 	request := []string{"LOCK.OVERRUNS"}
-	if len(words) == 1 && words[0] != "" {
-		request = append(request, "MATCH", words[0])
+	pattern := cmp.Or(words...)
+	if pattern != "" {
+		request = append(request, "MATCH", pattern)
 	}
 	return q.Ask(ctx, func(cluster *client.Client) error {
 		pages, err := list.readPages(ctx, q, cluster, "overruns", request...)
@@ -93,6 +97,11 @@ func RunOverruns(ctx context.Context, env *cli.Env, arguments []string) error {
 			view.Classes = append(view.Classes, list.viewOfClass(pages[0], class))
 		}
 		return q.Show(view, func() string {
+			if pattern != "" && len(view.Overruns)+len(view.Classes) == 0 {
+				return fmt.Sprintf("No recorded hold matches %q as a name, glob or class. A hold is "+
+					"recorded when it ends.\nLibraries may add a prefix to names; coordd overruns "+
+					"without a pattern lists the classes.\n\n%s", pattern, view.text())
+			}
 			return view.overrunsText(env) + view.classesText(env) + "\n" + view.text()
 		})
 	})
@@ -116,7 +125,7 @@ func (l *listing) viewOfClass(reply, c fields) classView {
 		Sampled: c.number("sampled"), HeldP50Ms: c.number("held_p50_ms"),
 		HeldP99Ms: c.number("held_p99_ms"), HeldMaxMs: c.number("held_max_ms"),
 		TTLMs: c.number("ttl_ms"), TTLUsedPercent: c.number("ttl_used_percent"),
-		WithoutTTL: c.number("without_ttl"),
+		WithoutTTL: c.number("without_ttl"), LastCause: moment(c.number("last_cause_unix_ms")),
 	}
 	if c.number("known_since_unix_ms") != 0 {
 		view.KnownSince, view.KnownForMs, _ = l.period(reply, c, "known_since")
@@ -161,7 +170,7 @@ func (v *overrunsView) classesText(env *cli.Env) string {
 		return ""
 	}
 	rows := table.New(env.Color(), "CLASS", "OVERRUNS", "HOLDS", "EXPIRED", "DELETED", "MEDIAN",
-		"MAX", "TTL", "USED", "NO-TTL")
+		"MAX", "TTL", "USED", "NO-TTL", "LEVEL")
 	advice := ""
 	for _, c := range v.Classes {
 		var median, longest, used string
@@ -176,9 +185,13 @@ func (v *overrunsView) classesText(env *cli.Env) string {
 		}
 		rows.Row(table.Text(c.Class), table.Number(int(c.Overruns)), table.Number(int(c.Holds)),
 			table.Number(int(c.Expired)), table.Number(int(c.Deleted)), table.Plain(median),
-			table.Plain(longest), ttlCell(c.TTLMs), table.Plain(used), table.Number(int(c.WithoutTTL)))
+			table.Plain(longest), ttlCell(c.TTLMs), table.Plain(used), table.Number(int(c.WithoutTTL)),
+			table.Text(c.Level))
 		if c.Level != "good" {
 			advice += table.Printable(c.Class) + ": " + table.Printable(c.Advice) + "\n"
+		}
+		if c.LastCause != 0 {
+			advice += fmt.Sprintf("  This last happened at %s.\n", c.LastCause)
 		}
 		if oldest := c.OldestWithoutTTL; oldest != nil {
 			advice += fmt.Sprintf("  %s has been held without a TTL for %s.\n",

@@ -199,6 +199,7 @@
  * @property {string} class
  * @property {string} level
  * @property {string} advice
+ * @property {number} [last_cause_unix_ms]
  * @property {number} overruns
  * @property {number} holds
  * @property {number} expired

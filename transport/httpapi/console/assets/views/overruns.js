@@ -147,6 +147,7 @@ const classTable = ({ classes, asked, known_since_unix_ms: since }) => table('Cl
       cells: [
         [el('strong', { class: 'name' }, plain(one.class)),
           el('span', { class: 'long-text advice' }, one.advice,
+            one.last_cause_unix_ms && ` This last happened at ${timeText(one.last_cause_unix_ms)}.`,
             oldest && [' ', nameOf(oldest), ` has had no TTL for ${elapsed(oldest.since_ms)}.`],
             one.known_since_unix_ms > Math.max(since, asked) &&
               ` The number of holds is complete only since ${timeText(one.known_since_unix_ms)}.`)],
