@@ -27,16 +27,28 @@ var directories = map[string]string{
 	"transport": "transport", "guard": "client/guard",
 }
 
-// row matches "| description | value | `package.constant` |".
-var row = regexp.MustCompile("(?m)^(\\| .+ \\|) [^|]* (\\| `(\\w+)\\.(\\w+)` \\|)$")
+// row matches "| description | value<!--package.constant--> |".
+var row = regexp.MustCompile(`(?m)^(\| .+ \|) [^|]*(<!--(\w+)\.(\w+)--> \|)$`)
 
 func TestPageMatchesCode(t *testing.T) {
-	path := filepath.Join(root, "docs", "limits.md")
+	all, listed := readConstants(t), map[string]bool{}
+	for _, page := range []string{"docs/limits.md", "fsm/DESIGN.md"} {
+		checkRows(t, filepath.Join(root, page), all, listed)
+	}
+	for name := range all {
+		isLimit := strings.HasPrefix(name, "command.Max") || strings.HasPrefix(name, "command.Min")
+		if isLimit && !listed[name] && name != "command.MaxEntryHeadBytes" {
+			t.Errorf("docs/limits.md has no row for %s", name)
+		}
+	}
+}
+
+// checkRows compares the rows of a page with their constants, and adds those to listed.
+func checkRows(t *testing.T, path string, all constants, listed map[string]bool) {
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, listed := readConstants(t), map[string]bool{}
 	want := row.ReplaceAllStringFunc(string(page), func(line string) string {
 		parts := row.FindStringSubmatch(line)
 		name := parts[3] + "." + parts[4]
@@ -45,18 +57,12 @@ func TestPageMatchesCode(t *testing.T) {
 		if !ok {
 			t.Errorf("%s is not an integer constant", name)
 		}
-		right := parts[1] + " " + format(name, value) + " " + parts[2]
+		right := parts[1] + " " + format(name, value) + parts[2]
 		if right != line && !*update {
 			t.Errorf("run \"make reference\"; the page has\n%s\nand the code\n%s", line, right)
 		}
 		return right
 	})
-	for name := range all {
-		isLimit := strings.HasPrefix(name, "command.Max") || strings.HasPrefix(name, "command.Min")
-		if isLimit && !listed[name] && name != "command.MaxEntryHeadBytes" {
-			t.Errorf("docs/limits.md has no row for %s", name)
-		}
-	}
 	if *update {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
