@@ -102,7 +102,7 @@ func (v *view) sessionList(op command.SessionList) command.Reply {
 }
 
 func (v *view) sessionFields(id command.SessionID, session sessionRecord) []command.Reply {
-	_, losses := v.s.lossesOf(id, 0)
+	losses := v.s.countLosses(id)
 	note, _ := v.s.ends.Get(id)
 	fields := []command.Reply{
 		text("session"), text(id.String()),

@@ -53,7 +53,7 @@ func (s *state) checkLosses(session command.SessionID) *command.Reply {
 	if _, any := s.firstLoss(session); !any {
 		return nil
 	}
-	_, count := s.lossesOf(session, 0)
+	count := s.countLosses(session)
 	if count < command.MaxLossesPerSession {
 		return nil
 	}
@@ -71,19 +71,19 @@ func (s *reader) firstLoss(session command.SessionID) (found lossKey, ok bool) {
 	return found, ok
 }
 
-// lossesOf lists the first losses of a session, and counts them all.
-func (s *reader) lossesOf(session command.SessionID, most int) (list []command.Reply, count int) {
+// eachLoss visits the unacknowledged losses of a session.
+func (s *reader) eachLoss(session command.SessionID, visit func(lossKey, lossRecord)) {
 	s.losses.From(lossKey{session: session}, func(k lossKey, loss lossRecord) bool {
-		if k.session != session {
-			return false
+		if k.session == session {
+			visit(k, loss)
 		}
-		if count < most {
-			list = append(list, s.lossReply(k, loss))
-		}
-		count++
-		return true
+		return k.session == session
 	})
-	return list, count
+}
+
+func (s *reader) countLosses(session command.SessionID) (count int) {
+	s.eachLoss(session, func(lossKey, lossRecord) { count++ })
+	return count
 }
 
 func (s *reader) lossReply(k lossKey, loss lossRecord) command.Reply {
@@ -117,8 +117,20 @@ func (e *effects) renewSession(op command.SessionRenew) command.Reply {
 	for _, id := range op.Acknowledged {
 		e.acknowledge(op.By.Session, id)
 	}
-	losses, count := e.m.state.lossesOf(op.By.Session, command.MaxLossesAnswered)
-	reply.Elements = append(reply.Elements,
-		sessionFields[4], command.Array(losses...), sessionFields[5], command.Integer(int64(count)))
+	// The reply is not stored, and the IDs need no further access, so replicas of builds that lack
+	// more_losses reach the same state.
+	var losses, more []command.Reply
+	e.m.state.eachLoss(op.By.Session, func(k lossKey, loss lossRecord) {
+		if len(losses) < command.MaxLossesAnswered {
+			losses = append(losses, e.m.state.lossReply(k, loss))
+		} else {
+			more = append(more, text(k.id.String()))
+		}
+	})
+	reply.Elements = append(reply.Elements, sessionFields[4], command.Array(losses...),
+		sessionFields[5], command.Integer(int64(len(losses)+len(more))))
+	if len(more) > 0 {
+		reply.Elements = append(reply.Elements, text("more_losses"), command.Array(more...))
+	}
 	return reply
 }

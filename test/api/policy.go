@@ -27,6 +27,8 @@ var project = policy{
 	},
 	// A release empties this list.
 	added: map[string]string{
+		"transport/native.(*Account).GivesUp": "the Redis port checks permissions before native does",
+
 		"raftnode/recovery.Options.Reached":  "tokens must start above dropped entries",
 		"raftnode/recovery.Survivor.Damage":  "coordd recover says why it drops entries",
 		"raftnode/recovery.Survivor.Reached": "coordd recover says which entries it drops",

@@ -22,13 +22,17 @@ type Call struct {
 	Renews command.SessionID
 
 	answer func(command.Reply) command.Reply // transforms the node's reply; may be nil
+	filter func(command.Reply) command.Reply // runs before answer, and for errors too; may be nil
 }
 
 // Changes reports whether the node's reply must be passed through Answered.
-func (c Call) Changes() bool { return c.answer != nil }
+func (c Call) Changes() bool { return c.answer != nil || c.filter != nil }
 
 // Answered turns the node's reply to Op into the reply for the client.
 func (c Call) Answered(reply command.Reply) command.Reply {
+	if c.filter != nil {
+		reply = c.filter(reply)
+	}
 	if c.answer == nil || reply.IsError() {
 		return reply
 	}
@@ -54,8 +58,9 @@ func (s *Service) Read(
 	case len(argv) < row.minArgs():
 		return Call{}, refuse("%s is missing an argument; see HELP %s", name, name)
 	}
-	if refusal := who.Account.permits(name, argv); refusal != nil {
-		return Call{}, refusal
+	denial := who.Account.permits(name, argv)
+	if denial != nil && !who.Account.GivesUp(name, argv) {
+		return Call{}, denial
 	}
 	if row.effect.grows() && s.Full() {
 		if resent, err := s.IsResent(name, who, database, argv); err != nil {
@@ -70,6 +75,9 @@ func (s *Service) Read(
 	call, refusal := row.parse(request{service: s, who: who, database: database, argv: argv})
 	if refusal != nil {
 		return call, refusal
+	}
+	if denial != nil {
+		call.filter = conceal(call.Op, *denial)
 	}
 	return who.Ticket.track(call), nil
 }
@@ -167,6 +175,12 @@ func parseAwait(r request) (Call, *command.Reply) {
 	return Call{Wait: &a}, nil
 }
 
+// parseGrant parses SESSION.GRANT, which has no options.
+func parseGrant(r request) (Call, *command.Reply) {
+	r.argv = r.argv[:3]
+	return parseAwait(r)
+}
+
 func parseLockList(r request) (Call, *command.Reply) {
 	op, refusal := List(r.argv)
 	if refusal != nil || r.who.Account.UsesAll() {
@@ -205,6 +219,30 @@ func parseOpen(r request) (Call, *command.Reply) {
 func parseRenew(r request) (Call, *command.Reply) {
 	op, refusal := RenewSession(r.argv)
 	return Call{Op: op, Renews: op.By.Session}, refusal
+}
+
+// parseMark parses SESSION.MARK. The log has no op that only carries a request number, so this is a
+// release without a name, which the state machine refuses after it has checked the number.
+func parseMark(r request) (Call, *command.Reply) {
+	by, refusal := parseCredentials(r.argv[1], r.argv[2])
+	o := &options{command: "SESSION.MARK", left: r.argv[3:]}
+	o.check(refusal)
+	var number Numbering
+	for o.more() {
+		if !number.option(o) {
+			o.unknown()
+		}
+	}
+	if number.Number == 0 {
+		o.fail(errorf("SESSION.MARK needs REQUEST n; see HELP SESSION.MARK"))
+	}
+	accepted := func(reply command.Reply) command.Reply {
+		if reply.Code == command.CodeGeneric {
+			return command.OK()
+		}
+		return reply
+	}
+	return Call{Op: number.Wrap(by, command.HoldRelease{By: by}), filter: accepted}, o.problem()
 }
 
 func parseClose(r request) (Call, *command.Reply) {

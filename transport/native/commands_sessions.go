@@ -15,6 +15,17 @@ var sessionCommands = map[string]spec{
 		"Renews a session with all its locks, and returns the lost locks that are not yet " +
 			"acknowledged. A connection that sends this command can wait for locks only with ASYNC.",
 	},
+	"SESSION.MARK": {
+		-5, roleUser, givesBack, fastWrite, noNames, parseMark,
+		"id secret REQUEST n [LOW m]",
+		"Uses a request number of a session and moves its low-water mark, without any other effect. " +
+			"STALE means that the mark has passed the number.",
+	},
+	"SESSION.GRANT": {
+		3, roleUser, addsNothing, fastWrite, firstName, parseGrant,
+		"name waiter",
+		"Returns the grant of a hold that SESSION.INFO lists, like LOCK.AWAIT without options.",
+	},
 	"SESSION.CLOSE": {
 		3, roleUser, givesBack, fastWrite, noNames, parseClose,
 		"id secret",

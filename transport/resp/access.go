@@ -38,7 +38,7 @@ func (c *connection) accessRefusal(r *row, argv [][]byte) *command.Reply {
 		return nil
 	}
 	denied := checkAccess(c.user, r, argv, c.queue != nil)
-	if denied == (denial{}) {
+	if denied == (denial{}) || c.user.GivesUp(strings.ToUpper(r.name), argv) {
 		return nil
 	}
 	refusal := denied.refusal(c.user, r)

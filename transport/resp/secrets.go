@@ -19,7 +19,7 @@ func (r *row) withoutSecrets(argv [][]byte) [][]byte {
 		isSecret = func(i int) bool { return i > 2 && access.MayBeSecret(argv[i]) }
 	case r.name == "hello":
 		isSecret = func(i int) bool { return i > 1 && (is(argv[i-1], "auth") || is(argv[i-2], "auth")) }
-	case r.name == "session.renew" || r.name == "session.close":
+	case r.name == "session.renew" || r.name == "session.close" || r.name == "session.mark":
 		isSecret = func(i int) bool { return i == 2 }
 	case bytes.IndexByte([]byte(r.name), '.') > 0: // SESSION id secret, and TAKEOVER id secret
 		isSecret = func(i int) bool {

@@ -29,12 +29,12 @@ session, refusal := e.m.state.authorize(op.By.Session, op.By.Secret)`)),
 	red("S5", "repeated", "A loss is told with each keepalive until it is acknowledged.",
 		"fsm", "TestS05_ALossIsToldUntilItIsAcknowledged",
 		in("fsm", "effects.renewSession",
-			`losses, count := e.m.state.lossesOf(op.By.Session, command.MaxLossesAnswered)`,
-			`losses, count := e.m.state.lossesOf(op.By.Session, command.MaxLossesAnswered)
-for loss, any := e.m.state.firstLoss(op.By.Session); any; loss,
+			`if len(more) > 0 {`,
+			`for loss, any := e.m.state.firstLoss(op.By.Session); any; loss,
 	any = e.m.state.firstLoss(op.By.Session) {
 	e.m.state.losses.Remove(loss)
-}`)),
+}
+if len(more) > 0 {`)),
 	red("S10", "version", "An entry of a version that this build does not know stops the machine.",
 		"fsm", "TestS10_NewerFormatsStopAndMalformedBytesAreRefusedAlike",
 		in("fsm", "Machine.ApplyDraft",

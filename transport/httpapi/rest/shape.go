@@ -112,7 +112,8 @@ var (
 	renewedShape = &shape{"SessionRenewed", "A session that was extended.", []property{
 		pSession, pTTL, pNow, pDeadline, pEarly,
 		{name: "losses", is: objects, of: lossShape, about: "the first 64 losses that are not acknowledged, oldest first"},
-		{name: "losses_total", is: aNumber, about: "total number of unacknowledged losses"}}}
+		{name: "losses_total", is: aNumber, about: "total number of unacknowledged losses"},
+		{name: "more_losses", is: manyTexts, rare: true, about: "waiter IDs of the losses beyond 64"}}}
 	sessionProperties = []property{
 		pSession, pClient, pTTL, pNow, pDeadline, pRemaining, pEarly, pOrigin,
 		{name: "holds_total", is: aNumber, about: "how many locks it holds"},
