@@ -9,13 +9,13 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/big"
 	"net"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -35,19 +35,25 @@ type Authority struct {
 // never replaces an authority, which would invalidate its certificates.
 func Open(dir, name, subject string) (a *Authority, created bool, err error) {
 	path := filepath.Join(dir, name)
-	pair, err := tls.LoadX509KeyPair(path+".pem", path+".key")
-	if errors.Is(err, fs.ErrNotExist) && !exists(path+".pem") && !exists(path+".key") {
-		a, err = create(path, subject)
-		return a, err == nil, err
+	if !exists(path+".pem") && !exists(path+".key") {
+		pair, err := New(subject)
+		if err == nil {
+			err = pair.Write(path)
+		}
+		if err != nil {
+			return nil, false, err
+		}
+		created = true
+	}
+	certificate, certificateErr := os.ReadFile(path + ".pem")
+	key, keyErr := os.ReadFile(path + ".key")
+	if err = errors.Join(certificateErr, keyErr); err == nil {
+		a, err = Parse(Pair{string(certificate), string(key)})
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("the authority %s cannot be used: %w", path, err)
 	}
-	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
-	if !ok || !pair.Leaf.IsCA {
-		return nil, false, fmt.Errorf("%s.pem is not an authority that coordd cert created", path)
-	}
-	return &Authority{pair.Leaf, key}, false, nil
+	return a, created, nil
 }
 
 func exists(path string) bool {
@@ -55,7 +61,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
-func create(path, subject string) (*Authority, error) {
+// New returns the certificate and key of a new authority that is valid for ten years.
+func New(subject string) (Pair, error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: subject},
 		NotAfter:              time.Now().AddDate(authorityYears, 0, 0),
@@ -65,33 +72,41 @@ func create(path, subject string) (*Authority, error) {
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, err
+		return Pair{}, err
 	}
-	a := &Authority{certificate: template, key: key}
-	der, err := a.sign(template, key)
+	return (&Authority{template, key}).sign(template, key)
+}
+
+// Parse returns the authority of the first certificate in a pair.
+func Parse(pair Pair) (*Authority, error) {
+	parsed, err := tls.X509KeyPair([]byte(pair.Certificate), []byte(pair.Key))
 	if err != nil {
 		return nil, err
 	}
-	if a.certificate, err = x509.ParseCertificate(der); err != nil {
-		return nil, err
+	key, ok := parsed.PrivateKey.(*ecdsa.PrivateKey)
+	if !ok || !parsed.Leaf.IsCA {
+		return nil, errors.New("it is not an authority that coordd created")
 	}
-	return a, writePair(path, der, key)
+	return &Authority{parsed.Leaf, key}, nil
 }
 
-// Publish writes the authority's certificate, without its key.
-func (a *Authority) Publish(path string) error {
-	return replace(path, "CERTIFICATE", a.certificate.Raw, 0o644)
-}
+// Certificate returns the authority's own certificate.
+func (a *Authority) Certificate() *x509.Certificate { return a.certificate }
 
 // sign completes a template and signs it for a key.
-func (a *Authority) sign(template *x509.Certificate, key *ecdsa.PrivateKey) ([]byte, error) {
+func (a *Authority) sign(template *x509.Certificate, key *ecdsa.PrivateKey) (Pair, error) {
 	const serialBits = 127
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), serialBits))
 	if err != nil {
-		return nil, err
+		return Pair{}, err
 	}
 	template.SerialNumber, template.NotBefore = serial, time.Now().Add(-clockSkew)
-	return x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key)
+	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key)
+	if err != nil {
+		return Pair{}, err
+	}
+	secret, err := x509.MarshalPKCS8PrivateKey(key)
+	return Pair{encode("CERTIFICATE", der), encode("PRIVATE KEY", secret)}, err
 }
 
 // Request describes a certificate.
@@ -102,35 +117,55 @@ type Request struct {
 	Life    time.Duration
 }
 
-// Dropped returns the names of the certificate at PATH.pem that the request lacks. It returns none
-// if no usable certificate is there.
-func (r Request) Dropped(path string) (names []string) {
-	pair, err := tls.LoadX509KeyPair(path+".pem", path+".key")
-	if err != nil {
-		return nil
+// RequestOf returns the request that renews a certificate.
+func RequestOf(certificate *x509.Certificate) Request {
+	r := Request{
+		Subject: certificate.Subject.CommonName, Hosts: slices.Clone(certificate.DNSNames),
+		Life: certificate.NotAfter.Sub(certificate.NotBefore) - clockSkew,
 	}
-	for _, name := range pair.Leaf.DNSNames {
-		if !slices.Contains(r.Hosts, name) {
-			names = append(names, name)
+	for _, address := range certificate.IPAddresses {
+		r.Hosts = append(r.Hosts, address.String())
+	}
+	if len(certificate.URIs) > 0 {
+		r.URI = certificate.URIs[0].String()
+	}
+	return r
+}
+
+// Lacks returns the hosts and the URI of other that r does not have.
+func (r Request) Lacks(other Request) (names []string) {
+	for _, host := range other.Hosts {
+		if !slices.ContainsFunc(r.Hosts, func(own string) bool { return SameHost(own, host) }) {
+			names = append(names, host)
 		}
 	}
-	for _, address := range pair.Leaf.IPAddresses {
-		same := func(host string) bool { return address.Equal(net.ParseIP(host)) }
-		if !slices.ContainsFunc(r.Hosts, same) {
-			names = append(names, address.String())
-		}
-	}
-	for _, uri := range pair.Leaf.URIs {
-		if uri.String() != r.URI {
-			names = append(names, uri.String())
-		}
+	if other.URI != "" && other.URI != r.URI {
+		names = append(names, other.URI)
 	}
 	return names
 }
 
-// Issue writes or replaces PATH.pem and PATH.key. The certificate expires no later than its
-// authority.
+// SameHost reports whether a and b are spellings of the same name or IP address.
+func SameHost(a, b string) bool {
+	address := net.ParseIP(a)
+	return strings.EqualFold(a, b) || address != nil && address.Equal(net.ParseIP(b))
+}
+
+// Issue writes or replaces PATH.pem and PATH.key with the result of Sign.
 func (a *Authority) Issue(path string, request Request) error {
+	pair, err := a.Sign(request)
+	if err != nil {
+		return err
+	}
+	return pair.Write(path)
+}
+
+// Sign returns a new key and its certificate, which expires no later than the authority. It fails
+// if the authority has expired.
+func (a *Authority) Sign(request Request) (Pair, error) {
+	if time.Now().After(a.certificate.NotAfter) {
+		return Pair{}, fmt.Errorf("the authority %q has expired", a.certificate.Subject.CommonName)
+	}
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: request.Subject},
 		NotAfter:    time.Now().Add(request.Life),
@@ -150,17 +185,13 @@ func (a *Authority) Issue(path string, request Request) error {
 	if request.URI != "" {
 		uri, err := url.Parse(request.URI)
 		if err != nil {
-			return err
+			return Pair{}, err
 		}
 		template.URIs = []*url.URL{uri}
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return err
+		return Pair{}, err
 	}
-	der, err := a.sign(template, key)
-	if err != nil {
-		return err
-	}
-	return writePair(path, der, key)
+	return a.sign(template, key)
 }

@@ -30,7 +30,7 @@ func (s *Set) ApplyFile(path string) error {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if err := s.applyFileValue(name, values[name]); err != nil {
+		if err := s.ApplyValue(name, values[name]); err != nil {
 			return Configf("%s: %v", path, err)
 		}
 		if !isSecret(s.Lookup(name)) {
@@ -55,7 +55,8 @@ func tomlReason(err error) string {
 	return err.Error()
 }
 
-func (s *Set) applyFileValue(name string, value any) error {
+// ApplyValue sets one flag as ApplyFile does, from a decoded TOML value.
+func (s *Set) ApplyValue(name string, value any) error {
 	declared := s.Lookup(name)
 	if declared == nil || s.fileForbid[name] {
 		return fmt.Errorf("there is no setting %q%s", name, suggestion(name, "", s.fileNames()))

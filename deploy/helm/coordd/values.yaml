@@ -18,6 +18,9 @@ skipReadyCheckAtRevision: 0
 # the StatefulSet.
 secretName: ""
 
+# The cluster name and settings.toml, from the values.yaml that "coordd init" writes.
+initArgs: []
+
 # Further flags of "coordd serve", such as --election-timeout=1s, and further variables.
 extraArgs: []
 extraEnv: []

@@ -2,13 +2,13 @@ package admin
 
 import (
 	"context"
-	"fmt"
-	"io"
+	"net"
+	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/internal/authority"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/raftnode"
 )
@@ -16,101 +16,105 @@ import (
 // InitCommand describes coordd init.
 var InitCommand = options.Command{
 	Name:    "init",
-	Summary: "write the files of a cluster with TLS and users",
-	Usage:   []string{"HOST… [flags]", "--kubernetes NAME [flags]"},
+	Summary: "write or update the files of a cluster with TLS and users",
+	Usage:   []string{"[HOST…] [flags]", "--kubernetes NAME [flags]"},
 	Details: `Writes a directory for each HOST (a name or an IP address) with its configuration,
 certificates, users and gossip key, and prints the remaining steps. operator.env and
 app.env have the settings of an operator and of an application. Keep the whole
-directory secret. Run the command again with the same directory to add a node; it
-never overwrites a key or a password. coordd cert --dir renews the certificates.`,
+directory secret.
+
+The directory records every flag, so later runs need only what changes. Edit the files
+users and settings.toml in it, never their copies, and run the command again. It says
+which files have changed and where they go. --renew, --days, --data-dir and --install-dir
+apply to the given hosts, or to all nodes if there are none.`,
 	Examples: []options.Example{
 		{Line: "coordd init --cluster-name prod 10.0.0.1 10.0.0.2 10.0.0.3", Says: "three machines"},
-		{Line: "coordd init 10.0.0.4", Says: "a further node of that cluster"},
 		{Line: "coordd init --kubernetes coordd", Says: "the Secret of the Helm chart"},
+		{Line: "coordd init 10.0.0.4", Says: "a further node"},
+		{Line: "coordd init", Says: "after editing users or settings.toml"},
+		{Line: "coordd init --renew", Says: "new certificates for all nodes"},
+		{Line: "coordd init --rotate gossip-key --step 1", Says: "begin to replace a key"},
 	},
 }
-
-// maxChartReplicas is the most that the Helm chart allows.
-const maxChartReplicas = 7
 
 // initRequest holds the arguments of coordd init.
 type initRequest struct {
 	certRequest
 	installDir, dataDir   string
 	kubernetes, namespace string
+	remove                options.List
+	renew                 bool
+	rotate                string
+	step                  options.Number
 }
 
 // RunInit runs coordd init.
 func RunInit(_ context.Context, env *cli.Env, arguments []string) error {
 	set, r := options.New(InitCommand), new(initRequest)
-	r.days = options.Number{Value: 365, AtLeast: 1, AtMost: maxCertificateDays}
-	r.also.Placeholder = "HOST"
-	set.StringVar(&r.dir, "dir", "cluster", "directory to write")
+	r.days = options.Number{Value: defaultCertificateDays, AtLeast: 1, AtMost: maxCertificateDays}
+	r.step = options.Number{AtLeast: 1, AtMost: stepFinish}
+	r.also.Placeholder, r.remove.Placeholder, r.given = "HOST", "HOST", set.Given
+	set.StringVar(&r.dir, "dir", defaultInitDir, "directory to write")
 	set.StringVar(&r.clusterName, "cluster-name", "",
 		"name of the cluster; the default is "+raftnode.DefaultClusterName)
 	set.Var(&r.also, "also", "another host by which clients reach any node; may be repeated")
 	set.Var(&r.days, "days", "validity of the node certificates")
-	set.StringVar(&r.installDir, "install-dir", "/etc/coordd", "where a node will find its files")
-	set.StringVar(&r.dataDir, "data-dir", "/var/lib/coordd", "where a node will keep its data")
+	set.StringVar(&r.installDir, "install-dir", defaultInstallDir, "where a node will find its files")
+	set.StringVar(&r.dataDir, "data-dir", defaultDataDir, "where a node will keep its data")
 	set.StringVar(&r.kubernetes, "kubernetes", "", "write the Secret for this Helm release instead")
 	set.StringVar(&r.namespace, "namespace", "default", "Kubernetes namespace of that release")
+	set.Var(&r.remove, "remove", "a node, or a host of --also, to remove from the directory")
+	set.BoolVar(&r.renew, "renew", false, "replace the certificates of the nodes")
+	set.StringVar(&r.rotate, "rotate", "", "secret to replace: "+strings.Join(rotatable, ", "))
+	set.Var(&r.step, "step",
+		"step of --rotate: 1 adds the new secret, 2 uses it, and 3 removes the old secret")
 	hosts, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
 	}
-	if r.hosts = hosts; r.kubernetes != "" {
-		if len(hosts) > 0 {
-			return options.Usagef("--kubernetes takes no hosts; name a load balancer with --also")
-		}
-		r.useChartNames()
-	}
+	r.hosts = hosts
 	if err := r.check(); err != nil {
 		return err
 	}
-	record, err := r.loadRecord()
+	f, err := r.plan(env.Stderr)
 	if err != nil {
 		return err
 	}
-	if err := r.write(record, env.Stderr); err != nil {
+	if err := f.write(); err != nil {
 		return err
 	}
-	return r.printSteps(env.Stdout, record)
+	return f.report(env.Stdout)
 }
 
-// useChartNames makes the request one for the single certificate that the chart's pods share. It
-// names as many pods as the chart allows, so that the cluster can grow without a new one.
-func (r *initRequest) useChartNames() {
-	name := r.kubernetes
-	if !strings.HasPrefix(name, "coordd") {
-		name = "coordd-" + name
-	}
-	r.hosts = []string{name}
-	r.also.Values = append(r.also.Values, fmt.Sprintf("%s.%s.svc", name, r.namespace))
-	for i := range maxChartReplicas {
-		r.also.Values = append(r.also.Values,
-			fmt.Sprintf("%s-%d.%s-nodes.%s.svc", name, i, name, r.namespace))
-	}
-}
-
+// check rejects arguments that are invalid whatever the directory holds.
 func (r *initRequest) check() error {
-	if len(r.hosts) == 0 {
-		return options.Usagef("init needs the hosts of the nodes, as names or IP addresses")
+	for name, value := range map[string]string{
+		"dir": r.dir, "install-dir": r.installDir, "data-dir": r.dataDir, "namespace": r.namespace,
+	} {
+		if value == "" {
+			return options.Usagef("--%s is empty", name)
+		}
 	}
-	for _, host := range slices.Concat(r.hosts, r.also.Values) {
-		if err := checkHost(host); err != nil {
-			return err
-		}
-		if strings.ContainsFunc(host, needsQuotes) {
-			return options.Usagef("%q is not a host: give a name such as db1, or an IP address", host)
-		}
+	if err := r.checkHosts(); err != nil {
+		return err
 	}
 	for i, host := range r.hosts {
-		if slices.Contains(r.hosts[:i], host) {
+		if indexOfHost(r.hosts[:i], host) >= 0 {
 			return options.Usagef("the host %s is given twice", host)
 		}
-		if slices.Contains(sharedFiles, host) {
-			return options.Usagef("a host cannot be called %s, which is the name of a file", host)
+		if net.ParseIP(host).IsUnspecified() {
+			return options.Usagef("%s is not an address at which a node can be reached", host)
 		}
+	}
+	for _, host := range r.remove.Values {
+		if indexOfHost(slices.Concat(r.hosts, r.also.Values), host) >= 0 {
+			return options.Usagef("the host %s is both added and removed", host)
+		}
+	}
+	if r.given("rotate") != r.given("step") ||
+		r.given("rotate") && !slices.Contains(rotatable, r.rotate) {
+		return options.Usagef("--rotate needs one of %s, and --step 1, 2 or 3",
+			strings.Join(rotatable, ", "))
 	}
 	if r.clusterName == "" {
 		return nil
@@ -123,58 +127,18 @@ func (r *initRequest) check() error {
 	return nil
 }
 
-// printSteps says what is left to do.
-func (r *initRequest) printSteps(out io.Writer, record *clusterRecord) error {
-	var steps strings.Builder
-	line := func(format string, values ...any) { fmt.Fprintf(&steps, format+"\n", values...) }
-	line("The files of cluster %s are in %s. Keep that directory secret.\n", record.Name, r.dir)
-	if r.kubernetes != "" {
-		line("Create the Secret, and install the chart with your image:\n")
-		line("  kubectl create secret generic %s --namespace %s --from-file %s",
-			r.hosts[0], r.namespace, shellWord(r.nodeDir(r.hosts[0])))
-		name := ""
-		if record.Name != raftnode.DefaultClusterName {
-			name = " --set " + shellWord("extraArgs={--cluster-name="+record.Name+"}")
-		}
-		line("  helm install %s deploy/helm/coordd --namespace %s --set image=IMAGE%s",
-			r.kubernetes, r.namespace, name)
-	} else {
-		line("Install the package on each machine, and copy its directory there:\n")
-		for _, host := range r.hosts {
-			line("  scp -r %s %s", shellWord(r.nodeDir(host)), shellWord(bracketed(host)+":node"))
-		}
-		line("\nOn each machine, as root, install the files and start the node:\n")
-		line("  install -o root -g coordd -m 640 node/* %s && rm -r node", shellWord(r.installDir))
-		line("  systemctl enable --now coordd")
+// hostName matches a DNS name. Its last label is not a number, which would be a mistyped address.
+var hostName = regexp.MustCompile(`^(\w[\w-]{0,62}\.)*(\d+[A-Za-z_-]|[A-Za-z_])[\w-]{0,62}$`)
+
+// checkHost rejects text that is not a DNS name or an IP address.
+func checkHost(host string) error {
+	if net.ParseIP(host) == nil && !hostName.MatchString(host) {
+		return options.Usagef("%q is not a host: give a name such as db1, or an IP address, and "+
+			"separate hosts by spaces", host)
 	}
-	line("\nThen check the cluster from this machine:\n")
-	line("  . %s", shellWord(r.shellPath(operatorFile)))
-	line("  coordd status")
-	for _, host := range r.hosts {
-		if !slices.Contains(record.Founders, host) {
-			line("\nThe node at %s waits to be added. \"coordd members\" prints the command.", host)
-		}
-	}
-	line("\nApplications need %s and %s.", r.shellPath(appFile), r.shellPath(clientsAuthority+".pem"))
-	_, err := io.WriteString(out, steps.String())
-	return err
+	return nil
 }
 
-func bracketed(host string) string {
-	if strings.Contains(host, ":") {
-		return "[" + host + "]"
-	}
-	return host
-}
-
-func needsQuotes(r rune) bool {
-	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_./:,@", r)
-}
-
-// shellWord quotes text for a POSIX shell.
-func shellWord(text string) string {
-	if text != "" && !strings.ContainsFunc(text, needsQuotes) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+func indexOfHost(hosts []string, host string) int {
+	return slices.IndexFunc(hosts, func(h string) bool { return authority.SameHost(h, host) })
 }

@@ -2,239 +2,240 @@ package admin
 
 import (
 	"cmp"
-	"crypto/rand"
-	"encoding/base64"
-	"encoding/json"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/BurntSushi/toml"
+	"github.com/coordd/coordd/internal/durable"
 	"github.com/coordd/coordd/internal/options"
-	"github.com/coordd/coordd/raftnode"
 )
 
-// The files that coordd init writes beside the directories of the nodes.
+// The files of the directory of coordd init, apart from certificates and their keys.
 const (
 	recordFile    = "cluster.json"
+	ignoreFile    = ".gitignore"
 	usersFile     = "users"
+	settingsFile  = "settings.toml"
 	gossipKeyFile = "gossip-key"
 	operatorFile  = "operator.env"
 	appFile       = "app.env"
+	valuesFile    = "values.yaml"
+	configFile    = "coordd.toml"
 )
 
-var sharedFiles = []string{
-	recordFile, usersFile, gossipKeyFile, operatorFile, appFile,
-	clientsAuthority + ".pem", clientsAuthority + ".key",
-	nodesAuthority + ".pem", nodesAuthority + ".key",
+// maxSourceBytes limits the files that the operator edits.
+const maxSourceBytes = 1 << 20
+
+// isSharedFile reports whether a node's directory of this name could collide with a file.
+func isSharedFile(name string) bool {
+	names := []string{recordFile, usersFile, settingsFile, operatorFile, appFile, valuesFile}
+	for _, secret := range rotatable {
+		names = slices.Concat(names, secretFiles(secret, ""), secretFiles(secret, nextSuffix))
+	}
+	return slices.Contains(names, strings.ToLower(name))
 }
 
-// clusterRecord is what the first run has decided. It is written before any other file and never
-// changed, so a later run completes an interrupted one.
-type clusterRecord struct {
-	Name       string   `json:"name"`
-	Founders   []string `json:"founders"`
-	Also       []string `json:"also,omitempty"`
-	Kubernetes bool     `json:"kubernetes,omitempty"`
+// folder is the directory of coordd init, with the changes that a run is going to make. Nothing is
+// written until all of them are known, so a run that fails leaves the directory as it was. Names
+// are relative to the directory, with slashes.
+type folder struct {
+	dir      string
+	record   *clusterRecord
+	warnings io.Writer
+
+	isNew   bool
+	added   []string        // hosts
+	renew   map[string]bool // by host
+	changes []change
+	deleted []string
+	notes   []string // what the operator must do besides installing files
+	err     error    // of all reads and conflicts so far
 }
 
-// loadRecord returns the record of the directory, or the one for a new cluster.
-func (r *initRequest) loadRecord() (*clusterRecord, error) {
-	record := new(clusterRecord)
-	text, err := os.ReadFile(filepath.Join(r.dir, recordFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		if entries, _ := os.ReadDir(r.dir); len(entries) > 0 {
-			return nil, options.Usagef("%s is not empty, and coordd init has not written it; choose "+
-				"another --dir", r.dir)
-		}
-		if len(r.hosts)%2 == 0 {
-			return nil, options.Usagef("a new cluster needs an odd number of nodes, such as 3 or 5; to "+
-				"add nodes, give the --dir of the first run, which is not %s", r.dir)
-		}
-		return &clusterRecord{
-			Name: cmp.Or(r.clusterName, raftnode.DefaultClusterName), Founders: r.hosts,
-			Also: r.also.Values, Kubernetes: r.kubernetes != "",
-		}, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, record)
-	}
-	switch {
-	case err != nil || record.Name == "" || len(record.Founders) == 0:
-		return nil, fmt.Errorf("%s in %s cannot be read: %w", recordFile, r.dir,
-			cmp.Or(err, errors.New("it is incomplete")))
-	case r.clusterName != "" && r.clusterName != record.Name,
-		record.Kubernetes != (r.kubernetes != ""),
-		record.Kubernetes && !slices.Equal(r.also.Values, record.Also):
-		return nil, options.Usagef("%s has the files of cluster %s, with other settings; choose "+
-			"another --dir", r.dir, record.Name)
-	}
-	return record, nil
-}
+// change is the new content of a file. previous is empty if the file is new.
+type change struct{ name, content, previous string }
 
-// write creates every file that is missing.
-func (r *initRequest) write(record *clusterRecord, warnings io.Writer) error {
-	encoded, err := json.MarshalIndent(record, "", "  ")
+// plan returns the changes that the request makes.
+func (r *initRequest) plan(warnings io.Writer) (*folder, error) {
+	f := &folder{dir: r.dir, warnings: warnings, renew: map[string]bool{}}
+	found, err := f.loadRecord()
+	if err == nil && !found {
+		f.record, err = r.newRecord()
+	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	key := make([]byte, 32)
-	_, _ = rand.Read(key) // it never fails
-	var f files
-	f.keep(filepath.Join(r.dir, recordFile), string(encoded)+"\n")
-	gossipKey := f.keep(filepath.Join(r.dir, gossipKeyFile), base64.StdEncoding.EncodeToString(key))
-	users := f.keep(filepath.Join(r.dir, usersFile), fmt.Sprintf(
-		"operator ops:%s\nuser app:%s\nreader metrics:%s\n", rand.Text(), rand.Text(), rand.Text()))
-	if f.err != nil {
-		return f.err
+	// A first run that was interrupted has left no node's directory, or all the secrets.
+	f.isNew = len(f.record.Written) == 0 && !slices.ContainsFunc(f.record.hosts(), f.hasNode)
+	if err := r.checkAgainst(f.record); err != nil {
+		return nil, err
 	}
-	if err := r.issueMissing(record, warnings); err != nil {
-		return err
+	if err := r.update(f); err != nil {
+		return nil, err
 	}
-	for _, host := range r.hosts {
-		dir := r.nodeDir(host)
-		f.keep(filepath.Join(dir, usersFile), users)
-		if !record.Kubernetes {
-			f.keep(filepath.Join(dir, "coordd.toml"), r.config(record, host, gossipKey))
-			continue
+	if err := f.createSources(); err != nil {
+		return nil, err
+	}
+	if r.rotate != "" {
+		if err := f.rotate(r.rotate, r.step.Value); err != nil {
+			return nil, err
 		}
-		authority, err := os.ReadFile(filepath.Join(r.dir, clientsAuthority+".pem"))
-		if err != nil {
+	}
+	if err := f.generateAll(); err != nil {
+		return nil, err
+	}
+	return f, f.err
+}
+
+func (f *folder) path(name string) string { return filepath.Join(f.dir, filepath.FromSlash(name)) }
+
+// nodeFile returns the name of a file in the directory of a node.
+func nodeFile(host, name string) string {
+	return path.Join(strings.ReplaceAll(host, ":", "-"), name)
+}
+
+func (f *folder) hasNode(host string) bool {
+	_, err := os.Stat(f.path(nodeFile(host, "")))
+	return err == nil
+}
+
+// read returns the content that a file has after the changes so far.
+func (f *folder) read(name string) (content string, found bool) {
+	if c := f.changeOf(name); c != nil {
+		return c.content, true
+	}
+	text, err := os.ReadFile(f.path(name))
+	if !errors.Is(err, fs.ErrNotExist) {
+		f.err = errors.Join(f.err, err)
+	}
+	return string(text), err == nil
+}
+
+// readText is read for a file that an editor may have saved in another encoding.
+func (f *folder) readText(name string) (string, error) {
+	if c := f.changeOf(name); c != nil {
+		return c.content, nil
+	}
+	return options.ReadText(f.path(name), maxSourceBytes)
+}
+
+func (f *folder) changeOf(name string) *change {
+	if i := slices.IndexFunc(f.changes, func(c change) bool { return c.name == name }); i >= 0 {
+		return &f.changes[i]
+	}
+	return nil
+}
+
+func (f *folder) put(name, content string) {
+	if previous, found := f.read(name); !found || previous != content {
+		f.changes = append(f.changes, change{name, content, previous})
+	}
+}
+
+func (f *folder) notef(format string, values ...any) {
+	f.notes = append(f.notes, fmt.Sprintf(format, values...))
+}
+
+func (f *folder) warnf(format string, values ...any) {
+	_, _ = fmt.Fprintf(f.warnings, "warning: "+format+"\n", values...)
+}
+
+// output is a file that is derived from the record and the sources.
+type output struct {
+	name, content string
+	source        string // the file to edit instead
+	// equivalent is the same content in the form of release 0.5. A file in that form is kept, so that
+	// the operator is not told to install it over changes that were made on the machine.
+	equivalent string
+	// secret is the part that no edit may change, because other nodes would get the previous secret.
+	secret string
+}
+
+func digest(content string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(content))) }
+
+// generate brings a file up to date. An edited file is kept with a warning as long as it needs no
+// change, and is an error otherwise.
+func (f *folder) generate(o output) {
+	existing, found := f.read(o.name)
+	written, equivalent := f.record.Written[o.name], cmp.Or(o.equivalent, o.content)
+	switch {
+	case existing == equivalent:
+		f.record.Written[o.name] = digest(existing)
+	case !found || existing == o.content || digest(existing) == written:
+		f.put(o.name, o.content)
+		f.record.Written[o.name] = digest(o.content)
+	case (written == digest(o.content) || written == digest(equivalent)) &&
+		strings.Contains(strings.ReplaceAll(existing, "\r", ""), o.secret):
+		f.warnf("%s was edited, and is kept; make such changes in %s", f.path(o.name), f.path(o.source))
+	default:
+		f.err = errors.Join(f.err, fmt.Errorf("%[1]s was edited, so nothing was written: make the "+
+			"change in %[2]s instead, delete %[1]s, and run this command again",
+			f.path(o.name), f.path(o.source)))
+	}
+}
+
+// removeNode deletes the files that were generated for a node.
+func (f *folder) removeNode(host string) {
+	for _, name := range []string{
+		configFile, usersFile, nodesAuthority + ".pem",
+		"node.key", "node.pem", "server.key", "server.pem",
+	} {
+		f.deleted = append(f.deleted, nodeFile(host, name))
+		delete(f.record.Written, nodeFile(host, name))
+	}
+	f.deleted = append(f.deleted, nodeFile(host, ""))
+	f.notef("The files of %s are deleted. If it is still a member, run \"coordd members remove\". "+
+		"Its certificates and the gossip key stay valid until you --rotate them.", host)
+}
+
+// write makes the changes. The record is written after the files that it describes, so repeating an
+// interrupted run completes it.
+func (f *folder) write() error {
+	var all []change
+	if _, found := f.read(ignoreFile); !found {
+		all = append(all, change{name: ignoreFile, content: "*\n"})
+	}
+	if f.isNew { // it marks the directory as one of coordd init
+		first := *f.record
+		first.Written = nil
+		all = append(all, change{name: recordFile, content: first.encode()})
+	}
+	f.put(recordFile, f.record.encode())
+	for _, c := range append(all, f.changes...) {
+		if err := replaceFile(f.path(c.name), c.content); err != nil {
 			return err
 		}
-		f.keep(filepath.Join(dir, clientsAuthority+".pem"), string(authority))
-		f.keep(filepath.Join(dir, gossipKeyFile), gossipKey)
 	}
-	authority, err := filepath.Abs(filepath.Join(r.dir, clientsAuthority+".pem"))
+	for _, name := range f.deleted {
+		if err := os.Remove(f.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			f.warnf("%v", err)
+		}
+	}
+	return nil
+}
+
+// draftSuffix marks a file that is still being written.
+const draftSuffix = ".new"
+
+// replaceFile writes a file atomically. Only its owner may read it, unless it is a certificate.
+func replaceFile(name, content string) error {
+	draft := name + draftSuffix
+	err := os.MkdirAll(filepath.Dir(name), 0o700)
+	if err == nil {
+		err = durable.WriteFile(draft, []byte(content))
+	}
+	if err == nil && filepath.Ext(name) == ".pem" {
+		err = os.Chmod(draft, 0o644)
+	}
 	if err != nil {
 		return err
 	}
-	f.keep(filepath.Join(r.dir, operatorFile), record.environment(authority, users, "operator ops"))
-	f.keep(filepath.Join(r.dir, appFile), record.environment(authority, users, "user app"))
-	return f.err
-}
-
-// issueMissing creates the certificates of the hosts that have none.
-func (r *initRequest) issueMissing(record *clusterRecord, warnings io.Writer) error {
-	request := r.certRequest
-	request.clusterName, request.hosts = record.Name, nil
-	request.also.Values = slices.Compact(slices.Sorted(slices.Values(
-		slices.Concat(record.Also, r.also.Values))))
-	for _, host := range r.hosts {
-		found := 0
-		for _, name := range []string{"node.key", "node.pem", "server.key", "server.pem"} {
-			if _, err := os.Stat(filepath.Join(r.nodeDir(host), name)); err == nil {
-				found++
-			}
-		}
-		if found == 0 {
-			request.hosts = append(request.hosts, host)
-		} else if found < 4 {
-			return fmt.Errorf("%s has only some of its keys and certificates; remove it, and run this "+
-				"command again", r.nodeDir(host))
-		}
-	}
-	_, err := request.issue(warnings)
-	return err
-}
-
-// shellPath returns the path of a shared file, in a form that a shell does not look up in PATH.
-func (r *initRequest) shellPath(name string) string {
-	if joined := filepath.Join(r.dir, name); joined != name {
-		return joined
-	}
-	return "./" + name
-}
-
-// config returns the configuration file of a node.
-func (r *initRequest) config(record *clusterRecord, host, gossipKey string) string {
-	var text strings.Builder
-	set := func(name string, value any) {
-		encoded, _ := toml.Marshal(map[string]any{name: value}) // strings and numbers always encode
-		text.Write(encoded)
-	}
-	set("cluster-name", record.Name)
-	set("data-dir", r.dataDir)
-	if slices.Contains(record.Founders, host) {
-		set("bootstrap-expect", len(record.Founders))
-	}
-	set("join", withPort(record.Founders, "7680"))
-	text.WriteString("\n")
-	for _, port := range [][2]string{
-		{"redis", "7379"}, {"http", "7480"}, {"peer", "7580"}, {"gossip", "7680"},
-	} {
-		name, address := port[0]+"-addr", net.JoinHostPort(host, port[1])
-		if net.ParseIP(host) == nil { // a machine's own name often resolves to loopback there
-			set("advertise-"+name, address)
-			address = "0.0.0.0:" + port[1]
-		}
-		set(name, address)
-	}
-	text.WriteString("\n")
-	for _, file := range [][2]string{
-		{"users-file", usersFile}, {"tls-cert", "server.pem"}, {"tls-key", "server.key"},
-		{"peer-tls-cert", "node.pem"}, {"peer-tls-key", "node.key"},
-		{"peer-tls-ca", nodesAuthority + ".pem"},
-	} {
-		set(file[0], path.Join(r.installDir, file[1]))
-	}
-	set("gossip-key", strings.TrimSpace(gossipKey))
-	return text.String()
-}
-
-// environment returns the variables with which a user of the users file reaches the cluster. user
-// is its role and name.
-func (c *clusterRecord) environment(authority, users, user string) string {
-	hosts := c.Founders
-	if c.Kubernetes {
-		hosts = c.Also[len(c.Also)-maxChartReplicas-1:][:1] // the Service
-	}
-	_, password, _ := strings.Cut(users, user+":")
-	password, _, _ = strings.Cut(password, "\n")
-	_, name, _ := strings.Cut(user, " ")
-	var text strings.Builder
-	for _, variable := range [][2]string{
-		{"ENDPOINTS", strings.Join(withPort(hosts, "7379"), ",")}, {"TLS_CA", authority},
-		{"USER", name}, {"PASSWORD", strings.TrimSpace(password)},
-	} {
-		fmt.Fprintf(&text, "export COORDD_%s=%s\n", variable[0], shellWord(variable[1]))
-	}
-	return text.String()
-}
-
-func withPort(hosts []string, port string) (addresses []string) {
-	for _, host := range hosts {
-		addresses = append(addresses, net.JoinHostPort(host, port))
-	}
-	return addresses
-}
-
-// files writes private files, and stops at the first error.
-type files struct{ err error }
-
-// keep returns the content of a file, which it first writes with the given one if it is missing.
-func (f *files) keep(name, content string) string {
-	if f.err != nil {
-		return ""
-	}
-	existing, err := os.ReadFile(name)
-	if !errors.Is(err, fs.ErrNotExist) {
-		f.err = err
-		return string(existing)
-	}
-	draft := name + ".new"
-	if f.err = os.MkdirAll(filepath.Dir(name), 0o700); f.err == nil {
-		f.err = os.WriteFile(draft, []byte(content), 0o600)
-	}
-	if f.err == nil {
-		f.err = os.Rename(draft, name)
-	}
-	return content
+	return os.Rename(draft, name)
 }

@@ -1,22 +1,33 @@
 package admin
 
 import (
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/embedded"
+	"github.com/coordd/coordd/internal/authority"
+	"github.com/coordd/coordd/internal/options"
 )
+
+func quietEnv() *cli.Env {
+	return &cli.Env{Stdout: io.Discard, Stderr: io.Discard, Getenv: func(string) string { return "" }}
+}
 
 func runInit(t *testing.T, dir string, arguments ...string) error {
 	t.Helper()
-	env := &cli.Env{Stdout: io.Discard, Stderr: io.Discard, Getenv: func(string) string { return "" }}
-	return RunInit(t.Context(), env, append(arguments, "--dir", dir))
+	return RunInit(t.Context(), quietEnv(), append(arguments, "--dir", dir))
 }
 
 // readTree returns the files below a directory, by their relative paths.
@@ -54,48 +65,350 @@ func loadNode(t *testing.T, dir, host string) embedded.Config {
 	return config
 }
 
-func TestInitAddsNodesAndChangesNoFile(t *testing.T) {
-	dir := t.TempDir()
-	if err := runInit(t, dir, "--cluster-name", "prod", "db1", "10.0.0.2", "fd00::3"); err != nil {
-		t.Fatal(err)
-	}
+// mustInit runs coordd init, and returns the names of the files that have changed.
+func mustInit(t *testing.T, dir, arguments string) string {
+	t.Helper()
 	before := readTree(t, dir)
-	if err := runInit(t, dir, "db1", "db4"); err != nil {
-		t.Fatal(err)
+	if err := runInit(t, dir, strings.Fields(arguments)...); err != nil {
+		t.Fatalf("init %s: %v", arguments, err)
 	}
-	after := readTree(t, dir)
-	for name, content := range before {
-		if after[name] != content {
-			t.Errorf("%s has changed", name)
+	var changed []string
+	for name, content := range readTree(t, dir) {
+		if before[name] != content && name != recordFile {
+			changed = append(changed, name)
 		}
 	}
+	slices.Sort(changed)
+	return strings.Join(changed, " ")
+}
+
+func mustRefuse(t *testing.T, dir, arguments string) {
+	t.Helper()
+	before := readTree(t, dir)
+	err := runInit(t, dir, strings.Fields(arguments)...)
+	if changed := !maps.Equal(before, readTree(t, dir)); err == nil || changed {
+		t.Errorf("init %s: got %v, and files have changed: %t", arguments, err, changed)
+	}
+}
+
+func writeFile(t *testing.T, dir, name, content string) {
+	t.Helper()
+	if err := replaceFile(filepath.Join(dir, name), content); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func leafOf(t *testing.T, dir, name string) *x509.Certificate {
+	t.Helper()
+	return authority.Certificates([]byte(readTree(t, dir)[name]))[0]
+}
+
+func TestInitRecordsEveryFlag(t *testing.T) {
+	dir := t.TempDir()
+	mustInit(t, dir,
+		"--cluster-name prod --also lb --days 30 --data-dir /mnt/disk db1 10.0.0.2 fd00::3")
+	if changed := mustInit(t, dir, ""); changed != "" {
+		t.Errorf("a run without arguments changed %s", changed)
+	}
+	for name := range strings.FieldsSeq(mustInit(t, dir, "db1 db4")) {
+		if !strings.HasPrefix(name, "db4/") && !strings.HasSuffix(name, ".env") {
+			t.Errorf("adding a node changed %s", name)
+		}
+	}
+	if changed := mustInit(t, dir, "--renew db1"); changed !=
+		"db1/node.key db1/node.pem db1/server.key db1/server.pem" {
+		t.Errorf("a renewal changed %s", changed)
+	}
+	mustInit(t, dir, "--also lb2")
 	for host, expect := range map[string]int{"db1": 3, "10.0.0.2": 3, "fd00--3": 3, "db4": 0} {
 		config := loadNode(t, dir, host)
 		if err := config.Validate(); err != nil || config.BootstrapExpect != expect {
 			t.Errorf("%s: bootstrap-expect is %d, %v", host, config.BootstrapExpect, err)
 		}
+		server := leafOf(t, dir, host+"/server.pem")
+		if err := errors.Join(server.VerifyHostname("lb"), server.VerifyHostname("lb2")); err != nil ||
+			time.Until(server.NotAfter).Round(day) != 30*day {
+			t.Errorf("%s: the certificate expires at %v, %v", host, server.NotAfter, err)
+		}
+		if !strings.Contains(readTree(t, dir)[host+"/coordd.toml"], `"/mnt/disk"`) {
+			t.Errorf("%s has another data directory", host)
+		}
+	}
+	if readTree(t, dir)[ignoreFile] != "*\n" {
+		t.Error("Git does not ignore the directory")
+	}
+}
+
+func TestInitRemovesNodesAndNames(t *testing.T) {
+	dir := t.TempDir()
+	mustInit(t, dir, "--also lb db1 db2 db3")
+	mustInit(t, dir, "--remove db1,lb db4")
+	for name, content := range readTree(t, dir) {
+		if name != recordFile && strings.Contains(name+content, "db1:") ||
+			strings.HasPrefix(name, "db1/") {
+			t.Errorf("%s still has the removed node", name)
+		}
+	}
+	if leafOf(t, dir, "db2/server.pem").VerifyHostname("lb") == nil {
+		t.Error("the certificate still has the removed name")
+	}
+	mustInit(t, dir, "db1")
+	if loadNode(t, dir, "db1").BootstrapExpect+loadNode(t, dir, "db4").BootstrapExpect != 0 {
+		t.Error("an added node could found a second cluster")
+	}
+}
+
+func TestInitAppliesSettings(t *testing.T) {
+	dir := t.TempDir()
+	mustInit(t, dir, "db1 db2 10.0.0.3")
+	writeFile(t, dir, settingsFile, "\ufeffelection-timeout = '1s'\r\nzone = 'a'\r\n"+
+		"['10.0.0.3']\r\nzone = 'b'\r\nredis-addr = '0.0.0.0:6379'\r\n")
+	mustInit(t, dir, "")
+	for host, zone := range map[string]string{"db1": "a", "10.0.0.3": "b"} {
+		config := loadNode(t, dir, host)
+		if err := config.Validate(); err != nil || config.Zone != zone ||
+			config.ElectionTimeout != time.Second {
+			t.Errorf("%s: zone %q, timeout %v, %v", host, config.Zone, config.ElectionTimeout, err)
+		}
+	}
+	if !strings.Contains(readTree(t, dir)[appFile], "db2:7379,10.0.0.3:6379\n") {
+		t.Error("applications do not get the changed port")
+	}
+	for _, invalid := range []string{
+		"electon-timeout = '1s'", "election-timeout = 'soon'", "data-dir = '/x'", "[db9]\nzone = 'a'",
+		"[db1]\nuser = 'a:b'", "[10.0.0.3]\nzone = 'a'", "zone =",
+	} {
+		writeFile(t, dir, settingsFile, invalid)
+		mustRefuse(t, dir, "")
+	}
+}
+
+func TestInitLeavesNoCopyOfARevokedPassword(t *testing.T) {
+	for _, first := range []string{"db1 db2 db3", "--kubernetes coordd"} {
+		dir := t.TempDir()
+		mustInit(t, dir, first)
+		for _, users := range []string{"user app:old-secret\n", "user app:old-secret\nuser app:a b\n"} {
+			writeFile(t, dir, usersFile, "operator ops:x\n"+users)
+			mustInit(t, dir, "")
+		}
+		if !strings.Contains(readTree(t, dir)[appFile], "PASSWORD='a b'\n") {
+			t.Error("applications do not get the new password")
+		}
+		writeFile(t, dir, usersFile, "operator ops:x\n# user app:old-secret\nuser app:a b\n")
+		mustInit(t, dir, "--renew")
+		for name, content := range readTree(t, dir) {
+			if name != usersFile && strings.Contains(content, "old-secret") ||
+				strings.Contains(content, digest("old-secret")) ||
+				strings.HasSuffix(name, "/users") && !strings.Contains(content, "app:"+digest("a b")) {
+				t.Errorf("%s has:\n%s", name, content)
+			}
+		}
+	}
+}
+
+func TestInitNeverOverwritesAnEdit(t *testing.T) {
+	dir := t.TempDir()
+	mustInit(t, dir, "db1 db2 db3")
+	original := readTree(t, dir)
+	key := original[gossipKeyFile]
+	for name, edited := range map[string]string{
+		"db1/users":        "operator ops:other\n",
+		"db1/nodes-ca.pem": original["ca.pem"],
+		"db1/coordd.toml":  strings.Replace(original["db1/coordd.toml"], key, "A"+key, 1),
+		"app.env":          original[appFile] + "export X=1\n",
+		usersFile:          "# no users\n",
+		gossipKeyFile:      "",
+	} {
+		writeFile(t, dir, name, edited)
+		mustRefuse(t, dir, "db4")
+		writeFile(t, dir, name, original[name])
+	}
+	writeFile(t, dir, "db1/coordd.toml", original["db1/coordd.toml"]+"zone = 'a'\n")
+	if changed := mustInit(t, dir, "--renew"); strings.Contains(changed, configFile) {
+		t.Errorf("a renewal changed %s", changed)
+	}
+	mustRefuse(t, dir, "--rotate gossip-key --step 1")
+	for _, name := range []string{usersFile, gossipKeyFile, settingsFile, "ca.key", "nodes-ca.pem"} {
+		if err := os.Remove(filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+		mustRefuse(t, dir, "")
+		writeFile(t, dir, name, original[name])
 	}
 }
 
 func TestInitRefusesWithoutWriting(t *testing.T) {
-	used, foreign := t.TempDir(), t.TempDir()
-	if err := runInit(t, used, "a"); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(foreign, "notes"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	used, chart, foreign := t.TempDir(), t.TempDir(), t.TempDir()
+	mustInit(t, used, "a b c")
+	mustInit(t, chart, "--kubernetes coordd")
+	writeFile(t, foreign, "notes", "")
 	for dir, refused := range map[string][]string{
-		t.TempDir(): {"", "a b", "a a b", "a b ../c", "a b c;d", "a b users", "--kubernetes x a"},
-		used:        {"--cluster-name other b", "--kubernetes coordd"},
-		foreign:     {"a"},
+		t.TempDir(): {
+			"", "a b", "a A b", "a b ../c", "a b c;d", "a b users", "a,b,c", "admin@a", "10.0.0.256",
+			"0.0.0.0", "--kubernetes x a", "--kubernetes x --data-dir /d", "--kubernetes=",
+			"--namespace ops a", "--renew a", "--data-dir= a",
+		},
+		used: {
+			"--cluster-name other d", "--kubernetes coordd", "a b d", "--remove d", "--remove a,b,c d",
+			"--remove a a", "--step 1", "--rotate ca", "--rotate users --step 1", "--rotate ca --step 2",
+		},
+		chart:   {"a", "--kubernetes other", "--namespace ops", "--install-dir /d", "--remove coordd"},
+		foreign: {"a"},
 	} {
-		before := readTree(t, dir)
 		for _, arguments := range refused {
-			err := runInit(t, dir, strings.Fields(arguments)...)
-			if changed := !maps.Equal(before, readTree(t, dir)); err == nil || changed {
-				t.Errorf("%q: got %v, and files have changed: %t", arguments, err, changed)
+			mustRefuse(t, dir, arguments)
+		}
+	}
+}
+
+// accepts reports whether a node with the files of one tree accepts a node with those of another.
+func accepts(tree, other map[string]string, secret string) bool {
+	if secret == gossipKeyFile {
+		keys := func(tree map[string]string) []string {
+			return strings.Split(tree["coordd/gossip-key"], ",")
+		}
+		return slices.Contains(keys(tree), keys(other)[0])
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(tree["coordd/"+secret+".pem"]))
+	name := map[string]string{nodesAuthority: "node.pem", clientsAuthority: "server.pem"}[secret]
+	leaf := authority.Certificates([]byte(other["coordd/"+name]))[0]
+	_, err := leaf.Verify(x509.VerifyOptions{Roots: roots})
+	return err == nil
+}
+
+func TestInitRotatesInCompatibleSteps(t *testing.T) {
+	dir := t.TempDir()
+	mustInit(t, dir, "--kubernetes coordd")
+	for _, secret := range slices.Concat(rotatable, rotatable) {
+		first := readTree(t, dir)
+		for step := 1; step <= 3; step++ {
+			before, arguments := readTree(t, dir), fmt.Sprintf("--rotate %s --step %d", secret, step)
+			mustInit(t, dir, arguments)
+			if step < 3 && mustInit(t, dir, arguments) != "" {
+				t.Errorf("%s changes files when it is repeated", arguments)
 			}
+			stepped := readTree(t, dir)
+			mustInit(t, dir, "--renew")
+			for _, after := range []map[string]string{stepped, readTree(t, dir)} {
+				if !accepts(before, after, secret) || !accepts(after, before, secret) {
+					t.Errorf("nodes before and after %s refuse each other", arguments)
+				}
+			}
+			mustRefuse(t, dir, fmt.Sprintf("--rotate %s --step %d", secret, (step+1)%3+1))
+		}
+		if last := readTree(t, dir); accepts(last, first, secret) || len(last) != len(first) {
+			t.Errorf("the old %s is still accepted, or files are left over", secret)
+		}
+	}
+}
+
+// A run that ends after any of its writes is completed by repeating it.
+func TestInitCompletesAnInterruptedRun(t *testing.T) {
+	dir := t.TempDir()
+	mustInit(t, dir, "db1")
+	for _, secret := range []string{gossipKeyFile, nodesAuthority} {
+		for step := 1; step <= 3; step++ {
+			arguments := fmt.Sprintf("--rotate %s --step %d", secret, step)
+			r := initRequest{rotate: secret, step: options.Number{Value: step}}
+			r.dir, r.given = dir, func(string) bool { return false }
+			f, err := r.plan(io.Discard)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for written := range f.changes {
+				interrupted := t.TempDir()
+				for name, content := range readTree(t, dir) {
+					writeFile(t, interrupted, name, content)
+				}
+				for _, c := range f.changes[:written+1] {
+					writeFile(t, interrupted, c.name, c.content)
+				}
+				mustInit(t, interrupted, arguments)
+				config := loadNode(t, interrupted, "db1")
+				if err := config.Validate(); err != nil {
+					t.Errorf("%s, interrupted after %s: %v", arguments, f.changes[written].name, err)
+				}
+			}
+			mustInit(t, dir, arguments)
+		}
+	}
+}
+
+// asRelease05 gives a directory the form in which release 0.5 wrote it.
+func asRelease05(t *testing.T, dir, record string) {
+	t.Helper()
+	tree := readTree(t, dir)
+	for name, content := range tree {
+		switch filepath.Base(name) {
+		case usersFile:
+			writeFile(t, dir, name, tree[usersFile])
+		case configFile:
+			writeFile(t, dir, name, strings.TrimPrefix(content, header(settingsFile)))
+		case settingsFile, valuesFile, ignoreFile:
+			if err := os.Remove(filepath.Join(dir, name)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	writeFile(t, dir, recordFile, record)
+}
+
+func TestCertRenewsADirectoryOfRelease05(t *testing.T) {
+	chartHosts := (&clusterRecord{Kubernetes: true, Founders: []string{"coordd"}, Namespace: "ops"}).
+		chartHosts()
+	for host, c := range map[string]struct{ flags, record string }{
+		"db1": {"--data-dir /mnt db1", `"founders": ["db1"]`},
+		"coordd": {
+			"--kubernetes coordd --namespace ops",
+			`"founders": ["coordd"], "kubernetes": true, "also": ["` +
+				strings.Join(chartHosts, `", "`) + `"]`,
+		},
+	} {
+		dir := t.TempDir()
+		mustInit(t, dir, "--cluster-name prod --also unrecorded --days 90 "+c.flags)
+		asRelease05(t, dir, `{"name": "prod", `+c.record+`}`)
+		before := readTree(t, dir)
+		if err := RunCert(t.Context(), quietEnv(), []string{"--dir", dir, host}); err != nil {
+			t.Fatal(err)
+		}
+		for name, content := range before {
+			base := strings.TrimSuffix(filepath.Base(name), filepath.Ext(name))
+			renewed := base == "node" || base == "server"
+			if changed := readTree(t, dir)[name] != content; changed != renewed && name != recordFile {
+				t.Errorf("%s has changed: %t", name, changed)
+			}
+			if renewed && filepath.Ext(name) == ".pem" {
+				had := authority.RequestOf(authority.Certificates([]byte(content))[0])
+				has := authority.RequestOf(leafOf(t, dir, name))
+				if len(has.Lacks(had)) > 0 || has.Life.Round(day) != had.Life.Round(day) {
+					t.Errorf("%s was for %v, and is for %v", name, had, has)
+				}
+			}
+		}
+	}
+}
+
+func TestInitTellsEditedCopiesFromOutdatedOnesInRelease05(t *testing.T) {
+	for edited, accepted := range map[string]bool{usersFile: true, "db1/users": false} {
+		dir := t.TempDir()
+		mustInit(t, dir, "db1")
+		asRelease05(t, dir, `{"name": "coordd", "founders": ["db1"]}`)
+		password := rand.Text()
+		writeFile(t, dir, edited,
+			fmt.Sprintf("operator ops:%[1]s\nuser app:%[1]s\nreader metrics:%[1]s\n", password))
+		later := time.Now().Add(time.Minute)
+		if err := os.Chtimes(filepath.Join(dir, edited), later, later); err != nil {
+			t.Fatal(err)
+		}
+		if !accepted {
+			mustRefuse(t, dir, "db2")
+			continue
+		}
+		mustInit(t, dir, "db2")
+		if tree := readTree(t, dir); !strings.Contains(tree["db1/users"], digest(password)) ||
+			!strings.Contains(tree[appFile], password) {
+			t.Error("the copies have the previous password")
 		}
 	}
 }
@@ -118,5 +431,11 @@ func TestInitWritesTheSecretOfTheChart(t *testing.T) {
 	}
 	if env := readTree(t, dir)[appFile]; !strings.Contains(env, "=coordd-locks.ops.svc:7379\n") {
 		t.Errorf("applications do not use the Service: %s", env)
+	}
+	writeFile(t, dir, settingsFile, "same-owner = ['a', 'b']\nallow-flush = true\n")
+	mustInit(t, dir, "")
+	const want = `["--cluster-name=coordd","--allow-flush=true","--same-owner=a","--same-owner=b"]`
+	if values := readTree(t, dir)[valuesFile]; !strings.Contains(values, "initArgs: "+want) {
+		t.Errorf("the values of the chart are %s", values)
 	}
 }

@@ -93,7 +93,7 @@ spec:
             - --peer-tls-cert=/etc/coordd/node.pem
             - --peer-tls-key=/etc/coordd/node.key
             - --peer-tls-ca=/etc/coordd/nodes-ca.pem
-            {{- range .Values.extraArgs }}
+            {{- range concat (.Values.initArgs | default list) (.Values.extraArgs | default list) }}
             - {{ quote . }}
             {{- end }}
           ports:

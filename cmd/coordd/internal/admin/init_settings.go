@@ -1,0 +1,172 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/BurntSushi/toml"
+
+	"github.com/coordd/coordd/embedded"
+	"github.com/coordd/coordd/internal/options"
+)
+
+// reservedSettings have another source in the directory than settings.toml.
+var reservedSettings = map[string]string{
+	"cluster-name": "--cluster-name", "data-dir": "--data-dir", "gossip-key": "--rotate gossip-key",
+	"users-file": "the file users", "user": "the file users", "operator": "the file users",
+}
+
+var defaultPorts = map[string]string{
+	"redis": "7379", "http": "7480", "peer": "7580", "gossip": "7680",
+}
+
+// settings is the content of settings.toml: the settings of all nodes, and a table for each node
+// that has its own.
+type settings map[string]any
+
+// serveFlags returns the settings that a config file may have.
+func serveFlags() *options.Set {
+	set := options.New(options.Command{})
+	new(embedded.Config).AddFlags(set.FlagSet)
+	set.String("log-level", "", "")
+	set.String("log-format", "", "")
+	return set
+}
+
+func (f *folder) readSettings() (settings, error) {
+	text, err := f.readText(settingsFile)
+	if err != nil {
+		return nil, err
+	}
+	var all settings
+	if _, err = toml.Decode(text, &all); err == nil {
+		err = all.check(f.record)
+	}
+	if err != nil {
+		return nil, options.Configf("%s: %v", f.path(settingsFile), err)
+	}
+	return all, nil
+}
+
+func (s settings) check(c *clusterRecord) error {
+	for name, value := range s {
+		if _, isTable := value.(map[string]any); isTable &&
+			(c.Kubernetes || !slices.Contains(c.hosts(), name)) {
+			return fmt.Errorf("%q is not the host of a machine; write a table as [\"HOST\"]", name)
+		}
+	}
+	for _, host := range c.hosts() {
+		for name, value := range s.of(host) {
+			if instead := reservedSettings[name]; instead != "" {
+				return fmt.Errorf("%s cannot be set here; use %s", name, instead)
+			}
+			if err := serveFlags().ApplyValue(name, value); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// of returns the settings of one node.
+func (s settings) of(host string) map[string]any {
+	own := map[string]any{}
+	for name, value := range s {
+		if _, isTable := value.(map[string]any); !isTable {
+			own[name] = value
+		}
+	}
+	table, _ := s[host].(map[string]any)
+	maps.Copy(own, table)
+	return own
+}
+
+// address returns the address of one of a node's ports.
+func (s settings) address(host, port string) string {
+	listen, _ := s.of(host)[port+"-addr"].(string)
+	_, number, _ := net.SplitHostPort(listen)
+	return net.JoinHostPort(host, cmp.Or(number, defaultPorts[port]))
+}
+
+func (s settings) addresses(hosts []string, port string) (addresses []string) {
+	for _, host := range hosts {
+		addresses = append(addresses, s.address(host, port))
+	}
+	return addresses
+}
+
+func tomlLine(name string, value any) string {
+	encoded, _ := toml.Marshal(map[string]any{name: value}) // TOML values always encode
+	return string(encoded)
+}
+
+func gossipKeyLine(keys []string) string {
+	if len(keys) == 1 {
+		return tomlLine("gossip-key", keys[0])
+	}
+	return tomlLine("gossip-key", keys)
+}
+
+// config returns the configuration file of a node.
+func (s settings) config(c *clusterRecord, node nodeRecord, join, gossipKeys []string) string {
+	var text strings.Builder
+	own := s.of(node.Host)
+	set := func(name string, value any) {
+		if _, overridden := own[name]; !overridden {
+			text.WriteString(tomlLine(name, value))
+		}
+	}
+	set("cluster-name", c.Name)
+	set("data-dir", node.DataDir)
+	if node.Founder {
+		set("bootstrap-expect", len(c.Founders))
+	}
+	set("join", s.addresses(join, "gossip"))
+	text.WriteString("\n")
+	for _, port := range []string{"redis", "http", "peer", "gossip"} {
+		name, address := port+"-addr", s.address(node.Host, port)
+		_, overridden := own[name]
+		// A machine's own name often resolves to loopback there.
+		if (net.ParseIP(node.Host) == nil || overridden) && own[name] != embedded.Off {
+			set("advertise-"+name, address)
+			address = "0.0.0.0:" + defaultPorts[port]
+		}
+		set(name, address)
+	}
+	text.WriteString("\n")
+	for _, file := range [][2]string{
+		{"users-file", usersFile}, {"tls-cert", "server.pem"}, {"tls-key", "server.key"},
+		{"peer-tls-cert", "node.pem"}, {"peer-tls-key", "node.key"},
+		{"peer-tls-ca", nodesAuthority + ".pem"},
+	} {
+		set(file[0], path.Join(node.InstallDir, file[1]))
+	}
+	text.WriteString(gossipKeyLine(gossipKeys))
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		text.WriteString(tomlLine(name, own[name]))
+	}
+	return text.String()
+}
+
+// chartValues returns the values of the Helm chart. They are a list, because Helm would merge a map
+// with that of the previous revision, and so keep a setting that was deleted.
+func (s settings) chartValues(c *clusterRecord) string {
+	flags := []string{"--cluster-name=" + c.Name}
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		values, isList := s[name].([]any)
+		if !isList {
+			values = []any{s[name]}
+		}
+		for _, value := range values {
+			flags = append(flags, fmt.Sprintf("--%s=%v", name, value))
+		}
+	}
+	encoded, _ := json.Marshal(flags) // strings always encode
+	return "initArgs: " + string(encoded) + "\n"
+}
