@@ -29,6 +29,7 @@ var commands = []command{
 	{"kill-all", "restart with 200 rounds and large writes", killAllCommand},
 	{"upgrade", "each release is replaced by this build, and back, node by node", upgradeCommand},
 	{"wipe", "each node loses its disk in turn, and is replaced automatically", wipeCommand},
+	{"slow-start", "libraries hold, wait and subscribe while their node starts", slowStartCommand},
 	{"batching", "how many commands share one log entry or read round", batchingCommand},
 	{"growth", "how costs grow with collections, beside redis-server", growthCommand},
 	{"openapi", "the HTTP API is what openapi.json says, also to generated clients", openapiCommand},

@@ -59,12 +59,20 @@ func parseSizes(list string) ([]int, error) {
 	return sizes, nil
 }
 
-func runScale(ctx context.Context, s *setup, suites []foreign.Suite, runs []scaleRun) error {
+// prepareSuites returns the reason for each suite that cannot run.
+func prepareSuites(
+	ctx context.Context, s *setup, suites []foreign.Suite,
+) (skipped map[string]string, err error) {
 	var clients []foreign.Client
 	for _, suite := range suites {
 		clients = append(clients, foreign.Client{Name: suite.Name, Language: suite.Language})
 	}
-	_, skipped, err := s.prepare(ctx, clients)
+	_, skipped, err = s.prepare(ctx, clients)
+	return skipped, err
+}
+
+func runScale(ctx context.Context, s *setup, suites []foreign.Suite, runs []scaleRun) error {
+	skipped, err := prepareSuites(ctx, s, suites)
 	if err != nil {
 		return err
 	}
@@ -75,24 +83,9 @@ func runScale(ctx context.Context, s *setup, suites []foreign.Suite, runs []scal
 	count := tally{}
 	for _, run := range runs {
 		s.printf("\n%d holders or waiters, leases of %v\n", run.size, run.lease)
-		var cases []*scaleCase
-		var programs []*foreign.Program
-		for _, suite := range suites {
-			if reason := skipped[suite.Name]; reason != "" {
-				s.printf("%-36s skipped: %s\n", suite.Name, reason)
-				count.skipped += len(suite.Cases)
-				continue
-			}
-			program, err := s.workshop.StartSuite(s.group, suite, addresses, run.lease)
-			if err != nil {
-				return err
-			}
-			programs = append(programs, program)
-			for _, each := range suite.Cases {
-				c := &scaleCase{Case: each, suite: suite.Name, order: program.Order}
-				run.acquire(ctx, c)
-				cases = append(cases, c)
-			}
+		cases, programs, err := run.acquireAll(ctx, s, suites, skipped, addresses, &count)
+		if err != nil {
+			return err
 		}
 		// All libraries hold their locks at the same time, so that one wait covers them all.
 		for _, c := range cases {
@@ -156,6 +149,31 @@ func (c *scaleCase) step(
 	if err != nil {
 		c.err = fmt.Errorf("%s: %w", verb, err)
 	}
+}
+
+// acquireAll starts the program of each suite, and the holders or waiters of its cases.
+func (r scaleRun) acquireAll(
+	ctx context.Context, s *setup, suites []foreign.Suite, skipped map[string]string,
+	addresses []string, count *tally,
+) (cases []*scaleCase, programs []*foreign.Program, err error) {
+	for _, suite := range suites {
+		if reason := skipped[suite.Name]; reason != "" {
+			s.printf("%-36s skipped: %s\n", suite.Name, reason)
+			count.skipped += len(suite.Cases)
+			continue
+		}
+		program, err := s.workshop.StartSuite(s.group, suite, addresses, r.lease)
+		if err != nil {
+			return nil, nil, err
+		}
+		programs = append(programs, program)
+		for _, each := range suite.Cases {
+			c := &scaleCase{Case: each, suite: suite.Name, order: program.Order}
+			r.acquire(ctx, c)
+			cases = append(cases, c)
+		}
+	}
+	return cases, programs, nil
 }
 
 // acquire starts the holders or waiters of a case.
