@@ -10,6 +10,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/clients"
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
+	"github.com/coordd/coordd/test/jepsen-lite/dependencies"
 	"github.com/coordd/coordd/test/jepsen-lite/fleet"
 	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
@@ -31,6 +32,10 @@ func commands() []command {
 		{"pools", "[flags]", "run, for a worker pool of 20 processes and 4,096 partitions", poolsCommand},
 		{"compare", "[flags]", "the same faults for coordd, etcd, Redlock and a Redis primary with a replica; or, with --recovery, how long they pause", compareCommand},
 		{"move", "[flags]", "switch locks between Redis and coordd under faults", moveCommand},
+		{
+			dependencies.Word, "[flags]", "hang and fail each file, stream and name lookup in turn",
+			dependencies.Command,
+		},
 		{"mutants", "[flags]", "plant bugs, and demand that they are found", mutantsCommand},
 		{"matrix", "[flags] LEDGER…", "print what ledgers show, as a table, or write it into a document", matrixCommand},
 		{"replay", "DIR", "judge the history of a run again", replayCommand},

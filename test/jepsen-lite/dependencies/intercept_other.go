@@ -1,0 +1,17 @@
+//go:build !linux || !(amd64 || arm64)
+
+package dependencies
+
+import (
+	"errors"
+	"os"
+	"syscall"
+)
+
+var errPlatform = errors.New("intercepting system calls needs Linux on amd64 or arm64")
+
+func execIntercepted(_, _ []string) error { return errPlatform }
+
+func intercept(func(*os.File) error, func(string) *fault) error { return errPlatform }
+
+func newNamespaces() (*syscall.SysProcAttr, error) { return nil, errPlatform }
