@@ -28,8 +28,11 @@ const (
 
 var noSavepoint = regexp.MustCompile(`\b1305\b|` + savepoint + ` does not exist|no such savepoint`)
 
-// perform runs work, and checks that it ran in tx from start to end.
-func (g *Guard) perform(ctx context.Context, tx *sql.Tx, fence guard.Fence, work Work) error {
+// perform runs work, and checks that it ran in tx from start to end. It returns errOpenRows if
+// work succeeded but the check is impossible.
+func (g *Guard) perform(
+	ctx context.Context, db DB, tx *sql.Tx, fence guard.Fence, work Work,
+) error {
 	if g.dialect != PostgreSQL.dialect {
 		if _, err := tx.ExecContext(ctx, "SAVEPOINT "+savepoint); err != nil {
 			return fmt.Errorf("setting a savepoint under %v: %w", fence, err)
@@ -38,6 +41,9 @@ func (g *Guard) perform(ctx context.Context, tx *sql.Tx, fence guard.Fence, work
 	failure := work(ctx, tx)
 	if failure != nil && g.options.Retriable(failure) {
 		return failure // the rollback after a deadlock removes the label too
+	}
+	if g.dialect == MySQL.dialect && failure == nil && ctx.Err() == nil && busy(db) {
+		return errOpenRows
 	}
 	open, err := g.dialect.stillOpen(ctx, tx)
 	switch {
@@ -55,7 +61,8 @@ func (g *Guard) perform(ctx context.Context, tx *sql.Tx, fence guard.Fence, work
 		return nil
 	}
 	return &UnknownError{
-		Fence: fence, Cause: fmt.Errorf("checking that the transaction is open: %w", err),
+		Fence: fence,
+		Cause: fmt.Errorf("checking that the transaction is open (are all rows closed?): %w", err),
 	}
 }
 

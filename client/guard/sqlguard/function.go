@@ -3,6 +3,7 @@ package sqlguard
 import (
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/coordd/coordd/client/guard"
 )
@@ -14,16 +15,26 @@ const (
 	StaleMySQLError = 50001 // MySQL leaves the numbers from 50,000 to other software
 )
 
+// newClusterHint ends the message for a stale token. The database cannot tell a late holder from a
+// cluster whose tokens started again. MySQL limits the whole message to 128 characters.
+const newClusterHint = "; the lock was lost, or the cluster is new"
+
 // Migration returns the statements of [Guard.Schema], followed by those that create a guard inside
-// the database, for programs in any language. Running them again keeps the marks.
+// the database, for programs in any language. Running them again replaces the guard of any earlier
+// release and keeps the marks. Run them in order, on one connection, and from one place at a time.
+// MySQL cannot replace a function atomically, so calls fail for a moment with error 1305 or 1370.
 //
 // The guard is a function with the name of the table. It adds or advances a lock's mark, and must
-// be the first statement of a transaction:
+// come before the reads that the transaction's writes depend on:
 //
 //	SELECT coordd_fence('accounts', 34)
 //
-// It raises [StaleSQLState] for a stale or null token, and the caller must then roll back. It needs
-// MySQL 8.0.29 or MariaDB 10.3. SQLite has no stored functions, and gets a view instead:
+// It raises [StaleSQLState] for a stale or null token, and SQLSTATE 40001 if the transaction's
+// snapshot is older than the mark. The caller must then roll back. MySQL and MariaDB cannot check
+// the snapshot while they write a binary log whose format is not ROW. The call also limits how long
+// the transaction may be idle; see [Options.CallIdleTimeout].
+//
+// It needs MySQL 8.0.29 or MariaDB 10.3. SQLite has no stored functions, and gets a view instead:
 //
 //	INSERT INTO coordd_fence_call (name, token) VALUES ('accounts', 34)
 //
@@ -31,34 +42,68 @@ const (
 // view's column inside to 1 for that, and repeat the plain statement before it commits.
 func (g *Guard) Migration() []string {
 	d, table := g.dialect, g.options.Table
-	bare := table[strings.LastIndex(table, ".")+1:] // SQLite's triggers may not name a schema
+	var templates []string
+	switch d {
+	case PostgreSQL.dialect:
+		templates = []string{g.functionPostgreSQL()}
+	case MySQL.dialect:
+		templates = g.migrationMySQL()
+	default:
+		templates = g.migrationSQLite()
+	}
 	fill := strings.NewReplacer(
-		"{table}", d.quoted(table), "{bare table}", d.quoted(bare),
-		"{view}", d.quoted(table+"_call"), "{bare view}", d.quoted(bare+"_call"),
-		"{trigger}", d.quoted(table+"_call_insert"),
+		"{table}", d.quoted(table), "{bare table}", d.quoted(unqualified(table)),
+		"{view}", d.quoted(table+"_call"), "{bare view}", d.quoted(unqualified(table)+"_call"),
 		"{queue key}", queueKey(d.quoted(table), "lock_name"),
-		"{transaction}", transactionMySQL,
-		"{max}", strconv.Itoa(guard.MaxLockBytes), "{refusal}", refusal,
+		"{max}", strconv.Itoa(guard.MaxLockBytes), "{refusal}", refusal, "{hint}", newClusterHint,
 		"{state}", StaleSQLState, "{number}", strconv.Itoa(StaleMySQLError),
 	)
 	statements := g.Schema()
-	for _, template := range functions[d] {
+	for _, template := range templates {
 		statements = append(statements, fill.Replace(template))
 	}
 	return statements
 }
 
-var functions = map[*dialect][]string{
-	PostgreSQL.dialect: {functionPostgreSQL},
-	MySQL.dialect:      {functionMySQL},
-	SQLite.dialect:     {viewSQLite, triggerSQLite},
+// unqualified returns a table's name without its schema.
+func unqualified(table string) string { return table[strings.LastIndex(table, ".")+1:] }
+
+// helperName returns the quoted name of an object that belongs to the table of marks.
+func (g *Guard) helperName(suffix string) string {
+	bare := unqualified(g.options.Table)
+	return g.dialect.quoted(strings.TrimSuffix(g.options.Table, bare) + shortened(bare+suffix))
 }
 
-// The fixed search path makes every caller use the same table.
-const functionPostgreSQL = `CREATE OR REPLACE FUNCTION {table}(lock_name text, lock_token bigint)
-RETURNS bigint LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+// idleTimeout returns the call's idle timeout as a number of units, rounded up.
+func (g *Guard) idleTimeout(unit time.Duration) string {
+	timeout := g.options.CallIdleTimeout
+	if timeout == 0 {
+		timeout = DefaultCallIdleTimeout
+	}
+	return strconv.FormatInt(int64((timeout+unit-1)/unit), 10)
+}
+
+// functionPostgreSQL returns the template of the function. A holder that stops while it receives
+// rows is not idle, so the function also limits how long sent data may stay unacknowledged.
+func (g *Guard) functionPostgreSQL() string {
+	timeouts := ""
+	if g.options.CallIdleTimeout >= 0 {
+		timeouts = `
+  IF current_setting('idle_in_transaction_session_timeout') = '0' THEN
+    setting := set_config('idle_in_transaction_session_timeout', '` +
+			g.idleTimeout(time.Millisecond) + `ms', true);
+  END IF;
+  IF current_setting('tcp_user_timeout') = '0' THEN
+    setting := set_config('tcp_user_timeout',
+      current_setting('idle_in_transaction_session_timeout'), true);
+  END IF;`
+	}
+	return g.withSearchPath("{table}(text, bigint)",
+		`CREATE OR REPLACE FUNCTION {table}(lock_name text, lock_token bigint)
+RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
   newest bigint;
+  setting text;
 BEGIN
   IF coalesce(octet_length(lock_name), 0) NOT BETWEEN 1 AND {max} THEN
     RAISE 'the name of a lock must have 1 to {max} bytes' USING ERRCODE = '22023';
@@ -66,7 +111,7 @@ BEGIN
   IF coalesce(lock_token, 0) < 1 THEN
     RAISE '{refusal}no token for lock "%": the lock is not held', lock_name
       USING ERRCODE = '{state}';
-  END IF;
+  END IF;`+timeouts+`
   PERFORM pg_advisory_xact_lock({queue key});
   INSERT INTO {table} AS mark (name, token, advances, inside)
     VALUES (lock_name, lock_token, 1, txid_current())
@@ -74,78 +119,61 @@ BEGIN
       advances = mark.advances + 1, inside = txid_current()
     RETURNING token INTO newest;
   IF newest > lock_token THEN
-    RAISE '{refusal}token % of lock "%" is stale: token % was seen',
-      lock_token, lock_name, newest USING ERRCODE = '{state}';
+    RAISE '{refusal}token % of lock "%" is stale: token % was seen{hint}',
+      lock_token, lock_name, newest USING ERRCODE = '{state}',
+      HINT = 'Tokens start again when coordd dev restarts without a data directory. '
+        'Delete the marks of an experiment, and give any other new cluster a token floor.';
   END IF;
+  setting := set_config('`+lockSetting+`', lock_name, true);
   RETURN lock_token;
 END
-$$`
+$$`)
+}
 
-// transactionMySQL is a query for a text that differs for each transaction of a connection, or NULL
-// if the server cannot tell. Neither server has a function for that, and each reads only its own
-// comment. MySQL numbers transactions in the Performance Schema. MariaDB counts the statements that
-// can end one.
-const transactionMySQL = `coalesce(
-      /*M! (SELECT concat('', sum(variable_value)) FROM information_schema.session_status
-        WHERE @@in_transaction AND variable_name RLIKE concat('^COM_(BEGIN|COMMIT|ROLLBACK$|XA_|',
-          '(CREATE|DROP)_(?!TEMP)|TRUNCATE|ALTER_|RENAME_|LOCK_|ANALYZE|CHECK$|OPTIMIZE|REPAIR|',
-          'FLUSH|GRANT|REVOKE)')), */
-      /*!80016 (SELECT event_id FROM performance_schema.events_transactions_current
-        WHERE thread_id = ps_current_thread_id() AND state = 'ACTIVE'), */
-      NULL)`
-
-// insideMySQL is the value of the column inside for the transaction whose text is in the variable
-// transaction_id. It is negative, and so differs from the connection IDs that the Go guard stores.
-// The random @coordd_session distinguishes connections, also after a reset of their counters.
-const insideMySQL = `-1 - cast(conv(left(sha2(concat(@coordd_session, transaction_id), 256), 15),
-      16, 10) AS signed)`
-
-// A server with a binary log accepts a function that writes only if it is declared DETERMINISTIC.
-// The handler is for a definer that may not read the Performance Schema. All reads lock, so that
-// the caller's snapshot is taken after the mark was locked.
-const functionMySQL = `CREATE FUNCTION IF NOT EXISTS {table}(lock_name longblob, lock_token bigint)
-RETURNS bigint DETERMINISTIC MODIFIES SQL DATA
+// withSearchPath returns one PostgreSQL statement that creates a function and fixes its search path
+// to the schema of the marks, so that every caller uses the same table. SET search_path FROM
+// CURRENT would store "$user", which names the caller's schema.
+func (g *Guard) withSearchPath(signature, create string) string {
+	d := g.dialect
+	body := `
 BEGIN
-  DECLARE newest bigint;
-  DECLARE transaction_id varchar(40);
-  DECLARE message varchar(128);
-  IF coalesce(length(lock_name), 0) NOT BETWEEN 1 AND {max} THEN
-    SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'the name of a lock must have 1 to {max} bytes';
-  END IF;
-  IF coalesce(lock_token, 0) < 1 THEN
-    SIGNAL SQLSTATE '{state}' SET MYSQL_ERRNO = {number},
-      MESSAGE_TEXT = '{refusal}no token: the lock is not held';
-  END IF;
-  INSERT INTO {table} (name, token, advances) VALUES (lock_name, 0, 0)
-    ON DUPLICATE KEY UPDATE advances = advances;
-  SELECT token INTO newest FROM {table} WHERE name = lock_name FOR UPDATE;
-  IF newest > lock_token THEN
-    SET message = concat('{refusal}token ', lock_token, ' is stale: token ', newest, ' was seen');
-    SIGNAL SQLSTATE '{state}' SET MYSQL_ERRNO = {number}, MESSAGE_TEXT = message;
-  END IF;
-  BEGIN
-    DECLARE CONTINUE HANDLER FOR 1142 SET transaction_id = NULL;
-    SET transaction_id = {transaction};
-  END;
-  SET @coordd_session = coalesce(@coordd_session, uuid());
-  UPDATE {table} SET token = lock_token, advances = advances + 1,
-    inside = ` + insideMySQL + `
-    WHERE name = lock_name;
-  RETURN lock_token;
-END`
+` + create + `;
+EXECUTE ` + d.text("ALTER FUNCTION "+signature+" SET search_path = ") + ` || quote_ident(coalesce(
+  (SELECT nspname FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+    WHERE pg_class.oid = to_regclass(` + d.text(d.quoted(g.options.Table)) + `)),
+  current_schema())) || ', pg_temp';
+END
+`
+	quote := "$coordd$"
+	for strings.Contains(body, quote) { // a lock's name may contain anything
+		quote = quote[:len(quote)-1] + "_$"
+	}
+	return "DO " + quote + body + quote
+}
+
+// migrationSQLite returns templates. A copy of the trigger serves calls while it is replaced.
+func (g *Guard) migrationSQLite() []string {
+	name := g.dialect.quoted(g.options.Table + "_call_insert")
+	temporary := g.dialect.quoted(g.options.Table + "_call_insert_next")
+	const drop, create = "DROP TRIGGER IF EXISTS ", "CREATE TRIGGER IF NOT EXISTS "
+	return []string{
+		viewSQLite, create + temporary + triggerSQLite,
+		drop + name, create + name + triggerSQLite, drop + temporary,
+	}
+}
 
 const viewSQLite = `CREATE VIEW IF NOT EXISTS {view} AS
 SELECT name, token, inside FROM {bare table}`
 
 // The casts are for drivers that bind a name as a blob or a token as text. The insert has no
 // conflict clause, because that of the caller's statement would override it.
-const triggerSQLite = `CREATE TRIGGER IF NOT EXISTS {trigger} INSTEAD OF INSERT ON {bare view}
+const triggerSQLite = ` INSTEAD OF INSERT ON {bare view}
 BEGIN
   SELECT RAISE(ABORT, 'the name of a lock must have 1 to {max} bytes')
     WHERE coalesce(length(CAST(NEW.name AS blob)), 0) NOT BETWEEN 1 AND {max};
   SELECT RAISE(ABORT, '{refusal}no token: the lock is not held ({state})')
     WHERE coalesce(CAST(NEW.token AS integer), 0) < 1;
-  SELECT RAISE(ABORT, '{refusal}the token is stale: a newer one was seen ({state})')
+  SELECT RAISE(ABORT, '{refusal}the token is stale: a newer one was seen ({state}){hint}')
     FROM {bare table} WHERE name = CAST(NEW.name AS text) AND token > CAST(NEW.token AS integer);
   INSERT INTO {bare table} (name, token, advances) SELECT CAST(NEW.name AS text), 0, 0
     WHERE NOT EXISTS (SELECT 1 FROM {bare table} WHERE name = CAST(NEW.name AS text));
@@ -153,23 +181,3 @@ BEGIN
     SET token = CAST(NEW.token AS integer), advances = advances + 1, inside = NEW.inside
     WHERE name = CAST(NEW.name AS text);
 END`
-
-// requireMarkMySQL returns the body of a trigger that rejects a row unless the Go guard or the
-// function has advanced the mark in this transaction. Nothing clears inside after the function, so
-// its value must identify the transaction and not only the connection.
-func (g *Guard) requireMarkMySQL(lock, message string) string {
-	d := g.dialect
-	mark := "(SELECT inside FROM " + d.quoted(g.options.Table) + " WHERE name = " + d.bytes(lock) +
-		d.shareLock + ")"
-	return `BEGIN
-  DECLARE stored_id bigint;
-  DECLARE transaction_id varchar(40);
-  SET stored_id = ` + mark + `;
-  IF stored_id < 0 THEN
-    SET transaction_id = ` + transactionMySQL + `;
-  END IF;
-  IF NOT coalesce(stored_id = CONNECTION_ID() OR stored_id = ` + insideMySQL + `, false) THEN
-    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = ` + d.text(message) + `;
-  END IF;
-END`
-}

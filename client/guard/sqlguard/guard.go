@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"time"
 
 	"github.com/coordd/coordd/client/guard"
 )
@@ -14,7 +15,12 @@ import (
 const (
 	DefaultTable       = "coordd_fence"
 	DefaultMaxAttempts = 10
+
+	DefaultCallIdleTimeout = time.Minute
 )
+
+// maxCallIdleTimeout is below the limits of all servers.
+const maxCallIdleTimeout = 24 * 24 * time.Hour
 
 // Options says how to guard. The zero value of every field means its default.
 type Options struct {
@@ -32,8 +38,18 @@ type Options struct {
 	// Verify, if set, is asked in each guarded transaction, after the mark's row lock was taken and before anything is read; see [guard.Cluster].
 	Verify guard.Verify
 
-	// Triggers is to be set if a table has the trigger of [Guard.RequireMark]. It costs a further statement for each transaction, except in PostgreSQL.
+	// Triggers is to be set if a table has the triggers of [Guard.RequireMark] or
+	// [Guard.RequireAnyMark]. It costs each transaction one statement in SQLite, and two in MySQL.
 	Triggers bool
+
+	// CallIdleTimeout is how long a transaction may be idle after it has called the function of
+	// [Guard.Migration], unless its session has a timeout already. It does not affect the guard's
+	// methods. A negative value sets no timeout, and the maximum is 24 days.
+	//
+	// In PostgreSQL it lasts for the transaction, and also ends a holder that stops receiving rows
+	// over TCP. In MariaDB it lasts for the connection's write transactions. MySQL has only
+	// wait_timeout, which also closes idle connections of a pool, so it has no default there.
+	CallIdleTimeout time.Duration
 
 	// Retriable, if set, decides which errors mean that the database rolled back a transaction that may be tried again. The default knows pgx, lib/pq,
 	// go-sql-driver/mysql, modernc.org/sqlite and mattn/go-sqlite3.
@@ -64,6 +80,8 @@ func New(dialect Dialect, options Options) (*Guard, error) {
 		return nil, fmt.Errorf("table %q is not a name, or a schema and a name, of letters, digits and underscores", options.Table)
 	case options.MaxAttempts < 0:
 		return nil, errors.New("MaxAttempts must not be negative")
+	case options.CallIdleTimeout > maxCallIdleTimeout:
+		return nil, fmt.Errorf("the idle timeout must be at most %v", maxCallIdleTimeout)
 	case options.Isolation == sql.LevelReadUncommitted:
 		return nil, errors.New(
 			"READ UNCOMMITTED is refused: the transaction could read data that is later rolled back")

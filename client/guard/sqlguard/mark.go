@@ -11,7 +11,9 @@ import (
 
 // statements are what is said about a mark. Arguments are the token, then the lock's name.
 type statements struct {
-	queue, queueShared string // wait for a turn at the mark; empty if row locks are granted in order
+	// These run first, unless they are empty. They wait for a turn at the mark where row locks are
+	// not granted in order, and name the lock for RequireAnyMark.
+	queue, queueShared string
 
 	advance string // by the rule "not older than seen"
 	outside string // advance, for a transaction in which the guard cannot run leave
@@ -20,6 +22,8 @@ type statements struct {
 	look    string
 	insert  string
 	leave   string
+
+	confirmLater string // confirm and leave, after the commit
 }
 
 // markStatements writes them down.
@@ -45,8 +49,12 @@ func markStatements(d *dialect, options Options) statements {
 	var queue, queueShared string
 	if d == PostgreSQL.dialect {
 		key := queueKey(table, one)
-		queue = "SELECT pg_advisory_xact_lock(" + key + "), " + setLabel
+		queue = "SELECT pg_advisory_xact_lock(" + key + "), " + setLabel +
+			", set_config('" + lockSetting + "', " + one + ", true)"
 		queueShared = "SELECT pg_advisory_xact_lock_shared(" + key + "), " + setLabel
+	}
+	if d == MySQL.dialect && options.Triggers {
+		queue = "SET " + lockVariable + " = " + one
 	}
 	return statements{
 		queue: queue, queueShared: queueShared,
@@ -58,6 +66,9 @@ func markStatements(d *dialect, options Options) statements {
 		look:    "SELECT token FROM " + table + " WHERE name = " + one + d.newest,
 		insert:  "INSERT INTO " + table + " (name, token, advances) VALUES (" + one + ", 0, 0)" + d.ifAbsent,
 		leave:   "UPDATE " + table + " SET inside = NULL WHERE name = " + one,
+
+		confirmLater: "UPDATE " + table + " SET advances = advances + 1, inside = NULL" +
+			" WHERE name = " + one + " AND token = " + two,
 	}
 }
 

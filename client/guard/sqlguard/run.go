@@ -23,7 +23,8 @@ type DB interface {
 // It must not continue after a deadlock error. In MySQL and MariaDB it must not use statements that
 // commit implicitly: TRUNCATE, CREATE, ALTER, DROP, RENAME, LOCK TABLES and the like. They release
 // the mark, and the guard can only report that afterwards; see [ErrTransactionEnded]. That check
-// needs the connection, so it must also close the rows of its queries.
+// needs the connection, so it should also close the rows of its queries. Otherwise the guard can
+// only commit, and in MySQL and MariaDB confirm that the mark is still this holder's.
 type Work func(ctx context.Context, tx *sql.Tx) error
 
 // Run does work in a transaction that advances the lock's mark first, by the rule "not older than seen". It returns
@@ -108,13 +109,25 @@ func (g *Guard) guarded(ctx context.Context, db DB, fence guard.Fence, admit adm
 
 // attempt is one transaction.
 func (g *Guard) attempt(ctx context.Context, db DB, fence guard.Fence, admit admission, work Work) error {
+	if pool, ok := db.(*sql.DB); ok && g.dialect == MySQL.dialect && work != nil {
+		return g.attemptOnConn(ctx, pool, fence, admit, work)
+	}
 	tx, err := g.begin(ctx, db, fence, admit)
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback() // without effect after the commit
+	return g.finish(ctx, db, tx, fence, work)
+}
+
+// finish runs work in an admitted transaction, and ends that.
+func (g *Guard) finish(ctx context.Context, db DB, tx *sql.Tx, fence guard.Fence, work Work) error {
+	defer func() { _ = tx.Rollback() }() // without effect after the commit
+	var err error
 	if work != nil {
-		err = g.perform(ctx, tx, fence, work)
+		err = g.perform(ctx, db, tx, fence, work)
+	}
+	if errors.Is(err, errOpenRows) {
+		return g.commitAndConfirm(ctx, db, tx, fence)
 	}
 	if errors.Is(err, ErrTransactionEnded) && g.options.Triggers && g.dialect.leaves {
 		// The column inside may have been committed, which would let unguarded writes pass.

@@ -18,7 +18,7 @@ const advance = `UPDATE "coordd_fence" SET token = $1, advances = advances + 1, 
 
 const (
 	queue = `SELECT pg_advisory_xact_lock(hashtextextended($1, '"coordd_fence"'::regclass::oid` +
-		`::bigint)), set_config('coordd.guarded', 'on', true)`
+		`::bigint)), set_config('coordd.guarded', 'on', true), set_config('coordd.lock', $1, true)`
 	check = `SELECT coalesce(current_setting('coordd.guarded', true), '') = 'on'`
 )
 

@@ -52,13 +52,13 @@ func (g *Guard) RowTriggerWithKey(table, column string, key ...string) ([]string
 	d := g.dialect
 	purpose := column + "_fence"
 	message := refusal + "the row of " + table + " has seen a newer token"
-	statements := d.create(table, trigger{
+	statements := g.create(table, trigger{
 		purpose: purpose, timing: "BEFORE", event: "UPDATE", message: message,
 		rejectIf: "NEW." + d.quoted(column) + " < OLD." + d.quoted(column),
 	})
 	switch {
 	case d == MySQL.dialect:
-		statements = append(statements, d.refuseReplaceMySQL(table, column, purpose, message)...)
+		statements = append(statements, g.refuseReplaceMySQL(table, column, purpose, message)...)
 	case d == SQLite.dialect && len(key) > 0:
 		statements = append(statements, g.refuseReplaceSQLite(table, column, key, purpose, message)...)
 	}
@@ -70,32 +70,70 @@ func (g *Guard) RowTriggerWithKey(table, column string, key ...string) ([]string
 // that forgot the guard gets an error instead of doing harm. Guards must have [Options.Triggers].
 // As for running the statements again, see [Guard.RowTrigger].
 //
-// A call of the function of [Guard.Migration] passes too. In MySQL, that needs the Performance
-// Schema, and the account that created the function and the triggers must be allowed to read
-// performance_schema.events_transactions_current.
+// A call of the function of [Guard.Migration] passes too. MySQL identifies its transaction through
+// performance_schema.events_transactions_current. If that is off, or the account that created the
+// function and the triggers may not read it, the triggers check only that the last call for the
+// lock came from the same connection. In MySQL and MariaDB, the statements also alter the table of
+// marks.
 //
 // What no trigger sees is not refused: TRUNCATE, and in MySQL and MariaDB what a foreign key does
 // by ON DELETE or ON UPDATE. There, require the mark of the parent table too.
 func (g *Guard) RequireMark(table, lock string) ([]string, error) {
-	if !tableName.MatchString(table) {
-		return nil, fmt.Errorf("table %q is not a name, or a schema and a name, of letters, digits and underscores", table)
-	}
 	if _, err := guard.New(lock, 1); err != nil {
 		return nil, err
 	}
+	return g.requireMark(table, g.dialect.bytes(lock))
+}
+
+// RequireAnyMark is [Guard.RequireMark] for a table whose rows have different locks, such as
+// wallet:1 and wallet:2. Its triggers prove that the writing transaction has advanced the mark of
+// some lock. They do not prove that the lock is the row's, or that the reads came after the mark.
+// The statements replace those of RequireMark for the table, and vice versa.
+func (g *Guard) RequireAnyMark(table string) ([]string, error) {
+	switch g.dialect {
+	case PostgreSQL.dialect:
+		return g.requireMark(table, "current_setting('"+lockSetting+"', true)")
+	case MySQL.dialect:
+		return g.requireMark(table, "cast("+lockVariable+" AS binary)")
+	}
+	// SQLite has no session variables. An index finds the marks of the only open transaction.
+	triggers, err := g.requireMark(table, "name")
+	if err != nil {
+		return nil, err
+	}
+	index := "CREATE INDEX IF NOT EXISTS " + g.helperName("_inside") + " ON " +
+		g.dialect.quoted(unqualified(g.options.Table)) + " (inside) WHERE inside IS NOT NULL"
+	return append([]string{index}, triggers...), nil
+}
+
+// Where the Go guard and the function leave the name of the last lock for RequireAnyMark.
+const (
+	lockSetting  = "coordd.lock"  // PostgreSQL
+	lockVariable = "@coordd_lock" // MySQL and MariaDB
+)
+
+// requireMark returns the triggers for a lock whose name is given as an SQL expression.
+func (g *Guard) requireMark(table, lock string) ([]string, error) {
+	if !tableName.MatchString(table) {
+		return nil, fmt.Errorf(
+			"table %q is not a name, or a schema and a name, of letters, digits and underscores", table)
+	}
 	d := g.dialect
-	condition := "NOT EXISTS (SELECT 1 FROM " + d.quoted(g.options.Table) +
-		" WHERE name = " + d.bytes(lock) + " AND " + d.isInside + ")"
-	message := refusal + table + " is written only under its lock, through the mark"
+	t := trigger{
+		purpose: "mark", timing: "BEFORE",
+		message: refusal + table + " is written only under its lock, through the mark",
+	}
 	var statements []string
-	for _, event := range []string{"INSERT", "UPDATE", "DELETE"} {
-		t := trigger{
-			purpose: "mark", timing: "BEFORE", event: event, rejectIf: condition, message: message,
-		}
-		if d == MySQL.dialect {
-			t.statement, t.rejectIf = g.requireMarkMySQL(lock, message), ""
-		}
-		statements = append(statements, d.create(table, t)...)
+	if d == MySQL.dialect {
+		t.statement = g.requireMarkMySQL(lock, t.message)
+		statements = append(g.Schema(), g.identifyTransactionsMySQL())
+	} else {
+		t.rejectIf = "NOT EXISTS (SELECT 1 FROM " + d.quoted(g.options.Table) +
+			" WHERE name = " + lock + " AND " + d.isInside + ")"
+		t.readsMarks = true
+	}
+	for _, t.event = range []string{"INSERT", "UPDATE", "DELETE"} {
+		statements = append(statements, g.create(table, t)...)
 	}
 	return statements, nil
 }

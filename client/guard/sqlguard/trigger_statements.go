@@ -15,11 +15,14 @@ type trigger struct {
 	statement string // optional SQL statement
 	rejectIf  string // optional SQL condition
 	message   string // error message for a rejected row
+
+	readsMarks bool // whether rejectIf names the table of marks
 }
 
 // create returns the statements that create or replace a trigger. The table is never without the
 // trigger while they run.
-func (d *dialect) create(table string, t trigger) []string {
+func (g *Guard) create(table string, t trigger) []string {
+	d := g.dialect
 	schema, bare, found := strings.Cut(table, ".")
 	if !found {
 		schema, bare = "", table
@@ -30,7 +33,7 @@ func (d *dialect) create(table string, t trigger) []string {
 	}
 	name := shortened(bare + "_" + t.purpose + "_" + strings.ToLower(t.event))
 	if d == PostgreSQL.dialect {
-		return d.createPostgreSQL(table, prefix, name, t)
+		return g.createPostgreSQL(table, prefix, name, t)
 	}
 	// Neither MySQL nor SQLite can replace a trigger, so a temporary copy protects the table while the
 	// trigger is recreated.
@@ -69,7 +72,8 @@ func (t trigger) bodySQLite(d *dialect) string {
 // createPostgreSQL creates a trigger and its function. The condition is in the function, because a
 // trigger's WHEN clause cannot query other tables. The DO block makes the drop and the create
 // atomic; CREATE OR REPLACE TRIGGER would require PostgreSQL 14.
-func (d *dialect) createPostgreSQL(table, prefix, name string, t trigger) []string {
+func (g *Guard) createPostgreSQL(table, prefix, name string, t trigger) []string {
+	d := g.dialect
 	row := "NEW"
 	if t.event == "DELETE" {
 		row = "OLD"
@@ -85,18 +89,19 @@ END`, t.rejectIf, d.text(t.message), row)
   DROP TRIGGER IF EXISTS %[1]s ON %[2]s;
   CREATE TRIGGER %[1]s %[3]s %[4]s ON %[2]s FOR EACH ROW EXECUTE FUNCTION %[5]s();
 END`, d.quoted(name), on, t.timing, t.event, function)
-	return []string{
-		"CREATE OR REPLACE FUNCTION " + function +
-			"() RETURNS trigger LANGUAGE plpgsql AS " + d.text(body),
-		"DO " + d.text(replace),
+	create := "CREATE OR REPLACE FUNCTION " + function +
+		"() RETURNS trigger LANGUAGE plpgsql AS " + d.text(body)
+	if t.readsMarks {
+		create = g.withSearchPath(function+"()", create)
 	}
+	return []string{create, "DO " + d.text(replace)}
 }
 
 // refuseReplaceMySQL guards against REPLACE, which in MySQL fires BEFORE INSERT, then DELETE for
 // each conflicting row, then AFTER INSERT. Each insert resets the variable to 0, so that a plain
 // DELETE does not affect later inserts.
-func (d *dialect) refuseReplaceMySQL(table, column, purpose, message string) []string {
-	token := d.quoted(column)
+func (g *Guard) refuseReplaceMySQL(table, column, purpose, message string) []string {
+	token := g.dialect.quoted(column)
 	before := trigger{
 		purpose: purpose, timing: "BEFORE", event: "INSERT", statement: "SET @coordd_replaced = 0",
 	}
@@ -108,7 +113,7 @@ func (d *dialect) refuseReplaceMySQL(table, column, purpose, message string) []s
 		purpose: purpose + "_after", timing: "AFTER", event: "INSERT", message: message,
 		rejectIf: "NEW." + token + " < @coordd_replaced",
 	}
-	return slices.Concat(d.create(table, before), d.create(table, deletes), d.create(table, after))
+	return slices.Concat(g.create(table, before), g.create(table, deletes), g.create(table, after))
 }
 
 // refuseReplaceSQLite looks up the conflicting row itself, because SQLite deletes it without firing
@@ -119,9 +124,8 @@ func (g *Guard) refuseReplaceSQLite(
 	table, column string, key []string, purpose, message string,
 ) []string {
 	d := g.dialect
-	local := func(name string) string { // a trigger's body may not name a schema
-		return d.quoted(name[strings.LastIndex(name, ".")+1:])
-	}
+	// A trigger's body may not name a schema.
+	local := func(name string) string { return d.quoted(unqualified(name)) }
 	token, marks := d.quoted(column), local(g.options.Table)
 	name := fmt.Sprintf("X'%X'", "replaced row of "+table) // a blob never equals a lock name
 	var same []string
@@ -139,7 +143,7 @@ func (g *Guard) refuseReplaceSQLite(
 	}
 	remember := fmt.Sprintf("INSERT INTO %s (name, token, advances) VALUES (%s, 0, 0)%s",
 		d.quoted(g.options.Table), name, d.ifAbsent)
-	return slices.Concat([]string{remember}, d.create(table, before), d.create(table, after))
+	return slices.Concat([]string{remember}, g.create(table, before), g.create(table, after))
 }
 
 // shortened truncates a name to PostgreSQL's limit of 63 bytes. It keeps the end, which is the

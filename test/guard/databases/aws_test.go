@@ -36,6 +36,9 @@ func startMoto(ctx context.Context, group *process.Group, _ string) error {
 // awsConfig sets the endpoint and the credentials, so that the SDK looks up neither.
 func awsConfig(t *testing.T) aws.Config {
 	t.Helper()
+	if moto == nil {
+		t.Skip("-servers leaves out moto")
+	}
 	server, err := moto()
 	if skip, err := skipped(err); skip != "" {
 		t.Skip(skip)

@@ -61,22 +61,51 @@ func TestTransactionThatEndedIsUnknownAndNotRetried(t *testing.T) {
 	})
 }
 
-func TestWorkWithOpenRowsCommitsOrSaysThatItDidNot(t *testing.T) {
-	eachEngine(t, sqlguard.Options{}, func(b *bench) {
-		var rows *sql.Rows
-		err := b.marks.Run(b.Context(), b.db, fence(b, "accounts", 33),
-			func(ctx context.Context, tx *sql.Tx) (err error) {
-				if err = add(1)(ctx, tx); err == nil {
-					rows, err = tx.QueryContext(ctx, "SELECT balance FROM accounts")
-				}
-				return err
-			})
-		if rows != nil {
-			defer rows.Close()
+// leavingRowsOpen returns work that deposits, calls between, and reads the first row of a query.
+func (b *bench) leavingRowsOpen(between func(*sql.Tx)) sqlguard.Work {
+	return func(ctx context.Context, tx *sql.Tx) error {
+		if err := add(1)(ctx, tx); err != nil {
+			return err
 		}
-		if committed := b.balance(1) == 1; committed != (err == nil) ||
-			!committed && b.engine.dialect != sqlguard.MySQL {
-			b.Errorf("got %v and balance %d", err, b.balance(1))
+		between(tx)
+		rows, err := tx.QueryContext(ctx, "SELECT balance FROM accounts")
+		if err == nil {
+			b.Cleanup(func() { _ = rows.Close() })
+			rows.Next()
+		}
+		return err
+	}
+}
+
+func TestWorkWithOpenRowsCommits(t *testing.T) {
+	for _, triggers := range []bool{false, true} {
+		eachEngine(t, sqlguard.Options{Triggers: triggers}, func(b *bench) {
+			b.db.SetMaxOpenConns(1)
+			if triggers {
+				b.requireMark("accounts")
+			}
+			work := b.leavingRowsOpen(func(*sql.Tx) {})
+			b.must(b.marks.Run(b.Context(), b.db, fence(b, "accounts", 33), work))
+			b.must(b.marks.RunCurrent(b.Context(), b.db, fence(b, "accounts", 33), work))
+			if got := b.balance(1); got != 2 {
+				b.Errorf("the balance is %d after two deposits", got)
+			}
+			if triggers && !b.refusedByTrigger("UPDATE accounts SET balance = 99") {
+				b.Error("an unguarded write passed afterwards")
+			}
+		})
+	}
+}
+
+func TestOpenRowsDoNotHideASuccessor(t *testing.T) {
+	eachEngineOf(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
+		err := b.marks.Run(b.Context(), b.db, fence(b, "accounts", 33),
+			b.leavingRowsOpen(func(tx *sql.Tx) {
+				execute(b.T, tx, "CREATE TABLE report (id int)")
+				b.must(b.deposit(1, 34))
+			}))
+		if _, unknown := errors.AsType[*guard.UnknownError](err); !unknown {
+			b.Errorf("got %v, want an unknown outcome", err)
 		}
 	})
 }

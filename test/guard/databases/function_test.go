@@ -166,45 +166,6 @@ func TestFormerHolderQueuesBehindFunction(t *testing.T) {
 	})
 }
 
-// The call admits its own transaction, and no later one of the same connection.
-func TestFunctionPassesRequireMarkOnce(t *testing.T) {
-	eachEngineOf(t, overANetwork, sqlguard.Options{Triggers: true}, func(b *bench) {
-		execute(b.T, b.db, b.marks.Migration()...)
-		b.db.SetMaxOpenConns(1)
-		b.requireMark("accounts")
-		const call, write = "SELECT coordd_fence('accounts', 34)", "UPDATE accounts SET balance = 1"
-		sequences := [][]string{
-			{},
-			{"BEGIN", call, write, "SAVEPOINT s", write, "ROLLBACK TO SAVEPOINT s", write, "COMMIT"},
-			{"BEGIN", call, write, "COMMIT", "BEGIN"},
-			{"BEGIN", call, write, "ROLLBACK", "BEGIN"},
-			{"BEGIN", "SELECT coordd_fence('other', 34)"},
-			{call},
-			{call, "BEGIN"},
-		}
-		if b.engine.dialect == sqlguard.MySQL {
-			sequences = append(sequences,
-				[]string{"BEGIN", call, write, "BEGIN"},
-				[]string{"SET autocommit = 0", call, "CREATE TEMPORARY TABLE t (id int)", write, "COMMIT"},
-				[]string{call, write, "CREATE TABLE report (id int)"},
-				[]string{call, write, "TRUNCATE report"},
-				[]string{call, write, "SET autocommit = 1"})
-		}
-		conn, err := b.db.Conn(b.Context())
-		b.must(err)
-		for _, sequence := range sequences {
-			execute(b.T, conn, sequence...)
-			if _, err := conn.ExecContext(b.Context(), write); !sqlguard.IsTriggerRefusal(err) {
-				b.Errorf("a write after %q: got %v", sequence, err)
-			}
-			execute(b.T, conn, "ROLLBACK")
-		}
-		b.must(conn.Close())
-		b.must(b.deposit(1, 35))
-		b.must(b.depositByCall("accounts", 36))
-	})
-}
-
 func TestSQLiteCallPassesRequireMarkOnRequest(t *testing.T) {
 	eachEngineOf(t, []sqlguard.Dialect{sqlguard.SQLite}, sqlguard.Options{}, func(b *bench) {
 		execute(b.T, b.db, b.marks.Migration()...)
@@ -212,36 +173,10 @@ func TestSQLiteCallPassesRequireMarkOnRequest(t *testing.T) {
 		if err := b.depositByCall("accounts", 34); !sqlguard.IsTriggerRefusal(err) {
 			b.Errorf("after the plain call: %v", err)
 		}
-		execute(b.T, b.db, page(b.T, "sql")[2])
+		blocks := page(b.T, "sql")
+		execute(b.T, b.db, blocks[len(blocks)-1])
 		if !b.refusedByTrigger("UPDATE accounts SET balance = 1") || b.balance(1) != -10 {
 			b.Errorf("the balance is %d after a guarded and an unguarded write", b.balance(1))
 		}
-	})
-}
-
-// Managed servers rarely let an application's account read the Performance Schema.
-func TestFunctionNeedsNoGlobalPrivileges(t *testing.T) {
-	eachEngineOf(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
-		var name string
-		b.must(b.db.QueryRowContext(b.Context(), "SELECT DATABASE()").Scan(&name))
-		root := b.db
-		execute(b.T, root, "CREATE USER "+name, "GRANT ALL ON "+name+".* TO "+name,
-			"SET GLOBAL log_bin_trust_function_creators = 1")
-		defer execute(b.T, root, "SET GLOBAL log_bin_trust_function_creators = 0")
-		dsn := strings.Replace(b.dsn(b.engine.address), "root@", name+"@", 1)
-		b.db = open(b.T, "mysql", dsn)
-		execute(b.T, b.db, b.marks.Migration()...)
-		b.must(b.depositByCall("accounts", 34))
-		b.wantStaleCode(b.depositByCall("accounts", 33))
-
-		b.requireMark("accounts")
-		if !b.engine.mariaDB() {
-			if err := b.depositByCall("accounts", 34); !sqlguard.IsTriggerRefusal(err) {
-				b.Errorf("without the Performance Schema: %v", err)
-			}
-			execute(b.T, root, "GRANT SELECT ON performance_schema.events_transactions_current TO "+name)
-			b.db = open(b.T, "mysql", dsn)
-		}
-		b.must(b.depositByCall("accounts", 34))
 	})
 }

@@ -1,9 +1,11 @@
 package databases
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -33,6 +35,13 @@ type engine struct {
 
 var engines []engine
 
+var only = flag.String("servers", "",
+	"start only these servers, and fail if one is not installed; SQLite is always tested")
+
+var starters = map[string]func(context.Context, *process.Group, string) error{
+	"postgresql": startPostgreSQL, "mariadb": startMariaDB, "mysql": startMySQL, "moto": startMoto,
+}
+
 // mariaDB distinguishes the two servers that use the dialect MySQL.
 func (e engine) mariaDB() bool { return strings.HasPrefix(e.name, "MariaDB/") }
 
@@ -48,10 +57,14 @@ func run(m *testing.M) int {
 	defer os.RemoveAll(folder)
 	group := process.NewGroup(folder)
 	defer group.Close(5 * time.Second)
-	for _, start := range []func(context.Context, *process.Group, string) error{
-		startPostgreSQL, startMariaDB, startMySQL, startMoto,
-	} {
-		if err := start(context.Background(), group, folder); err != nil {
+	flag.Parse()
+	names := strings.Split(cmp.Or(*only, "postgresql,mariadb,mysql,moto"), ",")
+	for _, name := range names {
+		err := fmt.Errorf("-servers: there is no server %q", name)
+		if start := starters[name]; start != nil {
+			err = start(context.Background(), group, folder)
+		}
+		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
@@ -116,10 +129,10 @@ func startMySQL(ctx context.Context, group *process.Group, folder string) error 
 	return err
 }
 
-// skipped turns the want of a program into a reason to skip.
+// skipped turns the want of a program into a reason to skip, unless -servers asks for it.
 func skipped(err error) (string, error) {
 	var missing *servers.Missing
-	if errors.As(err, &missing) {
+	if errors.As(err, &missing) && *only == "" {
 		return missing.Reason, nil
 	}
 	return "", err
@@ -185,26 +198,30 @@ func eachEngineOf(t *testing.T, dialects []sqlguard.Dialect, options sqlguard.Op
 		if !slices.Contains(dialects, e.dialect) {
 			continue
 		}
-		t.Run(e.name, func(t *testing.T) {
-			if e.skip != "" {
-				t.Skip(e.skip)
-			}
-			options := options
-			options.Isolation = e.isolation
-			options.MaxAttempts = 50
-			marks, err := sqlguard.New(e.dialect, options)
-			if err != nil {
-				t.Fatal(err)
-			}
-			b := &bench{T: t, engine: e, db: e.open(t), marks: marks}
-			if err := marks.CreateSchema(t.Context(), b.db); err != nil {
-				t.Fatal(err)
-			}
-			execute(t, b.db, "CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL, fence bigint NOT NULL DEFAULT 0)"+engineClause(e),
-				"INSERT INTO accounts (id, balance) VALUES (1, 0), (2, 0)")
-			test(b)
-		})
+		onEngine(t, e, options, test)
 	}
+}
+
+func onEngine(t *testing.T, e engine, options sqlguard.Options, test func(b *bench)) {
+	t.Run(e.name, func(t *testing.T) {
+		if e.skip != "" {
+			t.Skip(e.skip)
+		}
+		options.Isolation = e.isolation
+		options.MaxAttempts = 50
+		marks, err := sqlguard.New(e.dialect, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b := &bench{T: t, engine: e, db: e.open(t), marks: marks}
+		if err := marks.CreateSchema(t.Context(), b.db); err != nil {
+			t.Fatal(err)
+		}
+		execute(t, b.db, "CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL,"+
+			" fence bigint NOT NULL DEFAULT 0)"+engineClause(e),
+			"INSERT INTO accounts (id, balance) VALUES (1, 0), (2, 0)")
+		test(b)
+	})
 }
 
 func engineClause(e engine) string {

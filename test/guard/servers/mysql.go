@@ -13,7 +13,9 @@ import (
 
 // StartMySQL starts MySQL below folder, with its default binary log and Performance Schema. The
 // program is the first mysqld in the path that is not MariaDB's.
-func StartMySQL(ctx context.Context, group *process.Group, folder string) (*Server, error) {
+func StartMySQL(
+	ctx context.Context, group *process.Group, folder string, flags ...string,
+) (*Server, error) {
 	daemon := findMySQL(ctx)
 	if daemon == "" {
 		return nil, &Missing{"MySQL's mysqld is not in the PATH (conda-forge: mysql-server)"}
@@ -42,7 +44,7 @@ func StartMySQL(ctx context.Context, group *process.Group, folder string) (*Serv
 			"--port=" + port, "--bind-address=127.0.0.1", "--mysqlx=OFF", "--max-connections=1000",
 			"--socket=" + filepath.Join(home, "socket"), "--pid-file=" + filepath.Join(home, "pid"),
 			"--secure-file-priv=NULL",
-		})}
+		}, flags)}
 	}, usableSQL("mysql", MariaDBAt, &version))
 	if err != nil {
 		return nil, err

@@ -1,12 +1,14 @@
 package guardsql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/coordd/coordd/client/guard/sqlguard"
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
@@ -18,13 +20,14 @@ var Command = options.Command{
 	Name:    "guard-sql",
 	Summary: "print the migration that lets a database refuse stale fencing tokens",
 	Usage:   []string{"postgresql|mysql|mariadb|sqlite [flags]"},
-	Details: `The migration creates a table of marks and the function coordd_fence. It keeps an
-existing table, and can be run again. Begin each transaction under a lock with
+	Details: `The migration creates a table of marks and the function coordd_fence. Running it
+again upgrades the function and keeps the marks. Begin each transaction under a lock with
 
   SELECT coordd_fence('NAME', TOKEN);
 
 That raises SQLSTATE ZF001 (error 50001 in MySQL and MariaDB) if the token is stale or null.
-SQLite has no stored functions, so use this statement there:
+After SQLSTATE 40001, retry the transaction. SQLite has no stored functions, so use this
+statement there:
 
   INSERT INTO coordd_fence_call (name, token) VALUES ('NAME', TOKEN);
 
@@ -35,6 +38,10 @@ single statements, use --json. This command connects to nothing.`,
 		{
 			Line: "coordd guard-sql mysql --require-mark accounts=billing",
 			Says: "also refuse writes to accounts that lack the call for the lock billing",
+		},
+		{
+			Line: "coordd guard-sql postgresql --require-mark accounts",
+			Says: "the same for a table with a lock for each row: any lock's call passes",
 		},
 	},
 }
@@ -63,10 +70,16 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 		"name of the table of marks and of the function, optionally with a schema")
 	var required requirements
 	set.Var(&required, "require-mark",
-		"refuse writes to the table without the call for that lock; may be repeated")
+		"refuse writes to the table without the call for that lock, or for any lock; may be repeated")
+	idle := options.Duration{
+		Value: sqlguard.DefaultCallIdleTimeout, AtMost: 24 * 24 * time.Hour,
+	}
+	set.Var(&idle, "idle-timeout", "end a transaction that is idle for this long after the call, "+
+		"unless its session has a timeout; 0 sets none. In MySQL it applies only if given, and "+
+		"also closes idle connections that have made the call")
 	asJSON := set.Bool("json", false, "print the statements as a JSON array")
-	set.Group("Migration", "table NAME", "require-mark TABLE=LOCK", "json")
-	set.WithoutVariables("table", "require-mark")
+	set.Group("Migration", "table NAME", "require-mark TABLE[=LOCK]", "idle-timeout", "json")
+	set.WithoutVariables("table", "require-mark", "idle-timeout")
 	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
@@ -79,33 +92,43 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 		return cli.UnknownWord("database", operands[0], slices.Sorted(maps.Keys(dialects)),
 			"coordd guard-sql --help")
 	}
-	statements, err := migration(dialect, *table, required)
+	settings := sqlguard.Options{Table: *table}
+	if set.Given("idle-timeout") {
+		settings.CallIdleTimeout = cmp.Or(idle.Value, -1)
+	}
+	statements, err := migration(dialect, settings, required)
 	if err != nil {
 		return options.Usagef("%v", err)
 	}
 	if *asJSON {
 		return cli.WriteJSON(env, statements)
 	}
+	if dialect == sqlguard.MySQL { // not in JSON, because some tools refuse statements with rows
+		statements = append(statements, warningsMySQL(len(required) > 0, set.Given("idle-timeout")))
+	}
 	_, err = io.WriteString(env.Stdout, script(dialect, statements))
 	return err
 }
 
-func migration(dialect sqlguard.Dialect, table string, required requirements) ([]string, error) {
-	marks, err := sqlguard.New(dialect, sqlguard.Options{Table: table})
+func migration(
+	dialect sqlguard.Dialect, settings sqlguard.Options, required requirements,
+) ([]string, error) {
+	marks, err := sqlguard.New(dialect, settings)
 	if err != nil {
 		return nil, fmt.Errorf("--table: %w", err)
 	}
 	statements, seen := marks.Migration(), map[string]bool{}
 	for _, requirement := range required {
-		protected, lock, found := strings.Cut(requirement, "=")
-		if !found {
-			return nil, fmt.Errorf("--require-mark takes TABLE=LOCK, not %q", requirement)
-		}
+		protected, lock, named := strings.Cut(requirement, "=")
 		if seen[protected] {
-			return nil, fmt.Errorf("--require-mark names %s twice, but a table has one lock", protected)
+			return nil, fmt.Errorf("--require-mark names %s twice; to accept several locks, "+
+				"give the table once and without a lock", protected)
 		}
 		seen[protected] = true
-		triggers, err := marks.RequireMark(protected, lock)
+		triggers, err := marks.RequireAnyMark(protected)
+		if named {
+			triggers, err = marks.RequireMark(protected, lock)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("--require-mark: %w", err)
 		}

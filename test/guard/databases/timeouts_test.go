@@ -1,0 +1,105 @@
+package databases
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/client/guard/sqlguard"
+)
+
+// withoutTimeouts returns a bench whose only connection has the server's default timeouts.
+func (b *bench) withoutTimeouts() *bench {
+	b.Helper()
+	other := *b
+	other.db = b.reopen("")
+	other.db.SetMaxOpenConns(1)
+	return &other
+}
+
+func TestCallEndsIdleHolder(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: time.Second}, func(b *bench) {
+		execute(b.T, b.db, b.marks.Migration()...)
+		stopped := b.begin(b.withoutTimeouts().db)
+		b.must(b.call(stopped, "accounts", 33))
+		b.must(b.marks.Enter(b.timeLimit(), b.db, fence(b, "accounts", 34)))
+		if add(1)(b.Context(), stopped) == nil {
+			b.Error("the stopped holder's transaction is still open")
+		}
+	})
+}
+
+// The holder does not read its rows, so the server blocks in a write and is not idle.
+func TestCallEndsHolderThatStopsReceiving(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: time.Second}, func(b *bench) {
+		execute(b.T, b.db, b.marks.Migration()...)
+		stopped := b.begin(b.withoutTimeouts().db)
+		query := "SELECT repeat('x', 1000000) FROM generate_series(1, 256)"
+		if b.engine.dialect == sqlguard.MySQL {
+			execute(b.T, stopped, "SET SESSION net_write_timeout = 1") // a minute by default
+			query = "WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 256)" +
+				" SELECT repeat('x', 1000000) FROM s"
+		}
+		b.must(b.call(stopped, "accounts", 33))
+		rows, err := stopped.QueryContext(b.Context(), query)
+		b.must(err)
+		defer func() { _ = rows.Close() }()
+		b.must(b.marks.Enter(b.timeLimit(), b.db, fence(b, "accounts", 34)))
+	})
+}
+
+func TestCallKeepsUsersTimeouts(t *testing.T) {
+	const (
+		postgres = "SELECT current_setting('idle_in_transaction_session_timeout') || ' ' ||" +
+			" current_setting('tcp_user_timeout')"
+		mariaDB = "SELECT concat_ws(' ', @@idle_write_transaction_timeout, @@idle_transaction_timeout)"
+		mySQL   = "SELECT @@wait_timeout"
+	)
+	for _, c := range []struct {
+		server, query, set string
+		option             time.Duration
+		during, after      string
+	}{
+		{"PostgreSQL", postgres, "", 0, "1min 60000", "0 0"},
+		{"PostgreSQL", postgres, "", -1, "0 0", "0 0"},
+		{"PostgreSQL", postgres, "idle_in_transaction_session_timeout = '1h'", 0, "1h 3600000", "1h 0"},
+		{"PostgreSQL", postgres, "idle_in_transaction_session_timeout = '40s'", 0, "40s 40000", "40s 0"},
+		{"PostgreSQL", postgres, "tcp_user_timeout = '90s'", 0, "1min 90000", "0 90000"},
+		{"MariaDB", mariaDB, "", 0, "60 0", "60 0"},
+		{"MariaDB", mariaDB, "idle_transaction_timeout = 90", 0, "0 90", "0 90"},
+		{"MariaDB", mariaDB, "idle_write_transaction_timeout = 40", 0, "40 0", "40 0"},
+		{"MariaDB", mariaDB, "wait_timeout = 40", 0, "0 0", "0 0"},
+		{"MySQL", mySQL, "", 0, "28800", "28800"},
+		{"MySQL", mySQL, "", time.Minute, "60", "60"},
+		{"MySQL", mySQL, "wait_timeout = 40", time.Minute, "40", "40"},
+		{"MySQL", mySQL, "wait_timeout = 90", time.Minute, "90", "90"},
+	} {
+		eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: c.option}, func(b *bench) {
+			if !strings.HasPrefix(b.engine.name, c.server) {
+				return
+			}
+			execute(b.T, b.db, b.marks.Migration()...)
+			db := b.withoutTimeouts().db
+			if c.set != "" {
+				execute(b.T, db, "SET SESSION "+c.set)
+			}
+			var during, after string
+			tx := b.begin(db)
+			b.must(b.call(tx, "accounts", 33))
+			b.must(tx.QueryRowContext(b.Context(), c.query).Scan(&during))
+			b.must(tx.Commit())
+			b.must(db.QueryRowContext(b.Context(), c.query).Scan(&after))
+			if during != c.during || after != c.after {
+				b.Errorf("%+v: got %q in the transaction and %q after it", c, during, after)
+			}
+		})
+	}
+}
+
+// timeLimit returns a context that ends a wait which would otherwise last for hours.
+func (b *bench) timeLimit() context.Context {
+	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
+	b.Cleanup(cancel)
+	return ctx
+}

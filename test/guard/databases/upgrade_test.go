@@ -1,0 +1,129 @@
+package databases
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/coordd/coordd/client/guard/sqlguard"
+)
+
+// installRelease runs what a release gave for its schema and for RequireMark on accounts.
+func (b *bench) installRelease(release string) {
+	b.Helper()
+	name := release + "-" + strings.ToLower(b.engine.dialect.String()) + ".json"
+	text, err := os.ReadFile(filepath.Join("testdata", name))
+	b.must(err)
+	var statements []string
+	b.must(json.Unmarshal(text, &statements))
+	execute(b.T, b.db, statements...)
+}
+
+// migrate runs statements on one connection, and calls after when each has run.
+func (b *bench) migrate(statements []string, after func(statement string)) {
+	b.Helper()
+	conn, err := b.db.Conn(b.Context())
+	b.must(err)
+	defer func() { _ = conn.Close() }()
+	for _, statement := range statements {
+		execute(b.T, conn, statement)
+		after(statement)
+	}
+}
+
+// eachServer runs a test that does not depend on the isolation level once on each database.
+func eachServer(t *testing.T, dialects []sqlguard.Dialect, options sqlguard.Options,
+	test func(b *bench),
+) {
+	for _, e := range engines {
+		usual := is("PostgreSQL/Read Committed", "MySQL/Repeatable Read", "SQLite/wal/immediate",
+			"MariaDB/Repeatable Read/innodb_snapshot_isolation=OFF")
+		if usual(e.name) && slices.Contains(dialects, e.dialect) {
+			onEngine(t, e, options, test)
+		}
+	}
+}
+
+var allDialects = []sqlguard.Dialect{sqlguard.PostgreSQL, sqlguard.MySQL, sqlguard.SQLite}
+
+// After each statement of the upgrade, stale and unguarded writes fail, and rightful ones pass.
+func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
+	for _, release := range []string{"0.4", "0.5"} {
+		t.Run(release, func(t *testing.T) {
+			eachServer(t, allDialects, sqlguard.Options{Triggers: true}, func(b *bench) {
+				b.installRelease(release)
+				b.must(b.marks.Enter(b.Context(), b.db, fence(b, "other", 7)))
+				b.must(b.deposit(1, 34))
+				triggers, err := b.marks.RequireMark("accounts", "accounts")
+				b.must(err)
+				byCall := b.engine.dialect != sqlguard.SQLite
+				b.migrate(append(b.marks.Migration(), triggers...), func(statement string) {
+					b.must(b.deposit(1, 34))
+					b.wantStale(b.deposit(1, 33), 34)
+					if b.depositByCall("accounts", 33) == nil ||
+						!b.refusedByTrigger("UPDATE accounts SET balance = 99") {
+						b.Fatalf("a write passed after\n%s", statement)
+					}
+					// The triggers of 0.5 must accept the calls of both releases.
+					dropped := strings.Contains(statement, "!80016 DROP FUNCTION") && !b.engine.mariaDB()
+					if byCall && release == "0.5" && !dropped {
+						b.must(b.depositByCall("accounts", 34))
+					}
+				})
+				if byCall {
+					b.must(b.depositByCall("accounts", 35))
+				}
+				err = b.depositByCall("accounts", 33)
+				if !hasStaleCode(err) || !strings.Contains(err.Error(), "the cluster is new") {
+					b.Errorf("the function was not replaced: %v", err)
+				}
+				if got := b.mark("other"); got != 7 {
+					b.Errorf("a mark of 7 is now %d", got)
+				}
+			})
+		})
+	}
+}
+
+func TestUpgradeWhileHoldersWrite(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{}, func(b *bench) {
+		b.installRelease("0.5")
+		var token, accepted atomic.Uint64
+		var stop atomic.Bool
+		var holders sync.WaitGroup
+		defer holders.Wait()
+		defer stop.Store(true)
+		progress := make(chan struct{}, 1)
+		for range 3 {
+			holders.Go(func() {
+				for !stop.Load() {
+					err := b.depositByCall("accounts", token.Add(1))
+					missing := err != nil && !b.engine.mariaDB() && strings.Contains(err.Error(), " 1305 ")
+					if err == nil {
+						accepted.Add(1)
+					} else if !hasStaleCode(err) && !isConflict(err) && !missing {
+						b.Errorf("a holder got %v", err)
+					}
+					select {
+					case progress <- struct{}{}:
+					default:
+					}
+				}
+			})
+		}
+		triggers, err := b.marks.RequireAnyMark("accounts")
+		b.must(err)
+		statements := slices.Concat(b.marks.Migration(), triggers, b.marks.Migration())
+		b.migrate(statements, func(string) { <-progress })
+		stop.Store(true)
+		holders.Wait()
+		if got := uint64(b.balance(1)); got != accepted.Load() || got == 0 {
+			b.Errorf("the balance is %d after %d deposits", got, accepted.Load())
+		}
+	})
+}
