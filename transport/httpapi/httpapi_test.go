@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -202,51 +201,4 @@ func TestServerRefusesHugeHeaders(t *testing.T) {
 	if response.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
 		t.Errorf("status %s", response.Status)
 	}
-}
-
-func TestConnectionsAreLimited(t *testing.T) {
-	inner, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	limited := limitConnections(inner, 1)
-	accepted := make(chan net.Conn)
-	go func() {
-		defer close(accepted)
-		for {
-			connection, err := limited.Accept()
-			if err != nil {
-				return
-			}
-			accepted <- connection
-		}
-	}()
-	dial := func() net.Conn {
-		connection, err := net.Dial("tcp", inner.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return connection
-	}
-	defer dial().Close()
-	defer dial().Close()
-	first := <-accepted
-	select {
-	case <-accepted:
-		t.Fatal("a second connection was accepted while the only place was taken")
-	case <-time.After(50 * time.Millisecond):
-	}
-	first.Close()
-	first.Close() // a second Close must not give a second place back
-	second, open := <-accepted
-	if !open {
-		t.Fatal("the freed place was not given away")
-	}
-	// Accept now waits for a place; closing the listener must end it although no place comes free.
-	limited.Close()
-	if _, open := <-accepted; open {
-		t.Error("a connection was accepted after Close")
-	}
-	io.WriteString(second, "bye")
-	second.Close()
 }

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -67,7 +66,9 @@ type Config struct {
 	// AllowedHosts are the host names under which browsers may use a Native without users over plain
 	// HTTP; "*" means all. IP addresses and localhost are always allowed, and ports are ignored.
 	AllowedHosts []string
-	// MaxConnections is how many connections may be open; further ones wait. 0 means 512.
+	// MaxConnections is how many connections are kept open; 0 means 512. At the limit, idle
+	// connections are closed, and requests to the lock API are refused if none is idle. Up to an
+	// eighth more, and at least four, are accepted for one request each, such as a health check.
 	MaxConnections int
 	// TLS, when set, makes the port speak HTTPS only.
 	TLS    *tls.Config
@@ -87,17 +88,15 @@ type Server struct {
 	api  *rest.API // nil: no locks at this door
 	tls  *tls.Config
 
-	native         *native.Service // may be nil
-	maxConnections int
-	evictor        *evictor
+	native  *native.Service // may be nil
+	evictor *evictor
+	limiter *limiter
 }
 
 // NewServer makes a server that does not listen yet.
 func NewServer(config Config) *Server {
 	handler, api := newHandler(config)
 	s := &Server{
-		maxConnections: cmp.Or(max(config.MaxConnections, 0), maxConnections),
-
 		native: config.Native,
 		tls:    config.TLS,
 		api:    api,
@@ -112,8 +111,13 @@ func NewServer(config Config) *Server {
 		},
 	}
 	s.evictor = newEvictor(s.http)
+	limit := cmp.Or(max(config.MaxConnections, 0), maxConnections)
+	s.limiter = newLimiter(s.http, limit, config.logger())
 	return s
 }
+
+// Collector returns the metrics of the server's connection limit.
+func (s *Server) Collector() prometheus.Collector { return s.limiter.limited }
 
 // Serve answers on the listener, and closes it, until Shutdown is called; it then returns nil. Any other return is a failure of the listener.
 func (s *Server) Serve(listener net.Listener) error {
@@ -122,7 +126,7 @@ func (s *Server) Serve(listener net.Listener) error {
 		defer cancel()
 		go s.native.WatchCutOff(ctx, s.evictor.update)
 	}
-	limited := limitConnections(listener, s.maxConnections)
+	limited := s.limiter.listen(listener)
 	if s.tls != nil {
 		limited = handshake.Listen(limited, s.tls, readHeaderTimeout)
 	}
@@ -144,48 +148,4 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		return errors.Join(err, s.http.Close())
 	}
 	return nil
-}
-
-// limitConnections holds new connections back in the kernel's queue while so many are open.
-func limitConnections(listener net.Listener, most int) net.Listener {
-	return &limitedListener{Listener: listener, places: make(chan struct{}, most), closed: make(chan struct{})}
-}
-
-type limitedListener struct {
-	net.Listener
-	places    chan struct{}
-	closed    chan struct{}
-	closeOnce sync.Once
-}
-
-func (l *limitedListener) Accept() (net.Conn, error) {
-	select {
-	case l.places <- struct{}{}:
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-	connection, err := l.Listener.Accept()
-	if err != nil {
-		<-l.places
-		return nil, err
-	}
-	return &limitedConnection{Conn: connection, leave: func() { <-l.places }}, nil
-}
-
-func (l *limitedListener) Close() error {
-	l.closeOnce.Do(func() { close(l.closed) })
-	return l.Listener.Close()
-}
-
-// limitedConnection gives its place back when it is closed first.
-type limitedConnection struct {
-	net.Conn
-	leave     func()
-	leaveOnce sync.Once
-}
-
-func (c *limitedConnection) Close() error {
-	err := c.Conn.Close()
-	c.leaveOnce.Do(c.leave)
-	return err
 }
