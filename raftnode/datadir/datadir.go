@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/coordd/coordd/internal/advice"
@@ -41,8 +42,9 @@ type Dir struct {
 	lock     *os.File
 	wasEmpty bool
 
-	mu       sync.Mutex
-	identity Identity
+	// Readers take no lock, because every commit needs the identity and a write may hang.
+	identity atomic.Pointer[Identity] // as it is on disk
+	changing sync.Mutex
 }
 
 // Open makes or opens the directory, locks it against other processes, and counts the start.
@@ -130,7 +132,7 @@ func (d *Dir) begin(options Options) error {
 	if err := writeIdentity(d.file(identityFile), identity); err != nil {
 		return err
 	}
-	d.identity = identity
+	d.identity.Store(&identity)
 	return nil
 }
 
@@ -152,12 +154,8 @@ func (d *Dir) firstIdentity(options Options) (Identity, error) {
 
 func (d *Dir) file(name string) string { return filepath.Join(d.path, name) }
 
-// Identity is what the directory remembers now.
-func (d *Dir) Identity() Identity {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.identity.clone()
-}
+// Identity is what the directory remembers now. It never waits for the disk.
+func (d *Dir) Identity() Identity { return d.identity.Load().clone() }
 
 // WasEmpty reports whether this Open made the identity.
 func (d *Dir) WasEmpty() bool { return d.wasEmpty }
@@ -243,16 +241,16 @@ func (d *Dir) NoteRaft(mark RaftMark) error {
 
 // change alters the identity on disk and then in memory.
 func (d *Dir) change(alter func(*Identity) error) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	next := d.identity.clone()
+	d.changing.Lock()
+	defer d.changing.Unlock()
+	next := d.Identity()
 	if err := alter(&next); err != nil {
 		return err
 	}
 	if err := writeIdentity(d.file(identityFile), next); err != nil {
 		return explain(d.path, err)
 	}
-	d.identity = next
+	d.identity.Store(&next)
 	return nil
 }
 

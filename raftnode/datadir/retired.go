@@ -52,12 +52,14 @@ func Unretire(path string) (reason string, err error) {
 		return "", explain(path, err)
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	if dir.identity, _, err = readIdentity(dir.file(identityFile)); err != nil {
+	identity, _, err := readIdentity(dir.file(identityFile))
+	if err != nil {
 		return "", explain(path, err)
 	}
-	reason = dir.identity.Retired
+	dir.identity.Store(&identity)
+	reason = identity.Retired
 	switch {
-	case dir.identity.RolledBack:
+	case identity.RolledBack:
 		return "", fmt.Errorf("%s %s. That cannot be undone; %s", path, reason, advice.ReplaceNode)
 	case reason == "":
 		return "", nil

@@ -38,6 +38,8 @@ const (
 	heartbeatRecheck = 10 * time.Millisecond
 	// reloadInterval is the minimum time between two checks of the certificate files.
 	reloadInterval = 5 * time.Second
+	// reloadTimeout is how long a connection waits for that check. It is well below minDialTimeout.
+	reloadTimeout = 100 * time.Millisecond
 )
 
 // slowestLink is the lowest supported bandwidth between nodes, in bytes per second: 2 Mbit/s.

@@ -9,9 +9,12 @@ import (
 	"net/url"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/coordd/coordd/internal/syncutil"
 )
 
 // TLS names the files of mutual TLS 1.3. They are read again when they change, so that certificates can be renewed under a running node.
@@ -58,7 +61,10 @@ type security struct {
 	role   string
 	logger hclog.Logger
 
-	mu     sync.Mutex
+	loaded    atomic.Pointer[tls.Config] // the last result of reload
+	reloading atomic.Bool
+
+	mu     sync.Mutex // held while the files are read
 	config *tls.Config
 	stamp  [3]time.Time
 	looked time.Time
@@ -111,9 +117,24 @@ func (s *security) dial(ctx context.Context, conn *trackedConn) error {
 	return nil
 }
 
-// current gives the configuration, read anew when a file changed. A renewal that cannot be read
-// leaves the one before in force, and is logged once.
+// current returns the configuration for a new connection. If the file system hangs, it returns the
+// previous configuration, so that the node can still reach its peers.
 func (s *security) current() (*tls.Config, error) {
+	if s.loaded.Load() == nil {
+		return s.reload()
+	}
+	if s.reloading.CompareAndSwap(false, true) {
+		syncutil.WaitFor(reloadTimeout, func() {
+			defer s.reloading.Store(false)
+			_, _ = s.reload() // only the first call can fail
+		})
+	}
+	return s.loaded.Load(), nil
+}
+
+// reload gives the configuration, read anew when a file changed. A renewal that cannot be read
+// leaves the one before in force, and is logged once.
+func (s *security) reload() (*tls.Config, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.config != nil && time.Since(s.looked) < reloadInterval {
@@ -140,6 +161,7 @@ func (s *security) current() (*tls.Config, error) {
 		return s.config, nil
 	}
 	s.config, s.stamp, s.fault = config, stamp, ""
+	s.loaded.Store(config)
 	return config, nil
 }
 

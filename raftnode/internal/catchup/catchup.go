@@ -7,6 +7,7 @@ package catchup
 
 import (
 	"io"
+	"maps"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -51,18 +52,28 @@ func (k *Keeper) noteSent(follower peer.NodeID, sent snapshot) {
 // the followers that have caught up or cannot.
 func (k *Keeper) deletable(last uint64) uint64 {
 	k.mu.Lock()
-	defer k.mu.Unlock()
+	followers := maps.Clone(k.sent) // TooLong may read the disk
+	k.mu.Unlock()
 	allowed := last
-	for follower, sent := range k.sent {
+	for follower, sent := range followers {
 		has := max(sent.index, k.config.Stored(follower))
 		caughtUp := has > last && has > sent.index
 		if caughtUp || !k.config.Replicates(follower, sent.term) || k.config.TooLong(has) {
-			delete(k.sent, follower)
+			k.forget(follower, sent)
 		} else {
 			allowed = min(allowed, has-1) // the next request names the term of that entry
 		}
 	}
 	return allowed
+}
+
+// forget removes the record of a snapshot, unless another has been sent meanwhile.
+func (k *Keeper) forget(follower peer.NodeID, sent snapshot) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.sent[follower] == sent {
+		delete(k.sent, follower)
+	}
 }
 
 // Log returns a store that truncates no entries that such a follower still needs.
