@@ -104,7 +104,9 @@ type Config struct {
 
 	// The remaining fields have no flag, and a config file cannot set them.
 
-	// Logger receives the node's log. The default is slog.Default().
+	// Logger receives the node's log. The default is slog.Default(). If its handler blocks, the node
+	// goes on, queues 1,024 lines and drops the rest. A program that logs to stdout or stderr should
+	// ignore SIGPIPE, which would end it when the reader of that stream exits.
 	Logger *slog.Logger
 	// Registerer, if set, receives the coordd_ metrics until the node stops.
 	Registerer prometheus.Registerer

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/coordd/coordd/internal/buildinfo"
+	"github.com/coordd/coordd/internal/logqueue"
 	"github.com/coordd/coordd/internal/ports"
 	"github.com/coordd/coordd/internal/resources"
 	"github.com/coordd/coordd/raftnode"
@@ -27,6 +28,7 @@ import (
 // ctx only bounds the wait for the node's own host names to resolve. The node runs until
 // [Node.Stop]. After an error, nothing is left running.
 func StartNode(ctx context.Context, config Config) (*Node, error) {
+	config.Logger, _ = logqueue.Wrap(config.logger())
 	auth, err := config.load()
 	if err != nil {
 		return nil, err
@@ -60,6 +62,7 @@ func Open(config raftnode.Config, redisAddress string) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for Redis clients: %w", err)
 	}
+	config.Logger, _ = logqueue.Wrap(cmp.Or(config.Logger, slog.Default()))
 	p := &plan{config: &Config{Logger: config.Logger}, node: config, redis: listener}
 	node, err := p.start()
 	if err != nil {
@@ -196,21 +199,21 @@ func (n *Node) newServers(p *plan) (err error) {
 		return err
 	}
 	n.Inspection().Recorder().SetCertificates(expiries(c.certificates))
-	own := []prometheus.Collector{
-		n.Node.Collector(), n.redis.Collector(), newExpiryCollector(c.certificates),
-		httpapi.NewCollector(n, build),
-	}
 	exported, served := prometheus.NewRegistry(), prometheus.NewRegistry()
-	exported.MustRegister(own...)
-	served.MustRegister(own...)
-	served.MustRegister(
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	n.collector = exported
 	n.http = httpapi.NewServer(httpapi.Config{
 		Node: n, Metrics: served, Build: build, Authorize: n.authorize,
 		Native: n.redis.Native(), TLS: n.access.httpTLS(), Logger: c.logger(),
 		MaxConnections: p.connections.HTTP, AllowedHosts: c.browserHosts(),
 	})
+	own := []prometheus.Collector{
+		n.Node.Collector(), n.redis.Collector(), newExpiryCollector(c.certificates),
+		httpapi.NewCollector(n, build), n.http.Collector(), droppedLinesCollector(c.logger()),
+	}
+	exported.MustRegister(own...)
+	served.MustRegister(own...)
+	served.MustRegister(
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	n.collector = exported
 	if c.Registerer == nil {
 		return nil
 	}
@@ -219,6 +222,14 @@ func (n *Node) newServers(p *plan) (err error) {
 			"labels from prometheus.WrapRegistererWith: %w", err)
 	}
 	return nil
+}
+
+func droppedLinesCollector(logger *slog.Logger) prometheus.Collector {
+	_, queue := logqueue.Wrap(logger)
+	return prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "coordd_log_lines_dropped_total",
+		Help: "Log lines that were dropped, because the log's reader was too slow or had gone.",
+	}, func() float64 { return float64(queue.Dropped()) })
 }
 
 // serve runs a server in the background, unless its port is off. If it exits unexpectedly, the node

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/logqueue"
 	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport/peer"
@@ -120,7 +121,7 @@ type Config struct {
 	// OnApplied is told every entry that this node's machine has run, in the order of the log and before anybody else hears of it, by the goroutine that feeds the
 	// machine: it must not block, and must not change what it is given. Entries that a snapshot brought are not told. nil means that nobody is told.
 	OnApplied func(index, term uint64, entry []byte, applied fsm.Applied)
-	// Logger is slog.Default() when nil.
+	// Logger is slog.Default() when nil. If its handler blocks, lines are queued and then dropped.
 	Logger *slog.Logger
 	// OnFatal is called once, on a goroutine of its own, when the node cannot go on: a disk that hangs, a state that differs from the leader's, a node that was
 	// removed. The process should print the sentence and exit; the node refuses everything from then on. nil means that the node only logs it and stops serving.
@@ -182,6 +183,7 @@ func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
+	c.Logger, _ = logqueue.Wrap(c.Logger) // Raft's main loop logs, and so do holders of mutexes
 	return c
 }
 

@@ -51,6 +51,8 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 		arguments = []any{"from", from}
 	} else if strings.HasPrefix(message, "failed to ") {
 		peer = peerIn(arguments)
+	} else if repeatsWithoutQuorum(message) {
+		peer = message
 	}
 	if peer != "" {
 		skipped, due := s.failed.Note(peer, time.Now())
@@ -65,6 +67,14 @@ func (s *slogSink) Accept(_ string, level hclog.Level, message string, arguments
 		level = hclog.Info
 	}
 	s.logger.Log(context.Background(), slogLevel(level), message, printable(arguments)...)
+}
+
+// repeatsWithoutQuorum reports whether Raft logs a line after each election timeout while it cannot
+// reach a majority. Campaigns that pass the pre-vote have lines of their own.
+func repeatsWithoutQuorum(message string) bool {
+	return message == "entering candidate state" ||
+		message == "pre-vote campaign failed, waiting for election timeout" ||
+		message == "Election timeout reached, restarting election"
 }
 
 // isPipelineChange reports whether a line of Raft only says that a pipeline has started or ended.

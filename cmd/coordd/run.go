@@ -14,15 +14,17 @@ import (
 // run is the whole program: it finds the subcommand, runs it until it is done or ctx ends, tells what went wrong, and returns the exit code.
 func run(ctx context.Context, arguments []string, stdin io.Reader, stdout, stderr io.Writer, getenv func(string) string) (code int) {
 	env := &cli.Env{Stdin: stdin, Stdout: stdout, Stderr: stderr, Getenv: getenv}
+	defer env.Flush()
 	defer func() {
 		if fault := recover(); fault != nil {
-			fmt.Fprintf(stderr, "coordd: internal error; please report it: %v\n%s", fault, debug.Stack())
+			_, _ = fmt.Fprintf(env.Stderr, "coordd: internal error; please report it: %v\n%s", fault,
+				debug.Stack())
 			code = cli.ExitInternal
 		}
 	}()
 	err := dispatch(ctx, env, arguments)
 	if err != nil && err.Error() != "" {
-		fmt.Fprintf(stderr, "coordd: %v\n", err)
+		_, _ = fmt.Fprintf(env.Stderr, "coordd: %v\n", err)
 	}
 	return cli.ExitCode(err)
 }

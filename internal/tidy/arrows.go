@@ -42,7 +42,7 @@ var rooms = []room{
 	},
 	{"raftnode", []string{"raftnode", "fsm", "ring", "transport", "transport/peer",
 		"internal/advice", "internal/checkedjson", "internal/durable", "internal/freeport",
-		"internal/inspection", "internal/syncutil"}, nil,
+		"internal/inspection", "internal/logqueue", "internal/syncutil"}, nil,
 		"a node knows no door: the doors know it, through package transport"},
 	{"raftnode/internal/request", []string{"fsm/command"}, only,
 		"every other part of the request path depends on it"},

@@ -8,6 +8,7 @@ import (
 	"github.com/mattn/go-isatty"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
+	"github.com/coordd/coordd/internal/logqueue"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -20,6 +21,8 @@ type Env struct {
 	Keeper *underlock.Keeper
 	// Declared, if set, receives the subcommand's flags instead of running it, for completion.
 	Declared func(*options.Set)
+
+	queues []*logqueue.Queue // of Stdout and Stderr; see LogFlags.Logger
 }
 
 // Parse parses a subcommand's flags. done means that there is nothing left to do, as after --help.
@@ -53,6 +56,9 @@ func (e *Env) Color() bool { return e.Getenv("NO_COLOR") == "" && IsTerminal(e.S
 
 // IsTerminal reports whether a reader or writer is a terminal.
 func IsTerminal(stream any) bool {
+	if queued, ok := stream.(interface{ Unwrap() io.Writer }); ok {
+		stream = queued.Unwrap()
+	}
 	file, ok := stream.(*os.File)
 	return ok && isatty.IsTerminal(file.Fd())
 }

@@ -2,9 +2,13 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
 
+	"github.com/coordd/coordd/internal/logqueue"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -25,18 +29,34 @@ func (l *LogFlags) Declare(set *options.Set, level string) {
 	set.Var(&l.Format, "log-format", "format of the log on stderr")
 }
 
-// Logger returns the logger of the process.
-func (l *LogFlags) Logger(to io.Writer) (*slog.Logger, error) {
+// Logger returns the logger of a server process. From then on, a reader of stdout or stderr that is
+// stuck or gone can neither block nor end the process.
+func (l *LogFlags) Logger(env *Env) (*slog.Logger, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(l.level.Value)); err != nil {
 		return nil, fmt.Errorf("log level %q: %w", l.level.Value, err)
 	}
 	l.threshold.Set(level)
 	handlerOptions := &slog.HandlerOptions{Level: &l.threshold}
+	// Unlike signal.Ignore, this is not inherited by child processes.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	stdout, stderr, to := new(logqueue.Queue), new(logqueue.Queue), env.Stderr
+	env.Stdout, env.Stderr = stdout.Writer(env.Stdout), stderr.Writer(to)
+	env.queues = append(env.queues, stdout, stderr)
 	if l.Format.Value == "json" {
-		return slog.New(slog.NewJSONHandler(to, handlerOptions)), nil
+		return stderr.Logger(slog.NewJSONHandler(to, handlerOptions)), nil
 	}
-	return slog.New(slog.NewTextHandler(to, handlerOptions)), nil
+	return stderr.Logger(slog.NewTextHandler(to, handlerOptions)), nil
+}
+
+// flushTimeout is how long a process that exits waits for the reader of each stream.
+const flushTimeout = time.Second
+
+// Flush waits briefly for output that is still queued.
+func (e *Env) Flush() {
+	for _, queue := range e.queues {
+		queue.Flush(flushTimeout)
+	}
 }
 
 // Silence turns logging off, unless a more verbose level than error was requested.

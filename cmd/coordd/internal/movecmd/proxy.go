@@ -184,7 +184,7 @@ func (f *proxyFlags) config(
 		ShutdownDelay: f.shutdownDelay.Value, ShutdownTimeout: f.shutdownTimeout.Value,
 		PermitTTL: f.permitTTL.Value, PermitWait: f.permitWait.Value,
 	}
-	if config.Logger, err = f.log.Logger(env.Stderr); err != nil {
+	if config.Logger, err = f.log.Logger(env); err != nil {
 		return config, err
 	}
 	config.Logger = config.Logger.With("move", name, "proxy", config.ID)

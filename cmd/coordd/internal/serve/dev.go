@@ -110,7 +110,7 @@ func RunDevWithTimeout(
 		return err
 	}
 	defer func() { err = errors.Join(err, remove()) }()
-	cluster, err := startDev(ctx, flags, configs, dir, env.Stderr)
+	cluster, err := startDev(ctx, flags, configs, dir, env)
 	if err != nil {
 		return err
 	}

@@ -3,12 +3,12 @@ package serve
 import (
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"path/filepath"
 	"strconv"
 	"strings"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/embedded"
 	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/options"
@@ -80,9 +80,9 @@ func devReserve(flagName, address string, udp bool) (string, error) {
 
 // startDev starts the nodes. If one fails, it stops the others.
 func startDev(
-	ctx context.Context, flags *devFlags, configs []embedded.Config, dir string, logs io.Writer,
+	ctx context.Context, flags *devFlags, configs []embedded.Config, dir string, env *cli.Env,
 ) (*devCluster, error) {
-	logger, err := flags.logs.Logger(logs)
+	logger, err := flags.logs.Logger(env)
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,7 @@ func (f *serveFlags) complete(set *options.Set, env *cli.Env) (err error) {
 		}
 	}
 	if f.Logger == nil {
-		if f.Logger, err = f.logs.Logger(env.Stderr); err != nil {
+		if f.Logger, err = f.logs.Logger(env); err != nil {
 			return err
 		}
 	}
