@@ -19,8 +19,8 @@ func (n *Node) Backup(ctx context.Context) (io.WriterTo, error) {
 		}
 		if index > 0 {
 			if err := n.progress.WaitIndex(ctx, index); err != nil {
-				return nil, transport.Errorf(command.CodeBusy,
-					"this node has not caught up with its leader: %v; nothing was written, retry", err)
+				return nil, n.loadingUnlessReady(transport.Errorf(command.CodeBusy,
+					"this node has not caught up with its leader: %v; nothing was written, retry", err))
 			}
 			return n.machine.Snapshot(), nil
 		}

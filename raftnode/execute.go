@@ -123,7 +123,7 @@ func (n *Node) streamClass(
 		}
 		deliver(replies)
 		if err != nil {
-			return err
+			return n.loadingUnlessReady(err)
 		}
 		r = r.Slice(len(replies), len(r.Ops))
 	}

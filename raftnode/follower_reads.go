@@ -37,7 +37,7 @@ func (n *Node) Sync(ctx context.Context) error {
 		return err
 	}
 	_, err := n.awaitLeaderState(ctx, n.OpenLane())
-	return err
+	return n.loadingUnlessReady(err)
 }
 
 // readLeaderPosition returns the leader's applied index and clock, from a linearizable read.

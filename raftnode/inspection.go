@@ -58,7 +58,7 @@ func (n inspector) Scan(
 	clock, _ := replies[0].Lookup("now_ms")
 	position, err := command.ParsePosition(string(text.Text))
 	if err != nil || !n.awaitIndex(ctx, position.Index, n.config.queueTimeout()) {
-		return inspection.Moment{}, errBehind
+		return inspection.Moment{}, n.loadingUnlessReady(errBehind)
 	}
 	index, now := n.machine.SummarizeNames(yield)
 	return inspection.Moment{Index: index, Now: max(now, command.Instant(clock.Integer))}, nil

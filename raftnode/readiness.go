@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode/internal/failover"
 	"github.com/coordd/coordd/raftnode/internal/membership"
 	"github.com/coordd/coordd/raftnode/internal/readiness"
@@ -20,6 +21,21 @@ var _ transport.Connector = (*Node)(nil)
 
 // Connected implements transport.Connector.
 func (n *Node) Connected() context.Context { return n.readiness.Connected() }
+
+var errNotReady = &transport.Error{
+	Code: command.CodeNoLeader, ForClients: true,
+	Text: "this node has not caught up with its leader; nothing was done; retry",
+}
+
+// loadingUnlessReady replaces BUSY by LOADING while the node is not ready. Both mean that nothing
+// was done, but Redis libraries retry only LOADING.
+func (n *Node) loadingUnlessReady(err error) error {
+	if err != nil && transport.CodeOf(err) == command.CodeBusy &&
+		(!n.isReady.Load() || n.readiness.Reason() != "") {
+		return errNotReady
+	}
+	return err
+}
 
 // readinessCheck connects package readiness with the node and its peers.
 type readinessCheck struct {

@@ -76,11 +76,16 @@ func (n *Node) AwaitUsers(ctx context.Context) error {
 	if n.users.current.Load() {
 		return nil
 	}
-	if err := ctx.Err(); err != nil {
-		return transport.Errorf(command.CodeNoLeader, "this node has not caught up yet: %v", err)
+	err := ctx.Err()
+	if err == nil {
+		err = n.Sync(ctx)
 	}
-	if err := n.Sync(ctx); err != nil {
+	switch transport.CodeOf(err) {
+	case command.CodeNoLeader, command.CodeShuttingDown:
 		return err
+	}
+	if err != nil {
+		return errNotReady
 	}
 	n.users.caughtUp()
 	return nil

@@ -59,7 +59,9 @@ func (u *usage) awaitApplied(demand, limit int, run syncRunner) *command.Reply {
 		l.mu.Unlock()
 		err := run(l.sync)
 		l.mu.Lock()
-		if err != nil {
+		if CodeOf(err) == command.CodeNoLeader {
+			return new(Refusal(err))
+		} else if err != nil {
 			refusal := command.Errorf(command.CodeBusy, "this node cannot check the quota of the user "+
 				"%s, because it has no leader or lags behind; nothing was done; retry", u.name)
 			return &refusal

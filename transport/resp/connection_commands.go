@@ -119,7 +119,7 @@ func (c *connection) auth(argv [][]byte) {
 		name, password = argv[1], argv[2]
 	case c.server.native.Open():
 		if loading := c.server.native.CheckUsersLoaded(c.ctx); loading != nil {
-			c.reply(*loading)
+			c.refuseLogin(*loading)
 			return
 		}
 		if c.server.native.Open() {
@@ -138,7 +138,7 @@ func (c *connection) authenticate(name, password []byte) bool {
 	found, failure := c.server.native.Login(c.ctx, name, password)
 	if found == nil {
 		c.server.native.Refused(string(name), c.net.RemoteAddr().String())
-		c.reply(*failure)
+		c.refuseLogin(*failure)
 		return false
 	}
 	if refusal := c.server.native.Connect(c.ctx, c.lane, found); refusal != nil {
@@ -149,6 +149,13 @@ func (c *connection) authenticate(name, password []byte) bool {
 	c.become(found)
 	c.tellAbout()
 	return true
+}
+
+// refuseLogin also closes the connection if the refusal is temporary. Libraries log in once for
+// each connection, and some go on to use it after an error.
+func (c *connection) refuseLogin(refusal command.Reply) {
+	c.reply(refusal)
+	c.closing = refusal.Code == command.CodeNoLeader
 }
 
 func (c *connection) ping(argv [][]byte) {

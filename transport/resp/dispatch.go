@@ -26,6 +26,10 @@ func (c *connection) handle(argv [][]byte) {
 	if (c.user != nil || r.withoutAuth) && r.name != "reset" {
 		c.server.monitors.show(c, r, argv)
 	}
+	if r.subscribes() && !c.awaitSubscribable(r) {
+		c.closing = true
+		return
+	}
 	if refusal := c.outdatedUserRefusal(r); refusal != nil {
 		c.refuse(argv[0], *refusal)
 		return

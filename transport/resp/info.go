@@ -99,6 +99,7 @@ func memoryInfo(s *Server) []string {
 		fmt.Sprintf("used_memory_peak:%d", memory.Heap),
 		fmt.Sprintf("mem_fragmentation_ratio:%.2f",
 			float64(memory.Total)/float64(max(memory.Objects, 1))),
+		fmt.Sprintf("number_of_cached_scripts:%d", s.scripts.Len()),
 		fmt.Sprintf("maxmemory:%d", state.Limit),
 		fmt.Sprintf("maxmemory_human:%.2fM", float64(state.Limit)/(1<<20)),
 		"maxmemory_policy:noeviction",

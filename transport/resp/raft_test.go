@@ -86,9 +86,10 @@ func TestCutOffNodeEndsStandingRequests(t *testing.T) {
 			g.wantClosed()
 		}
 		reader.wantNext(cutOffError)
-		for _, line := range []string{
-			"SUBSCRIBE news", "CLUSTER SLOTS", "SENTINEL get-master-addr-by-name mymaster",
-		} {
+		late := d.dial()
+		late.send(request("SUBSCRIBE news"))
+		late.wantClosed()
+		for _, line := range []string{"CLUSTER SLOTS", "SENTINEL get-master-addr-by-name mymaster"} {
 			d.dial().want(line, cutOffError)
 		}
 		if master := show(d.dial().do("SENTINEL master mymaster")); !strings.Contains(master, "s_down") {

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/syncutil"
+	"github.com/coordd/coordd/transport/internal/eviction"
 	"github.com/coordd/coordd/transport/resp/internal/pubsub"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -153,12 +155,34 @@ func (c *connection) unsubscribeAll() {
 	c.channels = subscriptions{}
 }
 
+// subscribes reports whether the command starts a subscription.
+func (r *row) subscribes() bool {
+	return r.name == "subscribe" || r.name == "psubscribe" || r.name == "ssubscribe"
+}
+
+// awaitSubscribable reports whether the node can serve a new subscription. If it cannot, the
+// connection must be closed without a reply: libraries subscribe again after they have reconnected,
+// but not after an error. Many reconnect at once, so a failure takes at least eviction.Grace.
+func (c *connection) awaitSubscribable(r *row) bool {
+	subscribable := func() bool {
+		if c.server.native.CutOff() != nil {
+			return false
+		}
+		refusal := c.outdatedUserRefusal(r)
+		return refusal == nil || refusal.Code == command.CodeNoAuth // which is permanent
+	}
+	if subscribable() {
+		return true
+	}
+	c.carryOut()
+	_ = c.flush() // a failure is noted in dropped
+	syncutil.Sleep(c.server.stopping, eviction.Grace)
+	return !c.closing && !c.draining() && subscribable()
+}
+
 func subscriber(kind string, of func(*subscriptions) *[]string) func(*connection, [][]byte) {
 	return func(c *connection, argv [][]byte) {
 		list := of(&c.channels)
-		if c.refuseIfCutOff() {
-			return
-		}
 		if !hasRoomForChannels(*list, argv[1:]) {
 			c.reply(command.Errorf(command.CodeLimit,
 				"a connection subscribes to at most %d channels, with %d bytes of names",

@@ -179,11 +179,15 @@ func TestStartingNodeDoesNotRefuseUserOfLog(t *testing.T) {
 	stored := command.User{Name: "app", Hashes: [][32]byte{sha256.Sum256([]byte("pw"))}}
 	node := &startingNode{Node: transporttest.NewFrozenNode(), pending: []command.User{stored}}
 	node.noLeader.Store(true)
-	client := openDoorOver(t, node.Node, func(config *Config) {
+	d := openDoorOver(t, node.Node, func(config *Config) {
 		config.Node, config.Users = node, []User{{Name: "ops", Passwords: []string{"pw"}}}
-	}).dial()
-	client.wantPrefix("AUTH app pw", "-LOADING")
-	client.wantPrefix("HELLO 3 AUTH app pw", "-LOADING")
+	})
+	for _, line := range []string{"AUTH app pw", "HELLO 3 AUTH app pw"} {
+		client := d.dial()
+		client.wantPrefix(line, "-LOADING")
+		client.wantClosed()
+	}
+	client := d.dial()
 	client.want("AUTH ops pw", "+OK")
 	node.noLeader.Store(false)
 	client.want("AUTH app pw", "+OK")
@@ -198,11 +202,12 @@ func TestStartingNodeWithoutConfiguredUsersIsNotOpen(t *testing.T) {
 	d := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
 	client := d.dial()
 	for _, line := range []string{
-		"DEL job", "GET job", "LOCK.ACQUIRE job PX 1000", "PUBLISH news x", "SUBSCRIBE news",
-		"WATCH job", "CONFIG SET notify-keyspace-events KEA", "AUTH pw",
+		"DEL job", "GET job", "LOCK.ACQUIRE job PX 1000", "PUBLISH news x",
+		"WATCH job", "CONFIG SET notify-keyspace-events KEA",
 	} {
 		client.wantPrefix(line, "-LOADING")
 	}
+	d.dial().wantPrefix("AUTH pw", "-LOADING")
 	node.noLeader.Store(false)
 	client.send(request("SET job me"))
 	client.wantClosed()

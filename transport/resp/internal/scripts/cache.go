@@ -107,3 +107,10 @@ func (c *Cache) Flush() {
 	c.lru.Init()
 	c.bytes = 0
 }
+
+// Len returns the number of cached scripts.
+func (c *Cache) Len() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lru.Len()
+}
