@@ -16,6 +16,7 @@ var harmful = []string{"pause-holder", ClockFault, "failover"}
 
 // Judge holds coordd's rows against its promises, for clients and in its log: no two holders at
 // once, no grant lost, no stale write accepted, and nothing lost behind the guard.
+// Without coordd, it judges the systems that are there: two holders or a lost update are invalid.
 //
 // It then asks whether the comparison showed anything, and says unknown, and why, when it did not:
 // when the guard had nothing to refuse, when a log could not be read, when there was no control or
@@ -40,8 +41,9 @@ func Judge(rows []Row) (verdict check.Verdict, reasons []string) {
 }
 
 func brokenPromises(rows []Row) (broken []string) {
+	withCoordd := slices.ContainsFunc(rows, func(row Row) bool { return row.System == judged })
 	for _, row := range rows {
-		if row.System != judged {
+		if withCoordd && row.System != judged {
 			continue
 		}
 		say := func(count int, what string) {
@@ -55,6 +57,9 @@ func brokenPromises(rows []Row) (broken []string) {
 		say(row.Overlaps, "times two holders at once")
 		say(row.Accepted, "stale writes accepted by the guard")
 		say(row.Fooled, "updates lost behind the guard")
+		if !row.HasTokens {
+			say(row.Unguarded, "updates lost")
+		}
 		if row.Log != nil {
 			say(row.Log.Total, "lost or double grants in the log")
 		}
