@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/coordd/coordd/internal/testkit/committed"
 	"github.com/coordd/coordd/test/jepsen-lite/history"
@@ -43,7 +44,7 @@ func (r *Run) Holders() []Held {
 		}
 		for _, held := range open {
 			// Nobody gave it back: its holder counted on it for as long as its renewals let it.
-			held.Until = max(held.Until, losses[held.loss()].Until)
+			held.Until = max(held.Until, held.lostIn(losses).Until)
 			holders = append(holders, *held)
 		}
 	}
@@ -55,23 +56,32 @@ func (r *Run) Holders() []Held {
 }
 
 // losses are the notes of holders that learned that they have lost a lock, and stopped, by lock and holder.
-func (r *Run) losses() map[string]history.Event {
-	losses := map[string]history.Event{}
+func (r *Run) losses() map[string][]history.Event {
+	losses := map[string][]history.Event{}
 	for _, event := range r.Events {
 		if event.Type == history.Note && event.Op == workload.OpLost {
-			losses[event.Key+" "+cmp.Or(event.ID, fmt.Sprint(event.Token))] = event
+			name := event.Key + " " + holdName(event)
+			losses[name] = append(losses[name], event)
 		}
 	}
 	return losses
 }
 
-// loss is the key of the note that a hold was lost.
-func (h Held) loss() string { return h.Key + " " + h.Holder }
+// lostIn returns the note that the hold was lost, or the zero Event. Holds without a token have
+// the name of their client, so earlier notes of that name belong to earlier holds.
+func (h Held) lostIn(losses map[string][]history.Event) history.Event {
+	for _, note := range losses[h.Key+" "+h.Holder] {
+		if note.At >= h.From || h.Token != 0 {
+			return note
+		}
+	}
+	return history.Event{}
+}
 
 // cutByLosses ends holds whose holder stopped before it would have had to.
-func cutByLosses(holders []Held, losses map[string]history.Event) []Held {
+func cutByLosses(holders []Held, losses map[string][]history.Event) []Held {
 	for i, held := range holders {
-		if lost, noted := losses[held.loss()]; noted {
+		if lost := held.lostIn(losses); lost.Op != "" {
 			holders[i].Until = min(held.Until, lost.At)
 		}
 	}
@@ -99,32 +109,37 @@ func (r *Run) hold(key string, operation history.Operation, open map[string]*Hel
 	switch begin.Op {
 	case workload.OpAcquire:
 		if end.Type == history.OK {
-			name := cmp.Or(end.ID, fmt.Sprint(end.Token))
+			name := holdName(end)
+			replace(open[name], begin.At, closed)
 			open[name] = &Held{Key: key, Process: begin.Process, Holder: name, Token: end.Token, Mode: sideBySide(begin.Mode), Permits: begin.Permits, From: end.At, Until: end.Until, names: begin.Names}
 			if begin.TTL > 0 {
 				open[name].Until = r.leaseEnd(begin)
+			} else if end.Until == 0 && end.Doubtful == 0 {
+				open[name].Until = r.end() // without a deadline, only a release ends the hold
 			}
 		}
 	case workload.OpSetNX:
 		if end.Type == history.OK {
-			open[begin.Holder] = &Held{Key: key, Process: begin.Process, Holder: begin.Holder, From: end.At, Until: r.leaseEnd(begin)}
+			name := valueName(begin, open)
+			replace(open[name], begin.At, closed)
+			open[name] = &Held{Key: key, Process: begin.Process, Holder: begin.Holder, From: end.At, Until: r.leaseEnd(begin)}
 		}
 	case workload.OpFence:
-		if held := open[begin.Holder]; held != nil {
+		if held := open[valueName(begin, open)]; held != nil {
 			held.Token = end.Token
 		}
 	case workload.OpExtend:
-		if held := open[begin.Holder]; held != nil && end.Type == history.OK {
+		if held := open[valueName(begin, open)]; held != nil && end.Type == history.OK {
 			held.Until = max(held.Until, r.leaseEnd(begin))
 		}
 	case workload.OpRenew:
-		if held := open[fmt.Sprint(begin.Token)]; held != nil && end.Type == history.OK {
+		if held := open[tokenName(begin)]; held != nil && end.Type == history.OK {
 			held.Until = max(held.Until, r.leaseEnd(begin))
 		}
 	case workload.OpRelease, workload.OpTransfer, workload.OpDrop, workload.OpUnlock:
-		name := begin.Holder
+		name := valueName(begin, open)
 		if begin.Op != workload.OpUnlock {
-			name = cmp.Or(begin.ID, fmt.Sprint(begin.Token))
+			name = holdName(begin)
 		}
 		if held := open[name]; held != nil {
 			held.Until = min(max(held.Until, begin.Until), begin.At)
@@ -133,6 +148,46 @@ func (r *Run) hold(key string, operation history.Operation, open map[string]*Hel
 		}
 	}
 }
+
+// holdName identifies the native hold that an event is about.
+func holdName(event history.Event) string { return cmp.Or(event.ID, tokenName(event)) }
+
+// tokenName identifies a hold by its token, or by its client if it has none.
+func tokenName(event history.Event) string {
+	if event.Token == 0 {
+		return clientName(event.Process)
+	}
+	return fmt.Sprint(event.Token)
+}
+
+// valueName identifies a hold of a Redis key by its value. If several clients have stored the same
+// value, the names of the later holds include the client.
+func valueName(event history.Event, open map[string]*Held) string {
+	client := clientName(event.Process)
+	qualified, other := client+" "+event.Holder, open[event.Holder]
+	if open[qualified] != nil ||
+		event.Op == workload.OpSetNX && other != nil && clientName(other.Process) != client {
+		return qualified
+	}
+	return event.Holder
+}
+
+// replace ends a hold that was not released before its client acquired the lock again.
+func replace(held *Held, at int64, closed *[]Held) {
+	if held != nil && held.Token == 0 {
+		held.Until = min(held.Until, at)
+		*closed = append(*closed, *held)
+	}
+}
+
+// clientName removes the suffix of a process name that changes after an unknown outcome.
+func clientName(process string) string {
+	name, _, _ := strings.Cut(process, "#")
+	return name
+}
+
+// end is an instant after all events.
+func (r *Run) end() int64 { return r.Events[len(r.Events)-1].At + 1 }
 
 // sideBySide is the mode of holds that others may have meanwhile, and empty for any other.
 func sideBySide(mode string) string {
