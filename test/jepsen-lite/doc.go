@@ -6,6 +6,7 @@
 //	suite     many runs: pr, matrix, partial, nightly or release, with a ledger
 //	pools     run, for a worker pool of 20 processes and 4,096 partitions
 //	compare   the same faults for coordd and for others
+//	locks     a user's own lock code against coordd, Redis and Redlock
 //	mutants   planted bugs, each of which must be found in nine of ten runs
 //	matrix    the table of a ledger
 //	replay    judges a folder again and prints the command that makes another like it

@@ -31,6 +31,10 @@ func commands() []command {
 		},
 		{"pools", "[flags]", "run, for a worker pool of 20 processes and 4,096 partitions", poolsCommand},
 		{"compare", "[flags]", "the same faults for coordd, etcd, Redlock and a Redis primary with a replica; or, with --recovery, how long they pause", compareCommand},
+		{
+			"locks", "[flags] -- PROGRAM…",
+			"test your own lock code against coordd, Redis and Redlock", locksCommand,
+		},
 		{"move", "[flags]", "switch locks between Redis and coordd under faults", moveCommand},
 		{
 			dependencies.Word, "[flags]", "hang and fail each file, stream and name lookup in turn",

@@ -20,12 +20,16 @@ func (p Page) moment() string {
 	}
 	around := max(int64(minMargin), p.Cause.Until-p.Cause.From)
 	a := axis{begin: p.Cause.From - around, end: p.Cause.Until + around, left: leftMargin}
-	var holds []check.Held
-	for _, held := range p.Holders {
-		if held.Key == p.Cause.Key && held.From < a.end && held.Until > a.begin {
-			holds = append(holds, held)
-		}
-	}
+	return p.clientRows(a, slices.DeleteFunc(slices.Clone(p.Holders), func(held check.Held) bool {
+		return held.Key != p.Cause.Key
+	}))
+}
+
+// clientRows draws the holds of one lock that are on the axis, with a row for each client.
+func (p Page) clientRows(a axis, holds []check.Held) string {
+	holds = slices.DeleteFunc(slices.Clone(holds), func(held check.Held) bool {
+		return held.From >= a.end || held.Until <= a.begin
+	})
 	slices.SortFunc(holds, byFrom)
 	var names []string
 	for _, held := range holds {
@@ -48,8 +52,11 @@ func (p Page) moment() string {
 			shown.From, shown.Until, slices.Index(names, held.Process)*height + 2, height - 4, 1,
 			fmt.Sprintf(`fill="%s"`, colours[client(held)]), saysOf(held),
 		}.draw(svg, a)
-		fmt.Fprintf(svg, `<text class="token" x="%.1f" y="%d">token %d</text>`,
-			a.x(shown.From)+4, slices.Index(names, held.Process)*height+height/2+3, held.Token)
+		label := fmt.Sprint("token ", held.Token)
+		if held.Token != 0 && a.x(shown.Until)-a.x(shown.From) > letterWidth*float64(len(label))+8 {
+			fmt.Fprintf(svg, `<text class="token" x="%.1f" y="%d">%s</text>`,
+				a.x(shown.From)+4, slices.Index(names, held.Process)*height+height/2+3, label)
+		}
 	}
 	for _, one := range Overlaps(holds) {
 		from, until := max(one.From, a.begin), min(one.Until, a.end)

@@ -71,6 +71,18 @@ func (p Place) Again(plan Plan) string {
 	return strings.Join(words, " ")
 }
 
+// CommandLine returns the shell command that starts the harness with these arguments.
+func (p Place) CommandLine(arguments []string) string {
+	line := fromCheckout
+	if p.Typed != "" {
+		line = quoted(p.Typed)
+	}
+	for _, word := range arguments {
+		line += " " + quoted(word)
+	}
+	return line
+}
+
 // shellSafe matches words that need no shell quoting.
 var shellSafe = regexp.MustCompile(`^[A-Za-z0-9_./:,@%+=-]+$`)
 

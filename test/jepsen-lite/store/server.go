@@ -66,13 +66,19 @@ type Server struct {
 	register map[string]*register
 }
 
+// New returns a store that does not listen. Use it only through Apply.
+func New(writer *history.Writer) *Server {
+	return &Server{writer: writer, register: map[string]*register{}}
+}
+
 // Start listens on a free port of the host, an IP address. Each thing that happens is written to the history and, if observe is not nil, handed to it.
 func Start(host string, writer *history.Writer, observe func(history.Event)) (*Server, error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{Address: listener.Addr().String(), writer: writer, observe: observe, register: map[string]*register{}}
+	s := New(writer)
+	s.Address, s.observe = listener.Addr().String(), observe
 	s.http = &http.Server{Handler: http.HandlerFunc(s.serve), ReadHeaderTimeout: 10 * time.Second}
 	s.serving.Go(func() { _ = s.http.Serve(listener) })
 	return s, nil
@@ -96,7 +102,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	answer, err := s.apply(request)
+	answer, err := s.Apply(request)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -104,8 +110,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer) // the client may have been killed
 }
 
-// apply runs a request. The lines of the history are written under the lock, so that their order is the store's.
-func (s *Server) apply(request Request) (Answer, error) {
+// Apply runs a request. It writes the history under the lock, so that its order is the store's.
+func (s *Server) Apply(request Request) (Answer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.register[request.Key]

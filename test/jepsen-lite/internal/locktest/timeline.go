@@ -1,0 +1,93 @@
+package locktest
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/coordd/coordd/test/jepsen-lite/report"
+)
+
+// maxHoldCommands limits the commands that a timeline lists for one hold.
+const maxHoldCommands = 8
+
+// timeline collects the holds around an overlap, and the lines and commands that led to it.
+func (r *record) timeline(o overlap) *report.LockTimeline {
+	involved := []int{o.stale, o.other}
+	if o.releaser >= 0 {
+		involved = append(involved, o.releaser)
+	}
+	t := &report.LockTimeline{Start: r.start, From: o.at, Until: o.at}
+	for _, i := range involved {
+		h, commands := r.holds[i], r.commandsOfHold(i)
+		t.From, t.Until = min(t.From, h.begin), max(t.Until, h.end)
+		if len(commands) > 0 {
+			t.From = min(t.From, commands[0].sent)
+		}
+		t.Events = append(t.Events, r.holdEvents(h)...)
+		t.Events = append(t.Events, r.mergedEvents(commands)...)
+		if expiry := r.lastGrant(i, o.at).sent + int64(r.ttl); r.ttl > 0 && expiry < h.end {
+			t.Events = append(t.Events, r.event(expiry, h.worker, "(its TTL runs out)"))
+		}
+	}
+	notesFrom := t.From
+	for _, one := range r.injections {
+		if one.from <= t.Until && one.until >= t.From {
+			t.Faults = append(t.Faults, report.Fault{
+				Name: one.name, From: one.from, Until: one.until, Did: []string{one.about},
+			})
+			notesFrom = min(notesFrom, one.from)
+		}
+	}
+	for _, n := range r.notes {
+		if n.at >= notesFrom && n.at <= t.Until {
+			t.Events = append(t.Events, r.event(n.at, report.Harness, n.text))
+		}
+	}
+	sortEvents(t.Events)
+	for i, event := range t.Events {
+		t.Events[i].Overlaps = event.At == time.Duration(o.at-r.start)
+	}
+	t.Holds = r.held()
+	return t
+}
+
+// commandsOfHold returns the commands that acquired, renewed and released the lock of hold i.
+func (r *record) commandsOfHold(i int) []command {
+	h := r.holds[i]
+	grant := r.lastGrant(i, h.begin)
+	from := grant.sent
+	if read, _, found := r.checkBefore(i); found {
+		from = min(from, read.sent)
+	}
+	// Redlock sends the same command to each server.
+	before := r.commandsOf(h.worker, r.previousEnd(i), from)
+	for len(before) > 0 && before[len(before)-1].text == grant.text && r.system == Redlock {
+		from, before = before[len(before)-1].sent, before[:len(before)-1]
+	}
+	commands := r.commandsOf(h.worker, from, h.end)
+	if release, found := r.release(i); found {
+		commands = append(commands, release)
+	}
+	return slices.DeleteFunc(commands, func(c command) bool {
+		return c.is("HELLO", "CLIENT", "INFO", "PING")
+	})
+}
+
+// mergedEvents returns one event for each series of equal commands.
+func (r *record) mergedEvents(commands []command) (events []report.LockEvent) {
+	for len(commands) > 0 && len(events) < maxHoldCommands {
+		count, succeeded := 0, 0
+		for ; count < len(commands) && commands[count].text == commands[0].text; count++ {
+			if commands[count].succeeded() {
+				succeeded++
+			}
+		}
+		event := r.commandEvent(commands[0])
+		if count > 1 {
+			event.Text = fmt.Sprintf("%s → %d of %d succeeded", commands[0].text, succeeded, count)
+		}
+		events, commands = append(events, event), commands[count:]
+	}
+	return events
+}
