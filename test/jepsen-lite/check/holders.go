@@ -122,7 +122,10 @@ func (r *Run) hold(key string, operation history.Operation, open map[string]*Hel
 		if end.Type == history.OK {
 			name := valueName(begin, open)
 			replace(open[name], begin.At, closed)
-			open[name] = &Held{Key: key, Process: begin.Process, Holder: begin.Holder, From: end.At, Until: r.leaseEnd(begin)}
+			open[name] = &Held{
+				Key: key, Process: begin.Process, Holder: begin.Holder,
+				From: end.At, Until: r.leaseEnd(begin),
+			}
 		}
 	case workload.OpFence:
 		if held := open[valueName(begin, open)]; held != nil {

@@ -63,30 +63,39 @@ func (r redisServers) servers() map[string]string {
 	return addresses
 }
 
+// each runs a function for all servers at the same time, so that a restart is over while the
+// holder is still inside.
+func (r redisServers) each(do func(*redisServer) error) error {
+	errs := make([]error, len(r.all))
+	var running sync.WaitGroup
+	for i, server := range r.all {
+		running.Go(func() { errs[i] = do(server) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
 func (r redisServers) heal(ctx context.Context) error {
-	for _, server := range r.all {
+	return r.each(func(server *redisServer) error {
 		if server.child != nil && server.child.Running() {
-			continue
+			return nil
 		}
 		spec, err := localcluster.RedisSpec(server.name, server.address,
 			filepath.Join(r.dataDir, server.name), "--repl-diskless-sync-delay", "0")
-		if err != nil {
-			return err
+		if err == nil {
+			server.child, err = localcluster.StartServer(ctx, r.group, spec, server.address)
 		}
-		server.child, err = localcluster.StartServer(ctx, r.group, spec, server.address)
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return err
+	})
 }
 
 func (r redisServers) killAll() {
-	for _, server := range r.all {
+	_ = r.each(func(server *redisServer) error {
 		if server.child != nil {
 			server.child.Kill()
 		}
-	}
+		return nil
+	})
 }
 
 // redlockServers are independent of each other. Their faults affect a minority.
