@@ -143,6 +143,10 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, u.duration,
 		fmt.Errorf("the replacements took longer than %v", u.duration))
 	defer cancel()
+	_, released, err := u.servers.Leader(ctx)
+	if err != nil {
+		return err
+	}
 	load, err := startSteadyLoad(ctx, u.servers.Address)
 	if err != nil {
 		return err
@@ -162,6 +166,10 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup) (err error) {
 			}
 		}
 		s.printf("  %s\n%s", phase.name, load.report())
+	}
+	if released.MachineVersion == fsm.NewestVersion {
+		s.printf("  the release has this build's machine version, so there is nothing to finalize\n")
+		return nil
 	}
 	if err := finalize(ctx, u.servers); err != nil {
 		return err
