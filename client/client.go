@@ -234,9 +234,9 @@ func (c *Client) tellReconnected(to *connection, err error) {
 	if left == nil || c.ctx.Err() != nil {
 		return
 	}
-	event := ReconnectEvent{From: left.endpoint, Err: err}
+	event := ReconnectEvent{From: left.target.Endpoint, Err: err}
 	if err == nil {
-		event.To, event.Err = to.endpoint, errRetired
+		event.To, event.Err = to.target.Endpoint, errRetired
 		select {
 		case <-left.broken:
 			event.Err = left.cause

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/coordd/coordd/internal/dial"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -22,7 +23,8 @@ const (
 // connection is one connection to one node, shared by any number of callers. Two goroutines serve it: one writes what waits, as many requests at
 // once as there are, and one reads answers, which come in the order of the requests, and the pushes between them.
 type connection struct {
-	endpoint string
+	endpoint string // the name of target
+	target   dial.Target
 	socket   net.Conn
 	node     nodeInfo               // from the handshake
 	reads    atomic.Uint64          // see countingReader

@@ -3,94 +3,100 @@ package client
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"sync"
-	"time"
+	"sync/atomic"
 
+	"github.com/coordd/coordd/internal/dial"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// endpoints opens connections, each time at the endpoint whose turn it is.
+// endpoints opens connections. It knows each address of an endpoint as a target of its own, and
+// identifies a target by its name.
 type endpoints struct {
 	options Options
 	pin     clusterPin
-	mu      sync.Mutex
-	next    int // into options.Endpoints
+
+	once      sync.Once
+	targets   *dial.List
+	connected atomic.Bool // a connection has been established
 }
 
-// pass goes on to the next endpoint, if from is the one whose turn it is: of many callers that see one node fail only the first moves on.
-func (e *endpoints) pass(from string) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.options.Endpoints[e.next] == from {
-		e.next = (e.next + 1) % len(e.options.Endpoints)
-	}
+func (e *endpoints) list() *dial.List {
+	e.once.Do(func() {
+		resolver := cmp.Or(e.options.resolver, dial.Default)
+		if e.options.Dialer != nil {
+			resolver = nil // the endpoints need not be host names
+		}
+		e.targets = dial.NewList(resolver, e.options.Endpoints)
+	})
+	return e.targets
 }
 
-func (e *endpoints) current() string {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.options.Endpoints[e.next]
-}
+// pass goes on to the next target, if from is the current target.
+func (e *endpoints) pass(from string) { e.list().Pass(from) }
+
+// choose makes a target the current target.
+func (e *endpoints) choose(name string) { e.list().Choose(name) }
+
+func (e *endpoints) current() string { return e.list().Current() }
 
 // connect tries each endpoint once, beginning with the one whose turn it is, and skips nodes of
 // other clusters. Only if every endpoint answers for another cluster does the client move there: an
 // endpoint that is silent may still belong to the client's own.
 func (e *endpoints) connect(ctx context.Context, pushed func(*connection, wire.Value) error) (*connection, error) {
-	established, others, err := e.tryEach(ctx, false, pushed)
-	if others == len(e.options.Endpoints) {
+	established, foreign, err := e.tryEach(ctx, false, pushed)
+	if foreign {
 		established, _, err = e.tryEach(ctx, true, pushed)
 	}
 	return established, err
 }
 
-// tryEach is one round of connect. others counts the endpoints that belong to another cluster.
+// tryEach is one round of connect. foreign reports that all targets belong to another cluster.
 func (e *endpoints) tryEach(
 	ctx context.Context, unrelated bool, pushed func(*connection, wire.Value) error,
-) (established *connection, others int, err error) {
+) (established *connection, foreign bool, err error) {
 	var failures []error
-	foreign := make(map[string]bool)
-	for range e.options.Endpoints {
-		endpoint := e.current()
-		established, err := e.open(ctx, endpoint, unrelated, pushed)
-		if err == nil {
-			return established, 0, nil
+	foreign = true
+	for target, err := range e.list().Round(ctx, !e.connected.Load()) {
+		if err != nil {
+			err = fmt.Errorf("connecting to %s: %w", target.Name, err)
+		} else if established, err = e.open(ctx, target, unrelated, pushed); err == nil {
+			e.connected.Store(true)
+			return established, false, nil
 		}
-		foreign[endpoint] = errors.Is(err, errOtherCluster)
+		foreign = foreign && errors.Is(err, errOtherCluster)
 		if isTemporaryRefusal(err) {
 			// The first refusal classifies the round, and this node may accept the client later.
 			failures = slices.Insert(failures, 0, err)
 		} else {
 			failures = append(failures, err)
 		}
-		e.pass(endpoint)
+		e.pass(target.Name)
 		if ctx.Err() != nil {
-			break
+			return nil, false, errors.Join(append(failures, ctx.Err())...)
 		}
 	}
-	for _, endpoint := range e.options.Endpoints {
-		if foreign[endpoint] {
-			others++
-		}
-	}
-	return nil, others, errors.Join(failures...)
+	return nil, foreign, errors.Join(failures...)
 }
 
 func (e *endpoints) open(
-	ctx context.Context, endpoint string, unrelated bool, pushed func(*connection, wire.Value) error,
+	ctx context.Context, target dial.Target, unrelated bool,
+	pushed func(*connection, wire.Value) error,
 ) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.options.DialTimeout)
 	defer cancel()
-	socket, err := e.dial(ctx, endpoint)
+	endpoint := target.Name
+	socket, err := e.dial(ctx, target)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", endpoint, err)
 	}
 	opened := openConnection(endpoint, socket, pushed)
+	opened.target = target
 	if err := e.greet(ctx, opened, unrelated); err != nil {
 		opened.close(err)
 		opened.serving.Wait()
@@ -133,27 +139,15 @@ var (
 	fullGrants = wire.AppendRequest(nil, "CLIENT", "CAPA", "FULL-GRANTS")
 )
 
-func (e *endpoints) dial(ctx context.Context, endpoint string) (net.Conn, error) {
-	dial := e.options.Dialer
-	if dial == nil {
-		dialer := &net.Dialer{KeepAlive: 15 * time.Second}
-		dial = func(ctx context.Context, endpoint string) (net.Conn, error) {
-			return dialer.DialContext(ctx, "tcp", endpoint)
-		}
+func (e *endpoints) dial(ctx context.Context, target dial.Target) (net.Conn, error) {
+	if e.options.Dialer == nil {
+		return target.Dial(ctx, e.options.TLS)
 	}
-	socket, err := dial(ctx, endpoint)
-	if err != nil || e.options.TLS == nil {
-		return socket, err
+	socket, err := e.options.Dialer(ctx, target.Endpoint)
+	if err != nil {
+		return nil, err
 	}
-	configuration := e.options.TLS.Clone()
-	if host, _, err := net.SplitHostPort(endpoint); err == nil && configuration.ServerName == "" {
-		configuration.ServerName = host
-	}
-	secured := tls.Client(socket, configuration)
-	if err := secured.HandshakeContext(ctx); err != nil {
-		return nil, errors.Join(err, socket.Close())
-	}
-	return secured, nil
+	return target.Secure(ctx, socket, e.options.TLS)
 }
 
 // greeting asks for RESP3, authenticates and says who is calling.
@@ -168,11 +162,4 @@ func (e *endpoints) greeting() []byte {
 		arguments = append(arguments, "SETNAME", e.options.Name)
 	}
 	return wire.AppendRequest(nil, arguments...)
-}
-
-// choose makes it the turn of an endpoint.
-func (e *endpoints) choose(endpoint string) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.next = max(0, slices.Index(e.options.Endpoints, endpoint))
 }

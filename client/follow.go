@@ -58,11 +58,11 @@ func (c *Client) probe() (*connection, nodeInfo) {
 // for its node ID, because the addresses that nodes advertise need not be those that the client was
 // given. The old connection is used until the new one works.
 func (c *Client) moveToLeader(from *connection, leader string) {
-	for _, endpoint := range c.options.Endpoints {
-		if endpoint == from.endpoint {
+	for target, err := range c.endpoints.list().Round(c.ctx, false) {
+		if err != nil || target.Name == from.endpoint {
 			continue
 		}
-		to, err := c.endpoints.open(c.ctx, endpoint, false, c.pushed)
+		to, err := c.endpoints.open(c.ctx, target, false, c.pushed)
 		if err != nil {
 			continue
 		}

@@ -67,7 +67,7 @@ func (c *Client) monitorBlocked(ctx context.Context, blocked *connection) {
 		if shared := c.established(); shared != nil && shared.endpoint == blocked.endpoint {
 			continue // superviseConnection probes this node
 		}
-		if c.isHung(ctx, blocked.endpoint) && ctx.Err() == nil {
+		if c.isHung(ctx, blocked) && ctx.Err() == nil {
 			c.endpoints.pass(blocked.endpoint)
 			blocked.close(errSilent)
 			return
@@ -75,10 +75,10 @@ func (c *Client) monitorBlocked(ctx context.Context, blocked *connection) {
 	}
 }
 
-// isHung reports whether several handshakes in a row time out.
-func (c *Client) isHung(ctx context.Context, endpoint string) bool {
+// isHung reports whether several handshakes in a row with the node of a connection time out.
+func (c *Client) isHung(ctx context.Context, to *connection) bool {
 	for range maxSilentBeats {
-		opened, err := c.endpoints.open(ctx, endpoint, false, c.pushed)
+		opened, err := c.endpoints.open(ctx, to.target, false, c.pushed)
 		if err == nil {
 			opened.close(errRetired)
 			opened.serving.Wait()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client/internal/steer"
+	"github.com/coordd/coordd/internal/dial"
 )
 
 // The defaults of Options and SessionOptions.
@@ -31,8 +32,11 @@ const (
 
 // Options says how to reach a cluster. Only Endpoints is needed; the zero value of every other field means its default.
 type Options struct {
-	// Endpoints are the addresses of the nodes' Redis doors, as host:port. Any node serves any command; they are tried in this order,
-	// beginning anew after the last.
+	// Endpoints are the addresses of the nodes' Redis ports, as host:port. Any node serves any
+	// command; they are tried in this order, beginning anew after the last.
+	//
+	// Each address of a host name counts as an endpoint. Names are resolved again for new
+	// connections, and the last answer is used while the name server fails or is slow.
 	Endpoints []string
 
 	// Username and Password authenticate each connection. A password without a user name is that of the user "default".
@@ -42,13 +46,15 @@ type Options struct {
 	TLS *tls.Config
 
 	// Dialer opens connections, for programs that reach nodes in another way, such as in the same process. TLS, if set, goes on top of it.
+	// It gets each endpoint as it is, and must resolve host names itself.
 	Dialer func(ctx context.Context, endpoint string) (net.Conn, error)
 
 	// Name is what the cluster shows people about this process; at most 256 bytes.
 	Name string
 
-	// DialTimeout bounds connecting to one endpoint, greeting included. A keepalive may have to wait for two endpoints that do not answer, so
-	// it should be well below a session's TTL.
+	// DialTimeout bounds connecting to one address, greeting included. A keepalive may have to wait
+	// for two nodes that do not answer, so it should be well below a session's TTL. It does not
+	// cover the first lookup of a host name, which may take 30 s.
 	DialTimeout time.Duration
 
 	// AttemptTimeout bounds one attempt at a request on a connection. What is under way at a node that is cut off from the others goes elsewhere only when
@@ -86,6 +92,7 @@ type Options struct {
 	Clock func() time.Duration
 
 	steering *steer.Wheel
+	resolver *dial.Resolver // dial.Default when nil
 }
 
 func (o Options) withDefaults() (Options, error) {

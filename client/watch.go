@@ -129,7 +129,7 @@ func (w *watch) mayFindElsewhere(err error) bool {
 		w.gapAt, w.gaps = gap.From, 0
 	}
 	w.gaps++
-	return w.gaps < len(w.client.options.Endpoints)
+	return w.gaps < w.client.endpoints.list().Len()
 }
 
 // probe advances the position past events that do not match. Otherwise the position of a quiet

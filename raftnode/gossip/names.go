@@ -7,12 +7,14 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/memberlist"
 
+	"github.com/coordd/coordd/internal/dial"
 	"github.com/coordd/coordd/internal/syncutil"
 )
 
@@ -38,8 +40,14 @@ type names struct {
 func newNames(ctx context.Context, config Config) *names {
 	n := &names{lookup: config.lookup, logger: config.Logger}
 	if n.lookup == nil {
-		n.lookup = func(host string) ([]net.IP, error) {
-			return net.DefaultResolver.LookupIP(ctx, "ip", host)
+		dial.Default.Prefetch(config.Seeds...)
+		n.lookup = func(host string) (ips []net.IP, err error) {
+			addresses, err := dial.Default.LookupHost(ctx, host)
+			for _, address := range addresses {
+				address, _, _ = strings.Cut(address, "%") // memberlist has no zones
+				ips = append(ips, net.ParseIP(address))
+			}
+			return ips, err
 		}
 	}
 	return n

@@ -56,7 +56,6 @@ type Port struct {
 	timeouts Timeouts
 	logger   hclog.Logger
 	listener net.Listener
-	dialer   *dialer
 	security *security
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -112,7 +111,6 @@ func Listen(config Config) (*Port, error) {
 		timeouts:   TimeoutsFor(config.ElectionTimeout),
 		logger:     config.Logger,
 		listener:   listener,
-		dialer:     newDialer(config.Network, TimeoutsFor(config.ElectionTimeout).Dial),
 		security:   security,
 		ctx:        ctx,
 		cancel:     cancel,
@@ -228,12 +226,18 @@ func (p *Port) receive(raw net.Conn) (*trackedConn, Identity, Purpose, error) {
 func (p *Port) dial(
 	ctx context.Context, target Target, purpose Purpose, framed bool,
 ) (*trackedConn, Identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.timeouts.Dial)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := context.AfterFunc(p.ctx, cancel)
 	defer stop()
 	target.Address = p.config.Locate(target)
-	raw, err := p.dialer.dial(ctx, target.Address)
+	resolved, err := p.resolve(ctx, target.Address)
+	ctx, cancelDial := context.WithTimeout(ctx, p.timeouts.Dial)
+	defer cancelDial()
+	var raw net.Conn
+	if err == nil {
+		raw, err = resolved.Connect(ctx, p.config.Network.Dial)
+	}
 	if err != nil {
 		if p.ctx.Err() != nil {
 			return nil, Identity{}, ErrClosed
@@ -260,7 +264,6 @@ func (p *Port) dial(
 		p.reportHandshake(target, target.Address, purpose, false, err)
 		return nil, remote, fmt.Errorf("handshake with %s: %w", target, err)
 	}
-	p.dialer.remember(target.Address, raw.RemoteAddr())
 	conn.established(remote, purpose, false)
 	return conn, remote, nil
 }
@@ -314,7 +317,11 @@ func (p *Port) CheckDial(ctx context.Context, to Target) error {
 	ctx, cancel := context.WithTimeout(ctx, p.timeouts.Dial)
 	defer cancel()
 	to.Address = p.config.Locate(to)
-	conn, err := p.dialer.dial(ctx, to.Address)
+	var conn net.Conn
+	resolved, err := p.resolve(ctx, to.Address)
+	if err == nil {
+		conn, err = resolved.Connect(ctx, p.config.Network.Dial)
+	}
 	if err != nil {
 		p.config.Observer.DialFailed(to, PurposeProbe, IsRefused(err), err)
 		return err

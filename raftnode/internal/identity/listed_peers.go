@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/coordd/coordd/internal/dial"
 	"github.com/coordd/coordd/transport/peer"
 )
 
@@ -21,7 +22,7 @@ type listedPeers struct {
 func newListedPeers(port *peer.Port, network peer.Network) *listedPeers {
 	listed := &listedPeers{port: port}
 	if _, tcp := network.(peer.TCP); tcp {
-		listed.lookup = net.DefaultResolver.LookupHost
+		listed.lookup = dial.Default.LookupHost
 	}
 	return listed
 }

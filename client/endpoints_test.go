@@ -1,0 +1,58 @@
+package client
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/internal/dial"
+)
+
+// One name has three addresses. The first accepts connections and never answers.
+func TestEachAddressOfANameIsAnEndpoint(t *testing.T) {
+	t.Parallel()
+	ips, port := []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}, "0"
+	for i, ip := range ips {
+		listener, err := net.Listen("tcp", net.JoinHostPort(ip, port))
+		if err != nil {
+			t.Skipf("this system lacks the loopback address, or its port is taken: %v", err)
+		}
+		t.Cleanup(func() { _ = listener.Close() })
+		if _, port, _ = net.SplitHostPort(listener.Addr().String()); i == 0 {
+			continue
+		}
+		go func() {
+			for socket, err := listener.Accept(); err == nil; socket, err = listener.Accept() {
+				go serveIdentity(socket, "one")
+			}
+		}()
+	}
+	var answered atomic.Bool
+	lookup := func(_ context.Context, host string) ([]string, error) {
+		if answered.Swap(true) {
+			return nil, &net.DNSError{Name: host, Err: "server misbehaving"}
+		}
+		time.Sleep(DefaultDialTimeout + 100*time.Millisecond)
+		return ips, nil
+	}
+	options, err := Options{
+		Endpoints: []string{"locks.test:" + port}, resolver: &dial.Resolver{Lookup: lookup},
+	}.withDefaults()
+	if err != nil {
+		t.Fatal(err)
+	}
+	e := &endpoints{options: options}
+	for _, want := range []string{ips[1], ips[2]} {
+		opened, err := e.connect(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := opened.socket.RemoteAddr().String(); got != net.JoinHostPort(want, port) {
+			t.Errorf("connected to %s, want %s", got, want)
+		}
+		opened.close(ErrClosed)
+		e.pass(opened.endpoint)
+	}
+}

@@ -1,0 +1,7 @@
+// Package dial resolves host names and opens connections for the Go client, the commands, the
+// proxy and the peers.
+//
+// A lookup has its own timeout and outlives the call that started it, so a slow name server does
+// not use up the timeout of a connection. The last answer stays usable while lookups fail or are
+// slow. A [List] treats each address of a name as an endpoint.
+package dial

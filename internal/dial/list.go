@@ -1,0 +1,138 @@
+package dial
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"sync"
+	"time"
+)
+
+// firstWait is how long a first lookup may take before other endpoints are tried ahead of its name.
+const firstWait = time.Second
+
+// List holds the targets of a cluster's endpoints, and which of them is tried first. It is safe
+// for concurrent use.
+type List struct {
+	resolver  *Resolver
+	endpoints []string
+
+	mu      sync.Mutex
+	targets []Target
+	next    int // index into targets
+}
+
+// NewList returns a list of endpoints of the form host:port. With a nil resolver, endpoints may
+// have any form, and each is one target.
+func NewList(resolver *Resolver, endpoints []string) *List {
+	l := &List{resolver: resolver, endpoints: endpoints}
+	l.update(l.start())
+	return l
+}
+
+// Round yields each target once, beginning with the current target. It then yields an error for
+// each endpoint without an address.
+//
+// With wait, it waits for the lookups of those endpoints first. A caller that has connected before
+// should not wait, because a known address may work again sooner.
+func (l *List) Round(ctx context.Context, wait bool) iter.Seq2[Target, error] {
+	return func(yield func(Target, error) bool) {
+		lookups := l.start()
+		for _, one := range lookups {
+			switch {
+			case one.finished():
+			case wait && one.last == nil:
+				one.await(ctx, firstWait)
+			default:
+				one.await(ctx, l.resolver.wait())
+			}
+		}
+		tried := make(map[string]bool)
+		yieldNew := func() bool {
+			for _, target := range l.update(lookups) {
+				if !tried[target.Name] {
+					if tried[target.Name] = true; !yield(target, nil) {
+						return false
+					}
+				}
+			}
+			return true
+		}
+		if !yieldNew() {
+			return
+		}
+		for i, endpoint := range l.endpoints {
+			if wait && lookups[i].last == nil {
+				lookups[i].await(ctx, 2*lookupTimeout)
+			}
+			_, err := lookups[i].result(hostOf(endpoint))
+			if !yieldNew() || err != nil && !yield(Target{Endpoint: endpoint, Name: endpoint}, err) {
+				return
+			}
+		}
+	}
+}
+
+func (l *List) start() []*lookup {
+	lookups := make([]*lookup, len(l.endpoints))
+	for i, endpoint := range l.endpoints {
+		lookups[i] = l.resolver.start(hostOf(endpoint))
+	}
+	return lookups
+}
+
+// update replaces the targets, and returns them beginning with the current target.
+func (l *List) update(lookups []*lookup) []Target {
+	var targets []Target
+	for i, endpoint := range l.endpoints {
+		if slices.Index(l.endpoints, endpoint) == i {
+			ips, _ := lookups[i].result(hostOf(endpoint)) // Round reports the error
+			targets = append(targets, Target{Endpoint: endpoint, Name: endpoint, ips: ips}.split()...)
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.next > 0 { // otherwise a name that resolves late takes its place at the front
+		l.next = max(0, indexOf(targets, l.targets[l.next].Name))
+	}
+	l.targets = targets
+	return slices.Concat(targets[l.next:], targets[:l.next])
+}
+
+func indexOf(targets []Target, name string) int {
+	return slices.IndexFunc(targets, func(t Target) bool { return t.Name == name })
+}
+
+// Current returns the name of the target that is tried first.
+func (l *List) Current() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.targets) == 0 {
+		return ""
+	}
+	return l.targets[l.next].Name
+}
+
+// Len returns the number of targets, counting at least one for each endpoint.
+func (l *List) Len() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return max(len(l.targets), len(l.endpoints))
+}
+
+// Pass makes the next target current if the named target is. So of many callers that see a node
+// fail, only the first moves on.
+func (l *List) Pass(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if indexOf(l.targets, name) == l.next {
+		l.next = (l.next + 1) % len(l.targets)
+	}
+}
+
+// Choose makes the named target current.
+func (l *List) Choose(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.next = max(0, indexOf(l.targets, name))
+}
