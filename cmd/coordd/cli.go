@@ -125,7 +125,7 @@ func (s *cliSession) show(reply wire.Value) error {
 	return nil
 }
 
-// exchange sends one command over the connection, which it makes when there is none, to the first endpoint that answers.
+// exchange sends one command over the connection, which it makes when there is none.
 func (s *cliSession) exchange(ctx context.Context, arguments []string) (wire.Value, error) {
 	if s.conn == nil {
 		dialOptions, err := s.reach.DialOptions(s.database.Value)

@@ -24,7 +24,7 @@ func run(ctx context.Context, arguments []string, stdin io.Reader, stdout, stder
 	}()
 	err := dispatch(ctx, env, arguments)
 	if err != nil && err.Error() != "" {
-		_, _ = fmt.Fprintf(env.Stderr, "coordd: %v\n", err)
+		_, _ = fmt.Fprintf(env.Stderr, "coordd: %s\n", options.HideCredentials(err.Error()))
 	}
 	return cli.ExitCode(err)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -143,6 +144,18 @@ func shown(f *flag.Flag, value string) string {
 	}
 	return value
 }
+
+// HideCredentials removes the user and password from each URL in a message.
+func HideCredentials(message string) string {
+	return urlCredentials.ReplaceAllStringFunc(message, func(match string) string {
+		if match == "://USER:PASSWORD@" { // advice
+			return match
+		}
+		return "://(hidden)@"
+	})
+}
+
+var urlCredentials = regexp.MustCompile(`://\S*@`)
 
 func mayHavePassword(value string) bool {
 	return strings.Contains(value, "@") || strings.Contains(strings.ToLower(value), "password=")

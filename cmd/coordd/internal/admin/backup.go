@@ -77,7 +77,7 @@ func reportBackup(out io.Writer, state *fsm.Machine, err error) error {
 	return err
 }
 
-// takeBackup copies a backup from the first endpoint that responds, and verifies it by reading it
+// takeBackup copies a backup from the first endpoint that can serve, and verifies it by reading it
 // as a restore would.
 func takeBackup(ctx context.Context, where *remote.Flags, out io.Writer) (*fsm.Machine, error) {
 	conn, err := where.Dial(ctx)

@@ -22,7 +22,7 @@ var MembersCommand = options.Command{
 		"move NODE-ID PEER-ADDRESS [flags]",
 	},
 	Details: `Members are the servers in the committed configuration, as known to the first endpoint
-that responds. A new node becomes a voter once it has caught up. To replace a node in place,
+with a leader. A new node becomes a voter once it has caught up. To replace a node in place,
 remove the old one first: two members cannot share an address. A change is refused if it would
 leave no working quorum, and so is a node whose build is too old.
 
@@ -101,7 +101,7 @@ func RunMembers(ctx context.Context, env *cli.Env, arguments []string) error {
 	return cli.UnknownWord("action", operands[0], MembersActions, "coordd members --help")
 }
 
-// administer sends an operator's command to the first endpoint that answers, and tells what was
+// administer sends an operator's command to the first endpoint that can serve, and tells what was
 // done.
 func administer(
 	ctx context.Context, env *cli.Env, where *remote.Flags, done string, request ...string,
@@ -113,7 +113,7 @@ func administer(
 	return err
 }
 
-// firstStatus asks the first endpoint that answers for its status.
+// firstStatus asks the first endpoint that can serve for its status.
 func firstStatus(ctx context.Context, where *remote.Flags) (*transport.Status, error) {
 	conn, err := where.Dial(ctx)
 	if err != nil {

@@ -197,7 +197,7 @@ func (r *memberRequest) apply(ctx context.Context, where *remote.Flags) error {
 	return fmt.Errorf("%w; check coordd members, and repeat the command if necessary", err)
 }
 
-// send sends the request to the first endpoint that responds.
+// send sends the request to the first endpoint that can serve.
 func (r *memberRequest) send(ctx context.Context, where *remote.Flags) error {
 	conn, err := where.Dial(ctx)
 	if err != nil {

@@ -121,13 +121,13 @@ func askAll(ctx context.Context, where *remote.Flags) ([]nodeAnswer, error) {
 func askStatus(
 	ctx context.Context, address string, dialOptions endpoint.Options,
 ) (*transport.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, remote.AnswerTimeout)
-	defer cancel()
-	conn, err := endpoint.Dial(ctx, address, dialOptions)
+	conn, err := endpoint.Dial(ctx, address, dialOptions) // a lookup may exceed AnswerTimeout
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = conn.Close() }()
+	ctx, cancel := context.WithTimeout(ctx, remote.AnswerTimeout)
+	defer cancel()
 	return statusOver(ctx, conn)
 }
 

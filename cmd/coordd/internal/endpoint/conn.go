@@ -17,6 +17,7 @@ type Conn struct {
 
 	endpoint string
 	request  []byte
+	chooser  *chooser // set by DialAny, until the first request
 
 	// OnPush, when set, is told what the server sent without being asked. It is called while Do waits.
 	OnPush func(wire.Value)
@@ -59,8 +60,25 @@ func (c *Conn) Do(ctx context.Context, arguments ...string) (wire.Value, error) 
 
 // Pipeline is Do for commands that are sent together.
 func (c *Conn) Pipeline(ctx context.Context, commands ...[]string) ([]wire.Value, error) {
+	chooser := c.chooser
+	c.chooser = nil
+	replies, err := c.exchange(ctx, commands)
+	for chooser != nil && mayRepeat(commands, replies, err) {
+		next := chooser.next(ctx)
+		if next == nil {
+			break
+		}
+		_ = c.Close()
+		c.Conn, c.Replies, c.endpoint = next.Conn, next.Replies, next.endpoint
+		replies, err = c.exchange(ctx, commands)
+	}
+	return replies, err
+}
+
+func (c *Conn) exchange(ctx context.Context, commands [][]string) ([]wire.Value, error) {
 	// A deadline in the past interrupts the reads and writes that are under way.
-	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
+	raw := c.Conn
+	defer context.AfterFunc(ctx, func() { _ = raw.SetDeadline(time.Unix(1, 0)) })()
 	c.request = c.request[:0]
 	for _, arguments := range commands {
 		c.request = wire.AppendRequest(c.request, arguments...)

@@ -10,13 +10,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coordd/coordd/internal/dial"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // Default is where `coordd dev` listens, and so what the command line asks when nothing else is said.
 var Default = []string{"127.0.0.1:7379", "127.0.0.1:7380", "127.0.0.1:7381"}
 
-// helloTimeout bounds dialling, the TLS handshake and the greeting together, per endpoint.
+// helloTimeout bounds dialling, the TLS handshake and the greeting together, per address. It does
+// not cover the lookup of a name.
 const helloTimeout = 3 * time.Second
 
 // Options says how to reach a door.
@@ -25,13 +27,15 @@ type Options struct {
 	Password string      //
 	TLS      *tls.Config // nil: no TLS
 	Database int         // 0 to 15
+	Limits   wire.ReplyLimits
 }
 
 // NeedsPassword replaces Redis' long explanation of how to authenticate with HELLO.
 const NeedsPassword = "NOAUTH a password is required " +
 	"(give --user and --password, or COORDD_USER and COORDD_PASSWORD)"
 
-// RefusedError is an endpoint that answered and refused the greeting, for example for want of a password. Other endpoints of the cluster would too.
+// RefusedError is an endpoint that answered and refused the greeting, for example for want of
+// a password.
 type RefusedError struct {
 	Endpoint string
 	Reply    wire.ReplyError
@@ -49,6 +53,9 @@ func (e *RefusedError) Error() string {
 	return fmt.Sprintf("%s refused: %s%s", e.Endpoint, string(e.Reply), advice)
 }
 
+// Unwrap returns the reply.
+func (e *RefusedError) Unwrap() error { return e.Reply }
+
 // UnreachableError is no endpoint that could be reached, with the reason of each.
 type UnreachableError struct{ Reasons []error }
 
@@ -62,45 +69,33 @@ func (e *UnreachableError) Error() string {
 		". Is the cluster running? Set its address with --endpoints or COORDD_ENDPOINTS"
 }
 
-// DialAny connects to the first of the endpoints that answers, in order. The error is an *UnreachableError, a *RefusedError or ctx's own.
-func DialAny(ctx context.Context, endpoints []string, options Options) (*Conn, error) {
-	var reasons []error
-	for _, address := range endpoints {
-		conn, err := Dial(ctx, address, options)
-		var refused *RefusedError
-		switch {
-		case err == nil:
-			return conn, nil
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case errors.As(err, &refused):
-			return nil, err
-		}
-		reasons = append(reasons, err)
+// Dial connects to any address of one endpoint, whether or not its node has a leader.
+func Dial(ctx context.Context, address string, options Options) (*Conn, error) {
+	target, err := dial.Default.Resolve(ctx, address)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", address, err)
 	}
-	return nil, &UnreachableError{Reasons: reasons}
+	return dialTarget(ctx, target, options)
 }
 
-// Dial connects to one endpoint and greets it: HELLO 3 with the credentials, or AUTH on a server that does not know HELLO, then SELECT.
-func Dial(ctx context.Context, address string, options Options) (*Conn, error) {
+// dialTarget connects and sends the greeting: HELLO 3 with the credentials, or AUTH on a server
+// that does not know HELLO, then SELECT.
+func dialTarget(ctx context.Context, target dial.Target, options Options) (*Conn, error) {
 	hello, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	raw, err := dialRaw(hello, address, options.TLS)
+	raw, err := target.Dial(hello, options.TLS)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s", address, plainReason(err))
+		return nil, fmt.Errorf("%s: %s", target.Name, plainReason(err))
 	}
-	conn := NewConn(address, raw, wire.ReplyLimits{})
+	conn := NewConn(target.Name, raw, options.Limits)
 	if err := conn.greet(hello, options); err != nil {
-		return nil, errors.Join(err, conn.Close())
+		_ = conn.Close()
+		if _, broken := errors.AsType[*BrokenError](err); broken { // no command was sent yet
+			err = fmt.Errorf("%s: %s", target.Name, plainReason(errors.Unwrap(err)))
+		}
+		return nil, err
 	}
 	return conn, nil
-}
-
-func dialRaw(ctx context.Context, address string, config *tls.Config) (net.Conn, error) {
-	if config == nil {
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
-	}
-	return (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
 }
 
 func (c *Conn) greet(ctx context.Context, options Options) error {
@@ -122,7 +117,7 @@ func (c *Conn) greet(ctx context.Context, options Options) error {
 	if string(reply.Text) == wire.NeedsTLS {
 		return fmt.Errorf("%s: %s", c.endpoint, strings.TrimPrefix(wire.NeedsTLS, "ERR "))
 	}
-	if reply.Err() != nil && wire.ReplyError(reply.Text).Code() == "LOADING" {
+	if cannotServe(reply) {
 		return fmt.Errorf("%s: %w", c.endpoint, reply.Err()) // another endpoint may know the user
 	}
 	if refusal := reply.Err(); refusal != nil && !strings.HasPrefix(refusal.Error(), "ERR unknown command") {
@@ -147,7 +142,7 @@ func plainReason(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Sprintf("no answer within %s", helloTimeout)
 	}
-	if errors.As(err, &op) && op.Err != nil {
+	if errors.As(err, &op) && op.Err != nil && op.Op != "remote error" {
 		return strings.TrimPrefix(op.Err.Error(), "connect: ")
 	}
 	return err.Error()

@@ -101,9 +101,9 @@ func TestNoEndpointNamesEachWithItsReason(t *testing.T) {
 	}
 }
 
-func TestARefusedGreetingIsNotTriedElsewhere(t *testing.T) {
+func TestRefusalIsReportedBeforeOtherFailures(t *testing.T) {
 	refusing := door(t, func([]string) []byte { return []byte("-WRONGPASS invalid username-password pair\r\n") })
-	_, err := DialAny(t.Context(), []string{refusing, door(t, polite)}, Options{Password: "wrong"})
+	_, err := DialAny(t.Context(), []string{closedPort(t), refusing}, Options{Password: "wrong"})
 	var refused *RefusedError
 	if !errors.As(err, &refused) || !strings.Contains(err.Error(), "WRONGPASS") || !strings.Contains(err.Error(), "--password") {
 		t.Errorf("%v", err)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
@@ -214,17 +215,25 @@ func (r *electRequest) campaignAlone(ctx context.Context) error {
 	defer stop()
 	observed := make(chan error, 1)
 	go func() {
-		observed <- r.Ask(observing, func(cluster *client.Client) error {
-			return r.observe(observing, cluster, r.candidate())
+		observer := outages{reached: true} // the campaign reports a wrong address
+		observed <- observer.retry(observing, io.Discard, false, func() error {
+			return r.Ask(observing, func(cluster *client.Client) error {
+				return r.observe(observing, cluster, r.candidate())
+			})
 		})
 	}()
-	leading, err := r.campaign(ctx)
+	var leading *leading
+	err := r.tenure.outages.retry(ctx, r.Env.Stderr, r.tenure.Restart, func() (err error) {
+		leading, err = r.campaign(ctx)
+		return err
+	})
 	if err != nil {
 		stop()
 		if ctx.Err() != nil {
 			return nil // Ctrl-C while it waited
 		}
-		return errors.Join(err, <-observed)
+		<-observed
+		return err
 	}
 	select {
 	case <-ctx.Done():

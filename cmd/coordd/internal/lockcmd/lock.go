@@ -89,7 +89,9 @@ func RunLock(_ context.Context, env *cli.Env, arguments []string) error {
 	take := func(ctx context.Context) (underlock.Lock, []string, error) {
 		return request.take(ctx, env)
 	}
-	if request.forever || request.tenure.Restart {
+	if request.forever || request.wait.Value > 0 || request.tenure.Restart {
+		request.tenure.outages.limited = !request.forever
+		request.tenure.outages.limit = request.wait.Value
 		take = request.tenure.RetryOutages(env, take)
 	}
 	job := underlock.Job{
@@ -249,7 +251,7 @@ func (r *lockRequest) acquire(
 	waiting := ctx
 	if !r.forever {
 		var cancel context.CancelFunc
-		waiting, cancel = context.WithTimeout(ctx, r.wait.Value)
+		waiting, cancel = context.WithTimeout(ctx, r.wait.Value-r.tenure.outages.waited)
 		defer cancel()
 	}
 	held, err = lock.wait(waiting)

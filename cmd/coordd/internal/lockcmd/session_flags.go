@@ -3,7 +3,6 @@ package lockcmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/coordd/coordd/client"
@@ -22,7 +21,7 @@ type SessionFlags struct {
 	Set    *options.Set
 
 	Restart bool
-	Reached bool // the cluster has answered before
+	outages outages
 }
 
 // The bounds of what can be asked for.
@@ -75,7 +74,7 @@ func (u *SessionFlags) Schedule() underlock.Schedule {
 func (u *SessionFlags) open(
 	ctx context.Context, where *remote.Flags, about string,
 ) (*heldLock, error) {
-	cluster, err := where.Connect(ctx, remote.Caller())
+	cluster, err := u.Connect(ctx, where)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +82,6 @@ func (u *SessionFlags) open(
 	if err != nil {
 		return nil, errors.Join(remote.ClusterFailure(err), cluster.Close())
 	}
-	u.Reached = true
 	return &heldLock{cluster: cluster, session: session}, nil
 }
 
@@ -92,7 +90,7 @@ func (u *SessionFlags) open(
 func (u *SessionFlags) resume(
 	ctx context.Context, where *remote.Flags, about, file string,
 ) (lock *heldLock, held []*client.Held, err error) {
-	cluster, err := where.Connect(ctx, remote.Caller())
+	cluster, err := u.Connect(ctx, where)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -103,42 +101,7 @@ func (u *SessionFlags) resume(
 	if err != nil {
 		return nil, nil, errors.Join(remote.ClusterFailure(err), cluster.Close())
 	}
-	u.Reached = true
 	return &heldLock{cluster: cluster, session: session}, held, nil
-}
-
-// Pauses between attempts to reach a cluster that does not answer.
-const (
-	firstOutagePause = 100 * time.Millisecond
-	lastOutagePause  = 5 * time.Second
-)
-
-// RetryOutages makes take wait for a cluster that has answered before and does not now, however
-// long that lasts. One that never answered may be a wrong address.
-func (u *SessionFlags) RetryOutages(env *cli.Env, take underlock.Take) underlock.Take {
-	return func(ctx context.Context) (underlock.Lock, []string, error) {
-		pause := firstOutagePause
-		for {
-			lock, environment, err := take(ctx)
-			if err == nil || !u.Reached || !isOutage(err) || ctx.Err() != nil {
-				return lock, environment, err
-			}
-			if pause == firstOutagePause {
-				fmt.Fprintf(env.Stderr, "coordd: waiting for the cluster: %v\n", err)
-			}
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-			}
-			pause = min(2*pause, lastOutagePause)
-		}
-	}
-}
-
-// isOutage reports whether an error says that the cluster cannot be reached, or has no leader.
-func isOutage(err error) bool {
-	coded, ok := errors.AsType[*cli.Error](err)
-	return errors.Is(err, client.ErrLost) || ok && coded.Code == cli.ExitUnreachable
 }
 
 // Session returns the options of a session with the given metadata.

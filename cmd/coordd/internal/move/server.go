@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
+	"github.com/coordd/coordd/internal/dial"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -63,25 +64,42 @@ func (s Server) URL() string {
 	return text
 }
 
+// resolver waits longer than dial.Default before it uses the last answer, because a managed Redis
+// fails over by changing the address of its name.
+var resolver = &dial.Resolver{Wait: time.Second}
+
 // Open connects without sending anything.
 func (s Server) Open(ctx context.Context) (net.Conn, error) {
-	dialer := &net.Dialer{Timeout: dialTimeout}
-	if s.TLS == nil {
-		return dialer.DialContext(ctx, "tcp", s.Address)
+	target, err := resolver.Resolve(ctx, s.Address)
+	if err != nil {
+		return nil, err
 	}
-	return (&tls.Dialer{NetDialer: dialer, Config: s.TLS}).DialContext(ctx, "tcp", s.Address)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return target.Dial(ctx, s.TLS)
 }
 
 // Dial connects, authenticates, and selects the protocol and the database. A refusal by the server
 // is a wire.ReplyError.
 func (s Server) Dial(ctx context.Context, protocol wire.Protocol) (*Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	raw, err := s.Open(ctx)
+	target, err := resolver.Resolve(ctx, s.Address)
 	if err != nil {
 		return nil, err
 	}
-	conn := &Conn{endpoint.NewConn(s.Address, raw, Unlimited)}
+	return s.DialTarget(ctx, protocol, target)
+}
+
+// DialTarget is Dial for a target instead of s.Address.
+func (s Server) DialTarget(
+	ctx context.Context, protocol wire.Protocol, target dial.Target,
+) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	raw, err := target.Dial(ctx, s.TLS)
+	if err != nil {
+		return nil, err
+	}
+	conn := &Conn{endpoint.NewConn(target.Name, raw, Unlimited)}
 	hello := []string{"HELLO", strconv.Itoa(int(protocol))}
 	if s.User != "" || s.Password != "" {
 		hello = append(hello, "AUTH", cmp.Or(s.User, "default"), s.Password)
@@ -102,24 +120,9 @@ func (s Server) Dial(ctx context.Context, protocol wire.Protocol) (*Conn, error)
 		if strings.HasPrefix(err.Error(), "ERR unknown command") { // it repeats the password
 			err = wire.ReplyError("ERR no HELLO command; a move needs Redis 6 or later")
 		}
-		return nil, fmt.Errorf("%s: %w", s.Address, err)
+		return nil, fmt.Errorf("%s: %w", target.Name, err)
 	}
 	return conn, nil
-}
-
-// DialAny tries the addresses in turn, beginning at first, and returns the index of the one that
-// answered. It stops at a refusal, because the other nodes of a cluster would refuse too.
-func (s Server) DialAny(
-	ctx context.Context, protocol wire.Protocol, addresses []string, first int,
-) (conn *Conn, index int, err error) {
-	for i := range addresses {
-		index = (first + i) % len(addresses)
-		s.Address = addresses[index]
-		if conn, err = s.Dial(ctx, protocol); err == nil || Refused(err) || ctx.Err() != nil {
-			break
-		}
-	}
-	return conn, index, err
 }
 
 // Refused reports whether a server has rejected the credentials or the user's rights.

@@ -168,7 +168,9 @@ func (f *proxyFlags) config(
 	if err != nil {
 		return config, err
 	}
-	proxy.ReloadClientCertificate(own.TLS, f.where.Cert, f.where.Key)
+	if password.Get() == "" { // it may come from a URL
+		password, _ = proxy.NewSecret(own.Password, "") // only a file can fail
+	}
 	host, _ := os.Hostname()
 	config = proxy.Config{
 		// Containers repeat both the host name and the process ID.
@@ -202,7 +204,6 @@ func (f *proxyFlags) config(
 	if config.Redis, err = f.redis.serverOf(config.Record); err != nil {
 		return config, err
 	}
-	proxy.ReloadClientCertificate(config.Redis.TLS, f.redis.cert, f.redis.key)
 	config.ClientRedis, err = f.clientRedis(ctx, config.Redis)
 	return config, err
 }
@@ -222,7 +223,7 @@ func (f *proxyFlags) clientRedis(ctx context.Context, own move.Server) (move.Ser
 		return err == nil || move.Refused(err)
 	}
 	anonymous := move.Server{Address: own.Address, TLS: own.TLS.Clone()}
-	anonymous.TLS.Certificates, anonymous.TLS.GetClientCertificate = nil, nil
+	anonymous.TLS.GetClientCertificate = nil
 	if answers(server) && !answers(anonymous) {
 		return server, options.Configf("Redis requires client certificates, but the proxy would admit " +
 			"clients without one; give --listen-tls-client-ca, or --share-redis-cert if only trusted " +

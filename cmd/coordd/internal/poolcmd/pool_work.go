@@ -144,7 +144,7 @@ func (r *poolWorkRequest) join(
 		return nil, nil, cli.Fail(cli.ExitLost,
 			errors.New("not joining again: "+r.previous.Final().Error()))
 	}
-	cluster, err := r.where.Connect(ctx, remote.Caller())
+	cluster, err := r.tenure.Connect(ctx, &r.where)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -163,7 +163,6 @@ func (r *poolWorkRequest) joinWith(
 	if err != nil {
 		return nil, err
 	}
-	r.tenure.Reached = true
 	if slices.ContainsFunc(info.Workers, func(w client.WorkerInfo) bool {
 		return w.ID == r.id.Value && w.Session != ""
 	}) {

@@ -31,6 +31,9 @@ func (e *endpointsValue) Set(text string) error {
 			if part, err = e.useURL(part); err != nil {
 				return err
 			}
+		} else if strings.Contains(part, "@") { // it would be printed as a host name
+			return errors.New("credentials need a URL of the form redis://USER:PASSWORD@HOST:PORT; " +
+				"percent-encode special characters in the password")
 		}
 		if err := e.List.Set(part); err != nil {
 			return err
@@ -55,8 +58,11 @@ func (e *endpointsValue) useURL(text string) (address string, err error) {
 	}
 	f := e.flags
 	e.login, f.useTLS = cmp.Or(e.login, parsed.User), f.useTLS || parsed.Scheme == "rediss"
-	password, _ := parsed.User.Password()
-	f.user.Value = cmp.Or(f.user.Value, parsed.User.Username())
-	f.Password.Value = cmp.Or(f.Password.Value, password)
+	if password, has := parsed.User.Password(); has {
+		f.user.Value = cmp.Or(f.user.Value, parsed.User.Username())
+		f.Password.Value = cmp.Or(f.Password.Value, password)
+	} else {
+		f.userOrPassword = cmp.Or(f.userOrPassword, parsed.User.Username())
+	}
 	return net.JoinHostPort(parsed.Hostname(), cmp.Or(parsed.Port(), defaultURLPort)), nil
 }

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"strings"
@@ -21,6 +22,10 @@ type Flags struct {
 	useTLS    bool
 	authority string
 	Cert, Key string
+
+	// userOrPassword is the X of redis://X@HOST. It is the password, as in redis-cli, unless a
+	// password is given separately.
+	userOrPassword string
 }
 
 // Declare adds the flags to a set.
@@ -32,7 +37,7 @@ func (r *Flags) Declare(set *options.Set) {
 	r.Password = options.Text{Hidden: true, Placeholder: "PASSWORD"}
 	r.user = options.Text{Placeholder: "NAME"}
 	set.Var(&endpointsValue{List: &r.Endpoints, flags: r}, "endpoints",
-		"Redis ports of the cluster, or redis:// URLs; the next is tried when one does not answer")
+		"Redis ports of the cluster, or redis:// URLs; the next is tried when one cannot serve")
 	set.Var(&r.user, "user", "user name")
 	set.Var(&r.Password, "password",
 		"password; prefer the environment variable, because other users can see arguments")
@@ -52,9 +57,13 @@ func (r *Flags) Declare(set *options.Set) {
 
 // DialOptions turns the flags into what package endpoint wants.
 func (r *Flags) DialOptions(database int) (endpoint.Options, error) {
-	if r.user.Value != "" && r.Password.Value == "" {
+	user, password := r.user.Value, cmp.Or(r.Password.Value, r.userOrPassword)
+	if r.Password.Value != "" {
+		user = cmp.Or(user, r.userOrPassword)
+	}
+	if user != "" && password == "" {
 		return endpoint.Options{}, options.Configf(
-			"--user %s needs a password: give --password or COORDD_PASSWORD", r.user.Value)
+			"--user %s needs a password: give --password or COORDD_PASSWORD", user)
 	}
 	var config *tls.Config
 	if r.useTLS || r.authority != "" || r.Cert != "" || r.Key != "" {
@@ -64,11 +73,11 @@ func (r *Flags) DialOptions(database int) (endpoint.Options, error) {
 		}
 	}
 	return endpoint.Options{
-		User: r.user.Value, Password: r.Password.Value, TLS: config, Database: database,
+		User: user, Password: password, TLS: config, Database: database,
 	}, nil
 }
 
-// Dial connects to the first endpoint that answers.
+// Dial connects to the first endpoint that can serve.
 func (r *Flags) Dial(ctx context.Context) (*endpoint.Conn, error) {
 	dialOptions, err := r.DialOptions(0)
 	if err != nil {
@@ -77,7 +86,8 @@ func (r *Flags) Dial(ctx context.Context) (*endpoint.Conn, error) {
 	return endpoint.DialAny(ctx, r.Endpoints.Values, dialOptions)
 }
 
-// Do sends one command to the first endpoint that answers. An error reply is returned as an error.
+// Do sends one command to the first endpoint that can serve. An error reply is returned as an
+// error.
 func (r *Flags) Do(ctx context.Context, request ...string) (wire.Value, error) {
 	conn, err := r.Dial(ctx)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -59,10 +60,14 @@ func (m *Mover) dial(ctx context.Context, side move.Side) (*move.Conn, error) {
 		conn, _, err := m.dialRedis(ctx)
 		return conn, err
 	}
-	server := m.Coordd
-	server.Database = m.Record.Database
-	conn, _, err := server.DialAny(ctx, wire.RESP3, m.Endpoints, 0)
-	return conn, err
+	conn, err := endpoint.DialAny(ctx, m.Endpoints, endpoint.Options{
+		User: m.Coordd.User, Password: m.Coordd.Password, TLS: m.Coordd.TLS,
+		Database: m.Record.Database, Limits: move.Unlimited,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &move.Conn{Conn: conn}, nil
 }
 
 // begin starts an attempt, which invalidates all earlier ones, and returns the record at its start.

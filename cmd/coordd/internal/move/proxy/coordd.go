@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"sync/atomic"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
@@ -28,27 +29,52 @@ func (c *connection) coorddServer() move.Server {
 // node is the coordd node behind one connection.
 type node struct {
 	proxy    *Proxy
-	index    int
-	failures int64 // when the connection was opened
+	name     string
+	failures *atomic.Int64
+	opened   int64 // the value of failures when the connection was opened
+}
+
+func (p *Proxy) node(name string) *node {
+	value, _ := p.nodeFailures.LoadOrStore(name, new(atomic.Int64))
+	failures := value.(*atomic.Int64)
+	return &node{p, name, failures, failures.Load()}
 }
 
 // avoid makes all connections leave the node before their next request.
 func (n *node) avoid() {
-	p := n.proxy
-	if p.nodeFailures[n.index].CompareAndSwap(n.failures, n.failures+1) {
-		p.endpoint.CompareAndSwap(int64(n.index), int64((n.index+1)%len(p.nodeFailures)))
+	if n.failures.CompareAndSwap(n.opened, n.opened+1) {
+		n.proxy.nodes.Pass(n.name)
 	}
 }
 
-func (n *node) avoided() bool { return n.proxy.nodeFailures[n.index].Load() != n.failures }
+func (n *node) avoided() bool { return n.failures.Load() != n.opened }
+
+// dialAny tries the nodes in turn, and returns the last that it tried. It stops at a refusal,
+// because the other nodes would refuse too.
+func (p *Proxy) dialAny(
+	ctx context.Context, server move.Server, protocol wire.Protocol,
+) (conn *move.Conn, n *node, err error) {
+	var name string
+	for target, unresolved := range p.nodes.Round(ctx, false) {
+		if unresolved != nil {
+			err = cmp.Or(err, unresolved)
+			break
+		}
+		name = target.Name
+		conn, err = server.DialTarget(ctx, protocol, target)
+		if err == nil || move.Refused(err) || ctx.Err() != nil {
+			break
+		}
+	}
+	p.nodes.Choose(name)
+	return conn, p.node(name), err
+}
 
 // dialNode connects to a node, and confines scripts to the prefixes of the table.
 func (p *Proxy) dialNode(
 	ctx context.Context, server move.Server, protocol wire.Protocol, table *routing.Table,
 ) (*move.Conn, *node, error) {
-	conn, index, err := server.DialAny(ctx, protocol, p.Cluster.Endpoints, int(p.endpoint.Load()))
-	n := &node{p, index, p.nodeFailures[index].Load()}
-	p.endpoint.Store(int64(index))
+	conn, n, err := p.dialAny(ctx, server, protocol)
 	if err == nil {
 		confine := append([]string{"MOVE.CONFINE"}, table.Record.AllPrefixes()...)
 		if _, err = conn.Do(ctx, confine...); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
+	"github.com/coordd/coordd/internal/dial"
 	"github.com/coordd/coordd/internal/syncutil"
 )
 
@@ -62,10 +63,10 @@ type Proxy struct {
 	scripts  scriptCache
 	observed *observations
 	metrics  *metrics
-	// endpoint is the index of the coordd node that new connections try first.
-	endpoint atomic.Int64
-	// nodeFailures counts, for each endpoint, how often its node has failed to serve.
-	nodeFailures []atomic.Int64
+	// nodes knows which coordd node new connections try first.
+	nodes *dial.List
+	// nodeFailures counts how often a node has failed to serve. It maps names to *atomic.Int64.
+	nodeFailures sync.Map
 
 	recordMu sync.Mutex // held while table is replaced
 	table    atomic.Pointer[routing.Table]
@@ -80,8 +81,8 @@ func New(ctx context.Context, config Config) (*Proxy, error) {
 	p := &Proxy{
 		Config: config, label: config.Record.Label(),
 		observed: newObservations(), connections: map[*connection]bool{},
-		dryRuns:      dryRuns{byKind: map[requestKind]*dryRun{}, added: make(chan struct{}, 1)},
-		nodeFailures: make([]atomic.Int64, len(config.Cluster.Endpoints)),
+		dryRuns: dryRuns{byKind: map[requestKind]*dryRun{}, added: make(chan struct{}, 1)},
+		nodes:   dial.NewList(dial.Default, config.Cluster.Endpoints),
 	}
 	if p.RedisOnly { // without the move's label, its connections prevent a switch
 		p.Record.Prefixes, p.Record.Pending, p.label = nil, nil, "coordd-redis-only:"
