@@ -203,7 +203,7 @@ func (n *Node) newServers(p *plan) (err error) {
 	n.http = httpapi.NewServer(httpapi.Config{
 		Node: n, Metrics: served, Build: build, Authorize: n.authorize,
 		Native: n.redis.Native(), TLS: n.access.httpTLS(), Logger: c.logger(),
-		MaxConnections: p.connections.HTTP, AllowedHosts: c.browserHosts(),
+		MaxConnections: p.connections.HTTP, AllowedHosts: c.browserHosts(), Settings: c.settings(),
 	})
 	own := []prometheus.Collector{
 		n.Node.Collector(), n.redis.Collector(), newExpiryCollector(c.certificates),

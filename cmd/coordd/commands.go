@@ -72,6 +72,7 @@ func init() {
 			{"restore", restore.Command.Summary, restore.Run},
 			{"recover", restore.RecoverCommand.Summary, restore.RunRecover},
 			{"unretire", restore.UnretireCommand.Summary, restore.RunUnretire},
+			{"debug", admin.DebugCommand.Summary, admin.RunDebug},
 			{"inspect", inspectCommand.Summary, runInspect},
 		}},
 		{"Move from Redis", []subcommand{

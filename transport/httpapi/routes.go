@@ -102,6 +102,7 @@ func (d *door) aboutNode() http.Handler {
 		mux.Handle(pattern, handler)
 	}
 	mux.Handle("GET "+console.Folder, console.Handler())
+	d.handleDebug(mux)
 	mux.HandleFunc("/", d.unknown)
 	return mux
 }

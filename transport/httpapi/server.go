@@ -52,6 +52,9 @@ type Config struct {
 	Node    StatusSource        // required
 	Metrics prometheus.Gatherer // required: what /metrics shows
 	Build   Build               // what /version shows
+	// Settings, when set together with Native, lets operators read these settings and the profiles of
+	// the process under /debug. It must contain no secret.
+	Settings map[string]string
 	// Authorize, when set, is asked about every request to a route that is not open: by its basic credentials, its client certificate, or what else
 	// the program goes by. It may be called from any goroutine.
 	Authorize func(*http.Request) bool

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
@@ -47,22 +45,11 @@ func RunBackup(ctx context.Context, env *cli.Env, arguments []string) error {
 		state, err := takeBackup(ctx, &where, env.Stdout)
 		return reportBackup(env.Stderr, state, err)
 	}
-	if _, err := os.Lstat(path); err == nil {
-		return cli.Fail(cli.ExitCannotCreate,
-			fmt.Errorf("%s exists; name another file, or remove it", path))
-	}
-	temp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
-	if err != nil {
-		return cli.Fail(cli.ExitCannotCreate, err)
-	}
-	defer func() { _ = os.Remove(temp.Name()) }()
-	state, err := takeBackup(ctx, &where, temp)
-	if err == nil {
-		err = cli.Fail(cli.ExitCannotCreate, errors.Join(temp.Sync(), temp.Close()))
-	}
-	if err == nil {
-		err = cli.Fail(cli.ExitCannotCreate, os.Rename(temp.Name(), path))
-	}
+	var state *fsm.Machine
+	err = createFile(path, func(file io.Writer) (err error) {
+		state, err = takeBackup(ctx, &where, file)
+		return err
+	})
 	return reportBackup(env.Stdout, state, err)
 }
 
