@@ -65,9 +65,12 @@ func TestReferenceOfFigures(t *testing.T) {
 		median, _, _ := strings.Cut(cell(t, string(latencies), row, "1 client"), " / ")
 		replaceAfter("| "+title+" | ", median+" ms | "+cell(t, performance, row, "256 clients")+" |")
 	}
-	replaceAfter("When the leader is killed, clients pause for a median of ",
+	replaceAfter("When the leader's process is killed, clients pause for a median of ",
 		cell(t, performance, "coordd | kill", "median")+". The longest pause was "+
 			cell(t, performance, "coordd | kill", "longest")+".")
+	replaceAfter("When it becomes unreachable, they pause for a median of ",
+		cell(t, performance, "coordd | cut", "median")+". The longest pause was "+
+			cell(t, performance, "coordd | cut", "longest")+".")
 	if *rewritePages {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)

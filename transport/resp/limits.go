@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// These limits bound the memory that clients can make a server use. docs/operations.md adds them
+// These limits bound the memory that clients can make a server use. The manual adds them
 // up; Stats and Collector report the current use.
 const (
 	// A batch ends at either limit. Further pipelined requests go into the next one.

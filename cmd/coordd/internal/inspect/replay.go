@@ -11,7 +11,7 @@ import (
 	"github.com/coordd/coordd/raftnode/recovery"
 )
 
-// Record is one log entry as inspect tells it. Its JSON form is specified in docs/operations.md.
+// Record is one log entry as inspect tells it. The help of inspect specifies its JSON form.
 type Record struct {
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
