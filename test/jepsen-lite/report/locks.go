@@ -72,7 +72,7 @@ type LockCase struct {
 	Title  string `json:"-"`
 	Says   string `json:"says"`
 	Advice string `json:"-"`
-	// Harmless is true if the lock had expired in a fault, and tokens prevented any loss.
+	// Harmless is true if a pause or a delay made the lock expire, and tokens prevented any loss.
 	Harmless bool `json:"harmless"`
 	LockCounts
 	// Timeline is set only for the first case of each group that Causes returns.

@@ -1,6 +1,7 @@
 package locktest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -22,8 +23,8 @@ const tokenAdvice = "No lock with a TTL can prevent this. Pass a fencing token t
 	"which must refuse a token that is lower than one it has seen."
 
 var (
-	pausedBeyondTTL = cause{"paused", "A holder was paused beyond its TTL", tokenAdvice, true}
-	expiredInFault  = cause{"expired", "A lock expired because of a fault", tokenAdvice, true}
+	pausedBeyondTTL  = cause{"paused", "A holder was paused beyond its TTL", tokenAdvice, true}
+	delayedBeyondTTL = cause{"delayed", "A holder was delayed beyond its TTL", tokenAdvice, true}
 
 	shortTTL = cause{
 		name: "short-ttl", title: "The TTL is shorter than the work",
@@ -157,21 +158,21 @@ func (r *record) hasExpired(i int, at int64) bool {
 
 func (r *record) explainExpiry(o overlap) overlap {
 	h, other := r.holds[o.stale], r.holds[o.other].worker
-	ttl, work := rounded(int64(r.ttl)), h.end-h.answered
+	ttl, work := rounded(int64(r.ttl)), h.end-cmp.Or(h.answered, h.end)
 	triedToRenew := slices.ContainsFunc(r.commandsOf(h.worker, h.begin, h.end), command.maySetTTL)
 	switch {
 	case h.paused:
 		o.cause = pausedBeyondTTL
 		o.says = fmt.Sprintf("%s was paused for %v, and its lock expired. %s took the lock, and "+
 			"then %s resumed its work.", h.worker, rounded(h.answered-h.begin), other, h.worker)
-	case o.fault == "" || !triedToRenew && h.answered != 0 && work >= int64(r.ttl)*9/10:
+	case o.fault == "" && work >= int64(r.ttl)/2, !triedToRenew && work >= int64(r.ttl)*9/10:
 		o.cause = shortTTL
-		o.says = fmt.Sprintf("%s was inside for %v, but its lock expired after %v, and %s took it.",
-			h.worker, rounded(h.end-h.begin), ttl, other)
-	default:
-		o.cause = expiredInFault
-		o.says = fmt.Sprintf("The fault delayed %s or its renewals until its TTL of %v had run "+
-			"out, and %s took the lock.", h.worker, ttl, other)
+		o.says = fmt.Sprintf("%s worked for %v, and its lock had a TTL of %v. The lock expired, "+
+			"and %s took it.", h.worker, rounded(work), ttl, other)
+	default: // by a fault, or by a busy machine
+		o.cause = delayedBeyondTTL
+		o.says = fmt.Sprintf("%s or its renewals were delayed until its TTL of %v had run out, "+
+			"and %s took the lock.", h.worker, ttl, other)
 	}
 	return o
 }

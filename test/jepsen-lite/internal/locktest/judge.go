@@ -134,8 +134,8 @@ func (r *record) gaps(rows []report.LockFault) (gaps []string) {
 		}
 	}
 	if len(missed) > 0 {
-		gaps = append(gaps, "these faults never hit a holder, because no worker took the lock "+
-			"in time: "+strings.Join(missed, ", "))
+		gaps = append(gaps, "these faults never hit a holder, because the program or the machine "+
+			"was too slow: "+strings.Join(missed, ", "))
 	}
 	return gaps
 }

@@ -88,12 +88,13 @@ func (r *record) lastGrant(i int, at int64) command {
 // checkBefore returns the read with which a worker found the lock free before a SET without NX.
 func (r *record) checkBefore(i int) (read, set command, found bool) {
 	h := r.holds[i]
+	var last command
 	for _, c := range r.commandsOf(h.worker, r.previousEnd(i), h.begin) {
 		switch {
-		case c.isRead() && !found:
-			read = c
-		case c.is("SET", "SETEX", "PSETEX") && !c.conditional && c.reply == "OK" && c.key == read.key:
-			set, found = c, true
+		case c.isRead():
+			last = c
+		case c.is("SET", "SETEX", "PSETEX") && !c.conditional && c.reply == "OK" && c.key == last.key:
+			read, set, found = last, c, true
 		}
 	}
 	return read, set, found

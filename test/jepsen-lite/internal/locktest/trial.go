@@ -269,12 +269,16 @@ func (t *trial) inject(ctx context.Context, f fault) error {
 		}
 	}
 	if h := t.workers.intercept(limited, t.holderTimeout()); h != nil {
+		first := len(t.record.notes)
 		hit, err := f.inject(limited, t, h)
 		h.proceed()
 		if err != nil {
 			return err
 		}
-		this.hit = hit
+		// On a busy machine, the holder may have left before the fault's first action.
+		t.workers.locked(func() {
+			this.hit = hit && (h.hold.end == 0 || h.hold.end > t.record.notes[first].at)
+		})
 	}
 	if err := t.heal(ctx); err != nil {
 		return err

@@ -332,4 +332,5 @@ func (ws *workers) checkProgress(timeout time.Duration, start int64, log *comman
 	return nil
 }
 
-const flushAdvice = "the program must end each line with a newline and flush it"
+const flushAdvice = "each line must end with a newline and be flushed; " +
+	"if the program is only slow, raise --timeout"
