@@ -25,6 +25,9 @@ func TestWrongCommandLinesSaySoAndDoNothing(t *testing.T) {
 		"run --network pigeons", "run --network namespaces --endpoints 127.0.0.1:1",
 		"run --endpoints 10.0.0.1", "run --nemesis-command ./cut.sh",
 		"compare --docs . --faults failover",
+		"locks", "locks -- no-such-program", "locks --systems etcd true", "locks --faults , true",
+		"locks --workers 1 true", "locks --systems coordd,coordd true",
+		"locks --systems coordd --coordd no-such-program true",
 	} {
 		if code := dispatch(t.Context(), strings.Fields(line)); code != exitUsage {
 			t.Errorf("jepsen-lite %s: exit code %d, want %d", line, code, exitUsage)

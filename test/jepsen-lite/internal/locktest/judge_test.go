@@ -1,0 +1,219 @@
+//go:build integration
+
+package locktest
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/test/jepsen-lite/check"
+	"github.com/coordd/coordd/test/jepsen-lite/report"
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+const ms = int64(time.Millisecond)
+
+// script builds a record. Its times are in milliseconds, and its TTL is 2,000.
+type script struct{ record }
+
+// newScript starts with enough holds for a pass, and with one fault that has hit a holder. They are
+// over after 5,000 ms, and their tokens are below 100.
+func newScript(tokens bool) *script {
+	s := &script{record{system: Coordd, ttl: 2 * time.Second, planned: []string{"kill-holder"}}}
+	for i := range int64(minHolds) {
+		token := int64(0)
+		if tokens {
+			token = i + 1
+		}
+		s.locked([]string{"a", "b"}[i%2], 100+i*200, 200+i*200, token)
+	}
+	return s.fault("kill-holder", 100, 200)
+}
+
+func (s *script) send(worker string, at int64, line, reply string) *script {
+	var request wire.Value
+	for _, word := range strings.Fields(line) {
+		request.Elements = append(request.Elements, wire.Value{Text: []byte(word)})
+	}
+	c := parseCommand(request)
+	c.worker, c.sent, c.answered, c.reply = worker, at*ms, (at+2)*ms, reply
+	s.commands = append(s.commands, c)
+	return s
+}
+
+func (s *script) inside(worker string, from, until, token int64) *script {
+	s.holds = append(s.holds, hold{
+		worker: worker, token: token, begin: from * ms, answered: from * ms, end: until * ms,
+		wrote: true,
+	})
+	return s
+}
+
+// locked adds a hold with its SET.
+func (s *script) locked(worker string, from, until, token int64) *script {
+	return s.send(worker, from-5, "SET job v NX PX 2000", "OK").inside(worker, from, until, token)
+}
+
+// pausedUntil pauses the last hold.
+func (s *script) pausedUntil(at int64) *script {
+	h := &s.holds[len(s.holds)-1]
+	h.paused, h.answered = true, at*ms
+	return s.fault("pause-holder", h.begin/ms, at+500)
+}
+
+func (s *script) fault(name string, from, until int64) *script {
+	f := faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })]
+	s.planned = append(s.planned, name)
+	s.injections = append(s.injections, injection{f, from * ms, until * ms, true})
+	return s
+}
+
+func (s *script) judge() report.LockSystem {
+	slices.SortFunc(s.holds, func(a, b hold) int { return cmp.Compare(a.begin, b.begin) })
+	return judge(&s.record)
+}
+
+// pause returns a run in which a is paused while b writes twice.
+func pause(a, b1, b2 int64) *script {
+	return newScript(a != 0).locked("a", 10_000, 13_000, a).pausedUntil(12_900).
+		locked("b", 12_100, 12_200, b1).locked("b", 12_300, 12_400, b2)
+}
+
+func TestJudgeExplainsOverlaps(t *testing.T) {
+	type counts = report.LockCounts
+	for name, c := range map[string]struct {
+		run     *script
+		verdict check.Verdict
+		causes  string // fault:cause for each case
+		counts  counts
+	}{
+		"no overlap": {newScript(false), check.Valid, "", counts{}},
+		"pause without tokens": {
+			pause(0, 0, 0), check.Invalid, "pause-holder:paused", counts{Overlaps: 1, Lost: 2},
+		},
+		"pause with tokens": {
+			pause(100, 101, 102), check.Valid, "pause-holder:paused", counts{Overlaps: 1, Stopped: 2},
+		},
+		"pause with a constant token": {
+			pause(100, 100, 100), check.Invalid, "pause-holder:paused", counts{Overlaps: 1, Lost: 2},
+		},
+		"the paused holder has no token": {
+			pause(0, 101, 102), check.Invalid, "pause-holder:paused", counts{Overlaps: 1, Lost: 2},
+		},
+		"release that compares": {
+			pause(100, 101, 102).locked("b", 12_800, 13_500, 103).
+				send("a", 13_001, "EVALSHA sha 1 job v", "0"),
+			check.Valid, "pause-holder:paused", counts{Overlaps: 1, Stopped: 1},
+		},
+		"release that does not compare": {
+			pause(100, 101, 102).locked("b", 12_800, 13_500, 103).
+				send("a", 13_001, "DEL job", "1").locked("c", 13_100, 13_200, 104),
+			check.Invalid, "pause-holder:paused pause-holder:unchecked-release",
+			counts{Overlaps: 2, Stopped: 2},
+		},
+		"work longer than the TTL": {
+			newScript(true).locked("a", 10_000, 13_000, 100).locked("b", 12_100, 12_200, 101),
+			check.Invalid, ":short-ttl", counts{Overlaps: 1, Stopped: 1},
+		},
+		"renewal that a fault blocks": {
+			newScript(true).locked("a", 10_000, 13_000, 100).fault("isolate-holder", 10_000, 13_000).
+				send("a", 11_000, "PEXPIRE job 2000", "0").locked("b", 12_100, 12_200, 101),
+			check.Valid, "isolate-holder:delayed", counts{Overlaps: 1, Stopped: 1},
+		},
+		"overlap although the lock was renewed": {
+			newScript(true).locked("a", 10_000, 13_000, 100).
+				send("a", 11_500, "PEXPIRE job 2000", "1").locked("b", 12_100, 12_200, 101),
+			check.Invalid, ":unexplained", counts{Overlaps: 1, Stopped: 1},
+		},
+		"reply that arrives after the TTL": {
+			newScript(true).send("a", 10_000, "SET job v NX PX 2000", "OK").
+				locked("b", 12_100, 12_300, 101).inside("a", 12_200, 12_250, 100),
+			check.Valid, ":delayed", counts{Overlaps: 1, Stopped: 1},
+		},
+		"check and then SET": {
+			newScript(false).send("a", 10_000, "GET job", "nil").send("b", 10_001, "GET job", "nil").
+				send("a", 10_010, "SET job a PX 2000", "OK").send("b", 10_011, "SET job b PX 2000", "OK").
+				inside("a", 10_020, 10_100, 0).inside("b", 10_021, 10_101, 0),
+			check.Invalid, ":check-then-set", counts{Overlaps: 1, Lost: 1},
+		},
+		"failover, although tokens save the update": {
+			newScript(true).fault("failover", 9_000, 11_000).
+				locked("a", 10_000, 10_500, 100).locked("b", 10_100, 10_200, 101),
+			check.Invalid, "failover:lost-lock", counts{Overlaps: 1, Stopped: 1},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := c.run.judge()
+			var causes []string
+			for _, one := range got.Cases {
+				causes = append(causes, one.Fault+":"+one.Cause)
+			}
+			if got.Verdict != c.verdict || strings.Join(causes, " ") != c.causes ||
+				got.LockCounts != c.counts {
+				t.Errorf("got %s, %q, %+v, %q; want %s, %q, %+v",
+					got.Verdict, causes, got.LockCounts, got.Problems, c.verdict, c.causes, c.counts)
+			}
+		})
+	}
+}
+
+func TestOverlapWithoutLossOrTokenIsInvalid(t *testing.T) {
+	run := pause(0, 0, 0)
+	run.holds[minHolds].wrote = false
+	if got := run.judge(); got.Verdict != check.Invalid || got.Lost != 0 {
+		t.Errorf("got %s with %d lost updates", got.Verdict, got.Lost)
+	}
+}
+
+func TestDecreasingTokensAreInvalid(t *testing.T) {
+	got := newScript(true).locked("a", 10_000, 10_100, 1).judge()
+	if got.Verdict != check.Invalid || len(got.Problems) != 1 {
+		t.Errorf("got %s, %q", got.Verdict, got.Problems)
+	}
+}
+
+func TestIncompleteRunIsUnknown(t *testing.T) {
+	for want, change := range map[string]func(*script){
+		"only 19 times":   func(s *script) { s.holds = s.holds[1:] },
+		"slow: kill-hold": func(s *script) { s.injections[0].hit = false },
+		"slow: restart":   func(s *script) { s.planned = append(s.planned, "restart") },
+		"crashed":         func(s *script) { s.problem = "crashed" },
+		"never passed": func(s *script) {
+			for i := range s.holds {
+				s.holds[i].worker = "a"
+			}
+		},
+	} {
+		run := newScript(false)
+		change(run)
+		got := run.judge()
+		if got.Verdict != check.Unknown || !strings.Contains(strings.Join(got.Problems, "\n"), want) {
+			t.Errorf("got %s, %q; want unknown, %q", got.Verdict, got.Problems, want)
+		}
+	}
+}
+
+func TestCrashDoesNotHideOverlap(t *testing.T) {
+	run := pause(0, 0, 0)
+	run.problem = "crashed"
+	if got := run.judge(); got.Verdict != check.Invalid {
+		t.Errorf("got %s", got.Verdict)
+	}
+}
+
+func TestReportEscapesProgramText(t *testing.T) {
+	run := pause(0, 0, 0).send("a", 10_500, "GET <script>", "nil")
+	run.problem = "<script>"
+	locks := report.Locks{Command: "<script>", Systems: []report.LockSystem{run.judge()}}
+	var page strings.Builder
+	if err := locks.WriteHTML(&page); err != nil {
+		t.Fatal(err)
+	}
+	if text := page.String(); strings.Contains(text, "<script>") ||
+		strings.Count(text, "&lt;script&gt;") != 3 || !strings.Contains(text, `class="both"`) {
+		t.Errorf("the page has unescaped text, or lacks the text or the chart:\n%s", text)
+	}
+}
