@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -233,33 +234,28 @@ func (s *Session) settle(a *acquisition, request numbered, unsure bool, err erro
 	name := a.names[0]
 	s.cleanUp(a.options.owner, func() {
 		defer request.done()
-		s.cancel(name, "NUMBER", strconv.FormatUint(request.number, 10))
+		s.cancel(request.number, name, "NUMBER", strconv.FormatUint(request.number, 10))
 	})
 }
 
 // withdraw gives a place up.
 func (s *Session) withdraw(name, owner, waiter string) {
-	s.cleanUp(owner, func() { s.cancel(name, waiter) })
+	s.cleanUp(owner, func() { s.cancel(0, name, waiter) })
 }
 
-// cancel makes sure that an acquire that nobody waits for holds nothing, because the session's keepalives would hold for good what nobody knows of. It
-// goes on until the cluster has answered or the session has ended.
-func (s *Session) cancel(name string, which ...string) {
-	words := append([]string{"LOCK.CANCEL", name}, which...)
-	words = append(words, "SESSION", s.id, s.secret)
-	for attempt := 1; ; attempt++ {
-		_, _, err := s.client.request(s.ctx, persistent, words...)
-		if attempt == 1 && isDenied(err) {
-			s.client.observer.cancelDenied(s.id, name, err)
-		}
-		if endsRelease(err) || pause(s.ctx, attempt) != nil {
-			return
-		}
+// cancel ends an abandoned acquire, which the session's keepalives would hold for ever. It returns
+// when the cluster has answered or the session has ended.
+func (s *Session) cancel(number uint64, name string, which ...string) {
+	words := slices.Concat([]string{"LOCK.CANCEL", name}, which, []string{"SESSION", s.id, s.secret})
+	err := s.client.cleanups.run(s.ctx, cleanup{rank: number}, func() error {
+		_, _, err := s.client.request(s.ctx, oneAttempt, words...)
 		if hasCode(err, "LIMIT") {
 			// A cancel carries no low-water mark, and no other request may come to move it.
-			s.endIfAdopted(s.checkRequestNumbers(s.ctx))
+			s.endIfAdopted(s.checkRequestNumbers(s.ctx, oneAttempt))
 		}
-	}
+		return err
+	})
+	s.client.reportRefusal(ReleaseEvent{Session: s.id, Names: []string{name}, Err: err})
 }
 
 // granted makes a Held, or an error for people, of the answer to an acquire.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,8 @@ const MaxAdopted = 999
 
 // AdoptSession takes over the session of a process that has exited, and returns the locks that the
 // session holds, with their tokens. Pending acquires of that process are canceled. If the session
-// has ended, the error is a [*LostError].
+// has ended, the error is a [*LostError]. So it is if the session has locks with names that the
+// user may not use; AdoptSession closes such a session.
 //
 // Only one process may use a session. If the previous process is still running, it loses the
 // session: it cannot acquire or release locks, and its contexts are canceled with [LossAdopted]
@@ -80,9 +82,14 @@ func (s *Session) resumeHolds(ctx context.Context) ([]*Held, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(info.Held) > MaxAdopted {
+	if info.Holds > MaxAdopted {
 		return nil, fmt.Errorf("it holds more than %d locks, which is too many to list; they "+
 			"are released when its TTL expires", MaxAdopted)
+	}
+	if len(info.Held) < info.Holds || len(info.Waiting) < min(info.Waits, MaxAdopted) {
+		// This process could never release the locks that it does not know.
+		return nil, cmp.Or[error](s.Close(ctx), &LostError{Session: s.id, Reason: LossSessionEnded,
+			Why: "it had locks that its user may no longer use"})
 	}
 	for _, wait := range info.Waiting {
 		s.withdraw(wait.Name, wait.Owner, wait.ID)
@@ -133,7 +140,9 @@ func (s *Session) findHolds(ctx context.Context, listed []SessionHold) ([]*Held,
 
 // findHold fetches the grant of an existing hold. It returns nil if the hold has ended.
 func (s *Session) findHold(ctx context.Context, listed SessionHold) (*Held, error) {
-	answer, _, err := s.client.request(ctx, s.client.repeated(), "LOCK.AWAIT", listed.Name, listed.ID)
+	answer, err := s.client.requestOr(ctx, s.client.repeated(),
+		[]string{"SESSION.GRANT", listed.Name, listed.ID},
+		[]string{"LOCK.AWAIT", listed.Name, listed.ID})
 	if hasCode(err, "NOTHELD") {
 		return nil, nil //nolint:nilnil // a hold that has ended is not an error
 	}
@@ -164,20 +173,13 @@ func (s *Session) findHold(ctx context.Context, listed SessionHold) (*Held, erro
 	return held, nil
 }
 
-// A hold that never exists. Releasing it changes nothing, but shows whether the session still
-// accepts this process's request numbers.
-const (
-	anyLock = "adopted"
-	noHold  = "1-0"
-)
-
 // displace makes all requests of the previous process stale, including those in flight, by raising
 // the session's low-water mark above their numbers. Request numbers start from the current time, so
 // each process has its own range.
 func (s *Session) displace(ctx context.Context) error {
 	s.numbers.last = uint64(time.Now().UnixMilli())<<20 | rand.Uint64N(1<<20)
 	for ahead := uint64(1) << 30; ; ahead *= 2 { // about a second
-		err := s.checkRequestNumbers(ctx)
+		err := s.checkRequestNumbers(ctx, s.client.repeated())
 		if !hasCode(err, "STALE") || ahead > 1<<60 {
 			return err
 		}
@@ -187,12 +189,13 @@ func (s *Session) displace(ctx context.Context) error {
 
 // checkRequestNumbers checks that the session accepts this process's request numbers. A STALE error
 // means that another process has adopted the session.
-func (s *Session) checkRequestNumbers(ctx context.Context) error {
+func (s *Session) checkRequestNumbers(ctx context.Context, how patience) error {
 	request := s.numbers.begin()
 	defer request.done()
-	args := append([]string{"LOCK.RELEASE", anyLock, noHold, "SESSION", s.id, s.secret},
-		request.options()...)
-	_, _, err := s.client.request(ctx, s.client.repeated(), args...)
+	words := append([]string{"SESSION.MARK", s.id, s.secret}, request.options()...)
+	// Older nodes check the number of a release, also for a hold that never existed.
+	older := append([]string{"LOCK.RELEASE", "adopted", "1-0", "SESSION"}, words[1:]...)
+	_, err := s.client.requestOr(ctx, how, words, older)
 	if hasCode(err, "NOTHELD") {
 		return nil
 	}
@@ -204,7 +207,7 @@ func (s *Session) checkOwner() {
 	_, timeout := s.renewing()
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
-	s.endIfAdopted(s.checkRequestNumbers(ctx))
+	s.endIfAdopted(s.checkRequestNumbers(ctx, s.client.repeated()))
 }
 
 func (s *Session) endIfAdopted(err error) {

@@ -21,19 +21,19 @@ func TestAdoptSession(t *testing.T) {
 		defer closeClient(t, second)
 		session := s.session(first, 10*time.Second)
 		job := mustAcquire(t, session, "job", client.MaxHold(time.Hour))
-		pair, err := session.MultiLock([]string{"a", "b"}).Lock(t.Context())
+		pair, err := session.MultiLock([]string{"job:a", "job:b"}).Lock(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		twice := session.Mutex("twice", client.Reentrant())
+		twice := session.Mutex("job:twice", client.Reentrant())
 		for range 2 {
 			if _, err := twice.Lock(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
 		other := s.session(second, 10*time.Second)
-		wanted := mustAcquire(t, other, "wanted")
-		go func() { _, _ = session.Lock(t.Context(), "wanted") }()
+		wanted := mustAcquire(t, other, "job:wanted")
+		go func() { _, _ = session.Lock(t.Context(), "job:wanted") }()
 		time.Sleep(time.Second)
 		credentials := session.Credentials()
 		closeClient(t, first) // simulates a crash: nothing is released
@@ -43,16 +43,17 @@ func TestAdoptSession(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := fmt.Sprintf("job %d [a b] %d twice", job.Token(), pair.Token())
+		want := fmt.Sprintf("job %d [job:a job:b] %d twice", job.Token(), pair.Token())
 		byName := map[string]*client.Held{}
 		for _, hold := range held {
 			byName[hold.Name()] = hold
 		}
-		if len(held) != 3 || byName["job"] == nil || byName["a"] == nil || byName["twice"] == nil {
+		if len(held) != 3 || byName["job"] == nil || byName["job:a"] == nil ||
+			byName["job:twice"] == nil {
 			t.Fatalf("found %d holds, want %s", len(held), want)
 		}
-		if got := fmt.Sprintf("job %d %v %d twice", byName["job"].Token(), byName["a"].Names(),
-			byName["a"].Token()); got != want {
+		if got := fmt.Sprintf("job %d %v %d twice", byName["job"].Token(), byName["job:a"].Names(),
+			byName["job:a"].Token()); got != want {
 			t.Errorf("found %s, want %s", got, want)
 		}
 		if left := byName["job"].Remaining(); left <= 0 || left > 10*time.Second {
@@ -70,7 +71,7 @@ func TestAdoptSession(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		for _, name := range []string{"job", "a", "b", "twice", "wanted"} {
+		for _, name := range []string{"job", "job:a", "job:b", "job:twice", "job:wanted"} {
 			if _, err := other.TryLock(t.Context(), name); err != nil {
 				t.Errorf("after the release: %v", err)
 			}
@@ -100,7 +101,7 @@ func mustAcquire(t *testing.T, session *client.Session, name string,
 // promptly.
 func TestAdoptSessionDisplacesRunningProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, checkUser)
 		defer s.stop()
 		first, second, third := s.client(), s.client(), s.client()
 		defer closeClient(t, first)
@@ -108,7 +109,7 @@ func TestAdoptSessionDisplacesRunningProcess(t *testing.T) {
 		defer closeClient(t, third)
 		session := s.session(first, 9*time.Second)
 		job := mustAcquire(t, session, "job")
-		idle := mustAcquire(t, session, "idle")
+		idle := mustAcquire(t, session, "job:idle")
 		credentials := session.Credentials()
 		adopted, held, err := second.AdoptSession(t.Context(), credentials)
 		if err != nil || len(held) != 2 {
@@ -116,7 +117,7 @@ func TestAdoptSessionDisplacesRunningProcess(t *testing.T) {
 		}
 		var lost *client.LostError
 		begin := time.Now()
-		if _, err := session.TryLock(t.Context(), "another"); !errors.As(err, &lost) ||
+		if _, err := session.TryLock(t.Context(), "job:another"); !errors.As(err, &lost) ||
 			lost.Reason != client.LossAdopted {
 			t.Errorf("the first process can still lock: %v", err)
 		}

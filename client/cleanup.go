@@ -4,20 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 )
 
 // cleanUp runs a cancel or a release that its caller does not wait for. Client.Close waits for it,
 // and so do later acquires of the owner: the cluster would answer them with the very hold that is
 // about to end. owner is empty if it cannot be used again. undo must return when the session ends.
 func (s *Session) cleanUp(owner string, undo func()) {
-	s.cleanUpWith(s.client.finishBeforeClose, owner, undo)
-}
-
-// cleanUpWith is cleanUp with another way to start the goroutine.
-func (s *Session) cleanUpWith(start func(func()) bool, owner string, undo func()) {
 	if owner == "" {
-		start(undo)
+		s.client.finishBeforeClose(undo)
 		return
 	}
 	done := make(chan struct{})
@@ -25,7 +19,7 @@ func (s *Session) cleanUpWith(start func(func()) bool, owner string, undo func()
 	previous := s.holds.cleanups[owner]
 	s.holds.cleanups[owner] = done
 	s.mu.Unlock()
-	started := start(func() {
+	started := s.client.finishBeforeClose(func() {
 		defer close(done)
 		if undo(); previous != nil {
 			<-previous
@@ -140,16 +134,5 @@ func (c *Client) flushReleases() error {
 		c.shared.flush()
 	}
 	c.mu.Unlock()
-	flushed := make(chan struct{})
-	if !c.work(func() { c.releasing.Wait(); close(flushed) }) {
-		return nil // it was closed before
-	}
-	timeout := time.NewTimer(c.options.AttemptTimeout)
-	defer timeout.Stop()
-	select {
-	case <-flushed:
-		return nil
-	case <-timeout.C:
-		return errReleasesPending
-	}
+	return c.await(&c.releasing, errReleasesPending)
 }

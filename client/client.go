@@ -21,6 +21,7 @@ type Client struct {
 
 	observer  *observer // nil: nobody wants to know
 	living    *living
+	cleanups  cleanupQueue
 	infoCalls infoCalls
 	latency   queueLatency
 
@@ -57,6 +58,7 @@ func Dial(ctx context.Context, options Options) (*Client, error) {
 		clock:     leaseClock{now: options.Clock, rateTolerance: options.RateTolerance, margin: options.Margin},
 		observer:  observe(options.Logger, options.Hooks),
 		living:    newLiving(),
+		cleanups:  cleanupQueue{window: maxInFlight},
 		dialing:   make(chan struct{}, 1),
 		resuming:  make(chan struct{}, maxResuming),
 	}
@@ -106,23 +108,21 @@ func (c *Client) Close() error {
 			established.serving.Wait()
 		}
 	}
-	return cmp.Or(err, c.awaitBackground())
+	// Only the program's own functions can keep a goroutine of a closed client from returning.
+	return cmp.Or(err, c.await(&c.working, errHandlerRunning))
 }
 
 var errHandlerRunning = errors.New("a pool handler or a hook has not returned in time")
 
-// awaitBackground waits for the goroutines of a closed client. Only the program's own functions can
-// keep one from returning.
-func (c *Client) awaitBackground() error {
+// await waits for a group for at most one AttemptTimeout, and returns late if that passes.
+func (c *Client) await(group *sync.WaitGroup, late error) error {
 	returned := make(chan struct{})
-	go func() { c.working.Wait(); close(returned) }()
-	timeout := time.NewTimer(c.options.AttemptTimeout)
-	defer timeout.Stop()
+	go func() { group.Wait(); close(returned) }()
 	select {
 	case <-returned:
 		return nil
-	case <-timeout.C:
-		return errHandlerRunning
+	case <-time.After(c.options.AttemptTimeout):
+		return late
 	}
 }
 

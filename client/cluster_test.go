@@ -15,7 +15,7 @@ import (
 // The client against real nodes: tries, waits, releases, tokens, and what the holder's name looks like to others.
 func TestAgainstACluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, operator)
 		defer s.stop()
 		c := s.client()
 		defer closeClient(t, c)

@@ -16,6 +16,7 @@ var operations = map[string]func(*trial){
 	"Dial": func(k *trial) {
 		options := client.Options{Dialer: k.served.dial}
 		oneEndpoint(&options)
+		as(infoUser)(&options)
 		k.faults.intercept(&options)
 		c, err := client.Dial(k.ctx, options)
 		if err == nil {
@@ -171,6 +172,23 @@ var operations = map[string]func(*trial){
 	},
 }
 
+// operationUsers has the operations that need more permissions than those of lockUser.
+var operationUsers = map[string]string{
+	"Semaphore": semaphoreUser, "Describe and Check": checkUser, "keepalive": infoUser,
+	"Run and Transfer": electionUser, "Observe": electionUser, "Watch": watchUser,
+	"Router": poolUser, "Worker.Leave": poolUser, "Worker.Restart": poolUser,
+	"Worker rejoins": poolUser, "Pool.Create": poolUser,
+	"ForceUnlock": operator, "KillSession": operator, "Client.Do": operator,
+}
+
+// acquiringOperations also meet a rival from their start, and lasting faults. Those that are false
+// do so only in the larger sizes of the test.
+var acquiringOperations = map[string]bool{
+	"TryLock": true, "Lock cancelled": true, "TryLease": true, "Lease cancelled": true,
+	"RLock": false, "MultiLock": false, "Lock timed out": false, "Do": false, "ReleaseLater": false,
+	"Lease": false,
+}
+
 func errorOf[T any](_ T, err error) error { return err }
 
 // wantEffect compares the result of a call with its effect, once a stalled request has arrived.
@@ -188,10 +206,12 @@ func (k *trial) useLease(lease *client.Lease, err error) {
 	}
 	k.got(lease.Token())
 	k.ok(lease.Renew(k.ctx, 2*time.Hour))
-	k.eventually("the release is not refused", func() bool {
-		err := lease.Release(k.ctx)
-		return k.outlasts(err) || !client.Definite(err)
-	})
+	err = lease.Release(k.ctx)
+	k.outlasts(err)
+	refusal, answered := errors.AsType[*client.ServerError](err)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.refused = answered && refusal.Code == "NOPERM"
 }
 
 func adoptOperation(k *trial) {

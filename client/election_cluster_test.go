@@ -26,7 +26,7 @@ func TestTransferElectsNamedCandidate(t *testing.T) {
 			return l.Resign(context.WithoutCancel(ctx))
 		},
 	} {
-		withFaults(t, func(t *testing.T, f *faultTest) {
+		withFaultsFor(t, electionUser, func(t *testing.T, f *faultTest) {
 			ctx, stop := context.WithCancel(t.Context())
 			// The first attempt is refused, so that a resignation could overtake the transfer.
 			faults := &stepFaults{plan: []injection{{step{"ELECTION.TRANSFER", 1}, overQuota}}}

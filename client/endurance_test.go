@@ -37,7 +37,7 @@ func TestSessionsSurviveLeaderChanges(t *testing.T) {
 }
 
 func surviveLeaderChanges(t *testing.T, count int) {
-	s := startServed(t)
+	s := startServedFor(t, infoUser)
 	defer s.stop()
 	crowd := s.gather(t, count)
 	defer crowd.leave(t)
@@ -92,14 +92,14 @@ func (s *served) gather(t *testing.T, count int) *crowd {
 		}
 		opening.Wait()
 	}
-	watcher := s.client()
+	watcher := s.clientWith(as(operator))
 	c.clients = append(c.clients, watcher)
 	c.probe = s.session(watcher, 10*time.Second)
 	return c
 }
 
 func lockOf(process, session int) string {
-	return fmt.Sprintf("lock %d of process %d", session, process)
+	return fmt.Sprintf("job %d of process %d", session, process)
 }
 
 // changeLeaders lets leaders crash and hand over, in turn.

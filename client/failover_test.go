@@ -74,13 +74,13 @@ func firstEvent(t *testing.T, c *client.Client, name string) <-chan error {
 }
 
 func TestObserverAndRouterLeaveHungNode(t *testing.T) {
-	withFaults(t, func(t *testing.T, f *faultTest) {
-		ctx, pool := t.Context(), f.other.Pool("views")
+	withFaultsFor(t, featureUser, func(t *testing.T, f *faultTest) {
+		ctx, pool := t.Context(), f.other.Pool("job:views")
 		result(pool.Create(ctx, client.PoolSettings{Partitions: 4}))
-		router := result(f.subject.Pool("views").Router(ctx))
-		leader := observe(t, f.subject.Election("scheduler"))
+		router := result(f.subject.Pool("job:views").Router(ctx))
+		leader := observe(t, f.subject.Election("job:scheduler"))
 		f.links.hang(f.follower)
-		result(f.other.Election("scheduler").Campaign(ctx, f.session(f.other, time.Minute), "b"))
+		result(f.other.Election("job:scheduler").Campaign(ctx, f.session(f.other, time.Minute), "b"))
 		result(pool.Join(ctx, client.WorkerConfig{ID: "w"}, nil))
 		time.Sleep(5 * time.Second)
 		if leader.Load() != "b" || len(router.Members()) != 1 {
@@ -90,8 +90,8 @@ func TestObserverAndRouterLeaveHungNode(t *testing.T) {
 }
 
 func TestQuietWatchResumesInBusyCluster(t *testing.T) {
-	withFaults(t, func(t *testing.T, f *faultTest) {
-		first, session := firstEvent(t, f.subject, "quiet"), f.session(f.other, time.Hour)
+	withFaultsFor(t, watchUser, func(t *testing.T, f *faultTest) {
+		first, session := firstEvent(t, f.subject, "job:quiet"), f.session(f.other, time.Hour)
 		names := make([]string, client.MaxNames)
 		for i := range names {
 			names[i] = strconv.Itoa(i)
@@ -101,7 +101,7 @@ func TestQuietWatchResumesInBusyCluster(t *testing.T) {
 			time.Sleep(200 * time.Millisecond)
 		}
 		f.kill(result(strconv.Atoi(f.follower)))
-		result(session.Lock(t.Context(), "quiet"))
+		result(session.Lock(t.Context(), "job:quiet"))
 		if err := <-first; err != nil {
 			t.Error(err)
 		}
@@ -109,21 +109,21 @@ func TestQuietWatchResumesInBusyCluster(t *testing.T) {
 }
 
 func TestNewClusterEndsLocksRoutersAndWatches(t *testing.T) {
-	withFaults(t, func(t *testing.T, f *faultTest) {
-		ctx, pool := t.Context(), f.subject.Pool("views")
+	withFaultsFor(t, featureUser, func(t *testing.T, f *faultTest) {
+		ctx, pool := t.Context(), f.subject.Pool("job:views")
 		result(pool.Create(ctx, client.PoolSettings{Partitions: 4}))
 		router := result(pool.Router(ctx))
 		held := result(f.session(f.subject, time.Hour).Lock(ctx, "job"))
-		lease := result(f.subject.TryLease(ctx, "lease", time.Hour))
-		first, leader := firstEvent(t, f.subject, "quiet"), observe(t, f.subject.Election("boss"))
+		lease := result(f.subject.TryLease(ctx, "job:lease", time.Hour))
+		first, leader := firstEvent(t, f.subject, "job:quiet"), observe(t, f.subject.Election("job:boss"))
 
-		next := startServed(t)
+		next := startServedFor(t, featureUser)
 		defer next.stop()
 		f.links.nodes.Store(next)
 		for i := range 3 {
 			f.closeDoor(i)
 		}
-		result(f.subject.Election("boss").Campaign(ctx, f.session(f.subject, time.Hour), "new"))
+		result(f.subject.Election("job:boss").Campaign(ctx, f.session(f.subject, time.Hour), "new"))
 		for _, lock := range []context.Context{held.Context(), lease.Context()} {
 			if cause := context.Cause(lock); !errors.Is(cause, client.ErrLost) {
 				t.Errorf("a lock of the old cluster has the cause %v", cause)
@@ -143,7 +143,7 @@ func TestNewClusterEndsLocksRoutersAndWatches(t *testing.T) {
 }
 
 func TestClientPrefersLeader(t *testing.T) {
-	withFaults(t, func(t *testing.T, f *faultTest) {
+	withFaultsFor(t, infoUser, func(t *testing.T, f *faultTest) {
 		ctx, c := t.Context(), f.faultyClient(false)
 		defer closeClient(t, c)
 		atLeader := func(c *client.Client) bool {

@@ -98,12 +98,18 @@ type faultTest struct {
 
 func withFaults(t *testing.T, test func(t *testing.T, f *faultTest)) {
 	t.Helper()
+	withFaultsFor(t, lockUser, test)
+}
+
+// withFaultsFor gives the subject another user.
+func withFaultsFor(t *testing.T, user string, test func(t *testing.T, f *faultTest)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f := &faultTest{served: startServed(t), links: &faultyLinks{}}
+		f := &faultTest{served: startServedFor(t, user), links: &faultyLinks{}}
 		defer f.stop()
 		f.links.nodes.Store(f.served)
 		f.follower = strconv.Itoa((f.cluster.AwaitLeader(-1) + 1) % 3)
-		f.subject, f.other = f.faultyClient(true), f.client()
+		f.subject, f.other = f.faultyClient(true), f.clientWith(as(operator))
 		defer closeClient(t, f.other)
 		defer closeClient(t, f.subject)
 		test(t, f)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -28,9 +29,9 @@ type Hooks struct {
 	// as it does after a restore. Sessions and locks of the former cluster do not exist there.
 	ClusterChanged func(from, to string)
 
-	// ReleaseFailed is called when the cluster refuses the request of [Held.ReleaseLater], for
-	// example because the user has lost a permission. The lock stays held until the user has it
-	// again, or until the session ends.
+	// ReleaseFailed is called when the cluster refuses a release or the cancel of an abandoned
+	// acquire. The lock may stay held until its session or lease ends. If neither this hook nor
+	// Options.Logger is set, the refusal goes to the default logger of package slog.
 	ReleaseFailed func(event ReleaseEvent)
 }
 
@@ -59,9 +60,9 @@ type LossEvent struct {
 
 // ReleaseEvent describes a release that the cluster refused.
 type ReleaseEvent struct {
-	Session string
+	Session string // empty for a lease
 	Names   []string
-	Token   uint64
+	Token   uint64 // 0 for a lease or an abandoned acquire
 	Err     error
 }
 
@@ -138,22 +139,20 @@ func (o *observer) lost(event LossEvent) {
 	}
 }
 
-func (o *observer) releaseFailed(event ReleaseEvent) {
-	if o == nil {
+// reportRefusal reports a release or cancel that the cluster has refused for good. Its caller may
+// have left, so the default logger gets it if the client has neither a logger nor the hook.
+func (c *Client) reportRefusal(event ReleaseEvent) {
+	if event.Err == nil || isUnreachable(event.Err) || hasCode(event.Err, "NOTHELD") {
 		return
 	}
-	o.logger.Error("release refused; the lock is still held",
+	logger := c.options.Logger
+	if hooks := c.options.Hooks; hooks != nil && hooks.ReleaseFailed != nil {
+		hooks.ReleaseFailed(event)
+		logger = c.observer.logger
+	}
+	cmp.Or(logger, slog.Default()).Error(
+		"release refused; the lock may stay held until its session or lease ends",
 		"names", event.Names, "token", event.Token, "session", event.Session, "error", event.Err)
-	if o.hooks.ReleaseFailed != nil {
-		o.hooks.ReleaseFailed(event)
-	}
-}
-
-func (o *observer) cancelDenied(session, name string, err error) {
-	if o != nil {
-		o.logger.Error("cancel refused; the lock may be held until the cancel is permitted",
-			"names", []string{name}, "session", session, "error", err)
-	}
 }
 
 func (o *observer) reconnected(event ReconnectEvent) {

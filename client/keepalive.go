@@ -117,7 +117,7 @@ func (s *Session) exchange(over *atomic.Pointer[connection]) error {
 	}
 	if mapOf(answer).number("losses_total") > int64(len(losses)) {
 		// The new deadline does not apply to lost holds, so they must all be known first.
-		if err := s.findLosses(ctx); err != nil {
+		if err := s.findLosses(ctx, mapOf(answer).texts("more_losses")); err != nil {
 			return err
 		}
 	}

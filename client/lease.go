@@ -235,7 +235,7 @@ func (l *Lease) Renew(ctx context.Context, ttl time.Duration) error {
 }
 
 // Release frees the lock. The context ends before the cluster is asked. A release of what was lost
-// is no error. If the cluster did not answer or did not run it, the release continues in the
+// is no error. If the cluster did not answer or cannot serve, the release continues in the
 // background. After any error, Release may be called again, and the lock is free at the latest when
 // its TTL has passed. It treats its context as [Session.Close] does.
 func (l *Lease) Release(ctx context.Context) error {
@@ -249,8 +249,8 @@ func (l *Lease) Release(ctx context.Context) error {
 	if err == nil || hasCode(err, "NOTHELD") {
 		return nil
 	}
-	repeat := func() { _, _ = l.client.insist(cluster, l.request.ttl, "LOCK.RELEASE", l.name, l.id) }
-	if (isTemporary(err) || isDenied(err)) && l.client.work(repeat) {
+	repeat := func() { l.request.end(cluster, "LOCK.RELEASE", l.id) }
+	if isTemporary(err) && l.client.work(repeat) {
 		err = indefiniteError{err}
 	}
 	return fmt.Errorf("releasing lock %q (token %d): %w", l.name, l.token, err)

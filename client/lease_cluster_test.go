@@ -18,7 +18,7 @@ func TestContendedLeaseKeepsGranting(t *testing.T) {
 		var granted, used atomic.Int64
 		var callers sync.WaitGroup
 		callers.Go(func() {
-			for event := range f.other.Watch(running, client.WatchOptions{Names: []string{"hot"}}) {
+			for event := range f.other.Watch(running, client.WatchOptions{Names: []string{"job:hot"}}) {
 				if event.Type == "began" {
 					granted.Add(1)
 				}
@@ -27,7 +27,7 @@ func TestContendedLeaseKeepsGranting(t *testing.T) {
 		for i := range 40 {
 			callers.Go(func() {
 				for time.Sleep(time.Duration(i) * 12 * time.Millisecond); running.Err() == nil; {
-					lease, err := f.subject.Lease(timeout(t, 500*time.Millisecond), "hot", time.Hour)
+					lease, err := f.subject.Lease(timeout(t, 500*time.Millisecond), "job:hot", time.Hour)
 					if err != nil {
 						continue
 					}
@@ -44,7 +44,7 @@ func TestContendedLeaseKeepsGranting(t *testing.T) {
 			t.Errorf("%d of %d grants reached a caller", used.Load(), granted.Load())
 		}
 		time.Sleep(time.Second)
-		f.wantState("hot", "free")
+		f.wantState("job:hot", "free")
 	})
 }
 
@@ -74,7 +74,7 @@ func TestS23_LeaseIsReleasedByItsLateReply(t *testing.T) {
 	for nth := range 100 {
 		plan = append(plan, injection{step{"LOCK.INFO", nth}, denied})
 	}
-	runTrials(t, func(k *trial) {
+	operation := func(k *trial) {
 		_, err := k.subject.Lease(k.cancelledAfter(time.Second), k.name, time.Hour)
 		if k.mayFail(err) {
 			k.errorf("Lease succeeded")
@@ -83,5 +83,6 @@ func TestS23_LeaseIsReleasedByItsLateReply(t *testing.T) {
 		if info := result(k.other.Info(k.ctx, k.name)); info.State != "free" {
 			k.errorf("the lease is %s", info.State)
 		}
-	}, [][]injection{plan})
+	}
+	runTrials(t, func(k *trial) { k.run(operation, lockUser, noRival) }, [][]injection{plan})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -22,8 +23,9 @@ type leaseRequest struct {
 	words  []string
 	margin time.Duration // by which the last attempt's wait ends before the caller's deadline
 
+	answered atomic.Bool // searching is pointless
+
 	mu        sync.Mutex
-	answered  bool
 	granted   string // the hold's ID
 	abandoned bool
 }
@@ -130,7 +132,7 @@ func (r *leaseRequest) arrived(answer wire.Value) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.answered = true
+	r.answered.Store(true)
 	if granted, err := grantOf(answer, nil); err == nil {
 		if r.granted = granted.waiter; r.abandoned {
 			r.release(r.granted)
@@ -146,7 +148,7 @@ func (r *leaseRequest) abandon() {
 	if r.granted != "" {
 		r.release(r.granted)
 	}
-	if r.answered {
+	if r.answered.Load() {
 		return
 	}
 	// The request may still be on its way, so one search does not suffice.
@@ -162,48 +164,49 @@ func (r *leaseRequest) abandon() {
 }
 
 func (r *leaseRequest) release(id string) {
-	c := r.client
-	cluster := c.clusterContext()
-	c.finishBeforeClose(func() { _, _ = c.insist(cluster, r.ttl, "LOCK.RELEASE", r.name, id) })
+	cluster := r.client.clusterContext()
+	r.client.finishBeforeClose(func() { r.end(cluster, "LOCK.RELEASE", id) })
 }
 
 // search ends the hold or the wait that has the request's owner, unless the reply has come.
 func (r *leaseRequest) search() {
-	r.mu.Lock()
-	answered := r.answered
-	r.mu.Unlock()
-	if answered {
+	if r.answered.Load() {
 		return
 	}
-	c := r.client
-	answer, err := c.insist(c.ctx, r.ttl, "LOCK.INFO", r.name)
-	if err != nil {
-		return
+	cluster := r.client.clusterContext()
+	answer, err := r.repeat(cluster, lastRank, "LOCK.INFO", r.name)
+	if isDenied(err) && !r.answered.Swap(true) && r.client.observer != nil {
+		r.client.observer.logger.Warn("an abandoned lease may stay held until it expires",
+			"names", []string{r.name}, "error", err)
 	}
 	info := lockInfoOf(answer, mapOf(answer).number("now_ms"))
 	for _, holder := range info.Holders {
 		if holder.Owner == r.owner && holder.Kept == "" {
-			_, _ = c.insist(c.clusterContext(), r.ttl, "LOCK.RELEASE", r.name, holder.ID)
+			r.end(cluster, "LOCK.RELEASE", holder.ID)
 		}
 	}
 	for _, waiter := range info.Waiters {
 		if waiter.Owner == r.owner {
-			_, _ = c.insist(c.clusterContext(), r.ttl, "LOCK.CANCEL", r.name, waiter.ID)
+			r.end(cluster, "LOCK.CANCEL", waiter.ID)
 		}
 	}
 }
 
-// insist repeats a request that serves to end a lease until it is answered or ctx ends. An outage
-// does not bound that, because leases do not age while the cluster has no leader. A missing
-// permission is waited for only for the lease's TTL.
-func (c *Client) insist(
-	ctx context.Context, ttl time.Duration, words ...string,
-) (wire.Value, error) {
-	began := c.clock.now()
-	for attempt := 1; ; attempt++ {
-		answer, _, err := c.request(ctx, persistent, words...)
-		if !isDenied(err) || c.clock.now()-began >= ttl || pause(ctx, attempt) != nil {
-			return answer, err
-		}
-	}
+// end releases or cancels the hold or wait with an ID.
+func (r *leaseRequest) end(ctx context.Context, command, id string) {
+	_, err := r.repeat(ctx, 0, command, r.name, id)
+	r.client.reportRefusal(ReleaseEvent{Names: []string{r.name}, Err: err})
+}
+
+// repeat sends a request through the clean-up queue. The lease's TTL does not end that during an
+// outage, because leases do not age while the cluster has no leader.
+func (r *leaseRequest) repeat(
+	ctx context.Context, rank uint64, words ...string,
+) (answer wire.Value, err error) {
+	entry := cleanup{rank: rank, expires: time.Now().Add(r.ttl)}
+	err = r.client.cleanups.run(ctx, entry, func() (err error) {
+		answer, _, err = r.client.request(ctx, oneAttempt, words...)
+		return err
+	})
+	return answer, err
 }

@@ -11,10 +11,10 @@ import (
 )
 
 func TestS23_CampaignRetriedAfterStallHasOneLeader(t *testing.T) {
-	withFaults(t, func(t *testing.T, f *faultTest) {
+	withFaultsFor(t, featureUser, func(t *testing.T, f *faultTest) {
 		session := f.session(f.subject, time.Minute)
 		for i := range 10 {
-			election := f.subject.Election(fmt.Sprint("scheduler", i))
+			election := f.subject.Election(fmt.Sprint("job:scheduler", i))
 			resumes := time.Now().Add(1500 * time.Millisecond)
 			f.links.delay(func(string, []byte) time.Duration { return time.Until(resumes) })
 			_, err := election.Campaign(timeout(t, time.Second), session, "a", client.Owner("a"))
@@ -45,7 +45,7 @@ func TestOwnerWaitsForItsTimedOutRelease(t *testing.T) {
 }
 
 func TestCheckEndsContextOfLostLock(t *testing.T) {
-	withFaults(t, func(t *testing.T, f *faultTest) {
+	withFaultsFor(t, checkUser, func(t *testing.T, f *faultTest) {
 		held := result(f.session(f.subject, time.Hour).Lock(t.Context(), "job"))
 		result(f.other.KillSession(t.Context(), held.Session().ID(), "test", true))
 		err := held.Check(t.Context())
@@ -59,7 +59,7 @@ func TestCheckEndsContextOfLostLock(t *testing.T) {
 func TestS05_OneKeepaliveRevealsAllLosses(t *testing.T) {
 	withFaults(t, func(t *testing.T, f *faultTest) {
 		session := f.session(f.subject, time.Minute)
-		kept := result(session.Lock(t.Context(), "kept"))
+		kept := result(session.Lock(t.Context(), "job:kept"))
 		var lost []*client.Held
 		for range 100 {
 			lost = append(lost, result(session.RWLock("job").RLock(t.Context())))

@@ -34,35 +34,49 @@ func (s *Session) lose(told wire.Value) {
 	}
 }
 
-// findLosses checks every live hold of the session. A keepalive lists only the first losses, and
-// lists the same ones until their holders release them.
-func (s *Session) findLosses(ctx context.Context) error {
-	var live []*hold
+// findLosses ends the lost holds that a keepalive does not describe. lost has their IDs. Nodes
+// before release 0.6 do not send those, so then every hold is checked.
+func (s *Session) findLosses(ctx context.Context, lost []string) (err error) {
+	if len(lost) == 0 {
+		lost, err = s.checkHolds(ctx)
+	}
 	s.mu.Lock()
-	for _, one := range s.holds.of {
-		if one.handles > 0 && one.life.cause() == nil {
-			live = append(live, one)
+	defer s.mu.Unlock()
+	for _, id := range lost {
+		if one := s.holds.of[id]; one != nil && one.handles > 0 {
+			one.end(one.lost("ended"))
 		}
+	}
+	return err
+}
+
+// checkHolds returns the IDs of the holds that the cluster does not confirm.
+func (s *Session) checkHolds(ctx context.Context) ([]string, error) {
+	var live []Hold
+	s.mu.Lock()
+	for id, one := range s.holds.of {
+		live = append(live, Hold{Name: one.grant.names[0], ID: id})
 	}
 	s.mu.Unlock()
+	var lost []string
 	for batch := range slices.Chunk(live, MaxChecks) {
-		asked := make([]Hold, len(batch))
-		for i, one := range batch {
-			asked[i] = Hold{Name: one.grant.names[0], ID: one.grant.waiter}
+		checked, err := s.client.Check(ctx, batch...)
+		var info SessionInfo
+		if isDenied(err) {
+			checked = make([]Checked, len(batch))
+			info, err = s.client.SessionInfo(ctx, s.id)
 		}
-		checked, err := s.client.Check(ctx, asked...)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		s.mu.Lock()
-		for i, one := range batch {
-			if !checked[i].Valid && one.handles > 0 {
-				one.end(one.lost(LossReason(checked[i].State)))
+		for i, asked := range batch {
+			listed := func(held SessionHold) bool { return held.ID == asked.ID }
+			if !checked[i].Valid && !slices.ContainsFunc(info.Held, listed) {
+				lost = append(lost, asked.ID)
 			}
 		}
-		s.mu.Unlock()
 	}
-	return nil
+	return lost, nil
 }
 
 // renewSoon lets a keepalive go out now.
@@ -98,18 +112,12 @@ func (s *Session) acknowledged(waiters []string) {
 	}
 }
 
-// acknowledge tells the cluster that a loss was seen and the work under the lock has stopped, and repeats it until it is answered or the context ends.
-func (s *Session) acknowledge(ctx context.Context, waiter string) error {
+// acknowledge tells the cluster that the work under a lost lock has stopped. It returns when the
+// cluster has answered or the session has ended.
+func (s *Session) acknowledge(waiter string) {
 	s.mu.Lock()
 	s.holds.acknowledge(waiter)
 	s.mu.Unlock()
-	for attempt := 1; ; attempt++ {
-		err := s.keepAlive(ctx)
-		if err == nil || hasCode(err, "NOSESSION") {
-			return nil
-		}
-		if cause := pause(ctx, attempt); cause != nil {
-			return cause
-		}
-	}
+	// After a refusal, the regular keepalives carry the acknowledgement.
+	_ = s.client.cleanups.run(s.ctx, cleanup{}, func() error { return s.keepAlive(s.ctx) })
 }

@@ -21,7 +21,6 @@ type numbered struct {
 	of     *numbers
 	number uint64
 	low    uint64 // the mark when it was numbered; a retry repeats it
-	unsure bool   // of a release: an attempt may have taken effect
 }
 
 // begin numbers a request, even if the window is full.

@@ -105,10 +105,9 @@ func cannotServe(answer wire.Value) bool {
 	return answer.Type == wire.Error && outcomeOf(wire.ReplyError(answer.Text)).again
 }
 
-// endsRelease reports whether the result of a release or cancel makes another attempt pointless.
-// Any other refusal would leave the lock held for as long as its session lives. LIMIT means that
-// the session has too many stored replies, until older requests finish.
-func endsRelease(err error) bool {
-	o, replied := classify(err)
-	return !replied || o.definite && !o.temporary() && !o.denied && !hasCode(err, "LIMIT")
+// isAnswer reports whether the result of a release or cancel makes another attempt pointless. LIMIT
+// means that the session has too many stored replies, until older requests finish.
+func isAnswer(err error) bool {
+	o, _ := classify(err)
+	return err == nil || o.definite && !isTemporary(err) && !hasCode(err, "LIMIT")
 }

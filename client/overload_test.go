@@ -28,7 +28,7 @@ func TestCallersNeverSeeFullWindow(t *testing.T) {
 			if test.hangs { // one request stays behind when a late keepalive moves the client
 				time.Sleep(3 * time.Second)
 				f.links.hang(f.follower)
-				calls.Go(func() { result(session.Lock(t.Context(), "first")) })
+				calls.Go(func() { result(session.Lock(t.Context(), "job:first")) })
 				time.Sleep(2500 * time.Millisecond)
 			} else {
 				f.links.delayCommand("LOCK.ACQUIRE", time.Millisecond)
@@ -36,7 +36,7 @@ func TestCallersNeverSeeFullWindow(t *testing.T) {
 			var once sync.Once
 			for i := range test.calls {
 				calls.Go(func() {
-					name := fmt.Sprintf("%0*d", test.nameBytes, i)
+					name := fmt.Sprintf("job%0*d", max(0, test.nameBytes-3), i)
 					err := session.Do(t.Context(), name, func(context.Context, uint64) error { return nil })
 					if err != nil {
 						once.Do(func() { t.Errorf("%s: %v", test.name, err) })
@@ -55,7 +55,7 @@ func TestGrantsOfHotLockReachCallers(t *testing.T) {
 		var granted, used atomic.Int64
 		var callers sync.WaitGroup
 		callers.Go(func() {
-			for event := range f.other.Watch(running, client.WatchOptions{Names: []string{"hot"}}) {
+			for event := range f.other.Watch(running, client.WatchOptions{Names: []string{"job:hot"}}) {
 				if event.Type == "began" {
 					granted.Add(1)
 				}
@@ -64,7 +64,7 @@ func TestGrantsOfHotLockReachCallers(t *testing.T) {
 		for i := range 250 {
 			callers.Go(func() {
 				for time.Sleep(time.Duration(i) * 2 * time.Millisecond); running.Err() == nil; {
-					if held, err := session.Lock(timeout(t, 500*time.Millisecond), "hot"); err == nil {
+					if held, err := session.Lock(timeout(t, 500*time.Millisecond), "job:hot"); err == nil {
 						if running.Err() == nil {
 							used.Add(1)
 						}
@@ -85,13 +85,13 @@ func TestResumedWaitsDoNotDelayKeepalives(t *testing.T) {
 	withFaults(t, func(t *testing.T, f *faultTest) {
 		const waits = 1500
 		session := f.session(f.subject, 3*time.Second)
-		held := result(session.Lock(t.Context(), "important"))
-		blocking := result(f.session(f.other, time.Hour).Lock(t.Context(), "busy"))
+		held := result(session.Lock(t.Context(), "job:important"))
+		blocking := result(f.session(f.other, time.Hour).Lock(t.Context(), "job:busy"))
 		var granted atomic.Int64
 		var waiters sync.WaitGroup
 		for range waits {
 			waiters.Go(func() {
-				if _, err := session.RWLock("busy").RLock(t.Context()); err == nil {
+				if _, err := session.RWLock("job:busy").RLock(t.Context()); err == nil {
 					granted.Add(1)
 				}
 			})

@@ -94,13 +94,13 @@ func (o *owners) snapshot() (of map[int]string, took map[string]int) {
 // inPool runs a test in a bubble with a cluster and a pool of 64 partitions.
 func inPool(t *testing.T, test func(t *testing.T, s *served, pool func() *client.Pool)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, poolUser)
 		defer s.stop()
 		var opened []*client.Client
 		connect := func() *client.Pool {
 			c := s.client()
 			opened = append(opened, c)
-			return c.Pool("orders")
+			return c.Pool("job:orders")
 		}
 		defer func() {
 			for _, c := range opened {
@@ -237,7 +237,8 @@ func TestAWorkerThatIsCutOffStopsFirst(t *testing.T) {
 		away := newSwitch(s)
 		c := s.clientWith(func(o *client.Options) { o.Dialer = away.dial })
 		defer closeClient(t, c)
-		lonely := join(t, c.Pool("orders"), client.WorkerConfig{ID: "lonely", Session: client.SessionOptions{TTL: 3 * time.Second}}, &watcher{world, "lonely", 0})
+		lonely := join(t, c.Pool("job:orders"), client.WorkerConfig{ID: "lonely",
+			Session: client.SessionOptions{TTL: 3 * time.Second}}, &watcher{world, "lonely", 0})
 		join(t, pool(), client.WorkerConfig{ID: "other"}, &watcher{world, "other", 0})
 		settled(t, observer, world)
 		credentials := lonely.Credentials()
@@ -367,9 +368,11 @@ func TestTwoProcessesUnderOneID(t *testing.T) {
 
 // An operator evicts one worker in good order, and another at once.
 func TestEvictions(t *testing.T) {
-	inPool(t, func(t *testing.T, _ *served, pool func() *client.Pool) {
+	inPool(t, func(t *testing.T, s *served, pool func() *client.Pool) {
 		world := newOwners(t)
+		s.user = operator
 		observer := pool()
+		s.user = poolUser
 		one := join(t, pool(), client.WorkerConfig{ID: "one"}, &watcher{world, "one", 0})
 		two := join(t, pool(), client.WorkerConfig{ID: "two"}, &watcher{world, "two", 0})
 		settled(t, observer, world)

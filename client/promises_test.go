@@ -152,7 +152,7 @@ func TestFirstComeFirstServedAcrossLeaderKills(t *testing.T) {
 // A session that an operator ended keeps its locks until its holders have stopped; when all of them have, the next one need not wait until its time is over.
 func TestAKilledSessionGivesItsLocksBackWhenItsHoldersHaveStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, operator)
 		defer s.stop()
 		c, other := s.client(), s.client()
 		defer closeClient(t, c)
@@ -162,7 +162,7 @@ func TestAKilledSessionGivesItsLocksBackWhenItsHoldersHaveStopped(t *testing.T) 
 		if err != nil {
 			t.Fatal(err)
 		}
-		second, err := session.Lock(t.Context(), "another job")
+		second, err := session.Lock(t.Context(), "job:2")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -199,7 +199,7 @@ func TestAKilledSessionGivesItsLocksBackWhenItsHoldersHaveStopped(t *testing.T) 
 // A killed session stands for its whole TTL, an early end notwithstanding, so it is closed however long its holder took to stop.
 func TestAKilledSessionWithAnEarlyEndGivesItsLocksBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, operator)
 		defer s.stop()
 		c, other := s.client(), s.client()
 		defer closeClient(t, c)
@@ -251,7 +251,7 @@ func awaitQueue(t *testing.T, c *client.Client, name string, want int) {
 func TestRetriesHaveOneEffect(t *testing.T) {
 	for _, failover := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			s := startServed(t)
+			s := startServedFor(t, checkUser)
 			defer s.stop()
 			lossy := newWay(s.dial)
 			c := s.clientWith(func(o *client.Options) { o.Dialer = lossy.Dial })
@@ -320,8 +320,11 @@ func (s *served) replay(t *testing.T, request []byte) {
 			continue
 		}
 		defer conn.Close()
-		go func() { _, _ = conn.Write(request[begin:]) }()
-		answer, err := wire.NewReplies(conn, wire.ReplyLimits{}).Read()
+		login := wire.AppendRequest(nil, "AUTH", userName(lockUser), testPassword)
+		go func() { _, _ = conn.Write(append(login, request[begin:]...)) }()
+		replies := wire.NewReplies(conn, wire.ReplyLimits{})
+		result(replies.Read())
+		answer, err := replies.Read()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -336,7 +339,7 @@ func (s *served) replay(t *testing.T, request []byte) {
 // Every mode, with real nodes, and what the cluster tells of them.
 func TestHandlesAgainstACluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, featureUser)
 		defer s.stop()
 		c := s.client()
 		defer closeClient(t, c)
@@ -344,38 +347,41 @@ func TestHandlesAgainstACluster(t *testing.T) {
 		other := s.session(c, 10*time.Second)
 
 		var conflict *client.ConflictError
-		slots := session.Semaphore("slots", 3)
+		slots := session.Semaphore("job:slots", 3)
 		if _, err := slots.Acquire(t.Context(), 1); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := other.Semaphore("slots", 4).TryAcquire(t.Context(), 1); !errors.As(err, &conflict) || conflict.Limit != 3 {
+		if _, err := other.Semaphore("job:slots", 4).TryAcquire(t.Context(), 1); !errors.As(err,
+			&conflict) || conflict.Limit != 3 {
 			t.Errorf("another limit: %v", err)
 		}
 		owner := client.Owner("worker-1")
-		if _, err := session.RWLock("table", owner).RLock(t.Context()); err != nil {
+		if _, err := session.RWLock("job:table", owner).RLock(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := session.RWLock("table", owner, client.Reentrant()).TryLock(t.Context()); !errors.As(err, &conflict) {
+		if _, err := session.RWLock("job:table", owner,
+			client.Reentrant()).TryLock(t.Context()); !errors.As(err, &conflict) {
 			t.Errorf("an upgrade: %v", err)
 		}
 
 		// Two owners, each holding what the other wants.
 		one, two := client.Owner("one"), client.Owner("two")
-		if _, err := session.Lock(t.Context(), "a", one); err != nil {
+		if _, err := session.Lock(t.Context(), "job:a", one); err != nil {
 			t.Fatal(err)
 		}
-		b, err := other.Lock(t.Context(), "b", two)
+		b, err := other.Lock(t.Context(), "job:b", two)
 		if err != nil {
 			t.Fatal(err)
 		}
 		waits := make(chan error, 1)
 		go func() {
-			_, err := session.Lock(t.Context(), "b", one)
+			_, err := session.Lock(t.Context(), "job:b", one)
 			waits <- err
 		}()
-		awaitQueue(t, c, "b", 1)
+		awaitQueue(t, c, "job:b", 1)
 		var deadlock *client.DeadlockError
-		if _, err := other.Lock(t.Context(), "a", two); !errors.As(err, &deadlock) || len(deadlock.Cycle) != 2 || deadlock.Cycle[0].Owner != "two" {
+		if _, err := other.Lock(t.Context(), "job:a", two); !errors.As(err, &deadlock) ||
+			len(deadlock.Cycle) != 2 || deadlock.Cycle[0].Owner != "two" {
 			t.Errorf("a deadlock: %v", err)
 		}
 		if err := b.Release(t.Context()); err != nil {
@@ -402,7 +408,7 @@ func TestHandlesAgainstACluster(t *testing.T) {
 // A forced unlock, against real nodes: the holder is told at once, by a push, and the next one begins when its work has stopped.
 func TestS05_ForcedAgainstACluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, operator)
 		defer s.stop()
 		c := s.client()
 		defer closeClient(t, c)

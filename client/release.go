@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -51,10 +52,7 @@ func (r *release) start() {
 		}
 		r.finish(true, nil)
 	case loss != nil && last:
-		r.inBackground(func() {
-			_ = s.acknowledge(s.ctx, one.grant.waiter) // only the session's end ends it
-			r.finish(true, nil)
-		})
+		r.inBackground(func() { s.acknowledge(one.grant.waiter); r.finish(true, nil) })
 	case loss != nil:
 		r.finish(true, nil)
 	default:
@@ -92,67 +90,28 @@ func (r *release) attempted() {
 	one, first := r.held.hold, &r.first
 	s := one.session
 	refusal := serverError(first.answer)
-	if first.err == nil && endsRelease(refusal) {
+	if first.err == nil && isAnswer(refusal) {
 		r.request.done()
 		r.finish(s.released(one, first.answer, refusal))
 		return
 	}
-	r.request.unsure = first.sent && !Definite(refusal)
 	if first.err != nil && s.ctx.Err() == nil || cannotServe(first.answer) {
 		s.client.leave(first.on)
 	}
-	r.inBackground(func() {
-		_ = pause(s.ctx, 1) // free notices the session's end
-		r.finish(s.free(one, r.request))
-	})
+	r.inBackground(func() { r.finish(s.free(one, r.request)) })
 }
 
 // free releases one hold, or takes one off the count of a reentrant one; over tells that nothing is
-// left of it. A missing permission is reported, and the release then continues in the background.
+// left of it. Every attempt has the request's number, so at most one has an effect.
 func (s *Session) free(one *hold, request numbered) (over bool, err error) {
-	answer, err := s.sendRelease(one, &request)
-	if !isDenied(err) {
-		request.done()
-		return s.released(one, answer, err)
-	}
-	s.cleanUpWith(s.client.work, one.owner, func() { s.freeWhenPermitted(one, request) })
-	return false, indefiniteError{fmt.Errorf(
-		"releasing lock %q (token %d): the release is repeated in the background: %w",
-		one.grant.names[0], one.grant.token, err)}
-}
-
-// sendRelease repeats a release until it is answered or denied, or the session ends. Every attempt
-// has the request's number, so at most one has an effect.
-func (s *Session) sendRelease(one *hold, request *numbered) (wire.Value, error) {
-	for attempt := 1; ; attempt++ {
-		reply, unsure, err := s.client.send(s.ctx, persistent,
-			call{request: one.encodeRelease(request.refreshed())})
-		request.unsure = request.unsure || unsure
-		if endsRelease(err) || isDenied(err) {
-			return reply.answer, err
-		}
-		_ = pause(s.ctx, attempt) // send notices the session's end
-	}
-}
-
-// freeWhenPermitted repeats a denied release. It gives up the number of a request that had no
-// effect, because the session's acquires cannot get far ahead of an open number.
-func (s *Session) freeWhenPermitted(one *hold, request numbered) {
-	defer func() { request.done() }()
-	for attempt := 1; ; attempt++ {
-		if !request.unsure {
-			request.done()
-		}
-		if pause(s.ctx, attempt) != nil {
-			return
-		}
-		if !request.unsure {
-			request = s.numbers.begin()
-		}
-		if _, err := s.sendRelease(one, &request); !isDenied(err) {
-			return
-		}
-	}
+	defer request.done()
+	var last reply
+	err = s.client.cleanups.run(s.ctx, cleanup{rank: request.number}, func() (err error) {
+		attempt := call{request: one.encodeRelease(request.refreshed())}
+		last, _, err = s.client.send(s.ctx, oneAttempt, attempt)
+		return err
+	})
+	return s.released(one, last.answer, err)
 }
 
 func (h *hold) encodeRelease(request numbered) []byte {
@@ -174,8 +133,12 @@ func (s *Session) released(one *hold, answer wire.Value, refusal error) (over bo
 		isUnreachable(refusal) {
 		return true, nil // unreachable until the session's end
 	}
-	return true, fmt.Errorf("releasing lock %q (token %d): %w", one.grant.names[0], one.grant.token,
-		s.client.withoutCommand("LOCK.RELEASE", refusal))
+	// An earlier attempt may have taken effect.
+	err = indefiniteError{fmt.Errorf("releasing lock %q (token %d): %w", one.grant.names[0],
+		one.grant.token, s.client.withoutCommand("LOCK.RELEASE", refusal))}
+	event := ReleaseEvent{s.id, slices.Clone(one.grant.names), one.grant.token, err}
+	s.client.work(func() { s.client.reportRefusal(event) })
+	return !isDenied(refusal), err
 }
 
 // finish records the result. over tells that nothing is left of the hold.

@@ -25,7 +25,10 @@ func (s *Session) reportLateRelease(one *hold) {
 	c.finishBeforeClose(func() {
 		ctx, cancel := context.WithTimeout(c.ctx, c.options.AttemptTimeout/2)
 		defer cancel()
-		_, _, _ = c.request(ctx, c.repeated(), "LOCK.RELEASE", one.grant.names[0], one.grant.waiter,
-			"SESSION", s.id, s.secret, "OWNER", one.owner)
+		_ = c.cleanups.run(ctx, cleanup{rank: lastRank}, func() error {
+			_, _, err := c.request(ctx, oneAttempt, "LOCK.RELEASE", one.grant.names[0], one.grant.waiter,
+				"SESSION", s.id, s.secret, "OWNER", one.owner)
+			return err
+		})
 	})
 }

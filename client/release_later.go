@@ -81,11 +81,6 @@ func (r *release) endLater() {
 	if r.hasSlot {
 		<-s.releaseSlots
 	}
-	if r.failure != nil {
-		s.client.observer.releaseFailed(ReleaseEvent{
-			Session: s.id, Names: r.held.Names(), Token: one.grant.token, Err: r.failure,
-		})
-	}
 	if r.awaited {
 		s.client.releasing.Done()
 	}

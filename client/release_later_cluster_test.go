@@ -41,7 +41,7 @@ func TestReleaseLaterSharesAnEntryWithTheNextAcquire(t *testing.T) {
 // Each goroutine has its own lock and only tries it, so a lost or overtaken release makes it fail.
 func TestReleaseLaterSurvivesFailovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, checkUser)
 		defer s.stop()
 		c := s.client()
 		defer closeClient(t, c)
@@ -54,7 +54,7 @@ func TestReleaseLaterSurvivesFailovers(t *testing.T) {
 		} {
 			holders.Go(func() {
 				for last := uint64(0); ctx.Err() == nil; cycles.Add(1) {
-					held, err := session.TryLock(t.Context(), strconv.Itoa(i), options...)
+					held, err := session.TryLock(t.Context(), "job"+strconv.Itoa(i), options...)
 					if err != nil || held.Token() <= last {
 						t.Errorf("lock %d: no new grant after token %d: %v", i, last, err)
 						return
@@ -81,7 +81,7 @@ func TestReleaseLaterSurvivesFailovers(t *testing.T) {
 		stop()
 		holders.Wait()
 		t.Logf("%d cycles", cycles.Load())
-		awaitFree(t, s.session(c, time.Minute), "0", "1", "2", "3")
+		awaitFree(t, s.session(c, time.Minute), "job0", "job1", "job2", "job3")
 		if err := context.Cause(session.Context()); err != nil || cycles.Load() < 100 {
 			t.Errorf("%d cycles; the session: %v", cycles.Load(), err)
 		}
@@ -154,7 +154,7 @@ func TestBurstOfReleaseLaterDoesNotFillTheReplyWindow(t *testing.T) {
 
 func TestReleaseLaterAcknowledgesALoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, operator)
 		defer s.stop()
 		c := s.client()
 		defer closeClient(t, c)

@@ -154,9 +154,10 @@ func TestRefusedReleaseLaterIsReported(t *testing.T) {
 		if err := held.Release(t.Context()); !hasCode(err, "NOPERM") || Definite(err) {
 			t.Errorf("Release returned %v", err)
 		}
-		cluster.answer("LOCK.RELEASE", nil)
-		time.Sleep(2 * maxPause)
-		stillHeld(t, cluster)
+		sent := cluster.commands("LOCK.RELEASE")
+		if time.Sleep(2 * maxPause); cluster.commands("LOCK.RELEASE") != sent {
+			t.Error("a denied release was repeated")
+		}
 	})
 }
 

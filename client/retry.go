@@ -74,6 +74,17 @@ func (c *Client) request(ctx context.Context, how patience, arguments ...string)
 	return reply.answer, unsure, c.withoutCommand(arguments[0], err)
 }
 
+// requestOr sends a command of release 0.6, or its older form if the node or the user lacks it.
+func (c *Client) requestOr(
+	ctx context.Context, how patience, words, older []string,
+) (answer wire.Value, err error) {
+	answer, _, err = c.request(ctx, how, words...)
+	if hasCode(err, "ERR") || hasCode(err, "NOPERM") {
+		answer, _, err = c.request(ctx, how, older...)
+	}
+	return answer, err
+}
+
 // send is request for a call that is already encoded. Each attempt gets a copy of it.
 func (c *Client) send(
 	ctx context.Context, how patience, request call,
@@ -170,11 +181,14 @@ const (
 	maxPause   = time.Second
 )
 
-// pause waits before the next attempt: a random time below a limit that doubles with each, so that many clients do not come back at once.
-func pause(ctx context.Context, attempt int) error {
+// backOff is the time before the next attempt. It is random, so that many clients do not come back
+// at once, and its limit doubles with each attempt.
+func backOff(attempt int) time.Duration {
 	limit := min(maxPause, firstPause<<min(attempt-1, 10))
-	return wait(ctx, limit/4+rand.N(limit*3/4))
+	return limit/4 + rand.N(limit*3/4)
 }
+
+func pause(ctx context.Context, attempt int) error { return wait(ctx, backOff(attempt)) }
 
 // wait returns after a time, or with the cause when the context ends before.
 func wait(ctx context.Context, span time.Duration) error {

@@ -143,7 +143,8 @@ func TestRouterBringsWorkToTheOwner(t *testing.T) {
 
 // A router belongs to one pool: neither another one of the same name nor another cluster makes it change its mind.
 func TestS28_RouterAndWorkerKeepToTheirPool(t *testing.T) {
-	inPool(t, func(t *testing.T, _ *served, pool func() *client.Pool) {
+	inPool(t, func(t *testing.T, s *served, pool func() *client.Pool) {
+		s.user = operator
 		observer := pool()
 		router, err := observer.Router(t.Context())
 		if err != nil {

@@ -20,6 +20,8 @@ type served struct {
 	cluster *clustertest.Cluster
 	mu      sync.Mutex
 	doors   map[string]*door
+	added   map[string]resp.User // see setUser
+	user    string               // of new clients
 }
 
 type door struct {
@@ -30,14 +32,26 @@ type door struct {
 
 func startServed(t *testing.T) *served {
 	t.Helper()
+	return startServedFor(t, lockUser)
+}
+
+// startServedFor is startServed for clients that need more permissions than those of lockUser.
+func startServedFor(t *testing.T, user string) *served {
+	t.Helper()
 	s := &served{t: t, cluster: clustertest.Start(t, clustertest.Options{}), doors: map[string]*door{}}
+	s.user = user
 	for i := range s.cluster.Size() {
 		s.openDoor(i)
 	}
 	return s
 }
 
-func (s *served) openDoor(i int) { s.openDoorWith(i, resp.Config{}) }
+func (s *served) openDoor(i int) {
+	s.mu.Lock()
+	users := s.allUsers()
+	s.mu.Unlock()
+	s.openDoorWith(i, resp.Config{Users: users})
+}
 
 func (s *served) serve(i int, server *resp.Server) {
 	opened := &door{server: server, listener: client.NewPipe(), done: make(chan struct{})}
@@ -117,6 +131,7 @@ func (s *served) clientWith(change func(*client.Options)) *client.Client {
 		Dialer:    s.dial,
 		Clock:     func() time.Duration { return time.Since(started) },
 	}
+	as(s.user)(&options)
 	change(&options)
 	c, err := client.Dial(s.t.Context(), options)
 	if err != nil {

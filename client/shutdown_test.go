@@ -13,25 +13,25 @@ func TestShutdownWithCancelledContextReleases(t *testing.T) {
 	withFaults(t, func(t *testing.T, f *faultTest) {
 		ctx, cancel := context.WithCancel(t.Context())
 		closed, open := f.session(f.subject, time.Hour), f.session(f.subject, time.Hour)
-		result(closed.Lock(ctx, "closed"))
-		result(f.session(f.other, time.Hour).Lock(ctx, "queued"))
-		lease := result(f.subject.TryLease(ctx, "lease", time.Hour))
-		held := result(open.Lock(ctx, "released"))
+		result(closed.Lock(ctx, "job:closed"))
+		result(f.session(f.other, time.Hour).Lock(ctx, "job:queued"))
+		lease := result(f.subject.TryLease(ctx, "job:lease", time.Hour))
+		held := result(open.Lock(ctx, "job:released"))
 		f.links.delayCommand("LOCK.", 200*time.Millisecond)
 		cancel()
 		must(errors.Join(closed.Close(ctx), lease.Release(ctx)))
-		f.wantState("closed", "free")
-		f.wantState("lease", "free")
+		f.wantState("job:closed", "free")
+		f.wantState("job:lease", "free")
 
 		ctx, cancel = context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
-		_, err := open.Lock(ctx, "queued")
+		_, err := open.Lock(ctx, "job:queued")
 		if !errors.Is(err, context.Canceled) || !errors.Is(held.Release(ctx), context.Canceled) {
 			t.Fatal("the calls were not interrupted")
 		}
 		must(f.subject.Close())
-		f.wantState("released", "free")
-		f.wantState("queued", "held")
+		f.wantState("job:released", "free")
+		f.wantState("job:queued", "held")
 	})
 }
 
@@ -51,23 +51,23 @@ func TestCloseWithCancelledContextIsBounded(t *testing.T) {
 }
 
 func TestRunLeadsAgainAfterEveryLoss(t *testing.T) {
-	withFaults(t, func(t *testing.T, f *faultTest) {
+	withFaultsFor(t, featureUser, func(t *testing.T, f *faultTest) {
 		ctx, cancel := context.WithCancel(t.Context())
 		terms, done := make(chan *client.Leadership), make(chan error)
 		go func() {
-			done <- f.subject.Election("boss").Run(ctx, client.SessionOptions{}, "a",
+			done <- f.subject.Election("job:boss").Run(ctx, client.SessionOptions{}, "a",
 				func(leading context.Context, own *client.Leadership) error {
 					terms <- own
 					<-leading.Done()
 					if time.Sleep(time.Second); ctx.Err() != nil {
-						f.wantState("boss", "held") // until the work has stopped
+						f.wantState("job:boss", "held") // until the work has stopped
 					}
 					return context.Cause(leading)
 				}, client.Owner("a"))
 		}()
 		term := <-terms
 		for _, lose := range []func(){
-			func() { result(f.other.ForceUnlock(ctx, "boss", client.Force{Reason: "test"})) },
+			func() { result(f.other.ForceUnlock(ctx, "job:boss", client.Force{Reason: "test"})) },
 			func() { result(f.other.KillSession(ctx, term.Session().ID(), "test", false)) },
 			func() {
 				f.links.delayCommand("", hung)
@@ -87,30 +87,30 @@ func TestRunLeadsAgainAfterEveryLoss(t *testing.T) {
 		}
 		cancel()
 		must(<-done)
-		f.wantState("boss", "free")
+		f.wantState("job:boss", "free")
 	})
 }
 
 func TestRunReturns(t *testing.T) {
-	withFaults(t, func(t *testing.T, f *faultTest) {
+	withFaultsFor(t, featureUser, func(t *testing.T, f *faultTest) {
 		failure := errors.New("the work failed")
 		run := func(ctx context.Context, options ...client.LockOption) error {
-			return f.subject.Election("boss").Run(ctx, client.SessionOptions{}, "a",
+			return f.subject.Election("job:boss").Run(ctx, client.SessionOptions{}, "a",
 				func(context.Context, *client.Leadership) error { return failure }, options...)
 		}
 		if err := run(timeout(t, time.Minute)); !errors.Is(err, failure) {
 			t.Errorf("got %v, want the function's error", err)
 		}
-		f.wantState("boss", "free")
+		f.wantState("job:boss", "free")
 		err := run(timeout(t, time.Minute), client.MaxHold(time.Millisecond))
 		if _, refused := errors.AsType[*client.ServerError](err); !refused {
 			t.Errorf("got %v, want a refusal of the option", err)
 		}
-		result(f.session(f.other, time.Minute).Lock(t.Context(), "boss"))
+		result(f.session(f.other, time.Minute).Lock(t.Context(), "job:boss"))
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
 		must(run(ctx))
-		f.wantState("boss", "held")
+		f.wantState("job:boss", "held")
 		time.AfterFunc(time.Second, func() { must(f.subject.Close()) })
 		if err := run(timeout(t, time.Minute)); !errors.Is(err, client.ErrClosed) {
 			t.Errorf("got %v, want ErrClosed", err)
@@ -124,9 +124,9 @@ func (hungHandler) OnAssigned(context.Context, int, uint64)  {}
 func (h hungHandler) OnRevoked(context.Context, int, uint64) { <-h.free }
 
 func TestCloseIsBoundedBesideHungHandler(t *testing.T) {
-	withFaults(t, func(t *testing.T, f *faultTest) {
+	withFaultsFor(t, featureUser, func(t *testing.T, f *faultTest) {
 		c, handler := f.client(), hungHandler{make(chan struct{})}
-		pool := c.Pool("views")
+		pool := c.Pool("job:views")
 		result(pool.Create(t.Context(), client.PoolSettings{Partitions: 4}))
 		worker := result(pool.Join(t.Context(), client.WorkerConfig{ID: "w"}, handler))
 		must(worker.Do(t.Context(), "key", func(context.Context, uint64) error { return nil }))

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coordd/coordd/client"
@@ -29,6 +31,7 @@ type fault struct {
 
 	closes, stalls bool
 	afterEffect    bool // the node runs the request first
+	lasts          bool // it begins at the step, and hits all later requests
 }
 
 const (
@@ -48,6 +51,11 @@ var (
 	stalledBefore = fault{name: "stalled before", stalls: true}
 	stalledAfter  = fault{name: "stalled after", stalls: true, afterEffect: true}
 
+	revokedPrefix = fault{name: "prefix revoked", lasts: true}
+	removedUser   = fault{name: "user removed", lasts: true}
+	longOutage    = fault{name: "long outage", lasts: true}
+	lastingFaults = []fault{revokedPrefix, removedUser, longOutage}
+
 	refusals  = []fault{unavailable, overQuota, denied}
 	allFaults = append([]fault{closedBefore, closedAfter, stalledBefore, stalledAfter}, refusals...)
 )
@@ -65,10 +73,15 @@ func (i injection) String() string {
 // stepFaults relays the connections of one client, records its steps, and injects faults.
 type stepFaults struct {
 	plan   []injection
+	begin  func(fault) // changes the users for a lasting fault
 	relays sync.WaitGroup
+
+	connections, requests atomic.Int64
+	openNumbers           atomic.Int64 // the last request number minus its low-water mark
 
 	mu       sync.Mutex
 	paused   bool // requests are not steps
+	outage   bool
 	steps    []step
 	counts   map[string]int
 	injected []int // for each fault so far, the number of steps up to and including its own
@@ -92,6 +105,7 @@ func (f *stepFaults) intercept(options *client.Options) {
 		if err != nil {
 			return nil, err
 		}
+		f.connections.Add(1)
 		reading, replies := net.Pipe()
 		writing, requests := net.Pipe()
 		f.mu.Lock()
@@ -119,6 +133,12 @@ func (f *stepFaults) pause(paused bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.paused = paused
+}
+
+func (f *stepFaults) endOutage() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.outage = false
 }
 
 // disconnect closes all connections.
@@ -151,12 +171,33 @@ func (f *stepFaults) next(command string) (chosen fault) {
 			if chosen.refusal != "" {
 				f.refusing[command] = refusalPeriod{chosen, time.Now().Add(refusalTime)}
 			}
+			if f.outage = f.outage || chosen == longOutage; chosen.lasts {
+				f.begin(chosen)
+			}
 		}
+	}
+	if f.outage && command != "HELLO" && command != "INFO" { // these need no leader
+		chosen = unavailable
 	}
 	if command == "HELLO" {
 		chosen.refusal = chosen.handshakeRefusal
 	}
 	return chosen
+}
+
+// count records the traffic of a request.
+func (f *stepFaults) count(words [][]byte) {
+	f.requests.Add(1)
+	option := func(name string) int64 {
+		at := slices.IndexFunc(words, func(word []byte) bool { return string(word) == name })
+		if at < 0 {
+			return 0
+		}
+		return result(strconv.ParseInt(string(words[at+1]), 10, 64))
+	}
+	if number := option("REQUEST"); number > 0 {
+		f.openNumbers.Store(number - option("LOW"))
+	}
 }
 
 func (f *stepFaults) relayRequests(from, node net.Conn, pending chan<- fault) {
@@ -172,6 +213,7 @@ func (f *stepFaults) relayRequests(from, node net.Conn, pending chan<- fault) {
 			time.Sleep(10 * time.Millisecond) // the node runs what it has received
 			return
 		}
+		f.count(words)
 		request, fault := wire.AppendRequest(nil, words...), f.next(string(words[0]))
 		switch {
 		case fault.refusal != "":

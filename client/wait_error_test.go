@@ -30,7 +30,7 @@ func TestWaitTimeoutNamesHolder(t *testing.T) {
 				return err
 			},
 			"multi-lock": func(ctx context.Context) error {
-				_, err := session.MultiLock([]string{"free", "job"}).Lock(ctx)
+				_, err := session.MultiLock([]string{"job:free", "job"}).Lock(ctx)
 				return err
 			},
 			"lease": func(ctx context.Context) error {

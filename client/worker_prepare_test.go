@@ -81,15 +81,15 @@ func (w *warmer) count(call string) int {
 // withPolicy runs a test in a bubble, with a pool of 32 partitions.
 func withPolicy(t *testing.T, settings client.PoolSettings, test func(*testing.T, *client.Pool)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServed(t)
+		s := startServedFor(t, poolUser)
 		defer s.stop()
 		c := s.client()
 		defer closeClient(t, c)
 		settings.Partitions, settings.Debounce = 32, -1
-		if _, err := c.Pool("orders").Create(t.Context(), settings); err != nil {
+		if _, err := c.Pool("job:orders").Create(t.Context(), settings); err != nil {
 			t.Fatal(err)
 		}
-		test(t, c.Pool("orders"))
+		test(t, c.Pool("job:orders"))
 	})
 }
 
