@@ -70,6 +70,7 @@ groups:
         expr: >-
           sum by (job) (increase(coordd_busy_total[5m])) + sum by (job)
           (increase(coordd_redis_connections_rejected_total[5m])) > 0
+          or sum by (job) (increase(coordd_http_limited_total{action="refused"}[5m])) > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }} is overloaded and refuses requests or connections"
