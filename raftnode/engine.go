@@ -115,8 +115,8 @@ func (n *Node) newRaft(machine raft.FSM) (err error) {
 		}
 	}()
 	keeper := n.newKeeper()
-	n.raft, err = raft.NewRaft(n.raftConfig(), machine, keeper.Log(n.stores.Log), n.stores.Stable,
-		n.stores.Snapshots, keeper.Transport(n.transport))
+	n.raft, err = raft.NewRaft(n.raftConfig(), machine, keeper.Log(n.stores.Log),
+		n.failover.Stable(n.stores.Stable), n.stores.Snapshots, keeper.Transport(n.transport))
 	if err == nil {
 		return nil
 	}

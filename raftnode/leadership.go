@@ -54,6 +54,7 @@ func newFailover(n *Node) *failover.Failover {
 		ElectionTimeout: n.config.RaftTimeout,
 		DialTimeout:     n.timeouts.dialCheck,
 		EarlyWindow:     n.timeouts.early,
+		StallTimeout:    n.timeouts.stall,
 
 		Voters: n.voters, EntryTerm: n.entryTerm, OnChange: n.leadership.look,
 		Metrics: n.metrics, Logger: n.log,
@@ -64,6 +65,11 @@ func newFailover(n *Node) *failover.Failover {
 		},
 		SetElectionTimeout: func(timeout time.Duration) {
 			n.reloadRaft(func(c *raft.ReloadableConfig) { c.ElectionTimeout = timeout })
+		},
+		RestartElectionTimer: func() {
+			// A candidate reads its timeout again only when the heartbeat timeout is lowered.
+			n.reloadRaft(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout++ })
+			n.reloadRaft(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout-- })
 		},
 	})
 }

@@ -94,7 +94,7 @@ func TestS26_StoppingLeaderWithStalledDiskIsReplacedPromptly(t *testing.T) {
 		}()
 		start := time.Now()
 		c.Do((leader+1)%3, set("after", "v"))
-		if took := time.Since(start); took > time.Second {
+		if took := time.Since(start); took > 1500*time.Millisecond {
 			t.Errorf("the others went on after %s", took)
 		}
 		c.Disk(leader).SetSyncDelay(0)

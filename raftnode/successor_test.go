@@ -40,7 +40,9 @@ func TestSuccessorIsReadyVoter(t *testing.T) {
 	for name, fail := range map[string]func(c *clustertest.Cluster, leader int){
 		"stop":  (*clustertest.Cluster).StopNode,
 		"crash": (*clustertest.Cluster).Kill,
-		"stall": func(c *clustertest.Cluster, leader int) { c.Disk(leader).SetSyncDelay(time.Second) },
+		"stall": func(c *clustertest.Cluster, leader int) {
+			c.Disk(leader).SetSyncDelay(2 * time.Second)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSlowFollower(t, func(t *testing.T, c *clustertest.Cluster, slow int) {

@@ -18,6 +18,9 @@ const (
 	// engineStopTimeout bounds how long the end of Raft is waited for: a disk that hangs never lets
 	// it end.
 	engineStopTimeout = 5 * time.Second
+	// minStall lets a cluster work on disks that take 600 ms per sync, because a step of a write has
+	// up to two syncs. On shared storage, a successor's disk would be just as slow.
+	minStall = 1400 * time.Millisecond
 )
 
 // timeouts are those that follow from the election timeout.
@@ -65,7 +68,7 @@ func (c Config) timeouts() timeouts {
 		orphaned:  max(time.Second, 4*election),
 		cutOff:    max(3*time.Second, 10*election),
 		gone:      max(5*time.Second, 16*election),
-		stall:     election,
+		stall:     max(minStall, election),
 		disk:      max(store.FollowerWriteLimit, 8*election),
 	}
 }

@@ -20,6 +20,8 @@ type Config struct {
 	DialTimeout time.Duration
 	// EarlyWindow is how long after a leader's death an early election is worth trying.
 	EarlyWindow time.Duration
+	// StallTimeout is how long a write makes no progress before Stalled reports it.
+	StallTimeout time.Duration
 
 	// Voters returns the number of voters, and all of them but this node.
 	Voters func() (count int, others []peer.Target)
@@ -33,6 +35,8 @@ type Config struct {
 	Stalled func() bool
 	// SetElectionTimeout changes how long a candidate waits for votes.
 	SetElectionTimeout func(time.Duration)
+	// RestartElectionTimer makes the current campaign use a changed timeout, counted from now.
+	RestartElectionTimer func()
 	// OnChange is called when the results of Leader or MayLead may have changed. It must not block.
 	OnChange func()
 

@@ -8,9 +8,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxDoublings limits the backoff of elections. A vote takes four sequential syncs, and a cluster
-// cannot keep a leader if one sync takes longer than the election timeout.
+// maxDoublings limits the backoff of elections.
 const maxDoublings = 2
+
+// maxVoteTimeout limits how far a slow disk extends a campaign, because that disk may have been
+// slow only once. A request for a vote times out sooner.
+const maxVoteTimeout = 3 * time.Second
 
 // votes is the state of the elections since a leader was last known.
 type votes struct {
@@ -46,13 +49,47 @@ func (f *Failover) EnteringTerm(term uint64) (candidate []byte) {
 	// Raft becomes a follower before it adopts the term of another node.
 	if f.raft.State() == raft.Candidate {
 		v.campaigns++
-		f.config.SetElectionTimeout(f.config.ElectionTimeout << min(v.campaigns, maxDoublings))
+		f.config.SetElectionTimeout(f.campaignTimeout())
 		return f.transport.Header().Addr
 	}
 	if last := f.raft.LastIndex(); deservesVote(&v.request, term, last, f.config.EntryTerm(last)) {
 		return v.request.Addr
 	}
 	return nil
+}
+
+// campaignTimeout returns the election timeout with its backoff. votes.mu must be held.
+func (f *Failover) campaignTimeout() time.Duration {
+	return f.config.ElectionTimeout << min(f.votes.campaigns, maxDoublings)
+}
+
+// Stable returns a store that extends a campaign if the candidate's disk is slow. Raft's timer runs
+// while the candidate stores its vote and then the voters store theirs, so it would otherwise end
+// every campaign on a cluster whose disks are all slow.
+func (f *Failover) Stable(store raft.StableStore) raft.StableStore { return timedStable{store, f} }
+
+type timedStable struct {
+	raft.StableStore
+	failover *Failover
+}
+
+// SetUint64 implements raft.StableStore. Raft calls it to store a term.
+func (s timedStable) SetUint64(key []byte, value uint64) error {
+	start := time.Now()
+	err := s.StableStore.SetUint64(key, value)
+	s.failover.extendCampaign(min(2*time.Since(start), maxVoteTimeout))
+	return err
+}
+
+// extendCampaign lets a candidate wait at least so long for its votes.
+func (f *Failover) extendCampaign(timeout time.Duration) {
+	if timeout <= f.config.ElectionTimeout || !f.attached.Load() || f.raft.State() != raft.Candidate {
+		return
+	}
+	f.votes.mu.Lock()
+	defer f.votes.mu.Unlock()
+	f.config.SetElectionTimeout(max(timeout, f.campaignTimeout()))
+	f.config.RestartElectionTimer()
 }
 
 // deservesVote is the election restriction of the Raft paper, section 5.4.1. lastTerm is 0 if the

@@ -31,7 +31,7 @@ func (f *Failover) StallChanged(ctx context.Context) {
 	}
 	f.config.Logger.Warn(
 		"a write to the leader's disk is stalled; transferring leadership to another node",
-		"since", f.config.ElectionTimeout)
+		"since", f.config.StallTimeout)
 	f.config.Metrics.Stalls.Add(1)
 	go f.askToTakeOver(ctx)
 }
