@@ -121,6 +121,7 @@ func (g *Guard) timeoutsMySQL() string {
 // "record has changed since last read", is what MariaDB's own snapshot check raises. With FOR
 // UPDATE in the function, MySQL would refuse prepared calls of an account that has only EXECUTE.
 func (g *Guard) functionMySQL() string {
+	const snapshotIsCurrent = "token = seen_token AND advances = seen_advances"
 	return `CREATE /*M! OR REPLACE */ FUNCTION {table}(lock_name longblob, lock_token bigint)
 RETURNS bigint DETERMINISTIC MODIFIES SQL DATA
 BEGIN
@@ -148,7 +149,7 @@ BEGIN
   END IF;
   UPDATE {table} SET token = lock_token, advances = advances + 1, inside = identity
     WHERE name = lock_name AND token <= lock_token
-      AND token = seen_token AND advances = seen_advances;
+      AND ` + snapshotIsCurrent + `;
   IF row_count() = 1 THEN
     SET ` + lockVariable + ` = lock_name;
     RETURN lock_token;

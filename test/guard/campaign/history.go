@@ -40,6 +40,11 @@ func play(
 		newHolder("b", 34, random, steps),
 		newHolder("c", 35, random, steps),
 	}
+	if d, ok := r.(*database); ok {
+		for _, h := range holders {
+			d.arrive(ctx, h, random)
+		}
+	}
 	results := make(chan []writeResult, len(holders))
 	finished := make([]chan struct{}, len(holders))
 	var total count

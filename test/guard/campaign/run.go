@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -106,19 +107,26 @@ var isolations = []sql.IsolationLevel{
 func openServer(
 	ctx context.Context, dialect sqlguard.Dialect, driver, version, dsn string, workers int,
 ) (*target, error) {
-	connections, err := newConnections(driver, dsn)
+	db, err := sql.Open(driver, dsn)
 	if err != nil {
 		return nil, err
 	}
-	db := connections.of(nil)
 	defer closeQuietly(db)
 	if err := createTables(ctx, dialect, db); err != nil {
 		return nil, err
 	}
+	if err := installCall(ctx, dialect, db); err != nil {
+		return nil, err
+	}
+	asRuntime := strings.NewReplacer("root@", runtimeRole+"@", "guard@", runtimeRole+"@")
+	connections, err := newConnections(driver, asRuntime.Replace(dsn))
+	if err != nil {
+		return nil, err
+	}
 	return &target{version: version, workers: workers, steps: sqlSteps, close: connections.close,
 		of: func(_, number int) (resource, error) {
-			method, level := number%len(sqlMethods), number/len(sqlMethods)%len(isolations)
-			return openDatabase(dialect, isolations[level], sqlMethods[method], connections)
+			method, level := number%len(serverMethods), number/len(serverMethods)%len(isolations)
+			return openDatabase(dialect, isolations[level], serverMethods[method], connections)
 		}}, nil
 }
 
@@ -241,7 +249,7 @@ func (f *target) play(
 	counted, faults, err := play(ctx, r, fmt.Sprintf("lock-%d", number), random, f.steps)
 	if d, ok := r.(*database); ok {
 		for i := range faults {
-			faults[i] = fmt.Sprintf("%s, %v: %s", d.method, d.isolation, faults[i])
+			faults[i] = d.String() + ": " + faults[i]
 		}
 	}
 	return counted, faults, err

@@ -5,7 +5,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +22,8 @@ type database struct {
 	method      string
 	connections *connections
 	marks       *sqlguard.Guard
+	table       string             // of accepted writes
+	callers     map[uint64]*caller // by token, for the SQL call
 }
 
 // The guard methods described in docs/guards.md.
@@ -29,9 +33,19 @@ const (
 	methodAdvance = "Advance"
 	methodRow     = "UpdateRow"
 	methodRowInTx = "UpdateRow in a transaction"
+
+	methodCall         = "the SQL call"
+	methodCallRequired = "the SQL call with triggers"
 )
 
+// requiredTable is the table of accepted writes that has the triggers of RequireAnyMark.
+const requiredTable = "accepted_required"
+
 var sqlMethods = []string{methodRun, methodCurrent, methodAdvance, methodRow, methodRowInTx}
+
+// serverMethods has the SQL call twice, because its callers differ the most.
+var serverMethods = append(
+	[]string{methodCall, methodCallRequired, methodCall, methodCallRequired}, sqlMethods...)
 
 func openDatabase(
 	dialect sqlguard.Dialect, isolation sql.IsolationLevel, method string, connections *connections,
@@ -41,7 +55,11 @@ func openDatabase(
 		options.MaxAttempts = 2 // a paused holder keeps the file locked, with no timeout
 	}
 	marks, err := sqlguard.New(dialect, options)
-	return &database{dialect, isolation, method, connections, marks}, err
+	table := "accepted"
+	if method == methodCallRequired {
+		table = requiredTable
+	}
+	return &database{dialect, isolation, method, connections, marks, table, map[uint64]*caller{}}, err
 }
 
 // createTables creates the tables that all histories on a server share.
@@ -50,18 +68,24 @@ func createTables(ctx context.Context, dialect sqlguard.Dialect, db *sql.DB) err
 	if err != nil {
 		return err
 	}
+	statements := append(marks.Schema(), "CREATE TABLE single (lock_name varchar(60) PRIMARY KEY,"+
+		" fence bigint NOT NULL, writes text NOT NULL)")
+	return executeAll(ctx, db, append(statements, acceptedTable(dialect, "accepted")...))
+}
+
+func acceptedTable(dialect sqlguard.Dialect, name string) []string {
 	number := map[sqlguard.Dialect]string{
 		sqlguard.PostgreSQL: "bigserial PRIMARY KEY", sqlguard.MySQL: "bigint AUTO_INCREMENT PRIMARY KEY",
 		sqlguard.SQLite: "integer PRIMARY KEY AUTOINCREMENT",
 	}[dialect]
-	statements := append(
-		marks.Schema(),
-		"CREATE TABLE accepted (id "+number+", lock_name varchar(60) NOT NULL,"+
+	return []string{
+		"CREATE TABLE " + name + " (id " + number + ", lock_name varchar(60) NOT NULL," +
 			" token bigint NOT NULL, written varchar(20) NOT NULL, saw int NOT NULL)",
-		"CREATE INDEX accepted_lock ON accepted (lock_name)",
-		"CREATE TABLE single (lock_name varchar(60) PRIMARY KEY,"+
-			" fence bigint NOT NULL, writes text NOT NULL)",
-	)
+		"CREATE INDEX " + name + "_lock ON " + name + " (lock_name)",
+	}
+}
+
+func executeAll(ctx context.Context, db *sql.DB, statements []string) error {
 	for _, statement := range statements {
 		if _, err := db.ExecContext(ctx, statement); err != nil {
 			return fmt.Errorf("%s: %w", statement, err)
@@ -107,6 +131,9 @@ func (d *database) hold(ctx context.Context, h *holder, lock string) []writeResu
 	}
 	db := d.connections.of(h)
 	defer closeQuietly(db)
+	if c := d.callers[h.token]; c != nil {
+		defer closeQuietly(c.db)
+	}
 	var all []writeResult
 	for _, write := range []string{h.name + "1", h.name + "2"} {
 		all = append(all, writeResult{write: write, outcome: d.write(ctx, db, fence, write)})
@@ -172,6 +199,8 @@ func single(fence guard.Fence, set []sqlguard.Value, current bool) sqlguard.Row 
 func (d *database) once(ctx context.Context, db *sql.DB, fence guard.Fence, write string) error {
 	work := func(ctx context.Context, tx *sql.Tx) error { return d.work(ctx, tx, fence, write) }
 	switch d.method {
+	case methodCall, methodCallRequired:
+		return d.byCall(ctx, fence, write)
 	case methodCurrent:
 		return d.marks.RunCurrent(ctx, db, fence, work)
 	case methodAdvance:
@@ -224,7 +253,7 @@ func (d *database) work(ctx context.Context, tx *sql.Tx, fence guard.Fence, writ
 	var saw, exists int
 	err := tx.QueryRowContext(ctx, d.rebind("SELECT count(*),"+
 		" coalesce(sum(CASE WHEN written = ? THEN 1 ELSE 0 END), 0)"+
-		" FROM accepted WHERE lock_name = ?"), write, fence.Lock()).
+		" FROM "+d.table+" WHERE lock_name = ?"), write, fence.Lock()).
 		Scan(&saw, &exists)
 	if err != nil || exists > 0 {
 		return err
@@ -241,7 +270,7 @@ func (d *database) accept(
 ) error {
 	_, err := tx.ExecContext(
 		ctx,
-		d.rebind("INSERT INTO accepted (lock_name, token, written, saw) VALUES (?, ?, ?, ?)"),
+		d.rebind("INSERT INTO "+d.table+" (lock_name, token, written, saw) VALUES (?, ?, ?, ?)"),
 		fence.Lock(),
 		int64(fence.Token()),
 		write,
@@ -292,7 +321,7 @@ func (d *database) entries(ctx context.Context, lock string) (entries []entry, e
 	}
 	rows, err := db.QueryContext(
 		ctx,
-		d.rebind("SELECT token, written, saw FROM accepted WHERE lock_name = ? ORDER BY id"),
+		d.rebind("SELECT token, written, saw FROM "+d.table+" WHERE lock_name = ? ORDER BY id"),
 		lock,
 	)
 	if err != nil {
@@ -324,4 +353,16 @@ func parseEntries(text string) (entries []entry, err error) {
 		entries = append(entries, one)
 	}
 	return entries, nil
+}
+
+// String describes the holders' programs, for the report of a fault.
+func (d *database) String() string {
+	if len(d.callers) == 0 {
+		return fmt.Sprintf("%s, %v", d.method, d.isolation)
+	}
+	text := d.method
+	for _, token := range slices.Sorted(maps.Keys(d.callers)) {
+		text += fmt.Sprintf(", %+v", d.callers[token].habits)
+	}
+	return text
 }
