@@ -107,6 +107,15 @@ var isolations = []sql.IsolationLevel{
 func openServer(
 	ctx context.Context, dialect sqlguard.Dialect, driver, version, dsn string, workers int,
 ) (*target, error) {
+	admin, err := sql.Open(driver, dsn)
+	if err != nil {
+		return nil, err
+	}
+	defer closeQuietly(admin)
+	if err := executeAll(ctx, admin, []string{"CREATE DATABASE campaign"}); err != nil {
+		return nil, err
+	}
+	dsn = strings.NewReplacer("/postgres?", "/campaign?", "/mysql?", "/campaign?").Replace(dsn)
 	db, err := sql.Open(driver, dsn)
 	if err != nil {
 		return nil, err

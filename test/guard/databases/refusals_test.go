@@ -15,7 +15,9 @@ import (
 	"github.com/coordd/coordd/client/guard/sqlguard"
 )
 
-// The outcomes for a stale holder, as written in the table in docs/guards.md.
+const refusalsPage = "client/guard/sqlguard/DESIGN.md"
+
+// The outcomes for a stale holder, as written in the table in refusalsPage.
 const (
 	isStale        = "stale"   // it gets a StaleError
 	isRetry        = "retry"   // the database aborts the transaction, and a retry is stale
@@ -316,7 +318,7 @@ func (b *bench) byCascade() string {
 	return outcome
 }
 
-// The table in docs/guards.md matches the behavior of the databases.
+// The table in refusalsPage matches the behavior of the databases.
 func TestRefusalTableMatchesDocs(t *testing.T) {
 	cells := make([][]string, len(paths))
 	for row, path := range paths {
@@ -367,11 +369,11 @@ func TestRefusalTableMatchesDocs(t *testing.T) {
 		}
 		table.WriteString("| " + path.title + " | " + strings.Join(cells[row], " | ") + " |\n")
 	}
-	content, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "guards.md"))
+	content, err := os.ReadFile(filepath.Join("..", "..", "..", refusalsPage))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(content), table.String()) {
-		t.Errorf("docs/guards.md does not have this table:\n%s", table.String())
+		t.Errorf("%s does not have this table:\n%s", refusalsPage, table.String())
 	}
 }

@@ -38,12 +38,12 @@ func TestGoAndPythonRefuseEachOther(t *testing.T) {
 	_, session := newSession(t)
 
 	var held *client.Held
-	output, _ := runPaused(t, shell, python.Text, pause{"coordd_fence", "guard"}, func() {
+	output, _ := runPaused(t, shell, python.Text, pause{before: "coordd_fence"}, func() {
 		held, err = session.Lock(t.Context(), lockName)
 		must(err)
 		must(withdraw(held))
 	})
-	if !staleError.MatchString(output) {
+	if outcomeOf(output) != refused || !staleError.MatchString(output) {
 		t.Errorf("the late Python holder printed\n%s", output)
 	}
 

@@ -2,6 +2,7 @@ package recipes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -18,13 +19,14 @@ import (
 	tcprelay "github.com/coordd/coordd/internal/testkit/relay"
 )
 
-// lockName is the lock of the programs in docs/getting-started.md and docs/fenced-writes.md.
+// lockName is the lock of the programs in docs/getting-started.md and docs/fenced-*.md.
 const lockName = "wallet:1"
 
 // pause says where a program is stopped, and how it reaches the database.
 type pause struct {
 	before string // text of the statement that does not reach the database until it resumes
-	user   string // the database role
+	user   string // the database role; guard by default
+	server string // the database's address; PostgreSQL's by default
 }
 
 // runPaused starts a command and stops its processes at a statement. It lets their lock expire,
@@ -33,7 +35,7 @@ func runPaused(
 	t *testing.T, shell pages.Shell, command string, at pause, successor func(),
 ) (output string, succeeded bool) {
 	t.Helper()
-	link, err := tcprelay.New(postgresAddress(t))
+	link, err := tcprelay.New(cmp.Or(at.server, postgresAddress(t)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +52,8 @@ func runPaused(
 
 	var printed bytes.Buffer
 	late := exec.CommandContext(t.Context(), "sh", "-c", "exec "+command)
-	late.Dir, late.Env = shell.Dir, slices.Concat(shell.Env, databaseEnv(link.Address, at.user))
+	late.Dir = shell.Dir
+	late.Env = slices.Concat(shell.Env, databaseEnv(link.Address, cmp.Or(at.user, "guard")))
 	late.Stdout, late.Stderr, late.WaitDelay = &printed, &printed, time.Second
 	if err := late.Start(); err != nil {
 		t.Fatal(err)

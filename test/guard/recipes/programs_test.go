@@ -29,6 +29,12 @@ func readSection(t *testing.T, page, heading string) *pages.Section {
 // the port of coordd differs from the page. Call openPostgres first.
 func runSection(t *testing.T, section *pages.Section) pages.Shell {
 	t.Helper()
+	return runSectionOn(t, section, postgresAddress(t))
+}
+
+// runSectionOn is runSection for the database server at an address.
+func runSectionOn(t *testing.T, section *pages.Section, server string) pages.Shell {
+	t.Helper()
 	source, err := filepath.Abs(filepath.Join("..", "..", ".."))
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +46,7 @@ func runSection(t *testing.T, section *pages.Section) pages.Shell {
 	shell := pages.Shell{Dir: t.TempDir(), Env: slices.Concat(os.Environ(), []string{
 		"COORDD_SOURCE=" + source, "COORDD_ENDPOINTS=" + coorddAt,
 		"PATH=" + filepath.Dir(coorddProgram) + string(filepath.ListSeparator) + os.Getenv("PATH"),
-	}, databaseEnv(postgresAddress(t), "guard"))}
+	}, databaseEnv(server, "guard"))}
 	for name, text := range section.Files {
 		text = strings.ReplaceAll(text, "7379", port)
 		if err := os.WriteFile(filepath.Join(shell.Dir, name), []byte(text), 0o600); err != nil {
@@ -69,9 +75,11 @@ func postgresAddress(t *testing.T) string {
 	return server.Address
 }
 
-// databaseEnv returns the variables with which the pages' programs find PostgreSQL.
+// databaseEnv returns the variables with which the pages' programs find their database.
 func databaseEnv(address, user string) []string {
+	host, port, _ := net.SplitHostPort(address) // the address is that of a listener
 	return []string{
+		"MYSQL_HOST=" + host, "MYSQL_TCP_PORT=" + port, "MYSQL_USER=" + user, "MYSQL_PWD=",
 		"DATABASE_URL=postgres://" + user + "@" + address + "/postgres?sslmode=disable",
 		"JDBC_URL=jdbc:postgresql://" + address + "/postgres?user=" + user,
 	}
@@ -101,7 +109,7 @@ func TestGettingStartedPrograms(t *testing.T) {
 
 			last := section.Commands[len(section.Commands)-1]
 			openPostgres(t, "UPDATE wallets SET balance = 100")
-			output, _ := runPaused(t, shell, last.Text, pause{"SET balance", "guard"}, func() {
+			output, _ := runPaused(t, shell, last.Text, pause{before: "SET balance"}, func() {
 				typeAll(t, shell, last)
 			})
 			// The Go client can notice the loss before the database's refusal arrives.
