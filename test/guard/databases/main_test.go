@@ -156,7 +156,8 @@ func openSQLite(journal, begin string) func(*testing.T) *sql.DB {
 		t.Helper()
 		return open(t, "sqlite", "file:"+
 			strings.ReplaceAll(filepath.Join(t.TempDir(), "guard.db"), "#", "%23")+
-			"?_txlock="+begin+"&_pragma=busy_timeout(5000)&_pragma=journal_mode("+journal+")")
+			"?_txlock="+begin+"&_pragma=busy_timeout(5000)&_pragma=journal_mode("+journal+")"+
+			"&_pragma=synchronous(off)")
 	}
 }
 
