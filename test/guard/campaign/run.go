@@ -73,7 +73,7 @@ var targets = map[string]func(context.Context, Options) (*target, error){
 			return nil, err
 		}
 		return openServer(ctx, sqlguard.MySQL, "mysql", server.Version,
-			servers.MariaDBAt(server.Address)+"&interpolateParams=true&idle_transaction_timeout=1", 128)
+			servers.MariaDBAt(server.Address)+"&interpolateParams=true&idle_transaction_timeout=1", 48)
 	},
 	"mysql": func(ctx context.Context, o Options) (*target, error) {
 		server, err := servers.StartMySQL(ctx, o.Group, o.Folder)
@@ -81,7 +81,7 @@ var targets = map[string]func(context.Context, Options) (*target, error){
 			return nil, err
 		}
 		return openServer(ctx, sqlguard.MySQL, "mysql", server.Version,
-			servers.MariaDBAt(server.Address)+"&interpolateParams=true&wait_timeout=1", 128)
+			servers.MariaDBAt(server.Address)+"&interpolateParams=true&wait_timeout=1", 48)
 	},
 	"sqlite": openSQLite,
 	"s3": openCloud(
