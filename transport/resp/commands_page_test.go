@@ -29,7 +29,7 @@ The [native protocol](../protocol/README.md) explains the arguments and replies,
 const redisIntro = `
 ## Redis commands
 
-These commands take the same arguments as in Redis or Valkey. [Redis clients](../redis.md)
+These commands take the same arguments as in Redis or Valkey. [Redis compatibility](redis.md)
 describes the differences.
 `
 
