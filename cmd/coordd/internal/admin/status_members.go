@@ -54,8 +54,6 @@ func surveyMembers(ctx context.Context, where *remote.Flags, answers []nodeAnswe
 
 // askNodes returns the rows of COORDD.NODES, or none if the node or the user cannot run it.
 func askNodes(ctx context.Context, where *remote.Flags, address string) []wire.Value {
-	ctx, cancel := context.WithTimeout(ctx, remote.AnswerTimeout)
-	defer cancel()
 	dialOptions, err := where.DialOptions(0)
 	if err != nil {
 		return nil
@@ -65,6 +63,8 @@ func askNodes(ctx context.Context, where *remote.Flags, address string) []wire.V
 		return nil
 	}
 	defer func() { _ = conn.Close() }()
+	ctx, cancel := context.WithTimeout(ctx, remote.AnswerTimeout)
+	defer cancel()
 	reply, _ := conn.Do(ctx, "COORDD.NODES")
 	return reply.Elements
 }

@@ -61,21 +61,26 @@ type UnreachableError struct{ Reasons []error }
 
 // Error implements error.
 func (e *UnreachableError) Error() string {
+	return "no endpoint could be reached: " + e.reasons() +
+		". Is the cluster running? Set its address with --endpoints or COORDD_ENDPOINTS"
+}
+
+func (e *UnreachableError) reasons() string {
 	texts := make([]string, len(e.Reasons))
 	for i, reason := range e.Reasons {
 		texts[i] = reason.Error()
 	}
-	return "no endpoint could be reached: " + strings.Join(texts, "; ") +
-		". Is the cluster running? Set its address with --endpoints or COORDD_ENDPOINTS"
+	return strings.Join(texts, "; ")
 }
 
-// Dial connects to any address of one endpoint, whether or not its node has a leader.
+// Dial connects to one endpoint, whether or not its node has a leader. Among the addresses of a
+// host name, it prefers a node with a leader.
 func Dial(ctx context.Context, address string, options Options) (*Conn, error) {
-	target, err := dial.Default.Resolve(ctx, address)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", address, err)
+	conn, err := DialAny(ctx, []string{address}, options)
+	if unreachable, ok := errors.AsType[*UnreachableError](err); ok {
+		return nil, errors.New(unreachable.reasons())
 	}
-	return dialTarget(ctx, target, options)
+	return conn, err
 }
 
 // dialTarget connects and sends the greeting: HELLO 3 with the credentials, or AUTH on a server
