@@ -33,6 +33,8 @@ func (c command) is(names ...string) bool { return slices.Contains(names, c.name
 
 func (c command) isScript() bool { return c.is("EVAL", "EVALSHA", "FCALL") }
 
+func (c command) isHandshake() bool { return c.is("HELLO", "CLIENT", "INFO", "PING") }
+
 func (c command) isRead() bool { return c.is("GET", "EXISTS", "TTL", "PTTL") }
 
 // maySetTTL reports whether the command can acquire or renew a lock.
@@ -134,6 +136,20 @@ func (l *commandLog) serversUsed() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.servers)
+}
+
+// explainStall says what the last attempt to take the lock suggests if no worker gets it.
+func (l *commandLog) explainStall() string {
+	for _, c := range slices.Backward(l.all()) {
+		switch {
+		case c.answered == 0 || c.isHandshake():
+		case c.failed:
+			return fmt.Sprintf("the last reply to %s was the error %q", c.name, c.reply)
+		default:
+			return "the lock needs a TTL, and " + flushAdvice
+		}
+	}
+	return "no server has replied"
 }
 
 // connectionLog matches the replies of one connection with its commands.

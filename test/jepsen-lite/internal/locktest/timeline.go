@@ -69,9 +69,7 @@ func (r *record) commandsOfHold(i int) []command {
 	if release, found := r.release(i); found {
 		commands = append(commands, release)
 	}
-	return slices.DeleteFunc(commands, func(c command) bool {
-		return c.is("HELLO", "CLIENT", "INFO", "PING")
-	})
+	return slices.DeleteFunc(commands, command.isHandshake)
 }
 
 // mergedEvents returns one event for each series of equal commands.

@@ -166,11 +166,10 @@ func (t *trial) run(ctx context.Context) error {
 
 // watch ends the trial if the program hangs. This also ends every wait for a worker.
 func (t *trial) watch(ctx context.Context) {
-	start := history.Now()
 	for testkit.Sleep(ctx, 250*time.Millisecond) == nil {
 		// A new leader of coordd may start the TTL again.
 		timeout := t.options.Timeout + 2*time.Duration(t.ttl.Load())
-		if err := t.workers.checkProgress(timeout, start, t.commands); err != nil {
+		if err := t.workers.checkProgress(timeout, t.commands); err != nil {
 			t.fail(err)
 			return
 		}

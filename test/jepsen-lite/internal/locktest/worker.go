@@ -305,32 +305,40 @@ func (ws *workers) wroteSince(since int64) bool {
 	return ws.anyHold(since, func(h *hold) bool { return h.wrote })
 }
 
-// checkProgress returns an error if a worker hangs, or if no worker has begun since the deadline.
-func (ws *workers) checkProgress(timeout time.Duration, start int64, log *commandLog) error {
+// startFactor multiplies the timeout until a worker prints or sends anything, because some
+// programs are compiled or load much code first.
+const startFactor = 3
+
+const flushAdvice = "each line must end with a newline and be flushed"
+
+// checkProgress returns an error if a worker hangs, or if no worker has begun within the timeout.
+func (ws *workers) checkProgress(timeout time.Duration, log *commandLog) error {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	deadline, latest := history.Now()-int64(timeout), start
-	timeout = timeout.Round(time.Second)
+	now, progress := history.Now(), len(ws.running) == 0
 	var positions []string
 	for _, name := range sortedKeys(ws.running) {
-		w := ws.running[name]
-		latest, positions = max(latest, w.active), append(positions, w.name+" is "+w.position())
+		w, limit, sent := ws.running[name], timeout, log.lastSentBy(name)
+		if w.lines == 0 && sent < w.active {
+			limit *= startFactor
+		}
+		deadline := now - int64(limit)
+		positions = append(positions, w.name+" is "+w.position())
 		switch {
 		case w.stopped || w.active > deadline:
+			progress = true
 		case w.inside != nil:
 			return fmt.Errorf(`%s hangs %s: it has not printed "end" for %v`,
-				w.name, w.position(), timeout)
-		case log.lastSentBy(name) < deadline:
+				w.name, w.position(), limit.Round(time.Second))
+		case sent < deadline:
 			return fmt.Errorf("%s hangs %s: it has printed no line and sent no command for %v; "+
-				"%s", w.name, w.position(), timeout, flushAdvice)
+				"%s, and a slow program needs a higher --timeout",
+				w.name, w.position(), limit.Round(time.Second), flushAdvice)
 		}
 	}
-	if latest < deadline {
-		return fmt.Errorf("no worker has begun for %v (%s); the lock needs a TTL, and %s",
-			timeout, strings.Join(positions, ", "), flushAdvice)
+	if progress {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("no worker has begun for %v (%s); %s", timeout.Round(time.Second),
+		strings.Join(positions, ", "), log.explainStall())
 }
-
-const flushAdvice = "each line must end with a newline and be flushed; " +
-	"if the program is only slow, raise --timeout"
