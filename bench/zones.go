@@ -99,6 +99,9 @@ func (z *zonesRun) measure(ctx context.Context) (err error) {
 	if err := z.measureFailover(ctx); err != nil {
 		return err
 	}
+	if err := z.measureSlowDisks(ctx); err != nil {
+		return err
+	}
 	return z.measureLoopback(ctx)
 }
 

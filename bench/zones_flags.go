@@ -54,7 +54,8 @@ func parseZones(args []string) (*zonesPlan, error) {
 	z, all := &zonesPlan{command: "go run -C bench . zones"}, scenarioNames()
 	set := flag.NewFlagSet("bench zones", flag.ContinueOnError)
 	systems := set.String("systems", "coordd,etcd",
-		"the columns: coordd, etcd, NAME=COMMIT or NAME=PATH; a NAME that begins with etcd is an etcd")
+		"the columns: coordd, previous (the last release), etcd, NAME=COMMIT or NAME=PATH; "+
+			"a NAME that begins with etcd is an etcd")
 	// The page has the loopback figures from the main benchmark.
 	onPage := slices.DeleteFunc(scenarioNames(), func(s string) bool { return s == scenarioLoopback })
 	chosen := set.String("scenarios", strings.Join(onPage, ","), "the rows")
@@ -99,9 +100,13 @@ func parseZones(args []string) (*zonesPlan, error) {
 
 func (z *zonesPlan) addPrograms(list string) error {
 	for item := range strings.SplitSeq(list, ",") {
+		if item == "previous" {
+			item += "=" + previousRelease
+		}
 		name, source, _ := strings.Cut(item, "=")
 		if item != "coordd" && item != "etcd" && (name == "" || source == "") {
-			return fmt.Errorf("--systems wants coordd, etcd, NAME=COMMIT or NAME=PATH, not %q", item)
+			return fmt.Errorf("--systems wants coordd, previous, etcd, NAME=COMMIT or NAME=PATH, not %q",
+				item)
 		}
 		if slices.ContainsFunc(z.programs, func(p program) bool { return p.name == name }) {
 			return fmt.Errorf("--systems names %q twice", name)

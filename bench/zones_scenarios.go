@@ -43,6 +43,7 @@ const (
 	scenarioWatch         = "watch"
 	scenarioWatchFollower = "watch-follower"
 	scenarioFailover      = "failover"
+	scenarioSlowDisks     = "slow-disks"
 	scenarioLoopback      = "loopback"
 )
 
@@ -82,7 +83,7 @@ func scenarioNames() (names []string) {
 	for _, s := range slices.Concat(zoneScenarios, regionScenarios) {
 		names = append(names, s.name)
 	}
-	return append(names, scenarioFailover, scenarioLoopback)
+	return append(names, scenarioFailover, scenarioSlowDisks, scenarioLoopback)
 }
 
 // looping has callers acquire and release free locks without a pause.

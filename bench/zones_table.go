@@ -18,7 +18,7 @@ import (
 type observations struct {
 	latencies       []time.Duration
 	cpu             cpuTicks
-	refused         int    // attempts on free locks that timed out
+	refused         int    // attempts on free locks that timed out or failed
 	writes, commits uint64 // device writes and log entries of the leader
 	elections       uint64 // that no kill has caused
 	splitVotes      int    // kills that took more than one election
