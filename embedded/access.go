@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/coordd/coordd/internal/authority"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/transport/resp"
 )
@@ -15,6 +16,8 @@ type access struct {
 	users    []resp.User
 	redisTLS *tls.Config
 	httpTLS  *tls.Config
+
+	chain, clientCAs []*x509.Certificate // of the two configurations
 }
 
 // requiresAuth reports whether clients must authenticate.
@@ -35,6 +38,11 @@ func (c *Config) access() (a access, err error) {
 	if err != nil {
 		return a, options.Configf("--tls-cert %s with --tls-key %s: %v", c.TLSCert, c.TLSKey, err)
 	}
+	for _, der := range certificate.Certificate {
+		if parsed, err := x509.ParseCertificate(der); err == nil {
+			a.chain = append(a.chain, parsed)
+		}
+	}
 	a.redisTLS = &tls.Config{
 		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate},
 	}
@@ -42,9 +50,12 @@ func (c *Config) access() (a access, err error) {
 	if c.TLSClientCA == "" {
 		return a, nil
 	}
-	authorities, err := readCertPool(c.TLSClientCA)
-	if err != nil {
+	if a.clientCAs, err = readCertificates(c.TLSClientCA); err != nil {
 		return a, options.Configf("--tls-client-ca: %v", err)
+	}
+	authorities := x509.NewCertPool()
+	for _, certificate := range a.clientCAs {
+		authorities.AddCert(certificate)
 	}
 	// A resumed session presents no certificate, so it would outlive the removal of its CA.
 	a.redisTLS.SessionTicketsDisabled, a.httpTLS.SessionTicketsDisabled = true, true
@@ -54,14 +65,14 @@ func (c *Config) access() (a access, err error) {
 	return a, nil
 }
 
-func readCertPool(path string) (*x509.CertPool, error) {
+func readCertificates(path string) ([]*x509.Certificate, error) {
 	pem, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
+	certificates := authority.Certificates(pem)
+	if len(certificates) == 0 {
 		return nil, fmt.Errorf("%s contains no PEM certificate", path)
 	}
-	return pool, nil
+	return certificates, nil
 }

@@ -2,16 +2,14 @@ package embedded
 
 import (
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
-	"fmt"
 	"log/slog"
-	"os"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/coordd/coordd/internal/inspection"
+	"github.com/coordd/coordd/transport/peer"
 )
 
 const (
@@ -21,97 +19,70 @@ const (
 	expiryLogInterval = 24 * time.Hour
 )
 
-// certificateFile is a certificate file and the flag that names it.
-type certificateFile struct{ flag, path string }
-
-// certificates lists the files that are set.
-func (c *Config) certificates() []certificateFile {
-	var files []certificateFile
-	for _, file := range []certificateFile{
-		{"tls-cert", c.TLSCert}, {"tls-client-ca", c.TLSClientCA},
-		{"peer-tls-cert", c.PeerTLSCert}, {"peer-tls-ca", c.PeerTLSCA},
-	} {
-		if file.path != "" {
-			files = append(files, file)
+// expiries returns the earliest expiry among the loaded certificates of each flag.
+func expiries(auth access, node peer.Certificates) (all []inspection.Certificate) {
+	add := func(flag string, certificates []*x509.Certificate) {
+		if len(certificates) > 0 {
+			first := slices.MinFunc(certificates,
+				func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+			all = append(all, inspection.Certificate{Flag: flag, Expires: first.NotAfter})
 		}
 	}
-	return files
+	add("tls-cert", auth.chain)
+	add("tls-client-ca", auth.clientCAs)
+	add("peer-tls-cert", node.Chain)
+	add("peer-tls-ca", node.Authorities)
+	return all
 }
 
-// expiry returns the earliest expiry of the certificates in the file.
-func (c certificateFile) expiry() (expires time.Time, err error) {
-	rest, err := os.ReadFile(c.path)
-	if err != nil {
-		return expires, err
-	}
-	for block, rest := pem.Decode(rest); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		certificate, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return expires, fmt.Errorf("%s: %w", c.path, err)
-		}
-		if expires.IsZero() || certificate.NotAfter.Before(expires) {
-			expires = certificate.NotAfter
-		}
-	}
-	if expires.IsZero() {
-		return expires, errors.New(c.path + " contains no certificate")
-	}
-	return expires, nil
-}
-
-// expiries returns a function that reads the expiry of each readable file.
-func expiries(files func() []certificateFile) func() []inspection.Certificate {
-	return func() (all []inspection.Certificate) {
-		for _, file := range files() {
-			if expires, err := file.expiry(); err == nil {
-				all = append(all, inspection.Certificate{Flag: file.flag, Expires: expires})
-			}
-		}
-		return all
-	}
+// expiries describes the certificates in use, which are not those in the files after a failed
+// reload.
+func (n *Node) expiries() []inspection.Certificate {
+	return expiries(n.access.load(), n.PeerCertificates())
 }
 
 // expiryWarner logs certificates that expire soon. It is not safe for concurrent use.
 type expiryWarner struct {
 	logger *slog.Logger
-	logged map[certificateFile]time.Time
+	logged map[string]time.Time // by flag
 }
 
 func newExpiryWarner(logger *slog.Logger) *expiryWarner {
-	return &expiryWarner{logger: logger, logged: map[certificateFile]time.Time{}}
+	return &expiryWarner{logger: logger, logged: map[string]time.Time{}}
 }
 
-// check logs each file that has expired or will soon, at most once a day.
-func (e *expiryWarner) check(files []certificateFile) {
-	for _, file := range files {
-		expires, err := file.expiry()
+// check logs each certificate that has expired or will soon, at most once a day.
+func (e *expiryWarner) check(c *Config, certificates []inspection.Certificate) {
+	files := map[string]string{
+		"tls-cert": c.TLSCert, "tls-client-ca": c.TLSClientCA,
+		"peer-tls-cert": c.PeerTLSCert, "peer-tls-ca": c.PeerTLSCA,
+	}
+	for _, certificate := range certificates {
+		flag, expires := certificate.Flag, certificate.Expires
 		left := time.Until(expires)
-		if err != nil || left > expiryWarningPeriod || time.Since(e.logged[file]) < expiryLogInterval {
-			continue // read errors are reported where the file is loaded
+		if left > expiryWarningPeriod || time.Since(e.logged[flag]) < expiryLogInterval {
+			continue
 		}
-		e.logged[file] = time.Now()
+		e.logged[flag] = time.Now()
 		if left <= 0 {
 			e.logger.Error("a certificate has expired; connections that need it fail",
-				"flag", file.flag, "file", file.path, "expired", expires)
+				"flag", flag, "file", files[flag], "expired", expires)
 			continue
 		}
 		e.logger.Warn("a certificate expires soon; replace the file, no restart is needed",
-			"flag", file.flag, "file", file.path, "expires", expires, "days", int(left.Hours()/24))
+			"flag", flag, "file", files[flag], "expires", expires, "days", int(left.Hours()/24))
 	}
 }
 
 // expiryCollector exports the expiry times of the certificates.
 type expiryCollector struct {
-	files       func() []certificateFile
+	expiries    func() []inspection.Certificate
 	description *prometheus.Desc
 }
 
-func newExpiryCollector(files func() []certificateFile) *expiryCollector {
-	return &expiryCollector{files, prometheus.NewDesc("coordd_certificate_expiry_timestamp_seconds",
-		"Earliest expiry of the certificates in the file that the flag names, in Unix time.",
+func newExpiryCollector(expiries func() []inspection.Certificate) *expiryCollector {
+	return &expiryCollector{expiries, prometheus.NewDesc("coordd_certificate_expiry_timestamp_seconds",
+		"Earliest expiry of the certificates in use for the flag, in Unix time.",
 		[]string{"flag"}, nil)}
 }
 
@@ -120,10 +91,8 @@ func (c *expiryCollector) Describe(to chan<- *prometheus.Desc) { to <- c.descrip
 
 // Collect implements prometheus.Collector.
 func (c *expiryCollector) Collect(to chan<- prometheus.Metric) {
-	for _, file := range c.files() {
-		if expires, err := file.expiry(); err == nil {
-			to <- prometheus.MustNewConstMetric(
-				c.description, prometheus.GaugeValue, float64(expires.Unix()), file.flag)
-		}
+	for _, certificate := range c.expiries() {
+		to <- prometheus.MustNewConstMetric(
+			c.description, prometheus.GaugeValue, float64(certificate.Expires.Unix()), certificate.Flag)
 	}
 }

@@ -101,7 +101,12 @@ func (n *Node) Status() transport.Status {
 // Reload reads the users and certificates again, and calls Config.Reread. After an error, which is
 // also logged, the previous ones stay in effect. The node reloads by itself within a minute of a
 // change to one of its files.
-func (n *Node) Reload() error { return usersStore{n.reloader}.Load() }
+//
+// The certificates of the peer port are reloaded separately, so that a fault in them does not delay
+// the removal of a user.
+func (n *Node) Reload() error {
+	return errors.Join(n.ReloadPeerTLS(), usersStore{n.reloader}.Load())
+}
 
 func (n *Node) setUsers(users []resp.User) error { return n.redis.SetUsers(users) }
 

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/internal/usersfile"
 	"github.com/coordd/coordd/transport/resp"
 )
@@ -48,6 +49,7 @@ const reloadInterval = time.Minute
 type reloadable interface {
 	setUsers(users []resp.User) error // at the Redis port
 	SetGossipKeys(keys [][]byte) error
+	expiries() []inspection.Certificate
 }
 
 // reloader reloads users, certificates and gossip keys.
@@ -92,7 +94,7 @@ func (r *reloader) run(ctx context.Context) {
 		if !slices.EqualFunc(r.seen, r.stat(), sameFile) {
 			_ = r.reload() // it is logged
 		}
-		r.expiryWarner.check(r.config.certificates())
+		r.expiryWarner.check(r.config, r.node.expiries())
 		r.mu.Unlock()
 		select {
 		case <-ctx.Done():
@@ -146,7 +148,7 @@ func (r *reloader) reload() error {
 	config.warn(r.logger)
 	r.seen = r.stat() // the settings may name other files now
 	r.logger.Info("reloaded users, certificates and keys", "users", len(next.users))
-	r.expiryWarner.check(config.certificates())
+	r.expiryWarner.check(config, r.node.expiries())
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/transport/resp"
 )
 
@@ -18,6 +19,7 @@ type fakeNode func(users []resp.User)
 
 func (r fakeNode) setUsers(users []resp.User) error { r(users); return nil }
 func (fakeNode) SetGossipKeys([][]byte) error       { return nil }
+func (fakeNode) expiries() []inspection.Certificate { return nil }
 
 // Without a signal, a change is applied within a minute, and an invalid file is logged once.
 func TestChangedFilesAreReloadedEveryMinute(t *testing.T) {

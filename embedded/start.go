@@ -176,6 +176,7 @@ func (p *plan) start() (_ *Node, err error) {
 		return nil, errors.Join(err, n.Node.Stop(canceled))
 	}
 	n.reloader = newReloader(p.config, &n.access, n)
+	n.SetRestartCheck(newRestartCheck(n, p.node).run)
 	n.redis.SetUserStore(usersStore{n.reloader})
 	n.tasks.Go(func() { n.reloader.run(n.redis.Native().Stopping()) })
 	n.serve("redis", p.redis, n.redis.Serve)
@@ -198,7 +199,7 @@ func (n *Node) newServers(p *plan) (err error) {
 	if err != nil {
 		return err
 	}
-	n.Inspection().Recorder().SetCertificates(expiries(c.certificates))
+	n.Inspection().Recorder().SetCertificates(n.expiries)
 	exported, served := prometheus.NewRegistry(), prometheus.NewRegistry()
 	n.http = httpapi.NewServer(httpapi.Config{
 		Node: n, Metrics: served, Build: build, Authorize: n.authorize,
@@ -206,7 +207,7 @@ func (n *Node) newServers(p *plan) (err error) {
 		MaxConnections: p.connections.HTTP, AllowedHosts: c.browserHosts(), Settings: c.settings(),
 	})
 	own := []prometheus.Collector{
-		n.Node.Collector(), n.redis.Collector(), newExpiryCollector(c.certificates),
+		n.Node.Collector(), n.redis.Collector(), newExpiryCollector(n.expiries),
 		httpapi.NewCollector(n, build), n.http.Collector(), droppedLinesCollector(c.logger()),
 	}
 	exported.MustRegister(own...)

@@ -17,25 +17,34 @@ import (
 // probably unintended. It opens no port and changes no file. StartNode does not require it.
 func (c *Config) Validate() error {
 	checked := *c
-	if _, err := checked.load(); err != nil {
+	auth, certificates, err := checked.loadAll()
+	if err != nil {
 		return err
 	}
 	config, logger := checked.nodeConfig(), c.logger()
-	if config.TLS != nil {
-		if err := peer.CheckTLS(*config.TLS, config.ClusterName); err != nil {
-			advice := ""
-			if strings.Contains(err.Error(), peer.RoleURI(config.ClusterName)) {
-				advice = "; create it with coordd cert --cluster-name " + config.ClusterName
-			}
-			return options.Configf("%v%s", err, advice)
-		}
-	}
 	if config.BootstrapExpect == 0 && len(config.Join) == 0 && isUnused(config.DataDir) {
 		logger.Warn("this node would never become ready, because its data directory is empty and it " +
 			"has neither bootstrap-expect, to found a cluster, nor join, to find one")
 	}
-	newExpiryWarner(logger).check(c.certificates())
+	newExpiryWarner(logger).check(c, expiries(auth, certificates))
 	return nil
+}
+
+// loadAll is load, and also reads the certificates that the peer port loads when it opens.
+func (c *Config) loadAll() (auth access, certificates peer.Certificates, err error) {
+	if auth, err = c.load(); err != nil {
+		return auth, certificates, err
+	}
+	if files := c.nodeConfig().TLS; files != nil {
+		if certificates, err = peer.ReadCertificates(*files, c.ClusterName); err != nil {
+			advice := ""
+			if strings.Contains(err.Error(), peer.RoleURI(c.ClusterName)) {
+				advice = "; create it with coordd init --renew, or coordd cert --cluster-name " + c.ClusterName
+			}
+			err = options.Configf("%v%s", err, advice)
+		}
+	}
+	return auth, certificates, err
 }
 
 // isUnused reports whether a data directory is missing or empty.

@@ -87,7 +87,8 @@ type Node struct {
 	isReady     atomic.Bool // this node has caught up with its leader once
 	failure     atomic.Pointer[failure]
 
-	users userWatch
+	users        userWatch
+	restartCheck atomic.Pointer[RestartCheck]
 
 	versions *upgrade.Versions
 	// questionHandler is what Answer was given.

@@ -22,7 +22,7 @@ const (
 	classLastIndex      frameClass = 5  // asks for the last index of the log
 	classMachineVersion frameClass = 6  // asks for upgrade.Versions.Report
 	classPast           frameClass = 7  // asks for the receiver's record of the sender
-	classStatus         frameClass = 8  // asks for the status as JSON
+	classStatus         frameClass = 8  // asks for the status as JSON; any body adds the selfCheck
 	classQuestion       frameClass = 9  // a request of one Redis server to another
 	classMemoryLimit    frameClass = 12 // asks for Config.MaxStateMemory
 	classInspection     frameClass = 20 // an inspection.Query as JSON
@@ -49,7 +49,8 @@ var messageHandlers = map[frameClass]func(*Node, message){
 	},
 	classPast: func(n *Node, m message) { m.respond(n.pasts.Encode(m.from, n.entryTerm)) },
 	classStatus: func(n *Node, m message) {
-		go func() { m.respond(n.statusAnswer()) }() // a long entry must not delay probes
+		withCheck := len(m.body) > 0
+		go func() { m.respond(n.statusAnswer(withCheck)) }() // a long entry must not delay probes
 	},
 	classQuestion:    func(n *Node, m message) { m.respond(n.answerQuestion(m.body)) },
 	classMemoryLimit: func(n *Node, m message) { m.respond(n.memoryLimitAnswer()) },

@@ -15,8 +15,13 @@ import (
 const surveyTimeout = time.Second
 
 // statusAnswer encodes the status for another node, without the lists that all nodes share.
-func (n *Node) statusAnswer() []byte {
-	answer, err := json.Marshal(n.Status().Own().Status)
+func (n *Node) statusAnswer(withCheck bool) []byte {
+	status := n.Status()
+	report := checkedStatus{Status: status.Own().Status}
+	if withCheck {
+		report.Check = n.checkSelf(status)
+	}
+	answer, err := json.Marshal(report)
 	if err != nil {
 		n.log.Error("cannot encode the status as JSON", "error", err)
 		return nil
@@ -30,29 +35,31 @@ func (n *Node) Survey(ctx context.Context) []transport.Health {
 	if len(here.Members) == 0 {
 		return []transport.Health{here.Own()}
 	}
-	ask := func(ctx context.Context, to peer.Target) (transport.Health, error) {
+	ask := func(ctx context.Context, to peer.Target) (checkedHealth, error) {
 		if string(to.NodeID) == here.NodeID {
-			return here.Own(), nil
+			return checkedHealth{here.Own(), n.checkSelf(here)}, nil
 		}
 		return n.healthOf(ctx, to), nil
 	}
 	all := make([]transport.Health, len(here.Members))
+	checks := make([]*selfCheck, len(here.Members))
 	for reply := range peers.Ask(ctx, surveyTimeout, targetsOf(here.Members), ask) {
-		health := reply.Value
+		health := reply.Value.Health
 		health.Member = here.Members[reply.Index]
 		if health.Status != nil {
 			health.Host, health.Zone = health.Status.Host, health.Status.Zone
 		}
 		n.locations.remember(&health.Member)
-		all[reply.Index] = health
+		all[reply.Index], checks[reply.Index] = health, reply.Value.check
 	}
+	addProblems(all, checks)
 	return all
 }
 
 // healthOf asks another node. It leaves Health.Member to the caller.
-func (n *Node) healthOf(ctx context.Context, target peer.Target) (health transport.Health) {
+func (n *Node) healthOf(ctx context.Context, target peer.Target) (health checkedHealth) {
 	asked := time.Now()
-	answer, err := n.ask(ctx, target, classStatus, nil)
+	answer, err := n.ask(ctx, target, classStatus, []byte{1})
 	health.RoundTrip = time.Since(asked)
 	switch {
 	case ctx.Err() != nil:
@@ -62,9 +69,11 @@ func (n *Node) healthOf(ctx context.Context, target peer.Target) (health transpo
 	case len(answer) == 0:
 		health.Problem = "it runs an older build, which does not report its status to other nodes"
 	default:
-		health.Status = new(transport.Status)
-		if err := json.Unmarshal(answer, health.Status); err != nil {
-			health.Status, health.Problem = nil, "its answer is not a status: "+err.Error()
+		report := checkedStatus{Status: new(transport.Status)}
+		if err := json.Unmarshal(answer, &report); err != nil {
+			health.Problem = "its answer is not a status: " + err.Error()
+		} else {
+			health.Status, health.check = report.Status, report.Check
 		}
 	}
 	return health

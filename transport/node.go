@@ -217,6 +217,9 @@ type Status struct {
 	// Notices are warnings, as sentences: that the state is near its memory limit and, in
 	// COORDD.STATUS, that clients cannot work as they are set up.
 	Notices []string `json:"notices,omitempty"`
+	// Problems are faults that do not stop the node from serving yet, as sentences with a remedy: in
+	// its files, its certificates or its gossip. Only a survey looks for them.
+	Problems []string `json:"problems,omitempty"`
 	// Gossip is what gossip shows to this node, itself included; empty without gossip.
 	Gossip []Gossiper `json:"gossip,omitempty"`
 	// Workers are the first MaxGossipWorkers of those that gossip shows to this node.

@@ -30,6 +30,9 @@ var rooms = []room{
 		},
 		nil,
 		"a door knows the node only through the interfaces of package transport, so that it can be tested without Raft"},
+	{"transport/peer", []string{"transport/peer", "internal/authority", "internal/syncutil"},
+		nil,
+		"it connects nodes, and knows nothing of how a node is put together"},
 	{"transport/native",
 		[]string{
 			"transport", "transport/resp/wire", "fsm", "internal/inspection", "internal/access",

@@ -27,6 +27,11 @@ var project = policy{
 	},
 	// A release empties this list.
 	added: map[string]string{
+		"transport/peer.(*Port).Certificates": "the expiry metric describes those in use",
+		"transport/peer.(*Port).ReloadTLS":    "SIGHUP reloads the peer port too",
+		"transport/peer.Certificates":         "it is what ReadCertificates returns",
+		"transport/peer.ReadCertificates":     "a survey compares those of the next start",
+
 		"transport/native.(*Account).GivesUp": "the Redis port checks permissions before native does",
 
 		"raftnode/recovery.Options.Reached":  "tokens must start above dropped entries",

@@ -22,13 +22,17 @@ func (t task) wait(ctx context.Context, s *Service, _ uint64, _ Client) command.
 }
 
 // parseNodes parses COORDD.NODES.
-func parseNodes(request) (Call, *command.Reply) {
+func parseNodes(r request) (Call, *command.Reply) {
 	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
 		if s.surveyor == nil {
 			return command.Errorf(command.CodeGeneric, "this node cannot query the other members")
 		}
 		var rows []command.Reply
 		for _, health := range s.surveyor.Survey(ctx) {
+			if status := health.Status; status != nil && len(status.Problems) > 0 &&
+				!r.who.Account.Operator { // the details may quote the node's files
+				status.Problems = []string{"it has a fault; ask as an operator for the details"}
+			}
 			rows = append(rows, healthReply(health))
 		}
 		return command.Array(rows...)
@@ -43,7 +47,10 @@ func healthReply(health transport.Health) command.Reply {
 		uptime = max(time.Since(status.StartedAt), 0)
 	}
 	number := func(n uint64) command.Reply { return command.Integer(int64(n)) }
-	var differing []command.Reply
+	var differing, problems []command.Reply
+	for _, problem := range status.Problems {
+		problems = append(problems, text(problem))
+	}
 	for _, nodeID := range status.UsersDifferFrom {
 		differing = append(differing, text(nodeID))
 	}
@@ -71,6 +78,7 @@ func healthReply(health transport.Health) command.Reply {
 		text("host"), text(health.Host),
 		text("zone"), text(health.Zone),
 		text("users_differ_from"), command.Array(differing...),
+		text("problems"), command.Array(problems...),
 	)
 }
 

@@ -1,5 +1,7 @@
 package peer
 
+import "crypto/tls"
+
 // SetUnframed makes the port behave, from its next handshake on, like a release without Raft
 // frames.
 func (p *Port) SetUnframed(unframed bool) { p.unframed.Store(unframed) }
@@ -15,4 +17,11 @@ func (p *Port) DropConnections() {
 	for _, conn := range conns {
 		_ = conn.Close()
 	}
+}
+
+// PresentUnchecked makes the port present the certificate of files, which it would refuse to load.
+func (p *Port) PresentUnchecked(files TLS) error {
+	certificate, err := tls.LoadX509KeyPair(files.CertFile, files.KeyFile)
+	p.security.loaded.Load().config.Certificates = []tls.Certificate{certificate}
+	return err
 }

@@ -8,12 +8,15 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/coordd/coordd/internal/authority"
 	"github.com/coordd/coordd/internal/syncutil"
 )
 
@@ -34,25 +37,47 @@ func RoleURI(clusterName string) string {
 }
 
 // CheckTLS reports what is wrong with a node's files, before it starts: one that cannot be read, or
-// a certificate that other nodes would refuse.
+// a certificate that other nodes would refuse. A start and a reload make the same check.
 func CheckTLS(files TLS, clusterName string) error {
-	s := &security{files: files, role: RoleURI(clusterName)}
-	config, err := s.load()
-	if err != nil {
-		return err
+	_, err := ReadCertificates(files, clusterName)
+	return err
+}
+
+// Certificates are the parsed certificates of a node's peer port.
+type Certificates struct {
+	// Chain is the node's own certificate, followed by any intermediate ones.
+	Chain []*x509.Certificate
+	// Authorities are those of TLS.CAFile.
+	Authorities []*x509.Certificate
+}
+
+// ReadCertificates returns the certificates in a node's files. Its errors are those of CheckTLS.
+func ReadCertificates(files TLS, clusterName string) (Certificates, error) {
+	_, certificates, err := (&security{files: files, role: RoleURI(clusterName)}).load()
+	return certificates, err
+}
+
+// Certificates returns those that new connections use. They are empty without TLS.
+func (p *Port) Certificates() Certificates {
+	s := p.security
+	if s == nil {
+		return Certificates{}
 	}
-	var shown []*x509.Certificate
-	for _, bytes := range config.Certificates[0].Certificate {
-		certificate, err := x509.ParseCertificate(bytes)
-		if err != nil {
-			return fmt.Errorf("peer TLS: %s: %w", files.CertFile, err)
-		}
-		shown = append(shown, certificate)
+	_, _ = s.current() // it fails only before the first load
+	return s.loaded.Load().certificates
+}
+
+// ReloadTLS reads the certificate files now. After an error, which is also logged, the previous
+// certificates stay in use.
+func (p *Port) ReloadTLS() error {
+	s := p.security
+	if s == nil {
+		return nil
 	}
-	if err := config.VerifyConnection(tls.ConnectionState{PeerCertificates: shown}); err != nil {
-		return fmt.Errorf("peer TLS: other nodes would refuse %s: %w", files.CertFile, err)
-	}
-	return nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stamp, s.fault = [3]time.Time{}, ""
+	return s.refresh()
 }
 
 // security puts TLS on connections. A nil *security leaves them plain.
@@ -61,14 +86,19 @@ type security struct {
 	role   string
 	logger hclog.Logger
 
-	loaded    atomic.Pointer[tls.Config] // the last result of reload
+	loaded    atomic.Pointer[loadedTLS]
 	reloading atomic.Bool
 
 	mu     sync.Mutex // held while the files are read
-	config *tls.Config
 	stamp  [3]time.Time
 	looked time.Time
 	fault  string // why the files cannot be used now, as it was logged
+}
+
+// loadedTLS is the result of the last successful load.
+type loadedTLS struct {
+	config       *tls.Config
+	certificates Certificates
 }
 
 // newSecurity reads the files once, so that a wrong path shows at start.
@@ -121,48 +151,52 @@ func (s *security) dial(ctx context.Context, conn *trackedConn) error {
 // previous configuration, so that the node can still reach its peers.
 func (s *security) current() (*tls.Config, error) {
 	if s.loaded.Load() == nil {
-		return s.reload()
-	}
-	if s.reloading.CompareAndSwap(false, true) {
-		syncutil.WaitFor(reloadTimeout, func() {
-			defer s.reloading.Store(false)
-			_, _ = s.reload() // only the first call can fail
-		})
-	}
-	return s.loaded.Load(), nil
-}
-
-// reload gives the configuration, read anew when a file changed. A renewal that cannot be read
-// leaves the one before in force, and is logged once.
-func (s *security) reload() (*tls.Config, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.config != nil && time.Since(s.looked) < reloadInterval {
-		return s.config, nil
-	}
-	s.looked = time.Now()
-	stamp, err := s.stamps()
-	if err == nil && s.config != nil && stamp == s.stamp {
-		return s.config, nil
-	}
-	var config *tls.Config
-	if err == nil {
-		config, err = s.load()
-	}
-	if err != nil {
-		if s.config == nil {
+		if err := s.reload(); err != nil {
 			return nil, err
 		}
-		if s.fault != err.Error() {
-			s.fault = err.Error()
-			s.logger.Error("a certificate file is invalid; keeping the previous node certificates",
-				"error", err)
-		}
-		return s.config, nil
+	} else if s.reloading.CompareAndSwap(false, true) {
+		syncutil.WaitFor(reloadTimeout, func() {
+			defer s.reloading.Store(false)
+			_ = s.reload() // it is logged
+		})
 	}
-	s.config, s.stamp, s.fault = config, stamp, ""
-	s.loaded.Store(config)
-	return config, nil
+	return s.loaded.Load().config, nil
+}
+
+// reload is refresh, at most once in reloadInterval.
+func (s *security) reload() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.loaded.Load() != nil && time.Since(s.looked) < reloadInterval {
+		return nil
+	}
+	return s.refresh()
+}
+
+// refresh loads the files if they have changed. Invalid files leave the previous configuration in
+// use, and are logged once. mu must be held.
+func (s *security) refresh() error {
+	s.looked = time.Now()
+	stamp, err := s.stamps()
+	if err == nil && s.loaded.Load() != nil && stamp == s.stamp {
+		return nil
+	}
+	if err == nil {
+		config, certificates, loadErr := s.load()
+		if err = loadErr; err == nil {
+			s.loaded.Store(&loadedTLS{config, certificates})
+			s.stamp, s.fault = stamp, ""
+			return nil
+		}
+	}
+	// The error about an expired certificate ends with the current time.
+	fault, _, _ := strings.Cut(err.Error(), "current time")
+	if s.loaded.Load() != nil && s.fault != fault {
+		s.fault = fault
+		s.logger.Error("a certificate file is invalid; keeping the previous node certificates",
+			"error", err)
+	}
+	return err
 }
 
 // stamps gives the files' times of change.
@@ -177,21 +211,30 @@ func (s *security) stamps() (stamp [3]time.Time, err error) {
 	return stamp, nil
 }
 
-// load reads the files into a configuration that both sides use.
-func (s *security) load() (*tls.Config, error) {
+// load reads the files into a configuration that both sides use. It refuses a certificate that a
+// node with the same authorities would refuse.
+func (s *security) load() (_ *tls.Config, parsed Certificates, _ error) {
 	certificate, err := tls.LoadX509KeyPair(s.files.CertFile, s.files.KeyFile)
+	if err == nil {
+		parsed.Chain, err = x509.ParseCertificates(slices.Concat(certificate.Certificate...))
+	}
 	if err != nil {
-		return nil, fmt.Errorf("peer TLS: certificate %s with key %s: %w", s.files.CertFile, s.files.KeyFile, err)
+		return nil, parsed, fmt.Errorf("peer TLS: certificate %s with key %s: %w",
+			s.files.CertFile, s.files.KeyFile, err)
 	}
 	pem, err := os.ReadFile(s.files.CAFile)
 	if err != nil {
-		return nil, fmt.Errorf("peer TLS: %w", err)
+		return nil, parsed, fmt.Errorf("peer TLS: %w", err)
 	}
 	authorities := x509.NewCertPool()
 	if !authorities.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("peer TLS: %s contains no certificate", s.files.CAFile)
+		return nil, parsed, fmt.Errorf("peer TLS: %s contains no certificate", s.files.CAFile)
 	}
+	parsed.Authorities = authority.Certificates(pem)
 	verify := func(state tls.ConnectionState) error { return s.verify(state, authorities) }
+	if err := verify(tls.ConnectionState{PeerCertificates: parsed.Chain}); err != nil {
+		return nil, parsed, fmt.Errorf("peer TLS: other nodes would refuse %s: %w", s.files.CertFile, err)
+	}
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS13,
 		Certificates: []tls.Certificate{certificate},
@@ -200,7 +243,7 @@ func (s *security) load() (*tls.Config, error) {
 		InsecureSkipVerify:     true,
 		VerifyConnection:       verify,
 		SessionTicketsDisabled: true,
-	}, nil
+	}, parsed, nil
 }
 
 // verify checks the other side's chain and role.
@@ -218,6 +261,10 @@ func (s *security) verify(state tls.ConnectionState, authorities *x509.CertPool)
 		Intermediates: intermediates,
 		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok &&
+		invalid.Reason == x509.Expired {
+		return fmt.Errorf("the peer's certificate is not valid now: %w", err)
+	}
 	if err != nil {
 		return fmt.Errorf("the peer's certificate is not signed by an authority of %s: %w",
 			s.files.CAFile, err)

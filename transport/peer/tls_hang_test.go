@@ -25,7 +25,7 @@ func TestHangingCertificateFileDoesNotBlockConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := s.loaded.Load()
+	first := s.loaded.Load().config
 	// Opening a FIFO blocks until it has a writer.
 	if err := os.Remove(files.KeyFile); err != nil {
 		t.Fatal(err)

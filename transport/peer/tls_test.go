@@ -129,7 +129,16 @@ func TestOnlyNodesOfTheClusterPassTLS(t *testing.T) {
 		"other authority":       others.issue("forged", role),
 	} {
 		t.Run(name, func(t *testing.T) {
-			stranger := startTCP(t, "s", files)
+			var own *peer.TLS
+			if files != nil {
+				own = nodes.issue("s", role)
+			}
+			stranger := startTCP(t, "s", own)
+			if files != nil { // a node would not load them
+				if err := stranger.port.PresentUnchecked(*files); err != nil {
+					t.Fatal(err)
+				}
+			}
 			if _, err := stranger.port.Identify(t.Context(), b.port.Addr().String()); err == nil {
 				t.Error("the stranger was let in")
 			}
@@ -140,18 +149,49 @@ func TestOnlyNodesOfTheClusterPassTLS(t *testing.T) {
 	}
 }
 
-func TestTLSFilesAreCheckedAtStart(t *testing.T) {
-	files := newAuthority(t, "nodes").issue("a", peer.RoleURI("test"))
-	files.CAFile = files.KeyFile
-	_, err := peer.Listen(peer.Config{
-		Identity:      func() peer.Identity { return peer.Identity{ClusterName: "test", NodeID: "a", Address: "a:1"} },
-		ListenAddress: "127.0.0.1:0",
-		TLS:           files,
-		Authorizer:    peer.NewRoster(),
-		Handler:       &echoHandler{},
-	})
-	if err == nil {
-		t.Fatal("a file without a certificate passed as an authority")
+func TestRefusedCertificateIsNeverLoaded(t *testing.T) {
+	nodes, role := newAuthority(t, "nodes"), peer.RoleURI("test")
+	forged, noAuthority := newAuthority(t, "others").issue("a", role), nodes.issue("b", role)
+	forged.CAFile, noAuthority.CAFile = nodes.file, noAuthority.KeyFile
+	expired := newAuthority(t, "expired")
+	expired.certificate.NotAfter = time.Now().Add(-time.Minute)
+	expired.write("ca.pem", "CERTIFICATE", expired.sign(expired.certificate, &expired.key.PublicKey))
+	for name, files := range map[string]*peer.TLS{
+		"other cluster":   nodes.issue("c", peer.RoleURI("other")),
+		"other authority": forged,
+		"no authority":    noAuthority,
+		"expired":         expired.issue("d", role),
+	} {
+		t.Run(name, func(t *testing.T) {
+			if peer.CheckTLS(*files, "test") == nil {
+				t.Error("the check passes")
+			}
+			identity := peer.Identity{ClusterName: "test", NodeID: "a", Address: "a:1"}
+			if port, err := peer.Listen(peer.Config{
+				Identity: func() peer.Identity { return identity }, ListenAddress: "127.0.0.1:0",
+				TLS: files, Authorizer: peer.NewRoster(), Handler: &echoHandler{},
+			}); err == nil {
+				_ = port.Close()
+				t.Error("a node starts")
+			}
+			own := newAuthority(t, "own").issue("a", role)
+			port := startTCP(t, "a", own).port
+			before := port.Certificates().Chain[0]
+			for to, from := range map[string]string{
+				own.CertFile: files.CertFile, own.KeyFile: files.KeyFile, own.CAFile: files.CAFile,
+			} {
+				content, err := os.ReadFile(from)
+				if err == nil {
+					err = os.WriteFile(to, content, 0o600)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := port.ReloadTLS(); err == nil || !port.Certificates().Chain[0].Equal(before) {
+				t.Errorf("a reload does not keep the previous certificate: %v", err)
+			}
+		})
 	}
 }
 

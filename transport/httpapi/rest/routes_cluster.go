@@ -68,6 +68,7 @@ var (
 		{name: "host", about: "host name of its machine, empty if unknown"},
 		{name: "zone", about: "its failure domain, empty if unknown"},
 		{name: "users_differ_from", is: manyTexts, about: "members that have other users in their files"},
+		{name: "problems", is: manyTexts, about: "faults in its files, certificates or gossip"},
 	}}
 	nodesShape = &shape{"NodeList", "The members of the cluster.", []property{
 		{name: "nodes", is: objects, of: nodeShape, about: "in the order of the configuration"},

@@ -1,59 +1,181 @@
+//go:build integration
+
 package admin
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/embedded"
 )
 
+// testCluster runs the nodes of a directory of coordd init. Each reads its files from a directory
+// of its own, into which install copies them.
+type testCluster struct {
+	t             *testing.T
+	dir, machines string
+	hosts         []string
+	nodes         []*embedded.Node
+}
+
 // The ports are fixed, so each node has a loopback address of its own.
-func TestInitWritesWorkingCluster(t *testing.T) {
-	dir, prefix := t.TempDir(), fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))
-	hosts := []string{prefix + "1", prefix + "2", prefix + "3"}
-	if err := runInit(t, dir, hosts...); err != nil {
-		t.Fatal(err)
+func startCluster(t *testing.T) *testCluster {
+	c := &testCluster{t: t, dir: t.TempDir(), machines: t.TempDir()}
+	prefix := fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))
+	c.hosts = []string{prefix + "1", prefix + "2", prefix + "3"}
+	mustInit(t, c.dir, "--cluster-name prod --days 5 "+strings.Join(c.hosts, " "))
+	for _, host := range c.hosts {
+		machine := filepath.Join(c.machines, host)
+		err := runInit(t, c.dir, "--install-dir", machine, "--data-dir", t.TempDir(), host)
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	var nodes []*embedded.Node
-	for _, host := range hosts {
-		config := loadNode(t, dir, host)
-		config.Logger = slog.New(slog.DiscardHandler)
+	for _, host := range c.hosts {
+		c.install(host)
+		file := filepath.Join(c.machines, host, configFile)
+		config, err := embedded.LoadConfig(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		config.Logger, config.WatchFile = slog.New(slog.DiscardHandler), file
+		config.Reread = func() (embedded.Config, error) { return embedded.LoadConfig(file) }
 		node, err := embedded.StartNode(ctx, config)
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = node.Stop(ctx) }) // at once, because ctx has ended
-		nodes = append(nodes, node)
+		c.nodes = append(c.nodes, node)
 	}
-	for _, node := range nodes {
-		if err := node.WaitReady(ctx); err != nil {
-			t.Fatal(err)
+	c.awaitCheck("")
+	return c
+}
+
+func (c *testCluster) install(host string) {
+	for name, content := range readTree(c.t, filepath.Join(c.dir, host)) {
+		writeFile(c.t, filepath.Join(c.machines, host), name, content)
+	}
+}
+
+// env returns the environment of operator.env or app.env.
+func (c *testCluster) env(file string) *cli.Env {
+	variables, env := map[string]string{}, quietEnv()
+	for line := range strings.Lines(readTree(c.t, c.dir)[file]) {
+		name, value, _ := strings.Cut(strings.TrimPrefix(line, "export "), "=")
+		variables[name] = strings.Trim(value, "'\n")
+	}
+	env.Getenv = func(name string) string { return variables[name] }
+	return env
+}
+
+// awaitCheck waits until the verdict of --check is a failure and the output matches a pattern, or
+// until the check passes if the pattern is empty. It skips the time in which problems may settle.
+func (c *testCluster) awaitCheck(pattern string) {
+	c.t.Helper()
+	var output strings.Builder
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(settleInterval / 10) {
+		env := c.env(operatorFile)
+		output.Reset()
+		env.Stdout = &output
+		if pattern == "" {
+			if RunStatus(c.t.Context(), env, []string{"--check"}) == nil {
+				return
+			}
+			continue
+		}
+		var answers []nodeAnswer
+		if RunStatus(c.t.Context(), env, []string{"--json"}) != nil ||
+			json.Unmarshal([]byte(output.String()), &answers) != nil {
+			continue
+		}
+		for _, answer := range answers {
+			if checkHealth(answers, answer.Health) != nil && regexp.MustCompile(pattern).
+				MatchString(strings.Join(memberProblems(answer.Health), "\n")) {
+				return
+			}
 		}
 	}
+	c.t.Fatalf("want %q, got:\n%s", pattern, &output)
+}
+
+// daysLeft returns the expiry metric of the first node for a flag.
+func (c *testCluster) daysLeft(flag string) time.Duration {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(c.nodes[0].Collector())
+	families, _ := registry.Gather()
+	for _, family := range families {
+		for _, metric := range family.GetMetric() {
+			if family.GetName() == "coordd_certificate_expiry_timestamp_seconds" &&
+				metric.GetLabel()[0].GetValue() == flag {
+				return time.Until(time.Unix(int64(metric.GetGauge().GetValue()), 0)).Round(day) / day
+			}
+		}
+	}
+	return 0
+}
+
+func TestInitWritesWorkingCluster(t *testing.T) {
+	c := startCluster(t)
 	for file, isOperator := range map[string]bool{operatorFile: true, appFile: false} {
-		variables := map[string]string{}
-		for line := range strings.Lines(readTree(t, dir)[file]) {
-			name, value, _ := strings.Cut(strings.TrimPrefix(line, "export "), "=")
-			variables[name] = strings.Trim(value, "'\n")
-		}
-		env := &cli.Env{
-			Stdout: io.Discard, Stderr: io.Discard,
-			Getenv: func(name string) string { return variables[name] },
-		}
-		if err := RunMembers(ctx, env, nil); err != nil {
+		if err := RunMembers(t.Context(), c.env(file), nil); err != nil {
 			t.Errorf("%s: %v", file, err)
 		}
-		if err := RunUsers(ctx, env, nil); (err == nil) != isOperator {
+		if err := RunUsers(t.Context(), c.env(file), nil); (err == nil) != isOperator {
 			t.Errorf("%s: listing the users returns %v", file, err)
 		}
 	}
+	host, node := c.hosts[0], c.nodes[0]
+	about, machine := regexp.QuoteMeta(host)+":7580: ", filepath.Join(c.machines, host)
+
+	// The certificates are renewed without their keys.
+	mustInit(t, c.dir, "--days 300")
+	for _, name := range []string{"node.pem", "server.pem"} {
+		writeFile(t, machine, name, readTree(t, c.dir)[host+"/"+name])
+	}
+	if err := node.Reload(); err == nil || c.daysLeft("tls-cert")+c.daysLeft("peer-tls-cert") != 10 {
+		t.Errorf("the metric does not describe the certificates in use after the reload: %v", err)
+	}
+	c.awaitCheck(about + "it would not start again")
+	if err := RunStatus(t.Context(), c.env(appFile), []string{"--check"}); err == nil ||
+		strings.Contains(err.Error(), machine) {
+		t.Errorf("an application's check returns %v", err)
+	}
+	c.install(host)
+	if err := node.Reload(); err != nil || c.daysLeft("tls-cert")+c.daysLeft("peer-tls-cert") != 600 {
+		t.Errorf("the metric does not describe the renewed certificates: %v", err)
+	}
+	c.awaitCheck("")
+
+	config := readTree(t, machine)[configFile]
+	writeFile(t, machine, configFile,
+		regexp.MustCompile(`data-dir = "`).ReplaceAllString(config, `${0}/missing`))
+	c.awaitCheck(about + ".*data-dir has changed")
+
+	// Only one node gets the first two steps of a new authority.
+	mustInit(t, c.dir, "--rotate nodes-ca --step 1")
+	mustInit(t, c.dir, "--rotate nodes-ca --step 2")
+	c.install(host)
+	c.awaitCheck(about + ".*will refuse its peer certificate")
+	for _, host := range c.hosts {
+		c.install(host)
+	}
+	c.awaitCheck("")
+
+	if err := node.SetGossipKeys([][]byte{make([]byte, 32)}); err != nil {
+		t.Fatal(err)
+	}
+	c.awaitCheck(about + ".*not alive in the gossip")
 }

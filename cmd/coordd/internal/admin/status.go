@@ -29,7 +29,9 @@ One endpoint is enough to see every member: it asks the others. Members that are
 are named below the table of endpoints. The table of all members goes to the standard error.
 
 With --check the exit code is 0 if all members and endpoints are ready, 1 if the cluster serves but
-something is wrong, and 69 if it does not serve.`,
+something is wrong, and 69 if it does not serve. The check also fails if a node's files would not
+start it again, if nodes would refuse each other's certificates, or if a node's gossip or HTTP port
+is out of order.`,
 	Examples: []options.Example{
 		{Line: "coordd status", Says: "a table"},
 		{Line: "coordd status --check", Says: "a health check for scripts"},
@@ -67,6 +69,9 @@ func RunStatus(ctx context.Context, env *cli.Env, arguments []string) error {
 		return err
 	}
 	members := surveyMembers(ctx, &where, answers)
+	if *check {
+		members = checkMembers(ctx, env.Stderr, &where, answers, members)
+	}
 	addMoves(ctx, &where, answers)
 	if *asJSON {
 		err = cli.WriteJSON(env, answers)
@@ -85,7 +90,8 @@ func RunStatus(ctx context.Context, env *cli.Env, arguments []string) error {
 // printStatus writes the table of members to stderr, because scripts take each row of stdout for an
 // endpoint that they named.
 func printStatus(env *cli.Env, answers []nodeAnswer, members []memberHealth) error {
-	text := statusTable(env, answers, clusterProblems(answers, members))
+	text := statusTable(env, answers,
+		append(clusterProblems(answers, members), memberProblems(members)...))
 	if _, err := fmt.Fprint(env.Stdout, text); err != nil || len(members) == 0 {
 		return err
 	}

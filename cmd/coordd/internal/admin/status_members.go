@@ -33,6 +33,8 @@ type memberHealth struct {
 	transport.Member
 	State  memberState `json:"state"`
 	Reason string      `json:"reason,omitempty"`
+	// Problems are faults that do not stop the member from serving yet, each with its remedy.
+	Problems []string `json:"problems,omitempty"`
 }
 
 // surveyMembers finds the state of every member through one endpoint, and stores it in that
@@ -112,6 +114,9 @@ func (h *memberHealth) read(row wire.Value) {
 	case text("node_id") != h.NodeID:
 	case field("answers").Integer != 0:
 		h.setStatus(field("ready").Integer != 0, text("ready_reason"), text("host"), text("zone"))
+		for _, problem := range field("problems").Elements {
+			h.Problems = append(h.Problems, string(problem.Text))
+		}
 	case !strings.Contains(text("problem"), "older build"): // such a member has answered
 		h.State, h.Reason = memberDown, dialCause(text("problem"))
 	}
@@ -219,6 +224,9 @@ func checkHealth(answers []nodeAnswer, members []memberHealth) error {
 		if answer.Status == nil || !answer.Status.Ready {
 			return fmt.Errorf("unhealthy: endpoint %s does not serve", answer.Endpoint)
 		}
+	}
+	if problems := memberProblems(members); len(problems) > 0 {
+		return fmt.Errorf("unhealthy: %s", problems[0])
 	}
 	return nil
 }
