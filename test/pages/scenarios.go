@@ -77,9 +77,9 @@ func deploy(blocks []pages.Block) []pages.Command {
 		s.line = block.Line
 		switch block.Language {
 		case "toml":
-			s.write("shown.toml", block.Text)
-			s.run("sed -i /^gossip-key/d shown.toml\n" +
-				"grep -v ^gossip-key cluster/10.0.0.1/coordd.toml | diff shown.toml -")
+			s.write("cluster/settings.toml", block.Text)
+			s.run("coordd init\ngrep ^zone cluster/10.0.0.1/coordd.toml\n" +
+				"coordd init --renew\ncoordd status --check")
 		case "haproxy":
 			loadBalancer(&s, block.Text)
 		default:

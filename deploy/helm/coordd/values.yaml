@@ -18,8 +18,17 @@ skipReadyCheckAtRevision: 0
 # the StatefulSet.
 secretName: ""
 
-# The cluster name and settings.toml, from the values.yaml that "coordd init" writes.
+# The values.yaml of "coordd init" sets these: the cluster name with settings.toml, and the hosts
+# of --also.
 initArgs: []
+initHosts: []
+
+# Lets cert-manager issue and renew the certificates of the nodes; see docs/operations/secure.md.
+certManager:
+  enabled: false
+  # Your own issuer for the client ports, such as {kind: ClusterIssuer, name: company}. The default
+  # is the authority of "coordd init".
+  serverIssuerRef: {}
 
 # Further flags of "coordd serve", such as --election-timeout=1s, and further variables.
 extraArgs: []
@@ -43,7 +52,7 @@ affinity: {}
 podLabels: {}
 podAnnotations: {}
 
-# The Service to which clients connect.
+# The Service to which clients connect. Give the name of a load balancer to "coordd init --also".
 service:
   type: ClusterIP
   labels: {}

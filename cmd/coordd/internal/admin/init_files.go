@@ -191,8 +191,9 @@ func (f *folder) removeNode(host string) {
 		delete(f.record.Written, nodeFile(host, name))
 	}
 	f.deleted = append(f.deleted, nodeFile(host, ""))
-	f.notef("The files of %s are deleted. If it is still a member, run \"coordd members remove\". "+
-		"Its certificates and the gossip key stay valid until you --rotate them.", host)
+	f.notef("The files of %s are deleted. Unless that node moves to another host, also run "+
+		"\"coordd members remove\". Its certificates and the gossip key stay valid until you "+
+		"--rotate them.", host)
 }
 
 // write makes the changes. The record is written after the files that it describes, so repeating an

@@ -133,7 +133,7 @@ func (f *folder) kubernetesSteps(s *steps) {
 	// A release of 0.5 already has the cluster name, which is the first flag.
 	if values := f.changeOf(valuesFile); values != nil &&
 		(values.previous != "" || strings.Count(values.content, `"--`) > 1) {
-		s.linef("\nApply the settings, which restarts the pods:\n")
+		s.linef("\nApply the values. A changed setting restarts the pods:\n")
 		s.linef("  helm upgrade %s --reuse-values", chart)
 	}
 }

@@ -168,5 +168,6 @@ func (s settings) chartValues(c *clusterRecord) string {
 		}
 	}
 	encoded, _ := json.Marshal(flags) // strings always encode
-	return "initArgs: " + string(encoded) + "\n"
+	hosts, _ := json.Marshal(append([]string{}, c.Also...))
+	return fmt.Sprintf("initArgs: %s\ninitHosts: %s\n", encoded, hosts)
 }

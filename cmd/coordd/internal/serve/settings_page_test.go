@@ -23,7 +23,8 @@ overrides the environment, and the environment overrides the file.
 
 A duration needs a unit, such as '300ms' or '2s'. In the file, write a list as an array of strings
 and a flag without a value as 'true'. 'coordd config check' validates the settings without starting
-a node. [Deploy](../operations/deploy.md) has a complete config file, and
+a node. Relative paths are relative to the working directory, not to the file.
+[Deploy](../operations/deploy.md#change-the-cluster) shows how to change settings, and
 [Secure](../operations/secure.md#users) describes the users file.
 `, "'", "`")
 

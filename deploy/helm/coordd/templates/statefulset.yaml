@@ -129,7 +129,24 @@ spec:
             - {name: secrets, mountPath: /etc/coordd, readOnly: true}
       volumes:
         - name: secrets
+          {{- if dig "enabled" false (.Values.certManager | default dict) }}
+          projected:
+            defaultMode: 0400
+            sources:
+              - secret:
+                  name: {{ include "coordd.secretName" . }}
+                  items:
+                    - {key: users, path: users}
+                    - {key: ca.pem, path: ca.pem}
+                    - {key: nodes-ca.pem, path: nodes-ca.pem}
+              {{- range list "node" "server" }}
+              - secret:
+                  name: {{ $name }}-{{ . }}
+                  items: [{key: tls.crt, path: {{ . }}.pem}, {key: tls.key, path: {{ . }}.key}]
+              {{- end }}
+          {{- else }}
           secret: {secretName: {{ include "coordd.secretName" . }}, defaultMode: 0400}
+          {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
