@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 )
@@ -25,6 +26,8 @@ type campaign struct {
 	only        *regexp.Regexp
 	// busy lets one cluster at a time start or take load, so that it does not starve the others.
 	busy sync.Mutex
+	// control is the cluster of the recording. It keeps running without a fault.
+	control *cluster
 }
 
 // prepare gives the new namespaces their addresses, and keeps data in memory. The only slow
@@ -72,13 +75,23 @@ func (c *campaign) run(ctx context.Context) (check.Verdict, error) {
 	if err := c.prepare(); err != nil {
 		return check.Unknown, err
 	}
-	var used usage
-	if err := c.withCluster(ctx, 0, func(nodes *cluster) (err error) {
-		used, err = record(ctx, nodes, c.short)
+	verdict := check.Unknown
+	err := c.withCluster(ctx, 0, func(control *cluster) error {
+		used, err := record(ctx, control, c.short)
+		if err != nil {
+			return fmt.Errorf("recording: %w", err)
+		}
+		c.control = control
+		verdict, err = c.runTrials(ctx, used)
 		return err
-	}); err != nil {
-		return check.Unknown, fmt.Errorf("recording, with logs in %s: %w", c.out, err)
+	})
+	if verdict != check.Valid {
+		fmt.Println("the logs of each trial are in", c.out)
 	}
+	return verdict, err
+}
+
+func (c *campaign) runTrials(ctx context.Context, used usage) (check.Verdict, error) {
 	used.print("nodes", all)
 	used.print("clients", clients)
 	trials := slices.DeleteFunc(used.plan(c.short), func(t trial) bool {
@@ -101,21 +114,25 @@ func (c *campaign) run(ctx context.Context) (check.Verdict, error) {
 	if ctx.Err() != nil {
 		return check.Unknown, context.Cause(ctx)
 	}
-	verdict, err := judge(trials, results, errors.Join(failures...))
-	if verdict != check.Valid {
-		fmt.Println("the logs are in", filepath.Join(c.out, "NUMBER"))
-	}
-	return verdict, err
+	return judge(trials, results, errors.Join(failures...))
 }
 
 // runTrial repeats a trial whose file was not used. Some files depend on a node's history, such as
 // having bootstrapped the cluster. A trial that was judged is never repeated.
 func (c *campaign) runTrial(ctx context.Context, number int, t trial) (r result, err error) {
 	for range 3 {
+		var began time.Time
 		err = c.withCluster(ctx, number, func(nodes *cluster) (err error) {
+			began = nodes.held
 			r, err = t.run(ctx, nodes, &c.busy)
 			return err
 		})
+		if len(r.violations) > 0 && !r.unsafe {
+			if pause := c.control.pauseSince(began); pause > maxPause/3 {
+				return result{}, fmt.Errorf("the machine is overloaded: a cluster without a fault "+
+					"paused for %.1f s", pause.Seconds())
+			}
+		}
 		if err != nil || r.activity != "" || !isFile(t.dependency) {
 			break
 		}

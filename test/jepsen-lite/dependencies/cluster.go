@@ -32,7 +32,8 @@ type cluster struct {
 	subnet             string // the first three bytes of each address
 	group              *process.Group
 	closers            []io.Closer
-	started            time.Time
+	// held is when the holders were started.
+	held time.Time
 	// nodes has the leader first, as of the last call of findLeader.
 	nodes []*host
 	// clients are commands that hold the lock with their name. The last is started by an activity.
@@ -45,7 +46,7 @@ type cluster struct {
 // start starts the nodes and the holders. The caller must call close, also after an error.
 func (c *cluster) start(ctx context.Context) error {
 	ctx, c.stop = context.WithCancel(ctx)
-	c.group, c.started = process.NewGroup(c.logs), time.Now()
+	c.group = process.NewGroup(c.logs)
 	if err := os.MkdirAll(c.logs, 0o700); err != nil {
 		return err
 	}
@@ -90,6 +91,7 @@ func (c *cluster) endpoints(port string) (names []string) {
 
 // startHolders starts a Redis client at each node, and the commands at the leader.
 func (c *cluster) startHolders(ctx context.Context) error {
+	c.held = time.Now()
 	endpoints := "--endpoints=" + strings.Join(c.endpoints(redisPort), ",")
 	for i, client := range c.clients {
 		client.arguments = []string{"elect", client.name, endpoints, "--resume", "session"}
@@ -115,12 +117,17 @@ func (c *cluster) startHolders(ctx context.Context) error {
 		if c.token(c.clients[0]) == 0 || c.token(c.clients[1]) == 0 {
 			return errors.New("a command has not acquired its lock")
 		}
-		return c.renewedSince(c.started)
+		return c.renewedSince(c.held)
 	})
 }
 
 func (c *cluster) close() {
 	c.stop()
+	for _, client := range c.clients {
+		if client.running() { // a killed command would leave its children running for a TTL
+			client.process.Stop(replyTimeout)
+		}
+	}
 	c.group.Close(0)
 	c.tasks.Wait()
 	for _, closer := range c.closers {
@@ -183,6 +190,16 @@ func (c *cluster) renewedSince(since time.Time) error {
 		}
 	}
 	return nil
+}
+
+// pauseSince returns the longest time in which no Redis client has written.
+func (c *cluster) pauseSince(since time.Time) time.Duration {
+	var written []time.Time
+	for _, holder := range c.holders {
+		times, _, _ := holder.result()
+		written = append(written, times...)
+	}
+	return longestPause(written, since, time.Now())
 }
 
 // await polls until check succeeds, and returns its last error at the timeout.

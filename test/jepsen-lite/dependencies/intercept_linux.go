@@ -10,23 +10,29 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// These system calls change a file. The first argument is a file descriptor. Those in pathCalls
-// have a path relative to it as their second argument.
+// These system calls change a file, as write and writev do. The first argument is a file
+// descriptor. Those in pathCalls have a path relative to it as their second argument.
 var (
 	descriptorCalls = []uint32{
-		unix.SYS_WRITE, unix.SYS_WRITEV, unix.SYS_PWRITE64, unix.SYS_PWRITEV, unix.SYS_FSYNC,
-		unix.SYS_FDATASYNC, unix.SYS_SYNC_FILE_RANGE, unix.SYS_FTRUNCATE, unix.SYS_FALLOCATE,
+		unix.SYS_PWRITE64, unix.SYS_PWRITEV, unix.SYS_FSYNC, unix.SYS_FDATASYNC,
+		unix.SYS_SYNC_FILE_RANGE, unix.SYS_FTRUNCATE, unix.SYS_FALLOCATE,
 	}
 	pathCalls = []uint32{
 		unix.SYS_OPENAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2, unix.SYS_UNLINKAT, unix.SYS_MKDIRAT,
 	}
 )
+
+// The filter sees only numbers, and intercepting each write to a socket would slow the network. So
+// files that are opened for writing get descriptors in a range that sockets do not reach.
+const firstFile, lastFile = 512, 1023
 
 // execIntercepted replaces this process with a program whose system calls wait for intercept. It
 // sends the descriptor for that over the Unix socket that is its standard input. For each of mounts
@@ -56,15 +62,29 @@ func execIntercepted(mounts, argv []string) error {
 }
 
 func installFilter() (listener int, err error) {
-	filter := []unix.SockFilter{{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}} // the call's number
-	for _, calls := range [][]uint32{descriptorCalls, pathCalls} {
-		for _, call := range calls {
-			filter = append(filter,
-				unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: call, Jf: 1},
-				unix.SockFilter{Code: unix.BPF_RET, K: unix.SECCOMP_RET_USER_NOTIF})
-		}
+	const (
+		load, equals = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, unix.BPF_JMP | unix.BPF_JEQ
+		atLeast      = unix.BPF_JMP | unix.BPF_JGE
+		// The offsets of the call's number and its first argument.
+		number, descriptor = 0, 16
+	)
+	allow := unix.SockFilter{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ALLOW}
+	notify := unix.SockFilter{Code: unix.BPF_RET, K: unix.SECCOMP_RET_USER_NOTIF}
+	// Jt and Jf say how many instructions are skipped if a comparison is true or false.
+	filter := []unix.SockFilter{
+		{Code: load, K: number},
+		{Code: equals, K: unix.SYS_WRITE, Jt: 1},
+		{Code: equals, K: unix.SYS_WRITEV, Jf: 5},
+		{Code: load, K: descriptor},
+		{Code: atLeast, K: firstFile, Jt: 2},
+		{Code: atLeast, K: 3, Jf: 1},
+		allow,
+		notify,
 	}
-	filter = append(filter, unix.SockFilter{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ALLOW})
+	for _, call := range slices.Concat(descriptorCalls, pathCalls) {
+		filter = append(filter, unix.SockFilter{Code: equals, K: call, Jf: 1}, notify)
+	}
+	filter = append(filter, allow)
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	// As with a disk that hangs, only a fatal signal interrupts a call.
 	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
@@ -116,13 +136,20 @@ type notification struct {
 
 type response struct {
 	id    uint64
-	_     int64
+	value int64
 	errno int32
 	flags uint32
 }
 
+// addDescriptor is seccomp_notif_addfd.
+type addDescriptor struct {
+	id                                 uint64
+	flags, source, target, targetFlags uint32
+}
+
 func serveCalls(listener *os.File, use func(path string) *fault) {
 	defer func() { _ = listener.Close() }()
+	var mu sync.Mutex // keeps two files from getting the same descriptor
 	poll := []unix.PollFd{{Fd: int32(listener.Fd()), Events: unix.POLLIN}}
 	for {
 		if _, err := unix.Poll(poll, -1); err == unix.EINTR {
@@ -134,24 +161,66 @@ func serveCalls(listener *os.File, use func(path string) *fault) {
 		if !ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&call)) {
 			continue // a signal has interrupted the call
 		}
-		reply := response{id: call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
-		send := func() { ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply)) }
 		var met *fault
-		if path := call.changedFile(); path != "" {
+		path := call.changedFile()
+		if path != "" {
 			met = use(path)
+		}
+		proceed := func() {
+			mu.Lock()
+			defer mu.Unlock()
+			call.proceed(listener, path)
 		}
 		switch {
 		case met == nil:
+			proceed()
 		case met.mode == hang:
-			context.AfterFunc(met.repaired, send)
-			continue
+			context.AfterFunc(met.repaired, proceed)
 		case isStream(met.dependency):
-			reply.flags, reply.errno = 0, -int32(unix.EPIPE) // the Go runtime then raises SIGPIPE
+			call.reject(listener, unix.EPIPE) // the Go runtime then raises SIGPIPE
 		default:
-			reply.flags, reply.errno = 0, -int32(unix.EIO)
+			call.reject(listener, unix.EIO)
 		}
-		send()
 	}
+}
+
+func (n *notification) reject(listener *os.File, errno unix.Errno) {
+	reply := response{id: n.id, errno: -int32(errno)}
+	ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply))
+}
+
+// proceed lets a call take effect. It opens a file itself, in order to choose the descriptor.
+func (n *notification) proceed(listener *os.File, path string) {
+	if n.call != unix.SYS_OPENAT || path == "" {
+		reply := response{id: n.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+		ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply))
+		return
+	}
+	if !ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_ID_VALID, unsafe.Pointer(&n.id)) {
+		return // the process was killed during a hang
+	}
+	fd, err := unix.Open(path, int(n.parameters[2])|unix.O_CLOEXEC, uint32(n.parameters[3]))
+	if errno, failed := errors.AsType[unix.Errno](err); failed {
+		n.reject(listener, errno)
+		return
+	}
+	// The caller may lock the file, so this descriptor is closed before the reply.
+	reply := response{id: n.id, errno: -int32(unix.EMFILE)}
+	for free := uint32(firstFile); free <= lastFile; free++ {
+		if _, err := os.Lstat(fmt.Sprintf("/proc/%d/fd/%d", n.thread, free)); err == nil {
+			continue
+		}
+		request := addDescriptor{
+			id: n.id, flags: unix.SECCOMP_ADDFD_FLAG_SETFD, source: uint32(fd), target: free,
+			targetFlags: uint32(n.parameters[2]) & unix.O_CLOEXEC,
+		}
+		if ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_ADDFD, unsafe.Pointer(&request)) {
+			reply = response{id: n.id, value: int64(free)}
+		}
+		break
+	}
+	_ = unix.Close(fd)
+	ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply))
 }
 
 // ioctl reports success. It fails if the calling process has ended, or if the file is closed.

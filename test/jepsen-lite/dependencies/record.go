@@ -3,6 +3,7 @@ package dependencies
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -69,6 +70,9 @@ func record(ctx context.Context, c *cluster, short bool) (usage, error) {
 			return nil, err
 		}
 		collect(a.name)
+	}
+	if len(used[all][stderr]) == 0 || len(used[all][lookups]) == 0 {
+		return nil, errors.New("the nodes seem to use no log or no name server")
 	}
 	return used, nil
 }

@@ -58,6 +58,8 @@ type result struct {
 	activity        string
 	pause, recovery time.Duration
 	violations      []error
+	// unsafe is true if a violation cannot be due to a slow machine.
+	unsafe bool
 }
 
 func (r *result) note(err error) {
@@ -74,6 +76,9 @@ func (t trial) run(ctx context.Context, c *cluster, busy sync.Locker) (r result,
 	if err := c.findLeader(ctx); err != nil {
 		return r, err
 	}
+	if slices.Contains(tokens, 0) {
+		return r, errors.New("a command lost its lock before the fault")
+	}
 	for _, h := range c.hosts(t.scope) {
 		h.inject(f)
 	}
@@ -88,12 +93,7 @@ func (t trial) run(ctx context.Context, c *cluster, busy sync.Locker) (r result,
 	if ctx.Err() != nil {
 		return r, context.Cause(ctx)
 	}
-	var written []time.Time
-	for _, holder := range c.holders {
-		times, _, _ := holder.result()
-		written = append(written, times...)
-	}
-	r.pause = longestPause(written, began, time.Now())
+	r.pause = c.pauseSince(began)
 	if t.mustServe() && r.pause > maxPause {
 		r.note(fmt.Errorf("nothing was written for %.1f s", r.pause.Seconds()))
 	}
@@ -204,12 +204,14 @@ func awaitRecovery(ctx context.Context, c *cluster, repaired time.Time) error {
 func (t trial) checkHolders(c *cluster, tokens []int64, r *result) {
 	for _, holder := range c.holders {
 		_, lost, wrong := holder.result()
+		r.unsafe = r.unsafe || wrong != nil
 		if r.note(wrong); lost && t.mustServe() {
 			r.note(fmt.Errorf("%s lost its lock", holder.name))
 		}
 	}
 	for i, token := range tokens {
-		if client := c.clients[i]; t.mustServe() && (!client.running() || c.token(client) != token) {
+		client := c.clients[i]
+		if t.mustServe() && (!client.running() || c.token(client) != token) {
 			r.note(fmt.Errorf("coordd %s lost its lock", client.name))
 		}
 	}
