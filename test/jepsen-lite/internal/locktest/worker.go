@@ -334,6 +334,8 @@ func (ws *workers) checkProgress(timeout time.Duration, log *commandLog) error {
 			return fmt.Errorf("%s hangs %s: it has printed no line and sent no command for %v; "+
 				"%s, and a slow program needs a higher --timeout",
 				w.name, w.position(), limit.Round(time.Second), flushAdvice)
+		case w.lines == 0 && w.active > now-int64(startFactor*timeout):
+			progress = true // it may have sent its first command only now
 		}
 	}
 	if progress {

@@ -23,6 +23,7 @@ func TestCheckProgress(t *testing.T) {
 		want   string
 	}{
 		"starting":      {worker{active: ago(2)}, ago(9), refused, "<nil>"},
+		"just started":  {worker{active: ago(2)}, ago(0), refused, "<nil>"},
 		"never starts":  {worker{active: ago(4)}, ago(9), refused, "hangs before its first line"},
 		"not flushing":  {worker{active: ago(3)}, ago(2), refused, "hangs before its first line"},
 		"paused":        {worker{active: ago(9), stopped: true}, ago(9), refused, "<nil>"},
