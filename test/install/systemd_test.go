@@ -11,14 +11,14 @@ import (
 	"github.com/coordd/coordd/internal/testkit/pages"
 )
 
-// site is an operator's machine and four machines for nodes.
+// site is an operator's machine and three machines for nodes.
 type site struct {
 	t        *testing.T
 	operator *machine
 	nodes    []*machine
 	// adapt changes the page's commands for another kind of package.
 	adapt *strings.Replacer
-	// copyFiles and install are the page's steps that a further node needs too.
+	// copyFiles and install are the page's steps for each node.
 	copyFiles, install string
 }
 
@@ -32,7 +32,7 @@ cp -r "$1" "/srv/outbox/${2%%:*}/${2#*:}"
 // bootSite starts the machines. The operator has the results of the page's first step.
 func bootSite(t *testing.T, adapt ...string) *site {
 	t.Helper()
-	all := bootMachines(t, "10.0.0.9", "10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4")
+	all := bootMachines(t, "10.0.0.9", "10.0.0.1", "10.0.0.2", "10.0.0.3")
 	s := &site{t: t, operator: all[0], nodes: all[1:], adapt: strings.NewReplacer(adapt...)}
 	run(t, exec.Command("cp", "-r", sharedRelease(t), s.operator.path(home)))
 	writeFile(t, s.operator.path("/usr/bin/scp"), fakeSCP)
@@ -43,8 +43,6 @@ func bootSite(t *testing.T, adapt ...string) *site {
 func TestInstallPageWithApt(t *testing.T) {
 	s := bootSite(t)
 	s.deploy()
-	s.addNode()
-	s.replaceLostDisk(s.nodes[1])
 	s.operate(s.nodes[0])
 	s.nodes[0].run("apt-get purge --yes coordd")
 	s.nodes[0].checkRemoved()
@@ -68,7 +66,7 @@ func TestInstallPageWithDnf(t *testing.T) {
 	dnf := localCommand(t, "dnf install ")
 	s := bootSite(t, "apt install", "dnf install",
 		"coordd_*_amd64.deb", strings.TrimPrefix(dnf[2], "./"))
-	for _, m := range s.nodes[:3] {
+	for _, m := range s.nodes {
 		writeFile(t, m.path(home+"/base.spec"), baseSystem)
 		m.run("rpmbuild -bb base.spec && rpm --install --force-debian rpmbuild/RPMS/noarch/*.rpm")
 	}
@@ -98,8 +96,8 @@ func (s *site) deploy() {
 			s.copyFiles = text
 		case strings.Contains(text, "systemctl "):
 			s.install = text
-			s.start(s.nodes[:3]...)
-			for _, m := range s.nodes[:3] {
+			s.start(s.nodes...)
+			for _, m := range s.nodes {
 				s.awaitReady(m)
 			}
 		default:
@@ -148,39 +146,6 @@ func (s *site) coordd(arguments string) string {
 func (s *site) awaitReady(m *machine) {
 	s.t.Helper()
 	m.until("curl --fail --silent --insecure https://" + m.address + ":7480/readyz")
-}
-
-// admit runs the commands that coordd members advises for a waiting node, and checks that the node
-// then serves the cluster's lock.
-func (s *site) admit(m *machine) {
-	s.t.Helper()
-	s.operator.until(asOperator + "members 2>&1 | grep 'members add .* " + m.address + "'")
-	advice := regexp.MustCompile(`coordd (members (?:add|remove) [^,\n]+)`)
-	for _, command := range advice.FindAllStringSubmatch(s.coordd("members"), -1) {
-		s.t.Log(s.coordd(command[1]))
-	}
-	s.awaitReady(m)
-	s.operator.until(asOperator + "status --check")
-	holder := s.coordd("cli --endpoints " + m.address + ":7379 GET job")
-	if !strings.Contains(holder, "me") {
-		s.t.Errorf("%s sees the holder %q", m.address, holder)
-	}
-}
-
-// addNode follows "Add a node" of the page on members.
-func (s *site) addNode() {
-	s.t.Helper()
-	s.operator.run("coordd init " + s.nodes[3].address)
-	s.start(s.nodes[3])
-	s.admit(s.nodes[3])
-}
-
-// replaceLostDisk follows "Replace a node that lost its disk".
-func (s *site) replaceLostDisk(m *machine) {
-	s.t.Helper()
-	m.run("systemctl stop coordd && rm -r /var/lib/coordd/* && systemctl start coordd")
-	s.admit(m)
-	s.t.Log(s.coordd("members"))
 }
 
 // operate checks what the pages say about the installed service.

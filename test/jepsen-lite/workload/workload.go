@@ -71,6 +71,8 @@ type Surroundings struct {
 	Registers int
 	// Patience is how long an actor waits for one answer; 0 is DefaultPatience.
 	Patience time.Duration
+	// Slowdown multiplies the times for which actors pause and hold locks; 0 means 1.
+	Slowdown int
 	// Start is the instant from which names change, the same for all processes.
 	Start int64
 	Seed  uint64
@@ -123,6 +125,7 @@ func (a *Actor) unique() string {
 
 // span draws a time between a tenth of the most and a little more than the most.
 func (a *Actor) span(most time.Duration) time.Duration {
+	most *= time.Duration(max(a.Slowdown, 1))
 	return most/10 + time.Duration(a.Random.Int64N(int64(most)))
 }
 

@@ -1,0 +1,161 @@
+//go:build integration && linux
+
+package year
+
+import (
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/coordd/coordd/test/jepsen-lite/disk"
+)
+
+// backup is a file of coordd backup, and the value that the counter had in it.
+type backup struct {
+	path    string
+	counter int
+}
+
+// newDataDir is where restore and recover write.
+const newDataDir = volumeDir + "/new"
+
+// backUp follows "Take a backup".
+func (c *cluster) backUp() {
+	c.backup = backup{filepath.Join(c.dir, fmt.Sprint(c.random.Uint32(), ".backup")), c.counter}
+	c.operate("backup", c.backup.path)
+	c.requireRefusal(func() string { return c.checksums(c.backup.path) },
+		func() result { return c.try("backup", c.backup.path) })
+}
+
+// restore follows "Restore a backup" with the newest backup, which may be many steps old.
+func (c *cluster) restore() {
+	if c.backup.path == "" {
+		c.backUp()
+	}
+	first := c.loseCluster()
+	restore := func(content, target string) result {
+		return c.inContainer(first, strings.NewReader(content),
+			"restore", "-", "--data-dir", target, "--replace", "--grant-after", lockTTL.String())
+	}
+	content := readFile(c.t, c.backup.path)
+	volume := func() string { return c.checksums(first.path(volumeDir)) }
+	c.requireRefusal(volume, func() result { return restore(content, dataDir) })
+	c.requireRefusal(volume, func() result { return restore(content[:len(content)-9], newDataDir) })
+	c.require(restore(content, newDataDir))
+	c.startReplacement(first)
+	c.counter = c.backup.counter
+	c.requireCounter()
+}
+
+// recoverFromSurvivor follows "Recover from a lost majority". The survivor usually has a damaged
+// file.
+func (c *cluster) recoverFromSurvivor() {
+	survivor := c.loseCluster()
+	c.require(c.inContainer(survivor, nil, "inspect", "verify", dataDir))
+	damaged := c.random.IntN(4) > 0 && c.damage(survivor)
+	before := c.checksums(survivor.path(dataDir))
+	c.require(c.inContainer(survivor, nil,
+		"recover", dataDir, "--data-dir", newDataDir, "--grant-after", lockTTL.String()))
+	if after := c.checksums(survivor.path(dataDir)); after != before {
+		c.t.Fatalf("recover changed the old directory from\n%s\nto\n%s", before, after)
+	}
+	c.startReplacement(survivor)
+	if damaged {
+		c.counter = min(c.counter, c.readCounter(survivor))
+	}
+	c.requireCounter()
+}
+
+// damage damages a file in the Raft directory of a stopped node. It spares the node's last
+// snapshot, and the log if there is no snapshot, because nothing can be recovered without them.
+func (c *cluster) damage(h *host) (damaged bool) {
+	glob := func(pattern string) []string {
+		paths, err := filepath.Glob(filepath.Join(h.path(dataDir), "raft", pattern))
+		must(c.t, err)
+		return slices.DeleteFunc(paths, func(path string) bool {
+			info, err := os.Stat(path)
+			return err != nil || info.IsDir() || strings.Contains(path, ".tmp")
+		})
+	}
+	files, snapshots := glob("*"), len(glob("snapshots/*/state.bin"))
+	switch kind := c.random.IntN(4); {
+	case kind < 2 && snapshots > 0:
+		files = glob("wal/*")
+	case kind == 2 && snapshots > 1:
+		files = glob("snapshots/*/*")
+	}
+	if len(files) == 0 {
+		return false
+	}
+	path := pick(c.random, files)
+	used, err := disk.Used(path)
+	must(c.t, err)
+	how, err := disk.Damage(path, int(c.random.Float64()*float64(used)), c.random)
+	must(c.t, err)
+	c.t.Logf("  %s of %s %s", strings.TrimPrefix(path, h.dir), h, how)
+	return true
+}
+
+// loseCluster stops the nodes, except for one that is cut off, and returns the host on which the
+// new cluster will begin. Its machine version is the newest, so it needs the current image.
+func (c *cluster) loseCluster() *host {
+	if c.fault == empty {
+		c.wipe(c.impaired)
+	}
+	for _, h := range c.working() {
+		c.stop(h)
+		h.image = c.current
+	}
+	return pick(c.random, c.working())
+}
+
+// startReplacement starts a new cluster from newDataDir, and adds the other hosts. A node of the
+// old cluster that was down or cut off must retire when it returns.
+func (c *cluster) startReplacement(first *host) {
+	others := without(c.working(), first)
+	for _, h := range c.working() {
+		c.wipe(h)
+	}
+	must(c.t, os.Rename(first.path(newDataDir), first.path(dataDir)))
+	c.start(first)
+	c.awaitReady(first)
+	c.restores++
+	if old, was := c.impaired, c.fault; old != nil {
+		c.endFault()
+		if was == down {
+			c.launch(old)
+		}
+		c.awaitExit(old, "its cluster was replaced")
+		c.wipe(old)
+		old.image = c.current
+		others = append(others, old)
+	}
+	// Nodes start in pairs, because three empty ones could create a cluster of their own.
+	for pair := range slices.Chunk(others, 2) {
+		c.start(pair...)
+		for _, h := range pair {
+			c.admit(h)
+		}
+	}
+	c.startApplication() // the Go client stays with the cluster that it reached first
+	c.setLogPassword()   // the users in the log are those of the backup
+	c.operate("cli", "DEL", "job")
+}
+
+// checksums lists the files at or below a path with their checksums.
+func (c *cluster) checksums(root string) string {
+	var list strings.Builder
+	must(c.t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		fmt.Fprintf(&list, "%s %08x\n", path, crc32.ChecksumIEEE(content))
+		return err
+	}))
+	return list.String()
+}
