@@ -30,8 +30,8 @@ var rooms = []room{
 		},
 		nil,
 		"a door knows the node only through the interfaces of package transport, so that it can be tested without Raft"},
-	{"transport/peer", []string{"transport/peer", "internal/authority", "internal/syncutil"},
-		nil,
+	{"transport/peer",
+		[]string{"transport/peer", "internal/authority", "internal/dial", "internal/syncutil"}, nil,
 		"it connects nodes, and knows nothing of how a node is put together"},
 	{"transport/native",
 		[]string{
