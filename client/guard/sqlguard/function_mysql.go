@@ -171,19 +171,17 @@ END`
 // the connection. That identity is computed once for each statement, during which now is constant.
 func (g *Guard) requireMarkMySQL(lock, message string) string {
 	d := g.dialect
-	return `BEGIN
+	unmarked := `NOT EXISTS (SELECT 1 FROM ` + d.quoted(g.options.Table) + ` WHERE name = ` + lock + `
+    AND (inside = CONNECTION_ID() OR inside = @coordd_identity AND @coordd_statement = now(6))
+   ` + d.shareLock + `)`
+	return `IF ` + unmarked + ` THEN BEGIN
   /* On MySQL without a readable Performance Schema, this trigger checks only that the last call
      for the lock came from the same connection. */
-  DECLARE stored_id bigint;
   DECLARE transaction_id varchar(40);
-  SET stored_id = (SELECT inside FROM ` + d.quoted(g.options.Table) + `
-    WHERE name = ` + lock + d.shareLock + `);
-  IF stored_id < 0 AND NOT (@coordd_statement <=> now(6) AND @coordd_identity <=> stored_id) THEN
-    ` + transactionMySQL + `;
-    SET @coordd_statement = now(6), @coordd_identity = ` + insideMySQL + `;
-  END IF;
-  IF NOT coalesce(stored_id = CONNECTION_ID() OR stored_id = @coordd_identity, false) THEN
+  ` + transactionMySQL + `;
+  SET @coordd_statement = now(6), @coordd_identity = ` + insideMySQL + `;
+  IF ` + unmarked + ` THEN
     SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = ` + d.text(message) + `;
   END IF;
-END`
+END; END IF`
 }
