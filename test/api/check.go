@@ -24,6 +24,13 @@ type policy struct {
 	rising map[string]string
 	// accepted maps an apidiff message to the reason why that change breaks no program.
 	accepted map[string]string
+
+	// tested lists the directories whose released tests must pass, and examples those whose released
+	// programs must succeed.
+	tested, examples []string
+	// corrected gives, for a release and one of its tests, why the test cannot pass: it expects a wrong
+	// result that was corrected, or something that is no result at all.
+	corrected map[string]map[string]string
 }
 
 // detailNotice must appear in the first doc paragraph of each package in policy.details.

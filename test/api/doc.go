@@ -8,6 +8,10 @@
 // the same reason, an implementation package may gain an exported name only if policy.go says why.
 // The packages under test and spec are project tools and are not compared.
 //
+// With -programs, it runs the examples of the last release, and its tests that use only public
+// packages, against the working tree. -release selects another commit. A test that fails must be
+// repaired, or listed in policy.go with the wrong result that it expects.
+//
 // It needs the released commits in the Git history. It is a separate module, so that coordd does
 // not depend on apidiff.
 package main

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -8,7 +9,17 @@ import (
 )
 
 func main() {
-	problems, err := run(filepath.Join("..", ".."))
+	programs := flag.Bool("programs", false, "run the examples and public tests of a release")
+	release := flag.String("release", releases[len(releases)-1], "the `commit` for -programs")
+	flag.Parse()
+	repository := filepath.Join("..", "..")
+	var problems []string
+	var err error
+	if *programs {
+		err = runPrograms(repository, *release)
+	} else {
+		problems, err = run(repository)
+	}
 	for _, problem := range problems {
 		fmt.Println(problem)
 	}
@@ -50,14 +61,22 @@ func loadCommit(loader *loader, repository, commit string) (*module, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(folder)
+	if err := extract(repository, commit, folder); err != nil {
+		return nil, err
+	}
+	return loader.load(folder)
+}
+
+// extract writes the files of a commit to a folder.
+func extract(repository, commit, folder string) error {
 	archive := filepath.Join(folder, "source.tar")
 	for _, command := range []*exec.Cmd{
 		exec.Command("git", "-C", repository, "archive", "--output", archive, commit),
 		exec.Command("tar", "-C", folder, "-xf", archive),
 	} {
 		if output, err := command.CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("%s: %w\n%s", command, err, output)
+			return fmt.Errorf("%s: %w\n%s", command, err, output)
 		}
 	}
-	return loader.load(folder)
+	return nil
 }

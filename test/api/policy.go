@@ -5,6 +5,7 @@ var releases = []string{"18a9a77", "50b6563", "4ddb9c23", "b36d4f13", "452de06b"
 
 const (
 	raisedLimit   = "it is a limit, and all that was accepted still is"
+	exactSQL      = "it compares the text of the guard's own statements, which no program sees"
 	usedByPointer = "its constructor returns a pointer, and pointers can still be compared"
 )
 
@@ -54,5 +55,19 @@ var project = policy{
 		"raftnode.DefaultLeaderHold: value changed from 2500000000 to 900000000": "it is a default",
 		"raftnode/metrics.Metrics: old is comparable, new is not":                usedByPointer,
 		"transport/resp/wire.Replies: old is comparable, new is not":             usedByPointer,
+	},
+	tested: []string{
+		"client", "client/clienttest", "client/guard", "client/guard/dynamoguard",
+		"client/guard/httpguard", "client/guard/s3guard", "client/guard/sqlguard", "client/poolhttp",
+		"client/workergossip", "embedded", "ring",
+	},
+	examples: []string{"examples/opentelemetry", "examples/sharded-counter", "examples/sticky-proxy"},
+	corrected: map[string]map[string]string{
+		"452de06b": {
+			"TestEachStepFails": "a release was repeated after NOPERM, which stalled its session",
+
+			"TestS20_TheMarkIsAdvancedBeforeAnythingElse": exactSQL,
+			"TestSerializationFailuresAreTriedAgain":      exactSQL,
+		},
 	},
 }
