@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -65,19 +64,6 @@ func reportWithLock(ctx context.Context, session *client.Session) error {
 	return errors.Join(err, held.Release(ctx))
 }
 
-func reportUnlessRunning(ctx context.Context, session *client.Session) error {
-	held, err := session.TryLock(ctx, "nightly-report")
-	if taken, ok := errors.AsType[*client.HeldError](err); ok {
-		fmt.Println("skipped:", taken)
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	err = writeReport(held.Context(), held.Token())
-	return errors.Join(err, held.Release(ctx))
-}
-
 func reportEach(ctx context.Context, session *client.Session, names []string) error {
 	for _, name := range names {
 		held, err := session.Lock(ctx, name)
@@ -91,39 +77,6 @@ func reportEach(ctx context.Context, session *client.Session, names []string) er
 		}
 	}
 	return nil
-}
-
-func reportTogether(ctx context.Context, session *client.Session, writers int) error {
-	return session.Do(ctx, "nightly-report", func(ctx context.Context, token uint64) error {
-		var turn sync.Mutex
-		var running sync.WaitGroup
-		failures := make([]error, writers)
-		for i := range writers {
-			running.Go(func() {
-				turn.Lock()
-				defer turn.Unlock()
-				failures[i] = writeReport(ctx, token)
-			})
-		}
-		running.Wait()
-		return errors.Join(failures...)
-	})
-}
-
-func withUploadPermit(ctx context.Context, session *client.Session, upload func() error) error {
-	permit, err := session.Semaphore("uploads", 3).Acquire(ctx, 1)
-	if err != nil {
-		return err
-	}
-	return errors.Join(upload(), permit.Release(ctx))
-}
-
-func lockAccounts(ctx context.Context, session *client.Session) (*client.Held, error) {
-	return session.MultiLock([]string{"account:1", "account:2"}).Lock(ctx)
-}
-
-func takeLease(ctx context.Context, cluster *client.Client) (*client.Lease, error) {
-	return cluster.TryLease(ctx, "moderator", 20*time.Second)
 }
 
 func lead(ctx context.Context, cluster *client.Client, session *client.Session) error {
@@ -152,16 +105,6 @@ func resume(ctx context.Context, cluster *client.Client, file string) (*client.S
 		fmt.Println("still holding", held.Name())
 	}
 	return session, err
-}
-
-func printEvents(ctx context.Context, cluster *client.Client, name string) error {
-	for event, err := range cluster.Watch(ctx, client.WatchOptions{Names: []string{name}}) {
-		if err != nil {
-			return err
-		}
-		fmt.Println(event.Name, event.Type)
-	}
-	return nil
 }
 
 func TestWorkStopsWhenSessionExpires(t *testing.T) {

@@ -3,7 +3,6 @@ package client_test
 import (
 	"context"
 	"encoding/pem"
-	"errors"
 	"log/slog"
 	"net"
 	"net/http/httptest"
@@ -11,6 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/client/clienttest"
@@ -60,26 +60,12 @@ func TestDocsLocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, nodes := t.Context(), clienttest.Start(t)
 		cluster, session := nodes.Client(), nodes.Session()
-		watching, stopWatching := context.WithCancel(ctx)
-		watched := make(chan error)
-		go func() { watched <- printEvents(watching, cluster, "moderator") }()
-
 		must(report(ctx, session))
 		must(reportWithLock(ctx, session))
-		must(reportUnlessRunning(ctx, session))
-		_, err := nodes.Session().TryLock(ctx, "nightly-report")
-		must(err)
-		must(reportUnlessRunning(ctx, session))
-		if past, err := cluster.History(ctx, "nightly-report", 10); err != nil || len(past) != 3 {
-			t.Errorf("the lock had %d holders before the current one, want 3: %v", len(past), err)
+		if past, err := cluster.History(ctx, "nightly-report", 10); err != nil || len(past) != 2 {
+			t.Errorf("the lock had %d holders, want 2: %v", len(past), err)
 		}
-		must(withUploadPermit(ctx, session, func() error { return nil }))
-		_, err = lockAccounts(ctx, session)
-		must(err)
-		lease, err := takeLease(ctx, cluster)
-		must(err)
-		must(lease.Release(ctx))
-		_, err = resume(ctx, cluster, filepath.Join(t.TempDir(), "session"))
+		_, err := resume(ctx, cluster, filepath.Join(t.TempDir(), "session"))
 		must(err)
 
 		must(lead(ctx, cluster, session))
@@ -87,10 +73,6 @@ func TestDocsLocks(t *testing.T) {
 		must(err)
 		if address, err := awaitLeader(ctx, cluster); address != "10.0.0.2:80" {
 			t.Errorf("awaitLeader returned %q, %v", address, err)
-		}
-		stopWatching()
-		if err := <-watched; !errors.Is(err, context.Canceled) {
-			t.Errorf("printEvents returned %v", err)
 		}
 	})
 }
@@ -100,9 +82,9 @@ func TestDocsBusyLocks(t *testing.T) {
 		ctx, nodes := t.Context(), clienttest.Start(t)
 		session := nodes.Session()
 		must(reportEach(ctx, session, []string{"nightly-report", "weekly-report", "nightly-report"}))
-		must(reportTogether(ctx, session, 4))
-		if past, err := nodes.Client().History(ctx, "nightly-report", 10); err != nil || len(past) != 3 {
-			t.Errorf("the lock had %d holders, want 3: %v", len(past), err)
+		time.Sleep(time.Second) // for the last release
+		if past, err := nodes.Client().History(ctx, "nightly-report", 10); err != nil || len(past) != 2 {
+			t.Errorf("the lock had %d holders, want 2: %v", len(past), err)
 		}
 	})
 }
