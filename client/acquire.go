@@ -67,6 +67,9 @@ func (s *Session) wait(ctx context.Context, a acquisition) (*Held, error) {
 
 // observed acquires and tells the client's observer, if there is one.
 func (s *Session) observed(ctx context.Context, a *acquisition, waits bool) (*Held, error) {
+	if len(a.names) == 0 {
+		return nil, errNoNames
+	}
 	if s.client.observer == nil {
 		return s.acquireAfterReleases(ctx, a, waits)
 	}
@@ -216,11 +219,7 @@ func (s *Session) resumeWait(ctx context.Context, name, waiter string) (reply, e
 
 // endsWait reports whether an error of LOCK.AWAIT proves that the waiter is gone.
 func endsWait(err error) bool {
-	switch codeOf(err) {
-	case "TIMEOUT", "CANCELLED", "NOTHELD", "NOSESSION":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"TIMEOUT", "CANCELLED", "NOTHELD", "NOSESSION"}, codeOf(err))
 }
 
 // settle finishes an acquire that got no place: its number is done with, unless it may have taken

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 )
@@ -129,13 +130,7 @@ func (s *Session) findHolds(ctx context.Context, listed []SessionHold) ([]*Held,
 		seen[h.ID] = true
 	}
 	wg.Wait()
-	held := found[:0]
-	for _, h := range found {
-		if h != nil {
-			held = append(held, h)
-		}
-	}
-	return held, errors.Join(failures...)
+	return slices.DeleteFunc(found, func(h *Held) bool { return h == nil }), errors.Join(failures...)
 }
 
 // findHold fetches the grant of an existing hold. It returns nil if the hold has ended.
@@ -192,7 +187,8 @@ func (s *Session) displace(ctx context.Context) error {
 func (s *Session) checkRequestNumbers(ctx context.Context, how patience) error {
 	request := s.numbers.begin()
 	defer request.done()
-	words := append([]string{"SESSION.MARK", s.id, s.secret}, request.options()...)
+	words := []string{"SESSION.MARK", s.id, s.secret,
+		"REQUEST", fmt.Sprint(request.number), "LOW", fmt.Sprint(request.low)}
 	// Older nodes check the number of a release, also for a hold that never existed.
 	older := append([]string{"LOCK.RELEASE", "adopted", "1-0", "SESSION"}, words[1:]...)
 	_, err := s.client.requestOr(ctx, how, words, older)

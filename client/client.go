@@ -237,10 +237,8 @@ func (c *Client) tellReconnected(to *connection, err error) {
 	event := ReconnectEvent{From: left.target.Endpoint, Err: err}
 	if err == nil {
 		event.To, event.Err = to.target.Endpoint, errRetired
-		select {
-		case <-left.broken:
+		if left.isBroken() {
 			event.Err = left.cause
-		default:
 		}
 	}
 	c.observer.reconnected(event)

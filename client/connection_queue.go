@@ -61,14 +61,7 @@ func (c *connection) flushLocked() {
 	c.flusher.stop()
 	if !c.due && c.queued.length > 0 {
 		c.due = true
-		c.wakeWriter()
-	}
-}
-
-func (c *connection) wakeWriter() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
+		notify(c.wake)
 	}
 }
 
@@ -98,7 +91,7 @@ func (c *connection) nextAnswered() *call {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.inFlight.length == maxInFlight {
-		c.wakeWriter()
+		notify(c.wake)
 	}
 	one := c.inFlight.first
 	if one != nil {
@@ -120,10 +113,10 @@ func (c *connection) finish(one *call, result reply, err error) bool {
 		c.queued.remove(one)
 	}
 	c.open--
-	idle := c.open == 0
+	unused := c.open == 0 && c.retired.Load() // until it is retired, it may get another call
 	c.mu.Unlock()
 	one.notify()
-	if idle && c.retired.Load() {
+	if unused {
 		c.close(errRetired)
 	}
 	return true

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"time"
 )
 
@@ -150,7 +151,8 @@ func (l *Leadership) Transfer(ctx context.Context, candidate string) error {
 	if err != nil {
 		return err
 	}
-	if !hasCandidate(waiting, candidate) {
+	matches := func(one Waiter) bool { return one.ID == candidate || one.Owner == candidate }
+	if !slices.ContainsFunc(waiting, matches) {
 		return ErrNoCandidate
 	}
 	deadline := time.Now().Add(2 * s.client.options.AttemptTimeout) // one node may be hung
@@ -194,13 +196,4 @@ func (h *hold) awaitTransfer() {
 func (l *Leadership) asOwner() []string {
 	s := l.hold.session
 	return []string{"SESSION", s.id, s.secret, "OWNER", l.hold.owner}
-}
-
-func hasCandidate(waiting []Waiter, candidate string) bool {
-	for _, one := range waiting {
-		if one.ID == candidate || one.Owner == candidate {
-			return true
-		}
-	}
-	return false
 }

@@ -36,12 +36,6 @@ func (e *encoder) number(n int64) {
 	e.count++
 }
 
-func (e *encoder) unsigned(n uint64) {
-	var digits [20]byte
-	e.buffer = wire.AppendBulk(e.buffer, strconv.AppendUint(digits[:0], n, 10))
-	e.count++
-}
-
 // request returns the complete request.
 func (e *encoder) request() []byte {
 	var room [headerBytes]byte

@@ -242,15 +242,9 @@ func Definite(err error) bool {
 	if errors.As(err, &server) {
 		return outcomes[server.Code].definite && !server.unsure
 	}
-	var held *HeldError
-	var deadlock *DeadlockError
-	var conflict *ConflictError
-	var busy *WorkerBusyError
-	var refused *NotOwnerError
-	if errors.As(err, &busy) || errors.As(err, &refused) {
-		return true
-	}
-	return errors.As(err, &held) || errors.As(err, &deadlock) || errors.As(err, &conflict) || errors.Is(err, ErrClosed)
+	return errors.As(err, new(*HeldError)) || errors.As(err, new(*DeadlockError)) ||
+		errors.As(err, new(*ConflictError)) || errors.As(err, new(*WorkerBusyError)) ||
+		errors.As(err, new(*NotOwnerError)) || errors.Is(err, ErrClosed)
 }
 
 // serverError turns an error answer into an error of this package; nil for any other answer.
@@ -264,21 +258,17 @@ func serverError(value wire.Value) error {
 }
 
 // hasCode reports whether an error is the cluster's answer with that code word.
-func hasCode(err error, code string) bool {
-	server, is := errors.AsType[*ServerError](err)
-	return is && server.Code == code
-}
+func hasCode(err error, code string) bool { return codeOf(err) == code }
 
 // codeOf is the code word of the cluster's answer; empty when the error is none.
 func codeOf(err error) string {
-	var server *ServerError
-	if errors.As(err, &server) {
+	if server, is := errors.AsType[*ServerError](err); is {
 		return server.Code
 	}
 	return ""
 }
 
 func isUnreachable(err error) bool {
-	var unreachable *UnreachableError
-	return errors.As(err, &unreachable)
+	_, is := errors.AsType[*UnreachableError](err)
+	return is
 }

@@ -32,9 +32,8 @@ type holds struct {
 	strangers      map[string]*LostError
 	strangerOrder  []string
 
-	// pending lists calls of ReleaseLater from the oldest unfinished one on, by name alone and by
-	// named owner alone.
-	pending map[ownerOf][]*release
+	// pending lists the calls of ReleaseLater for each name, from the oldest unfinished one on.
+	pending map[string][]*release
 
 	// cleanups has a channel for each owner with pending calls of cleanUp. It is closed when all
 	// calls up to the latest have finished.
@@ -53,7 +52,7 @@ func newHolds(clock leaseClock) holds {
 	return holds{
 		of: map[string]*hold{}, ending: maxHolds{clock: clock}, owners: map[ownerOf]struct{}{},
 		unacknowledged: map[string]struct{}{}, strangers: map[string]*LostError{},
-		pending: map[ownerOf][]*release{}, ownerPrefix: rand.Text()[:16],
+		pending: map[string][]*release{}, ownerPrefix: rand.Text()[:16],
 		cleanups: map[string]chan struct{}{},
 	}
 }

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -79,11 +81,7 @@ func (c *Client) watchClock() {
 func (l *living) all() []watched {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := make([]watched, 0, len(l.watched))
-	for one := range l.watched {
-		all = append(all, one)
-	}
-	return all
+	return slices.Collect(maps.Keys(l.watched))
 }
 
 // rest ends the watching when there is nothing left to watch.

@@ -350,9 +350,6 @@ func TestNumbersAndTheirMark(t *testing.T) {
 	if low := n.begin().low; low != 3 {
 		t.Errorf("the mark is %d, want 3", low)
 	}
-	if got := first.options(); !slices.Equal(got, []string{"REQUEST", "1"}) {
-		t.Errorf("options %v", got)
-	}
 }
 
 // A wait that lasts does not hold the mark back, or the window of remembered answers would fill up.

@@ -80,12 +80,7 @@ func (s *Session) checkHolds(ctx context.Context) ([]string, error) {
 }
 
 // renewSoon lets a keepalive go out now.
-func (s *Session) renewSoon() {
-	select {
-	case s.hurry <- struct{}{}:
-	default:
-	}
-}
+func (s *Session) renewSoon() { notify(s.hurry) }
 
 // unacknowledged are losses that the next keepalive can acknowledge.
 func (s *Session) unacknowledged() (waiters []string) {

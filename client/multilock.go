@@ -24,17 +24,11 @@ func (s *Session) MultiLock(names []string, options ...LockOption) *MultiLock {
 
 // Lock takes all the locks and waits for them as [Session.Lock] does.
 func (m *MultiLock) Lock(ctx context.Context) (*Held, error) {
-	if len(m.names) == 0 {
-		return nil, errNoNames
-	}
 	return m.session.wait(ctx, m.acquisition())
 }
 
 // TryLock takes all the locks if all are free, and otherwise returns a *HeldError about one that is not.
 func (m *MultiLock) TryLock(ctx context.Context) (*Held, error) {
-	if len(m.names) == 0 {
-		return nil, errNoNames
-	}
 	return m.session.try(ctx, m.acquisition())
 }
 

@@ -3,7 +3,6 @@ package client
 import (
 	"container/list"
 	"slices"
-	"strconv"
 	"sync"
 )
 
@@ -58,18 +57,9 @@ func (r numbered) refreshed() numbered {
 // encode adds the options to a request.
 func (r numbered) encode(e *encoder) {
 	e.words("REQUEST")
-	e.unsigned(r.number)
+	e.number(int64(r.number))
 	if r.low > 0 {
 		e.words("LOW")
-		e.unsigned(r.low)
+		e.number(int64(r.low))
 	}
-}
-
-// options are the words that go with the request.
-func (r numbered) options() []string {
-	options := []string{"REQUEST", strconv.FormatUint(r.number, 10)}
-	if r.low > 0 {
-		options = append(options, "LOW", strconv.FormatUint(r.low, 10))
-	}
-	return options
 }

@@ -75,7 +75,7 @@ func (r *release) send() {
 	r.request = s.numbers.begin()
 	r.first = call{
 		request: one.encodeRelease(r.request), timeout: s.client.options.AttemptTimeout,
-		delayed: r.later, repeatable: true, release: r,
+		delayed: r.later && !r.held.named, repeatable: true, release: r,
 	}
 	if established := s.client.established(); established != nil && established.submit(&r.first) {
 		r.sentOn.Store(established)

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"iter"
 	"slices"
 )
 
@@ -26,10 +25,13 @@ func (h *Held) ReleaseLater() {
 		r, s := h.beginRelease(true), h.hold.session
 		r.awaited = s.client.awaitAtClose()
 		s.mu.Lock()
-		for key := range r.keys() {
-			s.holds.pending[key] = append(s.holds.pending[key], r)
+		for _, name := range h.hold.grant.names {
+			s.holds.pending[name] = append(s.holds.pending[name], r)
 		}
 		s.mu.Unlock()
+		if h.named {
+			r.abandoned.Do(r.continueInBackground)
+		}
 		select {
 		case s.releaseSlots <- struct{}{}:
 			r.hasSlot = true
@@ -44,37 +46,22 @@ func (h *Held) ReleaseLater() {
 	})
 }
 
-// keys yields the keys of the release in holds.pending.
-func (r *release) keys() iter.Seq[ownerOf] {
-	return func(yield func(ownerOf) bool) {
-		one := r.held.hold
-		for _, name := range one.grant.names {
-			if !yield(ownerOf{name: name}) {
-				return
-			}
-		}
-		if r.held.named {
-			yield(ownerOf{owner: one.owner})
-		}
-	}
-}
-
 // endLater undoes the bookkeeping of ReleaseLater, and reports a refusal.
 func (r *release) endLater() {
 	one := r.held.hold
 	s := one.session
 	s.mu.Lock()
 	r.ended = true
-	for key := range r.keys() {
+	for _, name := range one.grant.names {
 		// Acquires read the slices without the mutex, so elements are removed only at the front.
-		pending := s.holds.pending[key]
+		pending := s.holds.pending[name]
 		for len(pending) > 0 && pending[0].ended {
 			pending = pending[1:]
 		}
 		if len(pending) == 0 {
-			delete(s.holds.pending, key)
+			delete(s.holds.pending, name)
 		} else {
-			s.holds.pending[key] = pending
+			s.holds.pending[name] = pending
 		}
 	}
 	s.mu.Unlock()
@@ -96,22 +83,19 @@ func (r *release) flush() {
 // acquireAfterReleases acquires as if the session's pending releases had been committed. The
 // cluster may run the acquire first: a node reorders batches, and a retry may go to another node.
 //
-// A named owner must therefore wait, or the cluster would answer it with the grant that it is about
-// to release, or see a deadlock. Any other acquire is a new owner, and is sent at once. If it
-// overtakes a release, it waits in the queue behind that hold, or is refused and repeated here.
+// A named owner therefore waits in awaitCleanups. Any other acquire is sent at once. If it
+// overtakes
+// a release, it waits in the queue behind that hold, or is refused and repeated here.
 func (s *Session) acquireAfterReleases(
 	ctx context.Context, a *acquisition, waits bool,
 ) (*Held, error) {
-	ofOwner, ofNames := s.pendingReleases(a)
-	if err := s.awaitReleases(ctx, a.names[0], ofOwner); err != nil {
-		return nil, err
-	}
+	pending := s.pendingReleases(a.names)
 	held, err := s.acquire(ctx, a, waits)
-	if err == nil || len(ofNames) == 0 || !mayBeCausedByHold(err) {
+	if err == nil || len(pending) == 0 || !mayBeCausedByHold(err) {
 		return held, err
 	}
 	definite := Definite(err) // a refusal may follow an attempt that was granted unseen
-	if err = s.awaitReleases(ctx, a.names[0], ofNames); err == nil {
+	if err = s.awaitReleases(ctx, a.names[0], pending); err == nil {
 		held, err = s.acquire(ctx, a, waits)
 	}
 	if !definite && Definite(err) {
@@ -120,22 +104,18 @@ func (s *Session) acquireAfterReleases(
 	return held, err
 }
 
-// pendingReleases returns the calls of ReleaseLater that concern an acquire, from the oldest
-// unfinished one on.
-func (s *Session) pendingReleases(a *acquisition) (ofOwner, ofNames []*release) {
+// pendingReleases returns the calls of ReleaseLater for names, from the oldest unfinished one on.
+func (s *Session) pendingReleases(names []string) (all []*release) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if a.named {
-		ofOwner = s.holds.pending[ownerOf{owner: a.owner}]
-	}
-	for _, name := range a.names {
-		if pending := s.holds.pending[ownerOf{name: name}]; ofNames == nil {
-			ofNames = slices.Clip(pending)
+	for _, name := range names {
+		if pending := s.holds.pending[name]; all == nil {
+			all = slices.Clip(pending)
 		} else {
-			ofNames = append(ofNames, pending...)
+			all = append(all, pending...)
 		}
 	}
-	return ofOwner, ofNames
+	return all
 }
 
 // awaitReleases waits for releases on behalf of an acquire of the name.

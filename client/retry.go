@@ -201,3 +201,11 @@ func wait(ctx context.Context, span time.Duration) error {
 		return context.Cause(ctx)
 	}
 }
+
+// notify wakes the receiver of a channel with room for one, without blocking.
+func notify(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}

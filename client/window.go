@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"strings"
-
-	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // requestWindow is how far the number of an acquire may be above the low-water mark. The cluster
@@ -82,7 +80,10 @@ func (s *Session) requestOnce(ctx context.Context, how patience, words ...string
 	request := s.numbers.begin()
 	defer request.done()
 	_, _, err := s.sendNumbered(ctx, how, request, func(n numbered) call {
-		return call{request: wire.AppendRequest(nil, append(words, n.options()...)...)}
+		e := newEncoder(words[0])
+		e.words(words[1:]...)
+		n.encode(&e)
+		return call{request: e.request()}
 	})
 	return s.client.withoutCommand(words[0], err)
 }

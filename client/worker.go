@@ -292,12 +292,7 @@ func (w *Worker) Close(ctx context.Context) error {
 }
 
 // hurry lets the worker's goroutine look again.
-func (w *Worker) hurry() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
-}
+func (w *Worker) hurry() { notify(w.wake) }
 
 // Partition is the partition of a key.
 func (w *Worker) Partition(key string) int { return ring.Partition(key, w.router.Partitions()) }

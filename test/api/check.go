@@ -28,7 +28,8 @@ type policy struct {
 	// tested lists the directories whose released tests must pass, and examples those whose released
 	// programs must succeed.
 	tested, examples []string
-	// corrected gives, for a release and one of its tests, why the test cannot pass: it expects a wrong
+	// corrected gives, for a release and one of its tests, why the test cannot pass: it expects a
+	// wrong
 	// result that was corrected, or something that is no result at all.
 	corrected map[string]map[string]string
 }
