@@ -14,6 +14,8 @@ type connections struct {
 	driver driver.Driver
 	dsn    string
 	idle   chan driver.Conn
+
+	checker *connections // if set, prepares and reads histories; it has no idle timeout
 }
 
 func newConnections(name, dsn string) (*connections, error) {
@@ -34,6 +36,9 @@ func (c *connections) open() (driver.Conn, error) {
 }
 
 func (c *connections) close() {
+	if c.checker != nil {
+		c.checker.close()
+	}
 	for {
 		select {
 		case conn := <-c.idle:
@@ -46,6 +51,9 @@ func (c *connections) close() {
 
 // of returns a database handle that injects the faults of h, or none if h is nil.
 func (c *connections) of(h *holder) *sql.DB {
+	if h == nil && c.checker != nil {
+		return c.checker.of(nil)
+	}
 	db := sql.OpenDB(&connector{c, h})
 	db.SetMaxOpenConns(2)
 	return db

@@ -17,7 +17,7 @@ type resource interface {
 }
 
 // historyTimeout limits one history. A blocked holder gives up earlier.
-const historyTimeout = 30 * time.Second
+const historyTimeout = 2 * time.Minute
 
 // count holds the statistics of one history.
 type count struct{ Writes, Refused, Stopped int }

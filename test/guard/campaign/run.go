@@ -103,7 +103,8 @@ var isolations = []sql.IsolationLevel{
 	sql.LevelDefault, sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable,
 }
 
-// openServer creates the tables. Its target cycles through all methods and isolation levels.
+// openServer creates the tables. Its target cycles through all methods and isolation levels. The
+// last parameter of dsn must be the holders' idle timeout.
 func openServer(
 	ctx context.Context, dialect sqlguard.Dialect, driver, version, dsn string, workers int,
 ) (*target, error) {
@@ -129,6 +130,10 @@ func openServer(
 	}
 	asRuntime := strings.NewReplacer("root@", runtimeRole+"@", "guard@", runtimeRole+"@")
 	connections, err := newConnections(driver, asRuntime.Replace(dsn))
+	if err != nil {
+		return nil, err
+	}
+	connections.checker, err = newConnections(driver, dsn[:strings.LastIndex(dsn, "&")])
 	if err != nil {
 		return nil, err
 	}

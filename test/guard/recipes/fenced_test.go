@@ -120,7 +120,8 @@ func startMySQL(t *testing.T, name string) (db *sql.DB, address string) {
 	var server *databases.Server
 	var err error
 	if name == "MySQL" {
-		server, err = databases.StartMySQL(t.Context(), group, workFolder)
+		// PyMySQL prefers TLS, which would hide its statements from the relay.
+		server, err = databases.StartMySQL(t.Context(), group, workFolder, "--tls-version=")
 	} else {
 		server, err = databases.StartMariaDB(t.Context(), group, workFolder)
 	}
