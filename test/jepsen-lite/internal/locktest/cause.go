@@ -57,6 +57,8 @@ type overlap struct {
 	stale, other int
 	// releaser is the hold whose release deleted the lock of the stale hold, or -1.
 	releaser int
+	// deletion is the command that deleted that lock, if it was not the first release of a hold.
+	deletion *command
 	at       int64
 	cause    cause
 	fault    string // empty if no fault was in progress
@@ -126,6 +128,12 @@ func (r *record) explain(first, second int, earlier []overlap) overlap {
 			return o
 		}
 	}
+	if del, found := r.foreignDelete(a, grant, at); found {
+		o.cause, o.deletion = uncheckedRelease, &del
+		o.says = fmt.Sprintf("A late or repeated %s of %s deleted the lock of %s. Then %s took "+
+			"the lock while %s was still inside.", del.name, del.worker, a, b, a)
+		return o
+	}
 	// One of the two has found the lock free before the other's SET was answered.
 	readA, setA, checksA := r.checkBefore(first)
 	readB, setB, checksB := r.checkBefore(second)
@@ -145,6 +153,18 @@ func (r *record) explain(first, second int, earlier []overlap) overlap {
 			b, rounded(at-r.holds[first].begin), a)
 	}
 	return o
+}
+
+// foreignDelete finds a command with which another worker deleted the key of a grant. Libraries
+// send a release again if its reply was lost, and by then the lock may have a new holder.
+func (r *record) foreignDelete(holder string, grant command, until int64) (command, bool) {
+	for _, c := range r.commandsBetween(grant.answered, until) {
+		if c.worker != holder && c.mayRelease() && !c.isScript() && c.succeeded() &&
+			c.key == grant.key {
+			return c, true
+		}
+	}
+	return command{}, false
 }
 
 // hasExpired reports whether the TTL of hold i had run out at an instant. The margin allows for

@@ -114,6 +114,11 @@ func TestJudgeExplainsOverlaps(t *testing.T) {
 			check.Invalid, "pause-holder:paused pause-holder:unchecked-release",
 			counts{Overlaps: 2, Stopped: 2},
 		},
+		"DEL that is sent again after a failover": {
+			newScript(true).fault("failover", 9_000, 11_000).locked("a", 10_000, 10_900, 100).
+				send("c", 10_500, "DEL job", "1").locked("b", 10_600, 10_700, 101),
+			check.Invalid, "failover:unchecked-release", counts{Overlaps: 1, Stopped: 1},
+		},
 		"work longer than the TTL": {
 			newScript(true).locked("a", 10_000, 13_000, 100).locked("b", 12_100, 12_200, 101),
 			check.Invalid, ":short-ttl", counts{Overlaps: 1, Stopped: 1},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/coordd/coordd/test/jepsen-lite/report"
@@ -47,20 +48,18 @@ func (r *record) faultBetween(from, until int64) fault {
 	return fault{}
 }
 
-// commandsOf returns the commands that a worker sent during an interval.
-func (r *record) commandsOf(worker string, from, until int64) (found []command) {
-	first, _ := slices.BinarySearchFunc(r.commands, from, func(c command, at int64) int {
-		return cmp.Compare(c.sent, at)
-	})
-	for _, c := range r.commands[first:] {
-		if c.sent > until {
-			break
-		}
-		if c.worker == worker {
-			found = append(found, c)
-		}
+// commandsBetween returns the commands that were sent during an interval.
+func (r *record) commandsBetween(from, until int64) []command {
+	index := func(at int64) int {
+		return sort.Search(len(r.commands), func(i int) bool { return r.commands[i].sent >= at })
 	}
-	return found
+	return r.commands[index(from):index(max(from, until+1))]
+}
+
+func (r *record) commandsOf(worker string, from, until int64) []command {
+	return slices.DeleteFunc(slices.Clone(r.commandsBetween(from, until)), func(c command) bool {
+		return c.worker != worker
+	})
 }
 
 // previousEnd returns when the worker of hold i ended its previous hold.

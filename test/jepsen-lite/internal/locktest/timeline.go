@@ -30,6 +30,9 @@ func (r *record) timeline(o overlap) *report.LockTimeline {
 			t.Events = append(t.Events, r.event(expiry, h.worker, "(its TTL runs out)"))
 		}
 	}
+	if o.deletion != nil {
+		t.Events = append(t.Events, r.commandEvent(*o.deletion))
+	}
 	notesFrom := t.From
 	for _, one := range r.injections {
 		if one.from <= t.Until && one.until >= t.From {
