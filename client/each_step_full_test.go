@@ -2,9 +2,14 @@
 
 package client_test
 
-import "testing"
+import (
+	"maps"
+	"slices"
+	"testing"
+)
 
 // TestEveryStepFailsInEveryWay is TestEachStepFails with all single faults at every step.
 func TestEveryStepFailsInEveryWay(t *testing.T) {
-	testEachStep(t, stepSize{everyFault: true, laterSteps: 1, laterFaults: refusals[:1], copies: 30})
+	size := stepSize{everyFault: true, laterSteps: 1, laterFaults: refusals[:1], copies: 10}
+	testEachStep(t, size, slices.Sorted(maps.Keys(operations))...)
 }

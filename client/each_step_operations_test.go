@@ -181,12 +181,10 @@ var operationUsers = map[string]string{
 	"ForceUnlock": operator, "KillSession": operator, "Client.Do": operator,
 }
 
-// acquiringOperations also meet a rival from their start, and lasting faults. Those that are false
-// do so only in the larger sizes of the test.
-var acquiringOperations = map[string]bool{
-	"TryLock": true, "Lock cancelled": true, "TryLease": true, "Lease cancelled": true,
-	"RLock": false, "MultiLock": false, "Lock timed out": false, "Do": false, "ReleaseLater": false,
-	"Lease": false,
+// acquiringOperations also meet a rival from their start, and lasting faults.
+var acquiringOperations = []string{
+	"TryLock", "RLock", "MultiLock", "Lock cancelled", "Lock timed out", "Do", "ReleaseLater",
+	"TryLease", "Lease", "Lease cancelled",
 }
 
 func errorOf[T any](_ T, err error) error { return err }

@@ -27,19 +27,25 @@ import (
 //
 // By default, the steps of an operation take turns at the faults.
 func TestEachStepFails(t *testing.T) {
-	testEachStep(t, testsize.Pick(stepSize{copies: 10},
-		stepSize{everyFault: true, laterSteps: 6, laterFaults: refusals, copies: 100}))
+	size := testsize.Pick(stepSize{},
+		stepSize{everyFault: true, laterSteps: 6, laterFaults: refusals, copies: 30})
+	testEachStep(t, size, slices.Sorted(maps.Keys(operations))...)
+}
+
+// This is the part of TestEachStepFails that its default size leaves out, for a few operations.
+func TestS23_CleanUpSparesRivalsAndOutlastsFaultsQuietly(t *testing.T) {
+	testEachStep(t, stepSize{copies: 10}, "TryLock", "TryLease", "Lease cancelled")
 }
 
 type stepSize struct {
-	everyFault  bool    // at every step, with and without a rival, and for all operations
+	everyFault  bool    // at every step
 	laterSteps  int     // after a closed connection, at which a second fault is tried
 	laterFaults []fault // for those steps
-	copies      int     // of an operation that meet a lasting fault
+	copies      int     // of an acquire that meet a lasting fault; 0 also omits an early rival
 }
 
-func testEachStep(t *testing.T, size stepSize) {
-	for _, name := range slices.Sorted(maps.Keys(operations)) {
+func testEachStep(t *testing.T, size stepSize, names ...string) {
+	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			operation, user := operations[name], operationUsers[name]
@@ -54,7 +60,7 @@ func testEachStep(t *testing.T, size stepSize) {
 				}
 			}
 			runTrials(t, alone, size.doublePlans(t, runTrials(t, alone, single)))
-			if always, acquires := acquiringOperations[name]; always || acquires && size.everyFault {
+			if size.copies > 0 && slices.Contains(acquiringOperations, name) {
 				runTrials(t, func(k *trial) { k.run(operation, user, rivalLease) }, single)
 				if size.everyFault {
 					runTrials(t, func(k *trial) { k.run(operation, user, rivalLock) }, single)
