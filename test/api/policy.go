@@ -6,6 +6,7 @@ var releases = []string{"18a9a77", "50b6563", "4ddb9c23", "b36d4f13", "452de06b"
 const (
 	raisedLimit   = "it is a limit, and all that was accepted still is"
 	exactSQL      = "it compares the text of the guard's own statements, which no program sees"
+	olderDriver   = "its fake driver cannot answer the query that detects an ended transaction"
 	usedByPointer = "its constructor returns a pointer, and pointers can still be compared"
 )
 
@@ -63,6 +64,11 @@ var project = policy{
 	},
 	examples: []string{"examples/opentelemetry", "examples/sharded-counter", "examples/sticky-proxy"},
 	corrected: map[string]map[string]string{
+		"b36d4f13": {
+			"TestACommitErrorIsUnknownUnlessTheServerSaidIt": olderDriver,
+			"TestS20_TheMarkIsAdvancedBeforeAnythingElse":    olderDriver,
+			"TestSerializationFailuresAreTriedAgain":         olderDriver,
+		},
 		"452de06b": {
 			"TestEachStepFails": "a release was repeated after NOPERM, which stalled its session",
 
