@@ -43,12 +43,21 @@ the same token. A signal then does not resign; resign and the command's own exit
 contains a secret and is readable only by its owner. An election is a lock with that name:
 lock-info, history, watch and force-unlock apply.`,
 	Examples: []options.Example{
-		{Line: "coordd elect scheduler --value 10.0.0.5:8080 -- ./scheduler", Says: "one scheduler among many machines"},
+		{
+			Line: "coordd elect scheduler --value 10.0.0.5:8080 -- ./scheduler",
+			Says: "one scheduler among many machines",
+		},
 		{Line: "coordd elect observe scheduler", Says: "who leads, and each change"},
-		{Line: "coordd elect scheduler --as blue --control /run/scheduler.sock -- ./scheduler", Says: "with a way to hand over"},
+		{
+			Line: "coordd elect scheduler --as blue --control /run/scheduler.sock -- ./scheduler",
+			Says: "with a way to hand over",
+		},
 		{Line: "coordd elect scheduler --resume /var/lib/scheduler/session -- ./scheduler",
 			Says: "keep leading across a restart"},
-		{Line: "coordd elect transfer --to green --control /run/scheduler.sock", Says: "hand over to the candidate green"},
+		{
+			Line: "coordd elect transfer --to green --control /run/scheduler.sock",
+			Says: "hand over to the candidate green",
+		},
 	},
 }
 
@@ -116,7 +125,8 @@ func (r *electRequest) run(ctx context.Context, action string, words, arguments 
 	case r.Given("count"):
 		return options.Usagef("--count is for observe")
 	case r.control.Value != "" && r.tenure.OnLost.Value == string(underlock.Ignore):
-		return options.Usagef("--control ends the command when the leadership is handed over, which --on-lost=ignore forbids")
+		return options.Usagef("--control ends the command when the leadership is handed over, " +
+			"which --on-lost=ignore forbids")
 	case len(r.command) == 0:
 		return r.campaignAlone(ctx)
 	}
@@ -154,7 +164,8 @@ func (r *electRequest) campaign(ctx context.Context) (*leading, error) {
 	if err != nil {
 		return nil, err
 	}
-	trial, err := listenForControl(r.control.Value) // a socket that cannot be made is better known now than after a long wait
+	// Report an unusable socket now, instead of after a long wait.
+	trial, err := listenForControl(r.control.Value)
 	if err := errors.Join(err, trial.close()); err != nil {
 		return nil, errors.Join(err, lock.abandon())
 	}
@@ -294,9 +305,12 @@ func (r *electRequest) observe(ctx context.Context, cluster *client.Client, self
 func (r *electRequest) showLeader(leader client.Leader, self string) error {
 	isSelf := self != "" && leader.Candidate == self
 	if r.AsJSON {
-		view := leaderView{Election: r.name, Vacant: leader.Vacant(), Self: isSelf, Candidates: leader.Candidates}
+		view := leaderView{
+			Election: r.name, Vacant: leader.Vacant(), Self: isSelf, Candidates: leader.Candidates,
+		}
 		if !leader.Vacant() {
-			view.Leader, view.Value, view.Token, view.Hold, view.Session, view.Client = leader.Candidate, leader.Value, tokenText(leader.Token), leader.ID, leader.Session, leader.Client
+			view.Leader, view.Value, view.Token = leader.Candidate, leader.Value, tokenText(leader.Token)
+			view.Hold, view.Session, view.Client = leader.ID, leader.Session, leader.Client
 		}
 		return json.NewEncoder(r.Env.Stdout).Encode(view)
 	}
