@@ -47,7 +47,7 @@ type cluster struct {
 func (c *cluster) start(ctx context.Context) error {
 	ctx, c.stop = context.WithCancel(ctx)
 	c.group = process.NewGroup(c.logs)
-	if err := os.MkdirAll(c.logs, 0o700); err != nil {
+	if err := errors.Join(context.Cause(ctx), os.MkdirAll(c.logs, 0o700)); err != nil {
 		return err
 	}
 	for i, name := range []string{"n1", "n2", "n3", "lock", "elect", "late"} {
