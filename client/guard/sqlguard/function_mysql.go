@@ -73,6 +73,9 @@ func (g *Guard) identifyTransactionsMySQL() string {
 // statements that can end a transaction, and gives NULL outside of one. MySQL numbers transactions
 // in the Performance Schema; if that is off or not readable, only the connection is identified.
 // Installed triggers of earlier releases compute the same text, so it must not change.
+//
+// MySQL shares a trigger between connections, and ps_current_thread_id in it keeps the value of the
+// first. The function, which is not shared, therefore stores the value in @coordd_thread.
 const transactionMySQL = `BEGIN
       /*!80016 DECLARE CONTINUE HANDLER FOR 1142, 1683, 3182 SET transaction_id = 'connection'; */
       SET transaction_id = coalesce(
@@ -81,7 +84,8 @@ const transactionMySQL = `BEGIN
             '(CREATE|DROP)_(?!TEMP)|TRUNCATE|ALTER_|RENAME_|LOCK_|ANALYZE|CHECK$|OPTIMIZE|REPAIR|',
             'FLUSH|GRANT|REVOKE)')), */
         /*!80016 (SELECT event_id FROM performance_schema.events_transactions_current
-          WHERE thread_id = ps_current_thread_id() AND state = 'ACTIVE'), 'connection', */
+          WHERE thread_id = coalesce(@coordd_thread, ps_current_thread_id())
+            AND state = 'ACTIVE'), 'connection', */
         NULL);
     END`
 
@@ -143,6 +147,10 @@ BEGIN
   SELECT token, advances, DEFAULT(inside) INTO seen_token, seen_advances, identity
     FROM {table} WHERE name = lock_name;
   IF identity IS NOT NULL THEN
+    /*!80016 BEGIN
+      DECLARE CONTINUE HANDLER FOR 1683, 3182 SET @coordd_thread = NULL;
+      SET @coordd_thread = ps_current_thread_id();
+    END; */
     ` + transactionMySQL + `;
     SET @coordd_session = coalesce(@coordd_session, uuid());
     SET identity = ` + insideMySQL + `;

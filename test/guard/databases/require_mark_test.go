@@ -109,6 +109,18 @@ func TestRequireMarkRefusesWriteAfterCaughtRefusal(t *testing.T) {
 	})
 }
 
+// MySQL has 16 caches of open tables, so later connections reuse the triggers of earlier ones.
+func TestRequireMarkAcceptsManyConnections(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{}, func(b *bench) {
+		execute(b.T, b.db, b.marks.Migration()...)
+		b.requireMark("accounts")
+		b.db.SetMaxIdleConns(0)
+		for range 40 {
+			b.must(b.depositByCall("accounts", 34))
+		}
+	})
+}
+
 func TestRequireMarkQuotesItsLock(t *testing.T) {
 	eachServer(t, allDialects, sqlguard.Options{Triggers: true}, func(b *bench) {
 		const lock = `$coordd$ '$$ {table} */`

@@ -93,6 +93,7 @@ func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
 func TestUpgradeWhileHoldersWrite(t *testing.T) {
 	eachServer(t, overANetwork, sqlguard.Options{}, func(b *bench) {
 		b.installRelease("0.5")
+		b.db.SetMaxIdleConns(8) // in MySQL, the triggers of 0.5 refuse a seventeenth connection
 		var token, accepted atomic.Uint64
 		var stop atomic.Bool
 		var holders sync.WaitGroup
