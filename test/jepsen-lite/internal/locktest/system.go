@@ -126,6 +126,7 @@ func (c *coorddCluster) failover(ctx context.Context) error {
 	}
 	c.note("kill the leader %s", leader.Name)
 	leader.Kill()
+	c.links.Heal() // if leadership has moved since the cut, the other two could not reach each other
 	if leader, err = c.cluster.LeaderOtherThan(ctx, leader); err == nil {
 		c.note("%s is the leader", leader.Name)
 	}
