@@ -51,6 +51,10 @@ func execIntercepted(mounts, argv []string) error {
 			return fmt.Errorf("mount over %s: %w", target, err)
 		}
 	}
+	// This setting also belongs to a thread.
+	if err := unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0); err != nil {
+		return err
+	}
 	listener, err := installFilter()
 	if err != nil {
 		return fmt.Errorf("install a seccomp filter, which needs Linux 5.19: %w", err)
