@@ -67,7 +67,7 @@ func runWorstCase(
 	reply := apply(op)
 	refused := reply.Code == command.CodeLimit
 	// From version 8 on, the budget admits replies that exceed their own limit.
-	stopped := refused && !bytes.HasPrefix(reply.Text, []byte("the answer would take"))
+	stopped := refused && !bytes.Contains(reply.Text, []byte("the answer would take"))
 	if stopped != (s.meter.spent > budget) || refused && s.journal.Sum() != sum {
 		t.Errorf("%s: %s with the meter at %+v", name, shown(reply), s.meter)
 	}
