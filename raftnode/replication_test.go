@@ -124,7 +124,7 @@ func TestLeaderStopsPromptlyWhileAFollowerIsDown(t *testing.T) {
 }
 
 func TestOnlyVoterWithSlowDiskAnswersEveryRequest(t *testing.T) {
-	for _, write := range []time.Duration{350 * time.Millisecond, time.Second} {
+	for _, write := range []time.Duration{350 * time.Millisecond, 1500 * time.Millisecond} {
 		options := clustertest.Options{Founded: true, Nodes: 1}
 		inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
 			c.Do(0, set("before", "v"))
