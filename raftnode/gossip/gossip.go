@@ -71,6 +71,7 @@ type Config struct {
 type Gossip struct {
 	seeds   []string
 	bound   net.TCPAddr
+	address atomic.Pointer[string] // advertised by the current list
 	table   *table
 	keys    *memberlist.Keyring // nil for gossip in the clear
 	current atomic.Pointer[memberlist.Memberlist]
@@ -128,7 +129,7 @@ func Start(config Config) (*Gossip, error) {
 		seeds: config.Seeds, table: table, keys: settings.Keyring, names: names, cancel: cancel,
 		bound: net.TCPAddr{IP: net.ParseIP(settings.BindAddr), Port: settings.BindPort},
 	}
-	g.current.Store(list)
+	g.use(list)
 	table.answers = g.answers
 	g.running.Go(func() { g.keepJoining(ctx) })
 	if isName(config.AdvertiseAddress) {
@@ -241,7 +242,15 @@ func (g *Gossip) SetMeta(meta Meta) error {
 }
 
 // Address is the host:port that others use.
-func (g *Gossip) Address() string { return g.list().LocalNode().Address() }
+func (g *Gossip) Address() string { return *g.address.Load() }
+
+// use makes a new list the current one. It copies the address first, because LocalNode returns a
+// record that every later UpdateNode rewrites.
+func (g *Gossip) use(list *memberlist.Memberlist) {
+	address := list.LocalNode().Address()
+	g.address.Store(&address)
+	g.current.Store(list)
+}
 
 // Leave tells the others that this node goes, waiting at most timeout and a moment, and stops.
 func (g *Gossip) Leave(timeout time.Duration) error {

@@ -150,7 +150,7 @@ func (g *Gossip) restart(ctx context.Context, settings memberlist.Config, connec
 	_ = g.list().Shutdown()
 	list, err := create(settings, connections)
 	if g.down = err != nil; !g.down {
-		g.current.Store(list)
+		g.use(list)
 	}
 	return err
 }
