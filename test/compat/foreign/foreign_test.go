@@ -48,7 +48,7 @@ func TestTheTableOfLibraries(t *testing.T) {
 	}
 	const page = "../../../docs/reference/redis.md"
 	text, err := os.ReadFile(page)
-	if err != nil || !strings.Contains(string(text), "\n"+table+"\n") {
+	if err != nil || !strings.Contains(string(text)+"\n", "\n"+table+"\n") {
 		t.Errorf("%s (%v) does not have this table:\n%s", page, err, table)
 	}
 }
