@@ -5,7 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"runtime/metrics"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -252,8 +252,10 @@ func repliesDigest(replies []command.Reply) (digest uint64) {
 	return digest
 }
 
+// allocatedBytes uses ReadMemStats because it is exact. runtime/metrics counts small objects only
+// when their span is flushed, so a collection would charge an entry with earlier allocations.
 func allocatedBytes() int {
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(sample)
-	return int(sample[0].Value.Uint64())
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int(stats.TotalAlloc)
 }
