@@ -18,6 +18,8 @@ import (
 type backup struct {
 	path    string
 	counter int
+	// restores is the number of restores and recoveries before it, which identifies its cluster.
+	restores int
 }
 
 // newDataDir is where restore and recover write.
@@ -25,7 +27,8 @@ const newDataDir = volumeDir + "/new"
 
 // backUp follows "Take a backup".
 func (c *cluster) backUp() {
-	c.backup = backup{filepath.Join(c.dir, fmt.Sprint(c.random.Uint32(), ".backup")), c.counter}
+	path := filepath.Join(c.dir, fmt.Sprint(c.random.Uint32(), ".backup"))
+	c.backup = backup{path, c.counter, c.restores}
 	c.operate("backup", c.backup.path)
 	c.requireRefusal(func() string { return c.checksums(c.backup.path) },
 		func() result { return c.try("backup", c.backup.path) })
@@ -46,7 +49,7 @@ func (c *cluster) restore() {
 	c.requireRefusal(volume, func() result { return restore(content, dataDir) })
 	c.requireRefusal(volume, func() result { return restore(content[:len(content)-9], newDataDir) })
 	c.require(restore(content, newDataDir))
-	c.startReplacement(first)
+	c.startReplacement(first, c.backup.restores == c.restores)
 	c.counter = c.backup.counter
 	c.requireCounter()
 }
@@ -63,7 +66,7 @@ func (c *cluster) recoverFromSurvivor() {
 	if after := c.checksums(survivor.path(dataDir)); after != before {
 		c.t.Fatalf("recover changed the old directory from\n%s\nto\n%s", before, after)
 	}
-	c.startReplacement(survivor)
+	c.startReplacement(survivor, true)
 	if damaged {
 		c.counter = min(c.counter, c.readCounter(survivor))
 	}
@@ -114,8 +117,9 @@ func (c *cluster) loseCluster() *host {
 }
 
 // startReplacement starts a new cluster from newDataDir, and adds the other hosts. A node of the
-// old cluster that was down or cut off must retire when it returns.
-func (c *cluster) startReplacement(first *host) {
+// old cluster that was down or cut off must retire when it returns, if the new state comes from
+// that cluster. A backup of an earlier cluster does not know it, so the operator stops the node.
+func (c *cluster) startReplacement(first *host, retires bool) {
 	others := without(c.working(), first)
 	for _, h := range c.working() {
 		c.wipe(h)
@@ -129,7 +133,12 @@ func (c *cluster) startReplacement(first *host) {
 		if was == down {
 			c.launch(old)
 		}
-		c.awaitExit(old, "its cluster was replaced")
+		if retires {
+			c.awaitExit(old, "its cluster was replaced")
+		} else {
+			c.awaitReady(first)
+			c.stop(old)
+		}
 		c.wipe(old)
 		old.image = c.current
 		others = append(others, old)
