@@ -89,10 +89,14 @@ func (g *Guard) RequireMark(table, lock string) ([]string, error) {
 // wallet:1 and wallet:2. Its triggers prove that the writing transaction has advanced the mark of
 // some lock. They do not prove that the lock is the row's, or that the reads came after the mark.
 // The statements replace those of RequireMark for the table, and vice versa.
+//
+// In MySQL and MariaDB, the triggers refuse Go guards older than 0.6, so upgrade those first.
 func (g *Guard) RequireAnyMark(table string) ([]string, error) {
 	switch g.dialect {
 	case PostgreSQL.dialect:
-		return g.requireMark(table, "current_setting('"+lockSetting+"', true)")
+		// The function and the Go guard of earlier releases do not set the name. The second query
+		// finds their marks, and age excludes those with the transaction IDs of a restored dump.
+		return g.requireMark(table, "current_setting('"+lockSetting+"', true)", "age(xmin) <= 0")
 	case MySQL.dialect:
 		return g.requireMark(table, "cast("+lockVariable+" AS binary)")
 	}
@@ -112,8 +116,9 @@ const (
 	lockVariable = "@coordd_lock" // MySQL and MariaDB
 )
 
-// requireMark returns the triggers for a lock whose name is given as an SQL expression.
-func (g *Guard) requireMark(table, lock string) ([]string, error) {
+// requireMark returns the triggers for a lock whose name is given as an SQL expression. If the
+// transaction has not advanced that mark, they accept one that meets any of the other conditions.
+func (g *Guard) requireMark(table, lock string, others ...string) ([]string, error) {
 	if !tableName.MatchString(table) {
 		return nil, fmt.Errorf(
 			"table %q is not a name, or a schema and a name, of letters, digits and underscores", table)
@@ -128,9 +133,12 @@ func (g *Guard) requireMark(table, lock string) ([]string, error) {
 		t.statement = g.requireMarkMySQL(lock, t.message)
 		statements = append(g.Schema(), g.identifyTransactionsMySQL())
 	} else {
-		t.rejectIf = "NOT EXISTS (SELECT 1 FROM " + d.quoted(g.options.Table) +
-			" WHERE name = " + lock + " AND " + d.isInside + ")"
-		t.readsMarks = true
+		var missing []string
+		for _, condition := range append([]string{"name = " + lock}, others...) {
+			missing = append(missing, "NOT EXISTS (SELECT 1 FROM "+d.quoted(g.options.Table)+
+				" WHERE "+condition+" AND "+d.isInside+")")
+		}
+		t.rejectIf, t.readsMarks = strings.Join(missing, " AND "), true
 	}
 	for _, t.event = range []string{"INSERT", "UPDATE", "DELETE"} {
 		statements = append(statements, g.create(table, t)...)

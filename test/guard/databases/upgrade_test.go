@@ -128,3 +128,36 @@ func TestUpgradeWhileHoldersWrite(t *testing.T) {
 		}
 	})
 }
+
+// PostgreSQL replaces a function without waiting for the transactions that have called it.
+func TestUpgradeBetweenCallAndWrite(t *testing.T) {
+	eachServer(t, []sqlguard.Dialect{sqlguard.PostgreSQL}, sqlguard.Options{}, func(b *bench) {
+		b.installRelease("0.5")
+		tx, err := b.db.BeginTx(b.Context(), nil)
+		b.must(err)
+		defer func() { _ = tx.Rollback() }()
+		b.must(b.call(tx, "accounts", 1))
+		triggers, err := b.marks.RequireAnyMark("accounts")
+		b.must(err)
+		execute(b.T, b.db, append(b.marks.Migration(), triggers...)...)
+		if !b.refusedByTrigger("UPDATE accounts SET balance = 99") {
+			b.Error("a write passed with the call of another transaction")
+		}
+		b.must(add(1)(b.Context(), tx))
+		b.must(tx.Commit())
+	})
+}
+
+// The marks in a dump keep the transaction IDs of another server.
+func TestRestoredMarksAdmitNoWrite(t *testing.T) {
+	eachServer(t, []sqlguard.Dialect{sqlguard.PostgreSQL}, sqlguard.Options{}, func(b *bench) {
+		triggers, err := b.marks.RequireAnyMark("accounts")
+		b.must(err)
+		execute(b.T, b.db, append(b.marks.Migration(), triggers...)...)
+		execute(b.T, b.db, "INSERT INTO coordd_fence (name, token, advances, inside) "+
+			"SELECT 'wallet:' || n, 1, 1, txid_current() + n FROM generate_series(1, 10000) n")
+		if !b.refusedByTrigger("UPDATE accounts SET balance = 99") {
+			b.Error("a write passed without a call")
+		}
+	})
+}
