@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coordd/coordd/raftnode"
@@ -28,6 +29,9 @@ func withSlowFollower(t *testing.T, test func(t *testing.T, c *clustertest.Clust
 				lags[slow].Store(int64(20 * time.Second))
 				c.Do(leader, set("k", "v"))
 				time.Sleep(6 * time.Second)
+				// A periodic entry is due at this instant. If it reached only the slow follower, no
+				// other node could win the next election.
+				synctest.Wait()
 				test(t, c, slow)
 				lags[slow].Store(0)
 				time.Sleep(20 * time.Second)
