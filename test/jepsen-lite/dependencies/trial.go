@@ -82,18 +82,19 @@ func (t trial) run(ctx context.Context, c *cluster, busy sync.Locker) (r result,
 	for _, h := range c.hosts(t.scope) {
 		h.inject(f)
 	}
-	var restarted *host
-	if r.activity, restarted, err = t.provoke(ctx, c, f, busy); err != nil || r.activity == "" {
+	met, err := t.provoke(ctx, c, f, busy)
+	if err != nil || met.activity == "" {
 		return r, err
 	}
-	began := time.Now()
+	r.activity = met.activity
+	restarted := met.restarted
 	unanswered := watchStatus(ctx, slices.DeleteFunc(slices.Clone(c.nodes), func(n *host) bool {
 		return n == restarted && !isStream(t.dependency) // it may be unable to start
 	}))
 	if ctx.Err() != nil {
 		return r, context.Cause(ctx)
 	}
-	r.pause = c.pauseSince(began)
+	r.pause = c.pauseSince(met.began)
 	if t.mustServe() && r.pause > maxPause {
 		r.note(fmt.Errorf("nothing was written for %.1f s", r.pause.Seconds()))
 	}
@@ -113,11 +114,18 @@ func (t trial) run(ctx context.Context, c *cluster, busy sync.Locker) (r result,
 	return r, context.Cause(ctx)
 }
 
-// provoke runs activities until a process meets the fault. It returns the name of that activity,
-// and the node that it has restarted, if any.
+// activityRun is the activity during which a process met the fault.
+type activityRun struct {
+	activity string
+	// began is before the activity, which may itself wait for the end of a pause.
+	began     time.Time
+	restarted *host // nil if it restarted no node
+}
+
+// provoke runs activities until a process meets the fault. The result is zero if none does.
 func (t trial) provoke(
 	ctx context.Context, c *cluster, f *fault, busy sync.Locker,
-) (activity string, restarted *host, err error) {
+) (activityRun, error) {
 	for _, a := range activities {
 		if !slices.Contains(t.activities, a.name) {
 			continue
@@ -127,25 +135,26 @@ func (t trial) provoke(
 			before[n] = n.process.PID()
 		}
 		busy.Lock()
+		run := activityRun{activity: a.name, began: time.Now()}
 		err := a.begin(ctx, c)
 		busy.Unlock()
 		if err != nil && f.hit.Err() == nil {
-			return "", nil, fmt.Errorf("%s: %w", a.name, err)
+			return activityRun{}, fmt.Errorf("%s: %w", a.name, err)
 		}
 		select {
 		case <-f.hit.Done():
 			for n, pid := range before {
 				if n.process.PID() != pid {
-					restarted = n
+					run.restarted = n
 				}
 			}
-			return a.name, restarted, nil
+			return run, nil
 		case <-time.After(a.span):
 		case <-ctx.Done():
-			return "", nil, context.Cause(ctx)
+			return activityRun{}, context.Cause(ctx)
 		}
 	}
-	return "", nil, nil
+	return activityRun{}, nil
 }
 
 // watchStatus queries the nodes for faultDuration. A node may exit, but must not leave a request
