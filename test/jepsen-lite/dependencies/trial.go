@@ -79,22 +79,22 @@ func (t trial) run(ctx context.Context, c *cluster, busy sync.Locker) (r result,
 	if slices.Contains(tokens, 0) {
 		return r, errors.New("a command lost its lock before the fault")
 	}
+	// A pause may be over before provoke returns, because the load waits for its writes.
+	began := time.Now()
 	for _, h := range c.hosts(t.scope) {
 		h.inject(f)
 	}
-	met, err := t.provoke(ctx, c, f, busy)
-	if err != nil || met.activity == "" {
+	var restarted *host
+	if r.activity, restarted, err = t.provoke(ctx, c, f, busy); err != nil || r.activity == "" {
 		return r, err
 	}
-	r.activity = met.activity
-	restarted := met.restarted
 	unanswered := watchStatus(ctx, slices.DeleteFunc(slices.Clone(c.nodes), func(n *host) bool {
 		return n == restarted && !isStream(t.dependency) // it may be unable to start
 	}))
 	if ctx.Err() != nil {
 		return r, context.Cause(ctx)
 	}
-	r.pause = c.pauseSince(met.began)
+	r.pause = c.pauseSince(began)
 	if t.mustServe() && r.pause > maxPause {
 		r.note(fmt.Errorf("nothing was written for %.1f s", r.pause.Seconds()))
 	}
@@ -114,18 +114,11 @@ func (t trial) run(ctx context.Context, c *cluster, busy sync.Locker) (r result,
 	return r, context.Cause(ctx)
 }
 
-// activityRun is the activity during which a process met the fault.
-type activityRun struct {
-	activity string
-	// began is before the activity, which may itself wait for the end of a pause.
-	began     time.Time
-	restarted *host // nil if it restarted no node
-}
-
-// provoke runs activities until a process meets the fault. The result is zero if none does.
+// provoke runs activities until a process meets the fault. It returns the name of that activity,
+// and the node that it has restarted, if any.
 func (t trial) provoke(
 	ctx context.Context, c *cluster, f *fault, busy sync.Locker,
-) (activityRun, error) {
+) (activity string, restarted *host, err error) {
 	for _, a := range activities {
 		if !slices.Contains(t.activities, a.name) {
 			continue
@@ -135,26 +128,25 @@ func (t trial) provoke(
 			before[n] = n.process.PID()
 		}
 		busy.Lock()
-		run := activityRun{activity: a.name, began: time.Now()}
 		err := a.begin(ctx, c)
 		busy.Unlock()
 		if err != nil && f.hit.Err() == nil {
-			return activityRun{}, fmt.Errorf("%s: %w", a.name, err)
+			return "", nil, fmt.Errorf("%s: %w", a.name, err)
 		}
 		select {
 		case <-f.hit.Done():
 			for n, pid := range before {
 				if n.process.PID() != pid {
-					run.restarted = n
+					restarted = n
 				}
 			}
-			return run, nil
+			return a.name, restarted, nil
 		case <-time.After(a.span):
 		case <-ctx.Done():
-			return activityRun{}, context.Cause(ctx)
+			return "", nil, context.Cause(ctx)
 		}
 	}
-	return activityRun{}, nil
+	return "", nil, nil
 }
 
 // watchStatus queries the nodes for faultDuration. A node may exit, but must not leave a request
