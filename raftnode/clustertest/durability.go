@@ -24,7 +24,7 @@ type diskHistory struct {
 	highest  map[uint64]uint64  // by term, the highest index of an entry
 	snapshot uint64             // the highest index that a snapshot covers
 	logAt    map[uint64]entryID // by term, the last entry when the node entered that term
-	vote     string             // the last stored one, with its term
+	votes    []string           // each with its term, in the order of the writes
 }
 
 func (d *diskHistory) has(e entryID) bool {
@@ -90,11 +90,21 @@ func (c *diskChecker) written(d *diskHistory, w store.MemoryWrite) {
 	if w.Term != 0 && !last.olderThan(d.logAt[w.Term]) { // after a crash it may enter a term again
 		d.logAt[w.Term] = last
 	}
-	// The store repeats the previous vote with each new term, for their common checksum.
-	if vote := fmt.Sprint(w.VoteTerm, string(w.Candidate)); w.VoteTerm != 0 && vote != d.vote {
-		d.vote = vote
+	if w.VoteTerm != 0 && d.recordVote(w) {
 		c.checkVote(w, last)
 	}
+}
+
+// recordVote reports whether a write casts its vote. The store repeats the previous vote with each
+// new term, for their common checksum. That is not the last observed one if a crash has undone it.
+func (d *diskHistory) recordVote(w store.MemoryWrite) (cast bool) {
+	vote := fmt.Sprint(w.VoteTerm, " ", string(w.Candidate))
+	if n := len(d.votes); n > 0 && d.votes[n-1] == vote {
+		return false
+	}
+	repeated := w.VoteTerm < w.Term && slices.Contains(d.votes, vote)
+	d.votes = append(d.votes, vote)
+	return !repeated
 }
 
 func (c *diskChecker) addMembership(index uint64, configuration raft.Configuration) {

@@ -82,3 +82,26 @@ func TestReadMustSeeStateDuringItsRun(t *testing.T) {
 		}
 	}
 }
+
+func TestRepeatedVoteIsNotCheckedAgain(t *testing.T) {
+	problems := 0
+	_, write := threeDisks(&problems)
+	vote := func(term, voteTerm uint64, candidate string, last entryID) store.MemoryWrite {
+		return store.MemoryWrite{
+			Term: term, VoteTerm: voteTerm, Candidate: []byte(candidate),
+			LastIndex: last.index, LastTerm: last.term,
+		}
+	}
+	write["a"](vote(2, 2, "a", entryID{1, 1}))
+	write["b"](vote(2, 2, "a", entryID{1, 1}))
+	write["c"](vote(3, 3, "c", entryID{9, 2}))
+	write["b"](vote(3, 3, "c", entryID{9, 2})) // a power failure undoes this write
+	write["b"](vote(3, 2, "a", entryID{9, 2}))
+	if problems != 0 {
+		t.Errorf("%d problems after the repeated vote", problems)
+	}
+	write["b"](vote(3, 3, "c", entryID{10, 2}))
+	if problems != 1 {
+		t.Errorf("%d problems after the lost vote was cast again, with a newer log", problems)
+	}
+}
