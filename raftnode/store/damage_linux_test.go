@@ -20,6 +20,7 @@ import (
 	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/hashicorp/raft-wal/metadb"
 )
 
 // The stores that the tests damage. The log begins between the two snapshots.
@@ -267,7 +268,6 @@ func checkDamaged(dir string, kind Kind, name string) (stopped bool, err error) 
 
 func TestDamageToAnyFileLosesNothingOrStopsTheNode(t *testing.T) {
 	onEachKind(t, func(t *testing.T, kind Kind) {
-		t.Setenv("TMPDIR", crashpoints.TempDir(t)) // Verify copies the segments
 		files, dir := sampleFiles(t, kind), filepath.Join(crashpoints.TempDir(t), "raft")
 		writeFiles(t, dir, files)
 		found, err := Verify(dir, sampleMark)
@@ -307,4 +307,18 @@ func damageFile(t *testing.T, dir string, kind Kind, files map[string]sampleFile
 		check(c.name)
 	}
 	t.Logf("%s: %d cases, %d stop the node, %d fail", name, cases, stops, failures)
+}
+
+// No read uses the page ID of an inline bucket, but the next write would free that page.
+func TestInlineBucketWithPageIDStopsTheNode(t *testing.T) {
+	files, dir := sampleFiles(t, WAL), filepath.Join(crashpoints.TempDir(t), "raft")
+	name := filepath.Join(walDir, metadb.FileName)
+	file := files[name]
+	bucket := append([]byte(metadb.StableBucket), make([]byte, bucketHeader)...)
+	file.content = bytes.ReplaceAll(file.content, append(bytes.Clone(bucket), 0), append(bucket, 2))
+	files[name] = file
+	writeFiles(t, dir, files)
+	if stopped, err := checkDamaged(dir, WAL, name); !stopped || err != nil {
+		t.Errorf("the node stopped: %v; error: %v", stopped, err)
+	}
 }

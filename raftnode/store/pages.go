@@ -283,7 +283,9 @@ func (p *pageCheck) checkBucket(value []byte) error {
 		return p.checkTree(root, keyRange{})
 	}
 	inside := value[bucketHeader:]
-	if len(inside) < pageHeader || binary.NativeEndian.Uint16(inside[8:]) != leafPage {
+	// An inline page has the ID 0. At its next write, bolt would free a page with any other ID.
+	if len(inside) < pageHeader || binary.NativeEndian.Uint64(inside) != 0 ||
+		binary.NativeEndian.Uint16(inside[8:]) != leafPage {
 		return errors.New("an inline bucket is invalid")
 	}
 	return p.checkLeaf(inside, keyRange{})
