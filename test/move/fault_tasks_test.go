@@ -37,6 +37,14 @@ func TestEachStepOfBackgroundTasksFails(t *testing.T) {
 	}
 }
 
+// Nodes older than 0.6 can deny a release, and the client does not repeat it.
+func TestDeniedReleaseOfPermitDoesNotBlockSwitch(t *testing.T) {
+	in := &injector{target: step{atCoordd, "lock.release", 1}, fault: denied}
+	if liveThrough(t, in); in.hitAt.Load() == 0 {
+		t.Error("the proxy has sent no release")
+	}
+}
+
 // startFailingProxy returns a fixture whose proxy has a fault on one of its own connections.
 func (f *fixture) startFailingProxy(in *injector) *fixture {
 	resume := make(chan struct{})
@@ -92,7 +100,13 @@ func liveThrough(t *testing.T, injectors ...*injector) {
 	}
 	each(serves)
 	f.run("add", "--prefix", "cron:")
-	eventually(t, fmt.Sprintf("and %d script", len(proxies)), func() string { return f.run("status") })
+	eventually(t, fmt.Sprintf("and %d script", len(proxies)), func() string {
+		// A proxy reports a denied permission until a later request of that kind passes its check.
+		for i, p := range proxies {
+			serves(p, fmt.Sprint(i))
+		}
+		return f.run("status")
+	})
 	f.switchTo("take")
 	each(func(p *fixture, name string) {
 		serves(p, name)

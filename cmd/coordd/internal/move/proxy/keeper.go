@@ -141,6 +141,10 @@ func (k *keeper) runSession(ctx, current context.Context) error {
 				return k.hold(ctx, current, held)
 			})
 		}
+		if err == nil {
+			// Do ignores a refused release. The permit then blocks switches until the session ends.
+			err = held.Release(ctx)
+		}
 		if err != nil {
 			return err
 		}
