@@ -32,7 +32,8 @@ func TestLeaseAtNodeThatRefusesOwner(t *testing.T) {
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, _ *Session) {
 		cluster.answer("LOCK.ACQUIRE", func(words []string) []byte {
 			if hasOption(words, "OWNER") { // the reply of release 0.1
-				return wire.AppendError(nil, "ERR LOCK.ACQUIRE takes OWNER only together with SESSION")
+				return wire.AppendError(nil,
+					"ERR LOCK.ACQUIRE takes OWNER only together with SESSION")
 			}
 			return cluster.locks.runWithoutSession(nil, words)
 		})
