@@ -59,7 +59,7 @@ func TestClientStaysWithItsCluster(t *testing.T) {
 		{"a new cluster at every endpoint is accepted", "new", "new", "a"},
 	} {
 		clusters = map[string]string{"a": step.a, "b": step.b}
-		e.choose("a")
+		e.list().Choose("a")
 		got := ""
 		opened, err := e.connect(t.Context(), nil)
 		if err == nil {

@@ -40,11 +40,6 @@ func (e *endpoints) list() *dial.List {
 // pass goes on to the next target, if from is the current target.
 func (e *endpoints) pass(from string) { e.list().Pass(from) }
 
-// choose makes a target the current target.
-func (e *endpoints) choose(name string) { e.list().Choose(name) }
-
-func (e *endpoints) current() string { return e.list().Current() }
-
 // connect tries each endpoint once, beginning with the one whose turn it is, and skips nodes of
 // other clusters. Only if every endpoint answers for another cluster does the client move there: an
 // endpoint that is silent may still belong to the client's own.

@@ -84,7 +84,7 @@ func (c *Client) replace(from, to *connection) bool {
 		return false
 	}
 	c.giveUp()
-	c.endpoints.choose(to.endpoint)
+	c.endpoints.list().Choose(to.endpoint)
 	c.shared = to
 	return true
 }

@@ -49,10 +49,8 @@ func (s *Session) awaitDue(interval time.Duration) bool {
 	s.mu.Lock()
 	due := s.renewed + interval - s.client.clock.now()
 	s.mu.Unlock()
-	timer := time.NewTimer(due)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(due):
 	case <-s.hurry:
 	case <-s.ctx.Done():
 	}

@@ -84,8 +84,7 @@ func (r *release) flush() {
 // cluster may run the acquire first: a node reorders batches, and a retry may go to another node.
 //
 // A named owner therefore waits in awaitCleanups. Any other acquire is sent at once. If it
-// overtakes
-// a release, it waits in the queue behind that hold, or is refused and repeated here.
+// overtakes a release, it waits in the queue behind that hold, or is refused and repeated here.
 func (s *Session) acquireAfterReleases(
 	ctx context.Context, a *acquisition, waits bool,
 ) (*Held, error) {

@@ -109,7 +109,7 @@ func (c *Client) withoutCommand(command string, err error) error {
 		return err
 	}
 	return fmt.Errorf("%s does not know the command %s: it is a Redis server, or a coordd node "+
-		"that is older than this client: %w", c.endpoints.current(), command, err)
+		"that is older than this client: %w", c.endpoints.list().Current(), command, err)
 }
 
 // persist makes attempts until one is answered for good.
@@ -192,10 +192,8 @@ func pause(ctx context.Context, attempt int) error { return wait(ctx, backOff(at
 
 // wait returns after a time, or with the cause when the context ends before.
 func wait(ctx context.Context, span time.Duration) error {
-	timer := time.NewTimer(span)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(span):
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)

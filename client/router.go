@@ -106,12 +106,7 @@ func (r *Router) change() <-chan struct{} {
 }
 
 // nudge asks for the table now, in case that news is late.
-func (r *Router) nudge() {
-	select {
-	case r.nudged <- struct{}{}:
-	default:
-	}
-}
+func (r *Router) nudge() { notify(r.nudged) }
 
 // Await waits until the table is of a version or a later one, as a worker's refusal tells it.
 func (r *Router) Await(ctx context.Context, version int64) error {
@@ -129,11 +124,9 @@ func (r *Router) Await(ctx context.Context, version int64) error {
 
 // pauseUntil waits for a change, but only so long.
 func (r *Router) pauseUntil(ctx context.Context, changed <-chan struct{}, span time.Duration) error {
-	timer := time.NewTimer(span)
-	defer timer.Stop()
 	select {
 	case <-changed:
-	case <-timer.C:
+	case <-time.After(span):
 	case <-r.done:
 		return r.Err()
 	case <-ctx.Done():

@@ -31,10 +31,7 @@ func (w *Worker) setReportInterval(interval time.Duration) {
 		return
 	}
 	w.reportInterval = interval
-	select {
-	case w.reportChanged <- struct{}{}:
-	default:
-	}
+	notify(w.reportChanged)
 }
 
 // reportLoads sends a report in every interval, until ctx ends. It has its own goroutine so that a

@@ -122,11 +122,9 @@ func (w *Worker) serve() error {
 
 // await waits until there may be something to do. What the cluster says is asked for now and then even if nothing was heard.
 func (w *Worker) await() {
-	timer := time.NewTimer(w.session.ttl)
-	defer timer.Stop()
 	select {
 	case <-w.wake:
-	case <-timer.C:
+	case <-time.After(w.session.ttl):
 		w.mu.Lock()
 		w.stale = true
 		w.mu.Unlock()
