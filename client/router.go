@@ -20,7 +20,7 @@ import (
 // recreated, or if the client moves to another cluster, as it does after a restore.
 type Router struct {
 	pool   *Pool
-	told   func(tableUpdate) // if set, called after each update, by the goroutine that follows
+	told   func(tableUpdate) // if set, run calls it after each update except the first table
 	table  atomic.Pointer[routes]
 	nudged chan struct{} // room for one: the table is wanted now
 	ctx    context.Context

@@ -197,12 +197,12 @@ func (r *Router) take(told wire.Value) error {
 	if err != nil {
 		return err
 	}
-	r.table.Store(next)
+	isFirst := r.table.Swap(next) == nil
 	r.mu.Lock()
 	close(r.changed)
 	r.changed = make(chan struct{})
 	r.mu.Unlock()
-	if r.told != nil {
+	if r.told != nil && !isFirst { // a worker asks for its assignment anyway when it has joined
 		r.told(update)
 	}
 	return nil

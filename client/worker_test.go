@@ -202,6 +202,27 @@ func TestRowsOfTheTableAreNoGrants(t *testing.T) {
 	})
 }
 
+// Join continues as soon as the first table is stored. A notification of that table could follow
+// the worker's first request for its assignment, and would cause a second one.
+func TestRouterDoesNotNotifyOfFirstTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newFakeCluster()
+		fakePool(cluster, nil)
+		c := dialFake(t, cluster, nil)
+		defer finish(t, cluster, c)
+		var versions []int64
+		record := func(update tableUpdate) { versions = append(versions, update.version) }
+		if _, err := c.Pool("orders").router(t.Context(), record); err != nil {
+			t.Fatal(err)
+		}
+		cluster.pushTable(tableMap("7-0", 4, 5, 6, true, nil, 3, "a", 99, 1))
+		synctest.Wait()
+		if !slices.Equal(versions, []int64{6}) {
+			t.Errorf("got notifications of the versions %v, want only 6", versions)
+		}
+	})
+}
+
 // Answers of another membership, or that make no sense, give nothing.
 func TestAssignmentsThatMakeNoSense(t *testing.T) {
 	for what, answer := range map[string][]byte{
