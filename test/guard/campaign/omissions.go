@@ -58,7 +58,7 @@ var Omissions = []Omission{
 	without("the call checks its snapshot", "mysql", sqlPackage, "Guard.functionMySQL",
 		`"token = seen_token AND advances = seen_advances"`, `"true"`),
 	without("a trigger checks the transaction", "postgresql", sqlPackage, "Guard.requireMark",
-		`t.readsMarks = true`, `t.rejectIf = "false"`),
+		`t.rejectIf, t.readsMarks = strings.Join(missing, " AND "), true`, `t.rejectIf = "false"`),
 	without("each advance is a change", "mariadb", sqlPackage, "markStatements",
 		`", advances = advances + 1" + inside + " WHERE name = " + two`,
 		`inside + " WHERE name = " + two`),

@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -8,10 +9,22 @@ import (
 )
 
 // A change to a rule's code must also update its omission.
-func TestOmissionsMatchSource(t *testing.T) {
+func TestOmissionsCompile(t *testing.T) {
+	repository, err := filepath.Abs(filepath.Join("..", "..", ".."))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, one := range Omissions {
-		if _, err := plant.Changed(filepath.Join("..", "..", ".."), one.Edits); err != nil {
+		overlay, err := plant.Overlay(repository, t.TempDir(), one.Edits)
+		if err != nil {
 			t.Errorf("%s: %v", one.Rule, err)
+			continue
+		}
+		build := exec.CommandContext(t.Context(), "go", "build", "-overlay", overlay,
+			"./client/guard/...")
+		build.Dir = repository
+		if output, err := build.CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", one.Rule, err, output)
 		}
 	}
 }
