@@ -98,15 +98,27 @@ func (s *service) serve(conn net.Conn) {
 // receive returns the connection of the next request.
 func (s *service) receive(want string) *peer {
 	s.t.Helper()
-	select {
-	case got := <-s.requests:
-		if got.line != want {
-			s.t.Fatalf("the service got %q, want %q", got.line, want)
+	return s.receiveAfter(nil, want)
+}
+
+// receiveAfter is like receive, but first answers any requests that have an entry in replies.
+func (s *service) receiveAfter(replies map[string]string, want string) *peer {
+	s.t.Helper()
+	for timeout := time.After(testTimeout); ; {
+		select {
+		case got := <-s.requests:
+			from := &peer{Conn: got.conn, t: s.t}
+			if got.line == want {
+				return from
+			}
+			reply, found := replies[got.line]
+			if !found {
+				s.t.Fatalf("the service got %q, want %q", got.line, want)
+			}
+			from.send(reply)
+		case <-timeout:
+			s.t.Fatalf("the service did not get %q", want)
 		}
-		return &peer{Conn: got.conn, t: s.t}
-	case <-time.After(testTimeout):
-		s.t.Fatalf("the service did not get %q", want)
-		return nil
 	}
 }
 

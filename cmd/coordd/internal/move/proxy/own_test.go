@@ -47,7 +47,9 @@ func TestSubscriberLeavesNodeThatIsCutOff(t *testing.T) {
 	f := newFixture(t)
 	c := f.client()
 	c.send("SUBSCRIBE lock:c")
-	f.node.receive("subscribe lock:c").send(">3", "+subscribe", "+lock:c", ":1")
+	// The mirror sends PING first if it has connected before it is given the subscription.
+	node := f.node.receiveAfter(map[string]string{"PING": "+PONG"}, "subscribe lock:c")
+	node.send(">3", "+subscribe", "+lock:c", ":1")
 	f.redis.receive("SUBSCRIBE lock:c").send("*3", "$9", "subscribe", "$6", "lock:c", ":1")
 	c.expect("*3", "$9", "subscribe", "$6", "lock:c", ":1")
 	f.node.receive("PING").send("-LOADING no leader")
