@@ -87,6 +87,9 @@ func (s *Session) acquire(ctx context.Context, a *acquisition, waits bool) (*Hel
 		return nil, err
 	}
 	if err := s.claim(a); err != nil {
+		if ended := s.err(); ended != nil { // claims outlast the session, but its locks do not
+			err = fmt.Errorf("lock %q in session %s: %w", a.names[0], s.id, ended)
+		}
 		return nil, err
 	}
 	// Another goroutine may have abandoned an acquire of this owner just before the claim.
