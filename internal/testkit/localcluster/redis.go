@@ -31,9 +31,9 @@ func RedisSpec(name, address, dir string, settings ...string) (process.Spec, err
 }
 
 // StartServer starts a process, and waits up to 30 seconds until it accepts TCP connections at
-// address. The group owns the process, also after an error.
+// all the addresses. The group owns the process, also after an error.
 func StartServer(
-	ctx context.Context, group *process.Group, spec process.Spec, address string,
+	ctx context.Context, group *process.Group, spec process.Spec, addresses ...string,
 ) (*process.Process, error) {
 	child, err := group.Start(spec)
 	if err != nil {
@@ -41,10 +41,12 @@ func StartServer(
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	for {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-		if err == nil {
-			return child, conn.Close()
+	for len(addresses) > 0 {
+		address := addresses[0]
+		if conn, err := new(net.Dialer).DialContext(ctx, "tcp", address); err == nil {
+			_ = conn.Close() // nothing was sent
+			addresses = addresses[1:]
+			continue
 		}
 		select {
 		case <-child.Exited():
@@ -54,4 +56,5 @@ func StartServer(
 		case <-time.After(pollInterval):
 		}
 	}
+	return child, nil
 }

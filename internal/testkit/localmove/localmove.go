@@ -33,9 +33,14 @@ type Server struct {
 // URL returns the server's address as "coordd move" takes it.
 func (s *Server) URL() string { return "redis://" + s.Address }
 
-// Start starts the process, also after it has ended, and waits until it accepts connections.
+// Start starts the process, also after it has ended, and waits until it accepts connections on
+// all its ports.
 func (s *Server) Start(ctx context.Context) (err error) {
-	s.Process, err = localcluster.StartServer(ctx, s.group, s.spec, s.Address)
+	addresses := []string{s.Address}
+	if s.HTTP != "" {
+		addresses = append(addresses, s.HTTP)
+	}
+	s.Process, err = localcluster.StartServer(ctx, s.group, s.spec, addresses...)
 	return err
 }
 
