@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/coordd/coordd/internal/durable"
 	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/internal/syncutil"
 	"github.com/coordd/coordd/raftnode/datadir"
@@ -105,25 +106,10 @@ func (f *holdsFile) save(all bool) {
 	f.failing = err != nil
 }
 
-// write does not sync the directory, because the previous file is as valid as the new one.
 func (f *holdsFile) write(data []byte) error {
 	free, total := datadir.Space(filepath.Dir(f.path))
 	if total > 0 && free < int64(len(data))+logReserveBytes {
 		return fmt.Errorf("the disk has only %d bytes free", free)
 	}
-	temporary := f.path + ".tmp"
-	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if _, err = file.Write(data); err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err == nil {
-		err = os.Rename(temporary, f.path)
-	}
-	if err != nil {
-		_ = os.Remove(temporary) // the next save truncates what is left
-	}
-	return err
+	return durable.Replace(f.path, ".tmp", 0o600, durable.Content(data))
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/pem"
 	"os"
 	"path/filepath"
+
+	"github.com/coordd/coordd/internal/durable"
 )
 
 // Pair is a certificate and its private key, both in PEM.
@@ -15,10 +17,10 @@ func (p Pair) Write(path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	if err := replace(path+".key", p.Key, 0o600); err != nil {
+	if err := durable.Replace(path+".key", ".new", 0o600, durable.Content(p.Key)); err != nil {
 		return err
 	}
-	return replace(path+".pem", p.Certificate, 0o644)
+	return durable.Replace(path+".pem", ".new", 0o644, durable.Content(p.Certificate))
 }
 
 // Certificates returns the certificates in PEM text. Like x509.CertPool, it skips invalid blocks.
@@ -34,16 +36,4 @@ func Certificates(text []byte) (all []*x509.Certificate) {
 
 func encode(kind string, der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
-}
-
-// replace writes a file atomically.
-func replace(path, text string, mode os.FileMode) error {
-	next := path + ".new"
-	if err := os.WriteFile(next, []byte(text), mode); err != nil {
-		return err
-	}
-	if err := os.Chmod(next, mode); err != nil { // the file may have existed
-		return err
-	}
-	return os.Rename(next, path)
 }

@@ -148,23 +148,20 @@ func (s Sources) write(lines []string) error {
 	if err != nil {
 		return err
 	}
-	temp, err := os.CreateTemp(filepath.Dir(path), ".users-")
-	if err != nil {
+	created := false
+	err = durable.Replace(path, durable.UniqueSuffix(), 0o600, func(file *os.File) error {
+		created, s.File = true, file.Name()
+		if _, err := file.WriteString(strings.Join(lines, "\n") + "\n"); err != nil {
+			return err
+		}
+		users, err := s.Read()
+		if err == nil && len(users) == 0 {
+			return ErrNoUserLeft
+		}
+		return err
+	})
+	if !created {
 		return fmt.Errorf("the users file cannot be written; edit it and send ACL LOAD: %w", err)
 	}
-	defer func() { _ = os.Remove(temp.Name()) }() // gone after the rename
-	_, err = temp.WriteString(strings.Join(lines, "\n") + "\n")
-	if err := errors.Join(err, temp.Sync(), temp.Close()); err != nil {
-		return err
-	}
-	s.File = temp.Name()
-	if users, err := s.Read(); err != nil {
-		return err
-	} else if len(users) == 0 {
-		return ErrNoUserLeft
-	}
-	if err := os.Rename(temp.Name(), path); err != nil {
-		return err
-	}
-	return durable.SyncDirectory(filepath.Dir(path))
+	return err
 }

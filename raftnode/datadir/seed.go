@@ -43,7 +43,8 @@ func writeSeed(path string, write func(io.Writer) error) error {
 	}
 	dir := &Dir{path: path}
 	if err = dir.checkVacant(); err == nil {
-		err = writeNew(dir.file(seedFile), write)
+		err = durable.Replace(dir.file(seedFile), ".tmp", 0o600,
+			func(file *os.File) error { return write(file) })
 	}
 	return errors.Join(err, lock.Close())
 }
@@ -61,26 +62,6 @@ func (d *Dir) checkVacant() error {
 		return errors.New("it contains a Raft log; use an empty directory, or move this one away")
 	}
 	return nil
-}
-
-// writeNew writes a file atomically, by renaming a temporary file.
-func writeNew(path string, write func(io.Writer) error) error {
-	tmp := path + ".tmp"
-	file, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err = write(file); err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err == nil {
-		err = os.Rename(tmp, path)
-	}
-	if err != nil {
-		_ = os.Remove(tmp)
-		return err
-	}
-	return durable.SyncDirectory(filepath.Dir(path))
 }
 
 // OpenSeed opens the state that a restore wrote. It returns os.ErrNotExist if there is none.

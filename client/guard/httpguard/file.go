@@ -9,7 +9,6 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -127,27 +126,20 @@ func (f *File) write(fence guard.Fence) error {
 
 // compact writes the file anew, with one line for each lock, and puts it into the old one's place.
 func (f *File) compact() error {
-	fresh, err := os.OpenFile(f.path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("writing the marks: %w", err)
-	}
 	var content bytes.Buffer
 	for lock, g := range f.gates {
 		fence, err := guard.New(lock, g.newest)
 		if err != nil {
-			return errors.Join(err, fresh.Close())
+			return err
 		}
 		content.WriteString(formatLine(fence))
 	}
-	_, err = fresh.Write(content.Bytes())
-	if err = errors.Join(err, fresh.Sync()); err == nil {
-		err = os.Rename(f.path+".new", f.path)
+	if err := durable.Replace(f.path, ".new", 0o600, durable.Content(content.Bytes())); err != nil {
+		return fmt.Errorf("writing the marks: %w", err)
 	}
-	if err == nil {
-		err = durable.SyncDirectory(filepath.Dir(f.path))
-	}
+	fresh, err := os.OpenFile(f.path, os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
-		return errors.Join(fmt.Errorf("writing the marks: %w", err), fresh.Close())
+		return fmt.Errorf("writing the marks: %w", err)
 	}
 	if f.file != nil {
 		_ = f.file.Close() // replaced; everything in it was synced

@@ -201,8 +201,8 @@ func (r *certRequest) issue(
 		if err := signers[clientsAuthority].Issue(filepath.Join(dir, "server"), server); err != nil {
 			return err
 		}
-		bundle := []byte(f.pair(nodesAuthority).Certificate)
-		if err := os.WriteFile(filepath.Join(dir, nodesAuthority+".pem"), bundle, 0o644); err != nil {
+		bundle := f.pair(nodesAuthority).Certificate
+		if err := replaceFile(filepath.Join(dir, nodesAuthority+".pem"), bundle); err != nil {
 			return err
 		}
 	}

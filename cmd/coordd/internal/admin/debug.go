@@ -10,13 +10,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/internal/buildinfo"
+	"github.com/coordd/coordd/internal/durable"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -101,18 +101,15 @@ func createFile(path string, write func(io.Writer) error) error {
 		return cli.Fail(cli.ExitCannotCreate,
 			fmt.Errorf("%s exists; name another file, or remove it", path))
 	}
-	temp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
-	if err != nil {
-		return cli.Fail(cli.ExitCannotCreate, err)
+	var writeErr error // it has its own exit status
+	err := durable.Replace(path, durable.UniqueSuffix(), 0o600, func(file *os.File) error {
+		writeErr = write(file)
+		return writeErr
+	})
+	if writeErr != nil {
+		return writeErr
 	}
-	defer func() { _, _ = temp.Close(), os.Remove(temp.Name()) }()
-	if err := write(temp); err != nil {
-		return err
-	}
-	if err := errors.Join(temp.Sync(), temp.Close()); err != nil {
-		return cli.Fail(cli.ExitCannotCreate, err)
-	}
-	return cli.Fail(cli.ExitCannotCreate, os.Rename(temp.Name(), path))
+	return cli.Fail(cli.ExitCannotCreate, err)
 }
 
 // debugProblems lists what is missing from the archive, one item on each line.

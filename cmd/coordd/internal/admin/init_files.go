@@ -227,16 +227,12 @@ const draftSuffix = ".new"
 
 // replaceFile writes a file atomically. Only its owner may read it, unless it is a certificate.
 func replaceFile(name, content string) error {
-	draft := name + draftSuffix
-	err := os.MkdirAll(filepath.Dir(name), 0o700)
-	if err == nil {
-		err = durable.WriteFile(draft, []byte(content))
-	}
-	if err == nil && filepath.Ext(name) == ".pem" {
-		err = os.Chmod(draft, 0o644)
-	}
-	if err != nil {
+	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return err
 	}
-	return os.Rename(draft, name)
+	mode := fs.FileMode(0o600)
+	if filepath.Ext(name) == ".pem" {
+		mode = 0o644
+	}
+	return durable.Replace(name, draftSuffix, mode, durable.Content(content))
 }

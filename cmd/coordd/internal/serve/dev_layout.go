@@ -11,6 +11,7 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/embedded"
+	"github.com/coordd/coordd/internal/durable"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -78,7 +79,8 @@ func writeDevLayout(dataDir string, configs []embedded.Config) error {
 	}
 	text, err := json.Marshal(layout)
 	if err == nil {
-		err = os.WriteFile(filepath.Join(dataDir, devLayoutFile), append(text, '\n'), 0o600)
+		err = durable.Replace(filepath.Join(dataDir, devLayoutFile), ".tmp", 0o600,
+			durable.Content(append(text, '\n')))
 	}
 	return cli.Fail(cli.ExitCannotCreate, err)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/internal/durable"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -71,11 +72,8 @@ func SaveRecord(path string, record move.Record) error {
 		return nil
 	}
 	content, err := json.Marshal(record)
-	if err == nil {
-		err = os.WriteFile(path+".new", content, 0o600)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = os.Rename(path+".new", path)
-	}
-	return err
+	return durable.Replace(path, ".new", 0o600, durable.Content(content))
 }
