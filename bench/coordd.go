@@ -35,9 +35,6 @@ func nodes(
 // findNodes is nodes or previousNodes.
 type findNodes func(context.Context, *plan, *workplace) (*cluster.Cluster, []string, error)
 
-// previousRelease is the commit of release 0.5.
-const previousRelease = "452de06b"
-
 // previousNodes is nodes for the previous release.
 func previousNodes(
 	ctx context.Context, p *plan, place *workplace,

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/releases"
 )
 
 // zonesPlan is what the zones command measures.
@@ -101,7 +102,7 @@ func parseZones(args []string) (*zonesPlan, error) {
 func (z *zonesPlan) addPrograms(list string) error {
 	for item := range strings.SplitSeq(list, ",") {
 		if item == "previous" {
-			item += "=" + previousRelease
+			item += "=" + releases.Last().Commit
 		}
 		name, source, _ := strings.Cut(item, "=")
 		if item != "coordd" && item != "etcd" && (name == "" || source == "") {

@@ -3,7 +3,6 @@ package fsm
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -52,11 +51,6 @@ func TestEffortsOfVersion8ArePinned(t *testing.T) {
 		note("loop of "+name, func(l *testLog) command.Op { return loop(l, 10, runawayScripts[name]) })
 	}
 	const pinned = "testdata/efforts8.txt"
-	if *rewriteGolden && !released["v10"] {
-		if err := os.WriteFile(pinned, []byte(efforts.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 	if want := string(readFile(t, ".", pinned)); efforts.String() != want {
 		t.Error(firstDifference(efforts.String(), want))
 	}

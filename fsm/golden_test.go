@@ -15,17 +15,12 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/fsm/script"
+	"github.com/coordd/coordd/internal/testkit/releases"
 )
 
 // golden holds, per released format, a log, the snapshot it ends in, and digests of what happened on the way. They are opened for ever: what was written once
 // is read with the same meaning by every later build.
 const golden = "testdata/golden"
-
-// released names the files that are never written again. They are added here by the commit that releases what they hold.
-var released = map[string]bool{
-	"v1": true, "v2": true, "v3": true, "v4": true, "v5": true, "v6": true, "v7": true, "v8": true,
-	"v9": true, "v10": true, "v11": true, "v12": true,
-}
 
 // current is the newest set of files: it has every kind and every table.
 const current = "v12"
@@ -34,8 +29,8 @@ var rewriteGolden = flag.Bool("rewrite-golden", false, "write the golden files o
 
 func TestGoldenFilesReadForEver(t *testing.T) {
 	if *rewriteGolden {
-		if released[current] {
-			t.Fatalf("format %s is released: its files stay as they are, and a change of meaning needs a new format", current)
+		if isReleased(t, filepath.Join(golden, current)) {
+			t.Fatalf("%s is released and must not change; set current to a new folder", current)
 		}
 		writeGolden(t, filepath.Join(golden, current))
 	}
@@ -46,6 +41,32 @@ func TestGoldenFilesReadForEver(t *testing.T) {
 	for _, format := range formats {
 		t.Run(format.Name(), func(t *testing.T) { openGolden(t, filepath.Join(golden, format.Name())) })
 	}
+}
+
+// isReleased reports whether a golden folder exists and its log ends at a released machine version.
+func isReleased(t *testing.T, folder string) bool {
+	if _, err := os.Stat(folder); err != nil {
+		return false
+	}
+	return !slices.ContainsFunc(storedOps(t, folder), func(op command.Op) bool {
+		raise, ok := op.(command.RaiseVersion)
+		return ok && raise.Version > releases.Last().MachineVersion
+	})
+}
+
+// storedOps decodes the log of a golden folder. It skips entries of an unreleased encoding that has
+// changed since, which replay reports.
+func storedOps(t *testing.T, folder string) (ops []command.Op) {
+	for log := readFile(t, folder, "log.bin"); len(log) > 0; {
+		size, n := binary.Uvarint(log)
+		if entry, err := command.DecodeEntry(log[n : n+int(size)]); err == nil {
+			for _, each := range entry.Commands {
+				ops = append(ops, each.Op)
+			}
+		}
+		log = log[n+int(size):]
+	}
+	return ops
 }
 
 func openGolden(t *testing.T, folder string) {
@@ -372,14 +393,15 @@ func TestGoldenSnapshotHasRowsOfEveryTable(t *testing.T) {
 	}
 }
 
-func TestGoldenOpsHaveEveryKind(t *testing.T) {
+func TestGoldenLogHasEveryKind(t *testing.T) {
 	there := map[command.Kind]bool{}
-	for _, op := range goldenOps(t) {
+	for _, op := range storedOps(t, filepath.Join(golden, current)) {
 		there[op.Kind()] = true
 	}
 	for _, kind := range command.Kinds() {
 		if !there[kind] {
-			t.Errorf("kind %d is in no golden log", kind)
+			t.Errorf("kind %d is not in the golden log; add it to goldenOps, and run "+
+				"go test ./fsm -run Golden -rewrite-golden", kind)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -84,11 +83,6 @@ func TestMeasuredEffortsOfVersion9ArePinned(t *testing.T) {
 		note(c.name, func(l *testLog) command.Op { return hiddenLoop(l, c.setup, c.statement, 3) })
 	}
 	const pinned = "testdata/efforts9.txt"
-	if *rewriteGolden && !released["v11"] {
-		if err := os.WriteFile(pinned, []byte(efforts.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 	if want := string(readFile(t, ".", pinned)); efforts.String() != want {
 		t.Error(firstDifference(efforts.String(), want))
 	}

@@ -132,6 +132,9 @@ func TestS11_EveryRedisWriteAgainstEveryNativeState(t *testing.T) {
 	}
 	for state, make := range nativeStates {
 		for _, row := range redisWrites {
+			if command.SinceOf(parsed(t, strings.Fields(row.line))) > testversion.Or(NewestVersion) {
+				continue
+			}
 			for way, wrapped := range redisWays {
 				l := newTestLog(t)
 				by := command.Credentials{Session: l.opened(60_000), Secret: scenarioSecret}

@@ -16,6 +16,6 @@
 //   - plant builds programs with planted bugs.
 //   - pages runs the commands of documentation pages, and writes generated pages.
 //   - swarm and luagen generate random commands and scripts.
-//   - testversion chooses the machine version of tests.
+//   - releases lists the releases, and testversion chooses the machine version of tests.
 //   - repeat is the command behind "make repeat".
 package testkit

@@ -1,22 +1,24 @@
 package main
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+
+	"github.com/coordd/coordd/internal/testkit/releases"
 )
 
 func main() {
 	programs := flag.Bool("programs", false, "run the examples and public tests of a release")
-	release := flag.String("release", releases[len(releases)-1], "the `commit` for -programs")
+	release := flag.String("release", releases.Last().Name, "the release or `commit` for -programs")
 	flag.Parse()
 	repository := filepath.Join("..", "..")
 	var problems []string
 	var err error
 	if *programs {
-		err = runPrograms(repository, *release)
+		err = runPrograms(repository, releases.Commit(*release))
 	} else {
 		problems, err = run(repository)
 	}
@@ -39,7 +41,8 @@ func run(repository string) ([]string, error) {
 		return nil, err
 	}
 	problems := project.checkPackages(current)
-	for _, commit := range releases {
+	for _, release := range releases.All {
+		commit := release.Commit
 		released, err := loadCommit(loader, repository, commit)
 		if err != nil {
 			return problems, err
@@ -48,7 +51,7 @@ func run(repository string) ([]string, error) {
 		for _, problem := range project.checkChanges(released, current) {
 			problems = append(problems, "since "+commit+": "+problem)
 		}
-		if commit == releases[len(releases)-1] {
+		if release == releases.Last() {
 			problems = append(problems, project.checkAdditions(released, current)...)
 		}
 	}
@@ -61,22 +64,8 @@ func loadCommit(loader *loader, repository, commit string) (*module, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(folder)
-	if err := extract(repository, commit, folder); err != nil {
+	if err := releases.Extract(context.Background(), repository, commit, folder); err != nil {
 		return nil, err
 	}
 	return loader.load(folder)
-}
-
-// extract writes the files of a commit to a folder.
-func extract(repository, commit, folder string) error {
-	archive := filepath.Join(folder, "source.tar")
-	for _, command := range []*exec.Cmd{
-		exec.Command("git", "-C", repository, "archive", "--output", archive, commit),
-		exec.Command("tar", "-C", folder, "-xf", archive),
-	} {
-		if output, err := command.CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w\n%s", command, err, output)
-		}
-	}
-	return nil
 }

@@ -1,7 +1,6 @@
 package main
 
-// releases are the commits whose exported names must stay, oldest first.
-var releases = []string{"18a9a77", "50b6563", "4ddb9c23", "b36d4f13", "452de06b"}
+import "github.com/coordd/coordd/internal/testkit/releases"
 
 const (
 	raisedLimit   = "it is a limit, and all that was accepted still is"
@@ -28,20 +27,7 @@ var project = policy{
 		"transport/resp/wire", "transport/socket", "transport/transporttest",
 	},
 	// A release empties this list.
-	added: map[string]string{
-		"transport/peer.(*Port).Certificates": "the expiry metric describes those in use",
-		"transport/peer.(*Port).ReloadTLS":    "SIGHUP reloads the peer port too",
-		"transport/peer.Certificates":         "it is what ReadCertificates returns",
-		"transport/peer.ReadCertificates":     "a survey compares those of the next start",
-
-		"transport/native.(*Account).GivesUp": "the Redis port checks permissions before native does",
-
-		"raftnode/recovery.Options.Reached":  "tokens must start above dropped entries",
-		"raftnode/recovery.Survivor.Damage":  "coordd recover says why it drops entries",
-		"raftnode/recovery.Survivor.Reached": "coordd recover says which entries it drops",
-		"raftnode/store.OpenSalvage":         "only the store can read its damaged files",
-		"raftnode/store.Salvage":             "it is what OpenSalvage returns",
-	},
+	added: map[string]string{},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",
 
@@ -64,12 +50,12 @@ var project = policy{
 	},
 	examples: []string{"examples/opentelemetry", "examples/sharded-counter", "examples/sticky-proxy"},
 	corrected: map[string]map[string]string{
-		"b36d4f13": {
+		releases.Commit("0.4"): {
 			"TestACommitErrorIsUnknownUnlessTheServerSaidIt": olderDriver,
 			"TestS20_TheMarkIsAdvancedBeforeAnythingElse":    olderDriver,
 			"TestSerializationFailuresAreTriedAgain":         olderDriver,
 		},
-		"452de06b": {
+		releases.Commit("0.5"): {
 			"TestEachStepFails": "a release was repeated after NOPERM, which stalled its session",
 
 			"TestS20_TheMarkIsAdvancedBeforeAnythingElse": exactSQL,

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/coordd/coordd/internal/testkit/releases"
 )
 
 // runPrograms runs the examples and the public tests of a release against the working tree. An
@@ -24,7 +27,7 @@ func runPrograms(repository, commit string) error {
 		return err
 	}
 	defer os.RemoveAll(released)
-	if err := extract(repository, commit, released); err != nil {
+	if err := releases.Extract(context.Background(), repository, commit, released); err != nil {
 		return err
 	}
 	o := overlay{today: repository, Replace: map[string]string{}}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -16,14 +15,27 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/releases"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/foreign"
 	"github.com/coordd/coordd/test/compat/resp"
 )
 
-// releases maps the name of each release to its commit.
-var releases = map[string]string{
-	"0.1": "18a9a77", "0.2": "50b6563", "0.3": "4ddb9c23", "0.4": "b36d4f13", "0.5": "452de06b",
+// expandReleases splits a list of releases, and replaces "last" and "older" with their names.
+func expandReleases(list string) (names []string) {
+	for name := range strings.SplitSeq(list, ",") {
+		switch name {
+		case "last":
+			names = append(names, releases.Last().Name)
+		case "older":
+			for _, release := range slices.Backward(releases.All[:len(releases.All)-1]) {
+				names = append(names, release.Name)
+			}
+		default:
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // upgradeFleet lists the third-party clients that run during the upgrade, in addition to coordd's
@@ -44,8 +56,8 @@ type upgrade struct {
 }
 
 func upgradeCommand(set *flag.FlagSet) func(context.Context, *setup) error {
-	from := set.String("from", "0.5,0.4,0.3,0.2,0.1",
-		"the releases to upgrade from: names, commits, or paths of their programs")
+	from := set.String("from", "last,older",
+		"the releases to upgrade from: last, older, names, commits, or paths of their programs")
 	k := killLeader{ttl: 3 * time.Second, loops: 2, names: 5, harm: "A node was replaced"}
 	set.DurationVar(&k.duration, "limit", 5*time.Minute,
 		"how long the replacements may take for each release")
@@ -57,11 +69,11 @@ func upgradeCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 		if missing := cluster.ProxyMissing(); missing != "" {
 			s.printf("note: %s\n", missing)
 		}
-		for release := range strings.SplitSeq(*from, ",") {
+		for _, release := range expandReleases(*from) {
 			s.printf("\nUpgrade from %s\n", release)
 			u := &upgrade{killLeader: k, released: release, current: current}
 			if _, err = os.Stat(release); err != nil {
-				u.released, err = localcluster.BuildCommit(ctx, cmp.Or(releases[release], release), s.work)
+				u.released, err = localcluster.BuildCommit(ctx, release, s.work)
 			}
 			if err == nil {
 				err = u.run(ctx, s)

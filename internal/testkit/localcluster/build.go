@@ -1,15 +1,14 @@
 package localcluster
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 
 	"github.com/coordd/coordd/internal/testkit/checkout"
+	"github.com/coordd/coordd/internal/testkit/releases"
 )
 
 var errNoCheckout = errors.New("cannot build coordd: not in a checkout, or Go is missing")
@@ -36,29 +35,16 @@ func BuildProgram(ctx context.Context, root, program, path string, arguments ...
 	return nil
 }
 
-// BuildCommit builds coordd at a commit into dir and returns the binary's path. The commit must be
-// in the local clone.
+// BuildCommit builds coordd at a commit, or a release such as "0.5", into dir. It returns the path
+// of the binary, which lies beside its sources. The commit must be in the local clone.
 func BuildCommit(ctx context.Context, commit, dir string) (string, error) {
 	root := checkout.Root(ctx)
 	if root == "" {
 		return "", errNoCheckout
 	}
 	sources := filepath.Join(dir, "sources-"+commit)
-	if err := os.MkdirAll(sources, 0o755); err != nil {
+	if err := releases.Extract(ctx, root, commit, sources); err != nil {
 		return "", err
-	}
-	var stderr bytes.Buffer
-	archive := exec.CommandContext(ctx, "git", "-C", root, "archive", "--format=tar", commit)
-	archive.Stderr = &stderr
-	tar, err := archive.Output()
-	if err != nil {
-		return "", fmt.Errorf("commit %s is not in this clone (git fetch --unshallow gets it): %w: %s",
-			commit, err, bytes.TrimSpace(stderr.Bytes()))
-	}
-	unpack := exec.CommandContext(ctx, "tar", "-x", "-C", sources)
-	unpack.Stdin = bytes.NewReader(tar)
-	if output, err := unpack.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("unpack the sources of %s: %w\n%s", commit, err, output)
 	}
 	binary := filepath.Join(sources, "coordd")
 	return binary, BuildProgram(ctx, sources, "./cmd/coordd", binary)

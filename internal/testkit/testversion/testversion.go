@@ -7,11 +7,9 @@ import (
 	"os"
 	"os/exec"
 	"testing"
-)
 
-// Released lists the newest machine version of each release. A cluster stays at such a version
-// until its upgrade is finalized.
-var Released = []uint32{1, 7, 8, 9}
+	"github.com/coordd/coordd/internal/testkit/releases"
+)
 
 var chosen = flag.Uint("machine-version", 0, "the machine version of tests; 0 is the newest")
 
@@ -39,7 +37,7 @@ func RunSafetyTests(t *testing.T, newest uint32) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, version := range Released {
+	for _, version := range releases.MachineVersions() {
 		if version >= newest {
 			continue
 		}

@@ -14,12 +14,7 @@ import (
 
 	"github.com/coordd/coordd/internal/testkit/checkout"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
-)
-
-// The previous release, from which the test upgrades and to which it rolls back.
-const (
-	previousCommit         = "452de06b"
-	previousMachineVersion = 10
+	"github.com/coordd/coordd/internal/testkit/releases"
 )
 
 const imagesDir = "images"
@@ -48,7 +43,7 @@ func buildImages(t *testing.T, dir string) {
 		must(t, err)
 	}
 	if *previous == "" {
-		*previous, err = localcluster.BuildCommit(t.Context(), previousCommit, dir)
+		*previous, err = localcluster.BuildCommit(t.Context(), releases.Last().Commit, dir)
 		must(t, err)
 	}
 	buildImage(t, dir, "current", *current)

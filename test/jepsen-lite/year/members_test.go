@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/coordd/coordd/internal/testkit/releases"
 )
 
 // addNode follows "Add a node". The cluster keeps three or four members.
@@ -160,7 +162,7 @@ func (c *cluster) upgrade() {
 
 // rollBack follows "Roll back". Later steps thus also meet nodes of the previous release.
 func (c *cluster) rollBack() {
-	if _, status := c.leader(); status.MachineVersion <= previousMachineVersion {
+	if _, status := c.leader(); status.MachineVersion <= releases.Last().MachineVersion {
 		c.changeImage(c.previous)
 		return
 	}

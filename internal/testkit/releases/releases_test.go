@@ -1,0 +1,23 @@
+package releases
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/coordd/coordd/internal/buildinfo"
+)
+
+// The version cannot move on while the checks still lack the release before it.
+func TestTableReachesCurrentVersion(t *testing.T) {
+	var major, minor int
+	if _, err := fmt.Sscanf(Last().Name, "%d.%d", &major, &minor); err != nil {
+		t.Fatal(err)
+	}
+	for _, next := range [][2]int{{major, minor}, {major, minor + 1}, {major + 1, 0}} {
+		if strings.HasPrefix(buildinfo.Version, fmt.Sprintf("%d.%d.", next[0], next[1])) {
+			return
+		}
+	}
+	t.Errorf("this is version %s, but the table ends at %s", buildinfo.Version, Last().Name)
+}
