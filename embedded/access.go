@@ -13,6 +13,7 @@ import (
 
 // access holds the users and TLS settings of the Redis and HTTP ports.
 type access struct {
+	source   *Config // from which it was read
 	users    []resp.User
 	redisTLS *tls.Config
 	httpTLS  *tls.Config
@@ -28,6 +29,7 @@ func (a access) requiresCertificate() bool { return a.httpTLS != nil && a.httpTL
 
 // access reads the files that the settings name.
 func (c *Config) access() (a access, err error) {
+	a.source = c
 	if a.users, err = c.userSources().Read(); err != nil {
 		return a, err
 	}

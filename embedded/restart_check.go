@@ -30,6 +30,10 @@ func newRestartCheck(node *Node, started raftnode.Config) *restartCheck {
 
 // run implements raftnode.RestartCheck. A file system that hangs blocks one goroutine at most.
 func (r *restartCheck) run() (peer.Certificates, []string) {
+	// The node still serves during its shutdown delay, but a second one must not stop.
+	if r.node.stopping.Load() {
+		return peer.Certificates{}, []string{"it is shutting down; wait until it has restarted"}
+	}
 	type result struct {
 		certificates peer.Certificates
 		problems     []string

@@ -18,6 +18,13 @@ type RestartCheck func() (next peer.Certificates, problems []string)
 // compares the certificates in use.
 func (n *Node) SetRestartCheck(check RestartCheck) { n.restartCheck.Store(&check) }
 
+// SelfReport returns a node's Settings and Warnings of [transport.Status]. It may be called
+// concurrently.
+type SelfReport func() (settings map[string]string, warnings []string)
+
+// SetSelfReport sets the report that this node adds to every survey.
+func (n *Node) SetSelfReport(report SelfReport) { n.selfReport.Store(&report) }
+
 // PeerCertificates returns the certificates that the peer port uses for new connections.
 func (n *Node) PeerCertificates() peer.Certificates { return n.port.Certificates() }
 
@@ -27,7 +34,9 @@ func (n *Node) ReloadPeerTLS() error { return n.port.ReloadTLS() }
 
 // selfCheck is what a member contributes to a survey, beyond its status.
 type selfCheck struct {
-	Problems []string `json:"problems,omitempty"`
+	Problems []string          `json:"problems,omitempty"`
+	Warnings []string          `json:"warnings,omitempty"`
+	Settings map[string]string `json:"settings,omitempty"`
 	// Chain and Authorities are the member's certificates for its next connection, in DER. Open
 	// connections prove nothing about them.
 	Chain       [][]byte `json:"chain,omitempty"`
@@ -52,6 +61,9 @@ func (n *Node) checkSelf(status transport.Status) *selfCheck {
 	if restart := n.restartCheck.Load(); restart != nil {
 		certificates, check.Problems = (*restart)()
 	}
+	if report := n.selfReport.Load(); report != nil {
+		check.Settings, check.Warnings = (*report)()
+	}
 	for _, certificate := range certificates.Chain {
 		check.Chain = append(check.Chain, certificate.Raw)
 	}
@@ -67,7 +79,7 @@ func (n *Node) checkSelf(status transport.Status) *selfCheck {
 	return check
 }
 
-// addProblems compares what the members have reported, and sets Status.Problems of each.
+// addProblems compares what the members have reported, and completes the Status of each.
 func addProblems(all []transport.Health, checks []*selfCheck) {
 	for i, check := range checks {
 		if check == nil {
@@ -98,6 +110,7 @@ func addProblems(all []transport.Health, checks []*selfCheck) {
 				"the gossip port for TCP and UDP", missing))
 		}
 		all[i].Status.Problems = problems
+		all[i].Status.Warnings, all[i].Status.Settings = check.Warnings, check.Settings
 	}
 }
 

@@ -220,6 +220,11 @@ type Status struct {
 	// Problems are faults that do not stop the node from serving yet, as sentences with a remedy: in
 	// its files, its certificates or its gossip. Only a survey looks for them.
 	Problems []string `json:"problems,omitempty"`
+	// Warnings are like Problems, but do not forbid a restart. Only a survey sets them.
+	Warnings []string `json:"-"`
+	// Settings has the value in use of each flag. Files and keys are described by their content,
+	// without secrets. Only a survey sets it, for the members that report it.
+	Settings map[string]string `json:"-"`
 	// Gossip is what gossip shows to this node, itself included; empty without gossip.
 	Gossip []Gossiper `json:"gossip,omitempty"`
 	// Workers are the first MaxGossipWorkers of those that gossip shows to this node.

@@ -129,6 +129,7 @@ var rooms = []room{
 	{"internal/access", []string{"fsm"}, only, "every port applies its rules, so it knows none"},
 	{"internal/dial", nil, only, "the client links it"},
 	{"internal/buildinfo", []string{"transport/httpapi"}, only, "it only fills an httpapi.Build"},
+	{"internal/fingerprint", []string{"transport/resp"}, only, "it digests the users of resp.Config"},
 	{"internal/usersfile",
 		[]string{"internal/durable", "internal/options", "transport/native", "transport/resp"}, only,
 		"it is a file format for the users of resp.Config"},

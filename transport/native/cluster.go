@@ -2,6 +2,9 @@ package native
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -23,6 +26,11 @@ func (t task) wait(ctx context.Context, s *Service, _ uint64, _ Client) command.
 
 // parseNodes parses COORDD.NODES.
 func parseNodes(r request) (Call, *command.Reply) {
+	withSettings := len(r.argv) == 2 && strings.EqualFold(string(r.argv[1]), "SETTINGS")
+	if len(r.argv) > 1 && !withSettings {
+		refusal := command.Errorf(command.CodeGeneric, "syntax error")
+		return Call{}, &refusal
+	}
 	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
 		if s.surveyor == nil {
 			return command.Errorf(command.CodeGeneric, "this node cannot query the other members")
@@ -33,28 +41,31 @@ func parseNodes(r request) (Call, *command.Reply) {
 				!r.who.Account.Operator { // the details may quote the node's files
 				status.Problems = []string{"it has a fault; ask as an operator for the details"}
 			}
-			rows = append(rows, healthReply(health))
+			rows = append(rows, healthReply(health, withSettings && r.who.Account.Operator))
 		}
 		return command.Array(rows...)
 	})}, nil
 }
 
 // healthReply describes a member. Fields from its own status are empty if it did not respond.
-func healthReply(health transport.Health) command.Reply {
+func healthReply(health transport.Health, withSettings bool) command.Reply {
 	status, uptime := transport.Status{}, time.Duration(0)
 	if health.Status != nil {
 		status = *health.Status
 		uptime = max(time.Since(status.StartedAt), 0)
 	}
 	number := func(n uint64) command.Reply { return command.Integer(int64(n)) }
-	var differing, problems []command.Reply
+	var differing, problems, warnings, settings []command.Reply
+	for _, warning := range status.Warnings {
+		warnings = append(warnings, text(warning))
+	}
 	for _, problem := range status.Problems {
 		problems = append(problems, text(problem))
 	}
 	for _, nodeID := range status.UsersDifferFrom {
 		differing = append(differing, text(nodeID))
 	}
-	return command.Map(
+	fields := []command.Reply{
 		text("node_id"), text(health.NodeID),
 		text("voter"), command.Bool(health.Voter),
 		text("leader"), command.Bool(health.Leader),
@@ -79,7 +90,15 @@ func healthReply(health transport.Health) command.Reply {
 		text("zone"), text(health.Zone),
 		text("users_differ_from"), command.Array(differing...),
 		text("problems"), command.Array(problems...),
-	)
+		text("warnings"), command.Array(warnings...),
+	}
+	if withSettings {
+		for _, name := range slices.Sorted(maps.Keys(status.Settings)) {
+			settings = append(settings, text(name+"="+status.Settings[name]))
+		}
+		fields = append(fields, text("settings"), command.Array(settings...))
+	}
+	return command.Map(fields...)
 }
 
 // parseRates parses COORDD.RATES.

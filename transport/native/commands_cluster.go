@@ -3,9 +3,10 @@ package native
 // clusterCommands are the commands for the cluster and for moves.
 var clusterCommands = map[string]spec{
 	"COORDD.NODES": {
-		1, roleReader, addsNothing, localRead, noNames, parseNodes,
-		"",
-		"Returns the status of every member. It works without a leader.",
+		-1, roleReader, addsNothing, localRead, noNames, parseNodes,
+		"[SETTINGS]",
+		"Returns the status of every member. It works without a leader. For an operator, SETTINGS " +
+			"adds the settings in use.",
 	},
 	"COORDD.RATES": {
 		1, roleReader, addsNothing, localRead, noNames, parseRates,

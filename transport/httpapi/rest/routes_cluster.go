@@ -69,6 +69,7 @@ var (
 		{name: "zone", about: "its failure domain, empty if unknown"},
 		{name: "users_differ_from", is: manyTexts, about: "members that have other users in their files"},
 		{name: "problems", is: manyTexts, about: "faults in its files, certificates or gossip"},
+		{name: "warnings", is: manyTexts, about: "certificates that expire within 30 days"},
 	}}
 	nodesShape = &shape{"NodeList", "The members of the cluster.", []property{
 		{name: "nodes", is: objects, of: nodeShape, about: "in the order of the configuration"},

@@ -2,9 +2,15 @@ package serve
 
 import (
 	"context"
+	"flag"
 	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/BurntSushi/toml"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/embedded"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/usersfile"
 )
@@ -48,4 +54,23 @@ func RunConfig(_ context.Context, env *cli.Env, arguments []string) error {
 	fmt.Fprintf(env.Stdout, "the settings are valid: cluster %s, data in %s, %d users\n",
 		flags.ClusterName, flags.DataDir, len(users))
 	return nil
+}
+
+// ParseConfig reads the text of a config file as coordd serve does, but ignores the environment. It
+// also returns the value of each flag, which is empty for secrets.
+func ParseConfig(text string) (embedded.Config, map[string]string, error) {
+	var values map[string]any
+	if _, err := toml.Decode(text, &values); err != nil {
+		return embedded.Config{}, nil, err
+	}
+	set := options.New(Command)
+	flags := declareServe(set)
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if err := set.ApplyValue(name, values[name]); err != nil {
+			return embedded.Config{}, nil, err
+		}
+	}
+	all := map[string]string{}
+	set.VisitAll(func(f *flag.Flag) { all[f.Name] = f.Value.String() })
+	return flags.Config, all, nil
 }
