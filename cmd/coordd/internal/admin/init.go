@@ -24,8 +24,8 @@ app.env have the settings of an operator and of an application. Keep the whole
 directory secret.
 
 The directory records every flag, so later runs need only what changes. Edit the files
-users and settings.toml in it, never their copies, and run the command again. It says
-which files have changed and where they go. --renew, --days, --data-dir and --install-dir
+users and settings.toml in it, never their copies, and run the command again. Every run
+prints all steps, so it is safe to repeat. --renew, --days, --data-dir and --install-dir
 apply to the given hosts, or to all nodes if there are none.`,
 	Examples: []options.Example{
 		{Line: "coordd init --cluster-name prod 10.0.0.1 10.0.0.2 10.0.0.3", Says: "three machines"},

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -11,7 +12,10 @@ import (
 	"github.com/coordd/coordd/transport/peer"
 )
 
-const day = 24 * time.Hour
+const (
+	day                 = 24 * time.Hour
+	expiryWarningPeriod = 30 * day
+)
 
 // certificate returns the certificate in NAME.pem, or nil if it or its key is unusable.
 func (f *folder) certificate(name string) *x509.Certificate {
@@ -29,16 +33,17 @@ func (f *folder) daysOf(host string) int {
 }
 
 // generateCertificates brings both certificates of a host up to date.
-func (f *folder) generateCertificates(host string) error {
-	c := f.record
+func (f *folder) generateCertificates(node nodeRecord) error {
+	c, host := f.record, node.Host
 	request := authority.Request{
 		Subject: host, Hosts: []string{host}, URI: peer.RoleURI(c.Name),
-		Life: time.Duration(c.Days) * day,
+		Life: time.Duration(cmp.Or(node.Days, c.Days)) * day,
 	}
 	if err := f.issue(nodeFile(host, "node"), nodesAuthority, request); err != nil {
 		return err
 	}
-	request.Hosts, request.URI = slices.Concat(request.Hosts, c.Also, c.chartHosts()), ""
+	request.Hosts = slices.Concat(request.Hosts, c.Also, c.chartHosts(), c.chartAliases())
+	request.URI = ""
 	return f.issue(nodeFile(host, "server"), clientsAuthority, request)
 }
 
@@ -54,6 +59,10 @@ func (f *folder) issue(name, authorityName string, request authority.Request) er
 		switch {
 		case existing.CheckSignatureFrom(signer.Certificate()) == nil:
 			if !f.renew[request.Subject] && len(had.Lacks(request))+len(request.Lacks(had)) == 0 {
+				if time.Until(existing.NotAfter) < expiryWarningPeriod {
+					f.warnf("%s.pem is valid only until %s; replace it with --renew", f.path(name),
+						existing.NotAfter.Format(time.RFC3339))
+				}
 				return nil
 			}
 		case existing.Issuer.CommonName != signer.Certificate().Subject.CommonName &&
@@ -78,6 +87,12 @@ func (f *folder) issue(name, authorityName string, request authority.Request) er
 
 // signedBy reports whether one of the authorities in NAME.pem has signed a certificate.
 func (f *folder) signedBy(name string, certificate *x509.Certificate) bool {
-	return slices.ContainsFunc(authority.Certificates([]byte(f.pair(name).Certificate)),
+	return slices.ContainsFunc(f.certificates(name+".pem"),
 		func(a *x509.Certificate) bool { return certificate.CheckSignatureFrom(a) == nil })
+}
+
+// certificates returns all certificates in a file.
+func (f *folder) certificates(name string) []*x509.Certificate {
+	text, _ := f.read(name)
+	return authority.Certificates([]byte(text))
 }

@@ -59,8 +59,8 @@ type folder struct {
 	err     error    // of all reads and conflicts so far
 }
 
-// change is the new content of a file. previous is empty if the file is new.
-type change struct{ name, content, previous string }
+// change is the new content of a file.
+type change struct{ name, content string }
 
 // plan returns the changes that the request makes.
 func (r *initRequest) plan(warnings io.Writer) (*folder, error) {
@@ -135,7 +135,7 @@ func (f *folder) changeOf(name string) *change {
 
 func (f *folder) put(name, content string) {
 	if previous, found := f.read(name); !found || previous != content {
-		f.changes = append(f.changes, change{name, content, previous})
+		f.changes = append(f.changes, change{name, content})
 	}
 }
 
@@ -151,11 +151,12 @@ func (f *folder) warnf(format string, values ...any) {
 type output struct {
 	name, content string
 	source        string // the file to edit instead
-	// equivalent is the same content in the form of release 0.5. A file in that form is kept, so that
-	// the operator is not told to install it over changes that were made on the machine.
+	// equivalent is the same content in the form of release 0.5. A file in that form is kept.
 	equivalent string
 	// secret is the part that no edit may change, because other nodes would get the previous secret.
 	secret string
+	// former is what earlier releases wrote, and still works. It is replaced unless it was edited.
+	former string
 }
 
 func digest(content string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(content))) }
@@ -171,7 +172,7 @@ func (f *folder) generate(o output) {
 	case !found || existing == o.content || digest(existing) == written:
 		f.put(o.name, o.content)
 		f.record.Written[o.name] = digest(o.content)
-	case (written == digest(o.content) || written == digest(equivalent)) &&
+	case slices.Contains([]string{digest(o.content), digest(equivalent), digest(o.former)}, written) &&
 		strings.Contains(strings.ReplaceAll(existing, "\r", ""), o.secret):
 		f.warnf("%s was edited, and is kept; make such changes in %s", f.path(o.name), f.path(o.source))
 	default:

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"log/slog"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"unicode"
@@ -34,7 +35,13 @@ func (f *folder) generateAll() error {
 	}
 	hashed, users := usersfile.HashPasswords(plain)
 	for i, node := range c.Nodes {
-		if err := f.generateCertificates(node.Host); err != nil {
+		// A node lists only earlier nodes and founders, so adding a node changes no other.
+		join := c.hosts()[:min(max(i, len(c.Founders)), len(c.Nodes))]
+		config := settings.config(c, node, join, keys)
+		if err := checkConfig(config); err != nil {
+			return options.Configf("%s: %s would not start: %v", f.path(settingsFile), node.Host, err)
+		}
+		if err := f.generateCertificates(node); err != nil {
 			return err
 		}
 		duplicate := func(name, content string) {
@@ -42,7 +49,10 @@ func (f *folder) generateAll() error {
 			if name == gossipKeyFile && c.Rotations[name] > 0 {
 				original = ""
 			}
-			f.generate(output{nodeFile(node.Host, name), content, name, original, content})
+			f.generate(output{
+				name: nodeFile(node.Host, name), content: content, source: name,
+				equivalent: original, secret: content,
+			})
 		}
 		duplicate(usersFile, header(usersFile)+hashed)
 		duplicate(nodesAuthority+".pem", f.pair(nodesAuthority).Certificate)
@@ -55,24 +65,46 @@ func (f *folder) generateAll() error {
 			})
 			continue
 		}
-		// A node lists only earlier nodes and founders, so adding a node changes no other.
-		join := c.hosts()[:min(max(i, len(c.Founders)), len(c.Nodes))]
-		config := settings.config(c, node, join, keys)
 		f.generate(output{
-			nodeFile(node.Host, configFile), header(settingsFile) + config, settingsFile, config,
-			gossipKeyLine(keys),
+			name: nodeFile(node.Host, configFile), content: header(settingsFile) + config,
+			source: settingsFile, equivalent: config, secret: gossipKeyLine(keys),
 		})
 	}
-	hosts := c.hosts()
+	return f.generateClientFiles(settings, users)
+}
+
+func (f *folder) generateClientFiles(s settings, users []resp.User) error {
+	c := f.record
+	endpoints := s.addresses(c.hosts(), "redis")
+	former := endpoints
 	if c.Kubernetes {
-		hosts = c.chartHosts()[:1]
+		// The Service keeps a dead machine's pod for about a minute, and has no pod without a quorum.
+		all := s.addresses(c.chartHosts(), "redis")
+		former, endpoints = all[:1], all[1:1+listedPods]
+		f.generateAppSecret(all[0], endpoints, userOfFile(appFile, users))
 	}
 	authority, err := filepath.Abs(f.path(clientsAuthority + ".pem"))
 	for _, name := range []string{operatorFile, appFile} {
-		content := environment(settings.addresses(hosts, "redis"), authority, userOfFile(name, users))
-		f.generate(output{name: name, content: content, source: usersFile})
+		user := userOfFile(name, users)
+		f.generate(output{
+			name: name, content: environment(endpoints, authority, user), source: usersFile,
+			former: environment(former, authority, user),
+		})
 	}
 	return err
+}
+
+// generateAppSecret writes a file for each key of the applications' Secret.
+func (f *folder) generateAppSecret(service string, endpoints []string, user resp.User) {
+	password := strings.Join(user.Passwords, "")
+	redis := url.URL{Scheme: "rediss", User: url.UserPassword(user.Name, password), Host: service}
+	for _, key := range [][2]string{
+		{"COORDD_ENDPOINTS", strings.Join(endpoints, ",")}, {"COORDD_REDIS_URL", redis.String()},
+		{"COORDD_USER", user.Name}, {"COORDD_PASSWORD", password},
+		{"COORDD_TLS_CA", appSecretMount + "/ca.pem"}, {"ca.pem", f.pair(clientsAuthority).Certificate},
+	} {
+		f.generate(output{name: f.record.appSecret() + "/" + key[0], content: key[1], source: usersFile})
+	}
 }
 
 // readUsers returns the text of the users file, if a node would accept it.

@@ -29,12 +29,20 @@ type testCluster struct {
 	nodes         []*embedded.Node
 }
 
+// testSettings has values that a node prints in another form.
+const testSettings = `shutdown-delay = "10m"
+finalize-after = "0s"
+max-state-memory = "512MiB"
+same-owner = ["a", "b"]
+`
+
 // The ports are fixed, so each node has a loopback address of its own.
 func startCluster(t *testing.T) *testCluster {
 	c := &testCluster{t: t, dir: t.TempDir(), machines: t.TempDir()}
 	prefix := fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))
 	c.hosts = []string{prefix + "1", prefix + "2", prefix + "3"}
 	mustInit(t, c.dir, "--cluster-name prod --days 5 "+strings.Join(c.hosts, " "))
+	writeFile(t, c.dir, settingsFile, testSettings)
 	for _, host := range c.hosts {
 		machine := filepath.Join(c.machines, host)
 		err := runInit(t, c.dir, "--install-dir", machine, "--data-dir", t.TempDir(), host)
@@ -178,4 +186,81 @@ func TestInitWritesWorkingCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.awaitCheck(about + ".*not alive in the gossip")
+}
+
+func (c *testCluster) status(file string, arguments ...string) (string, error) {
+	env, output := c.env(file), new(strings.Builder)
+	env.Stdout, env.Stderr = output, output
+	err := RunStatus(c.t.Context(), env, arguments)
+	return fmt.Sprintln(output, err), err
+}
+
+// update installs the files of some nodes, and reloads them.
+func (c *testCluster) update(indexes ...int) {
+	for _, i := range indexes {
+		c.install(c.hosts[i])
+		if err := c.nodes[i].Reload(); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+// awaitDifference waits until --dir fails with a text, which a slow node may delay.
+func (c *testCluster) awaitDifference(file, want string) string {
+	c.t.Helper()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(settleInterval) {
+		output, err := c.status(file, "--dir", c.dir)
+		if err != nil && strings.Contains(output, want) {
+			return output
+		}
+		if err == nil || time.Now().After(end) {
+			c.t.Fatalf("want a failure with %q, got:\n%s", want, output)
+		}
+	}
+}
+
+func TestStatusFindsAForgottenNode(t *testing.T) {
+	c := startCluster(t)
+	original := readTree(t, c.dir)
+	c.awaitDifference(appFile, "needs an operator")
+	writeFile(t, c.dir, usersFile, strings.Replace(original[usersFile], "app:", "app:new", 1))
+	c.awaitDifference(operatorFile, "is out of date")
+	for _, change := range [][2]string{
+		{"", usersFile}, {"--renew", "server.pem"},
+		{"--rotate nodes-ca --step 1", "nodes-ca.pem"}, {"--rotate nodes-ca --step 2", "node.pem"},
+		{"--rotate nodes-ca --step 3", "nodes-ca.pem"}, {"--rotate gossip-key --step 1", configFile},
+		{"--rotate gossip-key --step 2", configFile}, {"--rotate gossip-key --step 3", configFile},
+	} {
+		mustInit(t, c.dir, change[0])
+		c.update(0, 1)
+		output := c.awaitDifference(operatorFile, filepath.Join(c.hosts[2], change[1]))
+		for _, unwanted := range []string{c.hosts[0] + "/", mayBeOutdated, original[gossipKeyFile]} {
+			if strings.Contains(output, unwanted) {
+				t.Errorf("after init %s, the output has %q:\n%s", change[0], unwanted, output)
+			}
+		}
+		c.awaitCheck("") // a node may be restarted meanwhile
+		c.update(2)
+		if output, err := c.status(operatorFile, "--dir", c.dir, "--wait", "1m"); err != nil ||
+			!strings.Contains(output, "tls-cert is valid only until") {
+			t.Fatalf("after init %s:\n%s", change[0], output)
+		}
+	}
+	writeFile(t, c.dir, settingsFile, "")
+	mustInit(t, c.dir, "")
+	c.update(0, 1, 2)
+	c.awaitDifference(operatorFile, `same-owner is "a,b"`)
+
+	for name, content := range original {
+		writeFile(t, c.dir, name, content)
+	}
+	c.awaitDifference(operatorFile, mayBeOutdated)
+}
+
+func TestCheckFailsDuringShutdownDelay(t *testing.T) {
+	c := startCluster(t)
+	stopped := make(chan error)
+	go func() { stopped <- c.nodes[1].Stop(t.Context()) }()
+	t.Cleanup(func() { <-stopped })
+	c.awaitCheck(regexp.QuoteMeta(c.hosts[1]) + ":7580: it is shutting down")
 }

@@ -71,7 +71,7 @@ func (f *folder) completeOldRecord() error {
 // addOldNode records a node, and the content that its files had before any edit.
 func (f *folder) addOldNode(host string) {
 	c := f.record
-	node := nodeRecord{host, defaultInstallDir, defaultDataDir, slices.Contains(c.Founders, host)}
+	node := nodeRecord{host, defaultInstallDir, defaultDataDir, slices.Contains(c.Founders, host), 0}
 	if len(c.Nodes) > 0 {
 		node.InstallDir, node.DataDir = c.Nodes[0].InstallDir, c.Nodes[0].DataDir
 	}

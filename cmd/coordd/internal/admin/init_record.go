@@ -19,6 +19,11 @@ const (
 	defaultDataDir    = "/var/lib/coordd"
 	// maxChartReplicas is the most that the Helm chart allows.
 	maxChartReplicas = 7
+	// listedPods is the number of pods that clients are given. A cluster of five that has lost all of
+	// them has no quorum, so scaling changes no client's settings.
+	listedPods = 3
+	// appSecretMount is where applications mount their Secret.
+	appSecretMount = "/etc/coordd-app"
 )
 
 // clusterRecord is the content of cluster.json: the flags of all runs so far.
@@ -34,7 +39,7 @@ type clusterRecord struct {
 	Kubernetes bool         `json:"kubernetes,omitempty"`
 	Release    string       `json:"release,omitempty"`
 	Namespace  string       `json:"namespace,omitempty"`
-	// Rotations has the last step of each secret that is being replaced.
+	// Rotations has the last step of each secret that is being replaced, and 0 after its last.
 	Rotations map[string]int `json:"rotations,omitempty"`
 	// Written has the SHA-256 of each generated file, which tells an edit from an outdated file.
 	Written map[string]string `json:"written,omitempty"`
@@ -46,6 +51,8 @@ type nodeRecord struct {
 	DataDir    string `json:"data_dir"`
 	// Founder is false for a host of the first run that was removed and added again.
 	Founder bool `json:"founder,omitempty"`
+	// Days is 0 if the node has the cluster's.
+	Days int `json:"days,omitempty"`
 }
 
 func (c *clusterRecord) hosts() (hosts []string) {
@@ -81,6 +88,22 @@ func (c *clusterRecord) chartHosts() []string {
 	}
 	return hosts
 }
+
+// chartAliases returns the other names by which clients reach a pod, including those for kubectl
+// port-forward and exec.
+func (c *clusterRecord) chartAliases() []string {
+	if !c.Kubernetes {
+		return nil
+	}
+	aliases := []string{c.Founders[0] + "." + c.Namespace, "localhost", "127.0.0.1", "::1"}
+	for _, host := range c.chartHosts() {
+		aliases = append(aliases, host+".cluster.local")
+	}
+	return aliases
+}
+
+// appSecret returns the name of the applications' Secret, and of the directory with its keys.
+func (c *clusterRecord) appSecret() string { return c.Founders[0] + "-app" }
 
 // loadRecord reads the record of the directory, and reports whether there is one.
 func (f *folder) loadRecord() (found bool, err error) {
@@ -141,7 +164,7 @@ func (r *initRequest) newRecord() (*clusterRecord, error) {
 			"add nodes, give the --dir of the first run, which is not %s", r.dir)
 	}
 	for _, host := range record.Founders {
-		record.Nodes = append(record.Nodes, nodeRecord{host, r.installDir, r.dataDir, true})
+		record.Nodes = append(record.Nodes, nodeRecord{host, r.installDir, r.dataDir, true, 0})
 	}
 	return record, nil
 }
@@ -166,6 +189,9 @@ func (r *initRequest) checkAgainst(c *clusterRecord) error {
 		return options.Usagef("%s has the nodes %s. To add a node, give only its host, and to drop "+
 			"one, --remove HOST. To correct a host before any node has started, delete the directory "+
 			"and begin again", r.dir, strings.Join(c.hosts(), " "))
+	case !c.Kubernetes && r.renew && known < len(r.hosts):
+		return options.Usagef("--renew takes only the nodes of %s, which are %s; add a node without it",
+			r.dir, strings.Join(c.hosts(), " "))
 	case !c.Kubernetes:
 		return nil
 	case r.given("kubernetes") && chartName(r.kubernetes) != c.Founders[0],
@@ -185,9 +211,14 @@ func (r *initRequest) checkAgainst(c *clusterRecord) error {
 func (r *initRequest) update(f *folder) error {
 	c := f.record
 	c.Release = cmp.Or(r.kubernetes, c.Release)
-	for _, host := range r.hosts {
+	before := len(c.Nodes)
+	for i, host := range r.hosts {
 		if indexOfHost(c.hosts(), host) < 0 {
-			c.Nodes = append(c.Nodes, nodeRecord{host, c.Nodes[0].InstallDir, c.Nodes[0].DataDir, false})
+			like := c.Nodes[0]
+			if len(r.remove.Values) == len(r.hosts) { // a node that moves keeps its directories
+				like = c.Nodes[max(indexOfHost(c.hosts(), r.remove.Values[i]), 0)]
+			}
+			c.Nodes = append(c.Nodes, nodeRecord{host, like.InstallDir, like.DataDir, false, 0})
 			f.added = append(f.added, host)
 		}
 	}
@@ -195,21 +226,25 @@ func (r *initRequest) update(f *folder) error {
 		if i := indexOfHost(c.Also, host); i >= 0 {
 			c.Also = slices.Delete(c.Also, i, i+1)
 		} else if i = indexOfHost(c.hosts(), host); i < 0 {
-			return options.Usagef("%s has no node and no host of --also called %s", r.dir, host)
-		} else if len(c.Nodes)-len(f.added) == 1 {
+			return options.Usagef("%s has no node and no host of --also called %s; if it is already "+
+				"removed, coordd init without arguments prints the steps again", r.dir, host)
+		} else if len(c.Nodes)-len(f.added) == 1 && len(f.added) < before {
 			return options.Usagef("%s is the last node; for a new cluster, choose another --dir", host)
 		} else {
 			f.removeNode(c.Nodes[i].Host)
 			c.Nodes = slices.Delete(c.Nodes, i, i+1)
 		}
 	}
+	if len(c.Nodes) == len(f.added) {
+		f.notef("Every node has a new host, and must keep its data: these files found no new cluster.")
+	}
 	for _, host := range r.also.Values {
 		if indexOfHost(c.Also, host) < 0 {
 			c.Also = append(c.Also, host)
 		}
 	}
-	newDays := r.given("days") && r.days.Value != c.Days
-	if newDays {
+	previousDays := c.Days
+	if r.given("days") && (len(r.hosts) == 0 || len(r.hosts) == len(c.Nodes)) {
 		c.Days = r.days.Value
 	}
 	for i := range c.Nodes {
@@ -220,7 +255,14 @@ func (r *initRequest) update(f *folder) error {
 		if len(r.hosts) > 0 && indexOfHost(r.hosts, node.Host) < 0 {
 			continue
 		}
-		f.renew[node.Host] = r.renew || newDays || r.given("days") && f.daysOf(node.Host) != c.Days
+		f.renew[node.Host] = r.renew
+		if days := r.days.Value; r.given("days") {
+			f.renew[node.Host] = r.renew || days != cmp.Or(node.Days, previousDays) ||
+				days != f.daysOf(node.Host)
+			if node.Days = days; days == c.Days {
+				node.Days = 0
+			}
+		}
 		if r.given("install-dir") {
 			node.InstallDir = r.installDir
 		}

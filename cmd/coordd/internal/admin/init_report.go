@@ -4,136 +4,154 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"path"
-	"regexp"
-	"slices"
 	"strings"
 )
 
 // steps collects the lines of a report.
 type steps struct{ strings.Builder }
 
-func (s *steps) linef(format string, values ...any) {
-	_, _ = fmt.Fprintf(s, format+"\n", values...)
+// sayf adds a paragraph.
+func (s *steps) sayf(format string, values ...any) {
+	_, _ = fmt.Fprintf(s, "\n"+format+"\n", values...)
 }
 
-// report says which files have changed, and what is left to do.
+// run adds shell commands, each of which runs only if the previous one has succeeded.
+func (s *steps) run(commands ...string) { s.sayf("  %s", strings.Join(commands, " &&\n  ")) }
+
+// report says how to make the cluster run what the directory has. The steps do not depend on what
+// this run has changed, because the changes of an earlier run may not have been installed.
 func (f *folder) report(out io.Writer) error {
 	c, s := f.record, new(steps)
-	var changed []string
-	for _, change := range f.changes {
-		if change.name != recordFile {
-			changed = append(changed, f.path(change.name))
-		}
-	}
-	switch {
-	case f.isNew:
-		s.linef("The files of a new cluster, %s, are in %s. Keep that directory secret.", c.Name, f.dir)
-	case len(changed) == 0:
-		s.linef("The files of cluster %s in %s are up to date.", c.Name, f.dir)
-	default:
-		s.linef("These files of cluster %s have changed:\n\n  %s", c.Name, strings.Join(changed, "\n  "))
+	if f.isNew {
+		s.sayf("The files of a new cluster, %s, are in %s. Keep that directory secret.", c.Name, f.dir)
+	} else {
+		s.sayf("The files of cluster %s are in %s.", c.Name, f.dir)
 	}
 	for _, note := range f.notes {
-		s.linef("\n%s", note)
+		s.sayf("%s", note)
+	}
+	source := f.path(operatorFile)
+	if source == operatorFile { // a shell would look it up in PATH
+		source = "./" + source
+	}
+	check := fmt.Sprintf(". %s && coordd status --dir %s", shellWord(source), shellWord(f.dir))
+	if !f.isNew {
+		s.sayf("To see first what the nodes lack, run: %s\n"+
+			"Install nothing if it says that this directory may be outdated.", check)
 	}
 	if c.Kubernetes {
 		f.kubernetesSteps(s)
 	} else {
 		f.machineSteps(s)
 	}
-	if f.changeOf(appFile) != nil || f.changeOf(clientsAuthority+".pem") != nil {
-		s.linef("\nApplications need the current %s and %s.", f.path(appFile),
-			f.path(clientsAuthority+".pem"))
-	}
-	if len(changed) > 0 {
-		source := f.path(operatorFile)
-		if source == operatorFile { // a shell would look it up in PATH
-			source = "./" + source
-		}
-		s.linef("\nThen check the cluster:\n\n  . %s\n  coordd status --check", shellWord(source))
-	}
+	s.sayf("Then check that every node runs what the directory has:")
+	s.run(check + " --wait 1m")
+	f.clientSteps(s)
 	for _, secret := range rotatable {
 		if step := c.Rotations[secret]; step > 0 {
-			s.linef("\n%s is at step %d of 3. When every node and client has the new files, run:\n\n"+
-				"  coordd init --dir %s --rotate %s --step %d", secret, step, shellWord(f.dir), secret, step+1)
+			s.sayf("%s is at step %d of 3. %sThe next step is:", secret, step, f.dependants(secret, step))
+			s.run(check, fmt.Sprintf("coordd init --dir %s --rotate %s --step %d",
+				shellWord(f.dir), secret, step+1))
 		}
 	}
-	_, err := io.WriteString(out, s.String())
+	_, err := io.WriteString(out, strings.TrimPrefix(s.String(), "\n"))
 	return err
 }
 
-// changedFiles returns the changed files of a node, quoted for a shell.
-func (f *folder) changedFiles(host string) (paths []string) {
-	for _, c := range f.changes {
-		if path.Dir(c.name) == nodeFile(host, "") {
-			paths = append(paths, shellWord(f.path(c.name)))
-		}
+// dependants says what must follow a step of a rotation, besides the nodes.
+func (f *folder) dependants(secret string, step int) string {
+	next := f.path(secret + nextSuffix)
+	switch {
+	case secret == gossipKeyFile && step == stepAccept:
+		return fmt.Sprintf("Workers that use gossip must now accept %s too.\n", next)
+	case secret == gossipKeyFile:
+		return fmt.Sprintf("Workers that use gossip must now have %s as their first key.\n", next)
+	case secret == clientsAuthority && step == stepAccept:
+		return fmt.Sprintf("Step 2 locks out all that lack the new %s: applications,\n"+
+			"proxies, backup jobs, Prometheus, browsers, and a load balancer that verifies certificates.\n"+
+			"Import %s.pem into Java's trust stores: keytool reads only a file's first certificate.\n",
+			f.path(secret+".pem"), next)
+	case step == stepAccept:
+		return ""
 	}
-	return paths
+	text := ""
+	if secret == clientsAuthority {
+		text = "Renew the certificates that \"coordd cert\" has issued here, as for proxies.\n"
+	}
+	if f.record.Kubernetes {
+		text += fmt.Sprintf("With cert-manager, put %[1]s.pem and %[1]s.key into the Secret %[2]s-%[3]s,"+
+			"\nand run \"cmctl renew\" for its certificate.\n", next, f.record.Founders[0], secret)
+	}
+	return text
 }
 
-// needsNoRestart matches the lines of a config file that a node reloads, or needs only to start.
-var needsNoRestart = regexp.MustCompile(`(?m)^(#|gossip-key |join |bootstrap-expect ).*\n`)
-
 func (f *folder) machineSteps(s *steps) {
+	const copies = "coordd-files"
+	action := "reload"
+	if f.isNew {
+		action = "enable --now"
+		s.sayf("Install the package on every machine.")
+	}
 	for _, node := range f.record.Nodes {
-		files := f.changedFiles(node.Host)
-		if len(files) == 0 {
-			continue
-		}
-		host, config := node.Host, f.changeOf(nodeFile(node.Host, configFile))
+		host := node.Host
 		if strings.Contains(host, ":") {
 			host = "[" + host + "]"
 		}
-		target, action := shellWord(host+":node"), "reload"
-		if f.isNew || slices.Contains(f.added, node.Host) {
-			action = "enable --now"
-			s.linef("\nInstall the package on %s. Copy its files, and install them there as root:\n",
-				node.Host)
-			s.linef("  scp -r %s %s", shellWord(f.path(nodeFile(node.Host, ""))), target)
-		} else {
-			s.linef("\nCopy the changed files to %s, and install them there as root:\n", node.Host)
-			s.linef("  ssh %s mkdir -m 700 node && scp %s %s", node.Host, strings.Join(files, " "), target)
-			if config != nil && needsNoRestart.ReplaceAllString(config.previous, "") !=
-				needsNoRestart.ReplaceAllString(config.content, "") {
-				action = "restart"
-			}
-		}
-		s.linef("  install -o root -g coordd -m 640 node/* %s && rm -r node", shellWord(node.InstallDir))
-		s.linef("  systemctl %s coordd", action)
-		if action == "restart" {
-			s.linef("\nWait until \"coordd status --check\" passes before you restart another node.")
-		} else if slices.Contains(f.added, node.Host) {
-			s.linef("\nThe node at %s waits to be added. \"coordd members\" prints the command.", node.Host)
-		}
+		s.sayf("Copy the files of %s, and install them there as root:\n\n"+
+			"  ssh %[1]s mkdir -p -m 700 %[2]s && scp %[3]s/* %[4]s\n"+
+			"  install -o root -g coordd -m 640 %[2]s/* %[5]s && rm -r %[2]s\n"+
+			"  systemctl %[6]s coordd", node.Host, copies, shellWord(f.path(nodeFile(node.Host, ""))),
+			shellWord(host+":"+copies), shellWord(node.InstallDir), action)
 	}
+	if !f.isNew {
+		s.sayf("This undoes edits on the machines. A changed setting also needs a restart of one\n" +
+			"node at a time; wait for \"coordd status --check\" to pass before each.")
+		s.sayf("On a new machine, install the package, and run \"systemctl enable --now coordd\"\n" +
+			"instead of the reload. If its node must be added, \"coordd members\" prints the command.")
+	}
+}
+
+// createSecretCommand returns the command that makes a Secret of the directory with its name.
+func (f *folder) createSecretCommand(name string) string {
+	return fmt.Sprintf("kubectl create secret generic %s --namespace %s --from-file %s",
+		name, f.record.Namespace, shellWord(f.path(name)))
 }
 
 func (f *folder) kubernetesSteps(s *steps) {
 	c, name := f.record, f.record.Founders[0]
 	namespace := " --namespace " + c.Namespace
-	secret := "kubectl create secret generic " + name + namespace + " --from-file " +
-		shellWord(f.path(name))
 	chart := cmp.Or(c.Release, "RELEASE") + " deploy/helm/coordd" + namespace + " --values " +
 		shellWord(f.path(valuesFile))
+	secret, install := f.createSecretCommand(name), "helm install "+chart+" --set image=IMAGE"
+	wait := "kubectl rollout status statefulset/" + name + namespace
 	if f.isNew {
-		s.linef("\nCreate the Secret, and install the chart with your image:\n")
-		s.linef("  %s\n  helm install %s --set image=IMAGE", secret, chart)
-		return
+		s.sayf("Create the Secret, and install the chart with your image:")
+		s.run(secret, install, wait)
+	} else {
+		s.sayf("If the chart is not installed yet, run: %s && %s", secret, install)
+		// A running pod gets a changed Secret minutes later, and never its gossip key.
+		s.sayf("Otherwise replace the Secret. When all pods are ready, restart them to load it:")
+		s.run(secret+" --dry-run=client -o yaml | kubectl replace -f -",
+			wait, "kubectl rollout restart statefulset/"+name+namespace, wait)
+		s.sayf("Apply the values with the chart of the version that you run:")
+		s.run("helm upgrade "+chart+" --reuse-values", wait)
 	}
-	if len(f.changedFiles(name)) > 0 {
-		s.linef("\nReplace the Secret. The nodes load it within about three minutes:\n")
-		s.linef("  %s --dry-run=client -o yaml | kubectl replace -f -", secret)
+	s.sayf("Outside Kubernetes, start \"kubectl port-forward pod/%s-0%s 7379\" now,\n"+
+		"and add --endpoints localhost:7379 to \"coordd status\".", name, namespace)
+}
+
+func (f *folder) clientSteps(s *steps) {
+	if c := f.record; c.Kubernetes {
+		s.sayf("Create or update the applications' Secret in their namespace. They use it with\n"+
+			"envFrom, mount it at %s, and restart when it changes.\nRedis libraries connect to %s:7379.",
+			appSecretMount, c.chartHosts()[0])
+		s.run(f.createSecretCommand(c.appSecret()) +
+			" --dry-run=client -o yaml | kubectl apply --server-side --force-conflicts -f -")
+	} else {
+		s.sayf("Applications need the current %s and %s. A load balancer and\n"+
+			"Prometheus need the current hosts.", f.path(appFile), f.path(clientsAuthority+".pem"))
 	}
-	if f.changeOf(nodeFile(name, gossipKeyFile)) != nil {
-		s.linef("\nPods read the gossip key only when they start:\n")
-		s.linef("  kubectl rollout restart statefulset/%s%s", name, namespace)
-	}
-	// A release of 0.5 already has the cluster name, which is the first flag.
-	if values := f.changeOf(valuesFile); values != nil &&
-		(values.previous != "" || strings.Count(values.content, `"--`) > 1) {
-		s.linef("\nApply the values. A changed setting restarts the pods:\n")
-		s.linef("  helm upgrade %s --reuse-values", chart)
+	if !f.isNew {
+		s.sayf("If the passwords of proxies, backup jobs or Prometheus have changed, update those too.")
 	}
 }

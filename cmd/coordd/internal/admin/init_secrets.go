@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/serve"
 	"github.com/coordd/coordd/internal/authority"
 	"github.com/coordd/coordd/internal/options"
 )
@@ -104,7 +105,16 @@ func (f *folder) createSources() error {
 // rotate takes one step in replacing a secret. Repeating a step changes nothing, so that a command
 // that is run twice does not get ahead of the nodes.
 func (f *folder) rotate(secret string, step int) error {
-	if last := f.record.Rotations[secret]; step != last && step != last+1 {
+	last, known := f.record.Rotations[secret]
+	if step == stepFinish {
+		f.notef("The last rotation of %s is at its final step; --step 1 would begin another. Remove\n"+
+			"the old secret from all that have a copy, such as trust stores or workers.", secret)
+	}
+	if known && last == 0 && step == stepFinish {
+		f.deleted = append(f.deleted, secretFiles(secret, nextSuffix)...) // of an interrupted run
+		return nil
+	}
+	if step != last && step != last+1 {
 		return options.Usagef("the next step for %s is --step %d", secret, last+1)
 	}
 	names, nextNames := secretFiles(secret, ""), secretFiles(secret, nextSuffix)
@@ -130,7 +140,7 @@ func (f *folder) rotate(secret string, step int) error {
 			f.put(name, next)
 		}
 		f.deleted = append(f.deleted, nextNames...)
-		delete(f.record.Rotations, secret)
+		f.record.Rotations[secret] = 0
 	}
 	return nil
 }
@@ -150,7 +160,7 @@ func (f *folder) gossipKeys() (keys []string, err error) {
 			return nil, err
 		}
 		found := strings.Fields(strings.ReplaceAll(text, ",", " "))
-		if err := serveFlags().ApplyValue("gossip-key", strings.Join(found, ",")); err != nil {
+		if _, _, err := serve.ParseConfig(tomlLine("gossip-key", strings.Join(found, ","))); err != nil {
 			return nil, options.Configf("%s: %v", f.path(name), err)
 		}
 		keys = append(keys, found...)

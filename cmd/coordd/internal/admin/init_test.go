@@ -177,6 +177,7 @@ func TestInitAppliesSettings(t *testing.T) {
 	for _, invalid := range []string{
 		"electon-timeout = '1s'", "election-timeout = 'soon'", "data-dir = '/x'", "[db9]\nzone = 'a'",
 		"[db1]\nuser = 'a:b'", "[10.0.0.3]\nzone = 'a'", "zone =",
+		"log-level = 'warning'", "log-format = 'JSON'", "gossip-addr = 'off'", "tls-key = ''",
 	} {
 		writeFile(t, dir, settingsFile, invalid)
 		mustRefuse(t, dir, "")
@@ -251,6 +252,7 @@ func TestInitRefusesWithoutWriting(t *testing.T) {
 		used: {
 			"--cluster-name other d", "--kubernetes coordd", "a b d", "--remove d", "--remove a,b,c d",
 			"--remove a a", "--step 1", "--rotate ca", "--rotate users --step 1", "--rotate ca --step 2",
+			"--rotate ca --step 3", "--renew d",
 		},
 		chart:   {"a", "--kubernetes other", "--namespace ops", "--install-dir /d", "--remove coordd"},
 		foreign: {"a"},
@@ -285,7 +287,7 @@ func TestInitRotatesInCompatibleSteps(t *testing.T) {
 		for step := 1; step <= 3; step++ {
 			before, arguments := readTree(t, dir), fmt.Sprintf("--rotate %s --step %d", secret, step)
 			mustInit(t, dir, arguments)
-			if step < 3 && mustInit(t, dir, arguments) != "" {
+			if mustInit(t, dir, arguments) != "" {
 				t.Errorf("%s changes files when it is repeated", arguments)
 			}
 			stepped := readTree(t, dir)
@@ -300,6 +302,73 @@ func TestInitRotatesInCompatibleSteps(t *testing.T) {
 		if last := readTree(t, dir); accepts(last, first, secret) || len(last) != len(first) {
 			t.Errorf("the old %s is still accepted, or files are left over", secret)
 		}
+	}
+}
+
+func TestInitPrintsTheSameStepsWhenRepeated(t *testing.T) {
+	for _, first := range []string{"db1 db2 db3", "--kubernetes coordd"} {
+		dir := t.TempDir()
+		mustInit(t, dir, first)
+		report := func(arguments string) string {
+			env, out := quietEnv(), new(strings.Builder)
+			env.Stdout = out
+			err := RunInit(t.Context(), env, append(strings.Fields(arguments), "--dir", dir))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return out.String()
+		}
+		for _, arguments := range []string{
+			"--also lb", "--rotate ca --step 1", "--rotate ca --step 2", "--rotate ca --step 3",
+		} {
+			if once, twice := report(arguments), report(arguments); once != twice {
+				t.Errorf("%s prints\n%s\nand then\n%s", arguments, once, twice)
+			}
+		}
+	}
+}
+
+func TestInitRecordsDaysForEachHost(t *testing.T) {
+	dir := t.TempDir()
+	mustInit(t, dir, "db1 db2 db3")
+	check := func(arguments string, first, second int) {
+		mustInit(t, dir, arguments)
+		mustInit(t, dir, "--renew")
+		if f := (&folder{dir: dir}); f.daysOf("db1") != first || f.daysOf("db2") != second {
+			t.Errorf("after %s: %d and %d days", arguments, f.daysOf("db1"), f.daysOf("db2"))
+		}
+	}
+	check("--days 2 db1", 2, 365)
+	check("--days 90", 90, 90)
+}
+
+func TestInitMovesAllNodes(t *testing.T) {
+	dir := t.TempDir()
+	mustInit(t, dir, "a b c")
+	mustInit(t, dir, "--data-dir /mnt b")
+	mustInit(t, dir, "--remove a,b,c d e f")
+	config, err := embedded.LoadConfig(filepath.Join(dir, "e", configFile))
+	if err != nil || config.DataDir != "/mnt" || config.BootstrapExpect != 0 ||
+		strings.Join(config.Join, " ") != "d:7680 e:7680 f:7680" {
+		t.Errorf("got %+v, %v", config, err)
+	}
+}
+
+func TestInitKeepsAnEditedEnvironmentOfRelease06(t *testing.T) {
+	f := &folder{dir: t.TempDir()}
+	mustInit(t, f.dir, "--kubernetes coordd")
+	if _, err := f.loadRecord(); err != nil {
+		t.Fatal(err)
+	}
+	for name, edit := range map[string]string{appFile: "export X=1\n", operatorFile: ""} {
+		_, rest, _ := strings.Cut(readTree(t, f.dir)[name], "\n")
+		former := "export COORDD_ENDPOINTS=coordd.default.svc:7379\n" + rest
+		f.record.Written[name] = digest(former)
+		writeFile(t, f.dir, name, former+edit)
+	}
+	writeFile(t, f.dir, recordFile, f.record.encode())
+	if changed := mustInit(t, f.dir, ""); changed != operatorFile {
+		t.Errorf("these files have changed: %s", changed)
 	}
 }
 
@@ -429,8 +498,19 @@ func TestInitWritesTheSecretOfTheChart(t *testing.T) {
 	if len(secret) > 0 {
 		t.Errorf("the Secret has %d further keys", len(secret))
 	}
-	if env := readTree(t, dir)[appFile]; !strings.Contains(env, "=coordd-locks.ops.svc:7379\n") {
-		t.Errorf("applications do not use the Service: %s", env)
+	const pods = "coordd-locks-0.coordd-locks-nodes.ops.svc:7379," +
+		"coordd-locks-1.coordd-locks-nodes.ops.svc:7379,coordd-locks-2.coordd-locks-nodes.ops.svc:7379"
+	app := readTree(t, filepath.Join(dir, "coordd-locks-app"))
+	if env := readTree(t, dir)[appFile]; !strings.Contains(env, "="+pods+"\n") ||
+		app["COORDD_ENDPOINTS"] != pods ||
+		app["COORDD_REDIS_URL"] != "rediss://app:"+app["COORDD_PASSWORD"]+"@coordd-locks.ops.svc:7379" {
+		t.Errorf("applications get %s and %q", env, app)
+	}
+	for _, host := range strings.Fields(
+		"localhost 127.0.0.1 coordd-locks coordd-locks.ops coordd-locks.ops.svc.cluster.local") {
+		if err := leafOf(t, dir, "coordd-locks/server.pem").VerifyHostname(host); err != nil {
+			t.Error(err)
+		}
 	}
 	writeFile(t, dir, settingsFile, "same-owner = ['a', 'b']\nallow-flush = true\n")
 	mustInit(t, dir, "")

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,12 +30,16 @@ One endpoint is enough to see every member: it asks the others. Members that are
 are named below the table of endpoints. The table of all members goes to the standard error.
 
 With --check the exit code is 0 if all members and endpoints are ready, 1 if the cluster serves but
-something is wrong, and 69 if it does not serve. The check also fails if a node's files would not
-start it again, if nodes would refuse each other's certificates, or if a node's gossip or HTTP port
-is out of order.`,
+something is wrong, and 69 if it does not serve. A node may be restarted when it passes. It also
+fails if a node is shutting down, if its files would not start it again, if nodes would refuse each
+other's certificates, or if a node's gossip or HTTP port is out of order.
+
+--dir also fails unless every node runs the users, keys, certificates and settings in a directory
+of coordd init. It needs an operator.`,
 	Examples: []options.Example{
 		{Line: "coordd status", Says: "a table"},
 		{Line: "coordd status --check", Says: "a health check for scripts"},
+		{Line: "coordd status --dir cluster --wait 1m", Says: "after installing a change"},
 		{Line: "coordd status --json", Says: "all fields, for programs"},
 	},
 }
@@ -55,36 +60,46 @@ type nodeAnswer struct {
 // RunStatus runs coordd status.
 func RunStatus(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(StatusCommand)
-	var where remote.Flags
-	where.Declare(set)
+	r := &statusRequest{wait: options.Duration{AtMost: day}}
+	r.where.Declare(set)
 	asJSON := set.Bool("json", false, "write one JSON array, an object for each endpoint")
 	set.Variable("json", "")
-	check := set.Bool("check", false, "fail unless all members and endpoints are ready")
-	set.WithoutVariables("check")
-	if done, err := env.ParseFlags(set, arguments); done || err != nil {
+	set.BoolVar(&r.check, "check", false, "fail unless all members and endpoints are ready")
+	dir := set.String("dir", "", "directory of coordd init to compare with; implies --check")
+	set.Var(&r.wait, "wait", "how long to repeat a check that fails; implies --check")
+	set.WithoutVariables("check", "dir", "wait")
+	done, err := env.ParseFlags(set, arguments)
+	if done || err != nil {
 		return err
 	}
-	answers, err := askAll(ctx, &where)
+	r.check = r.check || set.Given("dir") || set.Given("wait")
+	if set.Given("dir") {
+		if r.expected, err = readExpectation(*dir); err != nil {
+			return err
+		}
+	}
+	o, err := r.observe(ctx)
 	if err != nil {
 		return err
 	}
-	members := surveyMembers(ctx, &where, answers)
-	if *check {
-		members = checkMembers(ctx, env.Stderr, &where, answers, members)
-	}
-	addMoves(ctx, &where, answers)
+	addMoves(ctx, &r.where, o.answers)
 	if *asJSON {
-		err = cli.WriteJSON(env, answers)
+		err = cli.WriteJSON(env, o.answers)
 	} else {
-		err = printStatus(env, answers, members)
+		err = printStatus(env, o.answers, o.members)
 	}
-	if err != nil {
-		return err
+	for _, m := range o.members {
+		for _, warning := range m.Warnings {
+			o.warnings = append(o.warnings, m.about(warning))
+		}
 	}
-	if err := unreachableUnlessOne(answers); err != nil || !*check {
-		return err
+	for _, warning := range o.warnings {
+		fmt.Fprintln(env.Stderr, "warning:", warning)
 	}
-	return checkHealth(answers, members)
+	if o.verdict == nil && r.expected != nil {
+		fmt.Fprintln(env.Stderr, "every node runs what is in", *dir)
+	}
+	return cmp.Or(err, o.verdict)
 }
 
 // printStatus writes the table of members to stderr, because scripts take each row of stdout for an

@@ -4,19 +4,22 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/internal/dial"
+	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/syncutil"
 )
 
@@ -32,31 +35,80 @@ const (
 func memberProblems(members []memberHealth) (lines []string) {
 	for _, m := range members {
 		for _, problem := range m.Problems {
-			lines = append(lines, fmt.Sprintf("member %s at %s: %s", short(m.NodeID), m.PeerAddress,
-				table.Printable(problem)))
+			lines = append(lines, m.about(problem))
 		}
 	}
 	return lines
 }
 
-// checkMembers completes a survey for --check.
-func checkMembers(
-	ctx context.Context, warnings io.Writer, where *remote.Flags, answers []nodeAnswer,
-	members []memberHealth,
-) []memberHealth {
-	for end := time.Now().Add(settleTime); len(memberProblems(members)) > 0 &&
-		time.Now().Before(end) && ctx.Err() == nil; {
-		syncutil.Sleep(ctx, settleInterval)
-		members = surveyMembers(ctx, where, answers)
-	}
-	if dialOptions, err := where.DialOptions(0); err == nil {
-		isLocal := slices.ContainsFunc(where.Endpoints.Values, isLoopback)
-		if err := probeHTTP(ctx, members, dialOptions.TLS, isLocal); err != nil {
-			_, _ = fmt.Fprintf(warnings, "warning: the HTTP ports are not checked, because none can be "+
-				"reached from here: %v\n", err)
+func (h *memberHealth) about(text string) string {
+	return fmt.Sprintf("member %s at %s: %s", short(h.NodeID), h.PeerAddress, table.Printable(text))
+}
+
+// statusRequest holds the arguments of coordd status.
+type statusRequest struct {
+	where    remote.Flags
+	check    bool
+	expected *expectation // nil without --dir
+	wait     options.Duration
+}
+
+// observation is the state of a cluster at one time.
+type observation struct {
+	answers  []nodeAnswer
+	members  []memberHealth
+	warnings []string
+	verdict  error
+}
+
+// observe asks the cluster until the verdict is good or final. Each attempt asks every endpoint
+// again, because an earlier answer may be from a node that has stopped since.
+func (r *statusRequest) observe(ctx context.Context) (*observation, error) {
+	for begun := time.Now(); ; syncutil.Sleep(ctx, settleInterval) {
+		answers, err := askAll(ctx, &r.where)
+		if err != nil {
+			return nil, err
+		}
+		o := &observation{
+			answers: answers, members: surveyMembers(ctx, &r.where, answers, r.expected != nil),
+			verdict: unreachableUnlessOne(answers),
+		}
+		if !r.check {
+			return o, nil
+		}
+		limit := r.wait.Value
+		if len(memberProblems(o.members)) > 0 {
+			limit = max(limit, settleTime)
+		}
+		r.judge(ctx, o)
+		if o.verdict == nil || time.Since(begun) >= limit || ctx.Err() != nil {
+			return o, nil
 		}
 	}
-	return members
+}
+
+// judge makes the checks of --check and --dir.
+func (r *statusRequest) judge(ctx context.Context, o *observation) {
+	if dialOptions, err := r.where.DialOptions(0); err == nil {
+		isLocal := slices.ContainsFunc(r.where.Endpoints.Values, isLoopback)
+		if err := probeHTTP(ctx, o.members, dialOptions.TLS, isLocal); err != nil {
+			o.warnings = append(o.warnings,
+				"the HTTP ports are not checked, because none can be reached from here: "+err.Error())
+		}
+	}
+	var absent error
+	if r.expected != nil {
+		absent = r.expected.compare(o.members)
+		for _, answer := range o.answers {
+			if strings.Contains(answer.Error, x509.UnknownAuthorityError{}.Error()) {
+				o.warnings = append(o.warnings, answer.Endpoint+" has another authority: "+mayBeOutdated)
+			} else if _, refused := errors.AsType[*endpoint.RefusedError](answer.err); refused {
+				o.warnings = append(o.warnings, answer.Endpoint+" may lack the current "+
+					r.expected.path(usersFile))
+			}
+		}
+	}
+	o.verdict = cmp.Or(o.verdict, checkHealth(o.answers, o.members), absent)
 }
 
 func isLoopback(address string) bool {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -35,11 +36,25 @@ type memberHealth struct {
 	Reason string      `json:"reason,omitempty"`
 	// Problems are faults that do not stop the member from serving yet, each with its remedy.
 	Problems []string `json:"problems,omitempty"`
+	// Warnings do not fail a check.
+	Warnings []string `json:"warnings,omitempty"`
+
+	settings map[string]string // see transport.Status
+}
+
+func (h *memberHealth) problemf(format string, values ...any) {
+	h.Problems = append(h.Problems, fmt.Sprintf(format, values...))
+}
+
+func (h *memberHealth) warnf(format string, values ...any) {
+	h.Warnings = append(h.Warnings, fmt.Sprintf(format, values...))
 }
 
 // surveyMembers finds the state of every member through one endpoint, and stores it in that
 // endpoint's answer. It prefers the leader, whose configuration is the newest.
-func surveyMembers(ctx context.Context, where *remote.Flags, answers []nodeAnswer) []memberHealth {
+func surveyMembers(
+	ctx context.Context, where *remote.Flags, answers []nodeAnswer, withSettings bool,
+) []memberHealth {
 	var source *nodeAnswer
 	for i, answer := range answers {
 		if s := answer.Status; s != nil && len(s.Members) > 0 &&
@@ -50,25 +65,39 @@ func surveyMembers(ctx context.Context, where *remote.Flags, answers []nodeAnswe
 	if source == nil {
 		return nil
 	}
-	source.Health = mergeHealth(source.Status.Members, askNodes(ctx, where, source.Endpoint), answers)
+	rows, err := askNodes(ctx, where, source.Endpoint, withSettings)
+	source.Health = mergeHealth(source.Status.Members, rows, answers)
+	for i, m := range source.Health {
+		if err != nil && m.Self { // it may have stopped since it gave its status
+			source.Health[i].problemf("it did not report on the members: %v", err)
+		}
+	}
 	return source.Health
 }
 
-// askNodes returns the rows of COORDD.NODES, or none if the node or the user cannot run it.
-func askNodes(ctx context.Context, where *remote.Flags, address string) []wire.Value {
+// askNodes returns the rows of COORDD.NODES, or none if the node or the user cannot run it. It
+// fails only if there is no reply.
+func askNodes(
+	ctx context.Context, where *remote.Flags, address string, withSettings bool,
+) ([]wire.Value, error) {
 	dialOptions, err := where.DialOptions(0)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	conn, err := endpoint.Dial(ctx, address, dialOptions)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	defer func() { _ = conn.Close() }()
 	ctx, cancel := context.WithTimeout(ctx, remote.AnswerTimeout)
 	defer cancel()
-	reply, _ := conn.Do(ctx, "COORDD.NODES")
-	return reply.Elements
+	if withSettings { // an older node refuses the option
+		if reply, err := conn.Do(ctx, "COORDD.NODES", "SETTINGS"); err != nil || reply.Err() == nil {
+			return reply.Elements, err
+		}
+	}
+	reply, err := conn.Do(ctx, "COORDD.NODES")
+	return reply.Elements, err
 }
 
 // mergeHealth derives each member's state from the rows of COORDD.NODES. For a member without a
@@ -116,6 +145,14 @@ func (h *memberHealth) read(row wire.Value) {
 		h.setStatus(field("ready").Integer != 0, text("ready_reason"), text("host"), text("zone"))
 		for _, problem := range field("problems").Elements {
 			h.Problems = append(h.Problems, string(problem.Text))
+		}
+		for _, warning := range field("warnings").Elements {
+			h.Warnings = append(h.Warnings, string(warning.Text))
+		}
+		h.settings = map[string]string{}
+		for _, setting := range field("settings").Elements {
+			name, value, _ := strings.Cut(string(setting.Text), "=")
+			h.settings[name] = value
 		}
 	case !strings.Contains(text("problem"), "older build"): // such a member has answered
 		h.State, h.Reason = memberDown, dialCause(text("problem"))
@@ -196,6 +233,9 @@ func zoneWarnings(members []memberHealth) (warnings []string) {
 	return warnings
 }
 
+// furtherPod matches the endpoints from coordd init that a Helm release with one replica lacks.
+var furtherPod = regexp.MustCompile(`^coordd[^.]*-[12]\.coordd[^.]*-nodes\.[^.]+\.svc:`)
+
 // checkHealth is the verdict of --check. The output has already given the details.
 func checkHealth(answers []nodeAnswer, members []memberHealth) error {
 	ready, serves := 0, false
@@ -221,6 +261,9 @@ func checkHealth(answers []nodeAnswer, members []memberHealth) error {
 		return errors.New("unhealthy: there is more than one cluster")
 	}
 	for _, answer := range answers {
+		if answer.Status == nil && len(members) == 1 && furtherPod.MatchString(answer.Endpoint) {
+			continue
+		}
 		if answer.Status == nil || !answer.Status.Ready {
 			return fmt.Errorf("unhealthy: endpoint %s does not serve", answer.Endpoint)
 		}
