@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/coordd/coordd/internal/testkit/releases"
 )
 
 // Nodes of different builds must stop a command at the same point, so the effort of each worst case
@@ -20,7 +22,7 @@ func TestWorstCasesDoBoundedWork(t *testing.T) {
 				efforts.WriteString(
 					runWorstCase(atVersion(t, rules.version), rules.budget, c.name, c.prepare))
 			}
-			if *rewriteGolden && rules.version == NewestVersion && !released[current] {
+			if *rewriteGolden && rules.version > releases.Last().MachineVersion {
 				if err := os.WriteFile(rules.pinned, []byte(efforts.String()), 0o644); err != nil {
 					t.Fatal(err)
 				}

@@ -132,7 +132,8 @@ func TestS11_EveryRedisWriteAgainstEveryNativeState(t *testing.T) {
 	}
 	for state, make := range nativeStates {
 		for _, row := range redisWrites {
-			if command.SinceOf(parsed(t, strings.Fields(row.line))) > testversion.Or(NewestVersion) {
+			since := command.SinceOf(parsed(t, strings.Fields(row.line)))
+			if since > testversion.Or(NewestVersion) {
 				continue
 			}
 			for way, wrapped := range redisWays {
