@@ -69,6 +69,33 @@ list_tests() (
   done
 )
 
+has_root() { [ "$(id -u)" -eq 0 ]; }
+
+has_history() {
+  local commit
+  for commit in $(grep -oE '"[0-9a-f]{7,40}"' internal/testkit/releases/releases.go | xargs); do
+    git cat-file -e "$commit^{commit}" 2>/dev/null || return 1
+  done
+}
+
+# check_prerequisites NAME... fails if a step needs something that .ci/setup cannot install.
+check_prerequisites() {
+  local need name blocked
+  local -a possible=("$@") remaining
+  local -A advice=([history]='the released commits ("git fetch --unshallow")' [root]=root)
+  for need in history root; do
+    if "has_$need"; then continue; fi
+    blocked='' remaining=()
+    for name; do [[ ,${needs[$name]}, != *,$need,* ]] || blocked+=" $name"; done
+    for name in "${possible[@]}"; do [[ "$blocked " == *" $name "* ]] || remaining+=("$name"); done
+    possible=("${remaining[@]}")
+    [ -z "$blocked" ] || echo ".ci/run: these steps need ${advice[$need]}:$blocked"
+  done
+  [ "${#possible[@]}" -lt $# ] || return 0
+  [ "${#possible[@]}" -eq 0 ] || printf 'The others can run:\n  .ci/run %s\n' "${possible[*]}"
+  return 2
+}
+
 main() {
   local name needed=gotestsum
   case $* in
@@ -84,6 +111,7 @@ main() {
     fi
     needed+=" ${needs[$name]//,/ }"
   done
+  check_prerequisites "$@" >&2
   needed=$(xargs -n1 <<<"$needed" | sort -u | xargs)
 
   logs=$(mktemp -d)

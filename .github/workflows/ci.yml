@@ -71,12 +71,22 @@ jobs:
         env:
           STEP: ${{ matrix.step }}
 
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: go test ./...
+
   # A branch protection rule can require this job instead of each step.
   passed:
     if: always()
-    needs: step
+    needs: [step, macos]
     runs-on: ubuntu-24.04
     steps:
-      - run: test "$RESULT" = success
+      - run: test "$RESULT" = "success success"
         env:
-          RESULT: ${{ needs.step.result }}
+          RESULT: ${{ needs.step.result }} ${{ needs.macos.result }}
