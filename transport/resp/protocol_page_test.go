@@ -60,7 +60,8 @@ A Redis error starts with a prefix, as in 'HELD …'. An HTTP error has a status
 the field 'code'. Programs should test the prefix or the code, because messages may change.
 
 After %s, the request may have taken effect. Every other error is
-*definite*, which means that the request had no effect. The column Retry, which is the field 'retry'
+*definite*, which means that the request had no effect, except that a failed
+[script](../reference/redis.md#scripts) may keep its earlier writes. The column Retry, which is the field 'retry'
 over HTTP, says whether to send the request again:
 
 - 'never': The same request would fail again.
