@@ -27,7 +27,7 @@ func TestMaySeeComparesPatternsToo(t *testing.T) {
 
 func TestNodesReportDifferingUsers(t *testing.T) {
 	status := &transport.Status{UsersDifferFrom: []string{"n2"}}
-	got := rowsIn(healthReply(transport.Health{Status: status}), "users_differ_from")
+	got := rowsIn(healthReply(transport.Health{Status: status}, false), "users_differ_from")
 	if len(got) != 1 || string(got[0].Text) != "n2" {
 		t.Errorf("users_differ_from = %v, want n2", got)
 	}
