@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/inspection"
@@ -40,6 +41,10 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 			ops = append(ops, command.MemberScan{Name: name, Type: of, Count: command.MaxListed})
 		}
 	}
+	own := len(ops)
+	for database := uint8(1); database < command.MaxDatabases; database++ {
+		ops = append(ops, command.Exists{Names: []command.Name{{Database: database, Key: key}}})
+	}
 	replies, read, refusal := s.readWithMoment(ctx, ops...)
 	if refusal != nil {
 		return *refusal
@@ -48,7 +53,7 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 	var content keyContent
 	var lookup originLookup
 	if mode, _ := info.Lookup("mode"); string(mode.Text) == "redis" {
-		content = contentOf(replies[1], replies[2:])
+		content = contentOf(replies[1], replies[2:own])
 		subject := inspection.Subject{Key: []byte(key), Token: command.Token(numberIn(info, "token"))}
 		lookup.add(&info, subject)
 		for i := range content.members {
@@ -71,9 +76,22 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 	setField(&info, "value", shown(content.value))
 	setField(&info, "members_total", command.Integer(content.size))
 	setField(&info, "members", command.Array(content.members...))
+	setField(&info, "other_databases",
+		otherDatabases(func(database int) bool { return replies[own+database-1].Integer > 0 }))
 	missing := lookup.complete(ctx, s, viewer, read)
 	setField(&info, "missing_nodes", missing)
 	return info
+}
+
+// otherDatabases lists the databases above 0 for which a condition holds.
+func otherDatabases(holds func(database int) bool) command.Reply {
+	var found []command.Reply
+	for database := 1; database < command.MaxDatabases; database++ {
+		if holds(database) {
+			found = append(found, text(strconv.Itoa(database)))
+		}
+	}
+	return command.Array(found...)
 }
 
 // keyContent is the value of a Redis key, or its first members.

@@ -11,6 +11,7 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/inspection"
+	"github.com/coordd/coordd/transport"
 )
 
 // TopOrders are the values of LOCK.TOP's option BY.
@@ -128,6 +129,10 @@ func (q *topQuery) run(ctx context.Context, s *Service) command.Reply {
 		}
 	}
 	lookup.complete(ctx, s, q.viewer, read)
+	var counts [command.MaxDatabases]fsm.Keyspace
+	if counter, ok := s.node.(transport.Counter); ok {
+		counts = counter.Keyspaces()
+	}
 	return command.Map(
 		text("cursor"), text(cursor),
 		text("now_ms"), command.Integer(int64(read.Now)),
@@ -135,6 +140,7 @@ func (q *topQuery) run(ctx context.Context, s *Service) command.Reply {
 		text("queued"), command.Integer(int64(page.queued)),
 		text("missing_nodes"), missingNodes(reports),
 		text("locks"), command.Array(rows...),
+		text("other_databases"), otherDatabases(func(i int) bool { return counts[i].Names > 0 }),
 	)
 }
 

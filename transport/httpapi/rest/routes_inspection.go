@@ -119,6 +119,7 @@ var (
 			{name: "members_total", is: aNumber, about: "size of a Redis collection"},
 			{name: "members", is: objects, of: keyMemberShape, about: "at most 100; none for a list"},
 			pOrigin, pMissingNodes,
+			{name: "other_databases", is: manyTexts, about: "databases above 0 with a key of this name"},
 		})}
 
 	topRowShape = &shape{"TopLock", "A name with its first holder.", []property{
@@ -139,6 +140,7 @@ var (
 		{name: "queued", is: aNumber, about: "waiters of all matching names"},
 		pMissingNodes,
 		{name: "locks", is: objects, of: topRowShape, about: "names"},
+		{name: "other_databases", is: manyTexts, about: "databases above 0 that have keys"},
 	}}
 
 	certificateShape = &shape{"Certificate", "A certificate file of a node.", []property{

@@ -2,6 +2,7 @@ package lockcmd
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/coordd/coordd/client"
@@ -60,6 +61,12 @@ func RunCheck(ctx context.Context, env *cli.Env, arguments []string) error {
 		checked, err := cluster.Check(ctx, holds...)
 		if err != nil {
 			return err
+		}
+		for _, one := range checked {
+			if !one.Valid && one.Token == 0 {
+				fmt.Fprint(env.Stderr, heldElsewhere(ctx, cluster, one.Name, "PTTL"))
+				break // one hint is enough, and each costs a request
+			}
 		}
 		return showChecked(q, checked, words)
 	})

@@ -59,7 +59,13 @@ func RunForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 		forced, err := cluster.ForceUnlock(ctx, words[0],
 			client.Force{Reason: reason.Value, ID: hold.Value, Now: *now})
 		if errors.Is(err, client.ErrLost) {
-			return cli.Fail(cli.ExitFailure, fmt.Errorf("%q is not held: nothing was done", words[0]))
+			scope := ""
+			if elsewhere := heldElsewhere(ctx, cluster, words[0], "DEL"); elsewhere != "" {
+				scope = " in database 0"
+				fmt.Fprint(env.Stderr, elsewhere)
+			}
+			return cli.Fail(cli.ExitFailure,
+				fmt.Errorf("%q is not held%s: nothing was done", words[0], scope))
 		}
 		if err != nil {
 			return err

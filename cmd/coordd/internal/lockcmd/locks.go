@@ -67,10 +67,15 @@ func RunLocks(ctx context.Context, env *cli.Env, arguments []string) error {
 			}
 			omitted = omittedText(keys, views)
 		}
-		if err := q.Show(views, func() string { return locksText(env, infos, list.Match) }); err != nil {
+		elsewhere, scope := keysElsewhere(ctx, cluster), ""
+		if elsewhere != "" {
+			scope = " in database 0"
+		}
+		err = q.Show(views, func() string { return locksText(env, infos, list.Match, scope) })
+		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprint(env.Stderr, omitted) // programs that read the list expect only rows
+		_, err = fmt.Fprint(env.Stderr, omitted, elsewhere) // programs that read the list expect only rows
 		return err
 	})
 }
@@ -109,13 +114,13 @@ func listMoreLocks(
 	return listLocks(ctx, cluster, list, pattern)
 }
 
-func locksText(env *cli.Env, infos []client.LockInfo, pattern string) string {
+func locksText(env *cli.Env, infos []client.LockInfo, pattern, scope string) string {
 	switch {
 	case len(infos) == 0 && pattern == "":
-		return "nothing is held, reserved or waited for\n"
+		return "nothing is held, reserved or waited for" + scope + "\n"
 	case len(infos) == 0:
-		return fmt.Sprintf("no lock that is held, reserved or waited for matches %q; a library may "+
-			"add a prefix to its names\n", pattern)
+		return fmt.Sprintf("no lock that is held, reserved or waited for matches %q%s; a library may "+
+			"add a prefix to its names\n", pattern, scope)
 	}
 	rows := table.New(env.Color(), "NAME", "STATE", "MODE", "TOKEN", "HOLDER", "LEFT", "QUEUED")
 	for _, info := range infos {
@@ -200,7 +205,15 @@ func RunLockInfo(ctx context.Context, env *cli.Env, arguments []string) error {
 		if err != nil {
 			return err
 		}
-		return q.Show(viewOfDetails(info), func() string { return lockText(env, info) })
+		view, elsewhere := viewOfDetails(info), ""
+		if info.State == "free" {
+			elsewhere = heldElsewhere(ctx, cluster, words[0], "PTTL")
+		}
+		err = q.Show(view, func() string { return lockText(env, info) })
+		if elsewhere != "" {
+			fmt.Fprint(env.Stderr, "this is the state in database 0 only\n", elsewhere)
+		}
+		return err
 	})
 }
 
