@@ -137,3 +137,24 @@ test('users sign in, and only operators take locks away', async () => {
     await server.kill();
   }
 });
+
+test('a node that would not restart and keys in other databases are shown', async () => {
+  const config = join(folder, 'coordd.toml');
+  await writeFile(config, '');
+  const [server] = await startServers(folder, 1, ['--config', config]);
+  try {
+    await commands(server.redis)('-n', '1', 'SET', 'report', 'me');
+    await onPage(browser, server.url, async (page) => {
+      await page.getByRole('heading', { name: 'is healthy' }).waitFor();
+      await page.getByText('Keys in database 1 are not shown').waitFor();
+      await writeFile(config, 'log-level = "warning"');
+      await page.getByRole('heading', { name: 'needs attention' }).waitFor();
+      await page.goto(`${server.url}#/locks/report`);
+      await page.locator('#banner').getByText('Node s1: it would not start again').waitFor();
+      await page.getByText('This name is held in database 1').waitFor();
+      await page.getByText('Keys in database 1 are not shown').waitFor();
+    });
+  } finally {
+    await server.kill();
+  }
+});

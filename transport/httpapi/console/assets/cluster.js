@@ -16,6 +16,7 @@ import { repeat } from './repeat.js';
  * @property {string} gossip
  * @property {boolean} answers
  * @property {string} problem
+ * @property {string[]} problems those that fail coordd status --check
  * @property {number} round_trip_us
  * @property {string} role
  * @property {boolean} ready

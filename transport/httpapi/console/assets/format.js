@@ -134,3 +134,7 @@ const reasons = {
  * @param {string} reason
  */
 export const reasonText = (reason) => reasons[reason] ?? plain(reason);
+
+/** @param {string[]} numbers of Redis databases */
+export const databases = (numbers) =>
+  `${numbers.length === 1 ? 'database' : 'databases'} ${numbers.join(', ')}`;

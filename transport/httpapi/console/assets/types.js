@@ -27,6 +27,7 @@
 
 /**
  * @typedef {object} TopPage
+ * @property {string[]} other_databases
  * @property {string} cursor
  * @property {number} now_ms
  * @property {number} total
@@ -49,6 +50,7 @@
 
 /**
  * @typedef {object} Lock from /v1/locks/{name}/inspect
+ * @property {string[]} other_databases
  * @property {string} state
  * @property {string} mode
  * @property {string} type

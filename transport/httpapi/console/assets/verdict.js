@@ -19,6 +19,17 @@ const and = new Intl.ListFormat('en');
  * @returns {Verdict}
  */
 export function verdict(cluster) {
+  const { level, title, text } = availability(cluster);
+  const problems = cluster.trouble ? [] : cluster.nodes.flatMap((node) =>
+    node.problems.map((problem) => `Node ${shortID(node.node_id)}: ${plain(problem)}.`));
+  return { level, title, text: [text, ...problems].join(' ') };
+}
+
+/**
+ * @param {import('./cluster.js').Cluster} cluster
+ * @returns {Verdict}
+ */
+function availability(cluster) {
   const { status, nodes } = cluster;
   if (cluster.silent) {
     return unreachable(cluster.answeredAt);
@@ -57,6 +68,12 @@ export function verdict(cluster) {
     return {
       level: 'warn', title: `${name} is degraded: ${are(unready)} not ready`,
       text: reason(unready[0]),
+    };
+  }
+  if (nodes.some((node) => node.problems.length > 0)) {
+    return {
+      level: 'warn', title: `${name} needs attention before a node restarts`,
+      text: 'Locks still work.',
     };
   }
   return {

@@ -4,7 +4,7 @@ import { get, path, post } from '../api.js';
 import { perform } from '../act.js';
 import { heard, wallTime } from '../clock.js';
 import { el, onAct } from '../dom.js';
-import { count, counted, duration, plain, timeOfDay } from '../format.js';
+import { count, counted, databases, duration, plain, timeOfDay } from '../format.js';
 import { historySections } from '../history.js';
 import {
   elapsed, isRedissonField, kindText, originCells, originFacts, remaining, unknownOrigin,
@@ -77,7 +77,8 @@ const reservations = {
 function summary(info) {
   const queue = info.queued > 0 ? ` ${count(info.queued)} waiting.` : '';
   if (info.state === 'free') {
-    return 'This lock is free.';
+    return info.other_databases.length === 0 ? 'This lock is free.'
+      : `This name is held in ${databases(info.other_databases)}, but not in database 0.`;
   }
   if (info.state === 'reserved') {
     return `Reserved: ${reservations[info.reserved] ?? plain(info.reserved)}.${queue}`;

@@ -3,7 +3,7 @@
 import { get } from '../api.js';
 import { heard } from '../clock.js';
 import { el } from '../dom.js';
-import { count, plain } from '../format.js';
+import { count, databases, plain } from '../format.js';
 import { heldFor, holderText, kindText, lockPath, originCells, remaining } from '../holders.js';
 import { pattern, split } from '../split.js';
 import { lock } from './lock.js';
@@ -42,6 +42,13 @@ export async function top(query, signal) {
 }
 
 /**
+ * Returns a sentence about the keys that a page of /v1/top does not cover, if there are any.
+ * @param {import('../types.js').TopPage | undefined} page
+ */
+export const omitted = (page) => (page?.other_databases.length
+  ? `Keys in ${databases(page.other_databases)} are not shown; use coordd cli -n.` : '');
+
+/**
  * @param {import('../cluster.js').Cluster} cluster
  * @param {URLSearchParams} query
  */
@@ -51,11 +58,12 @@ export function locks(cluster, query) {
   const kind = /** @type {HTMLSelectElement} */ (el('select', { 'aria-label': 'Type' },
     Object.entries(kinds).map(([value, label]) => el('option', { value }, label))));
   const first = contended.checked ? 'conflicts' : 'since';
+  const elsewhere = el('small', {});
   const view = split({
     title: 'Locks',
     home: '#/locks',
     search: 'Filter by name',
-    filters: [kind, el('label', { class: 'choice' }, contended, 'Contended only')],
+    filters: [kind, el('label', { class: 'choice' }, contended, 'Contended only'), elsewhere],
     detail: (name, into, signal) => lock(cluster, name, into, signal),
     load: async (search, order, cursor, signal) => {
       const { by = 'name', reversed = false } = columns[order.column];
@@ -64,6 +72,7 @@ export function locks(cluster, query) {
         count: pageSize, ...(search && { match: pattern(search) }),
         ...(kind.value && { kind: kind.value }),
       }, signal);
+      elsewhere.textContent = omitted(page);
       return { cursor, rows: page.locks, next: page.cursor, total: page.total };
     },
     list: {
@@ -78,7 +87,7 @@ export function locks(cluster, query) {
         row.kind === 'free' ? '–' : remaining(row.deadline_ms),
         row.queued > 0 ? count(row.queued) : '', row.conflicts > 0 ? count(row.conflicts) : '',
       ],
-      empty: 'No locks or keys found.',
+      empty: 'No locks or keys found in database 0.',
       sum: (loaded, total) => (loaded >= total ? `${count(loaded)} shown`
         : `${count(loaded)} of ${count(total)} shown. Scroll to load more.`),
     },

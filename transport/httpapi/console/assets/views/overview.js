@@ -11,7 +11,7 @@ import { memoryUsage, warnings } from '../resources.js';
 import { note, section, table } from '../table.js';
 import { verdict } from '../verdict.js';
 import { eventTable } from './events.js';
-import { top } from './locks.js';
+import { omitted, top } from './locks.js';
 import { moveList } from './moves.js';
 import { nodeTable } from './nodes.js';
 import { loadOverruns, overrunWarning } from './overruns.js';
@@ -39,6 +39,7 @@ export function overview(cluster) {
       el('section', { class: `verdict ${level}` }, el('h1', {}, title), el('p', {}, text)),
       warningList(metrics.value, overrunWarning(overruns.value)),
       numbers(metrics.value, oldest.trouble ? undefined : oldest.value),
+      omitted(oldest.value) !== '' && note(omitted(oldest.value)),
       nodeTable(cluster, false),
       moveList(moves),
       el('div', { class: 'pair' }, contendedList(contended), oldestList(oldest)),
@@ -131,13 +132,13 @@ function lockList(title, href, source, empty, columns, cells) {
 
 /** @param {Polled<TopPage>} source */
 const contendedList = (source) => lockList('Most contended', '#/locks?contended', source,
-  'No client has found a lock held in the last five minutes.',
+  'No client has found a lock of database 0 held in the last five minutes.',
   ['Holder', 'Waiters', 'Conflicts'],
   (row) => [holderText(row), count(row.queued), count(row.conflicts)]);
 
 /** @param {Polled<TopPage>} source */
-const oldestList = (source) => lockList('Held longest', '#/locks', source, 'No locks are held.',
-  ['Holder', 'Type', 'Held for'],
+const oldestList = (source) => lockList('Held longest', '#/locks', source,
+  'No locks are held in database 0.', ['Holder', 'Type', 'Held for'],
   (row) => [holderText(row), kindText(row.kind, row.holder), heldFor(row)]);
 
 /**
