@@ -106,8 +106,7 @@ coordd serve --config $machine/coordd.toml >$machine/log 2>&1 & ` + pages.StopAt
 // loadBalancer starts HAProxy as a fourth machine, waits until its health checks pass for all
 // nodes, and takes a lock through it under the name that the page has put into the certificates.
 func loadBalancer(s *script, config string) {
-	config = strings.NewReplacer(
-		"bind :", "bind 10.0.0.9:", "/etc/haproxy/coordd-ca.pem", "cluster/ca.pem").Replace(config)
+	config = strings.Replace(config, "bind :", "bind 10.0.0.9:", 1)
 	s.write("haproxy.cfg", config+"listen stats\n mode http\n bind 127.0.0.1:8404\n stats uri /\n")
 	s.run("ip address replace 10.0.0.9 dev lo\n" +
 		"haproxy -db -f haproxy.cfg >haproxy.log 2>&1 & " + pages.StopAtEnd)
