@@ -44,6 +44,9 @@ func (c *cluster) requireHealthy() {
 	c.setCounter(c.counter + 1)
 	c.requireCounter()
 	c.requireSecrets(c.members)
+	if c.allCurrent() {
+		c.require(c.try("status", "--dir", "cluster", "--wait", "50s"))
+	}
 }
 
 // checkMembers checks that a node sees exactly the expected members, as voters that are alive.

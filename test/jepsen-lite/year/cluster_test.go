@@ -52,6 +52,7 @@ type cluster struct {
 
 	secrets
 	application
+	steps    string // the last output of coordd init
 	token    int64  // of the last lock that the operator took
 	counter  int    // the value of counterKey
 	backup   backup // the newest one
@@ -81,6 +82,10 @@ func (c *cluster) create(withPrevious bool) {
 	c.members = slices.Clone(c.hosts[:3])
 	c.require(c.program(build, nil, slices.Concat([]string{"init", "--cluster-name", clusterName,
 		"--also", balancerName, "--data-dir", dataDir}, hostNames[:3])...))
+	// Frequent snapshots give a node as many as it has after months.
+	must(c.t, os.WriteFile(c.file("settings.toml"),
+		[]byte("snapshot-entries = 256\ntrailing-entries = 1024\n"), 0o600))
+	c.require(c.program(build, nil, "init"))
 	for _, h := range c.members {
 		h.image = build
 		c.install(h)
@@ -199,10 +204,16 @@ func (c *cluster) operate(arguments ...string) string {
 	return c.require(c.as("operator.env", arguments...))
 }
 
-// init runs coordd init on the existing folder.
+// init runs coordd init on the existing folder. Half of the time it repeats the command, and keeps
+// only the second output.
 func (c *cluster) init(arguments ...string) {
 	c.t.Helper()
-	c.require(c.program(c.current, nil, append([]string{"init"}, arguments...)...))
+	for range 1 + c.random.IntN(2) {
+		c.steps = c.require(c.program(c.current, nil, append([]string{"init"}, arguments...)...))
+		if slices.Contains(arguments, "--remove") {
+			arguments = nil // a second removal is refused, with this advice
+		}
+	}
 }
 
 func (c *cluster) require(done result) string {

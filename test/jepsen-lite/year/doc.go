@@ -10,6 +10,7 @@
 // meanwhile. The test then repairs that node and restarts the leader. It requires that locks are
 // granted with rising tokens, that no acknowledged write is lost, that every node uses the current
 // secrets and refuses the revoked ones, and that coordd status --check is right at each point.
+// The operator repeats runs of coordd init and forgets nodes, which coordd status --dir must name.
 //
 // With an odd seed, the previous release creates the cluster. -plan replaces the drawn steps:
 //

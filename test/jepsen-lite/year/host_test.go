@@ -83,9 +83,6 @@ func (c *cluster) mountRoot(h *host, of *image) {
 	c.mountReadOnly(h.path(configDir), root+configDir)
 	c.mount(h.path(volumeDir), root+volumeDir, "", syscall.MS_BIND)
 	c.mount("proc", root+"/proc", "proc", 0)
-	if of == c.previous {
-		h = nil // the gossip of release 0.5 does not work if a node's name is a loopback address
-	}
 	c.mountHostsFile(root+"/etc/hosts", h)
 }
 
@@ -139,11 +136,9 @@ func (c *cluster) inContainer(h *host, input io.Reader, arguments ...string) (do
 	return done
 }
 
-// launch starts a node without waiting for it. Frequent snapshots give it as many as a node has
-// after months.
+// launch starts a node without waiting for it.
 func (c *cluster) launch(h *host) {
-	arguments := slices.Concat(h.image.Cmd, []string{"--config", configFile,
-		"--snapshot-entries", "256", "--trailing-entries", "1024"})
+	arguments := slices.Concat(h.image.Cmd, []string{"--config", configFile})
 	must(c.t, c.network.Inside(h.name, func() (err error) {
 		h.node, err = c.processes.Start(process.Spec{
 			Name: h.name, Path: "env", Args: containerArguments(h, arguments...),

@@ -162,7 +162,7 @@ func (c *cluster) upgrade() {
 
 // rollBack follows "Roll back". Later steps thus also meet nodes of the previous release.
 func (c *cluster) rollBack() {
-	if _, status := c.leader(); status.MachineVersion <= releases.Last().MachineVersion {
+	if _, status := c.leader(); status.MachineVersion <= int(releases.Last().MachineVersion) {
 		c.changeImage(c.previous)
 		return
 	}

@@ -5,9 +5,12 @@ package year
 import (
 	"crypto/rand"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -25,12 +28,49 @@ type secrets struct {
 	revokedCertificates []tls.Certificate // of nodes
 }
 
-// distribute installs the folder's files on the members, and reloads them.
+// distribute follows the last output of coordd init. At first it forgets one node, which the check
+// must name if that node lacks a file.
 func (c *cluster) distribute() {
-	for _, h := range c.reachable() {
-		c.install(h)
-		c.reload(h)
+	forgotten := pick(c.random, c.working())
+	for _, h := range without(c.reachable(), forgotten) {
+		c.followSteps(h)
 	}
+	for _, name := range []string{"users", "coordd.toml", "nodes-ca.pem", "node.pem", "server.pem"} {
+		if !c.allCurrent() || readFile(c.t, c.file(forgotten.name, name)) ==
+			readFile(c.t, forgotten.path(configDir+"/"+name)) {
+			continue
+		}
+		c.t.Logf("  %s lacks %s", forgotten, name)
+		c.eventually("status --dir names the forgotten node", func() error {
+			done := c.try("status", "--dir", "cluster")
+			if done.code == 0 {
+				c.t.Fatalf("want a failure, but %v", done)
+			}
+			if !strings.Contains(done.output, filepath.Join("cluster", forgotten.name, name)) {
+				return errors.New(done.String())
+			}
+			return nil
+		})
+		break
+	}
+	c.followSteps(forgotten)
+}
+
+// followSteps installs the files that coordd init has said to copy to a host, and reloads its node.
+func (c *cluster) followSteps(h *host) {
+	command := regexp.MustCompile(`scp (\S+) ` + h.name + ":").FindStringSubmatch(c.steps)
+	if command == nil {
+		c.t.Fatalf("nothing is copied to %s in:\n%s", h, c.steps)
+	}
+	files, err := filepath.Glob(filepath.Join(c.dir, command[1]))
+	must(c.t, err)
+	c.installFiles(h, files...)
+	c.reload(h)
+}
+
+// allCurrent reports whether status --dir can compare all members, which release 0.6 prevents.
+func (c *cluster) allCurrent() bool {
+	return !slices.ContainsFunc(c.members, func(h *host) bool { return h.image != c.current })
 }
 
 // renew renews the certificates with one of the two commands that do so.
@@ -50,7 +90,7 @@ func (c *cluster) renew() {
 		for _, h := range c.members {
 			arguments = append(arguments, h.name)
 		}
-		c.require(c.program(c.current, nil, arguments...))
+		c.steps = c.require(c.program(c.current, nil, arguments...))
 	}
 	for i, certificate := range certificates() {
 		if certificate == before[i] {
@@ -65,7 +105,7 @@ func (c *cluster) renew() {
 // restart. The node must keep its certificate, and both checks must report the mistake.
 func (c *cluster) installWrongCertificate() {
 	c.requireInitRefusal("--cluster-name", "staging", c.members[0].name)
-	c.changeImage(c.current) // the previous release does not check certificates
+	c.changeImage(c.current)
 	h, other := pick(c.random, c.working()), c.t.TempDir()
 	c.init("--dir", other, "--cluster-name", "staging", h.name)
 	c.installFiles(h, filepath.Join(other, h.name, "node.pem"),
@@ -76,7 +116,8 @@ func (c *cluster) installWrongCertificate() {
 	c.reload(h)
 	c.requireStatus(exitUnhealthy)
 	c.requireSecrets(c.working())
-	c.distribute()
+	c.install(h)
+	c.reload(h)
 }
 
 func (c *cluster) requireInitRefusal(arguments ...string) {
