@@ -27,7 +27,9 @@ var project = policy{
 		"transport/resp/wire", "transport/socket", "transport/transporttest",
 	},
 	// A release empties this list.
-	added: map[string]string{},
+	added: map[string]string{
+		"raftnode/datadir.Replace": "restore --rename-existing must hold the directory's lock",
+	},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",
 

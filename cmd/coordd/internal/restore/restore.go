@@ -68,6 +68,7 @@ type seeder struct {
 	tokenFloor uint64
 	grantAfter options.Duration
 	replace    bool
+	rename     bool
 	// reached is the last log index of the former cluster, if entries are dropped.
 	reached uint64
 }
@@ -83,7 +84,9 @@ func newSeeder(command options.Command, replace bool) *seeder {
 		"and at least a minute")
 	s.set.BoolVar(&s.replace, "replace", replace, "declare the former cluster replaced: its nodes "+
 		"stop and retire when they meet the new one. Never use it in a drill")
-	s.set.WithoutVariables("token-floor", "grant-after", "replace")
+	s.set.BoolVar(&s.rename, "rename-existing", false,
+		"if --data-dir has a stopped node's data, keep that as DIR.old-TIME")
+	s.set.WithoutVariables("token-floor", "grant-after", "replace", "rename-existing")
 	return s
 }
 
@@ -114,7 +117,7 @@ func (s *seeder) prepare(env *cli.Env, former *fsm.Machine) error {
 	if !s.set.Given("grant-after") {
 		wanted.Quiet = -1
 	}
-	plan, err := recovery.WriteSeed(s.dataDir, former, wanted)
+	plan, err := s.writeSeed(env.Stdout, former, wanted)
 	if err != nil {
 		return cli.Fail(cli.ExitCannotCreate, err)
 	}
