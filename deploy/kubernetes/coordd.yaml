@@ -101,6 +101,10 @@ spec:
             - {name: COORDD_AUTO_REPLACE, value: "true"}
             - name: COORDD_ZONE # empty unless Kubernetes copies this label from the machine
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            # The endpoint and the authority are for commands under "kubectl exec".
+            - {name: COORDD_ENDPOINTS, value: "$(POD_NAME).coordd-nodes.$(POD_NAMESPACE).svc:7379"}
+            - {name: COORDD_SHUTDOWN_DELAY, value: "5s"}
+            - {name: COORDD_TLS_CA, value: "/etc/coordd/ca.pem"}
           args:
             - serve
             # A subdirectory, because the node must own its data directory.
@@ -142,12 +146,8 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # The node keeps serving while its address is removed from the Service.
-          lifecycle:
-            preStop: {sleep: {seconds: 5}}
-          resources:
-            requests: {cpu: "500m", memory: "2Gi"}
-            limits: {memory: "2Gi"}
+          terminationMessagePolicy: FallbackToLogsOnError # shows that a member was removed
+          resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"500m","memory":"2Gi"}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -49,7 +49,7 @@ func TestComposeFileRunsCluster(t *testing.T) {
 		start(name)
 	}
 	for _, name := range names {
-		h.ready(name, "http")
+		h.ready(name)
 	}
-	h.restartAll(names, "http", nil, nil, start)
+	h.restartAll(names, start)
 }

@@ -9,9 +9,70 @@ import (
 	"testing"
 	"time"
 
+	apps "k8s.io/api/apps/v1"
+	core "k8s.io/api/core/v1"
+
 	"github.com/coordd/coordd/internal/testkit/claims"
 	"github.com/coordd/coordd/internal/testkit/pages"
 )
+
+// pods simulates the pods of the example with processes.
+type pods struct {
+	*hosts
+	binary          string
+	container       core.Container
+	secrets, folder string
+}
+
+// arguments returns a pod's arguments, expanded as Kubernetes would.
+func (p *pods) arguments(pod string) []string {
+	fill := strings.NewReplacer(
+		"$(POD_NAME)", pod,
+		"$(POD_INDEX)", pod[strings.LastIndex(pod, "-")+1:],
+		"$(POD_IP)", p.addresses[pod],
+		"$(POD_NAMESPACE)", "default",
+		"/etc/coordd/", p.secrets+"/",
+		"/var/lib/coordd/", filepath.Join(p.folder, pod)+"/",
+	)
+	var filled []string
+	for _, argument := range p.container.Args {
+		filled = append(filled, fill.Replace(argument))
+	}
+	return filled
+}
+
+func (p *pods) start(pod string) {
+	var environment []string
+	for _, variable := range p.container.Env {
+		if variable.ValueFrom == nil {
+			environment = append(environment, variable.Name+"="+variable.Value)
+		}
+	}
+	p.hosts.start(pod, p.binary, p.arguments(pod), environment)
+}
+
+// preparePods returns the pods of a stored StatefulSet, with its Secrets. None of them runs yet.
+func (s *apiServer) preparePods(name, binary string) *pods {
+	s.t.Helper()
+	var nodes apps.StatefulSet
+	s.get("statefulset/"+name, &nodes)
+	p := &pods{
+		hosts: newHosts(s.t, "."+nodes.Spec.ServiceName), binary: binary,
+		container: nodes.Spec.Template.Spec.Containers[0],
+		secrets:   s.t.TempDir(), folder: s.t.TempDir(),
+	}
+	var secret core.Secret
+	s.get("secret/"+nodes.Spec.Template.Spec.Volumes[0].Secret.SecretName, &secret)
+	for name, content := range secret.Data {
+		writeFile(s.t, filepath.Join(p.secrets, name), string(content))
+	}
+	for i, variable := range p.container.Env {
+		if from := variable.ValueFrom; from != nil && from.SecretKeyRef != nil {
+			p.container.Env[i] = core.EnvVar{Name: variable.Name, Value: s.secretValue(from.SecretKeyRef)}
+		}
+	}
+	return p
+}
 
 // applyEmbeddingPage runs the page's commands for Kubernetes, and returns the pods of the example.
 func applyEmbeddingPage(t *testing.T) *pods {

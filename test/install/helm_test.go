@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
@@ -98,8 +97,9 @@ func TestChartPodSettings(t *testing.T) {
 		t.Errorf("the memory request differs from the limit: %v", node.Resources)
 	}
 	// A node needs up to ten seconds to stop after the drain.
-	if drain := node.Lifecycle.PreStop.Sleep.Seconds; *pod.TerminationGracePeriodSeconds <= drain+10 {
-		t.Errorf("the grace period is too short for a drain of %d s", drain)
+	if !slices.Contains(node.Env, core.EnvVar{Name: "COORDD_SHUTDOWN_DELAY", Value: "30s"}) ||
+		*pod.TerminationGracePeriodSeconds <= 30+10 {
+		t.Errorf("the grace period is %d s with %v", *pod.TerminationGracePeriodSeconds, node.Env)
 	}
 	if path := node.StartupProbe.HTTPGet.Path; path != "/livez" {
 		t.Errorf("the start-up probe asks %s, so a node without a quorum would be restarted", path)
@@ -168,63 +168,39 @@ func TestServiceMonitorSelectsEachNodeOnce(t *testing.T) {
 	}
 }
 
-// checkBackupJob runs the backup container of the chart against a running pod, and restores the
-// result.
-func (p *pods) checkBackupJob(pod string) {
-	p.t.Helper()
-	m := render(p.t, "coordd", "--values", allValues)
-	p.addService("coordd", pod)
-	folder := p.t.TempDir()
-	fill := strings.NewReplacer(
-		"$(POD_NAME)", "job", "/backup/", folder+"/", "/etc/coordd/", p.secrets+"/")
-	var arguments []string
-	for _, argument := range m.backup.Spec.JobTemplate.Spec.Template.Spec.InitContainers[0].Args {
-		arguments = append(arguments, fill.Replace(argument))
-	}
-	p.hosts.start("backup", p.binary, arguments, []string{"COORDD_USER=ops", "COORDD_PASSWORD=secret"})
-	select {
-	case <-p.running["backup"].Exited():
-	case <-time.After(time.Minute):
-	}
-	restored, err := exec.Command(p.binary, "restore", filepath.Join(folder, "job.backup"),
-		"--data-dir", filepath.Join(folder, "data")).CombinedOutput()
-	if err != nil {
-		p.t.Errorf("restore: %v: %s\nbackup: %s", err, restored, p.running["backup"].LogTail(20))
-	}
-}
-
-func TestHelmUpgradeIsRefusedWhileNodeIsDown(t *testing.T) {
-	server := startAPIServer(t, build(t))
-	upgrade := func(wantError string, flags ...string) {
-		t.Helper()
-		arguments := []string{"upgrade", "--install", "--reuse-values", "coordd", chart}
-		command := helm(t, append(arguments, flags...)...)
-		command.Env = server.env
-		output, err := command.CombinedOutput()
-		if (err != nil) != (wantError != "") || !strings.Contains(string(output), wantError) {
-			t.Fatalf("helm upgrade %v: %v, want the error %q:\n%s", flags, err, wantError, output)
+// Both charts work below a parent chart, and pass on what a platform prescribes.
+func TestChartsAsSubchartsWithPlatformValues(t *testing.T) {
+	for _, name := range []string{"coordd", "coordd-proxy"} {
+		parent := t.TempDir()
+		run(t, exec.Command("cp", "-r", filepath.Dir(chart), filepath.Join(parent, "charts")))
+		writeFile(t, filepath.Join(parent, "Chart.yaml"), `apiVersion: v2
+name: shop
+version: 1.0.0
+dependencies:
+  - {name: coordd, version: "*", condition: coordd.enabled}
+  - {name: coordd-proxy, version: "*", condition: coordd-proxy.enabled}`)
+		m := decodeManifest(t, run(t, helm(t, "template", "shop", parent,
+			"--values", "testdata/parent.yaml", "--set", name+".enabled=true")))
+		var specs []core.PodSpec
+		if name == "coordd" {
+			specs = append(specs, m.nodes.Spec.Template.Spec,
+				m.backup.Spec.JobTemplate.Spec.Template.Spec)
+		} else if specs = append(specs, m.proxies.Spec.Template.Spec); m.services["redis"] == nil {
+			t.Errorf("the proxies have the Services %v", m.services)
+		}
+		for _, pod := range specs {
+			mounts := pod.Containers[0].VolumeMounts
+			isExtra := func(volume core.Volume) bool { return volume.Name == "extra" }
+			if pod.SecurityContext.RunAsUser != nil || pod.ServiceAccountName != "own" ||
+				!slices.ContainsFunc(pod.Volumes, isExtra) || mounts[len(mounts)-1].Name != "extra" {
+				t.Errorf("%s has the pod %s", name, &pod)
+			}
+			for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
+				if len(c.Resources.Requests) != 2 || len(c.Resources.Limits) != 2 ||
+					c.SecurityContext.RunAsGroup == nil {
+					t.Errorf("%s has the container %s", name, &c)
+				}
+			}
 		}
 	}
-	setReady := func(pod, status string) {
-		run(t, server.kubectl("patch", "pod", pod, "--subresource", "status", "--patch",
-			`{"status": {"conditions": [{"type": "Ready", "status": "`+status+`"}]}}`))
-	}
-	upgrade("")
-	upgrade("") // no node is ready
-	run(t, server.kubectl("create", "serviceaccount", "default"))
-	for _, pod := range []string{"coordd-0", "coordd-1", "coordd-2"} {
-		run(t, server.kubectl("run", pod, "--image", "coordd"))
-		setReady(pod, "True")
-	}
-	upgrade("")
-
-	setReady("coordd-0", "False")
-	upgrade("skipReadyCheckAtRevision=4")
-	upgrade("", "--set", "skipReadyCheckAtRevision=4")
-	upgrade("not ready: coordd-0.")
-
-	setReady("coordd-0", "True")
-	upgrade("", "--set", "replicas=5")
-	upgrade("not ready: coordd-3, coordd-4.")
-	upgrade("", "--set", "replicas=3")
 }

@@ -2,7 +2,6 @@ package install
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"io"
 	"net"
@@ -78,16 +77,6 @@ func (h *hosts) move(host, address string) {
 	}
 }
 
-// addService makes a name resolve to the current address of a host, until the next move.
-func (h *hosts) addService(name, host string) {
-	h.t.Helper()
-	previous, err := os.ReadFile(h.file)
-	if err != nil {
-		h.t.Fatal(err)
-	}
-	writeFile(h.t, h.file, string(previous)+h.addresses[host]+" "+name+"\n")
-}
-
 // unshareArguments makes unshare run env with the hosts' own /etc/hosts.
 func (h *hosts) unshareArguments() []string {
 	args := []string{"--mount", "--propagation", "private"}
@@ -119,9 +108,9 @@ func (h *hosts) start(host, binary string, arguments, environment []string) {
 }
 
 // ready waits until a node is ready.
-func (h *hosts) ready(host, scheme string) {
+func (h *hosts) ready(host string) {
 	h.t.Helper()
-	h.probe(host, scheme, "/readyz")
+	h.probe(host, "http", "/readyz")
 }
 
 // probe waits until a path of a host's HTTP port returns 200.
@@ -145,9 +134,8 @@ func (h *hosts) probe(host, scheme, path string) {
 	h.t.Fatalf("%s is not ready: %s\n%s", host, output, h.running[host].LogTail(20))
 }
 
-// query sends commands to a node and returns the last reply. All must succeed. It uses TLS if roots
-// is not nil.
-func (h *hosts) query(host string, roots *x509.CertPool, commands ...string) string {
+// query sends a command to a node and returns the reply, which must not be an error.
+func (h *hosts) query(host, command string) string {
 	h.t.Helper()
 	address := net.JoinHostPort(h.addresses[host], "7379")
 	socket, err := net.DialTimeout("tcp", address, time.Second)
@@ -155,41 +143,30 @@ func (h *hosts) query(host string, roots *x509.CertPool, commands ...string) str
 		h.t.Fatal(err)
 	}
 	defer socket.Close()
-	if roots != nil {
-		socket = tls.Client(socket, &tls.Config{RootCAs: roots, ServerName: "coordd"})
+	reply, err := respclient.New(socket, time.Minute).DoLines(command)
+	if err != nil || reply.Type == wire.Error {
+		h.t.Fatalf("%s at %s: %s %v", command, host, reply.Text, err)
 	}
-	conn, last := respclient.New(socket, time.Minute), wire.Value{}
-	for _, command := range commands {
-		last, err = conn.DoLines(command)
-		if err != nil || last.Type == wire.Error {
-			h.t.Fatalf("%s at %s: %s %v", command, host, last.Text, err)
-		}
+	if reply.Type == wire.Integer {
+		return fmt.Sprint(reply.Integer)
 	}
-	if last.Type == wire.Integer {
-		return fmt.Sprint(last.Integer)
-	}
-	return string(last.Text)
+	return string(reply.Text)
 }
 
 // restartAll restarts the hosts one at a time, each with a new address, and checks that a lock
 // stays held throughout.
-func (h *hosts) restartAll(names []string, scheme string, roots *x509.CertPool, login []string,
-	start func(host string),
-) {
+func (h *hosts) restartAll(names []string, start func(host string)) {
 	h.t.Helper()
-	do := func(host string, command string) string {
-		return h.query(host, roots, append(login, command)...)
-	}
-	if got := do(names[0], "SET job me NX PX 600000"); got != "OK" {
+	if got := h.query(names[0], "SET job me NX PX 600000"); got != "OK" {
 		h.t.Fatalf("SET NX of a free lock returned %q", got)
 	}
-	token := do(names[0], "FENCE job me")
+	token := h.query(names[0], "FENCE job me")
 	for i, host := range names {
 		h.running[host].Stop(20 * time.Second)
 		h.move(host, fmt.Sprintf("127.9.1.%d", i+1))
 		start(host)
-		h.ready(host, scheme)
-		if got := do(host, "FENCE job me"); got != token {
+		h.ready(host)
+		if got := h.query(host, "FENCE job me"); got != token {
 			h.t.Errorf("after %s has moved, the lock's token is %s, not %s", host, got, token)
 		}
 	}

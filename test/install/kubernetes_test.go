@@ -1,11 +1,8 @@
 package install
 
 import (
-	"crypto/x509"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -124,100 +121,4 @@ func TestManifestIsConsistent(t *testing.T) {
 			t.Errorf("a probe uses port %s", probe.HTTPGet.Port.StrVal)
 		}
 	}
-}
-
-// pods simulates the pods of the manifest.
-type pods struct {
-	*hosts
-	binary          string
-	container       core.Container
-	secrets, folder string
-}
-
-// arguments returns a pod's arguments, expanded as Kubernetes would.
-func (p *pods) arguments(pod string) []string {
-	fill := strings.NewReplacer(
-		"$(POD_NAME)", pod,
-		"$(POD_INDEX)", pod[strings.LastIndex(pod, "-")+1:],
-		"$(POD_IP)", p.addresses[pod],
-		"$(POD_NAMESPACE)", "default",
-		"/etc/coordd/", p.secrets+"/",
-		"/var/lib/coordd/", filepath.Join(p.folder, pod)+"/",
-	)
-	var filled []string
-	for _, argument := range p.container.Args {
-		filled = append(filled, fill.Replace(argument))
-	}
-	return filled
-}
-
-func (p *pods) start(pod string) {
-	key := "COORDD_GOSSIP_KEY=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
-	environment := []string{key, "COORDD_ZONE="}
-	for _, variable := range p.container.Env {
-		if variable.ValueFrom == nil {
-			environment = append(environment, variable.Name+"="+variable.Value)
-		}
-	}
-	p.hosts.start(pod, p.binary, p.arguments(pod), environment)
-}
-
-// Three pods form a cluster. Each can restart with a new address without losing data.
-func TestPodsSurviveAddressChanges(t *testing.T) {
-	m := readManifest(t)
-	p := &pods{
-		hosts:     newHosts(t, "."+m.nodes.Spec.ServiceName),
-		binary:    build(t),
-		container: m.nodes.Spec.Template.Spec.Containers[0],
-		secrets:   t.TempDir(),
-		folder:    t.TempDir(),
-	}
-	roots := p.makeSecrets()
-	var names []string
-	for i := range int(*m.nodes.Spec.Replicas) {
-		name := fmt.Sprintf("%s-%d", m.nodes.Name, i)
-		names = append(names, name)
-		p.move(name, fmt.Sprintf("127.9.0.%d", i+1))
-	}
-	for _, name := range names {
-		p.start(name)
-	}
-	for _, name := range names {
-		p.ready(name, "https")
-	}
-	p.restartAll(names, "https", roots, []string{"AUTH app secret"}, p.start)
-	p.checkBackupJob(names[0])
-
-	// A pod that has lost its volume becomes a member again without an operator.
-	p.running[names[2]].Kill()
-	if err := os.RemoveAll(filepath.Join(p.folder, names[2])); err != nil {
-		t.Fatal(err)
-	}
-	p.start(names[2])
-	p.ready(names[2], "https")
-	if holder := p.query(names[2], roots, "AUTH app secret", "GET job"); holder != "me" {
-		t.Errorf("the replacement sees the holder %q", holder)
-	}
-}
-
-// makeSecrets creates certificates and users with known passwords.
-func (p *pods) makeSecrets() *x509.CertPool {
-	p.t.Helper()
-	folder := p.t.TempDir()
-	run(p.t, exec.Command(p.binary, "cert", "--dir", folder, "coordd", "--also", "coordd.default.svc"))
-	run(p.t, exec.Command("cp", "-r", filepath.Join(folder, "coordd")+"/.", p.secrets))
-	run(p.t, exec.Command("cp", filepath.Join(folder, "ca.pem"), p.secrets))
-	users := []byte("user app:secret\noperator ops:secret\n")
-	if err := os.WriteFile(filepath.Join(p.secrets, "users"), users, 0o600); err != nil {
-		p.t.Fatal(err)
-	}
-	authority, err := os.ReadFile(filepath.Join(folder, "ca.pem"))
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(authority) {
-		p.t.Fatal("ca.pem contains no certificate")
-	}
-	return roots
 }

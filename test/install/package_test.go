@@ -193,8 +193,8 @@ func checkInstalled(t *testing.T, root, address string) {
 		t.Fatal(err)
 	}
 	h.running["installed"] = started
-	h.ready("installed", "http")
-	if got := h.query("installed", nil, "SET job me NX PX 60000"); got != "OK" {
+	h.ready("installed")
+	if got := h.query("installed", "SET job me NX PX 60000"); got != "OK" {
 		t.Errorf("SET NX of a free lock returned %q", got)
 	}
 	started.Stop(20 * time.Second)

@@ -4,14 +4,18 @@
 image: coordd
 imagePullSecrets: []
 
+# The name of the Service and the other objects. The default is the name of the release, which a
+# parent chart may use itself.
+fullnameOverride: ""
+
 # The output of "coordd move status NAME --json". With it, a pod starts while coordd is down.
 record: ""
 
 # The Redis ports of the coordd nodes. Name each node, so that a proxy can leave one that stalls.
-endpoints:
-  - coordd-0.coordd-nodes.default.svc:7379
-  - coordd-1.coordd-nodes.default.svc:7379
-  - coordd-2.coordd-nodes.default.svc:7379
+# If this is empty, an upgrade keeps the current endpoints. An installation uses the release
+# "coordd" of its own namespace if there is one, and otherwise that of the namespace "default".
+# "helm template" and Argo CD can look up neither, so they always use "default".
+endpoints: [] # such as coordd-0.coordd-nodes.NAMESPACE.svc:7379
 
 # A Secret that is mounted at /etc/coordd-proxy. Changed passwords apply without a restart.
 secretName: coordd-proxy
@@ -25,11 +29,22 @@ extraArgs: []
 replicas: 2
 cpu: 500m
 memory: 512Mi
+# Further requests and limits of every container, such as {limits: {cpu: 4}} for a ResourceQuota.
+resources: {}
 nodeSelector: {}
 tolerations: []
 affinity: {}
 podLabels: {}
 podAnnotations: {}
+serviceAccountName: "" # an existing one; its token is not mounted
+extraVolumes: []
+extraVolumeMounts: []
+
+# Each replaces the whole default, which meets the "restricted" Pod Security Standard as user 65532.
+# Where the platform assigns users and groups, as OpenShift does, set podSecurityContext to
+# {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}.
+podSecurityContext: {}
+securityContext: {} # of the containers
 
 # The Service to which clients connect.
 service:

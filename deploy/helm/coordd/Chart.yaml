@@ -4,5 +4,5 @@ description: A distributed lock service with fencing tokens, for Redis clients a
 type: application
 version: 0.6.0
 appVersion: "0.6.0"
-kubeVersion: ">=1.30.0-0" # the image has no shell, so the preStop hook needs the sleep action
+kubeVersion: ">=1.30.0-0"
 home: https://github.com/coordd/coordd

@@ -5,6 +5,7 @@ image: coordd
 imagePullSecrets: []
 
 # The number of nodes: 1, 3, 5 or 7. Raising it later starts nodes that wait to be added.
+# Lowering it is refused until the last pods have been removed as members.
 replicas: 3
 
 # A pod that has lost its volume replaces its old member without an operator.
@@ -19,7 +20,7 @@ skipReadyCheckAtRevision: 0
 secretName: ""
 
 # The values.yaml of "coordd init" sets these: the cluster name with settings.toml, and the hosts
-# of --also.
+# of --also. A parent chart must repeat them under the key "coordd".
 initArgs: []
 initHosts: []
 
@@ -36,6 +37,8 @@ extraEnv: []
 
 cpu: 500m # the request; there is no limit, because throttling delays heartbeats
 memory: 2Gi # both the request and the limit, so that memory pressure evicts other pods first
+# Further requests and limits of every container, such as {limits: {cpu: 4}} for a ResourceQuota.
+resources: {}
 
 storage:
   size: 10Gi
@@ -51,6 +54,16 @@ priorityClassName: ""
 affinity: {}
 podLabels: {}
 podAnnotations: {}
+serviceAccountName: "" # an existing one; its token is not mounted
+extraVolumes: []
+extraVolumeMounts: []
+
+# Each replaces the whole default, which meets the "restricted" Pod Security Standard as user 65532.
+# Where the platform assigns users and groups, as OpenShift does, set podSecurityContext to
+# {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}.
+# Elsewhere it needs an fsGroup. The user must stay the same once the volumes have data.
+podSecurityContext: {}
+securityContext: {} # of the containers
 
 # The Service to which clients connect. Give the name of a load balancer to "coordd init --also".
 service:
@@ -86,7 +99,9 @@ backup:
   credentialsSecret: coordd-backup
   # A ServiceAccount that may write to your storage.
   serviceAccountName: ""
+  extraVolumes: []
   upload:
     image: "" # for example amazon/aws-cli
     command: [] # for example [aws, s3, cp, --recursive, /backup, "s3://BUCKET/coordd/"]
     env: []
+    volumeMounts: []

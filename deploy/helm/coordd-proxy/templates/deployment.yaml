@@ -1,4 +1,4 @@
-{{- $name := .Release.Name -}}
+{{- $name := include "coordd-proxy.name" . -}}
 {{- $help := "give --set-file record=FILE with the output of coordd move status NAME --json" -}}
 {{- $move := required $help (fromJson .Values.record).move -}}
 apiVersion: v1
@@ -27,6 +27,9 @@ spec:
     spec:
       # After the drain, a proxy waits up to 15 s for replies and 10 s for clients to read them.
       terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
@@ -41,11 +44,15 @@ spec:
           labelSelector: {matchLabels: {coordd-proxy: {{ $name }}}}
         {{- end }}
       securityContext:
+        {{- with .Values.podSecurityContext }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
         runAsNonRoot: true
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
+        {{- end }}
       containers:
         - name: proxy
           image: {{ quote .Values.image }}
@@ -56,7 +63,7 @@ spec:
             - --listen-http=0.0.0.0:7481
             - --record-file=/var/lib/coordd-proxy/record.json
             - --shutdown-delay={{ .Values.drainSeconds }}s
-            - --endpoints={{ join "," .Values.endpoints }}
+            - --endpoints={{ include "coordd-proxy.endpoints" . }}
             {{- if .Values.tls }}
             - --tls-ca=/etc/coordd-proxy/ca.pem
             {{- end }}
@@ -76,22 +83,32 @@ spec:
             - {name: http, containerPort: 7481}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2}
           livenessProbe: {httpGet: {path: /livez, port: http}, timeoutSeconds: 5}
-          resources:
-            requests: {cpu: {{ quote .Values.cpu }}, memory: {{ quote .Values.memory }}}
-            limits: {memory: {{ quote .Values.memory }}}
+          {{- $requests := dict "cpu" (toString .Values.cpu) "memory" .Values.memory }}
+          {{- $resources := dict "requests" $requests "limits" (dict "memory" .Values.memory) }}
+          resources: {{ mergeOverwrite $resources (.Values.resources | default dict) | toJson }}
           securityContext:
+            {{- with .Values.securityContext }}
+            {{- toYaml . | nindent 12 }}
+            {{- else }}
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+            {{- end }}
           volumeMounts:
             - {name: record, mountPath: /var/lib/coordd-proxy, readOnly: true}
             {{- if .Values.secretName }}
             - {name: secret, mountPath: /etc/coordd-proxy, readOnly: true}
             {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - {name: record, configMap: {name: {{ $name }}}}
         {{- with .Values.secretName }}
         - {name: secret, secret: {secretName: {{ quote . }}}}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
 ---
 apiVersion: policy/v1

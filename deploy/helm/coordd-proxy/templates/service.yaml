@@ -1,4 +1,4 @@
-{{- $name := .Release.Name -}}
+{{- $name := include "coordd-proxy.name" . -}}
 {{- $service := .Values.service | default dict -}} {{- /* --reuse-values may lack it */ -}}
 apiVersion: v1
 kind: Service

@@ -10,48 +10,29 @@
 {{- .Values.secretName | default (include "coordd.name" .) -}}
 {{- end }}
 
+{{/* These defaults are not in values.yaml, because --reuse-values ignores that file. */}}
 {{- define "coordd.podSecurity" -}}
+{{- with .Values.podSecurityContext }}{{ toYaml . }}{{ else -}}
 runAsNonRoot: true
 runAsUser: 65532
 runAsGroup: 65532
 fsGroup: 65532
 seccompProfile: {type: RuntimeDefault}
 {{- end }}
+{{- end }}
 
 {{- define "coordd.containerSecurity" -}}
+{{- with .Values.securityContext }}{{ toYaml . }}{{ else -}}
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
 capabilities: {drop: [ALL]}
 {{- end }}
+{{- end }}
 
-{{/*
-Refuses an upgrade while a node is not ready. With the Parallel policy, the StatefulSet controller
-restarts the last pod without regard to the others or to the disruption budget. If no node is ready,
-there is no quorum to lose. Unlike a hook, a lookup needs no password of a coordd user.
-*/}}
-{{- define "coordd.checkReady" -}}
-{{- if and .Release.IsUpgrade (ne (int .Values.skipReadyCheckAtRevision) .Release.Revision) -}}
-  {{- $name := include "coordd.name" . -}}
-  {{- $current := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
-  {{- $anyReady := false -}}
-  {{- $down := list -}}
-  {{- range $i := until (int (dig "spec" "replicas" 0 $current)) -}}
-    {{- $podName := printf "%s-%d" $name $i -}}
-    {{- $pod := lookup "v1" "Pod" $.Release.Namespace $podName -}}
-    {{- $ready := false -}}
-    {{- range dig "status" "conditions" list $pod -}}
-      {{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) -}}
-    {{- end -}}
-    {{- if and $ready (not (dig "metadata" "deletionTimestamp" "" $pod)) -}}
-      {{- $anyReady = true -}}
-    {{- else if lt $i (int $.Values.replicas) -}}
-      {{- $down = append $down $podName -}}
-    {{- end -}}
-  {{- end -}}
-  {{- if and $anyReady $down -}}
-    {{- fail (print "not ready: " (join ", " $down) ". An upgrade would restart another node, "
-      "and could cost the quorum. Repair the cluster first, or accept the risk with "
-      "--set skipReadyCheckAtRevision=" .Release.Revision) -}}
-  {{- end -}}
-{{- end -}}
+{{/* The resources of a container. The argument is a list of the values and the CPU request. */}}
+{{- define "coordd.resources" -}}
+{{- $values := first . -}}
+{{- $requests := dict "cpu" (toString (last .)) "memory" $values.memory -}}
+{{- $resources := dict "requests" $requests "limits" (dict "memory" $values.memory) -}}
+{{- mergeOverwrite $resources ($values.resources | default dict) | toJson -}}
 {{- end }}

@@ -44,9 +44,7 @@ spec:
                 - --endpoints={{ $name }}:7379
                 - --tls-ca=/etc/coordd/ca.pem
               # The command verifies the backup by loading it, so it needs as much as a node.
-              resources:
-                requests: {cpu: 100m, memory: {{ quote .Values.memory }}}
-                limits: {memory: {{ quote .Values.memory }}}
+              resources: {{ include "coordd.resources" (list .Values "100m") }}
               securityContext:
                 {{- include "coordd.containerSecurity" . | nindent 16 }}
               volumeMounts:
@@ -56,6 +54,8 @@ spec:
             - name: upload
               image: {{ quote $backup.upload.image }}
               command: {{ toJson $backup.upload.command }}
+              # The pod has reserved this much for its first container anyway.
+              resources: {{ include "coordd.resources" (list .Values "100m") }}
               env:
                 - {name: HOME, value: /scratch}
                 {{- range $backup.upload.env }}
@@ -66,7 +66,13 @@ spec:
               volumeMounts:
                 - {name: backup, mountPath: /backup, readOnly: true}
                 - {name: scratch, mountPath: /scratch}
+                {{- range $backup.upload.volumeMounts }}
+                - {{ toJson . }}
+                {{- end }}
           volumes:
+            {{- range $backup.extraVolumes }}
+            - {{ toJson . }}
+            {{- end }}
             - {name: backup, emptyDir: {}}
             - {name: scratch, emptyDir: {}}
             - name: ca

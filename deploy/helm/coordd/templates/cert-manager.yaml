@@ -5,8 +5,15 @@
 {{- if hasPrefix "--cluster-name=" . }}{{ $cluster = trimPrefix "--cluster-name=" . }}{{ end }}
 {{- end }}
 {{- $service := printf "%s.%s.svc" $name .Release.Namespace }}
-{{- $names := list $name $service (printf "*.%s-nodes.%s.svc" $name .Release.Namespace) }}
+{{- $pods := printf "*.%s-nodes.%s.svc" $name .Release.Namespace }}
+{{- $names := list $name $service $pods }}
 {{- $addresses := list }}
+{{- /* The policy of another issuer may refuse these names, which would stop the renewals. */}}
+{{- if not .Values.certManager.serverIssuerRef }}
+{{- $names = concat $names (list (trimSuffix ".svc" $service) (print $service ".cluster.local")
+  (print $pods ".cluster.local") "localhost") }}
+{{- $addresses = list "127.0.0.1" "::1" }}
+{{- end }}
 {{- range .Values.initHosts }}
 {{- if regexMatch ":|^[0-9.]+$" . }}{{ $addresses = append $addresses . }}
 {{- else }}{{ $names = append $names . }}{{ end }}
@@ -43,9 +50,9 @@ spec:
   secretName: {{ $name }}-server
   issuerRef: {{ .Values.certManager.serverIssuerRef | default (dict "name" (print $name "-ca")) | toJson }}
   commonName: {{ $name }}
-  dnsNames: {{ toJson $names }}
+  dnsNames: {{ toJson (uniq $names) }}
   {{- with $addresses }}
-  ipAddresses: {{ toJson . }}
+  ipAddresses: {{ toJson (uniq .) }}
   {{- end }}
   usages: [digital signature, server auth]
   privateKey: {algorithm: ECDSA, rotationPolicy: Always}

@@ -1,9 +1,15 @@
 {{- $name := include "coordd.name" . -}}
-{{- include "coordd.checkReady" . -}}
+{{- include "coordd.checkQuorum" . -}}
 {{- $join := list -}}
 {{- range until (int .Values.replicas) -}}
 {{- $join = append $join (printf "%s-%d.%s-nodes:7680" $name . $name) -}}
 {{- end -}}
+{{- $defaults := dict
+  "COORDD_SHUTDOWN_DELAY" (printf "%ds" (min .Values.drainSeconds 3600))
+  "COORDD_ENDPOINTS" (printf "$(POD_NAME).%s-nodes.$(POD_NAMESPACE).svc:7379" $name)
+  "COORDD_TLS_CA" "/etc/coordd/ca.pem" -}}
+{{- /* Server-side apply refuses a variable that occurs twice. */ -}}
+{{- range .Values.extraEnv }}{{ $defaults = omit $defaults .name }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: {{ $name }}, labels: {app: {{ $name }}}}
@@ -25,6 +31,9 @@ spec:
       {{- end }}
     spec:
       terminationGracePeriodSeconds: {{ add .Values.drainSeconds 20 }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false # their COORDD_ variables would look like settings
       securityContext:
@@ -69,6 +78,10 @@ spec:
             - {name: COORDD_AUTO_REPLACE, value: "{{ .Values.autoReplace }}"}
             - name: COORDD_ZONE # empty unless Kubernetes copies this label from the machine
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            # The endpoint and the authority are for commands under "kubectl exec".
+            {{- range $variable, $value := $defaults }}
+            - {name: {{ $variable }}, value: {{ quote $value }}}
+            {{- end }}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
@@ -116,17 +129,16 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # The node keeps serving while its address is removed from the Service.
-          lifecycle:
-            preStop: {sleep: {seconds: {{ .Values.drainSeconds }}}}
-          resources:
-            requests: {cpu: {{ quote .Values.cpu }}, memory: {{ quote .Values.memory }}}
-            limits: {memory: {{ quote .Values.memory }}}
+          terminationMessagePolicy: FallbackToLogsOnError # shows that a member was removed
+          resources: {{ include "coordd.resources" (list .Values .Values.cpu) }}
           securityContext:
             {{- include "coordd.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/coordd}
             - {name: secrets, mountPath: /etc/coordd, readOnly: true}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - name: secrets
           {{- if dig "enabled" false (.Values.certManager | default dict) }}
@@ -147,6 +159,9 @@ spec:
           {{- else }}
           secret: {secretName: {{ include "coordd.secretName" . }}, defaultMode: 0400}
           {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
