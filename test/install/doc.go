@@ -2,9 +2,11 @@
 //
 //	go test -C test/install ./...
 //
-// simulates the Kubernetes and Compose manifests with processes whose addresses change. It needs
-// Linux with user namespaces. The chart tests need helm, and the test of the page's section on
-// Kubernetes also needs kube-apiserver, kubectl and etcd.
+// checks the charts with helm, kube-apiserver, kubectl and etcd. It simulates the Compose file and
+// the embedding example with processes, which needs Linux with user namespaces.
+//
+// With -kubelets, the chart runs on real kubelets while clients hold locks. kubelets/cluster.sh
+// says what that needs, and which parts of the cluster are stand-ins.
 //
 // With -packages, the tests also build a release of the last commit. They install it with apt and
 // dnf on copies of this machine that run systemd, start its image in a Docker engine of their own,
