@@ -1,65 +1,9 @@
 package sqlguard
 
-import (
-	"strings"
-	"time"
-)
+import "time"
 
 // The SQL in this file serves both servers. Only MariaDB reads comments that begin with M!, and
 // only MySQL reads those that begin with !80016.
-
-// migrationMySQL returns templates. MySQL must drop the function to replace it, so a trivial
-// function is created first: an account that may not create functions fails before the drop.
-func (g *Guard) migrationMySQL() []string {
-	probe, procedure := g.helperName("_probe"), g.helperName("_migrate")
-	return []string{
-		"DROP FUNCTION IF EXISTS " + probe,
-		"CREATE FUNCTION " + probe + "() RETURNS int DETERMINISTIC RETURN 1",
-		"DROP FUNCTION " + probe,
-		"DROP PROCEDURE IF EXISTS " + procedure,
-		g.procedureMySQL(procedure),
-		"CALL " + procedure + "(false)",
-		"/*M! DO 0 */ /*!80016 DROP FUNCTION IF EXISTS {table} */",
-		g.functionMySQL(),
-		"CALL " + procedure + "(true)",
-		"DROP PROCEDURE " + procedure,
-	}
-}
-
-// procedureMySQL returns the template of a procedure that runs before and after the function is
-// replaced. It keeps existing triggers working. It also restores the grants that MySQL drops with a
-// function, if the account may read them.
-func (g *Guard) procedureMySQL(name string) string {
-	d, table := g.dialect, g.options.Table
-	schema := "trigger_schema = database() AND "
-	if strings.Contains(table, ".") {
-		schema = "" // triggers of any schema can name the table
-	}
-	return `CREATE PROCEDURE ` + name + `(replaced bool)
-BEGIN
-  IF NOT replaced THEN
-    IF EXISTS (SELECT 1 FROM information_schema.triggers
-        WHERE ` + schema + `locate('@coordd_session', action_statement)) THEN
-      ` + g.identifyTransactionsMySQL() + `;
-    END IF;
-    SET @coordd_grant = NULL;
-    /*!80016 BEGIN
-      DECLARE CONTINUE HANDLER FOR 1142 SET @coordd_grant = NULL;
-      SET SESSION group_concat_max_len = 1000000;
-      SELECT concat('GRANT EXECUTE ON FUNCTION {table} TO ',
-          group_concat(quote(user), '@', quote(host))) INTO @coordd_grant
-        FROM mysql.procs_priv
-        WHERE db = database() AND routine_name = ` + d.text(unqualified(table)) + `
-          AND routine_type = 'FUNCTION' AND find_in_set('Execute', proc_priv)
-          AND concat(user, '@', host) <> current_user();
-    END; */
-  ELSEIF @coordd_grant IS NOT NULL THEN
-    PREPARE coordd_grant FROM @coordd_grant;
-    EXECUTE coordd_grant;
-    DEALLOCATE PREPARE coordd_grant;
-  END IF;
-END`
-}
 
 // identifyTransactionsMySQL returns the statement after which the function stores its transaction's
 // identity for triggers, which costs more than the rest of the call. The switch is the default of
@@ -117,20 +61,30 @@ func (g *Guard) timeoutsMySQL() string {
 	return statements
 }
 
-// functionMySQL returns the template of the function. A server with a binary log accepts a function
-// that writes only if it is declared DETERMINISTIC.
+// snapshotIsCurrent is the condition of SnapshotCheckRead. Migrations look for it in the installed
+// function, so it must not change.
+const snapshotIsCurrent = "token = seen_token AND advances = seen_advances"
+
+// functionMySQL returns the template of the function, from its name on. A server with a binary log
+// accepts a function that writes only if it is declared DETERMINISTIC.
 //
-// The insert locks the mark without changing it. The plain SELECT then shows the mark in the
-// caller's snapshot, or takes that snapshot, whereas the UPDATE sees the newest mark. Error 1020,
-// "record has changed since last read", is what MariaDB's own snapshot check raises. With FOR
-// UPDATE in the function, MySQL would refuse prepared calls of an account that has only EXECUTE.
-func (g *Guard) functionMySQL() string {
-	const snapshotIsCurrent = "token = seen_token AND advances = seen_advances"
-	return `CREATE /*M! OR REPLACE */ FUNCTION {table}(lock_name longblob, lock_token bigint)
+// The insert locks the mark without changing it. For SnapshotCheckRead, a plain SELECT then shows
+// the mark in the caller's snapshot, or takes that snapshot, whereas the UPDATE sees the newest
+// mark. Otherwise the SELECT is a locking one, which takes no snapshot. Error 1020, "record has
+// changed since last read", is what MariaDB's own check raises. No handler can catch that, so only
+// SET STATEMENT restores the variable. With FOR UPDATE in the function, MySQL would refuse prepared
+// calls of an account that has only EXECUTE.
+func (g *Guard) functionMySQL(check SnapshotCheck) string {
+	readLock, update, condition := g.dialect.shareLock, "UPDATE", ""
+	switch check {
+	case SnapshotCheckRead:
+		readLock, condition = "", " AND "+snapshotIsCurrent
+	case snapshotCheckServer:
+		update = "SET STATEMENT innodb_snapshot_isolation = ON FOR\n    UPDATE"
+	}
+	return `{table}(lock_name longblob, lock_token bigint)
 RETURNS bigint DETERMINISTIC MODIFIES SQL DATA
 BEGIN
-  /* With a binary log in the format MIXED or STATEMENT, this function cannot detect a snapshot
-     that is older than the mark. Use the format ROW, or the isolation level READ COMMITTED. */
   DECLARE seen_token, seen_advances, newest, identity bigint;
   DECLARE transaction_id varchar(40);
   DECLARE message varchar(128);
@@ -145,7 +99,7 @@ BEGIN
   INSERT INTO {table} (name, token, advances) VALUES (lock_name, 0, 0)
     ON DUPLICATE KEY UPDATE advances = advances;
   SELECT token, advances, DEFAULT(inside) INTO seen_token, seen_advances, identity
-    FROM {table} WHERE name = lock_name;
+    FROM {table} WHERE name = lock_name` + readLock + `;
   IF identity IS NOT NULL THEN
     /*!80016 BEGIN
       DECLARE CONTINUE HANDLER FOR 1683, 3182 SET @coordd_thread = NULL;
@@ -155,12 +109,13 @@ BEGIN
     SET @coordd_session = coalesce(@coordd_session, uuid());
     SET identity = ` + insideMySQL + `;
   END IF;
-  UPDATE {table} SET token = lock_token, advances = advances + 1, inside = identity
-    WHERE name = lock_name AND token <= lock_token
-      AND ` + snapshotIsCurrent + `;
-  IF row_count() = 1 THEN
-    SET ` + lockVariable + ` = lock_name;
-    RETURN lock_token;
+  IF seen_token <= lock_token THEN
+    ` + update + ` {table} SET token = lock_token, advances = advances + 1, inside = identity
+      WHERE name = lock_name AND token <= lock_token` + condition + `;
+    IF row_count() = 1 THEN
+      SET ` + lockVariable + ` = lock_name;
+      RETURN lock_token;
+    END IF;
   END IF;
   SELECT token INTO newest FROM {table} WHERE name = lock_name LOCK IN SHARE MODE;
   IF newest > lock_token THEN

@@ -22,6 +22,26 @@ const (
 // maxCallIdleTimeout is below the limits of all servers.
 const maxCallIdleTimeout = 24 * 24 * time.Hour
 
+// SnapshotCheck selects what the function of [Guard.Migration] does in MySQL and MariaDB about a
+// transaction that has read before the call. It matters only at REPEATABLE READ.
+//
+// With the zero value, a MariaDB that has the variable innodb_snapshot_isolation refuses an old
+// snapshot and takes no new one. Other servers cannot do both. They keep an installed function,
+// and otherwise get SnapshotCheckRead.
+type SnapshotCheck string
+
+const (
+	// SnapshotCheckRead refuses an old snapshot, unless the server writes a binary log whose format is
+	// not ROW. The call takes the transaction's snapshot, so later plain reads miss what other
+	// transactions commit, even after a SELECT FOR UPDATE has waited for them.
+	SnapshotCheckRead SnapshotCheck = "read"
+
+	// SnapshotCheckOff takes no snapshot. Any plain read before the call can cause a lost update.
+	SnapshotCheckOff SnapshotCheck = "off"
+
+	snapshotCheckServer SnapshotCheck = "server"
+)
+
 // Options says how to guard. The zero value of every field means its default.
 type Options struct {
 	// Table is the table of marks, with a schema before it if wanted ("locks.fence"). It must lie in the same database as what it protects, since
@@ -50,6 +70,15 @@ type Options struct {
 	// over TCP. In MariaDB it lasts for the connection's write transactions. MySQL has only
 	// wait_timeout, which also closes idle connections of a pool, so it has no default there.
 	CallIdleTimeout time.Duration
+
+	// SnapshotCheck applies to the function of [Guard.Migration] in MySQL and MariaDB.
+	SnapshotCheck SnapshotCheck
+
+	// ReplaceFunction makes [Guard.Migration] replace a function that it would keep, and requires a
+	// SnapshotCheck. Run that migration once, on one connection. In MySQL, calls fail for a moment
+	// with error 1305 or 1370, and grants on the function are lost unless the migrating account may
+	// read mysql.procs_priv. Grants on the database stay.
+	ReplaceFunction bool
 
 	// Retriable, if set, decides which errors mean that the database rolled back a transaction that may be tried again. The default knows pgx, lib/pq,
 	// go-sql-driver/mysql, modernc.org/sqlite and mattn/go-sqlite3.
@@ -82,6 +111,14 @@ func New(dialect Dialect, options Options) (*Guard, error) {
 		return nil, errors.New("MaxAttempts must not be negative")
 	case options.CallIdleTimeout > maxCallIdleTimeout:
 		return nil, fmt.Errorf("the idle timeout must be at most %v", maxCallIdleTimeout)
+	case options.SnapshotCheck != "" && options.SnapshotCheck != SnapshotCheckRead &&
+		options.SnapshotCheck != SnapshotCheckOff:
+		return nil, fmt.Errorf("the snapshot check must be read or off, not %q", options.SnapshotCheck)
+	case dialect != MySQL && (options.SnapshotCheck != "" || options.ReplaceFunction):
+		return nil, fmt.Errorf(
+			"%v has no choice of snapshot check, and always replaces the function", dialect)
+	case options.ReplaceFunction && options.SnapshotCheck == "":
+		return nil, errors.New("to replace the function, choose its snapshot check: read or off")
 	case options.Isolation == sql.LevelReadUncommitted:
 		return nil, errors.New(
 			"READ UNCOMMITTED is refused: the transaction could read data that is later rolled back")

@@ -30,9 +30,10 @@ func IsTriggerRefusal(err error) bool { return strings.Contains(text(err), refus
 // [Guard.RowTriggerWithKey]. A row that is deleted takes its token along: DELETE and then INSERT
 // passes. Where that may happen, use [Guard.RequireMark].
 //
-// Running the statements again changes nothing, and leaves the table guarded at every moment. Run
-// them from one place at a time, as migrations are. Where MySQL or MariaDB writes a binary log,
-// CREATE TRIGGER needs the server's log_bin_trust_function_creators=1, or fails with error 1419.
+// Running the statements again changes nothing, and leaves the table guarded at every moment. If
+// several programs run them at once, a trigger can be absent for a moment, except in PostgreSQL.
+// Where MySQL or MariaDB writes a binary log, CREATE TRIGGER needs the server's
+// log_bin_trust_function_creators=1, or fails with error 1419.
 func (g *Guard) RowTrigger(table, column string) ([]string, error) {
 	return g.RowTriggerWithKey(table, column)
 }
@@ -90,7 +91,8 @@ func (g *Guard) RequireMark(table, lock string) ([]string, error) {
 // some lock. They do not prove that the lock is the row's, or that the reads came after the mark.
 // The statements replace those of RequireMark for the table, and vice versa.
 //
-// In MySQL and MariaDB, the triggers refuse Go guards older than 0.6, so upgrade those first.
+// In MySQL and MariaDB, the triggers refuse Go guards older than 0.6, so upgrade those first. The
+// first statement fails if the function is that old; see [Options.ReplaceFunction].
 func (g *Guard) RequireAnyMark(table string) ([]string, error) {
 	switch g.dialect {
 	case PostgreSQL.dialect:
@@ -98,7 +100,11 @@ func (g *Guard) RequireAnyMark(table string) ([]string, error) {
 		// finds their marks, and age excludes those with the transaction IDs of a restored dump.
 		return g.requireMark(table, "current_setting('"+lockSetting+"', true)", "age(xmin) <= 0")
 	case MySQL.dialect:
-		return g.requireMark(table, "cast("+lockVariable+" AS binary)")
+		triggers, err := g.requireMark(table, "cast("+lockVariable+" AS binary)")
+		if err != nil {
+			return nil, err
+		}
+		return append([]string{g.checkNamesLockMySQL()}, triggers...), nil
 	}
 	// SQLite has no session variables. An index finds the marks of the only open transaction.
 	triggers, err := g.requireMark(table, "name")
@@ -138,7 +144,7 @@ func (g *Guard) requireMark(table, lock string, others ...string) ([]string, err
 			missing = append(missing, "NOT EXISTS (SELECT 1 FROM "+d.quoted(g.options.Table)+
 				" WHERE "+condition+" AND "+d.isInside+")")
 		}
-		t.rejectIf, t.readsMarks = strings.Join(missing, " AND "), true
+		t.rejectIf, t.andIf, t.readsMarks = missing[0], missing[1:], true
 	}
 	for _, t.event = range []string{"INSERT", "UPDATE", "DELETE"} {
 		statements = append(statements, g.create(table, t)...)

@@ -16,6 +16,10 @@ type trigger struct {
 	rejectIf  string // optional SQL condition
 	message   string // error message for a rejected row
 
+	// Further conditions for a rejection, in PostgreSQL only. Each gets an IF of its own, because the
+	// estimated cost of one that is never evaluated can make the server compile all for every row.
+	andIf []string
+
 	readsMarks bool // whether rejectIf names the table of marks
 }
 
@@ -40,11 +44,12 @@ func (g *Guard) create(table string, t trigger) []string {
 	temporary := shortened(bare + "_" + t.purpose + "_" + strings.ToLower(t.event) + "_next")
 	drop := func(name string) string { return "DROP TRIGGER IF EXISTS " + d.quoted(prefix+name) }
 	create := func(name string) string {
-		head := "CREATE TRIGGER " + d.quoted(prefix+name) + " " + t.timing + " " + t.event + " ON "
+		head := d.quoted(prefix+name) + " " + t.timing + " " + t.event + " ON "
 		if d == SQLite.dialect {
-			return head + d.quoted(bare) + t.bodySQLite(d)
+			return "CREATE TRIGGER IF NOT EXISTS " + head + d.quoted(bare) + t.bodySQLite(d)
 		}
-		return head + d.quoted(table) + " FOR EACH ROW\n" + t.bodyMySQL(d)
+		return "CREATE TRIGGER /*M! IF NOT EXISTS */ /*!80029 IF NOT EXISTS */ " +
+			head + d.quoted(table) + " FOR EACH ROW\n" + t.bodyMySQL(d)
 	}
 	return []string{drop(temporary), create(temporary), drop(name), create(name), drop(temporary)}
 }
@@ -79,22 +84,20 @@ func (g *Guard) createPostgreSQL(table, prefix, name string, t trigger) []string
 		row = "OLD"
 	}
 	function, on := d.quoted(prefix+name), d.quoted(table)
-	body := fmt.Sprintf(`BEGIN
-  IF %s THEN
-    RAISE EXCEPTION USING ERRCODE = 'restrict_violation', MESSAGE = %s;
-  END IF;
-  RETURN %s;
-END`, t.rejectIf, d.text(t.message), row)
-	replace := fmt.Sprintf(`BEGIN
-  DROP TRIGGER IF EXISTS %[1]s ON %[2]s;
-  CREATE TRIGGER %[1]s %[3]s %[4]s ON %[2]s FOR EACH ROW EXECUTE FUNCTION %[5]s();
-END`, d.quoted(name), on, t.timing, t.event, function)
+	reject := "RAISE EXCEPTION USING ERRCODE = 'restrict_violation', MESSAGE = " + d.text(t.message)
+	for _, condition := range slices.Backward(append([]string{t.rejectIf}, t.andIf...)) {
+		reject = "IF " + condition + " THEN\n    " + reject + ";\n  END IF"
+	}
+	body := "BEGIN\n  " + reject + ";\n  RETURN " + row + ";\nEND"
+	replace := fmt.Sprintf(`DROP TRIGGER IF EXISTS %[1]s ON %[2]s;
+CREATE TRIGGER %[1]s %[3]s %[4]s ON %[2]s FOR EACH ROW EXECUTE FUNCTION %[5]s()`,
+		d.quoted(name), on, t.timing, t.event, function)
 	create := "CREATE OR REPLACE FUNCTION " + function +
 		"() RETURNS trigger LANGUAGE plpgsql AS " + d.text(body)
 	if t.readsMarks {
-		create = g.withSearchPath(function+"()", create)
+		return []string{g.withSearchPath(function+"()", create), serialized(replace)}
 	}
-	return []string{create, "DO " + d.text(replace)}
+	return []string{serialized(create), serialized(replace)}
 }
 
 // refuseReplaceMySQL guards against REPLACE, which in MySQL fires BEFORE INSERT, then DELETE for

@@ -66,10 +66,26 @@ func TestUpgradeKeepsGrantsAndReplacesDefiner(t *testing.T) {
 		if b.as(web).depositByCall("accounts", 34) == nil {
 			b.Fatal("the call works without its definer")
 		}
-		b.migrate(b.marks.Migration(), func(string) {})
+		b.migrate(b.replacement(), func(string) {})
 		b.requireAnyMark()
 		b.must(b.as(web).depositByCall("accounts", 34))
 		b.wantStaleCode(b.as(web).depositByCall("accounts", 33))
+	})
+}
+
+// The owner of a schema cannot read the grants on a function, and so could not restore them.
+func TestOwnersMigrationKeepsGrants(t *testing.T) {
+	eachInstallation(t, func(b *bench, release string) {
+		owner, web := b.newUser(), b.newUser()
+		execute(b.T, b.db, "GRANT ALL ON * TO "+owner, "SET GLOBAL log_bin_trust_function_creators = 1")
+		defer execute(b.T, b.db, "SET GLOBAL log_bin_trust_function_creators = 0")
+		b.as(owner).install(release)
+		execute(b.T, b.db, "GRANT EXECUTE ON FUNCTION coordd_fence TO "+web, "GRANT SELECT ON * TO "+web)
+		running := b.as(web)
+		b.as(owner).migrate(b.marks.Migration(), func(string) {
+			const call = "SELECT coordd_fence('accounts', 34)" // 0.5 refuses this account a prepared one
+			b.must(running.db.QueryRowContext(b.Context(), call).Scan(new(int)))
+		})
 	})
 }
 
@@ -84,13 +100,7 @@ func TestRefusedUpgradeKeepsFunction(t *testing.T) {
 		ordinary := b.as(user)
 		ordinary.migrate(b.marks.Migration(), func(string) {})
 		execute(b.T, b.db, "SET GLOBAL log_bin_trust_function_creators = 0")
-		var err error
-		for _, statement := range b.marks.Migration() {
-			if _, err = ordinary.db.ExecContext(b.Context(), statement); err != nil {
-				break
-			}
-		}
-		if err == nil {
+		if ordinary.try(b.replacement()) == nil {
 			b.Fatal("the migration was not refused")
 		}
 		b.must(b.depositByCall("accounts", 34))

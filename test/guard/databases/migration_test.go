@@ -2,22 +2,24 @@ package databases
 
 import (
 	"database/sql"
+	"errors"
 	"fmt"
 	"net"
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coordd/coordd/client/guard/sqlguard"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
 // runScript runs a script with the database's command-line client, or SQLite's driver.
-func (b *bench) runScript(script string) {
+func (b *bench) runScript(script string) string {
 	b.Helper()
 	if b.engine.dialect == sqlguard.SQLite {
 		execute(b.T, b.db, script)
-		return
+		return ""
 	}
 	words := []string{"psql", "-v", "ON_ERROR_STOP=1", b.dsn(b.engine.address)}
 	if b.engine.dialect == sqlguard.MySQL {
@@ -32,9 +34,11 @@ func (b *bench) runScript(script string) {
 	}
 	client := exec.CommandContext(b.Context(), words[0], words[1:]...)
 	client.Stdin = strings.NewReader(script)
-	if output, err := client.CombinedOutput(); err != nil {
+	output, err := client.CombinedOutput()
+	if err != nil {
 		b.Fatalf("%v\n%s", err, output)
 	}
+	return string(output)
 }
 
 func TestPrintedMigrationRuns(t *testing.T) {
@@ -62,6 +66,16 @@ func TestPrintedMigrationRuns(t *testing.T) {
 			b.Error("a write without the call passed")
 		}
 	})
+	eachInstallation(t, func(b *bench, release string) {
+		b.install(release)
+		script, err := exec.CommandContext(b.Context(), coordd, "guard-sql", "mysql").Output()
+		b.must(err)
+		output, mySQL := b.runScript(string(script)), !b.engine.mariaDB()
+		if strings.Contains(output, "--snapshot-check") != mySQL ||
+			strings.Contains(output, "--replace") != (mySQL && release == "0.5") {
+			b.Errorf("wrong warnings:\n%s", output)
+		}
+	})
 }
 
 func TestFunctionTakesTheTableName(t *testing.T) {
@@ -76,5 +90,59 @@ func TestFunctionTakesTheTableName(t *testing.T) {
 		b.must(err)
 		execute(b.T, b.db, append(marks.Migration(), call)...)
 		b.wantStale(marks.Enter(b.Context(), b.db, fence(b, "accounts", 33)), 34)
+	})
+}
+
+func TestConcurrentMigrations(t *testing.T) {
+	eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: time.Minute}, func(b *bench) {
+		execute(b.T, b.db, "DROP TABLE coordd_fence")
+		triggers, err := b.marks.RequireAnyMark("accounts")
+		b.must(err)
+		b.db.SetMaxIdleConns(4)
+		for round := range 5 {
+			results := make(chan error, 3)
+			for range cap(results) {
+				go func() { results <- b.try(append(b.marks.Migration(), triggers...)) }()
+			}
+			for round > 0 && len(results) < cap(results) {
+				if err := b.depositByCall("accounts", 34); err != nil && !isConflict(err) {
+					b.Errorf("a holder got %v", err)
+					break
+				}
+			}
+			b.must(errors.Join(<-results, <-results, <-results))
+			b.must(b.depositByCall("accounts", 34))
+			b.wantStaleCode(b.depositByCall("accounts", 33))
+			if !b.refusedByTrigger("UPDATE accounts SET balance = 99") {
+				b.Error("a write without the call passed")
+			}
+		}
+	})
+}
+
+// MySQL keeps its function, so what needs another one must fail. MariaDB replaces it.
+func TestMigrationDoesNotIgnoreOptions(t *testing.T) {
+	eachInstallation(t, func(b *bench, release string) {
+		b.install(release)
+		check := func(name string, statements []string, fails bool) {
+			err := b.try(statements)
+			if (err != nil) != (fails && !b.engine.mariaDB()) ||
+				err != nil && !strings.Contains(err.Error(), "ReplaceFunction") {
+				b.Errorf("%s: got %v", name, err)
+			}
+		}
+		old := release == "0.5"
+		check("read", b.migration(sqlguard.Options{SnapshotCheck: "read"}), old)
+		check("off", b.migration(sqlguard.Options{SnapshotCheck: "off"}), !old)
+		check("a timeout", b.migration(sqlguard.Options{CallIdleTimeout: time.Minute}), true)
+		check("no timeout", b.migration(sqlguard.Options{CallIdleTimeout: -1}), false)
+		triggers, err := b.marks.RequireAnyMark("accounts")
+		b.must(err)
+		check("any mark", triggers, old)
+		b.must(b.depositByCall("accounts", 34))
+		execute(b.T, b.db, "DROP FUNCTION coordd_fence")
+		check("a dump without routines", b.marks.Migration(), old)
+		b.migrate(b.replacement(), func(string) {})
+		b.must(b.depositByCall("accounts", 34))
 	})
 }

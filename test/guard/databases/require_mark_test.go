@@ -2,6 +2,7 @@ package databases
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/coordd/coordd/client/guard/sqlguard"
@@ -153,6 +154,28 @@ func TestMariaDBScansStatusOncePerStatement(t *testing.T) {
 		b.requireAnyMark()
 		if count := scans(); count == 0 || count > 4 {
 			b.Errorf("%d scans for a call and an update of 500 rows", count)
+		}
+	})
+}
+
+// A scan that is planned but never run still makes PostgreSQL compile the query for every row.
+func TestAnyMarkPlansNoScanOfMarks(t *testing.T) {
+	eachServer(t, []sqlguard.Dialect{sqlguard.PostgreSQL}, sqlguard.Options{}, func(b *bench) {
+		execute(b.T, b.db, b.marks.Migration()...)
+		b.requireAnyMark()
+		plans := b.runScript(`
+			INSERT INTO coordd_fence SELECT n, 1, 1, -n FROM generate_series(1, 10000) n;
+			ANALYZE coordd_fence;
+			LOAD 'auto_explain';
+			BEGIN;
+			SELECT coordd_fence('accounts', 34);
+			SET auto_explain.log_min_duration = 0;
+			SET auto_explain.log_nested_statements = on;
+			SET auto_explain.log_level = notice;
+			UPDATE accounts SET balance = 1;`)
+		if !strings.Contains(plans, "coordd_fence_pkey") ||
+			strings.Contains(plans, "Seq Scan on coordd_fence") {
+			b.Errorf("want only lookups of the mark:\n%s", plans)
 		}
 	})
 }

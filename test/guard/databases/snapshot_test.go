@@ -61,7 +61,8 @@ func TestEarlierReadPassesIfItsSnapshotIsCurrent(t *testing.T) {
 
 // MySQL lets a transaction continue after an error. That must not make its snapshot acceptable.
 func TestRepeatedCallRefusesOldSnapshotAgain(t *testing.T) {
-	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
+	options := sqlguard.Options{SnapshotCheck: sqlguard.SnapshotCheckRead}
+	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, options, func(b *bench) {
 		execute(b.T, b.db, b.marks.Migration()...)
 		b.must(b.depositByCall("accounts", 32))
 		tx := b.begin(b.db)
@@ -74,5 +75,96 @@ func TestRepeatedCallRefusesOldSnapshotAgain(t *testing.T) {
 			}
 		}
 		b.wantStaleCode(b.call(tx, "accounts", 32))
+	})
+}
+
+// eachInstallation runs a test on MySQL and MariaDB, for each argument of install.
+func eachInstallation(t *testing.T, test func(b *bench, release string)) {
+	for _, release := range []string{"0.5", "0.6", "current"} {
+		t.Run(release, func(t *testing.T) {
+			eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
+				test(b, release)
+			})
+		})
+	}
+}
+
+// install is installRelease, and also accepts "current".
+func (b *bench) install(release string) {
+	b.Helper()
+	if release != "current" {
+		b.installRelease(release)
+		return
+	}
+	execute(b.T, b.db, b.marks.Migration()...)
+	b.requireMark("accounts")
+}
+
+// wantSnapshots checks whether the call refuses an old snapshot, and whether it takes a new one.
+func (b *bench) wantSnapshots(refuses, takes bool) {
+	b.Helper()
+	execute(b.T, b.db, "CREATE TABLE IF NOT EXISTS payments (amount int)", "DELETE FROM payments")
+	tx := b.begin(b.db)
+	b.must(b.call(tx, "accounts", 34))
+	execute(b.T, tx, "UPDATE accounts SET balance = 0 WHERE id = 2") // runs any triggers
+	execute(b.T, b.db, "INSERT INTO payments VALUES (100)")
+	var payments int
+	b.must(tx.QueryRowContext(b.Context(), "SELECT count(*) FROM payments").Scan(&payments))
+	if took := payments == 0; took != takes {
+		b.Errorf("the call took a snapshot: %v, want %v", took, takes)
+	}
+	b.must(b.call(b.db, "other", 34))
+	b.wantStaleCode(b.call(tx, "other", 33))
+	if err := b.call(tx, "other", 34); refuses && !isConflict(err) || !refuses && err != nil {
+		b.Errorf("a call with an old snapshot: got %v, want a conflict: %v", err, refuses)
+	}
+	if b.engine.mariaDB() {
+		var on bool
+		b.must(tx.QueryRowContext(b.Context(), "SELECT @@innodb_snapshot_isolation").Scan(&on))
+		if on {
+			b.Error("the call left innodb_snapshot_isolation on")
+		}
+	}
+	b.must(tx.Rollback())
+}
+
+func TestDefaultSnapshotCheck(t *testing.T) {
+	eachInstallation(t, func(b *bench, release string) {
+		b.install(release)
+		b.install("current")
+		if b.engine.mariaDB() {
+			b.wantSnapshots(true, false)
+		} else {
+			b.wantSnapshots(release != "0.5", release != "0.5")
+		}
+		b.engine.isolation = sql.LevelReadCommitted
+		b.wantSnapshots(false, false)
+	})
+}
+
+// An older MariaDB is simulated by giving the variable a name that the server does not know.
+func TestMariaDBWithoutSnapshotIsolation(t *testing.T) {
+	rename := strings.NewReplacer("innodb_snapshot", "unknown", "INNODB_SNAPSHOT", "UNKNOWN")
+	eachInstallation(t, func(b *bench, release string) {
+		if release != "current" {
+			b.install(release)
+		}
+		for _, statement := range b.marks.Migration() {
+			execute(b.T, b.db, rename.Replace(statement))
+		}
+		b.wantSnapshots(release != "0.5", release != "0.5")
+	})
+}
+
+func TestChosenSnapshotCheck(t *testing.T) {
+	eachInstallation(t, func(b *bench, release string) {
+		b.install(release)
+		for _, check := range []sqlguard.SnapshotCheck{"off", "read"} {
+			options := sqlguard.Options{SnapshotCheck: check}
+			again := b.migration(options)
+			options.ReplaceFunction = true
+			b.migrate(append(b.migration(options), again...), func(string) {})
+			b.wantSnapshots(check == "read", check == "read")
+		}
 	})
 }

@@ -36,6 +36,33 @@ func (b *bench) migrate(statements []string, after func(statement string)) {
 	}
 }
 
+// migration returns the statements for options other than the bench's.
+func (b *bench) migration(options sqlguard.Options) []string {
+	b.Helper()
+	marks, err := sqlguard.New(b.engine.dialect, options)
+	b.must(err)
+	return marks.Migration()
+}
+
+// replacement returns a migration that replaces the function, which MySQL does only on request.
+func (b *bench) replacement() []string {
+	if b.engine.dialect != sqlguard.MySQL || b.engine.mariaDB() {
+		return b.marks.Migration()
+	}
+	return b.migration(
+		sqlguard.Options{ReplaceFunction: true, SnapshotCheck: sqlguard.SnapshotCheckRead})
+}
+
+// try runs statements up to the first error.
+func (b *bench) try(statements []string) error {
+	for _, statement := range statements {
+		if _, err := b.db.ExecContext(b.Context(), statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // eachServer runs a test that does not depend on the isolation level once on each database.
 func eachServer(t *testing.T, dialects []sqlguard.Dialect, options sqlguard.Options,
 	test func(b *bench),
@@ -53,7 +80,7 @@ var allDialects = []sqlguard.Dialect{sqlguard.PostgreSQL, sqlguard.MySQL, sqlgua
 
 // After each statement of the upgrade, stale and unguarded writes fail, and rightful ones pass.
 func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
-	for _, release := range []string{"0.4", "0.5"} {
+	for _, release := range []string{"0.4", "0.5", "0.6"} {
 		t.Run(release, func(t *testing.T) {
 			eachServer(t, allDialects, sqlguard.Options{Triggers: true}, func(b *bench) {
 				b.installRelease(release)
@@ -62,7 +89,8 @@ func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
 				triggers, err := b.marks.RequireMark("accounts", "accounts")
 				b.must(err)
 				byCall := b.engine.dialect != sqlguard.SQLite
-				b.migrate(append(b.marks.Migration(), triggers...), func(statement string) {
+				statements := slices.Concat(b.marks.Migration(), b.replacement(), triggers)
+				b.migrate(statements, func(statement string) {
 					b.must(b.deposit(1, 34))
 					b.wantStale(b.deposit(1, 33), 34)
 					if b.depositByCall("accounts", 33) == nil ||
@@ -71,7 +99,7 @@ func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
 					}
 					// The triggers of 0.5 must accept the calls of both releases.
 					dropped := strings.Contains(statement, "!80016 DROP FUNCTION") && !b.engine.mariaDB()
-					if byCall && release == "0.5" && !dropped {
+					if byCall && release != "0.4" && !dropped {
 						b.must(b.depositByCall("accounts", 34))
 					}
 				})
@@ -119,7 +147,7 @@ func TestUpgradeWhileHoldersWrite(t *testing.T) {
 		}
 		triggers, err := b.marks.RequireAnyMark("accounts")
 		b.must(err)
-		statements := slices.Concat(b.marks.Migration(), triggers, b.marks.Migration())
+		statements := slices.Concat(b.replacement(), triggers, b.marks.Migration())
 		b.migrate(statements, func(string) { <-progress })
 		stop.Store(true)
 		holders.Wait()

@@ -21,13 +21,13 @@ var Command = options.Command{
 	Summary: "print the migration that lets a database refuse stale fencing tokens",
 	Usage:   []string{"postgresql|mysql|mariadb|sqlite [flags]"},
 	Details: `The migration creates a table of marks and the function coordd_fence. Running it
-again upgrades the function and keeps the marks. Begin each transaction under a lock with
+again keeps the marks. Begin each transaction under a lock with
 
   SELECT coordd_fence('NAME', TOKEN);
 
 That raises SQLSTATE ZF001 (error 50001 in MySQL and MariaDB) if the token is stale or null.
-After SQLSTATE 40001, retry the transaction. SQLite has no stored functions, so use this
-statement there:
+After SQLSTATE 40001 or error 1020, retry the transaction. In MySQL, use READ COMMITTED.
+SQLite has no stored functions, so use this statement there:
 
   INSERT INTO coordd_fence_call (name, token) VALUES ('NAME', TOKEN);
 
@@ -77,9 +77,15 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 	set.Var(&idle, "idle-timeout", "end a transaction that is idle for this long after the call, "+
 		"unless its session has a timeout; 0 sets none. In MySQL it applies only if given, and "+
 		"also closes idle connections that have made the call")
+	check := set.String("snapshot-check", "", "for REPEATABLE READ in MySQL: read refuses a "+
+		"transaction with an old snapshot, but makes the call take one; off does neither. By default, "+
+		"an installed function stays and a new one gets read. Current MariaDB needs no choice")
+	replace := set.Bool("replace", false, "replace the installed function in MySQL, which "+
+		"interrupts calls and can drop grants on it; needs --snapshot-check")
 	asJSON := set.Bool("json", false, "print the statements as a JSON array")
-	set.Group("Migration", "table NAME", "require-mark TABLE[=LOCK]", "idle-timeout", "json")
-	set.WithoutVariables("table", "require-mark", "idle-timeout")
+	set.Group("Migration", "table NAME", "require-mark TABLE[=LOCK]", "idle-timeout",
+		"snapshot-check read|off", "replace", "json")
+	set.WithoutVariables("table", "require-mark", "idle-timeout", "snapshot-check", "replace")
 	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
 		return err
@@ -92,7 +98,9 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 		return cli.UnknownWord("database", operands[0], slices.Sorted(maps.Keys(dialects)),
 			"coordd guard-sql --help")
 	}
-	settings := sqlguard.Options{Table: *table}
+	settings := sqlguard.Options{
+		Table: *table, SnapshotCheck: sqlguard.SnapshotCheck(*check), ReplaceFunction: *replace,
+	}
 	if set.Given("idle-timeout") {
 		settings.CallIdleTimeout = cmp.Or(idle.Value, -1)
 	}
@@ -104,7 +112,7 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 		return cli.WriteJSON(env, statements)
 	}
 	if dialect == sqlguard.MySQL { // not in JSON, because some tools refuse statements with rows
-		statements = append(statements, warningsMySQL(len(required) > 0, set.Given("idle-timeout")))
+		statements = append(statements, warningsMySQL(settings, len(required) > 0))
 	}
 	_, err = io.WriteString(env.Stdout, script(dialect, statements))
 	return err
@@ -113,9 +121,12 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 func migration(
 	dialect sqlguard.Dialect, settings sqlguard.Options, required requirements,
 ) ([]string, error) {
+	if _, err := sqlguard.New(dialect, sqlguard.Options{Table: settings.Table}); err != nil {
+		return nil, fmt.Errorf("--table: %w", err)
+	}
 	marks, err := sqlguard.New(dialect, settings)
 	if err != nil {
-		return nil, fmt.Errorf("--table: %w", err)
+		return nil, fmt.Errorf("--snapshot-check: %w", err)
 	}
 	statements, seen := marks.Migration(), map[string]bool{}
 	for _, requirement := range required {

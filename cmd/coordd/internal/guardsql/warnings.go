@@ -1,14 +1,47 @@
 package guardsql
 
-import "strings"
+import (
+	"cmp"
+	"strings"
 
-// warningsMySQL returns a query with a row for each setting of the server that weakens the guard.
-// MariaDB skips the comments that begin with !80016.
-func warningsMySQL(triggers, idleTimeout bool) string {
-	queries := []string{`SELECT 'The binary log is not in the format ROW, so the call cannot detect '
+	"github.com/coordd/coordd/client/guard/sqlguard"
+)
+
+// warningsMySQL returns a query with a row for each property of the server or of the installed
+// function that weakens the guard. MariaDB skips the comments that begin with !80016.
+func warningsMySQL(settings sqlguard.Options, triggers bool) string {
+	schema, name := "database()", cmp.Or(settings.Table, sqlguard.DefaultTable)
+	if before, after, found := strings.Cut(name, "."); found {
+		schema, name = "'"+before+"'", after
+	}
+	ifFunction := `
+  FROM information_schema.routines WHERE routine_type = 'FUNCTION'
+    AND routine_schema = ` + schema + ` AND routine_name = '` + name + `'
+    AND `
+	const reads = "locate('advances = seen_advances', routine_definition)"
+	queries := []string{
+		`SELECT 'The binary log is not in the format ROW, so the call cannot detect '
   'a transaction that has read before it. Use ROW or READ COMMITTED, or updates can be lost.'
-  AS warning FROM dual WHERE @@log_bin AND @@global.binlog_format <> 'ROW'`}
-	if !idleTimeout {
+  AS warning` + ifFunction + reads + ` AND @@log_bin AND @@global.binlog_format <> 'ROW'`,
+		`SELECT 'The function of release 0.5 was kept. At REPEATABLE READ, a read before the call '
+  'can lose an update. To upgrade it, use --replace and --snapshot-check.'` +
+			ifFunction + `NOT locate('@coordd_lock', routine_definition)`,
+		`SELECT 'The function of another account was kept, and works only while that account exists. '
+  'To change its account or its settings, use --replace.'` +
+			ifFunction + `hex(definer) <> hex(current_user())`,
+	}
+	if settings.SnapshotCheck == "" {
+		queries = append(queries, `SELECT 'At REPEATABLE READ, the call takes the snapshot, so plain '
+  'reads miss later commits even after FOR UPDATE. Use READ COMMITTED, or see --snapshot-check.'`+
+			ifFunction+reads)
+	}
+	if settings.ReplaceFunction {
+		queries = append(queries, `SELECT 'This account cannot read mysql.procs_priv, so any grants on '
+  'the function were lost. Grant EXECUTE on the database to its callers.'
+  FROM dual WHERE false /*!80016 OR NOT EXISTS (SELECT 1 FROM information_schema.tables
+    WHERE table_schema = 'mysql' AND table_name = 'procs_priv') */`)
+	}
+	if settings.CallIdleTimeout == 0 {
 		queries = append(queries, `SELECT 'A stopped holder blocks its successor until wait_timeout, '
   'which is 8 hours or more. Lower it for the connections of holders, or use --idle-timeout.'
   FROM dual WHERE false /*!80016 OR @@global.wait_timeout >= 28800 */`)
