@@ -4,12 +4,13 @@ package move
 
 import (
 	"bytes"
-	"net"
+	"context"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
+	"github.com/coordd/coordd/internal/testkit/respproxy"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -81,7 +82,7 @@ func (in *injector) recorded() []step {
 
 // faultRelay stands between the proxy and a service, and reads the requests.
 type faultRelay struct {
-	net.Listener
+	*respproxy.Proxy
 	service, target string
 	// owner returns the injector of a request, or nil. It gets that of the connection's last request.
 	owner func(argv []string, last *injector) (_ *injector, keep bool)
@@ -93,17 +94,9 @@ func startRelay(
 	t *testing.T, service, target string, owner func([]string, *injector) (*injector, bool),
 ) *faultRelay {
 	r := &faultRelay{service: service, target: target, owner: owner}
-	r.Listener = must(net.Listen("tcp", "127.0.0.1:0"))(t)
-	t.Cleanup(func() { _ = r.Close() })
-	go func() {
-		for {
-			proxy, err := r.Accept()
-			if err != nil {
-				return
-			}
-			go r.serve(proxy)
-		}
-	}()
+	ctx, cancel := context.WithCancel(context.Background())
+	t.Cleanup(cancel) // after the clean-up of the processes that use the relay
+	r.Proxy = must(respproxy.Start(ctx, r.routes))(t)
 	return r
 }
 
@@ -122,63 +115,39 @@ type relayed struct {
 	stalled atomic.Pointer[injector]
 }
 
-func (r *faultRelay) serve(proxy net.Conn) {
-	defer proxy.Close()
-	server, err := net.Dial("tcp", r.target)
-	if err != nil {
-		return
-	}
-	defer server.Close()
+func (r *faultRelay) routes() []respproxy.Route {
 	var state relayed
-	go func() {
-		r.passRequests(proxy, server, &state)
-		// The service runs what it has got, and then closes the connection.
-		_ = server.(*net.TCPConn).CloseWrite()
-	}()
-	for replies := wire.NewReplies(server, wire.ReplyLimits{}); ; {
-		reply, err := replies.ReadRaw(nil)
-		if err != nil {
-			return
-		}
-		if in := state.stalled.Load(); in != nil {
-			<-in.resume
-		}
-		if silence := r.silence.Load(); silence != nil {
-			<-*silence
-		}
-		if bytes.Contains(reply, []byte(markRefused)) {
-			reply = []byte(temporaryRefusals[r.service])
-		} else if bytes.Contains(reply, []byte(markDenied)) {
-			reply = []byte("-NOPERM this user has no permissions to run the command\r\n")
-		}
-		if !state.cut.Load() {
-			_, _ = proxy.Write(reply) // passRequests fails too
-		}
-	}
-}
-
-func (r *faultRelay) passRequests(proxy, server net.Conn, state *relayed) {
 	var last *injector
-	for requests := wire.NewReplies(proxy, wire.ReplyLimits{}); !state.cut.Load(); {
-		request, err := requests.Read()
-		if err != nil {
-			return
-		}
-		var argv []string
-		for _, argument := range request.Elements {
-			argv = append(argv, string(argument.Text))
-		}
+	request := func(m *respproxy.Message) {
+		argv := m.Words()
 		in, keep := r.owner(argv, last)
 		if keep {
 			last = in
 		}
 		if in != nil && in.hits(r.service, argv) {
 			argv = state.inject(in, argv)
-		}
-		if argv != nil {
-			_, _ = server.Write(wire.AppendRequest(nil, argv...)) // serve fails too
+			if m.Raw, m.Last = nil, state.cut.Load(); argv != nil {
+				m.Raw = wire.AppendRequest(nil, argv...)
+			}
 		}
 	}
+	reply := func(m *respproxy.Message) {
+		if in := state.stalled.Load(); in != nil {
+			<-in.resume
+		}
+		if silence := r.silence.Load(); silence != nil {
+			<-*silence
+		}
+		switch {
+		case state.cut.Load():
+			m.Raw = nil
+		case bytes.Contains(m.Raw, []byte(markRefused)):
+			m.Raw = []byte(temporaryRefusals[r.service])
+		case bytes.Contains(m.Raw, []byte(markDenied)):
+			m.Raw = []byte("-NOPERM this user has no permissions to run the command\r\n")
+		}
+	}
+	return []respproxy.Route{{Server: r.target, Request: request, Reply: reply}}
 }
 
 // inject returns the request that the service gets, or nil.

@@ -84,8 +84,8 @@ func newSweep(t *testing.T) *sweep {
 func (s *sweep) startProxyBehindRelays() {
 	s.toRedis = startRelay(s.t, atRedis, s.redis.Address, s.owner)
 	behind := *s.fixture
-	behind.Endpoints = startRelay(s.t, atCoordd, s.Endpoints, s.owner).Addr().String()
-	behind.startProxy("--redis", "redis://"+s.toRedis.Addr().String())
+	behind.Endpoints = startRelay(s.t, atCoordd, s.Endpoints, s.owner).Address
+	behind.startProxy("--redis", "redis://"+s.toRedis.Address)
 	s.proxy = behind.proxy
 	s.reader = s.helper()
 }

@@ -62,8 +62,8 @@ func (f *fixture) startFailingProxy(in *injector) *fixture {
 		return last, true
 	}
 	own := *f
-	own.Endpoints = startRelay(f.t, atCoordd, f.Endpoints, owner).Addr().String()
-	redis := "redis://" + startRelay(f.t, atRedis, f.redis.Address, owner).Addr().String()
+	own.Endpoints = startRelay(f.t, atCoordd, f.Endpoints, owner).Address
+	redis := "redis://" + startRelay(f.t, atRedis, f.redis.Address, owner).Address
 	var err error
 	own.proxy, err = own.StartProxy(f.t.Context(), fmt.Sprintf("%s-%s", in.target.service,
 		strings.ReplaceAll(in.target.command, "|", "-")), "--redis", redis, "--permit-ttl", "10s")
