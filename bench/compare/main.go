@@ -12,6 +12,7 @@ import (
 
 	"github.com/coordd/coordd/bench/compare/trial"
 	"github.com/coordd/coordd/internal/testkit/checkout"
+	"github.com/coordd/coordd/internal/testkit/redisset"
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/clients"
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
@@ -41,9 +42,10 @@ type request struct {
 	docs            string // repository root whose docs are updated; empty for none
 }
 
-// isComplete reports whether all systems and faults are selected.
+// isComplete reports whether all systems and faults are selected, in the advised set-up.
 func (r *request) isComplete() bool {
-	return slices.Equal(r.systems, trial.Systems) && slices.Equal(r.faults, trial.Faults)
+	return slices.Equal(r.systems, trial.Systems) && slices.Equal(r.faults, trial.Faults) &&
+		r.plan.Redis == redisset.Advised
 }
 
 func parseFlags(arguments []string) (*request, error) {
@@ -59,14 +61,15 @@ func parseFlags(arguments []string) (*request, error) {
 	set.StringVar(&r.docs, "docs", "", "root of the repository: write the result into its "+
 		"docs/performance.md; a comparison only if the verdict is valid")
 	set.StringVar(&r.plan.Etcd, "etcd", "", "use this etcd program instead of building one")
+	r.plan.Redis.AddFlags(set)
 	set.Var(commandline.Words{List: &r.systems}, "systems", "comma-separated list of systems")
 	set.Var(commandline.Words{List: &r.faults}, "faults", "comma-separated list of faults")
 	if err := commandline.Parse(set, arguments); err != nil {
 		return nil, err
 	}
 	if r.docs != "" && !r.recovery && !r.isComplete() {
-		return nil, fmt.Errorf("--docs needs a complete comparison; omit --systems and --faults; %w",
-			commandline.ErrUsage)
+		return nil, fmt.Errorf("--docs needs a complete comparison; omit --systems, --faults "+
+			"and the --redis flags; %w", commandline.ErrUsage)
 	}
 	if r.recovery {
 		r.systems = slices.DeleteFunc(slices.Clone(r.systems), func(name string) bool {
@@ -120,6 +123,7 @@ func (r *request) judge(ctx context.Context, commit string) (check.Verdict, erro
 	if err := trial.Table(os.Stdout, rows); err != nil {
 		return "", err
 	}
+	fmt.Printf("\nThe counts are forced cases, not rates. %s\n", r.plan.Redis.Describe(true))
 	skipped := printSkipped(rows)
 	fmt.Printf("\n%d of %d were skipped; histories and logs: %s\n", skipped, len(rows), r.plan.Out)
 	verdict, reasons := trial.Judge(rows)

@@ -9,7 +9,8 @@
 //   - forgery builds false gossip messages.
 //   - crashpoints checks recovery from a crash at each write.
 //   - testsize and rapidseed set the counts and seeds of randomized tests.
-//   - relay is a TCP relay that injects faults.
+//   - relay injects faults into TCP streams, and respproxy into single commands and replies.
+//   - redisset starts and fails the Redis servers of comparisons.
 //   - respclient is a small Redis client that never retries.
 //   - stats computes percentiles.
 //   - jsonl stores the results of campaigns that can be resumed.

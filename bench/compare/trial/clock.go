@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit/redisset"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 )
 
@@ -83,39 +84,30 @@ func checkAhead(name string, unixSeconds int64, want time.Duration) error {
 	return nil
 }
 
-// step lets the clock of one server jump.
-func (r *redisServer) step(by time.Duration) error {
-	if r.clock == nil {
-		return fmt.Errorf("the wall clock of %s cannot be set", r.name)
+// step implements stepper: the primary, or a majority of independent servers.
+func (s *redisSystem) step(_ context.Context, by time.Duration) error {
+	servers := s.Servers[len(s.Minority()):]
+	if s.Primary() != nil {
+		servers = []*redisset.Server{s.Primary()}
 	}
-	r.ahead += by
-	if err := r.clock.Set(r.ahead); err != nil {
-		return err
-	}
-	reply, err := r.tell("TIME")
-	if err != nil {
-		return err
-	}
-	if len(reply.Elements) != 2 {
-		return fmt.Errorf("%s: unexpected reply to TIME: %v", r.name, reply)
-	}
-	seconds, _ := reply.Elements[0].Int() // checkAhead rejects 0
-	return checkAhead(r.name, seconds, r.ahead)
-}
-
-// step implements stepper: a majority of the servers, since one alone decides nothing.
-func (s *redlockSystem) step(_ context.Context, by time.Duration) error {
-	for _, server := range s.majority() {
-		if err := server.step(by); err != nil {
+	s.ahead += by
+	for _, server := range servers {
+		if err := s.clocks[server].Set(s.ahead); err != nil {
+			return err
+		}
+		reply, err := server.Do("TIME")
+		if err != nil {
+			return err
+		}
+		if len(reply.Elements) != 2 {
+			return fmt.Errorf("%s: unexpected reply to TIME: %v", server.Name, reply)
+		}
+		seconds, _ := reply.Elements[0].Int() // checkAhead rejects 0
+		if err := checkAhead(server.Name, seconds, s.ahead); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// step implements stepper: the primary, which decides alone.
-func (s *failoverSystem) step(_ context.Context, by time.Duration) error {
-	return s.servers[s.primary].step(by)
 }
 
 // ordersHeard is how long nodes have to hear of orders; they look every few milliseconds.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/bench/compare/wallclock"
 	"github.com/coordd/coordd/internal/testkit/process"
+	"github.com/coordd/coordd/internal/testkit/redisset"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -26,20 +27,17 @@ func TestAKeyOfRedisEndsWhenTheWallClockOfItsServerJumps(t *testing.T) {
 	}
 	group := process.NewGroup(t.TempDir())
 	defer group.Close(time.Second)
-	var servers []*redisServer
-	for number := range 2 {
-		server, err := newRedisServer(group, t.TempDir(), number, library)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := server.start(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		servers = append(servers, server)
+	redlock, err := Plan{}.newRedis(false, group, nil, t.TempDir(), library)
+	if err == nil {
+		err = redlock.Heal(t.Context())
 	}
-	expect := func(server *redisServer, want string, words ...string) {
+	if err != nil {
+		t.Fatal(err)
+	}
+	servers := []*redisset.Server{redlock.Servers[4], redlock.Minority()[0]}
+	expect := func(server *redisset.Server, want string, words ...string) {
 		t.Helper()
-		reply, err := server.tell(words...)
+		reply, err := server.Do(words...)
 		lines := strings.Fields(string(wire.AppendValue(nil, wire.RESP2, reply)))
 		if err != nil || lines[0] != want {
 			t.Errorf("%v: %q, %v; want %q", words, lines, err, want)
@@ -50,7 +48,7 @@ func TestAKeyOfRedisEndsWhenTheWallClockOfItsServerJumps(t *testing.T) {
 			expect(server, "+OK", "SET", "k", "v", "NX", "PX", "3600000")
 			expect(server, "$-1", "SET", "k", "w", "NX", "PX", "3600000")
 		}
-		if err := servers[0].step(2 * time.Hour); err != nil {
+		if err := redlock.step(t.Context(), 2*time.Hour); err != nil {
 			t.Fatal(err)
 		}
 		expect(servers[0], "$-1", "GET", "k")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/testkit/process"
+	"github.com/coordd/coordd/internal/testkit/redisset"
 	"github.com/coordd/coordd/test/jepsen-lite/clients"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 	"github.com/coordd/coordd/test/jepsen-lite/history"
@@ -31,6 +32,7 @@ type Plan struct {
 	TTL    time.Duration
 	Seed   uint64
 	Say    io.Writer
+	Redis  redisset.Setup
 }
 
 // Control is the fault that is none: what shows without any was not the fault's.
@@ -162,11 +164,8 @@ func (p Plan) service(
 	case "etcd":
 		members, err := newEtcd(p.Etcd, group, net, data)
 		return members, p.Rivals, []string{"etcd"}, err
-	case "redlock":
-		servers, err := newRedlock(group, data, library)
-		return servers, p.Rivals, nil, err
-	case "redis-failover":
-		servers, err := newFailover(group, data, net, library)
+	case "redlock", "redis-failover":
+		servers, err := p.newRedis(name != "redlock", group, net, data, library)
 		return servers, p.Rivals, nil, err
 	}
 	return nil, "", nil, fmt.Errorf("there is no system %q to compare; there are %v", name, Systems)

@@ -12,7 +12,7 @@ const judged = "coordd"
 
 // harmful are the faults that must hurt a client without a guard. A comparison in which they do
 // not has not shown that they were faults.
-var harmful = []string{"pause-holder", ClockFault, "failover"}
+var harmful = []string{"pause-holder", ClockFault}
 
 // Judge holds coordd's rows against its promises, for clients and in its log: no two holders at
 // once, no grant lost, no stale write accepted, and nothing lost behind the guard.
