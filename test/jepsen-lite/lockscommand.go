@@ -23,9 +23,10 @@ import (
 const locksUsage = `Usage: jepsen-lite locks [flags] -- PROGRAM [ARGUMENT...]
 
 Runs PROGRAM as competing workers while faults happen. The program connects to the comma-separated
-addresses in LOCK_SERVERS and takes one lock in an endless loop. It prints "begin" or "begin TOKEN"
-after it has acquired the lock, and "end" before it releases it. After each line, it reads one line
-from standard input. See docs/test-your-locks.md.
+addresses in LOCK_SERVERS and takes one lock in an endless loop. LOCK_SYSTEM is coordd, redis or
+redlock. It prints "begin" or "begin TOKEN" after it has acquired the lock. Before it releases it,
+it prints "end" to write, or "abort" to give up. After each line, it reads one line from standard
+input. See docs/test-your-locks.md.
 
 `
 
@@ -73,11 +74,12 @@ func parseLocks(arguments []string) (locktest.Options, error) {
 	set.IntVar(&o.Workers, "workers", 3, "processes of the program for each system")
 	set.IntVar(&o.Rounds, "rounds", 3, "how often each fault happens")
 	set.Uint64Var(&o.Seed, "seed", 0, "seed for the order and timing of the faults (default random)")
-	set.DurationVar(&o.TTL, "ttl", 0, "TTL of the program's lock, if PTTL cannot measure it")
+	set.DurationVar(&o.TTL, "ttl", 0, "TTL of the program's lock, if it cannot be measured")
 	set.DurationVar(&o.Timeout, "timeout", 30*time.Second,
 		"how long the program may make no progress, in addition to twice the TTL")
 	set.StringVar(&o.Coordd, "coordd", "coordd", "the coordd `program`")
 	set.StringVar(&o.Out, "out", "", "`directory` for the report and the logs (default temporary)")
+	o.Redis.AddFlags(set)
 	if err := set.Parse(arguments); errors.Is(err, flag.ErrHelp) {
 		return o, err
 	} else if err != nil {
@@ -90,7 +92,7 @@ func parseLocks(arguments []string) (locktest.Options, error) {
 	words := []string{"locks", "--seed", strconv.FormatUint(o.Seed, 10)}
 	set.Visit(func(f *flag.Flag) {
 		if f.Name != "seed" && f.Name != "out" {
-			words = append(words, "--"+f.Name, f.Value.String())
+			words = append(words, "--"+f.Name+"="+f.Value.String())
 		}
 	})
 	o.Command = run.Place{Typed: invocation(os.Args[0])}.CommandLine(

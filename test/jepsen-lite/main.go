@@ -23,6 +23,10 @@ type command struct {
 
 func commands() []command {
 	return []command{
+		{
+			"locks", "[flags] -- PROGRAM…",
+			"test your own lock code against coordd, Redis and Redlock", locksCommand,
+		},
 		{"run", "[flags]", "run workloads while nemeses work, and judge", runCommand},
 		{"list", "", "list workloads, nemeses, checkers and suites", listCommand},
 		{
@@ -30,11 +34,7 @@ func commands() []command {
 			"many runs, with a ledger that --resume continues", suiteCommand,
 		},
 		{"pools", "[flags]", "run, for a worker pool of 20 processes and 4,096 partitions", poolsCommand},
-		{"compare", "[flags]", "the same faults for coordd, etcd, Redlock and a Redis primary with a replica; or, with --recovery, how long they pause", compareCommand},
-		{
-			"locks", "[flags] -- PROGRAM…",
-			"test your own lock code against coordd, Redis and Redlock", locksCommand,
-		},
+		{"compare", "[flags]", "the same faults for coordd, etcd, Redis and Redlock", compareCommand},
 		{"move", "[flags]", "switch locks between Redis and coordd under faults", moveCommand},
 		{
 			dependencies.Word, "[flags]", "hang and fail each file, stream and name lookup in turn",
@@ -59,6 +59,10 @@ func main() {
 	// After the first signal the default comes back, so that a second one ends the process at once; the kernel then ends its children (Linux).
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
+	// A closing terminal may send SIGHUP twice, so it stays handled. Under nohup it stays ignored.
+	if !signal.Ignored(syscall.SIGHUP) {
+		ctx, _ = signal.NotifyContext(ctx, syscall.SIGHUP)
+	}
 	os.Exit(dispatch(ctx, os.Args[1:]))
 }
 
@@ -104,12 +108,13 @@ func dispatch(ctx context.Context, arguments []string) int {
 }
 
 func usage() {
-	fmt.Println("usage: go run ./test/jepsen-lite COMMAND")
+	fmt.Println("usage: jepsen-lite COMMAND")
 	for _, one := range commands() {
 		fmt.Printf("  %-36s %s\n", one.name+" "+one.usage, one.about)
 	}
 	fmt.Println("exit codes: 0 valid, 1 invalid, 2 unknown, 64 the command line is wrong. " +
-		"Unknown is never a pass.\n" +
-		"go run makes 1 of all but 0; for the true code: " +
-		"go build ./test/jepsen-lite && ./jepsen-lite COMMAND")
+		"Unknown is never a pass.")
+	if invocation(os.Args[0]) == "" {
+		fmt.Println("go run turns every code but 0 into 1; use go install ./test/jepsen-lite")
+	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrUsage marks an invalid command line.
-var ErrUsage = errors.New("see go run ./test/jepsen-lite COMMAND --help")
+var ErrUsage = errors.New("see jepsen-lite COMMAND --help")
 
 // Parse parses flags and rejects positional arguments.
 func Parse(set *flag.FlagSet, arguments []string) error {

@@ -42,6 +42,8 @@ type LockSystem struct {
 	Name    string        `json:"name"`
 	Title   string        `json:"-"`
 	Verdict check.Verdict `json:"verdict"`
+	// Setup says how the servers were configured.
+	Setup string `json:"setup"`
 	// TTL is 0 if it is unknown.
 	TTL    time.Duration `json:"ttl_ns"`
 	Holds  int           `json:"holds"`
@@ -58,8 +60,10 @@ type LockSystem struct {
 type LockFault struct {
 	Name  string `json:"name"`
 	About string `json:"-"`
-	// Hits is how often the fault hit a holder.
+	// Hits is how often a rival got an answer while the fault affected a holder.
 	Hits int `json:"hits"`
+	// Outlasted is how often the lock expired before a replica was promoted.
+	Outlasted int `json:"outlasted"`
 	LockCounts
 }
 
@@ -150,7 +154,7 @@ func (s LockSystem) Summary() string {
 		text = fmt.Sprintf("No two workers were inside together in %s.", plural(s.Holds, "hold"))
 	}
 	if s.Verdict == check.Unknown {
-		text = "The test is incomplete, so this is not a pass. " + text
+		return "The test is incomplete, so this is not a pass."
 	}
 	if s.Overlaps > 0 && !s.Tokens {
 		text += " The program passed no fencing token."
@@ -247,6 +251,8 @@ func (s LockSystem) faultCell(f LockFault) lockCell {
 		})}
 	case f.Name == "" && s.Holds > 0:
 		return lockCell{Text: "no overlap"}
+	case f.Hits == 0 && f.Outlasted > 0:
+		return lockCell{Text: "TTL ends before promotion"}
 	case f.Hits == 0:
 		return lockCell{Text: "not tested"}
 	}

@@ -16,10 +16,13 @@ var locksText string
 
 var locksTemplate = template.Must(template.New("locks").Parse(locksText))
 
+const forcedCases = "The counts are forced cases, not rates: the harness aims each fault at a " +
+	"holder, and keeps that holder inside until a rival gets an answer."
+
 // WriteHTML writes the report as a page that needs no other file.
 func (l *Locks) WriteHTML(w io.Writer) error {
 	return locksTemplate.Execute(w, map[string]any{
-		"Run": l, "Totals": l.totals(), "ByFault": l.byFault(),
+		"Run": l, "Totals": l.totals(), "ByFault": l.byFault(), "Forced": forcedCases,
 	})
 }
 
@@ -35,7 +38,7 @@ func (t *LockTimeline) Chart() template.HTML {
 func (l *Locks) WriteText(w io.Writer) error {
 	var text strings.Builder
 	for _, s := range l.Systems {
-		fmt.Fprintf(&text, "\n%s: %s\n%s\n", s.Title, s.Verdict, s.Summary())
+		fmt.Fprintf(&text, "\n%s: %s\nSet-up: %s\n%s\n", s.Title, s.Verdict, s.Setup, s.Summary())
 		for _, problem := range s.Problems {
 			fmt.Fprintf(&text, "Problem: %s\n", problem)
 		}
@@ -72,6 +75,6 @@ func (l *Locks) WriteText(w io.Writer) error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "%s\nseed: %d\nagain: %s\n", text.String(), l.Seed, l.Command)
+	_, err := fmt.Fprintf(w, "%s\n%s\nseed: %d\nagain: %s\n", &text, forcedCases, l.Seed, l.Command)
 	return err
 }

@@ -1,10 +1,10 @@
 package locktest
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/coordd/coordd/test/jepsen-lite/check"
@@ -31,9 +31,9 @@ var (
 		advice: "Choose a TTL well above the longest work, or renew the lock while the work runs.",
 	}
 	uncheckedRelease = cause{
-		name: "unchecked-release", title: "The release does not compare the value",
+		name: "unchecked-release", title: "A worker deleted the lock of another",
 		advice: "Store a random value, and release with a script that deletes the key only if it " +
-			"still has that value.",
+			"still has that value. A separate GET before the DEL is not enough.",
 	}
 	checkThenSet = cause{
 		name: "check-then-set", title: "A check is followed by a separate SET",
@@ -41,13 +41,23 @@ var (
 	}
 	lostByServers = cause{
 		name: "lost-lock", title: "The servers lost a lock that had not expired",
-		advice: "A longer TTL does not help. A lock must be stored durably on a majority of " +
-			"the servers before it is granted.",
+		advice: "A lock must be stored durably, and on the next primary, before the work begins.",
 	}
-	unexplained = cause{
-		name: "unexplained", title: "The lock did not exclude a second worker",
-		advice: `Check that all workers use the same lock, print "begin" only after they have ` +
-			`acquired it, and print "end" before they release it.`,
+	noGrant = cause{
+		name: "no-grant", title: "A worker began without a grant",
+		advice: "Check the result of the acquire. After a refusal, a timeout or an error, " +
+			"the work must not begin.",
+	}
+	sameToken = cause{
+		name: "same-token", title: "Two holders passed the same token",
+		advice: "Store a random value for each acquire, and read the token with FENCE key value.",
+	}
+	// sharedByScript is not reported as a cause. It makes the program unsupported.
+	sharedByScript = cause{name: "shared"}
+	unexplained    = cause{
+		name: "unexplained", title: "The cause is not known",
+		advice: `Read events.log. Check that the workers print "begin" only after they have ` +
+			`acquired the lock, and print "end" before they release it.`,
 	}
 )
 
@@ -55,9 +65,7 @@ var (
 type overlap struct {
 	// stale is the hold that had lost its lock, and other is the first that it overlapped with.
 	stale, other int
-	// releaser is the hold whose release deleted the lock of the stale hold, or -1.
-	releaser int
-	// deletion is the command that deleted that lock, if it was not the first release of a hold.
+	// deletion is the command that deleted the lock of the stale hold.
 	deletion *command
 	at       int64
 	cause    cause
@@ -78,7 +86,7 @@ func (r *record) overlaps() (found []overlap) {
 			case valid < 0:
 				valid = i
 			default:
-				one := r.explain(valid, i, found)
+				one := r.explain(valid, i)
 				found, stale[one.stale], valid = append(found, one), true, one.other
 			}
 		}
@@ -89,6 +97,9 @@ func (r *record) overlaps() (found []overlap) {
 // held converts the holds for the checker. Holder is the index.
 func (r *record) held() (all []check.Held) {
 	for i, h := range r.holds {
+		if h.end == h.begin {
+			continue
+		}
 		all = append(all, check.Held{
 			Key: "lock", Process: h.worker, Holder: strconv.Itoa(i), Token: h.token,
 			From: h.begin, Until: h.end,
@@ -97,104 +108,160 @@ func (r *record) held() (all []check.Held) {
 	return all
 }
 
-// explain finds out why the second hold began while the first was in progress.
-func (r *record) explain(first, second int, earlier []overlap) overlap {
+// explain returns the first cause with evidence for why two holds overlap.
+func (r *record) explain(first, second int) overlap {
 	at := r.holds[second].begin
-	a, b := r.holds[first].worker, r.holds[second].worker
-	grant := r.lastGrant(first, at)
-	during := r.faultBetween(grant.sent, at)
-	o := overlap{stale: first, other: second, releaser: -1, at: at, fault: during.name}
-	if r.hasExpired(first, at) {
-		return r.explainExpiry(o)
+	between := func(stale, other int) overlap {
+		during := r.faultBetween(r.lease(stale, at).earliest, at)
+		return overlap{stale: stale, other: other, at: at, fault: during.name}
 	}
-	if r.hasExpired(second, at) {
-		o.stale, o.other = second, first
-		o.fault = r.faultBetween(r.lastGrant(second, at).sent, at).name
-		return r.explainExpiry(o)
-	}
-	for _, before := range slices.Backward(earlier) {
-		// The lock of that hold had expired, so a release that compares would have done nothing.
-		if !before.cause.unavoidable && before.cause != shortTTL ||
-			r.holds[before.stale].end < grant.sent-int64(r.ttl) {
-			continue
-		}
-		release, found := r.release(before.stale)
-		if found && release.key == grant.key && release.reply != "nil" && release.succeeded() &&
-			release.sent > grant.answered && release.sent < at {
-			o.cause, o.releaser = uncheckedRelease, before.stale
-			o.says = fmt.Sprintf("The lock of %s had expired, and its %s deleted the lock of %s. "+
-				"Then %s took the lock while %s was still inside.",
-				release.worker, release.name, a, b, a)
-			return o
+	for _, explains := range []func(*overlap) bool{
+		r.explainNoGrant, r.explainCheckThenSet, r.explainDeletion, r.explainExpiry, r.explainLoss,
+	} {
+		for _, o := range []overlap{between(first, second), between(second, first)} {
+			if explains(&o) {
+				return o
+			}
 		}
 	}
-	if del, found := r.foreignDelete(a, grant, at); found {
-		o.cause, o.deletion = uncheckedRelease, &del
-		o.says = fmt.Sprintf("A late or repeated %s of %s deleted the lock of %s. Then %s took "+
-			"the lock while %s was still inside.", del.name, del.worker, a, b, a)
-		return o
-	}
-	// One of the two has found the lock free before the other's SET was answered.
-	readA, setA, checksA := r.checkBefore(first)
-	readB, setB, checksB := r.checkBefore(second)
-	switch {
-	case checksA && checksB && setA.key == setB.key &&
-		readB.sent < setA.answered && readA.sent < setB.answered:
-		o.cause = checkThenSet
-		o.says = fmt.Sprintf("%s and %s both found the lock free with %s, and then both took it "+
-			"with a %s that has no NX.", a, b, readB.name, setB.name)
-	case during.ofServers:
-		o.cause = lostByServers
-		o.says = fmt.Sprintf("%s got the lock %v after %s, which was still inside.",
-			b, rounded(at-grant.sent), a)
-	default:
-		o.cause = unexplained
-		o.says = fmt.Sprintf("%s began %v after %s, which was still inside.",
-			b, rounded(at-r.holds[first].begin), a)
-	}
+	o := between(first, second)
+	o.cause = unexplained
+	o.says = fmt.Sprintf("%s began %v after %s, which was still inside. The commands do not prove "+
+		"why. The data of the servers is kept in %s.",
+		r.holds[second].worker, rounded(at-r.holds[first].begin), r.holds[first].worker, r.dataDir)
 	return o
 }
 
-// foreignDelete finds a command with which another worker deleted the key of a grant. Libraries
-// send a release again if its reply was lost, and by then the lock may have a new holder.
-func (r *record) foreignDelete(holder string, grant command, until int64) (command, bool) {
-	for _, c := range r.commandsBetween(grant.answered, until) {
-		if c.worker != holder && c.mayRelease() && !c.isScript() && c.succeeded() &&
-			c.key == grant.key {
-			return c, true
+func (r *record) explainNoGrant(o *overlap) bool {
+	o.cause = noGrant
+	o.says = fmt.Sprintf("%s began although no reply had granted it the lock, and was inside "+
+		"together with %s.", r.holds[o.stale].worker, r.holds[o.other].worker)
+	return r.lacksGrant(o.stale)
+}
+
+func (r *record) explainCheckThenSet(o *overlap) bool {
+	readA, setA, checksA := r.checkBefore(o.stale)
+	readB, setB, checksB := r.checkBefore(o.other)
+	o.cause = checkThenSet
+	o.says = fmt.Sprintf("%s and %s both found the lock free with %s, and then both took it "+
+		"with a %s that has no NX.", setA.worker, setB.worker, readB.name, setB.name)
+	return checksA && checksB && setA.key == setB.key &&
+		readB.sent < setA.answered && readA.sent < setB.answered
+}
+
+// explainDeletion looks for a successful release by a rival while the key certainly belonged to the
+// stale hold: after its grant, before its expiry, and before any other possible grant.
+func (r *record) explainDeletion(o *overlap) bool {
+	for _, grant := range r.grants(o.stale) {
+		for _, c := range r.commandsBetween(grant.answered, o.at) {
+			if c.worker == grant.worker || c.server != grant.server && r.system != Coordd {
+				continue
+			}
+			if r.lock.isGrant(c) || r.lock.isAttempt(c) && !c.acknowledged() {
+				break
+			}
+			// A script may reply the same whether or not it has deleted the key, so it is evidence
+			// only if nothing else can have freed the lock.
+			if r.lock.isRelease(c) && c.succeeded() && !r.hasExpired(o.stale, c.answered) &&
+				(c.isDelete() || c.isScript() && c.class != "nil" && !r.hasExpired(o.stale, o.at) &&
+					!r.faultBetween(grant.earliest, o.at).ofServers) {
+				o.cause, o.deletion = uncheckedRelease, &c
+				o.says = fmt.Sprintf("The %s of %s deleted the lock of %s. Then %s took the lock.",
+					c.name, c.worker, grant.worker, r.holds[o.other].worker)
+				return true
+			}
 		}
 	}
-	return command{}, false
+	return false
 }
 
-// hasExpired reports whether the TTL of hold i had run out at an instant. The margin allows for
-// commands that follow the grant, such as a script that reads the token.
-func (r *record) hasExpired(i int, at int64) bool {
-	if r.ttl == 0 {
-		return r.holds[i].paused
-	}
-	return at-r.lastGrant(i, at).sent >= int64(r.ttl)*9/10
-}
-
-func (r *record) explainExpiry(o overlap) overlap {
-	h, other := r.holds[o.stale], r.holds[o.other].worker
-	ttl, work := rounded(int64(r.ttl)), h.end-cmp.Or(h.answered, h.end)
-	triedToRenew := slices.ContainsFunc(r.commandsOf(h.worker, h.begin, h.end), command.maySetTTL)
+func (r *record) explainExpiry(o *overlap) bool {
+	h, other, lease := r.holds[o.stale], r.holds[o.other], r.lease(o.stale, o.at)
+	ttl, paused := rounded(lease.ttl), r.pausedFor(h.worker, lease.earliest, o.at)
+	renews := lease.session != "" || len(r.commandsOf(h.worker, h.begin, h.end)) > 0
 	switch {
-	case h.paused:
+	case h.token != 0 && h.token == other.token:
+		o.cause = sameToken
+		o.says = fmt.Sprintf("The lock of %s had expired, but it passed the token %d, as %s did.",
+			h.worker, h.token, other.worker)
+	case paused > 0:
 		o.cause = pausedBeyondTTL
 		o.says = fmt.Sprintf("%s was paused for %v, and its lock expired. %s took the lock, and "+
-			"then %s resumed its work.", h.worker, rounded(h.answered-h.begin), other, h.worker)
-	case o.fault == "" && work >= int64(r.ttl)/2, !triedToRenew && work >= int64(r.ttl)*9/10:
+			"then %s resumed its work.", h.worker, rounded(paused), other.worker, h.worker)
+	case h.work() >= lease.ttl*9/10 && (o.fault == "" || !renews && !r.usuallyRenews()):
 		o.cause = shortTTL
 		o.says = fmt.Sprintf("%s worked for %v, and its lock had a TTL of %v. The lock expired, "+
-			"and %s took it.", h.worker, rounded(work), ttl, other)
+			"and %s took it.", h.worker, rounded(h.work()), ttl, other.worker)
 	default: // by a fault, or by a busy machine
 		o.cause = delayedBeyondTTL
 		o.says = fmt.Sprintf("%s or its renewals were delayed until its TTL of %v had run out, "+
-			"and %s took the lock.", h.worker, ttl, other)
+			"and %s took the lock.", h.worker, ttl, other.worker)
 	}
-	return o
+	return r.hasExpired(o.stale, o.at)
+}
+
+// usuallyRenews covers renewals that were not recorded because no server could be reached.
+func (r *record) usuallyRenews() bool {
+	return slices.ContainsFunc(r.commands, func(c command) bool {
+		return c.after == "begin" && c.maySetTTL() && c.key == r.lock.acquire.key && !r.lock.isAttempt(c)
+	})
+}
+
+// explainLoss requires two acknowledged grants of the key, and no possible deletion between them.
+func (r *record) explainLoss(o *overlap) bool {
+	for _, a := range r.grants(o.stale) {
+		for _, b := range r.grants(o.other) {
+			if a.answered > b.answered || r.system == Redlock && a.server != b.server ||
+				r.lease(o.stale, o.at).ttl == 0 || r.mayBeDeleted(a, b) {
+				continue
+			}
+			if !r.faultBetween(a.earliest, o.at).ofServers {
+				o.cause = sharedByScript
+				return a.isScript()
+			}
+			o.cause = lostByServers
+			o.says = fmt.Sprintf("%s granted the lock to %s. %v later, %s granted it to %s, although "+
+				"no command can have deleted it.",
+				a.server, a.worker, rounded(b.answered-a.answered), b.server, b.worker)
+			// A command that is never refused, such as a SET without NX, grants nothing.
+			return len(r.lock.refusals) > 0 || a.isAcquire() && a.class != "QUEUED"
+		}
+	}
+	return false
+}
+
+// mayBeDeleted reports whether a command can have freed the lock between two grants. A command
+// without a reply can run until the servers have recovered from the fault that delayed it.
+func (r *record) mayBeDeleted(a, b command) bool {
+	return slices.ContainsFunc(r.commandsBetween(r.start, b.answered), func(c command) bool {
+		recovered := slices.ContainsFunc(r.injections, func(one injection) bool {
+			return c.sent < one.until && one.until < a.earliest
+		})
+		switch {
+		case c.acknowledged() && c.answered < a.earliest, !c.acknowledged() && recovered,
+			r.system == Redlock && c.server != a.server, strings.HasPrefix(c.reply, "NOSCRIPT"):
+			return false
+		case c.isNative():
+			return c.is("LOCK.FORCE", "SESSION.KILL") || c.isNativeRelease() && c.worker == a.worker
+		case c.key != a.key:
+			return c.is("FLUSHALL", "FLUSHDB") || c.isDelete() && c.arguments > 1
+		}
+		renews := c.worker == a.worker && (c.ttl > 0 || c.hasNumber) && !r.lock.isRelease(c)
+		noEffect := r.lock.isRelease(c) && (c.class == "0" || r.madeRoom(c, a))
+		return !renews && !noEffect && !c.isRead() && !c.is("FENCE", "WATCH") && !r.lock.isAttempt(c)
+	})
+}
+
+// madeRoom reports whether a release must have run before a concurrent grant, because the lock of
+// its sender would otherwise still have been there.
+func (r *record) madeRoom(release, grant command) bool {
+	for i, h := range slices.Backward(r.holds) {
+		if h.begin < grant.answered {
+			return h.worker == release.worker && release.after == "end" && release.succeeded() &&
+				release.sent < grant.answered && r.grants(i) != nil && !r.hasExpired(i, grant.answered)
+		}
+	}
+	return false
 }
 
 // rounded rounds nanoseconds to about two digits.

@@ -1,11 +1,13 @@
 package locktest
 
 import (
+	"cmp"
+	"crypto/sha1"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
+	"time"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -18,15 +20,33 @@ const (
 	maxReplyText = 60
 )
 
+const ms = int64(time.Millisecond)
+
+// Two classes of replies. See classify for the others.
+const classError, classGranted = "error", "granted"
+
+// step is a position in the cycle of a worker.
+type step struct {
+	after string // the worker's previous line, or the kind of its previous command
+	kind  string // the name of the command, or the identity of its script
+	class string // of the reply; empty without one
+}
+
 // command is one command of a worker, with its reply.
 type command struct {
+	step
 	worker, server string
 	name, key      string // name is in upper case
-	text           string // shortened for people
-	conditional    bool   // a SET with NX, XX or a comparison
-	sent, answered int64  // answered is 0 without a reply
-	reply          string
-	failed         bool // the reply is an error
+	text, reply    string // shortened for people
+	session        string // the native session that it uses
+	ttl            int64  // in nanoseconds, if the command or its reply states one
+	arguments      int
+	conditional    bool // a SET with NX, XX or a comparison
+	shared, waits  bool // it asks for a shared hold, or waits for a notification
+	hasNumber      bool // an argument of a script may be a TTL
+	// The command ran between earliest and answered, which is 0 without a reply. sent is its place
+	// in the record, and differs from earliest only for a native grant, which may have waited.
+	earliest, sent, answered int64
 }
 
 func (c command) is(names ...string) bool { return slices.Contains(names, c.name) }
@@ -37,47 +57,97 @@ func (c command) isHandshake() bool { return c.is("HELLO", "CLIENT", "INFO", "PI
 
 func (c command) isRead() bool { return c.is("GET", "EXISTS", "TTL", "PTTL") }
 
-// maySetTTL reports whether the command can acquire or renew a lock.
-func (c command) maySetTTL() bool {
-	return c.isScript() || c.is("SET", "SETNX", "SETEX", "PSETEX", "EXPIRE", "PEXPIRE")
+func (c command) isNative() bool { return strings.Contains(c.name, ".") }
+
+func (c command) isNativeAcquire() bool {
+	return c.is("LOCK.ACQUIRE", "LOCK.MACQUIRE", "SEMAPHORE.ACQUIRE", "ELECTION.CAMPAIGN")
 }
 
-func (c command) mayRelease() bool { return c.isScript() || c.is("DEL", "UNLINK", "GETDEL") }
+// isAcquire reports whether the command is known to fail while another worker has the lock.
+func (c command) isAcquire() bool { return c.conditional || c.is("SETNX") || c.isNativeAcquire() }
+
+// maySetTTL reports whether the command can acquire or renew a lock.
+func (c command) maySetTTL() bool {
+	return c.isScript() || c.ttl > 0 || c.is("SET", "SETNX", "SETEX", "PSETEX", "LOCK.RENEW")
+}
+
+func (c command) isDelete() bool { return c.is("DEL", "UNLINK", "GETDEL") }
+
+func (c command) isNativeRelease() bool {
+	return c.is("LOCK.RELEASE", "LOCK.CANCEL", "ELECTION.RESIGN", "SESSION.CLOSE")
+}
+
+// acknowledged reports whether the command has a reply that is not an error.
+func (c command) acknowledged() bool { return c.class != "" && c.class != classError }
 
 // succeeded reports whether the reply says that the command had an effect. Some scripts, such as
 // Redisson's, return nil on success.
 func (c command) succeeded() bool {
-	return c.answered != 0 && !c.failed && c.reply != "0" && (c.reply != "nil" || c.isScript())
+	return c.acknowledged() && c.class != "0" && (c.class != "nil" || c.isScript())
 }
 
-func parseCommand(request wire.Value) command {
-	var words []string
-	for _, element := range request.Elements {
-		words = append(words, string(element.Text))
-	}
+func parseCommand(words []string) command {
 	if len(words) == 0 {
 		return command{}
 	}
-	c := command{name: strings.ToUpper(words[0])}
+	c := command{name: strings.ToUpper(words[0]), arguments: len(words) - 1}
 	arguments := words[1:]
+	c.kind, c.shared = c.name, c.is("SEMAPHORE.ACQUIRE")
+	c.waits = strings.HasSuffix(c.name, "SUBSCRIBE") || c.is("BLPOP", "BRPOP")
 	switch {
 	case c.is("AUTH", "HELLO"): // they may have a password
 		arguments = nil
 	case c.isScript() && len(arguments) > 2:
-		c.key = arguments[2]
+		if c.kind, c.key = arguments[0], arguments[2]; c.is("EVAL") {
+			c.kind = fmt.Sprintf("%x", sha1.Sum([]byte(c.kind)))
+		}
+		c.hasNumber = slices.ContainsFunc(arguments[3:], func(s string) bool { return number(s) > 0 })
+	case c.is("LOCK.MACQUIRE") && len(arguments) > 1:
+		c.key = arguments[1]
 	case len(arguments) > 0:
 		c.key = arguments[0]
 	}
-	c.conditional = c.is("SET") && len(arguments) > 2 &&
-		slices.ContainsFunc(arguments[2:], func(option string) bool {
-			option = strings.ToUpper(option)
-			return option == "NX" || option == "XX" || strings.HasPrefix(option, "IF")
-		})
+	switch {
+	case c.is("SESSION.CLOSE"):
+		c.session = c.key
+	case c.isNative():
+		c.parseOptions(arguments)
+	case c.is("SET") && len(arguments) > 2:
+		c.parseOptions(arguments[2:])
+	case c.is("EXPIRE", "PEXPIRE") && len(arguments) > 1:
+		c.parseOptions([]string{c.name, arguments[1]})
+	}
 	c.text = shorten(c.name, maxWordBytes)
 	for _, word := range arguments[:min(len(arguments), maxArguments)] {
 		c.text += " " + shorten(word, maxWordBytes)
 	}
 	return c
+}
+
+func (c *command) parseOptions(words []string) {
+	for i, word := range words {
+		next := words[min(i+1, len(words)-1)]
+		switch strings.ToUpper(word) {
+		case "NX", "XX", "IFEQ", "IFNE", "IFDEQ", "IFDNE":
+			c.conditional, c.kind = true, c.name+" "+word
+		case "PX", "PEXPIRE":
+			c.ttl = number(next) * ms
+		case "EX", "EXPIRE":
+			c.ttl = number(next) * 1000 * ms
+		case "SESSION":
+			c.session = next
+		case "SHARED":
+			c.shared = i > 0 // the first word is the name
+		case "WAIT":
+			c.waits = true
+		}
+	}
+}
+
+// number returns 0 if the word is not an integer.
+func number(word string) int64 {
+	n, _ := strconv.ParseInt(word, 10, 64)
+	return n
 }
 
 // shorten makes text fit on one line of a terminal.
@@ -104,84 +174,43 @@ func describeReply(reply wire.Value) string {
 	return shorten(string(reply.Text), maxReplyText)
 }
 
-// commandLog holds the commands of all workers, in the order in which they were sent.
-type commandLog struct {
-	mu       sync.Mutex
-	commands []*command
-	lastSent map[string]int64 // by worker
-	servers  map[string]bool  // those that received a command
-}
-
-func newCommandLog() *commandLog {
-	return &commandLog{lastSent: map[string]int64{}, servers: map[string]bool{}}
-}
-
-func (l *commandLog) all() []command {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	commands := make([]command, len(l.commands))
-	for i, c := range l.commands {
-		commands[i] = *c
+// classify reduces a reply to what repeats from one cycle to the next.
+func classify(reply wire.Value) string {
+	switch {
+	case reply.Type == wire.Error:
+		return classError
+	case reply.Type == wire.Bulk:
+		return "text"
+	case reply.Integer > 0:
+		return "positive"
+	case reply.Integer < 0:
+		return "0"
+	case len(reply.Elements) > 0:
+		return "list of " + classify(reply.Elements[0])
 	}
-	return commands
+	return describeReply(reply)
 }
 
-func (l *commandLog) lastSentBy(worker string) int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.lastSent[worker]
+func field(reply wire.Value, name string) int64 {
+	value, _ := reply.Lookup(name)
+	number, _ := value.Int()
+	return number
 }
 
-func (l *commandLog) serversUsed() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.servers)
-}
-
-// explainStall says what the last attempt to take the lock suggests if no worker gets it.
-func (l *commandLog) explainStall() string {
-	for _, c := range slices.Backward(l.all()) {
-		switch {
-		case c.answered == 0 || c.isHandshake():
-		case c.failed:
-			return fmt.Sprintf("the last reply to %s was the error %q", c.name, c.reply)
-		default:
-			return "the lock needs a TTL, and " + flushAdvice
+// setReply records the reply.
+func (c *command) setReply(reply wire.Value, at int64) {
+	c.answered, c.reply, c.class = at, describeReply(reply), classify(reply)
+	switch {
+	case c.is("INCR", "INCRBY") && c.reply == "1":
+		c.class = "1"
+	case c.is("SESSION.OPEN", "SESSION.RENEW"):
+		id, _ := reply.Lookup("session")
+		c.session, c.ttl = string(id.Text), field(reply, "ttl_ms")*ms
+	case c.isNativeAcquire() && field(reply, "token") > 0:
+		c.class, c.reply = classGranted, fmt.Sprint("token ", field(reply, "token"))
+		c.sent, c.earliest = at, min(at, c.earliest+field(reply, "waited_ms")*ms)
+		if c.session == "" {
+			c.ttl = cmp.Or(field(reply, "remaining_ms")*ms, c.ttl)
 		}
 	}
-	return "no server has replied"
-}
-
-// connectionLog matches the replies of one connection with its commands.
-type connectionLog struct {
-	log            *commandLog
-	worker, server string
-	pending        []*command
-	subscribed     bool // replies and commands do not match any more
-}
-
-func (c *connectionLog) request(request wire.Value, at int64) {
-	next := parseCommand(request)
-	next.worker, next.server, next.sent = c.worker, c.server, at
-	c.log.mu.Lock()
-	defer c.log.mu.Unlock()
-	c.log.lastSent[c.worker], c.log.servers[c.server] = at, true
-	c.subscribed = c.subscribed || strings.HasSuffix(next.name, "SUBSCRIBE")
-	if len(c.log.commands) < maxCommands {
-		c.log.commands = append(c.log.commands, &next)
-		if !c.subscribed {
-			c.pending = append(c.pending, &next)
-		}
-	}
-}
-
-func (c *connectionLog) reply(reply wire.Value, at int64) {
-	c.log.mu.Lock()
-	defer c.log.mu.Unlock()
-	if len(c.pending) == 0 || reply.Type == wire.Push {
-		return
-	}
-	first := c.pending[0]
-	c.pending = c.pending[1:]
-	first.answered, first.reply, first.failed = at, describeReply(reply), reply.Type == wire.Error
 }

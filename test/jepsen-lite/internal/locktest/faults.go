@@ -2,6 +2,9 @@ package locktest
 
 import (
 	"context"
+	"errors"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/coordd/coordd/internal/testkit"
@@ -14,41 +17,40 @@ type fault struct {
 	name, about string
 	// ofServers is true if the fault can make the servers lose a lock.
 	ofServers bool
-	// prepare, if not nil, runs before a holder is chosen.
-	prepare func(ctx context.Context, t *trial) error
-	// inject runs while the holder waits for the answer to "begin". It reports whether the fault
-	// has tested the lock.
-	inject func(ctx context.Context, t *trial, h *holder) (hit bool, err error)
+	// inject reports whether a rival got an answer while the fault affected a holder.
+	inject func(ctx context.Context, t *trial) (hit bool, err error)
+	// atStep, if not nil, injects the fault into a worker that is stopped between two commands.
+	atStep func(ctx context.Context, t *trial, h *holder) (hit bool, err error)
 }
 
 var faults = []fault{
 	{
-		name: "failover", about: "a replica falls behind, and then the primary is killed",
-		ofServers: true, prepare: lagReplica, inject: failover,
+		name: "failover", ofServers: true, inject: failover,
+		about: "one of two replicas falls behind, and the primary is killed; Redlock loses one server",
 	},
 	{
-		name: "partition", about: "the servers are split into two groups",
-		ofServers: true, inject: partition,
+		name: "partition", ofServers: true, inject: partition,
+		about: "the primary, or two of Redlock's servers, are cut off before or during a hold",
 	},
 	{
 		name: "restart", about: "all servers are killed and started again",
-		ofServers: true, inject: restart,
+		ofServers: true, inject: atBegin(restart),
 	},
 	{
 		name: "slow-network", about: "commands and replies are delayed",
-		inject: slowNetwork,
+		inject: atBegin(slowNetwork),
 	},
 	{
 		name: "isolate-holder", about: "the holder cannot reach the servers",
-		inject: isolateHolder,
+		inject: atBegin(isolateHolder),
 	},
 	{
-		name: "pause-holder", about: "the holder is stopped until others have taken the lock",
-		inject: pauseHolder,
+		name: "pause-holder", about: "a worker is stopped at begin, and after each command of its cycle",
+		inject: atBegin(pauseHolder), atStep: pauseHolder,
 	},
 	{
-		name: "kill-holder", about: "the holder is killed before it writes",
-		inject: killHolder,
+		name: "kill-holder", about: "a worker is killed at the same points",
+		inject: atBegin(killHolder), atStep: killHolder,
 	},
 }
 
@@ -68,46 +70,111 @@ func (t *trial) setLink(a, b string, plane network.Plane, f network.Fault) {
 	t.links.Set(b, a, plane, f)
 }
 
-// prolong keeps a holder inside until another worker begins, but only for half of the time that its
-// lock has to spare. A server that loses the lock thus lets a second worker in even if the work is
-// short, and the lock does not expire because of the harness.
-func (t *trial) prolong(ctx context.Context, h *holder) (wait func()) {
-	done, spare := make(chan struct{}), t.lockTTL()-t.work
-	go func() {
-		defer close(done)
+// atBegin injects a fault while a holder waits for the answer to "begin".
+func atBegin(
+	inject func(context.Context, *trial, *holder) (bool, error),
+) func(context.Context, *trial) (bool, error) {
+	return func(ctx context.Context, t *trial) (bool, error) {
+		h := t.workers.intercept(ctx, t.holderTimeout(), nil)
+		if h == nil {
+			return false, nil
+		}
 		defer h.proceed()
-		left := spare/2 - time.Duration(history.Now()-h.hold.begin)
-		await(ctx, left, func() bool { return t.workers.beganSince(h.hold.begin) })
-	}()
-	return func() { <-done }
-}
-
-// lagReplica stops replication until the last lock that the replica knows has expired.
-func lagReplica(ctx context.Context, t *trial) error {
-	if err := t.system.stopReplication(ctx); err != nil {
-		return err
+		h.owner = t.owner(ctx, "")
+		return inject(ctx, t, h)
 	}
-	return testkit.Sleep(ctx, t.lockTTL())
 }
 
-func failover(ctx context.Context, t *trial, h *holder) (bool, error) {
-	defer t.prolong(ctx, h)()
-	return true, t.system.failover(ctx)
+// owner identifies the current grant of the lock. It returns "" if there is none or no answer.
+func (t *trial) owner(ctx context.Context, ignored string) string {
+	key, token := t.lock.Load().acquire.key, int64(0)
+	switch {
+	case t.name != Coordd:
+		return string(t.system.ask(ctx, ignored, "DUMP", key).Text)
+	case !t.lock.Load().acquire.isNative():
+		token, _ = t.system.ask(ctx, ignored, "FENCE", key).Int()
+	default:
+		if info := t.system.ask(ctx, ignored, "LOCK.INFO", key); field(info, "holders_total") > 0 {
+			token = field(info, "token")
+		}
+	}
+	return strings.TrimPrefix(strconv.FormatInt(token, 10), "0")
 }
 
-func partition(ctx context.Context, t *trial, h *holder) (bool, error) {
-	defer t.prolong(ctx, h)()
-	if err := t.system.partition(ctx, h.name); err != nil {
+// prolong keeps a holder inside until a rival begins, or until the fault has hit: a server other
+// than the old primary has answered a rival or keeps it waiting, and the holder still has its lock.
+// A refusal alone proves nothing, because the lock may belong to another rival by then.
+func (t *trial) prolong(ctx context.Context, h *holder, old string) (hit bool) {
+	defer h.proceed()
+	t.workers.locked(func() { h.hold.prolonged = true })
+	since, waits := history.Now(), t.lock.Load().waits
+	await(ctx, t.holderTimeout()+t.detection(), func() bool {
+		answered := t.commands.rivalAnswered(h.name, old, since)
+		if t.seesOwner {
+			hit = (answered || waits) && h.owner != "" && t.owner(ctx, old) == h.owner
+		} else if answered && history.Now()-h.hold.begin < int64(t.lockTTL())/2 {
+			hit = !await(ctx, t.lockTTL()/4, func() bool { return t.workers.beganSince(since) })
+		}
+		return hit || t.workers.beganSince(h.hold.begin)
+	})
+	return hit
+}
+
+// during runs a test while the servers recover.
+func during(recovery func() error, test func() bool) (bool, error) {
+	hit := make(chan bool)
+	go func() { hit <- test() }()
+	err := recovery()
+	return <-hit, err
+}
+
+func failover(ctx context.Context, t *trial) (bool, error) {
+	// The last lock that the lagging replica knows must have expired.
+	if err := errors.Join(t.system.lagReplica(ctx), testkit.Sleep(ctx, t.lockTTL())); err != nil {
 		return false, err
 	}
-	return true, testkit.Sleep(ctx, t.lockTTL()+2*time.Second)
+	return atBegin(func(ctx context.Context, t *trial, h *holder) (bool, error) {
+		old, err := t.system.killPrimary(ctx)
+		if err != nil {
+			return false, err
+		}
+		return during(func() error { return t.system.replace(ctx, old) },
+			func() bool { return t.prolong(ctx, h, old) })
+	})(ctx, t)
+}
+
+// partition begins in turn while the lock is free, so that the isolated primary may grant it, and
+// during a hold, which the next primary must know.
+func partition(ctx context.Context, t *trial) (bool, error) {
+	split := func(ctx context.Context, t *trial, h *holder) (bool, error) {
+		old, err := t.system.partition(ctx)
+		if err != nil {
+			return false, err
+		}
+		return during(func() error {
+			return errors.Join(t.system.replace(ctx, old), testkit.Sleep(ctx, 2*time.Second))
+		}, func() bool {
+			if h == nil {
+				if h = t.workers.intercept(ctx, t.holderTimeout(), nil); h == nil {
+					return false
+				}
+				h.owner = t.owner(ctx, "")
+			}
+			return t.prolong(ctx, h, old)
+		})
+	}
+	if t.partitions++; t.partitions%2 == 1 && t.name != Redlock &&
+		await(ctx, time.Second+t.work, func() bool { return t.owner(ctx, "") == "" }) {
+		return split(ctx, t, nil)
+	}
+	return atBegin(split)(ctx, t)
 }
 
 func restart(ctx context.Context, t *trial, h *holder) (bool, error) {
-	defer t.prolong(ctx, h)()
 	t.note("kill all servers and start them again")
 	t.system.killAll()
-	return true, t.system.heal(ctx)
+	return during(func() error { return t.system.heal(ctx) },
+		func() bool { return t.prolong(ctx, h, "") })
 }
 
 // slowNetwork widens the gap between two commands of a worker, in which a race can happen.
@@ -119,8 +186,7 @@ func slowNetwork(ctx context.Context, t *trial, h *holder) (bool, error) {
 			t.setLink(worker, server, network.Client, network.Fault{Delay: delay, Jitter: delay})
 		}
 	}
-	h.proceed()
-	return true, testkit.Sleep(ctx, 4*time.Second)
+	return t.prolong(ctx, h, ""), testkit.Sleep(ctx, 3*time.Second)
 }
 
 func isolateHolder(ctx context.Context, t *trial, h *holder) (bool, error) {
@@ -128,26 +194,32 @@ func isolateHolder(ctx context.Context, t *trial, h *holder) (bool, error) {
 	for server := range t.system.servers() {
 		t.setLink(h.name, server, network.Client, cut)
 	}
-	h.proceed()
-	return true, testkit.Sleep(ctx, t.lockTTL()+time.Second)
+	return t.prolong(ctx, h, ""), testkit.Sleep(ctx, t.lockTTL()+time.Second/2)
 }
 
 // pauseHolder resumes the holder after a second worker has written, and while a third hold is in
 // progress. The holder's write is then stale, and its release meets another worker's lock.
 func pauseHolder(ctx context.Context, t *trial, h *holder) (bool, error) {
 	t.note("pause %s", h.name)
-	resume := t.workers.pause(h)
-	defer resume()
-	if !await(ctx, t.holderTimeout(), func() bool { return t.workers.wroteSince(h.hold.begin) }) {
-		t.note("resume %s; no other worker has written", h.name)
-		return false, nil
-	}
-	if next := t.workers.intercept(ctx, t.holderTimeout()); next != nil {
-		defer t.prolong(ctx, next)()
+	from := history.Now()
+	t.workers.setPaused(h.worker, true)
+	hit := await(ctx, t.holderTimeout()+t.work, func() bool { return t.workers.wroteSince(from) })
+	var next *holder
+	if hit {
+		next = t.workers.intercept(ctx, t.holderTimeout(), nil)
 	}
 	t.note("resume %s", h.name)
-	resume()
-	return true, nil
+	t.record.pauses = append(t.record.pauses, interval{h.name, from, history.Now()})
+	t.workers.setPaused(h.worker, false)
+	h.proceed()
+	if next != nil {
+		t.workers.locked(func() { next.hold.prolonged = true })
+		await(ctx, min(t.lockTTL()*3/4, t.work+3*time.Second), func() bool {
+			return t.workers.beganSince(next.hold.begin)
+		})
+		next.proceed()
+	}
+	return hit, nil
 }
 
 func killHolder(_ context.Context, t *trial, h *holder) (bool, error) {

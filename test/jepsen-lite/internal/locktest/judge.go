@@ -1,7 +1,6 @@
 package locktest
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,14 +15,19 @@ const minHolds = 20
 
 // judge turns the record of a trial into its part of the report.
 func judge(r *record) report.LockSystem {
-	slices.SortStableFunc(r.commands, func(a, b command) int { return cmp.Compare(a.sent, b.sent) })
+	r.endIdleHolds()
 	s := report.LockSystem{
 		Name: r.system, Title: titles[r.system], TTL: rounded(int64(r.ttl)), Holds: len(r.holds),
 		Tokens: slices.ContainsFunc(r.holds, func(h hold) bool { return h.token != 0 }),
 	}
 	overlaps := r.overlaps()
+	if why := r.unsupported(overlaps); why != "" {
+		r.injections = nil
+		s.Verdict, s.Problems, s.Faults = check.Unknown, []string{why}, r.faultRows(nil)
+		return s
+	}
 	counts, refused := r.count(overlaps)
-	s.Faults = r.faultRows()
+	s.Faults = r.faultRows(overlaps)
 	s.Verdict = check.Valid
 	for i, o := range overlaps {
 		harmless := o.cause.unavoidable && counts[i].Lost == 0 &&
@@ -43,14 +47,50 @@ func judge(r *record) report.LockSystem {
 	for _, group := range s.Causes() {
 		s.Cases[group.First].Timeline = r.timeline(overlaps[group.First])
 	}
-	if problem := r.wrongTokens(refused, overlaps); problem != "" {
-		s.Verdict, s.Problems = check.Invalid, append(s.Problems, problem)
+	for _, problem := range []string{r.missingGrants(), r.wrongTokens(refused, overlaps)} {
+		if problem != "" {
+			s.Verdict, s.Problems = check.Invalid, append(s.Problems, problem)
+		}
+	}
+	if r.stuck {
+		s.Verdict = check.Invalid
 	}
 	s.Problems = append(s.Problems, r.gaps(s.Faults)...)
 	if len(s.Problems) > 0 {
 		s.Verdict = check.Worst(s.Verdict, check.Unknown)
 	}
 	return s
+}
+
+// endIdleHolds removes the overlaps that are no fault of the program or of the servers. The lock
+// had expired or was released, and its holder either never wrote, or would have finished in time if
+// the harness had not kept it waiting.
+func (r *record) endIdleHolds() {
+	for i, h := range r.holds {
+		rival := r.nextBegin(h.worker, h.begin)
+		prolonged := h.prolonged && h.begin+h.work() < rival
+		switch {
+		case !h.wrote && r.hasExpired(i, h.begin):
+			r.holds[i].end = h.begin
+		case rival > h.end || h.wrote && !prolonged:
+		case r.hasExpired(i, rival), r.lease(i, rival).ttl == 0,
+			slices.ContainsFunc(r.commandsOf(h.worker, h.begin, rival), func(c command) bool {
+				return r.lock.isRelease(c) || c.isNativeRelease()
+			}):
+			r.holds[i].end, r.holds[i].wrote = rival, false
+		}
+	}
+}
+
+// missingGrants describes the holds without a grant, which are wrong even without an overlap.
+func (r *record) missingGrants() string {
+	for i, h := range r.holds {
+		if r.lacksGrant(i) {
+			return fmt.Sprintf("%s began without a grant at %v; check the result of the acquire",
+				h.worker, rounded(h.begin-r.start))
+		}
+	}
+	return ""
 }
 
 // count attributes each lost update to an overlap. It also returns the holds that were refused.
@@ -98,7 +138,7 @@ func (r *record) wrongTokens(refused []int, overlaps []overlap) string {
 }
 
 // faultRows returns a row for the time without faults, and one for each planned fault.
-func (r *record) faultRows() []report.LockFault {
+func (r *record) faultRows(overlaps []overlap) []report.LockFault {
 	rows := []report.LockFault{{}}
 	for _, f := range faults {
 		if !slices.Contains(r.planned, f.name) {
@@ -106,13 +146,30 @@ func (r *record) faultRows() []report.LockFault {
 		}
 		row := report.LockFault{Name: f.name, About: f.about}
 		for _, one := range r.injections {
-			if one.name == f.name && one.hit {
+			harmed := slices.ContainsFunc(overlaps, func(o overlap) bool {
+				return !o.cause.unavoidable && o.at >= one.from && o.at <= one.until
+			})
+			switch {
+			case one.name != f.name:
+			case one.hit || harmed:
 				row.Hits++
+			case one.outlasts:
+				row.Outlasted++
 			}
 		}
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// missed returns the faults that have tested nothing.
+func missed(rows []report.LockFault) (names []string) {
+	for _, row := range rows[1:] {
+		if row.Hits+row.Outlasted == 0 {
+			names = append(names, row.Name)
+		}
+	}
+	return names
 }
 
 // gaps lists the reasons why the trial has tested less than it should.
@@ -127,15 +184,9 @@ func (r *record) gaps(rows []report.LockFault) (gaps []string) {
 	if !slices.ContainsFunc(r.holds, func(h hold) bool { return h.worker != r.holds[0].worker }) {
 		gaps = append(gaps, "the lock never passed from one worker to another")
 	}
-	var missed []string
-	for _, row := range rows[1:] {
-		if row.Hits == 0 {
-			missed = append(missed, row.Name)
-		}
+	if missed := missed(rows); missed != nil {
+		gaps = append(gaps, "no rival got an answer while a holder still had its lock, which had "+
+			"expired or was lost; try a longer TTL for these faults: "+strings.Join(missed, ", "))
 	}
-	if len(missed) > 0 {
-		gaps = append(gaps, "these faults never hit a holder, because the program or the machine "+
-			"was too slow: "+strings.Join(missed, ", "))
-	}
-	return gaps
+	return append(gaps, r.untested...)
 }

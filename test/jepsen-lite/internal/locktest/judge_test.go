@@ -14,8 +14,6 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-const ms = int64(time.Millisecond)
-
 // script builds a record. Its times are in milliseconds, and its TTL is 2,000.
 type script struct{ record }
 
@@ -30,16 +28,17 @@ func newScript(tokens bool) *script {
 		}
 		s.locked([]string{"a", "b"}[i%2], 100+i*200, 200+i*200, token)
 	}
-	return s.fault("kill-holder", 100, 200)
+	return s.fault("kill-holder", 4_000, 4_200)
 }
 
+// send adds a command. The reply is in RESP with spaces for line ends, or empty if there is none.
 func (s *script) send(worker string, at int64, line, reply string) *script {
-	var request wire.Value
-	for _, word := range strings.Fields(line) {
-		request.Elements = append(request.Elements, wire.Value{Text: []byte(word)})
+	c := parseCommand(strings.Fields(line))
+	c.worker, c.sent, c.earliest = worker, at*ms, at*ms
+	raw := strings.NewReader(strings.ReplaceAll(reply+" ", " ", "\r\n"))
+	if value, err := wire.NewReplies(raw, wire.ReplyLimits{}).Read(); err == nil {
+		c.setReply(value, (at+2)*ms)
 	}
-	c := parseCommand(request)
-	c.worker, c.sent, c.answered, c.reply = worker, at*ms, (at+2)*ms, reply
 	s.commands = append(s.commands, c)
 	return s
 }
@@ -54,26 +53,39 @@ func (s *script) inside(worker string, from, until, token int64) *script {
 
 // locked adds a hold with its SET.
 func (s *script) locked(worker string, from, until, token int64) *script {
-	return s.send(worker, from-5, "SET job v NX PX 2000", "OK").inside(worker, from, until, token)
+	return s.send(worker, from-5, "SET job v NX PX 2000", "+OK").inside(worker, from, until, token)
 }
 
 // pausedUntil pauses the last hold.
 func (s *script) pausedUntil(at int64) *script {
 	h := &s.holds[len(s.holds)-1]
-	h.paused, h.answered = true, at*ms
+	h.answered, s.pauses = at*ms, append(s.pauses, interval{h.worker, h.begin, at * ms})
 	return s.fault("pause-holder", h.begin/ms, at+500)
 }
 
 func (s *script) fault(name string, from, until int64) *script {
 	f := faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })]
 	s.planned = append(s.planned, name)
-	s.injections = append(s.injections, injection{f, from * ms, until * ms, true})
+	s.injections = append(s.injections, injection{f, from * ms, until * ms, true, false})
 	return s
 }
 
 func (s *script) judge() report.LockSystem {
 	slices.SortFunc(s.holds, func(a, b hold) int { return cmp.Compare(a.begin, b.begin) })
+	s.inferLock()
 	return judge(&s.record)
+}
+
+// prolongedUntil delays the answer to the last hold.
+func (s *script) prolongedUntil(at int64) *script {
+	s.holds[len(s.holds)-1].prolonged, s.holds[len(s.holds)-1].answered = true, at*ms
+	return s
+}
+
+// failingOver returns a run in which a is inside during a failover.
+func failingOver() *script {
+	return newScript(false).fault("failover", 9_000, 14_000).locked("a", 10_000, 13_000, 0).
+		prolongedUntil(12_900)
 }
 
 // pause returns a run in which a is paused while b writes twice.
@@ -98,25 +110,25 @@ func TestJudgeExplainsOverlaps(t *testing.T) {
 			pause(100, 101, 102), check.Valid, "pause-holder:paused", counts{Overlaps: 1, Stopped: 2},
 		},
 		"pause with a constant token": {
-			pause(100, 100, 100), check.Invalid, "pause-holder:paused", counts{Overlaps: 1, Lost: 2},
+			pause(100, 100, 100), check.Invalid, "pause-holder:same-token", counts{Overlaps: 1, Lost: 2},
 		},
 		"the paused holder has no token": {
 			pause(0, 101, 102), check.Invalid, "pause-holder:paused", counts{Overlaps: 1, Lost: 2},
 		},
 		"release that compares": {
 			pause(100, 101, 102).locked("b", 12_800, 13_500, 103).
-				send("a", 13_001, "EVALSHA sha 1 job v", "0"),
+				send("a", 13_001, "EVALSHA sha 1 job v", ":0"),
 			check.Valid, "pause-holder:paused", counts{Overlaps: 1, Stopped: 1},
 		},
 		"release that does not compare": {
 			pause(100, 101, 102).locked("b", 12_800, 13_500, 103).
-				send("a", 13_001, "DEL job", "1").locked("c", 13_100, 13_200, 104),
+				send("a", 13_001, "DEL job", ":1").locked("c", 13_100, 13_200, 104),
 			check.Invalid, "pause-holder:paused pause-holder:unchecked-release",
 			counts{Overlaps: 2, Stopped: 2},
 		},
 		"DEL that is sent again after a failover": {
 			newScript(true).fault("failover", 9_000, 11_000).locked("a", 10_000, 10_900, 100).
-				send("c", 10_500, "DEL job", "1").locked("b", 10_600, 10_700, 101),
+				send("c", 10_500, "DEL job", ":1").locked("b", 10_600, 10_700, 101),
 			check.Invalid, "failover:unchecked-release", counts{Overlaps: 1, Stopped: 1},
 		},
 		"work longer than the TTL": {
@@ -125,24 +137,57 @@ func TestJudgeExplainsOverlaps(t *testing.T) {
 		},
 		"renewal that a fault blocks": {
 			newScript(true).locked("a", 10_000, 13_000, 100).fault("isolate-holder", 10_000, 13_000).
-				send("a", 11_000, "PEXPIRE job 2000", "0").locked("b", 12_100, 12_200, 101),
+				send("a", 11_000, "PEXPIRE job 2000", ":0").locked("b", 12_100, 12_200, 101),
 			check.Valid, "isolate-holder:delayed", counts{Overlaps: 1, Stopped: 1},
 		},
 		"overlap although the lock was renewed": {
 			newScript(true).locked("a", 10_000, 13_000, 100).
-				send("a", 11_500, "PEXPIRE job 2000", "1").locked("b", 12_100, 12_200, 101),
+				send("a", 11_500, "PEXPIRE job 2000", ":1").locked("b", 12_100, 12_200, 101),
 			check.Invalid, ":unexplained", counts{Overlaps: 1, Stopped: 1},
 		},
 		"reply that arrives after the TTL": {
-			newScript(true).send("a", 10_000, "SET job v NX PX 2000", "OK").
+			newScript(true).send("a", 10_000, "SET job v NX PX 2000", "+OK").
 				locked("b", 12_100, 12_300, 101).inside("a", 12_200, 12_250, 100),
 			check.Valid, ":delayed", counts{Overlaps: 1, Stopped: 1},
 		},
 		"check and then SET": {
-			newScript(false).send("a", 10_000, "GET job", "nil").send("b", 10_001, "GET job", "nil").
-				send("a", 10_010, "SET job a PX 2000", "OK").send("b", 10_011, "SET job b PX 2000", "OK").
+			newScript(false).send("a", 10_000, "GET job", "_").send("b", 10_001, "GET job", "_").
+				send("a", 10_010, "SET job a PX 2000", "+OK").send("b", 10_011, "SET job b PX 2000", "+OK").
 				inside("a", 10_020, 10_100, 0).inside("b", 10_021, 10_101, 0),
 			check.Invalid, ":check-then-set", counts{Overlaps: 1, Lost: 1},
+		},
+		"expiry that the harness has caused": {
+			failingOver().locked("b", 12_100, 12_200, 0), check.Valid, "", counts{},
+		},
+		"unanswered DEL before the first grant": {
+			failingOver().send("c", 9_500, "DEL job", "").locked("b", 10_100, 10_200, 0),
+			check.Invalid, "failover:unexplained", counts{Overlaps: 1, Lost: 1},
+		},
+		"begin after an error": {
+			failingOver().send("b", 10_050, "SET job v NX", "-LOADING").inside("b", 10_100, 10_200, 0),
+			check.Invalid, "failover:no-grant", counts{Overlaps: 1, Lost: 1},
+		},
+		"begin after a refusal, without an overlap": {
+			newScript(true).send("a", 8_000, "SET job v NX", "_").send("a", 9_000, "SET job v NX", "_").
+				inside("a", 9_100, 9_200, 100),
+			check.Invalid, "", counts{},
+		},
+		"grant that is confirmed after a lost reply": {
+			newScript(true).send("a", 8_000, "SET job v NX", "").send("a", 9_000, "FENCE job v", ":100").
+				inside("a", 9_100, 9_200, 100),
+			check.Valid, "", counts{},
+		},
+		"another name": {
+			failingOver().send("b", 10_050, "SET other v NX", "+OK").inside("b", 10_100, 10_200, 0),
+			check.Unknown, "", counts{},
+		},
+		"session that expires a TTL after its renewal": {
+			new(script).fault("restart", 0, 9_000).
+				send("a", 100, "SESSION.RENEW 1-0 s", "%2 +session +1-0 +ttl_ms :3000").
+				send("a", 1_000, "LOCK.ACQUIRE job SESSION 1-0 s", "%1 +token :1").
+				send("b", 3_200, "LOCK.ACQUIRE job PX 3000", "%1 +token :2").
+				inside("a", 1_010, 3_400, 1).inside("b", 3_210, 3_300, 2),
+			check.Unknown, "restart:delayed", counts{Overlaps: 1, Stopped: 1}, // it has too few holds
 		},
 		"failover, although tokens save the update": {
 			newScript(true).fault("failover", 9_000, 11_000).
@@ -165,10 +210,10 @@ func TestJudgeExplainsOverlaps(t *testing.T) {
 	}
 }
 
-func TestOverlapWithoutLossOrTokenIsInvalid(t *testing.T) {
+func TestExpiredHolderMayGiveUp(t *testing.T) {
 	run := pause(0, 0, 0)
 	run.holds[minHolds].wrote = false
-	if got := run.judge(); got.Verdict != check.Invalid || got.Lost != 0 {
+	if got := run.judge(); got.Verdict != check.Valid || got.Lost != 0 {
 		t.Errorf("got %s with %d lost updates", got.Verdict, got.Lost)
 	}
 }
@@ -182,10 +227,10 @@ func TestDecreasingTokensAreInvalid(t *testing.T) {
 
 func TestIncompleteRunIsUnknown(t *testing.T) {
 	for want, change := range map[string]func(*script){
-		"only 19 times":   func(s *script) { s.holds = s.holds[1:] },
-		"slow: kill-hold": func(s *script) { s.injections[0].hit = false },
-		"slow: restart":   func(s *script) { s.planned = append(s.planned, "restart") },
-		"crashed":         func(s *script) { s.problem = "crashed" },
+		"only 19 times":     func(s *script) { s.holds = s.holds[1:] },
+		"faults: kill-hold": func(s *script) { s.injections[0].hit = false },
+		"faults: restart":   func(s *script) { s.planned = append(s.planned, "restart") },
+		"crashed":           func(s *script) { s.problem = "crashed" },
 		"never passed": func(s *script) {
 			for i := range s.holds {
 				s.holds[i].worker = "a"
@@ -210,7 +255,7 @@ func TestCrashDoesNotHideOverlap(t *testing.T) {
 }
 
 func TestReportEscapesProgramText(t *testing.T) {
-	run := pause(0, 0, 0).send("a", 10_500, "GET <script>", "nil")
+	run := pause(0, 0, 0).send("a", 10_500, "GET <script>", "_")
 	run.problem = "<script>"
 	locks := report.Locks{Command: "<script>", Systems: []report.LockSystem{run.judge()}}
 	var page strings.Builder
@@ -220,5 +265,13 @@ func TestReportEscapesProgramText(t *testing.T) {
 	if text := page.String(); strings.Contains(text, "<script>") ||
 		strings.Count(text, "&lt;script&gt;") != 3 || !strings.Contains(text, `class="both"`) {
 		t.Errorf("the page has unescaped text, or lacks the text or the chart:\n%s", text)
+	}
+}
+
+func TestPasswordsAreNotRecorded(t *testing.T) {
+	for _, line := range []string{"auth secret", "HELLO 3 AUTH u secret"} {
+		if c := parseCommand(strings.Fields(line)); strings.Contains(c.text+c.key, "secret") {
+			t.Errorf("recorded %+v", c)
+		}
 	}
 }

@@ -28,12 +28,20 @@ type user struct {
 	runs []string // the page's calls of the harness
 }
 
-// newUser follows the page up to its calls of the harness.
+// newUser installs the programs into the user's directory.
 func newUser(t *testing.T) *user {
-	root, bin := checkout.Root(t.Context()), t.TempDir()
+	if !*runPrograms {
+		t.Skip("it takes minutes; pass -programs")
+	}
 	u := &user{dir: t.TempDir()}
-	u.env = append(os.Environ(), "GOBIN="+bin, "PATH="+bin+":"+os.Getenv("PATH"))
-	u.mustRun(t, root, "go install ./cmd/coordd ./test/jepsen-lite")
+	u.env = append(os.Environ(), "GOBIN="+u.dir, "PATH="+u.dir+":"+os.Getenv("PATH"))
+	u.mustRun(t, checkout.Root(t.Context()), "go install ./cmd/coordd ./test/jepsen-lite")
+	return u
+}
+
+// followPage follows the page up to its calls of the harness.
+func (u *user) followPage(t *testing.T) {
+	root := checkout.Root(t.Context())
 	blocks, err := pages.ReadBlocks(filepath.Join(root, "docs", "test-your-locks.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +62,6 @@ func newUser(t *testing.T) *user {
 			}
 		}
 	}
-	return u
 }
 
 func (u *user) command(t *testing.T, dir, line string) *exec.Cmd {
@@ -71,15 +78,12 @@ func (u *user) mustRun(t *testing.T, dir, line string) {
 }
 
 // locks runs the harness, checks its exit code, and returns the result for each system.
-func (u *user) locks(t *testing.T, arguments string, wantCode int) map[string]report.LockSystem {
+func (u *user) locks(t *testing.T, arguments string) map[string]report.LockSystem {
 	t.Helper()
-	out := t.TempDir()
+	out := t.ArtifactDir()
 	command := u.command(t, u.dir, "exec jepsen-lite locks --out '"+out+"' "+arguments)
-	output, err := command.Output()
+	output, _ := command.Output() // the exit code is checked below
 	t.Logf("jepsen-lite locks %s\n%s", arguments, output)
-	if code := command.ProcessState.ExitCode(); code != wantCode {
-		t.Errorf("got exit code %d (%v), want %d", code, err, wantCode)
-	}
 	var result report.Locks
 	text, err := os.ReadFile(filepath.Join(out, ResultFile))
 	if err == nil {
@@ -88,12 +92,13 @@ func (u *user) locks(t *testing.T, arguments string, wantCode int) map[string]re
 	if err != nil {
 		t.Fatal(err)
 	}
+	want := slices.Index([]check.Verdict{check.Valid, check.Invalid, check.Unknown}, result.Verdict)
+	if code := command.ProcessState.ExitCode(); code != want {
+		t.Errorf("got exit code %d, want %d", code, want)
+	}
 	systems := map[string]report.LockSystem{}
 	for _, system := range result.Systems {
 		systems[system.Name] = system
-		if len(system.Problems) > 0 {
-			t.Errorf("%s: %q", system.Name, system.Problems)
-		}
 	}
 	return systems
 }
@@ -110,8 +115,8 @@ func lostIn(system report.LockSystem, fault string) (lost int) {
 // expectOnlyExpiries checks that workers overlapped, and only after a lock had expired.
 func expectOnlyExpiries(t *testing.T, system report.LockSystem) {
 	t.Helper()
-	if len(system.Cases) == 0 {
-		t.Errorf("%s: no holder was paused beyond its TTL", system.Name)
+	if len(system.Cases) == 0 || len(system.Problems) > 0 {
+		t.Errorf("%s: %d overlaps, problems %q", system.Name, len(system.Cases), system.Problems)
 	}
 	for _, one := range system.Cases {
 		if one.Cause != pausedBeyondTTL.name && one.Cause != delayedBeyondTTL.name {
@@ -128,49 +133,32 @@ func expectSavedByTokens(t *testing.T, system report.LockSystem) {
 	}
 }
 
-func TestPrograms(t *testing.T) {
-	if !*runPrograms {
-		t.Skip("it takes minutes; pass -programs")
-	}
+func TestProgramsOfThePage(t *testing.T) {
 	u := newUser(t)
+	u.followPage(t)
 	if len(u.runs) != 3 {
 		t.Fatalf("the page has the runs %q, but the test knows three", u.runs)
 	}
 	t.Run("redis-py", func(t *testing.T) {
 		t.Parallel()
-		systems := u.locks(t, u.runs[0], 1)
+		systems := u.locks(t, u.runs[0])
 		expectOnlyExpiries(t, systems[Coordd])
-		if lostIn(systems[Redis], "failover") == 0 || lostIn(systems[Coordd], "pause-holder") == 0 {
-			t.Error("want lost updates in a failover of Redis, and in a pause on coordd")
+		if lostIn(systems[Redis], "pause-holder") == 0 || lostIn(systems[Coordd], "pause-holder") == 0 {
+			t.Error("want lost updates in a pause on Redis and on coordd")
 		}
 	})
 	t.Run("redis-py with tokens", func(t *testing.T) {
 		t.Parallel()
-		expectSavedByTokens(t, u.locks(t, u.runs[1], 0)[Coordd])
+		expectSavedByTokens(t, u.locks(t, u.runs[1])[Coordd])
 	})
 	t.Run("node-redlock", func(t *testing.T) {
 		t.Parallel()
-		systems := u.locks(t, u.runs[2], 1)
+		systems := u.locks(t, u.runs[2])
 		expectSavedByTokens(t, systems[Coordd])
-		if lostIn(systems[Redis], "failover") == 0 || lostIn(systems[Redlock], "pause-holder") == 0 {
-			t.Error("want lost updates in a failover of Redis, and in a pause on Redlock")
+		expectOnlyExpiries(t, systems[Redis])
+		expectOnlyExpiries(t, systems[Redlock])
+		if lostIn(systems[Redis], "pause-holder") == 0 || lostIn(systems[Redlock], "pause-holder") == 0 {
+			t.Error("want lost updates in a pause on Redis and on Redlock")
 		}
 	})
-	// These programs pass their tokens, so only the cause of an overlap makes them invalid.
-	for _, mistake := range []cause{uncheckedRelease, shortTTL, checkThenSet} {
-		t.Run(mistake.name, func(t *testing.T) {
-			t.Parallel()
-			program, err := filepath.Abs(filepath.Join("testdata", mistake.name+".py"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			system := u.locks(t, "--systems coordd -- venv/bin/python '"+program+"'", 1)[Coordd]
-			groups := slices.DeleteFunc(system.Causes(), func(g report.LockCause) bool {
-				return g.Case.Harmless
-			})
-			if len(groups) == 0 || groups[0].Case.Cause != mistake.name {
-				t.Errorf("got the causes %+v", groups)
-			}
-		})
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"sort"
 	"time"
@@ -22,7 +23,12 @@ type record struct {
 	commands   []command
 	injections []injection
 	notes      []note
-	problem    string // why the trial ended early
+	pauses     []interval
+	lock       lock
+	problem    string   // why the trial ended early
+	stuck      bool     // the problem is a lock that never expires
+	untested   []string // faults that were planned between two commands, but did not happen
+	dataDir    string   // of the servers
 }
 
 // injection is one occurrence of a fault. It lasts until the workers have recovered.
@@ -30,6 +36,24 @@ type injection struct {
 	fault
 	from, until int64
 	hit         bool
+	// outlasts is true if the set-up lets every lock expire before a rival can ask the new primary.
+	outlasts bool
+}
+
+// interval is the time in which a worker was paused.
+type interval struct {
+	worker      string
+	from, until int64
+}
+
+// pausedFor returns the length of the pause that a worker had during an interval, or 0.
+func (r *record) pausedFor(worker string, from, until int64) int64 {
+	for _, pause := range r.pauses {
+		if pause.worker == worker && pause.from <= until && pause.until >= from {
+			return pause.until - pause.from
+		}
+	}
+	return 0
 }
 
 // note is an action of the harness.
@@ -56,39 +80,40 @@ func (r *record) commandsBetween(from, until int64) []command {
 	return r.commands[index(from):index(max(from, until+1))]
 }
 
-func (r *record) commandsOf(worker string, from, until int64) []command {
-	return slices.DeleteFunc(slices.Clone(r.commandsBetween(from, until)), func(c command) bool {
-		return c.worker != worker
-	})
+func (r *record) commandsOf(worker string, from, until int64) (commands []command) {
+	for _, c := range r.commandsBetween(from, until) {
+		if c.worker == worker {
+			commands = append(commands, c)
+		}
+	}
+	return commands
 }
 
-// previousEnd returns when the worker of hold i ended its previous hold.
-func (r *record) previousEnd(i int) int64 {
-	for _, h := range slices.Backward(r.holds[:i]) {
+// before returns the commands of a worker between its previous "begin" and that of hold i.
+func (r *record) before(i int) []command {
+	from := r.start
+	for _, h := range r.holds[:i] {
 		if h.worker == r.holds[i].worker {
-			return h.end
+			from = h.begin
 		}
 	}
-	return r.start
+	return r.commandsOf(r.holds[i].worker, from, r.holds[i].begin)
 }
 
-// lastGrant returns the last command that had acquired or renewed the lock of hold i at an instant.
-// If there is none, it returns an empty command at the start of the hold.
-func (r *record) lastGrant(i int, at int64) command {
-	h := r.holds[i]
-	for _, c := range slices.Backward(r.commandsOf(h.worker, r.previousEnd(i), at)) {
-		if c.maySetTTL() && c.succeeded() && c.answered <= at {
-			return c
+// nextBegin returns when a rival of the worker first began after an instant, or math.MaxInt64.
+func (r *record) nextBegin(worker string, after int64) int64 {
+	for _, h := range r.holds {
+		if h.begin > after && h.worker != worker {
+			return h.begin
 		}
 	}
-	return command{sent: h.begin, answered: h.begin}
+	return math.MaxInt64
 }
 
 // checkBefore returns the read with which a worker found the lock free before a SET without NX.
 func (r *record) checkBefore(i int) (read, set command, found bool) {
-	h := r.holds[i]
 	var last command
-	for _, c := range r.commandsOf(h.worker, r.previousEnd(i), h.begin) {
+	for _, c := range r.before(i) {
 		switch {
 		case c.isRead():
 			last = c
@@ -97,19 +122,6 @@ func (r *record) checkBefore(i int) (read, set command, found bool) {
 		}
 	}
 	return read, set, found
-}
-
-// release returns the first command after hold i that can release a lock and was not an error.
-func (r *record) release(i int) (command, bool) {
-	h := r.holds[i]
-	if h.wrote {
-		for _, c := range r.commandsOf(h.worker, h.end, h.end+int64(cmp.Or(r.ttl, assumedTTL))) {
-			if c.mayRelease() && !c.failed {
-				return c, true
-			}
-		}
-	}
-	return command{}, false
 }
 
 func (r *record) event(at int64, who, text string) report.LockEvent {
@@ -126,7 +138,7 @@ func (r *record) holdEvents(h hold) []report.LockEvent {
 		begin = fmt.Sprint("begin ", h.token)
 	}
 	if !h.wrote {
-		end = "(killed)"
+		end = "(no write)"
 	}
 	return []report.LockEvent{r.event(h.begin, h.worker, begin), r.event(h.end, h.worker, end)}
 }

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit/redisset"
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/report"
 )
@@ -45,6 +46,8 @@ type Options struct {
 	TTL time.Duration
 	// Timeout is how long the program may make no progress, in addition to twice the TTL.
 	Timeout time.Duration
+	// Redis is the set-up of the systems Redis and Redlock.
+	Redis redisset.Setup
 	// Command is the command line that repeats the run.
 	Command string
 	// Progress receives a line for each step. It is called concurrently.
@@ -58,6 +61,8 @@ func (o Options) Validate() error {
 		return errors.New("name your program after the flags, as in: locks -- python3 worker.py")
 	case o.Workers < 2 || o.Workers > 64:
 		return errors.New("--workers must be between 2 and 64")
+	case o.Redis.Detection < 0:
+		return errors.New("--redis-detection must not be negative")
 	case o.Rounds < 1:
 		return errors.New("--rounds must be at least 1")
 	case o.TTL < 0 || o.Timeout < time.Second:
@@ -103,8 +108,14 @@ func Run(ctx context.Context, options Options) (*report.Locks, error) {
 	for i, name := range options.Systems {
 		trials.Go(func() {
 			record := runTrial(ctx, options, name)
-			result.Systems[i] = judge(record)
 			errs[i] = writeFile(filepath.Join(options.Out, name, EventsFile), record.writeEvents)
+			result.Systems[i] = judge(record)
+			result.Systems[i].Setup = options.setup(name)
+			if !slices.ContainsFunc(result.Systems[i].Cases, func(c report.LockCase) bool {
+				return c.Cause == unexplained.name || c.Cause == lostByServers.name
+			}) {
+				_ = os.RemoveAll(record.dataDir)
+			}
 		})
 	}
 	trials.Wait()

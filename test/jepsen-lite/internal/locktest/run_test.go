@@ -37,7 +37,8 @@ func TestBrokenProgramIsNamedWithItsLine(t *testing.T) {
 	for script, want := range map[string]string{
 		`echo begin; read ok; echo hello; read ok`:      `line 2 of worker_ is "hello": expected "begin"`,
 		`echo end; read ok`:                             `line 1 of worker_ is "end": expected "begin"`,
-		`echo begin; read ok; echo begin; read ok`:      `line 2 of worker_ is "begin": expected "end"`,
+		`echo begin; read ok; echo begin; read ok`:      `exited after line 2`,
+		`echo begin; read ok; echo abort; read ok`:      `exited after line 2`,
 		`echo begin None; read ok`:                      `"begin None": the token must be a positive`,
 		`echo begin; echo end; sleep 600`:               `"end": the program has not read the answer`,
 		`printf '%5000s\n' x; read ok`:                  `line 1 of worker_ is longer than`,
@@ -58,7 +59,7 @@ func TestBrokenProgramIsNamedWithItsLine(t *testing.T) {
 func TestHangingProgramIsEndedWithItsChildren(t *testing.T) {
 	t.Parallel()
 	pids := filepath.Join(t.TempDir(), "pids")
-	got := runShell(t, `sleep 600 & echo $! >>`+pids+`; echo begin; read ok; wait`,
+	got := runShell(t, `setsid sleep 600 & echo $! >>`+pids+`; echo begin; read ok; wait`,
 		10*time.Second, "failover")
 	if problems := strings.Join(got.Problems, "\n"); got.Verdict == check.Valid ||
 		!strings.Contains(problems, `hangs after line 1 ("begin")`) {

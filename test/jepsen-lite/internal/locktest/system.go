@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/coordd/coordd/internal/testkit/redisset"
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 	"github.com/coordd/coordd/test/jepsen-lite/network"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // The names of the systems.
@@ -21,11 +24,11 @@ var Systems = []string{Coordd, Redis, Redlock}
 
 var titles = map[string]string{
 	Coordd:  "coordd, three nodes",
-	Redis:   "Redis with a replica",
+	Redis:   "Redis with two replicas",
 	Redlock: "Redlock, five servers",
 }
 
-// system is a lock service. Only servers, endpoints and route may be called concurrently.
+// system is a lock service. Only servers, endpoints, route and ask may be called concurrently.
 type system interface {
 	// servers maps the name of each server to its address.
 	servers() map[string]string
@@ -33,35 +36,44 @@ type system interface {
 	endpoints() int
 	// route lists the servers to try for a new connection.
 	route(worker string, endpoint int) []string
+	// ask returns the reply of the primary, unless that is the ignored server, or the most common
+	// reply of independent servers. It returns the zero value if there is none.
+	ask(ctx context.Context, ignored string, words ...string) wire.Value
 
 	// heal starts the servers that do not run, and waits until all of them serve.
 	heal(ctx context.Context) error
-	// stopReplication cuts one replica off from its primary.
-	stopReplication(ctx context.Context) error
-	// failover kills the primary and lets another server replace it.
-	failover(ctx context.Context) error
-	// partition cuts the primary off from the other servers, which replace it. The holder stays
-	// connected to the server that it uses.
-	partition(ctx context.Context, holder string) error
+	// lagReplica cuts one of the two replicas off from the primary.
+	lagReplica(ctx context.Context) error
+	// killPrimary kills the primary, or one independent server, and returns its name.
+	killPrimary(ctx context.Context) (string, error)
+	// partition cuts a minority off. It returns the name of the primary, which is part of it.
+	partition(ctx context.Context) (string, error)
+	// replace waits until another server has taken over from the old primary.
+	replace(ctx context.Context, old string) error
 	// killAll kills all servers.
 	killAll()
 }
 
 func (t *trial) newSystem() (system, error) {
-	switch t.name {
-	case Coordd:
+	if t.name == Coordd {
 		nodes, err := cluster.New(cluster.Config{
-			Binary: t.options.Coordd, DataDir: t.dataDir, LogDir: t.dir, Nodes: 3,
+			Binary: t.options.Coordd, DataDir: t.record.dataDir, LogDir: t.dir, Nodes: 3,
 			Ended: func(node string, how error) {
 				t.fail(fmt.Errorf("the node %s has exited: %w", node, how))
 			},
 		}, t.group, t.links)
 		return &coorddCluster{trial: t, cluster: nodes}, err
-	case Redis:
-		return newRedisPair(t)
 	}
-	servers, err := newRedisServers(t, 5)
-	return &redlockServers{servers}, err
+	set, err := redisset.New(t.options.Redis, t.name == Redis, t.group, t.links, t.record.dataDir)
+	return &redisSystem{trial: t, Set: set}, err
+}
+
+// setup describes a system for the report.
+func (o Options) setup(system string) string {
+	if system == Coordd {
+		return "The nodes have their default settings. A majority syncs every write to disk."
+	}
+	return o.Redis.Describe(system == Redis)
 }
 
 // coorddCluster is three nodes behind a load balancer.
@@ -97,10 +109,10 @@ func (c *coorddCluster) heal(ctx context.Context) error {
 }
 
 // cutLeader cuts the links between the leader and a number of its followers.
-func (c *coorddCluster) cutLeader(ctx context.Context, followers int) error {
+func (c *coorddCluster) cutLeader(ctx context.Context, followers int) (string, error) {
 	leader, err := c.cluster.Leader(ctx)
 	if err != nil {
-		return err
+		return "", err
 	}
 	for _, node := range c.cluster.Nodes() {
 		if node != leader && followers > 0 {
@@ -110,27 +122,54 @@ func (c *coorddCluster) cutLeader(ctx context.Context, followers int) error {
 			c.setLink(leader.Name, node.Name, network.Gossip, cut)
 		}
 	}
-	return nil
+	return leader.Name, nil
 }
 
-func (c *coorddCluster) stopReplication(ctx context.Context) error { return c.cutLeader(ctx, 1) }
+func (c *coorddCluster) lagReplica(ctx context.Context) error {
+	_, err := c.cutLeader(ctx, 1)
+	return err
+}
 
-func (c *coorddCluster) partition(ctx context.Context, _ string) error {
+func (c *coorddCluster) partition(ctx context.Context) (string, error) {
 	return c.cutLeader(ctx, 2)
 }
 
-func (c *coorddCluster) failover(ctx context.Context) error {
+func (c *coorddCluster) killPrimary(ctx context.Context) (string, error) {
 	leader, err := c.cluster.Leader(ctx)
 	if err != nil {
-		return err
+		return "", err
 	}
 	c.note("kill the leader %s", leader.Name)
 	leader.Kill()
 	c.links.Heal() // if leadership has moved since the cut, the other two could not reach each other
-	if leader, err = c.cluster.LeaderOtherThan(ctx, leader); err == nil {
+	return leader.Name, nil
+}
+
+func (c *coorddCluster) leader(ctx context.Context, ignored string) (*cluster.Node, error) {
+	for _, node := range c.cluster.Nodes() {
+		if node.Name == ignored {
+			return c.cluster.LeaderOtherThan(ctx, node)
+		}
+	}
+	return c.cluster.Leader(ctx)
+}
+
+func (c *coorddCluster) replace(ctx context.Context, old string) error {
+	leader, err := c.leader(ctx, old)
+	if err == nil {
 		c.note("%s is the leader", leader.Name)
 	}
 	return err
+}
+
+func (c *coorddCluster) ask(ctx context.Context, ignored string, words ...string) wire.Value {
+	if leader, err := c.leader(ctx, ignored); err == nil {
+		reply, err := respclient.Once(leader.RedisAddr, serverTimeout, words...)
+		if err == nil && reply.Err() == nil {
+			return reply
+		}
+	}
+	return wire.Value{}
 }
 
 func (c *coorddCluster) killAll() {

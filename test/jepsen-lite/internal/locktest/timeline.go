@@ -13,12 +13,8 @@ const maxHoldCommands = 8
 
 // timeline collects the holds around an overlap, and the lines and commands that led to it.
 func (r *record) timeline(o overlap) *report.LockTimeline {
-	involved := []int{o.stale, o.other}
-	if o.releaser >= 0 {
-		involved = append(involved, o.releaser)
-	}
 	t := &report.LockTimeline{Start: r.start, From: o.at, Until: o.at}
-	for _, i := range involved {
+	for _, i := range []int{o.stale, o.other} {
 		h, commands := r.holds[i], r.commandsOfHold(i)
 		t.From, t.Until = min(t.From, h.begin), max(t.Until, h.end)
 		if len(commands) > 0 {
@@ -26,7 +22,8 @@ func (r *record) timeline(o overlap) *report.LockTimeline {
 		}
 		t.Events = append(t.Events, r.holdEvents(h)...)
 		t.Events = append(t.Events, r.mergedEvents(commands)...)
-		if expiry := r.lastGrant(i, o.at).sent + int64(r.ttl); r.ttl > 0 && expiry < h.end {
+		lease := r.lease(i, o.at)
+		if expiry := lease.earliest + lease.ttl; lease.ttl > 0 && expiry < h.end {
 			t.Events = append(t.Events, r.event(expiry, h.worker, "(its TTL runs out)"))
 		}
 	}
@@ -55,24 +52,17 @@ func (r *record) timeline(o overlap) *report.LockTimeline {
 	return t
 }
 
-// commandsOfHold returns the commands that acquired, renewed and released the lock of hold i.
+// commandsOfHold returns the commands that acquired and renewed the lock of hold i.
 func (r *record) commandsOfHold(i int) []command {
-	h := r.holds[i]
-	grant := r.lastGrant(i, h.begin)
-	from := grant.sent
+	h, from := r.holds[i], r.holds[i].begin
 	if read, _, found := r.checkBefore(i); found {
-		from = min(from, read.sent)
+		from = read.sent
+	} else if grants := r.grants(i); grants != nil {
+		from = grants[0].sent
+	} else if before := r.before(i); before != nil {
+		from = before[max(0, len(before)-3)].sent
 	}
-	// Redlock sends the same command to each server.
-	before := r.commandsOf(h.worker, r.previousEnd(i), from)
-	for len(before) > 0 && before[len(before)-1].text == grant.text && r.system == Redlock {
-		from, before = before[len(before)-1].sent, before[:len(before)-1]
-	}
-	commands := r.commandsOf(h.worker, from, h.end)
-	if release, found := r.release(i); found {
-		commands = append(commands, release)
-	}
-	return slices.DeleteFunc(commands, command.isHandshake)
+	return slices.DeleteFunc(r.commandsOf(h.worker, from, h.end), command.isHandshake)
 }
 
 // mergedEvents returns one event for each series of equal commands.

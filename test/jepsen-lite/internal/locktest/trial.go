@@ -18,6 +18,7 @@ import (
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/process"
 	"github.com/coordd/coordd/internal/testkit/respclient"
+	"github.com/coordd/coordd/internal/testkit/respproxy"
 	"github.com/coordd/coordd/test/jepsen-lite/history"
 	"github.com/coordd/coordd/test/jepsen-lite/network"
 )
@@ -29,30 +30,43 @@ const (
 	assumedTTL = 2 * time.Second
 	// healTimeout limits how long the servers may take to start or to elect a leader.
 	healTimeout = time.Minute
+	// serverTimeout limits a command of the harness.
+	serverTimeout = 5 * time.Second
+	// extraRounds is how often a fault that has never hit is repeated.
+	extraRounds = 3
 )
+
+var errStuck = errors.New("the lock has no TTL and no holder, so it stays taken for ever; " +
+	"take it and set its TTL with one command: SET key value NX PX ttl")
 
 // trial runs the program against one system.
 type trial struct {
-	options      Options
-	name         string
-	dir, dataDir string
-	names        []string // of the workers
-	fail         context.CancelCauseFunc
+	options Options
+	name    string
+	dir     string
+	names   []string // of the workers
+	fail    context.CancelCauseFunc
 
 	group    *process.Group
 	links    *network.Net
 	system   system
-	proxy    *proxy
+	proxies  map[string]*respproxy.Proxy // of each worker, for its last endpoint
 	commands *commandLog
 	workers  *workers
 
-	ttl    atomic.Int64  // in nanoseconds; 0 while it is unknown
-	work   time.Duration // the longest work before the first fault
-	record record
+	ttl        atomic.Int64  // in nanoseconds; 0 while it is unknown
+	work       time.Duration // the longest work before the first fault
+	lock       atomic.Pointer[lock]
+	seesOwner  bool // the servers can be asked who has this lock
+	partitions int
+	record     record
 }
 
 // runTrial returns what happened. If the trial ended early, the record has a problem.
 func runTrial(ctx context.Context, options Options, name string) *record {
+	// The proxies outlive the workers, which might otherwise react to their end.
+	serving, stopProxies := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopProxies()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	t := &trial{
@@ -61,32 +75,75 @@ func runTrial(ctx context.Context, options Options, name string) *record {
 		record: record{system: name, start: history.Now(), planned: options.Faults},
 	}
 	t.ttl.Store(int64(options.TTL))
-	t.group, t.proxy = process.NewGroup(t.dir), newProxy(t.commands)
+	t.lock.Store(&lock{})
+	t.group, t.proxies = process.NewGroup(t.dir), map[string]*respproxy.Proxy{}
 	t.workers = &workers{
-		group: t.group, fail: fail,
+		group: t.group, fail: fail, log: t.commands,
 		specs: map[string]process.Spec{}, running: map[string]*worker{},
 	}
-	err := t.start(ctx)
+	err := t.start(ctx, serving)
 	if err == nil {
 		err = t.run(ctx)
 	}
-	if err = cmp.Or(context.Cause(ctx), err); err != nil {
-		t.record.problem = err.Error()
+	err = cmp.Or(context.Cause(ctx), err)
+	t.stop() // before any output, which may end the harness if its terminal is gone
+	if err != nil {
+		t.record.problem, t.record.stuck = err.Error(), errors.Is(err, errStuck)
 		options.Progress(fmt.Sprintf("%s: stopped early", name))
 	}
-	t.stop()
-	for _, h := range t.workers.holds {
-		t.record.holds = append(t.record.holds, *h)
-	}
-	t.record.commands, t.record.ttl = t.commands.all(), time.Duration(t.ttl.Load())
-	return &t.record
+	return t.snapshot()
 }
 
-func (t *trial) start(ctx context.Context) (err error) {
+// snapshot returns what has happened so far.
+func (t *trial) snapshot() *record {
+	r := t.record
+	t.workers.locked(func() {
+		for i, h := range t.workers.holds {
+			r.holds = append(r.holds, *h)
+			r.holds[i].end = cmp.Or(h.end, history.Now())
+		}
+	})
+	r.commands, r.ttl = t.commands.all(), time.Duration(t.ttl.Load())
+	r.inferLock()
+	return &r
+}
+
+// listen returns the addresses for a worker, one for each endpoint of the system. Like a TCP load
+// balancer, each connects to the first server that accepts.
+func (t *trial) listen(ctx context.Context, worker string) (addresses []string, err error) {
+	through := map[string]string{} // by server; these addresses are subject to network faults
+	for name, address := range t.system.servers() {
+		if through[name], err = t.links.Reach(worker, name, address); err != nil {
+			return nil, err
+		}
+	}
+	for endpoint := range t.system.endpoints() {
+		t.proxies[worker], err = respproxy.Start(ctx, func() (routes []respproxy.Route) {
+			for _, name := range t.system.route(worker, endpoint) {
+				log := &connectionLog{commandLog: t.commands, worker: worker, server: name}
+				routes = append(routes, respproxy.Route{
+					Server:  through[name],
+					Request: func(m *respproxy.Message) { log.request(m.Words(), history.Now()) },
+					Reply: func(m *respproxy.Message) {
+						t.workers.replied(log.reply(m.Value, history.Now()), t.lock.Load())
+					},
+				})
+			}
+			return routes
+		})
+		if err != nil {
+			return nil, err
+		}
+		addresses = append(addresses, t.proxies[worker].Address)
+	}
+	return addresses, nil
+}
+
+func (t *trial) start(ctx, serving context.Context) (err error) {
 	if err := os.MkdirAll(t.dir, 0o755); err != nil {
 		return err
 	}
-	if t.dataDir, err = os.MkdirTemp(t.dir, "data-"); err != nil {
+	if t.record.dataDir, err = os.MkdirTemp(t.dir, "data-"); err != nil {
 		return err
 	}
 	for i := range t.options.Workers {
@@ -101,7 +158,7 @@ func (t *trial) start(ctx context.Context) (err error) {
 		return err
 	}
 	for _, name := range t.names {
-		addresses, err := t.proxy.listen(name, t.system, t.links)
+		addresses, err := t.listen(serving, name)
 		if err != nil {
 			return err
 		}
@@ -123,8 +180,6 @@ func (t *trial) stop() {
 	}
 	t.group.Close(time.Second)
 	t.links.Close()
-	t.proxy.close()
-	_ = os.RemoveAll(t.dataDir)
 }
 
 func (t *trial) heal(ctx context.Context) error {
@@ -145,13 +200,18 @@ func (t *trial) run(ctx context.Context) error {
 	}
 	// All systems draw the same numbers, and so get the faults in the same order.
 	random := rand.New(rand.NewPCG(t.options.Seed, 0))
-	for round := range t.options.Rounds {
+	for round := range t.options.Rounds + extraRounds {
+		due, of := t.options.Faults, t.options.Rounds
+		if r := t.snapshot(); r.unsupported(nil) != "" {
+			return nil
+		} else if round >= of {
+			due, of = missed(judge(r).Faults), round+1
+		}
 		for _, i := range random.Perm(len(faults)) {
-			if !slices.Contains(t.options.Faults, faults[i].name) {
+			if !slices.Contains(due, faults[i].name) {
 				continue
 			}
-			t.options.Progress(fmt.Sprintf("%s: round %d of %d, %s",
-				t.name, round+1, t.options.Rounds, faults[i].name))
+			t.options.Progress(fmt.Sprintf("%s: round %d of %d, %s", t.name, round+1, of, faults[i].name))
 			if err := t.inject(ctx, faults[i]); err != nil {
 				return fmt.Errorf("%s failed: %w", faults[i].name, err)
 			}
@@ -161,14 +221,51 @@ func (t *trial) run(ctx context.Context) error {
 			}
 		}
 	}
+	return t.injectAtSteps(ctx)
+}
+
+// injectAtSteps pauses and kills a worker once after each command of its cycle.
+func (t *trial) injectAtSteps(ctx context.Context) error {
+	r := t.snapshot()
+	for _, f := range faults {
+		if f.atStep == nil || !slices.Contains(t.options.Faults, f.name) {
+			continue
+		}
+		for _, sample := range r.cycle() {
+			what := f.name + " after " + shorten(sample.name, maxWordBytes)
+			t.options.Progress(t.name + ": " + what)
+			f.inject = func(ctx context.Context, t *trial) (hit bool, err error) {
+				h := t.workers.intercept(ctx, t.holderTimeout(), func(c command) bool {
+					return r.stepOf(c) == r.stepOf(sample)
+				})
+				if h != nil {
+					t.note("%s", what)
+					hit, err = f.atStep(ctx, t, h)
+				} else if t.workers.wroteSince(history.Now() - int64(t.holderTimeout())/2) {
+					return false, nil // the program sends this command only during faults
+				}
+				if !hit {
+					t.record.untested = append(t.record.untested, "no rival got the lock in "+what)
+				}
+				return hit, err
+			}
+			if err := t.inject(ctx, f); err != nil {
+				return fmt.Errorf("%s failed: %w", what, err)
+			}
+		}
+	}
 	return nil
 }
 
 // watch ends the trial if the program hangs. This also ends every wait for a worker.
 func (t *trial) watch(ctx context.Context) {
 	for testkit.Sleep(ctx, 250*time.Millisecond) == nil {
+		if t.ttl.Load() > 0 && t.workers.idleFor(t.holderTimeout()) &&
+			t.system.ask(ctx, "", "PTTL", t.lock.Load().acquire.key).Integer == -1 {
+			t.fail(errStuck)
+		}
 		// A new leader of coordd may start the TTL again.
-		timeout := t.options.Timeout + 2*time.Duration(t.ttl.Load())
+		timeout := t.options.Timeout + 2*time.Duration(t.ttl.Load()) + t.detection()
 		if err := t.workers.checkProgress(timeout, t.commands); err != nil {
 			t.fail(err)
 			return
@@ -181,7 +278,7 @@ func (t *trial) watch(ctx context.Context) {
 func (t *trial) observe(ctx context.Context) error {
 	var end time.Time
 	for samples := 0; end.IsZero() || time.Now().Before(end); {
-		h := t.workers.intercept(ctx, time.Second)
+		h := t.workers.intercept(ctx, time.Second, nil)
 		if h == nil {
 			if ctx.Err() != nil {
 				return ctx.Err()
@@ -194,14 +291,19 @@ func (t *trial) observe(ctx context.Context) error {
 		if t.options.TTL == 0 && samples < 10 && t.measureTTL(h.name) {
 			samples++
 		}
+		if !t.seesOwner {
+			t.lock.Store(&t.snapshot().lock)
+			t.seesOwner = t.owner(ctx, "") != ""
+		}
 		h.proceed()
 	}
 	if err := t.awaitWrite(ctx); err != nil {
 		return err
 	}
+	t.lock.Store(&t.snapshot().lock)
 	t.workers.anyHold(0, func(h *hold) bool {
 		if h.wrote {
-			t.work = max(t.work, time.Duration(h.end-h.answered))
+			t.work = max(t.work, time.Duration(h.work()))
 		}
 		return false
 	})
@@ -223,6 +325,10 @@ func (t *trial) measureTTL(worker string) bool {
 		if c.worker != worker || !c.maySetTTL() || !c.succeeded() {
 			continue
 		}
+		if c.isNative() {
+			t.ttl.Store(max(t.ttl.Load(), c.ttl))
+			return true
+		}
 		age := history.Now() - c.answered
 		reply, err := respclient.Once(t.system.servers()[c.server], serverTimeout, "PTTL", c.key)
 		left, _ := reply.Int()
@@ -236,6 +342,14 @@ func (t *trial) measureTTL(worker string) bool {
 }
 
 func (t *trial) lockTTL() time.Duration { return cmp.Or(time.Duration(t.ttl.Load()), assumedTTL) }
+
+// detection is how long the harness waits before it replaces a primary.
+func (t *trial) detection() time.Duration {
+	if t.name == Redis {
+		return t.options.Redis.Detection
+	}
+	return 0
+}
 
 // holderTimeout is how long a fault waits for a holder. It is shorter than the timeout of watch.
 func (t *trial) holderTimeout() time.Duration {
@@ -254,30 +368,19 @@ func (t *trial) awaitWrite(ctx context.Context) error {
 }
 
 // inject injects one fault, and waits until the servers and the workers have recovered.
-func (t *trial) inject(ctx context.Context, f fault) error {
+func (t *trial) inject(ctx context.Context, f fault) (err error) {
 	this := injection{fault: f, from: history.Now()}
+	// The promotion and the rivals' new connections take up to a second.
+	this.outlasts = (f.name == "failover" || f.name == "partition") && t.detection() > 0 &&
+		t.ttl.Load() > 0 && t.lockTTL() <= t.detection()+time.Second
 	defer func() {
 		this.until = history.Now()
 		t.record.injections = append(t.record.injections, this)
 	}()
-	limited, cancel := context.WithTimeout(ctx, healTimeout+t.lockTTL()+3*t.holderTimeout())
+	limited, cancel := context.WithTimeout(ctx, healTimeout+t.detection()+4*t.holderTimeout())
 	defer cancel()
-	if f.prepare != nil {
-		if err := f.prepare(limited, t); err != nil {
-			return err
-		}
-	}
-	if h := t.workers.intercept(limited, t.holderTimeout()); h != nil {
-		first := len(t.record.notes)
-		hit, err := f.inject(limited, t, h)
-		h.proceed()
-		if err != nil {
-			return err
-		}
-		// On a busy machine, the holder may have left before the fault's first action.
-		t.workers.locked(func() {
-			this.hit = hit && (h.hold.end == 0 || h.hold.end > t.record.notes[first].at)
-		})
+	if this.hit, err = f.inject(limited, t); err != nil {
+		return err
 	}
 	if err := t.heal(ctx); err != nil {
 		return err

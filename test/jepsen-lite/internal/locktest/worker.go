@@ -2,10 +2,13 @@ package locktest
 
 import (
 	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,11 +30,13 @@ type hold struct {
 	token  int64 // 0 if the worker gave none
 	// begin and end are 0 until they happen. answered is when the harness let the work start.
 	begin, answered, end int64
-	// wrote is false if the hold ended because its worker was killed.
+	// wrote is false if the worker gave up or was killed.
 	wrote bool
-	// paused is true if the harness stopped the worker until another had taken the lock.
-	paused bool
+	// prolonged is true if the harness delayed its answer only to give rivals time.
+	prolonged bool
 }
+
+func (h hold) work() int64 { return h.end - cmp.Or(h.answered, h.end) }
 
 // worker is one process of the user's program.
 type worker struct {
@@ -47,7 +52,9 @@ type worker struct {
 	lastLine string
 	active   int64 // when it was started, answered or resumed
 	stopped  bool  // it waits for the harness
+	paused   bool
 	inside   *hold
+	session  string // of its last native grant
 }
 
 // position names the last line that the worker printed.
@@ -58,9 +65,23 @@ func (w *worker) position() string {
 	return fmt.Sprintf("after line %d (%q)", w.lines, w.lastLine)
 }
 
-// signal signals the process group, because the program may be a wrapper such as "npm start".
+// signal signals the process groups of the worker and of its descendants, because the program may
+// be a wrapper such as "npm start" or "coordd lock".
 func (w *worker) signal(signal syscall.Signal) {
-	_ = syscall.Kill(-w.child.PID(), signal) // an exit is reported by read
+	_ = syscall.Kill(-w.child.PID(), syscall.SIGSTOP) // so that it starts no further process
+	children := map[int][]int{}
+	paths, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, path := range paths {
+		stat, _ := os.ReadFile(path)
+		// The state and the parent follow the name, which may contain anything.
+		if fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]); len(fields) > 1 {
+			parent := int(number(string(fields[1])))
+			children[parent] = append(children[parent], int(number(filepath.Base(filepath.Dir(path)))))
+		}
+	}
+	for pids := []int{w.child.PID()}; len(pids) > 0; pids = append(pids[1:], children[pids[0]]...) {
+		_ = syscall.Kill(-pids[0], signal) // it fails unless the process leads a group
+	}
 }
 
 // hasUnreadAnswer reports whether the worker's standard input has bytes left.
@@ -70,10 +91,11 @@ func (w *worker) hasUnreadAnswer() bool {
 	return err == nil && n > 0 && files[0].Revents&unix.POLLIN != 0
 }
 
-// holder is a worker that has printed "begin" and waits for the answer.
+// holder is a worker that has printed "begin" and waits for the answer, or is paused at a step.
 type holder struct {
 	*worker
-	hold *hold
+	hold  *hold  // nil at a step
+	owner string // the result of trial.owner before the fault
 	// proceed lets the harness answer. It may be called more than once.
 	proceed func()
 }
@@ -82,14 +104,17 @@ type holder struct {
 type workers struct {
 	group *process.Group
 	specs map[string]process.Spec
+	log   *commandLog
 	// fail ends the trial because the program has broken the protocol.
 	fail func(error)
 
 	mu      sync.Mutex
 	running map[string]*worker
 	holds   []*hold
-	// interceptor, if not nil, receives the next worker that begins.
+	// interceptor, if not nil, receives the next worker that begins or, if atReply is not nil, the
+	// next that gets a matching reply.
 	interceptor chan *holder
+	atReply     func(command) bool
 }
 
 func (ws *workers) start(name string) error {
@@ -169,10 +194,11 @@ func (ws *workers) describeEnd(w *worker, readErr error) error {
 // handle records one line and answers it.
 func (ws *workers) handle(w *worker, line string) error {
 	var resume chan struct{}
+	var session string
 	var err error
 	line = strings.TrimSpace(strings.TrimPrefix(line, "\uFEFF"))
 	ws.locked(func() {
-		w.lines, w.lastLine = w.lines+1, shorten(line, 80)
+		w.lines, w.lastLine, session = w.lines+1, shorten(line, 80), w.session
 		if line != "" {
 			resume, err = ws.record(w, strings.Fields(line))
 		}
@@ -195,8 +221,10 @@ func (ws *workers) handle(w *worker, line string) error {
 		if w.inside != nil {
 			w.inside.answered = w.active
 		}
+		if w.session == session { // see replied
+			_, err = w.answers.WriteString("ok\n")
+		}
 	})
-	_, err = w.answers.WriteString("ok\n")
 	return err
 }
 
@@ -204,18 +232,18 @@ func (ws *workers) handle(w *worker, line string) error {
 func (ws *workers) record(w *worker, words []string) (resume chan struct{}, err error) {
 	begins := words[0] == "begin" && len(words) <= 2
 	switch {
-	case !begins && (words[0] != "end" || len(words) > 1):
-		return nil, errors.New(`expected "begin", "begin TOKEN" or "end"; ` +
+	case !begins && (words[0] != "end" && words[0] != "abort" || len(words) > 1):
+		return nil, errors.New(`expected "begin", "begin TOKEN", "end" or "abort"; ` +
 			"print other text to standard error")
-	case begins && w.inside != nil:
-		return nil, errors.New(`expected "end"; each process must run one worker`)
 	case !begins && w.inside == nil:
-		return nil, errors.New(`expected "begin"`)
+		return nil, errors.New(`expected "begin"; each process must run one worker`)
 	case w.hasUnreadAnswer():
 		return nil, errors.New("the program has not read the answer to its previous line; " +
 			"it must read one line from standard input after each line that it prints")
-	case !begins:
-		w.inside.end, w.inside.wrote, w.inside = history.Now(), true, nil
+	case w.inside != nil: // a second "begin" means that the previous work was stopped
+		w.inside.end, w.inside.wrote, w.inside = history.Now(), words[0] == "end", nil
+	}
+	if ws.log.printed(w.name, words[0]); !begins {
 		return nil, nil
 	}
 	h := &hold{worker: w.name, begin: history.Now()}
@@ -226,19 +254,43 @@ func (ws *workers) record(w *worker, words []string) (resume chan struct{}, err 
 		}
 	}
 	w.inside, ws.holds = h, append(ws.holds, h)
-	if ws.interceptor != nil {
+	if ws.interceptor != nil && ws.atReply == nil && !w.paused {
 		resume, w.stopped = make(chan struct{}), true
-		ws.interceptor <- &holder{w, h, sync.OnceFunc(func() { close(resume) })}
+		ws.interceptor <- &holder{worker: w, hold: h, proceed: sync.OnceFunc(func() { close(resume) })}
 		ws.interceptor = nil
 	}
 	return resume, nil
 }
 
-// intercept waits for the next worker that begins, which then waits for proceed. It returns nil if
-// no worker begins in time.
-func (ws *workers) intercept(ctx context.Context, timeout time.Duration) *holder {
+// replied is called before a worker receives the reply to a command.
+func (ws *workers) replied(c command, l *lock) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	w := ws.running[c.worker]
+	if w == nil {
+		return
+	}
+	// "coordd lock" starts a session and a process for each grant. That process must not read an
+	// answer that was meant for one that was stopped.
+	if c.isNative() && l.isGrant(c) && c.session != w.session {
+		if w.session = c.session; w.hasUnreadAnswer() {
+			_, _ = w.stdin.Read(make([]byte, maxLineBytes))
+		}
+	}
+	if ws.interceptor != nil && ws.atReply != nil && ws.atReply(c) {
+		w.signal(syscall.SIGSTOP)
+		ws.interceptor <- &holder{worker: w, proceed: func() {}}
+		ws.interceptor = nil
+	}
+}
+
+// intercept waits for the next worker that begins, which then waits for proceed. With atReply, it
+// instead pauses the next worker that gets a matching reply. It returns nil after the timeout.
+func (ws *workers) intercept(
+	ctx context.Context, timeout time.Duration, atReply func(command) bool,
+) *holder {
 	caught := make(chan *holder, 1)
-	ws.locked(func() { ws.interceptor = caught })
+	ws.locked(func() { ws.interceptor, ws.atReply = caught, atReply })
 	select {
 	case h := <-caught:
 		return h
@@ -250,14 +302,13 @@ func (ws *workers) intercept(ctx context.Context, timeout time.Duration) *holder
 	return <-caught
 }
 
-// pause stops a holder with SIGSTOP, and returns the function that resumes it.
-func (ws *workers) pause(h *holder) (resume func()) {
-	h.signal(syscall.SIGSTOP)
-	ws.locked(func() { h.hold.paused = true })
-	return sync.OnceFunc(func() {
-		h.signal(syscall.SIGCONT)
-		h.proceed()
-	})
+func (ws *workers) setPaused(w *worker, paused bool) {
+	ws.locked(func() { w.paused, w.active = paused, history.Now() })
+	if paused {
+		w.signal(syscall.SIGSTOP)
+	} else {
+		w.signal(syscall.SIGCONT)
+	}
 }
 
 func (ws *workers) kill(w *worker) {
@@ -266,8 +317,8 @@ func (ws *workers) kill(w *worker) {
 	at := history.Now()
 	w.child.Kill()
 	<-w.done
-	_, _ = w.answers.Close(), w.stdin.Close()
 	ws.locked(func() {
+		_, _ = w.answers.Close(), w.stdin.Close()
 		if w.inside != nil {
 			w.inside.end = max(at, w.inside.begin+1)
 		}
@@ -305,6 +356,18 @@ func (ws *workers) wroteSince(since int64) bool {
 	return ws.anyHold(since, func(h *hold) bool { return h.wrote })
 }
 
+// idleFor reports whether all workers have been running outside the lock for this long.
+func (ws *workers) idleFor(span time.Duration) bool {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	for _, w := range ws.running {
+		if w.paused || w.inside != nil || w.active > history.Now()-int64(span) {
+			return false
+		}
+	}
+	return true
+}
+
 // startFactor multiplies the timeout until a worker prints or sends anything, because some
 // programs are compiled or load much code first.
 const startFactor = 3
@@ -325,7 +388,7 @@ func (ws *workers) checkProgress(timeout time.Duration, log *commandLog) error {
 		deadline := now - int64(limit)
 		positions = append(positions, w.name+" is "+w.position())
 		switch {
-		case w.stopped || w.active > deadline:
+		case w.stopped || w.paused || w.active > deadline:
 			progress = true
 		case w.inside != nil:
 			return fmt.Errorf(`%s hangs %s: it has not printed "end" for %v`,

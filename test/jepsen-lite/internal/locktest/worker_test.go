@@ -15,7 +15,7 @@ func TestCheckProgress(t *testing.T) {
 	const timeout = time.Hour
 	ago := func(timeouts int64) int64 { return history.Now() - timeouts*int64(timeout) }
 	refused := command{name: "SET", answered: 1, reply: "nil"}
-	failed := command{name: "SET", answered: 1, reply: "LOADING", failed: true}
+	failed := command{name: "SET", answered: 1, reply: "LOADING", step: step{class: classError}}
 	for name, c := range map[string]struct {
 		worker worker
 		sent   int64
