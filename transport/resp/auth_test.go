@@ -160,3 +160,16 @@ func TestSetUsersTurnsAuthenticationOn(t *testing.T) {
 	client.want("GET a", "-NOAUTH Authentication required.")
 	client.want("AUTH token", "+OK")
 }
+
+// A request may arrive after a user has changed, and before its connections are closed.
+func TestRequestOfChangedUserGetsNoReply(t *testing.T) {
+	t.Parallel()
+	port := openDoor(t, guarded)
+	client := port.dial()
+	client.want("AUTH team-a a-pw", "+OK")
+	var changed userSet
+	changed.configure([]User{{Name: "team-a", Passwords: []string{"a-pw"}}})
+	port.server.native.Enforce(changed.all(), catalog, false)
+	client.send("LOCK.RELEASE job 1\r\n")
+	client.wantClosed()
+}

@@ -20,8 +20,11 @@ func (c *connection) handle(argv [][]byte) {
 		return
 	}
 	c.lastCommand.Store(r)
-	if c.user != nil && c.user.Gone() {
-		c.become(nil)
+	// The connections of a changed user are being closed. Clients repeat a release after that, but
+	// would take NOAUTH as final.
+	if c.user.Gone() {
+		c.closing = true
+		return
 	}
 	if (c.user != nil || r.withoutAuth) && r.name != "reset" {
 		c.server.monitors.show(c, r, argv)
@@ -31,6 +34,10 @@ func (c *connection) handle(argv [][]byte) {
 		return
 	}
 	if refusal := c.outdatedUserRefusal(r); refusal != nil {
+		if c.user.Gone() {
+			c.closing = true
+			return
+		}
 		c.refuse(argv[0], *refusal)
 		return
 	}

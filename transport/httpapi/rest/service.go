@@ -54,6 +54,9 @@ func (a *API) admit(r *http.Request, words []string) (exec executor, leave func(
 	}
 	caller := native.Caller{Account: account, Address: address(r.RemoteAddr), Agent: r.UserAgent()}
 	caller, leave, refusal := a.config.Native.Enter(r.Context(), caller, argumentsOf(words))
+	if refusal != nil && account.Gone() { // the credentials may be valid for the changed user too
+		return a.admit(r, words)
+	}
 	if refusal != nil {
 		return nil, nil, problemOf(*refusal)
 	}
