@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -12,12 +13,16 @@ import (
 // cleanupQueue schedules the releases, cancels and acknowledgements that a client repeats in the
 // background. They share one back-off, so a failing client's traffic does not grow with its past
 // calls: after a failure only one is sent, and each answer lets two more follow.
+//
+// Each pause switches between two orders. One is by rank. The other puts the latest failures last,
+// so that an entry that always fails cannot block the others.
 type cleanupQueue struct {
-	mu       sync.Mutex
-	waiting  []*cleanup // by rank, and first in, first out within a rank
-	running  int        // attempts in flight
-	window   int        // the limit of running; 0 during a pause
-	failures int        // pauses since the last answer
+	mu        sync.Mutex
+	waiting   []*cleanup // sorted by compare; equal entries are first in, first out
+	byFailure bool       // the current order
+	running   int        // attempts in flight
+	window    int        // the limit of running; 0 during a pause
+	failures  int        // pauses since the last answer
 }
 
 // cleanup is an entry of the queue.
@@ -28,6 +33,7 @@ type cleanup struct {
 	// expires is when a lease has expired, unless the cluster had no leader meanwhile. It is zero for
 	// an entry that ends with its session.
 	expires time.Time
+	failed  time.Time       // when its last attempt failed; zero before that
 	done    <-chan struct{} // of its context
 	turn    chan error      // nil starts an attempt; an error ends the entry
 }
@@ -49,7 +55,16 @@ func (q *cleanupQueue) run(ctx context.Context, entry cleanup, attempt func() er
 		if q.finish(err, ctx.Err() != nil); isAnswer(err) {
 			return err
 		}
+		entry.failed = time.Now()
 	}
+}
+
+// compare orders the waiting entries. The mutex must be held.
+func (q *cleanupQueue) compare(a, b *cleanup) int {
+	if q.byFailure && !a.failed.Equal(b.failed) {
+		return a.failed.Compare(b.failed)
+	}
+	return cmp.Compare(a.rank, b.rank)
 }
 
 func (q *cleanupQueue) awaitTurn(ctx context.Context, entry *cleanup) error {
@@ -57,7 +72,7 @@ func (q *cleanupQueue) awaitTurn(ctx context.Context, entry *cleanup) error {
 		return context.Cause(ctx)
 	}
 	q.mu.Lock()
-	at := sort.Search(len(q.waiting), func(i int) bool { return q.waiting[i].rank > entry.rank })
+	at := sort.Search(len(q.waiting), func(i int) bool { return q.compare(q.waiting[i], entry) > 0 })
 	q.waiting = slices.Insert(q.waiting, at, entry)
 	q.admitAndUnlock()
 	defer context.AfterFunc(ctx, func() {
@@ -82,6 +97,8 @@ func (q *cleanupQueue) finish(err error, cancelled bool) {
 		time.AfterFunc(backOff(q.failures), func() {
 			q.mu.Lock()
 			q.window = 1
+			q.byFailure = !q.byFailure
+			slices.SortStableFunc(q.waiting, q.compare)
 			q.admitAndUnlock()
 		})
 		if isDenied(err) { // a user that cannot log in never learns that its leases have expired

@@ -105,9 +105,15 @@ func cannotServe(answer wire.Value) bool {
 	return answer.Type == wire.Error && outcomeOf(wire.ReplyError(answer.Text)).again
 }
 
-// isAnswer reports whether the result of a release or cancel makes another attempt pointless. LIMIT
-// means that the session has too many stored replies, until older requests finish.
+// isLoggedOut reports whether a node has revoked the login of a connection. Nodes up to release 0.6
+// reply so just after any change of the user's permissions, so a new login may succeed.
+func isLoggedOut(answer wire.Value) bool {
+	return answer.Type == wire.Error && wire.ReplyError(answer.Text).Code() == "NOAUTH"
+}
+
+// isAnswer reports whether the result of a release or cancel makes another attempt pointless.
 func isAnswer(err error) bool {
 	o, _ := classify(err)
-	return err == nil || o.definite && !isTemporary(err) && !hasCode(err, "LIMIT")
+	return err == nil ||
+		o.definite && !isTemporary(err) && !isWindowFull(err) && !hasCode(err, "NOAUTH")
 }

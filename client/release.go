@@ -95,7 +95,8 @@ func (r *release) attempted() {
 		r.finish(s.released(one, first.answer, refusal))
 		return
 	}
-	if first.err != nil && s.ctx.Err() == nil || cannotServe(first.answer) {
+	if first.err != nil && s.ctx.Err() == nil || cannotServe(first.answer) ||
+		isLoggedOut(first.answer) {
 		s.client.leave(first.on)
 	}
 	r.inBackground(func() { r.finish(s.free(one, r.request)) })

@@ -126,7 +126,7 @@ func TestReleaseIsRetriedWhileTheReplyWindowIsFull(t *testing.T) {
 			if refusals++; refusals == 3 {
 				delete(cluster.answers, "LOCK.RELEASE")
 			}
-			return wire.AppendError(nil, "LIMIT session 1-0 has 8192 results")
+			return wire.AppendError(nil, windowFullReply)
 		})
 		mustRelease(t, held)
 		stillHeld(t, cluster)

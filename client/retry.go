@@ -17,7 +17,7 @@ type patience struct {
 	attempts int  // at most; 0: until the context ends
 	repeat   bool // send it again although an earlier attempt may have taken effect: twice has the same effect as once
 
-	// insists also repeats the request after a refused handshake, a quota and a full state.
+	// insists also repeats the request after a refused or revoked login, a quota and a full state.
 	insists bool
 
 	session *Session      // if set, the request also ends with this session
@@ -128,6 +128,7 @@ func (c *Client) persist(ctx context.Context, how patience, attempt func() (answ
 				return answer, unsure, nil
 			}
 			outcome = outcomeOf(wire.ReplyError(answer.Text))
+			outcome.again = outcome.again || how.insists && isLoggedOut(answer)
 		} else if isFinalRefusal(err) && !how.insists { // of the handshake
 			return wire.Value{}, unsure, refusalAfter(err, unsure)
 		}
@@ -160,7 +161,8 @@ func (c *Client) attempt(ctx context.Context, how patience, request *call) {
 		c.attempt(ctx, how, request) // the client has just moved, which is not a failed attempt
 		return
 	}
-	if request.err != nil && how.ended(ctx) == nil || cannotServe(request.answer) {
+	if request.err != nil && how.ended(ctx) == nil || cannotServe(request.answer) ||
+		isLoggedOut(request.answer) {
 		c.leave(established)
 	}
 }
