@@ -176,3 +176,40 @@ func TestConnectPassesSilentAndRefusingAddresses(t *testing.T) {
 		}
 	})
 }
+
+func TestFirstConnectionPrefersNewAnswer(t *testing.T) {
+	const old, moved, ms = "192.0.2.1", "192.0.2.2", time.Millisecond
+	for name, c := range map[string]struct {
+		first                bool
+		delay, timeout, took time.Duration
+		want                 []string
+	}{
+		"healthy server":       {true, 80 * ms, time.Hour, 80 * ms, []string{moved}},
+		"slow server":          {true, 5000 * ms, time.Hour, firstWait, []string{old, moved}},
+		"dead server":          {true, time.Hour, time.Hour, firstWait, []string{old}},
+		"dead, short deadline": {true, time.Hour, 400 * ms, 200 * ms, []string{old}},
+		"dead, reconnecting":   {false, time.Hour, time.Hour, defaultWait, []string{old}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server, resolver := newNameServer()
+			server.set("db", old, 0)
+			resolver.Prefetch("db:1")
+			time.Sleep(time.Minute)
+			server.set("db", moved, c.delay)
+			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
+			defer cancel()
+			var got []string
+			began := time.Now()
+			for target := range NewList(resolver, []string{"db:1"}).Round(ctx, c.first) {
+				if got == nil && time.Since(began) != c.took {
+					t.Errorf("%s: the first target took %v, want %v", name, time.Since(began), c.took)
+				}
+				got = append(got, target.ips...)
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("%s: got %v, want %v", name, got, c.want)
+			}
+			time.Sleep(time.Minute)
+		})
+	}
+}

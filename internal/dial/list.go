@@ -8,8 +8,13 @@ import (
 	"time"
 )
 
-// firstWait is how long a first lookup may take before other endpoints are tried ahead of its name.
+// firstWait is how long a first connection waits for a lookup before it tries other endpoints, or
+// the last answer.
 const firstWait = time.Second
+
+// movedWait is how long it waits once the last answer has failed too. It lets the system's resolver
+// pass one dead name server, and is short because the known addresses may work again.
+const movedWait = 6 * time.Second
 
 // List holds the targets of a cluster's endpoints, and which of them is tried first. It is safe
 // for concurrent use.
@@ -33,25 +38,30 @@ func NewList(resolver *Resolver, endpoints []string) *List {
 // Round yields each target once, beginning with the current target. It then yields an error for
 // each endpoint without an address.
 //
-// With wait, it waits for the lookups of those endpoints first. A caller that has connected before
-// should not wait, because a known address may work again sooner.
+// With wait, it prefers a new answer to the last one, whose address may belong to another cluster
+// by now, and waits for slow lookups before it ends. A caller that has connected before should not
+// wait, because a known address may work again sooner.
 func (l *List) Round(ctx context.Context, wait bool) iter.Seq2[Target, error] {
 	return func(yield func(Target, error) bool) {
 		lookups := l.start()
+		refresh, cancel := firstHalf(ctx) // leaves time to connect if the name server is dead
+		defer cancel()
 		for _, one := range lookups {
 			switch {
 			case one.finished():
 			case wait && one.last == nil:
 				one.await(ctx, firstWait)
+			case wait:
+				one.await(refresh, firstWait)
 			default:
 				one.await(ctx, l.resolver.wait())
 			}
 		}
-		tried := make(map[string]bool)
+		tried := make(map[string][]string) // a name that has moved is tried again
 		yieldNew := func() bool {
 			for _, target := range l.update(lookups) {
-				if !tried[target.Name] {
-					if tried[target.Name] = true; !yield(target, nil) {
+				if !slices.Equal(tried[target.Name], target.ips) {
+					if tried[target.Name] = target.ips; !yield(target, nil) {
 						return false
 					}
 				}
@@ -64,6 +74,8 @@ func (l *List) Round(ctx context.Context, wait bool) iter.Seq2[Target, error] {
 		for i, endpoint := range l.endpoints {
 			if wait && lookups[i].last == nil {
 				lookups[i].await(ctx, 2*lookupTimeout)
+			} else if wait {
+				lookups[i].await(refresh, movedWait)
 			}
 			_, err := lookups[i].result(hostOf(endpoint))
 			if !yieldNew() || err != nil && !yield(Target{Endpoint: endpoint, Name: endpoint}, err) {
@@ -71,6 +83,14 @@ func (l *List) Round(ctx context.Context, wait bool) iter.Seq2[Target, error] {
 			}
 		}
 	}
+}
+
+// firstHalf returns a context that ends halfway to the deadline of ctx, if that has one.
+func firstHalf(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(ctx, time.Until(deadline)/2)
+	}
+	return ctx, func() {}
 }
 
 func (l *List) start() []*lookup {
