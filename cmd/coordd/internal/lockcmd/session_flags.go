@@ -39,7 +39,7 @@ func (u *SessionFlags) declare(set *options.Set) {
 	}
 	u.Grace = options.Duration{AtMost: MaxTTL, AllowNothing: true}
 	set.Var(&u.TTL, "ttl",
-		"how long the lock lasts without a renewal; it is renewed every third of this time")
+		"how long the lock lasts without a renewal; it is renewed at least three times as often")
 	set.Var(&u.OnLost, "on-lost", "what to do with the command if the lock is lost")
 	set.Var(&u.Grace, "grace",
 		"time between SIGTERM and SIGKILL, at most half the TTL; by default a sixth of it, at most 5s")
@@ -112,12 +112,12 @@ func (u *SessionFlags) Session(about string) client.SessionOptions {
 	}
 }
 
-// renewInterval returns the time between renewals. A grace above a sixth of the TTL brings SIGTERM
-// forward, so renewals come earlier by as much, down to a twelfth of the TTL. The longest grace
-// begins after about a fifth of the TTL.
+// renewInterval returns the time between renewals. It leaves nearly a third of the TTL before
+// SIGTERM: a sixth to notice a silent node, and the rest to reach another one through a balancer.
+// It is at least a twelfth of the TTL, because the longest grace begins after about a fifth.
 func renewInterval(ttl time.Duration, schedule underlock.Schedule) time.Duration {
 	if schedule.OnLost != underlock.Term {
 		return ttl / 3
 	}
-	return min(max(ttl/2-schedule.Grace, ttl/12), ttl/3)
+	return min(max(ttl*5/12-schedule.Grace, ttl/12), ttl/3)
 }

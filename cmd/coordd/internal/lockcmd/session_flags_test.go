@@ -19,3 +19,12 @@ func TestRenewalIsDueBeforeAnyPermittedGraceBegins(t *testing.T) {
 		}
 	}
 }
+
+// The client's test with a balancer assumes these times.
+func TestDefaultScheduleLeavesTimeToReconnect(t *testing.T) {
+	const ttl = client.DefaultSessionTTL
+	schedule := underlock.NewSchedule(underlock.Term, ttl, -1)
+	if used := renewInterval(ttl, schedule) + schedule.Grace + schedule.Settle; used > ttl/2 {
+		t.Errorf("the renewal interval and stopping the command take %v of %v", used, ttl)
+	}
+}

@@ -27,7 +27,7 @@ const (
 )
 
 // NewSchedule divides the time for a lock that lives ttl after each renewal. A grace below zero leaves the choice: a sixth of the TTL, at most five
-// seconds. With both taken off, more than half of the TTL is left for renewals, the first of which is due after a third of it.
+// seconds. With both taken off, more than half of the TTL is left for renewals.
 func NewSchedule(onLost OnLost, ttl, grace time.Duration) Schedule {
 	if grace < 0 {
 		grace = min(ttl/6, maxGrace)
