@@ -48,7 +48,7 @@ stopped node, and is not modified. If several nodes survived, use the one with t
 and then the highest log index. This command prints both. Nodes of the former cluster retire
 when they meet the new one; for a drill, pass --replace=false.
 If OLD-DIR is damaged, it takes the newest usable snapshot and the intact entries after it, and
-prints which entries it drops.` + commonDetails,
+prints which entries it drops. It then requires --grant-after.` + commonDetails,
 	Examples: []options.Example{
 		{Line: "coordd recover /var/lib/coordd.old --data-dir /var/lib/coordd",
 			Says: "then start the node"},
@@ -204,8 +204,18 @@ func RunRecover(_ context.Context, env *cli.Env, arguments []string) error {
 	if survivor.Index < survivor.Reached {
 		_, _ = fmt.Fprintln(env.Stdout, "later entries may be lost too; another node may have more")
 	}
+	if s.reached > 0 && !s.set.Given("grant-after") {
+		if survivor.Index < survivor.Reached {
+			return options.Usagef("nothing was written, because %s", droppedLocks)
+		}
+		// --until is meant for entries that no node could apply, and those have granted nothing.
+		_, _ = fmt.Fprintln(env.Stderr, "warning: if any node has applied them,", droppedLocks)
+	}
 	return s.prepare(env, survivor.State)
 }
+
+const droppedLocks = "the dropped entries may have granted locks that are still held: set " +
+	"--grant-after to the longest TTL that clients use, or to 0s if all clients are stopped"
 
 // luaExactTokens is the first number that Lua prints rounded.
 const luaExactTokens = 1e14

@@ -35,8 +35,15 @@ func TestRecoverReportsDroppedEntriesAndSkipsTheirTokens(t *testing.T) {
 	}
 
 	var out bytes.Buffer
-	err = restore.RunRecover(t.Context(), &cli.Env{Stdout: &out, Stderr: &out},
-		[]string{old, "--data-dir", t.TempDir(), "--token-floor", "1"})
+	env, target := &cli.Env{Stdout: &out, Stderr: &out}, t.TempDir()
+	arguments := []string{old, "--data-dir", target, "--token-floor", "1"}
+	err = restore.RunRecover(t.Context(), env, arguments)
+	written, _ := os.ReadDir(target)
+	if err == nil || !strings.Contains(err.Error(), "--grant-after") || len(written) > 0 {
+		t.Fatalf("without --grant-after: error %v, and files %v", err, written)
+	}
+	out.Reset()
+	err = restore.RunRecover(t.Context(), env, append(arguments, "--grant-after", "10m"))
 	for _, want := range []string{segments[0], "entries 3 to 4 are dropped", "above 1000004"} {
 		if err != nil || !strings.Contains(out.String(), want) {
 			t.Errorf("error %v, and want %q in:\n%s", err, want, &out)
