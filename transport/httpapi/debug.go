@@ -15,6 +15,7 @@ import (
 )
 
 const (
+	cpuProfilePath        = "/debug/pprof/profile"
 	defaultProfileSeconds = 5
 	maxProfileSeconds     = 60
 )
@@ -39,7 +40,7 @@ func (d *door) handleDebug(mux *http.ServeMux) {
 		"/debug/stacks":          serveStacks,
 		"/debug/pprof/goroutine": serveProfile("goroutine"),
 		"/debug/pprof/heap":      serveProfile("heap"),
-		"/debug/pprof/profile":   serveCPUProfile,
+		cpuProfilePath:           serveCPUProfile,
 	} {
 		mux.Handle("GET "+path, d.authorized(d.operatorsOnly(handler)))
 	}

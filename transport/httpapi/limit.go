@@ -31,8 +31,8 @@ const (
 // limiter bounds the connections of a port, and keeps room for health checks.
 //
 // At the limit, a new connection replaces the connection that has been idle longest. If there is
-// none, it uses a reserve, and is closed after one request. Requests to the lock API may take long,
-// so they are refused before they occupy the reserve.
+// none, it uses a reserve, and is closed after one request. Requests to the lock API and for CPU
+// profiles may take long, so they are refused before they occupy the reserve.
 type limiter struct {
 	limit, reserve int
 	logger         *slog.Logger
@@ -40,7 +40,7 @@ type limiter struct {
 
 	mu       sync.Mutex
 	conns    map[*limitedConn]struct{}
-	requests int // of the lock API that are running
+	requests int // long ones that are running
 	logged   time.Time
 }
 
@@ -84,12 +84,12 @@ func (l *limiter) serve(w http.ResponseWriter, r *http.Request, next http.Handle
 		next.ServeHTTP(w, r)
 		return
 	}
-	api := rest.Serves(r.URL.Path)
+	long := rest.Serves(r.URL.Path) || r.URL.Path == cpuProfilePath
 	l.mu.Lock()
 	_, open := l.conns[conn]
-	overLimit, refused := len(l.conns) > l.limit, api && l.requests >= l.limit
+	overLimit, refused := len(l.conns) > l.limit, long && l.requests >= l.limit
 	conn.used = time.Now()
-	if open && api && !refused {
+	if open && long && !refused {
 		l.requests++
 		conn.requests++
 		defer l.finish(conn)
@@ -203,7 +203,7 @@ type limitedConn struct {
 	limiter *limiter
 
 	// The limiter's mutex guards these fields.
-	requests int       // of the lock API that are running
+	requests int       // long ones that are running
 	used     time.Time // when it was accepted, or a request last began or ended
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/peer/memnet"
+	"github.com/coordd/coordd/transport/transporttest"
 )
 
 const testLimit = 8
@@ -35,7 +36,7 @@ type limitedPort struct {
 func withLimitedPort(t *testing.T, test func(*limitedPort)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &limitedPort{T: t, network: memnet.New(), release: make(chan struct{})}
-		node := connectorNode{connected: t.Context()}
+		node := connectorNode{Node: transporttest.NewNode(), connected: t.Context()}
 		p.server = NewServer(Config{
 			Node: node, Metrics: prometheus.NewRegistry(), MaxConnections: testLimit,
 			Native: native.New(node, nil, slog.New(slog.DiscardHandler)),
@@ -166,5 +167,16 @@ func TestSilentConnectionsGiveWayToHealthCheck(t *testing.T) {
 			p.Errorf("%d connections are open", open)
 		}
 		p.want(p.send(p.dial(), "/livez"), http.StatusOK)
+	})
+}
+
+func TestWaitersLeaveConnectionsForOtherRequests(t *testing.T) {
+	withLimitedPort(t, func(p *limitedPort) {
+		for range 2 * testLimit {
+			p.send(p.dial(), "/v1/events?block_ms=10000")
+			synctest.Wait()
+		}
+		time.Sleep(3 * minIdleTime)
+		p.want(p.send(p.dial(), "/v1/locks"), http.StatusOK)
 	})
 }

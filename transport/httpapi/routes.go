@@ -53,12 +53,12 @@ type door struct {
 
 // NewHandler makes the handler of all routes, for a program that has an HTTP server of its own. [NewServer] adds the limits of a public port.
 func NewHandler(config Config) http.Handler {
-	handler, _ := newHandler(config)
+	handler, _ := newHandler(config, maxConnections)
 	return handler
 }
 
 // newHandler also gives the API of the lock service, nil when there is none.
-func newHandler(config Config) (http.Handler, *rest.API) {
+func newHandler(config Config, connections int) (http.Handler, *rest.API) {
 	d := &door{config: config, logger: config.logger()}
 	node := d.aboutNode()
 	if !config.locks() {
@@ -67,6 +67,7 @@ func newHandler(config Config) (http.Handler, *rest.API) {
 	api := rest.New(rest.Config{
 		Native: config.Native, Dial: config.Dial, Authorize: config.Authorize,
 		AllowedHosts: config.AllowedHosts,
+		MaxWaiting:   max(connections/2, 1), // holders need the rest to renew and release
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if rest.Serves(r.URL.Path) { // not by the mux, which would redirect paths whose names it finds untidy

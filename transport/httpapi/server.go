@@ -72,6 +72,7 @@ type Config struct {
 	// MaxConnections is how many connections are kept open; 0 means 512. At the limit, idle
 	// connections are closed, and requests to the lock API are refused if none is idle. Up to an
 	// eighth more, and at least four, are accepted for one request each, such as a health check.
+	// Waiting requests and streams may use half of the limit, up to 256 connections.
 	MaxConnections int
 	// TLS, when set, makes the port speak HTTPS only.
 	TLS    *tls.Config
@@ -98,7 +99,8 @@ type Server struct {
 
 // NewServer makes a server that does not listen yet.
 func NewServer(config Config) *Server {
-	handler, api := newHandler(config)
+	limit := cmp.Or(max(config.MaxConnections, 0), maxConnections)
+	handler, api := newHandler(config, limit)
 	s := &Server{
 		native: config.Native,
 		tls:    config.TLS,
@@ -114,7 +116,6 @@ func NewServer(config Config) *Server {
 		},
 	}
 	s.evictor = newEvictor(s.http)
-	limit := cmp.Or(max(config.MaxConnections, 0), maxConnections)
 	s.limiter = newLimiter(s.http, limit, config.logger())
 	return s
 }

@@ -38,6 +38,8 @@ type Config struct {
 	Authorize func(*http.Request) bool
 	// AllowedHosts is as in package httpapi; see [API.CheckHost].
 	AllowedHosts []string
+	// MaxWaiting limits the requests that wait, and streams. The default and the maximum are 256.
+	MaxWaiting int
 }
 
 // API serves the paths under /v1 and /openapi.json. It implements http.Handler.
@@ -51,10 +53,13 @@ type API struct {
 
 // New makes the API.
 func New(config Config) *API {
+	if config.MaxWaiting <= 0 || config.MaxWaiting > maxWaiting {
+		config.MaxWaiting = maxWaiting
+	}
 	a := &API{
 		config:   config,
 		running:  make(chan struct{}, maxRunning),
-		waiting:  make(chan struct{}, maxWaiting),
+		waiting:  make(chan struct{}, config.MaxWaiting),
 		document: Document(),
 	}
 	if config.Native != nil {
@@ -150,7 +155,7 @@ func (a *API) enter(waits bool) (leave func(), p *problem) {
 		<-a.running
 		return nil, ofCode(command.CodeBusy, "this node already has %d waiting HTTP requests, which "+
 			"is the limit; nothing was done; retry after a pause, or send the request without waiting",
-			maxWaiting)
+			cap(a.waiting))
 	}
 }
 
