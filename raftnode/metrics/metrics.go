@@ -164,7 +164,7 @@ var rows = []row{
 		"Requests that failed with an unknown outcome.",
 		func(m *Metrics) *counter { return &m.UnknownOutcomes }),
 	newRow("coordd_leader_stalls_total",
-		"Disk writes that made this leader step down, after 1.4 s or a longer election timeout.",
+		"Slow or stalled disk writes that made this leader step down.",
 		func(m *Metrics) *counter { return &m.Stalls }),
 	newRow("coordd_readiness_losses_total",
 		"Times that this node stopped being ready because it did not keep up with a leader.",

@@ -3,6 +3,7 @@ package failover
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +28,8 @@ type Config struct {
 	Voters func() (count int, others []peer.Target)
 	// Candidate asks another voter how far it has caught up.
 	Candidate func(context.Context, peer.Target) (Candidate, error)
+	// LastIndex asks another voter for the last index that it has stored.
+	LastIndex func(context.Context, peer.Target) (uint64, error)
 	// Ready reports whether a voter, which may be this node, was last known to be ready.
 	Ready func(peer.NodeID) bool
 	// EntryTerm returns the term of an entry in this node's log, or 0.
@@ -58,7 +61,8 @@ type Failover struct {
 	votes     votes
 	lastHeard atomic.Pointer[heardLeader]
 	yielded   atomic.Uint64 // the last term that this node gave up with Yield
-	yields    backoff       // owned by the caller of Yield
+	yieldsMu  sync.Mutex
+	yields    backoff
 }
 
 // New returns a Failover that does nothing before Attach.

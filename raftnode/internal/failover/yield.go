@@ -37,17 +37,33 @@ func (f *Failover) StallChanged(ctx context.Context) {
 }
 
 // Yield gives up the leadership of a term, and logs the reason. It does nothing if this node has
-// yielded recently. Calls must not overlap.
+// yielded recently.
 func (f *Failover) Yield(ctx context.Context, term uint64, reason string) {
-	if !f.yields.due() || !f.MayLead() || f.raft.CurrentTerm() != term {
-		return
+	f.yield(ctx, term, reason)
+}
+
+func (f *Failover) yield(ctx context.Context, term uint64, reason string) (yielded bool) {
+	if !f.mayYield(term) || f.yielded.Swap(term) == term {
+		return false
 	}
+	f.yieldsMu.Lock()
 	f.yields.record()
-	f.yielded.Store(term)
+	f.yieldsMu.Unlock()
 	f.config.OnChange()
 	f.config.Logger.Warn(reason)
 	f.askToTakeOver(ctx)
+	return true
 }
+
+func (f *Failover) mayYield(term uint64) bool {
+	f.yieldsMu.Lock()
+	defer f.yieldsMu.Unlock()
+	return f.yields.due() && f.MayLead() && f.raft.CurrentTerm() == term
+}
+
+// Yielded reports that this node has given up its current term. Unlike Yielding, it stays true
+// while a slow disk stores the next term.
+func (f *Failover) Yielded() bool { return f.yielded.Load() == f.raft.CurrentTerm() }
 
 // askToTakeOver makes a voter campaign at once. If that fails, the others campaign after their
 // election timeout.

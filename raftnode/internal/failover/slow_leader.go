@@ -1,0 +1,82 @@
+package failover
+
+import (
+	"context"
+	"time"
+
+	"github.com/coordd/coordd/internal/syncutil"
+	"github.com/coordd/coordd/raftnode/internal/peers"
+	"github.com/coordd/coordd/transport/peer"
+)
+
+// Every commit waits for the leader's disk, so a slow leader should yield, but only to faster
+// nodes: an election on slow disks takes many seconds. Past writes cannot tell the cases apart,
+// because all disks may have just become slow. The leader therefore measures with new, empty
+// entries, which also needs no support from its followers.
+
+// probeWrites is how many entries the followers must write, one after another, before the leader
+// has committed the first. It needs up to two writes for that, so it is at least four times slower.
+const probeWrites = 8
+
+// WatchCommits yields whenever this node leads and writes much more slowly than a majority of the
+// voters. It returns when ctx ends.
+func (f *Failover) WatchCommits(ctx context.Context) {
+	var awaited, probed uint64 // log indexes
+	var since time.Time        // when awaited was the end of the log
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, f.config.ElectionTimeout/4) {
+		term, last := f.raft.CurrentTerm(), f.raft.LastIndex()
+		if !f.MayLead() || f.raft.CommitIndex() >= min(awaited, last) {
+			awaited, since = last, time.Now()
+			continue
+		}
+		// A slow probe must not cause the next one, and busy followers get no additional writes.
+		if time.Since(since) < f.config.ElectionTimeout || last == probed || !f.mayYield(term) ||
+			!f.majorityStores(ctx, last, 0) {
+			continue
+		}
+		if f.followersAreFaster(ctx) && f.yield(ctx, term, "this leader's disk is much slower than "+
+			"those of the other voters; transferring leadership to another node") {
+			f.config.Metrics.Stalls.Add(1)
+		}
+		probed = f.raft.LastIndex()
+	}
+}
+
+// followersAreFaster appends up to probeWrites entries.
+func (f *Failover) followersAreFaster(ctx context.Context) bool {
+	first := f.raft.LastIndex() + 1
+	for range probeWrites {
+		next := f.raft.LastIndex() + 1
+		f.raft.Barrier(f.config.ElectionTimeout) // if it fails, the followers do not reach next
+		if !f.majorityStores(ctx, next, f.config.ElectionTimeout) || f.raft.CommitIndex() >= first {
+			return false
+		}
+	}
+	return true
+}
+
+// majorityStores reports whether a majority that excludes this node has stored the log up to index,
+// or does so within wait.
+func (f *Failover) majorityStores(ctx context.Context, index uint64, wait time.Duration) bool {
+	start := time.Now()
+	stores := func(ctx context.Context, voter peer.Target) (bool, error) {
+		for {
+			last, err := f.config.LastIndex(ctx, voter)
+			stored := last >= index && last <= f.raft.LastIndex() // a longer log is another leader's
+			if stored || err != nil || ctx.Err() != nil || time.Since(start) >= wait {
+				return stored, err
+			}
+			syncutil.Sleep(ctx, time.Millisecond+time.Since(start)/4)
+		}
+	}
+	voters, others := f.config.Voters()
+	count := 0
+	for reply := range peers.Ask(ctx, f.config.ElectionTimeout, others, stores) {
+		if reply.Value {
+			if count++; count > voters/2 {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,73 @@
+package raftnode_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/coordd/coordd/raftnode/clustertest"
+)
+
+// withSyncDelays runs a test on a cluster with one node for each delay, the leader's first. The
+// followers' disks become slow a moment after the leader's, and after a write that was still fast.
+func withSyncDelays(t *testing.T, delaysMs []int, test func(*testing.T, *clustertest.Cluster)) {
+	t.Run(fmt.Sprint(delaysMs), func(t *testing.T) {
+		options := clustertest.Options{Founded: true, Nodes: len(delaysMs)}
+		inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+			c.Do(0, set("before", "v"))
+			time.Sleep(3 * time.Second)
+			leader := c.Leader()
+			for i, delay := range delaysMs {
+				disk := c.Disk((leader + i) % c.Size())
+				disk.SetSyncDelay(time.Duration(delay) * time.Millisecond)
+				defer disk.SetSyncDelay(0)
+				if i == 0 {
+					go func() { _, _ = c.Try(leader, lease("held", "me", time.Hour)) }()
+					time.Sleep(50 * time.Millisecond)
+				}
+			}
+			test(t, c)
+		})
+	})
+}
+
+func TestSlowLeaderYieldsOnceToFasterMajority(t *testing.T) {
+	for _, delays := range [][]int{{500, 0, 0}, {900, 2, 10}, {1300, 1, 1}, {900, 900, 1, 1, 1}} {
+		withSyncDelays(t, delays, func(t *testing.T, c *clustertest.Cluster) {
+			slow := c.Leader()
+			term := c.Node(slow).Status().Term
+			limit := 700 * time.Millisecond
+			for i := range 15 {
+				start := time.Now()
+				c.Do((slow+i)%c.Size(), set("key", "v"))
+				if took := time.Since(start); took > limit {
+					t.Errorf("write %d took %v", i, took)
+				}
+				limit = 100 * time.Millisecond
+				time.Sleep(500 * time.Millisecond)
+			}
+			if got := c.Node(c.Leader()).Status().Term; got != term+1 {
+				t.Errorf("the term went from %d to %d", term, got)
+			}
+		})
+	}
+}
+
+func TestLeaderStaysWithoutMuchFasterMajority(t *testing.T) {
+	for _, delays := range [][]int{
+		{600, 600, 600}, {600, 200, 200}, {600, 600, 0}, {0, 600, 600}, {100, 0, 0},
+		{600, 600, 600, 0, 0},
+	} {
+		withSyncDelays(t, delays, func(t *testing.T, c *clustertest.Cluster) {
+			leader := c.Leader()
+			term := c.Node(leader).Status().Term
+			time.Sleep(time.Second)
+			for range 8 {
+				c.Do(leader, set("key", "v"))
+			}
+			if got := c.Node(leader).Status().Term; got != term {
+				t.Errorf("the term went from %d to %d", term, got)
+			}
+		})
+	}
+}
