@@ -29,6 +29,8 @@ var project = policy{
 	// A release empties this list.
 	added: map[string]string{
 		"raftnode/datadir.Replace": "restore --rename-existing must hold the directory's lock",
+
+		"transport/httpapi/rest.Config.MaxWaiting": "it follows from the limit of connections",
 	},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",
