@@ -174,7 +174,8 @@ func (e *effects) tellOwnership(change *ownershipChange, now nameRecord) {
 		e.event(ended())
 	}
 	if now.token != 0 && now.holding != holdingHolds {
-		e.event(Event{Type: EventBegan, Name: change.name.name(), Token: now.token, Holder: now.holder()})
+		began := e.newEvent(EventBegan, change.name.name())
+		began.Token, began.Holder = now.token, e.holderText(&now)
 	}
 }
 
@@ -190,6 +191,14 @@ func (e *effects) formerHolder(record nameRecord) string {
 	entry.told += len(record.value)
 	if entry.told > mostToldBytes && e.m.state.atLeast(versions.Metering) {
 		record.value = record.value[:min(len(record.value), leastToldBytes)]
+	}
+	return e.holderText(&record)
+}
+
+// holderText is nameRecord.holder for an event. It allocates short values in chunks.
+func (e *effects) holderText(record *nameRecord) string {
+	if record.holding == holdingString {
+		return e.m.texts.String(record.value)
 	}
 	return record.holder()
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
@@ -18,7 +19,6 @@ var (
 	resultKeys    = newKeys(resultPrefix, compareResults, codeResultKey)
 	lossKeys      = newKeys(lossPrefix, compareLosses, codeLossKey)
 	belongingKeys = newKeys(belongingPrefix, compareBelongings, codeBelongingKey)
-	ownerKeys     = newKeys(ownerPrefix, compareOwners, codeOwnerKey)
 	deadlineKeys  = newKeys(deadlinePrefix, compareDeadlines, codeDeadlineKey)
 	memberKeys    = newKeys(memberPrefix, compareMembers, codeMemberKey)
 	itemKeys      = newKeys(itemPrefix, compareItems, codeItemKey)
@@ -28,6 +28,9 @@ var (
 		func(k uint32) (paged.Prefix, bool) { return numberPrefix(uint64(k)) },
 		cmp.Compare[uint32], (*canonical.Coder).Uint32,
 	)
+	ownerKeys = table.Keys[ownerKey]{
+		Prefix: ownerPrefix, Compare: compareOwners, Code: codeOwnerKey, CompareStart: compareOwnerIDs,
+	}
 	// No two past holders have the same age.
 	historyKeys = newKeys(
 		func(k historyKey) (paged.Prefix, bool) { return numberPrefix(k.age) },
@@ -93,6 +96,18 @@ func ownerPrefix(k ownerKey) (paged.Prefix, bool) {
 	copy(start[:], k.owner)
 	p, _ := sessionPrefix(k.session, uint64(binary.BigEndian.Uint32(start[:])))
 	return p, false
+}
+
+// compareOwnerIDs compares the session and the owner. The owner IDs of a Go client's session differ
+// only in their last bytes, so they all have the same prefix.
+func compareOwnerIDs(k *ownerKey, encoded *canonical.Coder) int {
+	var session command.SessionID
+	if codePosition(encoded, &session); session != k.session {
+		return k.session.Compare(session)
+	}
+	var owner string
+	encoded.Text(&owner)
+	return strings.Compare(k.owner, owner)
 }
 
 func deadlinePrefix(k deadlineKey) (paged.Prefix, bool) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/canonical"
 	"github.com/coordd/coordd/fsm/internal/table"
 )
 
@@ -18,6 +19,14 @@ func prefixAgreesWithOrder[K any](t *testing.T, keys table.Keys[K], draw func() 
 		q, _ := keys.Prefix(b)
 		if unique && p == q && keys.Compare(a, b) != 0 {
 			t.Fatalf("%+v shares its unique prefix with %+v", a, b)
+		}
+		if keys.CompareStart != nil {
+			encoded := canonical.Coder{Writing: true}
+			keys.Code(&encoded, &b)
+			order := keys.CompareStart(&a, &canonical.Coder{Bytes: encoded.Bytes})
+			if order != 0 && order != keys.Compare(a, b) {
+				t.Fatalf("CompareStart(%+v, %+v) = %d", a, b, order)
+			}
 		}
 		if p.High < q.High || p.High == q.High && p.Low < q.Low {
 			if ordered++; keys.Compare(a, b) >= 0 {

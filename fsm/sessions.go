@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"bytes"
-	"crypto/subtle"
+	"encoding/binary"
 
 	"github.com/coordd/coordd/fsm/command"
 )
@@ -84,11 +84,20 @@ func (s *reader) authenticate(
 		problem := command.Errorf(command.CodeNoSession, "session %s is unknown or has ended; what it held is lost: open a new one", id)
 		return sessionRecord{}, &problem
 	}
-	if subtle.ConstantTimeCompare(session.secretHash[:], secretHash[:]) != 1 {
+	if !equalHashes(&session.secretHash, &secretHash) {
 		problem := command.Errorf(command.CodeBadSecret, "the secret does not belong to session %s", id)
 		return sessionRecord{}, &problem
 	}
 	return session, nil
+}
+
+// equalHashes compares in constant time. subtle.ConstantTimeCompare takes one byte at a time.
+func equalHashes(a, b *[32]byte) bool {
+	var difference uint64
+	for i := 0; i < len(a); i += 8 {
+		difference |= binary.LittleEndian.Uint64(a[i:]) ^ binary.LittleEndian.Uint64(b[i:])
+	}
+	return difference == 0
 }
 
 // sessionFields are the names of what a renewal tells. Other answers leave the last two out.

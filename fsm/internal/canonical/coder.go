@@ -29,18 +29,30 @@ func (c *Coder) Uint(v *uint64) {
 		c.writeUint(*v)
 		return
 	}
-	if rest := c.Bytes; len(rest) > 0 && rest[0] < 0x80 { // as most fields are
-		*v, c.Bytes = uint64(rest[0]), c.Bytes[1:]
-		return
+	*v = c.readUint()
+}
+
+// readUint is binary.Uvarint, but rejects all but the shortest encoding of a number.
+func (c *Coder) readUint() (u uint64) {
+	data := c.Bytes
+	if len(data) > 0 && data[0] < 0x80 { // as most fields are
+		c.Bytes = c.Bytes[1:]
+		return uint64(data[0])
 	}
-	*v = 0
-	value, size := binary.Uvarint(c.Bytes)
-	// A longer spelling of the same number would give two encodings of one value.
-	if size <= 0 || (size > 1 && c.Bytes[size-1] == 0) {
-		c.Fail()
-		return
+	const last = binary.MaxVarintLen64 - 1 // the byte that has only the 64th bit
+	weight := uint64(1)
+	for i, b := range data {
+		if b < 0x80 {
+			if b == 0 || i > last || i == last && b > 1 {
+				break
+			}
+			c.Bytes = c.Bytes[i+1:]
+			return u + uint64(b)*weight
+		}
+		u, weight = u+uint64(b&0x7f)*weight, weight<<7
 	}
-	*v, c.Bytes = value, c.Bytes[size:]
+	c.Fail()
+	return 0
 }
 
 // writeUint is binary.AppendUvarint in place: appending to c.Bytes itself stores no pointer. It is
@@ -58,8 +70,7 @@ func (c *Coder) Int(v *int64) {
 		c.writeUint(uint64(*v)<<1 ^ uint64(*v>>63))
 		return
 	}
-	var u uint64
-	c.Uint(&u)
+	u := c.readUint()
 	*v = int64(u>>1) ^ -int64(u&1)
 }
 
@@ -69,8 +80,7 @@ func (c *Coder) Uint32(v *uint32) {
 		c.writeUint(uint64(*v))
 		return
 	}
-	var u uint64
-	c.Uint(&u)
+	u := c.readUint()
 	if u > 1<<32-1 {
 		c.Fail()
 		u = 0
@@ -89,7 +99,8 @@ func (c *Coder) Byte(v *byte, max byte) {
 		c.Fail()
 		return
 	}
-	*v, c.Bytes = c.Bytes[0], c.Bytes[1:]
+	*v = c.Bytes[0]
+	c.Bytes = c.Bytes[1:]
 }
 
 // Bool codes a truth value.
@@ -122,17 +133,16 @@ func (c *Coder) Data(v *[]byte) {
 
 // take reads a byte string where it lies.
 func (c *Coder) take() []byte {
-	var size uint64
-	c.Uint(&size)
+	size := c.readUint()
+	if size == 0 {
+		return nil
+	}
 	if size > uint64(len(c.Bytes)) {
 		c.Fail()
 		return nil
 	}
 	data := c.Bytes[:size:size]
 	c.Bytes = c.Bytes[size:]
-	if size == 0 {
-		return nil
-	}
 	return data
 }
 

@@ -2,6 +2,7 @@ package canonical
 
 import (
 	"bytes"
+	"encoding/binary"
 	"sync"
 	"testing"
 )
@@ -54,5 +55,24 @@ func TestWritingLeavesTheValuesAlone(t *testing.T) {
 	read.code(&c)
 	if c.Failed || len(c.Bytes) > 0 || read.i != -2 || read.u32 != 3 || !read.yes || read.text != "six" || len(read.list) != 2 || read.list[1] != 9 {
 		t.Errorf("read back as %+v", read)
+	}
+}
+
+func TestUintAcceptsOnlyShortestUvarints(t *testing.T) {
+	for length := range 2 * binary.MaxVarintLen64 {
+		for _, filler := range []byte{0x80, 0xa5, 0xff} {
+			for last := range 256 {
+				data := append(bytes.Repeat([]byte{filler}, length), byte(last))
+				want, _ := binary.Uvarint(data)
+				valid := bytes.Equal(binary.AppendUvarint(nil, want), data)
+				if !valid {
+					want = 0
+				}
+				c, got := Coder{Bytes: data}, uint64(1)
+				if c.Uint(&got); got != want || c.Failed == valid || len(c.Bytes) > 0 {
+					t.Fatalf("%x: got %d and %+v, want %d", data, got, c, want)
+				}
+			}
+		}
 	}
 }

@@ -18,15 +18,21 @@ func (c *Cursor) Stale() bool { return c.leaf == nil }
 func (c *Cursor) Row() Row { return c.leaf.row(c.at) }
 
 // Seek moves c to the row with a key. If there is none, it moves c to where the key belongs.
+// key may be nil if no other key has the same prefix.
 func (t *Tree) Seek(c *Cursor, prefix Prefix, key Comparer) (found bool) {
-	b := t.root
-	c.root = b
-	for level := range t.height {
-		at := b.search(prefix, key)
+	var l *leaf
+	for b, level := t.root, 0; b != nil; level++ {
+		at := b.search(prefix)
+		if b.children[at].bound != nil && key != nil {
+			at = b.searchTies(at, prefix, key)
+		}
 		c.path[level] = uint8(at)
-		b, c.leaf = b.children[at].branch, b.children[at].leaf
+		b, l = b.children[at].branch, b.children[at].leaf
 	}
-	c.at, found = c.leaf.search(prefix, key)
+	c.root, c.leaf, c.at = t.root, l, l.below(prefix.High, uint64(prefix.Low))
+	if found = l.hasPrefix(c.at, prefix); found && key != nil {
+		c.at, found = l.searchTies(c.at, prefix, key)
+	}
 	return found
 }
 

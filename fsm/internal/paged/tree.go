@@ -8,16 +8,6 @@ type Prefix struct {
 	Low  uint32
 }
 
-func (p Prefix) compare(other Prefix) int {
-	switch {
-	case p == other:
-		return 0
-	case p.High < other.High || p.High == other.High && p.Low < other.Low:
-		return -1
-	}
-	return 1
-}
-
 // Row is either 1 to MaxInline bytes or a boxed value. The zero Row stands for no row.
 //
 // It must stay within four words: the compiler copies larger structs through memory, and every
@@ -28,10 +18,21 @@ type Row struct {
 }
 
 // Box holds a row that is not stored in a page.
-type Box struct{ Value any }
+type Box struct {
+	Value any
+	Size  int // in bytes, for Row.Size
+}
 
 // Exists reports whether r is not the zero Row.
 func (r Row) Exists() bool { return r.Data != nil || r.Box != nil }
+
+// Size returns the length of Data, or the size of a boxed row.
+func (r Row) Size() int {
+	if r.Box != nil {
+		return r.Box.Size
+	}
+	return len(r.Data)
+}
 
 // Comparer is a key that is searched for.
 type Comparer interface {
@@ -75,17 +76,27 @@ type branch struct {
 	children   []child
 }
 
-// search returns the index of the child that covers a key.
-func (b *branch) search(prefix Prefix, key Comparer) int {
-	low, high := 1, len(b.children)
+// search returns the index of the last child that may have keys with a prefix. Its loop has no
+// calls, so that its variables stay in registers.
+func (b *branch) search(p Prefix) int {
+	low, high := uint(1), uint(len(b.children))
+	for low < high {
+		middle := (low + high) / 2
+		if q := &b.children[middle].prefix; p.High < q.High || p.High == q.High && p.Low < q.Low {
+			high = middle
+		} else {
+			low = middle + 1
+		}
+	}
+	return int(low - 1)
+}
+
+// searchTies returns the index of the child that covers a key. last is the result of search.
+func (b *branch) searchTies(last int, prefix Prefix, key Comparer) int {
+	low, high := 1, last+1
 	for low < high {
 		middle := int(uint(low+high) / 2)
-		c := &b.children[middle]
-		order := prefix.compare(c.prefix)
-		if order == 0 && c.bound != nil {
-			order = key.Compare(*c.bound)
-		}
-		if order < 0 {
+		if c := &b.children[middle]; c.prefix == prefix && c.bound != nil && key.Compare(*c.bound) < 0 {
 			high = middle
 		} else {
 			low = middle + 1
@@ -126,8 +137,7 @@ func (t *Tree) small() bool { return t.length < smallTree }
 // Insert adds a row at the position that Seek found for its key. It copies row.Data and returns the
 // stored row. Afterwards c is at that row or stale, and all other cursors are invalid.
 func (t *Tree) Insert(c *Cursor, prefix Prefix, row Row) Row {
-	var path [maxHeight]*branch
-	l, at := t.own(c, &path, 1), c.at
+	l, at := t.own(c, 1), c.at
 	var right *leaf
 	if l.count == leafRows {
 		cut := leafRows / 2
@@ -141,7 +151,7 @@ func (t *Tree) Insert(c *Cursor, prefix Prefix, row Row) Row {
 	l.open(at, prefix)
 	l.store(at, row, t.small())
 	if right != nil {
-		t.link(c, &path, childAfter(c.leaf, right))
+		t.link(c, childAfter(c.leaf, right))
 		c.leaf = nil
 	}
 	return l.row(at)
@@ -158,7 +168,8 @@ func childAfter(left, right *leaf) child {
 }
 
 // link adds a child after the leaf of c, and splits the branches that become too large.
-func (t *Tree) link(c *Cursor, path *[maxHeight]*branch, added child) {
+func (t *Tree) link(c *Cursor, added child) {
+	path := t.branches(c)
 	for level := t.height - 1; level >= 0; level-- {
 		b, at := path[level], int(c.path[level])
 		added.recount()
@@ -179,8 +190,7 @@ func (t *Tree) link(c *Cursor, path *[maxHeight]*branch, added child) {
 // Replace overwrites the row at c with one that has the same key. It copies row.Data and returns
 // the stored row. c stays at that row, and all other cursors are invalid.
 func (t *Tree) Replace(c *Cursor, row Row) Row {
-	var path [maxHeight]*branch
-	l := t.own(c, &path, 0)
+	l := t.own(c, 0)
 	l.store(c.at, row, t.small())
 	t.shrink(l)
 	return l.row(c.at)
@@ -189,11 +199,14 @@ func (t *Tree) Replace(c *Cursor, row Row) Row {
 // Delete removes the row at c. Afterwards c is at the position of the row's key or stale, and all
 // other cursors are invalid.
 func (t *Tree) Delete(c *Cursor) {
-	var path [maxHeight]*branch
-	l := t.own(c, &path, -1)
+	l := t.own(c, -1)
 	l.remove(c.at)
-	level := t.height - 1
-	if l.count > leafRows/4 || !t.mergeLeaf(path[level], int(c.path[level])) {
+	if l.count > leafRows/4 {
+		t.shrink(l)
+		return
+	}
+	path, level := t.branches(c), t.height-1
+	if !t.mergeLeaf(path[level], int(c.path[level])) {
 		t.shrink(l)
 		return
 	}
@@ -252,15 +265,22 @@ func (t *Tree) mergeBranch(parent *branch, at int) {
 	}
 }
 
-// own copies the shared nodes on the path of c, and adds added to their numbers of rows. It stores
-// the branches in path and returns the leaf.
-func (t *Tree) own(c *Cursor, path *[maxHeight]*branch, added int) *leaf {
+// branches returns the branches on the path of c, from the root on.
+func (t *Tree) branches(c *Cursor) (path [maxHeight]*branch) {
+	for b, level := t.root, 0; b != nil; level++ {
+		path[level], b = b, b.children[c.path[level]].branch
+	}
+	return path
+}
+
+// own copies the shared nodes on the path of c, and adds added to their numbers of rows. It returns
+// the leaf.
+func (t *Tree) own(c *Cursor, added int) *leaf {
 	t.length += added
 	for level, place := 0, &t.root; ; level++ {
-		path[level] = t.ownBranch(place)
-		next := &path[level].children[c.path[level]]
+		next := &t.ownBranch(place).children[c.path[level]]
 		next.rows += added
-		if level == t.height-1 {
+		if next.leaf != nil {
 			c.leaf = t.ownLeaf(next)
 			return c.leaf
 		}

@@ -62,7 +62,7 @@ func (p *pair) put(key testKey, value string) (stored Row) {
 	data := append(binary.BigEndian.AppendUint32(nil, uint32(key)), value...)
 	row := Row{Data: data}
 	if len(data) > MaxInline {
-		row = Row{Box: &Box{&data}}
+		row = Row{Box: &Box{Value: &data}}
 	}
 	if p.seek(key) {
 		stored = p.tree.Replace(&p.cursor, row)

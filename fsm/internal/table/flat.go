@@ -19,16 +19,14 @@ type Flat[K comparable, V any] struct {
 	FlatReader[K, V]
 	// Derived marks an index that is not part of the state hash or of snapshots.
 	Derived bool
-	// Watch sees each change, with nil for a missing row. It may be nil.
+	// Watch sees each change before it is made, with nil for a missing row. It may be nil.
 	Watch func(key K, before, after *V)
 	// Redact returns the value that the state hash covers, if that differs. It may be nil.
 	Redact func(V) (hashed V, differs bool)
 
 	journal  *Journal
 	overhead int64 // of a row
-	undos    []flatChange[K]
 	recent   recentFlatRow[K, V]
-	former   V
 }
 
 // NewFlat returns an empty table. codeValue reads or writes the fields of a value.
@@ -41,23 +39,7 @@ func NewFlat[K comparable, V any](
 		rowFormat: format, tree: new(paged.New()), bytes: new(int64), view: &j.view, writer: t,
 	}
 	t.recent.format, t.walker.format = format, format
-	j.tables = append(j.tables, t)
 	return t
-}
-
-// flatChange is the undo record for one change.
-type flatChange[K any] struct {
-	key      K
-	old, new paged.Row
-}
-
-// recentFlatRow caches the key that was used last. A command uses one key many times in a row.
-type recentFlatRow[K comparable, V any] struct {
-	rowDecoder[K, V]
-	cursor  paged.Cursor
-	row     paged.Row // zero if the table does not have the key
-	known   bool
-	decoded bool // value is that of row
 }
 
 // largeRow is a row that is too long for a page. It stays decoded, because a command may read it
@@ -66,160 +48,172 @@ type largeRow[K, V any] struct {
 	key   K
 	value V
 	hash  uint64
-	size  int
 }
 
 // maxCopiedBytes is the size up to which a large row gets its own copy of its strings. For longer
 // rows, a page that they keep in memory matters less than the cost of copying.
 const maxCopiedBytes = 8 << 10
 
-// seek looks up key and caches its row.
-func (t *Flat[K, V]) seek(key K) *recentFlatRow[K, V] {
+// findRecent is a metered lookup. It makes key the recent one, and reports whether it has a row.
+func (t *Flat[K, V]) findRecent(key *K) bool {
 	r := &t.recent
-	if !r.known || r.sought != key {
-		r.row, r.known, r.decoded = paged.Row{}, true, false
-		if r.seek(t.tree, &r.cursor, key) {
-			r.row = r.cursor.Row()
-		}
+	if !r.is(key) {
+		r.lookUp(t.tree, key)
 	}
-	return r
-}
-
-// current returns the value of the recent key, which is zero if it has no row.
-func (r *recentFlatRow[K, V]) current() *V {
-	if !r.decoded {
-		r.decode(r.row)
-		r.decoded = true
+	if !r.row.Exists() {
+		t.view.measure(costOfLookup)
+		return false
 	}
-	return &r.value
+	t.view.measure(costOfLookup + t.readCost(r.row))
+	return true
 }
 
 // Put sets the value of a key, and returns the one that it had.
 func (t *Flat[K, V]) Put(key K, value V) (old V, replaced bool) {
-	r := t.seek(key)
+	r := &t.recent
+	if !r.is(&key) {
+		r.lookUp(t.tree, &key)
+	}
 	if replaced = r.row.Exists(); replaced {
 		old = *r.current()
 	}
-	t.walker.key, t.walker.value = key, value
+	t.walker.key = key
+	t.walker.value = value
 	data := t.walker.encode(&t.journal.coder)
 	t.view.measure(costOfWrite + t.meteredBytes(len(data))/writtenBytesPerUnit)
-	t.change(t.pack(data, len(data) <= maxCopiedBytes))
+	row := paged.Row{Data: data}
+	if len(data) > paged.MaxInline {
+		row = t.box(data, len(data) <= maxCopiedBytes)
+	}
+	t.change(row)
 	return old, replaced
 }
 
-// pack returns the row for data, which is the encoding of the walker's key and value. If it is a
-// large row and detach is set, the walker's strings are replaced by copies.
-func (t *Flat[K, V]) pack(data []byte, detach bool) paged.Row {
-	if len(data) <= paged.MaxInline {
-		return paged.Row{Data: data}
-	}
+// box returns the large row for data, which is the encoding of the walker's key and value. If
+// detach is set, the walker's strings are replaced by copies.
+func (t *Flat[K, V]) box(data []byte, detach bool) paged.Row {
 	w := &t.walker
 	if detach {
 		w.decode(paged.Row{Data: bytes.Clone(data)})
 	}
-	hash, size := t.hash(data, w.key, &w.value)
-	return paged.Row{Box: &paged.Box{Value: &largeRow[K, V]{w.key, w.value, hash, size}}}
+	if t.Redact != nil {
+		data = t.redacted(data, &w.key, &w.value)
+	}
+	large := &largeRow[K, V]{w.key, w.value, xxhash.Sum64(data)}
+	return paged.Row{Box: &paged.Box{Value: large, Size: len(data)}}
 }
 
 // Remove deletes the row of a key, if there is one.
 func (t *Flat[K, V]) Remove(key K) {
 	t.view.measure(costOfWrite)
-	if t.tree.Len() > 0 && t.seek(key).row.Exists() {
+	if t.tree.Len() == 0 {
+		return
+	}
+	r := &t.recent
+	if !r.is(&key) {
+		r.lookUp(t.tree, &key)
+	}
+	if r.row.Exists() {
 		t.change(paged.Row{})
 	}
 }
 
 // change is store with an undo record.
 func (t *Flat[K, V]) change(row paged.Row) {
-	old := t.recent.row
-	t.store(row)
-	t.journal.written++
-	if t.journal.recording {
-		t.undos = append(doubled(t.undos), flatChange[K]{t.recent.sought, old, t.recent.row})
-		t.journal.steps = append(doubled(t.journal.steps), undoer(t))
+	if t.journal.written++; !t.journal.recording {
+		t.store(row)
+		return
 	}
+	s := t.journal.record(t)
+	s.old = t.recent.row
+	t.store(row)
+	s.new = t.recent.row
 }
 
 // store sets or removes the row of the recent key. The walker must have the value of row.
 func (t *Flat[K, V]) store(row paged.Row) {
 	r := &t.recent
 	if r.cursor.Stale() {
-		t.tree.Seek(&r.cursor, r.prefix, &r.rowDecoder)
+		r.lookUp(t.tree, &r.sought)
 	}
-	var before, after *V
-	if r.row.Exists() {
-		if t.Watch != nil || t.Redact != nil {
-			t.former = *r.current()
-		}
-		before = &t.former
-	}
-	old := r.row
-	switch r.decoded = row.Exists(); {
-	case !row.Exists():
-		t.tree.Delete(&r.cursor)
-		r.row = row
-	case before != nil:
-		r.row, r.value, after = t.tree.Replace(&r.cursor, row), t.walker.value, &r.value
-	default:
-		r.row, r.value, after = t.tree.Insert(&r.cursor, r.prefix, row), t.walker.value, &r.value
-	}
-	t.account(old, before, -1)
-	t.account(r.row, after, 1)
 	if t.Watch != nil {
-		t.Watch(r.sought, before, after)
+		t.notify(row.Exists())
 	}
+	switch {
+	case !row.Exists():
+		t.account(-1)
+		t.tree.Delete(&r.cursor)
+		r.row, r.decoded = paged.Row{}, false
+		return
+	case r.row.Exists():
+		row = t.tree.Replace(&r.cursor, row) // first, because account may overwrite row.Data
+		t.account(-1)
+	default:
+		row = t.tree.Insert(&r.cursor, r.prefix, row)
+	}
+	r.row, r.decoded = row, true
+	r.value = t.walker.value
+	t.account(1)
 }
 
-// account adds a row of the recent key to the journal's totals (sign 1) or subtracts it (sign -1).
-func (t *Flat[K, V]) account(row paged.Row, value *V, sign int64) {
-	if !row.Exists() || t.Derived {
+// notify calls Watch for store. exists reports whether the key will have a row.
+func (t *Flat[K, V]) notify(exists bool) {
+	var before, after *V
+	if t.recent.row.Exists() {
+		before = t.recent.current()
+	}
+	if exists {
+		after = &t.walker.value
+	}
+	t.Watch(t.recent.sought, before, after)
+}
+
+// account adds the recent row to the journal's totals (sign 1) or subtracts it (sign -1).
+func (t *Flat[K, V]) account(sign int64) {
+	if t.Derived {
 		return
 	}
 	var hash uint64
-	var size int
+	row := t.recent.row
 	if row.Box != nil {
-		large := row.Box.Value.(*largeRow[K, V])
-		hash, size = large.hash, large.size
+		hash = row.Box.Value.(*largeRow[K, V]).hash
 	} else {
-		hash, size = t.hash(row.Data, t.recent.sought, value)
+		if t.Redact != nil {
+			row.Data = t.redacted(row.Data, &t.recent.sought, t.recent.current())
+		}
+		hash = xxhash.Sum64(row.Data)
 	}
+	size := sign * int64(row.Size())
 	t.journal.sum += uint64(sign) * hash
-	t.journal.bytes += sign * int64(size)
+	t.journal.bytes += size
 	t.journal.overhead += sign * t.overhead
-	*t.bytes += sign * int64(size)
+	*t.bytes += size
 }
 
-// hash returns the hash of a row and the number of bytes that it covers. value is needed only if
-// the table redacts values. It may overwrite the journal's coder.
-func (t *Flat[K, V]) hash(data []byte, key K, value *V) (hash uint64, size int) {
-	if t.Redact != nil {
-		if hashed, differs := t.Redact(*value); differs {
-			d := rowDecoder[K, V]{format: t.rowFormat, key: key, value: hashed}
-			data = d.encode(&t.journal.coder)
-		}
+// redacted returns the bytes that the hash of a row covers. It may overwrite the journal's coder.
+func (t *Flat[K, V]) redacted(data []byte, key *K, value *V) []byte {
+	hashed, differs := t.Redact(*value)
+	if !differs {
+		return data
 	}
-	return xxhash.Sum64(data), len(data)
+	d := rowDecoder[K, V]{format: t.rowFormat, key: *key, value: hashed}
+	return d.encode(&t.journal.coder)
 }
 
 // Expect makes room at once for the undo records of so many changes.
 func (t *Flat[K, V]) Expect(changes int) {
-	t.undos = slices.Grow(t.undos, changes)
 	t.journal.steps = slices.Grow(t.journal.steps, changes)
 }
 
 // undo implements undoer.
-func (t *Flat[K, V]) undo() {
-	last := len(t.undos) - 1
-	c := t.undos[last]
-	t.undos = slices.Delete(t.undos, last, last+1)
-	t.seek(c.key)
-	t.walker.decode(c.old)
-	t.store(c.old)
-}
-
-// forgetUndo implements undoer.
-func (t *Flat[K, V]) forgetUndo() {
-	t.undos = emptied(t.undos)
+func (t *Flat[K, V]) undo(s *step) {
+	if s.old.Exists() {
+		t.walker.decode(s.old)
+	} else {
+		t.walker.decodeKey(s.new)
+	}
+	t.recent.lookUp(t.tree, &t.walker.key)
+	t.store(s.old)
 }
 
 // Change is one recorded change of a Flat. A missing row has the zero value.
@@ -231,11 +225,14 @@ type Change[K, V any] struct {
 
 // EachChange walks the running command's changes, oldest first.
 func (t *Flat[K, V]) EachChange(yield func(Change[K, V])) {
-	for _, c := range t.undos {
-		t.walker.decode(c.old)
-		before := t.walker.value
-		t.walker.decode(c.new)
-		yield(Change[K, V]{c.key, before, t.walker.value, c.old.Exists(), c.new.Exists()})
+	w := &t.walker
+	for i := range t.journal.steps {
+		if s := &t.journal.steps[i]; s.table == undoer(t) {
+			w.decode(s.old)
+			before := w.value
+			w.decode(s.new)
+			yield(Change[K, V]{w.key, before, w.value, s.old.Exists(), s.new.Exists()})
+		}
 	}
 }
 
@@ -270,8 +267,11 @@ func (t *Flat[K, V]) ReadRow(c *canonical.Coder) bool {
 	if w.decode(paged.Row{Data: data}); w.coder.Failed || len(w.coder.Bytes) > 0 {
 		return false
 	}
-	row := t.pack(data, true)
-	r := t.seek(w.key)
+	row, r := paged.Row{Data: data}, &t.recent
+	if len(data) > paged.MaxInline {
+		row = t.box(data, true)
+	}
+	r.lookUp(t.tree, &w.key)
 	if end := r.cursor; end.Move(0) {
 		return false
 	}

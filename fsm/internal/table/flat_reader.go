@@ -12,6 +12,9 @@ type Keys[K any] struct {
 	Prefix  func(K) (p paged.Prefix, unique bool)
 	Compare func(a, b K) int
 	Code    func(*canonical.Coder, *K)
+	// CompareStart may be set if many keys share a prefix. It compares key with the first fields of
+	// an encoded key, and returns 0 if they are equal. Otherwise it must agree with Compare.
+	CompareStart func(key *K, encoded *canonical.Coder) int
 }
 
 // rowFormat describes the rows of a Flat.
@@ -25,8 +28,6 @@ type rowFormat[K comparable, V any] struct {
 type rowDecoder[K comparable, V any] struct {
 	format *rowFormat[K, V]
 	sought K
-	prefix paged.Prefix // of sought
-	unique bool         // see Keys.Prefix
 	key    K
 	value  V
 	coder  canonical.Coder
@@ -36,15 +37,15 @@ type rowDecoder[K comparable, V any] struct {
 // seek moves c to the row of a key, or to where it belongs.
 func (d *rowDecoder[K, V]) seek(tree *paged.Tree, c *paged.Cursor, key K) (found bool) {
 	d.sought = key
-	d.prefix, d.unique = d.format.keys.Prefix(key)
-	return tree.Seek(c, d.prefix, d)
+	prefix, unique := d.format.keys.Prefix(key)
+	if unique {
+		return tree.Seek(c, prefix, nil)
+	}
+	return tree.Seek(c, prefix, d)
 }
 
 // Compare implements paged.Comparer for the sought key.
 func (d *rowDecoder[K, V]) Compare(row paged.Row) int {
-	if d.unique {
-		return 0
-	}
 	d.decodeKey(row)
 	return d.format.keys.Compare(d.sought, d.key)
 }
@@ -56,12 +57,17 @@ func (d *rowDecoder[K, V]) decodeKey(row paged.Row) {
 	}
 	var zero K
 	d.key = zero
-	c := &d.coder // set in place, which is faster than copying a new Coder
-	c.Bytes, c.Failed, c.Shared, c.Arena = row.Data[1:], false, true, &d.lists
-	d.format.keys.Code(&d.coder, &d.key)
+	d.format.keys.Code(d.reading(row.Data[1:]), &d.key)
 }
 
-// decode sets key and value. The zero Row has the zero value.
+// reading returns a coder for bytes of a page.
+func (d *rowDecoder[K, V]) reading(data []byte) *canonical.Coder {
+	c := &d.coder // set in place, which is faster than copying a new Coder
+	c.Bytes, c.Failed, c.Shared, c.Arena = data, false, true, &d.lists
+	return c
+}
+
+// decode sets key and value. The zero Row has the zero value, and leaves the key unchanged.
 func (d *rowDecoder[K, V]) decode(row paged.Row) {
 	var zero V
 	d.value = zero
@@ -76,7 +82,9 @@ func (d *rowDecoder[K, V]) decode(row paged.Row) {
 
 // encode writes the table's ID, key and value to the memory of c.
 func (d *rowDecoder[K, V]) encode(c *canonical.Coder) []byte {
-	c.Writing, c.Failed, c.Bytes = true, false, append(c.Bytes[:0], d.format.id)
+	c.Writing, c.Failed = true, false
+	c.Bytes = c.Bytes[:0]
+	c.Bytes = append(c.Bytes, d.format.id)
 	d.format.keys.Code(c, &d.key)
 	d.format.codeValue(c, &d.value)
 	return c.Bytes
@@ -114,26 +122,17 @@ func (t *FlatReader[K, V]) meteredBytes(size int) int {
 	return size
 }
 
-// measureRead reports the cost of reaching a row and of comparing its bytes.
-func (t *FlatReader[K, V]) measureRead(cost int, row paged.Row) {
-	size := len(row.Data)
-	if row.Box != nil {
-		size = row.Box.Value.(*largeRow[K, V]).size
-	}
-	t.view.measure(cost + t.meteredBytes(size)/readBytesPerUnit)
+// readCost returns the cost of comparing the bytes of a row.
+func (t *FlatReader[K, V]) readCost(row paged.Row) int {
+	return t.meteredBytes(row.Size()) / readBytesPerUnit
 }
 
-// find returns the row of a key, or the zero Row.
-func (t *FlatReader[K, V]) find(key K) (row paged.Row) {
-	if t.tree.Len() == 0 {
-		return row
-	}
-	if t.writer != nil {
-		row = t.writer.seek(key).row
-	} else if c := (paged.Cursor{}); t.walker.seek(t.tree, &c, key) {
+// find returns the row of a key, or the zero Row. It is for readers that have no cache.
+func (t *FlatReader[K, V]) find(key *K) (row paged.Row) {
+	if c := (paged.Cursor{}); t.walker.seek(t.tree, &c, *key) {
 		row = c.Row()
 	}
-	t.measureRead(costOfLookup, row)
+	t.view.measure(costOfLookup + t.readCost(row))
 	return row
 }
 
@@ -145,22 +144,31 @@ func (t *FlatReader[K, V]) Bytes() int64 { return *t.bytes }
 
 // Get returns the value of a key.
 func (t *FlatReader[K, V]) Get(key K) (value V, found bool) {
-	if t.tree.Len() == 0 { // as many tables are; this saves the call
-		return value, false
-	}
-	row := t.find(key)
 	switch {
-	case !row.Exists():
-		return value, false
+	case t.tree.Len() == 0:
 	case t.writer != nil:
-		return *t.writer.recent.current(), true
+		if t.writer.findRecent(&key) {
+			return *t.writer.recent.current(), true
+		}
+	default:
+		if row := t.find(&key); row.Exists() {
+			t.walker.decode(row)
+			return t.walker.value, true
+		}
 	}
-	t.walker.decode(row)
-	return t.walker.value, true
+	return value, false
 }
 
 // Has reports whether a key has a row.
-func (t *FlatReader[K, V]) Has(key K) bool { return t.find(key).Exists() }
+func (t *FlatReader[K, V]) Has(key K) bool {
+	switch {
+	case t.tree.Len() == 0:
+		return false
+	case t.writer != nil:
+		return t.writer.findRecent(&key)
+	}
+	return t.find(&key).Exists()
+}
 
 // FirstKey returns the lowest key.
 func (t *FlatReader[K, V]) FirstKey() (key K, ok bool) {
@@ -192,7 +200,7 @@ func (t *FlatReader[K, V]) At(rank int) (key K, value V, ok bool) {
 	if !t.tree.SeekRank(&c, rank) {
 		return key, value, false
 	}
-	t.measureRead(costOfLookup, c.Row())
+	t.view.measure(costOfLookup + t.readCost(c.Row()))
 	t.walker.decode(c.Row())
 	return t.walker.key, t.walker.value, true
 }
@@ -227,7 +235,7 @@ func (t *FlatReader[K, V]) Before(key K, yield func(K, V) bool) {
 func (t *FlatReader[K, V]) walk(c *paged.Cursor, start, step int, yield func(K, V) bool) {
 	for more := c.Move(start); more; more = c.Move(step) {
 		row := c.Row()
-		t.measureRead(costOfRow, row)
+		t.view.measure(costOfRow + t.readCost(row))
 		if t.walker.decode(row); !yield(t.walker.key, t.walker.value) {
 			return
 		}

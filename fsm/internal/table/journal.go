@@ -1,6 +1,9 @@
 package table
 
-import "github.com/coordd/coordd/fsm/internal/canonical"
+import (
+	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/paged"
+)
 
 // Table is what a snapshot needs from a table of any kind.
 type Table interface {
@@ -32,9 +35,9 @@ type Journal struct {
 	overhead    int64
 	written     int
 	unsummed    []summer
-	tables      []undoer
+	changedMaps []interface{ forgetUndo() } // those with undo records
 	recording   bool
-	steps       []undoer // the table of each recorded change, in order
+	steps       []step // the recorded changes, in order
 	coder       canonical.Coder
 }
 
@@ -44,10 +47,24 @@ func NewJournal(meter Meter, rowOverhead func(id byte) int64) *Journal {
 	return &Journal{view: View{Meter: meter}, rowOverhead: rowOverhead}
 }
 
-// undoer undoes its newest change, or forgets its undo records.
-type undoer interface {
-	undo()
-	forgetUndo()
+// step is one recorded change. The rows are those of a Flat; a Map keeps its own records.
+type step struct {
+	table    undoer
+	old, new paged.Row
+}
+
+// undoer is a table that undoes its newest change.
+type undoer interface{ undo(*step) }
+
+// record adds a step, in which the caller may set the rows.
+func (j *Journal) record(table undoer) *step {
+	last := len(j.steps)
+	if last == cap(j.steps) {
+		j.steps = doubled(j.steps)
+	}
+	j.steps = j.steps[:last+1]
+	j.steps[last].table = table
+	return &j.steps[last]
 }
 
 // summer is a table with rows that are not part of the sum yet.
@@ -91,7 +108,7 @@ func (j *Journal) Mark() int { return len(j.steps) }
 // RollBackTo undoes the changes after a mark, newest first. It is not metered.
 func (j *Journal) RollBackTo(mark int) {
 	for i := len(j.steps) - 1; i >= mark; i-- {
-		j.steps[i].undo()
+		j.steps[i].table.undo(&j.steps[i])
 	}
 	clear(j.steps[mark:])
 	j.steps = j.steps[:mark]
@@ -101,14 +118,10 @@ func (j *Journal) RollBackTo(mark int) {
 // End stops recording and keeps the changes that were not undone.
 func (j *Journal) End() {
 	j.recording = false
-	changed := j.steps
-	if cap(j.steps) > maxKeptRecords {
-		changed = j.tables // those whose changes were undone have large lists too
-	}
-	for _, table := range changed {
+	for _, table := range j.changedMaps {
 		table.forgetUndo()
 	}
-	j.steps = emptied(j.steps)
+	j.steps, j.changedMaps = emptied(j.steps), j.changedMaps[:0]
 }
 
 // maxKeptRecords is the capacity above which a scratch list is not reused.

@@ -22,8 +22,8 @@ type Map[K comparable, V any] struct {
 	code    func(*canonical.Coder, *K, *V)
 	undos   []change[K, V]
 	fresh   []freshRow[K, V]
-	saved   []V    // the values that Amend has overwritten, for undo
-	amended row[V] // the last of them, for Watch
+	saved   []V // the values that Amend has overwritten, for undo
+	amended V   // the last of them, for Watch
 	read    decodedRow[K, V]
 	recent  recentRow[K, V]
 	sought  soughtKey[K]
@@ -35,7 +35,6 @@ func NewMap[K comparable, V any](
 ) *Map[K, V] {
 	t := &Map[K, V]{id: id, cost: j.rowOverhead(id), journal: j, code: code}
 	t.MapReader = MapReader[K, V]{tree: ordered.NewMap[K, *row[V]](compare), view: &j.view, writer: t}
-	j.tables = append(j.tables, t)
 	return t
 }
 
@@ -88,13 +87,10 @@ type freshRow[K, V any] struct {
 	row *row[V]
 }
 
-// seek returns the row of a key, or nil, and caches it.
-func (t *Map[K, V]) seek(key K) *row[V] {
-	if !t.recent.known || t.recent.key != key {
-		r, _ := t.tree.Find(key, &t.sought.place)
-		t.sought.key, t.recent = key, recentRow[K, V]{key, r, true}
-	}
-	return t.recent.row
+// seek caches the row of a key.
+func (t *Map[K, V]) seek(key K) {
+	r, _ := t.tree.Find(key, &t.sought.place)
+	t.sought.key, t.recent = key, recentRow[K, V]{key, r, true}
 }
 
 // placeOf is what is known of the place of a key that is about to change.
@@ -134,14 +130,14 @@ func (t *Map[K, V]) Amend(key K, value V) {
 		t.saved = append(t.saved, r.value)
 		t.record(change[K, V]{key, r, r})
 	}
-	t.overwrite(key, r, value)
+	t.overwrite(key, r, &value)
 }
 
-func (t *Map[K, V]) overwrite(key K, r *row[V], value V) {
-	t.amended = *r
-	r.value = value
+func (t *Map[K, V]) overwrite(key K, r *row[V], value *V) {
+	t.amended = r.value
+	r.value = *value
 	if t.Watch != nil {
-		t.Watch(key, &t.amended.value, &r.value)
+		t.Watch(key, &t.amended, &r.value)
 	}
 }
 
@@ -166,8 +162,11 @@ func (t *Map[K, V]) note(c change[K, V]) {
 }
 
 func (t *Map[K, V]) record(c change[K, V]) {
+	if len(t.undos) == 0 {
+		t.journal.changedMaps = append(t.journal.changedMaps, t)
+	}
 	t.undos = append(doubled(t.undos), c)
-	t.journal.steps = append(doubled(t.journal.steps), undoer(t))
+	t.journal.record(t)
 }
 
 // follow updates the cache and the totals after a change. A row that is added and removed within
@@ -229,14 +228,14 @@ func (t *Map[K, V]) addFresh(c *canonical.Coder) (sum uint64) {
 }
 
 // undo implements undoer.
-func (t *Map[K, V]) undo() {
+func (t *Map[K, V]) undo(*step) {
 	last := len(t.undos) - 1
 	c := t.undos[last]
 	t.undos[last] = change[K, V]{}
 	t.undos = t.undos[:last]
 	if c.old == c.new {
 		last = len(t.saved) - 1
-		t.overwrite(c.key, c.new, t.saved[last])
+		t.overwrite(c.key, c.new, &t.saved[last])
 		t.saved = slices.Delete(t.saved, last, last+1)
 		return
 	}
@@ -248,7 +247,6 @@ func (t *Map[K, V]) undo() {
 	t.follow(change[K, V]{key: c.key, old: c.new, new: c.old})
 }
 
-// forgetUndo implements undoer.
 func (t *Map[K, V]) forgetUndo() {
 	t.undos, t.saved = emptied(t.undos), emptied(t.saved)
 }

@@ -27,8 +27,11 @@ func (t *MapReader[K, V]) find(key K) *row[V] {
 		return nil
 	}
 	t.view.measure(costOfLookup)
-	if t.writer != nil {
-		return t.writer.seek(key)
+	if w := t.writer; w != nil {
+		if !w.recent.known || w.recent.key != key {
+			w.seek(key)
+		}
+		return w.recent.row
 	}
 	r, _ := t.tree.Get(key)
 	return r

@@ -16,7 +16,7 @@ func newTextFlat(m Meter) *Flat[string, string] {
 	prefix := func(key string) (paged.Prefix, bool) {
 		return paged.Prefix{High: uint64((key + "\x00")[0])}, false
 	}
-	keys := Keys[string]{prefix, strings.Compare, (*canonical.Coder).Text}
+	keys := Keys[string]{Prefix: prefix, Compare: strings.Compare, Code: (*canonical.Coder).Text}
 	return NewFlat(newTestJournal(m), 1, keys, (*canonical.Coder).Text)
 }
 
@@ -156,5 +156,26 @@ func TestCachedLookupCostsTheSame(t *testing.T) {
 				t.Errorf("%T: a lookup costs %d", r, spent)
 			}
 		}
+	}
+}
+
+func TestFlatDecodesValueOnceAndNoKey(t *testing.T) {
+	flat := newTextFlat(nil)
+	var keys, values int
+	counting := func(count *int) func(*canonical.Coder, *string) {
+		return func(c *canonical.Coder, text *string) {
+			if c.Text(text); !c.Writing {
+				*count++
+			}
+		}
+	}
+	flat.keys.Code, flat.codeValue = counting(&keys), counting(&values)
+	flat.Put("a", "1")
+	flat.Put("b", "2")
+	flat.Get("a")
+	old, _ := flat.Put("a", "3")
+	flat.Remove("b")
+	if old != "1" || keys != 0 || values != 1 {
+		t.Errorf("replaced %q after decoding %d keys and %d values", old, keys, values)
 	}
 }

@@ -1,0 +1,16 @@
+package fsm
+
+import "testing"
+
+func TestEqualHashesComparesEveryBit(t *testing.T) {
+	hash := [32]byte{1, 2, 3}
+	for bit := range 8 * len(hash) {
+		other := hash
+		if !equalHashes(&hash, &other) {
+			t.Fatal("a hash differs from its copy")
+		}
+		if other[bit/8] ^= 1 << (bit % 8); equalHashes(&hash, &other) {
+			t.Errorf("bit %d is ignored", bit)
+		}
+	}
+}
