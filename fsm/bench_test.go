@@ -112,7 +112,7 @@ func acquireAndRelease(round, i int, last uint64) command.Op {
 	return command.HoldRelease{Name: benchName(i), Hold: hold}
 }
 
-// benchOwner looks like the random owner ID of the Go client.
+// benchOwner returns a random owner ID.
 func benchOwner(i int) string {
 	return fmt.Sprintf("%016x%010d", xxhash.Sum64String(benchName(i)), i)
 }

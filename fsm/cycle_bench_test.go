@@ -17,7 +17,8 @@ type cycleOp func(cycle, size int, acquired *command.WaiterID) command.Op
 // clientCycle is the Go client with a new name for each cycle.
 func clientCycle(cycle, size int, acquired *command.WaiterID) command.Op {
 	by := command.Credentials{Session: command.SessionID{Index: 3}}
-	lock, owner := benchName(cycle), benchOwner(cycle)
+	// The owner IDs of a session differ only in a serial number, so they are costly to compare.
+	lock, owner := benchName(cycle), fmt.Sprintf("ABCDEFGHIJKLMNOP%x", cycle)
 	request := command.Numbered{By: by, LowWater: uint64(cycle / size * size * 2)}
 	request.Op = command.HoldAcquire{Names: []string{lock}, By: by, Owner: owner}
 	if acquired != nil {
