@@ -40,6 +40,10 @@ func TestMeteredKinds(t *testing.T) {
 		if command.SinceOf(op) > versions.Initial && op.Kind() != command.KindRestricted {
 			want = versions.Metering
 		}
+		switch op.(type) {
+		case command.PoolJoinStarting, command.PoolStarted:
+			want = 0
+		}
 		if got := handlerOf(op).meteredFrom; got != want {
 			t.Errorf("%s is metered from version %d, want %d", op.Kind().Word(), got, want)
 		}

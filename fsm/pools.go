@@ -136,6 +136,7 @@ func (p *pool) setWorker(id string, w workerRecord) {
 
 func (p *pool) removeWorker(id string) {
 	p.unlinkWorker(id)
+	p.setStarting(id, false)
 	p.e.m.state.workers.Remove(workerKey{p.name, id})
 	p.record.staffed = p.change()
 }

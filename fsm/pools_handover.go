@@ -2,21 +2,16 @@ package fsm
 
 import (
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/ring"
 )
 
-// retargetAll shares the partitions out among everybody who is there or whose place is kept.
+// retargetAll shares the partitions out anew, and ends the debounce.
 func (p *pool) retargetAll() {
 	if p.record.due != 0 {
 		p.setDue(0)
 	}
-	var members []ring.Member
-	for id, w := range p.workers() {
-		if w.state != workerLeaving {
-			members = append(members, w.member(id))
-		}
-	}
-	p.retarget(members)
+	p.retarget(p.targetMembers())
 }
 
 // retargetOrphans shares out at once what has lost its target, among those who have their part already: who joined meanwhile, and new weights, go on waiting
@@ -98,7 +93,7 @@ func (p *pool) advance() {
 			workers[owner].owned++
 			if part.draining != 0 {
 				p.countDrain(&workers[owner], part.draining)
-			} else {
+			} else if slot == ring.None || !crew.unready[slot] || crew.leaving[owner] {
 				waiting, owners = append(waiting, partition), append(owners, owner)
 			}
 		}
@@ -150,6 +145,9 @@ type crew struct {
 	// By slot of the target: the worker's number, and whether it is there and takes partitions.
 	bySlot []int
 	takes  []bool
+
+	unready []bool // by slot: the worker is absent or starting, so other owners keep its partitions
+	leaving []bool // by number
 }
 
 func (p *pool) crew(target *ring.Table) crew {
@@ -158,11 +156,15 @@ func (p *pool) crew(target *ring.Table) crew {
 		slots = slot + 1
 	}
 	c := crew{number: map[string]int{}, bySlot: make([]int, slots), takes: make([]bool, slots)}
+	c.unready = make([]bool, slots)
+	s := p.e.m.state
 	for id, w := range p.workers() {
+		c.leaving = append(c.leaving, w.state == workerLeaving)
 		c.number[id] = len(c.ids)
 		c.ids = append(c.ids, id)
 		if slot, ok := target.Slot(id); ok {
 			c.bySlot[slot], c.takes[slot] = c.number[id], w.state == workerActive
+			c.unready[slot] = s.atLeast(versions.Readiness) && (!c.takes[slot] || s.isStarting(p.name, id))
 		}
 	}
 	return c

@@ -41,8 +41,8 @@ func goldenPolicyOps(session command.SessionID) []command.Op {
 	member := command.PoolMember{
 		Pool: "warm", Worker: "w1", Session: session, SecretHash: scenarioSecret,
 	}
-	other := member
-	other.Worker = "w2"
+	other, third := member, member
+	other.Worker, third.Worker = "w2", "w3"
 	create := command.PoolCreate{
 		Pool: "warm", Partitions: 4, Settings: command.PoolSettings{Drain: 100},
 	}
@@ -58,7 +58,8 @@ func goldenPolicyOps(session command.SessionID) []command.Op {
 			Alter:  command.PoolAlter{Pool: "warm", Fields: command.PoolMoves},
 			Fields: command.PolicyTolerance, Policy: command.PoolPolicy{Tolerance: 20},
 		},
-		command.PoolInfo{Pool: "warm"},
+		command.PoolJoinStarting{Member: third, Weight: 1, Zone: "z", Address: "a:3", Grace: 500},
+		command.PoolInfo{Pool: "warm"}, command.PoolStarted{Member: third},
 	}
 }
 
@@ -118,6 +119,9 @@ func (s *scenario) fillPolicyTables() {
 			Pool: "delayed", Worker: id, Session: session, SecretHash: scenarioSecret,
 		}})
 	}
+	s.seal(command.PoolJoinStarting{Weight: 1, Member: command.PoolMember{
+		Pool: "delayed", Worker: "third", Session: session, SecretHash: scenarioSecret,
+	}})
 }
 
 // policies checks the tables of warm hand-overs and loads against the rest of the state.
@@ -125,6 +129,10 @@ func (c *consistency) policies(s *state) {
 	s.drainTimeouts.All(func(name string, at command.Instant) bool {
 		c.expect(s.pools.Has(name), "drain timeout of the absent pool %s", name)
 		c.deadlines[drainDeadline(name, at)] = none{}
+		return true
+	})
+	s.starting.All(func(k workerKey, _ command.Instant) bool {
+		c.expect(s.workers.Has(k), "%+v is starting and is not a worker", k)
 		return true
 	})
 	s.warmups.All(func(k workerKey, _ warmupRecord) bool {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/ring"
 )
 
@@ -61,7 +62,9 @@ func (w *world) check(ops []command.Op) {
 	s, after := w.log.m.state, w.parts()
 	draining := 0
 	for partition, now := range after {
-		if now.draining != 0 {
+		// An overdue drain takes no slot.
+		overdue := s.atLeast(versions.Isolation) && now.draining.Add(w.record().settings.Drain) <= s.now
+		if now.draining != 0 && !overdue {
 			draining++
 		}
 		if w.before == nil {
@@ -163,6 +166,9 @@ func (w *world) settle() {
 		w.renew()
 		w.pass(100)
 		for _, worker := range w.workers() {
+			if w.log.m.state.isStarting(w.pool, worker) {
+				w.seal(command.PoolStarted{Member: w.member(worker)})
+			}
 			w.acknowledge(worker, false)
 		}
 		if w.record().due == 0 && w.settled() {
@@ -215,7 +221,14 @@ func TestPoolsWhateverHappens(t *testing.T) {
 func (w *world) step(t *rapid.T) {
 	worker := fmt.Sprint("w", rapid.IntRange(0, 4).Draw(t, "worker"))
 	state, _ := w.log.m.state.workers.Get(workerKey{w.pool, worker})
-	switch rapid.SampledFrom([]string{"start", "start", "pass", "pass", "ack", "ack", "renew", "die", "leave", "restart", "evict", "pin", "alter", "weight", "takeover"}).Draw(t, "step") {
+	switch rapid.SampledFrom([]string{
+		"start", "start", "pass", "pass", "ack", "ack", "renew", "die", "leave", "restart", "evict",
+		"pin", "alter", "weight", "takeover", "starting", "started",
+	}).Draw(t, "step") {
+	case "starting":
+		w.joinStarting(worker, rapid.SampledFrom([]int64{0, 500}).Draw(t, "grace"))
+	case "started":
+		w.seal(command.PoolStarted{Member: w.member(worker)})
 	case "start":
 		w.start(worker, command.PoolJoin{Weight: rapid.Uint32Range(1, 3).Draw(t, "weight"), Zone: worker[1:], Grace: rapid.SampledFrom([]int64{0, 0, 500}).Draw(t, "grace")})
 	case "pass":

@@ -170,6 +170,9 @@ func (v *view) poolReply(name string, r poolRecord, workers bool) command.Reply 
 				text("preparing"), command.Integer(n.ofWorker[id].preparing),
 				text("load"), command.Integer(n.ofWorker[id].load))
 		}
+		if v.s.isStarting(name, id) {
+			worker.Elements = append(worker.Elements, text("starting"), command.Bool(true))
+		}
 		list = append(list, worker)
 	}
 	reply.Elements = append(reply.Elements, text("workers"), command.Array(list...))
@@ -206,7 +209,7 @@ func sessionText(id command.SessionID) string {
 // membership is the map that a worker is answered; what it owns it asks for apart, since that can be long.
 func (p *pool) membership(id string, w workerRecord) command.Reply {
 	session, _ := p.e.m.state.sessions.Get(w.session)
-	return command.Map(
+	reply := command.Map(
 		text("name"), text(p.name),
 		text("incarnation"), text(p.record.incarnation.String()),
 		text("partitions"), command.Integer(int64(p.record.partitions)),
@@ -217,6 +220,10 @@ func (p *pool) membership(id string, w workerRecord) command.Reply {
 		text("now_ms"), command.Integer(int64(p.e.m.state.now)),
 		text("deadline_ms"), command.Integer(int64(max(session.deadline, w.until))),
 	)
+	if p.e.m.state.isStarting(p.name, id) {
+		reply.Elements = append(reply.Elements, text("start_ms"), command.Integer(p.startDelay()))
+	}
+	return reply
 }
 
 // assignment tells a worker what it owns, with which tokens, and what of it to hand over.

@@ -40,6 +40,10 @@ func (s *scenario) poolOp() command.Op {
 	if s.pick(4) == 0 {
 		join.Old, join.OldSecretHash = s.session(), scenarioSecret
 	}
+	if s.machine.state.atLeast(versions.Readiness) {
+		started := command.PoolStarted{Member: member}
+		return []command.Op{join, command.PoolJoinStarting(join), started}[s.pick(3)]
+	}
 	return join
 }
 

@@ -105,6 +105,7 @@ type tableReaders struct {
 	sessionPops  *table.MapReader[sessionPopKey, none]
 	sessions     *table.MapReader[command.SessionID, sessionRecord]
 	settings     *table.MapReader[string, string]
+	starting     *table.MapReader[workerKey, command.Instant]
 	targets      *table.MapReader[string, targetRecord]
 	users        *table.MapReader[string, command.User]
 	waiters      *table.FlatReader[waiterKey, waiterRecord]
@@ -146,6 +147,7 @@ func (s *state) newTableReaders(v *table.View) tableReaders {
 		sessionPops:  s.sessionPops.Reader(v),
 		sessions:     s.sessions.Reader(v),
 		settings:     s.settings.Reader(v),
+		starting:     s.starting.Reader(v),
 		targets:      s.targets.Reader(v),
 		users:        s.users.Reader(v),
 		waiters:      s.waiters.Reader(v),

@@ -67,6 +67,8 @@ func poolSamples(position Position, secret [32]byte) []Op {
 		PoolAlterWithPolicy{
 			PoolAlter{"pool", PoolMoves, settings}, PolicyWarmup, PoolPolicy{9000, BalanceLoad, 500, 15},
 		},
+		PoolJoinStarting{member, 3, "north", "10.0.0.1:80", 5000, Position{7, 1}, secret},
+		PoolStarted{member},
 		PoolReady{member, []Release{{9, 812}}}, PoolReport{member, []PartitionLoad{{9, 60}, {10, 0}}},
 	}
 }

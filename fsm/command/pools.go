@@ -334,6 +334,10 @@ func PoolOf(op Op) (pool string, ok bool) {
 		return op.Pool, true
 	case PoolJoin:
 		return op.Member.Pool, true
+	case PoolJoinStarting:
+		return op.Member.Pool, true
+	case PoolStarted:
+		return op.Member.Pool, true
 	case PoolLeave:
 		return op.Member.Pool, true
 	case PoolAcknowledge:

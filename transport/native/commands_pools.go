@@ -53,9 +53,9 @@ var poolCommands = map[string]spec{
 			"immediately, and only fencing tokens protect the data.",
 	},
 	"POOL.JOIN": {
-		-6, roleUser, addsPoolState, fastWrite, poolName, plain(JoinPool),
+		-6, roleUser, addsPoolState, fastWrite, poolName, parseJoinPool,
 		"name worker SESSION id secret [WEIGHT n] [ZONE zone] [ADDRESS address] [GRACE ms] " +
-			"[TAKEOVER session secret]",
+			"[TAKEOVER session secret] [STARTING|STARTED]",
 		"Adds a worker to a pool for the life of a session. Repeating the command updates the " +
 			"worker's options.",
 	},

@@ -24,9 +24,14 @@ func poolMember(name string, argv [][]byte) (*options, command.PoolMember) {
 func JoinPool(argv [][]byte) (command.Op, *command.Reply) {
 	o, member := poolMember("POOL.JOIN", argv)
 	op := command.PoolJoin{Member: member}
-	weight := uint64(1)
+	if len(o.left) == 1 && o.flag("started") {
+		return command.PoolStarted{Member: member}, o.problem()
+	}
+	weight, starting := uint64(1), false
 	for o.more() {
 		switch {
+		case o.flag("starting"):
+			starting = true
 		case o.number("weight", 1, command.MaxWeight, &weight):
 		case o.text("zone", "a zone", command.MaxZoneBytes, &op.Zone):
 		case o.text("address", "an address", command.MaxAddressBytes, &op.Address):
@@ -41,7 +46,21 @@ func JoinPool(argv [][]byte) (command.Op, *command.Reply) {
 		}
 	}
 	op.Weight = uint32(weight)
+	if starting {
+		return command.PoolJoinStarting(op), o.problem()
+	}
 	return op, o.problem()
+}
+
+// parseJoinPool ignores STARTING until the cluster supports it, so that workers can join during an
+// upgrade. The reply then has no start_ms.
+func parseJoinPool(r request) (Call, *command.Reply) {
+	op, refusal := JoinPool(r.argv)
+	join, starting := op.(command.PoolJoinStarting)
+	if starting && r.service.node.Status().MachineVersion < command.SinceOf(op) {
+		op = command.PoolJoin(join)
+	}
+	return Call{Op: op}, refusal
 }
 
 // LeavePool reads POOL.LEAVE.

@@ -76,11 +76,9 @@ return chosen, waiter, false`))},
 			`if released > 0 {`,
 			`if released > len(op.Releases) {`)},
 	{"newcomer-gets-nothing", "a worker that joins a pool with others gets no partition",
-		in("fsm", "effects.joinPool",
-			`p.schedule()`,
-			`if p.target().Len() == 0 {
-	p.schedule()
-}`)},
+		slices.Concat(
+			in("fsm", "effects.joinPool", `p.schedule()`, `if p.target().Len() == 0 { p.schedule() }`),
+			in("fsm", "effects.startWorker", `p.schedule()`, ``))},
 	{"restart-loses-the-place", "what a worker had goes to others while it restarts",
 		slices.Concat(
 			in("fsm", "effects.leavePool",

@@ -78,6 +78,7 @@ var (
 			about: "cluster time until which its partitions are reserved, 0 for none"},
 		{name: "owned", is: aNumber, about: "partitions that it owns"}, pDraining,
 		{name: "target", is: aNumber, about: "partitions that it should own"}, pSince,
+		{name: "starting", is: aFlag, rare: true, about: "true until it has reported its start"},
 		pPreparing, pWorkerLoad}}
 	poolInfoShape = &shape{"PoolInfo", "A pool with its workers.", join(poolProperties, []property{
 		{name: "workers", is: objects, of: workerShape, about: "in order of their ids"}, pHottest,

@@ -142,6 +142,9 @@ func workerBars(pool pools.Pool, paint bool) string {
 }
 
 func workerState(w pools.Worker) table.Cell {
+	if w.State == "active" && w.Starting {
+		return table.Bad("starting")
+	}
 	if w.State == "active" {
 		return table.Good(w.State)
 	}

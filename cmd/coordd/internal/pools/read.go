@@ -66,6 +66,8 @@ type Worker struct {
 	Address string `json:"address,omitempty"`
 	// State is active, leaving or reserved.
 	State string `json:"state"`
+	// Starting is true until the worker has reported its start.
+	Starting bool `json:"starting,omitempty"`
 	// ReservedForMs is how long the place of one that is away is still kept.
 	ReservedForMs int64 `json:"reserved_for_ms,omitempty"`
 	Owned         int   `json:"owned"`
@@ -137,7 +139,7 @@ func ReadPool(value wire.Value) Pool {
 		pool.Workers = append(pool.Workers, Worker{
 			ID: w.text("worker"), Epoch: w.text("epoch"), Session: w.text("session"), Zone: w.text("zone"), Weight: w.number("weight"), Address: w.text("address"), State: w.text("state"),
 			ReservedForMs: w.distance("until_ms", now), Owned: w.count("owned"), Draining: w.count("draining"), Target: w.count("target"), MemberMs: max(0, now-w.number("since_ms")),
-			Preparing: w.count("preparing"), Load: w.number("load"),
+			Preparing: w.count("preparing"), Load: w.number("load"), Starting: w.number("starting") != 0,
 		})
 	}
 	return pool

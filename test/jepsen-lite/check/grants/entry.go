@@ -89,6 +89,8 @@ const (
 	poolPolicy   = "pool_create_with_policy"
 	poolAlter    = "pool_alter"
 	poolJoin     = "pool_join"
+	poolStarting = "pool_join_starting"
+	poolStarted  = "pool_started"
 	poolLeave    = "pool_leave"
 	poolPin      = "pool_pin"
 )

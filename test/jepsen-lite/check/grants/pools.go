@@ -37,6 +37,8 @@ type worker struct {
 	session string
 	weight  int
 	grace   int64
+
+	starting bool // it need not get partitions yet
 }
 
 type workerState uint8
@@ -52,6 +54,9 @@ const (
 func (j *Judge) judgePools(entry Entry, commands []indexed) {
 	for _, p := range j.pools {
 		p.quiet, p.by = p.settled && p.warmedUp && !p.hasHandover(), ""
+		for _, w := range p.workers {
+			p.quiet = p.quiet && !w.starting
+		}
 	}
 	j.applyInOrder(entry, commands)
 	for _, change := range entry.Pools {
@@ -84,7 +89,7 @@ func (j *Judge) applyInOrder(entry Entry, commands []indexed) {
 	events := entry.Events
 	for _, command := range commands {
 		joined := -1
-		if command.Kind == poolJoin && command.Reply.Error == "" {
+		if (command.Kind == poolJoin || command.Kind == poolStarting) && command.Reply.Error == "" {
 			joined = slices.IndexFunc(events, command.causedJoin)
 		}
 		if joined < 0 {
@@ -141,6 +146,11 @@ func (p *pool) markChanged(now int64, worker string) {
 // not show. After a load report it may move any partition, unless a worker is absent.
 func (p *pool) noteChange(now int64, id string, commands []indexed) {
 	p.moved, p.warmedUp = now, false
+	for _, command := range commands {
+		if command.Kind == poolStarted && command.Pool == id { // a late start schedules a rebalance
+			p.markChanged(now, command.Worker)
+		}
+	}
 	if away := p.workers[p.away]; away == nil || away.state != active {
 		return
 	}
@@ -192,7 +202,11 @@ func (j *Judge) applyCommand(now int64, c *Command) {
 	case poolPin:
 		p.pinned = true
 		p.markChanged(now, "")
-	case poolJoin:
+	case poolStarted:
+		if w := p.workers[c.Worker]; w != nil {
+			w.starting = false
+		}
+	case poolJoin, poolStarting:
 		switch known := p.workers[c.Worker]; {
 		case known == nil || known.weight != c.Weight:
 			p.markChanged(now, "")
@@ -200,6 +214,9 @@ func (j *Judge) applyCommand(now int64, c *Command) {
 			p.markChanged(now, c.Worker)
 		}
 		w := p.worker(c.Worker)
+		if w.session != c.Session || w.state == reserved {
+			w.starting = c.Kind == poolStarting
+		}
 		w.session, w.weight, w.grace = c.Session, c.Weight, c.Grace
 	case poolLeave:
 		p.worker(c.Worker).state = leaving
@@ -307,7 +324,7 @@ func (p *pool) idleWorkers() map[string]bool {
 		delete(idle, part.Owner)
 	}
 	for _, id := range sortedKeys(idle) {
-		if p.pinned || p.parts*p.workers[id].weight < total {
+		if p.pinned || p.workers[id].starting || p.parts*p.workers[id].weight < total {
 			delete(idle, id)
 		}
 	}
