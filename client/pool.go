@@ -190,6 +190,7 @@ type WorkerInfo struct {
 	Draining          int // of these, those it is to hand over
 	Target            int // partitions it should own
 
+	Starting  bool  // it has not reported its start, and takes no partitions from others
 	Preparing int   // partitions that it is preparing to take over
 	Load      int64 // reported load of its partitions, in units of work per minute
 }
@@ -212,7 +213,7 @@ func poolInfoOf(answer wire.Value) PoolInfo {
 		info.Workers = append(info.Workers, WorkerInfo{ID: w.text("worker"), Zone: w.text("zone"), Address: w.text("address"), Session: w.text("session"), Epoch: w.text("epoch"), State: w.text("state"),
 			Weight: int(w.number("weight")), Owned: int(w.number("owned")),
 			Draining: int(w.number("draining")), Target: int(w.number("target")),
-			Preparing: int(w.number("preparing")), Load: w.number("load")})
+			Preparing: int(w.number("preparing")), Load: w.number("load"), Starting: w.flag("starting")})
 	}
 	return info
 }

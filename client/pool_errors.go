@@ -10,6 +10,15 @@ var (
 	// ErrHandedOver is the cause with which a partition's context ends when it was handed over in good order: the handler had returned before.
 	ErrHandedOver = errors.New("the partition was handed over")
 
+	// ErrMoving is the cause with which work is cancelled so that its partition can be handed over.
+	// The worker still owns the partition.
+	ErrMoving = errors.New("the partition must move to another worker")
+
+	// ErrStuck ends a worker whose work is still running 30 s after its membership was lost. The
+	// process should exit. It applies only to [Pool.Run] and with [WorkerConfig.CancelAfter]; other
+	// workers log the wait, and join again when the work returns.
+	ErrStuck = errors.New("the worker's work has not returned although its context has ended")
+
 	// ErrLeft is the error of a worker that has left its pool, as it was asked to.
 	ErrLeft = errors.New("the worker has left the pool")
 )

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -41,6 +43,19 @@ type WorkerConfig struct {
 	// ManualLoad stops [Worker.Do] from counting each call as one unit of load, for a worker that
 	// measures its work and calls [Worker.AddLoad].
 	ManualLoad bool
+
+	// CancelAfter, if positive, is how long running work may delay a hand-over. Then the contexts of
+	// [Worker.Do] and OnAssigned end with the cause [ErrMoving]. The hand-over still waits for the
+	// work to return. By default, work is cancelled only when its partition is lost.
+	CancelAfter time.Duration
+
+	// Started, if set, must be closed when the process is able to serve. Until then, the worker takes
+	// no partitions from other workers. It has no effect before machine version 11.
+	Started <-chan struct{}
+
+	// Logger gets the worker's failures and long waits. The default is [Options.Logger], or else the
+	// default logger of package slog.
+	Logger *slog.Logger
 }
 
 // Credentials prove that a worker is the successor of another. They are as secret as a password.
@@ -48,8 +63,12 @@ type Credentials struct{ Session, Secret string }
 
 // PoolHandler is told which partitions its worker serves. The calls for one partition come one after another, those for several at the same time.
 type PoolHandler interface {
-	// OnAssigned prepares to serve a partition: [Worker.Do] serves its keys when it has returned. The context ends, with a cause, before anybody else can own the partition; everything
-	// that is done for it stops with it. The token grows with each owner: it is to be sent along with all that is written.
+	// OnAssigned prepares to serve a partition: [Worker.Do] serves its keys when it has returned. The
+	// token grows with each owner; send it with every write.
+	//
+	// The context ends before another worker can own the partition. In a hand-over, that is after
+	// OnRevoked has returned, unless [WorkerConfig.CancelAfter] is set. Work for which OnRevoked waits
+	// must therefore watch [Moving]. [Pool.Run] does that for a function.
 	OnAssigned(ctx context.Context, partition int, token uint64)
 
 	// OnRevoked ends the serving of a partition, and returns when everything that is done for it has stopped: then it is handed over. It is called when no [Worker.Do] is under way in it any more. When
@@ -70,6 +89,11 @@ type Worker struct {
 	wake    chan struct{} // room for one
 	serving sync.WaitGroup
 	joined  time.Time // when Join succeeded
+	log     *workerLog
+
+	// Only reportStart uses these during a membership.
+	startAt time.Time // when the start may be reported; zero if the cluster expects no report
+	started bool      // the start was reported, so later memberships need no report
 
 	mu         sync.Mutex
 	session    *Session
@@ -112,6 +136,7 @@ func (p *Pool) Join(ctx context.Context, config WorkerConfig, handler PoolHandle
 	}
 	w := &Worker{pool: p, config: config, handler: handler, done: make(chan struct{}), wake: make(chan struct{}, 1), held: map[int]*heldPartition{}, released: map[int]uint64{}}
 	w.preparing, w.reportChanged = map[int]*preparation{}, make(chan struct{}, 1)
+	w.log = p.newWorkerLog(config)
 	w.ctx, w.end = context.WithCancelCause(p.client.ctx)
 	var err error
 	if w.router, err = p.router(ctx, w.hear); err == nil {
@@ -161,10 +186,12 @@ func (w *Worker) Session() *Session {
 	return w.session
 }
 
-// Done is closed when the worker has ended: it serves nothing, and its handler has returned from everything.
+// Done is closed when the worker has ended and will not join again. Its handler has returned from
+// everything, unless the error is [ErrStuck].
 func (w *Worker) Done() <-chan struct{} { return w.done }
 
-// Err is why the worker ended: [ErrLeft], [ErrClosed], a [*DisplacedError] or a [*PoolChangedError]. It is nil before.
+// Err is why the worker ended: [ErrLeft], [ErrClosed], [ErrStuck], a [*DisplacedError] or a
+// [*PoolChangedError]. It is nil before.
 func (w *Worker) Err() error {
 	select {
 	case <-w.done:
@@ -201,9 +228,10 @@ func (w *Worker) enroll(ctx context.Context, predecessor Credentials) error {
 		return &PoolChangedError{Pool: w.pool.name, Incarnation: w.router.Incarnation(), Found: incarnation}
 	}
 	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.session, w.epoch, w.partitions = session, f.text("epoch"), int(f.number("partitions"))
 	w.stale, w.returns, w.readies = true, nil, nil
+	w.mu.Unlock()
+	w.scheduleStart(ctx, answer)
 	return nil
 }
 
@@ -230,12 +258,21 @@ func (w *Worker) join(ctx context.Context, session *Session, predecessor Credent
 	if predecessor != (Credentials{}) {
 		words = append(words, "TAKEOVER", predecessor.Session, predecessor.Secret)
 	}
+	starting := !w.started
+	if starting {
+		words = append(words, "STARTING")
+	}
 	for {
 		answer, err := w.pool.ask(ctx, words...)
+		if starting && hasCode(err, "ERR") && strings.Contains(err.Error(), "STARTING") {
+			starting, words = false, words[:len(words)-1] // nodes before 0.7 do not know the option
+			continue
+		}
 		if !hasCode(err, "WORKERBUSY") {
 			return answer, err
 		}
 		busy := &WorkerBusyError{Pool: w.pool.name, Worker: w.config.ID, Remaining: detailsOf(err).span("remaining_ms"), cause: err}
+		w.log.waiting(slog.LevelWarn, "waiting for the worker ID to become free", "error", busy)
 		limit := min(busy.Remaining, maxBusyPause)
 		if cause := wait(ctx, limit/2+rand.N(limit/2+1)); cause != nil {
 			return answer, errors.Join(busy, cause)
@@ -318,7 +355,8 @@ func (w *Worker) Owned() map[int]uint64 {
 //
 // The work's context ends before another worker can own the key's partition. A partition is not
 // handed over until all its work has returned. If the partition was lost during the work, the
-// error includes a [*LostError].
+// error includes a [*LostError]. Long work should watch [Moving], or run with
+// [WorkerConfig.CancelAfter]; an error after that cancellation includes [ErrMoving].
 func (w *Worker) Do(ctx context.Context, key string, work func(ctx context.Context, token uint64) error) error {
 	partition := w.Partition(key)
 	h, err := w.enterWhenAssigned(ctx, partition)
@@ -326,12 +364,15 @@ func (w *Worker) Do(ctx context.Context, key string, work func(ctx context.Conte
 		return err
 	}
 	defer w.exit(h)
-	ctx, cancel := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, partitionKey{}, h))
 	defer cancel(nil)
-	defer context.AfterFunc(h.ctx, func() { cancel(context.Cause(h.ctx)) })()
+	defer context.AfterFunc(h.work, func() { cancel(context.Cause(h.work)) })()
 	err = work(ctx, h.token)
 	if lost := context.Cause(h.ctx); lost != nil {
 		return errors.Join(err, lost)
+	}
+	if err != nil && errors.Is(context.Cause(ctx), ErrMoving) && !errors.Is(err, ErrMoving) {
+		return errors.Join(err, ErrMoving)
 	}
 	return err
 }

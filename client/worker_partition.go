@@ -27,8 +27,27 @@ type heldPartition struct {
 	working int  // so many calls of Do are under way
 	idle    chan struct{}
 
+	since      time.Time       // when the phase began
+	staying    context.Context // ends with ctx, or when the hand-over begins
+	beginMove  context.CancelCauseFunc
+	work       context.Context // ends with ctx, or CancelAfter into the hand-over
+	cancelWork context.CancelCauseFunc
+
 	load    float64 // work since counted
 	counted time.Time
+}
+
+// partitionKey is the context key of the heldPartition for which work runs.
+type partitionKey struct{}
+
+// Moving returns a channel that is closed when the partition for which ctx was made must move or is
+// lost. Long work should then return, because the partition serves no new calls meanwhile. ctx must
+// come from [Worker.Do], poolhttp.Guard or OnAssigned; otherwise the channel is nil.
+func Moving(ctx context.Context) <-chan struct{} {
+	if h, ok := ctx.Value(partitionKey{}).(*heldPartition); ok {
+		return h.staying.Done()
+	}
+	return nil
 }
 
 // serves reports whether work may begin.
@@ -36,13 +55,17 @@ func (h *heldPartition) serves() bool { return h.phase == phaseServing && h.ctx.
 
 // assign begins to serve a partition. It is called with mu held.
 func (w *Worker) assign(partition int, token uint64) {
-	h := &heldPartition{number: partition, token: token, idle: make(chan struct{})}
-	h.ctx, h.end = context.WithCancelCause(w.session.ctx)
+	h := &heldPartition{number: partition, token: token, idle: make(chan struct{}), since: time.Now()}
+	h.ctx, h.end = context.WithCancelCause(context.WithValue(w.session.ctx, partitionKey{}, h))
+	h.staying, h.beginMove = context.WithCancelCause(h.ctx)
+	if h.work = h.ctx; w.config.CancelAfter > 0 {
+		h.work, h.cancelWork = context.WithCancelCause(h.ctx)
+	}
 	w.held[partition] = h
 	waitForPreparation := w.endPreparation(partition)
 	w.serving.Go(func() {
 		waitForPreparation()
-		w.handler.OnAssigned(h.ctx, partition, token)
+		w.handler.OnAssigned(h.work, partition, token)
 		w.mu.Lock()
 		h.phase, h.load, h.counted = phaseServing, 0, time.Now()
 		w.signalPrepared()
@@ -55,7 +78,12 @@ func (w *Worker) assign(partition int, token uint64) {
 
 // revoke lets a partition end in good order. It is called with mu held, and may be called again.
 func (w *Worker) revoke(h *heldPartition) {
+	if !h.revoked && w.config.CancelAfter > 0 {
+		timer := time.AfterFunc(w.config.CancelAfter, func() { h.cancelWork(ErrMoving) })
+		context.AfterFunc(h.ctx, func() { timer.Stop() })
+	}
 	h.revoked = true
+	h.beginMove(ErrMoving)
 	if h.phase == phaseServing {
 		w.beginEnd(h)
 	}
@@ -69,7 +97,7 @@ func (w *Worker) lose(h *heldPartition, cause error) {
 
 // beginEnd is called with mu held.
 func (w *Worker) beginEnd(h *heldPartition) {
-	h.phase = phaseEnding
+	h.phase, h.since = phaseEnding, time.Now()
 	if h.working == 0 {
 		close(h.idle)
 	}

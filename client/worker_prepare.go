@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -43,10 +44,18 @@ var (
 // preparation is a partition of which the worker is the next owner. The worker's mutex guards its
 // fields.
 type preparation struct {
-	end      context.CancelCauseFunc
+	cancel   context.CancelCauseFunc
+	ended    time.Time     // when end was first called
 	finished chan struct{} // closed when the handler has returned from everything
 	token    uint64        // of the current owner
 	ready    bool          // OnPrepare has returned
+}
+
+// end is called with mu held.
+func (p *preparation) end(cause error) {
+	if p.cancel(cause); p.ended.IsZero() {
+		p.ended = time.Now()
+	}
 }
 
 // obeyPreparations makes the worker prepare what an assignment lists. It is called with mu held,
@@ -96,8 +105,8 @@ func (r *Router) zoneOf(id string) string {
 
 // prepare begins a preparation. It is called with mu held.
 func (w *Worker) prepare(partition int, token uint64, from Member) {
-	ctx, end := context.WithCancelCause(w.session.ctx)
-	p := &preparation{end: end, finished: make(chan struct{}), token: token}
+	ctx, cancel := context.WithCancelCause(w.session.ctx)
+	p := &preparation{cancel: cancel, finished: make(chan struct{}), token: token}
 	w.preparing[partition] = p
 	preparer, warms := w.handler.(PoolPreparer)
 	w.serving.Go(func() {

@@ -4,33 +4,89 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/coordd/coordd/ring"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// run serves one membership after another until the worker ends.
+// stuckTimeout is how long work may outlast its membership before the worker ends with ErrStuck.
+const stuckTimeout = 30 * time.Second
+
+// run is the worker's goroutine.
 func (w *Worker) run() {
 	defer close(w.done)
-	defer w.router.Close()
+	var watchers sync.WaitGroup
+	stop := make(chan struct{})
+	watchers.Go(func() { w.logSlowCalls(stop) })
+	watchers.Go(w.watchRouter)
+	w.err = w.serveMemberships()
+	w.end(w.err)
+	close(stop)
+	w.router.Close()
+	watchers.Wait()
+	if !errors.Is(w.err, ErrLeft) && !errors.Is(w.err, ErrClosed) {
+		w.log.Warn("the worker has ended", "error", w.err)
+	}
+}
+
+// watchRouter ends the worker when its pool is gone. A pool of another cluster can have the same
+// incarnation, so the worker itself may not notice.
+func (w *Worker) watchRouter() {
+	<-w.router.Done()
+	err := w.router.Err()
+	if _, changed := errors.AsType[*PoolChangedError](err); changed {
+		w.end(err)
+	} else if !errors.Is(err, ErrClosed) {
+		w.log.Error("the worker's router has ended; hand-overs may take a session TTL", "error", err)
+	}
+}
+
+// serveMemberships serves one membership after another, and returns why the worker ends.
+func (w *Worker) serveMemberships() error {
 	for {
 		err := w.serve()
 		w.loseAll(err)
-		w.serving.Wait()
+		if w.mayRejoin(err) {
+			w.log.Warn("the session was lost; joining again when all work has returned", "error", err)
+		}
+		if !w.awaitWork(err) {
+			w.session.end(ErrClosed) // the cluster is not told, because the work has not stopped
+			w.session.look()
+			return fmt.Errorf("%w: %w", ErrStuck, err)
+		}
 		if !w.mayRejoin(err) {
-			w.err = err
 			w.end(err)
 			w.session.abandon(w.pool.client.ctx)
-			return
+			return err
 		}
 		// All work of the old membership has stopped, so it may be ended at once.
-		if err := w.rejoin(Credentials{Session: w.session.id, Secret: w.session.secret}); err != nil {
-			w.err = err
-			w.end(err)
-			return
+		if err := w.rejoin(w.Credentials()); err != nil {
+			return err
 		}
+	}
+}
+
+// awaitWork waits for the work of a membership that ended with cause, and reports whether it has
+// returned. Only a worker that expects its work to be cancellable gives up.
+func (w *Worker) awaitWork(cause error) bool {
+	var timeout <-chan time.Time
+	if (w.config.CancelAfter > 0 || w.runsFunc()) && !errors.Is(cause, ErrClosed) {
+		timeout = time.After(stuckTimeout)
+	}
+	returned := make(chan struct{})
+	go func() {
+		w.serving.Wait()
+		close(returned)
+	}()
+	select {
+	case <-returned:
+		return true
+	case <-timeout:
+		return false
 	}
 }
 
@@ -63,6 +119,7 @@ func (w *Worker) rejoin(predecessor Credentials) error {
 		case hasCode(err, "NOPOOL"):
 			return &PoolChangedError{Pool: w.pool.name, Incarnation: w.router.Incarnation()}
 		}
+		w.log.waiting(slog.LevelWarn, "cannot join the pool; retrying", "error", err)
 		if pause(ctx, attempt) != nil {
 			return context.Cause(ctx)
 		}
@@ -94,6 +151,7 @@ func (w *Worker) serve() error {
 	defer stopReporting()
 	report := w.words("POOL.REPORT")
 	w.serving.Go(func() { w.reportLoads(reporting, report) })
+	w.serving.Go(func() { w.reportStart(reporting) })
 	attempt := 0
 	for {
 		err := w.settle()
@@ -111,6 +169,7 @@ func (w *Worker) serve() error {
 		case errors.Is(err, ErrLeft):
 			return err
 		case err != nil:
+			w.log.waiting(slog.LevelError, "a request of the worker failed; retrying", "error", err)
 			attempt++
 			_ = pause(w.session.ctx, attempt) // the loop sees why
 			continue

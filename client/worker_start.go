@@ -3,8 +3,61 @@ package client
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
+
+	"github.com/coordd/coordd/transport/resp/wire"
 )
+
+// scheduleStart reads from the reply to POOL.JOIN when the worker may report its start. The delay
+// keeps partitions away from a process that exits soon after it has joined.
+func (w *Worker) scheduleStart(ctx context.Context, membership wire.Value) {
+	w.startAt = time.Time{}
+	if _, expected := membership.Lookup("start_ms"); !expected {
+		return
+	}
+	delay := mapOf(membership).span("start_ms")
+	w.startAt = time.Now().Add(delay)
+	if delay == 0 && w.config.Started == nil {
+		// Without a debounce, the rebalance has begun when Join returns.
+		_ = w.sendStarted(ctx) // reportStart retries
+	}
+}
+
+// reportStart tells the cluster that the worker has started, unless ctx ends first.
+func (w *Worker) reportStart(ctx context.Context) {
+	if w.startAt.IsZero() {
+		return
+	}
+	for started := w.config.Started; started != nil; {
+		select {
+		case <-started:
+			started = nil
+		case <-time.After(slowCall):
+			w.log.waiting(slog.LevelWarn, "waiting for WorkerConfig.Started")
+		case <-ctx.Done():
+			return
+		}
+	}
+	if delay := time.Until(w.startAt); delay > 0 && wait(ctx, delay) != nil {
+		return
+	}
+	for attempt := 1; ; attempt++ {
+		err := w.sendStarted(ctx)
+		if err == nil || hasCode(err, "NOWORKER") || pause(ctx, attempt) != nil {
+			return
+		}
+		w.log.waiting(slog.LevelError, "cannot report the worker's start; retrying", "error", err)
+	}
+}
+
+func (w *Worker) sendStarted(ctx context.Context) error {
+	_, err := w.pool.ask(ctx, append(w.words("POOL.JOIN"), "STARTED")...)
+	if err == nil {
+		w.started, w.startAt = true, time.Time{}
+	}
+	return err
+}
 
 // workerStartTimeout is how long after Join a call of Do may wait for a partition's first owner.
 // It covers the longest debounce of a pool with default settings, which is five seconds.

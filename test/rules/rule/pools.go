@@ -160,7 +160,7 @@ p.setPart(partition, partRecord{owner: target.Member(slot).ID,
 			`if h != nil && h.serves() && w.session.err() == nil {`,
 			`if h == nil || !h.serves() {
 	h = &heldPartition{number: partition, ctx: w.session.ctx, phase: phaseServing,
-		idle: make(chan struct{})}
+		work: w.session.ctx, idle: make(chan struct{})}
 }
 if w.session.err() == nil {`)),
 	red("I13", "nobody", "Who comes to a pool that nobody works in gets what is there.",
