@@ -2,7 +2,9 @@ package poolhttp
 
 import (
 	"net/http"
+	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/coordd/coordd/client"
 )
@@ -19,6 +21,22 @@ const (
 	HeaderAddress     = "Coordd-Pool-Address" // of the owner
 	HeaderToken       = "Coordd-Pool-Token"   // of the owner
 )
+
+// headerEscapedKey replaces HeaderKey for a key that HTTP would change or reject. An older worker
+// then finds no key and answers 400, instead of serving a different key.
+const headerEscapedKey = "Coordd-Pool-Key-Escaped"
+
+// setKey writes the header that KeyHeader reads, and removes any that the caller has sent.
+func setKey(header http.Header, key string) {
+	header.Del(HeaderKey)
+	header.Del(headerEscapedKey)
+	isControl := func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }
+	if key == "" || key != strings.Trim(key, " \t") || strings.ContainsFunc(key, isControl) {
+		header.Set(headerEscapedKey, url.PathEscape(key))
+	} else {
+		header.Set(HeaderKey, key)
+	}
+}
 
 // refuse answers that the worker does not serve a key.
 func refuse(w http.ResponseWriter, refusal *client.NotOwnerError) {

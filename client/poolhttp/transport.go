@@ -17,6 +17,9 @@ const DefaultMaxBody = 1 << 20
 // Transport is an http.RoundTripper that sends each request to the address of the worker that owns its key; host and port of the request's URL mean nothing. When that worker refuses or cannot
 // be dialled, or the key has no owner just now, it looks again, for as long as [client.Router.Do] does. A request that may have reached a worker's handler is never sent twice: what became of one whose worker died,
 // the caller must find out.
+//
+// A request that is still connecting when its partition moves goes to the new owner, provided that
+// Base supports net/http/httptrace, as an http.Transport does.
 type Transport struct {
 	Router *client.Router
 
@@ -54,9 +57,9 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		sent := r.Clone(r.Context())
 		sent.URL.Host, sent.Body = to.Owner.Address, body()
 		sent.Header.Set(HeaderIncarnation, to.Incarnation)
-		sent.Header.Set(HeaderKey, key)
+		setKey(sent.Header, key)
 		var err error
-		if answer, err = base.RoundTrip(sent); err != nil {
+		if answer, err = t.send(base, sent, to); err != nil {
 			return unreached(err, to, again)
 		}
 		if refusal := refusalOf(answer, to.Incarnation); refusal != nil && again {
