@@ -1,6 +1,7 @@
 package lockcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -26,7 +27,8 @@ const (
 
 // outages decides how long a command waits for a cluster that does not serve.
 type outages struct {
-	reached bool // a node has answered, so the address is right
+	reached  bool          // a node has answered, so the address is right
+	maxPause time.Duration // between attempts; 0 means lastOutagePause
 
 	limited bool          // limit applies, until the first success
 	limit   time.Duration // the value of --wait
@@ -41,6 +43,9 @@ func (u *SessionFlags) Connect(ctx context.Context, where *remote.Flags) (*clien
 	}
 	return cluster, err
 }
+
+// LimitRetryPause sets the longest pause between the attempts of RetryOutages.
+func (u *SessionFlags) LimitRetryPause(limit time.Duration) { u.outages.maxPause = limit }
 
 // RetryOutages makes take wait for a cluster that does not serve.
 func (u *SessionFlags) RetryOutages(env *cli.Env, take underlock.Take) underlock.Take {
@@ -61,7 +66,7 @@ func (o *outages) retry(
 	ctx context.Context, stderr io.Writer, restart bool, attempt func() error,
 ) error {
 	began := time.Now()
-	for pause := firstOutagePause; ; pause = min(2*pause, lastOutagePause) {
+	for pause := firstOutagePause; ; pause = min(2*pause, cmp.Or(o.maxPause, lastOutagePause)) {
 		err := attempt()
 		if err == nil {
 			o.limited, o.waited = false, 0

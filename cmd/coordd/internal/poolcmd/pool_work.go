@@ -70,6 +70,7 @@ func runPoolWork(env *cli.Env, arguments []string) error {
 	if err != nil {
 		return err
 	}
+	r.tenure.LimitRetryPause(time.Second) // as in the client, to be back before the session expires
 	take := func(ctx context.Context) (underlock.Lock, []string, error) { return r.join(ctx, env) }
 	job := underlock.Job{
 		Path: path, Arguments: r.command, Schedule: r.tenure.Schedule(),
@@ -163,14 +164,20 @@ func (r *poolWorkRequest) joinWith(
 	if err != nil {
 		return nil, err
 	}
+	// An outage stops the cluster's clock, so the previous session may still be alive there. Its
+	// command has exited, which makes the takeover safe.
+	var previous client.Credentials
+	if r.previous != nil {
+		previous = r.previous.Credentials()
+	}
 	if slices.ContainsFunc(info.Workers, func(w client.WorkerInfo) bool {
-		return w.ID == r.id.Value && w.Session != ""
+		return w.ID == r.id.Value && w.Session != "" && w.Session != previous.Session
 	}) {
 		fmt.Fprintf(env.Stderr, "coordd: the worker ID %s is in use; waiting until its session "+
 			"ends. Each worker needs its own --id\n", table.Printable(r.id.Value))
 	}
 	return poolwork.Join(ctx, cluster, info, client.WorkerConfig{
 		ID: r.id.Value, Zone: r.zone.Value, Address: r.address.Value, Weight: int(r.weight.Value),
-		Grace: r.reserve.Value, Session: r.tenure.Session("coordd pool work"),
+		Grace: r.reserve.Value, Session: r.tenure.Session("coordd pool work"), Takeover: previous,
 	}, env.Stderr)
 }

@@ -83,11 +83,12 @@ func (m *Member) send(message notice) {
 }
 
 // write passes messages to the command, and closes its input when the worker has ended.
-func (m *Member) write(first joined) {
+func (m *Member) write(first joined, input pipeProbe) {
 	defer m.input.Close()
 	lines := json.NewEncoder(m.input)
 	// A command that has closed its input never releases a partition, like one that ignores it.
 	_ = lines.Encode(first)
+	m.awaitStart(input)
 	pass := func(message notice) {
 		// After a loss, the client may join again before the command is gone.
 		if m.session.Context().Err() == nil || message.Type != "assigned" {

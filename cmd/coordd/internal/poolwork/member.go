@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -32,6 +33,7 @@ type Member struct {
 
 	lost     context.Context
 	lose     context.CancelCauseFunc
+	started  chan struct{} // closed when the command has read its first message
 	gone     chan struct{} // closed when the command and its descendants have exited
 	owned    atomic.Int64  // partitions that were assigned and are not released
 	draining atomic.Bool
@@ -53,13 +55,23 @@ func Join(
 		cluster: cluster, stderr: stderr, outbox: make(chan notice, outboxSize),
 		gone: make(chan struct{}), awaiting: map[awaited]chan struct{}{},
 		overdue: overdueReporter{timeout: pool.Settings.Drain, stderr: stderr},
+		started: make(chan struct{}),
 	}
+	config.Started = m.started
+	// The client's warnings are about Go handlers; the command's are reported here.
+	config.Logger = slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 	m.lost, m.lose = context.WithCancelCause(context.Background())
 	if m.commandInput, m.input, err = os.Pipe(); err == nil {
 		m.output, m.commandOutput, err = os.Pipe()
 	}
+	var probe pipeProbe
 	if err == nil {
-		m.worker, err = cluster.Pool(pool.Name).Join(ctx, config, m)
+		probe, err = newPipeProbe(m.commandInput)
+	}
+	if err == nil {
+		if m.worker, err = cluster.Pool(pool.Name).Join(ctx, config, m); err != nil {
+			probe.close()
+		}
 	}
 	if err != nil {
 		m.closePipes()
@@ -67,7 +79,8 @@ func Join(
 	}
 	m.session = m.worker.Session()
 	router := m.worker.Router()
-	go m.write(joined{"joined", pool.Name, config.ID, router.Incarnation(), router.Partitions()})
+	go m.write(joined{"joined", pool.Name, config.ID, router.Incarnation(), router.Partitions()},
+		probe)
 	go m.read()
 	go m.watch()
 	return m, nil
@@ -144,6 +157,9 @@ func (m *Member) Drain() bool {
 
 // Finished implements underlock.Piped.
 func (m *Member) Finished() bool { return m.finished.Load() }
+
+// Credentials let the next membership take this one over. Call it only after Release.
+func (m *Member) Credentials() client.Credentials { return m.worker.Credentials() }
 
 // Final returns why the command must not join again after a loss, or nil if it may.
 func (m *Member) Final() error {
