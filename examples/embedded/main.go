@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -60,7 +61,15 @@ func (s *service) run(signaled context.Context) (err error) {
 	ctx, fail := context.WithCancelCause(signaled)
 	defer fail(nil)
 	mux := http.NewServeMux()
-	server := &http.Server{Addr: s.listen, Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	var ended atomic.Bool
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/coordd/readyz" && ended.Load() {
+			http.Error(w, "the worker has ended", http.StatusServiceUnavailable)
+			return
+		}
+		mux.ServeHTTP(w, r)
+	})
+	server := &http.Server{Addr: s.listen, Handler: handler, ReadHeaderTimeout: 5 * time.Second}
 	defer func() { err = errors.Join(err, server.Close()) }()
 
 	connect := s.dial
@@ -87,7 +96,7 @@ func (s *service) run(signaled context.Context) (err error) {
 		Name: s.name, Username: os.Getenv("COORDD_USER"), Password: os.Getenv("COORDD_PASSWORD"),
 	})
 	if err == nil {
-		err = work(ctx, cluster, s.name)
+		err = work(ctx, cluster, s.name, func() { ended.Store(true) })
 	}
 	if fail(err); signaled.Err() != nil {
 		return nil

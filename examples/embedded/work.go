@@ -12,23 +12,26 @@ import (
 // sessionTTL is how long the work of a killed copy waits for another one.
 const sessionTTL = 5 * time.Second
 
-// work takes part in the pool and the election until ctx ends, and then closes the client.
-func work(ctx context.Context, cluster *client.Client, id string) (err error) {
+// work takes part in the pool and the election until ctx ends or either fails, and then closes the
+// client. It calls ended as soon as the worker has ended.
+func work(ctx context.Context, cluster *client.Client, id string, ended func()) (err error) {
 	defer func() { err = errors.Join(err, cluster.Close()) }()
 
 	pool, session := cluster.Pool("shards"), client.SessionOptions{TTL: sessionTTL}
 	if _, err := pool.Create(ctx, client.PoolSettings{Partitions: 8}); err != nil {
 		return err
 	}
-	worker, err := pool.Join(ctx, client.WorkerConfig{ID: id, Session: session}, shards{})
-	if err != nil {
-		return err
-	}
-	err = cluster.Election("scheduler").Run(ctx, session, id, lead)
-
-	leaving, cancel := context.WithTimeout(context.Background(), sessionTTL)
-	defer cancel()
-	return errors.Join(err, worker.Leave(leaving))
+	ctx, stop := context.WithCancel(ctx)
+	elected := make(chan error)
+	go func() {
+		err := cluster.Election("scheduler").Run(ctx, session, id, lead)
+		stop()
+		elected <- err
+	}()
+	err = pool.Run(ctx, client.WorkerConfig{ID: id, Session: session}, serveShard)
+	ended()
+	stop()
+	return errors.Join(err, <-elected)
 }
 
 // lead does the work of the leader. A real service passes the token with each write.
@@ -43,15 +46,10 @@ func lead(ctx context.Context, leadership *client.Leadership) error {
 	return nil
 }
 
-// shards is where a real service would load and unload the data of its partitions.
-type shards struct{}
-
-// OnAssigned implements client.PoolHandler.
-func (shards) OnAssigned(_ context.Context, partition int, token uint64) {
+// serveShard is where a real service would load a partition's data and work on it.
+func serveShard(ctx context.Context, partition int, token uint64) error {
 	fmt.Println("serving partition", partition, "with token", token)
-}
-
-// OnRevoked implements client.PoolHandler.
-func (shards) OnRevoked(_ context.Context, partition int, _ uint64) {
+	<-ctx.Done()
 	fmt.Println("released partition", partition)
+	return nil
 }

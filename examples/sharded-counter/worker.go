@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -43,17 +44,26 @@ func serveWorker(ctx context.Context, id, store, endpoints string) error {
 		return err
 	}
 	w := &worker{store: store, owned: map[int]map[string]int{}}
-	member, err := cluster.Pool(poolName).Join(ctx, client.WorkerConfig{ID: id, Address: listener.Addr().String(), Session: client.SessionOptions{TTL: sessionTTL}}, w)
+	member, err := cluster.Pool(poolName).Join(ctx, client.WorkerConfig{
+		ID: id, Address: listener.Addr().String(), Session: client.SessionOptions{TTL: sessionTTL},
+		CancelAfter: 5 * time.Second, // a long call must not block a hand-over
+	}, w)
 	if err != nil {
 		return err
 	}
 	w.place = member.Partition
 	server := &http.Server{Handler: poolhttp.Guard(member, poolhttp.KeyHeader, http.HandlerFunc(w.increment)), ReadHeaderTimeout: 5 * time.Second}
 	go func() { _ = server.Serve(listener) }()
-	_, _ = io.Copy(io.Discard, os.Stdin)
-	err = member.Leave(ctx) // hands over while requests still come
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		_ = member.Leave(ctx) // hands over while requests still come; Err has the result
+	}()
+	<-member.Done()
 	_ = server.Close()
-	return err
+	if errors.Is(member.Err(), client.ErrLeft) {
+		return nil
+	}
+	return member.Err()
 }
 
 // OnAssigned implements client.PoolHandler: from now on the token keeps every earlier owner out of the store.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -39,16 +40,25 @@ func serveBackend(ctx context.Context, id, endpoints string) error {
 		return err
 	}
 	b := &backend{id: id, visits: map[string]int{}}
-	worker, err := cluster.Pool(poolName).Join(ctx, client.WorkerConfig{ID: id, Address: listener.Addr().String(), Session: client.SessionOptions{TTL: sessionTTL}}, nil)
+	worker, err := cluster.Pool(poolName).Join(ctx, client.WorkerConfig{
+		ID: id, Address: listener.Addr().String(), Session: client.SessionOptions{TTL: sessionTTL},
+		CancelAfter: 5 * time.Second, // a long call must not block a hand-over
+	}, nil)
 	if err != nil {
 		return err
 	}
 	server := &http.Server{Handler: poolhttp.Guard(worker, poolhttp.KeyHeader, b), ReadHeaderTimeout: 5 * time.Second}
 	go func() { _ = server.Serve(listener) }()
-	_, _ = io.Copy(io.Discard, os.Stdin)
-	err = worker.Leave(ctx) // requests that are under way are answered before their users go elsewhere
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		_ = worker.Leave(ctx) // hands over while requests still come; Err has the result
+	}()
+	<-worker.Done()
 	_ = server.Close()
-	return err
+	if errors.Is(worker.Err(), client.ErrLeft) {
+		return nil
+	}
+	return worker.Err()
 }
 
 // ServeHTTP implements http.Handler. Guard lets only users come that belong here.

@@ -163,13 +163,10 @@ func runReadmeProgram(t *testing.T, shell pages.Shell) {
 }
 
 func TestWorkerProgram(t *testing.T) {
-	db := openPostgres(t, "DROP TABLE IF EXISTS views")
+	db := openPostgres(t, "DROP TABLE IF EXISTS jobs")
 	runSection(t, readSection(t, "workers.md", "A complete worker"))
-	if count := number(t, db, "SELECT count FROM views WHERE page = 'home'"); count != 2 {
-		t.Errorf("home has %d views, want 2", count)
-	}
-	const fences = "SELECT count(*) FROM coordd_fence WHERE name LIKE 'views/%' AND token > 0"
-	if count := number(t, db, fences); count != 2 {
-		t.Errorf("%d partitions have stored a token, want 2", count)
+	const fences = "SELECT count(*) FROM coordd_fence WHERE name LIKE 'jobs/%' AND token > 0"
+	if count := number(t, db, fences); count != 16 {
+		t.Errorf("%d partitions have stored a token, want 16", count)
 	}
 }
