@@ -23,7 +23,7 @@ type Cluster struct {
 	Binary string
 	// replicated is true for a redis-server with a replica.
 	replicated bool
-	// strictProxy selects strictProxyConfig.
+	// strictProxy keeps the load balancer from trying a second node.
 	strictProxy bool
 }
 

@@ -14,41 +14,42 @@ import (
 	"github.com/coordd/coordd/internal/testkit/process"
 )
 
-// proxyConfig is what a plain TCP load balancer would be told: any node that
-// accepts connections is as good as the others.
-const proxyConfig = `global
-    nbthread 1
-    maxconn 4000
-defaults
+// documentedConfig is the configuration in docs/operations/deploy.md, without its servers.
+const documentedConfig = `defaults
     mode tcp
-    timeout connect 500ms
-    timeout client 1h
-    timeout server 1h
-    retries 3
     option redispatch 1
-frontend clients
-    bind %s
-    default_backend nodes
-backend nodes
-    balance roundrobin
-    default-server check inter 250ms fall 2 rise 1
-%s`
-
-// strictProxyConfig sends connections to the nodes that are ready, and never tries a second node.
-const strictProxyConfig = `global
-    nbthread 1
-defaults
-    mode tcp
     timeout connect 2s
-    timeout check 2s
-    timeout client 1h
-    timeout server 1h
-    retries 0
-listen nodes
-    bind %s
+    timeout client 24h
+    timeout server 24h
+
+listen coordd
+    bind :7379
     option httpchk GET /readyz
-    default-server check inter 250ms fall 2 rise 2
-%s`
+    default-server check port 7480 check-ssl verify none inter 1s fall 2 rise 2
+`
+
+// proxyConfig adapts documentedConfig to the nodes, which have no TLS.
+func (c *Cluster) proxyConfig(address string) string {
+	changes := []string{":7379", address, " port 7480 check-ssl verify none", ""}
+	switch {
+	case c.replicated:
+		changes = append(changes, "    option httpchk GET /readyz\n", mastersOnly,
+			"inter 1s", "inter 250ms", "rise 2", "rise 1")
+	case c.strictProxy: // the checks must notice a short shutdown delay
+		changes = append(changes, "option redispatch 1", "retries 0\n    timeout check 2s",
+			"inter 1s", "inter 250ms")
+	}
+	config := "global\n    nbthread 1\n    maxconn 4000\n" +
+		strings.NewReplacer(changes...).Replace(documentedConfig)
+	for _, node := range c.Nodes {
+		config += fmt.Sprintf("    server %s %s", node.Name, node.RedisAddr)
+		if _, port, _ := net.SplitHostPort(node.HTTPAddr); c.IsCoordd {
+			config += " port " + port
+		}
+		config += "\n"
+	}
+	return config
+}
 
 // ProxyMissing explains, when haproxy is not installed, what then happens.
 func ProxyMissing() string {
@@ -70,24 +71,8 @@ func (c *Cluster) startProxy(ctx context.Context, group *process.Group, folder s
 	if err != nil {
 		return err
 	}
-	var servers strings.Builder
-	if c.replicated {
-		servers.WriteString(mastersOnly)
-	}
-	for _, node := range c.Nodes {
-		fmt.Fprintf(&servers, "    server %s %s", node.Name, node.RedisAddr)
-		if _, port, _ := net.SplitHostPort(node.HTTPAddr); c.strictProxy {
-			servers.WriteString(" port " + port)
-		}
-		servers.WriteString("\n")
-	}
-	config := proxyConfig
-	if c.strictProxy {
-		config = strictProxyConfig
-	}
 	configPath := filepath.Join(folder, "haproxy.cfg")
-	content := fmt.Appendf(nil, config, address, servers.String())
-	if err := os.WriteFile(configPath, content, 0o644); err != nil {
+	if err := os.WriteFile(configPath, []byte(c.proxyConfig(address)), 0o644); err != nil {
 		return err
 	}
 	c.Address = address
