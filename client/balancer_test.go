@@ -31,8 +31,8 @@ func behindBalancer(t *testing.T, misses int64, accepts bool, test func(*Session
 			}
 		})
 		defer finish(t, cluster, c)
-		// The interval is that of coordd lock.
-		session, err := c.OpenSession(t.Context(), SessionOptions{RenewInterval: DefaultSessionTTL / 4})
+		options := SessionOptions{RenewInterval: DefaultSessionTTL / 4} // as in coordd lock
+		session, err := c.OpenSession(t.Context(), options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,8 +53,9 @@ func TestSessionOutlastsSilentNodeBehindBalancer(t *testing.T) {
 				behindBalancer(t, misses, accepts, func(session *Session, redials *atomic.Int64) {
 					for range 1500 {
 						// With a quarter of the TTL left, coordd lock stops its command.
-						if time.Sleep(10 * time.Millisecond); session.Remaining() < DefaultSessionTTL/4 {
-							t.Errorf("%v are left after %d dials", session.Remaining(), redials.Load())
+						time.Sleep(10 * time.Millisecond)
+						if left := session.Remaining(); left < DefaultSessionTTL/4 {
+							t.Errorf("%v are left after %d dials", left, redials.Load())
 							return
 						}
 					}

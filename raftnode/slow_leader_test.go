@@ -71,3 +71,13 @@ func TestLeaderStaysWithoutMuchFasterMajority(t *testing.T) {
 		})
 	}
 }
+
+func TestHungLeaderYieldsEvenToSlowMajority(t *testing.T) {
+	withSyncDelays(t, []int{9000, 400, 400}, func(t *testing.T, c *clustertest.Cluster) {
+		follower := c.Node((c.Leader() + 1) % c.Size())
+		term := follower.Status().Term
+		if time.Sleep(5 * time.Second); follower.Status().Term == term {
+			t.Error("the leader has kept its term")
+		}
+	})
+}
