@@ -7,11 +7,40 @@
 // one lock that is held. It is above all two things: a [Held.Token], which is to be sent along to whatever the lock protects, and a [Held.Context],
 // which ends before the cluster can give the lock to anybody else.
 //
-//	cluster, err := client.Dial(ctx, client.Options{Endpoints: []string{"127.0.0.1:7379"}})
-//	session, err := cluster.OpenSession(ctx, client.SessionOptions{TTL: 10 * time.Second})
-//	err = session.Do(ctx, "nightly-report", func(ctx context.Context, token uint64) error {
-//		return writeReport(ctx, token)
-//	})
+// This program takes a lock from the server that "coordd dev" starts:
+//
+//	package main
+//
+//	import (
+//		"context"
+//		"fmt"
+//		"log"
+//
+//		"github.com/coordd/coordd/client"
+//	)
+//
+//	func main() {
+//		if err := run(context.Background()); err != nil {
+//			log.Fatal(err)
+//		}
+//	}
+//
+//	func run(ctx context.Context) error {
+//		cluster, err := client.Dial(ctx, client.Options{Endpoints: []string{"127.0.0.1:7379"}})
+//		if err != nil {
+//			return err
+//		}
+//		defer cluster.Close()
+//		session, err := cluster.OpenSession(ctx, client.SessionOptions{})
+//		if err != nil {
+//			return err
+//		}
+//		defer session.Close(ctx)
+//		return session.Do(ctx, "nightly-report", func(ctx context.Context, token uint64) error {
+//			fmt.Println("working with token", token) // Stop when ctx ends.
+//			return nil
+//		})
+//	}
 //
 // # What there is
 //

@@ -1,15 +1,63 @@
 // Package sqlguard guards what lies in PostgreSQL, MySQL, MariaDB or SQLite. It uses database/sql and brings no driver.
 //
 // A mark is a row, one for each lock, that holds the newest token seen. [Guard.Run] advances it in the first statement of a transaction, before anything is read, and then runs a function in
-// this transaction:
+// this transaction. This program needs "coordd dev --data-dir data", and a PostgreSQL database at
+// DATABASE_URL with a table accounts (id int, balance int):
 //
-//	marks, err := sqlguard.New(sqlguard.PostgreSQL, sqlguard.Options{})
-//	err = marks.CreateSchema(ctx, db) // once, or by a migration with marks.Schema()
-//	err = marks.Run(ctx, db, guard.Of(held), func(ctx context.Context, tx *sql.Tx) error {
-//		_, err := tx.ExecContext(ctx, "UPDATE accounts SET balance = balance - 10 WHERE id = 7")
-//		return err
-//	})
-//	if errors.Is(err, guard.ErrStale) { … } // the lock has passed on and nothing was written
+//	package main
+//
+//	import (
+//		"context"
+//		"database/sql"
+//		"log"
+//		"os"
+//
+//		"github.com/coordd/coordd/client"
+//		"github.com/coordd/coordd/client/guard"
+//		"github.com/coordd/coordd/client/guard/sqlguard"
+//		_ "github.com/jackc/pgx/v5/stdlib"
+//	)
+//
+//	func main() {
+//		if err := run(context.Background()); err != nil {
+//			log.Fatal(err)
+//		}
+//	}
+//
+//	func run(ctx context.Context) error {
+//		db, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
+//		if err != nil {
+//			return err
+//		}
+//		defer db.Close()
+//		marks, err := sqlguard.New(sqlguard.PostgreSQL, sqlguard.Options{})
+//		if err != nil {
+//			return err
+//		}
+//		if err := marks.CreateSchema(ctx, db); err != nil {
+//			return err
+//		}
+//		cluster, err := client.Dial(ctx, client.Options{Endpoints: []string{"127.0.0.1:7379"}})
+//		if err != nil {
+//			return err
+//		}
+//		defer cluster.Close()
+//		session, err := cluster.OpenSession(ctx, client.SessionOptions{})
+//		if err != nil {
+//			return err
+//		}
+//		defer session.Close(ctx)
+//		held, err := session.Lock(ctx, "accounts")
+//		if err != nil {
+//			return err
+//		}
+//		defer held.Release(ctx)
+//		// If a newer holder has written, the error is guard.ErrStale and nothing changes.
+//		return marks.Run(ctx, db, guard.Of(held), func(ctx context.Context, tx *sql.Tx) error {
+//			_, err := tx.ExecContext(ctx, "UPDATE accounts SET balance = balance - 10 WHERE id = 1")
+//			return err
+//		})
+//	}
 //
 // The mark's row lock lasts until the transaction ends. So guarded transactions of one lock come one after the other, each sees all that the ones before it wrote, and one with an
 // older token is refused. That holds for whatever the transaction reads and writes, in any number of tables.
