@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -12,6 +13,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
 	"github.com/coordd/coordd/test/jepsen-lite/dependencies"
 	"github.com/coordd/coordd/test/jepsen-lite/fleet"
+	"github.com/coordd/coordd/test/jepsen-lite/internal/holders"
 	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
@@ -30,7 +32,7 @@ func commands() []command {
 		{"run", "[flags]", "run workloads while nemeses work, and judge", runCommand},
 		{"list", "", "list workloads, nemeses, checkers and suites", listCommand},
 		{
-			"suite", "pr|matrix|partial|nightly|release [flags]",
+			"suite", "NAME [flags]",
 			"many runs, with a ledger that --resume continues", suiteCommand,
 		},
 		{"pools", "[flags]", "run, for a worker pool of 20 processes and 4,096 partitions", poolsCommand},
@@ -67,15 +69,11 @@ func main() {
 }
 
 func dispatch(ctx context.Context, arguments []string) int {
-	if len(arguments) == 1 && arguments[0] == "client" {
-		if err := clients.Serve(os.Stdin, os.Stdout); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return exitInvalid
-		}
-		return exitValid
+	children := map[string]func(io.Reader, io.Writer) error{
+		"client": clients.Serve, fleet.Word: fleet.Serve, holders.Word: holders.Serve,
 	}
-	if len(arguments) == 1 && arguments[0] == fleet.Word {
-		if err := fleet.Serve(os.Stdin, os.Stdout); err != nil {
+	if len(arguments) == 1 && children[arguments[0]] != nil {
+		if err := children[arguments[0]](os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return exitInvalid
 		}

@@ -30,6 +30,10 @@ func planFlags(set *flag.FlagSet, plan *run.Plan) {
 	set.Var(commandline.Words{List: &plan.Nemeses}, "nemesis", "comma-separated list of faults")
 	set.IntVar(&plan.Nodes, "nodes", plan.Nodes, "number of nodes")
 	set.IntVar(&plan.Clients, "clients", plan.Clients, "number of client processes")
+	set.IntVar(&plan.Holders, "holders", plan.Holders,
+		"number of further clients with default settings, which must not lose or leak a lock")
+	set.StringVar(&plan.Release, "release", plan.Release,
+		"build the nodes and the clients of --holders from this release (0.5 or later), or from last")
 	set.IntVar(&plan.Fleet.Connections, "fleet", plan.Fleet.Connections,
 		"number of further TLS connections, which must be back soon after each fault")
 	set.IntVar(&plan.Fleet.Waiters, "fleet-waiters", plan.Fleet.Waiters,
@@ -93,7 +97,7 @@ func outsideFlags(set *flag.FlagSet, plan *run.Plan) {
 // localOnlyFlags apply only to nodes that the harness starts.
 var localOnlyFlags = map[string]bool{
 	"nodes": true, "log-store": true, "snapshot-entries": true, "compact": true,
-	"failpoints": true, "coordd": true, "old-coordd": true,
+	"failpoints": true, "coordd": true, "old-coordd": true, "holders": true,
 }
 
 // adaptToExternal adjusts a plan for an external cluster, and returns the given flags that do not

@@ -22,6 +22,8 @@ import (
 type suiteFlags struct {
 	ledger, out, coordd, only string
 	resume, plan              bool
+	against                   []string
+	seed                      uint64
 }
 
 // settle gives the ledger its place in --out, if that is named and the ledger is not.
@@ -33,18 +35,22 @@ func (f *suiteFlags) adaptToExternal() {
 
 func suiteCommand(ctx context.Context, arguments []string) (check.Verdict, error) {
 	var flags suiteFlags
-	set := flag.NewFlagSet("suite pr|matrix|partial|nightly|release", flag.ContinueOnError)
+	set := flag.NewFlagSet("suite NAME", flag.ContinueOnError)
 	set.StringVar(&flags.ledger, "ledger", "", "file to which each run adds a line; jepsen-lite-ledger.jsonl in --out if not given")
 	set.BoolVar(&flags.resume, "resume", false, "leave out the runs that the ledger has as valid for this commit, with every nemesis")
 	set.StringVar(&flags.out, "out", "", "folder for the folders of the runs; a new one below the system's temporary folder if not given")
 	set.StringVar(&flags.coordd, "coordd", "", "use this coordd program instead of building one")
 	set.StringVar(&flags.only, "only", "", "only runs whose name contains this")
 	set.BoolVar(&flags.plan, "plan", false, "only list the runs, and about how long they take")
+	set.Var(commandline.Words{List: &flags.against}, "against", "also run these releases, such as "+
+		"last or 0.5,0.6, and print lost locks, leaked locks and pauses side by side")
+	set.Uint64Var(&flags.seed, "seed", 0, "add this number to the seed of each run")
 	if len(arguments) == 0 || strings.HasPrefix(arguments[0], "-") {
 		if err := commandline.Parse(set, arguments); err != nil {
 			return "", err
 		}
-		return "", fmt.Errorf("name a suite first: pr, matrix, partial, nightly or release; %w", errUsage)
+		return "", fmt.Errorf("name a suite first: pr, matrix, partial, availability, nightly or "+
+			"release; %w", errUsage)
 	}
 	chosen, err := suite.Find(arguments[0])
 	if err != nil {
@@ -59,6 +65,12 @@ func suiteCommand(ctx context.Context, arguments []string) (check.Verdict, error
 	chosen.Runs = slices.DeleteFunc(chosen.Runs, func(one suite.Run) bool { return !strings.Contains(one.Name, flags.only) })
 	if len(chosen.Runs) == 0 {
 		return "", fmt.Errorf("no run of suite %s matches %q; %w", chosen.Name, flags.only, errUsage)
+	}
+	if flags.resume && (len(flags.against) > 0 || flags.seed != 0) {
+		return "", fmt.Errorf("--resume cannot be combined with --against or --seed; %w", errUsage)
+	}
+	for i := range chosen.Runs {
+		chosen.Runs[i].Plan.Seed += flags.seed
 	}
 	shop, err := openCheckout(ctx, flags.coordd)
 	if err != nil {
@@ -91,11 +103,16 @@ func runSuite(ctx context.Context, shop *workshop, chosen suite.Suite, flags sui
 	if flags.resume {
 		done = suite.Done(entries, chosen.Name, commit)
 	}
+	do, compared := shop.run, newComparison(shop, flags.against)
+	if len(flags.against) > 0 {
+		do = compared.run
+		defer compared.print(os.Stdout)
+	}
 	t := &tally{count: map[check.Verdict]int{}}
 	err = t.makeRuns(ctx, chosen.Runs, done, flags.ledger, func(number int, one suite.Run) suite.Entry {
 		fmt.Printf("\n=== run %d of %d: %s\n", number, len(chosen.Runs), one.Name)
 		folder := filepath.Join(flags.out, fmt.Sprintf("%s-%03d-%s", chosen.Name, number, time.Now().UTC().Format("150405")))
-		entry := runOne(ctx, shop, chosen.Name, one, folder)
+		entry := runOne(ctx, do, chosen.Name, one, folder)
 		entry.Commit = commit
 		return entry
 	})
@@ -149,9 +166,12 @@ func planSuite(ctx context.Context, shop *workshop, chosen suite.Suite, flags su
 }
 
 // runOne makes one run. One that came to no verdict is unknown.
-func runOne(ctx context.Context, shop *workshop, name string, one suite.Run, folder string) suite.Entry {
+func runOne(
+	ctx context.Context, do func(context.Context, run.Plan, string) (*run.Verdict, error),
+	name string, one suite.Run, folder string,
+) suite.Entry {
 	entry := suite.Entry{Suite: name, Run: one.Name, Verdict: check.Unknown, Nodes: one.Plan.Nodes, Seed: one.Plan.Seed, Date: time.Now().UTC().Truncate(time.Second), Command: one.Plan.Command()}
-	verdict, err := shop.run(ctx, one.Plan, folder)
+	verdict, err := do(ctx, one.Plan, folder)
 	entry.Seconds = time.Since(entry.Date).Round(100 * time.Millisecond).Seconds()
 	if err != nil {
 		fmt.Println(err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/coordd/coordd/internal/testkit/checkout"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/internal/testkit/plant"
+	"github.com/coordd/coordd/internal/testkit/releases"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 	"github.com/coordd/coordd/test/jepsen-lite/mutant"
 	"github.com/coordd/coordd/test/jepsen-lite/run"
@@ -64,15 +66,17 @@ func (w *workshop) close() { _ = os.RemoveAll(w.folder) }
 type variant struct {
 	failpoints bool
 	mutant     string
+	release    string
 	outside    bool // the cluster is external
 }
 
 func variantOf(plan run.Plan) variant {
-	return variant{plan.Failpoints, plan.Mutant, len(plan.Endpoints) > 0}
+	return variant{plan.Failpoints, plan.Mutant, plan.Release, len(plan.Endpoints) > 0}
 }
 
-// programs are the binaries of a run: coordd and the client program.
-type programs struct{ coordd, clients string }
+// programs are the binaries of a run: coordd and the client programs. holders is empty
+// unless it differs from clients.
+type programs struct{ coordd, clients, holders string }
 
 // build builds the programs for a plan, unless they are cached or were given.
 func (w *workshop) build(ctx context.Context, plan run.Plan) error {
@@ -80,7 +84,7 @@ func (w *workshop) build(ctx context.Context, plan run.Plan) error {
 	if _, done := w.built[how]; done {
 		return nil
 	}
-	made := programs{w.given, w.program}
+	made := programs{coordd: w.given, clients: w.program}
 	var arguments []string
 	if how.failpoints {
 		arguments = append(arguments, "-tags", "failpoints")
@@ -107,7 +111,12 @@ func (w *workshop) build(ctx context.Context, plan run.Plan) error {
 			return err
 		}
 	}
-	if !how.outside && (w.given == "" || len(arguments) > 0) {
+	if how.release != "" {
+		made.coordd, made.holders = filepath.Join(folder, "coordd"), filepath.Join(folder, "holders")
+		if err := w.buildRelease(ctx, how.release, made, arguments); err != nil {
+			return err
+		}
+	} else if !how.outside && (w.given == "" || len(arguments) > 0) {
 		made.coordd = filepath.Join(folder, "coordd")
 		if err := w.goBuild(ctx, "./cmd/coordd", made.coordd, arguments); err != nil {
 			return err
@@ -115,6 +124,48 @@ func (w *workshop) build(ctx context.Context, plan run.Plan) error {
 	}
 	w.built[how] = made
 	return nil
+}
+
+const holdersMain = `package main
+
+import (
+	"log"
+	"os"
+
+	"github.com/coordd/coordd/test/jepsen-lite/internal/holders"
+)
+
+func main() {
+	if err := holders.Serve(os.Stdin, os.Stdout); err != nil {
+		log.Fatal(err)
+	}
+}
+`
+
+// buildRelease builds a release's coordd, and this checkout's holders with the release's client.
+func (w *workshop) buildRelease(
+	ctx context.Context, name string, made programs, arguments []string,
+) error {
+	if w.repository == "" {
+		return errNoCheckout
+	}
+	if name == "last" {
+		name = releases.Last().Name
+	}
+	fmt.Fprintln(w.say, "building release", name)
+	sources := made.coordd + "-sources"
+	defer os.RemoveAll(sources)
+	if err := releases.Extract(ctx, w.repository, name, sources); err != nil {
+		return err
+	}
+	const folder, program = "test/jepsen-lite/internal/holders", "test/jepsen-lite/holders_main.go"
+	return cmp.Or(
+		os.RemoveAll(filepath.Join(sources, folder)),
+		os.CopyFS(filepath.Join(sources, folder), os.DirFS(filepath.Join(w.repository, folder))),
+		os.WriteFile(filepath.Join(sources, program), []byte(holdersMain), 0o600),
+		localcluster.BuildProgram(ctx, sources, program, made.holders),
+		localcluster.BuildProgram(ctx, sources, "./cmd/coordd", made.coordd, arguments...),
+	)
 }
 
 var errNoCheckout = errors.New("cannot build coordd: this is not a checkout of its repository, " +
@@ -155,12 +206,12 @@ func (w *workshop) run(
 	made := w.built[variantOf(plan)]
 	place := run.Place{
 		Out: folder, Binary: made.coordd, Program: made.clients, Say: w.say,
-		Typed: invocation(os.Args[0]),
+		Holders: cmp.Or(made.holders, made.clients), Typed: invocation(os.Args[0]),
 	}
 	if len(plan.Endpoints) == 0 {
 		place.Given = w.given
 	}
-	if made.coordd != "" && made.coordd != w.given {
+	if made.coordd != "" && made.coordd != w.given && plan.Release == "" {
 		place.Commit = checkout.Commit(ctx, w.repository)
 	}
 	if plan.InNamespaces() {

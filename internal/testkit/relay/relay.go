@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"time"
@@ -32,11 +33,11 @@ const (
 // bufferBytes is the size of one read.
 const bufferBytes = 64 << 10
 
-// Relay forwards connections to one server. Its methods may be called concurrently.
+// Relay forwards each connection to a server. Its methods may be called concurrently.
 type Relay struct {
 	// Address is where clients connect.
 	Address  string
-	target   string
+	targets  []string
 	delay    time.Duration
 	listener net.Listener
 	serving  sync.WaitGroup
@@ -56,12 +57,22 @@ func New(target string) (*Relay, error) { return NewDelayed("127.0.0.1:0", targe
 // NewDelayed starts a relay at address that delays the bytes of each direction by at least delay.
 // It delays neither the TCP handshake nor acknowledgements.
 func NewDelayed(address, target string, delay time.Duration) (*Relay, error) {
+	return start(address, []string{target}, delay)
+}
+
+// NewBalancer starts a relay at address that chooses a random target for each connection. It has no
+// health checks, so it also chooses targets that are dead or silent.
+func NewBalancer(address string, targets []string) (*Relay, error) {
+	return start(address, targets, 0)
+}
+
+func start(address string, targets []string, delay time.Duration) (*Relay, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, err
 	}
 	r := &Relay{
-		Address: listener.Addr().String(), target: target, delay: delay, listener: listener,
+		Address: listener.Addr().String(), targets: targets, delay: delay, listener: listener,
 		sockets: map[net.Conn]Direction{},
 	}
 	r.changed = sync.NewCond(&r.mu)
@@ -149,7 +160,7 @@ func (r *Relay) serve(client net.Conn) {
 	if !r.add(client, ToClient) {
 		return
 	}
-	server, err := net.DialTimeout("tcp", r.target, 5*time.Second)
+	server, err := net.DialTimeout("tcp", r.targets[rand.N(len(r.targets))], 5*time.Second)
 	if err != nil {
 		return
 	}

@@ -133,6 +133,11 @@ var checkers = []Checker{
 			"lock every 10 s keeps it; needs --hold 35s",
 	},
 	{
+		Name: "default-holders", Always: true, Check: defaultHolders,
+		About: "while a majority is healthy, clients with default settings keep their locks and get " +
+			"new ones, and the locks that they release or abandon become free",
+	},
+	{
 		Name: "recovery", Always: true, Check: recovery,
 		About: "soon after each fault, writes resume and the fleet is back; no lock is held for a " +
 			"client that got no reply from a running node; needs --fleet",

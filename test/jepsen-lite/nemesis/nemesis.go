@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/relay"
 	"github.com/coordd/coordd/test/jepsen-lite/access"
 	"github.com/coordd/coordd/test/jepsen-lite/clients"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
@@ -32,6 +33,8 @@ type Nemesis struct {
 	// Tolerated says that a majority of three or more nodes stays healthy and every node keeps
 	// running, so that clients behind a load balancer must keep their locks.
 	Tolerated bool
+	// Draws is how many injections cover all targets and strengths; 0 if it does not draw them.
+	Draws int
 	// Needs says what is missing on this host, as a sentence; empty when nothing is. nil needs nothing.
 	Needs func(Host) string
 	// Inject does harm and returns when it was done for long enough. It may return early with the error of the context.
@@ -82,6 +85,12 @@ type Env struct {
 	Excused []Excuse
 	// Round is how much longer than usual the nodes' agreement on an entry may take while the fault lasts, as far as the nemesis knows: it sets it, and who calls it begins with 0.
 	Round time.Duration
+	// Outage says that the fault may leave no healthy majority, and Target which nodes it has drawn.
+	// The caller begins with [Nemesis.IsOutage] and no target, and the nemesis may change both.
+	Outage bool
+	Target string
+	// Balancer is the only endpoint of some clients.
+	Balancer *relay.Relay
 
 	// OldBinary is a coordd program whose machine version is lower; empty if there is none.
 	OldBinary string
@@ -89,6 +98,9 @@ type Env struct {
 	Witness *cluster.Node
 	// Scratch is a folder for the data of further clusters.
 	Scratch string
+
+	undrawn map[string][]int // combinations of target and strength, by nemesis
+	draws   *rand.Rand
 
 	mistakes []mistake       // that the careless operator has yet to make
 	balloons []string        // files that fill disks
@@ -100,6 +112,17 @@ type Env struct {
 func (n Nemesis) OfLinks() bool {
 	all := slices.Concat(partitionNemeses, linkNemeses, partialLinkNemeses, outageLinkNemeses)
 	return slices.ContainsFunc(all, func(one Nemesis) bool { return one.Name == n.Name })
+}
+
+// IsOutage reports whether it may leave no healthy majority: one whose processes, disks and links
+// to each other all work. A new nemesis is held to the availability checks unless it is named here.
+func (n Nemesis) IsOutage() bool {
+	return slices.Contains([]string{
+		"kill-all", "pause-all", "move-all", "machine-suspend", "crash-point", "careless-operator",
+		"isolate-all", "majorities-ring", "delay", "loss", "resets",
+		"disk-stuck-all", "disk-full-majority", "power-loss-all", "power-loss-majority", "damage-files",
+		"cpu-short", // its scripts keep all nodes busy
+	}, n.Name)
 }
 
 // Missing says why a nemesis cannot run here; empty if it can.
@@ -176,7 +199,7 @@ func specific() []Nemesis {
 		diskNemeses, rotNemeses, rogueNemeses, clockNemeses, crashNemeses, clientClockNemeses,
 		suspendNemeses, carelessNemeses, partialLinkNemeses, slowDiskNemeses,
 		outageLinkNemeses, outageNemeses,
-		damageNemeses,
+		damageNemeses, drawnNemeses(),
 	)
 }
 

@@ -16,6 +16,7 @@ func randomNemeses() []Nemesis {
 			})
 			chosen := candidates[env.Random.IntN(len(candidates))]
 			env.Printf("%s: %s", chosen.Name, chosen.About)
+			env.Outage = chosen.IsOutage()
 			return chosen.Inject(ctx, env)
 		},
 	}}

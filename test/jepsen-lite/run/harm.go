@@ -14,6 +14,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/cluster"
 	"github.com/coordd/coordd/test/jepsen-lite/history"
+	"github.com/coordd/coordd/test/jepsen-lite/internal/holders"
 	"github.com/coordd/coordd/test/jepsen-lite/nemesis"
 )
 
@@ -60,8 +61,16 @@ func (r *run) doHarm(ctx context.Context) error {
 			able = append(able, chosen)
 		}
 	}
-	end := time.Now().Add(r.plan.Duration)
-	if err := r.calm(ctx, quiet); err != nil {
+	finishHolders, err := r.startHolders(ctx)
+	if err != nil {
+		return err
+	}
+	defer finishHolders()
+	end, first := time.Now().Add(r.plan.Duration), quiet
+	if r.plan.outlastsHolders() {
+		first += holders.TTL / 3 // they start one after another
+	}
+	if err := r.calm(ctx, first); err != nil {
 		return err
 	}
 	if len(able) == 0 {
@@ -132,7 +141,7 @@ func (r *run) inject(ctx context.Context, chosen nemesis.Nemesis) (failure, err 
 		r.say("%s: %s", chosen.Name, text)
 	}
 	r.noteFault(chosen.Name, "begin")
-	r.env.Round = 0
+	r.env.Round, r.env.Outage, r.env.Target = 0, chosen.IsOutage(), ""
 	before := r.net.Effects()
 	failure = chosen.Inject(ctx, r.env)
 	if ctx.Err() != nil {
@@ -165,10 +174,10 @@ func (r *run) inject(ctx context.Context, chosen nemesis.Nemesis) (failure, err 
 	if err := awaitRecovery(ctx); err != nil {
 		return nil, err
 	}
-	fault.Until, fault.Round = history.Now(), r.env.Round
+	fault.Until, fault.Round, fault.Target = history.Now(), r.env.Round, r.env.Target
 	r.noteFault(chosen.Name, "end")
 	r.verdict.Faults = append(r.verdict.Faults, fault)
-	return failure, nil
+	return failure, r.noteOutage(ctx, fault)
 }
 
 func (r *run) noteFault(name, what string) {

@@ -24,6 +24,10 @@ type Plan struct {
 	Seed      uint64        `json:"seed"`
 	TTL       time.Duration `json:"ttl_ns"`
 	LogStore  string        `json:"log_store"`
+	// Holders is the number of clients with default settings, by which availability is judged.
+	Holders int `json:"holders,omitempty"`
+	// Release, if set, is the release or commit from which the nodes and those clients are built.
+	Release string `json:"release,omitempty"`
 	// Pool is how the workload pool works.
 	Pool workload.PoolPlan `json:"pool,omitzero"`
 	// Fleet is the connections that the run carries beside its client processes.
@@ -71,7 +75,7 @@ const (
 func Default() Plan {
 	return Plan{
 		Workloads: []string{"lock", "fenced-register"}, Nemeses: []string{"kill-leader"}, Nodes: 3, Clients: 3, Duration: DefaultDuration, Seed: 1, TTL: DefaultTTL,
-		LogStore: "wal", SnapshotEntries: 100, Hold: DefaultHold, Calm: DefaultCalm,
+		LogStore: "wal", SnapshotEntries: 100, Hold: DefaultHold, Calm: DefaultCalm, Holders: 4,
 	}
 }
 
@@ -94,6 +98,9 @@ func (p Plan) Validate() error {
 	}
 	complain(p.Nodes < 1 || p.Nodes > maxNodes, "--nodes is %d; it lies between 1 and %d", p.Nodes, maxNodes)
 	complain(p.Clients < 1 || p.Clients > 64, "--clients is %d; it lies between 1 and 64", p.Clients)
+	complain(p.Holders < 0 || p.Holders > 256, "--holders is %d; it lies between 0 and 256", p.Holders)
+	complain(p.Release != "" && (p.Mutant != "" || len(p.Endpoints) > 0),
+		"--release cannot be combined with --mutant or --endpoints")
 	complain(p.Duration < time.Second || p.Duration > 7*24*time.Hour, "--duration is %v; it lies between 1s and a week", p.Duration)
 	complain(p.TTL < minTTL, "--ttl is %v; a session lives at least %v", p.TTL, minTTL)
 	complain(p.LogStore != "bolt" && p.LogStore != "wal", "--log-store is %q; it is bolt or wal", p.LogStore)

@@ -40,6 +40,8 @@ func (p Place) Again(plan Plan) string {
 	add(true, "--duration", plan.Duration.String())
 	add(true, "--seed", strconv.FormatUint(plan.Seed, 10))
 	add(plan.Clients != defaults.Clients, "--clients", strconv.Itoa(plan.Clients))
+	add(plan.Holders != defaults.Holders, "--holders", strconv.Itoa(plan.Holders))
+	add(plan.Release != "", "--release", plan.Release)
 	add(plan.Fleet.Used(), "--fleet", strconv.Itoa(plan.Fleet.Connections))
 	add(plan.Fleet.Waiters != 0, "--fleet-waiters", strconv.Itoa(plan.Fleet.Waiters))
 	add(plan.TTL != defaults.TTL, "--ttl", plan.TTL.String())

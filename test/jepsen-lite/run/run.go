@@ -34,6 +34,8 @@ type Place struct {
 	Binary string
 	// Program is this program, of which client processes are made.
 	Program string
+	// Holders is the program that runs Plan.Holders; empty runs none.
+	Holders string
 	// Typed is how people start this program; empty is with go run, in a checkout. Given is the
 	// coordd program that they named, if they did. Both stand in the command that repeats the run.
 	Typed, Given string
@@ -52,6 +54,8 @@ type Fault struct {
 	Error string   `json:"error,omitempty"`
 	// Round is how much longer than usual the nodes' agreement on an entry may have taken meanwhile.
 	Round time.Duration `json:"round_ns,omitempty"`
+	// Target is leader, follower or all if the nemesis has drawn one.
+	Target string `json:"target,omitempty"`
 }
 
 // Verdict is the outcome of a run, as it stands in verdict.json.
@@ -410,6 +414,9 @@ func (r *run) close() {
 			_ = r.fleet.Finish(clientGrace) // what they still tell is judged no more
 		}
 		r.group.Close(stopGrace)
+	}
+	if r.env != nil && r.env.Balancer != nil {
+		r.env.Balancer.Close()
 	}
 	if r.store != nil {
 		r.store.Close()

@@ -32,7 +32,7 @@ func All() []Suite {
 		{"pr", "every kind of fault once, on three and five nodes, about 30 s each", pr()},
 		{
 			"matrix",
-			"every nemesis twice on three and twice on five nodes, eight to a run; half an hour",
+			"every nemesis twice on three and twice on five nodes, up to twelve to a run; 40 minutes",
 			matrix(),
 		},
 		{
@@ -42,6 +42,11 @@ func All() []Suite {
 		},
 		{"nightly", "each nemesis alone, four times on three and on five nodes, 45 s each, and everything at random; about six hours", repeated(4, 45*time.Second)},
 		{"release", "as nightly, eleven times and 90 s each; a day and a half", repeated(11, 90*time.Second)},
+		{
+			"availability",
+			"faults of every strength at the leader, a follower and all nodes; a quarter of an hour",
+			availability(),
+		},
 	}
 }
 
@@ -105,6 +110,7 @@ func pr() []Run {
 		{5, "no-outbound,no-inbound,large-packets,disk-slow-follower,disk-slow-all", nil},
 		{3, "isolate-one", lasting},
 		{3, "isolate-all,disk-stuck-all,workers-leader,cpu-short", WithFleet},
+		{3, "any-disk,any-delay,any-cpu,any-pause,any-kill,any-cut,change-users,slow-balancer", nil},
 	}
 	var runs []Run
 	for i, row := range rows {
@@ -148,6 +154,20 @@ func partial() (runs []Run) {
 	return runs
 }
 
+// availability has one run for each nemesis that draws its target and strength. The faults outlast
+// a default lock. The one workload judges the locks of dead holders, and needs little CPU.
+func availability() (runs []Run) {
+	for _, one := range nemesis.All() {
+		if one.Draws > 0 {
+			p := plan(3, time.Second, uint64(len(runs)+1), slices.Repeat([]string{one.Name}, one.Draws)...)
+			p.Workloads, p.Clients, p.Holders, p.SnapshotEntries = []string{"expiry"}, 1, 12, 8192
+			p.Hold, p.Calm = 12*time.Second, 2*time.Second
+			runs = append(runs, Run{one.Name, p})
+		}
+	}
+	return runs
+}
+
 // kind tells what is special about a plan.
 func kind(p run.Plan) string {
 	words := []string{p.LogStore}
@@ -167,7 +187,7 @@ func kind(p run.Plan) string {
 }
 
 // together is how many nemeses a run of the matrix has at most: the start of a cluster and the judging of a run take as long as several faults.
-const together = 9
+const together = 12
 
 // matrix lets every nemesis work twice on three and twice on five nodes: once with either log store. In the second round what goes wrong with links goes wrong between network namespaces.
 func matrix() []Run {
@@ -186,7 +206,7 @@ func matrix() []Run {
 			for _, names := range [][]string{links, others} {
 				for _, some := range evenly(possible(names, nodes), together) {
 					p := plan(nodes, time.Second, uint64(100*round+10*nodes+number), some...)
-					p.Hold, p.LogStore = prHold, []string{"bolt", "wal"}[(round+number)%2]
+					p.Hold, p.Calm, p.LogStore = prHold, prCalm, []string{"bolt", "wal"}[(round+number)%2]
 					p.Failpoints = slices.ContainsFunc(some, needsFailpoints)
 					if round == 1 && &names[0] == &links[0] {
 						p.Network = network.Namespaces

@@ -35,7 +35,8 @@ func TestEveryRunOfEverySuiteIsPossibleAndHasItsOwnName(t *testing.T) {
 			}
 		}
 		for _, one := range nemesis.All() {
-			if !used[one.Name] && one.Name != "none" && suite.Name != "partial" {
+			exempt := suite.Name == "partial" || suite.Name == "availability" && one.Draws == 0
+			if !used[one.Name] && one.Name != "none" && !exempt {
 				t.Errorf("no run of suite %s has the nemesis %s", suite.Name, one.Name)
 			}
 		}

@@ -1,0 +1,136 @@
+package run
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"sync"
+
+	"github.com/coordd/coordd/internal/testkit/process"
+	"github.com/coordd/coordd/internal/testkit/relay"
+	"github.com/coordd/coordd/test/jepsen-lite/cluster"
+	"github.com/coordd/coordd/test/jepsen-lite/history"
+	"github.com/coordd/coordd/test/jepsen-lite/internal/holders"
+)
+
+// outlastsHolders reports whether the faults are longer than the TTL of package holders.
+func (p Plan) outlastsHolders() bool { return p.Holders > 0 && p.Hold > holders.TTL }
+
+// startHolders starts the process of package holders. finish waits for its last notes.
+func (r *run) startHolders(ctx context.Context) (finish func(), err error) {
+	order, err := r.prepareHolders(ctx)
+	if err != nil || r.plan.Holders == 0 || r.place.Holders == "" {
+		return func() {}, err
+	}
+	theirs, ours, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer theirs.Close()
+	var unwritten error
+	child, err := r.group.Start(process.Spec{
+		Name: holders.Word, Path: r.place.Holders, Args: []string{holders.Word}, Stdin: theirs,
+		Stdout: process.Lines(func(line []byte) {
+			var note history.Event
+			err := json.Unmarshal(line, &note)
+			unwritten = errors.Join(unwritten, err, r.writer.Write(note))
+		}),
+	})
+	if err := errors.Join(err, json.NewEncoder(ours).Encode(order)); err != nil {
+		return nil, errors.Join(err, ours.Close())
+	}
+	var watching sync.WaitGroup
+	var unwatched error
+	watching.Go(func() { unwatched = r.watchMachine(child) })
+	return func() {
+		defer r.lookAfterNodes(ctx)()
+		r.noteSince(0, holders.OpStopped, "")
+		ours.Close()
+		var err error
+		if r.result.HealError == nil { // otherwise the locks cannot be listed
+			limited, cancel := context.WithTimeout(ctx, holders.LeakLimit+recoveryPatience)
+			defer cancel()
+			err = child.Wait(limited)
+		}
+		child.Kill()
+		watching.Wait()
+		if err := errors.Join(err, unwritten, unwatched); err != nil && ctx.Err() == nil {
+			r.problem("%v", err)
+		}
+	}, nil
+}
+
+// prepareHolders starts their balancer, and creates their user with the least permissions.
+func (r *run) prepareHolders(ctx context.Context) (order holders.Order, err error) {
+	order = holders.Order{Count: r.plan.Holders, TLS: r.clientTLS()}
+	for _, node := range r.cluster.Nodes() {
+		order.Endpoints = append(order.Endpoints, node.RedisAddr)
+	}
+	r.env.Balancer, err = relay.NewBalancer(net.JoinHostPort(r.net.Host(), "0"), order.Endpoints)
+	if err != nil {
+		return order, err
+	}
+	if !order.TLS.Used() { // the certificates do not name the balancer
+		if order.Balancer = r.env.Balancer.Address; r.plan.outlastsHolders() {
+			order.Coordd = r.place.Binary
+		}
+	}
+	if r.access == nil || order.Count == 0 {
+		return order, nil
+	}
+	order.User = holders.Word
+	order.Operator, order.Password = r.login()
+	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	defer cancel()
+	for {
+		_, err := r.env.Admin.Do(ctx, "ACL", "SETUSER", order.User, "on", ">"+order.Password,
+			"~"+holders.Word+"/*", "+@connection", "+@session", "+@lock", "+info")
+		if err == nil {
+			return order, nil
+		}
+		if cluster.Pause(ctx, statusInterval) != nil {
+			return order, fmt.Errorf("create the user for --holders: %w", err)
+		}
+	}
+}
+
+// noteOutage records a fault that has just been repaired, unless it left a healthy majority. With a
+// fleet none does, because the fleet's logins then take the processors of all nodes.
+func (r *run) noteOutage(ctx context.Context, fault Fault) error {
+	if !r.env.Outage && r.plan.Nodes >= 3 && !r.plan.Fleet.Used() && r.result.HealError == nil {
+		return nil
+	}
+	r.noteSince(fault.From, holders.OpOutage, fault.Name)
+	if !r.plan.outlastsHolders() {
+		return nil
+	}
+	// The outage excuses losses for one TTL, and the next fault needs a third of that to cause one.
+	return r.calm(ctx, holders.TTL*2/3-r.plan.Calm)
+}
+
+// requireEvidence makes a run with long faults unknown if its holders have proved too little. Runs
+// with short faults are meant to judge safety, which they also do on a busy machine.
+func (r *run) requireEvidence(events []history.Event) {
+	if !r.plan.outlastsHolders() {
+		return
+	}
+	strict := holders.Measure(slices.DeleteFunc(slices.Clone(events), func(note history.Event) bool {
+		return note.Op == holders.OpStall
+	}))
+	if excused := strict.Violations() - holders.Measure(events).Violations(); excused > 0 {
+		r.problem("%d losses, leaks or pauses cannot be judged: this machine was overloaded", excused)
+	}
+	if len(strict.Failed) > 0 {
+		r.problem("some holders never got a lock: %v", strict.Failed)
+	}
+}
+
+func (r *run) noteSince(from int64, op, value string) {
+	_ = r.writer.Write(history.Event{ // the holders' notes would fail too, which is reported
+		Type: history.Note, Process: holders.Word, Op: op, Value: value, Sent: from, Until: history.Now(),
+	})
+}

@@ -1,0 +1,72 @@
+package run
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/coordd/coordd/internal/testkit/process"
+	"github.com/coordd/coordd/test/jepsen-lite/history"
+	"github.com/coordd/coordd/test/jepsen-lite/internal/holders"
+)
+
+// leastStall is a third of the nodes' election timeout.
+const leastStall = 100 * time.Millisecond
+
+// watchMachine notes when a timer or a sync is late, and each second in which a thread has mostly
+// waited for a processor. All nodes share this machine, so none of them is healthy then. It returns
+// when child has ended.
+func (r *run) watchMachine(child *process.Process) error {
+	file, err := os.CreateTemp(r.place.Out, "probe")
+	if err != nil {
+		return err
+	}
+	var waits threadWaits
+	for child.Running() && err == nil {
+		begin, late := history.Now(), time.Duration(0)
+		for err == nil && child.Running() && history.Now()-begin < int64(time.Second) {
+			due := time.Now().Add(statusInterval)
+			time.Sleep(statusInterval)
+			_, err = file.WriteAt([]byte{1}, 0)
+			if err = errors.Join(err, file.Sync()); time.Since(due) > leastStall {
+				late += time.Since(due)
+			}
+		}
+		pids := []int{os.Getpid(), child.PID()}
+		for _, node := range r.cluster.Nodes() {
+			pids = append(pids, node.PID())
+		}
+		if waits.longest(pids) > (history.Now()-begin)/2 {
+			r.noteSince(begin, holders.OpStall, "processors")
+		} else if late > 0 {
+			r.noteSince(history.Now()-int64(late), holders.OpStall, "timer or disk")
+		}
+	}
+	return errors.Join(err, file.Close(), os.Remove(file.Name()))
+}
+
+// threadWaits has the nanoseconds that each thread has waited for a processor. Only Linux reports
+// them. They do not grow while a nemesis stops a process or blocks its disk.
+type threadWaits map[string]int64
+
+// longest returns the largest increase since the last call among the threads of the processes.
+func (w *threadWaits) longest(pids []int) (longest int64) {
+	now := threadWaits{}
+	for _, pid := range pids {
+		paths, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
+		for _, path := range paths {
+			var ran, waited int64
+			text, _ := os.ReadFile(path) // the thread may have ended
+			if _, err := fmt.Sscan(string(text), &ran, &waited); err != nil {
+				continue
+			}
+			if now[path] = waited; *w != nil {
+				longest = max(longest, waited-(*w)[path])
+			}
+		}
+	}
+	*w = now
+	return longest
+}
