@@ -95,7 +95,7 @@ func pr() []Run {
 		{3, "pause-leader,pause-one,pause-late-read", nil},
 		{3, "pause-all,pause-holder,pause-stale-ack,bridge", nil},
 		{3, "flapping,resets,delay,disorder,loss", nil},
-		{3, "transfer,membership,wipe,careless-operator", nil},
+		{3, "transfer,membership,wipe,careless-operator,change-users", nil},
 		{3, "forget,move-one,move-all,renew-passwords,renew-certificates", bolt},
 		{3, "kill-one,isolate-one,narrow,kill-leader", compact},
 		{3, "disk-full,disk-full-majority,disk-slow", nil},
@@ -110,7 +110,7 @@ func pr() []Run {
 		{5, "no-outbound,no-inbound,large-packets,disk-slow-follower,disk-slow-all", nil},
 		{3, "isolate-one", lasting},
 		{3, "isolate-all,disk-stuck-all,workers-leader,cpu-short", WithFleet},
-		{3, "any-disk,any-delay,any-cpu,any-pause,any-kill,any-cut,change-users,slow-balancer", nil},
+		{3, "any-disk,any-delay,any-cpu,any-pause,any-kill,any-cut,slow-balancer", nil},
 	}
 	var runs []Run
 	for i, row := range rows {
