@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -56,6 +57,23 @@ func TestAnInterruptedRunLeavesNothingBehind(t *testing.T) {
 	}
 	if err := command.Wait(); command.ProcessState.ExitCode() != exitUnknown || last != "verdict: unknown" {
 		t.Errorf("ended with %v and %q, want exit code %d and an unknown verdict", err, last, exitUnknown)
+	}
+	nothingIsLeft(t, folder)
+}
+
+func TestHangupEndsTheChildrenOfWorkers(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("looks for processes in /proc")
+	}
+	// A child inherits an ignored signal, as under nohup, but not a handled one.
+	_, stop := signal.NotifyContext(t.Context(), syscall.SIGHUP)
+	defer stop()
+	folder := t.TempDir()
+	command := exec.Command(linkProgram(t, folder, "jepsen-lite"), "locks", "--systems", "coordd",
+		"--coordd", linkProgram(t, folder, "coordd"), "--out", filepath.Join(folder, "run"), "--",
+		"sh", "-c", `sh -c "kill -HUP $PPID; sleep 600; :" "$0" & wait`, folder)
+	if output, err := command.Output(); !strings.Contains(string(output), "hangup") {
+		t.Errorf("ended with %v:\n%s", err, output)
 	}
 	nothingIsLeft(t, folder)
 }

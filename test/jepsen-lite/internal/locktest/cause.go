@@ -182,8 +182,8 @@ func (r *record) explainExpiry(o *overlap) bool {
 	switch {
 	case h.token != 0 && h.token == other.token:
 		o.cause = sameToken
-		o.says = fmt.Sprintf("The lock of %s had expired, but it passed the token %d, as %s did.",
-			h.worker, h.token, other.worker)
+		o.says = fmt.Sprintf("%s and %s were inside with the token %d, so it excluded neither.",
+			h.worker, other.worker, h.token)
 	case paused > 0:
 		o.cause = pausedBeyondTTL
 		o.says = fmt.Sprintf("%s was paused for %v, and its lock expired. %s took the lock, and "+

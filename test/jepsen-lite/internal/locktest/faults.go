@@ -203,28 +203,36 @@ func pauseHolder(ctx context.Context, t *trial, h *holder) (bool, error) {
 	t.note("pause %s", h.name)
 	from := history.Now()
 	t.workers.setPaused(h.worker, true)
+	if h.hold == nil {
+		h.proceed() // the worker finds the reply when it resumes, and does not time out
+	}
 	hit := await(ctx, t.holderTimeout()+t.work, func() bool { return t.workers.wroteSince(from) })
 	var next *holder
 	if hit {
-		next = t.workers.intercept(ctx, t.holderTimeout(), nil)
+		next = t.workers.intercept(ctx, t.holderTimeout()+t.work, nil)
 	}
+	owner := t.owner(ctx, "")
 	t.note("resume %s", h.name)
 	t.record.pauses = append(t.record.pauses, interval{h.name, from, history.Now()})
 	t.workers.setPaused(h.worker, false)
 	h.proceed()
-	if next != nil {
-		t.workers.locked(func() { next.hold.prolonged = true })
-		await(ctx, min(t.lockTTL()*3/4, t.work+3*time.Second), func() bool {
-			return t.workers.beganSince(next.hold.begin)
-		})
-		next.proceed()
+	if next == nil {
+		return false, nil
 	}
-	return hit, nil
+	defer next.proceed()
+	t.workers.locked(func() { next.hold.prolonged = true })
+	began := func() bool { return t.workers.beganSince(next.hold.begin) }
+	if !await(ctx, min(t.lockTTL()*3/4, t.work+3*time.Second), began) && t.owner(ctx, "") != owner {
+		await(ctx, t.holderTimeout(), began) // the lock may have been deleted
+	}
+	return owner != "" || !t.seesOwner, nil
 }
 
 func killHolder(_ context.Context, t *trial, h *holder) (bool, error) {
 	t.note("kill %s and start it again", h.name)
+	h.stop()
 	t.workers.kill(h.worker)
+	h.proceed()
 	return true, t.workers.start(h.name)
 }
 

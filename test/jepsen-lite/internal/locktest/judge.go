@@ -73,6 +73,8 @@ func (r *record) endIdleHolds() {
 		case !h.wrote && r.hasExpired(i, h.begin):
 			r.holds[i].end = h.begin
 		case rival > h.end || h.wrote && !prolonged:
+		case h.token != 0 && i+1 < len(r.holds) && r.holds[i+1].token == h.token,
+			r.explainDeletion(&overlap{stale: i, at: rival}):
 		case r.hasExpired(i, rival), r.lease(i, rival).ttl == 0,
 			slices.ContainsFunc(r.commandsOf(h.worker, h.begin, rival), func(c command) bool {
 				return r.lock.isRelease(c) || c.isNativeRelease()

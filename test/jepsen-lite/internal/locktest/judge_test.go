@@ -159,6 +159,15 @@ func TestJudgeExplainsOverlaps(t *testing.T) {
 		"expiry that the harness has caused": {
 			failingOver().locked("b", 12_100, 12_200, 0), check.Valid, "", counts{},
 		},
+		"DEL before an expiry that the harness has caused": {
+			failingOver().send("c", 11_000, "DEL job", ":1").locked("b", 12_100, 12_200, 0),
+			check.Invalid, "failover:unchecked-release", counts{Overlaps: 1, Lost: 1},
+		},
+		"token of a holder that the harness has delayed": {
+			newScript(true).send("b", 6_000, "SET job v NX PX 2000", "+OK").
+				locked("a", 10_000, 12_100, 100).prolongedUntil(12_000).inside("b", 11_900, 12_000, 100),
+			check.Invalid, ":same-token", counts{Overlaps: 1, Lost: 1},
+		},
 		"unanswered DEL before the first grant": {
 			failingOver().send("c", 9_500, "DEL job", "").locked("b", 10_100, 10_200, 0),
 			check.Invalid, "failover:unexplained", counts{Overlaps: 1, Lost: 1},

@@ -125,7 +125,10 @@ func (t *trial) listen(ctx context.Context, worker string) (addresses []string, 
 					Server:  through[name],
 					Request: func(m *respproxy.Message) { log.request(m.Words(), history.Now()) },
 					Reply: func(m *respproxy.Message) {
-						t.workers.replied(log.reply(m.Value, history.Now()), t.lock.Load())
+						c := log.reply(m.Value, history.Now())
+						if resume := t.workers.replied(c, t.lock.Load()); resume != nil {
+							<-resume
+						}
 					},
 				})
 			}
@@ -234,23 +237,27 @@ func (t *trial) injectAtSteps(ctx context.Context) error {
 		for _, sample := range r.cycle() {
 			what := f.name + " after " + shorten(sample.name, maxWordBytes)
 			t.options.Progress(t.name + ": " + what)
-			f.inject = func(ctx context.Context, t *trial) (hit bool, err error) {
-				h := t.workers.intercept(ctx, t.holderTimeout(), func(c command) bool {
+			tested := false
+			f.inject = func(ctx context.Context, t *trial) (_ bool, err error) {
+				since := history.Now()
+				h := t.workers.intercept(ctx, t.holderTimeout()+2*t.work, func(c command) bool {
 					return r.stepOf(c) == r.stepOf(sample)
 				})
-				if h != nil {
-					t.note("%s", what)
-					hit, err = f.atStep(ctx, t, h)
-				} else if t.workers.wroteSince(history.Now() - int64(t.holderTimeout())/2) {
-					return false, nil // the program sends this command only during faults
+				if h == nil { // if holds have passed, the command is not part of every cycle
+					tested = t.workers.wroteSince(since)
+					return false, nil
 				}
-				if !hit {
-					t.record.untested = append(t.record.untested, "no rival got the lock in "+what)
-				}
-				return hit, err
+				t.note("%s", what)
+				tested, err = f.atStep(ctx, t, h)
+				return tested, err
 			}
-			if err := t.inject(ctx, f); err != nil {
-				return fmt.Errorf("%s failed: %w", what, err)
+			for attempt := 0; attempt < 2 && !tested; attempt++ {
+				if err := t.inject(ctx, f); err != nil {
+					return fmt.Errorf("%s failed: %w", what, err)
+				}
+			}
+			if !tested {
+				t.record.untested = append(t.record.untested, "no rival got the lock in "+what)
 			}
 		}
 	}
@@ -377,7 +384,7 @@ func (t *trial) inject(ctx context.Context, f fault) (err error) {
 		this.until = history.Now()
 		t.record.injections = append(t.record.injections, this)
 	}()
-	limited, cancel := context.WithTimeout(ctx, healTimeout+t.detection()+4*t.holderTimeout())
+	limited, cancel := context.WithTimeout(ctx, healTimeout+t.detection()+5*(t.holderTimeout()+t.work))
 	defer cancel()
 	if this.hit, err = f.inject(limited, t); err != nil {
 		return err

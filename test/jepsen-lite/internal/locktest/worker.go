@@ -46,6 +46,7 @@ type worker struct {
 	answers, stdin *os.File
 	killed         chan struct{}
 	done           chan struct{}
+	family         []int // set by stop
 
 	// The mutex of workers guards the remaining fields.
 	lines    int
@@ -65,10 +66,18 @@ func (w *worker) position() string {
 	return fmt.Sprintf("after line %d (%q)", w.lines, w.lastLine)
 }
 
-// signal signals the process groups of the worker and of its descendants, because the program may
-// be a wrapper such as "npm start" or "coordd lock".
+// signal signals the process groups that stop has found.
 func (w *worker) signal(signal syscall.Signal) {
-	_ = syscall.Kill(-w.child.PID(), syscall.SIGSTOP) // so that it starts no further process
+	for _, pid := range w.family {
+		_ = syscall.Kill(-pid, signal) // it fails unless the process leads a group
+	}
+}
+
+// stop stops the worker and its descendants, because the program may be a wrapper such as "npm
+// start" or "coordd lock". Finding them can take a second on a busy machine.
+func (w *worker) stop() {
+	w.family = []int{w.child.PID()}
+	w.signal(syscall.SIGSTOP)
 	children := map[int][]int{}
 	paths, _ := filepath.Glob("/proc/[0-9]*/stat")
 	for _, path := range paths {
@@ -79,9 +88,10 @@ func (w *worker) signal(signal syscall.Signal) {
 			children[parent] = append(children[parent], int(number(filepath.Base(filepath.Dir(path)))))
 		}
 	}
-	for pids := []int{w.child.PID()}; len(pids) > 0; pids = append(pids[1:], children[pids[0]]...) {
-		_ = syscall.Kill(-pids[0], signal) // it fails unless the process leads a group
+	for i := 0; i < len(w.family); i++ {
+		w.family = append(w.family, children[w.family[i]]...)
 	}
+	w.signal(syscall.SIGSTOP)
 }
 
 // hasUnreadAnswer reports whether the worker's standard input has bytes left.
@@ -96,7 +106,7 @@ type holder struct {
 	*worker
 	hold  *hold  // nil at a step
 	owner string // the result of trial.owner before the fault
-	// proceed lets the harness answer. It may be called more than once.
+	// proceed passes the answer or the reply on. It may be called more than once.
 	proceed func()
 }
 
@@ -262,13 +272,14 @@ func (ws *workers) record(w *worker, words []string) (resume chan struct{}, err 
 	return resume, nil
 }
 
-// replied is called before a worker receives the reply to a command.
-func (ws *workers) replied(c command, l *lock) {
+// replied is called before a worker receives the reply to a command. If it returns a channel, the
+// reply must wait until that is closed.
+func (ws *workers) replied(c command, l *lock) (resume chan struct{}) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	w := ws.running[c.worker]
 	if w == nil {
-		return
+		return nil
 	}
 	// "coordd lock" starts a session and a process for each grant. That process must not read an
 	// answer that was meant for one that was stopped.
@@ -278,10 +289,12 @@ func (ws *workers) replied(c command, l *lock) {
 		}
 	}
 	if ws.interceptor != nil && ws.atReply != nil && ws.atReply(c) {
-		w.signal(syscall.SIGSTOP)
-		ws.interceptor <- &holder{worker: w, proceed: func() {}}
+		resume = make(chan struct{})
+		_ = syscall.Kill(-w.child.PID(), syscall.SIGSTOP) // before its read can time out
+		ws.interceptor <- &holder{worker: w, proceed: sync.OnceFunc(func() { close(resume) })}
 		ws.interceptor = nil
 	}
+	return resume
 }
 
 // intercept waits for the next worker that begins, which then waits for proceed. With atReply, it
@@ -305,12 +318,13 @@ func (ws *workers) intercept(
 func (ws *workers) setPaused(w *worker, paused bool) {
 	ws.locked(func() { w.paused, w.active = paused, history.Now() })
 	if paused {
-		w.signal(syscall.SIGSTOP)
+		w.stop()
 	} else {
 		w.signal(syscall.SIGCONT)
 	}
 }
 
+// kill kills a worker that is stopped.
 func (ws *workers) kill(w *worker) {
 	close(w.killed)
 	w.signal(syscall.SIGKILL)
@@ -329,7 +343,7 @@ func (ws *workers) kill(w *worker) {
 // killAll must not be called at the same time as start or kill.
 func (ws *workers) killAll() {
 	for _, w := range ws.running {
-		w.signal(syscall.SIGSTOP) // so that no worker takes over from a killed one
+		w.stop() // so that no worker takes over from a killed one
 	}
 	for _, w := range ws.running {
 		ws.kill(w)
