@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
+	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/transport/httpapi"
 	"github.com/coordd/coordd/transport/httpapi/rest"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -110,21 +110,14 @@ func serveUsers(t testing.TB, users string, log io.Writer, more ...string) testN
 // command sends commands on a new connection and returns the last reply.
 func (s testNode) command(t *testing.T, commands ...[]string) wire.Value {
 	t.Helper()
-	conn, err := net.Dial("tcp", s.redis)
+	conn, err := respclient.Dial(s.redis, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(time.Minute)); err != nil {
-		t.Fatal(err)
-	}
-	replies := wire.NewReplies(conn, wire.ReplyLimits{})
+	defer func() { _ = conn.Close() }()
 	var answer wire.Value
 	for _, words := range commands {
-		if _, err := conn.Write(wire.AppendRequest(nil, words...)); err != nil {
-			t.Fatal(err)
-		}
-		if answer, err = replies.Read(); err != nil {
+		if answer, err = conn.Do(words...); err != nil {
 			t.Fatalf("%q: %v", words, err)
 		}
 	}
