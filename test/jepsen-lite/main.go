@@ -14,6 +14,7 @@ import (
 	"github.com/coordd/coordd/test/jepsen-lite/dependencies"
 	"github.com/coordd/coordd/test/jepsen-lite/fleet"
 	"github.com/coordd/coordd/test/jepsen-lite/internal/holders"
+	"github.com/coordd/coordd/test/jepsen-lite/internal/poolservice"
 	"github.com/coordd/coordd/test/jepsen-lite/workload"
 )
 
@@ -35,7 +36,7 @@ func commands() []command {
 			"suite", "NAME [flags]",
 			"many runs, with a ledger that --resume continues", suiteCommand,
 		},
-		{"pools", "[flags]", "run, for a worker pool of 20 processes and 4,096 partitions", poolsCommand},
+		{"pools", "[flags]", "judge who owns and who serves the keys of pools", poolsCommand},
 		{"compare", "[flags]", "the same faults for coordd, etcd, Redis and Redlock", compareCommand},
 		{"move", "[flags]", "switch locks between Redis and coordd under faults", moveCommand},
 		{
@@ -81,6 +82,13 @@ func dispatch(ctx context.Context, arguments []string) int {
 	}
 	if len(arguments) == 2 && arguments[0] == workload.PoolCommandWord {
 		if err := workload.ServePoolCommand(arguments[1], os.Stdin, os.Stdout, os.Stderr); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return exitInvalid
+		}
+		return exitValid
+	}
+	if len(arguments) == 2 && arguments[0] == poolservice.Word {
+		if err := poolservice.Serve(ctx, arguments[1]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return exitInvalid
 		}

@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/coordd/coordd/test/jepsen-lite/check"
+	"github.com/coordd/coordd/test/jepsen-lite/internal/poolservice"
 	"github.com/coordd/coordd/test/jepsen-lite/run"
 )
 
@@ -20,13 +23,46 @@ func poolsRun() run.Plan {
 	return plan
 }
 
-// poolsCommand is the command run with another plan, and with the flags that it had before it was
-// one.
+// poolsCommand judges the ownership of partitions with a plan of the command run, and then measures
+// whether keys are served.
 func poolsCommand(ctx context.Context, arguments []string) (check.Verdict, error) {
 	plan := poolsRun()
 	set := flag.NewFlagSet("pools", flag.ContinueOnError)
 	adaptToExternal := poolsFlags(set, &plan)
-	return runWith(ctx, set, arguments, &plan, adaptToExternal)
+	only := set.String("only", "", "run one part: ownership, or service, which takes three "+
+		"minutes and reads only --seed and --coordd")
+	errServiceOnly := errors.New("ownership is not judged")
+	ownership, err := runWith(ctx, set, arguments, &plan, func() error {
+		switch {
+		case *only == "" || *only == "ownership":
+			return adaptToExternal()
+		case *only != "service":
+			return fmt.Errorf("--only is ownership or service, not %q", *only)
+		case len(plan.Endpoints) > 0:
+			return errors.New("--only service starts its own cluster; omit --endpoints")
+		}
+		return errServiceOnly
+	})
+	if !errors.Is(err, errServiceOnly) &&
+		(err != nil || ctx.Err() != nil || *only != "" || variantOf(plan) != variant{}) {
+		return ownership, err
+	}
+	service, err := measureService(ctx, set.Lookup("coordd").Value.String(), plan.Seed)
+	return check.Worst(ownership, service), err
+}
+
+func measureService(ctx context.Context, coordd string, seed uint64) (check.Verdict, error) {
+	shop, err := openCheckout(ctx, coordd)
+	if err != nil {
+		return "", err
+	}
+	defer shop.close()
+	if err := shop.build(ctx, run.Plan{}); err != nil {
+		return "", err
+	}
+	return poolservice.Run(ctx, poolservice.Plan{
+		Coordd: shop.built[variant{}].coordd, Harness: shop.program, Seed: seed,
+	}, os.Stdout)
 }
 
 // poolsFlags are the flags of the command. settle fits the plan to them once they are read.
