@@ -149,7 +149,7 @@ func TestKubelets(t *testing.T) {
 	holding("upgrade", "upgrade --set image=localhost/coordd:new; settle")
 	holding("rollback", "helm rollback coordd; settle")
 	holding("finalize", "upgrade --set image=localhost/coordd:new; settle; coordd upgrade finalize")
-	followInit("init", "coordd init --renew")
+	followInit("init", "rm cluster/app.env; coordd init --renew")
 	step("connect", "exec 3>&1 &>forward.log\n"+pageScript(t, "port-forward")+`exec >&3 2>&3
 		trap "kill $!" EXIT
 		retry curl --fail --cacert cluster/ca.pem https://localhost:7480/readyz

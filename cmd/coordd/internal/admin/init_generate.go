@@ -81,13 +81,28 @@ func (f *folder) generateClientFiles(s settings, users []resp.User) error {
 		// The Service keeps a dead machine's pod for about a minute, and has no pod without a quorum.
 		all := s.addresses(c.chartHosts(), "redis")
 		former, endpoints = all[:1], all[1:1+listedPods]
+		name := nodeFile(c.Founders[0], "server")
+		if server := f.certificate(name); server != nil &&
+			server.VerifyHostname(c.chartHosts()[1]) != nil {
+			f.warnf("%s.pem lacks the pods' names, such as %s, so all clients get the Service",
+				f.path(name), c.chartHosts()[1])
+			endpoints = former
+		}
 		f.generateAppSecret(all[0], endpoints, userOfFile(appFile, users))
 	}
 	authority, err := filepath.Abs(f.path(clientsAuthority + ".pem"))
 	for _, name := range []string{operatorFile, appFile} {
-		user := userOfFile(name, users)
+		user, listed := userOfFile(name, users), endpoints
+		// Applications may pass the one address that earlier releases wrote to a Redis library.
+		if text, _ := f.read(name); name == appFile && len(endpoints) > len(former) &&
+			strings.Contains(text, "COORDD_ENDPOINTS="+former[0]+"\n") {
+			listed = former
+			f.notef("%s names the Service, so the Go client and the commands can lose locks when\n"+
+				"a machine fails. Unless a Redis library takes its address from that file, delete it\n"+
+				"and run coordd init again, which writes the pods' names.", f.path(name))
+		}
 		f.generate(output{
-			name: name, content: environment(endpoints, authority, user), source: usersFile,
+			name: name, content: environment(listed, authority, user), source: usersFile,
 			former: environment(former, authority, user),
 		})
 	}

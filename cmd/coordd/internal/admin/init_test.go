@@ -354,21 +354,58 @@ func TestInitMovesAllNodes(t *testing.T) {
 	}
 }
 
-func TestInitKeepsAnEditedEnvironmentOfRelease06(t *testing.T) {
+// chartOfRelease06 returns a directory whose *.env name the Service. It appends text to app.env.
+func chartOfRelease06(t *testing.T, text string) string {
+	t.Helper()
 	f := &folder{dir: t.TempDir()}
 	mustInit(t, f.dir, "--kubernetes coordd")
 	if _, err := f.loadRecord(); err != nil {
 		t.Fatal(err)
 	}
-	for name, edit := range map[string]string{appFile: "export X=1\n", operatorFile: ""} {
+	for name, edit := range map[string]string{appFile: text, operatorFile: ""} {
 		_, rest, _ := strings.Cut(readTree(t, f.dir)[name], "\n")
 		former := "export COORDD_ENDPOINTS=coordd.default.svc:7379\n" + rest
 		f.record.Written[name] = digest(former)
 		writeFile(t, f.dir, name, former+edit)
 	}
 	writeFile(t, f.dir, recordFile, f.record.encode())
-	if changed := mustInit(t, f.dir, ""); changed != operatorFile {
+	return f.dir
+}
+
+func TestInitKeepsAnEditedEnvironmentOfRelease06(t *testing.T) {
+	if changed := mustInit(t, chartOfRelease06(t, "export X=1\n"), ""); changed != operatorFile {
 		t.Errorf("these files have changed: %s", changed)
+	}
+}
+
+func TestInitKeepsOneAddressUntilAppFileIsDeleted(t *testing.T) {
+	dir := chartOfRelease06(t, "")
+	writeFile(t, dir, usersFile, readTree(t, dir)[usersFile]+"user app:second\n")
+	mustInit(t, dir, "")
+	if env := readTree(t, dir)[appFile]; !strings.Contains(env, "=coordd.default.svc:7379\n") ||
+		!strings.Contains(env, "=second\n") {
+		t.Errorf("after a new password: %s", env)
+	}
+	if err := os.Remove(filepath.Join(dir, appFile)); err != nil {
+		t.Fatal(err)
+	}
+	mustInit(t, dir, "")
+	if env := readTree(t, dir)[appFile]; !strings.Contains(env, ",coordd-2.") {
+		t.Errorf("after its deletion: %s", env)
+	}
+}
+
+func TestInitNamesNoPodThatAnOwnCertificateLacks(t *testing.T) {
+	dir, other := chartOfRelease06(t, ""), t.TempDir()
+	mustInit(t, other, "--cluster-name other coordd.default.svc")
+	for _, suffix := range []string{".pem", ".key"} {
+		writeFile(t, dir, "coordd/server"+suffix, readTree(t, other)["coordd.default.svc/node"+suffix])
+	}
+	mustInit(t, dir, "")
+	for _, name := range []string{operatorFile, appFile, "coordd-app/COORDD_ENDPOINTS"} {
+		if text := readTree(t, dir)[name]; !strings.Contains(text, "coordd.default.svc:7379") {
+			t.Errorf("%s has %s", name, text)
+		}
 	}
 }
 

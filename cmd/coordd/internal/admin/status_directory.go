@@ -90,8 +90,8 @@ func (e *expectation) compare(members []memberHealth) error {
 			e.compareSecrets(m, node)
 			e.compareSettings(m, node)
 		} else if m.State != memberDown {
-			m.problemf("it cannot be compared with %s; that needs an operator, and nodes of release "+
-				"0.7 or later", e.dir)
+			m.problemf("it cannot be compared with %s; that needs an operator who may change users, "+
+				"and nodes of release 0.7 or later", e.dir)
 		}
 	}
 	if len(absent) > 0 {
@@ -196,7 +196,7 @@ func (e *expectation) compareSettings(m *memberHealth, node *expectedNode) {
 		got, reported := m.settings[flag]
 		want, named := node.flags[flag], e.shared[flag] != nil || flag == "cluster-name"
 		fromChart := !named && (slices.Contains(chartFlags, flag) || strings.HasSuffix(flag, "-addr")) ||
-			strings.Contains(want, "$(") // Kubernetes expands it
+			e.shared.hasVariable(flag)
 		if !reported || got == want || slices.Contains(secretFlags, flag) || inChart && fromChart {
 			continue
 		}

@@ -89,3 +89,18 @@ func TestCheckPassesForAChartWithOneReplica(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsOfPodsMayHaveVariables(t *testing.T) {
+	dir := t.TempDir()
+	mustInit(t, dir, "--kubernetes coordd")
+	writeFile(t, dir, settingsFile, "zone = '$(RACK)'\nlog-level = '$(LEVEL)'")
+	e := mustExpect(t, dir, "")
+	if values := readTree(t, dir)[valuesFile]; !strings.Contains(values, "--zone=$(RACK)") {
+		t.Errorf("the values are %s", values)
+	}
+	pods := []memberHealth{{settings: managedPod(t, e)}}
+	maps.Copy(pods[0].settings, map[string]string{"zone": "r1", "log-level": "debug"})
+	if err := e.compare(pods); err != nil || len(pods[0].Problems) > 0 {
+		t.Errorf("got %q, %v", pods[0].Problems, err)
+	}
+}
