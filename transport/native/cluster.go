@@ -41,10 +41,16 @@ func parseNodes(r request) (Call, *command.Reply) {
 				!r.who.Account.Operator { // the details may quote the node's files
 				status.Problems = []string{"it has a fault; ask as an operator for the details"}
 			}
-			rows = append(rows, healthReply(health, withSettings && r.who.Account.Operator))
+			rows = append(rows, healthReply(health, withSettings && seesSettings(r.who.Account)))
 		}
 		return command.Array(rows...)
 	})}, nil
+}
+
+// seesSettings reports whether an account gets the nodes' settings. Their digest of the users can
+// confirm guessed passwords, so it is only for an account that could replace those passwords.
+func seesSettings(a *Account) bool {
+	return a.Operator && (a.Runs("acl|setuser") || a.Runs("coordd.users|set"))
 }
 
 // healthReply describes a member. Fields from its own status are empty if it did not respond.

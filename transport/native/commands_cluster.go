@@ -5,8 +5,8 @@ var clusterCommands = map[string]spec{
 	"COORDD.NODES": {
 		-1, roleReader, addsNothing, localRead, noNames, parseNodes,
 		"[SETTINGS]",
-		"Returns the status of every member. It works without a leader. For an operator, SETTINGS " +
-			"adds the settings in use.",
+		"Returns the status of every member. It works without a leader. For an operator who may " +
+			"change users, SETTINGS adds the settings in use.",
 	},
 	"COORDD.RATES": {
 		1, roleReader, addsNothing, localRead, noNames, parseRates,
