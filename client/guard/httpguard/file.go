@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -135,6 +136,11 @@ func (f *File) compact() error {
 		content.WriteString(formatLine(fence))
 	}
 	if err := durable.Replace(f.path, ".new", 0o600, durable.Content(content.Bytes())); err != nil {
+		return fmt.Errorf("writing the marks: %w", err)
+	}
+	// Replace accepts a directory that cannot be synced. There, a power cut could restore the old
+	// file, without the marks that were added since.
+	if err := durable.SyncDirectory(filepath.Dir(f.path)); err != nil {
 		return fmt.Errorf("writing the marks: %w", err)
 	}
 	fresh, err := os.OpenFile(f.path, os.O_APPEND|os.O_WRONLY, 0)
