@@ -14,6 +14,9 @@ import (
 //
 // write fills a temporary file, whose name is path plus suffix. With a constant suffix, the next
 // call removes what a crash has left, but calls for one path must not overlap. See UniqueSuffix.
+//
+// A directory that does not support or permit a sync is no error. A caller that cannot accept a
+// lost rename must check it with SyncDirectory.
 func Replace(path, suffix string, mode fs.FileMode, write func(*os.File) error) error {
 	temporary := path + suffix
 	_ = syscall.Unlink(temporary) // OpenFile reports a file that is still there
