@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"time"
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
@@ -13,6 +14,9 @@ type PoolFollower struct {
 	service *Service
 	lane    uint64
 	known   command.PoolTable // the version that the client has
+
+	current   bool      // known comes from a read, not only from the client
+	notBefore time.Time // of the next shared read
 }
 
 // FollowPool follows a pool, starting from the table version that the client has.
@@ -21,8 +25,15 @@ func (s *Service) FollowPool(known command.PoolTable) *PoolFollower {
 }
 
 // Next blocks until there is a newer table than the client's. An error reply means that the pool
-// does not exist.
+// does not exist. The reply must not be changed, because followers may share it.
 func (f *PoolFollower) Next(ctx context.Context) (command.Reply, error) {
+	if f.current {
+		return f.readShared(ctx)
+	}
+	return f.read(ctx) // a shared read may have begun before the client's request
+}
+
+func (f *PoolFollower) read(ctx context.Context) (command.Reply, error) {
 	node := f.service.node
 	for {
 		position := Now(node.Status().AppliedIndex) // taken first, so that no change is missed
@@ -47,6 +58,7 @@ func (f *PoolFollower) Next(ctx context.Context) (command.Reply, error) {
 // Take records that the client receives this table. It returns false if the client already has it.
 func (f *PoolFollower) Take(table command.Reply) (newer bool) {
 	before := f.known
+	f.current = true
 	if version, found := table.Lookup("version"); found {
 		f.known.Since = uint64(version.Integer)
 	}

@@ -32,6 +32,7 @@ type Service struct {
 	popsOrdered  atomic.Bool // see ordersPops
 	ledger       *ledger
 	changes      changeListeners
+	tableReads   tableReads
 
 	// Optional interfaces of node; nil where it lacks them.
 	sized         transport.Sized
