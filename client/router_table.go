@@ -119,7 +119,7 @@ func tableUpdateOf(answer wire.Value) (tableUpdate, error) {
 // next is the table after an update, which must continue it.
 func (t *routes) next(u tableUpdate) (*routes, error) {
 	made := &routes{incarnation: u.incarnation, version: u.version, owners: make([]uint16, u.partitions), states: make([]RouteState, u.partitions), tokens: make([]uint64, u.partitions)}
-	slots := map[string]uint16{}
+	slots := make(map[string]uint16, len(t.members))
 	slot := func(m Member) (uint16, error) {
 		if place, known := slots[m.ID]; known {
 			return place, nil
@@ -144,15 +144,15 @@ func (t *routes) next(u tableUpdate) (*routes, error) {
 	if !u.whole {
 		copy(made.states, t.states)
 		copy(made.tokens, t.tokens)
+		places := make([]uint16, 1+len(t.members)) // by old place; saves a map lookup per partition
 		for partition, owner := range t.owners {
-			if owner == 0 {
-				continue
+			if owner != 0 && places[owner] == 0 {
+				var err error
+				if places[owner], err = slot(t.members[owner-1]); err != nil {
+					return nil, err
+				}
 			}
-			place, err := slot(t.members[owner-1])
-			if err != nil {
-				return nil, err
-			}
-			made.owners[partition] = place
+			made.owners[partition] = places[owner]
 		}
 	}
 	for _, row := range u.changes {
