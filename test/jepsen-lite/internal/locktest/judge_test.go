@@ -181,6 +181,11 @@ func TestJudgeExplainsOverlaps(t *testing.T) {
 				inside("a", 9_100, 9_200, 100),
 			check.Invalid, "", counts{},
 		},
+		"begin after a refusal, early in a run": {
+			new(script).locked("a", 100, 200, 1).send("b", 150, "SET job v NX", "_").
+				inside("b", 300, 400, 2),
+			check.Invalid, "", counts{},
+		},
 		"grant that is confirmed after a lost reply": {
 			newScript(true).send("a", 8_000, "SET job v NX", "").send("a", 9_000, "FENCE job v", ":100").
 				inside("a", 9_100, 9_200, 100),

@@ -16,8 +16,9 @@ type lock struct {
 	refusals map[string]bool
 	// release is the kind of the command that usually releases the lock.
 	release string
-	// perHold is true if nearly every hold before the first fault had its own grant.
-	perHold bool
+	// understood is true if enough holds followed a grant to trust this description. perHold is true
+	// if nearly all did before the first fault, so that one grant does not cover several holds.
+	understood, perHold bool
 	// waits is true if rivals wait for a notification instead of asking again.
 	waits bool
 }
@@ -96,7 +97,10 @@ func (r *record) inferLock() {
 	l.acquire.class, l.release = mostFrequent(begun), mostFrequent(releases)
 	if l.acquire.isNative() {
 		l.acquire.class = classGranted
+	} else if l.acquire.conditional && replies["OK"] > 0 {
+		l.acquire.class = "OK"
 	}
+	l.understood = 5*begun[l.acquire.class] > len(r.holds) && len(r.commands) < maxCommands
 	for class, count := range replies {
 		if class != l.acquire.class &&
 			(l.acquire.isAcquire() && class != "text" || 2*begun[class] <= count) {
@@ -104,7 +108,7 @@ func (r *record) inferLock() {
 		}
 	}
 	without := slices.DeleteFunc(slices.Clone(calm), func(i int) bool { return r.grants(i) != nil })
-	l.perHold = 4*len(without) < len(calm) && len(r.commands) < maxCommands
+	l.perHold = 4*len(without) < len(calm)
 }
 
 func mostFrequent(counts map[string]int) (most string) {
@@ -145,7 +149,8 @@ func (r *record) lacksGrant(i int) bool {
 			servers[c.server] = true // it may have found its own value after a lost reply
 		}
 	}
-	return r.lock.perHold && (len(servers) == 0 || r.system == Redlock && len(servers) < 3)
+	return r.lock.understood && (attempted || r.lock.perHold) &&
+		(len(servers) == 0 || r.system == Redlock && len(servers) < 3)
 }
 
 // lease returns the last command that had acquired or renewed the lock of hold i at an instant. Its

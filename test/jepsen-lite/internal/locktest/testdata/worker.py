@@ -14,7 +14,7 @@ RELEASE = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KE
 ACQUIRE = """if redis.call('set',KEYS[1],ARGV[1],'NX','PX',ARGV[2]) then return nil end
 return redis.call('pttl',KEYS[1])"""
 KEY = f"job{os.getpid()}" if MODE == "several-names" else "job"
-TTL_MS = 10000 if MODE in ("wait", "long-ttl") else 2000
+TTL_MS = {"wait": 10000, "long-ttl": 30000}.get(MODE, 2000)
 connection: BufferedRWPair | None = None
 
 
