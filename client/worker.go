@@ -47,6 +47,9 @@ type WorkerConfig struct {
 	// CancelAfter, if positive, is how long running work may delay a hand-over. Then the contexts of
 	// [Worker.Do] and OnAssigned end with the cause [ErrMoving]. The hand-over still waits for the
 	// work to return. By default, work is cancelled only when its partition is lost.
+	//
+	// OnRevoked follows a cancelled OnAssigned too, with a valid token. It must not save state that
+	// was only partly loaded.
 	CancelAfter time.Duration
 
 	// Started, if set, must be closed when the process is able to serve. Until then, the worker takes
