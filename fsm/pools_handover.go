@@ -31,7 +31,7 @@ func (p *pool) retargetOrphans() {
 		p.retargetAll()
 		return
 	}
-	p.retarget(members)
+	p.retarget(append(members, p.lateStarters()...))
 }
 
 func (p *pool) pins() (pins []ring.Pin) {

@@ -4,6 +4,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
 	"github.com/coordd/coordd/fsm/internal/table"
+	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/ring"
 )
 
@@ -58,10 +59,49 @@ func (e *effects) startWorker(op command.PoolStarted) command.Reply {
 		late := p.record.due == 0 || w.since.Add(p.record.settings.Debounce) <= s.now
 		if late && !hasShare && w.state == workerActive {
 			p.schedule()
+			p.waitForOtherStarts(w)
 		}
 		p.advance()
 	}
 	return p.membership(id, w)
+}
+
+// missedRebalance reports whether the rebalance for a worker's join went ahead without it, and
+// another one is pending.
+func (p *pool) missedRebalance(id string, w workerRecord) bool {
+	if w.state != workerActive || w.since >= p.record.changing {
+		return false
+	}
+	_, hasShare := p.target().Slot(id)
+	return !hasShare
+}
+
+// waitForOtherStarts extends the debounce to its limit while workers that joined together with
+// started are still starting. A rebalance for each of them would move partitions several times.
+func (p *pool) waitForOtherStarts(started workerRecord) {
+	limit := command.PoolQuietFactor * p.record.settings.Debounce
+	for id, w := range p.workers() {
+		together := w.since <= started.since.Add(limit) && started.since <= w.since.Add(limit)
+		if together && p.missedRebalance(id, w) && p.e.m.state.isStarting(p.name, id) {
+			p.setDue(p.record.changing.Add(limit))
+			return
+		}
+	}
+}
+
+// lateStarters returns the workers that have started after their rebalance, and wait for the next.
+// A deploy stops an old worker at that moment, and its partitions should move only once.
+func (p *pool) lateStarters() (members []ring.Member) {
+	s := p.e.m.state
+	if !s.atLeast(versions.Readiness) || p.record.due == 0 {
+		return nil
+	}
+	for id, w := range p.workers() {
+		if p.missedRebalance(id, w) && !s.isStarting(p.name, id) {
+			members = append(members, w.member(id))
+		}
+	}
+	return members
 }
 
 // targetMembers returns the workers that get a share. A starting worker keeps a share that it has,

@@ -72,6 +72,43 @@ func TestPromptStartDoesNotDelayRebalance(t *testing.T) {
 	}
 }
 
+func TestSlowStartersShareOneRebalance(t *testing.T) {
+	for _, bothStart := range []bool{true, false} {
+		w := servedWorld(t)
+		w.joinStarting("c", 0)
+		w.joinStarting("d", 0)
+		w.wantOwnersAfter(5000, map[string]int{"a": 6, "b": 6})
+		w.seal(command.PoolStarted{Member: w.member("c")})
+		w.wantOwnersAfter(1000, map[string]int{"a": 6, "b": 6})
+		if bothStart {
+			w.seal(command.PoolStarted{Member: w.member("d")})
+			w.wantOwnersAfter(1200, map[string]int{"a": 3, "b": 3, "c": 3, "d": 3})
+		} else {
+			w.wantOwnersAfter(2000, map[string]int{"a": 4, "b": 4, "c": 4})
+		}
+	}
+}
+
+func TestEarlierHungStartDelaysNoWorker(t *testing.T) {
+	w := servedWorld(t)
+	for _, worker := range []string{"hung", "c"} {
+		w.joinStarting(worker, 0)
+		w.wantOwnersAfter(3000, map[string]int{"a": 6, "b": 6})
+	}
+	w.seal(command.PoolStarted{Member: w.member("c")})
+	w.wantOwnersAfter(1000, map[string]int{"a": 4, "b": 4, "c": 4})
+}
+
+func TestSlowStarterReplacesWorkerDirectly(t *testing.T) {
+	w := servedWorld(t)
+	w.joinStarting("c", 0)
+	w.joinStarting("d", 0)
+	w.wantOwnersAfter(2000, map[string]int{"a": 6, "b": 6})
+	w.seal(command.PoolStarted{Member: w.member("c")})
+	w.closeSession("b")
+	w.wantOwnersAfter(0, map[string]int{"a": 6, "c": 6})
+}
+
 func TestStartingWorkersShareUnservedPool(t *testing.T) {
 	w := newWorld(t, t, 12, command.PoolSettings{Debounce: 500, Drain: 30_000})
 	w.joinStarting("a", 0)

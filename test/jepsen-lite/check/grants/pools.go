@@ -17,7 +17,8 @@ type pool struct {
 	// rebalance due after it has run.
 	changed  int64
 	settled  bool
-	reported bool // a violation was reported since that change
+	reported bool  // a violation was reported since that change
+	extended int64 // until when that rebalance may wait for starting workers
 	// away is a worker that became absent while the pool was stable, and kept are its reserved
 	// partitions. Any other change clears both.
 	away string
@@ -53,10 +54,7 @@ const (
 // been stable for long enough.
 func (j *Judge) judgePools(entry Entry, commands []indexed) {
 	for _, p := range j.pools {
-		p.quiet, p.by = p.settled && p.warmedUp && !p.hasHandover(), ""
-		for _, w := range p.workers {
-			p.quiet = p.quiet && !w.starting
-		}
+		p.quiet, p.by = p.settled && p.warmedUp && !p.hasHandover() && !p.hasStarting(), ""
 	}
 	j.applyInOrder(entry, commands)
 	for _, change := range entry.Pools {
@@ -77,7 +75,7 @@ func (j *Judge) judgePools(entry Entry, commands []indexed) {
 			p.moved, p.warmedUp = entry.NowMS, false
 		}
 		p.warmedUp = p.warmedUp || p.warmup == 0 || ended && p.moved+p.warmup <= entry.NowMS
-		p.settled = p.settled || ended && p.changed+p.debounce <= entry.NowMS
+		p.settled = p.settled || ended && max(p.changed+p.debounce, p.extended) <= entry.NowMS
 		j.judgeShares(entry, id, p)
 	}
 }
@@ -177,6 +175,15 @@ func (j *Judge) keep(p *pool, worker string) {
 	}
 }
 
+func (p *pool) hasStarting() bool {
+	for _, w := range p.workers {
+		if w.starting {
+			return true
+		}
+	}
+	return false
+}
+
 // hasHandover reports whether a partition is draining.
 func (p *pool) hasHandover() bool {
 	for _, part := range p.owners {
@@ -205,6 +212,9 @@ func (j *Judge) applyCommand(now int64, c *Command) {
 	case poolStarted:
 		if w := p.workers[c.Worker]; w != nil {
 			w.starting = false
+		}
+		if p.hasStarting() {
+			p.extended = now + 5*p.debounce
 		}
 	case poolJoin, poolStarting:
 		switch known := p.workers[c.Worker]; {

@@ -91,6 +91,18 @@ func TestStablePoolGivesEveryWorkerAShare(t *testing.T) {
 	}
 }
 
+func TestRebalanceMayWaitForStartingWorker(t *testing.T) {
+	w := newPoolLog().joins("a", 1).owners("a", "a", "a", "a")
+	for _, worker := range []string{"b", "c"} {
+		w.joins(worker, 1).worker(worker, "restarts").joins(worker, 1)
+		w.entries[len(w.entries)-1].Commands[0].Kind = poolStarting
+	}
+	w.entry(one(Command{Kind: poolStarted, Pool: "p", Worker: "b"}),
+		Event{Type: "pool_changed", Pool: "p"})
+	checkLog(t, "within the limit", w.copy().waits(4).logBuilder, "")
+	checkLog(t, "after the limit", w.waits(8).logBuilder, "worker b has owned nothing")
+}
+
 // The table shows the partitions of an expired session as free before an entry ends it.
 func TestExpiredWorkerJustifiesUnownedPartition(t *testing.T) {
 	plays := func(deadline int64) *logBuilder {
