@@ -57,7 +57,7 @@ func newFailover(n *Node) *failover.Failover {
 		StallTimeout:    n.timeouts.stall,
 
 		Voters: n.voters, EntryTerm: n.entryTerm, OnChange: n.leadership.look,
-		LastIndex: n.askLastIndex, Metrics: n.metrics, Logger: n.log,
+		LastIndex: n.askLastIndex, AppendEmpty: n.appendBarrier, Metrics: n.metrics, Logger: n.log,
 		Stalled: func() bool { return n.stores.Stalled() },
 		Ready:   func(voter peer.NodeID) bool { return n.readiness.believedReady(voter) },
 		Candidate: func(ctx context.Context, voter peer.Target) (failover.Candidate, error) {

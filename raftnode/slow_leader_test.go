@@ -81,3 +81,19 @@ func TestHungLeaderYieldsEvenToSlowMajority(t *testing.T) {
 		}
 	})
 }
+
+// A read waits for the commit index, which may be that of a probe's entry.
+func TestProbeDoesNotDelayReads(t *testing.T) {
+	for _, delays := range [][]int{{600, 150, 150}, {300, 80, 80}} {
+		withSyncDelays(t, delays, func(t *testing.T, c *clustertest.Cluster) {
+			for range 50 {
+				start := time.Now()
+				c.Do(c.Leader(), get("before"))
+				if took := time.Since(start); took > 50*time.Millisecond {
+					t.Errorf("a read took %v", took)
+				}
+				time.Sleep(100 * time.Millisecond)
+			}
+		})
+	}
+}

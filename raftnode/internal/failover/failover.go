@@ -30,6 +30,8 @@ type Config struct {
 	Candidate func(context.Context, peer.Target) (Candidate, error)
 	// LastIndex asks another voter for the last index that it has stored.
 	LastIndex func(context.Context, peer.Target) (uint64, error)
+	// AppendEmpty proposes an empty entry, and does not wait for its commit.
+	AppendEmpty func()
 	// Ready reports whether a voter, which may be this node, was last known to be ready.
 	Ready func(peer.NodeID) bool
 	// EntryTerm returns the term of an entry in this node's log, or 0.

@@ -47,7 +47,7 @@ func (f *Failover) followersAreFaster(ctx context.Context) bool {
 	first := f.raft.LastIndex() + 1
 	for range probeWrites {
 		next := f.raft.LastIndex() + 1
-		f.raft.Barrier(f.config.ElectionTimeout) // if it fails, the followers do not reach next
+		f.config.AppendEmpty() // if it fails, the followers do not reach next
 		if !f.majorityStores(ctx, next, f.config.ElectionTimeout) || f.raft.CommitIndex() >= first {
 			return false
 		}
