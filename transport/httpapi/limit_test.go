@@ -23,8 +23,8 @@ import (
 
 const testLimit = 8
 
-// limitedPort is a server with testLimit connections. Its requests to the lock API wait until
-// release is closed.
+// limitedPort is a server with testLimit connections. Its requests for the OpenAPI document and for
+// CPU profiles wait until release is closed.
 type limitedPort struct {
 	*testing.T
 	server  *Server
@@ -39,10 +39,11 @@ func withLimitedPort(t *testing.T, test func(*limitedPort)) {
 		node := connectorNode{Node: transporttest.NewNode(), connected: t.Context()}
 		p.server = NewServer(Config{
 			Node: node, Metrics: prometheus.NewRegistry(), MaxConnections: testLimit,
-			Native: native.New(node, nil, slog.New(slog.DiscardHandler)),
-			Logger: slog.New(slog.NewTextHandler(&p.log, nil)),
+			Native:   native.New(node, nil, slog.New(slog.DiscardHandler)),
+			Logger:   slog.New(slog.NewTextHandler(&p.log, nil)),
+			Settings: map[string]string{},
 			Authorize: func(r *http.Request) bool {
-				if strings.HasPrefix(r.URL.Path, "/openapi") {
+				if strings.HasPrefix(r.URL.Path, "/openapi") || r.URL.Path == cpuProfilePath {
 					<-p.release
 				}
 				return true
@@ -178,5 +179,18 @@ func TestWaitersLeaveConnectionsForOtherRequests(t *testing.T) {
 		}
 		time.Sleep(3 * minIdleTime)
 		p.want(p.send(p.dial(), "/v1/locks"), http.StatusOK)
+	})
+}
+
+// The request waits in Authorize and has an invalid duration, because the profiler needs real time.
+func TestCPUProfileIsNotClosedAsIdle(t *testing.T) {
+	withLimitedPort(t, func(p *limitedPort) {
+		profile := p.send(p.dial(), cpuProfilePath+"?seconds=0")
+		for range 2 * testLimit {
+			time.Sleep(minIdleTime)
+			p.want(p.send(p.dial(), "/livez"), http.StatusOK)
+		}
+		close(p.release)
+		p.want(profile, http.StatusBadRequest)
 	})
 }

@@ -3,9 +3,15 @@ package rest
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
+	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/transport/transporttest"
 )
 
 func TestStreamsAndWaitsEndWhenPermissionsAreRevoked(t *testing.T) {
@@ -51,5 +57,37 @@ func TestStreamsAndWaitsEndWhenPermissionsAreRevoked(t *testing.T) {
 			}
 			queued(0)
 		})
+	}
+}
+
+// changingNode calls change between the login of a request and its admission.
+type changingNode struct {
+	transport.Node
+	transport.UserKeeper
+	change func()
+}
+
+func (n *changingNode) AwaitUsers(context.Context) error {
+	n.change()
+	return nil
+}
+
+func TestRequestLogsInAgainWhenItsUserChanges(t *testing.T) {
+	app := native.User{Name: "app", Passwords: []string{"a"}, Reader: true}
+	for want, changed := range map[int]native.User{
+		http.StatusOK:           {Name: "app", Passwords: []string{"a"}},
+		http.StatusUnauthorized: {Name: "other", Passwords: []string{"a"}},
+	} {
+		node := &changingNode{Node: transporttest.NewFrozenNode()}
+		service := native.New(node, []native.User{app}, slog.New(slog.DiscardHandler))
+		node.change = func() { service.SetUsers([]native.User{changed}) }
+		request := httptest.NewRequestWithContext(t.Context(), "GET", "http://localhost/v1/locks", nil)
+		request.SetBasicAuth("app", "a")
+		response := httptest.NewRecorder()
+		New(Config{Native: service}).ServeHTTP(response, request)
+		if response.Code != want {
+			t.Errorf("the status is %d, want %d: %s", response.Code, want, response.Body)
+		}
+		service.Stop()
 	}
 }
