@@ -65,6 +65,9 @@ func (g *Guard) timeoutsMySQL() string {
 // function, so it must not change.
 const snapshotIsCurrent = "token = seen_token AND advances = seen_advances"
 
+// functionComment identifies the function to accounts that cannot read its text.
+const functionComment = "'coordd: sets " + lockVariable + "'"
+
 // functionMySQL returns the template of the function, from its name on. A server with a binary log
 // accepts a function that writes only if it is declared DETERMINISTIC.
 //
@@ -83,7 +86,7 @@ func (g *Guard) functionMySQL(check SnapshotCheck) string {
 		update = "SET STATEMENT innodb_snapshot_isolation = ON FOR\n    UPDATE"
 	}
 	return `{table}(lock_name longblob, lock_token bigint)
-RETURNS bigint DETERMINISTIC MODIFIES SQL DATA
+RETURNS bigint DETERMINISTIC MODIFIES SQL DATA COMMENT ` + functionComment + `
 BEGIN
   DECLARE seen_token, seen_advances, newest, identity bigint;
   DECLARE transaction_id varchar(40);

@@ -68,7 +68,8 @@ type Options struct {
 	//
 	// In PostgreSQL it lasts for the transaction, and also ends a holder that stops receiving rows
 	// over TCP. In MariaDB it lasts for the connection's write transactions. MySQL has only
-	// wait_timeout, which also closes idle connections of a pool, so it has no default there.
+	// wait_timeout, which also closes idle connections of a pool, so it has no default there. To
+	// change the timeout of an installed function in MySQL, set ReplaceFunction.
 	CallIdleTimeout time.Duration
 
 	// SnapshotCheck applies to the function of [Guard.Migration] in MySQL and MariaDB.

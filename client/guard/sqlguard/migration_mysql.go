@@ -15,12 +15,7 @@ func (g *Guard) migrationMySQL() []string {
 	if g.options.ReplaceFunction {
 		return g.replacementMySQL()
 	}
-	statements := []string{
-		"/*M! " + g.keepTriggersWorkingMySQL() + " */ /*!80016 DO 0 */",
-		failIfMySQL(`false /*!80016 OR NOT `+g.installedMySQL("true")+`
-  AND `+g.triggerContainsMySQL("stored_id = (SELECT inside FROM {table}")+" */",
-			"the triggers are of release 0.5 and their function is missing"),
-	}
+	statements := []string{"/*M! " + g.keepTriggersWorkingMySQL() + " */ /*!80016 DO 0 */"}
 	create := "CREATE FUNCTION IF NOT EXISTS "
 	if g.options.SnapshotCheck == "" {
 		// A server without the variable cannot parse this function, so it is sent as a string.
@@ -39,15 +34,15 @@ func (g *Guard) migrationMySQL() []string {
 // checkSettingsMySQL returns statements that fail if the installed function contradicts an option
 // that was set. Only its definer and administrators can read its text, which is otherwise null.
 func (g *Guard) checkSettingsMySQL() []string {
-	var statements []string
-	if check := g.options.SnapshotCheck; check != "" {
-		matches := "locate('" + snapshotIsCurrent + "', routine_definition)"
-		if check == SnapshotCheckOff {
-			matches = "NOT " + matches
-		}
-		statements = append(statements, failIfMySQL("NOT "+g.installedMySQL(matches),
-			"the installed function has another snapshot check or another definer"))
+	if g.options.SnapshotCheck == "" {
+		return nil // a program written for 0.6 that migrates at its start must still start
 	}
+	matches := "locate('" + snapshotIsCurrent + "', routine_definition)"
+	if g.options.SnapshotCheck == SnapshotCheckOff {
+		matches = "NOT " + matches
+	}
+	statements := []string{failIfMySQL("NOT "+g.installedMySQL(matches),
+		"the installed function has another snapshot check or another definer")}
 	if g.options.CallIdleTimeout != 0 {
 		const sets = `locate(concat('SESSION ', /*M! 'idle_write_transaction' */ /*!80016 'wait' */,
       '_timeout = `
@@ -62,10 +57,12 @@ func (g *Guard) checkSettingsMySQL() []string {
 }
 
 // checkNamesLockMySQL returns a statement that fails if the triggers of RequireAnyMark would refuse
-// the callers of the installed function. If its text is not readable, such triggers must exist.
+// the callers of the installed function. If its text is not readable, it must have the comment,
+// which that of 0.6 lacks, or such triggers must exist.
 func (g *Guard) checkNamesLockMySQL() string {
 	return failIfMySQL(g.installedMySQL("NOT coalesce(locate('"+lockVariable+
-		"', routine_definition),\n  "+g.triggerContainsMySQL(lockVariable)+")"),
+		"', routine_definition),\n  routine_comment = "+functionComment+" OR "+
+		g.triggerContainsMySQL(lockVariable)+")"),
 		"the installed function is too old for these triggers or has another definer")
 }
 

@@ -89,6 +89,21 @@ func TestOwnersMigrationKeepsGrants(t *testing.T) {
 	})
 }
 
+// The owner of a schema cannot read the text of a function that an administrator has installed.
+func TestOwnerAddsTriggersToAnotherAccountsFunction(t *testing.T) {
+	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
+		owner := b.newUser()
+		execute(b.T, b.db, "GRANT ALL ON * TO "+owner, "SET GLOBAL log_bin_trust_function_creators = 1")
+		defer execute(b.T, b.db, "SET GLOBAL log_bin_trust_function_creators = 0")
+		if !b.engine.mariaDB() {
+			execute(b.T, b.db, "GRANT SELECT ON performance_schema.* TO "+owner)
+		}
+		execute(b.T, b.db, b.marks.Migration()...)
+		b.as(owner).requireAnyMark()
+		b.must(b.as(owner).depositByCall("accounts", 34))
+	})
+}
+
 // With a binary log, an ordinary account may drop a function but not create one.
 func TestRefusedUpgradeKeepsFunction(t *testing.T) {
 	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {

@@ -68,12 +68,26 @@ func TestPrintedMigrationRuns(t *testing.T) {
 	})
 	eachInstallation(t, func(b *bench, release string) {
 		b.install(release)
-		script, err := exec.CommandContext(b.Context(), coordd, "guard-sql", "mysql").Output()
-		b.must(err)
-		output, mySQL := b.runScript(string(script)), !b.engine.mariaDB()
+		run := func(flags ...string) string {
+			words := append([]string{"guard-sql", "mysql"}, flags...)
+			script, err := exec.CommandContext(b.Context(), coordd, words...).Output()
+			b.must(err)
+			return b.runScript(string(script))
+		}
+		output, mySQL := run(), !b.engine.mariaDB()
 		if strings.Contains(output, "--snapshot-check") != mySQL ||
 			strings.Contains(output, "--replace") != (mySQL && release == "0.5") {
 			b.Errorf("wrong warnings:\n%s", output)
+		}
+		if output = run("--idle-timeout=9s"); strings.Contains(output, "idle timeout") != mySQL {
+			b.Errorf("wrong warnings for another timeout:\n%s", output)
+		}
+		execute(b.T, b.db, "DROP FUNCTION coordd_fence")
+		output = run("--idle-timeout=9s")
+		refused := b.depositByCall("accounts", 34) != nil
+		if strings.Contains(output, "idle timeout") ||
+			strings.Contains(output, "--require-mark") != refused {
+			b.Errorf("wrong warnings after a dump without routines:\n%s", output)
 		}
 	})
 }
@@ -120,7 +134,8 @@ func TestConcurrentMigrations(t *testing.T) {
 	})
 }
 
-// MySQL keeps its function, so what needs another one must fail. MariaDB replaces it.
+// MySQL keeps its function, which is an error only with a SnapshotCheck, or if new triggers would
+// refuse its callers. MariaDB replaces it.
 func TestMigrationDoesNotIgnoreOptions(t *testing.T) {
 	eachInstallation(t, func(b *bench, release string) {
 		b.install(release)
@@ -134,15 +149,17 @@ func TestMigrationDoesNotIgnoreOptions(t *testing.T) {
 		old := release == "0.5"
 		check("read", b.migration(sqlguard.Options{SnapshotCheck: "read"}), old)
 		check("off", b.migration(sqlguard.Options{SnapshotCheck: "off"}), !old)
-		check("a timeout", b.migration(sqlguard.Options{CallIdleTimeout: time.Minute}), true)
+		check("a timeout", b.migration(sqlguard.Options{CallIdleTimeout: time.Minute}), false)
+		check("a timeout and a check",
+			b.migration(sqlguard.Options{CallIdleTimeout: time.Minute, SnapshotCheck: "read"}), true)
 		check("no timeout", b.migration(sqlguard.Options{CallIdleTimeout: -1}), false)
 		triggers, err := b.marks.RequireAnyMark("accounts")
 		b.must(err)
 		check("any mark", triggers, old)
 		b.must(b.depositByCall("accounts", 34))
 		execute(b.T, b.db, "DROP FUNCTION coordd_fence")
-		check("a dump without routines", b.marks.Migration(), old)
-		b.migrate(b.replacement(), func(string) {})
+		check("a dump without routines", b.marks.Migration(), false)
+		b.requireMark("accounts")
 		b.must(b.depositByCall("accounts", 34))
 	})
 }

@@ -2,6 +2,8 @@ package guardsql
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"strings"
 
 	"github.com/coordd/coordd/client/guard/sqlguard"
@@ -29,6 +31,12 @@ func warningsMySQL(settings sqlguard.Options, triggers bool) string {
 		`SELECT 'The function of another account was kept, and works only while that account exists. '
   'To change its account or its settings, use --replace.'` +
 			ifFunction + `hex(definer) <> hex(current_user())`,
+		`SELECT 'Triggers of release 0.5 refuse callers of the new function. Repeat --require-mark.'` +
+			ifFunction + `locate('@coordd_lock', routine_definition)
+    AND EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = ` + schema + `
+      AND table_name = '` + name + `' AND column_name = 'inside' AND column_default IS NULL)
+    AND EXISTS (SELECT 1 FROM information_schema.triggers WHERE trigger_schema = database()
+      AND action_statement LIKE '%stored_id = (SELECT inside FROM %` + name + `_ WHERE%')`,
 	}
 	if settings.SnapshotCheck == "" {
 		queries = append(queries, `SELECT 'At REPEATABLE READ, the call takes the snapshot, so plain '
@@ -45,6 +53,9 @@ func warningsMySQL(settings sqlguard.Options, triggers bool) string {
 		queries = append(queries, `SELECT 'A stopped holder blocks its successor until wait_timeout, '
   'which is 8 hours or more. Lower it for the connections of holders, or use --idle-timeout.'
   FROM dual WHERE false /*!80016 OR @@global.wait_timeout >= 28800 */`)
+	} else {
+		queries = append(queries, `SELECT 'The installed function was kept, and has another idle '
+  'timeout. To change that, use --replace and --snapshot-check.'`+ifFunction+otherTimeout(settings))
 	}
 	if triggers {
 		queries = append(queries, `SELECT 'This account cannot read transactions in the Performance '
@@ -54,4 +65,15 @@ func warningsMySQL(settings sqlguard.Options, triggers bool) string {
     WHERE table_schema = 'performance_schema' AND table_name = 'events_transactions_current') */`)
 	}
 	return strings.Join(queries, "\nUNION ALL ")
+}
+
+// otherTimeout returns the condition that a function's text contradicts the given idle timeout.
+func otherTimeout(settings sqlguard.Options) string {
+	const sets = `locate(concat('SESSION ', /*M! 'idle_write_transaction' */ /*!80016 'wait' */,
+      '_timeout = `
+	if settings.CallIdleTimeout < 0 {
+		return sets + "'), routine_definition)"
+	}
+	seconds := math.Ceil(settings.CallIdleTimeout.Seconds())
+	return fmt.Sprintf("NOT %s%.0f;'), routine_definition)", sets, seconds)
 }
