@@ -3,6 +3,7 @@ package holders
 import (
 	"cmp"
 	"maps"
+	"path"
 	"slices"
 	"time"
 
@@ -18,6 +19,9 @@ const (
 	LeakLimit = 3 * client.DefaultAttemptTimeout
 	// negligible is the total of outages that a holder must survive on top of a fault.
 	negligible = time.Second
+	// laterJobs take a session about one TTL of work with a majority. A lock that stays held for as
+	// long is leaked, however slow the machine is.
+	laterJobs = int(TTL / (longestJob / 2))
 )
 
 // The notes in the history.
@@ -63,6 +67,7 @@ func Measure(events []history.Event) Measurement {
 	healthyBefore := healthIn(events)
 	held, leaked := map[string]bool{}, map[string]Incident{}
 	var granted int64
+	grants := map[string][]int64{} // by session
 	for _, note := range events {
 		span := time.Duration(note.Until - note.Sent)
 		switch note.Op {
@@ -78,9 +83,12 @@ func Measure(events []history.Event) Measurement {
 			})
 		case opStillHeld:
 			if span >= LeakLimit {
+				from, _ := slices.BinarySearch(grants[path.Dir(note.Key)], note.Sent)
+				until, _ := slices.BinarySearch(grants[path.Dir(note.Key)], note.Until)
 				leaked[note.Key] = Incident{
 					Name: note.Key, At: note.Sent, Duration: span,
-					Violation: leaked[note.Key].Violation || healthyBefore(note.Until, LeakLimit),
+					Violation: leaked[note.Key].Violation || until-from >= laterJobs ||
+						healthyBefore(note.Until, LeakLimit),
 				}
 			}
 		case opGranted, OpStopped:
@@ -90,6 +98,7 @@ func Measure(events []history.Event) Measurement {
 				})
 			}
 			granted = note.At
+			grants[path.Dir(note.Key)] = append(grants[path.Dir(note.Key)], granted)
 		}
 	}
 	m.Holders = len(held)

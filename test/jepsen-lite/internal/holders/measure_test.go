@@ -3,6 +3,7 @@
 package holders
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/coordd/coordd/test/jepsen-lite/history"
@@ -16,6 +17,7 @@ func TestViolationsNeedHealthyMajority(t *testing.T) {
 	}
 	type notes = []history.Event
 	lost, granted, outage := note(opLost, 0, 30), note(opGranted, 0, 19), note(OpOutage, 20, 25)
+	busy := slices.Concat(slices.Repeat(notes{granted}, laterJobs), notes{note(OpStall, 0, 40)})
 	for name, c := range map[string]struct {
 		events notes
 		want   int
@@ -32,6 +34,8 @@ func TestViolationsNeedHealthyMajority(t *testing.T) {
 		"release waits in outage": {notes{outage, note(opStillHeld, 19, 35)}, 0},
 		"leak outlasts outage":    {notes{outage, note(opStillHeld, 19, 41)}, 1},
 		"leak before outage":      {notes{note(opStillHeld, 1, 17), outage, note(opStillHeld, 1, 26)}, 1},
+		"leak beside later jobs":  {slices.Concat(busy, notes{note(opStillHeld, 18, 35)}), 1},
+		"release waits in stall":  {slices.Concat(busy, notes{note(opStillHeld, 20, 36)}), 0},
 		"short pause":             {notes{granted, note(opGranted, 0, 28)}, 0},
 		"pause until the end":     {notes{granted, note(OpStopped, 0, 30)}, 1},
 		"pause in outage":         {notes{granted, outage, note(opGranted, 0, 30)}, 0},
