@@ -160,6 +160,9 @@ func (r *record) explainDeletion(o *overlap) bool {
 			if r.lock.isGrant(c) || r.lock.isAttempt(c) && !c.acknowledged() {
 				break
 			}
+			if c.class == "QUEUED" { // EXEC discards it if a watched key has changed
+				continue
+			}
 			// A script may reply the same whether or not it has deleted the key, so it is evidence
 			// only if nothing else can have freed the lock.
 			if r.lock.isRelease(c) && c.succeeded() && !r.hasExpired(o.stale, c.answered) &&

@@ -38,6 +38,7 @@ type command struct {
 	worker, server string
 	name, key      string // name is in upper case
 	text, reply    string // shortened for people
+	database       string // the argument of the last SELECT on its connection
 	session        string // the native session that it uses
 	ttl            int64  // in nanoseconds, if the command or its reply states one
 	arguments      int

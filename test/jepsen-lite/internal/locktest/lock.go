@@ -14,6 +14,8 @@ type lock struct {
 	acquire command
 	// refusals has the classes of the replies to it after which workers usually do not begin.
 	refusals map[string]bool
+	// servers has those that received a command. A program may use three of Redlock's five.
+	servers map[string]bool
 	// release is the kind of the command that usually releases the lock.
 	release string
 	// understood is true if enough holds followed a grant to trust this description. perHold is true
@@ -44,18 +46,26 @@ func (r *record) stepOf(c command) step {
 	return c.step
 }
 
-// findAcquire chooses among the commands before the first hold that the program repeats.
+// findAcquire chooses among the commands before the first hold that the program repeats. Of those
+// of one kind it prefers the most frequent key, because the program may first create a counter.
 func (r *record) findAcquire() command {
-	counts := map[string]int{}
+	counts, byKey := map[string]int{}, map[[2]string]int{}
 	for _, c := range r.commands {
 		counts[c.kind]++
+		byKey[[2]string{c.kind, c.key}]++
 	}
+	uses := func(c command) int { return byKey[[2]string{c.kind, c.key}] }
 	isWrite := func(c command) bool { return c.maySetTTL() || c.is("INCR", "INCRBY", "HSETNX") }
 	for _, matches := range []func(command) bool{command.isAcquire, command.isScript, isWrite} {
+		var best command
 		for _, c := range r.before(0) {
-			if matches(c) && c.acknowledged() && counts[c.kind] >= len(r.holds)/2 {
-				return c
+			if matches(c) && c.acknowledged() && counts[c.kind] >= len(r.holds)/2 && (best.kind == "" ||
+				c.kind == best.kind && uses(c) > uses(best)) {
+				best = c
 			}
+		}
+		if best.kind != "" {
+			return best
 		}
 	}
 	return command{}
@@ -68,10 +78,10 @@ func (r *record) inferLock() {
 		return
 	}
 	l := &r.lock
-	l.acquire, l.refusals = r.findAcquire(), map[string]bool{}
+	l.acquire, l.refusals, l.servers = r.findAcquire(), map[string]bool{}, map[string]bool{}
 	replies, begun, releases := map[string]int{}, map[string]int{}, map[string]int{}
 	for _, c := range r.commands {
-		l.waits = l.waits || c.waits
+		l.waits, l.servers[c.server] = l.waits || c.waits, true
 		if l.isAttempt(c) && c.acknowledged() {
 			replies[c.class]++
 		} else if c.after == "end" && c.isScript() && !l.isAttempt(c) {
@@ -150,7 +160,8 @@ func (r *record) lacksGrant(i int) bool {
 		}
 	}
 	return r.lock.understood && (attempted || r.lock.perHold) &&
-		(len(servers) == 0 || r.system == Redlock && len(servers) < 3)
+		(len(servers) == 0 || r.system == Redlock && len(servers) <= len(r.lock.servers)/2) &&
+		!r.continues(i)
 }
 
 // lease returns the last command that had acquired or renewed the lock of hold i at an instant. Its

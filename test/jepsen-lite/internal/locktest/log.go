@@ -79,7 +79,7 @@ func (l *commandLog) rivalAnswered(holder, ignored string, since int64) bool {
 		if c.sent < since {
 			break
 		}
-		refused := strings.HasPrefix(c.reply, "HELD") || strings.HasPrefix(c.reply, "NOREPLICAS")
+		refused := strings.HasPrefix(c.reply, "HELD") || strings.HasPrefix(c.reply, noReplicas)
 		if c.worker != holder && c.server != ignored && !c.isHandshake() &&
 			(c.acknowledged() || refused) {
 			return true
@@ -92,6 +92,7 @@ func (l *commandLog) rivalAnswered(holder, ignored string, since int64) bool {
 type connectionLog struct {
 	*commandLog
 	worker, server string
+	database       string
 	pending        []*command
 	subscribed     bool // replies and commands do not match any more
 }
@@ -101,6 +102,9 @@ func (l *connectionLog) request(words []string, at int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c.worker, c.server, c.sent, c.earliest, c.after = l.worker, l.server, at, at, l.previous[l.worker]
+	if c.database = l.database; c.is("SELECT") {
+		l.database = c.key
+	}
 	l.lastSent[l.worker], l.servers[l.server] = at, true
 	if !c.isHandshake() && !c.is("SESSION.RENEW") {
 		l.previous[l.worker] = c.kind

@@ -89,21 +89,39 @@ func (r *record) commandsOf(worker string, from, until int64) (commands []comman
 	return commands
 }
 
+// previous returns the last hold of the same worker before hold i, or -1.
+func (r *record) previous(i int) int {
+	for j, h := range slices.Backward(r.holds[:i]) {
+		if h.worker == r.holds[i].worker {
+			return j
+		}
+	}
+	return -1
+}
+
+// continues reports whether hold i is further work under the grant of its worker's previous hold.
+func (r *record) continues(i int) bool {
+	h, j := r.holds[i], r.previous(i)
+	return j >= 0 && !slices.ContainsFunc(r.before(i), func(c command) bool {
+		return r.lock.isAttempt(c) || r.lock.isRelease(c)
+	}) && (h.token != 0 && h.token == r.holds[j].token || !r.hasExpired(j, h.begin)) &&
+		!r.lacksGrant(j)
+}
+
 // before returns the commands of a worker between its previous "begin" and that of hold i.
 func (r *record) before(i int) []command {
 	from := r.start
-	for _, h := range r.holds[:i] {
-		if h.worker == r.holds[i].worker {
-			from = h.begin
-		}
+	if j := r.previous(i); j >= 0 {
+		from = r.holds[j].begin
 	}
 	return r.commandsOf(r.holds[i].worker, from, r.holds[i].begin)
 }
 
 // nextBegin returns when a rival of the worker first began after an instant, or math.MaxInt64.
 func (r *record) nextBegin(worker string, after int64) int64 {
-	for _, h := range r.holds {
-		if h.begin > after && h.worker != worker {
+	first := sort.Search(len(r.holds), func(i int) bool { return r.holds[i].begin > after })
+	for _, h := range r.holds[first:] {
+		if h.worker != worker {
 			return h.begin
 		}
 	}

@@ -11,6 +11,9 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
+// noReplicas is the error with which a primary refuses writes while it has no replica.
+const noReplicas = "NOREPLICAS"
+
 // redisSystem is five servers for Redlock, or a primary with replicas. The harness sends workers
 // to the primary, as Sentinel would.
 type redisSystem struct {
@@ -47,7 +50,7 @@ func (r *redisSystem) route(worker string, endpoint int) []string {
 func (r *redisSystem) ask(_ context.Context, ignored string, words ...string) wire.Value {
 	replies, counts := map[string]wire.Value{}, map[string]int{}
 	for _, server := range r.deciding() {
-		reply, err := server.Do(words...)
+		reply, err := query(server.Address, r.lock.Load().acquire.database, words...)
 		if err == nil && reply.Type != wire.Nil && server.Name != ignored {
 			replies[fmt.Sprint(reply)] = reply
 			counts[fmt.Sprint(reply)]++

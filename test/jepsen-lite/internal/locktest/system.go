@@ -1,6 +1,7 @@
 package locktest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -73,7 +74,24 @@ func (o Options) setup(system string) string {
 	if system == Coordd {
 		return "The nodes have their default settings. A majority syncs every write to disk."
 	}
-	return o.Redis.Describe(system == Redis)
+	if system == Redis {
+		return o.Redis.Describe(true) + " Workers see a refused write as a closed connection."
+	}
+	return o.Redis.Describe(false)
+}
+
+// query sends one command to a database, which is "" for the default. An error reply is an error.
+func query(address, database string, words ...string) (wire.Value, error) {
+	conn, err := respclient.Dial(address, serverTimeout)
+	if err != nil {
+		return wire.Value{}, err
+	}
+	defer conn.Close()
+	replies, err := conn.Pipeline([]string{"SELECT", cmp.Or(database, "0")}, words)
+	if err != nil {
+		return wire.Value{}, err
+	}
+	return replies[1], replies[1].Err()
 }
 
 // coorddCluster is three nodes behind a load balancer.
@@ -164,8 +182,8 @@ func (c *coorddCluster) replace(ctx context.Context, old string) error {
 
 func (c *coorddCluster) ask(ctx context.Context, ignored string, words ...string) wire.Value {
 	if leader, err := c.leader(ctx, ignored); err == nil {
-		reply, err := respclient.Once(leader.RedisAddr, serverTimeout, words...)
-		if err == nil && reply.Err() == nil {
+		reply, err := query(leader.RedisAddr, c.lock.Load().acquire.database, words...)
+		if err == nil {
 			return reply
 		}
 	}

@@ -17,7 +17,6 @@ import (
 
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/process"
-	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/internal/testkit/respproxy"
 	"github.com/coordd/coordd/test/jepsen-lite/history"
 	"github.com/coordd/coordd/test/jepsen-lite/network"
@@ -128,6 +127,10 @@ func (t *trial) listen(ctx context.Context, worker string) (addresses []string, 
 						c := log.reply(m.Value, history.Now())
 						if resume := t.workers.replied(c, t.lock.Load()); resume != nil {
 							<-resume
+						}
+						// Workers need to catch only connection errors.
+						if c.class == classError && strings.Contains(string(m.Text), noReplicas) {
+							m.Raw, m.Last = nil, true
 						}
 					},
 				})
@@ -337,7 +340,7 @@ func (t *trial) measureTTL(worker string) bool {
 			return true
 		}
 		age := history.Now() - c.answered
-		reply, err := respclient.Once(t.system.servers()[c.server], serverTimeout, "PTTL", c.key)
+		reply, err := query(t.system.servers()[c.server], c.database, "PTTL", c.key)
 		left, _ := reply.Int()
 		if err != nil || left <= 0 {
 			return false
