@@ -57,16 +57,25 @@ func (l *List) Round(ctx context.Context, wait bool) iter.Seq2[Target, error] {
 				one.await(ctx, l.resolver.wait())
 			}
 		}
-		tried := make(map[string][]string) // a name that has moved is tried again
+		var tried []Target // a name that has moved is tried again
+		isNew := func(t Target) bool {
+			return !slices.ContainsFunc(tried, func(old Target) bool {
+				return old.Name == t.Name && slices.Equal(old.ips, t.ips)
+			})
+		}
 		yieldNew := func() bool {
-			for _, target := range l.update(lookups) {
-				if !slices.Equal(tried[target.Name], target.ips) {
-					if tried[target.Name] = target.ips; !yield(target, nil) {
-						return false
-					}
+			for {
+				// An answer may have arrived during the last attempt, and each outdated address
+				// would cost a dial timeout.
+				targets := l.update(lookups)
+				i := slices.IndexFunc(targets, isNew)
+				if i < 0 {
+					return true
+				}
+				if tried = append(tried, targets[i]); !yield(targets[i], nil) {
+					return false
 				}
 			}
-			return true
 		}
 		if !yieldNew() {
 			return
