@@ -97,6 +97,9 @@ func whileHolding(t *testing.T, change func()) {
 				t.Errorf("a holder has exited:\n%s", holder.LogTail(20))
 			}
 		}
+		if t.Failed() {
+			t.Log(operate(t, "kubectl get pods; kubectl logs -l app=coordd --prefix --tail 40"))
+		}
 	}()
 	tokens := fmt.Sprintf(`all() { coordd locks '%s*' --all --json | grep '"token"' | sort >tokens
 			[ "$(wc -l <tokens)" = %d ]; }
