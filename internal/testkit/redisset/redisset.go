@@ -90,11 +90,13 @@ func (s *Server) info() map[string]string {
 	return fields
 }
 
-// Kill kills servers and waits until they have exited.
+// Kill kills servers at the same time, and waits until they have exited.
 func Kill(servers ...*Server) {
+	var exiting sync.WaitGroup
+	defer exiting.Wait()
 	for _, server := range servers {
 		if server.child != nil {
-			server.child.Kill()
+			exiting.Go(server.child.Kill)
 		}
 	}
 }
