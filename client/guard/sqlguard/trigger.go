@@ -32,6 +32,7 @@ func IsTriggerRefusal(err error) bool { return strings.Contains(text(err), refus
 //
 // Running the statements again changes nothing, and leaves the table guarded at every moment. If
 // several programs run them at once, a trigger can be absent for a moment, except in PostgreSQL.
+// MySQL can then also report a deadlock, error 1213; repeat the statements.
 // Where MySQL or MariaDB writes a binary log, CREATE TRIGGER needs the server's
 // log_bin_trust_function_creators=1, or fails with error 1419.
 func (g *Guard) RowTrigger(table, column string) ([]string, error) {

@@ -107,6 +107,17 @@ func TestFunctionTakesTheTableName(t *testing.T) {
 	})
 }
 
+// tryTriggers is try, but repeats the statements after a conflict in MySQL, where the metadata
+// locks of concurrent statements for one trigger can deadlock.
+func (b *bench) tryTriggers(statements []string) error {
+	for {
+		err := b.try(statements)
+		if !isConflict(err) || b.engine.dialect != sqlguard.MySQL || b.engine.mariaDB() {
+			return err
+		}
+	}
+}
+
 func TestConcurrentMigrations(t *testing.T) {
 	eachServer(t, overANetwork, sqlguard.Options{CallIdleTimeout: time.Minute}, func(b *bench) {
 		execute(b.T, b.db, "DROP TABLE coordd_fence")
@@ -116,7 +127,7 @@ func TestConcurrentMigrations(t *testing.T) {
 		for round := range 5 {
 			results := make(chan error, 3)
 			for range cap(results) {
-				go func() { results <- b.try(append(b.marks.Migration(), triggers...)) }()
+				go func() { results <- errors.Join(b.try(b.marks.Migration()), b.tryTriggers(triggers)) }()
 			}
 			for round > 0 && len(results) < cap(results) {
 				if err := b.depositByCall("accounts", 34); err != nil && !isConflict(err) {
