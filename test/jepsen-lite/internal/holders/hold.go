@@ -80,9 +80,9 @@ func (p *process) runJob(ctx context.Context, session *client.Session, name stri
 // holdInCommand runs "coordd lock" until it stops its command or ctx ends.
 func (p *process) holdInCommand(ctx context.Context, options client.Options) error {
 	name := options.Name
-	// The command ends with its input, so it cannot outlive this process.
+	// The wait is limited and the command ends with its input, in case this process is killed.
 	command := exec.CommandContext(ctx, p.Coordd, "lock", fmt.Sprint(name, "/", history.Now()),
-		"--endpoints", strings.Join(options.Endpoints, ","),
+		"--endpoints", strings.Join(options.Endpoints, ","), "--wait", TTL.String(),
 		"--", "sh", "-c", `trap 'echo; exit' TERM; echo; read -r line`)
 	if p.User != "" {
 		command.Env = append(os.Environ(), "COORDD_USER="+p.User, "COORDD_PASSWORD="+p.Password)
