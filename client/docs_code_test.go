@@ -128,7 +128,7 @@ func (handler) OnAssigned(ctx context.Context, partition int, token uint64) {
 }
 
 func (handler) OnRevoked(ctx context.Context, partition int, token uint64) {
-	// Flush the partition's state. The partition moves after this returns.
+	// Flush the state if it was loaded. Then the partition moves.
 }
 
 func (handler) OnPrepare(ctx context.Context, partition int, from client.Member) {
