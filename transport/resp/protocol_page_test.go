@@ -61,8 +61,8 @@ the field 'code'. Programs should test the prefix or the code, because messages 
 
 After %s, the request may have taken effect. Every other error is
 *definite*, which means that the request had no effect, except that a failed
-[script](../reference/redis.md#scripts) may keep its earlier writes. The column Retry, which is the field 'retry'
-over HTTP, says whether to send the request again:
+[script](../reference/redis.md#scripts) may keep its earlier writes. The column Retry, which is
+the field 'retry' over HTTP, says whether to send the request again:
 
 - 'never': The same request would fail again.
 - 'later': Retry after a pause.

@@ -75,7 +75,8 @@ func RunLocks(ctx context.Context, env *cli.Env, arguments []string) error {
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprint(env.Stderr, omitted, elsewhere) // programs that read the list expect only rows
+		// Programs that read the list expect only rows.
+		_, err = fmt.Fprint(env.Stderr, omitted, elsewhere)
 		return err
 	})
 }
