@@ -131,9 +131,14 @@ func TestOnlyVoterWithSlowDiskAnswersEveryRequest(t *testing.T) {
 			c.Disk(0).SetSyncDelay(write)
 			defer c.Disk(0).SetSyncDelay(0)
 			for i := range 20 {
+				start := time.Now()
 				replies, err := c.Try(0, lease(fmt.Sprint("job", i), "A", time.Hour))
 				if err != nil || replies[0].IsNil() {
 					t.Fatalf("writes of %s, request %d: %v, %v", write, i, replies, err)
+				}
+				// The other two are the write in progress and the keepalive of the node's session.
+				if took := time.Since(start); took >= 4*write {
+					t.Fatalf("request %d took %s, which is more than three writes of %s", i, took, write)
 				}
 			}
 		})

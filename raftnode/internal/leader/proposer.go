@@ -121,6 +121,9 @@ func (p *proposer) schedule(arrived []request.Request) {
 func (p *proposer) proposeDue(proposed chan<- *proposal) time.Duration {
 	for !p.closing {
 		task, wait := p.housekeepingState().due()
+		if task == tickTask && p.tickDelaysCommit() {
+			task = noTask
+		}
 		now := p.clock.monotonic()
 		if p.scheduler.Full() || now < p.pausedUntil {
 			return wait
