@@ -11,7 +11,7 @@ func (p *pool) retargetAll() {
 	if p.record.due != 0 {
 		p.setDue(0)
 	}
-	p.retarget(p.targetMembers())
+	p.retarget(p.admitMembers())
 }
 
 // retargetOrphans shares out at once what has lost its target, among those who have their part already: who joined meanwhile, and new weights, go on waiting
@@ -59,6 +59,7 @@ func (p *pool) retarget(members []ring.Member) {
 // advance brings what is nearer to what should be. It is the only place that makes an owner, and only of a partition that has none: free ones go to their
 // targets, those that are with others are asked back, so many at once as may be, and leavers that own nothing are gone.
 func (p *pool) advance() {
+	p.reviewProvisionalShares()
 	s := p.e.m.state
 	target := p.target()
 	p.e.work.steps += target.Partitions()

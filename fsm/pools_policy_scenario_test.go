@@ -131,7 +131,7 @@ func (c *consistency) policies(s *state) {
 		c.deadlines[drainDeadline(name, at)] = none{}
 		return true
 	})
-	s.starting.All(func(k workerKey, _ command.Instant) bool {
+	s.starting.All(func(k workerKey, _ startRecord) bool {
 		c.expect(s.workers.Has(k), "%+v is starting and is not a worker", k)
 		return true
 	})

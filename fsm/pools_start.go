@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/canonical"
 	"github.com/coordd/coordd/fsm/internal/table"
@@ -11,19 +13,29 @@ import (
 // A starting worker stays out of the target. A warm-up would not be enough: a dead worker in the
 // target still gets the partitions of crashed workers, and its preparations take the slots of
 // healthy ones.
+//
+// Workers that join together may start far apart, however, and a rebalance for each would move
+// partitions several times. When the first has started, the others therefore get provisional
+// shares. Those partitions stay with their owners, and the shares end if an owner cannot keep one.
 
 // maxStartDelayMs limits startDelay, so that a long debounce can be shortened with prompt effect.
 const maxStartDelayMs = 5000
 
-// newStartingTable creates the table of the workers that have not reported their start. The value
-// is the end of the reservation that followed a worker's first failed start, or 0.
-func newStartingTable(j *table.Journal) *table.Map[workerKey, command.Instant] {
-	return table.NewMap(j, 51, compareWorkers,
-		func(c *canonical.Coder, k *workerKey, reservedUntil *command.Instant) {
-			c.Text(&k.pool)
-			c.Text(&k.worker)
-			c.Int((*int64)(reservedUntil))
-		})
+// startRecord describes a worker that has not reported its start.
+type startRecord struct {
+	// reservedUntil is the end of the reservation that followed its first failed start, or 0.
+	reservedUntil command.Instant
+	// provisional is true if it has a share in the target, but must not get partitions.
+	provisional bool
+}
+
+func newStartingTable(j *table.Journal) *table.Map[workerKey, startRecord] {
+	return table.NewMap(j, 51, compareWorkers, func(c *canonical.Coder, k *workerKey, r *startRecord) {
+		c.Text(&k.pool)
+		c.Text(&k.worker)
+		c.Int((*int64)(&r.reservedUntil))
+		c.Bool(&r.provisional)
+	})
 }
 
 // isStarting does not access an empty table, because that would change the metered effort of
@@ -36,7 +48,7 @@ func (p *pool) setStarting(worker string, starting bool) {
 	switch s := p.e.m.state; {
 	case starting == s.isStarting(p.name, worker):
 	case starting:
-		s.starting.Put(workerKey{p.name, worker}, 0)
+		s.starting.Put(workerKey{p.name, worker}, startRecord{})
 	default:
 		s.starting.Remove(workerKey{p.name, worker})
 	}
@@ -59,7 +71,6 @@ func (e *effects) startWorker(op command.PoolStarted) command.Reply {
 		late := p.record.due == 0 || w.since.Add(p.record.settings.Debounce) <= s.now
 		if late && !hasShare && w.state == workerActive {
 			p.schedule()
-			p.waitForOtherStarts(w)
 		}
 		p.advance()
 	}
@@ -74,19 +85,6 @@ func (p *pool) missedRebalance(id string, w workerRecord) bool {
 	}
 	_, hasShare := p.target().Slot(id)
 	return !hasShare
-}
-
-// waitForOtherStarts extends the debounce to its limit while workers that joined together with
-// started are still starting. A rebalance for each of them would move partitions several times.
-func (p *pool) waitForOtherStarts(started workerRecord) {
-	limit := command.PoolQuietFactor * p.record.settings.Debounce
-	for id, w := range p.workers() {
-		together := w.since <= started.since.Add(limit) && started.since <= w.since.Add(limit)
-		if together && p.missedRebalance(id, w) && p.e.m.state.isStarting(p.name, id) {
-			p.setDue(p.record.changing.Add(limit))
-			return
-		}
-	}
 }
 
 // lateStarters returns the workers that have started after their rebalance, and wait for the next.
@@ -104,9 +102,9 @@ func (p *pool) lateStarters() (members []ring.Member) {
 	return members
 }
 
-// targetMembers returns the workers that get a share. A starting worker keeps a share that it has,
-// and gets one only if that takes nothing from another worker.
-func (p *pool) targetMembers() []ring.Member {
+// admitMembers returns the workers that get a share. A starting worker keeps a share that it has.
+// It gets one if that takes nothing from another worker, and otherwise at most a provisional one.
+func (p *pool) admitMembers() []ring.Member {
 	var members, starting []ring.Member
 	for id, w := range p.workers() {
 		switch {
@@ -117,10 +115,79 @@ func (p *pool) targetMembers() []ring.Member {
 			members = append(members, w.member(id))
 		}
 	}
-	if len(members) == 0 {
-		return starting
+	if len(members) == 0 || len(starting) == 0 {
+		return append(members, starting...)
+	}
+	var joins []command.Instant // of the workers that get their first share
+	for _, member := range members {
+		if _, hasShare := p.target().Slot(member.ID); !hasShare {
+			w, _ := p.worker(member.ID)
+			joins = append(joins, w.since)
+		}
+	}
+	slices.Sort(joins)
+	limit := command.PoolQuietFactor * p.record.settings.Debounce
+	for _, member := range starting {
+		w, _ := p.worker(member.ID)
+		i, _ := slices.BinarySearch(joins, w.since.Add(-limit))
+		if w.state == workerActive && i < len(joins) && joins[i] <= w.since.Add(limit) {
+			p.setProvisional(member.ID, true)
+			members = append(members, member)
+		}
 	}
 	return members
+}
+
+func (p *pool) setProvisional(id string, provisional bool) {
+	starting, key := p.e.m.state.starting, workerKey{p.name, id}
+	r, _ := starting.Get(key)
+	r.provisional = provisional
+	starting.Put(key, r)
+}
+
+// reviewProvisionalShares ends all provisional shares if one has a partition that needs an owner.
+// The ring returns the other partitions to their last targets, which still own them.
+func (p *pool) reviewProvisionalShares() {
+	s := p.e.m.state
+	if s.starting.Len() == 0 {
+		return
+	}
+	target := p.target()
+	var others []ring.Member
+	provisional := make([]bool, len(idsBySlot(target)))
+	for slot, member := range target.Members() {
+		r, _ := s.starting.Get(workerKey{p.name, member.ID})
+		if provisional[slot] = r.provisional; !r.provisional {
+			others = append(others, member)
+		}
+	}
+	if len(others) == target.Len() || !p.needsOwner(provisional) {
+		return
+	}
+	for slot, member := range target.Members() {
+		if provisional[slot] {
+			p.setProvisional(member.ID, false)
+		}
+	}
+	if len(others) > 0 { // otherwise only starting workers are left, and they keep their shares
+		p.retarget(others)
+	}
+}
+
+// needsOwner reports whether a partition of the marked slots is free, or its owner is leaving.
+func (p *pool) needsOwner(slots []bool) bool {
+	target, active := p.target(), map[string]bool{}
+	for id, w := range p.workers() {
+		active[id] = w.state == workerActive
+	}
+	p.e.work.steps += target.Partitions()
+	for partition := range target.Partitions() {
+		slot := target.OwnerOf(partition)
+		if slot != ring.None && slots[slot] && !active[p.part(partition).owner] {
+			return true
+		}
+	}
+	return false
 }
 
 // admitsEarly reports whether a starting worker gets a share. The first workers of a pool all do,
@@ -138,9 +205,11 @@ func (p *pool) remainingGrace(id string, w workerRecord) int64 {
 	if !s.isStarting(p.name, id) {
 		return w.grace
 	}
-	if until, _ := s.starting.Get(key); until != 0 {
-		return max(1, min(w.grace, int64(until-s.now)))
+	r, _ := s.starting.Get(key)
+	if r.reservedUntil != 0 {
+		return max(1, min(w.grace, int64(r.reservedUntil-s.now)))
 	}
-	s.starting.Put(key, s.now.Add(w.grace))
+	r.reservedUntil = s.now.Add(w.grace)
+	s.starting.Put(key, r)
 	return w.grace
 }

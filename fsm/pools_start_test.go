@@ -32,9 +32,8 @@ func (w *world) closeSession(worker string) {
 	w.pass(0)
 }
 
-// wantOwnersAfter lets the workers renew and hand over for a time, and compares what they own.
-func (w *world) wantOwnersAfter(milliseconds int, want map[string]int) {
-	w.t.Helper()
+// ownersAfter lets the workers renew and hand over for a time, and counts what they own.
+func (w *world) ownersAfter(milliseconds int) map[string]int {
 	for range milliseconds / 100 {
 		w.renew()
 		w.pass(100)
@@ -46,7 +45,12 @@ func (w *world) wantOwnersAfter(milliseconds int, want map[string]int) {
 	for _, part := range w.parts() {
 		got[part.owner]++
 	}
-	if !maps.Equal(got, want) {
+	return got
+}
+
+func (w *world) wantOwnersAfter(milliseconds int, want map[string]int) {
+	w.t.Helper()
+	if got := w.ownersAfter(milliseconds); !maps.Equal(got, want) {
 		w.t.Fatalf("the workers own %v, want %v", got, want)
 	}
 }
@@ -72,21 +76,64 @@ func TestPromptStartDoesNotDelayRebalance(t *testing.T) {
 	}
 }
 
-func TestSlowStartersShareOneRebalance(t *testing.T) {
-	for _, bothStart := range []bool{true, false} {
-		w := servedWorld(t)
-		w.joinStarting("c", 0)
-		w.joinStarting("d", 0)
-		w.wantOwnersAfter(5000, map[string]int{"a": 6, "b": 6})
-		w.seal(command.PoolStarted{Member: w.member("c")})
-		w.wantOwnersAfter(1000, map[string]int{"a": 6, "b": 6})
-		if bothStart {
+// halfStartedWorld adds c and d to servedWorld. They have joined together, and only c has started.
+func halfStartedWorld(t *testing.T) *world {
+	w := servedWorld(t)
+	w.joinStarting("c", 0)
+	w.joinStarting("d", 0)
+	w.wantOwnersAfter(5000, map[string]int{"a": 6, "b": 6})
+	w.seal(command.PoolStarted{Member: w.member("c")})
+	if got := w.ownersAfter(10_000); got["c"] != 3 || got["a"]+got["b"] != 9 {
+		t.Fatalf("the workers own %v, want 3 for c and none for d", got)
+	}
+	return w
+}
+
+func TestSlowStartersMoveEachPartitionOnce(t *testing.T) {
+	for _, starts := range []bool{true, false} {
+		w := halfStartedWorld(t)
+		before := w.parts()
+		if starts {
 			w.seal(command.PoolStarted{Member: w.member("d")})
-			w.wantOwnersAfter(1200, map[string]int{"a": 3, "b": 3, "c": 3, "d": 3})
+			w.wantOwnersAfter(500, map[string]int{"a": 3, "b": 3, "c": 3, "d": 3})
 		} else {
-			w.wantOwnersAfter(2000, map[string]int{"a": 4, "b": 4, "c": 4})
+			w.closeSession("d")
+			w.wantOwnersAfter(500, map[string]int{"a": 4, "b": 4, "c": 4})
+		}
+		for i, now := range w.parts() {
+			if was := before[i]; now.token != was.token && (was.owner == "c" || now.owner < "c") {
+				t.Errorf("partition %d moved from %s to %s", i, was.owner, now.owner)
+			}
 		}
 	}
+}
+
+func TestProvisionalShareGetsNoPartitionsOfDepartingWorker(t *testing.T) {
+	for name, depart := range map[string]func(*world){
+		"crash": func(w *world) { w.closeSession("b") },
+		"leave": func(w *world) { w.seal(command.PoolLeave{Member: w.member("b")}) },
+		"restart": func(w *world) {
+			w.permitted["b"] = true
+			w.seal(command.PoolLeave{Member: w.member("b"), Restart: 300})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := halfStartedWorld(t)
+			depart(w)
+			w.wantOwnersAfter(1500, map[string]int{"a": 6, "c": 6})
+			w.seal(command.PoolStarted{Member: w.member("d")})
+			w.wantOwnersAfter(1500, map[string]int{"a": 4, "c": 4, "d": 4})
+		})
+	}
+}
+
+func TestLastWorkerGetsItsProvisionalShare(t *testing.T) {
+	w := halfStartedWorld(t)
+	w.renew()
+	w.pass(600)
+	w.renew("a", "b", "c")
+	w.pass(600)
+	w.wantOwnersAfter(100, map[string]int{"d": 12})
 }
 
 func TestEarlierHungStartDelaysNoWorker(t *testing.T) {

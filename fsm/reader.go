@@ -105,7 +105,7 @@ type tableReaders struct {
 	sessionPops  *table.MapReader[sessionPopKey, none]
 	sessions     *table.MapReader[command.SessionID, sessionRecord]
 	settings     *table.MapReader[string, string]
-	starting     *table.MapReader[workerKey, command.Instant]
+	starting     *table.MapReader[workerKey, startRecord]
 	targets      *table.MapReader[string, targetRecord]
 	users        *table.MapReader[string, command.User]
 	waiters      *table.FlatReader[waiterKey, waiterRecord]

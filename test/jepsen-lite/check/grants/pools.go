@@ -17,8 +17,7 @@ type pool struct {
 	// rebalance due after it has run.
 	changed  int64
 	settled  bool
-	reported bool  // a violation was reported since that change
-	extended int64 // until when that rebalance may wait for starting workers
+	reported bool // a violation was reported since that change
 	// away is a worker that became absent while the pool was stable, and kept are its reserved
 	// partitions. Any other change clears both.
 	away string
@@ -75,7 +74,7 @@ func (j *Judge) judgePools(entry Entry, commands []indexed) {
 			p.moved, p.warmedUp = entry.NowMS, false
 		}
 		p.warmedUp = p.warmedUp || p.warmup == 0 || ended && p.moved+p.warmup <= entry.NowMS
-		p.settled = p.settled || ended && max(p.changed+p.debounce, p.extended) <= entry.NowMS
+		p.settled = p.settled || ended && p.changed+p.debounce <= entry.NowMS
 		j.judgeShares(entry, id, p)
 	}
 }
@@ -212,9 +211,6 @@ func (j *Judge) applyCommand(now int64, c *Command) {
 	case poolStarted:
 		if w := p.workers[c.Worker]; w != nil {
 			w.starting = false
-		}
-		if p.hasStarting() {
-			p.extended = now + 5*p.debounce
 		}
 	case poolJoin, poolStarting:
 		switch known := p.workers[c.Worker]; {

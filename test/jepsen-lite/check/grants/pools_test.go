@@ -91,16 +91,16 @@ func TestStablePoolGivesEveryWorkerAShare(t *testing.T) {
 	}
 }
 
-func TestRebalanceMayWaitForStartingWorker(t *testing.T) {
+func TestOnlyStartedWorkerNeedsShare(t *testing.T) {
 	w := newPoolLog().joins("a", 1).owners("a", "a", "a", "a")
 	for _, worker := range []string{"b", "c"} {
 		w.joins(worker, 1).worker(worker, "restarts").joins(worker, 1)
 		w.entries[len(w.entries)-1].Commands[0].Kind = poolStarting
 	}
+	checkLog(t, "starting", w.copy().waits(4).logBuilder, "")
 	w.entry(one(Command{Kind: poolStarted, Pool: "p", Worker: "b"}),
 		Event{Type: "pool_changed", Pool: "p"})
-	checkLog(t, "within the limit", w.copy().waits(4).logBuilder, "")
-	checkLog(t, "after the limit", w.waits(8).logBuilder, "worker b has owned nothing")
+	checkLog(t, "started", w.waits(4).logBuilder, "worker b has owned nothing")
 }
 
 // The table shows the partitions of an expired session as free before an entry ends it.
