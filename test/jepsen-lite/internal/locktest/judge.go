@@ -179,6 +179,10 @@ func (r *record) gaps(rows []report.LockFault) (gaps []string) {
 	if r.problem != "" {
 		return []string{r.problem}
 	}
+	if len(r.commands) >= maxCommands { // without its grant, a lost lock would look expired
+		gaps = append(gaps, fmt.Sprintf("only the first %d commands were recorded; lower --rounds, "+
+			"or let the program pause between its attempts", maxCommands))
+	}
 	if len(r.holds) < minHolds {
 		gaps = append(gaps, fmt.Sprintf("the program held the lock only %d times, and a pass "+
 			"needs %d; shorten its pauses, or raise --rounds", len(r.holds), minHolds))

@@ -289,3 +289,11 @@ func TestPasswordsAreNotRecorded(t *testing.T) {
 		}
 	}
 }
+
+func TestTruncatedCommandLogIsUnknown(t *testing.T) {
+	s := newScript(true).send("a", 6_000, "PING", "+PONG")
+	s.commands = append(s.commands, slices.Repeat(s.commands[len(s.commands)-1:], maxCommands)...)
+	if got := s.judge(); got.Verdict != check.Unknown {
+		t.Errorf("got %s with the problems %q", got.Verdict, got.Problems)
+	}
+}
