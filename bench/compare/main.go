@@ -52,7 +52,8 @@ func parseFlags(arguments []string) (*request, error) {
 	r := &request{systems: trial.Systems, faults: trial.Faults}
 	set := flag.NewFlagSet("compare", flag.ContinueOnError)
 	set.IntVar(&r.plan.Rounds, "rounds", 5, "how often each fault is injected into each system")
-	set.DurationVar(&r.plan.TTL, "ttl", run.DefaultTTL, "time to live of locks and sessions")
+	set.DurationVar(&r.plan.TTL, "ttl", run.DefaultTTL, "time to live of locks and sessions; "+
+		"at least 20s in rolling-restart and failover, so that holds outlast them")
 	set.Uint64Var(&r.plan.Seed, "seed", 1, "seed for the clients' operations")
 	set.StringVar(&r.plan.Out, "out", "", "folder for histories and logs; "+
 		"by default a new temporary directory")

@@ -45,8 +45,7 @@ func (p Plan) missing(name, fault string) string {
 	return ""
 }
 
-// stepClocks lets the wall clocks jump when a client has just read a register under a lock, and
-// waits until a server that trusts them would consider that lock free.
+// stepClocks lets the wall clocks jump when a client has just read a register under a lock.
 func (p Plan) stepClocks(
 	ctx context.Context,
 	service system,
@@ -59,10 +58,7 @@ func (p Plan) stepClocks(
 	if err := held(ctx); err != nil {
 		return err
 	}
-	if err := steps.step(ctx, stepTTLs*p.TTL); err != nil {
-		return err
-	}
-	return cluster.Pause(ctx, p.TTL)
+	return steps.step(ctx, stepTTLs*p.TTL)
 }
 
 // stepTolerance is by how much a server's time may differ from what it should be after a jump: it

@@ -94,6 +94,7 @@ func Run(ctx context.Context, plan Plan, name, fault string) (row Row, err error
 		return row, err
 	}
 	defer registers.Close()
+	ttl, work := plan.holdTimes(fault)
 	fleet := &clients.Fleet{
 		Program:   program,
 		Arguments: words,
@@ -104,8 +105,8 @@ func Run(ctx context.Context, plan Plan, name, fault string) (row Row, err error
 		Order: clients.Assignment{
 			Store:     registers.Address,
 			Workloads: []string{compared},
-			TTL:       plan.TTL,
-			Think:     think,
+			TTL:       ttl,
+			Think:     work,
 			Registers: registerCount,
 			Start:     history.Now(),
 			Seed:      plan.Seed,
@@ -115,22 +116,32 @@ func Run(ctx context.Context, plan Plan, name, fault string) (row Row, err error
 		return row, err
 	}
 	defer fleet.Heal()
-	for range plan.Rounds {
-		if err := cluster.Pause(ctx, settleTime); err != nil {
-			return row, err
-		}
-		if err := plan.inject(ctx, service, fault, fleet, tracker); err != nil {
-			return row, fmt.Errorf("%s for %s: %w", fault, name, err)
-		}
-		row.Rounds++
+	faults, err := plan.injectAll(ctx, service, fault, fleet, tracker)
+	if row.Rounds = len(faults); err != nil {
+		return row, fmt.Errorf("%s for %s: %w", fault, name, err)
 	}
-	if err := cluster.Pause(ctx, settleTime); err != nil {
+	if err := fleet.Finish(10*time.Second + work); err != nil {
 		return row, err
 	}
-	if err := fleet.Finish(10 * time.Second); err != nil {
-		return row, err
+	return row, row.judge(ctx, file.Name(), service, faults)
+}
+
+// injectAll runs the rounds of a fault, and returns when each happened.
+func (p Plan) injectAll(
+	ctx context.Context, service system, fault string, fleet *clients.Fleet, tracker *clients.Tracker,
+) (faults []interval, err error) {
+	_, work := p.holdTimes(fault)
+	for {
+		err := cluster.Pause(ctx, max(settleTime, work/3))
+		if err != nil || len(faults) >= p.Rounds {
+			return faults, err
+		}
+		from := history.Now()
+		if err := p.inject(ctx, service, fault, fleet, tracker); err != nil {
+			return faults, err
+		}
+		faults = append(faults, interval{from, history.Now()})
 	}
-	return row, row.judge(ctx, file.Name(), service)
 }
 
 // service makes one of the systems, and names the program of its clients, with the arguments that

@@ -47,7 +47,8 @@ func TestRowCountsFaultEffects(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, line := range []string{
-		"| coordd | failover | 1 | 2 | 1 | 2 | 1 | 1 | 1 | 3 of 9 |", "| redlock | none | 0 | 0 | 0 | " +
+		"| coordd | failover | 1 (0 hit) | 2 | 1 | 2 | 1 | 1 | 1 | 3 of 9 |",
+		"| redlock | none | 0 | 0 | 0 | " +
 			"0 | no tokens | no tokens | no tokens | no log to read |", "| unknown |",
 	} {
 		if !strings.Contains(table.String(), line) {

@@ -32,6 +32,7 @@ func Judge(rows []Row) (verdict check.Verdict, reasons []string) {
 		logsUnread(made),
 		controlsLacking(made),
 		harmless(made),
+		missedFaults(made),
 		leftOut(rows),
 	)
 	if len(reasons) > 0 {

@@ -14,6 +14,8 @@ type Row struct {
 	// Skipped is why that fault could not happen to that system; then the rest says nothing.
 	Skipped string
 	Rounds  int
+	// Hits is in how many rounds a hold outlasted a fault of the servers, and a rival got an answer.
+	Hits int
 	// Holds is how often a client held the lock, and Overlaps how often another could count on it
 	// at the same time.
 	Holds, Overlaps int
@@ -31,12 +33,15 @@ type Row struct {
 func (r Row) harmed() bool { return r.Overlaps > 0 || r.Unguarded > 0 }
 
 // judge reads what clients wrote down and, where there is one, what the servers committed.
-func (r *Row) judge(ctx context.Context, path string, service system) error {
+func (r *Row) judge(ctx context.Context, path string, service system, faults []interval) error {
 	run, err := readHistory(path)
 	if err != nil {
 		return err
 	}
 	r.count(run)
+	if r.countsHits() {
+		r.Hits = countHits(run.Holders(), run.Operations, faults)
+	}
 	if leaves, ok := service.(leaver); ok {
 		logs, unread := leaves.logs(ctx)
 		r.Log = judgeLogs(run, logs, unread)

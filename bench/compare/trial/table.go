@@ -32,8 +32,9 @@ func Table(w io.Writer, rows []Row) error {
 		cells := skippedCell + strings.Repeat(" | -", tableColumns-3)
 		if row.Skipped == "" {
 			cells = fmt.Sprintf(
-				"%d | %d | %d | %d | %s | %s",
+				"%d%s | %d | %d | %d | %s | %s",
 				row.Rounds,
+				row.hitsNote(),
 				row.Holds,
 				row.Overlaps,
 				row.Unguarded,
@@ -52,6 +53,13 @@ func Table(w io.Writer, rows []Row) error {
 		}
 	}
 	return nil
+}
+
+func (r Row) hitsNote() string {
+	if !r.countsHits() || r.Rounds == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (%d hit)", r.Hits)
 }
 
 // guarded are the columns about the guard.
