@@ -15,6 +15,10 @@ import (
 // leastStall is a third of the nodes' election timeout.
 const leastStall = 100 * time.Millisecond
 
+// leastWait is the mean wait for a processor from which a thread counts as starved. Every run keeps
+// the processors busy, and its many short waits must excuse nothing.
+const leastWait = 25 * time.Millisecond
+
 // watchMachine notes when a timer or a sync is late, and each second in which a thread has mostly
 // waited for a processor. All nodes share this machine, so none of them is healthy then. It returns
 // when child has ended.
@@ -47,23 +51,36 @@ func (r *run) watchMachine(child *process.Process) error {
 	return errors.Join(err, file.Close(), os.Remove(file.Name()))
 }
 
-// threadWaits has the nanoseconds that each thread has waited for a processor. Only Linux reports
-// them. They do not grow while a nemesis stops a process or blocks its disk.
-type threadWaits map[string]int64
+// threadWait is how long a thread has waited for a processor, and how often. Only Linux reports
+// this. It does not grow while a nemesis stops a process or blocks its disk.
+type threadWait struct{ nanoseconds, count int64 }
 
-// longest returns the largest increase since the last call among the threads of the processes.
+// starvedSince returns the nanoseconds waited since an earlier reading, or 0 for short waits.
+func (w threadWait) starvedSince(earlier threadWait) int64 {
+	waited := w.nanoseconds - earlier.nanoseconds
+	if waited < (w.count-earlier.count)*int64(leastWait) {
+		return 0
+	}
+	return waited
+}
+
+// threadWaits has the last reading of each thread.
+type threadWaits map[string]threadWait
+
+// longest returns the longest starvation since the last call among the threads of the processes.
 func (w *threadWaits) longest(pids []int) (longest int64) {
 	now := threadWaits{}
 	for _, pid := range pids {
 		paths, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 		for _, path := range paths {
-			var ran, waited int64
+			var ran int64
+			var wait threadWait
 			text, _ := os.ReadFile(path) // the thread may have ended
-			if _, err := fmt.Sscan(string(text), &ran, &waited); err != nil {
+			if _, err := fmt.Sscan(string(text), &ran, &wait.nanoseconds, &wait.count); err != nil {
 				continue
 			}
-			if now[path] = waited; *w != nil {
-				longest = max(longest, waited-(*w)[path])
+			if now[path] = wait; *w != nil {
+				longest = max(longest, wait.starvedSince((*w)[path]))
 			}
 		}
 	}
