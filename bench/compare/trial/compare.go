@@ -137,7 +137,14 @@ func (p Plan) injectAll(
 			return faults, err
 		}
 		from := history.Now()
-		if err := p.inject(ctx, service, fault, fleet, tracker); err != nil {
+		held := func(ctx context.Context) error {
+			err := tracker.NextRead(ctx)
+			if fault != "failover" { // which cuts the links before it waits
+				from = history.Now()
+			}
+			return err
+		}
+		if err := p.inject(ctx, service, fault, fleet, tracker, held); err != nil {
 			return faults, err
 		}
 		faults = append(faults, interval{from, history.Now()})
@@ -188,6 +195,7 @@ func (p Plan) inject(
 	fault string,
 	fleet *clients.Fleet,
 	tracker *clients.Tracker,
+	held func(context.Context) error,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -203,11 +211,11 @@ func (p Plan) inject(
 			func(string, ...any) {},
 		)
 	case ClockFault:
-		return p.stepClocks(ctx, service, tracker.NextRead)
+		return p.stepClocks(ctx, service, held)
 	case "rolling-restart":
-		return service.rolling(ctx, tracker.NextRead)
+		return service.rolling(ctx, held)
 	case "failover":
-		return service.failover(ctx, tracker.NextRead)
+		return service.failover(ctx, held)
 	}
 	return fmt.Errorf("there is no fault %q to compare; there are %v", fault, Faults)
 }
