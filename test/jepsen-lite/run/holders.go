@@ -82,7 +82,8 @@ func (r *run) prepareHolders(ctx context.Context) (order holders.Order, err erro
 	if r.access == nil || order.Count == 0 {
 		return order, nil
 	}
-	order.User = holders.Word
+	// A change of users takes microseconds, and tests only the requests that arrive meanwhile.
+	order.User, order.Busy = holders.Word, r.plan.outlastsHolders()
 	order.Operator, order.Password = r.login()
 	ctx, cancel := context.WithTimeout(ctx, startPatience)
 	defer cancel()

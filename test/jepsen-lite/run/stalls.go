@@ -42,7 +42,9 @@ func (r *run) watchMachine(child *process.Process) error {
 		for _, node := range r.cluster.Nodes() {
 			pids = append(pids, node.PID())
 		}
-		if waits.longest(pids) > (history.Now()-begin)/2 {
+		// This process itself is starved if reading the waits takes long.
+		reading, waited := history.Now(), waits.longest(pids)
+		if now := history.Now(); max(waited, now-reading) > (now-begin)/2 {
 			r.noteSince(begin, holders.OpStall, "processors")
 		} else if late > 0 {
 			r.noteSince(history.Now()-int64(late), holders.OpStall, "timer or disk")

@@ -162,9 +162,6 @@ func availability() (runs []Run) {
 			p := plan(3, time.Second, uint64(len(runs)+1), slices.Repeat([]string{one.Name}, one.Draws)...)
 			p.Workloads, p.Clients, p.Holders, p.SnapshotEntries = []string{"expiry"}, 1, 12, 8192
 			p.Hold, p.Calm = 12*time.Second, 2*time.Second
-			if one.Guarded { // a change takes only a moment, in which some request must be in flight
-				p.Holders = 100
-			}
 			runs = append(runs, Run{one.Name, p})
 		}
 	}

@@ -45,11 +45,15 @@ func (p *process) holdInSession(ctx context.Context, options client.Options) err
 	p.note(history.Event{Op: opHeld, Key: options.Name})
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
-	jobs.Go(func() {
+	repeat := func(kind string, work func(ctx context.Context, name string) error) {
 		for n := 0; ctx.Err() == nil && held.Context().Err() == nil; n++ {
-			p.runJob(ctx, session, fmt.Sprint(jobPrefix, session.ID(), "/", n))
+			p.runJob(ctx, session, fmt.Sprint(jobPrefix, session.ID(), "/", kind, n), work)
 		}
-	})
+	}
+	jobs.Go(func() { repeat("", p.work) })
+	if p.Busy {
+		jobs.Go(func() { repeat("empty-", func(context.Context, string) error { return nil }) })
+	}
 	select {
 	case <-ctx.Done():
 		return nil
@@ -60,7 +64,10 @@ func (p *process) holdInSession(ctx context.Context, options client.Options) err
 }
 
 // runJob takes and releases a lock. One job in eight gives up while its acquire may be in flight.
-func (p *process) runJob(ctx context.Context, session *client.Session, name string) {
+func (p *process) runJob(
+	ctx context.Context, session *client.Session, name string,
+	work func(ctx context.Context, name string) error,
+) {
 	p.running.Store(name, true)
 	defer p.running.Delete(name)
 	timeout := TTL
@@ -70,11 +77,15 @@ func (p *process) runJob(ctx context.Context, session *client.Session, name stri
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if session.Do(limited, name, func(ctx context.Context, _ uint64) error {
-		p.note(history.Event{Op: opGranted, Key: name})
-		return testkit.Sleep(ctx, rand.N(longestJob))
-	}) != nil {
+		return work(ctx, name)
+	}) != nil && (!p.Busy || limited.Err() == nil) {
 		_ = testkit.Sleep(ctx, retryPause)
 	}
+}
+
+func (p *process) work(ctx context.Context, name string) error {
+	p.note(history.Event{Op: opGranted, Key: name})
+	return testkit.Sleep(ctx, rand.N(longestJob))
 }
 
 // holdInCommand runs "coordd lock" until it stops its command or ctx ends.

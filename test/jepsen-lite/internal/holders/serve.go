@@ -29,6 +29,8 @@ type Order struct {
 	Balancer string
 	// Coordd, if set, is the program for Count/2 further holders that run "coordd lock" without TLS.
 	Coordd string
+	// Busy makes each Go client also take and release locks without a pause.
+	Busy bool
 	// User is that of the holders. Operator lists the locks, and has the same password.
 	User, Operator, Password string
 	TLS                      access.TLS
