@@ -17,13 +17,13 @@ func TestHitNeedsAnswerDuringHold(t *testing.T) {
 		end  end
 		want int
 	}{
-		"grant":            {"early", 21, end{At: 22, Type: history.OK}, 1},
-		"coordd refuses":   {"early", 21, end{At: 22, Type: history.Fail, Value: "7"}, 1},
-		"Redis refuses":    {"early", 21, end{At: 22, Type: history.Fail, Error: "lock already taken"}, 1},
-		"no answer":        {"early", 21, end{At: 22, Type: history.Fail, Error: "i/o timeout"}, 0},
-		"before recovery":  {"early", 11, end{At: 12, Type: history.Fail, Value: "7"}, 0},
-		"after the hold":   {"early", 21, end{At: 31, Type: history.OK}, 0},
-		"hold after fault": {"late", 21, end{At: 22, Type: history.Fail, Value: "7"}, 0},
+		"grant":           {"early", 21, end{At: 22, Type: history.OK}, 1},
+		"coordd refuses":  {"early", 21, end{At: 22, Type: history.Fail, Value: "7"}, 1},
+		"Redis refuses":   {"early", 21, end{At: 22, Type: history.Fail, Error: "lock already taken"}, 1},
+		"no answer":       {"early", 21, end{At: 22, Type: history.Fail, Error: "i/o timeout"}, 0},
+		"before recovery": {"early", 11, end{At: 12, Type: history.Fail, Value: "7"}, 0},
+		"after the hold":  {"early", 21, end{At: 31, Type: history.OK}, 0},
+		"later hold":      {"late", 21, end{At: 22, Type: history.Fail, Value: "7"}, 0},
 	} {
 		acquire := history.Event{Op: workload.OpAcquire, Key: c.key, At: c.sent}
 		operations := []history.Operation{{Invoke: acquire, End: c.end}}
