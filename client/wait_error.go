@@ -34,7 +34,7 @@ func (e *waitError) Unwrap() []error {
 	return []error{e.cause, e.held}
 }
 
-// maxLookupLead is the longest time before a wait's deadline at which the holder is looked up.
+// maxLookupLead is the longest time that is allowed for a request that looks up a holder.
 const maxLookupLead = 500 * time.Millisecond
 
 // holderLookup finds out which holder blocks a wait. It queries the cluster shortly before the
@@ -50,7 +50,9 @@ func (c *Client) followHolder(ctx context.Context, names []string, waiterID stri
 	lookup := &holderLookup{}
 	if deadline, limited := ctx.Deadline(); limited {
 		left := time.Until(deadline)
-		lookup.timer = time.AfterFunc(left-min(left/2, maxLookupLead), func() {
+		lead := min(left/2, maxLookupLead)
+		lead += min(lead, time.Duration(c.endpoints.briefRefusal.Load()))
+		lookup.timer = time.AfterFunc(left-lead, func() {
 			c.work(func() { c.lookUpHolder(ctx, names, waiterID, lookup) })
 		})
 	}
@@ -169,7 +171,7 @@ func (q *infoCalls) get(ctx context.Context, c *Client, name string) (LockInfo, 
 }
 
 func (q *infoCalls) run(c *Client, name string, call *infoCall) {
-	ctx, cancel := context.WithTimeout(c.ctx, maxLookupLead) // all callers have timed out by then
+	ctx, cancel := context.WithTimeout(c.ctx, 2*maxLookupLead) // all callers have timed out by then
 	defer cancel()
 	call.info, call.err = c.briefInfo(ctx, name)
 	q.mu.Lock()
@@ -183,6 +185,9 @@ func (c *Client) briefInfo(ctx context.Context, name string) (LockInfo, error) {
 	answer, _, err := c.request(ctx, c.repeated(), "LOCK.INFO", name, "BRIEF")
 	if hasCode(err, "ERR") { // a node before release 0.8
 		return c.Info(ctx, name)
+	}
+	if err == nil {
+		c.endpoints.briefRefusal.Store(0)
 	}
 	return lockInfoOf(answer, mapOf(answer).number("now_ms")), err
 }
