@@ -24,6 +24,7 @@ import (
 type Feed struct {
 	service   *Service
 	encode    func(to []byte, event *transport.Event) []byte
+	reads     func(*fsm.Event) bool
 	maxBytes  int // buffer size
 	maxActive int // subscribers that may have a turn at once
 
@@ -60,7 +61,8 @@ func (s *Service) NewFeed(
 	encode func(to []byte, event *transport.Event) []byte,
 ) *Feed {
 	f := &Feed{
-		service: s, encode: encode, maxBytes: maxBytes, maxActive: max(runtime.GOMAXPROCS(0)/2, 1),
+		service: s, encode: encode, reads: isOwnerEvent,
+		maxBytes: maxBytes, maxActive: max(runtime.GOMAXPROCS(0)/2, 1),
 	}
 	s.feeds.Store(f, nil)
 	return f
@@ -308,7 +310,7 @@ func (f *Feed) read() {
 	after := f.floor
 	f.mu.Unlock()
 	for {
-		page, err := f.service.node.Events(f.service.stopping, after, feedPage, isOwnerEvent, true)
+		page, err := f.service.node.Events(f.service.stopping, after, feedPage, f.reads, true)
 		switch {
 		case err != nil && f.service.stopping.Err() == nil:
 			after = f.skipAhead()

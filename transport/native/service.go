@@ -35,6 +35,7 @@ type Service struct {
 	changes      changeListeners
 	tableReads   tableReads
 	feeds        sync.Map // the keys are the results of NewFeed
+	pollFeed     *Feed
 
 	// Optional interfaces of node; nil where it lacks them.
 	sized         transport.Sized
@@ -77,6 +78,7 @@ func New(node transport.Node, users []User, logger *slog.Logger) *Service {
 		s.ledger.sync = syncer.Sync
 	}
 	s.popQueue.service = s
+	s.pollFeed = s.newPollFeed()
 	s.SetUsers(users)
 	s.inspect()
 	s.stopping, s.stop = context.WithCancel(context.Background())

@@ -194,6 +194,9 @@ func (f *Following) wait(ctx context.Context, s *Service, _ uint64, client Clien
 		defer client.Gone()
 	}
 	after := s.skipUnwanted(f.After, &f.Filter)
+	if f.BlockMs > 0 {
+		after = s.pollFeed.awaitWanted(ctx, after, &f.Filter)
+	}
 	page, err := s.node.Events(ctx, after, f.Count, f.Filter.Wants, f.BlockMs > 0)
 	if err != nil {
 		return Refusal(err)
