@@ -4,10 +4,11 @@
 # go_test MODULE ARGUMENT... runs go test, lists the skipped tests, and fails if no test ran. It
 # uses no cached result, because the cache does not know about the programs that a test builds.
 go_test() {
-  local events status=0
+  # The timeout of go test prints the stacks, so it comes just before that of the step.
+  local events status=0 timeout=$((${STEP_SECONDS:-1800} - 30))s
   events=$(mktemp)
   gotestsum --format standard-quiet --jsonfile "$events" --raw-command -- \
-    go test -C "$1" -json -count=1 -timeout 30m "${@:2}" || status=$?
+    go test -C "$1" -json -count=1 -timeout "$timeout" "${@:2}" || status=$?
   if [ "$status" -eq 0 ] && ! grep -q '"Action":"pass".*"Test":' "$events"; then
     echo 'FAIL: no test ran'
     status=1

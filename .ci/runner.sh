@@ -24,7 +24,8 @@ execute() {
   printf '\n==> %s: %s\n' "$name" "${3//\\,/,}"
   local -a options=(--kill-after=30)
   [ "$name" != setup ] || options+=(--foreground) # sudo may ask for a password
-  timeout "${options[@]}" "$limit" bash -euo pipefail -c "source .ci/checks.sh; $3" \
+  STEP_SECONDS=$limit \
+    timeout "${options[@]}" "$limit" bash -euo pipefail -c "source .ci/checks.sh; $3" \
     </dev/null 2>&1 | tee "$logs/$name" || status=$?
   if [ "$status" -ne 0 ]; then
     [ "$status" -ne 124 ] || echo "timed out after $limit s" | tee -a "$logs/$name"
