@@ -36,8 +36,8 @@ another client can get the lock, even if coordd itself is killed. Only processes
 own session, as daemons do, are exempt. Processes that outlive the command are stopped before the
 lock is released.
 
-If nodes accept connections but answer late, coordd keeps trying to connect for 30s. A --wait
-other than 0 replaces that limit.
+If nodes accept connections but answer late, coordd keeps trying to connect for 30s, and with
+--skip-if-held for at most half of --at-least. An explicit --wait replaces that limit.
 
 Signals are forwarded to the command, Ctrl-Z suspends it (the lock stays held), and it uses the
 standard streams directly.
@@ -144,6 +144,13 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 		return nil, done, err
 	}
 	r.forever = !set.Given("wait") && !r.skipIfHeld
+	if set.Given("wait") {
+		r.tenure.outages.slowLimit = new(r.wait.Value)
+	} else if r.skipIfHeld && r.atLeast.Value > 0 {
+		// A cron job that connects after the reservation of another machine has ended runs twice.
+		// The other half is left for the difference between the clocks.
+		r.tenure.outages.slowLimit = new(r.atLeast.Value / 2)
+	}
 	switch {
 	case len(names) == 0:
 		return nil, false, options.Usagef("specify which lock to take: coordd lock NAME -- COMMAND")

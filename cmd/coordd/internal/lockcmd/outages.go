@@ -32,6 +32,8 @@ type outages struct {
 	reached  bool          // a node has answered, so the address is right
 	maxPause time.Duration // between attempts; 0 means lastOutagePause
 
+	slowLimit *time.Duration // if not nil, it lowers slowConnectLimit
+
 	limited bool          // limit applies, until the first success
 	limit   time.Duration // the value of --wait
 	waited  time.Duration // the part of limit that failed attempts have used
@@ -50,6 +52,9 @@ func (o *outages) connect(
 	ctx context.Context, open func(context.Context) (*client.Client, error),
 ) (*client.Client, error) {
 	began, limit := time.Now(), slowConnectLimit
+	if o.slowLimit != nil {
+		limit = min(limit, *o.slowLimit)
+	}
 	waitApplies := o.limited && o.limit > 0
 	if waitApplies {
 		limit = min(limit, o.limit-o.waited)
