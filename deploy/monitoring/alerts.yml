@@ -161,7 +161,7 @@ groups:
         expr: >-
           max by (job, pool) (
             coordd_pool_unowned_partitions and on (job, instance) coordd_is_leader == 1) > 0
-          and on (job, pool) max_over_time(coordd_pool_workers{state=~"active|starting"}[1d]) > 0
+          and on (job, pool) max_over_time(coordd_pool_workers{state="active"}[1d]) > 0
         for: 2m
         labels: {severity: page}
         annotations:

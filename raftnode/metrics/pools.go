@@ -79,7 +79,9 @@ func poolDesc(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	poolWorkers = poolDesc("coordd_pool_workers",
-		"Workers of a pool, by state: starting, active, leaving, or reserved while absent.", "state")
+		"Workers of a pool, by state: active, leaving, or reserved while absent.", "state")
+	poolStarting = poolDesc("coordd_pool_starting_workers",
+		"Active workers that have not finished starting.")
 	poolPartitions = poolDesc("coordd_pool_partitions", "Partitions of a pool.")
 	poolUnowned    = poolDesc("coordd_pool_unowned_partitions", "Partitions without an owner.")
 	poolMoving     = poolDesc("coordd_pool_moving_partitions",
@@ -106,7 +108,7 @@ var (
 func (p *Pools) describe(descriptions chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		poolWorkers, poolPartitions, poolUnowned, poolMoving, poolOverdue, poolImbalance, poolLoad,
-		poolGrants, poolLoadMoves, poolHandovers, poolWarmups, poolTimeouts,
+		poolGrants, poolLoadMoves, poolHandovers, poolWarmups, poolTimeouts, poolStarting,
 	} {
 		descriptions <- d
 	}
@@ -153,8 +155,8 @@ func collectPoolState(pool string, s fsm.PoolStats, to chan<- prometheus.Metric)
 		labels = append([]string{pool}, labels...)
 		to <- prometheus.MustNewConstMetric(of, prometheus.GaugeValue, value, labels...)
 	}
-	gauge(poolWorkers, float64(s.Starting), "starting")
-	gauge(poolWorkers, float64(s.Active-s.Starting), "active")
+	gauge(poolStarting, float64(s.Starting))
+	gauge(poolWorkers, float64(s.Active), "active")
 	gauge(poolWorkers, float64(s.Leaving), "leaving")
 	gauge(poolWorkers, float64(s.Reserved), "reserved")
 	gauge(poolPartitions, float64(s.Partitions))

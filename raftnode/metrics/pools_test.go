@@ -22,7 +22,8 @@ func TestPoolMetrics(t *testing.T) {
 		{Pool: "p", Step: fsm.PoolWarmupTimeout, Count: 3, Took: 9000},
 	}, nil)
 	for metric, want := range map[string]string{
-		"workers":               "p,active 2\np,leaving 0\np,reserved 1\np,starting 1",
+		"workers":               "p,active 3\np,leaving 0\np,reserved 1",
+		"starting_workers":      "p 1",
 		"unowned_partitions":    "p 16",
 		"moving_partitions":     "draining,p 2\npreparing,p 4\nwaiting,p 3",
 		"overdue_partitions":    "p 1",
