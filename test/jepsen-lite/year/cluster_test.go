@@ -120,8 +120,9 @@ func (c *cluster) settings(file string) settings {
 	variables := settings{}
 	for line := range strings.Lines(readFile(c.t, c.file(file))) {
 		// Releases up to 0.7 begin each assignment with "export".
-		if name, value, found := strings.Cut(strings.TrimPrefix(line, "export "), "="); found {
-			variables[strings.TrimPrefix(name, "COORDD_")] = strings.Trim(value, "'\n")
+		name, value, _ := strings.Cut(strings.TrimPrefix(line, "export "), "=")
+		if setting, found := strings.CutPrefix(name, "COORDD_"); found {
+			variables[setting] = strings.Trim(value, "'\n")
 		}
 	}
 	return variables

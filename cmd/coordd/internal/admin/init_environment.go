@@ -19,11 +19,12 @@ func newEnvironment(endpoints []string, authority string, user resp.User) enviro
 	}
 }
 
-// text returns a file for both a shell and systemd's EnvironmentFile. systemd logs and ignores an
-// assignment that begins with "export", but silently skips a line that has no equals sign.
+// text returns a file for a shell, systemd's EnvironmentFile and dotenv libraries. systemd logs and
+// ignores an assignment that begins with "export", and some libraries reject a line that assigns
+// nothing. So the last line is an export command to a shell, and an unused variable to the others.
 func (e environment) text() string {
 	var text strings.Builder
-	export := "export"
+	export := "_COORDD_SHELL=1 export"
 	for _, variable := range e {
 		// systemd does not recognize an opening quote after a backslash sequence.
 		value := strings.ReplaceAll(shellWord(variable[1]), `'\''`, `'"'"'`)
