@@ -24,7 +24,8 @@ type Forced struct {
 	FreesIn time.Duration // until when the next one is granted at the latest; 0: at once
 }
 
-// ForceUnlock ends the holds of a lock, for operators. It is audited. Nothing held it: a [*LostError].
+// ForceUnlock ends the holds of a lock, for operators. It is audited. If the lock is not held, it
+// returns a [*LostError].
 func (c *Client) ForceUnlock(ctx context.Context, name string, force Force) (Forced, error) {
 	if force.Reason == "" {
 		return Forced{}, errNoReason
