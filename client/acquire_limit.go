@@ -129,8 +129,12 @@ func (l *acquireLimit) target() time.Duration {
 	if l.base >= timeout { // no caller would be served at that delay
 		return target
 	}
-	// At any load, an acquire can wait for the current commit and then for its own.
-	return max(target, 2*l.base+delayNoise, min(baseFactor*l.base, l.base+(timeout-l.base)/2))
+	// At any load, an acquire can wait for the current commit and then for its own. That does not
+	// explain why all replies are late.
+	if l.window == 0 || l.lastLate.Before(l.since) {
+		target = max(target, 2*l.base+delayNoise)
+	}
+	return max(target, min(baseFactor*l.base, l.base+(timeout-l.base)/2))
 }
 
 // observe adjusts the limit to a reply.

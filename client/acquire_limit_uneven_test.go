@@ -48,3 +48,24 @@ func TestDeadlineBelowTwoSyncsIsNotTakenForOverload(t *testing.T) {
 		}
 	})
 }
+
+// In both cases, twice the base delay is more than the callers allow.
+func TestPeakIsLimitedDespiteLongBaseDelay(t *testing.T) {
+	const capacity, deadline, delay = 150, 300 * time.Millisecond, 180 * time.Millisecond
+	for _, first := range []clusterTiming{{sync: delay}, {link: delay}} {
+		first.capacity = capacity
+		usual := clusterTiming{capacity: capacity, link: first.link}
+		withLoadedCluster(t, usual, 2, func(t *testing.T, c *loadedCluster) {
+			c.offer(capacity/2, 3*time.Second, deadline)
+			c.setTiming(first)
+			c.offer(2*capacity, 50*time.Millisecond, deadline)
+			c.setTiming(usual)
+			c.offer(2*capacity, 5*time.Second, deadline)
+			late := c.offer(2*capacity, 5*time.Second, deadline)
+			late.Wait()
+			if useful := 100 * late.done.Load() / (5 * capacity); useful < 50 {
+				t.Errorf("%+v: useful work is %d %% of the capacity", first, useful)
+			}
+		})
+	}
+}
