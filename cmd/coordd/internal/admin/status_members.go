@@ -51,17 +51,11 @@ func (h *memberHealth) warnf(format string, values ...any) {
 }
 
 // surveyMembers finds the state of every member through one endpoint, and stores it in that
-// endpoint's answer. It prefers the leader, whose configuration is the newest.
+// endpoint's answer.
 func surveyMembers(
 	ctx context.Context, where *remote.Flags, answers []nodeAnswer, withSettings bool,
 ) []memberHealth {
-	var source *nodeAnswer
-	for i, answer := range answers {
-		if s := answer.Status; s != nil && len(s.Members) > 0 &&
-			(source == nil || s.Role == transport.RoleLeader && s.Term >= source.Status.Term) {
-			source = &answers[i]
-		}
-	}
+	source := surveySource(answers)
 	if source == nil {
 		return nil
 	}
@@ -73,6 +67,22 @@ func surveyMembers(
 		}
 	}
 	return source.Health
+}
+
+// surveySource returns the endpoint to ask about the members, or nil. It prefers the leader, whose
+// configuration is the newest, and then a ready node: a cut-off one reports all others as down.
+func surveySource(answers []nodeAnswer) (source *nodeAnswer) {
+	for i, answer := range answers {
+		switch s := answer.Status; {
+		case s == nil || len(s.Members) == 0:
+		case source == nil, s.Role == transport.RoleLeader && s.Term >= source.Status.Term:
+			source = &answers[i]
+		case s.Ready && !source.Status.Ready &&
+			(source.Status.Role != transport.RoleLeader || s.Term > source.Status.Term):
+			source = &answers[i]
+		}
+	}
+	return source
 }
 
 // askNodes returns the rows of COORDD.NODES, or none if the node or the user cannot run it. It
