@@ -10,12 +10,12 @@ import (
 )
 
 // firstLoss is a test for promtool. The class invoice appears with one expiry and one overrun at
-// the tenth second, and the class old has had five of each since before.
+// the tenth scrape, and the class old has had five of each since before.
 const firstLoss = `
 rule_files: [%q]
-evaluation_interval: 1s
+evaluation_interval: 15s
 tests:
-  - interval: 1s
+  - interval: 15s
     input_series:
       - {series: 'coordd_lock_overruns_total{job="coordd",class="other"}', values: 0+0x20}
       - {series: 'coordd_lock_overruns_total{job="coordd",class="old"}', values: 5+0x20}
@@ -25,12 +25,12 @@ tests:
       - series: coordd_lock_ends_total{job="coordd",class="invoice",reason="expired"}
         values: _x10 1+0x10
     promql_expr_test:
-      - {expr: %[2]q, eval_time: 12s, exp_samples: [{labels: '{}', value: 1}]}
-      - {expr: %[2]q, eval_time: 19s, exp_samples: [{labels: '{}', value: 0}]}
-      - {expr: %[3]q, eval_time: 12s, exp_samples: [{labels: '{}', value: 1}]}
-      - {expr: %[3]q, eval_time: 19s, exp_samples: [{labels: '{}', value: 0}]}
+      - {expr: %[2]q, eval_time: 180s, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: %[2]q, eval_time: 285s, exp_samples: [{labels: '{}', value: 0}]}
+      - {expr: %[3]q, eval_time: 180s, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: %[3]q, eval_time: 285s, exp_samples: [{labels: '{}', value: 0}]}
       - expr: count(ALERTS{alertname="CoorddLockOverrun",alertstate="firing"})
-        eval_time: 12s
+        eval_time: 180s
         exp_samples: [{labels: '{}', value: 1}]
 `
 
