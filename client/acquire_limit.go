@@ -129,12 +129,8 @@ func (l *acquireLimit) target() time.Duration {
 	if l.base >= timeout { // no caller would be served at that delay
 		return target
 	}
-	// At any load, an acquire can wait for the current commit and then for its own. That does not
-	// explain why all replies are late.
-	if l.window == 0 || l.lastLate.Before(l.since) {
-		target = max(target, 2*l.base+delayNoise)
-	}
-	return max(target, min(baseFactor*l.base, l.base+(timeout-l.base)/2))
+	// At any load, an acquire can wait for the current commit and then for its own.
+	return max(target, 2*l.base+delayNoise, min(baseFactor*l.base, l.base+(timeout-l.base)/2))
 }
 
 // observe adjusts the limit to a reply.
@@ -176,10 +172,10 @@ func (l *acquireLimit) observe(s delaySample) {
 }
 
 // updateProven records how many acquires the cluster can answer within the target. Longer delays
-// with no more of them come from uneven commits, and matter only if they make replies late.
+// with no more of them come from uneven commits, and matter only if replies stay late.
 func (l *acquireLimit) updateProven(s delaySample, target time.Duration) {
 	switch delay := s.delay(); {
-	case l.lastLate.Equal(s.answered), delay > l.recentTimeout():
+	case l.lastLate.Equal(s.answered):
 		l.proven = recentMax[int]{}
 	case delay <= target:
 		l.proven.add(s.ahead+1, s.answered)

@@ -49,22 +49,25 @@ func TestDeadlineBelowTwoSyncsIsNotTakenForOverload(t *testing.T) {
 	})
 }
 
-// In both cases, twice the base delay is more than the callers allow.
-func TestPeakIsLimitedDespiteLongBaseDelay(t *testing.T) {
-	const capacity, deadline, delay = 150, 300 * time.Millisecond, 180 * time.Millisecond
-	for _, first := range []clusterTiming{{sync: delay}, {link: delay}} {
-		first.capacity = capacity
-		usual := clusterTiming{capacity: capacity, link: first.link}
-		withLoadedCluster(t, usual, 2, func(t *testing.T, c *loadedCluster) {
-			c.offer(capacity/2, 3*time.Second, deadline)
-			c.setTiming(first)
-			c.offer(2*capacity, 50*time.Millisecond, deadline)
-			c.setTiming(usual)
-			c.offer(2*capacity, 5*time.Second, deadline)
-			late := c.offer(2*capacity, 5*time.Second, deadline)
-			late.Wait()
-			if useful := 100 * late.done.Load() / (5 * capacity); useful < 50 {
-				t.Errorf("%+v: useful work is %d %% of the capacity", first, useful)
+// These deadlines are so tight that some calls fail at any load. Such failures must not keep the
+// limit of an earlier peak in place.
+func TestLimitEndsAlthoughSomeRepliesAreLate(t *testing.T) {
+	const ms, rate, period = time.Millisecond, 30, 12 * time.Second
+	for deadline, timing := range map[time.Duration]clusterTiming{
+		300 * ms: {link: 150 * ms, sync: 70 * ms},
+		967 * ms: {link: 70 * ms, sync: 200 * ms, jitter: 400 * ms},
+	} {
+		withLoadedCluster(t, timing, 1, func(t *testing.T, c *loadedCluster) {
+			before, overloaded := c.offer(rate, period, deadline), timing
+			overloaded.capacity = 50
+			c.setTiming(overloaded)
+			c.offer(100, 2*time.Second, deadline)
+			c.setTiming(timing)
+			c.offer(rate, 5*time.Second, deadline)
+			after := c.offer(rate, period, deadline)
+			after.Wait()
+			if got, usual := after.done.Load(), before.done.Load(); got < usual*3/4 {
+				t.Errorf("%+v: %d calls succeed after the peak, and %d before it", timing, got, usual)
 			}
 		})
 	}
