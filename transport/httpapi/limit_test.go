@@ -37,9 +37,11 @@ func withLimitedPort(t *testing.T, test func(*limitedPort)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &limitedPort{T: t, network: memnet.New(), release: make(chan struct{})}
 		node := connectorNode{Node: transporttest.NewNode(), connected: t.Context()}
+		service := native.New(node, nil, slog.New(slog.DiscardHandler))
+		defer service.Stop()
 		p.server = NewServer(Config{
 			Node: node, Metrics: prometheus.NewRegistry(), MaxConnections: testLimit,
-			Native:   native.New(node, nil, slog.New(slog.DiscardHandler)),
+			Native:   service,
 			Logger:   slog.New(slog.NewTextHandler(&p.log, nil)),
 			Settings: map[string]string{},
 			Authorize: func(r *http.Request) bool {
