@@ -32,12 +32,15 @@ type acquireLimit struct {
 	since  time.Time // when window last became positive
 
 	base      time.Duration // the delay that sending less would not remove
+	calmBase  time.Duration // like base, but it rises only under steady load
 	stepped   int           // rounds until another sudden rise may change base
-	usual     time.Duration // the longest recent delay under steady load; 0 after late replies
+	usual     time.Duration // the longest recent delay under steady load
 	firstLate time.Time     // when the first of the consecutive late acquires was sent
 	lastLate  time.Time     // when staysLate was last true
 	rate      sendRate
 	last      delaySample
+
+	overdue time.Duration // see isOverdue; 0 before the first reply
 
 	round, previous delayRound
 
@@ -92,6 +95,14 @@ func (l *acquireLimit) value() int {
 	return max(int(l.window), l.proven.value)
 }
 
+// isOverdue reports whether a surge of acquires has gone unanswered for too long. The window reacts
+// only to their replies, and a steep peak can queue many seconds of work by then. Replies come in
+// order, so a further acquire could not overtake them anyway.
+func (l *acquireLimit) isOverdue(unanswered int, busySince, now time.Time) bool {
+	age := min(now.Sub(busySince), now.Sub(l.last.sent))
+	return l.overdue > 0 && age > l.overdue && l.rate.isSurge(unanswered, age)
+}
+
 func (l *acquireLimit) set(window float64) { l.window = min(max(1, window), maxInFlight) }
 
 func (l *acquireLimit) lift() { l.window, l.cuts = 0, 0 }
@@ -121,7 +132,7 @@ func (l *acquireLimit) target() time.Duration {
 	timeout := l.recentTimeout()
 	if l.last.answered.Before(l.keepaliveUntil) {
 		target = min(target, l.keepalive/2)
-		if l.base < l.keepalive/3 { // otherwise keepalives can be late at any load
+		if l.calmBase < l.keepalive/3 { // otherwise keepalives can be late at any load
 			timeout = min(timeout, l.keepalive)
 		}
 	}
@@ -130,7 +141,8 @@ func (l *acquireLimit) target() time.Duration {
 		return target
 	}
 	// At any load, an acquire can wait for the current commit and then for its own.
-	return max(target, 2*l.base+delayNoise, min(baseFactor*l.base, l.base+(timeout-l.base)/2))
+	target = max(target, 2*l.calmBase+delayNoise)
+	return max(target, min(baseFactor*l.base, l.base+(timeout-l.base)/2))
 }
 
 // observe adjusts the limit to a reply.
@@ -146,6 +158,7 @@ func (l *acquireLimit) observe(s delaySample) {
 
 	suspect := l.suspectsOverload(s, sinceLast)
 	target := max(l.target(), delayNoise)
+	l.overdue = max(target, baseFactor*l.calmBase+delayNoise, min(l.recentTimeout(), maxQueueDelay))
 	l.updateProven(s, target)
 	ratio := float64(target) / float64(delay)
 	queued := delay > min(baseFactor*l.base+delayNoise, target)
@@ -189,7 +202,9 @@ func (l *acquireLimit) updateProven(s delaySample, target time.Duration) {
 func (l *acquireLimit) suspectsOverload(s delaySample, sinceLast time.Duration) bool {
 	delay := s.delay()
 	if l.staysLate(s) {
-		l.lastLate, l.usual = s.answered, 0
+		l.lastLate = s.answered
+		// A longer delay was a queue that grew slowly. A shorter one would remain at any load.
+		l.usual = min(l.usual, baseFactor*l.calmBase, l.recentTimeout()*9/10)
 	}
 	l.rate.add(s.sent)
 	if s.backlog || l.rate.isSurge(s.behind, delay) || s.sent.Sub(l.lastLate) < memoryRounds*delay {
@@ -197,6 +212,7 @@ func (l *acquireLimit) suspectsOverload(s delaySample, sinceLast time.Duration) 
 	}
 	// It rises slowly, so that the beginning of a peak does not count as usual.
 	l.usual = min(l.recentDelay(), l.usual+sinceLast/usualRise)
+	l.calmBase = max(l.calmBase, min(l.base, l.usual))
 	return false
 }
 
@@ -220,6 +236,9 @@ func (l *acquireLimit) staysLate(s delaySample) bool {
 // updateBase lowers the base delay to any shorter one, and raises it to a delay that this client's
 // acquires cannot have caused, such as that of an election or a disk that has become slow.
 func (l *acquireLimit) updateBase(s delaySample) {
+	if l.last.answered.IsZero() || s.delay() < l.calmBase {
+		l.calmBase = s.delay()
+	}
 	switch delay := s.delay(); {
 	case l.stepped == 0 && delay > stepFactor*l.recentDelay()+delayNoise:
 		l.base, l.stepped = delay, minCuts

@@ -18,6 +18,8 @@ type admission struct {
 	unanswered int       // slots in use
 	turns      list.List // of *acquireQueue; those that may have a caller to admit
 	lastWait   time.Time // when a caller last began or ended a wait
+	busySince  time.Time // when unanswered last rose from 0
+	paused     bool      // see pause
 	leases     acquireQueue
 }
 
@@ -68,10 +70,10 @@ func (c *Client) admit(ctx context.Context, s *Session, name string) (slot, numb
 		taken.timeout = min(taken.timeout, deadline.Sub(now))
 	}
 	a.mu.Lock()
-	if a.unanswered == 0 {
+	if a.unanswered == 0 && !a.paused {
 		a.limit.liftIfIdle(now)
 	}
-	if a.unanswered < a.limit.value() && queue.empty() && !queue.waking {
+	if a.hasRoomLocked(now) && queue.empty() && !queue.waking {
 		if request, ok := numbers.beginAcquire(a); ok {
 			a.useLocked(&taken)
 			a.mu.Unlock()
@@ -117,7 +119,15 @@ func (a *admission) abandon(queue *acquireQueue, p *pendingAcquire) {
 	}
 }
 
+func (a *admission) hasRoomLocked(now time.Time) bool {
+	return !a.paused && a.unanswered < a.limit.value() &&
+		!a.limit.isOverdue(a.unanswered, a.busySince, now)
+}
+
 func (a *admission) useLocked(s *slot) {
+	if a.unanswered == 0 {
+		a.busySince = time.Now()
+	}
 	s.ahead = a.unanswered
 	a.unanswered++
 }
@@ -140,7 +150,7 @@ func (a *admission) resumeLocked(queue *acquireQueue) {
 // admitLocked wakes callers while there are free slots. A queue returns to turns when its caller
 // has submitted the request, or when its session's window has room again.
 func (a *admission) admitLocked() {
-	for a.turns.Len() > 0 && a.unanswered < a.limit.value() {
+	for a.turns.Len() > 0 && a.hasRoomLocked(time.Now()) {
 		queue, _ := a.turns.Remove(a.turns.Front()).(*acquireQueue)
 		queue.inTurns = false
 		now := time.Now()
@@ -169,6 +179,23 @@ func (a *admission) expectKeepalive(timeout, ttl time.Duration) {
 	if timeout <= l.keepalive || now.After(l.keepaliveUntil) {
 		l.keepalive, l.keepaliveUntil = timeout, now.Add(ttl)
 	}
+}
+
+// pause stops all acquires after a late keepalive, if some are being held back already. The client
+// is about to change nodes, which frees all slots; refilling them would delay the next keepalive
+// too. stillLate runs under the mutex, so that a concurrent unpause cannot be missed.
+func (a *admission) pause(stillLate func() bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.paused = a.paused || a.turns.Len() > 0 && stillLate()
+}
+
+// unpause is called after a keepalive has been answered, or a session has ended.
+func (a *admission) unpause() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.paused = false
+	a.admitLocked()
 }
 
 func (q *acquireQueue) empty() bool { return q.waiting.Len()+q.skipped.Len() == 0 }

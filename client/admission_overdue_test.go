@@ -1,0 +1,45 @@
+package client
+
+import (
+	"testing"
+	"time"
+)
+
+// stall blocks all commits for a time from now, so that further requests stay in c.requests.
+func (c *loadedCluster) stall(length time.Duration) {
+	c.setTiming(clusterTiming{sync: length})
+	c.offer(200, 20*time.Millisecond, 0)
+	c.setTiming(clusterTiming{})
+}
+
+func TestOnlyASurgeStopsWhenRepliesAreOverdue(t *testing.T) {
+	const usual, timeout = 20, 300 * time.Millisecond
+	for _, rate := range []int{usual, 10 * usual, 50 * usual} {
+		withLoadedCluster(t, clusterTiming{}, 1, func(t *testing.T, c *loadedCluster) {
+			c.offer(usual, 7*time.Second, timeout)
+			c.stall(1500 * time.Millisecond)
+			c.offer(rate, 400*time.Millisecond, time.Minute)
+			before := len(c.requests)
+			jobs := c.offer(rate, 500*time.Millisecond, time.Minute)
+			if sent := len(c.requests) - before; (sent > 0) != (rate == usual) {
+				t.Errorf("at %d calls a second, %d more were sent", rate, sent)
+			}
+			jobs.wantAll(t, 1500*time.Millisecond)
+		})
+	}
+}
+
+func TestLateKeepaliveStopsAcquiresUntilItIsAnswered(t *testing.T) {
+	withLoadedCluster(t, clusterTiming{}, 1, func(t *testing.T, c *loadedCluster) {
+		time.Sleep(3 * time.Second) // the keepalive is due at 3.3 s, and late at 5 s
+		c.stall(3 * time.Second)
+		jobs := c.burst(maxInFlight+100, 0)
+		time.Sleep(time.Second)
+		before := len(c.requests)
+		time.Sleep(1900 * time.Millisecond)
+		if sent := len(c.requests) - before; sent > 10 {
+			t.Errorf("%d requests were sent after the late keepalive", sent)
+		}
+		jobs.wantAll(t, 3100*time.Millisecond)
+	})
+}
