@@ -132,7 +132,7 @@ func (l *acquireLimit) target() time.Duration {
 	timeout := l.recentTimeout()
 	if l.last.answered.Before(l.keepaliveUntil) {
 		target = min(target, l.keepalive/2)
-		if l.calmBase < l.keepalive/3 { // otherwise keepalives can be late at any load
+		if l.base < l.keepalive/3 { // otherwise keepalives can be late at any load
 			timeout = min(timeout, l.keepalive)
 		}
 	}

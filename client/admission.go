@@ -187,7 +187,9 @@ func (a *admission) expectKeepalive(timeout, ttl time.Duration) {
 func (a *admission) pause(stillLate func() bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.paused = a.paused || a.turns.Len() > 0 && stillLate()
+	if a.limit.calmBase < a.limit.keepalive/3 { // otherwise keepalives can be late at any load
+		a.paused = a.paused || a.turns.Len() > 0 && stillLate()
+	}
 }
 
 // unpause is called after a keepalive has been answered, or a session has ended.

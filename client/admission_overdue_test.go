@@ -43,3 +43,14 @@ func TestLateKeepaliveStopsAcquiresUntilItIsAnswered(t *testing.T) {
 		jobs.wantAll(t, 3100*time.Millisecond)
 	})
 }
+
+func TestShortSessionDoesNotHoldBackCallsWhenDisksBecomeSlow(t *testing.T) {
+	withLoadedCluster(t, clusterTiming{sync: 2 * time.Millisecond}, 1,
+		func(t *testing.T, c *loadedCluster) {
+			const rate, timeout = 30, 2 * time.Second
+			openSession(t, c.clients[0], 3*time.Second)
+			c.offer(rate, 5*time.Second, timeout)
+			c.setTiming(clusterTiming{sync: 600 * time.Millisecond})
+			c.offer(rate, 25*time.Second, timeout).wantAll(t, timeout)
+		})
+}
