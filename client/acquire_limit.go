@@ -40,7 +40,7 @@ type acquireLimit struct {
 	rate      sendRate
 	last      delaySample
 
-	overdue time.Duration // see isOverdue; 0 before the first reply
+	overdue time.Duration // see isOverdue; 0 before the first measurement
 
 	round, previous delayRound
 
@@ -212,7 +212,8 @@ func (l *acquireLimit) suspectsOverload(s delaySample, sinceLast time.Duration) 
 	}
 	// It rises slowly, so that the beginning of a peak does not count as usual.
 	l.usual = min(l.recentDelay(), l.usual+sinceLast/usualRise)
-	l.calmBase = max(l.calmBase, min(l.base, l.usual))
+	// After an idle time, one reply does not show that the load is steady.
+	l.calmBase = max(l.calmBase, min(l.base, l.calmBase+min(sinceLast, delay)/usualRise))
 	return false
 }
 
@@ -236,14 +237,18 @@ func (l *acquireLimit) staysLate(s delaySample) bool {
 // updateBase lowers the base delay to any shorter one, and raises it to a delay that this client's
 // acquires cannot have caused, such as that of an election or a disk that has become slow.
 func (l *acquireLimit) updateBase(s delaySample) {
-	if l.last.answered.IsZero() || s.delay() < l.calmBase {
-		l.calmBase = s.delay()
-	}
+	l.lowerCalmBase(s.delay())
 	switch delay := s.delay(); {
 	case l.stepped == 0 && delay > stepFactor*l.recentDelay()+delayNoise:
 		l.base, l.stepped = delay, minCuts
 	case delay < l.base:
 		l.base = delay
+	}
+}
+
+func (l *acquireLimit) lowerCalmBase(delay time.Duration) {
+	if l.calmBase == 0 || delay < l.calmBase {
+		l.calmBase = max(delay, time.Microsecond)
 	}
 }
 

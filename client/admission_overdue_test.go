@@ -31,6 +31,7 @@ func TestOnlyASurgeStopsWhenRepliesAreOverdue(t *testing.T) {
 
 func TestLateKeepaliveStopsAcquiresUntilItIsAnswered(t *testing.T) {
 	withLoadedCluster(t, clusterTiming{}, 1, func(t *testing.T, c *loadedCluster) {
+		c.stall(time.Second)        // the first acquires must not make slow commits look normal
 		time.Sleep(3 * time.Second) // the keepalive is due at 3.3 s, and late at 5 s
 		c.stall(3 * time.Second)
 		jobs := c.burst(maxInFlight+100, 0)

@@ -83,6 +83,7 @@ func (c *Client) requestSession(
 	if err != nil {
 		return nil, fmt.Errorf("opening a session: %w", err)
 	}
+	c.admission.sessionOpened(c.clock.now() - sent)
 	s := c.newSession()
 	s.interval = options.RenewInterval
 	if err := s.opened(answer, sent); err != nil {
