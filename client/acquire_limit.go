@@ -40,7 +40,7 @@ type acquireLimit struct {
 	rate      sendRate
 	last      delaySample
 
-	overdue time.Duration // see isOverdue; 0 before the first measurement
+	overdue time.Duration // see isOverdue; 0 before the first reply
 
 	round, previous delayRound
 
@@ -141,7 +141,7 @@ func (l *acquireLimit) target() time.Duration {
 		return target
 	}
 	// At any load, an acquire can wait for the current commit and then for its own.
-	target = max(target, 2*l.calmBase+delayNoise)
+	target = max(target, 2*l.base+delayNoise)
 	return max(target, min(baseFactor*l.base, l.base+(timeout-l.base)/2))
 }
 
@@ -159,6 +159,7 @@ func (l *acquireLimit) observe(s delaySample) {
 	suspect := l.suspectsOverload(s, sinceLast)
 	target := max(l.target(), delayNoise)
 	l.overdue = max(target, baseFactor*l.calmBase+delayNoise, min(l.recentTimeout(), maxQueueDelay))
+	l.overdue = max(l.overdue, min(baseFactor*l.base, 2*maxQueueDelay)) // the disks may have slowed
 	l.updateProven(s, target)
 	ratio := float64(target) / float64(delay)
 	queued := delay > min(baseFactor*l.base+delayNoise, target)
@@ -212,8 +213,7 @@ func (l *acquireLimit) suspectsOverload(s delaySample, sinceLast time.Duration) 
 	}
 	// It rises slowly, so that the beginning of a peak does not count as usual.
 	l.usual = min(l.recentDelay(), l.usual+sinceLast/usualRise)
-	// After an idle time, one reply does not show that the load is steady.
-	l.calmBase = max(l.calmBase, min(l.base, l.calmBase+min(sinceLast, delay)/usualRise))
+	l.calmBase = max(l.calmBase, min(l.base, l.usual))
 	return false
 }
 
@@ -237,18 +237,14 @@ func (l *acquireLimit) staysLate(s delaySample) bool {
 // updateBase lowers the base delay to any shorter one, and raises it to a delay that this client's
 // acquires cannot have caused, such as that of an election or a disk that has become slow.
 func (l *acquireLimit) updateBase(s delaySample) {
-	l.lowerCalmBase(s.delay())
+	if l.last.answered.IsZero() || s.delay() < l.calmBase {
+		l.calmBase = s.delay()
+	}
 	switch delay := s.delay(); {
 	case l.stepped == 0 && delay > stepFactor*l.recentDelay()+delayNoise:
 		l.base, l.stepped = delay, minCuts
 	case delay < l.base:
 		l.base = delay
-	}
-}
-
-func (l *acquireLimit) lowerCalmBase(delay time.Duration) {
-	if l.calmBase == 0 || delay < l.calmBase {
-		l.calmBase = max(delay, time.Microsecond)
 	}
 }
 

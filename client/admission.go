@@ -181,18 +181,6 @@ func (a *admission) expectKeepalive(timeout, ttl time.Duration) {
 	}
 }
 
-// sessionOpened takes the delay of that commit as a measurement, because a client's first acquire
-// may come during a peak.
-func (a *admission) sessionOpened(delay time.Duration) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.limit.lowerCalmBase(delay)
-	if l := &a.limit; l.overdue == 0 {
-		l.overdue = max(baseFactor*delay, maxQueueDelay)
-		l.rate.add(time.Now())
-	}
-}
-
 // pause stops all acquires after a late keepalive, if some are being held back already. The client
 // is about to change nodes, which frees all slots; refilling them would delay the next keepalive
 // too. stillLate runs under the mutex, so that a concurrent unpause cannot be missed.

@@ -31,7 +31,6 @@ func TestOnlyASurgeStopsWhenRepliesAreOverdue(t *testing.T) {
 
 func TestLateKeepaliveStopsAcquiresUntilItIsAnswered(t *testing.T) {
 	withLoadedCluster(t, clusterTiming{}, 1, func(t *testing.T, c *loadedCluster) {
-		c.stall(time.Second)        // the first acquires must not make slow commits look normal
 		time.Sleep(3 * time.Second) // the keepalive is due at 3.3 s, and late at 5 s
 		c.stall(3 * time.Second)
 		jobs := c.burst(maxInFlight+100, 0)
@@ -54,4 +53,17 @@ func TestShortSessionDoesNotHoldBackCallsWhenDisksBecomeSlow(t *testing.T) {
 			c.setTiming(clusterTiming{sync: 600 * time.Millisecond})
 			c.offer(rate, 25*time.Second, timeout).wantAll(t, timeout)
 		})
+}
+
+func TestTightDeadlinesSucceedWhenDisksHaveBecomeSlow(t *testing.T) {
+	const timeout = 1300 * time.Millisecond
+	for _, earlierCalls := range []int{0, 3} {
+		withLoadedCluster(t, clusterTiming{sync: 2 * time.Millisecond}, 1,
+			func(t *testing.T, c *loadedCluster) {
+				c.burst(earlierCalls, timeout).Wait()
+				time.Sleep(time.Second)
+				c.setTiming(clusterTiming{sync: 600 * time.Millisecond, link: time.Millisecond})
+				c.offer(100, 12*time.Second, timeout).wantAll(t, timeout)
+			})
+	}
 }

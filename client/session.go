@@ -83,7 +83,6 @@ func (c *Client) requestSession(
 	if err != nil {
 		return nil, fmt.Errorf("opening a session: %w", err)
 	}
-	c.admission.sessionOpened(c.clock.now() - sent)
 	s := c.newSession()
 	s.interval = options.RenewInterval
 	if err := s.opened(answer, sent); err != nil {
