@@ -78,6 +78,7 @@ type connection struct {
 	tellsCodes        bool // before an error, its code as an attribute
 	shortGrants       bool // CLIENT CAPA SHORT-GRANTS
 	carriesKeepalives bool // SESSION.RENEW was sent here, so nothing may hold this connection up
+	leadingKeepalives bool // only keepalives have come since beginLeadingKeepalives
 	partialSince      time.Time
 	largeRequest      bool // it holds a permit for a large request
 	hugeRequest       bool // it also holds one for a huge request
@@ -270,6 +271,12 @@ func (c *connection) takeRequests() (broken bool) {
 			c.reportOversized(err)
 			c.reply(errorf("%s", err))
 			return true
+		}
+		if c.leadingKeepalives && !is(argv[0], "session.renew") {
+			c.endLeadingKeepalives()
+			if c.closing || c.dropped {
+				return false
+			}
 		}
 		c.server.counters.commands.Add(1)
 		c.partialSince = time.Time{} // what is left of the buffer is another request

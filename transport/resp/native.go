@@ -93,6 +93,7 @@ func finisherOf(call native.Call) finisher {
 // renew extends a session. From then on the connection must not block, and the session's losses are
 // pushed to it.
 func (c *connection) renew(call native.Call, argumentBytes int) {
+	c.beginLeadingKeepalives()
 	c.carriesKeepalives = true
 	session := call.Renews
 	c.run(call.Op, argumentBytes, func(c *connection, reply command.Reply) answer {
