@@ -84,10 +84,6 @@ func (c *connection) carry(ctx context.Context, session *Session, one *call) {
 	if one.err = context.Cause(ctx); one.err != nil {
 		return
 	}
-	var sessionEnded <-chan struct{}
-	if session != nil {
-		sessionEnded = session.ctx.Done()
-	}
 	if one.queues {
 		c.places.begin()
 		defer func() {
@@ -96,11 +92,30 @@ func (c *connection) carry(ctx context.Context, session *Session, one *call) {
 			}
 		}()
 	}
-	if one.done = make(chan struct{}, 1); !c.submit(one) {
-		if one.err = errRetired; !c.retired.Load() {
-			one.err = c.failure()
-		}
-		return
+	if c.start(one) {
+		c.await(ctx, session, one)
+	}
+}
+
+// start submits a call, which must then be passed to await. If the connection accepts no calls, it
+// sets the call's error and returns false.
+func (c *connection) start(one *call) bool {
+	one.done = make(chan struct{}, 1)
+	if c.submit(one) {
+		return true
+	}
+	one.err = errRetired
+	if !c.retired.Load() {
+		one.err = c.failure()
+	}
+	return false
+}
+
+// await is the second half of carry.
+func (c *connection) await(ctx context.Context, session *Session, one *call) {
+	var sessionEnded <-chan struct{}
+	if session != nil {
+		sessionEnded = session.ctx.Done()
 	}
 	select {
 	case <-one.done:

@@ -25,7 +25,12 @@ func (c *connection) submit(one *call) bool {
 		c.queued.push(one)
 		c.queued.push(&call{request: capabilities, finished: true})
 	case one.urgent:
+		first := c.queued.first
 		c.queued.pushFront(one)
+		if first != nil && first.finished { // the capabilities decide how a keepalive is run
+			c.queued.remove(first)
+			c.queued.pushFront(first)
+		}
 	default:
 		c.queued.push(one)
 	}

@@ -66,7 +66,11 @@ func (c *Client) moveToLeader(from *connection, leader string) {
 		if err != nil {
 			continue
 		}
-		if to.node.id == leader && to.node.leader == leader && c.replace(from, to) {
+		isLeader := to.node.id == leader && to.node.leader == leader
+		if isLeader && from.alive() {
+			c.resendKeepalives(to)
+		}
+		if isLeader && c.replace(from, to) {
 			c.tellReconnected(to, nil)
 			return
 		}

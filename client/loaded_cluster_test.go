@@ -26,6 +26,8 @@ type loadedCluster struct {
 	clients  []*Client
 	sessions []*Session
 
+	dials, keepalives atomic.Int64
+
 	mu       sync.Mutex
 	timing   clusterTiming
 	acquired []string // the names, in the order of their commits
@@ -36,6 +38,7 @@ type clusterTiming struct {
 	sync     time.Duration // of each batch; batches do not overlap
 	jitter   time.Duration // up to this much is added to sync
 	link     time.Duration // added to each reply, without delaying the next batch
+	queue    time.Duration // like link, but keepalives are exempt
 }
 
 type loadedRequest struct {
@@ -87,6 +90,7 @@ func (c *loadedCluster) setTiming(timing clusterTiming) {
 }
 
 func (c *loadedCluster) dial(context.Context, string) (net.Conn, error) {
+	c.dials.Add(1)
 	ours, theirs := net.Pipe()
 	replies := make(chan loadedReply, 2*maxInFlight)
 	c.running.Go(func() { c.read(ours, replies) })
@@ -160,7 +164,12 @@ func (c *loadedCluster) commit() {
 		}
 		time.Sleep(work + timing.sync + time.Duration(random.Int64N(int64(timing.jitter)+1)))
 		for _, request := range batch {
-			request.replies <- loadedReply{time.Now().Add(timing.link), c.answer(request)}
+			delay := timing.link + timing.queue
+			if request.command == "SESSION.RENEW" {
+				delay = timing.link
+				c.keepalives.Add(1)
+			}
+			request.replies <- loadedReply{time.Now().Add(delay), c.answer(request)}
 		}
 	}
 }

@@ -49,7 +49,8 @@ func (s *Session) refreshReading(ctx context.Context, a *acquisition, grant wire
 	defer cancel()
 	if s.client.work(func() {
 		defer cancel()
-		_ = s.exchange(new(atomic.Pointer[connection])) // the old reading remains safe
+		// If this fails, the old reading remains safe.
+		_ = s.exchange(new(atomic.Pointer[connection]), s.sendKeepalive)
 	}) {
 		<-ctx.Done()
 	}

@@ -30,6 +30,9 @@ type Session struct {
 	hurry   chan struct{} // room for one: a keepalive is wanted now
 	known   atomic.Bool   // another process may know the secret
 
+	attemptBegan atomic.Pointer[time.Duration]   // of a regular keepalive that is in progress or late
+	resent       atomic.Pointer[resentKeepalive] // see resendKeepalives
+
 	interval     time.Duration // SessionOptions.RenewInterval
 	releaseSlots chan struct{} // has an element for each call of ReleaseLater that is being sent
 

@@ -65,7 +65,7 @@ r.Metrics.Applied(len(applied.Replies), time.Since(start))`))},
 			`if err := s.opened(answer, sent); err != nil {`,
 			`sent = c.clock.now()
 if err := s.opened(answer, sent); err != nil {`),
-			in("client", "Session.exchange",
+			in("client", "Session.applyKeepalive",
 				`return s.extend(answer, sent)`,
 				`sent = s.client.clock.now()
 return s.extend(answer, sent)`))},

@@ -1,0 +1,70 @@
+package client
+
+import (
+	"context"
+	"errors"
+)
+
+// resentKeepalive is a keepalive that was sent first on a new connection.
+type resentKeepalive struct {
+	on     *connection
+	result chan error // has room for the result
+}
+
+// resendKeepalives repeats the unanswered keepalives on a connection that callers cannot use yet.
+// The cluster runs keepalives before other commands, but replies come in the order of the requests.
+// Behind a single acquire or cancel, a keepalive would wait for the whole queue of an overloaded
+// cluster, at every node that the client tries.
+func (c *Client) resendKeepalives(to *connection) {
+	for _, one := range c.living.all() {
+		s, ok := one.(*Session)
+		if !ok || !s.needsResend() {
+			continue
+		}
+		resent := &resentKeepalive{on: to, result: make(chan error, 1)}
+		await := s.sendKeepalive(to)
+		if !c.work(func() {
+			ctx, cancel := context.WithTimeout(s.ctx, s.untilTTL())
+			defer cancel()
+			resent.result <- await(ctx)
+		}) {
+			return
+		}
+		s.resent.Store(resent)
+	}
+}
+
+// needsResend allows one resend per attempt, however often the client reconnects.
+func (s *Session) needsResend() bool {
+	began := s.attemptBegan.Load()
+	if began == nil || s.resent.Load() != nil || s.Remaining() == 0 {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.renewed < *began
+}
+
+// regularKeepalive is keepAlive for the session's own goroutine, whose keepalives may be resent.
+func (s *Session) regularKeepalive() error {
+	s.attemptBegan.Store(new(s.client.clock.now()))
+	err := s.attemptKeepalive(s.ctx, s.keepaliveUnlessResent)
+	if !errors.Is(err, errLate) {
+		s.attemptBegan.Store(nil)
+	}
+	return err
+}
+
+// keepaliveUnlessResent is the keepaliveSender of regular keepalives. A resent keepalive takes the
+// place of the next attempt, which would be late again and make the client change nodes.
+func (s *Session) keepaliveUnlessResent(to *connection) func(context.Context) error {
+	resent := s.resent.Swap(nil)
+	switch {
+	case resent == nil:
+	case resent.on == to:
+		return func(context.Context) error { return <-resent.result }
+	case len(resent.result) > 0 && <-resent.result == nil: // at a node that the client has left
+		return func(context.Context) error { return nil }
+	}
+	return s.sendKeepalive(to)
+}
