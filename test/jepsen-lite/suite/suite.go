@@ -45,7 +45,7 @@ func All() []Suite {
 		{"release", "as nightly, eleven times and 90 s each; a day and a half", repeated(11, 90*time.Second)},
 		{
 			"availability",
-			"faults of every strength at the leader, a follower and all nodes; a quarter of an hour",
+			"faults of every strength at the leader, a follower and all nodes; 15 minutes per build",
 			availability(),
 		},
 	}
