@@ -24,7 +24,7 @@ func (c *Client) resendKeepalives(to *connection) {
 		resent := &resentKeepalive{on: to, result: make(chan error, 1)}
 		await := s.sendKeepalive(to)
 		if !c.work(func() {
-			ctx, cancel := context.WithTimeout(s.ctx, s.untilTTL())
+			ctx, cancel := context.WithTimeout(s.ctx, s.ttl)
 			defer cancel()
 			resent.result <- await(ctx)
 		}) {

@@ -50,3 +50,19 @@ func TestReconnectResendsOnlyUnansweredKeepalives(t *testing.T) {
 		})
 	}
 }
+
+func TestSessionsSurviveRepliesThatTakeOverAThirdOfTheTTL(t *testing.T) {
+	for _, percent := range []int{3, 31, 35, 40} {
+		t.Run(fmt.Sprint(percent), func(t *testing.T) {
+			withLoadedCluster(t, clusterTiming{}, 1, func(t *testing.T, c *loadedCluster) {
+				const ttl = 10 * time.Second
+				for range 9 {
+					time.Sleep(ttl / 30)
+					c.sessions = append(c.sessions, openSession(t, c.clients[0], ttl))
+				}
+				c.setTiming(clusterTiming{link: ttl * time.Duration(percent) / 100})
+				time.Sleep(6 * ttl)
+			})
+		})
+	}
+}
