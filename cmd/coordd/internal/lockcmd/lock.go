@@ -14,6 +14,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/dial"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -250,7 +251,7 @@ func (r *lockRequest) acquire(
 	ctx context.Context, env *cli.Env, session *client.Session,
 ) (*client.Held, error) {
 	lock := r.how(session)
-	held, err := lock.try(ctx)
+	held, err := r.tryInTime(ctx, lock.try)
 	var taken *client.HeldError
 	if err == nil || !errors.As(err, &taken) || !r.forever && r.wait.Value == 0 {
 		return held, remote.ClusterFailure(err)
@@ -279,6 +280,20 @@ func (r *lockRequest) acquire(
 			"than %v while waiting for the lock: %w", r.tenure.TTL.Value, err))
 	}
 	return nil, remote.ClusterFailure(err)
+}
+
+// tryInTime calls try. After a slow connect, a cron job gives up when --at-least has passed since
+// its start, because the reservation of another machine may have ended by then.
+func (r *lockRequest) tryInTime(
+	ctx context.Context, try func(context.Context) (*client.Held, error),
+) (*client.Held, error) {
+	began := r.tenure.outages.slowSince
+	if began.IsZero() || !r.skipIfHeld || r.atLeast.Value == 0 || r.wait.Value > 0 {
+		return try(ctx)
+	}
+	ctx, cancel := context.WithDeadlineCause(ctx, began.Add(r.atLeast.Value), dial.ErrSlow)
+	defer cancel()
+	return try(ctx)
 }
 
 // maxNameBytes is the longest name of a lock.
