@@ -57,7 +57,11 @@ func (t *Tracker) Observe(event history.Event) {
 	case history.Invoke:
 		t.invoked[event.Process] = event.At
 	case history.OK:
-		t.progress[event.Workload] = append(t.progress[event.Workload], invokedAt(t.invoked[event.Process]))
+		// ReleaseLater returns without a reply, so it does not show that the cluster serves.
+		if event.Op != workload.OpRelease || event.Value != workload.Later {
+			began := invokedAt(t.invoked[event.Process])
+			t.progress[event.Workload] = append(t.progress[event.Workload], began)
+		}
 		if event.Op == workload.OpWrite {
 			t.served[event.Key] = max(t.served[event.Key], t.invoked[event.Process])
 		}

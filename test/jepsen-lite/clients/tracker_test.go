@@ -139,3 +139,19 @@ func TestTheNextGrantIsOneThatComesLater(t *testing.T) {
 		}
 	})
 }
+
+func TestReleaseThatDoesNotWaitIsNoProgress(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for value, want := range map[string]bool{"": true, workload.Later: false} {
+		tracker := NewTracker()
+		for _, kind := range []history.Type{history.Invoke, history.OK} {
+			tracker.Observe(history.Event{
+				Process: "a", Workload: "lock", Type: kind, Op: workload.OpRelease, Value: value, At: 110,
+			})
+		}
+		if _, err := tracker.Progress(ended, []string{"lock"}, 100, 1); (err == nil) != want {
+			t.Errorf("after a release with the value %q, Progress returned %v", value, err)
+		}
+	}
+}
