@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/coordd/coordd/bench/internal/peak"
@@ -50,10 +51,13 @@ func runOverload(ctx context.Context, args []string, out io.Writer) error {
 		"success after the peak | sessions lost | generator lag |")
 	fmt.Fprintln(out, "| ---: | ---: | ---: | --- | ---: | ---: | ---: | ---: | ---: |")
 	for _, c := range plan.cases {
-		for _, s := range systems {
-			if s.isEtcd() && !plan.plots(c) {
-				continue
-			}
+		chosen := slices.DeleteFunc(slices.Clone(systems), func(s *peakSystem) bool {
+			return s.isEtcd() && !plan.plots(c)
+		})
+		if err := plan.measureCapacities(ctx, chosen, c.clients); err != nil {
+			return err
+		}
+		for _, s := range chosen {
 			if err := plan.measure(ctx, s, c, out); err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
@@ -87,20 +91,40 @@ func buildPeakSystem(ctx context.Context, name, folder string) (*peakSystem, err
 	return s, localcluster.BuildProgram(ctx, module, load+"/generator", s.generator)
 }
 
+// measureCapacities takes the median of several runs for each capacity that is not known yet. The
+// systems take turns, because a machine's speed varies and the capacity sets the offered load.
+func (p *overloadPlan) measureCapacities(
+	ctx context.Context, systems []*peakSystem, clients int,
+) error {
+	const rounds = 5
+	rates := map[*peakSystem][]float64{}
+	for range rounds {
+		for _, s := range systems {
+			if s.capacity[clients] != 0 {
+				continue
+			}
+			result, err := p.run(ctx, s, peak.Load{Clients: clients, Deadline: time.Minute})
+			if err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
+			rates[s] = append(rates[s], result.Useful)
+		}
+	}
+	for s, measured := range rates {
+		slices.Sort(measured)
+		s.capacity[clients] = measured[rounds/2]
+		if s.capacity[clients] == 0 {
+			return fmt.Errorf("%s: no job succeeded while the capacity was measured; raise --cores",
+				s.name)
+		}
+	}
+	return nil
+}
+
 // measure prints one row.
 func (p *overloadPlan) measure(
 	ctx context.Context, s *peakSystem, c peakCase, out io.Writer,
 ) error {
-	if s.capacity[c.clients] == 0 {
-		result, err := p.run(ctx, s, peak.Load{Clients: c.clients, Deadline: time.Minute})
-		if err != nil {
-			return err
-		}
-		if result.Useful == 0 {
-			return errors.New("no job succeeded while the capacity was measured; raise --cores")
-		}
-		s.capacity[c.clients] = result.Useful
-	}
 	capacity := s.capacity[c.clients]
 	result, err := p.run(ctx, s, peak.Load{
 		Clients: c.clients, Deadline: c.deadline, Normal: capacity / 2, Peak: c.factor * capacity,
