@@ -14,7 +14,6 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/cmd/coordd/internal/underlock"
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/internal/dial"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -149,8 +148,8 @@ func parseLock(env *cli.Env, arguments []string) (*lockRequest, bool, error) {
 		r.tenure.outages.slowLimit = new(r.wait.Value)
 	} else if r.skipIfHeld && r.atLeast.Value > 0 {
 		// A cron job that connects after the reservation of another machine has ended runs twice.
-		// The other half is left for the difference between the clocks.
-		r.tenure.outages.slowLimit = new(r.atLeast.Value / 2)
+		// The difference between the clocks may need all of that time.
+		r.tenure.outages.slowLimit = new(time.Duration(0))
 	}
 	switch {
 	case len(names) == 0:
@@ -251,7 +250,7 @@ func (r *lockRequest) acquire(
 	ctx context.Context, env *cli.Env, session *client.Session,
 ) (*client.Held, error) {
 	lock := r.how(session)
-	held, err := r.tryInTime(ctx, lock.try)
+	held, err := lock.try(ctx)
 	var taken *client.HeldError
 	if err == nil || !errors.As(err, &taken) || !r.forever && r.wait.Value == 0 {
 		return held, remote.ClusterFailure(err)
@@ -280,20 +279,6 @@ func (r *lockRequest) acquire(
 			"than %v while waiting for the lock: %w", r.tenure.TTL.Value, err))
 	}
 	return nil, remote.ClusterFailure(err)
-}
-
-// tryInTime calls try. After a slow connect, a cron job gives up when --at-least has passed since
-// its start, because the reservation of another machine may have ended by then.
-func (r *lockRequest) tryInTime(
-	ctx context.Context, try func(context.Context) (*client.Held, error),
-) (*client.Held, error) {
-	began := r.tenure.outages.slowSince
-	if began.IsZero() || !r.skipIfHeld || r.atLeast.Value == 0 || r.wait.Value > 0 {
-		return try(ctx)
-	}
-	ctx, cancel := context.WithDeadlineCause(ctx, began.Add(r.atLeast.Value), dial.ErrSlow)
-	defer cancel()
-	return try(ctx)
 }
 
 // maxNameBytes is the longest name of a lock.

@@ -33,7 +33,6 @@ type outages struct {
 	maxPause time.Duration // between attempts; 0 means lastOutagePause
 
 	slowLimit *time.Duration // if not nil, it lowers slowConnectLimit
-	slowSince time.Time      // when the last connect began, if it had to wait for slow nodes
 
 	limited bool          // limit applies, until the first success
 	limit   time.Duration // the value of --wait
@@ -60,12 +59,10 @@ func (o *outages) connect(
 	if waitApplies {
 		limit = min(limit, o.limit-o.waited)
 	}
-	o.slowSince = time.Time{}
 	cluster, err := open(ctx)
 	if errors.Is(err, dial.ErrSlow) && !o.reached && time.Since(began) < limit {
 		bounded, cancel := context.WithDeadline(ctx, began.Add(limit))
 		defer cancel()
-		o.slowSince = began
 		slow := err
 		cluster, err = open(bounded)
 		if err != nil && bounded.Err() != nil && ctx.Err() == nil {

@@ -56,8 +56,8 @@ func TestLockFlagsLimitTheWaitForSlowCluster(t *testing.T) {
 		"--wait 0 --skip-if-held":       oneRound,
 		"--skip-if-held":                slowConnectLimit,
 		"--skip-if-held --at-least 1s":  oneRound,
-		"--skip-if-held --at-least 10s": 5 * time.Second,
-		"--skip-if-held --at-least 10m": slowConnectLimit,
+		"--skip-if-held --at-least 10s": oneRound,
+		"--skip-if-held --at-least 10m": oneRound,
 		"--at-least 10s":                slowConnectLimit,
 	} {
 		request, _, err := parseLock(env, strings.Fields("job "+flags+" -- true"))
@@ -69,51 +69,6 @@ func TestLockFlagsLimitTheWaitForSlowCluster(t *testing.T) {
 			_, err := request.tenure.outages.connect(t.Context(), dialSilent)
 			if took := time.Since(began); took != want || !errors.Is(err, dial.ErrSlow) {
 				t.Errorf("%s took %v, want %v: %v", flags, took, want, err)
-			}
-		})
-	}
-}
-
-func TestCronJobGivesUpAfterAtLeastOnlyIfConnectWasSlow(t *testing.T) {
-	env := &cli.Env{Getenv: func(string) string { return "" }}
-	for _, c := range []struct {
-		flags         string
-		slow, givesUp bool
-		grantAt       time.Duration
-	}{
-		{"--skip-if-held --at-least 10s", true, false, 9 * time.Second},
-		{"--skip-if-held --at-least 10s", true, true, 11 * time.Second},
-		{"--skip-if-held --at-least 100s", true, true, 110 * time.Second},
-		{"--skip-if-held --at-least 10s", false, false, time.Minute},
-		{"--skip-if-held --at-least 10s --wait 1m", true, false, 11 * time.Second},
-		{"--skip-if-held", true, false, time.Minute},
-		{"--at-least 10s", true, false, time.Minute},
-	} {
-		request, _, err := parseLock(env, strings.Fields("job "+c.flags+" -- true"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		open := func(ctx context.Context) (*client.Client, error) {
-			if _, retried := ctx.Deadline(); c.slow && !retried {
-				return dialSilent(ctx)
-			}
-			return &client.Client{}, nil
-		}
-		synctest.Test(t, func(t *testing.T) {
-			granted := time.After(c.grantAt)
-			if _, err := request.tenure.outages.connect(t.Context(), open); err != nil {
-				t.Fatal(err)
-			}
-			_, err := request.tryInTime(t.Context(), func(ctx context.Context) (*client.Held, error) {
-				select {
-				case <-granted:
-					return &client.Held{}, nil
-				case <-ctx.Done():
-					return nil, context.Cause(ctx)
-				}
-			})
-			if errors.Is(err, dial.ErrSlow) != c.givesUp {
-				t.Errorf("%+v: got %v", c, err)
 			}
 		})
 	}

@@ -54,7 +54,7 @@ func unreachable(err error) error {
 			"coordd status that a majority of nodes is running and connected", err))
 	case errors.As(err, &answered) && answered.Code == command.CodeBusy.Prefix():
 		return cli.Fail(cli.ExitTemporary, err)
-	case errors.As(err, &answered), errors.Is(err, dial.ErrSlow):
+	case errors.As(err, &answered):
 		return cli.Fail(cli.ExitUnreachable, err)
 	}
 	return cli.Fail(cli.ExitUnreachable, fmt.Errorf("no endpoint could be reached: %w. Is the "+
