@@ -165,7 +165,7 @@ func (a *admission) admitLocked() {
 	for now := time.Now(); a.turns.Len() > 0 && a.hasRoomLocked(now); {
 		queue, _ := a.turns.Remove(a.turns.Front()).(*acquireQueue)
 		queue.inTurns = false
-		entry := queue.Next(now.Add(a.window.TimeNeeded()))
+		entry := queue.Next(now, a.window.RoundTrip())
 		if entry == nil {
 			continue
 		}

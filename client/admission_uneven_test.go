@@ -1,6 +1,7 @@
 package client
 
 import (
+	"strconv"
 	"testing"
 	"time"
 )
@@ -35,6 +36,26 @@ func TestShortDeadlinesDoNotHoldBackOtherCallers(t *testing.T) {
 		c.offer(10, 8*time.Second, 100*time.Millisecond).wantAll(t, 74*time.Millisecond)
 		(<-short).Wait()
 	})
+}
+
+// Together, the callers exceed the capacity. Those with long deadlines alone do not.
+func TestCallersThatCannotSucceedTakeNoTurns(t *testing.T) {
+	t.Parallel()
+	const long = 2 * time.Second
+	for _, short := range []time.Duration{10 * time.Millisecond, 100 * time.Millisecond} {
+		withLoadedCluster(t, clusterTiming{capacity: 300}, 1, func(t *testing.T, c *loadedCluster) {
+			c.offer(100, 2*time.Second, long)
+			var impatient offeredJobs
+			impatient.Go(func() {
+				for i := range 2000 {
+					impatient.start(c.sessions[0], strconv.Itoa(i), short)
+					time.Sleep(5 * time.Millisecond)
+				}
+			})
+			c.offer(200, 10*time.Second, long).wantAll(t, long)
+			impatient.Wait()
+		})
+	}
 }
 
 // An acquire takes one to two syncs, so this deadline fails a fifth of the calls at any load.

@@ -98,9 +98,10 @@ func (q *Queue[T]) unlink(l *link[T]) {
 	l.prev, l.next = nil, nil
 }
 
-// Next returns the entry to send, without removing it, or nil if the queue is empty. Entries whose
-// deadline is not after reply have too little time left.
-func (q *Queue[T]) Next(reply time.Time) *Entry[T] {
+// Next returns the entry to send, without removing it, or nil if the queue is empty. An entry has
+// too little time left unless its deadline is more than two round trips away.
+func (q *Queue[T]) Next(now time.Time, roundTrip time.Duration) *Entry[T] {
+	reply := now.Add(2 * roundTrip)
 	if e := entryAt[T](q.passedOver.Front()); e != nil && e.hasTime(reply) {
 		return e // replies have become faster
 	}
@@ -113,7 +114,7 @@ func (q *Queue[T]) Next(reply time.Time) *Entry[T] {
 		return entryAt[T](q.passedOver.Back())
 	}
 	if q.oldestWent = !q.oldestWent; !q.oldestWent {
-		if urgent := q.mostUrgent(reply); urgent != nil {
+		if urgent := q.mostUrgent(now, roundTrip); urgent != nil {
 			return q.firstOfNames(urgent)
 		}
 	}
@@ -124,12 +125,16 @@ func (e *Entry[T]) hasTime(reply time.Time) bool {
 	return e.deadline.IsZero() || e.deadline.After(reply)
 }
 
-// mostUrgent returns nil if no entry has a deadline. Of those with too little time, it prefers the
-// one that has the most.
-func (q *Queue[T]) mostUrgent(reply time.Time) *Entry[T] {
-	for len(q.byDeadline) > 0 && !q.byDeadline[0].hasTime(reply) {
+// mostUrgent returns nil if no entry is urgent. Of those with too little time, it prefers the one
+// that has the most. One that would not see its reply is not urgent, because it would only take the
+// turn of a caller that can succeed.
+func (q *Queue[T]) mostUrgent(now time.Time, roundTrip time.Duration) *Entry[T] {
+	for len(q.byDeadline) > 0 && !q.byDeadline[0].hasTime(now.Add(2*roundTrip)) {
 		e, _ := heap.Pop(&q.byDeadline).(*Entry[T])
 		e.late = q.late.PushBack(e)
+	}
+	for q.late.Len() > 0 && !entryAt[T](q.late.Back()).hasTime(now.Add(roundTrip)) {
+		q.late.Remove(q.late.Back())
 	}
 	if q.late.Len() > 0 || len(q.byDeadline) == 0 {
 		return entryAt[T](q.late.Back())

@@ -11,8 +11,8 @@ import (
 var start = time.Unix(1000, 0)
 
 // drain returns the numbers of all entries, in the order of sending.
-func drain(q *Queue[int], reply time.Time) (order []int) {
-	for e := q.Next(reply); e != nil; e = q.Next(reply) {
+func drain(q *Queue[int], roundTrip time.Duration) (order []int) {
+	for e := q.Next(start, roundTrip); e != nil; e = q.Next(start, roundTrip) {
 		q.Remove(e)
 		order = append(order, e.Value)
 	}
@@ -21,16 +21,18 @@ func drain(q *Queue[int], reply time.Time) (order []int) {
 
 func TestQueueOrder(t *testing.T) {
 	for name, test := range map[string]struct {
-		seconds []time.Duration // until each deadline; 0 is none, and 1 too little
+		seconds []time.Duration // until each deadline; 0 is none, 2 too little, and 1 one round trip
 		names   string
 		want    []int
 	}{
 		"without deadlines":        {[]time.Duration{0, 0, 0}, "abc", []int{0, 1, 2}},
 		"equal deadlines":          {[]time.Duration{5, 5, 5}, "abc", []int{0, 1, 2}},
-		"urgent ones take turns":   {[]time.Duration{0, 9, 0, 2, 3}, "abcde", []int{0, 3, 1, 4, 2}},
-		"one name keeps order":     {[]time.Duration{0, 0, 0, 2}, "abcc", []int{0, 2, 1, 3}},
-		"late ones, newest first":  {[]time.Duration{1, 1, 0, 5}, "abcd", []int{2, 3, 1, 0}},
-		"late ones behind a batch": {[]time.Duration{0, 0, 0, 1, 1}, "abcde", []int{0, 4, 1, 3, 2}},
+		"urgent ones take turns":   {[]time.Duration{0, 9, 0, 3, 4}, "abcde", []int{0, 3, 1, 4, 2}},
+		"one name keeps order":     {[]time.Duration{0, 0, 0, 3}, "abcc", []int{0, 2, 1, 3}},
+		"late ones, newest first":  {[]time.Duration{2, 2, 0, 5}, "abcd", []int{2, 3, 1, 0}},
+		"late ones behind a batch": {[]time.Duration{0, 0, 0, 2, 2}, "abcde", []int{0, 4, 1, 3, 2}},
+		"too late for a reply":     {[]time.Duration{0, 0, 1, 1, 5}, "abcde", []int{0, 4, 1, 3, 2}},
+		"too late among others":    {[]time.Duration{5, 5, 1, 5, 1}, "abcde", []int{0, 1, 3, 4, 2}},
 	} {
 		var q Queue[int]
 		for i, seconds := range test.seconds {
@@ -40,7 +42,7 @@ func TestQueueOrder(t *testing.T) {
 			}
 			q.Push(i, []string{test.names[i : i+1]}, deadline)
 		}
-		if got := drain(&q, start.Add(time.Second)); !slices.Equal(got, test.want) {
+		if got := drain(&q, time.Second); !slices.Equal(got, test.want) {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
@@ -57,7 +59,7 @@ func TestEntriesThatShareANameKeepTheirOrder(t *testing.T) {
 		q.Remove(e)
 		q.Remove(e)
 	}
-	order, last := drain(&q, start), map[string]int{}
+	order, last := drain(&q, 0), map[string]int{}
 	for _, number := range order {
 		for _, link := range all[number].links {
 			name := link.name
@@ -73,20 +75,23 @@ func TestEntriesThatShareANameKeepTheirOrder(t *testing.T) {
 }
 
 func TestEntriesKeepTheirOrderAfterOneSlowReply(t *testing.T) {
-	for _, behindBatch := range []bool{false, true} {
+	for _, test := range []struct {
+		behindBatch bool
+		roundTrip   time.Duration
+	}{{false, time.Minute}, {true, 10 * time.Second}, {true, 13 * time.Second}, {true, time.Minute}} {
 		var q Queue[int]
 		for i := range 10 {
-			if i < 5 && behindBatch {
+			if i < 5 && test.behindBatch {
 				q.Push(-1, []string{"batch"}, time.Time{})
 			} else if i >= 5 {
 				q.Push(i, []string{"a"}, start.Add(time.Duration(20-i)*time.Second))
 			}
 		}
-		q.Next(start.Add(time.Minute))
-		q.Next(start.Add(time.Minute))
-		got := slices.DeleteFunc(drain(&q, start), func(i int) bool { return i < 0 })
+		q.Next(start, test.roundTrip)
+		q.Next(start, test.roundTrip)
+		got := slices.DeleteFunc(drain(&q, 0), func(i int) bool { return i < 0 })
 		if !slices.Equal(got, []int{5, 6, 7, 8, 9}) || q.late.Len() != 0 {
-			t.Errorf("behind a batch %t: the order is %v", behindBatch, got)
+			t.Errorf("%+v: the order is %v", test, got)
 		}
 	}
 }
@@ -98,8 +103,8 @@ func TestChangingEstimateMovesNoEntryTwice(t *testing.T) {
 		q.Push(i, []string{"a"}, start.Add(time.Second))
 	}
 	if got := testing.AllocsPerRun(10, func() {
-		q.Next(start.Add(time.Minute))
-		q.Next(start)
+		q.Next(start, time.Minute)
+		q.Next(start, 0)
 	}); got != 0 {
 		t.Errorf("two calls made %v allocations", got)
 	}

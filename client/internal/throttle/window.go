@@ -88,9 +88,9 @@ func (w *Window) Idle(now time.Time) {
 // Limited reports whether there is a limit.
 func (w *Window) Limited() bool { return w.size > 0 }
 
-// TimeNeeded estimates how much time a caller should have left when its request is sent.
-func (w *Window) TimeNeeded() time.Duration {
-	return 2 * min(max(w.round.slowest, w.previous.slowest), 2*w.lastDelay)
+// RoundTrip estimates how long the reply to the next request will take.
+func (w *Window) RoundTrip() time.Duration {
+	return min(max(w.round.slowest, w.previous.slowest), 2*w.lastDelay)
 }
 
 // Observe adjusts the window to a reply. If pause is positive, Allows is false for that long.
