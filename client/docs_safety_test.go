@@ -189,7 +189,6 @@ func discardLog(t *testing.T) {
 }
 
 func TestDocsStartBeforeTheCluster(t *testing.T) {
-	t.Parallel()
 	discardLog(t)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := clienttest.Start(t)
@@ -209,7 +208,6 @@ func TestDocsStartBeforeTheCluster(t *testing.T) {
 }
 
 func TestDocsWaitsEndWithTheLocker(t *testing.T) {
-	t.Parallel()
 	discardLog(t)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := clienttest.Start(t)
