@@ -23,6 +23,7 @@ import (
 type peakSystem struct {
 	program
 	generator string
+	rate      float64 // the base rate in jobs per second
 	points    []peakPoint
 }
 
@@ -48,10 +49,8 @@ func runOverload(ctx context.Context, args []string, out io.Writer) error {
 		}
 		systems = append(systems, s)
 	}
-	if plan.rate == 0 {
-		if plan.rate, err = plan.measureBaseRate(ctx, systems[0]); err != nil {
-			return err
-		}
+	if err := plan.setBaseRates(ctx, systems); err != nil {
+		return err
 	}
 	if err := plan.measureAll(ctx, systems, out); err != nil || plan.plot == "" {
 		return err
@@ -105,6 +104,21 @@ func buildGenerator(ctx context.Context, client, path string) error {
 	return localcluster.BuildProgram(ctx, module, load+"/generator", path)
 }
 
+// setBaseRates gives all builds of coordd the same load. etcd gets a rate of its own, because half
+// of coordd's would overload it before the peak.
+func (p *overloadPlan) setBaseRates(ctx context.Context, systems []*peakSystem) (err error) {
+	measured := map[bool]float64{}
+	for _, s := range systems {
+		if s.rate = cmp.Or(p.rate, measured[s.isEtcd()]); s.rate == 0 {
+			if s.rate, err = p.measureBaseRate(ctx, s); err != nil {
+				return err
+			}
+			measured[s.isEtcd()] = s.rate
+		}
+	}
+	return nil
+}
+
 // measureBaseRate returns the rate of callers in a loop. It is the median of several runs, because
 // a machine's speed varies.
 func (p *overloadPlan) measureBaseRate(ctx context.Context, s *peakSystem) (float64, error) {
@@ -129,9 +143,12 @@ func (p *overloadPlan) measureBaseRate(ctx context.Context, s *peakSystem) (floa
 		s.name)
 }
 
-// measureAll prints the table. Every system is offered the same load.
+// measureAll prints the table.
 func (p *overloadPlan) measureAll(ctx context.Context, systems []*peakSystem, out io.Writer) error {
-	fmt.Fprintf(out, "The base rate (1×) is %.0f jobs/s.\n\n", p.rate)
+	for _, s := range systems {
+		fmt.Fprintf(out, "The base rate (1×) of %s is %.0f jobs/s.\n", s.name, s.rate)
+	}
+	fmt.Fprintln(out)
 	fmt.Fprintln(out, "| peak | deadline | clients | situation | system | useful jobs/s | "+
 		"success after the peak | sessions lost | failed jobs | p99 | other jobs/s | generator lag |")
 	fmt.Fprintln(out,
@@ -149,7 +166,7 @@ func (p *overloadPlan) measureAll(ctx context.Context, systems []*peakSystem, ou
 			printed = next
 			runs.Go(func() error {
 				defer close(next)
-				result, err := p.run(ctx, s, p.loadOf(c), situations[c.situation])
+				result, err := p.run(ctx, s, c.load(s.rate), situations[c.situation])
 				if <-previous; err != nil {
 					return fmt.Errorf("%s: %w", s.name, err)
 				}
@@ -161,11 +178,11 @@ func (p *overloadPlan) measureAll(ctx context.Context, systems []*peakSystem, ou
 	return runs.Wait()
 }
 
-// loadOf gives a job one attempt unless there is a peak, so that retries hide no failure.
-func (p *overloadPlan) loadOf(c peakCase) peak.Load {
+// load gives a job one attempt unless there is a peak, so that retries hide no failure.
+func (c peakCase) load(rate float64) peak.Load {
 	load := situations[c.situation].load
 	load.Clients, load.Deadline, load.Attempts = c.clients, c.deadline, 1
-	load.Normal, load.Peak = min(c.factor, 0.5)*p.rate, c.factor*p.rate
+	load.Normal, load.Peak = min(c.factor, 0.5)*rate, c.factor*rate
 	if load.Peak > load.Normal {
 		load.Attempts = 3
 	}
@@ -174,7 +191,7 @@ func (p *overloadPlan) loadOf(c peakCase) peak.Load {
 
 func (p *overloadPlan) report(out io.Writer, s *peakSystem, c peakCase, r peak.Result) {
 	if p.plots(c) {
-		s.points = append(s.points, peakPoint{c.factor * p.rate, r.Useful})
+		s.points = append(s.points, peakPoint{c.factor * s.rate, r.Useful})
 	}
 	fmt.Fprintf(out, "| %g× | %g s | %d | %s | %s | %.0f | %.1f %% | %d | %d | %v | %.0f | %v |\n",
 		c.factor, c.deadline.Seconds(), c.clients, c.situation, s.name, r.Useful, 100*r.Recovered,

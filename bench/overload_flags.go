@@ -19,7 +19,8 @@ const defaultPeaks = "0.8/1s/20,1.2/1s/20,2/1s/20,5/1s/20," +
 	"1.2/300ms/2,2/300ms/20,5/300ms/200,2/1s/200,5/1s/2,1.2/5s/200,2/5s/2,5/5s/20,5/5s/200," +
 	"2/300ms/20/try,2/1s/20/follower,3/1s/20/short-session,2/5s/20/slow-disks,2/1s/20/failover," +
 	"0.05/1s/1/batch,0.05/1s/1/redis,0.05/1s/1/slow-link,0.2/500ms/1/pauses,0.05/2s/1/bursts," +
-	"0.2/1s/1/stalls,0.3/5s/2/slow-disks,0.3/1s/2/failover"
+	"0.2/1s/1/stalls,0.3/5s/2/slow-disks,0.3/1s/2/failover,0.2/1s/1/neighbors," +
+	"0.5/2s/1/impatient,2.5/1s/2/client-quota"
 
 // overloadPlan is what the overload command measures.
 type overloadPlan struct {

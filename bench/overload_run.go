@@ -63,7 +63,12 @@ func (p *overloadPlan) run(
 		load.Endpoints = load.Endpoints[1:2]
 	}
 	load.Etcd = s.isEtcd()
-	return r.generate(ctx, s, load, in)
+	// The generator usually needs only the group's weight, so that other programs do not delay it.
+	cores := float64(runtime.NumCPU())
+	if in.clientQuota {
+		cores = 1.5 * p.cores
+	}
+	return r.generate(ctx, s, load, in, cores)
 }
 
 func (r *peakRun) found(ctx context.Context, s *peakSystem, in situation) error {
@@ -102,7 +107,7 @@ func (r *peakRun) limit(p *process.Process, cores float64) error {
 }
 
 func (r *peakRun) generate(
-	ctx context.Context, s *peakSystem, load peak.Load, in situation,
+	ctx context.Context, s *peakSystem, load peak.Load, in situation, cores float64,
 ) (result peak.Result, err error) {
 	input, err := json.Marshal(load)
 	if err != nil {
@@ -116,8 +121,7 @@ func (r *peakRun) generate(
 	if err != nil {
 		return result, err
 	}
-	// The generator needs only the group's weight, so that other programs do not delay it.
-	if err := r.limit(r.generator, float64(runtime.NumCPU())); err != nil {
+	if err := r.limit(r.generator, cores); err != nil {
 		return result, err
 	}
 	select {

@@ -3,8 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/coordd/coordd/bench/internal/peak"
 	"github.com/coordd/coordd/internal/testkit"
@@ -17,6 +20,7 @@ type situation struct {
 	load         peak.Load
 	disks, links bool // the nodes get emulated disks, or are reached through relays
 	follower     bool // the clients use a follower, and only the leader is short of CPU
+	clientQuota  bool // the load generator has one and a half times the quota of a server
 	// disturb runs from the beginning of the peak. Its context ends with the peak.
 	disturb func(context.Context, *peakRun) error
 }
@@ -27,8 +31,11 @@ var situations = map[string]situation{
 	"short-session": {load: peak.Load{ShortSession: true}},
 	"batch":         {load: peak.Load{Batch: 800, ShortSession: true}},
 	"redis":         {load: peak.Load{Redis: 300}},
+	"impatient":     {load: peak.Load{Impatient: true}},
 	"bursts":        {load: peak.Load{Burst: 500}},
 	"follower":      {follower: true},
+	"client-quota":  {clientQuota: true},
+	"neighbors":     {disturb: takeCPU},
 	"slow-link":     {links: true, disturb: slowLinks},
 	"pauses":        {links: true, disturb: pauseClients},
 	"stalls":        {disturb: stallFollowers},
@@ -60,6 +67,22 @@ func pauseClients(ctx context.Context, r *peakRun) error {
 func stallFollowers(ctx context.Context, r *peakRun) error {
 	return alternate(ctx, 50*time.Millisecond, 350*time.Millisecond,
 		r.nodes[1].Process, r.nodes[2].Process)
+}
+
+// takeCPU stops each node for random times, as busy neighbors on its host would.
+func takeCPU(ctx context.Context, r *peakRun) error {
+	var nodes errgroup.Group
+	for _, node := range r.nodes {
+		nodes.Go(func() (err error) {
+			for err == nil && testkit.Sleep(ctx, 15*time.Millisecond) == nil {
+				err = node.Process.Suspend()
+				time.Sleep(rand.N(200 * time.Millisecond))
+				err = errors.Join(err, node.Process.Resume())
+			}
+			return err
+		})
+	}
+	return nodes.Wait()
 }
 
 func slowDisks(ctx context.Context, r *peakRun) error {

@@ -48,6 +48,8 @@ type Load struct {
 	Burst int // jobs that start together, every 2 s
 	Batch int // callers without a deadline, in a loop
 	Redis int // Redis connections in a loop
+	// Impatient adds two jobs for each one, with a twentieth of its deadline. They are not counted.
+	Impatient bool
 }
 
 // Result is what a run has measured.
@@ -184,6 +186,10 @@ func (r *run) offer(ctx context.Context) (result Result) {
 	for started := 0; finished.Load() < int64(end-first) && time.Since(began) < limit; {
 		before := time.Now()
 		for due := r.due(time.Since(began)); started < due; started++ {
+			if r.Impatient && r.due(peakStart) <= started && started < r.due(peakEnd) {
+				go r.job(ctx, r.Deadline/20, func(bool) {})
+				go r.job(ctx, r.Deadline/20, func(bool) {})
+			}
 			afterPeak := first <= started && started < end
 			go r.job(ctx, r.Deadline, func(locked bool) {
 				r.record(locked, time.Since(before))
