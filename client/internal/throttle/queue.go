@@ -133,11 +133,11 @@ func (q *Queue[T]) mostUrgent(now time.Time, roundTrip time.Duration) *Entry[T] 
 		e, _ := heap.Pop(&q.byDeadline).(*Entry[T])
 		e.late = q.late.PushBack(e)
 	}
-	for q.late.Len() > 0 && !entryAt[T](q.late.Back()).hasTime(now.Add(roundTrip)) {
-		q.late.Remove(q.late.Back())
+	if e := entryAt[T](q.late.Back()); e != nil && e.hasTime(now.Add(roundTrip)) {
+		return e
 	}
-	if q.late.Len() > 0 || len(q.byDeadline) == 0 {
-		return entryAt[T](q.late.Back())
+	if len(q.byDeadline) == 0 {
+		return nil
 	}
 	return q.byDeadline[0]
 }

@@ -96,6 +96,19 @@ func TestEntriesKeepTheirOrderAfterOneSlowReply(t *testing.T) {
 	}
 }
 
+func TestEntryIsUrgentAgainAfterOneSlowReply(t *testing.T) {
+	var q Queue[int]
+	for i := range 5 {
+		q.Push(i, []string{"batch"}, time.Time{})
+	}
+	q.Push(5, []string{"handler"}, start.Add(time.Second))
+	q.Next(start, time.Minute)
+	q.Next(start, time.Minute)
+	if got, want := drain(&q, 0), []int{0, 5, 1, 2, 3, 4}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 // The estimate changes with each reply, and Next runs under a mutex that keepalives need too.
 func TestChangingEstimateMovesNoEntryTwice(t *testing.T) {
 	var q Queue[int]
