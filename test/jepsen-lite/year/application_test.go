@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -31,7 +30,7 @@ type application struct {
 	grants   grantCounter
 	began    int64
 	starts   int
-	restores int
+	restores []int64 // when each restored or recovered cluster was started
 	stopLast context.CancelFunc
 	running  sync.WaitGroup
 }
@@ -81,11 +80,6 @@ func (c *cluster) startApplication() {
 			Process: fmt.Sprint("app", c.starts), Cluster: conn, Writer: c.history, TTL: lockTTL,
 			Patience: lockTTL, Slowdown: 8, Start: c.began, Seed: *seed,
 		}
-		if name != "keepers" {
-			// A restore is not linearizable, so these workloads go on with other names. The keepers
-			// keep their names, which shows whether their holds overlap across a restore.
-			around.Start -= int64(c.restores) * int64(24*time.Hour)
-		}
 		for i := range found.Actors {
 			actors.Go(func() { found.Act(ctx, workload.NewActor(around, name, i)) })
 		}
@@ -125,19 +119,31 @@ func (c *cluster) judge() {
 		}
 	}
 	results := check.JudgeBy(whole, "exclusion-holders", "tokens", "node-logs")
-	whole.Operations = slices.DeleteFunc(operations, func(operation history.Operation) bool {
-		return operation.Invoke.Workload == "keepers"
-	})
+	whole.Operations = cutAtRestores(operations, c.restores)
 	for _, result := range append(results, check.JudgeBy(whole, "linearizable")...) {
 		c.t.Logf("%s is %s: %s", result.Name, result.Verdict, result.Says)
 		if result.Verdict != check.Valid {
 			c.t.Error(strings.Join(result.Violations, "\n"))
+		}
+		for name := range result.Pictures {
+			c.logHistory(name, events)
 		}
 	}
 	// Nodes are seldom queried at the same index, so finding nothing to compare is no failure.
 	for _, states := range c.states {
 		for _, violation := range check.JudgeBy(&check.Run{Said: states}, "agreement")[0].Violations {
 			c.t.Error(violation)
+		}
+	}
+}
+
+// logHistory prints the events of one name, because CI keeps the output but not the files.
+func (c *cluster) logHistory(name string, events []history.Event) {
+	c.t.Logf("the history of %s, with restores at %v ns:", name, c.restores)
+	lines := history.NewWriter(c.t.Output())
+	for _, event := range events {
+		if event.Key == name {
+			must(c.t, lines.Write(event))
 		}
 	}
 }

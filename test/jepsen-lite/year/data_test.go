@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/test/jepsen-lite/disk"
+	"github.com/coordd/coordd/test/jepsen-lite/history"
 )
 
 // backup is a file of coordd backup, and the value that the counter had in it.
@@ -25,7 +26,7 @@ type backup struct {
 // backUp follows "Take a backup".
 func (c *cluster) backUp() {
 	path := filepath.Join(c.dir, fmt.Sprint(c.random.Uint32(), ".backup"))
-	c.backup = backup{path, c.counter, c.restores}
+	c.backup = backup{path, c.counter, len(c.restores)}
 	c.operate("backup", c.backup.path)
 	c.requireRefusal(func() string { return c.checksums(c.backup.path) },
 		func() result { return c.try("backup", c.backup.path) })
@@ -48,7 +49,7 @@ func (c *cluster) restore() {
 	c.requireRefusal(volume, func() result { return restore(content) })
 	c.requireRefusal(volume, func() result { return restore(content[:len(content)-9], inPlace) })
 	c.require(restore(content, inPlace))
-	c.startReplacement(first, c.backup.restores == c.restores)
+	c.startReplacement(first, c.backup.restores == len(c.restores))
 	c.counter = c.backup.counter
 	c.requireCounter()
 }
@@ -127,9 +128,9 @@ func (c *cluster) startReplacement(first *host, retires bool) {
 	for _, h := range others {
 		c.wipe(h)
 	}
+	c.restores = append(c.restores, history.Now())
 	c.start(first)
 	c.awaitReady(first)
-	c.restores++
 	if old, was := c.impaired, c.fault; old != nil {
 		c.endFault()
 		if was == down {
@@ -149,7 +150,7 @@ func (c *cluster) startReplacement(first *host, retires bool) {
 	for _, h := range others {
 		c.admit(h)
 	}
-	c.startApplication() // the Go client stays with the cluster that it reached first
+	c.startApplication() // a client follows at once only a cluster restored from its own
 	c.setLogPassword()   // the users in the log are those of the backup
 	c.operate("cli", "DEL", "job")
 }
