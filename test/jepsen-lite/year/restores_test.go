@@ -58,9 +58,13 @@ func TestCutAtRestores(t *testing.T) {
 	lostRelease := []history.Operation{lock, succeeded(workload.OpUnlock, "a", 30, 40), read}
 	lostGrant := []history.Operation{lock, succeeded(workload.OpGet, "", 50, 60)}
 	lateReply := []history.Operation{succeeded(workload.OpSetNX, "a", 10, 80), read}
+	unordered := []history.Operation{read, lock}
 	other := succeeded(workload.OpGet, "", 1, 2)
 	other.Invoke.Key, other.End.Key = "other", "other"
 
+	if kept := cutAtRestores(unordered, []int64{45}); len(kept) != 1 || kept[0].Invoke.At != 10 {
+		t.Errorf("kept %+v, want only the operation before the restore", kept)
+	}
 	for _, test := range []struct {
 		name       string
 		operations []history.Operation
