@@ -19,14 +19,17 @@ import (
 type backup struct {
 	path    string
 	counter int
+	token   int64 // of the last lock that the operator took before it
 	// restores is the number of restores and recoveries before it, which identifies its cluster.
 	restores int
+	// damagedSince reports that a damaged node was recovered after the backup.
+	damagedSince bool
 }
 
 // backUp follows "Take a backup".
 func (c *cluster) backUp() {
 	path := filepath.Join(c.dir, fmt.Sprint(c.random.Uint32(), ".backup"))
-	c.backup = backup{path, c.counter, len(c.restores)}
+	c.backup = backup{path: path, counter: c.counter, token: c.token, restores: len(c.restores)}
 	c.operate("backup", c.backup.path)
 	c.requireRefusal(func() string { return c.checksums(c.backup.path) },
 		func() result { return c.try("backup", c.backup.path) })
@@ -48,10 +51,21 @@ func (c *cluster) restore() {
 	volume := func() string { return c.checksums(first.path(volumeDir)) }
 	c.requireRefusal(volume, func() result { return restore(content) })
 	c.requireRefusal(volume, func() result { return restore(content[:len(content)-9], inPlace) })
-	c.require(restore(content, inPlace))
+	c.require(restore(content, append(c.tokenFloorFlags(), inPlace)...))
 	c.startReplacement(first, c.backup.restores == len(c.restores))
 	c.counter = c.backup.counter
 	c.requireCounter()
+}
+
+// tokenFloorFlags returns the floor that the manual requires if the recovery of a damaged node has
+// made tokens longer than the backup's. Every other restore must issue higher tokens without one.
+func (c *cluster) tokenFloorFlags() []string {
+	const firstLongToken = 1e14
+	if !c.backup.damagedSince || c.backup.token >= firstLongToken || c.token < firstLongToken {
+		return nil
+	}
+	c.t.Logf("  the token floor is %d", c.token)
+	return []string{"--token-floor", fmt.Sprint(c.token)}
 }
 
 // recoverFromSurvivor follows "Recover from a lost majority". The survivor usually has a damaged
@@ -71,6 +85,7 @@ func (c *cluster) recoverFromSurvivor() {
 		"--rename-existing", "--grant-after", lockTTL.String()))
 	c.startReplacement(survivor, true)
 	if damaged {
+		c.backup.damagedSince = true
 		c.counter = min(c.counter, c.readCounter(survivor))
 	}
 	c.requireCounter()

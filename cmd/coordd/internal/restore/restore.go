@@ -258,12 +258,13 @@ func warnAboutTokens(out io.Writer, floor, lastToken uint64) {
 	if floor > 0 {
 		warn("--token-floor is trusted as given. If a higher token was ever granted, for example " +
 			"after an earlier restore, tokens go back and guards refuse the new holders. Read the " +
-			"floor from the guards now, or leave the flag out")
+			"floor from the guards now")
 	}
 	if lastToken >= luaExactTokens {
 		warn("tokens will have more than 14 digits, which Lua rounds in tostring, .. and cjson. " +
 			"Scripts must pass them on as integers or use string.format('%d'); --token-floor gives " +
-			"shorter ones")
+			"shorter ones. Take a new backup, because an older one can make tokens go back unless " +
+			"it is restored with --token-floor")
 	}
 	warn("counters in keys go back to their values in this state. That includes the fencing " +
 		"tokens that libraries count themselves, such as those of Redisson's RFencedLock: raise " +
