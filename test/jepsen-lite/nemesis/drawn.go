@@ -155,6 +155,7 @@ func lasting(
 }
 
 // delayWrites freezes each disk again at once, so that only the writes that have waited pass.
+// The delay applies to each system call, so an append that makes several can take a multiple of it.
 func delayWrites(ctx context.Context, e *Env, nodes []*cluster.Node, delay time.Duration) error {
 	e.Round = 2 * delay
 	errs := make([]error, len(nodes))
