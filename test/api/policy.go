@@ -27,9 +27,7 @@ var project = policy{
 		"transport/resp/wire", "transport/socket", "transport/transporttest",
 	},
 	// A release empties this list.
-	added: map[string]string{
-		"transport/resp/lua.CheckGlobals": "the checks of a move need the compiler's view of globals",
-	},
+	added: map[string]string{},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",
 

@@ -28,6 +28,7 @@ var All = []Release{
 	{"0.6", "71e7bf83", 10},
 	{"0.7", "f6ac952a", 11},
 	{"0.8", "4fa01a15", 12},
+	{"0.9", "00b97378", 13},
 }
 
 // Last returns the newest release.
