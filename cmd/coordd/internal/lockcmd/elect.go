@@ -141,7 +141,7 @@ func (r *electRequest) run(ctx context.Context, action string, words, arguments 
 		}
 		return leading, leading.environment(os.Environ()), nil
 	}
-	job := underlock.Job{Path: path, Arguments: r.command, Schedule: r.tenure.Schedule()}
+	job := r.tenure.newJob(path, r.command)
 	return RunUnderLock(r.Env, ElectCommand.Name, arguments, r.tenure.Restart, job,
 		r.tenure.RetryOutages(r.Env, take))
 }

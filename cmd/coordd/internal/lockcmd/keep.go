@@ -41,8 +41,8 @@ func RunUnderLock(
 		if err == nil {
 			return exitWith(code)
 		}
-		_, lost := errors.AsType[*underlock.LostError](err)
-		if !restart || !lost || errors.Is(err, errHandedOver) || env.Keeper.Alone() {
+		loss, lost := errors.AsType[*underlock.LostError](err)
+		if !restart || !lost || loss.Cancelled || errors.Is(err, errHandedOver) || env.Keeper.Alone() {
 			return jobFailure(err)
 		}
 		fmt.Fprintf(env.Stderr, "coordd: %v; the command restarts once %v is reacquired\n",

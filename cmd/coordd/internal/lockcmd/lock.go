@@ -41,7 +41,8 @@ If nodes accept connections but answer late, coordd keeps trying to connect for 
 machine has finished. An explicit --wait replaces either limit.
 
 Signals are forwarded to the command, Ctrl-Z suspends it (the lock stays held), and it uses the
-standard streams directly.
+standard streams directly. After SIGTERM, the lock stays held until all processes have stopped.
+Those that outlive the command are killed after --stop-timeout; another signal ends that wait.
 
 The exit code is the command's, or 128 plus the signal that ended it. coordd's own codes come
 with a line on stderr: 75 the lock is held (0 with --skip-if-held); 69 the cluster is unreachable
@@ -98,9 +99,7 @@ func RunLock(_ context.Context, env *cli.Env, arguments []string) error {
 		request.tenure.outages.limit = request.wait.Value
 		take = request.tenure.RetryOutages(env, take)
 	}
-	job := underlock.Job{
-		Path: path, Arguments: request.command, Schedule: request.tenure.Schedule(),
-	}
+	job := request.tenure.newJob(path, request.command)
 	err = RunUnderLock(env, LockCommand.Name, arguments, request.tenure.Restart, job, take)
 	if request.skipIfHeld && isBusy(err) {
 		if cli.IsTerminal(env.Stderr) { // cron would send a letter

@@ -20,8 +20,9 @@ type SessionFlags struct {
 	Grace  options.Duration
 	Set    *options.Set
 
-	Restart bool
-	outages outages
+	Restart     bool
+	stopTimeout options.Duration
+	outages     outages
 }
 
 // The bounds of what can be asked for.
@@ -29,6 +30,9 @@ const (
 	MinTTL = time.Second
 	MaxTTL = 24 * time.Hour
 )
+
+// defaultStopTimeout is below the 30 s after which Kubernetes kills a pod.
+const defaultStopTimeout = 25 * time.Second
 
 func (u *SessionFlags) declare(set *options.Set) {
 	u.Set = set
@@ -43,9 +47,12 @@ func (u *SessionFlags) declare(set *options.Set) {
 	set.Var(&u.OnLost, "on-lost", "what to do with the command if the lock is lost")
 	set.Var(&u.Grace, "grace",
 		"time between SIGTERM and SIGKILL, at most half the TTL; by default a sixth of it, at most 5s")
+	u.stopTimeout = options.Duration{Value: defaultStopTimeout, AtMost: MaxTTL, AllowNothing: true}
+	set.Var(&u.stopTimeout, "stop-timeout", "after a forwarded SIGTERM, how long the processes that "+
+		"outlive the command may take to stop; never less than --grace")
 	set.BoolVar(&u.Restart, "restart", false,
 		"if the lock is lost, reacquire it and rerun the command")
-	set.WithoutVariables("ttl", "on-lost", "grace", "restart")
+	set.WithoutVariables("ttl", "on-lost", "grace", "stop-timeout", "restart")
 }
 
 // Check refuses a grace that leaves no time to renew.
@@ -68,6 +75,13 @@ func (u *SessionFlags) Schedule() underlock.Schedule {
 		grace = u.Grace.Value
 	}
 	return underlock.NewSchedule(underlock.OnLost(u.OnLost.Value), u.TTL.Value, grace)
+}
+
+// newJob returns the job that runs the program at path with these flags.
+func (u *SessionFlags) newJob(path string, arguments []string) underlock.Job {
+	return underlock.Job{
+		Path: path, Arguments: arguments, Schedule: u.Schedule(), StopTimeout: u.stopTimeout.Value,
+	}
 }
 
 // open opens the session that is to hold the lock, with a connection of its own.

@@ -13,6 +13,10 @@ type Job struct {
 	Arguments []string // with the program's name first
 	Schedule  Schedule
 	Subject   Subject
+
+	// StopTimeout is how long the remaining processes may run after a forwarded SIGTERM, counted from
+	// the command's exit. They get at least Schedule.Grace. It does not apply to a Piped lock.
+	StopTimeout time.Duration
 }
 
 // Take takes the lock, and returns it with what the command is to find in its environment, as NAME=value. It returns soon after ctx ends.
@@ -37,6 +41,8 @@ type LostError struct {
 	Ended   bool          // the command had to be ended for it
 	Spare   time.Duration // from the end of the last process to the deadline; negative if late
 	Deaf    bool          // part of what ran could not be ended, and has ended by itself
+
+	Cancelled bool // SIGTERM was forwarded, so the command must not be restarted
 }
 
 // Error implements error.

@@ -33,7 +33,9 @@ func TestMain(m *testing.M) {
 var roles map[string]func(arguments []string) int
 
 func init() {
-	roles = map[string]func([]string) int{"front": frontRole, "keeper": keeperRole, "beat": beatRole}
+	roles = map[string]func([]string) int{
+		"front": frontRole, "keeper": keeperRole, "beat": beatRole, "tool": toolRole,
+	}
 }
 
 // The folder of a run holds what its processes and the test tell each other.
@@ -74,7 +76,9 @@ func keeperRole(arguments []string) int {
 	if err != nil {
 		return 127
 	}
-	code, err := keeper.Keep(Job{Path: path, Arguments: command, Schedule: schedule}, func(ctx context.Context) (Lock, []string, error) {
+	stopTimeout := (&job{folder: folder}).moment(stopTimeoutFile)
+	run := Job{Path: path, Arguments: command, Schedule: schedule, StopTimeout: stopTimeout}
+	code, err := keeper.Keep(run, func(ctx context.Context) (Lock, []string, error) {
 		if strings.HasSuffix(folder, "queue") {
 			<-ctx.Done()
 			return nil, nil, context.Cause(ctx)

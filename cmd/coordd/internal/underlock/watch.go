@@ -24,6 +24,7 @@ type watch struct {
 	warned bool
 	deaf   bool // something of the family cannot be sent a signal
 
+	cancelled  *cancellation // nil until SIGTERM is forwarded
 	finishedAt time.Duration // when a Piped lock was first seen to be finished, on the boot clock
 }
 
@@ -69,8 +70,10 @@ func (w *watch) look() time.Duration {
 	now, left := BootClock(), w.lock.Left()
 	w.publish(now, left)
 	urgency, next := w.urgency(left)
-	if reason := w.reasonToEnd(urgency); reason != nil && w.ending == nil {
-		w.end(reason, now, urgency)
+	if w.ending == nil {
+		if reason := w.reasonToEnd(urgency, now); reason != nil {
+			w.end(reason, now, urgency)
+		}
 	}
 	w.gone = w.exited && w.family.gone()
 	if w.ending != nil {
@@ -118,15 +121,18 @@ func (w *watch) warn() {
 }
 
 // reasonToEnd is why the family has to end now, nil when it does not.
-func (w *watch) reasonToEnd(urgency urgency) error {
+func (w *watch) reasonToEnd(urgency urgency, now time.Duration) error {
 	switch {
 	case urgency != calm:
 		return &LostError{Subject: w.job.Subject, Reason: reasonOf(w.lock), Ended: true}
 	case w.words == nil:
 		return errAbandoned
 	case w.exited && !w.family.gone():
+		if w.cancelled != nil {
+			return w.awaitRemaining(now)
+		}
 		return errLeftBehind
-	case w.lingers(BootClock()):
+	case w.lingers(now):
 		return errLingers
 	}
 	return nil
@@ -140,7 +146,11 @@ func (w *watch) end(because error, now time.Duration, urgency urgency) {
 	}
 	w.ending.forceAt += w.job.Schedule.Grace
 	fmt.Fprintf(w.stderr, "coordd: %v; stopping the remaining processes\n", describe(because))
-	w.send(syscall.SIGTERM)
+	if w.cancelled == nil || urgency != calm {
+		w.send(syscall.SIGTERM)
+	} else if w.cancelled.killAt != 0 {
+		w.ending.forceAt = min(w.ending.forceAt, w.cancelled.killAt)
+	}
 	w.send(syscall.SIGCONT)
 }
 
@@ -197,7 +207,7 @@ func (w *watch) obey(one word, open bool) {
 		if signal == syscall.SIGTERM || signal == syscall.SIGINT {
 			interrupt(w.lock)
 		}
-		w.send(signal)
+		w.forwardSignal(signal)
 	case !w.exited:
 		_ = syscall.Kill(w.command, signal) // it is not reaped before its end is noted
 	}
@@ -207,7 +217,7 @@ func (w *watch) obey(one word, open bool) {
 func (w *watch) outcome() (code int, err error) {
 	if w.ending != nil {
 		if lost, ok := errors.AsType[*LostError](w.ending.because); ok {
-			lost.Spare, lost.Deaf = w.lock.Left(), w.deaf
+			lost.Spare, lost.Deaf, lost.Cancelled = w.lock.Left(), w.deaf, w.cancelled != nil
 			return 0, lost
 		}
 	}
