@@ -39,11 +39,19 @@ func (n *Node) finishWork(ctx context.Context) {
 	n.commands.Drain(ctx)
 	n.reads.Drain(ctx)
 	if ctx.Err() == nil {
-		n.session.Close(ctx, n.session.Current())
+		n.closeSession(ctx)
 	}
 	if ctx.Err() == nil {
 		n.handOver(ctx)
 	}
+}
+
+// closeSession ends this node's session. Without a quorum that cannot succeed, so it waits only
+// for as long as an election takes. The session otherwise expires after its TTL.
+func (n *Node) closeSession(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, n.timeouts.closeSession)
+	defer cancel()
+	n.session.Close(ctx, n.session.Current())
 }
 
 // handOver gives leadership to another voter, if there is one.

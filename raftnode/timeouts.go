@@ -53,6 +53,9 @@ type timeouts struct {
 	// disk is how long it may take before the process ends: far longer than another node needs to
 	// lead, since the end costs the clients of this node their connections.
 	disk time.Duration
+	// closeSession is how long a node that stops waits for the end of its session: longer than an
+	// election, or a commit on slow disks.
+	closeSession time.Duration
 }
 
 // timeouts derives them.
@@ -70,6 +73,8 @@ func (c Config) timeouts() timeouts {
 		gone:      max(5*time.Second, 16*election),
 		stall:     max(minStall, election),
 		disk:      max(store.FollowerWriteLimit, 8*election),
+
+		closeSession: max(minStall, 4*election),
 	}
 }
 
