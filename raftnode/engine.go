@@ -46,8 +46,10 @@ func (n *Node) startRaft() error {
 	if err := n.markGeneration(); err != nil {
 		return err
 	}
+	recorded := max(n.dir.Identity().Raft.Commit, n.stores.RecordedCommit())
 	callbacks := peer.RaftConfig{
-		CurrentTerm: n.currentTermOr(storedTerm), Committed: n.committed, Covered: n.covered,
+		Committed:   func() uint64 { return max(recorded, n.committed()) },
+		CurrentTerm: n.currentTermOr(storedTerm), Covered: n.covered, AskLog: n.askLog,
 		Recalled: n.recalled, Answered: n.pasts.Note,
 		EntryTerm: n.entryTerm, Entry: n.entry, Replicates: n.replicates, Writing: n.stores.Writing,
 		Silent: n.failover.Yielding, Stored: n.stores.AwaitEntry, Heard: n.failover.Heard,

@@ -19,7 +19,7 @@ type frameClass uint8
 // the sender must handle.
 const (
 	classAdmin          frameClass = 4  // an adminRequest as JSON, for the leader
-	classLastIndex      frameClass = 5  // asks for the last index of the log
+	classLastIndex      frameClass = 5  // asks for the last index of the log; see reportLog
 	classMachineVersion frameClass = 6  // asks for upgrade.Versions.Report
 	classPast           frameClass = 7  // asks for the receiver's record of the sender
 	classStatus         frameClass = 8  // asks for the status as JSON; any body adds the selfCheck
@@ -44,7 +44,7 @@ type message struct {
 // must start its own.
 var messageHandlers = map[frameClass]func(*Node, message){
 	classAdmin:     func(n *Node, m message) { n.serveAdmin(m.body, m.respond) },
-	classLastIndex: func(n *Node, m message) { m.respond(n.lastIndexAnswer()) },
+	classLastIndex: (*Node).reportLog,
 	classMachineVersion: func(n *Node, m message) {
 		go func() { m.respond(n.versions.Report()) }() // a long entry must not delay probes
 	},

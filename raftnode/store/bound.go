@@ -145,3 +145,7 @@ func (s *Stores) RaiseBound(term, commit uint64) error {
 	}
 	return errors.Join(s.bound.record(next), s.checked.settle())
 }
+
+// RecordedCommit returns the highest commit index that RaiseBound has recorded, also before the
+// stores were opened. It is 0 if there is no usable record.
+func (s *Stores) RecordedCommit() uint64 { return s.bound.get().commit }

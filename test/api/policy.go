@@ -27,7 +27,10 @@ var project = policy{
 		"transport/resp/wire", "transport/socket", "transport/transporttest",
 	},
 	// A release empties this list.
-	added: map[string]string{},
+	added: map[string]string{
+		"raftnode/store.(*Stores).RecordedCommit": "a restarted node protects its committed entries",
+		"transport/peer.RaftConfig.AskLog":        "a follower detects a leader with another history",
+	},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",
 

@@ -47,6 +47,14 @@ type follower struct {
 // startFollower starts one whose log has some entries already.
 func startFollower(t *testing.T, log ...*raft.Log) *follower {
 	t.Helper()
+	return startConfiguredFollower(t, func(*follower, *peer.RaftConfig) {}, log...)
+}
+
+// startConfiguredFollower is like startFollower, and lets the test change the callbacks.
+func startConfiguredFollower(
+	t *testing.T, configure func(*follower, *peer.RaftConfig), log ...*raft.Log,
+) *follower {
+	t.Helper()
 	network := memnet.New()
 	f := &follower{t: t, machine: &lines{}, leader: startNode(t, network, "leader"), self: startNode(t, network, "follower")}
 	f.transport = peer.NewRaftTransport(f.leader.port, peer.RaftConfig{CurrentTerm: func() uint64 { return 1 }, Committed: func() uint64 { return 0 }})
@@ -73,7 +81,7 @@ func startFollower(t *testing.T, log ...*raft.Log) *follower {
 		}
 		return 0
 	}
-	transport := peer.NewRaftTransport(f.self.port, peer.RaftConfig{
+	callbacks := peer.RaftConfig{
 		CurrentTerm: func() uint64 { return 1 }, Committed: committed, Covered: func() (uint64, uint64) { return f.stores.NewestSnapshot() },
 		EntryTerm: func(index uint64) uint64 {
 			var entry raft.Log
@@ -82,7 +90,9 @@ func startFollower(t *testing.T, log ...*raft.Log) *follower {
 			}
 			return entry.Term
 		},
-	})
+	}
+	configure(f, &callbacks)
+	transport := peer.NewRaftTransport(f.self.port, callbacks)
 	if f.raft, err = raft.NewRaft(config, f.machine, f.stores.Log, f.stores.Stable, f.stores.Snapshots, transport); err != nil {
 		t.Fatal(err)
 	}
@@ -329,7 +339,7 @@ func TestAnotherTermThanTheSnapshotsIsRefused(t *testing.T) {
 		if f.append(2, 5, 1, 8, logOf(2, 6, 6)...) {
 			t.Error("a request was taken that names another term for the snapshot's last entry")
 		}
-		if f.append(2, 3, 2, 8, logOf(1, 4, 6)...) {
+		if sendAppend(3, 2, logOf(1, 4, 6))(f) {
 			t.Error("a request was taken whose entries contradict the snapshot")
 		}
 		f.wants(5, 2, 2, 2)

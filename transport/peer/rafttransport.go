@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -30,8 +31,9 @@ type RaftConfig struct {
 	// CurrentTerm gives the node's current Raft term; what jumps more than 2^32 terms ahead of it is refused. It is asked
 	// from before raft.NewRaft returns, so it must answer from what the stable store holds until then. Required.
 	CurrentTerm func() uint64
-	// Committed gives the highest log index that this node has and knows to be committed; a snapshot that goes no further is not installed again. It is asked from before
-	// raft.NewRaft returns and may answer 0 until then. Required.
+	// Committed returns the highest log index that this node has and knows to be committed, also from
+	// before a restart. Entries up to it are never overwritten, and a snapshot that goes no further
+	// is not installed. It is called from before raft.NewRaft returns. Required.
 	Committed func() uint64
 	// Covered gives the last entry of the newest snapshot on which this node's machine stands, 0 without one. It may be asked from before raft.NewRaft returns. nil means that there
 	// never is one.
@@ -49,8 +51,13 @@ type RaftConfig struct {
 	// it. If it is nil, requests are not compared with committed entries.
 	EntryTerm func(index uint64) uint64
 	// Entry returns the entry at a log index, or nil if this node's log does not have it. It is used
-	// to fill requests to followers that lag. If it is nil, Raft's limit on their entries applies.
+	// to fill requests to followers that lag, and to compare entries that arrive twice. If it is nil,
+	// Raft's limit on the entries of a request applies, and only terms are compared.
 	Entry func(index uint64) *raft.Log
+	// AskLog asks a leader for its last index, and for the term of its entry at an index. Each is 0
+	// if it is unknown. otherContent reports that both nodes have an entry there, with different data.
+	// It must return within an election timeout. If it is nil, only a leader's requests are compared.
+	AskLog func(leader Target, index uint64) (last, term uint64, otherContent bool)
 	// Writing reports that a write to this node's log is making progress. Heartbeats of the current
 	// leader do not wait for such a write. If it is nil, they do.
 	Writing func() bool
@@ -93,7 +100,8 @@ type RaftTransport struct {
 	screening sync.WaitGroup
 	outages   outages
 
-	divergedTerm uint64 // the leader of this term lacks a committed entry; guarded by turn
+	divergedTerm atomic.Uint64 // the leader of this term lacks a committed entry; set during a turn
+	replicated   atomic.Bool   // a leader has sent more than heartbeats since the start
 }
 
 var (

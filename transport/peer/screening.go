@@ -22,6 +22,7 @@ func (t *RaftTransport) screen(rpc raft.RPC) raft.RPCResponse {
 		return answerClosed
 	}
 	t.hear(rpc)
+	report := t.askLeader(rpc)
 	if response, answered := t.awaitTurn(rpc); answered {
 		return response
 	}
@@ -30,11 +31,11 @@ func (t *RaftTransport) screen(rpc raft.RPC) raft.RPCResponse {
 		t.config.Logger.Warn("a Raft request was refused", "reason", err)
 		return raft.RPCResponse{Error: err}
 	}
+	if err := t.checkHistory(rpc, report); err != nil {
+		return raft.RPCResponse{Error: err}
+	}
 	switch request := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
-		if err := t.checkHistory(request); err != nil {
-			return raft.RPCResponse{Error: err}
-		}
 		limitCommit(request)
 		if t.config.Covered != nil {
 			shorten(request, t.config.Covered)
