@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -57,6 +59,22 @@ type GapError struct {
 	Oldest string // the oldest position that is remembered; empty if the cluster was replaced
 }
 
+// newGapError returns the gap that a node has reported. If the node's position is before the
+// watch's, the log has gone back, and no other node has the events either.
+func newGapError(from, oldest string) *GapError {
+	if parsePositionIndex(oldest) < parsePositionIndex(from) {
+		return &GapError{From: from}
+	}
+	return &GapError{From: from, Oldest: oldest}
+}
+
+// parsePositionIndex returns the log index of a position such as 812-3, or 0 for other text.
+func parsePositionIndex(position string) uint64 {
+	digits, _, _ := strings.Cut(position, "-")
+	index, _ := strconv.ParseUint(digits, 10, 64)
+	return index
+}
+
 // Error implements error.
 func (e *GapError) Error() string {
 	if e.Oldest == "" {
@@ -69,7 +87,8 @@ func (e *GapError) Error() string {
 
 // Watch yields events until the context ends, over a connection of its own. When that breaks the watch goes on at another node where it was, without a gap and without
 // repeating itself. It ends with an error: the context's cause, or a [*GapError] when the caller was too slow or away for too long.
-// A move to another cluster, as after a restore, is a gap too.
+// A move to another cluster, as after a restore, is a gap too, and so is a position that is
+// ahead of the cluster.
 func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		ctx, cancel := context.WithCancelCause(ctx)
@@ -230,7 +249,7 @@ func (w *watch) subscribe(ctx context.Context, to *connection) error {
 		err = serverError(answer)
 	}
 	if hasCode(err, "TOOOLD") {
-		return &GapError{From: w.position(), Oldest: detailsOf(err).text("oldest")}
+		return newGapError(w.position(), detailsOf(err).text("oldest"))
 	}
 	if err == nil && w.position() == "" {
 		w.moveTo(mapOf(answer).text("position"))
@@ -252,7 +271,7 @@ func (w *watch) hand(push wire.Value, yield func(Event) bool) (more bool, err er
 		// Nodes of release 0.3 and older have the oldest position only in the message.
 		message := wire.Value{Type: wire.Error, Text: push.Elements[len(push.Elements)-1].Text}
 		oldest := cmp.Or(detailsOf(serverError(message)).text("oldest"), string(push.Elements[1].Text))
-		return true, &GapError{From: w.position(), Oldest: oldest}
+		return true, newGapError(w.position(), oldest)
 	}
 	return true, nil
 }

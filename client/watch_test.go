@@ -109,6 +109,27 @@ func TestAWatchTellsOfAGap(t *testing.T) {
 	})
 }
 
+// By the time another node answers, the new log may have passed the position and hide the gap.
+func TestWatchAheadOfClusterAsksNoOtherNode(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, _ *Session) {
+		subscriptions := 0
+		cluster.answer("EVENTS.SUBSCRIBE", func([]string) []byte {
+			subscriptions++
+			push := wire.AppendPushHeader(appendPairs("position", "100-0"), wire.RESP3, 3)
+			return appendRest(push, "events-lost", "99-7", `TOOOLD ahead {"oldest":"99-7"}`)
+		})
+		for event, err := range c.Watch(t.Context(), WatchOptions{From: "100-0"}) {
+			if gap, ok := errors.AsType[*GapError](err); !ok || *gap != (GapError{From: "100-0"}) {
+				t.Errorf("got %+v, %v", event, err)
+			}
+		}
+		if subscriptions != 1 {
+			t.Errorf("the watch subscribed %d times, want once", subscriptions)
+		}
+	})
+}
+
 // A consumer that takes its time does not cost the watch its connection, and one that stops leaves nothing behind.
 func TestASlowWatcher(t *testing.T) {
 	t.Parallel()

@@ -109,7 +109,8 @@ func laterOf(a, b command.Position) command.Position {
 // them, so that little is buffered for a slow client.
 //
 // Follow returns when ctx ends, send fails, the service stops or the node is cut off. It returns an
-// error if the node has discarded the events after the returned position.
+// error if the node has discarded the events after the returned position, or if that position is
+// ahead of the cluster.
 func (f *Feed) Follow(
 	ctx context.Context,
 	after command.Position,
@@ -118,6 +119,9 @@ func (f *Feed) Follow(
 ) (last command.Position, err error) {
 	ctx, cancel := f.service.standing(ctx)
 	defer cancel()
+	if err := f.service.checkPosition(ctx, ctx, after); err != nil {
+		return after, err
+	}
 	sub := f.subscribe(after, filter)
 	defer sub.unsubscribe()
 	for err == nil && sub.await(ctx) {

@@ -185,15 +185,21 @@ func (f *Following) Option() string {
 func (f *Following) wait(ctx context.Context, s *Service, _ uint64, client Client) command.Reply {
 	after := s.skipUnwanted(f.After, &f.Filter)
 	if f.BlockMs > 0 {
-		var cancel, end context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, milliseconds(f.BlockMs))
-		defer cancel()
+		var end context.CancelFunc
 		ctx, end = s.standing(ctx)
 		defer end()
 		if client.Listen() != nil {
 			return errGone()
 		}
 		defer client.Gone()
+	}
+	blocking, cancel := context.WithTimeout(ctx, milliseconds(f.BlockMs))
+	defer cancel()
+	if err := s.checkPosition(ctx, blocking, f.After); err != nil {
+		return Refusal(err)
+	}
+	if f.BlockMs > 0 {
+		ctx = blocking
 		after = s.pollFeed.awaitWanted(ctx, after, &f.Filter)
 	}
 	page, err := s.node.Events(ctx, after, f.Count, f.Filter.Wants, f.BlockMs > 0)
