@@ -39,6 +39,7 @@ func commands() []command {
 		{"pools", "[flags]", "judge who owns and who serves the keys of pools", poolsCommand},
 		{"compare", "[flags]", "the same faults for coordd, etcd, Redis and Redlock", compareCommand},
 		{"move", "[flags]", "switch locks between Redis and coordd under faults", moveCommand},
+		{"retries", "[flags]", "retry at another node, and hold until the fault heals", retriesCommand},
 		{
 			dependencies.Word, "[flags]", "hang and fail each file, stream and name lookup in turn",
 			dependencies.Command,
