@@ -19,20 +19,20 @@ const (
 	envExport envSyntax = "export"
 	// envPlain has only assignments.
 	envPlain envSyntax = "plain"
-	// envUncommented is envDefault as release 0.8 wrote it. It is kept, because a comment breaks
+	// envCommented is envDefault as release 0.9 wrote it. New files have no comment, because it breaks
 	// "export $(xargs <app.env)".
-	envUncommented envSyntax = "uncommented"
+	envCommented envSyntax = "commented"
 )
 
 var (
 	// envSyntaxChoices lists the values of --env-syntax.
 	envSyntaxChoices = []envSyntax{envDefault, envExport, envPlain}
-	envSyntaxes      = []envSyntax{envDefault, envExport, envPlain, envUncommented}
+	envSyntaxes      = []envSyntax{envDefault, envExport, envPlain, envCommented}
 )
 
 const (
 	exportLine = "_COORDD_SHELL=1 export COORDD_ENDPOINTS COORDD_TLS_CA COORDD_USER COORDD_PASSWORD"
-	// exportLineComment has no quotes, because xargs and some libraries parse them in comments too.
+	// exportLineComment precedes exportLine in envCommented.
 	exportLineComment = "# If a program rejects the next line, run coordd init with --env-syntax " +
 		"plain or export."
 )
@@ -65,10 +65,10 @@ func (e environment) text(syntax envSyntax) string {
 			fmt.Fprintln(&text, strings.ReplaceAll(assignment, escapedApostrophe, quotedApostrophe))
 		}
 	}
-	if syntax == envDefault {
+	if syntax == envCommented {
 		fmt.Fprintln(&text, exportLineComment)
 	}
-	if syntax == envDefault || syntax == envUncommented {
+	if syntax == envDefault || syntax == envCommented {
 		fmt.Fprintln(&text, exportLine)
 	}
 	return text.String()
@@ -101,9 +101,9 @@ func parseEnvironment(text string) (e environment, syntax envSyntax) {
 	}
 	switch {
 	case hasExportLine && hasComment:
-		return e, envDefault
+		return e, envCommented
 	case hasExportLine:
-		return e, envUncommented
+		return e, envDefault
 	case exported:
 		return e, envExport
 	}

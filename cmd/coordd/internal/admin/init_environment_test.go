@@ -12,8 +12,8 @@ import (
 )
 
 // Some dotenv libraries, such as godotenv, reject a file that has any other line.
-func TestEachLineOfEnvironmentIsAnAssignmentOrAComment(t *testing.T) {
-	accepted := regexp.MustCompile(`^(\w+=|#)`)
+func TestEachLineOfEnvironmentIsAnAssignment(t *testing.T) {
+	accepted := regexp.MustCompile(`^\w+=`)
 	text := newEnvironment([]string{"a:7379"}, "/ca.pem", resp.User{Name: "app"}).text(envDefault)
 	for line := range strings.Lines(text) {
 		if !accepted.MatchString(line) {
@@ -24,10 +24,10 @@ func TestEachLineOfEnvironmentIsAnAssignmentOrAComment(t *testing.T) {
 
 // envShapes match a whole file in each syntax.
 var envShapes = map[envSyntax]*regexp.Regexp{
-	envDefault:     regexp.MustCompile(`^(COORDD_.*\n){4}#.* --env-syntax .*\n_COORDD_SHELL=.*\n$`),
-	envUncommented: regexp.MustCompile(`^(COORDD_.*\n){4}_COORDD_SHELL=.*\n$`),
-	envExport:      regexp.MustCompile(`^(export COORDD_.*\n){4}$`),
-	envPlain:       regexp.MustCompile(`^(COORDD_.*\n){4}$`),
+	envCommented: regexp.MustCompile(`^(COORDD_.*\n){4}#.* --env-syntax .*\n_COORDD_SHELL=.*\n$`),
+	envDefault:   regexp.MustCompile(`^(COORDD_.*\n){4}_COORDD_SHELL=.*\n$`),
+	envExport:    regexp.MustCompile(`^(export COORDD_.*\n){4}$`),
+	envPlain:     regexp.MustCompile(`^(COORDD_.*\n){4}$`),
 }
 
 func requireSyntax(t *testing.T, dir string, syntax envSyntax, names ...string) {
@@ -71,7 +71,7 @@ func TestEnvSyntaxRefusesWithoutWriting(t *testing.T) {
 	dir := t.TempDir()
 	mustRefuse(t, dir, "a --env-syntax dotenv")
 	mustInit(t, dir, "a")
-	for _, value := range []string{"", "Plain", string(envUncommented)} {
+	for _, value := range []string{"", "Plain", string(envCommented)} {
 		mustRefuse(t, dir, "--env-syntax="+value)
 	}
 	original := readTree(t, dir)[appFile]
@@ -98,7 +98,8 @@ func TestPasswordChangeKeepsASyntaxChosenInAnEditor(t *testing.T) {
 		"last line a comment":  {[]string{lastLine, "# $0"}, envPlain},
 		"both lines deleted":   {[]string{lastLine, "", comment, "", `\n$`, ""}, envPlain},
 		"saved on Windows":     {[]string{lastLine, "", `\n`, "\r\n", `^`, "\ufeff"}, envPlain},
-		"only comment deleted": {[]string{comment, ""}, envUncommented},
+		"only comment deleted": {[]string{comment, ""}, envDefault},
+		"unedited":             {nil, envCommented},
 		"export added":         {[]string{lastLine, "", `(?m)^COORDD`, "export $0"}, envExport},
 	} {
 		for _, runBetween := range []bool{false, true} {
@@ -106,7 +107,7 @@ func TestPasswordChangeKeepsASyntaxChosenInAnEditor(t *testing.T) {
 			mustInit(t, dir, "a")
 			setPasswords(t, dir, "it's")
 			mustInit(t, dir, "")
-			text := readTree(t, dir)[appFile]
+			text := withCommentOfRelease09(readTree(t, dir)[appFile])
 			for i := 0; i < len(c.edits); i += 2 {
 				text = regexp.MustCompile(c.edits[i]).ReplaceAllString(text, c.edits[i+1])
 			}
@@ -141,6 +142,27 @@ func TestPrintedCommandExportsOperatorSettingsInEverySyntax(t *testing.T) {
 		got, err := exec.CommandContext(t.Context(), "sh", "-c", script).CombinedOutput()
 		if err != nil || string(got) != password+"\n" {
 			t.Errorf("%s prints %q, %v", script, got, err)
+		}
+	}
+}
+
+func withCommentOfRelease09(text string) string {
+	return strings.Replace(text, exportLine, exportLineComment+"\n"+exportLine, 1)
+}
+
+func TestNewEnvironmentCanBeSplitIntoWords(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip(err)
+	}
+	dir := t.TempDir()
+	mustInit(t, dir, "a")
+	for name, user := range map[string]string{appFile: "app", operatorFile: "ops"} {
+		for _, load := range []string{`export $(xargs <"$0")`, `export $(cat "$0")`, `eval $(cat "$0")`} {
+			got, err := exec.CommandContext(t.Context(), "sh", "-ec", load+"; printenv COORDD_USER",
+				filepath.Join(dir, name)).CombinedOutput()
+			if err != nil || string(got) != user+"\n" {
+				t.Errorf("%s with %s prints %q, %v", load, name, got, err)
+			}
 		}
 	}
 }

@@ -153,6 +153,10 @@ func (f *folder) clientSteps(s *steps) {
 			"A load balancer and Prometheus need the current hosts.",
 			f.path(appFile), f.path(clientsAuthority+".pem"))
 	}
+	if _, syntax := f.existingEnvironment(appFile); syntax == envDefault {
+		s.sayf("If a program rejects the last line of %s, run coordd init with\n"+
+			"--env-syntax plain or export.", f.path(appFile))
+	}
 	if !f.isNew {
 		s.sayf("If the passwords of proxies, backup jobs or Prometheus have changed, update those too.")
 	}

@@ -356,7 +356,7 @@ func TestInitMovesAllNodes(t *testing.T) {
 
 // shellOnly converts operator.env or app.env to the form of releases up to 0.7.
 func shellOnly(text string) string {
-	assignments, _, _ := strings.Cut(text, exportLineComment)
+	assignments, _, _ := strings.Cut(text, exportLine)
 	return strings.ReplaceAll(assignments, "COORDD_", "export COORDD_")
 }
 
@@ -489,6 +489,7 @@ func asRelease05(t *testing.T, dir, record string) {
 		case usersFile:
 			writeFile(t, dir, name, tree[usersFile])
 		case configFile:
+			content = strings.Replace(content, tomlLine("tokens-from-clock", true), "", 1)
 			writeFile(t, dir, name, strings.TrimPrefix(content, header(settingsFile)))
 		case settingsFile, valuesFile, ignoreFile:
 			if err := os.Remove(filepath.Join(dir, name)); err != nil {
