@@ -36,7 +36,7 @@ var rooms = []room{
 	{"transport/native",
 		[]string{
 			"transport", "transport/resp/wire", "fsm", "internal/inspection", "internal/access",
-			"internal/syncutil",
+			"internal/syncutil", "internal/tokenscale",
 		},
 		nil, "native commands are read in one place for every door, so that place knows none of them"},
 	{"transport/resp/wire", nil, only,
@@ -48,6 +48,7 @@ var rooms = []room{
 	},
 	{"raftnode", []string{"raftnode", "fsm", "ring", "transport", "transport/peer",
 		"internal/advice", "internal/checkedjson", "internal/durable", "internal/freeport",
+		"internal/tokenscale",
 		"internal/dial", "internal/inspection", "internal/logqueue", "internal/syncutil"}, nil,
 		"a node knows no door: the doors know it, through package transport"},
 	{"raftnode/internal/request", []string{"fsm/command"}, only,
