@@ -150,6 +150,7 @@ func goldenLog(t *testing.T) []byte {
 		s.step()
 	}
 	s.seal(command.SessionOpenEarly{SecretHash: scenarioSecret, TTLMilliseconds: 80_000, EarlyMilliseconds: 2000})
+	s.seal(command.RaiseTokens{Above: 22_000_000_000_000}, command.TokenInfo{})
 	s.fillPolicyTables()
 	s.fillMoveTable()
 	s.fillHoldTables()

@@ -69,6 +69,7 @@ type entryContext struct {
 
 	observed     []PoolObservation
 	usersChanged bool
+	raiseAbove   command.Token // the highest RaiseTokens so far
 
 	reusable bool // whoever got the events is done with them
 }
@@ -105,6 +106,7 @@ func (c *entryContext) reset() {
 	}
 	c.reusable, c.fatal, c.observed, c.usersChanged = false, nil, nil, false
 	c.crowded, c.long, c.longWork, c.told, c.swept = nameKey{}, nil, 0, 0, 0
+	c.raiseAbove = 0
 }
 
 // grant notes that a name got an owner.
@@ -163,6 +165,7 @@ func (h *Machine) ApplyDraft(index, term uint64, data []byte) Draft {
 	defer m.mu.Unlock()
 	m.running = 0
 	m.tracer.reset()
+	m.tracer.TokenBase = m.state.tokenBase
 	entry, err := m.decoder.Decode(data)
 	defer m.decoder.Reset()
 	var unknown *command.UnknownFormatError
@@ -228,6 +231,7 @@ func (m *machine) run(entry command.Entry, replies []command.Reply) error {
 		}
 	}
 	m.reclaim(len(entry.Commands))
+	m.applyTokenRaise()
 	return nil
 }
 

@@ -108,7 +108,7 @@ func (s *scenario) fillPolicyTables() {
 	}
 	for partition := range uint32(5) {
 		ready.Partitions = append(ready.Partitions,
-			command.Release{Partition: partition, Token: command.Token(s.index - 1)})
+			command.Release{Partition: partition, Token: s.machine.LastToken() - 1})
 	}
 	s.seal(ready)
 	// A hand-over that delays others leaves a drain timeout.

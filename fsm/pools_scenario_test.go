@@ -81,12 +81,14 @@ func (s *scenario) fillPoolTables() (last func(index uint64) []command.Op) {
 	s.seal(command.SessionOpen{SecretHash: scenarioSecret, TTLMilliseconds: 70_000}, command.PoolCreate{Pool: "filled", Partitions: 2, Settings: command.PoolSettings{Drain: 100}})
 	member := command.PoolMember{Pool: "filled", Worker: "w", Session: command.SessionID{Index: s.index}, SecretHash: scenarioSecret}
 	s.seal(command.PoolPin{Pool: "filled", Partition: 1, Worker: "w"}, command.PoolJoin{Member: member, Weight: 1})
-	joined := command.Token(s.index)
+	joined := s.machine.LastToken()
 	// What is given back in the entry in which it was granted is granted again only in the next.
 	return func(index uint64) []command.Op {
 		return []command.Op{
 			command.PoolAcknowledge{Member: member, Releases: []command.Release{{Partition: 0, Token: joined}}},
-			command.PoolAcknowledge{Member: member, Releases: []command.Release{{Partition: 0, Token: command.Token(index)}}},
+			command.PoolAcknowledge{Member: member, Releases: []command.Release{
+				{Partition: 0, Token: command.Token(s.machine.state.tokenBase + index)},
+			}},
 		}
 	}
 }

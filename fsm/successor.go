@@ -6,6 +6,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/table"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // quietSetting holds the instant until which a restored cluster grants nothing.
@@ -48,6 +49,10 @@ func (h *Machine) SuccessorWith(succession Succession) (*Machine, error) {
 	s := next.state
 	s.index, s.term, s.now, s.clockOffset = index, 1, old.now, old.clockOffset
 	s.revision = old.revision
+	if old.atLeast(versions.Retries) && succession.UnixMs != 0 {
+		// A recovery from this very state adds the time since its index was chosen to its tokens.
+		s.clockOffset = succession.UnixMs - int64(s.now)
+	}
 	e := next.begin(command.Position{Index: index}, command.Request{})
 	copyRows(s.versions, old.versions)
 	copyRows(s.settings, old.settings)

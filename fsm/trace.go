@@ -11,6 +11,8 @@ import "github.com/coordd/coordd/fsm/command"
 type Trace struct {
 	Steps    []TraceStep
 	Requests []TraceRequest // in the order of their steps
+	// TokenBase is the token of the entry's grants minus its index.
+	TokenBase uint64
 }
 
 // A script may loop over a few keys until its budget ends. No lock script comes near these limits.

@@ -61,7 +61,9 @@ func restartWithJoin(c *clustertest.Cluster, i int, others ...int) {
 func wantSuspended(t *testing.T, c *clustertest.Cluster, nodes ...int) {
 	t.Helper()
 	for _, i := range nodes {
-		for _, op := range []command.Op{lease("job", "copy", time.Hour), command.SessionKeepAlive{}} {
+		for _, op := range []command.Op{
+			lease("job", "copy", time.Hour), command.SessionKeepAlive{}, command.RaiseTokens{Above: 1 << 52},
+		} {
 			_, err := c.Try(i, op)
 			wantError(t, err, "restored copy")
 		}

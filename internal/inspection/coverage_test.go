@@ -201,7 +201,7 @@ func TestReplayedEntriesAreNotCountedTwice(t *testing.T) {
 		if err := holds.Load("owner", data); err != nil {
 			t.Fatal(err)
 		}
-		holds.Restored(test.snapshot)
+		holds.Restored(test.snapshot, command.Token(test.snapshot))
 		for _, e := range test.log {
 			_ = holds.Apply(e)
 		}

@@ -27,6 +27,9 @@ type Entry struct {
 	ClockOffset int64
 }
 
+// token returns the token of the entry's grants.
+func (e *Entry) token() command.Token { return command.Token(e.Trace.TokenBase + e.Index) }
+
 // Holds follows the holds of all locks through the log, keeps their history and detects overruns.
 // Every node reaches the same conclusions from the same entries, but knows only its own clients.
 // It is safe for concurrent use.
@@ -73,7 +76,7 @@ func (h *Holds) Apply(entry Entry) (err error) {
 	defer h.mu.Unlock()
 	defer func() {
 		if cause := recover(); cause != nil {
-			h.knowledge, h.trials = knowledge{missed: command.Token(entry.Index)}, trials{}
+			h.knowledge, h.trials = knowledge{missed: entry.token()}, trials{}
 			err = fmt.Errorf("log index %d: %v\n%s", entry.Index, cause, debug.Stack())
 		}
 	}()
@@ -106,7 +109,7 @@ func (h *Holds) Apply(entry Entry) (err error) {
 func (h *Holds) replayed(entry *Entry) bool {
 	order := cmp.Compare(entry.Index, h.index)
 	if times := cmp.Compare(entry.Now, h.now); times != 0 && times != order {
-		h.knowledge = knowledge{missed: command.Token(entry.Index - 1)}
+		h.knowledge = knowledge{missed: entry.token() - 1}
 		return false
 	}
 	h.replaying = order <= 0
@@ -116,13 +119,13 @@ func (h *Holds) replayed(entry *Entry) bool {
 // Restored must be called when a snapshot with that last index replaces the state. If entries were
 // skipped, it stops following the current holds, which they may have ended, and the records are
 // complete only from the next entry on. The history and the overruns stay.
-func (h *Holds) Restored(index uint64) {
+func (h *Holds) Restored(index uint64, lastToken command.Token) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if index <= h.index {
 		return
 	}
-	h.index, h.replaying, h.since, h.missed = index, false, 0, command.Token(index)
+	h.index, h.replaying, h.since, h.missed = index, false, 0, lastToken
 	for r := range h.records.queues[stageOverrun].all {
 		h.records.unindex(r)
 	}
@@ -196,7 +199,7 @@ func (h *Holds) written(step *fsm.TraceStep, members []fsm.TraceStep) (held bool
 			}
 		}
 	}
-	if step.Type == 0 && !held && uint64(step.Token) == h.entry.Index {
+	if step.Type == 0 && !held && step.Token == h.entry.token() {
 		identity := hashBytes(step.Value)
 		if expired && h.retaken(key, identity) || step.IfAbsent || h.request.acquires(key, identity) {
 			h.begin(step, key, step.Value, identity, nil)
@@ -250,7 +253,7 @@ func (h *Holds) begin(
 	step *fsm.TraceStep, key keyHash, holder []byte, identity uint64, fields []command.FieldValue,
 ) {
 	r := h.records.create(step.Name, key)
-	r.Hold.Token, r.Hold.Since, r.Hold.Client = command.Token(h.entry.Index), h.entry.Now, h.caller()
+	r.Hold.Token, r.Hold.Since, r.Hold.Client = h.entry.token(), h.entry.Now, h.caller()
 	r.Hold.Holder = append(r.Hold.Holder, clip(holder, MaxHolderBytes)...)
 	r.Identity, r.Call, r.written = identity, h.request.fingerprint(), h.request.number
 	r.KeyToken, r.Of, r.Fields = step.Token, step.Type, fields

@@ -81,6 +81,7 @@ func newTestCluster(t testing.TB) *testCluster {
 		c.connect(lane, strings.Trim(name, "23XYZ"))
 	}
 	c.apply("A", command.RaiseVersion{Version: fsm.NewestVersion})
+	c.apply("A", command.RaiseTokens{Above: 101}) // so that no index passes for a token
 	return c
 }
 
@@ -122,7 +123,7 @@ func (c *testCluster) restart(node int, how string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	holds.Restored(c.index)
+	holds.Restored(c.index, c.machine.LastToken())
 }
 
 func (c *testCluster) restartAll(how string) {
@@ -444,7 +445,8 @@ func TestNativeOverruns(t *testing.T) {
 	}
 	t.Run("lease", func(t *testing.T) {
 		c := newTestCluster(t)
-		hold := command.HoldRef{Token: command.Token(c.apply("A", lease).Index)}
+		c.apply("A", lease)
+		hold := command.HoldRef{Token: c.machine.LastToken()}
 		c.run("1s; B lock k bb")
 		c.apply("A", command.HoldRenew{Name: "k", Hold: hold})
 		c.wantOverruns("@A renew 500 bb@B")
@@ -485,7 +487,7 @@ func TestSnapshotKeepsOverrunsAndForgetsExpiredHolds(t *testing.T) {
 	c := newTestCluster(t)
 	c.run("A lock j aa; " + handedOver + "A release k aa; B DEL j")
 	for i := range c.nodes {
-		c.nodes[i].Holds.Restored(c.index + 1)
+		c.nodes[i].Holds.Restored(c.index+1, c.machine.LastToken()+1)
 	}
 	c.index++
 	c.run("1s; A release j aa")
@@ -504,8 +506,8 @@ func TestHistoryOfRedisLock(t *testing.T) {
 	for _, h := range c.ask("k").Holds {
 		got += fmt.Sprintln(describe(h.Hold), h.Token, h.Ended-h.Since, h.TTLMs, h.Reason+h.Actor+h.Why)
 	}
-	want := "b5@B 12 1 500 forcedopsstuck\na4@A 9 1 500 overwritten\na3@A 7 1000 0 deleted\n" +
-		"aa@A 5 20 500 released\nbb@B 3 100 500 released\naa@A 2 500 500 expired\n"
+	want := "b5@B 112 1 500 forcedopsstuck\na4@A 109 1 500 overwritten\na3@A 107 1000 0 deleted\n" +
+		"aa@A 105 20 500 released\nbb@B 103 100 500 released\naa@A 102 500 500 expired\n"
 	if got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}

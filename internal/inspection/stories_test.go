@@ -118,7 +118,7 @@ func (s *story) request(worker int, run *jobRun, pattern string, native command.
 		native = s.parse(words)
 	}
 	s.send(uint64(101+worker), native)
-	run.requests = append(run.requests, command.Token(s.index))
+	run.requests = append(run.requests, s.machine.LastToken())
 	s.note("connection %d, %s: %v", worker, run.value, words)
 }
 
@@ -172,7 +172,7 @@ func (s *story) disturb() {
 	switch node, event := s.random.IntN(len(s.nodes)), s.random.IntN(80); {
 	case s.down[node]:
 		s.down[node] = false
-		s.nodes[node].Holds.Restored(s.index)
+		s.nodes[node].Holds.Restored(s.index, s.machine.LastToken())
 		s.note("node %d gets a snapshot", node)
 	case s.down[1-node]:
 	case event == 0:
@@ -184,6 +184,9 @@ func (s *story) disturb() {
 	case event == 2:
 		s.down[node] = true
 		s.note("node %d falls behind", node)
+	case event == 3:
+		s.send(0, command.RaiseTokens{Above: s.machine.LastToken() + 1e6})
+		s.note("tokens are raised")
 	}
 }
 
@@ -194,8 +197,9 @@ func (c *testCluster) flood(holds int, name func(i int) string) {
 		c.index++
 		entry := cycle(name(i), value, fsm.ReasonDeleted)
 		entry.Index, entry.Now, entry.ClockOffset = c.index, c.now, c.offset
+		entry.Trace.TokenBase = uint64(c.machine.LastToken()) - c.machine.AppliedIndex()
 		for j := range entry.Trace.Steps {
-			entry.Trace.Steps[j].Token, entry.Trace.Steps[j].Deadline = command.Token(c.index), c.now+500
+			entry.Trace.Steps[j].Token, entry.Trace.Steps[j].Deadline = entry.token(), c.now+500
 		}
 		for _, node := range c.nodes {
 			if err := node.Holds.Apply(entry); err != nil {

@@ -31,6 +31,9 @@ type Survivor struct {
 	Index, Term uint64
 	// Reached is the highest index that the node provably had. It exceeds Index if entries are lost.
 	Reached uint64
+	// Raised is the highest token to which the intact entries that ReadNodeUntil leaves out have
+	// raised the tokens, or 0.
+	Raised uint64
 	// Damage describes the damage that cost a snapshot or entries, one piece per line. It may be nil.
 	Damage error
 }
@@ -101,6 +104,9 @@ func (r Replay) readNode(dir string, until uint64) (survivor Survivor, err error
 			return survivor, fmt.Errorf("%s: the entries up to %d have been compacted; the newest "+
 				"snapshot ends with entry %d", dir, until, newest.Index)
 		}
+	}
+	if until < survivor.Index {
+		survivor.Raised = findHighestRaise(stores, until+1, survivor.Index)
 	}
 	return survivor, replay(survivor.State, stores, begin.Index+1, min(until, survivor.Index))
 }

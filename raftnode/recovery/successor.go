@@ -1,26 +1,21 @@
 package recovery
 
 import (
-	"fmt"
 	"io"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/tokenscale"
 	"github.com/coordd/coordd/raftnode/datadir"
 )
 
 const (
 	// MaxTokenFloor leaves room for 2^52 more tokens below 2^53, above which programs that store
 	// numbers as floating point lose precision.
-	MaxTokenFloor = 1 << 52
-	// tokenMargin is the gap between the operator's floor and the first token. It must exceed the
-	// number of tokens that the former cluster granted after the highest one seen in a database.
-	tokenMargin = 1_000_000
+	MaxTokenFloor = tokenscale.MaxFloor
 	// minQuiet must exceed the TTL of typical Redis locks, because the state does not contain the
 	// locks that were acquired after it was saved.
 	minQuiet = time.Minute
-	// clockTolerance is how far this machine's clock may be behind the cluster's.
-	clockTolerance = time.Minute
 )
 
 // Options configure how a new cluster replaces the former one.
@@ -32,6 +27,8 @@ type Options struct {
 	// Reached is the highest log index that the former cluster is known to have had, if the state
 	// lacks its last entries. Those entries may have granted tokens, so new tokens start above it.
 	Reached uint64
+	// Raised is the highest token to which those entries are known to have raised the tokens, or 0.
+	Raised uint64
 	// Quiet is how long the new cluster grants nothing after it starts. A negative value selects the
 	// longest lease in the state, but at least a minute.
 	Quiet time.Duration
@@ -78,26 +75,7 @@ func WriteSeed(dir string, former *fsm.Machine, options Options) (Plan, error) {
 	})
 }
 
-// lastToken returns the token above which the new cluster starts.
-func lastToken(former *fsm.Machine, options Options) (uint64, error) {
-	if options.TokenFloor > MaxTokenFloor {
-		return 0, fmt.Errorf("a token floor is at most %d", uint64(MaxTokenFloor))
-	}
-	if options.TokenFloor > 0 {
-		return max(options.TokenFloor, options.Reached) + tokenMargin, nil
-	}
-	then := time.UnixMilli(int64(former.Now()) + former.ClockOffset())
-	if options.Now.Before(then.Add(-clockTolerance)) {
-		return 0, fmt.Errorf("this machine's clock (%s) is behind the time of the state (%s): set the "+
-			"clock, which determines the first token, or give a token floor",
-			options.Now.UTC().Format(time.RFC3339), then.UTC().Format(time.RFC3339))
-	}
-	token := clockToken(former, options.Reached, then, options.Now)
-	if options.Reached > 0 {
-		token = max(token, options.Reached+tokenMargin)
-	}
-	return token, nil
-}
-
 // Above returns an empty state whose tokens start above floor.
-func Above(floor uint64) (*fsm.Machine, error) { return fsm.New().Successor(floor+tokenMargin, 0) }
+func Above(floor uint64) (*fsm.Machine, error) {
+	return fsm.New().Successor(floor+tokenscale.Margin, 0)
+}

@@ -1,35 +1,92 @@
 package recovery
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/tokenscale"
+	"github.com/coordd/coordd/raftnode/store"
+	"github.com/hashicorp/raft"
 )
 
-// Lua prints numbers with 14 significant digits, so scripts cannot distinguish longer tokens. Unix
-// time in microseconds has 16 digits. The number of 10 µs steps since 2020 has 14 until the year
-// 2051, and stays above the tokens of a cluster that writes fewer than 100,000 log entries per
-// second.
 const (
-	shortTokenStep = 10 * time.Microsecond
-	// shortTokenVersion is the first machine version that releases which always use microseconds
-	// cannot restore. A state of an older version may already have had a successor with such tokens.
+	// shortTokenVersion is the first machine version that releases which always use Unix time in
+	// microseconds cannot restore. An older state may already have had a successor with such tokens.
 	shortTokenVersion = 8
+	// elapsedTokenVersion is the first machine version that releases which use microseconds for a
+	// state that is ahead of the clock cannot restore.
+	elapsedTokenVersion = 14
+	// firstMicrosecondToken is the first token with as many digits as Unix time in microseconds.
+	firstMicrosecondToken = 1e15
+	// clockTolerance is how far this machine's clock may be behind the cluster's.
+	clockTolerance = time.Minute
 )
 
-var shortTokenEpoch = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
-
-func shortToken(at time.Time) uint64 {
-	return uint64(max(at.Sub(shortTokenEpoch)/shortTokenStep, 0))
+// lastToken returns the token above which the new cluster starts. Without a floor, the rule depends
+// only on the state, so that a later restore of the same state always starts higher.
+func lastToken(former *fsm.Machine, options Options) (uint64, error) {
+	if options.TokenFloor > MaxTokenFloor {
+		return 0, fmt.Errorf("a token floor is at most %d", uint64(MaxTokenFloor))
+	}
+	last := max(uint64(former.LastToken()), options.Raised)
+	var dropped uint64 // bounds the tokens of dropped entries
+	if options.Reached > 0 {
+		dropped = last + options.Reached - former.AppliedIndex()
+	}
+	if options.TokenFloor > 0 {
+		return max(options.TokenFloor, dropped) + tokenscale.Margin, nil
+	}
+	then, now := time.UnixMilli(int64(former.Now())+former.ClockOffset()), options.Now
+	if now.Before(then.Add(-clockTolerance)) {
+		return 0, fmt.Errorf("this machine's clock (%s) is behind the time of the state (%s): set the "+
+			"clock, which determines the first token, or give a token floor",
+			now.UTC().Format(time.RFC3339), then.UTC().Format(time.RFC3339))
+	}
+	if former.Version() >= elapsedTokenVersion {
+		return extrapolateToken(last, dropped, then, now), nil
+	}
+	token := uint64(now.UnixMicro())
+	if former.Version() >= shortTokenVersion && max(last, dropped) < tokenscale.At(then) {
+		token = tokenscale.At(now)
+	}
+	if dropped > 0 {
+		token = max(token, dropped+tokenscale.Margin)
+	}
+	return token, nil
 }
 
-// clockToken returns the token above which a successor starts if no floor is given. The scale
-// depends only on the state, so that a later restore of the same state always starts higher. then
-// is the time of the state, and reached is Options.Reached.
-func clockToken(former *fsm.Machine, reached uint64, then, now time.Time) uint64 {
-	reached = max(reached, former.AppliedIndex())
-	if former.Version() >= shortTokenVersion && reached < shortToken(then) {
-		return shortToken(now)
+// extrapolateToken returns the highest token that a cluster can have reached by now, if it was at
+// last at the time then, and is known to have reached dropped.
+func extrapolateToken(last, dropped uint64, then, now time.Time) uint64 {
+	token := max(tokenscale.At(now), last+tokenscale.Steps(now.Sub(then)))
+	if last >= firstMicrosecondToken { // an older backup of this cluster restores to microseconds
+		token = max(token, uint64(now.UnixMicro()))
 	}
-	return uint64(now.UnixMicro())
+	// The result must exceed all known tokens and grow with time, also on a clock that is behind the
+	// state's. Counting milliseconds does that without a margin that would outrank the next restore.
+	gap := now.Sub(then.Add(-clockTolerance)).Milliseconds() + 1
+	return max(token, max(last, dropped)+uint64(gap))
+}
+
+// findHighestRaise returns the highest token to which the entries from first to last raise the
+// tokens, or 0. It skips entries that cannot be read, because a recovery must get past them.
+func findHighestRaise(stores *store.Salvage, first, last uint64) (highest uint64) {
+	for index := first; index <= last; index++ {
+		stored, err := stores.Entry(index)
+		if err != nil || stored.Type != raft.LogCommand {
+			continue
+		}
+		entry, err := command.DecodeEntry(stored.Data)
+		if err != nil {
+			continue
+		}
+		for _, c := range entry.Commands {
+			if raise, ok := c.Op.(command.RaiseTokens); ok {
+				highest = max(highest, uint64(raise.Above))
+			}
+		}
+	}
+	return highest
 }

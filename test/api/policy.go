@@ -30,6 +30,13 @@ var project = policy{
 	added: map[string]string{
 		"raftnode/store.(*Stores).RecordedCommit": "a restarted node protects its committed entries",
 		"transport/peer.RaftConfig.AskLog":        "a follower detects a leader with another history",
+
+		"fsm.(*Machine).LastToken":          "nodes and recoveries need the token after a raise",
+		"fsm.Trace.TokenBase":               "internal/inspection needs the token of an entry",
+		"fsm/command.RaiseTokens":           "it is the op of COORDD.RAISETOKENS",
+		"fsm/command.TokenInfo":             "it is the op of COORDD.TOKENS",
+		"raftnode/recovery.Options.Raised":  "coordd recover must start above a dropped raise",
+		"raftnode/recovery.Survivor.Raised": "coordd recover must start above a dropped raise",
 	},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",

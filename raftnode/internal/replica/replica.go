@@ -181,7 +181,7 @@ func (r *Replica) Restore(source io.ReadCloser) error {
 	r.Changes.publish(nil)
 	r.Metrics.Locks.Restored()
 	r.Origins.Reset()
-	r.Holds.Restored(r.Machine.AppliedIndex())
+	r.Holds.Restored(r.Machine.AppliedIndex(), r.Machine.LastToken())
 	r.Progress.reset(r.Machine.AppliedIndex(), r.Machine.Now())
 	r.Waiters.notifyAll()
 	r.Replay.reset()

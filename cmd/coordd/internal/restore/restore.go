@@ -11,6 +11,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/tokenscale"
 	"github.com/coordd/coordd/raftnode/datadir"
 	"github.com/coordd/coordd/raftnode/recovery"
 )
@@ -73,8 +74,8 @@ type seeder struct {
 	replace    bool
 	rename     bool
 	dryRun     bool
-	// reached is the last log index of the former cluster, if entries are dropped.
-	reached uint64
+	// These are the fields of recovery.Options for dropped entries.
+	reached, raised uint64
 }
 
 func newSeeder(command options.Command, replace bool) *seeder {
@@ -121,7 +122,7 @@ func (s *seeder) source(
 func (s *seeder) prepare(env *cli.Env, former *fsm.Machine) error {
 	wanted := recovery.Options{
 		TokenFloor: s.tokenFloor, Quiet: s.grantAfter.Value, Now: time.Now(), Replace: s.replace,
-		Reached: s.reached,
+		Reached: s.reached, Raised: s.raised,
 	}
 	if !s.set.Given("grant-after") {
 		wanted.Quiet = -1
@@ -223,7 +224,7 @@ func (s *seeder) recoverFrom(
 	}
 	if kept := cmp.Or(until, survivor.Index); kept < survivor.Reached {
 		_, _ = fmt.Fprintf(env.Stdout, "entries %d to %d are dropped\n", kept+1, survivor.Reached)
-		s.reached = survivor.Reached
+		s.reached, s.raised = survivor.Reached, survivor.Raised
 	}
 	if survivor.Index < survivor.Reached {
 		_, _ = fmt.Fprintln(env.Stdout, "later entries may be lost too; another node may have more")
@@ -249,22 +250,24 @@ func (s *seeder) recoverFrom(
 const droppedLocks = "the dropped entries may have granted locks that are still held: set " +
 	"--grant-after to the longest TTL that clients use, or to 0s if all clients are stopped"
 
-// luaExactTokens is the first number that Lua prints rounded.
-const luaExactTokens = 1e14
-
 // warnAboutTokens prints how fencing can fail after a restore. floor is 0 if none was given.
 func warnAboutTokens(out io.Writer, floor, lastToken uint64) {
 	warn := func(text string) { _, _ = fmt.Fprintln(out, "warning:", text) }
+	warn(fmt.Sprintf("compare %d with the highest token of your guards (SELECT max(token) FROM "+
+		"coordd_fence). If theirs is higher, make sure that no other cluster serves these locks, and "+
+		"run \"coordd tokens raise --above TOKEN\" on the new cluster before clients return", lastToken))
 	if floor > 0 {
 		warn("--token-floor is trusted as given. If a higher token was ever granted, for example " +
 			"after an earlier restore, tokens go back and guards refuse the new holders. Read the " +
 			"floor from the guards now")
 	}
-	if lastToken >= luaExactTokens {
+	if lastToken >= tokenscale.FirstLong {
 		warn("tokens will have more than 14 digits, which Lua rounds in tostring, .. and cjson. " +
-			"Scripts must pass them on as integers or use string.format('%d'); --token-floor gives " +
-			"shorter ones. Take a new backup, because an older one can make tokens go back unless " +
-			"it is restored with --token-floor")
+			"Scripts must pass them on as integers or use string.format('%d')")
+	}
+	if lastToken > tokenscale.At(time.Now())+tokenscale.Margin {
+		warn("tokens will be ahead of the clock. Take a new backup, because an earlier backup or a " +
+			"reinstall can make tokens go back unless it gets --token-floor")
 	}
 	warn("counters in keys go back to their values in this state. That includes the fencing " +
 		"tokens that libraries count themselves, such as those of Redisson's RFencedLock: raise " +
