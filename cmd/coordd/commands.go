@@ -71,6 +71,7 @@ func init() {
 		{"Repair a cluster", []subcommand{
 			{"restore", restore.Command.Summary, restore.Run},
 			{"recover", restore.RecoverCommand.Summary, restore.RunRecover},
+			{"tokens", admin.TokensCommand.Summary, admin.RunTokens},
 			{"unretire", restore.UnretireCommand.Summary, restore.RunUnretire},
 			{"debug", admin.DebugCommand.Summary, admin.RunDebug},
 			{"inspect", inspectCommand.Summary, runInspect},

@@ -108,6 +108,7 @@ func runComplete(ctx context.Context, env *cli.Env, arguments []string) error {
 
 // actions are the words that some subcommands take first.
 var actions = map[string][]string{
+	"tokens":     {"raise"},
 	"members":    admin.MembersActions,
 	"config":     {"check"},
 	"sessions":   {"list", "info", "kill"},

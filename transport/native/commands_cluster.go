@@ -28,6 +28,17 @@ var clusterCommands = map[string]spec{
 		"[node-id]",
 		"Transfers Raft leadership to another voter; for operators.",
 	},
+	"COORDD.TOKENS": {
+		1, roleReader, addsNothing, fastRead, noNames, parseTokens,
+		"",
+		"Returns the number that new fencing tokens exceed, and the token of the cluster's clock.",
+	},
+	"COORDD.RAISETOKENS": {
+		-2, roleOperator, addsNothing, admin, noNames, parseRaiseTokens,
+		"CLOCK|token [AHEAD] [CLUSTER id]",
+		"Raises new fencing tokens to the clock, or a million above a token; for operators. It " +
+			"cannot be undone. A token that is ahead of the clock needs AHEAD.",
+	},
 	"MOVE.CREATE": {
 		-5, roleOperator, addsNothing, admin, noNames, parseMoveCreate,
 		"name redis-address database prefix [prefix ...]",

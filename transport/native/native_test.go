@@ -46,6 +46,7 @@ var good = []string{
 	"LOCK.INSPECT job", "LOCK.TOP BY name DESC KIND hash CONTENDED MATCH * CURSOR 1,2:a COUNT 9",
 	"SESSION.LIST ORIGINS", "SESSION.INFO 1-0 ORIGINS", "COORDD.METRICS WINDOW 3600000",
 	"COORDD.NODES", "COORDD.RATES", "COORDD.WHOAMI", "COORDD.TRANSFER n2",
+	"COORDD.TOKENS", "COORDD.RAISETOKENS CLOCK", "COORDD.RAISETOKENS 7 AHEAD CLUSTER c",
 	"MOVE.CREATE m redis://r 3 a: b:", "MOVE.INFO m", "MOVE.BEGIN m", "MOVE.PUT m 7 900 SET a:1 v",
 	"MOVE.FLIP m 7 9 coordd", "MOVE.DELETE m 7", "MOVE.STAGE m 7 p", "MOVE.TAKE m 7 9",
 }
@@ -56,7 +57,8 @@ var fixed = map[string]bool{
 	"ELECTION.CANDIDATES": true, "POOL.DELETE": true, "POOL.LIST": true, "POOL.INFO": true,
 	"POOL.EXPLAIN": true, "POOL.PIN": true, "POOL.ASSIGNMENT": true, "POOL.OWNER": true,
 	"COORDD.NODES": true, "COORDD.RATES": true, "COORDD.WHOAMI": true, "SESSION.GRANT": true,
-	"MOVE.BEGIN": true, "MOVE.FLIP": true, "MOVE.DELETE": true, "MOVE.TAKE": true,
+	"COORDD.TOKENS": true,
+	"MOVE.BEGIN":    true, "MOVE.FLIP": true, "MOVE.DELETE": true, "MOVE.TAKE": true,
 	"MOVE.CREATE": true, "MOVE.STAGE": true, // a further word is a further prefix
 }
 
