@@ -29,8 +29,9 @@ func (n *Node) settingsInUse() map[string]string {
 	if loaded == nil { // the node is from Open
 		return nil
 	}
-	// A node needs the first two only to start, so a change needs no restart.
+	// A node needs the first three only to start, so a change needs no restart.
 	config.Join, config.BootstrapExpect = loaded.Join, loaded.BootstrapExpect
+	config.TokensFromClock = loaded.TokensFromClock
 	config.TLSClientCA = loaded.TLSClientCA
 	var overridden []string
 	stored, _ := n.Users()

@@ -59,6 +59,11 @@ type Config struct {
 	// a cluster before it and may still be known to the databases behind guards. A new cluster begins
 	// a million above it; a node of one that is below does not serve. 0 means none.
 	TokenFloor uint64
+	// TokensFromClock starts the log of a new, empty cluster at the number of 10 µs steps since 2020,
+	// or above TokenFloor if that is higher. Its tokens have 14 digits, and exceed those of an earlier
+	// installation. The bootstrap fails if the clock is not between March 2023 and September 2051.
+	// Restarts, joins and restored states ignore it. Set it on every initial node.
+	TokensFromClock bool
 	// TLS encrypts the peer port and lets in only nodes with a certificate. nil leaves it open to whoever reaches it, for loopback only.
 	TLS *peer.TLS
 

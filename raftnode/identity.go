@@ -15,6 +15,7 @@ func openCluster(n *Node) (*identity.Cluster, error) {
 		ClusterName: n.config.ClusterName, PeerAddress: n.config.PeerAddress,
 		BootstrapExpect: n.config.BootstrapExpect, Join: n.config.Join, TokenFloor: n.config.TokenFloor,
 		AutoReplace: n.config.AutoReplace, Network: n.config.Network,
+		TokensFromClock: n.config.TokensFromClock, WallClock: n.config.Clock.Wall,
 
 		SightingTimeout: n.timeouts.gone, DialInterval: n.timeouts.orphaned,
 		RequestTimeout: n.timeouts.clocks,

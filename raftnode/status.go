@@ -155,7 +155,7 @@ func (n *Node) caughtUp(ctx context.Context, index uint64) {
 		if n.progress.WaitIndex(ctx, index) != nil {
 			return
 		}
-		if err := n.cluster.CheckTokenFloor(index); err != nil {
+		if err := n.cluster.CheckTokenFloor(); err != nil {
 			n.fatal(err)
 			return
 		}

@@ -28,6 +28,7 @@ type Config struct {
 	BootstrapExpect          int
 	Join                     []string
 	TokenFloor               uint64
+	TokensFromClock          bool
 	AutoReplace              bool
 	Network                  peer.Network
 
@@ -38,6 +39,8 @@ type Config struct {
 	// RequestTimeout bounds a dial and two requests.
 	RequestTimeout time.Duration
 
+	// WallClock returns this machine's time of day.
+	WallClock func() time.Time
 	// Self returns this node.
 	Self func() peer.Target
 	// Servers returns the newest configuration, which is empty before Raft has started.

@@ -9,13 +9,14 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/internal/advice"
 	"github.com/coordd/coordd/internal/syncutil"
+	"github.com/coordd/coordd/internal/tokenscale"
 	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/hashicorp/raft"
 )
 
-// beginLog writes the start of a new cluster's log: the restored state or token floor, if any, and
+// beginLog writes the start of a new cluster's log: the restored state or first token, if any, and
 // the first configuration.
 func (c *Cluster) beginLog(stores *store.Stores, configuration raft.Configuration) error {
 	first, err := c.firstState()
@@ -37,10 +38,23 @@ func (c *Cluster) firstState() (*fsm.Machine, error) {
 		return recovery.ReadBackup(seed)
 	case !errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf("open the state that was restored: %w", err)
+	case c.config.TokensFromClock:
+		return c.createStateAtClock()
 	case c.config.TokenFloor > 0:
 		return recovery.Above(c.config.TokenFloor)
 	}
 	return nil, nil
+}
+
+// createStateAtClock returns an empty state whose tokens start above the clock and the floor. The
+// clock gets no margin, because a restore in the next seconds must start higher.
+func (c *Cluster) createStateAtClock() (*fsm.Machine, error) {
+	now := c.config.WallClock()
+	if err := tokenscale.CheckClock(now); err != nil {
+		return nil, fmt.Errorf("tokens-from-clock: %w; set this machine's clock, and start the node "+
+			"again", err)
+	}
+	return fsm.New().Successor(max(tokenscale.At(now), c.config.TokenFloor+tokenscale.Margin), 0)
 }
 
 // foundFromSeed founds a cluster of this node alone, unless nodes of another one with its name run.
@@ -59,15 +73,17 @@ func (c *Cluster) foundFromSeed(ctx context.Context) error {
 	return err
 }
 
-// CheckTokenFloor refuses a cluster that grants tokens below the configured floor.
-func (c *Cluster) CheckTokenFloor(index uint64) error {
-	if index > c.config.TokenFloor {
+// CheckTokenFloor refuses a cluster that grants tokens below the configured floor. The node must
+// have caught up with its leader.
+func (c *Cluster) CheckTokenFloor() error {
+	last := uint64(c.config.Machine.LastToken())
+	if c.config.TokenFloor == 0 || last > c.config.TokenFloor {
 		return nil
 	}
 	return fmt.Errorf("this cluster's tokens have reached %d, which is not above the token floor "+
-		"%d, because it was bootstrapped without that floor. Stop it and create a new cluster from "+
-		"one of its data directories: coordd recover DIR --data-dir NEW --token-floor %d",
-		index, c.config.TokenFloor, c.config.TokenFloor)
+		"%d, because it was bootstrapped without that floor. Start this node without the floor, "+
+		"make sure that no other cluster serves these locks, and run: coordd tokens raise --above %d",
+		last, c.config.TokenFloor, c.config.TokenFloor)
 }
 
 // BootstrapIfFounder writes the first configuration on the one node that founds the cluster. It

@@ -77,7 +77,7 @@ func (f *folder) missing(names ...string) string {
 // cluster, because running nodes would refuse new ones.
 func (f *folder) createSources() error {
 	if f.missing(settingsFile) != "" && (f.isNew || f.record.Written[settingsFile] == "") {
-		f.put(settingsFile, settingsTemplate)
+		f.put(settingsFile, f.composeFirstSettings())
 	}
 	if f.isNew && f.missing(usersFile) != "" {
 		f.put(usersFile, fmt.Sprintf("operator ops:%s\nuser app:%s\nreader metrics:%s\n",
