@@ -25,20 +25,23 @@ func (e *StaleError) Error() string {
 	if e.Younger {
 		return fmt.Sprintf("token %d of lock %q comes from a new cluster: the guard has stored token "+
 			"%d from an earlier cluster; "+wayOut,
-			e.Fence.token, e.Fence.lock, e.Newest, e.Newest)
+			e.Fence.token, e.Fence.lock, e.Newest, e.Newest, e.Newest)
 	}
 	if e.Newest == 0 {
 		return fmt.Sprintf("token %d of lock %q is stale: the lock is not held; stop this work and "+
 			"acquire the lock again", e.Fence.token, e.Fence.lock)
 	}
 	return fmt.Sprintf("token %d of lock %q is stale: token %d was seen, so the lock has a newer "+
-		"holder; stop this work and acquire the lock again",
+		"holder; stop this work and acquire the lock again. If new holders are refused too, see "+
+		"coordd's docs/operations/troubleshoot.md",
 		e.Fence.token, e.Fence.lock, e.Newest)
 }
 
-// wayOut is what to do about a younger cluster, with the floor that its tokens need.
-const wayOut = "stop the cluster and replace it with one that has higher tokens: coordd recover " +
-	"OLD-DIR --data-dir NEW-DIR --token-floor %d (use the highest token of all guards)"
+// wayOut is what to do about a younger cluster, with the floor that its tokens need. The
+// cluster may be too old for a raise.
+const wayOut = "make sure that no other cluster serves these locks, and run: coordd tokens raise " +
+	"--above %d (use the highest token of all guards; below machine version 14, use coordd recover " +
+	"with --token-floor %d)"
 
 // Is makes errors.Is(err, ErrStale) true.
 func (e *StaleError) Is(target error) bool { return target == ErrStale }
