@@ -15,6 +15,7 @@ var poolHistoryHashes = map[uint32]uint64{
 	11: 0x6eec9a449acee2eb,
 	12: 0x24b6fe2f6ff1c3ec,
 	13: 0xc134c90766d7dbeb,
+	14: 0xa327468fe3ec72ab,
 }
 
 // Builds share a cluster during an upgrade, so a rule must neither apply before its version nor be
