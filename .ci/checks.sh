@@ -84,6 +84,17 @@ lint_modules() {
   return "$status"
 }
 
+# lint_python checks the file that users copy into their projects.
+lint_python() {
+  local tools
+  tools=$(go env GOPATH)/coordd-tools/python-lint
+  [ -x "$tools/bin/pip" ] || python3 -m venv "$tools"
+  "$tools/bin/pip" install -q --disable-pip-version-check ruff==0.17.8 mypy==2.5.0
+  "$tools/bin/ruff" check --no-cache examples/python-lock
+  "$tools/bin/ruff" format --no-cache --diff examples/python-lock
+  "$tools/bin/mypy" --strict --python-version 3.10 --cache-dir /dev/null examples/python-lock
+}
+
 check_modules() {
   local module
   go mod verify
