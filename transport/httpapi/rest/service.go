@@ -95,14 +95,17 @@ func (d direct) follow(
 	if refusal != nil {
 		return refusal
 	}
+	stream.advance = func(sent command.Position) command.Position {
+		return d.feed.AdvancePosition(ctx, sent, &f.Filter)
+	}
 	if stream.begin(f.After.String()) != nil {
 		return nil
 	}
-	ctx, cancel := d.caller.Account.Context(ctx)
+	userCtx, cancel := d.caller.Account.Context(ctx)
 	defer cancel()
 	var text []byte
-	after, gone := d.feed.Follow(ctx, f.After, &f.Filter, func(next func([]byte) []byte) error {
-		if d.caller.Account.Gone() { // ctx is canceled slightly later
+	after, gone := d.feed.Follow(userCtx, f.After, &f.Filter, func(next func([]byte) []byte) error {
+		if d.caller.Account.Gone() { // userCtx is canceled slightly later
 			return context.Canceled
 		}
 		text = next(text[:0])
@@ -110,6 +113,9 @@ func (d direct) follow(
 	})
 	if gone != nil {
 		stream.lost(after.String(), native.Refusal(gone))
+	} else if !d.caller.Account.Gone() {
+		// A busy cluster may already have discarded the position of the last heartbeat.
+		_ = stream.sendHeartbeat(after) // the stream ends in any case
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -64,8 +65,12 @@ type eventStream struct {
 	w          http.ResponseWriter
 	controller *http.ResponseController
 
-	mu    sync.Mutex // one write at a time
-	begun bool
+	// advance returns a position up to which the stream has no events after those that were sent.
+	// It may be nil, and must be set before begin.
+	advance func(sent command.Position) command.Position
+
+	mu     sync.Mutex // one write at a time
+	lastID string     // empty before begin, and after a failed write or lost events
 }
 
 // begin answers the request. The id alone is no event, but makes a client that comes back go on
@@ -75,10 +80,7 @@ func (s *eventStream) begin(position string) error {
 	header.Set("Content-Type", "text/event-stream")
 	header.Set("Cache-Control", "no-store")
 	header.Set("X-Accel-Buffering", "no") // some proxies would keep events back
-	s.mu.Lock()
 	s.w.WriteHeader(http.StatusOK)
-	s.begun = true
-	s.mu.Unlock()
 	return s.write(fmt.Appendf(nil, "retry: 1000\nid: %s\n\n", position))
 }
 
@@ -88,11 +90,44 @@ func (s *eventStream) write(text []byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.writeLocked(text)
+}
+
+// writeLocked sends whole messages, each of which has an id. mu must be held.
+func (s *eventStream) writeLocked(text []byte) error {
+	s.lastID = ""
 	allowWriting(s.w)
 	if _, err := s.w.Write(text); err != nil {
 		return err
 	}
-	return s.controller.Flush()
+	if err := s.controller.Flush(); err != nil {
+		return err
+	}
+	// JSON has no raw newlines, so the data cannot be taken for an id.
+	line, _, _ := bytes.Cut(text[bytes.LastIndex(text, []byte("\nid:"))+1:], []byte("\n"))
+	s.lastID = string(bytes.TrimSpace(bytes.TrimPrefix(line, []byte("id:"))))
+	return nil
+}
+
+// sendHeartbeat sends an id without data, which moves the position at which a client resumes but
+// is not an event. All events up to delivered, which may be zero, must have been passed to write.
+func (s *eventStream) sendHeartbeat(delivered command.Position) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lastID == "" {
+		return nil
+	}
+	position, err := command.ParsePosition(s.lastID)
+	if err != nil {
+		return err
+	}
+	if delivered.Compare(position) > 0 {
+		position = delivered
+	}
+	if s.advance != nil {
+		position = s.advance(position)
+	}
+	return s.writeLocked(fmt.Appendf(nil, ": nothing new\nid: %s\n\n", position))
 }
 
 // beat says now and then that the stream lives, until ctx ends or the client does not take it.
@@ -102,10 +137,7 @@ func (s *eventStream) beat(ctx context.Context) {
 	for {
 		select {
 		case <-heartbeat.C:
-			s.mu.Lock()
-			begun := s.begun
-			s.mu.Unlock()
-			if begun && s.write([]byte(": nothing new\n\n")) != nil {
+			if s.sendHeartbeat(command.Position{}) != nil {
 				return // the next event finds that out too
 			}
 		case <-ctx.Done():
