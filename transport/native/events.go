@@ -109,7 +109,11 @@ func (f *EventFilter) option(o *options) bool {
 		f.Names = append(f.Names, text)
 	case o.text("prefix", "a prefix", command.MaxNameBytes, &text):
 		f.Prefixes = append(f.Prefixes, text)
-	case o.waiter("session", &id):
+	case o.values("session", 1, func(values [][]byte) {
+		var refusal *command.Reply
+		id, refusal = parseSession(values[0])
+		o.check(refusal)
+	}):
 		f.Sessions = append(f.Sessions, id)
 	default:
 		return false

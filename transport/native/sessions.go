@@ -78,7 +78,14 @@ func listSessions(argv [][]byte) (op command.SessionList, origins bool, refusal 
 	o := &options{command: "SESSION.LIST", left: argv[1:]}
 	for o.more() {
 		switch {
-		case o.waiter("cursor", &op.Cursor), o.number("count", 1, command.MaxListCount, &count), o.text("match", "a pattern", command.MaxClientNameBytes, &op.Match):
+		case o.values("cursor", 1, func(values [][]byte) {
+			var invalid *command.Reply
+			if op.Cursor, invalid = parseSession(values[0]); invalid != nil {
+				o.fail(errorf("SESSION.LIST: CURSOR must be the cursor of the previous page"))
+			}
+		}):
+		case o.number("count", 1, command.MaxListCount, &count):
+		case o.text("match", "a pattern", command.MaxClientNameBytes, &op.Match):
 		case o.flag("all"):
 			op.Nodes = true
 		case o.flag("origins"):

@@ -3,6 +3,7 @@ package resp
 import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/internal/errorhelp"
 	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp/internal/scripts"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -215,7 +216,7 @@ func appendFlowing(to []byte, protocol wire.Protocol, reply command.Reply, flow 
 	case command.ReplyBulk:
 		return wire.AppendBulk(to, reply.Text)
 	case command.ReplyError:
-		return wire.AppendError(to, reply.Text)
+		return wire.AppendError(to, errorhelp.ForRedis(reply))
 	case command.ReplyArray:
 		to = wire.AppendArrayHeader(to, len(reply.Elements))
 	case command.ReplySet:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/internal/errorhelp"
 )
 
 // problem is an error as it is answered, in the form of RFC 9457 with members of our own.
@@ -59,7 +60,7 @@ func problemOf(reply command.Reply) *problem {
 		return ofCode(reply.Code, "the command may have run or may still run; resend it with the "+
 			"same session and request number, or check its effect before you retry")
 	}
-	sentence, details := splitDetails(string(reply.Text))
+	sentence, details := splitDetails(string(errorhelp.ForHTTP(reply)))
 	_, rest, _ := strings.Cut(sentence, " ") // behind the first word, which stands for the code
 	p := ofCode(reply.Code, "%s", rest)
 	p.Details = details

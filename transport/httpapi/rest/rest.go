@@ -130,7 +130,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *problem {
 	}
 	answer := executeIdempotent(r.Context(), executor, route, g, words)
 	if answer.IsError() {
-		return problemOf(answer)
+		return route.explainError(answer)
 	}
 	allowWriting(w)
 	route.answer.write(w, r, answer)
