@@ -9,6 +9,9 @@
 // fresh "coordd dev". On Linux everything runs in a new network namespace, so that the default
 // ports are free. The exit status is 1 if a page is wrong.
 //
+// A page that takes locks then runs again while a rival holds them (rival_linux.go). Each example
+// must wait or stop, and the rival must keep its locks.
+//
 // On Linux, the config files of the pages on deployment and security are also tried, on simulated
-// machines (scenarios.go). That needs ip, unshare, curl and haproxy.
+// machines (scenarios.go). That needs ip, unshare, curl, jq, nginx and haproxy.
 package main

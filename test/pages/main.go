@@ -139,7 +139,10 @@ func (t *runner) page(ctx context.Context, name string) (count int, wrong []erro
 	}
 	limited, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
-	wrong, err = shell.Type(limited, append(start, commands...))
+	wrong, err = shell.Type(limited, append(start, recordEvents(commands)...))
+	if err == nil && len(wrong) == 0 {
+		wrong, err = runBesideRival(limited, shell, start[len(start)-1].Text, commands)
+	}
 	if err == nil && name == readme {
 		t.program = root
 	}

@@ -18,6 +18,7 @@ type scenario struct {
 
 var scenarios = map[string]scenario{
 	"docs/client.md":            {usedByClient, goService},
+	"docs/http.md":              {usedByHTTP, httpProxies},
 	"docs/operations/deploy.md": {usedByDeploy, deploy},
 	"docs/operations/secure.md": {usedBySecure, secure},
 	"docs/workers.md":           {usedByWorkers, workers},

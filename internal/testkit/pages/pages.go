@@ -80,3 +80,14 @@ func matches(want, got []string) bool {
 	}
 	return len(got) > 0 && normalize(want[0]) == normalize(got[0]) && matches(want[1:], got[1:])
 }
+
+// Succeeded reports whether a command has got as far as its page shows: it has printed the first
+// expected line or, if the page shows none, has exited with status 0.
+func (c Command) Succeeded(output string, status int) bool {
+	for _, line := range c.Output {
+		if line != anyLines && line != "" {
+			return matches([]string{anyLines, line, anyLines}, strings.Split(output, "\n"))
+		}
+	}
+	return status == 0
+}
