@@ -61,6 +61,7 @@ type field struct {
 	least, most int64               // number: its limits; text: bytes; texts and pairs: how many
 	leastIfSet  int64               // number: the smallest value besides 0; the command checks it
 	required    bool
+	notNull     bool     // null is refused, instead of counting as absent
 	fallback    string   // text: stands for a value that is not given
 	pattern     string   // of a text, or of each of the texts, as the document says it
 	bounded     bool     // a text beyond most is refused here; the native command would take it
@@ -239,6 +240,9 @@ func (r *route) words(g *given) ([]string, *problem) {
 func (r *route) checkPresence(g *given) *problem {
 	for i := range r.fields {
 		f := &r.fields[i]
+		if value, present := g.body[f.name]; f.notNull && present && value == nil {
+			return ofCode(command.CodeGeneric, "%s must not be null: %s", f.name, f.about)
+		}
 		if f.required && f.kind == secret && g.secret == "" {
 			return ofCode(command.CodeBadSecret, "%s is missing: %s", f.name, f.about)
 		}
