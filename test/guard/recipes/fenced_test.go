@@ -84,6 +84,7 @@ func TestFencedWriteRecipes(t *testing.T) {
 	db := setUpFencedWrites(t)
 	for _, language := range []struct{ page, heading, program, packages string }{
 		{fencedPage, "Python", "python3", "python3-venv"}, {fencedPage, "Node.js", "npm", "npm"},
+		{morePage, asyncioHeading, "python3", "python3-venv"},
 		{morePage, "Java", "mvn", "maven"}, {morePage, "Go", "go", "golang"},
 		{morePage, "Ruby", "ruby", "ruby"}, {morePage, "Shell", "psql", "postgresql-client"},
 	} {
@@ -192,6 +193,12 @@ func testRecipes(t *testing.T, db *sql.DB, server string, section *pages.Section
 	})
 	each("commits after its lock expired", withdrew, func(t *testing.T, r recipe) (string, bool) {
 		return runPaused(t, shell, r.program.Text, pause{before: "UPDATE ", server: server}, func() {})
+	})
+	each("waits for a rival", withdrew, func(t *testing.T, r recipe) (string, bool) {
+		return runBesideRival(t, shell, r.program.Text, lockName)
+	})
+	each("cannot release its lock", withdrew, func(t *testing.T, r recipe) (string, bool) {
+		return runWithoutRelease(t, shell, r.program.Text, pause{before: "UPDATE ", server: server})
 	})
 	each("loses the reply to its commit", unknown, loseCommitReply)
 	removeGuard(t, shell, section)

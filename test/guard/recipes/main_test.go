@@ -12,6 +12,7 @@ import (
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/internal/testkit/process"
+	tcprelay "github.com/coordd/coordd/internal/testkit/relay"
 	"github.com/coordd/coordd/test/compat/cluster"
 )
 
@@ -19,7 +20,8 @@ var (
 	servers       *process.Group // stopped after all tests
 	workFolder    string
 	coorddProgram string
-	coorddAt      string // one address in front of three nodes
+	coorddAt      string          // one address in front of three nodes
+	coorddLink    *tcprelay.Relay // to coorddAt, for the Redis clients of the pages
 )
 
 func TestMain(m *testing.M) { os.Exit(run(m)) }
@@ -40,12 +42,14 @@ func run(m *testing.M) int {
 		plan := localcluster.Plan{Binary: coorddProgram, Folder: workFolder, Nodes: 3}
 		if nodes, err = cluster.StartCoordd(ctx, servers, plan); err == nil {
 			coorddAt = nodes.Address
+			coorddLink, err = tcprelay.New(coorddAt)
 		}
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
+	defer coorddLink.Close()
 	return m.Run()
 }
 

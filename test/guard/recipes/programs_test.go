@@ -39,7 +39,7 @@ func runSectionOn(t *testing.T, section *pages.Section, server string) pages.She
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, port, err := net.SplitHostPort(coorddAt)
+	_, port, err := net.SplitHostPort(coorddLink.Address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,6 +108,15 @@ func TestGettingStartedPrograms(t *testing.T) {
 			}
 
 			last := section.Commands[len(section.Commands)-1]
+			if output, succeeded := runBesideRival(t, shell, last.Text, lockName); !succeeded {
+				t.Errorf("after a rival released the lock, the program printed\n%s", output)
+			}
+			if heading != "Go" { // its client connects to the nodes, and cancels a late write
+				output, succeeded := runWithoutRelease(t, shell, last.Text, pause{before: "SET balance"})
+				if !succeeded || !strings.Contains(output, withdrew) {
+					t.Errorf("a program that could not release its lock printed\n%s", output)
+				}
+			}
 			openPostgres(t, "UPDATE wallets SET balance = 100")
 			output, _ := runPaused(t, shell, last.Text, pause{before: "SET balance"}, func() {
 				typeAll(t, shell, last)
@@ -144,7 +153,7 @@ func runReadmeProgram(t *testing.T, shell pages.Shell) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, port, err := net.SplitHostPort(coorddAt)
+	_, port, err := net.SplitHostPort(coorddLink.Address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,6 +167,9 @@ func runReadmeProgram(t *testing.T, shell pages.Shell) {
 		})
 		if err != nil || len(wrong) > 0 {
 			t.Error("README.md:", err, wrong)
+		}
+		if output, ok := runBesideRival(t, shell, "venv/bin/python readme.py", "nightly-report"); !ok {
+			t.Error("README.md, after a rival:", output)
 		}
 	}
 }
