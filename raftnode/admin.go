@@ -201,5 +201,3 @@ func (n *Node) MoveMember(ctx context.Context, nodeID, peerAddress string) error
 	}
 	return n.administer(ctx, adminRequest{Action: actionMove, NodeID: nodeID, Address: peerAddress})
 }
-
-var _ transport.Mover = (*Node)(nil)

@@ -1,6 +1,6 @@
 // Package raftnode is one node of a cluster: Raft, its stores, the state machine of package fsm,
-// membership, and failover. It is an implementation detail of coordd; programs that want a node in
-// their own process use package embedded.
+// membership, and failover. Its API is supported, but most programs that want a node in their own
+// process use package embedded, which also sets up the client ports.
 //
 // # The request path
 //

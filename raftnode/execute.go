@@ -16,8 +16,6 @@ import (
 // maxLoggedRows is the most rows of a collection that a read among writes may visit.
 const maxLoggedRows = 512
 
-var _ transport.Changer = (*Node)(nil)
-
 // OpenLane implements transport.Node.
 func (n *Node) OpenLane() (lane uint64) { return n.lanes.Add(1) }
 

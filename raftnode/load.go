@@ -13,8 +13,6 @@ import (
 // overloaded leader can take seconds to answer.
 const leaderLoadLife = 5 * time.Second
 
-var _ transport.LoadReporter = (*Node)(nil)
-
 // load is what a node knows about its own CPU and that of its leader.
 type load struct {
 	cpu         cpuwait.Probe

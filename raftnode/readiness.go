@@ -17,8 +17,6 @@ import (
 
 var errNoReport = errors.New("the node runs an older build, which does not report its readiness")
 
-var _ transport.Connector = (*Node)(nil)
-
 // Connected implements transport.Connector.
 func (n *Node) Connected() context.Context { return n.readiness.Connected() }
 

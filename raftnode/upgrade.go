@@ -11,8 +11,6 @@ import (
 	"github.com/coordd/coordd/transport/peer"
 )
 
-var _ transport.Finalizer = (*Node)(nil)
-
 func newVersions(n *Node) *upgrade.Versions {
 	return upgrade.New(upgrade.Config{
 		Machine: n.machine, Logger: n.log,

@@ -17,8 +17,6 @@ import (
 // usersInterval is how often a node compares its configured users with those of the other members.
 const usersInterval = 2 * time.Second
 
-var _ transport.UserKeeper = (*Node)(nil)
-
 // userWatch connects the users in the state with the listeners that enforce them.
 type userWatch struct {
 	changed  chan struct{} // signalled by the goroutine that applies the log
