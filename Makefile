@@ -104,7 +104,7 @@ load: ## put loads on three nodes and judge what that does to others, as in: mak
 	go run ./test/load $(ARGS)
 
 .PHONY: jepsen
-jepsen: ## run real processes while links are cut and processes are killed, and judge; about ten minutes
+jepsen: ## run real processes while links are cut and processes are killed, and judge; about 20 minutes
 	go run ./test/jepsen-lite suite pr $(ARGS)
 
 .PHONY: mutants
