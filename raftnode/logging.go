@@ -101,7 +101,7 @@ func isRoutine(message string, arguments []any) bool {
 		return true
 	case "heartbeat timeout reached, starting election":
 		return slices.Contains(arguments, any(raft.ServerID(""))) // no leader was lost
-	case "failed to get previous log":
+	case "failed to get previous log", "failed to get log": // older entries or a snapshot follow
 		return slices.Contains(arguments, any(raft.ErrLogNotFound))
 	}
 	if strings.HasPrefix(message, "rejecting ") && strings.Contains(message, "vote request since") {

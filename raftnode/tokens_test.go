@@ -1,6 +1,9 @@
 package raftnode_test
 
 import (
+	"io"
+	"log/slog"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -110,5 +113,29 @@ func TestRaiseSatisfiesTokenFloor(t *testing.T) {
 		c.Kill(leader)
 		c.AwaitLeader(leader)
 		wantTokenAfter(t, c, follower, floor)
+	})
+}
+
+// The first followers get a snapshot, before which Raft reports a missing entry.
+func TestBootstrapAtClockLogsNoError(t *testing.T) {
+	t.Parallel()
+	var message atomic.Value
+	handler := slog.NewTextHandler(io.Discard, &slog.HandlerOptions{
+		Level: slog.LevelError,
+		ReplaceAttr: func(_ []string, attr slog.Attr) slog.Attr {
+			if attr.Key == slog.MessageKey {
+				message.Store(attr.Value.String())
+			}
+			return attr
+		},
+	})
+	options := clustertest.Options{
+		Log:       slog.New(handler),
+		Configure: func(_ int, config *raftnode.Config) { useClockTokens(config, testClockToken) },
+	}
+	inBubble(t, options, func(t *testing.T, _ *clustertest.Cluster) {
+		if got := message.Load(); got != nil {
+			t.Errorf("a node logged the error %q", got)
+		}
 	})
 }
