@@ -8,7 +8,7 @@ import (
 // listedByOwner reports whether a new hold is listed in the owners table alone. That table is
 // ordered by session too, so a second row in belongings would add nothing.
 func (s *state) listedByOwner(a *acquireRecord) bool {
-	return a.named() && s.atLeast(versions.Capacity)
+	return s.indexesOwner(a) && s.atLeast(versions.Capacity)
 }
 
 // eachBelonging walks the waits and then the holds of a session, once for each of their names,

@@ -259,6 +259,7 @@ func goldenOps(t *testing.T) []command.Op {
 	ops = append(ops, blockingPop("golden:jobs"), push("golden:jobs", "a"),
 		command.PopFinish{Waiter: command.WaiterID{Index: 1}, Discard: true})
 	ops = append(ops, command.ScriptCache{Source: []byte("return 2")})
+	ops = append(ops, goldenRetryOps(session)...)
 	ops = append(ops, goldenMoveOps()...)
 	owned := command.SetOwned{
 		Name: name("golden:owned"), Value: []byte("a long random value"),

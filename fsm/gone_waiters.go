@@ -26,6 +26,9 @@ func (g *goneWaiters) notice(events []Event) {
 		g.ring[g.next] = event.Waiter
 		g.next = (g.next + 1) % len(g.ring)
 		g.reasons[event.Waiter] = event.Reason
+		if event.Why == whyAbandoned {
+			g.reasons[event.Waiter] = whyAbandoned
+		}
 	}
 }
 
@@ -39,6 +42,9 @@ func (g *goneWaiters) reply(name string, id command.WaiterID) (reply command.Rep
 			quote(name), id), true
 	case ReasonCancelled:
 		return command.Errorf(command.CodeCancelled, "the wait %s for %s was withdrawn", id, quote(name)), true
+	case whyAbandoned:
+		return command.Errorf(command.CodeCancelled,
+			"the wait %s for %s was %s", id, quote(name), whyAbandoned), true
 	case ReasonSessionEnded, ReasonKilled:
 		return command.Errorf(command.CodeNoSession, "the session of the wait %s for %s has ended", id, quote(name)), true
 	}

@@ -41,7 +41,8 @@ func TestMeteredKinds(t *testing.T) {
 			want = versions.Metering
 		}
 		switch op.(type) {
-		case command.PoolJoinStarting, command.PoolStarted:
+		case command.PoolJoinStarting, command.PoolStarted,
+			command.HoldAcquireOwned, command.HoldAbandon, command.UnlessStale:
 			want = 0
 		}
 		if got := handlerOf(op).meteredFrom; got != want {

@@ -80,7 +80,7 @@ func (e *effects) nextWaiter(key nameKey) (a acquireRecord, id command.WaiterID,
 	}
 }
 
-func (s *state) hasEnded(waiter waiterRecord) bool {
+func (s *reader) hasEnded(waiter waiterRecord) bool {
 	return waiter.deadline <= s.now || !waiter.bound.IsZero() && !s.alive(waiter.bound)
 }
 

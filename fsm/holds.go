@@ -230,15 +230,15 @@ func (e *effects) standOn(key nameKey, id command.WaiterID, a *acquireRecord) {
 
 // own lists a hold among what its session must give back, and its owner's acquires.
 func (e *effects) own(id command.WaiterID, a *acquireRecord) {
-	if a.session.IsZero() {
+	s := e.m.state
+	if a.session.IsZero() && !s.indexesOwner(a) {
 		return
 	}
-	s := e.m.state
 	for _, key := range e.keysOf(a) {
 		if !s.listedByOwner(a) {
 			s.belongings.Put(belongingKey{session: a.session, name: key, id: id}, none{})
 		}
-		if a.named() {
+		if s.indexesOwner(a) {
 			s.owners.Put(ownerKey{a.session, a.owner, key, id}, none{})
 		}
 	}
@@ -247,10 +247,10 @@ func (e *effects) own(id command.WaiterID, a *acquireRecord) {
 
 // disown is the opposite of own.
 func (e *effects) disown(id command.WaiterID, a *acquireRecord) {
-	if a.session.IsZero() {
+	s := e.m.state
+	if a.session.IsZero() && !s.indexesOwner(a) {
 		return
 	}
-	s := e.m.state
 	for _, key := range e.keysOf(a) {
 		s.belongings.Remove(belongingKey{session: a.session, name: key, id: id})
 		s.owners.Remove(ownerKey{a.session, a.owner, key, id})

@@ -18,7 +18,8 @@ const (
 	// roleWaiter created the acquire, joined it in the queue, or has no request number. Its client
 	// may cancel it by the waiter ID.
 	roleWaiter requestRole = iota
-	// roleRetry is a numbered request that was answered with the existing hold.
+	// roleRetry is a numbered request that was answered with the existing hold, or a
+	// HoldAcquireOwned that continues an earlier attempt.
 	roleRetry
 	// roleReentry is a numbered request that raised the count of the existing hold.
 	roleReentry

@@ -15,7 +15,7 @@ func (e *effects) enqueue(id command.WaiterID, a acquireRecord, waiter waiterRec
 			lock.claims, lock.limit = lock.claims+1, a.limit
 			s.putLock(key, lock)
 		}
-		if a.named() {
+		if s.indexesOwner(&a) {
 			s.owners.Put(ownerKey{a.session, a.owner, key, id}, none{})
 		}
 	}
@@ -46,7 +46,7 @@ func (e *effects) leaveQueues(id command.WaiterID, a acquireRecord) {
 			lock.claims--
 		}
 		s.putLock(key, lock)
-		if a.named() {
+		if s.indexesOwner(&a) {
 			s.owners.Remove(ownerKey{a.session, a.owner, key, id})
 		}
 	}

@@ -147,7 +147,9 @@ func (c *consistency) acquires(s *state) {
 		}
 		for _, key := range a.keys() {
 			lock := locks[key]
-			if a.named() && a.stage != stageGhost {
+			indexed := a.named() || s.owners.Has(ownerKey{a.session, a.owner, key, id}) ||
+				(s.indexesOwner(&a) && id.Index > s.raisedAt(versions.Retries))
+			if indexed && a.stage != stageGhost {
 				owners[ownerKey{a.session, a.owner, key, id}] = none{}
 			}
 			switch {

@@ -16,6 +16,8 @@ func (s *reader) moveRefusal(op command.Op) *command.Reply {
 	switch op := op.(type) {
 	case command.HoldAcquire:
 		return s.nativeMoveRefusal(op.Names...)
+	case command.HoldAcquireOwned:
+		return s.nativeMoveRefusal(op.Names...)
 	case command.LockAcquire:
 		return s.nativeMoveRefusal(op.Name)
 	case command.SessionKill:

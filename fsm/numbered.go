@@ -24,6 +24,9 @@ func (e *effects) runNumbered(op command.Numbered) command.Reply {
 		return command.Errorf(command.CodeStaleRequest, "request %d of session %s was acknowledged by its client before (low-water mark %d); it was not run again", op.Number, op.By.Session, session.lowWater)
 	}
 	if record, found := s.results.Get(resultKey{op.By.Session, op.Number}); found {
+		if s.atLeast(versions.Retries) && !record.answersOp(op.Op) {
+			return reusedNumber(op)
+		}
 		e.acquires, e.acquired, e.briefly = record.waiter, record.lock, record.lock != ""
 		e.keptByClient = s.keptOnce(op.Op)
 		return s.recall(record)
@@ -34,9 +37,21 @@ func (e *effects) runNumbered(op command.Numbered) command.Reply {
 	e.numbered = true
 	reply := e.m.execute(e, op.Op)
 	e.settle()
-	s.keepResult(resultKey{op.By.Session, op.Number}, e.resultOf(reply))
+	s.keepResult(resultKey{op.By.Session, op.Number}, s.addFingerprint(e.resultOf(reply), op.Op))
 	e.keptByClient = s.keptOnce(op.Op)
 	return reply
+}
+
+// runUnlessStale refuses the cancel or close of a process whose session has since been adopted. The
+// inner op reports a wrong secret or an ended session itself.
+func (e *effects) runUnlessStale(op command.UnlessStale) command.Reply {
+	session, problem := e.m.state.authenticate(op.By.Session, op.By.Secret)
+	if problem == nil && op.Number <= session.lowWater {
+		return command.Errorf(command.CodeStaleRequest,
+			"request %d of session %s is not above the low-water mark %d; nothing was done",
+			op.Number, op.By.Session, session.lowWater)
+	}
+	return e.m.execute(e, op.Op)
 }
 
 // keptOnce reports whether only the client's session remembers the reply to a numbered op. If that

@@ -108,6 +108,7 @@ type tableReaders struct {
 	starting     *table.MapReader[workerKey, startRecord]
 	targets      *table.MapReader[string, targetRecord]
 	users        *table.MapReader[string, command.User]
+	versions     *table.MapReader[uint32, uint64]
 	waiters      *table.FlatReader[waiterKey, waiterRecord]
 	workers      *table.MapReader[workerKey, workerRecord]
 }
@@ -150,6 +151,7 @@ func (s *state) newTableReaders(v *table.View) tableReaders {
 		starting:     s.starting.Reader(v),
 		targets:      s.targets.Reader(v),
 		users:        s.users.Reader(v),
+		versions:     s.versions.Reader(v),
 		waiters:      s.waiters.Reader(v),
 		workers:      s.workers.Reader(v),
 	}

@@ -120,6 +120,9 @@ func encodedReply(reply command.Reply, mostError int) []byte {
 
 // recall answers a retry. A remembered grant is answered with what became of it: it may have ended since (safety case S17).
 func (s *state) recall(record resultRecord) command.Reply {
+	if record.lock != "" && record.role() == roleRetry {
+		return markJoined(s.acquired(record.lock, record.waiter))
+	}
 	if record.lock != "" {
 		return s.acquired(record.lock, record.waiter)
 	}

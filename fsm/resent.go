@@ -16,6 +16,10 @@ func (h *Machine) IsResent(op command.Op) bool {
 		}
 		op = numbered.Op
 	}
+	if owned, is := op.(command.HoldAcquireOwned); is && len(owned.Names) > 0 {
+		attempt, _ := s.findAttempt(command.HoldAcquire(owned))
+		return !attempt.IsZero()
+	}
 	acquire, is := op.(command.HoldAcquire)
 	if !is || acquire.Owner == "" || len(acquire.Names) == 0 {
 		return false

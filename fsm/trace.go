@@ -22,7 +22,7 @@ const maxTracedMemberBytes = 256
 
 // TraceRequest is a command that ran. Successful native acquires and releases are omitted.
 type TraceRequest struct {
-	Op       command.Op // without Restricted and Numbered around it
+	Op       command.Op // without Restricted, Numbered and UnlessStale around it
 	Node     command.SessionID
 	Lane     uint64
 	From, To int // it caused Steps[From:To]
@@ -209,6 +209,9 @@ func (t *tracer) request(c *command.Command, reply *command.Reply, from int) {
 		op = restricted.Op
 	}
 	if numbered, is := op.(command.Numbered); is {
+		op = numbered.Op
+	}
+	if numbered, is := op.(command.UnlessStale); is {
 		op = numbered.Op
 	}
 	// The decoder reuses the memory of these ops when the entry has been applied.

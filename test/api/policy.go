@@ -38,6 +38,11 @@ var project = policy{
 		"raftnode/recovery.Options.Raised":         "coordd recover must start above a dropped raise",
 		"raftnode/recovery.Survivor.Raised":        "coordd recover must start above a dropped raise",
 		"transport/native.(*Feed).AdvancePosition": "package rest needs it for its heartbeats",
+
+		"fsm.IsAbandoned":              "a node must tell another node's cancel from a client's",
+		"fsm/command.HoldAbandon":      "it is an op of machine version 14",
+		"fsm/command.HoldAcquireOwned": "it is an op of machine version 14",
+		"fsm/command.UnlessStale":      "it is an op of machine version 14",
 	},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",

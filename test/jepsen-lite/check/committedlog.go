@@ -132,7 +132,9 @@ func (c command) locks() []string {
 }
 
 // acquires says that the command asks for a lock.
-func (c command) acquires() bool { return c.Kind == "lock_acquire" || c.Kind == "hold_acquire" }
+func (c command) acquires() bool {
+	return c.Kind == "lock_acquire" || c.Kind == "hold_acquire" || c.Kind == "hold_acquire_owned"
+}
 
 // queued reads the reply of an acquire that waits.
 type queued struct {

@@ -121,6 +121,9 @@ func (a *logged) command() grants.Command {
 		requests = append(requests, fmt.Sprintf("%s #%d", a.Session, a.Number))
 		a = a.Command
 	}
+	if a.Kind == "unless_stale" && a.Command != nil {
+		a = a.Command
+	}
 	converted := grants.Command{
 		Kind: a.Kind, Requests: requests, Mode: a.Mode, Permits: a.Permits, Limit: a.Limit,
 		Session: a.Session, Owner: optional(a.Owner), Bound: bound,

@@ -76,6 +76,8 @@ const (
 	holdRenew    = "hold_renew"
 	lockRenew    = "lock_renew"
 	holdCancel   = "hold_cancel"
+	holdAbandon  = "hold_abandon"
+	ownedAcquire = "hold_acquire_owned"
 	lockCancel   = "lock_cancel"
 	transfer     = "election_transfer"
 	set          = "set"
@@ -95,4 +97,6 @@ const (
 	poolPin      = "pool_pin"
 )
 
-func (c *Command) acquires() bool { return c.Kind == holdAcquire || c.Kind == lockAcquire }
+func (c *Command) acquires() bool {
+	return c.Kind == holdAcquire || c.Kind == lockAcquire || c.Kind == ownedAcquire
+}

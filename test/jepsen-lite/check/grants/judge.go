@@ -171,7 +171,7 @@ func (j *Judge) renew(commands []indexed) {
 			continue
 		}
 		switch command.Kind {
-		case holdAcquire, lockAcquire, holdRenew, lockRenew:
+		case holdAcquire, ownedAcquire, lockAcquire, holdRenew, lockRenew:
 			if a := j.acquires[reply.Waiter]; a != nil && a.holds() && a.Session == "" {
 				a.deadline = reply.DeadlineMS
 			}

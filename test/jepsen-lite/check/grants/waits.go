@@ -111,7 +111,8 @@ func (j *Judge) judgeWaitEnd(entry Entry, event Event) {
 // withdraws reports whether a command may have cancelled the wait: a cancel, or another acquire in
 // the same session.
 func (c *Command) withdraws(a *acquire) bool {
-	return c.Kind == holdCancel || c.Kind == lockCancel || c.acquires() && c.Session == a.Session
+	return c.Kind == holdCancel || c.Kind == lockCancel || c.Kind == holdAbandon ||
+		(c.acquires() && c.Session == a.Session)
 }
 
 // reserve records that a name stays reserved after a hold, and reports a reservation that is longer
