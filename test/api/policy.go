@@ -43,6 +43,9 @@ var project = policy{
 		"fsm/command.HoldAbandon":      "it is an op of machine version 14",
 		"fsm/command.HoldAcquireOwned": "it is an op of machine version 14",
 		"fsm/command.UnlessStale":      "it is an op of machine version 14",
+
+		"transport/native.Caller.RetriesByOwner":      "owners identify retries only over HTTP",
+		"transport/native.(*Service).ProtectsRetries": "the HTTP API has a fallback for older versions",
 	},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",

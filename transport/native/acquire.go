@@ -14,10 +14,16 @@ type Acquisition struct {
 
 	ticket *Ticket
 	caller Caller
+	owned  bool // it is sent as a HoldAcquireOwned
 }
 
 // Wrapped is the op as it goes to the node.
-func (a *Acquisition) Wrapped() command.Op { return a.Number.Wrap(a.Op.By, a.Op) }
+func (a *Acquisition) Wrapped() command.Op {
+	if a.owned {
+		return command.HoldAcquireOwned(a.Op)
+	}
+	return a.Number.Wrap(a.Op.By, a.Op)
+}
 
 // parse reads the options of an acquire; extra takes those that only this command has.
 func (a *Acquisition) parse(database uint8, name string, left [][]byte, extra func(o *options) bool) (*Acquisition, *command.Reply) {

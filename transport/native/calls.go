@@ -150,15 +150,17 @@ func release(name string) parser {
 func acquire(parse func(uint8, [][]byte) (*Acquisition, *command.Reply)) parser {
 	return func(r request) (Call, *command.Reply) {
 		a, refusal := parse(r.database, r.argv)
-		switch {
-		case refusal != nil:
+		if refusal != nil {
 			return Call{}, refusal
+		}
+		a.caller = r.who
+		a.owned = a.isRetriedByOwner() && a.Op.By.Session.IsZero() && r.service.ProtectsRetries()
+		switch {
 		case a.Op.WaitMilliseconds == 0:
 			return Call{Op: a.Wrapped()}, nil
 		case a.Async:
 			return Call{Op: a.Wrapped(), Beside: a.Op.Names[0]}, nil
 		}
-		a.caller = r.who
 		return Call{Wait: a}, nil
 	}
 }
@@ -238,17 +240,13 @@ func parseMark(r request) (Call, *command.Reply) {
 		o.fail(errorf("SESSION.MARK needs REQUEST n; see HELP SESSION.MARK"))
 	}
 	accepted := func(reply command.Reply) command.Reply {
-		if reply.Code == command.CodeGeneric {
+		// The mark also moves if another request has used the number.
+		if reply.Code == command.CodeGeneric || reply.Code == command.CodeConflict {
 			return command.OK()
 		}
 		return reply
 	}
 	return Call{Op: number.Wrap(by, command.HoldRelease{By: by}), filter: accepted}, o.problem()
-}
-
-func parseClose(r request) (Call, *command.Reply) {
-	op, refusal := CloseSession(r.argv)
-	return Call{Op: op}, refusal
 }
 
 func parseEventsRead(r request) (Call, *command.Reply) {

@@ -39,10 +39,10 @@ var lockCommands = map[string]spec{
 			"waiter ID. A lock of a session needs SESSION.",
 	},
 	"LOCK.CANCEL": {
-		-3, roleUser, givesBack, fastWrite, firstName, onLock(Cancel),
-		"name <waiter | OWNER owner | NUMBER n> [SESSION id secret]",
+		-3, roleUser, givesBack, fastWrite, firstName, parseCancel,
+		"name <waiter | OWNER owner | NUMBER n> [SESSION id secret [REQUEST n]]",
 		"Cancels a waiting acquire, or releases the lock if it was already granted. Retry it until " +
-			"you get a reply.",
+			"you get a reply. A late cancel by OWNER can end a later acquire of that owner.",
 	},
 	"LOCK.META": {
 		-4, roleUser, addsNothing, fastWrite, firstName, onLock(Describe),

@@ -27,9 +27,10 @@ var sessionCommands = map[string]spec{
 		"Returns the grant of a hold that SESSION.INFO lists, like LOCK.AWAIT without options.",
 	},
 	"SESSION.CLOSE": {
-		3, roleUser, givesBack, fastWrite, noNames, parseClose,
-		"id secret",
-		"Closes a session and releases all its locks.",
+		-3, roleUser, givesBack, fastWrite, noNames, parseClose,
+		"id secret [REQUEST n]",
+		"Closes a session and releases all its locks. With REQUEST, it fails with STALE if the " +
+			"low-water mark has reached that number.",
 	},
 	"SESSION.LIST": {
 		-1, roleReader, addsNothing, fastRead, noNames, parseSessionList,

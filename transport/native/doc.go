@@ -11,7 +11,7 @@
 //	acquire.go, holds.go, inquiries.go, sessions.go, pools*.go, events.go: arguments into ops
 //	service.go   running a command
 //	accounts.go, rights.go, quotas.go, ledger.go: users, their rights and their usage
-//	waits.go     blocking commands, and clients that disconnect meanwhile
+//	waits.go, acquire_wait.go: blocking commands, and clients that disconnect meanwhile
 //	cluster.go   node health, log activity, leadership transfer
 //	observe.go, origins.go, lock_inspect.go, lock_top.go, metrics.go: inspection for operators
 //	feed.go      event subscriptions; pools_follow.go: pool subscriptions

@@ -45,6 +45,7 @@ func Release(name string, database uint8, argv [][]byte) (command.Op, *command.R
 // Cancel reads LOCK.CANCEL.
 func Cancel(database uint8, argv [][]byte) (command.Op, *command.Reply) {
 	op := command.HoldCancel{Name: string(argv[1])}
+	var request Numbering
 	o := &options{command: "LOCK.CANCEL", left: argv[2:]}
 	o.check(checkLockName(database, argv[1]))
 	if id, refusal := parseWaiter(argv[2]); refusal == nil {
@@ -54,7 +55,7 @@ func Cancel(database uint8, argv [][]byte) (command.Op, *command.Reply) {
 		switch {
 		case op.Waiter.IsZero() && op.Number == 0 && o.text("owner", "an owner", command.MaxOwnerBytes, &op.Owner):
 		case op.Waiter.IsZero() && op.Owner == "" && o.number("number", 1, 1<<63, &op.Number):
-		case o.session(&op.By):
+		case o.session(&op.By), o.number("request", 1, 1<<63, &request.Number):
 		default:
 			o.unknown()
 		}
@@ -64,6 +65,10 @@ func Cancel(database uint8, argv [][]byte) (command.Op, *command.Reply) {
 		o.fail(errorf("LOCK.CANCEL needs a waiter ID, OWNER owner or NUMBER n; see HELP LOCK.CANCEL"))
 	case op.By.Session.IsZero() && op.Waiter.IsZero():
 		o.fail(errorf("LOCK.CANCEL takes OWNER and NUMBER only together with SESSION"))
+	}
+	request.check(o, op.By)
+	if request.Number != 0 {
+		return command.UnlessStale{By: op.By, Number: request.Number, Op: op}, o.problem()
 	}
 	return op, o.problem()
 }

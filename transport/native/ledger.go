@@ -132,6 +132,19 @@ func (t *Ticket) settle(reply command.Reply) {
 	}
 }
 
+// reserveWaiter reopens a settled ticket for a request that queues again. The new waiter replaces
+// one that has ended, so the quota is not checked.
+func (t *Ticket) reserveWaiter() {
+	if t == nil {
+		return
+	}
+	l := t.owner.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t.demand = tally{waiters: 1}
+	l.begin(t.owner, t.demand)
+}
+
 // update records that a session, hold or wait has changed its kind or ended. mu must be held.
 func (l *ledger) update(id command.Position, kind int) {
 	before, known := l.claims[id]

@@ -29,6 +29,8 @@ func (a *Account) GivesUp(name string, argv [][]byte) bool {
 		return !op.By.Session.IsZero()
 	case command.HoldRelease:
 		return !op.By.Session.IsZero()
+	case command.UnlessStale:
+		return !op.By.Session.IsZero()
 	case command.HoldCancel:
 		return !op.By.Session.IsZero()
 	}

@@ -29,22 +29,15 @@ func (s *Service) IsResent(name string, who Caller, database uint8, argv [][]byt
 	if refusal != nil || !canBeResent(call.Op) {
 		return false, nil
 	}
-	pipeline := who.Pipeline
-	if pipeline == nil {
-		pipeline = new(Pipeline)
-	}
-	if syncer, ok := s.node.(transport.Syncer); ok && !pipeline.synced {
-		pipeline.synced, pipeline.err = true, syncer.Sync(s.killed)
-	}
-	if pipeline.err != nil {
-		return false, pipeline.err
+	if err := s.catchUp(s.killed, who.Pipeline); err != nil {
+		return false, err
 	}
 	return node.IsResent(call.Op), nil
 }
 
 func canBeResent(op command.Op) bool {
 	switch op := op.(type) {
-	case command.Numbered:
+	case command.Numbered, command.HoldAcquireOwned:
 		return true
 	case command.HoldAcquire:
 		return op.Owner != ""

@@ -31,6 +31,7 @@ type Service struct {
 	popQueue     popQueue
 	popsOrdered  atomic.Bool // see ordersPops
 	briefInfo    atomic.Bool // see hasBriefInfo
+	retries      retriesVersion
 	ledger       *ledger
 	changes      changeListeners
 	tableReads   tableReads
@@ -131,6 +132,9 @@ type Caller struct {
 	Agent  string
 	// Pipeline is nil for a request that arrived by itself.
 	Pipeline *Pipeline
+	// RetriesByOwner makes an acquire with an owner continue that owner's earlier attempt, even
+	// without a session. It is set for HTTP requests, and is valid only with Do.
+	RetriesByOwner bool
 }
 
 // actor identifies the caller in logs and lock histories.
@@ -161,6 +165,9 @@ func (s *Service) do(ctx context.Context, who Caller, argv [][]byte) command.Rep
 		return *refusal
 	}
 	lane := s.node.OpenLane()
+	if s.isAttemptOutdated(ctx, lane, call) {
+		return errGone()
+	}
 	if call.Wait != nil {
 		ctx, cancel := who.Account.Context(ctx)
 		defer cancel()

@@ -81,15 +81,15 @@ func (s *Service) inBackground(run func(ctx context.Context, lane uint64)) {
 }
 
 // commit retries an op until it succeeds, and returns false if ctx ends first.
-func (s *Service) commit(ctx context.Context, lane uint64, op command.Op) bool {
+func (s *Service) commit(ctx context.Context, lane uint64, op command.Op) (command.Reply, bool) {
 	for pause := minCancelBackoff; ; pause = min(2*pause, maxCancelBackoff) {
 		replies, err := s.node.Execute(ctx, lane, []command.Op{op})
 		if len(replies) == 1 && !replies[0].IsError() {
-			return true
+			return replies[0], true
 		}
 		s.logger.Debug("removing a waiter failed; trying again", "pause", pause, "error", err)
 		if !syncutil.Sleep(ctx, pause) {
-			return false
+			return command.Reply{}, false
 		}
 	}
 }

@@ -42,64 +42,25 @@ func errGone() command.Reply {
 	return command.Errorf(command.CodeUnknownOutcome, "the client has disconnected")
 }
 
-// Option implements Wait.
-func (a *Acquisition) Option() string { return "WAIT" }
-
-// wait acquires a lock or queues for it. If the client disconnects or the service stops, the waiter
-// is cancelled in the log, which also releases a concurrent grant.
-//
-// A wait with a request number stays queued after a disconnect: the client retries with the same
-// number and keeps its position.
-func (a *Acquisition) wait(
-	ctx context.Context,
-	s *Service,
-	lane uint64,
-	client Client,
-) command.Reply {
-	// A disconnect must not interrupt this, because cancelling needs the waiter's ID.
-	reply := s.execute(s.killed, lane, a.Wrapped())
-	a.ticket.settle(reply)
-	s.observeAcquire(a.caller, &a.Op, &reply)
-	waiter, waits := WaiterOf(reply)
-	if !waits {
-		return reply
-	}
-	if client.Listen() != nil {
-		s.abandon(lane, a, waiter)
-		return errGone()
-	}
-	name := a.Op.Names[0]
-	reply, err := s.await(ctx, name, waiter)
-	// The wait may end just as the client disconnects, before the listener has noticed.
-	switch gone := client.Gone(); {
-	case gone:
-		s.abandon(lane, a, waiter)
-		return errGone()
-	case err == nil:
-		return reply
-	case s.stopping.Err() == nil && ctx.Err() == nil: // the node is cut off
-		if a.Number.Number == 0 {
-			s.inBackground(func(ctx context.Context, lane uint64) { s.cancelWait(ctx, lane, a, waiter) })
-		}
-	case s.cancelWait(s.killed, lane, a, waiter):
-		return command.Errorf(command.CodeShuttingDown,
-			"the wait for %q ended because this node is stopping; use another node", name)
-	}
-	return command.Errorf(command.CodeUnknownOutcome,
-		"the wait for %q could not be cancelled, so the lock may still be granted", name)
-}
-
 // await blocks until a waiter's outcome is known, ctx ends or the service stops.
 func (s *Service) await(
 	ctx context.Context,
 	name string,
 	waiter command.WaiterID,
 ) (command.Reply, error) {
+	reply, err := s.awaitWaiter(ctx, name, waiter)
+	return explainOutcome(name, reply), err
+}
+
+// awaitWaiter is await with the node's unchanged reply.
+func (s *Service) awaitWaiter(
+	ctx context.Context, name string, waiter command.WaiterID,
+) (command.Reply, error) {
 	s.waiting.Add(1)
 	defer s.waiting.Add(-1)
 	ctx, cancel := s.standing(ctx)
 	defer cancel()
-	return s.Outcome(ctx, name, waiter)
+	return s.node.Await(ctx, name, waiter)
 }
 
 // Outcome blocks until a waiter's outcome is known. The waiter stays queued if ctx ends.
@@ -109,18 +70,19 @@ func (s *Service) Outcome(
 	waiter command.WaiterID,
 ) (command.Reply, error) {
 	reply, err := s.node.Await(ctx, name, waiter)
-	if reply.Code == command.CodeNotHeld { // the wait ended some time ago
-		reply = command.Errorf(command.CodeWaitTimeout,
-			"the wait for %q has ended without a grant", name)
-	}
-	return reply, err
+	return explainOutcome(name, reply), err
 }
 
-// abandon cancels the waiter of a disconnected client, unless the client can retry the request.
-func (s *Service) abandon(lane uint64, a *Acquisition, waiter command.WaiterID) {
-	if a.Number.Number == 0 {
-		s.cancelWait(s.killed, lane, a, waiter)
+// explainOutcome reports a wait that ended some time ago, for an unknown reason, as timed out.
+func explainOutcome(name string, reply command.Reply) command.Reply {
+	if reply.Code == command.CodeNotHeld {
+		return errWaitEnded(name)
 	}
+	return reply
+}
+
+func errWaitEnded(name string) command.Reply {
+	return command.Errorf(command.CodeWaitTimeout, "the wait for %q has ended without a grant", name)
 }
 
 // WaiterOf returns the waiter in the reply to an acquire that was queued.
@@ -136,17 +98,6 @@ const (
 	minCancelBackoff = 20 * time.Millisecond
 	maxCancelBackoff = time.Second
 )
-
-// cancelWait cancels a waiter and retries until that is committed, so that no grant is left without
-// a client. It returns false once the wait and its grant would have expired anyway, or ctx ends.
-func (s *Service) cancelWait(
-	ctx context.Context, lane uint64, a *Acquisition, waiter command.WaiterID,
-) bool {
-	timeout := milliseconds(a.Op.WaitMilliseconds+a.Op.TTLMilliseconds) + time.Minute
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return s.commit(ctx, lane, command.HoldCancel{Name: a.Op.Names[0], Waiter: waiter, By: a.Op.By})
-}
 
 // Option implements Wait.
 func (a *Awaited) Option() string { return "TIMEOUT" }

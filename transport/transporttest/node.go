@@ -284,8 +284,8 @@ func (n *Node) Await(ctx context.Context, name string, waiter command.WaiterID) 
 // outcome is how a wait ended, if it has. mu is held.
 func (n *Node) outcome(name string, waiter command.WaiterID) (command.Reply, bool) {
 	reason, gone := n.gone[waiter]
-	if !gone {
-		return n.machine.WaiterOutcome(name, waiter)
+	if reply, done := n.machine.WaiterOutcome(name, waiter); !gone || fsm.IsAbandoned(reply) {
+		return reply, done
 	}
 	switch reason {
 	case fsm.ReasonTimeout:

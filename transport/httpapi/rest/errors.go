@@ -15,7 +15,7 @@ var (
 		command.CodeNoLeader, command.CodeShuttingDown, command.CodeBusy, command.CodeUnknownOutcome,
 	}
 	errorsOfSessions = []command.Code{command.CodeNoSession, command.CodeBadSecret}
-	errorsOfNumbers  = []command.Code{command.CodeStaleRequest}
+	errorsOfNumbers  = []command.Code{command.CodeStaleRequest, command.CodeConflict}
 	errorsOfAcquires = []command.Code{
 		command.CodeReserved, command.CodeHeld, command.CodeConflict, command.CodeDeadlock,
 		command.CodeWaitTimeout, command.CodeCancelled, command.CodeNotHeld,

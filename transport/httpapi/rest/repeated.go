@@ -3,84 +3,174 @@ package rest
 import (
 	"context"
 	"encoding/json"
+	"slices"
+	"strconv"
+	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/native"
 )
 
-// repeatable is an acquire that has an owner but no session. It has no request number under which
-// the cluster could deduplicate it. But its hold records the owner, so a retry can find the hold of
-// a first attempt whose response was lost.
-type repeatable struct {
-	executor
-	name, owner string
+// From machine version 14 on, the state machine recognizes a repeated acquire by its owner, and
+// refuses a reused request number. This file approximates that for a cluster whose upgrade is not
+// finalized, and for the deprecated Config.Dial. It finds only the holders and waiters that
+// LOCK.INFO lists.
+
+// acquireParsers has the parser of each command that acquires a lock.
+var acquireParsers = map[string]func(uint8, [][]byte) (*native.Acquisition, *command.Reply){
+	"LOCK.ACQUIRE":      native.Acquire,
+	"LOCK.MACQUIRE":     native.AcquireSet,
+	"SEMAPHORE.ACQUIRE": native.AcquirePermits,
+	"ELECTION.CAMPAIGN": native.Campaign,
 }
 
-// executeIdempotent executes a command. A repeatable acquire returns the owner's existing hold, if
-// there is one.
+// executeIdempotent executes a command. An acquire with an owner continues an earlier attempt.
 func executeIdempotent(
-	ctx context.Context,
-	executor executor,
-	route *route,
-	g *given,
-	words []string,
+	ctx context.Context, executor executor, route *route, g *given, words []string,
 ) command.Reply {
-	acquire, ok := repeatableOf(executor, route, g)
-	if !ok {
+	local, isLocal := executor.(direct)
+	if (g.body["owner"] == nil && g.body["request"] == nil) ||
+		(isLocal && local.service.ProtectsRetries()) {
 		return executor.execute(ctx, words)
 	}
-	if existing, found := acquire.grant(ctx); found {
-		return existing
-	}
-	answer := executor.execute(ctx, words)
-	if existing, found := acquire.afterConflict(ctx, answer); found {
-		return existing
-	}
-	return answer
-}
-
-// repeatableOf returns the request as a repeatable acquire, if it is one.
-func repeatableOf(executor executor, route *route, g *given) (repeatable, bool) {
-	owner, _ := g.body["owner"].(string)
-	if route.answer.kind != granted || owner == "" || g.body["session"] != nil {
-		return repeatable{}, false
-	}
-	name := g.path["name"]
-	if names, _ := g.body["names"].([]any); len(names) > 0 {
-		name, _ = names[0].(string)
-	}
-	return repeatable{executor: executor, name: name, owner: owner}, name != ""
-}
-
-// grant returns the owner's existing grant. It returns false if there is none or the lookup fails.
-func (o repeatable) grant(ctx context.Context) (command.Reply, bool) {
-	info := o.execute(ctx, []string{"LOCK.INFO", o.name})
-	holders, _ := info.Lookup("holders")
-	for _, holder := range holders.Elements {
-		owner, _ := holder.Lookup("owner")
-		session, _ := holder.Lookup("session")
-		kept, _ := holder.Lookup("kept") // the hold has ended and only its reservation remains
-		if string(owner.Text) == o.owner && len(session.Text) == 0 && len(kept.Text) == 0 {
-			waiter, _ := holder.Lookup("waiter")
-			grant := o.execute(ctx, []string{"LOCK.AWAIT", o.name, string(waiter.Text)})
-			return grant, !grant.IsError()
+	parse := acquireParsers[route.command]
+	if parse == nil {
+		reply := executor.execute(ctx, words)
+		if reply.Type == command.ReplyMap && (route.answer.kind == counted || route.id == "resign") {
+			return errReused("request")
 		}
+		return reply
+	}
+	parsed, refusal := parse(0, argumentsOf(words))
+	if refusal != nil {
+		return executor.execute(ctx, words) // a missing permission takes precedence
+	}
+	acquire := repeatable{executor: executor, op: parsed.Op}
+	if parsed.Op.Owner == "" || !parsed.Op.By.Session.IsZero() {
+		return acquire.checkReply(executor.execute(ctx, words), "request")
+	}
+	began := time.Now()
+	reply, found := acquire.continueAttempt(ctx)
+	if found && !hasWaitEnded(reply) {
+		return reply
+	}
+	if found && parsed.Op.WaitMilliseconds > 0 {
+		leftMs := max(1, parsed.Op.WaitMilliseconds-time.Since(began).Milliseconds())
+		words = replaceWait(words, leftMs)
+	}
+	reply = executor.execute(ctx, words)
+	if reply.Code == command.CodeHeld && isOwnHold(reply, parsed.Op.Owner) {
+		// A concurrent attempt has acquired the lock since the lookup.
+		if again, found := acquire.continueAttempt(ctx); found && !again.IsError() {
+			return again
+		}
+	}
+	return reply
+}
+
+// hasWaitEnded reports whether a reply to LOCK.AWAIT leaves no attempt to continue.
+func hasWaitEnded(reply command.Reply) bool {
+	switch reply.Code {
+	case command.CodeNotHeld, command.CodeWaitTimeout, command.CodeCancelled, command.CodeNoSession,
+		command.CodeNoPermission:
+		return true
+	}
+	return false
+}
+
+// replaceWait changes the option WAIT of an acquire. Only flags and numbers can follow it.
+func replaceWait(words []string, waitMs int64) []string {
+	words = slices.Clone(words)
+	for i, word := range slices.Backward(words) {
+		if word == "WAIT" {
+			words[i+1] = strconv.FormatInt(waitMs, 10)
+			break
+		}
+	}
+	return words
+}
+
+// isOwnHold reports whether a HELD error names the owner, without a session, as the holder.
+func isOwnHold(held command.Reply, owner string) bool {
+	var details struct{ Owner, Session string }
+	return json.Unmarshal(problemOf(held).Details, &details) == nil &&
+		details.Owner == owner && details.Session == ""
+}
+
+// repeatable is an acquire that may have been sent before.
+type repeatable struct {
+	executor
+	op command.HoldAcquire
+}
+
+// continueAttempt returns the outcome of the owner's existing hold or wait. It returns false if
+// there is none or the lookup fails.
+func (r repeatable) continueAttempt(ctx context.Context) (command.Reply, bool) {
+	name := r.op.Names[0]
+	info := r.execute(ctx, []string{"LOCK.INFO", name})
+	holders, _ := info.Lookup("holders")
+	if i := slices.IndexFunc(holders.Elements, r.hasOwner); i >= 0 {
+		grant := r.execute(ctx, []string{"LOCK.AWAIT", name, fieldText(holders.Elements[i], "waiter")})
+		return r.checkReply(grant, "owner"), true
+	}
+	waiters, _ := info.Lookup("waiters")
+	for _, waiter := range waiters.Elements {
+		if r.op.WaitMilliseconds == 0 || !r.hasOwner(waiter) || !r.hasModeAndPermits(waiter) {
+			continue
+		}
+		outcome := r.execute(ctx, []string{"LOCK.AWAIT", name, fieldText(waiter, "waiter"),
+			"TIMEOUT", strconv.FormatInt(r.op.WaitMilliseconds, 10)})
+		if _, queued := outcome.Lookup("queued"); queued {
+			return command.Errorf(command.CodeUnknownOutcome, "an earlier attempt still waits"), true
+		}
+		return r.checkReply(outcome, "owner"), true
 	}
 	return command.Reply{}, false
 }
 
-// afterConflict repeats the lookup if an acquire failed because of the owner's own hold, which a
-// concurrent first attempt acquired.
-func (o repeatable) afterConflict(
-	ctx context.Context,
-	answer command.Reply,
-) (command.Reply, bool) {
-	if answer.Code != command.CodeHeld {
-		return command.Reply{}, false
+// hasOwner reports whether a row of LOCK.INFO is a live acquire of the owner without a session.
+func (r repeatable) hasOwner(row command.Reply) bool {
+	return fieldText(row, "owner") == r.op.Owner && fieldText(row, "session") == "" &&
+		fieldText(row, "kept") == ""
+}
+
+func (r repeatable) hasModeAndPermits(row command.Reply) bool {
+	mode := r.op.Mode.String()
+	if len(r.op.Names) > 1 {
+		mode = "multi"
 	}
-	var details struct{ Owner, Session string }
-	if json.Unmarshal(problemOf(answer).Details, &details) != nil || details.Owner != o.owner ||
-		details.Session != "" {
-		return command.Reply{}, false
+	permits, _ := row.Lookup("permits")
+	return fieldText(row, "mode") == mode && permits.Integer == int64(max(1, r.op.Permits))
+}
+
+// checkReply replaces a success that belongs to another request by an error that names the reused
+// field.
+func (r repeatable) checkReply(reply command.Reply, field string) command.Reply {
+	_, queued := reply.Lookup("queued")
+	if reply.IsError() || (queued && slices.Contains(r.op.Names, fieldText(reply, "name"))) {
+		return reply
 	}
-	return o.grant(ctx)
+	listed, _ := reply.Lookup("names")
+	var names []string
+	for _, name := range listed.Elements {
+		names = append(names, string(name.Text))
+	}
+	slices.Sort(names)
+	limit, _ := reply.Lookup("limit")
+	if !r.hasModeAndPermits(reply) || limit.Integer != int64(r.op.Limit) ||
+		!slices.Equal(names, slices.Sorted(slices.Values(r.op.Names))) {
+		return errReused(field)
+	}
+	return reply
+}
+
+func errReused(field string) command.Reply {
+	return command.Errorf(command.CodeConflict, "this value of %q was already used for a different "+
+		"request; nothing was done; use a new one", field).
+		With(new(command.Details).Text("reused", field))
+}
+
+func fieldText(reply command.Reply, name string) string {
+	value, _ := reply.Lookup(name)
+	return string(value.Text)
 }

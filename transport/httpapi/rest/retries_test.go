@@ -1,0 +1,336 @@
+package rest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/transport/transporttest"
+)
+
+const (
+	beforeRetries = 13 // the last machine version without HoldAbandon
+	acquireJob    = "locks/job/acquire"
+	byOwner       = `"ttl_ms":600000,"owner":"a"`
+	bySession     = `"session":"$session","owner":"a"`
+	byNumber      = `"session":"$session","request":1`
+)
+
+// laggingNode never learns the outcome of a wait.
+type laggingNode struct{ *transporttest.Node }
+
+func (laggingNode) Await(ctx context.Context, _ string, _ command.WaiterID) (command.Reply, error) {
+	<-ctx.Done()
+	return command.Reply{}, ctx.Err()
+}
+
+// retryTest has two services on one state machine, a session, and a rival that holds "job".
+type retryTest struct {
+	t                *testing.T
+	node             *transporttest.Node
+	healthy, lagging *native.Service
+	apis             map[*native.Service]*API
+	session, rival   answered
+}
+
+func runRetryTest(t *testing.T, name string, version uint32, test func(*retryTest)) {
+	t.Run(fmt.Sprint(name, "/version ", version), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			logger := slog.New(slog.DiscardHandler)
+			r := &retryTest{t: t, node: transporttest.NewFrozenNodeAt(version)}
+			r.healthy = native.New(r.node, nil, logger)
+			r.lagging = native.New(laggingNode{r.node}, nil, logger)
+			defer r.healthy.Stop()
+			defer r.lagging.Stop()
+			r.apis = map[*native.Service]*API{
+				r.healthy: New(Config{Native: r.healthy}), r.lagging: New(Config{Native: r.lagging}),
+			}
+			r.session = r.post(201, "sessions", `"ttl_ms":600000`)
+			r.rival = r.post(200, acquireJob, `"ttl_ms":600000`)
+			test(r)
+		})
+	})
+}
+
+// sentRequest is a request that has been answered or is blocked.
+type sentRequest struct {
+	response   chan answered
+	disconnect func()
+}
+
+func (r *retryTest) send(to *native.Service, path, fields string) sentRequest {
+	ctx, cancel := context.WithCancel(r.t.Context())
+	body := "{" + strings.ReplaceAll(fields, "$session", r.session.text("session")) + "}"
+	request := httptest.NewRequestWithContext(ctx, "POST", "http://localhost/v1/"+path,
+		strings.NewReader(body))
+	request.Header.Set("Content-Type", "application/json")
+	if strings.Contains(fields, "$session") {
+		request.Header.Set(SecretHeader, r.session.text("secret"))
+	}
+	sent := sentRequest{make(chan answered, 1), func() { cancel(); synctest.Wait() }}
+	go func() {
+		recorder := httptest.NewRecorder()
+		r.apis[to].ServeHTTP(recorder, request)
+		response := answered{status: recorder.Code}
+		_ = json.Unmarshal(recorder.Body.Bytes(), &response.body) // a 204 has no body
+		sent.response <- response
+	}()
+	synctest.Wait()
+	return sent
+}
+
+// expectStatus checks the response to a request. The status 0 means that there is none yet.
+func (r *retryTest) expectStatus(sent sentRequest, want int) (response answered) {
+	r.t.Helper()
+	synctest.Wait()
+	select {
+	case response = <-sent.response:
+	default:
+	}
+	if response.status != want {
+		r.t.Fatalf("got %d %v, want %d", response.status, response.body, want)
+	}
+	return response
+}
+
+func (r *retryTest) post(want int, path, fields string) answered {
+	r.t.Helper()
+	return r.expectStatus(r.send(r.healthy, path, fields), want)
+}
+
+func (r *retryTest) releaseRival() {
+	r.post(200, "locks/job/release", fmt.Sprintf(`"hold":%q`, r.rival.text("waiter")))
+}
+
+func (r *retryTest) advanceTime(seconds int) {
+	for range seconds {
+		time.Sleep(time.Second)
+		r.node.Advance(time.Second)
+		synctest.Wait()
+	}
+}
+
+// expectJob checks the state of "job" and the length of its queue, which it returns.
+func (r *retryTest) expectJob(state string, queued int) []command.Reply {
+	r.t.Helper()
+	replies, err := r.node.Execute(r.t.Context(), r.node.OpenLane(),
+		[]command.Op{command.LockInfo{Name: "job"}})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	waiters, _ := replies[0].Lookup("waiters")
+	if got := fieldText(replies[0], "state"); got != state || len(waiters.Elements) != queued {
+		r.t.Fatalf("the lock is %s with %d waiters, want %s with %d",
+			got, len(waiters.Elements), state, queued)
+	}
+	return waiters.Elements
+}
+
+func TestS23_NodeDoesNotCancelTheGrantOfARetry(t *testing.T) {
+	for _, c := range []struct {
+		identity string
+		version  uint32
+		atStop   int
+	}{
+		{byOwner, fsm.NewestVersion, 200}, {bySession, fsm.NewestVersion, 200},
+		{byNumber, fsm.NewestVersion, 200}, {byOwner, beforeRetries, 504}, {byNumber, beforeRetries, 504},
+	} {
+		for _, end := range []string{"disconnect", "stop"} {
+			runRetryTest(t, end+"/"+c.identity, c.version, func(r *retryTest) {
+				first := r.send(r.lagging, acquireJob, c.identity+`,"wait_ms":9000`)
+				retry := r.send(r.healthy, acquireJob, c.identity+`,"wait_ms":9000`)
+				r.expectJob("held", 1)
+				r.releaseRival()
+				r.expectStatus(retry, 200)
+				if end == "stop" {
+					r.lagging.Stop()
+					r.expectStatus(first, c.atStop)
+				}
+				first.disconnect()
+				r.expectJob("held", 0)
+			})
+		}
+	}
+}
+
+func TestNodeStillCancelsWaitsAndAnonymousGrants(t *testing.T) {
+	for _, identity := range []string{`"ttl_ms":9000`, byOwner, bySession, byNumber} {
+		runRetryTest(t, identity, fsm.NewestVersion, func(r *retryTest) {
+			r.send(r.lagging, acquireJob, identity+`,"wait_ms":9000`).disconnect()
+			r.expectJob("held", map[string]int{byNumber: 1}[identity])
+			second := r.send(r.lagging, acquireJob, identity+`,"wait_ms":9000`)
+			r.lagging.Stop()
+			r.expectStatus(second, 503)
+			r.expectJob("held", 0)
+		})
+	}
+	runRetryTest(t, "anonymous grant", fsm.NewestVersion, func(r *retryTest) {
+		first := r.send(r.lagging, acquireJob, `"ttl_ms":9000,"wait_ms":9000`)
+		r.releaseRival()
+		first.disconnect()
+		r.expectJob("free", 0)
+	})
+	runRetryTest(t, "ended grant", fsm.NewestVersion, func(r *retryTest) {
+		first := r.send(r.lagging, acquireJob, `"ttl_ms":500,"owner":"a","wait_ms":9000`)
+		r.releaseRival()
+		r.advanceTime(1)
+		r.lagging.Stop()
+		r.expectStatus(first, 504)
+	})
+}
+
+func TestAttemptQueuesAgainWhenTheOtherDisconnects(t *testing.T) {
+	for _, identity := range []string{byOwner, bySession} {
+		for leaving := range 2 {
+			runRetryTest(t, identity, fsm.NewestVersion, func(r *retryTest) {
+				attempts := []sentRequest{
+					r.send(r.healthy, acquireJob, identity+`,"wait_ms":9000`),
+					r.send(r.healthy, acquireJob, identity+`,"wait_ms":9000`),
+				}
+				attempts[leaving].disconnect()
+				r.expectJob("held", 1)
+				r.releaseRival()
+				r.expectStatus(attempts[1-leaving], 200)
+			})
+		}
+	}
+}
+
+// sessionEndNode reports a cancelled wait as if the session of its node had ended. The test node
+// has no such sessions.
+type sessionEndNode struct{ *transporttest.Node }
+
+func (n sessionEndNode) Await(
+	ctx context.Context, name string, waiter command.WaiterID,
+) (command.Reply, error) {
+	reply, err := n.Node.Await(ctx, name, waiter)
+	if reply.Code == command.CodeCancelled {
+		reply = command.Errorf(command.CodeNoSession, "the session of the wait has ended")
+	}
+	return reply, err
+}
+
+func TestOnlyTheRetryQueuesAgainWhenTheFirstNodeIsGone(t *testing.T) {
+	runRetryTest(t, "owner", fsm.NewestVersion, func(r *retryTest) {
+		service := native.New(sessionEndNode{r.node}, nil, slog.New(slog.DiscardHandler))
+		defer service.Stop()
+		r.apis[service] = New(Config{Native: service})
+		first := r.send(service, acquireJob, byOwner+`,"wait_ms":9000`)
+		retry := r.send(service, acquireJob, byOwner+`,"wait_ms":9000`)
+		waiter := fieldText(r.expectJob("held", 1)[0], "waiter")
+		r.post(204, "locks/job/cancel", fmt.Sprintf(`"waiter":%q`, waiter))
+		r.expectStatus(first, transport.OutcomeOf(command.CodeNoSession).Status)
+		r.releaseRival()
+		r.expectStatus(retry, 200)
+	})
+}
+
+func TestAttemptOfADisconnectedClientTakesNoLock(t *testing.T) {
+	for _, wait := range []string{``, `,"wait_ms":9000`} {
+		runRetryTest(t, "owner"+wait, fsm.NewestVersion, func(r *retryTest) {
+			r.releaseRival()
+			leaderAnswers := make(chan struct{})
+			r.node.Intercept = func(context.Context, []command.Op) error {
+				<-leaderAnswers
+				return nil
+			}
+			late := r.send(r.healthy, acquireJob, byOwner+wait)
+			late.disconnect()
+			close(leaderAnswers)
+			r.expectStatus(late, 504)
+			r.expectJob("free", 0)
+		})
+	}
+}
+
+func TestRetryWaitsForItsOwnTime(t *testing.T) {
+	for _, c := range []struct {
+		firstMs     int
+		disconnects bool
+		version     uint32
+	}{
+		{3000, false, fsm.NewestVersion}, {6000, false, fsm.NewestVersion},
+		{60000, false, fsm.NewestVersion}, {60000, true, fsm.NewestVersion}, {3000, true, beforeRetries},
+	} {
+		runRetryTest(t, fmt.Sprint(c.firstMs, c.disconnects), c.version, func(r *retryTest) {
+			first := r.send(r.lagging, acquireJob, fmt.Sprint(byOwner, `,"wait_ms":`, c.firstMs))
+			r.advanceTime(1)
+			retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":5000`)
+			r.advanceTime(1)
+			if c.disconnects {
+				first.disconnect()
+			}
+			r.advanceTime(3)
+			r.expectStatus(retry, 0)
+			r.advanceTime(1)
+			r.expectStatus(retry, 408)
+			r.expectJob("held", 0)
+		})
+	}
+}
+
+func TestExplicitCancelEndsAllAttempts(t *testing.T) {
+	for _, version := range []uint32{beforeRetries, fsm.NewestVersion} {
+		runRetryTest(t, "owner", version, func(r *retryTest) {
+			first := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
+			retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
+			waiter := fieldText(r.expectJob("held", 1)[0], "waiter")
+			r.post(204, "locks/job/cancel", fmt.Sprintf(`"waiter":%q`, waiter))
+			r.expectStatus(first, 409)
+			if version == beforeRetries { // the retry cannot tell this from an older node's cancel
+				r.expectJob("held", 1)
+				return
+			}
+			r.expectStatus(retry, 409)
+			r.expectJob("held", 0)
+		})
+	}
+}
+
+func TestSuccessBelongsToTheRequest(t *testing.T) {
+	const multi, permits = "multilocks/acquire", "semaphores/a/acquire"
+	for _, version := range []uint32{beforeRetries, fsm.NewestVersion} {
+		for reused, identity := range map[string]string{"owner": byOwner, "request": byNumber} {
+			for name, c := range map[string][4]string{
+				"more names":  {"locks/a/acquire", ``, multi, `,"names":["a","job"]`},
+				"fewer names": {multi, `,"names":["a","b"]`, "locks/b/acquire", ``},
+				"mode":        {"locks/a/acquire", `,"mode":"shared"`, "locks/a/acquire", ``},
+				"permits":     {permits, `,"limit":3`, permits, `,"limit":3,"permits":2`},
+			} {
+				runRetryTest(t, reused+"/"+name, version, func(r *retryTest) {
+					before := r.node.Entries()
+					first := r.post(200, c[0], identity+c[1])
+					if commits := r.node.Entries() - before; commits != 1 {
+						r.t.Errorf("the first attempt took %d commits", commits)
+					}
+					details, _ := r.post(409, c[2], identity+c[3]).body["details"].(map[string]any)
+					again := r.post(200, c[0], identity+strings.Replace(c[1], `"a","b"`, `"b","a"`, 1))
+					if details["reused"] != reused || again.text("waiter") != first.text("waiter") {
+						r.t.Errorf("got the details %v, and then %v", details, again.body)
+					}
+				})
+			}
+		}
+		runRetryTest(t, "release", version, func(r *retryTest) {
+			hold := fmt.Sprintf(`,"hold":%q`, r.post(200, "locks/a/acquire", byNumber).text("waiter"))
+			r.post(409, "locks/a/release", byNumber+hold)
+			r.post(409, "elections/a/resign", byNumber+hold)
+		})
+		runRetryTest(t, "full state", version, func(r *retryTest) {
+			r.post(200, "locks/a/acquire", byOwner)
+			r.healthy.MaxStateBytes = 1
+			r.post(200, "locks/a/acquire", byOwner)
+			r.post(507, "locks/b/acquire", byOwner)
+		})
+	}
+}
