@@ -198,6 +198,24 @@ func (s *Session) checkRequestNumbers(ctx context.Context, how patience) error {
 	return err
 }
 
+// requestUnlessAdopted sends a cancel or a close with a request number, so that it fails with STALE
+// if it arrives after another process has adopted the session.
+func (s *Session) requestUnlessAdopted(ctx context.Context, how patience, words ...string) error {
+	request := s.numbers.begin()
+	defer request.done()
+	withNumber := append(slices.Clip(words), "REQUEST", fmt.Sprint(request.number))
+	_, _, err := s.client.request(ctx, how, withNumber...)
+	if hasCode(err, "ERR") { // nodes up to release 0.9 lack the option
+		_, _, err = s.client.request(ctx, how, words...)
+	}
+	return err
+}
+
+// requestClose asks the cluster to close the session, unless another process has adopted it.
+func (s *Session) requestClose(ctx context.Context, how patience) error {
+	return s.requestUnlessAdopted(ctx, how, "SESSION.CLOSE", s.id, s.secret)
+}
+
 // checkOwner ends the session if another process has adopted it.
 func (s *Session) checkOwner() {
 	_, timeout := s.renewing()

@@ -82,6 +82,16 @@ func (c *Client) finishBeforeClose(background func()) bool {
 // waits for the reply until the deadline of ctx. A cancellation, which is how services are told to
 // stop, leaves it one more AttemptTimeout.
 func (c *Client) requestAtShutdown(ctx context.Context, arguments ...string) error {
+	return c.sendAtShutdown(ctx, func(ctx context.Context, how patience) error {
+		_, _, err := c.request(ctx, how, arguments...)
+		return err
+	})
+}
+
+// sendAtShutdown is requestAtShutdown for a request that a function sends.
+func (c *Client) sendAtShutdown(
+	ctx context.Context, send func(context.Context, patience) error,
+) error {
 	how := c.repeated()
 	how.insists = true
 	if ctx.Err() != nil {
@@ -97,8 +107,7 @@ func (c *Client) requestAtShutdown(ctx context.Context, arguments ...string) err
 	finished := func() { unregister(); stop(nil) }
 	if !c.finishBeforeClose(func() {
 		defer finished()
-		_, _, err := c.request(sending, how, arguments...)
-		result <- err
+		result <- send(sending, how)
 	}) {
 		finished()
 		return &UnreachableError{Cause: ErrClosed}

@@ -19,7 +19,8 @@ func TestLostSessionIsNotClosedUnderItsAdopter(t *testing.T) {
 	} {
 		for _, holder := range []string{"lock", "election"} {
 			t.Run(holder+"/"+name, func(t *testing.T) {
-				withLocker(t, func(t *testing.T, l *lockerTest) {
+				// Later machine versions would refuse the close even if the client sent it.
+				withLockerAt(t, 13, func(t *testing.T, l *lockerTest) {
 					l.start(electionUser)
 					var adopted []*client.Held
 					ctx, cancel := context.WithCancel(t.Context())

@@ -32,8 +32,14 @@ type lockerTest struct {
 
 func withLocker(t *testing.T, test func(t *testing.T, l *lockerTest)) {
 	t.Helper()
+	withLockerAt(t, 0, test)
+}
+
+// withLockerAt is withLocker at a machine version; 0 means the newest.
+func withLockerAt(t *testing.T, version uint32, test func(t *testing.T, l *lockerTest)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := &lockerTest{served: startServed(t)}
+		l := &lockerTest{served: startServedAt(t, version)}
 		defer l.stop()
 		l.operator = l.clientWith(as(operator))
 		defer closeClient(t, l.operator)

@@ -51,7 +51,7 @@ func (r *retiredSessions) close(ctx context.Context) error {
 		s := r.open[0]
 		err := s.checkNotAdopted(ctx, singleAttempt)
 		if err == nil {
-			_, _, err = s.client.request(ctx, singleAttempt, "SESSION.CLOSE", s.id, s.secret)
+			err = s.requestClose(ctx, singleAttempt)
 		}
 		if !isAnswer(err) {
 			r.failing = r.failing || ctx.Err() == nil
@@ -86,7 +86,7 @@ func (r *retiredSessions) closeAtExit() {
 	for _, s := range r.open {
 		checking, stop := context.WithTimeout(s.client.ctx, s.client.options.AttemptTimeout/2)
 		if s.checkNotAdopted(checking, s.client.repeated()) == nil {
-			_ = s.client.requestAtShutdown(ended, "SESSION.CLOSE", s.id, s.secret) // or it expires
+			_ = s.client.sendAtShutdown(ended, s.requestClose) // or it expires
 		}
 		stop()
 	}
@@ -108,5 +108,5 @@ func (s *Session) closeIfKilled() {
 	}
 	ctx, cancel := context.WithTimeout(s.client.ctx, span)
 	defer cancel()
-	_, _, _ = s.client.request(ctx, s.client.repeated(), "SESSION.CLOSE", s.id, s.secret)
+	_ = s.requestClose(ctx, s.client.repeated())
 }

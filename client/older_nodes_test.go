@@ -70,3 +70,18 @@ func TestRequestNumbersAreCheckedWithoutSessionMark(t *testing.T) {
 		}
 	})
 }
+
+func TestCloseIsRepeatedWithoutItsNumber(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
+		cluster.answer("SESSION.CLOSE", func(words []string) []byte {
+			if len(words) != 3 {
+				return wire.AppendError(nil, "ERR wrong number of arguments for 'session.close' command")
+			}
+			return wire.AppendStatus(nil, "OK")
+		})
+		if err := session.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -31,16 +31,15 @@ func (s *Session) releaseAfterLoss(one *hold) {
 		ctx, cancel := context.WithTimeout(c.ctx, max(c.options.AttemptTimeout/2, s.untilTTL()))
 		defer cancel()
 		_ = c.cleanups.run(ctx, cleanup{rank: lastRank}, func() error {
-			if delayed || s.mayBeAdopted() {
-				// If the cluster still has the session, the release would end the lock.
-				err := s.checkRequestNumbers(ctx, oneAttempt)
-				if !hasCode(err, "NOSESSION") && (delayed || err != nil) {
+			if delayed {
+				// If the cluster still has the session, the release would cancel the delay.
+				if err := s.checkRequestNumbers(ctx, oneAttempt); !hasCode(err, "NOSESSION") {
 					return err
 				}
 			}
-			_, _, err := c.request(ctx, oneAttempt, "LOCK.RELEASE", one.grant.names[0], one.grant.waiter,
+			// The number makes the release stale if another process has adopted the session.
+			return s.requestOnce(ctx, oneAttempt, "LOCK.RELEASE", one.grant.names[0], one.grant.waiter,
 				"SESSION", s.id, s.secret, "OWNER", one.owner, "ALL")
-			return err
 		})
 	})
 }

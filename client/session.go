@@ -275,8 +275,8 @@ func (s *Session) Close(ctx context.Context) error {
 	if lost {
 		return nil // it ends on the cluster by itself
 	}
-	err := s.client.requestAtShutdown(ctx, "SESSION.CLOSE", s.id, s.secret)
-	if err == nil || hasCode(err, "NOSESSION") {
+	err := s.client.sendAtShutdown(ctx, s.requestClose)
+	if err == nil || hasCode(err, "NOSESSION") || hasCode(err, "STALE") {
 		return nil
 	}
 	return fmt.Errorf("closing session %s: %w", s.id, err)
