@@ -121,7 +121,10 @@ main() {
   export PIP_COMPILE=0 # compiling everything that pip installs would take a minute
   # With -trimpath, the build cache serves every checkout, also those of released commits. The
   # released programs are built without cgo, and so is everything here except the race detector.
-  GOFLAGS="$(go env GOFLAGS) -trimpath"
+  # No step uses a debugger, and stack traces need no DWARF.
+  GOFLAGS="$(go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false"
+  # The compiler and the linker spend less time collecting garbage. The tests keep the default.
+  GOFLAGS+=" '-toolexec=env GOGC=400'"
   export GOFLAGS CGO_ENABLED=0
   go version
   execute setup 1800 ".ci/setup $needed"
