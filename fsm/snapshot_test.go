@@ -19,6 +19,12 @@ import (
 // snapshotAtVersion returns a small snapshot of a pool that claims to have a machine version.
 func snapshotAtVersion(t *testing.T, version uint32) *Snapshot {
 	state := startingWorld(t, NewestVersion).log.m.state
+	// The deletion marks are all alike, and would be most of the bytes that a test damages in turn.
+	for bucket := range uint32(deletionBuckets) {
+		if bucket > 1 {
+			state.deletions.Remove(bucket)
+		}
+	}
 	state.versions.Put(version, 7)
 	state.journal.Settle()
 	m := newMachine()
