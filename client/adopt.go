@@ -22,7 +22,7 @@ func (c Credentials) GoString() string {
 // Credentials returns what another process needs to take over the session with
 // [Client.AdoptSession]. [Client.ResumeSession] stores the credentials in a file.
 func (s *Session) Credentials() Credentials {
-	s.known.Store(true)
+	s.withState((*sessionState).ShareCredentials)
 	return Credentials{Session: s.id, Secret: s.secret}
 }
 
@@ -47,10 +47,9 @@ func (c *Client) AdoptSession(ctx context.Context, credentials Credentials) (*Se
 func (c *Client) adoptSession(
 	ctx context.Context, credentials Credentials, renewInterval time.Duration,
 ) (*Session, []*Held, error) {
-	s := c.newSession()
-	s.interval = max(0, renewInterval)
+	s := c.newSession(max(0, renewInterval))
 	s.id, s.secret = credentials.Session, credentials.Secret
-	s.known.Store(true)
+	s.withState((*sessionState).ShareCredentials)
 	held, err := s.takeOver(ctx)
 	if err != nil {
 		s.end(err)
@@ -106,12 +105,11 @@ func (s *Session) firstRenewal(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f := mapOf(answer)
-	s.ttl, s.early = f.span("ttl_ms"), f.span("early_ms")
-	if s.ttl <= 0 {
+	s.setTiming(answer)
+	if s.timing.TTL <= 0 {
 		return errors.New("the reply has no ttl_ms; is this a coordd cluster?")
 	}
-	for _, loss := range f.list("losses") {
+	for _, loss := range mapOf(answer).list("losses") {
 		s.lose(loss)
 	}
 	return s.extend(answer, sent)
@@ -156,7 +154,7 @@ func (s *Session) findHold(ctx context.Context, listed SessionHold) (*Held, erro
 	if err := s.claim(a); err != nil {
 		return nil, err
 	}
-	held, err := s.adopt(a, granted)
+	held, err := s.newHeld(a, granted)
 	if err != nil {
 		return nil, err
 	}
@@ -211,15 +209,9 @@ func (s *Session) requestUnlessAdopted(ctx context.Context, how patience, words 
 	return err
 }
 
-// requestClose asks the cluster to close the session, unless another process has adopted it.
-func (s *Session) requestClose(ctx context.Context, how patience) error {
-	return s.requestUnlessAdopted(ctx, how, "SESSION.CLOSE", s.id, s.secret)
-}
-
 // checkOwner ends the session if another process has adopted it.
 func (s *Session) checkOwner() {
-	_, timeout := s.renewing()
-	ctx, cancel := context.WithTimeout(s.ctx, timeout)
+	ctx, cancel := context.WithTimeout(s.ctx, s.timing.KeepaliveTimeout())
 	defer cancel()
 	s.endIfAdopted(s.checkRequestNumbers(ctx, s.client.repeated()))
 }
@@ -227,6 +219,5 @@ func (s *Session) checkOwner() {
 func (s *Session) endIfAdopted(err error) {
 	if hasCode(err, "STALE") {
 		s.end(&LostError{Session: s.id, Reason: LossAdopted, cause: err})
-		s.look()
 	}
 }

@@ -27,7 +27,7 @@ const (
 // for the first failed keepalive in a row. The returned function cancels the schedule.
 func (s *Session) scheduleExtraDials() (cancel func()) {
 	delay := s.Remaining() - extraDialWindow
-	if s.interval != 0 {
+	if s.timing.RenewInterval != 0 {
 		delay = 0 // a program that sets RenewInterval stops its work at an unknown, earlier time
 	}
 	timer := time.AfterFunc(delay, func() {

@@ -73,7 +73,7 @@ func TestSessionOutlastsSilentNodeBehindBalancer(t *testing.T) {
 			t.Run(fmt.Sprint(options.TTL, options.RenewInterval, b), func(t *testing.T) {
 				b.run(t, options, func(session *Session, redials *atomic.Int64) {
 					for range 1500 {
-						time.Sleep(session.lease() / 1000)
+						time.Sleep(session.timing.Lease() / 1000)
 						if left := session.Remaining(); left < reserve {
 							t.Errorf("%v are left after %d dials", left, redials.Load())
 							return

@@ -15,20 +15,20 @@ func (s *Session) cleanUp(owner string, undo func()) {
 		return
 	}
 	done := make(chan struct{})
-	s.mu.Lock()
-	previous := s.holds.cleanups[owner]
-	s.holds.cleanups[owner] = done
-	s.mu.Unlock()
+	s.owners.mu.Lock()
+	previous := s.owners.cleanups[owner]
+	s.owners.cleanups[owner] = done
+	s.owners.mu.Unlock()
 	started := s.client.finishBeforeClose(func() {
 		defer close(done)
 		undo()
 		if previous != nil {
 			<-previous
 		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.holds.cleanups[owner] == done {
-			delete(s.holds.cleanups, owner)
+		s.owners.mu.Lock()
+		defer s.owners.mu.Unlock()
+		if s.owners.cleanups[owner] == done {
+			delete(s.owners.cleanups, owner)
 		}
 	})
 	if !started {
@@ -41,9 +41,9 @@ func (s *Session) awaitCleanups(ctx context.Context, a *acquisition) error {
 	if !a.named {
 		return nil
 	}
-	s.mu.Lock()
-	done := s.holds.cleanups[a.owner]
-	s.mu.Unlock()
+	s.owners.mu.Lock()
+	done := s.owners.cleanups[a.owner]
+	s.owners.mu.Unlock()
 	if done == nil {
 		return nil
 	}

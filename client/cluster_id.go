@@ -101,7 +101,7 @@ func (c *Client) leaveCluster() {
 		case *Lease:
 			one.end(&LostError{Name: one.name, Token: one.token, Reason: "not_held", Why: why})
 		}
-		one.look()
+		one.checkDeadlines()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

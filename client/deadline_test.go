@@ -3,16 +3,19 @@ package client
 import (
 	"testing"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/lifecycle"
 )
 
 // Users choose their TTLs by these figures, which docs/guarantees.md publishes.
 func TestDefaultSessionDeadline(t *testing.T) {
-	clock := leaseClock{rateTolerance: DefaultRateTolerance, margin: DefaultMargin}
-	deadline := clock.deadline(reading{committedMs: 1000}, 1000+DefaultSessionTTL.Milliseconds())
+	clock := lifecycle.Drift{RateTolerance: DefaultRateTolerance, Margin: DefaultMargin}
+	known := lifecycle.Reading{CommittedMs: 1000}
+	deadline := clock.Deadline(known, 1000+DefaultSessionTTL.Milliseconds())
 	if got, want := deadline.Round(10*time.Millisecond), 8160*time.Millisecond; got != want {
 		t.Errorf("the deadline is %v after a keepalive, want %v", got, want)
 	}
-	interval, _ := (&Session{ttl: DefaultSessionTTL}).renewing()
+	interval := lifecycle.Timing{TTL: DefaultSessionTTL}.KeepaliveInterval()
 	outage := (deadline - interval).Round(100 * time.Millisecond)
 	if want := 4800 * time.Millisecond; outage != want {
 		t.Errorf("a session survives an outage of %v, want %v", outage, want)
@@ -21,9 +24,9 @@ func TestDefaultSessionDeadline(t *testing.T) {
 
 // The deadline is early whatever the rates of the two clocks are, as long as neither is off by more than ρ: the proof in the package comment, with numbers.
 func TestADeadlineIsEarlyAtEveryRate(t *testing.T) {
-	clock := leaseClock{rateTolerance: DefaultRateTolerance, margin: DefaultMargin}
+	clock := lifecycle.Drift{RateTolerance: DefaultRateTolerance, Margin: DefaultMargin}
 	for _, ttl := range []time.Duration{50 * time.Millisecond, 500 * time.Millisecond, 10 * time.Second, 24 * time.Hour} {
-		believed := clock.deadline(reading{committedMs: 7}, 7+ttl.Milliseconds())
+		believed := clock.Deadline(lifecycle.Reading{CommittedMs: 7}, 7+ttl.Milliseconds())
 		for _, cluster := range []float64{0.9, 1, 1.1} { // what the cluster's clock gains in a second
 			for _, here := range []float64{0.9, 1, 1.1} {
 				ends := time.Duration(float64(ttl) / cluster * here) // on the clock here, if it was committed when it was sent

@@ -67,11 +67,11 @@ func (h *Held) ended() error {
 	if h.Remaining() > 0 {
 		return nil
 	}
-	h.hold.session.look() // just after a pause, the session's timer may not have fired yet
+	h.hold.session.checkDeadlines() // just after a pause, the session's timer may not have fired yet
 	if cause := h.life.cause(); cause != nil {
 		return cause
 	}
-	return h.hold.lost(LossMaxHold) // another goroutine is about to end the context
+	return h.hold.lost(LossMaxHold) // a newer reading has just moved the deadline
 }
 
 // loss returns how the lock was lost, or nil if it is held or was given up before.

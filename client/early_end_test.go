@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/lifecycle"
 )
 
 // toldGossip is a gossip that answers as it is told to, and counts.
@@ -134,11 +136,12 @@ func TestGossipCarriesAnEarlySession(t *testing.T) {
 				t.Fatalf("a session whose gossip is heard is %v %v after its last renewal", session.State(), cluster.clock()-begin)
 			}
 			<-session.Context().Done()
-			lived, want := cluster.clock()-begin, c.clock.deadline(reading{}, 10_000)
+			lived, want := cluster.clock()-begin, c.clock.Deadline(lifecycle.Reading{}, 10_000)
 			if silent == 0 && (lived > want || lived < want-100*time.Millisecond) {
 				t.Errorf("it lived for %v; by its TTL it lives for %v", lived, want)
 			}
-			if silent != 0 && (lived < silent-heardCarries || lived > silent+heardCarries+askingPause) {
+			const validity = lifecycle.GossipValidity
+			if silent != 0 && (lived < silent-validity || lived > silent+validity+askingPause) {
 				t.Errorf("it lived for %v, and its gossip for %v", lived, silent)
 			}
 		})
@@ -173,7 +176,8 @@ func TestGossipThatWasSilentCarriesNothing(t *testing.T) {
 			time.AfterFunc(c.from, func() { gossip.hears.Store(false) })
 			time.AfterFunc(c.to, func() { gossip.hears.Store(true) })
 			<-session.Context().Done()
-			early, late := client.clock.deadline(reading{}, 3000), client.clock.deadline(reading{}, 10_000)
+			early := client.clock.Deadline(lifecycle.Reading{}, 3000)
+			late := client.clock.Deadline(lifecycle.Reading{}, 10_000)
 			if lived := cluster.clock() - renewed; lived != early && !c.carried || lived != late && c.carried {
 				t.Errorf("%s: it lived for %v; by an early end it lives for %v, and carried for %v", c.what, lived, early, late)
 			}
@@ -207,7 +211,7 @@ func TestALateWordOfTheGossipRevivesNothing(t *testing.T) {
 		if remaining := session.Remaining(); remaining != 0 {
 			t.Fatalf("%v remain", remaining)
 		}
-		session.hear(asked)
+		session.confirmByGossip(asked)
 		if state, remaining := session.State(), session.Remaining(); state != StateLost || remaining != 0 {
 			t.Errorf("after a late answer the session is %v, and %v remain", state, remaining)
 		}

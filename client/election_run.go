@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+
+	"github.com/coordd/coordd/client/internal/lifecycle"
 )
 
 // Run takes part in the election until ctx ends. It opens a session, campaigns with the value and
@@ -68,7 +70,7 @@ func (e *Election) campaignInNewSession(
 	}
 	leadership, err := e.Campaign(ctx, session, value, options...)
 	if err != nil {
-		retired.add(session)
+		retired.add(session, lifecycle.WorkStopped)
 	}
 	return leadership, err
 }
@@ -77,7 +79,7 @@ func (e *Election) campaignInNewSession(
 func (l *Leadership) run(
 	ctx context.Context, retired *retiredSessions, lead func(context.Context, *Leadership) error,
 ) (again bool, err error) {
-	defer retired.add(l.Session())
+	defer retired.add(l.Session(), lifecycle.WorkStopped)
 	defer l.hold.awaitTransfer() // closing the session would elect the next in line
 	leading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -88,5 +90,5 @@ func (l *Leadership) run(
 	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
 		return false, nil
 	}
-	return l.Remaining() == 0 || errors.Is(err, ErrLost) && l.Check(leading) != nil, err
+	return l.Remaining() == 0 || (errors.Is(err, ErrLost) && l.Check(leading) != nil), err
 }

@@ -64,11 +64,11 @@ func TestReentrantHandle(t *testing.T) {
 		stillHeld(t, cluster, "job")
 		mustRelease(t, outer)
 		stillHeld(t, cluster)
-		session.mu.Lock()
-		defer session.mu.Unlock()
-		if len(session.holds.of) != 0 {
-			t.Errorf("%d holds are still known", len(session.holds.of))
-		}
+		session.withState(func(state *sessionState) {
+			for one := range state.Holds() {
+				t.Errorf("hold %s is still known", one.ID)
+			}
+		})
 	})
 }
 

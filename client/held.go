@@ -6,6 +6,8 @@ import (
 	"iter"
 	"sync"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/lifecycle"
 )
 
 // Held is a lock that is held: exclusively, shared with other readers, as permits of a semaphore, or as a set of locks. All methods may be called from any goroutine.
@@ -14,8 +16,8 @@ type Held struct {
 	named bool // by an owner that the program chose
 	life  lazyContext
 
-	locker  *Locker // that took the lock, or nil
-	delayed bool    // it counts in the session's delayedLocks
+	locker *Locker // that took the lock, or nil
+	state  lifecycle.Handle
 
 	releasing sync.Once
 	release   *release // set by releasing
@@ -53,14 +55,9 @@ func (h *Held) Remaining() time.Duration {
 	if h.life.cause() != nil {
 		return 0
 	}
-	s := h.hold.session
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	end := s.ends()
-	if own, limited := s.holds.ending.deadline(h.hold); limited {
-		end = min(end, own)
-	}
-	return max(0, end-s.client.clock.now())
+	return callStateNow(h.hold.session, func(state *sessionState, now time.Duration) time.Duration {
+		return state.HoldRemaining(&h.hold.state, now)
+	})
 }
 
 // Context ends when the lock is released or lost; its cause says which ([ErrReleased], [ErrClosed], a [*LostError]). Work under the lock
@@ -70,7 +67,7 @@ func (h *Held) Context() context.Context { return h.life.context() }
 
 // State is how sure the holder may be at this moment.
 func (h *Held) State() State {
-	state, _ := h.reckon()
+	state, _ := h.watchState()
 	return state
 }
 
@@ -81,12 +78,12 @@ func (h *Held) State() State {
 //		log.Printf("lock %s: %s, %v left", held.Name(), state, held.Remaining())
 //	}
 func (h *Held) States(ctx context.Context) iter.Seq[State] {
-	return follow(ctx, h.Context(), h.reckon)
+	return follow(ctx, h.Context(), h.watchState)
 }
 
-// reckon is the state now, and what is closed when it may have changed, apart from an end of the context.
-func (h *Held) reckon() (State, <-chan struct{}) {
-	state, changed := h.hold.session.reckon()
+// watchState is like that of Session. The end of the lock's context does not close the channel.
+func (h *Held) watchState() (State, <-chan struct{}) {
+	state, changed := h.hold.session.watchState()
 	switch cause := h.life.cause(); {
 	case cause == nil && !state.over() && h.Remaining() == 0:
 		return StateLost, changed

@@ -24,7 +24,7 @@ func (c *Client) resendKeepalives(to *connection) {
 		resent := &resentKeepalive{on: to, result: make(chan error, 1)}
 		await := s.sendKeepalive(to)
 		if !c.work(func() {
-			ctx, cancel := context.WithTimeout(s.ctx, s.ttl)
+			ctx, cancel := context.WithTimeout(s.ctx, s.timing.TTL)
 			defer cancel()
 			resent.result <- await(ctx)
 		}) {
@@ -40,9 +40,7 @@ func (s *Session) needsResend() bool {
 	if began == nil || s.resent.Load() != nil || s.Remaining() == 0 {
 		return false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.renewed < *began
+	return callState(s, (*sessionState).LastRenewal) < *began
 }
 
 // regularKeepalive is keepAlive for the session's own goroutine, whose keepalives may be resent.

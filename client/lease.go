@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/client/internal/lifecycle"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -145,13 +146,14 @@ func (l *Lease) begin(answer wire.Value, sent time.Duration) (*Lease, error) {
 
 func (l *Lease) extend(answer wire.Value, sent time.Duration) {
 	f := mapOf(answer)
-	deadline := l.client.clock.deadline(reading{sent: sent, committedMs: f.number("now_ms")}, f.number("deadline_ms"))
+	known := lifecycle.Reading{Sent: sent, CommittedMs: f.number("now_ms")}
+	deadline := l.client.clock.Deadline(known, f.number("deadline_ms"))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.deadline = deadline // a renew with a smaller TTL brings the end nearer
 	left := deadline - l.client.clock.now()
 	if l.alarm == nil {
-		l.alarm = time.AfterFunc(left, l.look)
+		l.alarm = time.AfterFunc(left, l.checkDeadlines)
 		return
 	}
 	l.alarm.Reset(left)
@@ -162,11 +164,11 @@ func (l *Lease) shorten(deadline time.Duration) {
 	l.mu.Lock()
 	l.deadline = min(l.deadline, deadline)
 	l.mu.Unlock()
-	l.look()
+	l.checkDeadlines()
 }
 
-// look ends the lease at its deadline.
-func (l *Lease) look() {
+// checkDeadlines ends the lease at its deadline.
+func (l *Lease) checkDeadlines() {
 	l.mu.Lock()
 	left := l.deadline - l.client.clock.now()
 	if left > 0 && l.ctx.Err() == nil {
@@ -210,7 +212,7 @@ func (l *Lease) Remaining() time.Duration {
 // A ttl that shortens the lease counts from the call on, even if the call fails.
 func (l *Lease) Renew(ctx context.Context, ttl time.Duration) error {
 	if l.Remaining() == 0 {
-		l.look()
+		l.checkDeadlines()
 		return context.Cause(l.ctx)
 	}
 	words := []string{"LOCK.RENEW", l.name, l.id}
@@ -220,7 +222,7 @@ func (l *Lease) Renew(ctx context.Context, ttl time.Duration) error {
 	sent := l.client.clock.now()
 	if ttl >= MinLeaseTTL {
 		// The cluster may shorten the lease long before its reply arrives, if that ever does.
-		l.shorten(l.client.clock.deadline(reading{sent: sent}, ttl.Milliseconds()))
+		l.shorten(l.client.clock.Deadline(lifecycle.Reading{Sent: sent}, ttl.Milliseconds()))
 	}
 	answer, _, err := l.client.request(ctx, l.client.repeated(), words...)
 	switch {
@@ -231,7 +233,7 @@ func (l *Lease) Renew(ctx context.Context, ttl time.Duration) error {
 	case err != nil:
 		return refusal(l.name, err)
 	case l.Remaining() == 0:
-		l.look()
+		l.checkDeadlines()
 		return context.Cause(l.ctx) // it ended before the answer came
 	}
 	l.extend(answer, sent)
@@ -244,7 +246,7 @@ func (l *Lease) Renew(ctx context.Context, ttl time.Duration) error {
 // its TTL has passed. It treats its context as [Session.Close] does.
 func (l *Lease) Release(ctx context.Context) error {
 	l.end(ErrReleased)
-	l.look()
+	l.checkDeadlines()
 	cluster := l.client.clusterContext()
 	if !l.client.endpoints.pin.is(l.cluster) {
 		return nil // in the new cluster, the ID may belong to another hold

@@ -16,8 +16,9 @@ type living struct {
 	watching bool
 }
 
-// watched is what ends at a deadline. Each has a timer of its own; look compares the deadline with the clock once more, and never waits.
-type watched interface{ look() }
+// watched is a session or a lease. Each has a timer of its own. checkDeadlines compares its
+// deadlines with the clock once more, and never blocks.
+type watched interface{ checkDeadlines() }
 
 func newLiving() *living {
 	return &living{sessions: map[string]*Session{}, watched: map[watched]struct{}{}}
@@ -69,7 +70,7 @@ func (c *Client) watchClock() {
 		if looked.IsZero() || (c.clock.now()-then-time.Since(looked)).Abs() > unnoticed {
 			then, looked = c.clock.now(), time.Now()
 			for _, one := range c.living.all() {
-				one.look()
+				one.checkDeadlines()
 			}
 		}
 		if c.living.rest() {

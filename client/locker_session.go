@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/lifecycle"
 )
 
 // lockerAttempts describes a Locker's attempts to get a connection and a session.
@@ -117,7 +119,7 @@ func (l *Locker) closeLostSessions() error {
 	l.mu.Lock()
 	for s, locks := range l.sessions {
 		if s.err() != nil && len(locks) == 0 {
-			l.retired.add(s)
+			l.retired.add(s, lifecycle.WorkStopped)
 			delete(l.sessions, s)
 		}
 	}

@@ -7,31 +7,18 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-const (
-	maxAcknowledged = 64   // losses named by one keepalive
-	maxStrangeLost  = 1024 // losses of holds that were not known, kept in case their grant is still on its way
-)
-
-// lose takes note of a hold that ended although its holder did not ask for it. The cluster tells it again with every keepalive until it is acknowledged, and that
-// is only done when the work under the lock has stopped: until then, or until the deadline that the holder had, nobody else is granted the lock.
+// lose applies a loss that the cluster has reported. Every keepalive reports it again until it is
+// acknowledged.
 func (s *Session) lose(told wire.Value) {
 	loss := lossOf(told)
 	loss.Session = s.id
-	waiter := mapOf(told).text("waiter")
-	s.mu.Lock()
-	lost := s.holds.of[waiter]
-	if lost != nil && lost.handles > 0 {
-		lost.loss = loss
-	} else {
-		lost = nil // released already, or granted by an answer that is still on its way
-		s.holds.strange(waiter, loss)
-		s.holds.acknowledge(waiter)
-		s.renewSoon()
-	}
-	s.mu.Unlock()
-	if lost != nil {
-		lost.end(loss)
-	}
+	s.withState(func(state *sessionState) {
+		if inUse := state.Lose(mapOf(told).text("waiter"), loss); inUse != nil {
+			inUse.Value.end(loss)
+		} else {
+			s.renewSoon()
+		}
+	})
 }
 
 // findLosses ends the lost holds that a keepalive does not describe. lost has their IDs. Nodes
@@ -40,24 +27,24 @@ func (s *Session) findLosses(ctx context.Context, lost []string) (err error) {
 	if len(lost) == 0 {
 		lost, err = s.checkHolds(ctx)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, id := range lost {
-		if one := s.holds.of[id]; one != nil && one.handles > 0 {
-			one.end(one.lost("ended"))
+	s.withState(func(state *sessionState) {
+		for _, id := range lost {
+			if one := state.FindHold(id); one != nil && one.InUse() {
+				one.Value.end(one.Value.lost("ended"))
+			}
 		}
-	}
+	})
 	return err
 }
 
 // checkHolds returns the IDs of the holds that the cluster does not confirm.
 func (s *Session) checkHolds(ctx context.Context) ([]string, error) {
 	var live []Hold
-	s.mu.Lock()
-	for id, one := range s.holds.of {
-		live = append(live, Hold{Name: one.grant.names[0], ID: id})
-	}
-	s.mu.Unlock()
+	s.withState(func(state *sessionState) {
+		for one := range state.Holds() {
+			live = append(live, Hold{Name: one.Value.grant.names[0], ID: one.ID})
+		}
+	})
 	var lost []string
 	for batch := range slices.Chunk(live, MaxChecks) {
 		checked, err := s.client.Check(ctx, batch...)
@@ -82,37 +69,9 @@ func (s *Session) checkHolds(ctx context.Context) ([]string, error) {
 // renewSoon lets a keepalive go out now.
 func (s *Session) renewSoon() { notify(s.hurry) }
 
-// unacknowledged are losses that the next keepalive can acknowledge.
-func (s *Session) unacknowledged() (waiters []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for waiter := range s.holds.unacknowledged {
-		if len(waiters) == maxAcknowledged {
-			break
-		}
-		waiters = append(waiters, waiter)
-	}
-	return waiters
-}
-
-// acknowledged forgets losses whose acknowledgement was answered.
-func (s *Session) acknowledged(waiters []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, waiter := range waiters {
-		delete(s.holds.unacknowledged, waiter)
-	}
-	if len(s.holds.unacknowledged) > 0 {
-		s.renewSoon()
-	}
-}
-
-// acknowledge tells the cluster that the work under a lost lock has stopped. It returns when the
-// cluster has answered or the session has ended.
-func (s *Session) acknowledge(waiter string) {
-	s.mu.Lock()
-	s.holds.acknowledge(waiter)
-	s.mu.Unlock()
+// sendAcknowledgements tells the cluster that the work under lost locks has stopped. It returns
+// when the cluster has answered or the session has ended.
+func (s *Session) sendAcknowledgements() {
 	// After a refusal, the regular keepalives carry the acknowledgement.
 	_ = s.client.cleanups.run(s.ctx, cleanup{}, func() error { return s.keepAlive(s.ctx) })
 }

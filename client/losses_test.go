@@ -77,11 +77,8 @@ func TestS05_AGrantThatWasLostOnItsWayIsNotBelieved(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(6 * time.Second) // a keepalive over the next connection tells of it, and the acquire has not been sent again
-		session.mu.Lock()
-		strangers := len(session.holds.strangers)
-		session.mu.Unlock()
-		if strangers != 1 {
-			t.Errorf("%d losses of unknown holds, want 1; the test is worth nothing", strangers)
+		if callState(session, (*sessionState).UnknownLosses) != 1 {
+			t.Error("the loss did not arrive before its grant")
 		}
 		var loss *LostError
 		if err := <-taken; !errors.As(err, &loss) || loss.Reason != LossForced {
@@ -98,18 +95,9 @@ func TestS05_AnOldGrantIsNotBelievedAfterItsLoss(t *testing.T) {
 		session.lose(mapValue("name", "job", "waiter", "77-0", "reason", "forced"))
 		a := exclusive("job", lockOptions{})
 		granted := grant{names: []string{"job"}, waiter: "77-0", token: 77}
-		if _, err := session.adopt(&a, granted); !errors.Is(err, ErrLost) {
+		if _, err := session.newHeld(&a, granted); !errors.Is(err, ErrLost) {
 			t.Errorf("got %v", err)
 		}
-		for i := range 2 * maxStrangeLost {
-			session.lose(mapValue("name", "job", "waiter", string(rune('a'+i%26))+time.Duration(i).String()))
-		}
-		session.mu.Lock()
-		defer session.mu.Unlock()
-		if kept := len(session.holds.strangers); kept != maxStrangeLost || len(session.holds.strangerOrder) != kept {
-			t.Errorf("%d losses are kept", kept)
-		}
-		clear(session.holds.unacknowledged)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/coordd/coordd/client/internal/lifecycle"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -17,7 +18,7 @@ type release struct {
 	later   bool // begun by ReleaseLater
 	awaited bool // Client.Close waits for it
 	hasSlot bool // it has an element in the releaseSlots of its session
-	ended   bool // it is no longer pending; guarded by the session's mutex
+	ended   bool // it is no longer pending; guarded by the mutex of the session's owners
 	request numbered
 	first   call
 	sentOn  atomic.Pointer[connection] // where first was submitted; nil until then
@@ -31,8 +32,8 @@ type release struct {
 // beginRelease ends the handle's context and creates its release.
 func (h *Held) beginRelease(later bool) *release {
 	h.life.end(ErrReleased)
-	if s := h.hold.session; h.delayed && s.err() == nil {
-		s.delayedLocks.Add(-1)
+	if s := h.hold.session; h.state.HasLockDelay() {
+		s.withState(func(state *sessionState) { state.WaiveLockDelay(s.client.clock.now()) })
 	}
 	if h.locker != nil {
 		h.locker.released(h)
@@ -50,19 +51,18 @@ func (r *release) start() {
 		r.inBackground(func() { one.awaitTransfer(); r.start() })
 		return
 	}
-	last, loss := one.drop()
-	switch {
-	case s.ctx.Err() != nil: // it goes with its session
-		if last && loss == nil {
-			s.releaseAfterLoss(one)
-		}
-		r.finish(true, nil)
-	case loss != nil && last:
-		r.inBackground(func() { s.acknowledge(one.grant.waiter); r.finish(true, nil) })
-	case loss != nil:
-		r.finish(true, nil)
-	default:
+	var action lifecycle.ReleaseAction
+	s.withState(func(state *sessionState) { action = state.Release(&one.state) })
+	switch action {
+	case lifecycle.SendRelease:
 		r.send()
+	case lifecycle.SendAcknowledgement:
+		r.inBackground(func() { s.sendAcknowledgements(); r.finish(true, nil) })
+	case lifecycle.ConsiderLateRelease:
+		s.releaseAfterLoss(one)
+		r.finish(true, nil)
+	case lifecycle.SendNothing:
+		r.finish(true, nil)
 	}
 }
 
@@ -101,7 +101,7 @@ func (r *release) attempted() {
 		r.finish(s.released(one, first.answer, refusal))
 		return
 	}
-	if first.err != nil && s.ctx.Err() == nil || cannotServe(first.answer) ||
+	if (first.err != nil && s.ctx.Err() == nil) || cannotServe(first.answer) ||
 		isLoggedOut(first.answer) {
 		s.client.leave(first.on)
 	}
@@ -152,12 +152,12 @@ func (s *Session) released(one *hold, answer wire.Value, refusal error) (over bo
 func (r *release) finish(over bool, failure error) {
 	one := r.held.hold
 	s := one.session
-	one.forget(over)
+	one.finishRelease(over)
 	if r.held.named {
 		s.unclaim(one.owner, one.grant.names)
 	}
 	r.failure = failure
-	if s.ctx.Err() == nil || !s.client.work(func() { s.closeIfKilled(); r.announce() }) {
+	if s.ctx.Err() == nil || !s.client.work(func() { s.closeAfterRelease(); r.announce() }) {
 		r.announce()
 	}
 }

@@ -58,10 +58,10 @@ func (r *release) endLater() {
 func (r *release) addPending() {
 	one := r.held.hold
 	s := one.session
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.owners.mu.Lock()
+	defer s.owners.mu.Unlock()
 	for _, name := range one.grant.names {
-		s.holds.pending[name] = append(s.holds.pending[name], r)
+		s.owners.pending[name] = append(s.owners.pending[name], r)
 	}
 }
 
@@ -69,19 +69,19 @@ func (r *release) addPending() {
 func (r *release) removePending() {
 	one := r.held.hold
 	s := one.session
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.owners.mu.Lock()
+	defer s.owners.mu.Unlock()
 	r.ended = true
 	for _, name := range one.grant.names {
 		// Acquires read the slices without the mutex, so elements are removed only at the front.
-		pending := s.holds.pending[name]
+		pending := s.owners.pending[name]
 		for len(pending) > 0 && pending[0].ended {
 			pending = pending[1:]
 		}
 		if len(pending) == 0 {
-			delete(s.holds.pending, name)
+			delete(s.owners.pending, name)
 		} else {
-			s.holds.pending[name] = pending
+			s.owners.pending[name] = pending
 		}
 	}
 }
@@ -118,10 +118,10 @@ func (s *Session) acquireAfterReleases(
 
 // pendingReleases returns the background releases of names, from the oldest unfinished one on.
 func (s *Session) pendingReleases(names []string) (all []*release) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.owners.mu.Lock()
+	defer s.owners.mu.Unlock()
 	for _, name := range names {
-		pending := s.holds.pending[name]
+		pending := s.owners.pending[name]
 		if all == nil {
 			all = slices.Clip(pending)
 		} else {

@@ -10,10 +10,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/lifecycle"
 )
 
 func TestDeadlineArithmetic(t *testing.T) {
-	clock := leaseClock{rateTolerance: 0.1, margin: 20 * time.Millisecond}
+	clock := lifecycle.Drift{RateTolerance: 0.1, Margin: 20 * time.Millisecond}
 	for _, c := range []struct {
 		sent           time.Duration
 		committed, end int64
@@ -24,7 +26,8 @@ func TestDeadlineArithmetic(t *testing.T) {
 		{time.Second, 500, 500, time.Second - 20*time.Millisecond},
 		{time.Second, 900, 500, time.Second - 20*time.Millisecond}, // an end in the past never moves the deadline before the sending
 	} {
-		if got := clock.deadline(reading{c.sent, c.committed}, c.end); got != c.want {
+		known := lifecycle.Reading{Sent: c.sent, CommittedMs: c.committed}
+		if got := clock.Deadline(known, c.end); got != c.want {
 			t.Errorf("sent %v, committed %d, end %d: deadline %v, want %v", c.sent, c.committed, c.end, got, c.want)
 		}
 	}
@@ -213,14 +216,15 @@ func TestS04_ALateAnswerCountsFromItsSending(t *testing.T) {
 			for range 20 {
 				time.Sleep(time.Second)
 				cluster.mu.Lock()
-				session.mu.Lock()
-				if len(ran) > 0 && session.renewed > ran[0] && !slices.Contains(ran, session.renewed) {
-					t.Errorf("renewed at %v; keepalives were sent at %v", session.renewed, ran)
-				}
-				if reckoned := session.deadline - session.renewed; reckoned != 9*time.Second-DefaultMargin {
-					t.Errorf("the deadline is %v after the sending", reckoned)
-				}
-				session.mu.Unlock()
+				session.withState(func(state *sessionState) {
+					renewed := state.LastRenewal()
+					if len(ran) > 0 && renewed > ran[0] && !slices.Contains(ran, renewed) {
+						t.Errorf("renewed at %v; keepalives were sent at %v", renewed, ran)
+					}
+					if reckoned := state.RemainingTTL(renewed); reckoned != 9*time.Second-DefaultMargin {
+						t.Errorf("the deadline is %v after the sending", reckoned)
+					}
+				})
 				cluster.mu.Unlock()
 			}
 			if session.State() == StateLost || len(ran) < 4 {

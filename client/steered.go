@@ -28,7 +28,7 @@ const answerPause = 20 * time.Millisecond
 func (s steered) TimeMoved() {
 	var due []*Session
 	for _, one := range s.client.living.all() {
-		one.look()
+		one.checkDeadlines()
 		if session, is := one.(*Session); is && session.isDue() {
 			due = append(due, session)
 		}
@@ -60,14 +60,11 @@ func (s steered) LoseSession(id string) bool {
 		return false
 	}
 	session.end(session.lostInTime())
-	session.look()
 	return true
 }
 
 // isDue reports whether the next keepalive is due.
 func (s *Session) isDue() bool {
-	interval, _ := s.renewing()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.ctx.Err() == nil && s.renewed+interval <= s.client.clock.now()
+	due := callState(s, (*sessionState).LastRenewal) + s.timing.KeepaliveInterval()
+	return s.ctx.Err() == nil && due <= s.client.clock.now()
 }

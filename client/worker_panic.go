@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/lifecycle"
 )
 
 // panicTimeout is how long a panic waits for the other functions and for the cluster.
@@ -48,18 +50,20 @@ func (f *funcHandler) endAfterPanic(h *heldPartition, value any, returned chan<-
 func (w *Worker) closeSession() {
 	cause, panicked := errors.AsType[*panicError](context.Cause(w.ctx))
 	if !panicked {
-		lost, ok := errors.AsType[*LostError](w.session.err())
-		// A worker that leaves during an outage has already waited a TTL for the cluster.
-		retired := retiredSessions{failing: ok && lost.Reason == LossUnrenewed}
-		retired.add(w.session)
-		retired.closeAtExit()
+		w.retireSession(lifecycle.WorkerEnded)
 		return
 	}
 	if w.config.Grace <= 0 || w.leaving { // leaving the pool would cancel the grace
 		_ = w.releaseAllBut(cause.partition) // on failure, they move when the session expires
 	}
-	w.session.end(ErrClosed)
-	w.session.look()
+	w.retireSession(lifecycle.WorkerFailed)
+}
+
+// retireSession ends the worker's last session, and closes it unless it must expire.
+func (w *Worker) retireSession(event lifecycle.CloseEvent) {
+	var retired retiredSessions
+	retired.add(w.session, event)
+	retired.closeAtExit()
 }
 
 // releaseAllBut leaves the pool, and releases every partition except one.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/client/internal/lifecycle"
 	"github.com/coordd/coordd/ring"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -54,8 +55,7 @@ func (w *Worker) serveMemberships() error {
 			w.log.Warn("the session was lost; joining again when all work has returned", "error", err)
 		}
 		if !w.awaitWork(err) {
-			w.session.end(ErrClosed) // the cluster is not told, because the work has not stopped
-			w.session.look()
+			w.retireSession(lifecycle.WorkerFailed)
 			return fmt.Errorf("%w: %w", ErrStuck, err)
 		}
 		if !w.mayRejoin(err) {
@@ -183,7 +183,7 @@ func (w *Worker) serve() error {
 func (w *Worker) await() {
 	select {
 	case <-w.wake:
-	case <-time.After(w.session.ttl):
+	case <-time.After(w.session.TTL()):
 		w.mu.Lock()
 		w.stale = true
 		w.mu.Unlock()

@@ -68,6 +68,7 @@ var rooms = []room{
 	{"client", []string{"client", "transport/resp/wire", "ring", "internal/dial"},
 		[]string{"golang.org/x/sys/unix"},
 		"programs that link the client must not link a server"},
+	{"client/internal/lifecycle", nil, only, "it only decides; package client does the I/O"},
 	{"client/guard", []string{"client", "transport/resp/wire", "internal/durable"}, only,
 		"a guard is linked into programs with drivers of their own, and brings none along"},
 	{"client/clienttest", []string{"client", "raftnode", "transport", "transport/peer", "transport/resp", "fsm/command"}, nil,

@@ -50,7 +50,7 @@ l.s.eachOfOwner(p.session, p.owner, func(_ nameKey, other command.WaiterID) bool
 	if record.stage == stageWaiting && record.session == p.session && record.owner == p.owner {`)),
 	red("S12", "handles", "Each handle of the client is an owner of its own.",
 		"client", "TestS12_GoroutinesThatShareAHandleExcludeEachOther",
-		in("client", "Session.claim", `s.holds.ownerSerial++`, ``)),
+		in("client", "Session.claim", `s.owners.serial++`, ``)),
 	red("S23", "granted", "A cancel releases the grant if that came first.",
 		"fsm", "TestS23_ACancelledAcquireHoldsNothing",
 		in("fsm", "effects.withdraw", `e.cancelGrant(id, a, target)`, `_ = target`)),
