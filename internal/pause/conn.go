@@ -1,0 +1,166 @@
+package pause
+
+import (
+	"errors"
+	"net"
+	"os"
+	"sync"
+	"time"
+)
+
+// conn records when the input of a socket arrived. It lies below TLS, which reads from the socket
+// only when its own buffers have no complete record.
+//
+// After a pause it counts the bytes that wait in the socket. It must do so at once and before it
+// writes a reply, or it would also count what the client has sent since.
+type conn struct {
+	net.Conn
+	monitor *Monitor
+	arrival time.Duration // of the bytes that Read returned last; it belongs to the reader
+
+	mu           sync.Mutex
+	handled      *period
+	backlog      int           // unread bytes that were found after a pause
+	backlogSince time.Duration // the start of that pause
+	reading      bool
+	interrupted  bool      // the socket's read deadline was moved to the past
+	deadline     time.Time // the read deadline that the caller has set
+}
+
+type halfCloser interface{ CloseWrite() error }
+
+// halfClosingConn is a conn whose socket has CloseWrite.
+type halfClosingConn struct {
+	*conn
+	halfCloser
+}
+
+// wrapConn returns a conn whose present input dates from the first pause after handled, if any.
+func (m *Monitor) wrapConn(socket net.Conn, handled *period) net.Conn {
+	c := &conn{Conn: socket, monitor: m, handled: handled}
+	m.mu.Lock()
+	m.conns[c] = struct{}{}
+	m.mu.Unlock()
+	c.handlePauses()
+	if half, ok := socket.(halfCloser); ok {
+		return halfClosingConn{c, half}
+	}
+	return c
+}
+
+// asConn returns nil unless accepted comes from Monitor.Listen.
+func asConn(accepted net.Conn) *conn {
+	if half, ok := accepted.(halfClosingConn); ok {
+		return half.conn
+	}
+	c, _ := accepted.(*conn)
+	return c
+}
+
+// Unwrap returns the socket below a connection from Monitor.Listen, and any other one unchanged.
+func Unwrap(accepted net.Conn) net.Conn {
+	if c := asConn(accepted); c != nil {
+		return c.Conn
+	}
+	return accepted
+}
+
+// handlePauses counts the backlog if there was a pause. A running read may already have taken bytes
+// from the socket, so that read is interrupted and does the counting.
+func (c *conn) handlePauses() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.reading {
+		c.countBacklog(0)
+	} else if c.handled.next.Load() != nil {
+		c.interrupted = true
+		_ = c.Conn.SetReadDeadline(time.Unix(1, 0)) // if this fails, the read does too
+	}
+}
+
+// countBacklog handles all new pauses, given the number of bytes that were just read. c.mu is held.
+func (c *conn) countBacklog(read int) {
+	for p := c.handled.next.Load(); p != nil; p = p.next.Load() {
+		if c.backlog == 0 {
+			c.backlogSince = p.start
+		}
+		c.handled, c.backlog = p, read+countUnread(c.Conn)
+	}
+}
+
+// Read implements net.Conn.
+func (c *conn) Read(buffer []byte) (int, error) {
+	for {
+		n, err := c.Conn.Read(buffer[:c.beginRead(len(buffer))])
+		interrupted := c.endRead(n)
+		if !interrupted || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, err
+		}
+		if n > 0 {
+			return n, nil
+		}
+	}
+}
+
+// beginRead returns how many bytes may be read without mixing the backlog with newer input.
+func (c *conn) beginRead(size int) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reading = true
+	if c.backlog > 0 {
+		return min(size, c.backlog)
+	}
+	return size
+}
+
+// endRead dates the n bytes of a read, and reports whether handlePauses has interrupted it.
+func (c *conn) endRead(n int) (interrupted bool) {
+	now := c.monitor.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.countBacklog(n)
+	if n > 0 && c.backlog > 0 {
+		c.arrival, c.backlog = c.backlogSince, c.backlog-n
+	} else if n > 0 {
+		c.arrival = now
+	}
+	if c.interrupted {
+		_ = c.Conn.SetReadDeadline(c.deadline) // if this fails, the next read does too
+	}
+	interrupted, c.interrupted, c.reading = c.interrupted, false, false
+	return interrupted
+}
+
+// Write implements net.Conn.
+func (c *conn) Write(data []byte) (int, error) {
+	c.monitor.Now()
+	c.handlePauses()
+	return c.Conn.Write(data)
+}
+
+// SetReadDeadline implements net.Conn.
+func (c *conn) SetReadDeadline(deadline time.Time) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.deadline = deadline
+	if c.interrupted {
+		return nil // endRead applies it
+	}
+	return c.Conn.SetReadDeadline(deadline)
+}
+
+// SetDeadline implements net.Conn.
+func (c *conn) SetDeadline(deadline time.Time) error {
+	if err := c.SetReadDeadline(deadline); err != nil {
+		return err
+	}
+	return c.SetWriteDeadline(deadline)
+}
+
+// Close implements net.Conn.
+func (c *conn) Close() error {
+	c.monitor.mu.Lock()
+	delete(c.monitor.conns, c)
+	c.monitor.mu.Unlock()
+	return c.Conn.Close()
+}

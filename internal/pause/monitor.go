@@ -1,0 +1,101 @@
+package pause
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// Interval is how often a running Monitor reads its clock.
+	Interval = 50 * time.Millisecond
+	// Threshold is the longest time between two readings that is not a pause.
+	Threshold = time.Second
+	// Never is earlier than every reading of a clock.
+	Never = time.Duration(math.MinInt64)
+
+	// resolution limits how often Now takes the mutex.
+	resolution = 10 * time.Millisecond
+)
+
+// period is one pause. Each points to the following one, so that a connection can find the first
+// that it has not handled.
+type period struct {
+	start, end time.Duration
+	next       atomic.Pointer[period]
+}
+
+// Monitor detects pauses of the process. Run must be running, or idle time counts as a pause. It is
+// safe for concurrent use.
+type Monitor struct {
+	clock  func() time.Duration
+	ranAt  atomic.Int64 // a recent reading; it is stored after latest
+	latest atomic.Pointer[period]
+
+	mu    sync.Mutex
+	conns map[*conn]struct{}
+}
+
+// NewMonitor returns a monitor for a monotonic clock.
+func NewMonitor(clock func() time.Duration) *Monitor {
+	m := &Monitor{clock: clock, conns: map[*conn]struct{}{}}
+	m.ranAt.Store(int64(clock()))
+	m.latest.Store(&period{start: Never, end: Never})
+	return m
+}
+
+// Now reads the clock. It also records a pause that has just ended, because any goroutine may be
+// the first to run after one.
+func (m *Monitor) Now() time.Duration {
+	now := m.clock()
+	if now-time.Duration(m.ranAt.Load()) < resolution {
+		return now
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	ranAt := time.Duration(m.ranAt.Load())
+	if now-ranAt > Threshold {
+		p := &period{start: ranAt, end: now}
+		m.latest.Load().next.Store(p)
+		m.latest.Store(p)
+	}
+	m.ranAt.Store(int64(max(now, ranAt)))
+	return now
+}
+
+// ResumedAt returns the end of the last pause that Now has recorded, or Never.
+func (m *Monitor) ResumedAt() time.Duration { return m.latest.Load().end }
+
+// Run watches the clock until ctx ends. It calls tick, which may be nil, once per Interval.
+func (m *Monitor) Run(ctx context.Context, tick func()) {
+	ticker := time.NewTicker(Interval)
+	defer ticker.Stop()
+	var handled *period
+	for {
+		m.Now()
+		if tick != nil {
+			tick()
+		}
+		if latest := m.latest.Load(); latest != handled {
+			handled = latest
+			for _, c := range m.listConns() {
+				c.handlePauses()
+			}
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (m *Monitor) listConns() []*conn {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Collect(maps.Keys(m.conns))
+}
