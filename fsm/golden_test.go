@@ -275,6 +275,7 @@ func goldenOps(t *testing.T) []command.Op {
 		command.GlobConfined{Op: script, Names: []string{"g?lden:*"}, AnyCommand: true},
 		command.Restricted{Op: setNX("golden:refused", "v", 9000), Full: true, Overfull: true},
 		command.Restricted{Op: command.Delete{Names: []command.Name{owned.Name}}, ReleasesOnly: true},
+		owned, command.HeldUp{Op: command.Delete{Names: []command.Name{owned.Name}}, Index: 1},
 		command.LockInfoBrief{Name: "golden:x"})
 }
 

@@ -17,6 +17,7 @@ func TestEveryKindHasAHandler(t *testing.T) {
 				t.Errorf("%s lacks a handler: writes %t, reads %t", op.Kind().Word(), writes, reads)
 			}
 		case command.Restricted: // executeRestricted unwraps it
+		case command.HeldUp: // runCommand unwraps it
 		default:
 			if reads != op.ReadOnly() || writes == op.ReadOnly() {
 				t.Errorf("%s is read-only: %t; its handler writes %t, reads %t",
@@ -41,7 +42,7 @@ func TestMeteredKinds(t *testing.T) {
 			want = versions.Metering
 		}
 		switch op.(type) {
-		case command.PoolJoinStarting, command.PoolStarted,
+		case command.PoolJoinStarting, command.PoolStarted, command.HeldUp,
 			command.HoldAcquireOwned, command.HoldAbandon, command.UnlessStale:
 			want = 0
 		}

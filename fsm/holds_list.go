@@ -59,7 +59,7 @@ func (v *view) shortName(key nameKey, record nameRecord) command.Reply {
 	}
 	holders := int64(v.s.lock(key).live)
 	if record.isRedis() {
-		holders = 1
+		holders, record.waiter = 1, command.WaiterID{}
 	}
 	return command.Map(append(v.nameFields(key, record),
 		text("holder"), text(holder),

@@ -115,7 +115,9 @@ func (c *consistency) name(s *state, key nameKey, r nameRecord, queued uint32) (
 		c.expect(r.deadline == 0, "%q has holds and a deadline of its own", key.key)
 	case holdingString:
 		c.expect(!s.pending.Has(key), "%q is held and pending", key.key)
-		c.expect(r.session.IsZero() && r.waiter.IsZero() && r.owner == "", "%q is a value with a session", key.key)
+		c.expect(r.session.IsZero() && r.owner == "", "%q is a value with a session", key.key)
+		c.expect(r.waiter.IsZero() || s.atLeast(command.SinceOf(command.HeldUp{})),
+			"%q records a repeated grant before its machine version", key.key)
 	}
 	if r.deadline != 0 {
 		c.deadlines[deadlineKey{at: r.deadline, class: deadlineName, name: key}] = none{}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // setOwned acquires a free name, or recognizes that the same SET has already acquired it. The op
@@ -21,6 +22,11 @@ func (e *effects) setOwned(op command.SetOwned) command.Reply {
 			Name: op.Name, Value: op.Value, Condition: command.IfAbsent,
 			Expiry: op.Expiry, Reply: op.Reply,
 		})
+	}
+	if e.m.state.atLeast(versions.Retries) {
+		// The client takes this for a grant, but the token stays; see freesNewerHold.
+		record.waiter = e.position
+		e.m.state.names.Put(key, record)
 	}
 	deadline, _ := e.m.state.deadlineAfter(op.Expiry, 0)
 	if record.deadline != 0 && deadline > record.deadline {

@@ -83,6 +83,8 @@ func (e *effects) setString(key nameKey, old nameRecord, value []byte, deadline 
 			e.ends(key, old, ReasonOverwritten)
 			s.dropElements(old)
 		}
+	} else {
+		record.waiter = old.waiter
 	}
 	e.store(key, record)
 	e.wrote(key.name(), "")

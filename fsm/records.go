@@ -66,7 +66,7 @@ type nameRecord struct {
 	value    []byte          // of a Redis value
 	session  command.SessionID
 	owner    string           // stored only before machine version 8; the acquire has it
-	waiter   command.WaiterID // the acquire that made the native hold
+	waiter   command.WaiterID // the native hold's acquire, or a string's last repeated SetOwned
 	parts    *parts           // of a collection
 }
 

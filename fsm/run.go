@@ -83,6 +83,10 @@ func (e *effects) view() *view {
 
 // runCommand answers one command of the entry: from memory, by refusing it, or by running it.
 func (m *machine) runCommand(c command.Command, place uint32) command.Reply {
+	heldUp, isHeldUp := c.Op.(command.HeldUp)
+	if isHeldUp {
+		c.Op = heldUp.Op
+	}
 	from := lane{c.Request.Session, c.Lane}
 	if m.entry.isBlocked(from) || m.mustDefer(c) {
 		return command.Again()
@@ -94,6 +98,10 @@ func (m *machine) runCommand(c command.Command, place uint32) command.Reply {
 	e.lane = c.Lane
 	m.state.begin()
 	reply, done := m.executeRestricted(e, c.Op)
+	if done && isHeldUp && m.state.freesNewerHold(heldUp.Index) {
+		reply, done = heldUpReply(), false
+		m.deferRest(c)
+	}
 	if !done {
 		e.countWork()
 		e.takeBack()

@@ -46,6 +46,7 @@ func (n *Node) Stream(
 		return err
 	}
 	r := request.New(request.Commands, lane, ops...)
+	n.setArrival(ctx, &r)
 	if !n.versions.IsNewest() {
 		return n.versions.Stream(ctx, r, deliver, n.stream)
 	}

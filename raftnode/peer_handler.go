@@ -40,7 +40,7 @@ func (h *peerHandler) ForwardInParts(
 		return
 	}
 	route, _ := h.node.leadership.route()
-	class := request.Class(payload[0] &^ frame.AcceptsParts)
+	class := frame.ClassOf(payload)
 	var submit func([]request.Request)
 	// The sender may not know yet that the cluster grants nothing.
 	if route.term != nil &&

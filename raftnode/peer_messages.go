@@ -12,7 +12,7 @@ import (
 )
 
 // frameClass is the first byte of a message from another node. The values are never reused. Those
-// of request.Class, with or without frame.AcceptsParts, are forwarded requests.
+// of request.Class, with or without the flags of package frame, are forwarded requests.
 type frameClass uint8
 
 // The messages between members. A build that does not know a class sends an empty response, which

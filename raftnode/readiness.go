@@ -45,7 +45,7 @@ type readinessCheck struct {
 func newReadinessCheck(n *Node) *readinessCheck {
 	r := &readinessCheck{node: n}
 	r.Monitor = readiness.NewMonitor(readiness.Config{
-		Timeout: n.timeouts.cutOff, Probe: r.probe, Poll: r.poll, Members: r.allMembers,
+		Timeout: n.timeouts.cutOff, Probe: r.probeAndRecord, Poll: r.poll, Members: r.allMembers,
 		Suspended: func() bool { return n.cluster.CheckSuspended() != nil },
 		Progress:  &n.progress, Metrics: n.metrics, Logger: n.log,
 		Leader: func() (peer.Target, <-chan struct{}) {
@@ -67,6 +67,7 @@ func newReadinessCheck(n *Node) *readinessCheck {
 // look unreachable.
 func (r *readinessCheck) report() readiness.Report {
 	report := r.Report()
+	report.Clock = r.node.delays.ReadClock()
 	route, _ := r.node.leadership.route()
 	// The clients of a suspended copy of a cluster must move to the original.
 	if route.term != nil && !route.term.Ended() && r.node.cluster.CheckSuspended() == nil {
@@ -114,6 +115,18 @@ func (r *readinessCheck) request(ctx context.Context, to peer.Target) (readiness
 		return readiness.Report{}, errNoReport
 	}
 	return readiness.Decode(response)
+}
+
+// probeAndRecord also uses the answer to measure the delays of requests.
+func (r *readinessCheck) probeAndRecord(
+	ctx context.Context, leader peer.Target,
+) (readiness.Report, error) {
+	sent := r.node.pauses.Now()
+	report, err := r.probe(ctx, leader)
+	if err == nil {
+		r.node.delays.RecordProbe(sent, report.Clock, report.Leads)
+	}
+	return report, err
 }
 
 // probe falls back to a read if the leader runs an older build.

@@ -37,6 +37,7 @@ func samples() []Op {
 			[]string{"a:*"}, []string{"c"}, true, []string{"+@all"}, 1, 2, 3, 4, 5,
 		}}, []string{"old"}},
 		Restricted{Transaction{nil, []Op{Get{name}}}, true, true, true},
+		HeldUp{Restricted{Delete{[]Name{name}}, true, true, true}, 812},
 		PopWait{ListPop{[]Name{name}, Tail, 2, PopNamed}}, PopFinish{position, true},
 		MoveCreate{"shop", "redis://r:6379", 3, []string{"a:", "b:"}}, MoveInfo{"shop"},
 		MoveBegin{"shop"}, MovePut{"shop", 7, 5000, Delete{[]Name{name}}},

@@ -23,6 +23,7 @@ type Metrics struct {
 	BulkSlowed       counter // always 0; kept for compatibility
 	LongCommands     counter // commands that kept this node's machine long
 	UnknownOutcomes  counter // requests whose fate could not be told
+	HeldUp           counter // Redis commands that were undone because they came late
 	Stalls           counter // writes for which this leader let another lead
 	EarlyElections   counter // elections this node stood for because its leader's process had visibly died
 	ReadinessLosses  counter // times that this node stopped being ready
@@ -163,6 +164,9 @@ var rows = []row{
 	newRow("coordd_unknown_outcomes_total",
 		"Requests that failed with an unknown outcome.",
 		func(m *Metrics) *counter { return &m.UnknownOutcomes }),
+	newRow("coordd_held_up_commands_total",
+		"Redis commands that were not run because they were held up and would have freed a newer hold.",
+		func(m *Metrics) *counter { return &m.HeldUp }),
 	newRow("coordd_leader_stalls_total",
 		"Slow or stalled disk writes that made this leader step down.",
 		func(m *Metrics) *counter { return &m.Stalls }),

@@ -46,6 +46,10 @@ var project = policy{
 
 		"transport/native.Caller.RetriesByOwner":      "owners identify retries only over HTTP",
 		"transport/native.(*Service).ProtectsRetries": "the HTTP API has a fallback for older versions",
+
+		"fsm/command.CanBeHeldUp":         "nodes choose the ops that they wrap in HeldUp",
+		"fsm/command.HeldUp":              "it is an op of machine version 14",
+		"raftnode/metrics.Metrics.HeldUp": "the forwarder counts in it",
 	},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",

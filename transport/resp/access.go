@@ -64,6 +64,8 @@ func (c *connection) outdatedUserRefusal(r *row) *command.Reply {
 // checkAccess returns the first permission that the user lacks for a request.
 func checkAccess(u *native.Account, r *row, argv [][]byte, inMulti bool) denial {
 	runs := u.Runs(r.fullName()) || inMulti && u.RunsNested(r.fullName())
+	// One permission covers both commands that a proxy sends for its clients.
+	runs = runs || (r.name == "move.delayed" && u.Runs("move.confine"))
 	if !r.withoutAuth && !runs || revealsAnyKey[r.fullName()] && !u.UsesAll() {
 		return denial{kind: "command"}
 	}

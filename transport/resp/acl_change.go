@@ -36,6 +36,9 @@ func withUsers(change func(c *connection, argv [][]byte) (command.Reply, error))
 			return
 		}
 		c.carryOut() // earlier requests run with the old permissions
+		if c.unanswered {
+			return
+		}
 		c.replyUserChange(change(c, argv))
 	}
 }

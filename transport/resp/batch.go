@@ -83,6 +83,9 @@ func (c *connection) add(s slot) {
 // carryOut has the node run the batch's ops and appends all answers to the output. Afterwards the batch is empty.
 func (c *connection) carryOut() {
 	c.completeAll()
+	if c.unanswered {
+		c.batch = batch{}
+	}
 	if len(c.batch.slots) == 0 {
 		return
 	}
@@ -136,7 +139,7 @@ func (c *connection) settle(s *slot, at int, replies []command.Reply, failure er
 		s.answer.reply = replies[at]
 		c.server.native.Observe(native.Caller{Client: c.client}, s.source, &s.answer.reply)
 	case mustDrop(failure):
-		c.closing = true
+		c.closing, c.unanswered = true, true
 		return false
 	default:
 		s.answer.reply = native.Refusal(failure)
@@ -151,7 +154,7 @@ func (c *connection) settle(s *slot, at int, replies []command.Reply, failure er
 func (c *connection) execute(ops []command.Op) ([]command.Reply, error) {
 	c.hangup.start()
 	defer c.hangup.stop()
-	return c.server.config.Node.Execute(c.ctx, c.lane, ops)
+	return c.server.config.Node.Execute(c.arrivals.ctx, c.lane, ops)
 }
 
 // stream is execute, but hands over the replies as they come, from a node that can do that.
@@ -164,7 +167,7 @@ func (c *connection) stream(ops []command.Op, deliver func([]command.Reply)) err
 	}
 	c.hangup.start()
 	defer c.hangup.stop()
-	return node.Stream(c.ctx, c.lane, ops, deliver)
+	return node.Stream(c.arrivals.ctx, c.lane, ops, deliver)
 }
 
 // mustDrop reports that an error leaves the outcome of a command unknown, so that no reply

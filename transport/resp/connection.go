@@ -33,6 +33,7 @@ type connection struct {
 	sink     *deadlineWriter // of output
 	output   *wire.Output
 	hangup   hangupWatch
+	arrivals arrivals
 
 	// ctx ends when the client hangs up while a command runs, or when the server gives up.
 	ctx    context.Context
@@ -85,6 +86,7 @@ type connection struct {
 	hugeRequest       bool // it also holds one for a huge request
 	largeBatch        bool // it holds a permit for a large batch
 	closing           bool // answer what is in the batch, then close
+	unanswered        bool // a request got no reply, so no later one may run or get a reply
 	dropped           bool // close without answering: a command's fate is unknown, or nobody listens
 
 	// What CLIENT LIST of other connections shows.
@@ -122,7 +124,6 @@ func newConnection(s *Server, accepted net.Conn) *connection {
 		net:      accepted,
 		id:       s.lastClientID.Add(1),
 		accepted: time.Now(),
-		requests: wire.NewRequests(accepted, s.config.Requests),
 		protocol: wire.RESP2,
 		renews:   map[command.SessionID]bool{},
 	}
@@ -130,6 +131,7 @@ func newConnection(s *Server, accepted net.Conn) *connection {
 	c.output = wire.NewOutput(c.sink, s.config.OutputBytes)
 	c.ctx, c.cancel = context.WithCancel(s.killed)
 	c.life, c.end = context.WithCancel(s.killed)
+	c.requests = wire.NewRequests(c.trackArrivals(), s.config.Requests)
 	c.hangup.init(c)
 	c.become(s.native.Anonymous())
 	c.lastActive.Store(c.accepted.UnixMilli())
@@ -269,6 +271,7 @@ func (c *connection) takeRequests() (broken bool) {
 		}
 		c.server.counters.commands.Add(1)
 		c.partialSince = time.Time{} // what is left of the buffer is another request
+		c.recordArrival()
 		c.enclosing = c.queue
 		c.handle(argv)
 		c.enclosing = nil

@@ -194,6 +194,7 @@ func (c *connection) reset([][]byte) {
 	c.stopTracking()
 	c.probing = probing{}
 	c.scriptPrefixes = nil
+	c.arrivals.proxied.Upstream = 0
 	c.carriesKeepalives = false
 	c.shortGrants = false
 	c.overload.wanted = false

@@ -66,6 +66,7 @@ func (c *connection) handle(argv [][]byte) {
 		c.refuse(argv[0], c.server.native.RefuseFull())
 	case c.atQuota(r, argv):
 		c.refuse(argv[0], c.server.native.RefuseQuota(c.user, *c.quota.refusal))
+	case c.unanswered: // atQuota has run the earlier requests
 	case c.channels.restrict(c.protocol) && !r.whileSubscribed:
 		c.reject(errorf("Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", r.fullName()))
 	case c.queue != nil && r.inMulti == queuedInMulti:

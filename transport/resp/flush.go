@@ -40,6 +40,9 @@ func (c *connection) flushKeys(argv [][]byte) {
 		return
 	}
 	c.carryOut()
+	if c.unanswered {
+		return
+	}
 	reply := command.OK()
 	for database := range uint8(command.MaxDatabases) {
 		if !reply.IsError() && (name == "FLUSHALL" || database == c.database) {

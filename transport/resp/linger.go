@@ -7,16 +7,17 @@ import (
 	"os"
 	"time"
 
+	"github.com/coordd/coordd/internal/pause"
 	"github.com/coordd/coordd/transport/internal/handshake"
 )
 
 // lingerTime is how long a client has to read its last replies and disconnect.
 const lingerTime = 500 * time.Millisecond
 
-// closeOrLinger ends the connection after its last reply. A draining connection lingers in the
-// background, because its client does not expect the end and may still be sending.
+// closeOrLinger ends the connection after its last reply. One that drains or leaves a request
+// unanswered lingers in the background, because its client may still be sending.
 func (c *connection) closeOrLinger() {
-	if !c.draining() || !canHalfClose(c.net) {
+	if (!c.draining() && !c.unanswered) || !canHalfClose(c.net) {
 		_ = c.net.Close()
 		return
 	}
@@ -42,7 +43,7 @@ func linger(conn net.Conn) {
 	if closeWrite(conn) != nil {
 		return
 	}
-	if socket != conn {
+	if belowTLS(conn) != conn {
 		_ = closeWrite(socket) // some TLS clients act only on the end of the TCP stream
 	}
 	discarded := make([]byte, 4<<10)
@@ -57,8 +58,11 @@ func linger(conn net.Conn) {
 	}
 }
 
-// socketOf returns the connection below TLS, or conn itself.
-func socketOf(conn net.Conn) net.Conn {
+// socketOf returns the connection that the listener has accepted.
+func socketOf(conn net.Conn) net.Conn { return pause.Unwrap(belowTLS(conn)) }
+
+// belowTLS returns the connection below TLS, or conn itself.
+func belowTLS(conn net.Conn) net.Conn {
 	if secured, ok := conn.(*tls.Conn); ok {
 		return handshake.Raw(secured)
 	}

@@ -13,6 +13,12 @@ func moveRows() []*row {
 			summary: "Restricts the scripts of this connection to keys and channels with these prefixes.",
 			handle:  (*connection).confineScripts,
 		},
+		{
+			name: "move.delayed", arity: 2, flags: "noscript loading fast",
+			categories: "@fast @connection", group: "coordd", usage: "milliseconds",
+			summary: "Declares how long a proxy has held up the following commands of this connection.",
+			inMulti: refusedInMulti, handle: (*connection).setProxyDelay,
+		},
 	}
 }
 

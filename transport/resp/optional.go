@@ -1,6 +1,9 @@
 package resp
 
-import "github.com/coordd/coordd/transport"
+import (
+	"github.com/coordd/coordd/internal/pause"
+	"github.com/coordd/coordd/transport"
+)
 
 // optional holds the optional interfaces of Config.Node and Config.Admin. A field is nil if its
 // interface is not implemented.
@@ -15,6 +18,7 @@ type optional struct {
 	mover     transport.Mover
 	finalizer transport.Finalizer
 	syncer    transport.Syncer
+	pauses    *pause.Monitor
 }
 
 func optionalOf(config Config) (o optional) {
@@ -28,5 +32,8 @@ func optionalOf(config Config) (o optional) {
 	o.mover, _ = config.Admin.(transport.Mover)
 	o.users, _ = config.Node.(transport.UserKeeper)
 	o.finalizer, _ = config.Admin.(transport.Finalizer)
+	if node, ok := config.Node.(interface{ Pauses() *pause.Monitor }); ok {
+		o.pauses = node.Pauses()
+	}
 	return o
 }

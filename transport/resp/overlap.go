@@ -58,7 +58,7 @@ func (o *overlap) needsOrder(op command.Op) bool {
 // connection by its lane, so they rule that out.
 func (c *connection) mayOverlap() bool {
 	b := &c.batch
-	return c.overlap.allowed && !c.dropped && c.tracker == nil &&
+	return c.overlap.allowed && !c.dropped && !c.unanswered && c.tracker == nil &&
 		c.user != nil && !c.user.HasQuota() && len(c.quota.tickets) == 0 &&
 		len(b.ops) == len(b.slots) && !slices.ContainsFunc(b.ops, c.overlap.needsOrder)
 }

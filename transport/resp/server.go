@@ -155,6 +155,9 @@ func (s *Server) serve(listener net.Listener, endpoint string) error {
 		return ErrServerClosed
 	}
 	defer s.removeListener(listener)
+	if s.optional.pauses != nil {
+		listener = s.optional.pauses.Listen(listener)
+	}
 	var pause time.Duration
 	for {
 		accepted, err := listener.Accept()

@@ -75,6 +75,9 @@ func (c *connection) clientUnblock(argv [][]byte) {
 		return
 	}
 	c.carryOut()
+	if c.unanswered {
+		return
+	}
 	var b *blockedPop
 	if other := c.server.client(id); other != nil {
 		b = other.blocked.Load()

@@ -28,6 +28,13 @@ func errUnknown() *transport.Error {
 			"do so")
 }
 
+// errHeldUp has the code that closes a Redis connection. Libraries repeat a release after that, but
+// would take an error reply as final.
+func errHeldUp() *transport.Error {
+	return transport.Errorf(command.CodeUnknownOutcome,
+		"the command was held up and would have freed a newer hold, so it was not run")
+}
+
 func errRequestTooLarge() *transport.Error {
 	return transport.Errorf(command.CodeLimit,
 		"the command has more than %d KiB, the limit of a request; nothing was done",

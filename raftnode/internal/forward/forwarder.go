@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/pause"
 	"github.com/coordd/coordd/internal/syncutil"
 	"github.com/coordd/coordd/raftnode/internal/request"
 	"github.com/coordd/coordd/raftnode/metrics"
@@ -57,6 +58,8 @@ type Config struct {
 	Metrics *metrics.Metrics
 	// StoresReads reports whether the cluster is known to have command.VersionStoredReads.
 	StoresReads func() bool
+	// MeasureDelay returns the delay of an attempt that starts now.
+	MeasureDelay func(pause.Arrival) request.Delay
 	// LeaderTimeout is how long a request waits while no leader is known.
 	LeaderTimeout time.Duration
 	// QueueTimeout is how long a request waits in a queue that does not move. It is at least

@@ -114,6 +114,9 @@ func (f *Forwarder) take(remote bool) (calls []*call, requests []request.Request
 	requests = make([]request.Request, len(calls))
 	for i, c := range calls {
 		requests[i] = c.remainder()
+		if c.HasArrival {
+			requests[i].Delay = f.MeasureDelay(c.Arrival)
+		}
 		if f.numbers != nil {
 			requests[i].ID.LowWater = f.numbers.lowWater
 		}

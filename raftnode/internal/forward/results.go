@@ -36,6 +36,9 @@ func (f *Forwarder) receive(c *call, r request.Result) {
 	switch {
 	case len(c.replies) == len(c.Ops):
 		f.end(c, nil)
+	case r.Outcome == request.ReplyLost && !c.Ops[len(c.replies)].ReadOnly():
+		f.Metrics.HeldUp.Add(1)
+		f.end(c, errHeldUp())
 	case r.Outcome == request.ReplyLost:
 		f.replyLost(c)
 	case r.Outcome == request.TooLarge && f.class == request.Reads:

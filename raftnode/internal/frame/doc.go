@@ -1,6 +1,7 @@
 // Package frame encodes the requests that a node forwards to its leader, and the responses.
 //
-//	frame:    class | requests | for each: commands | command…
+//	frame:    class | requests | for each: [delay] | commands | command…
+//	delay:    clock | sent (ms) | age (ms) | recovered (ms) | applied index
 //	response: requests | for each: outcome | replies | reply…
 //	part:     requests | for each: index | outcome | replies | reply…
 //
@@ -8,5 +9,6 @@
 // the response. An empty response means that the frame was not understood and nothing was done.
 // Whatever else cannot be decoded has an unknown outcome, because the commands may have run.
 //
-// Nodes of every release exchange these formats, so they never change.
+// Nodes of every release exchange these formats, so they never change. Delays are present only
+// with a flag in the first byte, which no node sets before machine version 14.
 package frame

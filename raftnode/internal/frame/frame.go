@@ -25,7 +25,15 @@ var errMalformed = errors.New("malformed forwarding frame")
 func Encode(class request.Class, requests []request.Request) []byte {
 	data := binary.AppendUvarint([]byte{byte(class)}, uint64(len(requests)))
 	for i := range requests {
+		if requests[i].Delay != (request.Delay{}) {
+			data[0] |= hasDelays
+		}
+	}
+	for i := range requests {
 		r := &requests[i]
+		if data[0]&hasDelays != 0 {
+			data = appendDelay(data, r.Delay)
+		}
 		data = binary.AppendUvarint(data, uint64(len(r.Ops)))
 		for j := range r.Ops {
 			data = command.AppendCommand(data, r.Command(j))
@@ -45,12 +53,19 @@ func decode(data []byte) (requests []decoded, err error) {
 	if len(data) == 0 {
 		return nil, errMalformed
 	}
-	class := request.Class(data[0] &^ AcceptsParts)
+	class, delayed := ClassOf(data), data[0]&hasDelays != 0
 	count, data, err := readCount(data[1:])
 	requests = make([]decoded, 0, min(count, MaxOps))
 	for ; err == nil && count > 0; count-- {
+		var delay request.Delay
+		if delayed {
+			if delay, data, err = readDelay(data); err != nil {
+				break
+			}
+		}
 		var r decoded
 		r, data, err = readRequest(class, data)
+		r.Delay = delay
 		requests = append(requests, r)
 	}
 	if err != nil || len(data) != 0 || class < request.Commands || class > request.Reads {

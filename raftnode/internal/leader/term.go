@@ -38,7 +38,7 @@ type Clock interface {
 	Wall() time.Time
 }
 
-// Config is what a term needs from its node. Every field but Founding is required.
+// Config is what a term needs from its node. All but Founding and MarkHeldUp are required.
 type Config struct {
 	Term     uint64
 	Log      Log
@@ -51,6 +51,8 @@ type Config struct {
 	Identity command.Identity
 	// Founding returns the ops that follow Identity in that entry. It may be nil.
 	Founding func(context.Context) []command.Op
+	// MarkHeldUp sees each request for the log on receipt, and may encode it. It may be nil.
+	MarkHeldUp func(*request.Request)
 	// MaxInFlight is how many entries may be proposed and not yet applied.
 	MaxInFlight int
 
@@ -175,6 +177,9 @@ func (t *Term) Submit(requests []request.Request) {
 		return
 	}
 	for i := range requests {
+		if t.config.MarkHeldUp != nil {
+			t.config.MarkHeldUp(&requests[i])
+		}
 		requests[i].Encode()
 	}
 	t.proposer.submit(requests)

@@ -76,7 +76,7 @@ func NewMonitor(config Config) *Monitor {
 // Run probes the leader until ctx ends. The node is cut off from then on.
 func (m *Monitor) Run(ctx context.Context) {
 	var probes sync.WaitGroup
-	ticker := time.NewTicker(m.config.Timeout / validTicks)
+	ticker := time.NewTicker(m.ProbeInterval())
 	defer ticker.Stop()
 	for ctx.Err() == nil {
 		leader, changed := m.config.Leader()
@@ -100,6 +100,9 @@ func (m *Monitor) Run(ctx context.Context) {
 	m.ready = false
 	m.disconnect()
 }
+
+// ProbeInterval returns the time between two regular probes.
+func (m *Monitor) ProbeInterval() time.Duration { return m.config.Timeout / validTicks }
 
 // ProbeNow requests a probe before the next tick. It never blocks.
 func (m *Monitor) ProbeNow() { syncutil.Signal(m.wake) }

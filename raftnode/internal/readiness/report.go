@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/request"
 	"github.com/coordd/coordd/transport/peer"
 )
 
@@ -19,6 +20,8 @@ type Report struct {
 	// Follows is the node's leader, and Leaderless means that it has none. Release 0.4 sets neither.
 	Follows    peer.NodeID `json:"follows,omitempty"`
 	Leaderless bool        `json:"leaderless,omitempty"`
+	// Clock is the node's monotonic clock. It is zero in a report of release 0.9 or earlier.
+	Clock request.Reading `json:"clock,omitzero"`
 
 	// Leads means that the node serves as the leader. Only then are the remaining fields set.
 	Leads bool `json:"leads,omitempty"`

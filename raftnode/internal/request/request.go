@@ -1,6 +1,9 @@
 package request
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/pause"
+)
 
 // Class selects the path of a request. The values appear in frames and are never reused.
 type Class uint8
@@ -26,6 +29,12 @@ type Request struct {
 	Encoded [][]byte
 	// Remote reports that the request came from another node.
 	Remote bool
+	// HasArrival reports that the request has Redis writes whose delay is measured from Arrival. Both
+	// fields stay at the request's own node.
+	HasArrival bool
+	Arrival    pause.Arrival
+	// Delay belongs to one attempt, and travels to the leader.
+	Delay Delay
 	// Done receives the result of one attempt, exactly once. It must not block.
 	Done func(Result)
 }

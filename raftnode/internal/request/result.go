@@ -23,7 +23,8 @@ const (
 	// needed many entries. It is sent only from command.VersionCapacity on.
 	Deferred Outcome = 6
 	// ReplyLost means that the first of them is a read that ran in an earlier attempt, and whose reply
-	// was too large to store. It is sent only from command.VersionStoredReads on.
+	// was too large to store. It is sent only from command.VersionStoredReads on. If the first is a
+	// write, it was held up and undone, and the others must not run; see command.HeldUp.
 	ReplyLost Outcome = 7
 )
 

@@ -18,6 +18,10 @@ func kindName(kind command.Kind) string {
 // Describe returns an op as an object whose first field is its kind. The "inspect" struct tags in
 // package command name the other fields, and omit secrets and fields that only affect the reply.
 func Describe(op command.Op) Fields {
+	// A search of the log for a kind or a name must also find the commands that were held up.
+	if heldUp, is := op.(command.HeldUp); is && heldUp.Op != nil {
+		return append(Describe(heldUp.Op), Field{"held_up_since", heldUp.Index})
+	}
 	fields := Fields{{"kind", kindName(op.Kind())}}
 	if _, malformed := op.(command.Malformed); malformed {
 		return append(fields, Field{"malformed", true})

@@ -1,0 +1,136 @@
+package heldup
+
+import (
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/pause"
+	"github.com/coordd/coordd/raftnode/internal/request"
+)
+
+const (
+	// maxDelay is the longest delay of a request that is not held up. Only time in which the leader's
+	// process ran counts.
+	maxDelay = time.Second
+	// tolerance covers the errors of a request's arrival time. A grant that follows the arrival by
+	// less may really have preceded it.
+	tolerance = 200 * time.Millisecond
+	// probeMargin is how long the answer to a probe may be overdue. With the default interval of
+	// probes, contact is lost after a second without an answer.
+	probeMargin = 700 * time.Millisecond
+)
+
+// Tracker holds what one node knows about delays, as a sender and as a present or future leader. It
+// is safe for concurrent use.
+type Tracker struct {
+	pauses     *pause.Monitor
+	clockID    uint32
+	origin     time.Duration // readings for other nodes count from here
+	maxSilence time.Duration
+
+	mu          sync.Mutex
+	history     history
+	leader      request.Reading // from the answer to the newest probe
+	probedAt    time.Duration   // when that probe was sent
+	answeredRan time.Duration   // the running time when a serving leader last answered
+	silentUntil time.Duration   // the last time at which contact was lost
+}
+
+// NewTracker returns the tracker of a node that probes its leader once per probeInterval.
+func NewTracker(pauses *pause.Monitor, probeInterval time.Duration) *Tracker {
+	return &Tracker{
+		pauses: pauses, clockID: rand.Uint32() | 1<<31, origin: pauses.Now(),
+		maxSilence: probeInterval + probeMargin, probedAt: pause.Never, silentUntil: pause.Never,
+	}
+}
+
+// RecordPosition takes the last stored and the last applied index of this node's log. One goroutine
+// must call it once per pause.Interval.
+func (t *Tracker) RecordPosition(stored, applied uint64) {
+	now := t.pauses.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.history.addSample(now, stored, applied)
+	if t.history.runningTime(now)-t.answeredRan > t.maxSilence {
+		t.silentUntil = now
+	}
+}
+
+// ReadClock returns the reading with which this node answers a probe. Replicated time would not do,
+// because it stands still while the cluster is idle or commits slowly.
+func (t *Tracker) ReadClock() request.Reading {
+	return request.Reading{Clock: t.clockID, Time: t.pauses.Now() - t.origin}
+}
+
+// RecordProbe takes the answer to a probe that was sent at a time of the pause.Monitor. serves
+// reports that the node which answered serves as the leader.
+func (t *Tracker) RecordProbe(sent time.Duration, answer request.Reading, serves bool) {
+	now := t.pauses.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if sent >= t.probedAt {
+		t.leader, t.probedAt = answer, sent
+	}
+	if serves {
+		t.answeredRan = t.history.runningTime(now)
+	}
+}
+
+// MeasureDelay returns the delay of an attempt that starts now.
+func (t *Tracker) MeasureDelay(arrival pause.Arrival) (d request.Delay) {
+	now := t.pauses.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.leader.Clock != 0 {
+		d.Sent = request.Reading{Clock: t.leader.Clock, Time: t.leader.Time + now - t.probedAt}
+	}
+	recoveredAt := max(arrival.At, t.pauses.ResumedAt(), t.silentUntil)
+	if began := arrival.At - arrival.Upstream; began < recoveredAt {
+		d.Age, d.Recovered, d.Applied = now-began, now-recoveredAt, t.history.appliedBy(began)
+	}
+	return d
+}
+
+// judgeDelay reports whether an attempt that reaches this leader now was held up. If so, it returns
+// the index of the last entry whose grants the request may free.
+func (t *Tracker) judgeDelay(d request.Delay) (index uint64, heldUp bool) {
+	now, total := t.pauses.Now(), d.Age
+	if d.Sent.Clock == t.clockID {
+		total += max(0, now-t.origin-d.Sent.Time)
+	}
+	if total <= maxDelay {
+		return 0, false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	arrival := now - total
+	ran := t.history.runningTime(now) - t.history.runningTime(arrival)
+	// If this process has run only since the sender recovered, both were paused, and the request has
+	// merely waited for its turn since.
+	if ran <= maxDelay || ran-d.Recovered <= tolerance {
+		return 0, false
+	}
+	return max(d.Applied, t.history.storedAfter(arrival+tolerance-pause.Interval)), true
+}
+
+// MarkRequest encodes the Redis writes of r as command.HeldUp if r was held up. The leader calls it
+// when it receives r. The ops stay as they are, so the request is scheduled like any other.
+func (t *Tracker) MarkRequest(r *request.Request) {
+	if r.Delay == (request.Delay{}) {
+		return
+	}
+	index, heldUp := t.judgeDelay(r.Delay)
+	if !heldUp {
+		return
+	}
+	r.Encoded = make([][]byte, len(r.Ops))
+	for i := range r.Ops {
+		c := r.Command(i)
+		if command.CanBeHeldUp(c.Op) {
+			c.Op = command.HeldUp{Op: c.Op, Index: index}
+		}
+		r.Encoded[i] = command.AppendCommand(nil, c)
+	}
+}

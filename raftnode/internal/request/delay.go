@@ -1,0 +1,24 @@
+package request
+
+import "time"
+
+// Reading is a time on the monotonic clock of one process.
+type Reading struct {
+	// Clock identifies the process. It is 0 if there is no reading.
+	Clock uint32        `json:"clock"`
+	Time  time.Duration `json:"time_ns"`
+}
+
+// Delay is what the leader needs to tell whether one attempt of a request was held up. An attempt
+// with the zero Delay never is.
+type Delay struct {
+	// Sent estimates the leader's clock at the start of the attempt, and errs on the late side.
+	Sent Reading
+	// Age is the time from the request's arrival to that start. It is 0, like the fields below,
+	// unless the request has waited through a pause or through a loss of contact with the leader.
+	Age time.Duration
+	// Recovered is the part of Age that followed the last such interruption.
+	Recovered time.Duration
+	// Applied is a log index that the sender had applied at the arrival, or 0.
+	Applied uint64
+}
