@@ -136,9 +136,12 @@ func RunProxy(ctx context.Context, env *cli.Env, arguments []string) error {
 	if err != nil {
 		return err
 	}
-	listener, err := flags.listener()
-	if err != nil {
+	if p.TLS, err = flags.serverTLS(); err != nil {
 		return err
+	}
+	listener, err := net.Listen("tcp", string(flags.listen))
+	if err != nil {
+		return cli.Fail(cli.ExitCannotCreate, fmt.Errorf("--listen: %w", err))
 	}
 	defer func() { _ = listener.Close() }()
 	if flags.httpAddr != "" {
@@ -267,7 +270,8 @@ func (f *proxyFlags) record(
 	return record, nil
 }
 
-func (f *proxyFlags) listener() (net.Listener, error) {
+// serverTLS returns nil if clients connect without TLS.
+func (f *proxyFlags) serverTLS() (*tls.Config, error) {
 	var config *tls.Config
 	if f.cert != "" || f.key != "" || f.clientAuthority != "" {
 		trusted, err := endpoint.ClientTLS(f.clientAuthority, "", "")
@@ -278,12 +282,5 @@ func (f *proxyFlags) listener() (net.Listener, error) {
 			return nil, options.Configf("--listen-tls-cert and --listen-tls-key: %v", err)
 		}
 	}
-	listener, err := net.Listen("tcp", string(f.listen))
-	if err != nil {
-		return nil, cli.Fail(cli.ExitCannotCreate, fmt.Errorf("--listen: %w", err))
-	}
-	if config != nil {
-		listener = tls.NewListener(listener, config)
-	}
-	return listener, nil
+	return config, nil
 }

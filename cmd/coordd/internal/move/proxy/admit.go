@@ -62,6 +62,9 @@ func (c *connection) admit(r *request) (*permit, *upstream, error) {
 			to, ready, requests = c.coordd, c.coorddReady(), p.metrics.movedToCoordd
 		}
 		waits := c.redis.blocked() || (c.last != to || !ready) && c.last.owes()
+		if err == nil && !waits && ready && side == move.Coordd {
+			err = c.reportDelay(to, permit)
+		}
 		if err == nil && !waits && ready {
 			requests.Inc()
 			return permit, to, nil

@@ -48,6 +48,7 @@ type connection struct {
 	proxy    *Proxy
 	client   net.Conn
 	requests *wire.Requests
+	delays   delays
 	// output never blocks. A client that writes a long pipeline before it reads would otherwise
 	// deadlock with the wait for earlier replies, and a slow client would delay a switch.
 	output *wire.Output
@@ -86,7 +87,8 @@ func newConnection(ctx context.Context, p *Proxy, client net.Conn) *connection {
 	c := &connection{proxy: p, client: client, lasting: ctx}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	c.input, c.endInput = context.WithCancel(c.ctx)
-	c.requests = wire.NewRequests(client, requestLimits)
+	c.delays = newDelays(p.pauses, client)
+	c.requests = wire.NewRequests(c.delays.reader, requestLimits)
 	c.output = wire.NewOutput(client, maxOutputBytes)
 	c.setProtocol(wire.RESP2)
 	return c
@@ -166,6 +168,7 @@ func (c *connection) readRequests() error {
 		argv, err := c.requests.Next()
 		switch {
 		case err == nil:
+			c.delays.arrival = c.delays.reader.LastArrival(c.requests.Buffered())
 			err = c.handle(argv)
 		case errors.Is(err, wire.ErrIncomplete):
 			err = c.fill()

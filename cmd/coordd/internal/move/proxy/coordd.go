@@ -119,6 +119,7 @@ func (c *connection) coorddReady() bool {
 
 // dialCoordd replaces the connection to coordd, which must owe no replies.
 func (c *connection) dialCoordd() error {
+	defer c.recordDial(c.proxy.pauses.Now())
 	c.coordd.retire()
 	c.coordd, c.coorddState = nil, c.wantedCoorddState()
 	ctx, cancel := context.WithTimeout(c.ctx, coorddTimeout)

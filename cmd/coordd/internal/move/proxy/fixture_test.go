@@ -15,6 +15,7 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
+	"github.com/coordd/coordd/internal/pause"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -161,6 +162,7 @@ type fixture struct {
 	address               string
 	stop                  context.CancelFunc
 	permitEnded           atomic.Bool
+	clock                 atomic.Int64 // of pauses; only the test moves it
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -176,12 +178,13 @@ func newFixture(t *testing.T) *fixture {
 		PermitWait: time.Hour, ShutdownTimeout: testTimeout,
 	})
 	check(t, err)
+	f.pauses = pause.NewMonitor(func() time.Duration { return time.Duration(f.clock.Load()) })
 	f.gate.open(&permit{table: f.table.Load(), remaining: func() time.Duration {
 		if f.permitEnded.Load() {
 			return 0
 		}
 		return time.Hour
-	}})
+	}}, 0)
 	listener, done := listen(t), make(chan error)
 	ctx, stop := context.WithCancel(t.Context())
 	f.address, f.stop = listener.Addr().String(), stop

@@ -191,7 +191,7 @@ func (k *keeper) hold(ctx, current context.Context, held *client.Held) error {
 		case record.Side == move.Unknown:
 			k.gate.close("the move has no side since a restore; see coordd move resolve")
 		default:
-			k.gate.open(p)
+			k.gate.open(p, k.pauses.Now())
 		}
 		select {
 		case <-ctx.Done():

@@ -14,6 +14,8 @@ type permit struct {
 	table     *routing.Table       // of the record at the grant
 	uses      int                  // requests that await their replies; guarded by gate.mu
 	unused    chan struct{}
+	// switchedAt is when the gate first opened after the last switch.
+	switchedAt time.Duration
 }
 
 // certain reports whether no switch can have begun since the permit was granted.
@@ -30,6 +32,7 @@ type gate struct {
 	reason  string        // why current is nil
 	closed  time.Time     // when current became nil
 	side    move.Side     // of the last permit
+	last    *permit       // nil before the first
 }
 
 // enter returns the current permit, which the caller must pass to leave. If there is none, it
@@ -53,13 +56,20 @@ func (g *gate) leave(p *permit) {
 	}
 }
 
-func (g *gate) open(p *permit) {
+// open hands out p from now on, which is a time of the proxy's pause.Monitor.
+func (g *gate) open(p *permit, now time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.current == nil {
 		close(g.opened)
 	}
-	g.current, g.side = p, p.table.Record.Side
+	if p != g.last { // requests may be using a permit with which the gate opens again
+		p.switchedAt = now
+		if g.last != nil && g.last.since() == p.since() {
+			p.switchedAt = g.last.switchedAt
+		}
+	}
+	g.current, g.last, g.side = p, p, p.table.Record.Side
 }
 
 // close makes new requests wait. The reason is shown to those that wait in vain.

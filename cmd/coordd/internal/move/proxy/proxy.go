@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/internal/dial"
+	"github.com/coordd/coordd/internal/pause"
 	"github.com/coordd/coordd/internal/syncutil"
 )
 
@@ -26,6 +28,8 @@ type Config struct {
 	SaveRecord func(move.Record)
 	// ID names this process to operators. It must be unique and have no spaces.
 	ID string
+	// TLS, if set, secures the connections of clients.
+	TLS *tls.Config
 	// Redis has the proxy's own credentials. Clients authenticate with theirs.
 	Redis move.Server
 	// ClientRedis is Redis for the connections of clients, which must not gain its certificate.
@@ -63,6 +67,7 @@ type Proxy struct {
 	scripts  scriptCache
 	observed *observations
 	metrics  *metrics
+	pauses   *pause.Monitor
 	// nodes knows which coordd node new connections try first.
 	nodes *dial.List
 	// nodeFailures counts how often a node has failed to serve. It maps names to *atomic.Int64.
@@ -90,6 +95,8 @@ func New(ctx context.Context, config Config) (*Proxy, error) {
 	p.table.Store(routing.NewTable(p.Record))
 	p.gate.close("coordd has not been reached yet")
 	p.metrics = newMetrics(p)
+	started := time.Now()
+	p.pauses = pause.NewMonitor(func() time.Duration { return time.Since(started) })
 	var err error
 	p.control, err = newControl(ctx, func() move.Server { return p.ownRedis(move.ControlRole + p.ID) })
 	if err != nil {
@@ -131,6 +138,11 @@ func (p *Proxy) serve(
 	defer p.control.close()
 	defer background.Wait()
 	defer stop()
+	background.Go(func() { p.pauses.Run(lasting, nil) })
+	listener = p.pauses.Listen(listener)
+	if p.TLS != nil {
+		listener = tls.NewListener(listener, p.TLS)
+	}
 	for _, task := range tasks {
 		background.Go(func() { task(lasting) })
 	}

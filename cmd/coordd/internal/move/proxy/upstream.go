@@ -38,6 +38,8 @@ type expectation struct {
 	change *subscriptionChange
 	// stateless is set if the connection can go on when the request's outcome is unknown.
 	stateless bool
+	// optional is set if a node may refuse the request without any effect on the client.
+	optional bool
 	// blocking is a copy of a request that can wait for ever.
 	blocking [][]byte
 	// ifAccepted is reported if Redis answers without an error.
@@ -318,7 +320,7 @@ func (u *upstream) deliver(reply []byte) error {
 	case e.blocking != nil && only && c.stopping.Load() && isNil(reply):
 		return errStopping // the shutdown has ended the wait, which is not a timeout
 	default:
-		if u.node != nil && isError(reply) {
+		if u.node != nil && isError(reply) && !e.optional {
 			u.node.noteError(reply)
 		} else if u.node == nil && !isError(reply) {
 			c.proxy.report(e.ifAccepted)
