@@ -24,6 +24,7 @@ type conn struct {
 	backlogSince time.Duration // the start of that pause
 	reading      bool
 	interrupted  bool      // the socket's read deadline was moved to the past
+	counted      sync.Cond // signals the end of an interrupted read
 	deadline     time.Time // the read deadline that the caller has set
 }
 
@@ -38,6 +39,7 @@ type halfClosingConn struct {
 // wrapConn returns a conn whose present input dates from the first pause after handled, if any.
 func (m *Monitor) wrapConn(socket net.Conn, handled *period) net.Conn {
 	c := &conn{Conn: socket, monitor: m, handled: handled}
+	c.counted.L = &c.mu
 	m.mu.Lock()
 	m.conns[c] = struct{}{}
 	m.mu.Unlock()
@@ -73,8 +75,7 @@ func (c *conn) handlePauses() {
 	if !c.reading {
 		c.countBacklog(0)
 	} else if c.handled.next.Load() != nil {
-		c.interrupted = true
-		_ = c.Conn.SetReadDeadline(time.Unix(1, 0)) // if this fails, the read does too
+		c.interrupted = c.interrupted || c.Conn.SetReadDeadline(time.Unix(1, 0)) == nil
 	}
 }
 
@@ -126,6 +127,7 @@ func (c *conn) endRead(n int) (interrupted bool) {
 	}
 	if c.interrupted {
 		_ = c.Conn.SetReadDeadline(c.deadline) // if this fails, the next read does too
+		c.counted.Broadcast()
 	}
 	interrupted, c.interrupted, c.reading = c.interrupted, false, false
 	return interrupted
@@ -135,7 +137,17 @@ func (c *conn) endRead(n int) (interrupted bool) {
 func (c *conn) Write(data []byte) (int, error) {
 	c.monitor.Now()
 	c.handlePauses()
+	c.awaitCount()
 	return c.Conn.Write(data)
+}
+
+// awaitCount waits until an interrupted read has counted the backlog.
+func (c *conn) awaitCount() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.interrupted {
+		c.counted.Wait()
+	}
 }
 
 // SetReadDeadline implements net.Conn.

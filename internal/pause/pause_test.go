@@ -196,3 +196,29 @@ func TestOnlyWaitingConnectionsDateFromPause(t *testing.T) {
 		f.skipTime(acceptTime)
 	}
 }
+
+func TestResponseToReplyDuringReadIsNew(t *testing.T) {
+	f := newFixture(t)
+	client := f.dial()
+	server, reader := f.accept()
+	for range 50 {
+		done := make(chan error)
+		go func() {
+			_, err := reader.Read(make([]byte, 1))
+			done <- err
+		}()
+		f.await(func() bool {
+			c := asConn(server)
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return c.reading
+		})
+		f.skipTime(time.Minute)
+		f.write(server, 1)
+		f.write(client, 1)
+		f.check(<-done)
+		if got := reader.LastArrival(0); got != f.Now() {
+			t.Fatalf("input from after the pause dates from %s", got)
+		}
+	}
+}
