@@ -85,6 +85,7 @@ func Judge(entries []Entry) *History {
 		for _, event := range entry.Events {
 			judge.event(entry, event)
 		}
+		judge.followRaises(entry)
 	}
 	return history
 }
@@ -96,7 +97,8 @@ type judge struct {
 	highest map[Lock]int64
 	// claims are what acquires of semaphores asked for, by the id that each was given.
 	claims map[string]claim
-	// base is what every token is larger than the index of its entry.
+	// base is the difference between a new token and the index of its entry. Until a grant has shown
+	// it, it is only a lower bound.
 	base      int64
 	baseKnown bool
 }
@@ -173,8 +175,9 @@ func (j *judge) token(hold *Hold) {
 		j.violation("%s: entry %d grants token %d after token %d", hold.Lock, hold.BeganIndex, hold.Token, highest)
 	}
 	base := hold.Token - int64(hold.BeganIndex)
-	if j.baseKnown && base != j.base {
-		j.violation("%s: entry %d grants token %d; earlier tokens were their entry's index plus %d", hold.Lock, hold.BeganIndex, hold.Token, j.base)
+	if (j.baseKnown && base != j.base) || (j.base > 0 && base < j.base) {
+		j.violation("%s: entry %d grants token %d; earlier grants and raises require its index plus %d",
+			hold.Lock, hold.BeganIndex, hold.Token, j.base)
 	}
 	j.base, j.baseKnown = base, true
 	j.highest[hold.Lock] = max(highest, hold.Token)
