@@ -55,6 +55,9 @@ func (w *world) startClients() *crowd {
 	start(2, (*client).useLocksWithoutSession)
 	start(8, (*client).useHolds)
 	start(3, (*client).work)
+	if w.setup.raises {
+		start(1, (*client).raiseTokens)
+	}
 	return crowd
 }
 

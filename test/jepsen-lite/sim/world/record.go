@@ -180,6 +180,7 @@ func (r *record) follow(index uint64, data []byte, applied fsm.Applied, at momen
 			}
 		}
 	}
+	r.followRaises(index, decoded.Commands, applied)
 }
 
 // checkTerm wants nothing to have been run of an entry that was stamped in another term than Raft gave it: its instant is that of a clock that counts no more.

@@ -27,6 +27,7 @@ type setup struct {
 	faultsAtOnce    int
 	quiet           bool  // nothing goes wrong
 	restored        bool  // the cluster was restored from a backup before clients come
+	raises          bool  // an operator raises the tokens now and then
 	favourites      []int // faults that this seed injects more often than others, by their place in the table
 }
 
@@ -74,6 +75,7 @@ func draw(seed uint64) setup {
 	s.quiet = r.IntN(16) == 0
 	s.restored = r.IntN(3) == 0
 	s.syncTime = pick[time.Duration](r, 0, 1, 3, 8) * time.Millisecond
+	s.raises = seed%4 != 0
 	return s
 }
 

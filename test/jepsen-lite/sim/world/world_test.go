@@ -50,7 +50,7 @@ func TestSeeds(t *testing.T) {
 	if testing.Short() {
 		last = 2
 	}
-	pipelined, merged := 0, 0
+	pipelined, merged, raised := 0, 0, 0
 	for seed := uint64(1); seed <= last; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			report := Play(t, seed, Options{})
@@ -59,10 +59,14 @@ func TestSeeds(t *testing.T) {
 			}
 			pipelined += report.Counts[pipelinedAppends]
 			merged += report.Counts[mergedAppends]
+			raised += report.Counts[raisedTokens]
 			if t.Failed() {
 				t.Logf("see it again, or something like it: go run ./test/jepsen-lite/sim --repeat %d", seed)
 			}
 		})
+	}
+	if raised == 0 {
+		t.Error("no seed raised the tokens")
 	}
 	if pipelined == 0 || merged == 0 {
 		t.Errorf("%d appends were pipelined and %d merged", pipelined, merged)
