@@ -46,6 +46,7 @@ type cluster struct {
 	processes         *process.Group
 	current, previous *image
 	hosts, members    []*host
+	fromPrevious      bool // the previous release created the cluster
 
 	impaired *host // nil if no member has a fault
 	fault    fault
@@ -74,6 +75,7 @@ func newCluster(t *testing.T, dir string) *cluster {
 
 // create follows "Start three nodes".
 func (c *cluster) create(withPrevious bool) {
+	c.fromPrevious = withPrevious
 	build := c.current
 	if withPrevious {
 		build = c.previous
@@ -83,8 +85,9 @@ func (c *cluster) create(withPrevious bool) {
 	c.require(c.program(build, nil, slices.Concat([]string{"init", "--cluster-name", clusterName,
 		"--also", balancerName, "--data-dir", dataDir}, hostNames[:3])...))
 	// Frequent snapshots give a node as many as it has after months.
+	shared := readFile(c.t, c.file("settings.toml"))
 	must(c.t, os.WriteFile(c.file("settings.toml"),
-		[]byte("snapshot-entries = 256\ntrailing-entries = 1024\n"), 0o600))
+		[]byte(shared+"\nsnapshot-entries = 256\ntrailing-entries = 1024\n"), 0o600))
 	c.require(c.program(build, nil, "init"))
 	for _, h := range c.members {
 		h.image = build
@@ -98,6 +101,10 @@ func (c *cluster) create(withPrevious bool) {
 	c.setLogPassword()
 	c.startApplication()
 	c.requireHealthy()
+	const firstClockToken = 1e13
+	if !withPrevious && c.token < firstClockToken {
+		c.t.Fatalf("a cluster from coordd init issued token %d, which is not from the clock", c.token)
+	}
 }
 
 // working returns the members without a fault.

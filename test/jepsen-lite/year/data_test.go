@@ -58,10 +58,12 @@ func (c *cluster) restore() {
 }
 
 // tokenFloorFlags returns the floor that the manual requires if the recovery of a damaged node has
-// made tokens longer than the backup's. Every other restore must issue higher tokens without one.
+// made tokens longer than the backup's. Only a state below machine version 14 can cause that. Every
+// other restore must issue higher tokens without a floor.
 func (c *cluster) tokenFloorFlags() []string {
 	const firstLongToken = 1e14
-	if !c.backup.damagedSince || c.backup.token >= firstLongToken || c.token < firstLongToken {
+	grown := c.backup.token < firstLongToken && c.token >= firstLongToken
+	if !c.fromPrevious || !c.backup.damagedSince || !grown {
 		return nil
 	}
 	c.t.Logf("  the token floor is %d", c.token)
