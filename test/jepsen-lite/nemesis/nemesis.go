@@ -199,7 +199,7 @@ func specific() []Nemesis {
 		diskNemeses, rotNemeses, rogueNemeses, clockNemeses, crashNemeses, clientClockNemeses,
 		suspendNemeses, carelessNemeses, partialLinkNemeses, slowDiskNemeses,
 		outageLinkNemeses, outageNemeses,
-		damageNemeses, drawnNemeses(),
+		damageNemeses, tokenNemeses, drawnNemeses(),
 	)
 }
 
