@@ -46,8 +46,8 @@ const upgradeFleet = "redsync-goredis,redislock,goredis"
 const balancerDelay = 2 * time.Second
 
 // upgrade follows docs/operations/upgrade.md under load: from a release to this build, back, to
-// this build again, and then the finalization. It judges the committed log, and counts the calls
-// that fail behind a load balancer that never retries.
+// this build again, the finalization, and then a raise of the tokens. It judges the committed log,
+// and counts the calls that fail behind a load balancer that never retries.
 type upgrade struct {
 	killLeader
 	released, current string // paths of programs
@@ -159,6 +159,11 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup) (err error) {
 	if err != nil {
 		return err
 	}
+	lock, err := takeKeptLock(ctx, u.servers.Address)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = lock.client.Close() }()
 	load, err := startSteadyLoad(ctx, u.servers.Address)
 	if err != nil {
 		return err
@@ -181,7 +186,10 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup) (err error) {
 	}
 	if released.MachineVersion == fsm.NewestVersion {
 		s.printf("  the release has this build's machine version, so there is nothing to finalize\n")
-		return nil
+		return u.checkRaise(ctx, s, lock)
+	}
+	if err := u.checkEarlyRaise(ctx, released); err != nil {
+		return err
 	}
 	if err := finalize(ctx, u.servers); err != nil {
 		return err
@@ -190,7 +198,7 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup) (err error) {
 		return fmt.Errorf("finalization: %w", err)
 	}
 	s.printf("  finalization\n%s", load.report())
-	return nil
+	return u.checkRaise(ctx, s, lock)
 }
 
 // compareStates waits until the load balancer uses all nodes, and compares their state hashes.
