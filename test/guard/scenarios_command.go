@@ -17,6 +17,8 @@ func scenariosCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 	only := set.String("only", "", "play only these, with commas, such as K1,K11")
 	atOnce := set.Int("at-once", 6, "how many are played at the same time")
 	sabotage := set.Bool("sabotage", false, "leave the guard out where it is said to be on; every scenario must then fail")
+	seed := set.Uint64("seed", 1, "the seed for the order of the procedures in L1")
+	rounds := set.Int("rounds", 1, "how often L1 runs each procedure")
 	return func(ctx context.Context, s *setup) error {
 		chosen, err := choose(*only)
 		if err != nil {
@@ -25,7 +27,14 @@ func scenariosCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 		if *atOnce < 1 || *atOnce > 32 {
 			return fmt.Errorf("--at-once is from 1 to 32, not %d; %w", *atOnce, errUsage)
 		}
-		return playAll(ctx, s, chosen, *atOnce, *sabotage)
+		if *rounds < 1 || *rounds > 100 {
+			return fmt.Errorf("--rounds is from 1 to 100, not %d; %w", *rounds, errUsage)
+		}
+		return playAll(ctx, s, chosen, *atOnce, &scenarios.Place{
+			Group: s.group, Program: s.program, Cluster: s.nodes.Address, Store: s.sql.Address,
+			DSN: servers.PostgreSQLAt, Client: s.client, Judge: s.judge, TTL: s.ttl,
+			Binary: s.binary, Folder: s.work, Seed: *seed, Rounds: *rounds, Sabotage: *sabotage,
+		})
 	}
 }
 
@@ -45,9 +54,9 @@ func choose(only string) ([]scenarios.Scenario, error) {
 }
 
 // playAll plays each scenario with the guard and without it.
-func playAll(ctx context.Context, s *setup, chosen []scenarios.Scenario, atOnce int, sabotage bool) error {
-	place := &scenarios.Place{Group: s.group, Program: s.program, Cluster: s.nodes.Address, Store: s.sql.Address,
-		DSN: servers.PostgreSQLAt, Client: s.client, Judge: s.judge, TTL: s.ttl, Sabotage: sabotage}
+func playAll(
+	ctx context.Context, s *setup, chosen []scenarios.Scenario, atOnce int, place *scenarios.Place,
+) error {
 	results := make([]scenarios.Result, 2*len(chosen))
 	free := make(chan struct{}, atOnce)
 	var playing sync.WaitGroup

@@ -25,6 +25,12 @@ type Place struct {
 	Judge   *store.Store
 	TTL     time.Duration
 
+	// Binary is coordd, and Folder has the data of the clusters that a scenario starts itself.
+	Binary, Folder string
+	// Seed orders the procedures of L1, and Rounds, at least 1, is how often each of them runs.
+	Seed   uint64
+	Rounds int
+
 	// Sabotage leaves the guard out where it is said to be: every scenario must then fail. It is for showing that.
 	Sabotage bool
 }
@@ -47,6 +53,7 @@ var All = []Scenario{
 	{"K11", "the holder is cut from the cluster and not from the store", cutFromCluster},
 	{"K14", "a waiter's session dies in the queue, then the old holder writes", waiterDies},
 	{"K15", "answers are lost; an old release is repeated, then an old write", lostReplies},
+	{lifetimeName, "the cluster is reinstalled, restored, rolled back and switched", outliveClusters},
 }
 
 // stage is one scenario while it is played.
@@ -84,7 +91,11 @@ func Play(ctx context.Context, place *Place, scenario Scenario, guarded bool) Re
 	s := &stage{Place: place, name: scenario.Name + "-" + mode, guarded: guarded, lock: scenario.Name + "-" + mode + "/",
 		result: Result{Scenario: scenario.Name, Title: scenario.Title, Guarded: guarded}}
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, 20*place.TTL+30*time.Second)
+	timeout := 20*place.TTL + 30*time.Second
+	if scenario.Name == lifetimeName {
+		timeout *= time.Duration(place.Rounds * len(procedures))
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := s.Judge.AddLock(ctx, s.lock)
 	if err == nil {

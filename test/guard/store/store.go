@@ -64,6 +64,28 @@ func (s *Store) Write(ctx context.Context, fence guard.Fence, writer string, par
 	case s.guarded:
 		return s.marks.Run(ctx, s.DB, fence, work)
 	}
+	return s.runUnguarded(ctx, work)
+}
+
+// Increment adds one to the first row of the pair named counter, and records the write under the
+// fence's lock. guarded replaces the choice that was made in Open.
+func (s *Store) Increment(
+	ctx context.Context, counter string, fence guard.Fence, guarded bool,
+) error {
+	work := func(ctx context.Context, tx *sql.Tx) error {
+		const update = "UPDATE pairs SET version = version + 1 WHERE lock = $1 AND part = 1"
+		if _, err := tx.ExecContext(ctx, update, counter); err != nil {
+			return err
+		}
+		return write(ctx, tx, fence, "counter", 1, int64(fence.Token()))
+	}
+	if guarded {
+		return s.marks.Run(ctx, s.DB, fence, work)
+	}
+	return s.runUnguarded(ctx, work)
+}
+
+func (s *Store) runUnguarded(ctx context.Context, work sqlguard.Work) error {
 	tx, err := s.DB.BeginTx(ctx, nil)
 	if err != nil {
 		return err
