@@ -39,6 +39,10 @@ type LockDetails struct {
 	MembersAll int         // size of a collection
 
 	MissingNodes []string // IDs of the nodes that did not report their clients
+
+	// Fingerprint identifies these holders for [Client.ForceUnlockIf]. It is empty until the
+	// cluster's upgrade from 0.9 or earlier is finalized.
+	Fingerprint string
 }
 
 // Inspect is [Client.Info] with details for operators. It asks every node, and takes about a second
@@ -53,6 +57,7 @@ func (c *Client) Inspect(ctx context.Context, name string) (LockDetails, error) 
 		LockInfo: lockInfoOf(answer, f.number("now_ms")), Origins: map[string]Origin{},
 		Type: f.text("type"), Value: f.text("value"), Origin: originIn(answer),
 		MembersAll: int(f.number("members_total")), MissingNodes: f.texts("missing_nodes"),
+		Fingerprint: f.text("fingerprint"),
 	}
 	if f.number("since_ms") != 0 {
 		details.Held = max(f.age("since_ms", f.number("now_ms")), time.Millisecond)

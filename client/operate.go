@@ -27,10 +27,26 @@ type Forced struct {
 // ForceUnlock ends the holds of a lock, for operators. It is audited. If the lock is not held, it
 // returns a [*LostError].
 func (c *Client) ForceUnlock(ctx context.Context, name string, force Force) (Forced, error) {
+	return c.forceUnlock(ctx, name, force)
+}
+
+// ForceUnlockIf is [Client.ForceUnlock] for the holders that [Client.Inspect] has reported with
+// this fingerprint. If a holder has come or gone since, it ends nothing and returns a
+// [*ConflictError]. It returns a [*ServerError] if the fingerprint is empty or malformed, or if the
+// cluster cannot check it because its upgrade from 0.9 or earlier is not finalized.
+func (c *Client) ForceUnlockIf(
+	ctx context.Context, name, fingerprint string, force Force,
+) (Forced, error) {
+	return c.forceUnlock(ctx, name, force, "FINGERPRINT", fingerprint)
+}
+
+func (c *Client) forceUnlock(
+	ctx context.Context, name string, force Force, condition ...string,
+) (Forced, error) {
 	if force.Reason == "" {
 		return Forced{}, errNoReason
 	}
-	words := []string{"LOCK.FORCE", name, "REASON", force.Reason}
+	words := append([]string{"LOCK.FORCE", name, "REASON", force.Reason}, condition...)
 	if force.ID != "" {
 		words = append(words, "WAITER", force.ID)
 	}

@@ -9,6 +9,11 @@ import (
 // forceUnlock ends holds at an operator's wish. Unless it is to be at once, the next grant waits for the holders' acknowledgement or for the deadlines that
 // they last had, so that a holder that lives has stopped by then (safety case S5).
 func (e *effects) forceUnlock(op command.ForceUnlock) command.Reply {
+	return e.forceHolders(op, nil)
+}
+
+// forceHolders runs a forced unlock. If seen is not nil, the holders must have that fingerprint.
+func (e *effects) forceHolders(op command.ForceUnlock, seen *command.Fingerprint) command.Reply {
 	problem := firstProblem(e.m.state.checkName(op.Name), checkReason(op.Reason, op.Actor))
 	if problem != nil {
 		return *problem
@@ -17,6 +22,15 @@ func (e *effects) forceUnlock(op command.ForceUnlock) command.Reply {
 	key := keyOf(command.Name{Key: op.Name})
 	record := e.touch(key)
 	progress := s.forcingOf(key, e.request)
+	// Ending a hold can change the fingerprint, so later entries rely on seen.Newest instead.
+	if seen != nil && progress.ended == 0 && !record.absent() &&
+		e.view().computeFingerprint(key) != *seen {
+		if !progress.last.IsZero() {
+			s.forcing.Remove(key)
+		}
+		return command.Errorf(command.CodeConflict,
+			"the holders of %s have changed since the fingerprint was read", quote(op.Name))
+	}
 	if record.isRedis() && progress.ended == 0 {
 		if !op.Waiter.IsZero() {
 			return s.noSuchHold(key, command.HoldRef{Waiter: op.Waiter})
@@ -31,6 +45,9 @@ func (e *effects) forceUnlock(op command.ForceUnlock) command.Reply {
 		a, ok := s.acquires.Get(id)
 		switch {
 		case !ok || a.token > progress.token: // it came after an unlock that takes several entries
+			continue
+		case seen != nil && id.Compare(seen.Newest) > 0:
+			more = false
 			continue
 		case a.stage == stageGhost && op.Now:
 			e.vacate(id, &a)

@@ -265,6 +265,7 @@ func goldenOps(t *testing.T) []command.Op {
 		Name: name("golden:owned"), Value: []byte("a long random value"),
 		Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 90_000},
 	}
+	ops = append(ops, goldenForceOps()...)
 	again := owned
 	again.Reply = command.SetReplyOld
 	return append(ops, owned, again, goldenRecords(), command.Confined{

@@ -42,7 +42,7 @@ func TestMeteredKinds(t *testing.T) {
 			want = versions.Metering
 		}
 		switch op.(type) {
-		case command.PoolJoinStarting, command.PoolStarted, command.HeldUp,
+		case command.PoolJoinStarting, command.PoolStarted, command.ForceUnlockIf, command.HeldUp,
 			command.HoldAcquireOwned, command.HoldAbandon, command.UnlessStale:
 			want = 0
 		}

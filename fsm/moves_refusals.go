@@ -22,6 +22,8 @@ func (s *reader) moveRefusal(op command.Op) *command.Reply {
 		return s.nativeMoveRefusal(op.Name)
 	case command.SessionKill:
 		return s.killRefusal(op)
+	case command.ForceUnlockIf:
+		return s.moveRefusal(op.Unlock)
 	case command.ForceUnlock:
 		move, isLock := strings.CutPrefix(op.Name, command.MoveLockPrefix)
 		if isLock && op.Now && s.moves.Has(move) {

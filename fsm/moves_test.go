@@ -173,6 +173,9 @@ func TestPermitCannotBeEndedAtOnce(t *testing.T) {
 	l.must(shopMove, command.HoldAcquire{Names: []string{"move/shop"}, Mode: command.Shared, By: by})
 	const refused = "-CONFLICT a hold of 'move/shop' cannot be ended with NOW…"
 	l.expectLike(command.ForceUnlock{Name: "move/shop", Reason: "r", Now: true}, refused)
+	l.expectLike(command.ForceUnlockIf{
+		Unlock: command.ForceUnlock{Name: "move/shop", Reason: "r", Now: true},
+	}, refused)
 	l.expectLike(command.SessionKill{Session: by.Session, Reason: "r", Now: true}, refused)
 	l.must(command.SessionKill{Session: l.credentials(5000).Session, Reason: "r", Now: true},
 		command.ForceUnlock{Name: "move/shop", Reason: "r"})

@@ -146,6 +146,9 @@ func (q *request) fingerprint() uint64 {
 func (q *request) noteOperator(past *PastHold) {
 	if past.Reason == fsm.ReasonForced {
 		force, _ := q.single[0].(command.ForceUnlock)
+		if conditional, is := q.single[0].(command.ForceUnlockIf); is {
+			force = conditional.Unlock
+		}
 		past.Actor, past.Why = force.Actor, force.Reason
 	}
 }

@@ -50,6 +50,10 @@ var project = policy{
 		"fsm/command.CanBeHeldUp":         "nodes choose the ops that they wrap in HeldUp",
 		"fsm/command.HeldUp":              "it is an op of machine version 14",
 		"raftnode/metrics.Metrics.HeldUp": "the forwarder counts in it",
+
+		"fsm/command.Fingerprint":     "it is a field of ForceUnlockIf",
+		"fsm/command.ForceUnlockIf":   "it is an op of machine version 14",
+		"fsm/command.LockFingerprint": "it is an op of machine version 14",
 	},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",

@@ -279,11 +279,6 @@ func (r request) logged(op command.Op, action string, fields ...any) Call {
 	}}
 }
 
-func parseForce(r request) (Call, *command.Reply) {
-	op, refusal := Force(r.database, r.argv, r.who.actor())
-	return r.logged(op, "ended a hold", "lock", op.Name, "reason", op.Reason, "now", op.Now), refusal
-}
-
 func parseKill(r request) (Call, *command.Reply) {
 	op, refusal := KillSession(r.argv, r.who.actor())
 	return r.logged(op, "killed a session",

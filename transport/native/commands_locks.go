@@ -86,10 +86,11 @@ var lockCommands = map[string]spec{
 	},
 	"LOCK.FORCE": {
 		-4, roleOperator, addsNothing, adminWrite, firstName, parseForce,
-		"name REASON text [WAITER waiter] [NOW]",
+		"name REASON text [WAITER waiter] [FINGERPRINT fingerprint] [NOW]",
 		"Revokes a lock from all its holders, or from one; for operators. The next grant waits " +
 			"until they acknowledge or their deadlines pass. With NOW it does not wait, and only " +
-			"fencing tokens protect the data.",
+			"fencing tokens protect the data. With the FINGERPRINT from LOCK.INSPECT, it fails if " +
+			"the holders have changed.",
 	},
 	"FENCE.CHECK": {
 		-3, roleReader, addsNothing, fastRead, pairedNames, onLock(Check),

@@ -67,23 +67,3 @@ func Check(database uint8, argv [][]byte) (command.Op, *command.Reply) {
 	}
 	return op, nil
 }
-
-// Force reads LOCK.FORCE; the actor is who asks.
-func Force(database uint8, argv [][]byte, actor string) (command.ForceUnlock, *command.Reply) {
-	op := command.ForceUnlock{Name: string(argv[1]), Actor: actor}
-	o := &options{command: "LOCK.FORCE", left: argv[2:]}
-	o.check(checkLockName(database, argv[1]))
-	for o.more() {
-		switch {
-		case o.text("reason", "a reason", command.MaxReasonBytes, &op.Reason), o.waiter("waiter", &op.Waiter):
-		case o.flag("now"):
-			op.Now = true
-		default:
-			o.unknown()
-		}
-	}
-	if op.Reason == "" {
-		o.fail(errorf("LOCK.FORCE needs REASON text: it is kept in the history of the lock"))
-	}
-	return op, o.problem()
-}

@@ -31,7 +31,8 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 	name := command.Name{Key: key}
 	ops := []command.Op{command.LockInfo{Name: key}, command.Get{Name: name}}
 	// Below their machine version there are no collections, and their ops would wait for it.
-	hasCollections := s.node.Status().MachineVersion >= command.SinceOf(command.MemberScan{})
+	version := s.node.Status().MachineVersion
+	hasCollections := version >= command.SinceOf(command.MemberScan{})
 	for _, of := range collectionTypes {
 		if !hasCollections {
 			break
@@ -45,11 +46,24 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 	for database := uint8(1); database < command.MaxDatabases; database++ {
 		ops = append(ops, command.Exists{Names: []command.Name{{Database: database, Key: key}}})
 	}
+	hasFingerprint := version >= command.SinceOf(command.LockFingerprint{})
+	if hasFingerprint {
+		// Large replies split the read. A fingerprint that is read first is never newer than the
+		// holders that are shown with it.
+		ops = append([]command.Op{command.LockFingerprint{Name: key}}, ops...)
+	}
 	replies, read, refusal := s.readWithMoment(ctx, ops...)
 	if refusal != nil {
 		return *refusal
 	}
+	fingerprint := text("")
+	if hasFingerprint {
+		fingerprint, replies = replies[0], replies[1:]
+	}
 	info := replies[0]
+	if info.IsError() {
+		return info
+	}
 	var content keyContent
 	var lookup originLookup
 	if mode, _ := info.Lookup("mode"); string(mode.Text) == "redis" {
@@ -80,6 +94,7 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 		otherDatabases(func(database int) bool { return replies[own+database-1].Integer > 0 }))
 	missing := lookup.complete(ctx, s, viewer, read)
 	setField(&info, "missing_nodes", missing)
+	setField(&info, "fingerprint", fingerprint)
 	return info
 }
 

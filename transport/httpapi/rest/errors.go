@@ -29,7 +29,7 @@ var errorsOf = map[string][]command.Code{
 	"killSession":    {command.CodeNoSession},
 	"renewSession":   errorsOfSessions,
 	"closeSession":   {command.CodeBadSecret},
-	"forceUnlock":    errorsOfHolds,
+	"forceUnlock":    {command.CodeNotHeld, command.CodeConflict},
 	"transfer":       {command.CodeNoCandidate},
 	"readEvents":     {command.CodeTooOld},
 	"createPool":     {command.CodePoolExists, command.CodeReserved},

@@ -124,6 +124,11 @@ var lockRoutes = []*route{
 		fields: []field{fName, fReason, {
 			name: "waiter", in: inBody, option: "WAITER", pattern: idPattern,
 			about: "only this hold",
+		}, {
+			name: "fingerprint", in: inBody, option: "FINGERPRINT", pattern: `^[0-9a-f]+\.[0-9]+-[0-9]+$`,
+			notNull: true,
+			about: "the fingerprint from inspect; if the holders have changed since, the request " +
+				"fails with the code conflict",
 		}, fAtOnce},
 		answer: answer{status: http.StatusOK, shape: forcedShape, says: "the holds that were ended"}},
 	{method: http.MethodPost, pattern: "/v1/multilocks/acquire", id: "acquireLocks", command: "LOCK.MACQUIRE", group: "locks",

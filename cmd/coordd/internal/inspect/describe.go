@@ -70,6 +70,10 @@ func told(name string, field, op reflect.Value) Fields {
 		return expiryFields(value)
 	case command.PoolMember, command.PoolCreate, command.PoolAlter:
 		return fieldsOf(field)
+	case command.ForceUnlock:
+		return fieldsOf(field)
+	case command.Fingerprint:
+		return one(value.String())
 	case command.PoolPolicy:
 		if altered, some := op.Interface().(command.PoolAlterWithPolicy); some {
 			return poolPolicy(value, altered.Fields)

@@ -9,6 +9,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/options"
 )
 
@@ -16,12 +17,15 @@ import (
 var ForceUnlockCommand = options.Command{
 	Name:    "force-unlock",
 	Summary: "revoke a lock from its holder; for operators",
-	Usage:   []string{"NAME --reason TEXT [--now] [--hold ID] [flags]"},
+	Usage:   []string{"NAME --reason TEXT [--fingerprint TEXT] [--hold ID] [--now] [flags]"},
 	Details: `The holder is notified. The next waiter gets the lock once the holder confirms that it
 has stopped, or at the holder's current deadline. With --now it gets the lock at once: the old
 holder may briefly believe that it still holds it, so only fencing tokens prevent conflicts.
 The user and the reason are recorded in the log and the history. A key that a Redis client uses
-as a lock is deleted. If the lock is free, the exit code is 1.`,
+as a lock is deleted. If the lock is free, the exit code is 1.
+
+The lock can pass to a healthy client while you type. To end only the holders that you saw, pass
+the fingerprint that coordd lock-info prints. If they have changed, the exit code is 1.`,
 	Examples: []options.Example{
 		{Line: "coordd force-unlock deploy --reason 'build 4711 hangs, see #812'",
 			Says: "wait for the holder to stop"},
@@ -46,8 +50,11 @@ func RunForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 	now := q.Bool("now", false,
 		"grant the lock to the next waiter at once; only fencing tokens prevent conflicts")
 	q.Var(&hold, "hold",
-		"end only this hold of a shared lock or semaphore; coordd lock-info shows the IDs")
-	q.WithoutVariables("now", "hold")
+		"end only this hold of a native lock, in any mode; see the HOLD column of coordd lock-info")
+	fingerprint := options.Text{Placeholder: "TEXT"}
+	q.Var(&fingerprint, "fingerprint",
+		"unlock only if the holders are still those that coordd lock-info showed with this fingerprint")
+	q.WithoutVariables("now", "hold", "fingerprint")
 	words, done, err := q.Operands(arguments, 1, 1, "the name of a lock")
 	if done || err != nil {
 		return err
@@ -55,17 +62,28 @@ func RunForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 	if err := q.CheckReason(reason); err != nil {
 		return err
 	}
-	return q.Ask(ctx, func(cluster *client.Client) error {
-		forced, err := cluster.ForceUnlock(ctx, words[0],
-			client.Force{Reason: reason.Value, ID: hold.Value, Now: *now})
+	if q.Given("fingerprint") && fingerprint.Value == "" {
+		return options.Usagef("--fingerprint is empty; copy it from coordd lock-info, which prints " +
+			"none for a free lock or before an upgrade is finalized")
+	}
+	if _, err := command.ParsePosition(hold.Value); hold.Value != "" && err != nil {
+		return cli.Fail(cli.ExitFailure, fmt.Errorf("--hold %q is not the ID of a hold, such as "+
+			"812-3; copy it from the HOLD column of coordd lock-info", hold.Value))
+	}
+	force := client.Force{Reason: reason.Value, ID: hold.Value, Now: *now}
+	return q.Ask(ctx, func(cluster *client.Client) (err error) {
+		var forced client.Forced
+		if fingerprint.Value != "" {
+			forced, err = cluster.ForceUnlockIf(ctx, words[0], fingerprint.Value, force)
+		} else {
+			forced, err = cluster.ForceUnlock(ctx, words[0], force)
+		}
 		if errors.Is(err, client.ErrLost) {
-			scope := ""
-			if elsewhere := heldElsewhere(ctx, cluster, words[0], "DEL"); elsewhere != "" {
-				scope = " in database 0"
-				fmt.Fprint(env.Stderr, elsewhere)
-			}
+			return cli.Fail(cli.ExitFailure, explainNotHeld(ctx, env, cluster, words[0], force))
+		}
+		if conflict, is := errors.AsType[*client.ConflictError](err); is && fingerprint.Value != "" {
 			return cli.Fail(cli.ExitFailure,
-				fmt.Errorf("%q is not held%s: nothing was done", words[0], scope))
+				fmt.Errorf("%s; coordd lock-info shows the current holders", conflict.Text))
 		}
 		if err != nil {
 			return err
@@ -76,4 +94,26 @@ func RunForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 				freedIn("the next waiter gets the lock", forced.FreesIn))
 		})
 	})
+}
+
+// explainNotHeld returns the error of a forced unlock that found nothing to end. It prints the
+// other databases that have a key of this name.
+func explainNotHeld(
+	ctx context.Context, env *cli.Env, cluster *client.Client, name string, force client.Force,
+) error {
+	info, err := cluster.Info(ctx, name)
+	switch {
+	case err != nil: // the user may lack the permission
+	case info.State == "reserved" && !force.Now:
+		return fmt.Errorf("%q is not held but reserved: nothing was done; --now ends a reservation", name)
+	case info.State != "free" && force.ID != "":
+		return fmt.Errorf("%q has no hold %s: nothing was done; coordd lock-info shows the current "+
+			"holders", name, force.ID)
+	}
+	scope := ""
+	if elsewhere := heldElsewhere(ctx, cluster, name, "DEL"); elsewhere != "" {
+		scope = " in database 0"
+		fmt.Fprint(env.Stderr, elsewhere)
+	}
+	return fmt.Errorf("%q is not held%s: nothing was done", name, scope)
 }

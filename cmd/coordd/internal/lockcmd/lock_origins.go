@@ -20,6 +20,7 @@ type lockDetailsView struct {
 	MembersTotal int             `json:"members_total,omitempty"`
 	Members      []keyMemberView `json:"members,omitempty"`
 	MissingNodes []string        `json:"missing_nodes,omitempty"`
+	Fingerprint  string          `json:"fingerprint,omitempty"`
 }
 
 type keyMemberView struct {
@@ -54,6 +55,7 @@ func viewOfDetails(details client.LockDetails) lockDetailsView {
 		lockView: viewOfLock(details.LockInfo), HeldMs: details.Held.Milliseconds(),
 		Type: details.Type, Value: details.Value, Origin: viewOfOrigin(details.Origin),
 		MembersTotal: details.MembersAll, MissingNodes: details.MissingNodes,
+		Fingerprint: details.Fingerprint,
 	}
 	for i := range view.Holders {
 		view.Holders[i].Origin = viewOfOrigin(details.Origins[view.Holders[i].Hold])

@@ -249,8 +249,12 @@ func lockText(env *cli.Env, details client.LockDetails) string {
 		}
 		text += "\n" + waiters.String()
 	}
-	return text + more(len(info.Holders), info.HoldersAll, "holders") +
+	text += more(len(info.Holders), info.HoldersAll, "holders") +
 		more(len(info.Waiters), info.Queued, "waiters") + keyText(env, details)
+	if details.Fingerprint != "" && info.State != "free" {
+		text += "\nFingerprint for force-unlock: " + table.Printable(details.Fingerprint) + "\n"
+	}
+	return text
 }
 
 // more says what a list leaves out.
