@@ -169,6 +169,10 @@ func scalarValue(kind byte, text []byte) (Value, error) {
 		}
 		return Value{Type: BigNumber, Text: bytes.Clone(text)}, nil
 	}
+	if kind == 'H' && bytes.HasPrefix(text, []byte("TTP/")) {
+		return Value{}, protocolErrorf("this is an HTTP port; use the node's Redis port, which is " +
+			"7379 by default")
+	}
 	return Value{}, protocolErrorf("a reply cannot begin with '%s'", printable(kind))
 }
 

@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"errors"
+	"strings"
 
 	"github.com/coordd/coordd/internal/options"
 )
@@ -19,7 +20,14 @@ var ErrShown = errors.New("")
 
 // UnknownWord refuses a word that is none of the known ones, with the one that was probably meant.
 func UnknownWord(what, word string, known []string, more string) error {
-	if meant := options.Suggest(word, known); meant != "" {
+	meant := options.Suggest(word, known)
+	for _, candidate := range known {
+		// By spelling alone, "unlock" is closer to "lock" than to "force-unlock".
+		if strings.HasSuffix(candidate, "-"+word) {
+			meant = candidate
+		}
+	}
+	if meant != "" {
 		return options.Usagef("there is no %s %q; did you mean %q? See %s", what, word, meant, more)
 	}
 	return options.Usagef("there is no %s %q; see %s", what, word, more)

@@ -61,8 +61,15 @@ type UnreachableError struct{ Reasons []error }
 
 // Error implements error.
 func (e *UnreachableError) Error() string {
-	return "no endpoint could be reached: " + e.reasons() +
-		". Is the cluster running? Set its address with --endpoints or COORDD_ENDPOINTS"
+	return "no endpoint could be reached: " + e.reasons() + ". " + Advice(errors.Join(e.Reasons...))
+}
+
+// Advice says what to check after err has prevented a connection.
+func Advice(err error) string {
+	if _, answered := errors.AsType[*wire.ProtocolError](err); answered {
+		return "Set the address with --endpoints or COORDD_ENDPOINTS"
+	}
+	return "Is the cluster running? Set its address with --endpoints or COORDD_ENDPOINTS"
 }
 
 func (e *UnreachableError) reasons() string {
@@ -95,6 +102,9 @@ func dialTarget(ctx context.Context, target dial.Target, options Options) (*Conn
 	conn := NewConn(target.Name, raw, options.Limits)
 	if err := conn.greet(hello, options); err != nil {
 		_ = conn.Close()
+		if foreign, is := errors.AsType[*wire.ProtocolError](err); is {
+			return nil, fmt.Errorf("%s: %w", target.Name, foreign)
+		}
 		if _, broken := errors.AsType[*BrokenError](err); broken { // no command was sent yet
 			err = fmt.Errorf("%s: %s", target.Name, plainReason(errors.Unwrap(err)))
 		}

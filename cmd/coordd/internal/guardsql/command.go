@@ -20,8 +20,9 @@ var Command = options.Command{
 	Name:    "guard-sql",
 	Summary: "print the migration that lets a database refuse stale fencing tokens",
 	Usage:   []string{"postgresql|mysql|mariadb|sqlite [flags]"},
-	Details: `The migration creates a table of marks and the function coordd_fence. Running it
-again keeps the marks. Begin each transaction under a lock with
+	Details: `The migration creates the function coordd_fence, and a table with the highest token
+that the database has seen for each lock (its mark). Running it again keeps those tokens.
+Begin each transaction under a lock with
 
   SELECT coordd_fence('NAME', TOKEN);
 
@@ -71,7 +72,7 @@ func (r *requirements) Set(value string) error {
 func Run(_ context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(Command)
 	table := set.String("table", sqlguard.DefaultTable,
-		"name of the table of marks and of the function, optionally with a schema")
+		"name of the table of tokens and of the function, optionally with a schema")
 	var required requirements
 	set.Var(&required, "require-mark",
 		"refuse writes to the table without the call for that lock, or for any lock; may be repeated")
@@ -83,7 +84,8 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 		"also closes idle connections that have made the call")
 	check := set.String("snapshot-check", "", "what the call does at REPEATABLE READ in MySQL: "+
 		"isolation refuses sessions at that level, and is recommended for new installations; read "+
-		"refuses a transaction with an old snapshot, but takes one; off does neither. By default, an "+
+		"refuses a transaction whose earlier reads may have missed the previous holder's writes, but "+
+		"plain reads then miss what is committed after the call; off checks nothing. By default, an "+
 		"installed function stays and a new one gets read. Current MariaDB uses its own check, by "+
 		"default and with isolation")
 	replace := set.Bool("replace", false, "replace the installed function in MySQL, which "+

@@ -172,8 +172,8 @@ func (c coverageView) text() string {
 			span(c.KnownForMs))
 	}
 	if !c.asked {
-		text += "Earlier records may be missing, and an older lock is followed only from its next " +
-			"renewal or release.\n"
+		text += "Earlier records may be missing. A lock that was acquired earlier appears only " +
+			"after its next renewal or release.\n"
 	}
 	if len(c.MissingNodes) > 0 {
 		text += fmt.Sprintf("Clients may be missing, because these nodes did not report: %s\n",

@@ -136,7 +136,8 @@ func Run(ctx context.Context, env *cli.Env, arguments []string) error {
 	r.Var(&r.reason, "reason", "drain, evict: required; recorded in the log")
 	r.Var(&r.timeout, "timeout", "drain: how long to wait until the worker has left; the hand-over goes on after that")
 	r.Var(&r.incarnation, "incarnation",
-		"delete: only if the pool has this incarnation, which coordd pool show prints")
+		"delete: only if the pool still has this ID, which coordd pool show prints; a pool that is "+
+			"deleted and created again gets a new one")
 	r.BoolVar(&r.now, "now", false,
 		"evict: reassign its partitions at once; only fencing tokens prevent conflicts")
 	r.BoolVar(&r.off, "off", false, "pin: unpin the partition")

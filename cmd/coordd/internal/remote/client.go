@@ -57,8 +57,8 @@ func unreachable(err error) error {
 	case errors.As(err, &answered):
 		return cli.Fail(cli.ExitUnreachable, err)
 	}
-	return cli.Fail(cli.ExitUnreachable, fmt.Errorf("no endpoint could be reached: %w. Is the "+
-		"cluster running? Set its address with --endpoints or COORDD_ENDPOINTS", err))
+	return cli.Fail(cli.ExitUnreachable,
+		fmt.Errorf("no endpoint could be reached: %w. %s", err, endpoint.Advice(err)))
 }
 
 // ClusterFailure gives an error of the client the exit code that it asks for.

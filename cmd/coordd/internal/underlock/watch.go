@@ -156,10 +156,14 @@ func (w *watch) end(because error, now time.Duration, urgency urgency) {
 
 // describe is a reason as it can be told before the end is known.
 func describe(because error) error {
-	if lost, ok := errors.AsType[*LostError](because); ok {
+	lost, ok := errors.AsType[*LostError](because)
+	switch {
+	case !ok:
+		return because
+	case errors.Is(lost.Reason, errUnrenewed):
 		return fmt.Errorf("%v is about to be lost: %w", lost.Subject, lost.Reason)
 	}
-	return because
+	return lost.Reason // it already says what was lost
 }
 
 func (w *watch) send(signal syscall.Signal) { w.complain(signal, w.family.signal(signal)) }

@@ -82,8 +82,8 @@ export function coverage(report, asked = 0) {
   const { known_since_unix_ms: since, missing_nodes: missing } = report;
   const losses = report.losses_known_since_unix_ms ?? since;
   return note(`This covers the time since ${timeText(Math.max(since, asked))}.`,
-    asked < since && ' Earlier records may be missing, and an older lock is followed only from ' +
-      'its next renewal or release.',
+    asked < since && ' Earlier records may be missing. A lock that was acquired earlier ' +
+      'appears only after its next renewal or release.',
     losses < since &&
       ` Overruns and holds that were not released are complete since ${timeText(losses)}.`,
     missing.length > 0 &&
