@@ -7,12 +7,15 @@ import { sentence } from './format.js';
 export class Refusal extends Error {
   /**
    * @param {number} status
-   * @param {{code?: string, message?: string, title?: string, details?: any}} problem
+   * @param {{code?: string, message?: string, title?: string, details?: any,
+   *   definite?: boolean}} problem
    */
   constructor(status, problem) {
     super(problem.message || problem.title || `the node responded with status ${status}`);
     this.status = status;
     this.code = problem.code ?? '';
+    // A proxy's error has no such field, and its request may have reached the node.
+    this.definite = problem.definite === true;
     this.details = problem.details ?? {};
   }
 }
@@ -29,6 +32,7 @@ export function path(texts, ...values) {
   return values.reduce((all, value, i) => {
     if (value === '.' || value === '..') {
       throw new Refusal(400, {
+        definite: true,
         message: 'Browsers cannot request a name that consists only of dots. ' +
           `Run: coordd lock-info ${value}`,
       });
@@ -74,7 +78,8 @@ async function ask(method, where, options = {}) {
   }
   const json = text.startsWith('{') ? JSON.parse(text) : null;
   if (!answer.ok) {
-    throw new Refusal(answer.status, json ?? { message: text.trim() });
+    const isPage = answer.headers.get('Content-Type')?.startsWith('text/html');
+    throw new Refusal(answer.status, json ?? { message: isPage ? '' : text.trim() });
   }
   return json;
 }
@@ -106,7 +111,7 @@ export function explain(error) {
     return 'Unavailable while the cluster has no leader.';
   }
   if (error instanceof Refusal && error.code === 'unknown_outcome') {
-    return 'The outcome is unknown. Check the current state before you retry.';
+    return 'The outcome is unknown.';
   }
   return error instanceof Error ? sentence(error.message) : String(error);
 }

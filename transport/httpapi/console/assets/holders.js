@@ -4,7 +4,9 @@ import { now } from './clock.js';
 import { el } from './dom.js';
 import { count, duration, plain, shortID } from './format.js';
 
+/** @typedef {import('./types.js').Lock} Lock */
 /** @typedef {import('./types.js').Origin} Origin */
+/** @typedef {import('./types.js').Party} Party */
 /** @typedef {import('./types.js').TopLock} TopLock */
 
 /** @type {Record<string, string>} */
@@ -26,6 +28,17 @@ export const isRedissonField = (field) => /^[0-9a-f]{8}-[0-9a-f-]{27}:-?\d+(:wri
  */
 export const kindText = (kind, member = '') =>
   (kind === 'hash' && isRedissonField(member) ? 'Redisson lock' : kinds[kind] ?? plain(kind));
+
+/** @param {Lock} info */
+export const redissonFields = (info) =>
+  info.members.filter(({ member }) => info.type === 'hash' && isRedissonField(member));
+
+/** @param {Pick<Party, 'client' | 'session' | 'owner' | 'waiter' | 'origin'>} party */
+export function partyName({ client, session, owner, waiter, origin }) {
+  const name = client || origin?.name ||
+    (session ? `session ${session}` : origin?.address ?? `hold ${waiter}`);
+  return plain(owner && owner !== name ? `${name} (${owner})` : name);
+}
 
 /**
  * The best name for the first holder of a row, and how many more there are.

@@ -2,6 +2,7 @@
 
 import { explain } from './api.js';
 import { el, show } from './dom.js';
+import { nameLink } from './names.js';
 import { Pages } from './pages.js';
 import { repeat, repeatCostly } from './repeat.js';
 import { ariaSort, clickedOrder, sortButton } from './table.js';
@@ -156,8 +157,9 @@ export class List {
         this.drawn.delete(i);
       }
     }
+    const names = rows.slice(from, to).map((row) => String(this.options.cells(row)[0]));
     for (let i = from; i < to; i++) {
-      this.drawRow(i, rows[i], height);
+      this.drawRow(i, rows[i], height, names);
     }
     this.scroller.setAttribute('aria-rowcount',
       String(this.pages.complete ? rows.length + 1 : -1));
@@ -171,8 +173,9 @@ export class List {
    * @param {number} i
    * @param {R} row
    * @param {number} height
+   * @param {string[]} names the link texts of all rows that are drawn
    */
-  drawRow(i, row, height) {
+  drawRow(i, row, height, names) {
     const { cells, href, columns } = this.options;
     let element = this.drawn.get(i);
     if (!element) {
@@ -186,7 +189,7 @@ export class List {
     element.classList.toggle('chosen', link === location.hash);
     show(element, cells(row).map((cell, column) => el('span',
       { role: 'cell', 'data-title': columns[column].title },
-      column === 0 ? el('a', { href: link }, cell) : cell)));
+      column === 0 ? nameLink(link, String(cell), names) : cell)));
   }
 
   drawSum() {

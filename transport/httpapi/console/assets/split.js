@@ -25,9 +25,9 @@ export function split(options) {
     type: 'search', placeholder: options.search, 'aria-label': options.search, autocomplete: 'off',
     spellcheck: 'false', maxlength: 512,
   }));
-  const detail = el('section', { class: 'detail', 'aria-label': 'Details' });
+  const detail = el('section', { class: 'detail', 'aria-label': 'Details', tabindex: -1 });
   const list = new List({ ...options.list,
-    load: (order, cursor, signal) => options.load(search.value, order, cursor, signal) });
+    load: (order, cursor, signal) => options.load(search.value.trim(), order, cursor, signal) });
   const filters = el('div', { class: 'filters' }, search, options.filters ?? []);
   const element = el('div', { class: 'split' },
     el('section', { class: 'pane' },
@@ -45,12 +45,17 @@ export function split(options) {
     go(chosen) {
       shown.abort();
       shown = new AbortController();
+      const previous = list.element.querySelector('.chosen a');
+      const hadFocus = detail.contains(document.activeElement);
       element.classList.toggle('open', chosen !== '');
       const back = el('a', { class: 'back', href: options.home }, 'Close');
       const body = el('div');
       detail.replaceChildren(...(chosen === '' ? [] : [back, body]));
       if (chosen !== '') {
         options.detail(chosen, body, shown.signal);
+        detail.focus();
+      } else if (hadFocus) {
+        (previous instanceof HTMLElement ? previous : search).focus();
       }
       list.draw();
     },

@@ -50,6 +50,7 @@
 
 /**
  * @typedef {object} Lock from /v1/locks/{name}/inspect
+ * @property {string} [fingerprint] empty until an upgrade is finalized
  * @property {string[]} other_databases
  * @property {string} state
  * @property {string} mode
@@ -85,6 +86,7 @@
 
 /**
  * @typedef {object} Worker
+ * @property {boolean} [starting]
  * @property {string} worker
  * @property {string} session
  * @property {string} zone

@@ -1,16 +1,16 @@
 // One lock: its holders, its queue and its history.
 
-import { get, path, post } from '../api.js';
-import { perform } from '../act.js';
+import { get, path } from '../api.js';
 import { heard, wallTime } from '../clock.js';
 import { el, onAct } from '../dom.js';
-import { count, counted, databases, duration, plain, timeOfDay } from '../format.js';
+import { count, counted, databases, plain, timeOfDay } from '../format.js';
 import { historySections } from '../history.js';
 import {
-  elapsed, isRedissonField, kindText, originCells, originFacts, remaining, unknownOrigin,
+  elapsed, kindText, originCells, originFacts, partyName, redissonFields, remaining, unknownOrigin,
 } from '../holders.js';
 import { watched } from '../watched.js';
 import { facts, note, section, table } from '../table.js';
+import { forceUnlock } from './force.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
 /** @typedef {import('../types.js').Lock} Lock */
@@ -30,11 +30,15 @@ export function lock(cluster, name, into, signal) {
     heard(info.now_ms);
     return { info, history };
   };
-  const seen = watched(into, signal, load,
-    ({ info, history }) => page(cluster, name, info, history));
+  /** @type {Lock} */
+  let shown;
+  const seen = watched(into, signal, load, ({ info, history }) => {
+    shown = info;
+    return page(cluster, name, info, history);
+  });
   onAct(into, {
-    force: async ({ waiter, mode }) => {
-      await force(name, mode === 'redis', waiter);
+    force: async ({ waiter }) => {
+      await forceUnlock(name, shown, waiter);
       seen.again();
     },
   });
@@ -51,16 +55,15 @@ function page(cluster, name, info, history) {
   return [
     el('h2', { class: 'name' }, plain(name)),
     el('p', { class: 'lead' }, summary(info)),
+    !free && el('p', { 'data-key': 'force' }, el('button',
+      { type: 'button', class: 'danger', 'data-act': 'force', disabled: !cluster.operator },
+      'Force unlock…'),
+    !cluster.operator && el('small', {}, ' Only operators can do this.')),
     info.state === 'held' && facts(factsOf(info)),
     info.mode === 'redis' && keyClient(info),
     info.members.length > 0 && members(info),
     info.holders.length > 0 && holders(cluster, info),
     info.waiters.length > 0 && waiters(info),
-    !free && el('p', { 'data-key': 'force' }, el('button',
-      { type: 'button', class: 'danger', 'data-act': 'force', 'data-mode': info.mode,
-        disabled: !cluster.operator },
-      'Force unlock…'),
-    !cluster.operator && el('small', {}, ' Only operators can do this.')),
     ...historySections(history, currentHolds(info)),
   ];
 }
@@ -88,10 +91,6 @@ function summary(info) {
 }
 
 /** @param {Lock} info */
-const redissonFields = (info) =>
-  info.members.filter(({ member }) => info.type === 'hash' && isRedissonField(member));
-
-/** @param {Lock} info */
 function heldBy(info) {
   if (info.mode !== 'redis') {
     return info.holders_total === 1 ? partyName(info.holders[0])
@@ -104,13 +103,6 @@ function heldBy(info) {
   const origin = fields[0]?.origin ?? info.origin;
   const value = info.value || fields[0]?.member;
   return plain(origin?.name || origin?.address || (value ? `“${value}”` : 'a Redis client'));
-}
-
-/** @param {Pick<Party, 'client' | 'session' | 'owner' | 'waiter' | 'origin'>} party */
-function partyName({ client, session, owner, waiter, origin }) {
-  const name = client || origin?.name ||
-    (session ? `session ${session}` : origin?.address ?? `hold ${waiter}`);
-  return plain(owner && owner !== name ? `${name} (${owner})` : name);
 }
 
 /**
@@ -202,32 +194,4 @@ function currentHolds(info) {
   const { token, since_ms: since, origin } = info;
   const value = info.value || redissonFields(info)[0]?.member;
   return since ? [{ token, since_ms: since, value, origin }] : [];
-}
-
-/**
- * @param {string} name
- * @param {boolean} redis whether it is a Redis key, whose holder cannot be notified
- * @param {string} [waiter] ends only this hold
- */
-function force(name, redis, waiter) {
-  return perform({
-    title: `Force unlock ${plain(name)}?`,
-    text: redis ? 'The key is deleted immediately. Its holder is not notified and may keep ' +
-      'working, so only fencing tokens protect your data.'
-      : 'The holder is told to stop. The next waiter gets the lock when the holder confirms, or ' +
-        'when its lease expires.',
-    reason: true,
-    now: redis ? undefined : {
-      label: 'Do not wait for the holder.',
-      text: 'Two clients may then work at the same time, so only fencing tokens protect your data.',
-    },
-    button: 'Force unlock',
-    run: async ({ reason, now: immediately }) => {
-      const answer = await post(path`locks/${name}/force-unlock`,
-        { reason, now: immediately, ...(waiter && { waiter }) });
-      const rest = answer.until_ms - answer.now_ms;
-      return `Ended ${counted(answer.ended, 'hold')} of ${plain(name)}.` + (answer.until_ms > 0
-        ? ` It can be acquired again within ${duration(rest)}.` : '');
-    },
-  });
 }
