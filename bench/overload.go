@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,7 +24,7 @@ import (
 type peakSystem struct {
 	program
 	generator string
-	rate      float64 // the base rate in jobs per second
+	rates     map[bottleneck]float64 // the base rates in jobs per second
 	points    []peakPoint
 }
 
@@ -107,27 +108,36 @@ func buildGenerator(ctx context.Context, client, path string) error {
 // setBaseRates gives all builds of coordd the same load. etcd gets a rate of its own, because half
 // of coordd's would overload it before the peak.
 func (p *overloadPlan) setBaseRates(ctx context.Context, systems []*peakSystem) (err error) {
-	measured := map[bool]float64{}
+	shared := map[bool]map[bottleneck]float64{false: {}, true: {}}
 	for _, s := range systems {
-		if s.rate = cmp.Or(p.rate, measured[s.isEtcd()]); s.rate == 0 {
-			if s.rate, err = p.measureBaseRate(ctx, s); err != nil {
-				return err
+		s.rates = shared[s.isEtcd()]
+		for _, c := range p.cases {
+			rate := cmp.Or(p.rate, s.rates[c.bottleneck()])
+			if rate == 0 && p.hasRow(s, c) {
+				if rate, err = p.measureBaseRate(ctx, s, c.bottleneck()); err != nil {
+					return err
+				}
 			}
-			measured[s.isEtcd()] = s.rate
+			s.rates[c.bottleneck()] = rate
 		}
 	}
 	return nil
 }
 
+func (p *overloadPlan) hasRow(s *peakSystem, c peakCase) bool { return !s.isEtcd() || p.plots(c) }
+
 // measureBaseRate returns the rate of callers in a loop. It is the median of several runs, because
 // a machine's speed varies.
-func (p *overloadPlan) measureBaseRate(ctx context.Context, s *peakSystem) (float64, error) {
-	rates := make([]float64, 5)
+func (p *overloadPlan) measureBaseRate(
+	ctx context.Context, s *peakSystem, b bottleneck,
+) (float64, error) {
+	load := peak.Load{Clients: 20, Attempts: 1, Batch: b.loopCallers()}
+	rates := make([]float64, 3)
 	var runs errgroup.Group
 	runs.SetLimit(p.parallel)
 	for i := range rates {
 		runs.Go(func() error {
-			result, err := p.run(ctx, s, peak.Load{Clients: 20, Attempts: 1}, situation{})
+			result, err := p.run(ctx, s, load, situation{bottleneck: b})
 			rates[i] = result.Others
 			return err
 		})
@@ -145,28 +155,24 @@ func (p *overloadPlan) measureBaseRate(ctx context.Context, s *peakSystem) (floa
 
 // measureAll prints the table.
 func (p *overloadPlan) measureAll(ctx context.Context, systems []*peakSystem, out io.Writer) error {
-	for _, s := range systems {
-		fmt.Fprintf(out, "The base rate (1×) of %s is %.0f jobs/s.\n", s.name, s.rate)
-	}
-	fmt.Fprintln(out)
-	fmt.Fprintln(out, "| peak | deadline | clients | situation | system | useful jobs/s | "+
-		"success after the peak | sessions lost | failed jobs | p99 | other jobs/s | generator lag |")
-	fmt.Fprintln(out,
-		"| ---: | ---: | ---: | --- | --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: |")
+	fmt.Fprintln(out, "| peak | deadline | clients | situation | system | base rate | "+
+		"useful jobs/s | success after the peak | sessions lost | failed jobs | signals | p99 | "+
+		"other jobs/s | generator lag |")
+	fmt.Fprintln(out, "| ---: | ---: | ---: | --- | --- |"+strings.Repeat(" ---: |", 9))
 	runs, ctx := errgroup.WithContext(ctx)
 	runs.SetLimit(p.parallel)
 	printed := make(chan struct{}) // closed after the previous row
 	close(printed)
 	for _, c := range p.cases {
 		for _, s := range systems {
-			if s.isEtcd() && !p.plots(c) {
+			if !p.hasRow(s, c) {
 				continue
 			}
 			previous, next := printed, make(chan struct{})
 			printed = next
 			runs.Go(func() error {
 				defer close(next)
-				result, err := p.run(ctx, s, c.load(s.rate), situations[c.situation])
+				result, err := p.run(ctx, s, c.load(s.rates[c.bottleneck()]), situations[c.situation])
 				if <-previous; err != nil {
 					return fmt.Errorf("%s: %w", s.name, err)
 				}
@@ -178,22 +184,26 @@ func (p *overloadPlan) measureAll(ctx context.Context, systems []*peakSystem, ou
 	return runs.Wait()
 }
 
-// load gives a job one attempt unless there is a peak, so that retries hide no failure.
+// load gives a job one attempt unless the load exceeds the base rate, so that retries hide no
+// failure.
 func (c peakCase) load(rate float64) peak.Load {
 	load := situations[c.situation].load
 	load.Clients, load.Deadline, load.Attempts = c.clients, c.deadline, 1
 	load.Normal, load.Peak = min(c.factor, 0.5)*rate, c.factor*rate
-	if load.Peak > load.Normal {
+	if c.factor > 1 {
 		load.Attempts = 3
 	}
 	return load
 }
 
-func (p *overloadPlan) report(out io.Writer, s *peakSystem, c peakCase, r peak.Result) {
+func (p *overloadPlan) report(out io.Writer, s *peakSystem, c peakCase, r peakResult) {
+	rate := s.rates[c.bottleneck()]
 	if p.plots(c) {
-		s.points = append(s.points, peakPoint{c.factor * s.rate, r.Useful})
+		s.points = append(s.points, peakPoint{c.factor * rate, r.Useful})
 	}
-	fmt.Fprintf(out, "| %g× | %g s | %d | %s | %s | %.0f | %.1f %% | %d | %d | %v | %.0f | %v |\n",
-		c.factor, c.deadline.Seconds(), c.clients, c.situation, s.name, r.Useful, 100*r.Recovered,
-		r.Lost, r.Failed, r.Slow.Round(time.Millisecond), r.Others, r.Lag.Round(time.Millisecond))
+	fmt.Fprintf(out, "| %g× | %g s | %d | %s | %s | %.0f ",
+		c.factor, c.deadline.Seconds(), c.clients, c.situation, s.name, rate)
+	fmt.Fprintf(out, "| %.0f | %.1f %% | %d | %d | %.0f | %v | %.0f | %v |\n",
+		r.Useful, 100*r.Recovered, r.Lost, r.Failed, r.signals,
+		r.Slow.Round(time.Millisecond), r.Others, r.Lag.Round(time.Millisecond))
 }

@@ -20,13 +20,19 @@ const defaultPeaks = "0.8/1s/20,1.2/1s/20,2/1s/20,5/1s/20," +
 	"2/300ms/20/try,2/1s/20/follower,3/1s/20/short-session,2/5s/20/slow-disks,2/1s/20/failover," +
 	"0.05/1s/1/batch,0.05/1s/1/redis,0.05/1s/1/slow-link,0.2/500ms/1/pauses,0.05/2s/1/bursts," +
 	"0.2/1s/1/stalls,0.3/5s/2/slow-disks,0.3/1s/2/failover,0.2/1s/1/neighbors," +
-	"0.5/2s/1/impatient,2.5/1s/2/client-quota"
+	"0.5/2s/1/impatient,2.5/1s/2/client-quota," +
+	"0.8/300ms/8/disk-20ms,0.95/300ms/8/disk-20ms,1.5/300ms/8/disk-20ms," +
+	"0.8/500ms/8/disk-50ms,0.95/500ms/8/disk-50ms,1.5/500ms/8/disk-50ms," +
+	"0.8/1s/8/disk-100ms,0.95/1s/8/disk-100ms,2/1s/8/disk-100ms," +
+	"0.8/1s/8/distant,0.95/1s/8/distant,2/1s/8/distant," +
+	"0.8/1s/4/multi-lock,0.95/1s/4/multi-lock,3/1s/4/multi-lock"
 
 // overloadPlan is what the overload command measures.
 type overloadPlan struct {
 	systems              []string
 	cases                []peakCase
 	cores, rate          float64
+	length               time.Duration
 	parallel             int
 	data, plot, programs string
 }
@@ -38,6 +44,8 @@ type peakCase struct {
 	clients   int
 	situation string // a key of situations
 }
+
+func (c peakCase) bottleneck() bottleneck { return situations[c.situation].bottleneck }
 
 // plots reports whether a case differs from the first one only in the height of its peak.
 func (p *overloadPlan) plots(c peakCase) bool {
@@ -52,7 +60,8 @@ func parseOverload(args []string) (*overloadPlan, error) {
 		"previous (the last release), a release from 0.7 on, or CLIENT@NODES such as coordd@0.8")
 	cases := set.String("cases", defaultPeaks, "PEAK/DEADLINE/CLIENTS[/SITUATION], with commas; "+
 		"the plot and etcd get those with the deadline and the clients of the first")
-	set.Float64Var(&p.cores, "cores", 0.1, "the CPU quota of each server")
+	set.Float64Var(&p.cores, "cores", 0.1, "the CPU quota of each server, in the cases with one")
+	set.DurationVar(&p.length, "length", 10*time.Second, "how long each peak lasts")
 	set.Float64Var(&p.rate, "rate", 0, "the base rate in jobs per second; 0 measures it")
 	set.IntVar(&p.parallel, "parallel", 1, "how many clusters run at a time")
 	set.StringVar(&p.programs, "programs", "",
@@ -67,6 +76,9 @@ func parseOverload(args []string) (*overloadPlan, error) {
 	}
 	if !(p.cores >= 0.05) {
 		return nil, errors.New("--cores must be at least 0.05")
+	}
+	if p.length < 4*time.Second {
+		return nil, errors.New("--length must be at least 4s")
 	}
 	if !(p.rate >= 0 && p.rate <= 1e6) || p.parallel < 1 {
 		return nil, errors.New("--rate must be from 0 to 1000000, and --parallel at least 1")

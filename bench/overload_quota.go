@@ -12,19 +12,25 @@ const (
 	cgroupRoot = "/sys/fs/cgroup"
 	// quotaPeriodMicros is short, so that a server is slow rather than paused.
 	quotaPeriodMicros = 20_000
+	// noQuota as a number of cores gives a process only the weight of its group.
+	noQuota = 0.0
 )
 
 // limitCPU moves a process into a new control group with a quota of cores. The caller removes the
 // returned folder after the process has ended.
 func limitCPU(pid int, cores float64) (group string, err error) {
 	quota, period := strconv.Itoa(int(cores*quotaPeriodMicros)), strconv.Itoa(quotaPeriodMicros)
+	quotaV2 := quota
+	if cores == noQuota {
+		quota, quotaV2 = "-1", "max"
+	}
 	// The high weight gives a server its whole quota even if the generator is busy.
 	parent, settings := filepath.Join(cgroupRoot, "cpu"), [][2]string{
 		{"cpu.cfs_period_us", period}, {"cpu.cfs_quota_us", quota}, {"cpu.shares", "102400"},
 	}
 	if _, err := os.Stat(filepath.Join(cgroupRoot, "cgroup.controllers")); err == nil { // version 2
 		parent = cgroupRoot
-		settings = [][2]string{{"cpu.max", quota + " " + period}, {"cpu.weight", "10000"}}
+		settings = [][2]string{{"cpu.max", quotaV2 + " " + period}, {"cpu.weight", "10000"}}
 	}
 	const advice = "a CPU quota needs Linux, root and the cpu controller of cgroups"
 	group, err = os.MkdirTemp(parent, "coordd-bench-")

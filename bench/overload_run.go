@@ -6,13 +6,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/coordd/coordd/bench/internal/peak"
 	"github.com/coordd/coordd/bench/internal/volume"
+	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/internal/testkit/process"
 	"github.com/coordd/coordd/internal/testkit/relay"
@@ -25,14 +29,21 @@ type peakRun struct {
 	nodes     []*localcluster.Node // the leader first
 	generator *process.Process
 	disks     []*volume.Volume
-	links     []*relay.Relay
+	links     []*relay.Relay // from clients to nodes
+	peerLinks []*relay.Relay
 	quotas    []string
+}
+
+// peakResult is what the generator and the nodes have counted in one run.
+type peakResult struct {
+	peak.Result
+	signals float64
 }
 
 // run offers a load to a new cluster, because one that has collapsed would spoil the next result.
 func (p *overloadPlan) run(
 	ctx context.Context, s *peakSystem, load peak.Load, in situation,
-) (result peak.Result, err error) {
+) (result peakResult, err error) {
 	folder, err := os.MkdirTemp(p.data, "coordd-bench-")
 	if err != nil {
 		return result, err
@@ -42,9 +53,14 @@ func (p *overloadPlan) run(
 	if err := r.found(ctx, s, in); err != nil {
 		return result, err
 	}
+	if err := r.delayWrites(in.bottleneck.write); err != nil {
+		return result, err
+	}
 	for i, node := range r.nodes {
 		cores, address := p.cores, node.RedisAddr
-		if in.follower && i > 0 {
+		if !in.bottleneck.isQuota() {
+			cores = noQuota
+		} else if in.follower && i > 0 {
 			cores = 1
 		}
 		if err := r.limit(node.Process, cores); err != nil {
@@ -62,13 +78,66 @@ func (p *overloadPlan) run(
 	if in.follower {
 		load.Endpoints = load.Endpoints[1:2]
 	}
-	load.Etcd = s.isEtcd()
+	load.Etcd, load.Length, load.Names = s.isEtcd(), p.length, in.bottleneck.names
 	// The generator usually needs only the group's weight, so that other programs do not delay it.
-	cores := float64(runtime.NumCPU())
+	cores := noQuota
 	if in.clientQuota {
 		cores = 1.5 * p.cores
 	}
-	return r.generate(ctx, s, load, in, cores)
+	if result.Result, err = r.generate(ctx, s, load, in, cores); err == nil && !s.isEtcd() {
+		result.signals = r.countSignals(ctx)
+	}
+	return result, err
+}
+
+// countSignals adds up the overload signals of the running nodes. It returns NaN if one of them
+// does not answer, which can happen after a collapse.
+func (r *peakRun) countSignals(ctx context.Context) (sum float64) {
+	for _, node := range r.nodes {
+		if !node.Running() {
+			continue
+		}
+		metrics, err := node.Metrics(ctx)
+		if _, rest, found := strings.Cut(metrics, "\ncoordd_overload_signals_total "); found {
+			var count float64
+			value, _, _ := strings.Cut(rest, "\n")
+			count, err = strconv.ParseFloat(value, 64)
+			sum += count
+		}
+		if err != nil {
+			return math.NaN()
+		}
+	}
+	return sum
+}
+
+func (r *peakRun) delayWrites(delay time.Duration) (err error) {
+	for _, disk := range r.disks {
+		err = errors.Join(err, disk.SetDelay(delay))
+	}
+	return err
+}
+
+// emulateHardware gives a node the disk and the peer link that the situation needs.
+func (r *peakRun) emulateHardware(place *localcluster.Place, in situation) (err error) {
+	if in.disks || in.bottleneck.write > 0 {
+		disk, err := volume.Create(r.folder)
+		if err != nil {
+			return err
+		}
+		r.disks, place.DataDir = append(r.disks, disk), filepath.Join(disk.Dir, "data")
+	}
+	if in.bottleneck.roundTrip == 0 {
+		return nil
+	}
+	if place.PeerAdvertise, err = freeport.Address(); err != nil {
+		return err
+	}
+	link, err := relay.NewDelayed(place.PeerAdvertise, place.Peer, in.bottleneck.roundTrip/2)
+	if err == nil {
+		r.peerLinks = append(r.peerLinks, link)
+	}
+	return err
 }
 
 func (r *peakRun) found(ctx context.Context, s *peakSystem, in situation) error {
@@ -76,15 +145,7 @@ func (r *peakRun) found(ctx context.Context, s *peakSystem, in situation) error 
 	if s.isEtcd() {
 		found = foundEtcd
 	}
-	if in.disks {
-		plan.Adjust = func(place *localcluster.Place) error {
-			disk, err := volume.Create(r.folder)
-			if err == nil {
-				r.disks, place.DataDir = append(r.disks, disk), filepath.Join(disk.Dir, "data")
-			}
-			return err
-		}
-	}
+	plan.Adjust = func(place *localcluster.Place) error { return r.emulateHardware(place, in) }
 	servers, err := found(ctx, r.group, plan)
 	if err != nil {
 		return err
@@ -127,7 +188,7 @@ func (r *peakRun) generate(
 	select {
 	case <-lines:
 		if in.disturb != nil {
-			during, cancel := context.WithTimeout(ctx, peak.Length)
+			during, cancel := context.WithTimeout(ctx, load.Length)
 			defer cancel()
 			err = in.disturb(during, r)
 		}
@@ -143,7 +204,7 @@ func (r *peakRun) generate(
 
 func (r *peakRun) close() (err error) {
 	r.group.Close(0)
-	for _, link := range r.links {
+	for _, link := range slices.Concat(r.links, r.peerLinks) {
 		link.Close()
 	}
 	for _, disk := range r.disks {

@@ -18,11 +18,31 @@ import (
 // overloading it, so that a limit on acquires can only do harm.
 type situation struct {
 	load         peak.Load
+	bottleneck   bottleneck
 	disks, links bool // the nodes get emulated disks, or are reached through relays
 	follower     bool // the clients use a follower, and only the leader is short of CPU
 	clientQuota  bool // the load generator has one and a half times the quota of a server
 	// disturb runs from the beginning of the peak. Its context ends with the peak.
 	disturb func(context.Context, *peakRun) error
+}
+
+// bottleneck is what limits a cluster's rate for a whole run. The zero value is a CPU quota, and
+// the servers have none with any other value.
+type bottleneck struct {
+	write     time.Duration // of the emulated disks
+	roundTrip time.Duration // between nodes
+	names     int           // of each job's MultiLock
+}
+
+func (b bottleneck) isQuota() bool { return b == bottleneck{} }
+
+// loopCallers returns how many callers measure the base rate. A slow log needs enough of them to
+// fill its entries.
+func (b bottleneck) loopCallers() int {
+	if b.write+b.roundTrip > 0 {
+		return 4096
+	}
+	return 256
 }
 
 var situations = map[string]situation{
@@ -41,6 +61,11 @@ var situations = map[string]situation{
 	"stalls":        {disturb: stallFollowers},
 	"slow-disks":    {disks: true, disturb: slowDisks},
 	"failover":      {disturb: killLeader},
+	"disk-20ms":     {bottleneck: bottleneck{write: 20 * time.Millisecond}},
+	"disk-50ms":     {bottleneck: bottleneck{write: 50 * time.Millisecond}},
+	"disk-100ms":    {bottleneck: bottleneck{write: 100 * time.Millisecond}},
+	"distant":       {bottleneck: bottleneck{roundTrip: 100 * time.Millisecond}},
+	"multi-lock":    {bottleneck: bottleneck{names: 100}},
 }
 
 // slowLinks raises the delay gradually. A request then takes up to twice that, or 0.9 s.
@@ -86,17 +111,11 @@ func takeCPU(ctx context.Context, r *peakRun) error {
 }
 
 func slowDisks(ctx context.Context, r *peakRun) error {
-	set := func(delay time.Duration) (err error) {
-		for _, disk := range r.disks {
-			err = errors.Join(err, disk.SetDelay(delay))
-		}
-		return err
-	}
-	if err := set(throttledWrite); err != nil {
+	if err := r.delayWrites(throttledWrite); err != nil {
 		return err
 	}
 	<-ctx.Done()
-	return set(0)
+	return r.delayWrites(0)
 }
 
 func killLeader(ctx context.Context, r *peakRun) error {

@@ -11,21 +11,16 @@ import (
 	"time"
 )
 
-// Length is how long a peak lasts.
-const Length = 10 * time.Second
-
 // The phases of a run, counted from its start.
-const (
-	peakStart     = time.Second
-	usefulStart   = peakStart + 4*time.Second
-	peakEnd       = peakStart + Length
-	recoveryStart = peakEnd + 2*time.Second
-	recoveryEnd   = recoveryStart + 3*time.Second
-)
+const peakStart = time.Second
+
+func (l Load) usefulStart() time.Duration   { return peakStart + l.Length*4/10 }
+func (l Load) peakEnd() time.Duration       { return peakStart + l.Length }
+func (l Load) recoveryStart() time.Duration { return l.peakEnd() + 2*time.Second }
+func (l Load) recoveryEnd() time.Duration   { return l.recoveryStart() + l.Length*3/10 }
 
 const (
 	maxRetryPause = 200 * time.Millisecond
-	loopCallers   = 256
 	loopSpan      = 3 * time.Second
 	burstInterval = 2 * time.Second
 	tick          = 5 * time.Millisecond
@@ -36,9 +31,10 @@ type Load struct {
 	Etcd      bool
 	Endpoints []string
 	Clients   int
-	// Normal and Peak are jobs per second. If Peak is 0, the run measures the rate of callers in a
-	// loop instead.
+	// Normal and Peak are jobs per second. If Peak is 0, the run measures only the rate of Batch.
 	Normal, Peak float64
+	Length       time.Duration // of the peak; more than a second
+	Names        int           // above 1, each job takes a MultiLock of so many names
 	Deadline     time.Duration // of one attempt
 	Attempts     int           // of a job
 	Try          bool          // jobs do not wait for their locks
@@ -86,9 +82,6 @@ func (l Load) Run(ctx context.Context, onPeak func()) (Result, error) {
 		}
 		others = append(others, job)
 	}
-	if l.Peak == 0 {
-		l.Batch = loopCallers
-	}
 	for range l.Batch {
 		others = append(others, func() (locked bool) {
 			r.job(ctx, 0, func(ok bool) { locked = ok })
@@ -100,7 +93,7 @@ func (l Load) Run(ctx context.Context, onPeak func()) (Result, error) {
 		return Result{Others: loop(others, loopSpan)}, nil
 	}
 	rate := make(chan float64, 1)
-	time.AfterFunc(peakStart, func() { rate <- loop(others, Length-time.Second) })
+	time.AfterFunc(peakStart, func() { rate <- loop(others, l.Length-time.Second) })
 	result := r.offer(ctx)
 	result.Others = <-rate
 	return result, nil
@@ -172,7 +165,7 @@ func (r *run) record(locked bool, took time.Duration) {
 
 // due returns how many jobs start within a time.
 func (r *run) due(elapsed time.Duration) int {
-	inPeak := min(max(elapsed, peakStart), peakEnd) - peakStart
+	inPeak := min(max(elapsed, peakStart), r.peakEnd()) - peakStart
 	return int(r.Peak*inPeak.Seconds()+r.Normal*(elapsed-inPeak).Seconds()) +
 		r.Burst*int(inPeak/burstInterval)
 }
@@ -181,12 +174,12 @@ func (r *run) due(elapsed time.Duration) int {
 // those that measure the recovery have their results, or have used up the time of their attempts.
 func (r *run) offer(ctx context.Context) (result Result) {
 	var useful, finished, recovered atomic.Int64
-	first, end := r.due(recoveryStart), r.due(recoveryEnd)
-	began, limit := time.Now(), recoveryEnd+time.Duration(r.Attempts)*(r.Deadline+maxRetryPause)
+	first, end := r.due(r.recoveryStart()), r.due(r.recoveryEnd())
+	began, limit := time.Now(), r.recoveryEnd()+time.Duration(r.Attempts)*(r.Deadline+maxRetryPause)
 	for started := 0; finished.Load() < int64(end-first) && time.Since(began) < limit; {
 		before := time.Now()
 		for due := r.due(time.Since(began)); started < due; started++ {
-			if r.Impatient && r.due(peakStart) <= started && started < r.due(peakEnd) {
+			if r.Impatient && r.due(peakStart) <= started && started < r.due(r.peakEnd()) {
 				go r.job(ctx, r.Deadline/20, func(bool) {})
 				go r.job(ctx, r.Deadline/20, func(bool) {})
 			}
@@ -194,7 +187,7 @@ func (r *run) offer(ctx context.Context) (result Result) {
 			go r.job(ctx, r.Deadline, func(locked bool) {
 				r.record(locked, time.Since(before))
 				at := time.Since(began)
-				if locked && usefulStart <= at && at < peakEnd {
+				if locked && r.usefulStart() <= at && at < r.peakEnd() {
 					useful.Add(1)
 				}
 				if afterPeak {
@@ -209,7 +202,7 @@ func (r *run) offer(ctx context.Context) (result Result) {
 		runtime.Gosched() // a timer alone would overtake the runnable goroutines
 		result.Lag = max(result.Lag, time.Since(before)-tick)
 	}
-	result.Useful = float64(useful.Load()) / (peakEnd - usefulStart).Seconds()
+	result.Useful = float64(useful.Load()) / (r.peakEnd() - r.usefulStart()).Seconds()
 	result.Recovered = float64(recovered.Load()) / float64(max(1, end-first))
 	r.summarize(&result)
 	return result

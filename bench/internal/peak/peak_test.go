@@ -25,7 +25,9 @@ func TestResultShowsWhenServiceFailed(t *testing.T) {
 				return func(context.Context) error { return nil }, nil
 			}
 			r := run{
-				Load:     Load{Normal: 50, Peak: 200, Deadline: time.Second, Attempts: 3},
+				Load: Load{
+					Normal: 50, Peak: 200, Length: 10 * time.Second, Deadline: time.Second, Attempts: 3,
+				},
 				sessions: []session{{lock, []<-chan struct{}{service.Done()}}},
 			}
 			got := r.offer(t.Context())

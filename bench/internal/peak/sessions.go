@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"strconv"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -34,6 +35,15 @@ func (l Load) openCoordd(ctx context.Context) (session, error) {
 	acquire, lost := opened.Lock, []<-chan struct{}{opened.Context().Done()}
 	if l.Try {
 		acquire = opened.TryLock
+	}
+	if l.Names > 1 {
+		acquire = func(ctx context.Context, job string, _ ...client.LockOption) (*client.Held, error) {
+			names := make([]string, l.Names)
+			for i := range names {
+				names[i] = job + "/" + strconv.Itoa(i)
+			}
+			return opened.MultiLock(names).Lock(ctx)
+		}
 	}
 	if l.ShortSession {
 		short, err := conn.OpenSession(ctx, client.SessionOptions{TTL: shortTTL})
