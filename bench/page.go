@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/coordd/coordd/bench/internal/version"
 	"github.com/coordd/coordd/internal/testkit/pages"
@@ -60,10 +61,24 @@ func (r *results) rates() string {
 // details returns the table of latencies and the main ratios.
 func (r *results) details() string {
 	text := r.method() + r.markdown("p50 / p99 in ms", func(m measurement) string {
-		return fmt.Sprintf("%.1f / %.1f", m.P50.Seconds()*1000, m.P99.Seconds()*1000)
+		return r.formatLatency(m.P50) + " / " + r.formatLatency(m.P99)
 	})
+	if strings.Contains(text, "≥") {
+		text += fmt.Sprintf("\n≥ marks a lower bound, because cycles that outlast a turn of %v are "+
+			"not counted.\n", r.plan.warmUp+r.plan.cell)
+	}
 	if ratios := r.ratios(); len(ratios) > 0 {
 		text += "\n" + strings.Join(ratios, "\n") + "\n"
+	}
+	return text
+}
+
+// formatLatency returns milliseconds, marked as a lower bound if they are near the length of a
+// turn.
+func (r *results) formatLatency(latency time.Duration) string {
+	text := fmt.Sprintf("%.1f", latency.Seconds()*1000)
+	if latency >= (r.plan.warmUp+r.plan.cell)*3/4 {
+		return "≥ " + text
 	}
 	return text
 }

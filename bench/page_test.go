@@ -155,3 +155,12 @@ func TestDocumentWritesTables(t *testing.T) {
 		t.Error("the README was not updated")
 	}
 }
+
+func TestLatencyNearTheLengthOfATurnIsALowerBound(t *testing.T) {
+	r := results{plan: &plan{warmUp: 200 * time.Millisecond, cell: 600 * time.Millisecond}}
+	for millis, want := range map[time.Duration]string{599: "599.0", 600: "≥ 600.0"} {
+		if got := r.formatLatency(millis * time.Millisecond); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -18,7 +18,7 @@ import (
 // delays describes an emulated deployment: two round trips and the time of a device write.
 type delays struct{ client, peer, write time.Duration }
 
-// The physical limits of a linearizable read and of a write at the leader, and of a write that a
+// The limits of a linearizable read and of a write at the leader, and of a write that a
 // follower forwards.
 func (d delays) read() time.Duration      { return d.client + d.peer }
 func (d delays) commit() time.Duration    { return d.read() + d.write }
