@@ -114,6 +114,9 @@ type Config struct {
 	MaxPeerConnections, MaxGossipConnections int
 	// DisableEarlyElection leaves elections to timeouts alone, even when a leader's process has visibly died.
 	DisableEarlyElection bool
+	// DedicatedProcess says that the process runs nothing but coordd. Only then does the node take
+	// a shortage of CPU for overload: fewer acquires would not relieve an application's own work.
+	DedicatedProcess bool
 
 	// Clock is the machine's own when nil. Tests bend it.
 	Clock Clock

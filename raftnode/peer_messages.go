@@ -30,7 +30,7 @@ const (
 	classUsers          frameClass = 22 // asks for the transport.UsersReport as JSON, if any
 	classReadiness      frameClass = 25 // asks for the readiness.Report
 	classSuspend        frameClass = 30 // extends the receiver's suspension, with this reason
-	classShortOfCPU     frameClass = 40 // asks whether the receiver is short of CPU
+	classLoad           frameClass = 40 // asks whether the receiver is short of CPU or has a backlog
 )
 
 // message is a received message without its class.
@@ -59,7 +59,7 @@ var messageHandlers = map[frameClass]func(*Node, message){
 	classCutOff:      func(n *Node, m message) { m.respond(n.cutOffAnswer(peer.NodeID(m.body))) },
 	classUsers:       func(n *Node, m message) { m.respond(n.usersAnswer()) },
 	classReadiness:   func(n *Node, m message) { m.respond(n.readiness.report().Encode()) },
-	classShortOfCPU:  func(n *Node, m message) { m.respond(n.shortOfCPUAnswer()) },
+	classLoad:        func(n *Node, m message) { m.respond(n.encodeLoad()) },
 	classSuspend: func(n *Node, m message) {
 		n.cluster.Suspend(string(m.body))
 		m.respond(nil)

@@ -46,6 +46,7 @@ func (p *proposer) propose(task task, proposed chan<- *proposal) bool {
 		return true // its only command was rejected
 	}
 	p.scheduler.Start(e.batch, e.monotonic)
+	p.backlogged.Store(p.scheduler.Backlogged())
 	one := &proposal{
 		batch: e.batch, head: len(e.head), tail: len(e.tail), expires: task == expireTask,
 		at: e.monotonic, future: p.Log.Apply(data, CommitTimeout),

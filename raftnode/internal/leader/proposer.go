@@ -7,6 +7,7 @@ import (
 	"math"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
@@ -26,7 +27,7 @@ const transferRetry = 10 * time.Millisecond
 const stallRecheck = 50 * time.Millisecond
 
 // proposer turns the scheduler's batches into log entries and returns their results to it. The
-// goroutine of run owns everything but the inbox.
+// goroutine of run owns everything but the inbox and backlogged.
 type proposer struct {
 	*Config
 	*inbox
@@ -37,6 +38,8 @@ type proposer struct {
 	scheduler schedule.Scheduler
 	opening   []command.Op // go at the head of the first entry
 	inFlight  []*proposal
+
+	backlogged atomic.Bool // see Term.Backlogged
 
 	// Monotonic times.
 	lastProposal  time.Duration

@@ -198,6 +198,9 @@ func (t *Term) Propose(op command.Op) <-chan request.Result {
 // Go runs f on a goroutine of the term. Its context ends with the term.
 func (t *Term) Go(f func(context.Context)) { t.config.Tasks.Go(func() { f(t.ctx) }) }
 
+// Backlogged reports whether each of the last few log entries was full and left commands waiting.
+func (t *Term) Backlogged() bool { return t.proposer.backlogged.Load() }
+
 // Number returns the Raft term.
 func (t *Term) Number() uint64 { return t.config.Term }
 

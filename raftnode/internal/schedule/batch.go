@@ -25,6 +25,7 @@ type Batch struct {
 	bytes      int     // of its commands; set by Start
 	cost       int     // likewise
 	slow       bool    // it was filled from the slow queue
+	full       bool    // it has no room for another command
 	proposedAt time.Duration
 }
 
@@ -170,5 +171,5 @@ func (p *packer) add(s slot) {
 }
 
 func (p *packer) batch(slow bool) *Batch {
-	return &Batch{slots: append(p.slots, p.tail...), slow: slow}
+	return &Batch{slots: append(p.slots, p.tail...), slow: slow, full: p.full}
 }

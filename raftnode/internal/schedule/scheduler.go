@@ -38,6 +38,7 @@ type Scheduler struct {
 	inFlight   []*Batch
 	cheap      cheapShapes
 	linger     linger
+	overfull   int // consecutive batches that left work over
 	// The commands of all requests without a result.
 	queuedKeepalives, queuedCommands int
 }
@@ -172,6 +173,7 @@ func (s *Scheduler) Start(b *Batch, now time.Duration) {
 		}
 	}
 	s.inFlight = append(s.inFlight, b)
+	s.trackBacklog(b)
 	s.queue.Credit(quantum)
 	s.slow.wentLast = b.slow
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/ports"
+	"github.com/coordd/coordd/raftnode"
 )
 
 // chooseDevPorts returns a configuration for each node, with addresses that are free.
@@ -99,7 +100,11 @@ func startDev(
 		config.ClusterName, config.NodeID, config.DataDir = "dev", name, filepath.Join(dir, name)
 		config.Join, config.BootstrapExpect = gossip, len(configs)
 		config.AllowFlush, config.ResourceShare = true, 1/float64(len(configs))
-		config.Logger, config.Configure = logger.With("node", name), installFailpoints
+		config.Logger = logger.With("node", name)
+		config.Configure = func(config *raftnode.Config) error {
+			config.DedicatedProcess = true
+			return installFailpoints(config)
+		}
 		node, err := embedded.StartNode(ctx, config)
 		if err != nil {
 			_ = cluster.stop() // the start error matters more
