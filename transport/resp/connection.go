@@ -206,7 +206,7 @@ func (c *connection) serve() {
 			linger(c.net)
 			return
 		}
-		if c.closing || c.draining() || !c.hangup.tookBytes() && c.fill() != nil {
+		if c.closing || c.draining() || c.readRequests() != nil {
 			c.completeAll()
 			return
 		}

@@ -1,6 +1,8 @@
 package resp
 
 import (
+	"time"
+
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/internal/overload"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -14,8 +16,30 @@ type overloadState struct {
 
 // batchLoad is what a running batch adds to the detector's counts.
 type batchLoad struct {
-	acquires, others int64
-	heavy            bool // the batch is to be signaled if the node is overloaded
+	own    overload.Batch // if the client follows the signal
+	others int64
+	heavy  bool // the batch is to be signaled if the node is overloaded
+}
+
+// readRequests waits until the buffer has new bytes, and tells the detector how many it found.
+func (c *connection) readRequests() (err error) {
+	// A user's rate limit delays reads on purpose, which is no overload.
+	var began time.Time
+	if c.overload.wanted && !c.quota.waited {
+		began = time.Now()
+	}
+	before := c.requests.Buffered()
+	readAhead := c.hangup.tookBytes()
+	if !readAhead {
+		if err = c.fill(); err == nil {
+			c.readMoreRecords()
+		}
+	}
+	// fill also returns without a read, when a batch has finished.
+	if found := c.requests.Buffered(); !began.IsZero() && (readAhead || found > before) {
+		c.overload.client.ObserveRead(found, began, time.Now())
+	}
+	return err
 }
 
 // beginLoad is called when a batch starts to run. Its result must be passed to endLoad.
@@ -26,26 +50,31 @@ func (c *connection) beginLoad(ops []command.Op) (load batchLoad) {
 		return load
 	}
 	for _, op := range ops {
-		if op.Kind() == command.KindHoldAcquire || isNumberedAcquire(op) {
-			load.acquires++
+		if numbered, ok := op.(command.Numbered); ok {
+			op = numbered.Op
 		}
+		acquire, ok := op.(command.HoldAcquire)
+		if ok {
+			load.own.Acquires++
+		}
+		load.own.Work += int64(max(1, len(acquire.Names)))
 	}
-	load.heavy = load.acquires > 0 && c.server.overload.Begin(&c.overload.client, load.acquires)
+	load.heavy = c.server.overload.Begin(&c.overload.client, load.own)
 	return load
 }
 
 func (c *connection) endLoad(load batchLoad) {
-	if load.acquires > 0 {
-		c.server.overload.End(&c.overload.client, load.acquires)
+	if load.own.Work > 0 {
+		c.server.overload.End(&c.overload.client, load.own)
 	} else if load.others > 0 {
 		c.server.overload.AddOthers(-load.others)
 	}
 }
 
-// signalOverload appends the push if the node is overloaded. It is called before the first reply of
-// a batch, so it costs no write of its own.
+// signalOverload appends the push if the node or the connection is overloaded. It is called before
+// the first reply of a batch, so it costs no write of its own.
 func (c *connection) signalOverload() {
-	if c.server.overload.Overloaded() {
+	if c.server.overload.Overloaded() || c.overload.client.Backlogged() {
 		c.server.counters.overloadSignals.Add(1)
 		_ = c.output.Append(appendOverloadPush) // the reply that follows gets the same error
 	}

@@ -26,7 +26,7 @@ func withLoad(load transport.Load) func(*Config) {
 // queueAcquires counts one acquire in progress for each of 1,000 other clients.
 func queueAcquires(s *Server) {
 	for range 1000 {
-		s.overload.Begin(&overload.Client{}, 1)
+		s.overload.Begin(&overload.Client{}, overload.Batch{Acquires: 1, Work: 1})
 	}
 }
 

@@ -10,58 +10,69 @@ import (
 
 const (
 	// A queue of fewer acquires, or of less work at the cluster's rate, is not worth shortening.
-	minQueue = 32
-	minWork  = 50 * time.Millisecond
-	// maxQueue is how many commands a node can have at its leader. Any more wait in its own queue.
-	maxQueue = 4096
+	minQueue     = 32
+	minQueueTime = 50 * time.Millisecond
 	// lightShare is the ratio of the average client's acquires to those of a light client.
 	lightShare = 4
 	// interval is the time between two decisions.
 	interval = 100 * time.Millisecond
-	// standing is for how many intervals a queue above maxQueue must last.
-	standing = 4
 )
 
 // Detector counts the commands in progress at a node. The node is overloaded while both hold:
 //
-//   - It or its leader is short of CPU, or it has a standing queue although the cluster commits.
+//   - It or its leader is short of CPU, or has recently had a backlog.
 //   - The acquires of clients that follow the signal are a queue worth shortening, and at least as
 //     many as the commands of all other clients.
 //
-// All methods may be called concurrently.
+// A single connection can also have a backlog; see Client. All methods may be called concurrently.
 type Detector struct {
 	// Load reports the node's state. It must be set before Overloaded is called.
 	Load func() transport.Load
 
 	acquires, others gauge
+	work             gauge        // the sum of Batch.Work
+	drained          atomic.Bool  // work was low since the last decision
 	clients          atomic.Int64 // those with acquires in progress
 
 	mu         sync.Mutex
 	decided    time.Time
 	applied    uint64    // of the last Load
 	appliedAt  time.Time // when that was
-	queued     int       // consecutive intervals above maxQueue
+	queue      streak    // of decisions with more than maxWork
+	backlogged time.Time // when the node or its leader last had a backlog
 	overloaded bool
 }
 
-// Client is the state of one client that follows the signal. The zero value is ready for use.
-type Client struct{ acquires atomic.Int64 }
+// Batch describes commands of one Client that run together.
+type Batch struct {
+	// Acquires counts the acquires among the commands.
+	Acquires int64
+	// Work counts all commands, and an acquire once for each of its names.
+	Work int64
+}
 
-// Begin counts a positive number of acquires, until End is called with the same arguments. It
-// reports whether the client has at least its lightShare of the average. A lighter client
-// gets no signal, because it would lose its calls without shortening the queue.
-func (d *Detector) Begin(c *Client, acquires int64) (heavy bool) {
-	own := c.acquires.Add(acquires)
-	if own == acquires {
+// Begin counts a batch, until End is called with the same arguments. It reports whether the batch
+// has acquires, and its client at least its lightShare of the average. A lighter client gets no
+// signal, because it would lose its calls without shortening the queue.
+func (d *Detector) Begin(c *Client, b Batch) (heavy bool) {
+	d.work.add(b.Work)
+	if b.Acquires == 0 {
+		return false
+	}
+	own := c.acquires.Add(b.Acquires)
+	if own == b.Acquires {
 		d.clients.Add(1)
 	}
-	return lightShare*own*d.clients.Load() >= d.acquires.add(acquires)
+	return lightShare*own*d.clients.Load() >= d.acquires.add(b.Acquires)
 }
 
 // End undoes Begin.
-func (d *Detector) End(c *Client, acquires int64) {
-	d.acquires.add(-acquires)
-	if c.acquires.Add(-acquires) == 0 {
+func (d *Detector) End(c *Client, b Batch) {
+	if d.work.add(-b.Work) < drainedWork {
+		d.drained.Store(true)
+	}
+	d.acquires.add(-b.Acquires)
+	if b.Acquires > 0 && c.acquires.Add(-b.Acquires) == 0 {
 		d.clients.Add(-1)
 	}
 }
@@ -85,19 +96,23 @@ func (d *Detector) Overloaded() bool {
 }
 
 func (d *Detector) decide(now time.Time) bool {
-	acquires, others := d.acquires.takePeak(), d.others.takePeak()
+	acquires, others, work := d.acquires.takePeak(), d.others.takePeak(), d.work.takePeak()
 	if acquires < minQueue/2 { // measuring costs CPU, so it begins shortly before it could matter
-		d.queued = 0
 		return false
 	}
 	load := d.Load()
 	applied, elapsed := load.Applied-d.applied, now.Sub(d.appliedAt)
 	d.applied, d.appliedAt = load.Applied, now
-	if d.queued++; acquires <= maxQueue || applied == 0 {
-		d.queued = 0
+	if d.drained.Swap(false) {
+		d.queue = streak{}
 	}
-	work := int64(float64(applied) * minWork.Seconds() / elapsed.Seconds())
-	return (load.ShortOfCPU || d.queued >= standing) && acquires >= max(minQueue, work, others)
+	// If nothing is applied, commands wait for a leader or a stalled disk, and not for each other.
+	if applied > 0 && (d.queue.observe(work > maxWork, now) || load.Backlogged) {
+		d.backlogged = now
+	}
+	enough := int64(float64(applied) * minQueueTime.Seconds() / elapsed.Seconds())
+	return (load.ShortOfCPU || now.Sub(d.backlogged) < backlogMemory) &&
+		acquires >= max(minQueue, enough, others)
 }
 
 // gauge is a count with its recent maximum. A single reading would be misleading, because all

@@ -10,33 +10,40 @@ import (
 
 func TestOverloaded(t *testing.T) {
 	for name, test := range map[string]struct {
-		short                  bool
-		rate, acquires, others int64
-		want                   bool
+		short, backlogged             bool
+		rate, acquires, others, names int64
+		want                          bool
 	}{
-		"slow disks":            {rate: 100, acquires: maxQueue},
-		"no leader":             {acquires: 10 * maxQueue},
-		"standing queue":        {rate: 20_000, acquires: maxQueue + 1, want: true},
-		"few acquires":          {short: true, rate: 20, acquires: minQueue - 1},
-		"tiny node":             {short: true, rate: 20, acquires: minQueue, want: true},
-		"little work":           {short: true, rate: 20_000, acquires: 999},
-		"enough work":           {short: true, rate: 20_000, acquires: 1000, want: true},
-		"mostly other clients":  {short: true, rate: 200, acquires: 499, others: 500},
-		"as many as the others": {short: true, rate: 200, acquires: 500, others: 500, want: true},
+		"slow disks":               {rate: 100, acquires: maxWork},
+		"no leader":                {acquires: 10 * maxWork},
+		"standing queue":           {rate: 20_000, acquires: maxWork + 1, want: true},
+		"many names":               {rate: 200, acquires: 50, names: 100, want: true},
+		"backlogged leader":        {backlogged: true, rate: 200, acquires: 50, want: true},
+		"backlog of other clients": {backlogged: true, rate: 200, acquires: 50, others: 51},
+		"few acquires":             {short: true, rate: 20, acquires: minQueue - 1},
+		"tiny node":                {short: true, rate: 20, acquires: minQueue, want: true},
+		"little work":              {short: true, rate: 20_000, acquires: 999},
+		"enough work":              {short: true, rate: 20_000, acquires: 1000, want: true},
+		"mostly other clients":     {short: true, rate: 200, acquires: 499, others: 500},
+		"as many as the others":    {short: true, rate: 200, acquires: 500, others: 500, want: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			load, client := transport.Load{ShortOfCPU: test.short}, &Client{}
+			load := transport.Load{ShortOfCPU: test.short, Backlogged: test.backlogged}
+			client := &Client{}
 			d := Detector{Load: func() transport.Load { return load }}
-			got := false
-			for range 2 * standing {
-				d.Begin(client, test.acquires)
-				d.AddOthers(test.others)
+			batch := Batch{Acquires: test.acquires, Work: test.acquires * max(1, test.names)}
+			d.Begin(client, batch)
+			d.AddOthers(test.others)
+			for range 2 * backlogSamples {
 				time.Sleep(interval)
 				load.Applied += uint64(test.rate * int64(interval) / int64(time.Second))
-				d.End(client, test.acquires) // all commands of a commit end together
-				d.AddOthers(-test.others)
-				got = d.Overloaded()
+				d.Overloaded()
 			}
+			time.Sleep(interval)
+			load.Applied += uint64(test.rate * int64(interval) / int64(time.Second))
+			d.End(client, batch) // all commands of a commit end together
+			d.AddOthers(-test.others)
+			got := d.Overloaded()
 			if got != test.want {
 				t.Errorf("%s: got %t, want %t", name, got, test.want)
 			}
@@ -47,32 +54,76 @@ func TestOverloaded(t *testing.T) {
 	}
 }
 
-func TestBurstIsNoStandingQueue(t *testing.T) {
+func plain(acquires int64) Batch { return Batch{Acquires: acquires, Work: acquires} }
+
+func TestBacklogIsAQueueThatLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var load transport.Load
-		d := Detector{Load: func() transport.Load { return load }}
-		d.Begin(&Client{}, 10*maxQueue)
-		for i := 1; i <= standing; i++ {
-			time.Sleep(interval)
-			if load.Applied++; d.Overloaded() != (i == standing) {
-				t.Errorf("after %d intervals, overloaded is %t", i, d.Overloaded())
+		d, client := Detector{Load: func() transport.Load { return load }}, &Client{}
+		want := func(after time.Duration, overloaded bool) {
+			t.Helper()
+			time.Sleep(after)
+			if load.Applied++; d.Overloaded() != overloaded {
+				t.Errorf("overloaded is %t, want %t", !overloaded, overloaded)
 			}
 		}
+		d.Begin(client, plain(minQueue))
+		for range 2 * backlogSamples { // bursts that drain
+			d.Begin(client, plain(10*maxWork))
+			want(interval, false)
+			d.End(client, plain(10*maxWork))
+		}
+		d.Begin(client, plain(maxWork))
+		for i := 1; i <= backlogSamples; i++ {
+			want(interval, i == backlogSamples)
+		}
+		d.End(client, plain(maxWork))
+		want(backlogMemory-interval, true)
+		want(interval, false)
 	})
+}
+
+func TestBacklogOfAConnection(t *testing.T) {
+	const large = largeReadBytes
+	for name, test := range map[string]struct {
+		reads       []int
+		pause, wait time.Duration // before and in each read
+		want        bool
+	}{
+		"large reads":   {[]int{large, large, large}, backlogTime / 2, 0, true},
+		"too short":     {[]int{large, large, large}, backlogTime/2 - 1, 0, false},
+		"one stall":     {[]int{large, large}, time.Second, 0, false},
+		"catches up":    {[]int{large, large, large - 1, large, large}, time.Second, 0, false},
+		"spaced bursts": {[]int{large, large, large}, time.Second, maxReadWait, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var c Client
+			for _, bytes := range test.reads {
+				time.Sleep(test.pause + test.wait)
+				c.ObserveRead(bytes, time.Now().Add(-test.wait), time.Now())
+			}
+			if c.Backlogged() != test.want {
+				t.Errorf("%s: got %t, want %t", name, c.Backlogged(), test.want)
+			}
+			if time.Sleep(backlogMemory); c.Backlogged() {
+				t.Errorf("%s: the backlog has not ended", name)
+			}
+		})
+	}
 }
 
 func TestLightClientIsNotSignaled(t *testing.T) {
 	var d Detector
 	var batch, service Client
-	if !d.Begin(&batch, 700) {
+	if !d.Begin(&batch, plain(700)) {
 		t.Error("the only client is light")
 	}
-	if d.Begin(&service, 99) || !d.Begin(&service, 1) {
+	if d.Begin(&service, plain(99)) || !d.Begin(&service, plain(1)) {
 		t.Error("a client is not heavy from a quarter of the average on")
 	}
-	d.End(&batch, 700)
-	d.End(&service, 100)
-	if !d.Begin(&service, 1) || d.clients.Load() != 1 {
+	d.End(&batch, plain(700))
+	d.End(&service, plain(100))
+	if !d.Begin(&service, plain(1)) || d.clients.Load() != 1 {
 		t.Errorf("%d clients are counted, want 1", d.clients.Load())
 	}
 }

@@ -1,0 +1,64 @@
+package overload
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// A node reads and forwards only a limited amount at a time, so most of a long queue never reaches
+// the leader. It waits in the node, or with few clients in their connections.
+const (
+	// maxWork is two and a half full log entries, of which only two can be in flight.
+	maxWork = 1700
+	// drainedWork does not fill one entry. Falling below it ends a node's backlog.
+	drainedWork = maxWork / 4
+	// largeReadBytes is half of what a connection reads at once. A connection that keeps up with its
+	// client also has smaller reads.
+	largeReadBytes = 32 << 10
+	// maxReadWait is the longest read that counts. After a longer one, the node was idle.
+	maxReadWait = 10 * time.Millisecond
+
+	// A queue is a backlog once it has been seen so many times in a row, and for so long.
+	backlogSamples = 3
+	backlogTime    = 200 * time.Millisecond
+	// backlogMemory is how long a backlog counts after it was last seen. The signal removes it, and
+	// clients would otherwise rebuild it within a few round trips.
+	backlogMemory = 5 * time.Second
+)
+
+// streak tells a backlog from a burst. The zero value has seen no queue.
+type streak struct {
+	samples int
+	began   time.Time
+}
+
+// observe records whether there is a queue now, and reports whether it is a backlog.
+func (s *streak) observe(queued bool, now time.Time) bool {
+	if !queued {
+		s.samples = 0
+		return false
+	}
+	if s.samples == 0 {
+		s.began = now
+	}
+	s.samples = min(s.samples+1, backlogSamples)
+	return s.samples == backlogSamples && now.Sub(s.began) >= backlogTime
+}
+
+// Client is the state of one connection that follows the signal. The zero value is ready for use.
+// Its methods are for the goroutine that reads from the connection.
+type Client struct {
+	acquires   atomic.Int64
+	queue      streak
+	backlogged time.Time // when it last had a backlog
+}
+
+// ObserveRead records how many bytes of requests a read has found, and when it began and ended.
+func (c *Client) ObserveRead(bytes int, began, now time.Time) {
+	if c.queue.observe(bytes >= largeReadBytes && now.Sub(began) < maxReadWait, now) {
+		c.backlogged = now
+	}
+}
+
+// Backlogged reports whether the client has recently kept sending faster than the node reads.
+func (c *Client) Backlogged() bool { return time.Since(c.backlogged) < backlogMemory }
