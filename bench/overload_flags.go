@@ -23,7 +23,7 @@ const defaultPeaks = "0.8/1s/20,1.2/1s/20,2/1s/20,5/1s/20," +
 	"0.5/2s/1/impatient,2.5/1s/2/client-quota," +
 	"0.8/300ms/8/disk-20ms,0.95/300ms/8/disk-20ms,1.5/300ms/8/disk-20ms," +
 	"0.8/500ms/8/disk-50ms,0.95/500ms/8/disk-50ms,1.5/500ms/8/disk-50ms," +
-	"0.8/1s/8/disk-100ms,0.95/1s/8/disk-100ms,2/1s/8/disk-100ms," +
+	"0.8/2s/8/disk-100ms,0.95/2s/8/disk-100ms,2/2s/8/disk-100ms," +
 	"0.8/1s/8/distant,0.95/1s/8/distant,2/1s/8/distant," +
 	"0.8/1s/4/multi-lock,0.95/1s/4/multi-lock,3/1s/4/multi-lock"
 

@@ -40,7 +40,7 @@ func (b bottleneck) isQuota() bool { return b == bottleneck{} }
 // fill its entries.
 func (b bottleneck) loopCallers() int {
 	if b.write+b.roundTrip > 0 {
-		return 4096
+		return 2048
 	}
 	return 256
 }

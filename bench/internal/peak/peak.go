@@ -21,7 +21,6 @@ func (l Load) recoveryEnd() time.Duration   { return l.recoveryStart() + l.Lengt
 
 const (
 	maxRetryPause = 200 * time.Millisecond
-	loopSpan      = 3 * time.Second
 	burstInterval = 2 * time.Second
 	tick          = 5 * time.Millisecond
 )
@@ -90,7 +89,7 @@ func (l Load) Run(ctx context.Context, onPeak func()) (Result, error) {
 	}
 	time.AfterFunc(peakStart, onPeak)
 	if l.Peak == 0 {
-		return Result{Others: loop(others, loopSpan)}, nil
+		return Result{Others: loop(others, l.Length)}, nil
 	}
 	rate := make(chan float64, 1)
 	time.AfterFunc(peakStart, func() { rate <- loop(others, l.Length-time.Second) })
