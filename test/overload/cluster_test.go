@@ -144,13 +144,18 @@ func (c *cluster) runJob(session *client.Session, results *jobs) {
 	}
 }
 
-// offerJobs starts jobs as a Poisson process for a time, and does not wait for them.
+// offerJobs starts jobs for a time, and does not wait for them. Their names arrive as a Poisson
+// process. If whole jobs did, a few large ones would exceed the capacity for several commits.
 func (c *cluster) offerJobs(perSecond float64, span time.Duration) *jobs {
 	results, random := &jobs{}, rand.New(rand.NewPCG(1, uint64(c.serial.Load())))
 	for end := time.Now().Add(span); time.Now().Before(end); {
 		session := c.sessions[random.IntN(len(c.sessions))]
 		results.Go(func() { c.runJob(session, results) })
-		time.Sleep(time.Duration(random.ExpFloat64() * float64(time.Second) / perSecond))
+		gap := 0.0
+		for range c.names {
+			gap += random.ExpFloat64() / float64(c.names)
+		}
+		time.Sleep(time.Duration(gap * float64(time.Second) / perSecond))
 	}
 	return results
 }

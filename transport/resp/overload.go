@@ -53,6 +53,9 @@ func (c *connection) beginLoad(ops []command.Op) (load batchLoad) {
 		if numbered, ok := op.(command.Numbered); ok {
 			op = numbered.Op
 		}
+		if owned, ok := op.(command.HoldAcquireOwned); ok {
+			op = command.HoldAcquire(owned)
+		}
 		acquire, ok := op.(command.HoldAcquire)
 		if ok {
 			load.own.Acquires++
