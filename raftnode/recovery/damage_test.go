@@ -238,3 +238,23 @@ func TestTokensStartAboveDroppedEntries(t *testing.T) {
 		}
 	}
 }
+
+// The first snapshot of a log that starts at the clock has no keys, users or cluster ID.
+func TestReadNodeRefusesInitialStateAfterLossOfLog(t *testing.T) {
+	initial, err := recovery.Above(22_000_000_000_000)
+	must(t, err)
+	dir, start := t.TempDir(), initial.AppliedIndex()
+	stores := openStores(t, dir, store.WAL)
+	must(t, stores.BootstrapAt(raft.Configuration{}, start, initial.Snapshot()))
+	write(t, stores, start+1, start+10, 1)
+	must(t, errors.Join(stores.RaiseBound(1, start+7), stores.Close()))
+
+	corrupt("wal/*.wal", fmt.Sprint("key", start+2))(t, dir)
+	if survivor, err := recovery.ReadNode(dir); err != nil || survivor.Index != start+1 {
+		t.Errorf("with one intact entry: recovered up to entry %d: %v", survivor.Index, err)
+	}
+	lose("wal/*.wal")(t, dir)
+	if _, err := recovery.ReadNode(dir); !strings.Contains(fmt.Sprint(err), "use another node") {
+		t.Errorf("without entries: got %v, want a refusal", err)
+	}
+}

@@ -88,10 +88,11 @@ func (r Replay) readNode(dir string, until uint64) (survivor Survivor, err error
 	if identity, err := datadir.ReadIdentity(dir); err == nil && identity.Raft != nil {
 		survivor.Reached = max(survivor.Reached, identity.Raft.Commit)
 	}
+	lostWholeLog := survivor.Index == newest.Index && survivor.Index < survivor.Reached
 	switch {
 	case survivor.Reached == 0 && survivor.Damage == nil:
 		return survivor, fmt.Errorf("%s: this node has not been part of a cluster", dir)
-	case survivor.Index == 0:
+	case survivor.Index == 0, lostWholeLog && IsInitialState(survivor.State):
 		return survivor, errors.Join(fmt.Errorf("%s has no usable snapshot, and its first log entries "+
 			"are missing; use another node, or coordd restore with a backup", dir), survivor.Damage)
 	}

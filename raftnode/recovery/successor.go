@@ -79,3 +79,15 @@ func WriteSeed(dir string, former *fsm.Machine, options Options) (Plan, error) {
 func Above(floor uint64) (*fsm.Machine, error) {
 	return fsm.New().Successor(floor+tokenscale.Margin, 0)
 }
+
+// IsInitialState reports whether a state is that of a new, empty cluster before its first entry.
+// A cluster that starts at the clock or above a token floor has a snapshot of such a state.
+func IsInitialState(state *fsm.Machine) bool {
+	index, hash := state.Hash()
+	initial, err := fsm.New().Successor(index, 0)
+	if err != nil {
+		return false
+	}
+	_, initialHash := initial.Hash()
+	return hash == initialHash
+}
