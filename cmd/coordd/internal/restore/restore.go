@@ -255,7 +255,8 @@ func warnAboutTokens(out io.Writer, floor, lastToken uint64) {
 	warn := func(text string) { _, _ = fmt.Fprintln(out, "warning:", text) }
 	warn(fmt.Sprintf("compare %d with the highest token of your guards (SELECT max(token) FROM "+
 		"coordd_fence). If theirs is higher, make sure that no other cluster serves these locks, and "+
-		"run \"coordd tokens raise --above TOKEN\" on the new cluster before clients return", lastToken))
+		"run \"coordd tokens raise --above TOKEN\" when the new cluster is ready, before clients "+
+		"return", lastToken))
 	if floor > 0 {
 		warn("--token-floor is trusted as given. If a higher token was ever granted, for example " +
 			"after an earlier restore, tokens go back and guards refuse the new holders. Read the " +
