@@ -39,6 +39,7 @@ before(async () => {
   await coordd('cert', '--dir', folder, '--cluster-name', 'prod', '127.0.0.1');
   const file = (/** @type {string} */ name) => join(folder, '127.0.0.1', name);
   servers = await startServers(folder, 3, ['--users-file', join(folder, 'users'),
+    '--tokens-from-clock', // tokens and session IDs are as long as in production
     '--peer-tls-cert', file('node.pem'), '--peer-tls-key', file('node.key'),
     '--peer-tls-ca', file('nodes-ca.pem')], { name: 'prod', randomIDs: true });
   const cli = commands(servers[0].redis, 'ops', 'one');
@@ -105,7 +106,9 @@ async function traffic(meanwhile) {
 /** Runs in the page. It returns what is too wide, and the words that are split across lines. */
 function layoutFaults() {
   const faults = [];
-  for (const element of document.querySelectorAll('html, main, nav, .detail, .list, table')) {
+  // Session IDs differ only in their last digits.
+  const complete = 'html, main, nav, .detail, .list, table, .row [data-title="Session"]';
+  for (const element of document.querySelectorAll(complete)) {
     if (element.scrollWidth > element.clientWidth + 1 && !element.closest('.open .pane')) {
       faults.push(`${element.localName} ${element.ariaLabel} is cut off`);
     }
