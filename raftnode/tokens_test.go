@@ -7,12 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/tokenscale"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/coordd/coordd/raftnode/store"
+	"github.com/coordd/coordd/transport"
 )
 
 const testClockToken = 22_000_000_000_000
@@ -136,6 +138,36 @@ func TestBootstrapAtClockLogsNoError(t *testing.T) {
 	inBubble(t, options, func(t *testing.T, _ *clustertest.Cluster) {
 		if got := message.Load(); got != nil {
 			t.Errorf("a node logged the error %q", got)
+		}
+	})
+}
+
+func TestBootstrapAtClockServesEventsFromIndexZero(t *testing.T) {
+	t.Parallel()
+	options := clustertest.Options{
+		Configure: func(_ int, config *raftnode.Config) { useClockTokens(config, testClockToken) },
+	}
+	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
+		readAfter := func(node int, index uint64) (transport.EventPage, error) {
+			isJob := func(event *fsm.Event) bool { return event.Name.Key == "job" }
+			return c.Node(node).Events(t.Context(), command.Position{Index: index}, 1, isJob, false)
+		}
+		c.Do(0, set("job", "v"))
+		c.StopNode(1)
+		c.Restart(1)
+		c.AwaitReady(1)
+		time.Sleep(time.Second)
+		for i := range c.Size() {
+			if page, err := readAfter(i, 0); len(page.Events) != 1 {
+				t.Errorf("node %d: got %v, %v, want the grant", i, page, err)
+			}
+			if _, err := readAfter(i, 509); transport.CodeOf(err) != command.CodeTooOld {
+				t.Errorf("node %d, position of an earlier installation: got %v, want TOOOLD", i, err)
+			}
+		}
+		restored := startCopy(t, c, backupOf(t, c, 0), recovery.Options{TokenFloor: 4e13})
+		if _, err := readAfter(restored, 0); transport.CodeOf(err) != command.CodeTooOld {
+			t.Errorf("restored cluster: got %v, want TOOOLD", err)
 		}
 	})
 }

@@ -54,6 +54,7 @@ type EventLog struct {
 	bytes   int             // of text in all chunks
 	copies  strings.Builder // the block that receives the next texts
 	floor   command.Position
+	whole   bool          // no event has ever had a position up to floor
 	waited  bool          // somebody has taken changed to wait for it
 	changed chan struct{} // closed when events were added
 	readers atomic.Int64  // that are between look and the end of their page
@@ -125,7 +126,7 @@ func (l *EventLog) copyTexts(event *fsm.Event) {
 func (l *EventLog) forget() (oldest []Event) {
 	for len(l.chunks) > 0 && (l.events-len(l.chunks[0]) >= MaxEvents || l.bytes > MaxEventBytes) {
 		oldest = l.chunks[0]
-		l.floor = oldest[len(oldest)-1].Position
+		l.floor, l.whole = oldest[len(oldest)-1].Position, false
 		l.events, l.bytes = l.events-len(oldest), l.bytes-l.texts[0]
 		l.chunks, l.texts = l.chunks[1:], l.texts[1:]
 	}
@@ -146,11 +147,18 @@ func (l *EventLog) wake() {
 }
 
 // Restart forgets everything, because the state was replaced by that of a snapshot at an index.
-func (l *EventLog) Restart(index uint64) {
+func (l *EventLog) Restart(index uint64) { l.reset(index, false) }
+
+// StartAfter is like Restart, for a cluster whose first entry follows index. No event is lost then,
+// so readers may start at index 0. Other positions before index come from an earlier cluster, and
+// are too old.
+func (l *EventLog) StartAfter(index uint64) { l.reset(index, true) }
+
+func (l *EventLog) reset(index uint64, whole bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.chunks, l.texts, l.events, l.bytes = nil, nil, 0, 0
-	l.floor = command.Position{Index: index, Offset: math.MaxUint32}
+	l.floor, l.whole = command.Position{Index: index, Offset: math.MaxUint32}, whole
 	l.wake()
 }
 
@@ -182,7 +190,8 @@ func (l *EventLog) Read(ctx context.Context, after command.Position, most int, w
 func (l *EventLog) look(after command.Position, wait bool) (knownEvents, <-chan struct{}, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if after.Compare(l.floor) < 0 {
+	fromStart := l.whole && after.Index == 0
+	if !fromStart && after.Compare(l.floor) < 0 {
 		told := command.Errorf(command.CodeTooOld, "events after %s are no longer retained; list the "+
 			"locks again and continue from the position of that list", after).
 			With(new(command.Details).Text("oldest", l.floor.String()))

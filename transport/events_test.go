@@ -95,3 +95,29 @@ func TestEventLogDoesNotReuseMemoryDuringRead(t *testing.T) {
 		t.Error("without a reader, the oldest chunk is not reused")
 	}
 }
+
+func TestEventLogServesIndexZeroUntilAnEventIsLost(t *testing.T) {
+	const start = 22_000_000_000_000
+	all := func(*fsm.Event) bool { return true }
+	events := []fsm.Event{{Type: fsm.EventLost}}
+	for name, loseEvents := range map[string]func(*EventLog){
+		"snapshot": func(l *EventLog) { l.Restart(start + 1) },
+		"overflow": func(l *EventLog) {
+			for i := range uint64(MaxEvents + eventsPerChunk) {
+				l.Add(start+2+i, 0, events)
+			}
+		},
+	} {
+		l := NewEventLog()
+		l.StartAfter(start)
+		l.Add(start+1, 0, events)
+		if page, err := l.Read(t.Context(), command.Position{}, 1, all, false); len(page.Events) != 1 {
+			t.Errorf("before the %s: got %v, %v, want the first event", name, page, err)
+		}
+		loseEvents(l)
+		_, err := l.Read(t.Context(), command.Position{}, 1, all, false)
+		if CodeOf(err) != command.CodeTooOld {
+			t.Errorf("after the %s: got %v, want CodeTooOld", name, err)
+		}
+	}
+}

@@ -31,6 +31,9 @@ var project = policy{
 		"raftnode/store.(*Stores).RecordedCommit": "a restarted node protects its committed entries",
 		"transport/peer.RaftConfig.AskLog":        "a follower detects a leader with another history",
 
+		"raftnode/recovery.IsInitialState": "a node must know that its first snapshot replaces no entry",
+		"transport.(*EventLog).StartAfter": "position 0-0 must work in a log that starts at the clock",
+
 		"fsm.(*Machine).LastToken":                 "nodes and recoveries need the token after a raise",
 		"fsm.Trace.TokenBase":                      "internal/inspection needs the token of an entry",
 		"fsm/command.RaiseTokens":                  "it is the op of COORDD.RAISETOKENS",

@@ -185,7 +185,11 @@ func (r *Replica) Restore(source io.ReadCloser) error {
 	r.Progress.reset(r.Machine.AppliedIndex(), r.Machine.Now())
 	r.Waiters.notifyAll()
 	r.Replay.reset()
-	r.Events.Restart(r.Machine.AppliedIndex())
+	if recovery.IsInitialState(r.Machine) {
+		r.Events.StartAfter(r.Machine.AppliedIndex())
+	} else {
+		r.Events.Restart(r.Machine.AppliedIndex())
+	}
 	r.OnUsersChanged()
 	r.OnRestored()
 	return nil
