@@ -145,7 +145,7 @@ func (c *cluster) runJob(session *client.Session, results *jobs) {
 }
 
 // offerJobs starts jobs for a time, and does not wait for them. Their names arrive as a Poisson
-// process. If whole jobs did, a few large ones would exceed the capacity for several commits.
+// process, so that the load varies as much as that of plain locks.
 func (c *cluster) offerJobs(perSecond float64, span time.Duration) *jobs {
 	results, random := &jobs{}, rand.New(rand.NewPCG(1, uint64(c.serial.Load())))
 	for end := time.Now().Add(span); time.Now().Before(end); {

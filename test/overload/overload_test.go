@@ -9,7 +9,7 @@ import (
 // A job with several names loads the log like as many plain ones, and costs the test less.
 var bottlenecks = map[string]struct {
 	setup
-	capacity float64 // about so many jobs per second
+	capacity float64 // the most jobs per second at which a queue still drains
 }{
 	"slow syncs": {setup{
 		nodes: 1, sync: 100 * time.Millisecond, clients: 8, names: 1, deadline: time.Second,
@@ -19,7 +19,7 @@ var bottlenecks = map[string]struct {
 	}, 1400},
 	"distant nodes": {setup{
 		nodes: 3, roundTrip: 200 * time.Millisecond, clients: 8, names: 20, deadline: 2 * time.Second,
-	}, 220},
+	}, 170},
 	"slow apply loop": {setup{
 		nodes: 1, applyPerKiB: 10 * time.Millisecond, clients: 4, names: 100, deadline: 2 * time.Second,
 	}, 80},
