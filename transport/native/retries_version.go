@@ -25,6 +25,15 @@ func (s *Service) ProtectsRetries() bool {
 	return s.retries.reached.Load()
 }
 
+// AreAllNodesUpgraded reports whether every member is known to support machine version 14. Before
+// the finalization, it is false while a member does not respond or is pinned to an older version.
+func (s *Service) AreAllNodesUpgraded() bool {
+	status, needed := s.node.Status(), command.SinceOf(command.HoldAbandon{})
+	// A pending finalization means only that all members support some later version.
+	return status.MachineVersion >= needed ||
+		(status.MachineVersion == needed-1 && status.FinalizesInMs > 0)
+}
+
 // confirmRetriesVersion is ProtectsRetries for callers whose fallback is less safe. A node that has
 // just started may not have applied the cluster's version yet, so it catches up once.
 func (s *Service) confirmRetriesVersion(ctx context.Context, pipeline *Pipeline) (bool, error) {

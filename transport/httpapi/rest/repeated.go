@@ -118,14 +118,28 @@ func (r repeatable) continueAttempt(ctx context.Context) (command.Reply, bool) {
 		if r.op.WaitMilliseconds == 0 || !r.hasOwner(waiter) || !r.hasModeAndPermits(waiter) {
 			continue
 		}
+		if !r.canShareWait() {
+			break
+		}
 		outcome := r.execute(ctx, []string{"LOCK.AWAIT", name, fieldText(waiter, "waiter"),
 			"TIMEOUT", strconv.FormatInt(r.op.WaitMilliseconds, 10)})
 		if _, queued := outcome.Lookup("queued"); queued {
 			return command.Errorf(command.CodeUnknownOutcome, "an earlier attempt still waits"), true
 		}
-		return r.checkReply(outcome, "owner"), true
+		if r.checkReply(outcome, "owner").Code == command.CodeConflict {
+			// LOCK.INFO does not list a waiter's other names. This was not an earlier attempt.
+			outcome = command.Errorf(command.CodeNotHeld, "no earlier attempt waits")
+		}
+		return outcome, true
 	}
 	return command.Reply{}, false
+}
+
+// canShareWait reports whether a retry may take the grant of an earlier attempt's wait. Nodes up to
+// release 0.9, and those with Config.Dial, release that grant when they notice the disconnect.
+func (r repeatable) canShareWait() bool {
+	local, isLocal := r.executor.(direct)
+	return isLocal && local.service.AreAllNodesUpgraded()
 }
 
 // hasOwner reports whether a row of LOCK.INFO is a live acquire of the owner without a session.

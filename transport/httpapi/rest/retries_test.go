@@ -34,6 +34,15 @@ func (laggingNode) Await(ctx context.Context, _ string, _ command.WaiterID) (com
 	return command.Reply{}, ctx.Err()
 }
 
+// upgradedNode reports that all members run the new build.
+type upgradedNode struct{ *transporttest.Node }
+
+func (n upgradedNode) Status() transport.Status {
+	status := n.Node.Status()
+	status.FinalizesInMs = 1000
+	return status
+}
+
 // retryTest has two services on one state machine, a session, and a rival that holds "job".
 type retryTest struct {
 	t                *testing.T
@@ -48,7 +57,7 @@ func runRetryTest(t *testing.T, name string, version uint32, test func(*retryTes
 		synctest.Test(t, func(t *testing.T) {
 			logger := slog.New(slog.DiscardHandler)
 			r := &retryTest{t: t, node: transporttest.NewFrozenNodeAt(version)}
-			r.healthy = native.New(r.node, nil, logger)
+			r.healthy = native.New(upgradedNode{r.node}, nil, logger)
 			r.lagging = native.New(laggingNode{r.node}, nil, logger)
 			defer r.healthy.Stop()
 			defer r.lagging.Stop()
@@ -160,6 +169,43 @@ func TestS23_NodeDoesNotCancelTheGrantOfARetry(t *testing.T) {
 				r.expectJob("held", 0)
 			})
 		}
+	}
+}
+
+func TestS23_OlderNodeDoesNotCancelTheGrantOfARetry(t *testing.T) {
+	// At the earlier version, the pending finalization may be that of release 0.9.
+	for _, version := range []uint32{beforeRetries, beforeRetries - 1} {
+		runRetryTest(t, "owner", version, func(r *retryTest) {
+			service := r.healthy
+			if version == beforeRetries {
+				service = native.New(r.node, nil, slog.New(slog.DiscardHandler))
+				defer service.Stop()
+				r.apis[service] = New(Config{Native: service})
+			}
+			r.send(r.lagging, acquireJob, byOwner+`,"wait_ms":9000`)
+			first := fieldText(r.expectJob("held", 1)[0], "waiter")
+			retry := r.send(service, acquireJob, byOwner+`,"wait_ms":9000`)
+			r.releaseRival()
+			synctest.Wait()
+			r.post(204, "locks/job/cancel", fmt.Sprintf(`"waiter":%q`, first)) // as the older node does
+			r.expectStatus(retry, 200)
+			r.expectJob("held", 0)
+		})
+	}
+}
+
+func TestWaitsOfOneOwnerForDifferentNamesAreSeparate(t *testing.T) {
+	for _, version := range []uint32{beforeRetries, fsm.NewestVersion} {
+		runRetryTest(t, "owner", version, func(r *retryTest) {
+			const path, fields = "multilocks/acquire", byOwner + `,"wait_ms":9000,"names":`
+			first := r.send(r.healthy, path, fields+`["job","a"]`)
+			second := r.send(r.healthy, path, fields+`["job","b"]`)
+			r.releaseRival()
+			hold := r.expectStatus(first, 200).text("waiter")
+			r.expectStatus(second, 0)
+			r.post(200, "locks/job/release", fmt.Sprintf(`"hold":%q`, hold))
+			r.expectStatus(second, 200)
+		})
 	}
 }
 
