@@ -231,7 +231,7 @@ func (e *effects) standOn(key nameKey, id command.WaiterID, a *acquireRecord) {
 // own lists a hold among what its session must give back, and its owner's acquires.
 func (e *effects) own(id command.WaiterID, a *acquireRecord) {
 	s := e.m.state
-	if a.session.IsZero() && !s.indexesOwner(a) {
+	if !s.listsHold(a) {
 		return
 	}
 	for _, key := range e.keysOf(a) {
@@ -248,7 +248,7 @@ func (e *effects) own(id command.WaiterID, a *acquireRecord) {
 // disown is the opposite of own.
 func (e *effects) disown(id command.WaiterID, a *acquireRecord) {
 	s := e.m.state
-	if a.session.IsZero() && !s.indexesOwner(a) {
+	if !s.listsHold(a) {
 		return
 	}
 	for _, key := range e.keysOf(a) {

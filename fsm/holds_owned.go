@@ -8,7 +8,8 @@ import (
 )
 
 // An acquire without a session has no request number, so only its owner can identify a retry. From
-// machine version 14 on, the owners table lists such acquires under the zero session.
+// machine version 14 on, the owners table lists such acquires under the zero session, except for
+// exclusive holds.
 
 // acquireOwned continues the owner's earlier attempt at the same acquire, or else starts a new one.
 func (e *effects) acquireOwned(owned command.HoldAcquireOwned) command.Reply {
@@ -50,10 +51,11 @@ func (s *reader) findAttempt(op command.HoldAcquire) (attempt command.WaiterID, 
 		}
 		return attempt.IsZero()
 	}
-	// Acquires from before version 14 are not in the owners table. They have the lowest IDs.
+	// The owners table lacks an exclusive hold, which is the only one of its name, and the acquires
+	// from before version 14, which have the lowest IDs.
 	raised := s.raisedAt(versions.Retries)
 	s.eachPlace(key, command.WaiterID{}, func(id command.WaiterID) bool {
-		return id.Index <= raised && consider(id)
+		return consider(id) && id.Index <= raised
 	})
 	s.waiters.From(waiterKey{name: key}, func(k waiterKey, _ waiterRecord) bool {
 		return attempt.IsZero() && k.name == key && k.id.Index <= raised && consider(k.id)
@@ -93,7 +95,13 @@ func markJoined(reply command.Reply) command.Reply {
 	return reply
 }
 
-// indexesOwner reports whether a new wait or hold gets rows in the owners table.
+// listsHold reports whether a new hold is listed by its session or its owner. An exclusive hold
+// without a session is found by its name, which saves a quarter of its memory.
+func (s *state) listsHold(a *acquireRecord) bool {
+	return !a.session.IsZero() || (a.mode != command.Exclusive && s.indexesOwner(a))
+}
+
+// indexesOwner reports whether a new wait, or a listed hold, gets rows in the owners table.
 func (s *state) indexesOwner(a *acquireRecord) bool {
 	return a.named() || (a.owner != "" && s.atLeast(versions.Retries))
 }

@@ -151,7 +151,7 @@ func (c *consistency) acquires(s *state) {
 			lock := locks[key]
 			indexed := a.named() || s.owners.Has(ownerKey{a.session, a.owner, key, id}) ||
 				(s.indexesOwner(&a) && id.Index > s.raisedAt(versions.Retries))
-			if indexed && a.stage != stageGhost {
+			if indexed && (a.stage == stageWaiting || (a.stage == stageHeld && s.listsHold(&a))) {
 				owners[ownerKey{a.session, a.owner, key, id}] = none{}
 			}
 			switch {

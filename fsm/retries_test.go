@@ -102,6 +102,19 @@ func TestOwnerFindsItsAttemptAmongManyOthers(t *testing.T) {
 	}
 }
 
+func TestExclusiveHoldWithoutSessionNeedsNoOwnerRow(t *testing.T) {
+	l := atVersion(t, NewestVersion)
+	first := l.acquireID(ownedAcquire("first", "a"))
+	second := l.acquireID(ownedAcquire("second", "a", "b"))
+	l.must(command.HoldRelease{Name: "a", Hold: command.HoldRef{Waiter: first}})
+	if got := l.acquireID(ownedAcquire("second", "b", "a")); got != second {
+		t.Errorf("the retry got %s, want %s", got, second)
+	}
+	if rows := l.m.state.owners.Len(); rows != 0 {
+		t.Errorf("the owners table has %d rows", rows)
+	}
+}
+
 func TestOwnerDoesNotContinueAnEndedOrForeignAcquire(t *testing.T) {
 	l := atVersion(t, NewestVersion)
 	inSession, delayed := hold(l.credentials(600_000), "session"), ownedAcquire("a", "reserved")
