@@ -39,6 +39,7 @@ func (a *Acquisition) wait(
 	name, deadline := a.Op.Names[0], time.Now().Add(milliseconds(a.Op.WaitMilliseconds))
 	for {
 		if a.isRetriedByOwner() && client.Gone() {
+			a.ticket.End()
 			return errGone() // a retry may already have taken and released the lock
 		}
 		// A disconnect must not interrupt this, because cancelling needs the waiter's ID.
@@ -64,7 +65,7 @@ func (a *Acquisition) wait(
 			return errWaitEnded(name)
 		}
 		a.Op.WaitMilliseconds = leftMs
-		a.ticket.reserveWaiter()
+		a.ticket = a.caller.Account.reserveWaiter()
 	}
 }
 

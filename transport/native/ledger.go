@@ -132,17 +132,17 @@ func (t *Ticket) settle(reply command.Reply) {
 	}
 }
 
-// reserveWaiter reopens a settled ticket for a request that queues again. The new waiter replaces
-// one that has ended, so the quota is not checked.
-func (t *Ticket) reserveWaiter() {
-	if t == nil {
-		return
+// reserveWaiter returns a ticket for a request that queues again. The new waiter replaces one that
+// has ended, so the quota is not checked.
+func (a *Account) reserveWaiter() *Ticket {
+	if !a.HasQuota() {
+		return nil
 	}
-	l := t.owner.ledger
+	t, l := &Ticket{owner: a.usage, demand: tally{waiters: 1}}, a.usage.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t.demand = tally{waiters: 1}
 	l.begin(t.owner, t.demand)
+	return t
 }
 
 // update records that a session, hold or wait has changed its kind or ended. mu must be held.

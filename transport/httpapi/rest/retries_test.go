@@ -50,6 +50,7 @@ type retryTest struct {
 	healthy, lagging *native.Service
 	apis             map[*native.Service]*API
 	session, rival   answered
+	user             string // of later requests, and also its password
 }
 
 func runRetryTest(t *testing.T, name string, version uint32, test func(*retryTest)) {
@@ -85,6 +86,9 @@ func (r *retryTest) send(to *native.Service, path, fields string) sentRequest {
 	request.Header.Set("Content-Type", "application/json")
 	if strings.Contains(fields, "$session") {
 		request.Header.Set(SecretHeader, r.session.text("secret"))
+	}
+	if r.user != "" {
+		request.SetBasicAuth(r.user, r.user)
 	}
 	sent := sentRequest{make(chan answered, 1), func() { cancel(); synctest.Wait() }}
 	go func() {
@@ -250,6 +254,25 @@ func TestAttemptQueuesAgainWhenTheOtherDisconnects(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestRetryThatQueuesAgainCountsTowardTheQuota(t *testing.T) {
+	runRetryTest(t, "owner", fsm.NewestVersion, func(r *retryTest) {
+		r.user = "few"
+		r.healthy.SetUsers([]native.User{
+			{Name: r.user, Passwords: []string{r.user}, Quota: native.Quota{Waiters: 1}},
+		})
+		first := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
+		retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
+		r.advanceTime(1) // a request at the quota is delayed
+		first.disconnect()
+		other := r.send(r.healthy, acquireJob, `"ttl_ms":9000,"wait_ms":9000`)
+		r.advanceTime(1)
+		r.expectStatus(other, 429)
+		retry.disconnect()
+		r.send(r.healthy, acquireJob, `"ttl_ms":9000,"wait_ms":9000`)
+		r.expectJob("held", 1)
+	})
 }
 
 // sessionEndNode reports a cancelled wait as if the session of its node had ended. The test node
