@@ -5,9 +5,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/coordd/coordd/internal/testkit/plant"
 	"github.com/coordd/coordd/test/jepsen-lite/check"
 	"github.com/coordd/coordd/test/jepsen-lite/commandline"
 	"github.com/coordd/coordd/test/jepsen-lite/internal/retries"
@@ -22,6 +24,7 @@ func retriesCommand(ctx context.Context, arguments []string) (check.Verdict, err
 	set.IntVar(&plan.Cycles, "cycles", 1, "how often each fault is injected")
 	set.Uint64Var(&plan.Seed, "seed", 1, "draws the order and lengths of faults, and the timeouts")
 	set.StringVar(&plan.Coordd, "coordd", "", "the nodes' program (default: build the checkout)")
+	bugs := set.Bool("bugs", false, "instead, plant bugs in the nodes and require that each is found")
 	if err := commandline.Parse(set, arguments); err != nil {
 		return "", err
 	}
@@ -32,11 +35,17 @@ func retriesCommand(ctx context.Context, arguments []string) (check.Verdict, err
 	if plan.Cycles < 1 {
 		return "", fmt.Errorf("--cycles must be at least 1; %w", errUsage)
 	}
+	if *bugs && plan.Coordd != "" {
+		return "", fmt.Errorf("--bugs builds its own nodes, so omit --coordd; %w", errUsage)
+	}
 	shop, err := openCheckout(ctx, plan.Coordd)
 	if err != nil {
 		return "", err
 	}
 	defer shop.close()
+	if *bugs {
+		return findRetryBugs(ctx, shop, plan)
+	}
 	if err := shop.build(ctx, run.Plan{}); err != nil {
 		return "", err
 	}
@@ -51,4 +60,37 @@ func retriesCommand(ctx context.Context, arguments []string) (check.Verdict, err
 		fmt.Println("the nodes' logs and data are in", plan.Folder)
 	}
 	return results.Verdict(), err
+}
+
+// findRetryBugs runs the plan once for each planted bug. It is valid if all of them are found.
+func findRetryBugs(ctx context.Context, shop *workshop, plan retries.Plan) (check.Verdict, error) {
+	combination, err := retries.CombineBugs(shop.repository, shop.folder)
+	if err != nil {
+		return "", err
+	}
+	plan.Coordd = filepath.Join(shop.folder, "coordd")
+	err = shop.goBuild(ctx, "./cmd/coordd", plan.Coordd, []string{"-overlay", combination.Overlay})
+	if err != nil {
+		return "", err
+	}
+	verdict := check.Valid
+	for _, bug := range retries.Bugs {
+		if plan.Folder, err = os.MkdirTemp(shop.folder, bug.Name); err != nil {
+			return verdict, err
+		}
+		if err := os.Setenv(plant.Variable, bug.Name); err != nil { // the nodes inherit it
+			return verdict, err
+		}
+		results, err := retries.Run(ctx, plan, os.Stdout)
+		if err != nil {
+			return verdict, fmt.Errorf("%s: %w", bug.Name, err)
+		}
+		if unharmed := bug.ListUnharmedKinds(results); len(unharmed) > 0 {
+			fmt.Printf("MISSED %s: no lock was lost by %s\n", bug.Name, strings.Join(unharmed, ", "))
+			verdict = check.Invalid
+		} else {
+			fmt.Println("found", bug.Name)
+		}
+	}
+	return verdict, nil
 }
