@@ -18,6 +18,10 @@ type cancellation struct {
 	announced   bool
 }
 
+// waitHasBegun reports whether the command has exited after the signal and left other processes.
+// Until then the job may go on, because a command can survive SIGTERM. c may be nil.
+func (c *cancellation) waitHasBegun() bool { return c != nil && c.killAt != 0 }
+
 // duplicateWindow is the time in which a repeated SIGTERM counts as the same request. timeout(1)
 // signals its child and then its process group, so the front can receive one request twice.
 const duplicateWindow = 100 * time.Millisecond
@@ -48,7 +52,7 @@ func (w *watch) forwardSignal(signal syscall.Signal) {
 // It returns errStopTimeout once that wait is over.
 func (w *watch) awaitRemaining(now time.Duration) error {
 	c, limit := w.cancelled, max(w.job.StopTimeout, w.job.Schedule.Grace)
-	if c.killAt == 0 {
+	if !c.waitHasBegun() {
 		c.killAt = now + limit
 		w.send(syscall.SIGCONT) // a stopped process cannot handle its SIGTERM
 	}

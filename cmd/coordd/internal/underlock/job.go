@@ -42,7 +42,7 @@ type LostError struct {
 	Spare   time.Duration // from the end of the last process to the deadline; negative if late
 	Deaf    bool          // part of what ran could not be ended, and has ended by itself
 
-	Cancelled bool // SIGTERM was forwarded, so the command must not be restarted
+	Cancelled bool // the command had already exited after SIGTERM, so it must not be restarted
 }
 
 // Error implements error.

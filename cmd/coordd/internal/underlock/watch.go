@@ -148,7 +148,7 @@ func (w *watch) end(because error, now time.Duration, urgency urgency) {
 	fmt.Fprintf(w.stderr, "coordd: %v; stopping the remaining processes\n", describe(because))
 	if w.cancelled == nil || urgency != calm {
 		w.send(syscall.SIGTERM)
-	} else if w.cancelled.killAt != 0 {
+	} else if w.cancelled.waitHasBegun() {
 		w.ending.forceAt = min(w.ending.forceAt, w.cancelled.killAt)
 	}
 	w.send(syscall.SIGCONT)
@@ -221,7 +221,7 @@ func (w *watch) obey(one word, open bool) {
 func (w *watch) outcome() (code int, err error) {
 	if w.ending != nil {
 		if lost, ok := errors.AsType[*LostError](w.ending.because); ok {
-			lost.Spare, lost.Deaf, lost.Cancelled = w.lock.Left(), w.deaf, w.cancelled != nil
+			lost.Spare, lost.Deaf, lost.Cancelled = w.lock.Left(), w.deaf, w.cancelled.waitHasBegun()
 			return 0, lost
 		}
 	}
