@@ -100,8 +100,8 @@ func (c *Client) leaveCluster() {
 			one.end(&LostError{Session: one.id, Reason: LossSessionEnded, Why: why})
 		case *Lease:
 			one.end(&LostError{Name: one.name, Token: one.token, Reason: "not_held", Why: why})
+			one.checkDeadlines()
 		}
-		one.checkDeadlines()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,21 +12,22 @@ import (
 // session's mutex, context and timer.
 type sessionState = lifecycle.Session[*hold]
 
-// withState is the only way to the session's state. It keeps the state and the context consistent:
-// when one of them ends, so does the other. use must not block.
+// withState is the only way to the session's state. If use ends the state, the session's context
+// ends before the mutex is released. use may end holds, but must not block or call withState.
 func (s *Session) withState(use func(*sessionState)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ctx.Err() != nil && s.state.Status() == lifecycle.Live {
-		s.state.End(statusOf(context.Cause(s.ctx)))
+	if context.Cause(s.ctx) != nil {
+		s.state.End(lifecycle.Closed) // only Client.Close ends the context before the state
 	}
 	use(s.state)
-	switch status := s.state.Status(); {
-	case status == lifecycle.Live || s.ctx.Err() != nil:
-	case status == lifecycle.TimedOut:
+	if s.state.Status() == lifecycle.Live || s.ctx.Err() != nil {
+		return
+	}
+	if s.state.Status() == lifecycle.TimedOut {
 		s.cancelContext(s.lostInTime())
-	default:
-		s.cancelContext(ErrClosed)
+	} else {
+		s.cancelContext(ErrClosed) // all other causes come through end
 	}
 }
 
@@ -42,7 +43,7 @@ func callStateNow[R any](s *Session, method func(*sessionState, time.Duration) R
 	return result
 }
 
-// statusOf returns the status of a session whose context has ended with cause.
+// statusOf returns the status of a session that ends with cause.
 func statusOf(cause error) lifecycle.Status {
 	lost, ok := errors.AsType[*LostError](cause)
 	switch {
@@ -60,7 +61,10 @@ func statusOf(cause error) lifecycle.Status {
 
 // end ends the session and its holds with a cause, unless it has ended before. It sends nothing.
 func (s *Session) end(cause error) {
-	s.withState(func(*sessionState) { s.cancelContext(cause) })
+	s.withState(func(state *sessionState) {
+		state.End(statusOf(cause))
+		s.cancelContext(cause)
+	})
 	s.checkDeadlines()
 }
 

@@ -9,7 +9,7 @@ type CloseEvent int
 const (
 	CloseCalled      CloseEvent = iota // the program has called Session.Close
 	WorkStopped                        // a Locker or Election.Run has seen all its work return
-	WorkerEnded                        // so has a pool's worker, which will not join again
+	WorkerEnded                        // a pool's worker has no running work and will not rejoin
 	WorkerFailed                       // a pool's worker is stuck or has panicked
 	ReleasedAfterEnd                   // a release has finished after the session's end
 )
@@ -30,7 +30,7 @@ func (s *Session[T]) Close(event CloseEvent, now time.Duration) (send bool) {
 		return true
 	case WorkerEnded: // a worker that timed out has already waited a TTL for the cluster
 		return s.status != TimedOut
-	case ReleasedAfterEnd:
+	case ReleasedAfterEnd: // the locks of a killed session stay reserved until its close or its TTL
 		return s.status == Killed && len(s.holds) == 0 && s.RemainingTTL(now) > 0
 	default: // WorkerFailed: its partitions must not move sooner than after a crash
 		return false
