@@ -20,7 +20,7 @@ func heldUpReply() command.Reply {
 // that was granted after a log index. It compares the states before and after the whole command, so
 // what the command has granted itself does not count.
 func (s *state) freesNewerHold(index uint64) bool {
-	lastToken := command.Token(s.tokenBase + index)
+	lastToken := s.lastTokenAt(index)
 	var deleted []uint64
 	survives := map[uint64]bool{} // has the ID of each changed collection that had not expired
 	names, _ := netChanges(s.names)

@@ -76,7 +76,7 @@ func TestHeldUpCommandFreesNoNewerHold(t *testing.T) {
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			l := raised(t)
-			l.m.state.tokenBase = 1000
+			l.must(command.RaiseTokens{Above: 1000})
 			l.must(l.transactionOf(c.before))
 			index := l.index
 			l.must(l.transactionOf(c.meanwhile))
@@ -85,6 +85,31 @@ func TestHeldUpCommandFreesNoNewerHold(t *testing.T) {
 				t.Errorf("undone: %t, want %t", undone, c.undone)
 			}
 		})
+	}
+}
+
+func TestHeldUpCommandAcrossTokenRaises(t *testing.T) {
+	for _, raises := range []int{1, 2, maxTokenBases - 1, maxTokenBases, 10 * maxTokenBases} {
+		l := raised(t)
+		raise := func() command.Op { return command.RaiseTokens{Above: l.m.LastToken() + 1e6} }
+		l.must(raise())
+		l.must(l.transactionOf("SET old me; HSET hash old 1"))
+		index := l.index
+		l.must(raise(), l.transactionOf("SET new me; HSET hash new 1"))
+		for range raises - 1 {
+			l.must(raise())
+		}
+		l.must(l.redisOp("SET newest me"))
+		l.mustRestore()
+		forgotten := raises >= maxTokenBases // the old holds then count as new
+		for line, want := range map[string]bool{
+			"DEL old": forgotten, "HDEL hash old": forgotten,
+			"DEL new": true, "HDEL hash new": true, "DEL newest": true,
+		} {
+			if undone := l.undoesHeldUp(l.redisOp(line), index); undone != want {
+				t.Errorf("%s after %d raises: undone is %t, want %t", line, raises, undone, want)
+			}
+		}
 	}
 }
 

@@ -1,9 +1,38 @@
 package fsm
 
-import "github.com/coordd/coordd/fsm/command"
+import (
+	"cmp"
+
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/canonical"
+	"github.com/coordd/coordd/fsm/internal/table"
+)
 
 // maxRaisedToken is the largest token floor plus its margin.
 const maxRaisedToken = 1<<52 + 1_000_000
+
+// maxTokenBases is how many raises the state records. It is part of machine version 14.
+const maxTokenBases = 64
+
+// newTokenBaseTable maps the log index of each recent raise to the token base that it has set.
+func newTokenBaseTable(j *table.Journal) *table.Map[uint64, uint64] {
+	return table.NewMap(j, 56, cmp.Compare[uint64], func(c *canonical.Coder, index, base *uint64) {
+		c.Uint(index)
+		c.Uint(base)
+	})
+}
+
+// lastTokenAt returns what LastToken was after the entry at index. The result is too low if the
+// preceding raise is no longer recorded, so the tokens of later entries always exceed it.
+func (s *state) lastTokenAt(index uint64) command.Token {
+	last := index
+	for raisedAt, base := range s.tokenBases.All {
+		if raisedAt <= index {
+			last = base + index
+		}
+	}
+	return command.Token(last)
+}
 
 // LastToken returns a number that no granted token exceeds, and that all new tokens will exceed. It
 // equals AppliedIndex unless the tokens were raised.
@@ -28,6 +57,11 @@ func (e *effects) raiseTokens(op command.RaiseTokens) command.Reply {
 func (m *machine) applyTokenRaise() {
 	if s := m.state; m.entry.raiseAbove > s.token() {
 		s.tokenBase = uint64(m.entry.raiseAbove) - s.index
+		s.tokenBases.Put(s.index, s.tokenBase)
+		if s.tokenBases.Len() > maxTokenBases {
+			oldest, _, _ := s.tokenBases.First()
+			s.tokenBases.Remove(oldest)
+		}
 	}
 }
 
