@@ -14,6 +14,9 @@ const DefaultWriteLimit = 2 * time.Second
 // all disks of a cluster stall together, as virtual ones do, its end would cost that majority.
 const FollowerWriteLimit = 10 * time.Second
 
+// watchStep is the longest single wait for a slow write.
+const watchStep = 250 * time.Millisecond
+
 // watchdog notices writes that take long. After the patience it says that the disk stalls, so that
 // a leader can let another lead; after the limit, or when a write fails, it calls its alarm, once.
 type watchdog struct {
@@ -22,6 +25,8 @@ type watchdog struct {
 	once  sync.Once
 	alarm func(error)
 
+	endedWithin func(<-chan struct{}, time.Duration) bool // tests replace it to simulate a pause
+
 	patience atomic.Int64
 	advanced atomic.Pointer[time.Time] // when the current write began or last made progress
 	stalls   atomic.Pointer[func()]    // told when a stall begins, and when it ends
@@ -29,7 +34,7 @@ type watchdog struct {
 }
 
 func newWatchdog(alarm func(error)) *watchdog {
-	w := &watchdog{alarm: alarm}
+	w := &watchdog{alarm: alarm, endedWithin: endedWithin}
 	w.limit.Store(int64(DefaultWriteLimit))
 	return w
 }
@@ -91,7 +96,7 @@ func (w *watchdog) guard(what string, write func() error) error {
 	}
 	began, ended := time.Now(), make(chan struct{})
 	w.advanced.Store(&began)
-	timer := time.AfterFunc(first, func() { w.endure(what, began, limit, ended) })
+	timer := time.AfterFunc(first, func() { w.endure(what, first, limit, ended) })
 	err := write()
 	w.advanced.Store(nil)
 	if wrote := w.wrote.Load(); wrote != nil {
@@ -102,12 +107,21 @@ func (w *watchdog) guard(what string, write func() error) error {
 	return err
 }
 
-// endure follows a write that has taken so long already, until it ends or goes beyond its limit.
-func (w *watchdog) endure(
-	what string, began time.Time, limit time.Duration, ended <-chan struct{},
-) {
-	for !w.stalled() && time.Since(began) < limit {
-		if endedWithin(ended, min(w.untilStall(), limit-time.Since(began))) {
+// endure follows a slow write until it ends or exceeds its limit. It adds up short waits instead of
+// reading the clock, so that a pause of the process does not count as a hanging disk.
+func (w *watchdog) endure(what string, waited, limit time.Duration, ended <-chan struct{}) {
+	endsBy := func(total time.Duration) bool {
+		for waited < total {
+			step := min(total-waited, watchStep)
+			if w.endedWithin(ended, step) {
+				return true
+			}
+			waited += step
+		}
+		return false
+	}
+	for !w.stalled() && waited < limit {
+		if endsBy(min(waited+w.untilStall(), limit)) {
 			return
 		}
 	}
@@ -115,14 +129,13 @@ func (w *watchdog) endure(
 		(*changed)()
 		defer (*changed)()
 	}
-	if waited := time.Since(began); waited < limit && endedWithin(ended, limit-waited) {
+	if endsBy(limit) {
 		return
 	}
 	if w.follows() && limit < FollowerWriteLimit {
-		if endedWithin(ended, FollowerWriteLimit-limit) {
+		if limit = FollowerWriteLimit; endsBy(limit) {
 			return
 		}
-		limit = FollowerWriteLimit
 	}
 	w.fatal(hanging(what, limit))
 }
