@@ -22,7 +22,7 @@ func ClassOf(data []byte) request.Class {
 
 func appendDelay(data []byte, d request.Delay) []byte {
 	data = binary.AppendUvarint(data, uint64(d.Sent.Clock))
-	for _, duration := range [...]time.Duration{d.Sent.Time, d.Age, d.Recovered} {
+	for _, duration := range [...]time.Duration{d.Sent.Time, d.Age, d.Queued} {
 		data = binary.AppendUvarint(data, uint64(min(max(duration.Milliseconds(), 0), maxMilliseconds)))
 	}
 	return binary.AppendUvarint(data, d.Applied)
@@ -39,7 +39,7 @@ func readDelay(data []byte) (d request.Delay, rest []byte, err error) {
 		return value
 	}
 	d.Sent.Clock = uint32(read(math.MaxUint32))
-	for _, duration := range [...]*time.Duration{&d.Sent.Time, &d.Age, &d.Recovered} {
+	for _, duration := range [...]*time.Duration{&d.Sent.Time, &d.Age, &d.Queued} {
 		*duration = time.Duration(read(maxMilliseconds)) * time.Millisecond
 	}
 	d.Applied = read(math.MaxUint64)

@@ -16,7 +16,7 @@ func TestDelaysTravelOnlyIfRequestHasOne(t *testing.T) {
 	}
 	requests[1].Delay = request.Delay{
 		Sent: request.Reading{Clock: 1 << 31, Time: 9000 * time.Hour},
-		Age:  time.Minute, Recovered: time.Millisecond, Applied: 1 << 60,
+		Age:  time.Minute, Queued: time.Millisecond, Applied: 1 << 60,
 	}
 	data := Encode(request.Commands, requests)
 	got, err := decode(data)

@@ -88,7 +88,10 @@ func (t *Tracker) MeasureDelay(arrival pause.Arrival) (d request.Delay) {
 	}
 	recoveredAt := max(arrival.At, t.pauses.ResumedAt(), t.silentUntil)
 	if began := arrival.At - arrival.Upstream; began < recoveredAt {
-		d.Age, d.Recovered, d.Applied = now-began, now-recoveredAt, t.history.appliedBy(began)
+		d.Age, d.Queued, d.Applied = now-began, now-recoveredAt, t.history.appliedBy(began)
+		if t.silentUntil <= arrival.At { // the time before a pause was an ordinary wait too
+			d.Queued = max(d.Queued, t.history.runningTime(now)-t.history.runningTime(arrival.At))
+		}
 	}
 	return d
 }
@@ -107,9 +110,8 @@ func (t *Tracker) judgeDelay(d request.Delay) (index uint64, heldUp bool) {
 	defer t.mu.Unlock()
 	arrival := now - total
 	ran := t.history.runningTime(now) - t.history.runningTime(arrival)
-	// If this process has run only since the sender recovered, both were paused, and the request has
-	// merely waited for its turn since.
-	if ran <= maxDelay || ran-d.Recovered <= tolerance {
+	// If this process has run only while the request waited for its turn, it has shared the pause.
+	if ran <= maxDelay || ran-d.Queued <= tolerance {
 		return 0, false
 	}
 	return max(d.Applied, t.history.storedAfter(arrival+tolerance-pause.Interval)), true

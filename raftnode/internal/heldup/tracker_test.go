@@ -82,6 +82,24 @@ func TestWhichRequestsAreHeldUp(t *testing.T) {
 	}
 }
 
+func TestQueueAroundPausesCountsOnlyIfLeaderRanMeanwhile(t *testing.T) {
+	for _, f := range []fault{allPaused, followerPaused, cut} {
+		for _, queue := range []time.Duration{600 * time.Millisecond, 6 * time.Second, time.Minute} {
+			p := newPair(300 * time.Millisecond)
+			arrival := pause.Arrival{At: p.now}
+			p.passTime(queue, healthy)
+			for pauses := 1; pauses <= 2; pauses++ {
+				p.passTime(1200*time.Millisecond, f)
+				p.passTime(queue, healthy)
+				_, heldUp := p.leader.judgeDelay(p.follower.MeasureDelay(arrival))
+				if heldUp != (f != allPaused) {
+					t.Errorf("fault %d, %d times, queue of %v: held up is %t", f, pauses, queue, heldUp)
+				}
+			}
+		}
+	}
+}
+
 func TestRareProbesAreNoLossOfContact(t *testing.T) {
 	p := newPair(2 * time.Second)
 	arrival := pause.Arrival{At: p.now}

@@ -17,8 +17,8 @@ type Delay struct {
 	// Age is the time from the request's arrival to that start. It is 0, like the fields below,
 	// unless the request has waited through a pause or through a loss of contact with the leader.
 	Age time.Duration
-	// Recovered is the part of Age that followed the last such interruption.
-	Recovered time.Duration
+	// Queued is the part of Age in which the sender is known to have run and to have had a leader.
+	Queued time.Duration
 	// Applied is a log index that the sender had applied at the arrival, or 0.
 	Applied uint64
 }
