@@ -6,6 +6,6 @@
 // token, and a rival must be refused. TTLs are longer than a round, so no hold may expire.
 //
 // The clients avoid the cases that docs/guarantees.md excludes. They connect directly to the nodes,
-// so nothing is delayed before a node. A Redis client locks again no sooner than [relockDelay] after
-// an unanswered unlock, and never recovers a hold with FENCE. Orphans of late acquires are ignored.
+// so nothing is delayed before a node. A Redis client waits for [relockDelay] after an unanswered
+// unlock, and never recovers a hold with FENCE. Orphans of late acquires are ignored.
 package retries
