@@ -1,7 +1,9 @@
 package recipes
 
 import (
+	"bytes"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/coordd/coordd/internal/testkit/pages"
@@ -42,6 +44,30 @@ func TestAsyncioRecipeSurvivesCancellation(t *testing.T) {
 	shell := runSection(t, readSection(t, morePage, asyncioHeading))
 	typeAll(t, shell, pages.WriteFile(0, "cancel.py", cancelTasks),
 		pages.Command{Text: "venv/bin/python cancel.py"})
+}
+
+// A node that stops closes the connection without running the command that is on its way.
+func TestAsyncioRecipeRepeatsItsRelease(t *testing.T) {
+	requireProgram(t, "python3", "python3-venv")
+	setUpFencedWrites(t)
+	var dropped atomic.Bool
+	coorddLink.Intercept(func(data []byte) {
+		if bytes.Contains(data, []byte("EVALSHA")) && !dropped.Swap(true) {
+			coorddLink.Cut()
+			coorddLink.Mend()
+		}
+	})
+	defer coorddLink.Intercept(nil)
+	runSection(t, readSection(t, morePage, asyncioHeading))
+	if !dropped.Load() {
+		t.Error("the program sent no release")
+	}
+	_, session := newSession(t)
+	held, err := session.TryLock(t.Context(), lockName)
+	if err != nil {
+		t.Fatalf("the program left its lock: %v", err)
+	}
+	must(held.Release(t.Context()))
 }
 
 // The next user of a pooled connection must not commit the write of a request that has failed.
