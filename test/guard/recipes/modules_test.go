@@ -100,7 +100,7 @@ func TestGoDocPrograms(t *testing.T) {
 }
 
 func TestDependencyConflictRemedies(t *testing.T) {
-	blocks, err := pages.ReadBlocks(filepath.Join(sourceRoot, "docs", "client.md"))
+	blocks, err := pages.ReadBlocks(filepath.Join(sourceRoot, "docs", "operations", "troubleshoot.md"))
 	must(err)
 	var remedies [][]string
 	for _, block := range blocks {
