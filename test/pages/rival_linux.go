@@ -62,7 +62,12 @@ func readGrants(dir string, commands int) (takers []bool, rivals map[string]stri
 	return takers, rivals, nil
 }
 
-// readLocks returns the tokens of those locks that are held, and their total number of waiters.
+// shortWaitMs is the longest wait that is left to time out, which shows what its example does after
+// a refusal. An example with a longer wait is ended with a signal.
+const shortWaitMs = 25_000
+
+// readLocks returns the tokens of those locks that are held, and their total number of waits that
+// are longer than shortWaitMs.
 func readLocks(names []string) (tokens map[string]string, queued int, err error) {
 	tokens = map[string]string{}
 	for _, name := range names {
@@ -72,7 +77,10 @@ func readLocks(names []string) (tokens map[string]string, queued int, err error)
 		}
 		var lock struct {
 			State, Token string
-			Queued       int
+			Waiters      []struct {
+				Since    int64 `json:"since_ms"`
+				Deadline int64 `json:"deadline_ms"`
+			}
 		}
 		err = errors.Join(json.NewDecoder(response.Body).Decode(&lock), response.Body.Close())
 		if err != nil {
@@ -81,7 +89,11 @@ func readLocks(names []string) (tokens map[string]string, queued int, err error)
 		if lock.State == "held" {
 			tokens[name] = lock.Token
 		}
-		queued += lock.Queued
+		for _, waiter := range lock.Waiters {
+			if waiter.Deadline-waiter.Since > shortWaitMs {
+				queued++
+			}
+		}
 	}
 	return tokens, queued, nil
 }
@@ -134,7 +146,8 @@ func runBesideRival(
 			return append(wrong, fmt.Errorf("line %d: %s\nchanged a rival's locks from %v to %v",
 				command.Line, command.Text, held, tokens)), nil
 		}
-		if takers[i] && command.Succeeded(output, status) {
+		// A script that ignores a refusal prints null where its page shows a token.
+		if takers[i] && command.Succeeded(strings.ReplaceAll(output, "null", "0"), status) {
 			wrong = append(wrong, fmt.Errorf("line %d: %s\nwent on while a rival held its lock:\n%s",
 				command.Line, command.Text, output))
 		}
