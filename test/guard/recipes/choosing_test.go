@@ -253,6 +253,28 @@ func TestWorkerPoolHasOneWriterPerKey(t *testing.T) {
 	if items := number(t, db, "SELECT items FROM carts"); items != 2 {
 		t.Errorf("%d writes counted, want 2", items)
 	}
+
+	// The example stops at a worker whose rival owns the cart.
+	worker, err = pool.Join(ctx, client.WorkerConfig{ID: "carts-2"}, nil)
+	must(err)
+	t.Cleanup(func() { _ = worker.Close(context.WithoutCancel(ctx)) })
+	cart := findKeyOfRival(worker, successor)
+	if err := add(cart); !errors.As(err, &notOwner) {
+		t.Errorf("adding to a rival's cart: %v, want a NotOwnerError", err)
+	}
+	must(successor.Do(ctx, cart, func(context.Context, uint64) error { return nil }))
+}
+
+// findKeyOfRival waits until two workers have 8 partitions each, and returns a key of the rival.
+func findKeyOfRival(worker, rival *client.Worker) string {
+	for len(worker.Owned()) != 8 || len(rival.Owned()) != 8 {
+		time.Sleep(10 * time.Millisecond)
+	}
+	key := "cart"
+	for rival.Owned()[rival.Partition(key)] == 0 {
+		key += "s"
+	}
+	return key
 }
 
 // docs/choosing.md recommends twice the longest hold as the TTL of a lock that is not renewed.
