@@ -19,6 +19,8 @@ import (
 	"github.com/coordd/coordd/transport/resp"
 )
 
+const password = "test"
+
 // setup describes a cluster and its clients.
 type setup struct {
 	nodes           int
@@ -27,11 +29,13 @@ type setup struct {
 	clients         int
 	names           int // of each job
 	deadline        time.Duration
+	maxConnections  int // the quota of the clients' user; 0 means none
 }
 
 type cluster struct {
 	setup
 	servers  []*resp.Server
+	dialed   []*client.Client
 	sessions []*client.Session
 	serial   atomic.Int64
 }
@@ -71,18 +75,19 @@ func startCluster(t *testing.T, s setup) *cluster {
 	})
 	leader, network := nodes.AwaitLeader(-1), &clientNetwork{Network: nodes.Network}
 	for i := range s.nodes {
-		c.servers = append(c.servers, serveNode(t, nodes.Node(i), network, host(i)))
+		c.servers = append(c.servers, s.serveNode(t, nodes.Node(i), network, host(i)))
 	}
 	for range s.clients {
 		one, err := client.Dial(t.Context(), client.Options{
 			Endpoints: []string{host(leader) + ":7379"},
+			Password:  password,
 			Dialer:    network.dial,
 			Clock:     func() time.Duration { return time.Since(began) },
 		})
 		check(t, err)
 		session, err := one.OpenSession(t.Context(), client.SessionOptions{})
 		check(t, err)
-		c.sessions = append(c.sessions, session)
+		c.dialed, c.sessions = append(c.dialed, one), append(c.sessions, session)
 		t.Cleanup(func() {
 			if cause := context.Cause(session.Context()); cause != nil {
 				t.Errorf("a session was lost: %v", cause)
@@ -100,11 +105,13 @@ func startCluster(t *testing.T, s setup) *cluster {
 	return c
 }
 
-func serveNode(
+func (s setup) serveNode(
 	t *testing.T, node *raftnode.Node, network *clientNetwork, host string,
 ) *resp.Server {
+	user := resp.User{Name: "default", Passwords: []string{password}}
+	user.Quota.Connections = s.maxConnections
 	server, err := resp.NewServer(
-		resp.Config{Node: node, Logger: slog.New(slog.DiscardHandler)})
+		resp.Config{Node: node, Users: []resp.User{user}, Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
 	listener, err := network.Host(host).Listen(host + ":7379")
 	check(t, err)

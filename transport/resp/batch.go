@@ -98,7 +98,7 @@ func (c *connection) carryOut() {
 		defer c.releaseBatchPermit()
 	}
 	c.batch = batch{}
-	load := c.beginLoad(ops)
+	load := c.beginLoad(slots, ops)
 	defer c.endLoad(load)
 	answers := c.newReplyWriter(slots, load)
 	var failure error

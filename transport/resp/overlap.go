@@ -92,7 +92,7 @@ func (c *connection) startConcurrent() {
 		requests = append(requests, b.slots[i].request...)
 		b.slots[i].request = requests[from:]
 	}
-	load := c.beginLoad(b.ops)
+	load := c.beginLoad(b.slots, b.ops)
 	cb := &concurrentBatch{
 		writer: c.newReplyWriter(b.slots, load), slots: b.slots,
 		bytes: b.bytes, done: make(chan struct{}), failure: errNoResult,

@@ -43,13 +43,17 @@ func (c *connection) readRequests() (err error) {
 }
 
 // beginLoad is called when a batch starts to run. Its result must be passed to endLoad.
-func (c *connection) beginLoad(ops []command.Op) (load batchLoad) {
+func (c *connection) beginLoad(slots []slot, ops []command.Op) (load batchLoad) {
 	if !c.overload.wanted || c.protocol != wire.RESP3 {
 		load.others = int64(len(ops))
 		c.server.overload.AddOthers(load.others)
 		return load
 	}
-	for _, op := range ops {
+	for i := range slots {
+		op := slots[i].source
+		if op == nil {
+			continue
+		}
 		if numbered, ok := op.(command.Numbered); ok {
 			op = numbered.Op
 		}
@@ -61,9 +65,19 @@ func (c *connection) beginLoad(ops []command.Op) (load batchLoad) {
 			load.own.Acquires++
 		}
 		load.own.Work += int64(max(1, len(acquire.Names)))
+		c.overload.client.ObserveRequest(len(slots[i].request), ok || endsAcquire(op))
 	}
 	load.heavy = c.server.overload.Begin(&c.overload.client, load.own)
 	return load
+}
+
+// endsAcquire reports whether op is a release or a cancel.
+func endsAcquire(op command.Op) bool {
+	if guarded, ok := op.(command.UnlessStale); ok {
+		op = guarded.Op
+	}
+	kind := op.Kind()
+	return kind == command.KindHoldRelease || kind == command.KindHoldCancel
 }
 
 func (c *connection) endLoad(load batchLoad) {

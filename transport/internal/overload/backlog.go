@@ -12,9 +12,11 @@ const (
 	maxWork = 1700
 	// drainedWork does not fill one entry. Falling below it ends a node's backlog.
 	drainedWork = maxWork / 4
-	// largeReadBytes is half of what a connection reads at once. A connection that keeps up with its
-	// client also has smaller reads.
-	largeReadBytes = 32 << 10
+	// fullReadBytes is what a connection reads at once. A smaller read has left nothing behind, and
+	// may hold only what arrived during one slow commit.
+	fullReadBytes = 64 << 10
+	// recentBytes is how much of a connection's latest requests shows what its queue consists of.
+	recentBytes = 4 * fullReadBytes
 	// maxReadWait is the longest read that counts. After a longer one, the node was idle.
 	maxReadWait = 10 * time.Millisecond
 
@@ -51,14 +53,32 @@ type Client struct {
 	acquires   atomic.Int64
 	queue      streak
 	backlogged time.Time // when it last had a backlog
+	// The sizes of recent requests; see ObserveRequest.
+	lockBytes, otherBytes int
+}
+
+// ObserveRequest records the size of a request. lock says that it is an acquire, a release or a
+// cancel, which are the requests that the signal reduces.
+func (c *Client) ObserveRequest(bytes int, lock bool) {
+	if lock {
+		c.lockBytes += bytes
+	} else {
+		c.otherBytes += bytes
+	}
+	if c.lockBytes+c.otherBytes > 2*recentBytes {
+		c.lockBytes, c.otherBytes = c.lockBytes/2, c.otherBytes/2
+	}
 }
 
 // ObserveRead records how many bytes of requests a read has found, and when it began and ended.
 func (c *Client) ObserveRead(bytes int, began, now time.Time) {
-	if c.queue.observe(bytes >= largeReadBytes && now.Sub(began) < maxReadWait, now) {
+	if c.queue.observe(bytes >= fullReadBytes && now.Sub(began) < maxReadWait, now) {
 		c.backlogged = now
 	}
 }
 
-// Backlogged reports whether the client has recently kept sending faster than the node reads.
-func (c *Client) Backlogged() bool { return time.Since(c.backlogged) < backlogMemory }
+// Backlogged reports whether the client has recently kept sending faster than the node reads, and
+// mostly lock requests. In a queue of other commands, the signal would only make acquires fail.
+func (c *Client) Backlogged() bool {
+	return c.lockBytes >= c.otherBytes && time.Since(c.backlogged) < backlogMemory
+}

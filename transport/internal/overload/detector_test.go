@@ -84,7 +84,7 @@ func TestBacklogIsAQueueThatLasts(t *testing.T) {
 }
 
 func TestBacklogOfAConnection(t *testing.T) {
-	const large = largeReadBytes
+	const large = fullReadBytes
 	for name, test := range map[string]struct {
 		reads       []int
 		pause, wait time.Duration // before and in each read
@@ -110,6 +110,23 @@ func TestBacklogOfAConnection(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBacklogOfAConnectionFollowsItsRecentRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := Client{backlogged: time.Now()}
+		for _, phase := range []struct{ lockPercent, bytes int }{
+			{0, 100 * recentBytes}, {100, 2 * recentBytes}, {45, 8 * recentBytes}, {55, 8 * recentBytes},
+		} {
+			for range phase.bytes / 100 {
+				c.ObserveRequest(phase.lockPercent, true)
+				c.ObserveRequest(100-phase.lockPercent, false)
+			}
+			if want := phase.lockPercent > 50; c.Backlogged() != want {
+				t.Errorf("%d%% lock requests: got %t, want %t", phase.lockPercent, !want, want)
+			}
+		}
+	})
 }
 
 func TestLightClientIsNotSignaled(t *testing.T) {

@@ -1,0 +1,52 @@
+package overload
+
+import (
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestLargeReadsAloneCauseNoSignal(t *testing.T) {
+	for name, test := range map[string]struct {
+		writers, maxConnections int
+		jobsPerSecond           float64
+	}{
+		"other commands fill the connection": {writers: 300, jobsPerSecond: 100},
+		"a quota keeps batches sequential":   {maxConnections: 100, jobsPerSecond: 750},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				s := bottlenecks["slow syncs and one client"].setup
+				s.maxConnections = test.maxConnections
+				c := startCluster(t, s)
+				const span = 4 * time.Second
+				var writers sync.WaitGroup
+				for i := range test.writers {
+					writers.Go(func() { c.writeKey(t, strconv.Itoa(i), span) })
+					time.Sleep(time.Millisecond)
+				}
+				jobs := c.offerJobs(test.jobsPerSecond, span)
+				writers.Wait()
+				if jobs.Wait(); jobs.failed.Load() > 0 || c.countSignals() > 0 {
+					t.Errorf("%d failed jobs and %d signals, want none",
+						jobs.failed.Load(), c.countSignals())
+				}
+			})
+		})
+	}
+}
+
+// writeKey keeps setting a key through the first client for a time.
+func (c *cluster) writeKey(t *testing.T, key string, span time.Duration) {
+	value := strings.Repeat("v", 1000)
+	for end := time.Now().Add(span); time.Now().Before(end); {
+		if _, err := c.dialed[0].Do(t.Context(), "SET", key, value); err != nil {
+			t.Error(err)
+			return
+		}
+	}
+}
