@@ -32,7 +32,6 @@ var project = policy{
 		"transport/peer.RaftConfig.AskLog":        "a follower detects a leader with another history",
 
 		"raftnode/recovery.IsInitialState": "a node must know that its first snapshot replaces no entry",
-		"transport.(*EventLog).StartAfter": "position 0-0 must work in a log that starts at the clock",
 
 		"fsm.(*Machine).LastToken":                 "nodes and recoveries need the token after a raise",
 		"fsm.Trace.TokenBase":                      "internal/inspection needs the token of an entry",
@@ -46,6 +45,8 @@ var project = policy{
 		"fsm/command.HoldAbandon":      "it is an op of machine version 14",
 		"fsm/command.HoldAcquireOwned": "it is an op of machine version 14",
 		"fsm/command.UnlessStale":      "it is an op of machine version 14",
+
+		"transport/native.(*Service).AreAllNodesUpgraded": "an older node may cancel a shared wait",
 
 		"transport/native.Caller.RetriesByOwner":      "owners identify retries only over HTTP",
 		"transport/native.(*Service).ProtectsRetries": "the HTTP API has a fallback for older versions",
