@@ -76,7 +76,10 @@ type overlay struct {
 // swap hides today's files of a folder that match a pattern, and adds files of the release.
 func (o overlay) swap(folder, pattern string, files []string) {
 	for _, file := range glob(o.today, folder, pattern) {
-		o.Replace[file] = ""
+		// These files add methods for tests, whose use publicTests cannot see without types.
+		if !strings.HasPrefix(filepath.Base(file), "export_") {
+			o.Replace[file] = ""
+		}
 	}
 	for _, file := range files {
 		o.Replace[filepath.Join(o.today, folder, filepath.Base(file))] = file
