@@ -34,6 +34,7 @@ type setup struct {
 
 type cluster struct {
 	setup
+	raft     *clustertest.Cluster
 	servers  []*resp.Server
 	dialed   []*client.Client
 	sessions []*client.Session
@@ -73,6 +74,7 @@ func startCluster(t *testing.T, s setup) *cluster {
 			}
 		},
 	})
+	c.raft = nodes
 	leader, network := nodes.AwaitLeader(-1), &clientNetwork{Network: nodes.Network}
 	for i := range s.nodes {
 		c.servers = append(c.servers, s.serveNode(t, nodes.Node(i), network, host(i)))
@@ -131,6 +133,14 @@ func (c *cluster) countSignals() (sum int64) {
 type jobs struct {
 	sync.WaitGroup
 	done, failed atomic.Int64
+}
+
+// wantNoOverload waits for the jobs, and checks that none failed and that no node has signaled.
+func (c *cluster) wantNoOverload(t *testing.T, offered *jobs) {
+	t.Helper()
+	if offered.Wait(); offered.failed.Load() > 0 || c.countSignals() > 0 {
+		t.Errorf("%d failed jobs and %d signals, want none", offered.failed.Load(), c.countSignals())
+	}
 }
 
 func (c *cluster) runJob(session *client.Session, results *jobs) {

@@ -13,15 +13,21 @@ func TestLargeReadsAloneCauseNoSignal(t *testing.T) {
 	for name, test := range map[string]struct {
 		writers, maxConnections int
 		jobsPerSecond           float64
+		deadline                time.Duration
 	}{
-		"other commands fill the connection": {writers: 300, jobsPerSecond: 100},
-		"a quota keeps batches sequential":   {maxConnections: 100, jobsPerSecond: 750},
+		"other commands fill the connection":  {writers: 300, jobsPerSecond: 100},
+		"a quota keeps batches sequential":    {maxConnections: 100, jobsPerSecond: 750},
+		"one writer keeps batches sequential": {writers: 1, jobsPerSecond: 800},
+		"a connection is nearly full": {
+			writers: 1, jobsPerSecond: 1000, deadline: 3 * time.Second,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				s := bottlenecks["slow syncs and one client"].setup
 				s.maxConnections = test.maxConnections
+				s.deadline = max(s.deadline, test.deadline)
 				c := startCluster(t, s)
 				const span = 4 * time.Second
 				var writers sync.WaitGroup
@@ -31,10 +37,7 @@ func TestLargeReadsAloneCauseNoSignal(t *testing.T) {
 				}
 				jobs := c.offerJobs(test.jobsPerSecond, span)
 				writers.Wait()
-				if jobs.Wait(); jobs.failed.Load() > 0 || c.countSignals() > 0 {
-					t.Errorf("%d failed jobs and %d signals, want none",
-						jobs.failed.Load(), c.countSignals())
-				}
+				c.wantNoOverload(t, jobs)
 			})
 		})
 	}

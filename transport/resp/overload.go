@@ -37,7 +37,7 @@ func (c *connection) readRequests() (err error) {
 	}
 	// fill also returns without a read, when a batch has finished.
 	if found := c.requests.Buffered(); !began.IsZero() && (readAhead || found > before) {
-		c.overload.client.ObserveRead(found, began, time.Now())
+		c.server.overload.ObserveRead(&c.overload.client, found, began, time.Now())
 	}
 	return err
 }
@@ -65,19 +65,23 @@ func (c *connection) beginLoad(slots []slot, ops []command.Op) (load batchLoad) 
 			load.own.Acquires++
 		}
 		load.own.Work += int64(max(1, len(acquire.Names)))
-		c.overload.client.ObserveRequest(len(slots[i].request), ok || endsAcquire(op))
+		kind := unguardedKind(op)
+		if kind == command.KindHoldCancel {
+			c.overload.client.ObserveCancel()
+		}
+		c.overload.client.ObserveRequest(len(slots[i].request),
+			ok || kind == command.KindHoldRelease || kind == command.KindHoldCancel)
 	}
 	load.heavy = c.server.overload.Begin(&c.overload.client, load.own)
 	return load
 }
 
-// endsAcquire reports whether op is a release or a cancel.
-func endsAcquire(op command.Op) bool {
+// unguardedKind returns the kind of op, or of the op that it wraps in UnlessStale.
+func unguardedKind(op command.Op) command.Kind {
 	if guarded, ok := op.(command.UnlessStale); ok {
-		op = guarded.Op
+		return guarded.Op.Kind()
 	}
-	kind := op.Kind()
-	return kind == command.KindHoldRelease || kind == command.KindHoldCancel
+	return op.Kind()
 }
 
 func (c *connection) endLoad(load batchLoad) {

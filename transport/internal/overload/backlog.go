@@ -26,6 +26,9 @@ const (
 	// backlogMemory is how long a backlog counts after it was last seen. The signal removes it, and
 	// clients would otherwise rebuild it within a few round trips.
 	backlogMemory = 5 * time.Second
+	// peakMemory is how long after a backlog a new queue belongs to the same peak, and so needs no
+	// further evidence. It covers the time in which the clients' windows grow again.
+	peakMemory = 3 * backlogMemory
 )
 
 // streak tells a backlog from a burst. The zero value has seen no queue.
@@ -52,6 +55,7 @@ func (s *streak) observe(queued bool, now time.Time) bool {
 type Client struct {
 	acquires   atomic.Int64
 	queue      streak
+	cancels    int       // since the queue began
 	backlogged time.Time // when it last had a backlog
 	// The sizes of recent requests; see ObserveRequest.
 	lockBytes, otherBytes int
@@ -70,9 +74,22 @@ func (c *Client) ObserveRequest(bytes int, lock bool) {
 	}
 }
 
-// ObserveRead records how many bytes of requests a read has found, and when it began and ended.
-func (c *Client) ObserveRead(bytes int, began, now time.Time) {
-	if c.queue.observe(bytes >= fullReadBytes && now.Sub(began) < maxReadWait, now) {
+// ObserveCancel records that a caller has given up an acquire.
+func (c *Client) ObserveCancel() { c.cancels++ }
+
+// ObserveRead records how many bytes of requests a read from c has found, and when it began and
+// ended. It must be called by the goroutine that reads.
+func (d *Detector) ObserveRead(c *Client, bytes int, began, now time.Time) {
+	full := bytes >= fullReadBytes && now.Sub(began) < maxReadWait
+	if !full {
+		c.cancels = 0
+	}
+	if !c.queue.observe(full, now) {
+		return
+	}
+	// A full read does not show how much is left, and reads are often full just below a connection's
+	// capacity. Its queue is therefore too long only once callers give up in it.
+	if now.Sub(c.backlogged) < peakMemory || (c.cancels >= minQueue && !d.stalls.draining(now)) {
 		c.backlogged = now
 	}
 }

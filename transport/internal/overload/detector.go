@@ -33,6 +33,7 @@ type Detector struct {
 	work             gauge        // the sum of Batch.Work
 	drained          atomic.Bool  // work was low since the last decision
 	clients          atomic.Int64 // those with acquires in progress
+	stalls           stalls
 
 	mu         sync.Mutex
 	decided    time.Time
@@ -60,8 +61,8 @@ func (d *Detector) Begin(c *Client, b Batch) (heavy bool) {
 		return false
 	}
 	own := c.acquires.Add(b.Acquires)
-	if own == b.Acquires {
-		d.clients.Add(1)
+	if own == b.Acquires && d.clients.Add(1) == 1 {
+		d.stalls.observeFirstRequest(time.Now())
 	}
 	return lightShare*own*d.clients.Load() >= d.acquires.add(b.Acquires)
 }
@@ -71,8 +72,12 @@ func (d *Detector) End(c *Client, b Batch) {
 	if d.work.add(-b.Work) < drainedWork {
 		d.drained.Store(true)
 	}
+	if b.Acquires == 0 {
+		return
+	}
+	d.stalls.observeReply(time.Now())
 	d.acquires.add(-b.Acquires)
-	if b.Acquires > 0 && c.acquires.Add(-b.Acquires) == 0 {
+	if c.acquires.Add(-b.Acquires) == 0 {
 		d.clients.Add(-1)
 	}
 }
@@ -107,7 +112,8 @@ func (d *Detector) decide(now time.Time) bool {
 		d.queue = streak{}
 	}
 	// If nothing is applied, commands wait for a leader or a stalled disk, and not for each other.
-	if applied > 0 && (d.queue.observe(work > maxWork, now) || load.Backlogged) {
+	queued := applied > 0 && (d.queue.observe(work > maxWork, now) || load.Backlogged)
+	if queued && (now.Sub(d.backlogged) < peakMemory || !d.stalls.draining(now)) {
 		d.backlogged = now
 	}
 	enough := int64(float64(applied) * minQueueTime.Seconds() / elapsed.Seconds())

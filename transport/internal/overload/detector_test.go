@@ -97,10 +97,12 @@ func TestBacklogOfAConnection(t *testing.T) {
 		"spaced bursts": {[]int{large, large, large}, time.Second, maxReadWait, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
+			var d Detector
 			var c Client
 			for _, bytes := range test.reads {
 				time.Sleep(test.pause + test.wait)
-				c.ObserveRead(bytes, time.Now().Add(-test.wait), time.Now())
+				cancelAcquires(&c, minQueue)
+				d.ObserveRead(&c, bytes, time.Now().Add(-test.wait), time.Now())
 			}
 			if c.Backlogged() != test.want {
 				t.Errorf("%s: got %t, want %t", name, c.Backlogged(), test.want)
@@ -110,6 +112,43 @@ func TestBacklogOfAConnection(t *testing.T) {
 			}
 		})
 	}
+}
+
+func cancelAcquires(c *Client, count int) {
+	for range count {
+		c.ObserveCancel()
+	}
+}
+
+func TestBacklogOfAConnectionBeginsWhenCallersGiveUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var d Detector
+		var c Client
+		for _, step := range []struct {
+			name    string
+			pause   time.Duration
+			cancels int
+			want    bool
+		}{
+			{"few cancels", 0, minQueue - 1, false},
+			{"those of an earlier queue", 0, 1, false},
+			{"enough cancels", 0, minQueue, true},
+			{"the same peak", backlogMemory, 0, true},
+			{"a later queue", peakMemory, 0, false},
+		} {
+			time.Sleep(step.pause)
+			d.ObserveRead(&c, 1, time.Now(), time.Now())
+			for i := range backlogSamples {
+				time.Sleep(backlogTime)
+				if d.ObserveRead(&c, fullReadBytes, time.Now(), time.Now()); i == 0 {
+					cancelAcquires(&c, step.cancels)
+				}
+			}
+			if c.Backlogged() != step.want {
+				t.Errorf("%s: got %t, want %t", step.name, !step.want, step.want)
+			}
+		}
+	})
 }
 
 func TestBacklogOfAConnectionFollowsItsRecentRequests(t *testing.T) {

@@ -1,0 +1,45 @@
+package overload
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coordd/coordd/transport"
+)
+
+func TestQueueAfterAStallGetsTimeToDrain(t *testing.T) {
+	for name, test := range map[string]struct {
+		idle, stall time.Duration
+		inPeak      bool
+		wantDelay   time.Duration
+	}{
+		"idle node":       {idle: time.Hour},
+		"slow commit":     {stall: minStall - 1},
+		"short stall":     {stall: minStall, wantDelay: drainFactor * minStall},
+		"outage":          {stall: time.Hour, wantDelay: maxDrainTime},
+		"stall in a peak": {stall: backlogMemory, inPeak: true},
+		"after a peak":    {stall: peakMemory, inPeak: true, wantDelay: maxDrainTime},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			load := transport.Load{Backlogged: true}
+			d := Detector{Load: func() transport.Load { load.Applied++; return load }}
+			client := &Client{}
+			time.Sleep(test.idle)
+			d.Begin(client, plain(minQueue))
+			d.Begin(client, plain(1))
+			if test.inPeak && !d.Overloaded() {
+				t.Fatalf("%s: the peak has not begun", name)
+			}
+			time.Sleep(test.stall)
+			d.End(client, plain(1))
+			began := time.Now()
+			for !d.Overloaded() && time.Since(began) < time.Minute {
+				time.Sleep(interval)
+			}
+			if got := time.Since(began); got != test.wantDelay {
+				t.Errorf("%s: overloaded after %v, want %v", name, got, test.wantDelay)
+			}
+		})
+	}
+}
