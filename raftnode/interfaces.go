@@ -1,10 +1,16 @@
 package raftnode
 
-import "github.com/coordd/coordd/transport"
+import (
+	"github.com/coordd/coordd/internal/inspection"
+	"github.com/coordd/coordd/internal/pause"
+	"github.com/coordd/coordd/transport"
+)
 
 // The client ports find most of these interfaces by type assertion. Without these checks, a changed
 // signature would compile, and turn a feature off.
 var (
+	_ inspection.Inspectable   = (*Node)(nil)
+	_ pause.Monitored          = (*Node)(nil)
 	_ transport.Active         = (*Node)(nil)
 	_ transport.Admin          = (*Node)(nil)
 	_ transport.Asker          = (*Node)(nil)

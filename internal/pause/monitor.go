@@ -40,6 +40,11 @@ type Monitor struct {
 	conns map[*conn]struct{}
 }
 
+// Monitored is a node that has a Monitor.
+type Monitored interface {
+	Pauses() *Monitor
+}
+
 // NewMonitor returns a monitor for a monotonic clock.
 func NewMonitor(clock func() time.Duration) *Monitor {
 	m := &Monitor{clock: clock, conns: map[*conn]struct{}{}}

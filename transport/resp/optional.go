@@ -32,7 +32,7 @@ func optionalOf(config Config) (o optional) {
 	o.mover, _ = config.Admin.(transport.Mover)
 	o.users, _ = config.Node.(transport.UserKeeper)
 	o.finalizer, _ = config.Admin.(transport.Finalizer)
-	if node, ok := config.Node.(interface{ Pauses() *pause.Monitor }); ok {
+	if node, ok := config.Node.(pause.Monitored); ok {
 		o.pauses = node.Pauses()
 	}
 	return o
