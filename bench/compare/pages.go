@@ -72,15 +72,15 @@ func writeRecovery(root string, plan trial.Plan, commit, servers string, all []t
 	if err := document.Replace(page, recoveryBegin, recoveryEnd, text.String()+"\n"); err != nil {
 		return err
 	}
-	if err := writeRecoveryHeadline(root, all); err != nil {
+	if err := writeRecoveryHeadline(root, servers, all); err != nil {
 		return err
 	}
 	picture := filepath.Join(filepath.Dir(page), "recovery.svg")
 	return os.WriteFile(picture, []byte(plot.String()), 0o644)
 }
 
-// writeRecoveryHeadline writes the pauses of coordd into the README.
-func writeRecoveryHeadline(root string, all []trial.Pauses) error {
+// writeRecoveryHeadline writes the pauses of coordd and the measured versions into the README.
+func writeRecoveryHeadline(root, servers string, all []trial.Pauses) error {
 	openings := map[string]string{
 		trial.LossKill: "When the leader's process is killed, clients",
 		trial.LossCut:  "When it becomes unreachable, they",
@@ -96,7 +96,7 @@ func writeRecoveryHeadline(root string, all []trial.Pauses) error {
 		return nil
 	}
 	readme := filepath.Join(root, "README.md")
-	return document.Replace(readme, recoveryBegin, recoveryEnd, "\n\n"+text+"\n")
+	return document.Replace(readme, recoveryBegin, recoveryEnd, "\n\n"+text+"\n"+servers+"\n")
 }
 
 // The markers around the recovery table.

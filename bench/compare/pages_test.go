@@ -70,7 +70,7 @@ func TestRecoveryHeadlineHasPausesOfCoordd(t *testing.T) {
 	if err := os.WriteFile(path, readme, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := writeRecoveryHeadline(filepath.Dir(path), []trial.Pauses{
+	if err := writeRecoveryHeadline(filepath.Dir(path), "coordd 7.8.9", []trial.Pauses{
 		{System: "etcd", Loss: trial.LossKill},
 		{System: "coordd", Loss: trial.LossCut, Each: []time.Duration{7 * time.Second}},
 		{System: "coordd", Loss: trial.LossKill, Each: []time.Duration{0, time.Second, time.Minute}},
@@ -80,5 +80,8 @@ func TestRecoveryHeadlineHasPausesOfCoordd(t *testing.T) {
 	readme, err = os.ReadFile(path)
 	if err != nil || !regexp.MustCompile(` 7000 ms.*\n.* 1000 ms.* 60000 ms`).Match(readme) {
 		t.Errorf("the README lacks the median and the longest pause (%v)", err)
+	}
+	if !regexp.MustCompile(`60000 ms\.\s+coordd 7\.8\.9`).Match(readme) {
+		t.Error("the README does not name the measured release below the pauses")
 	}
 }
