@@ -113,7 +113,8 @@ func (d *Detector) decide(now time.Time) bool {
 	}
 	// If nothing is applied, commands wait for a leader or a stalled disk, and not for each other.
 	queued := applied > 0 && (d.queue.observe(work > maxWork, now) || load.Backlogged)
-	if queued && (now.Sub(d.backlogged) < peakMemory || !d.stalls.draining(now)) {
+	mayDrain := acquires <= maxDrainingQueue && d.stalls.draining(now)
+	if queued && (now.Sub(d.backlogged) < peakMemory || !mayDrain) {
 		d.backlogged = now
 	}
 	enough := int64(float64(applied) * minQueueTime.Seconds() / elapsed.Seconds())

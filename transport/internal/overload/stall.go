@@ -13,6 +13,9 @@ const (
 	drainFactor = 5
 	// maxDrainTime keeps a long outage from turning the protection off for minutes.
 	maxDrainTime = 10 * time.Second
+	// maxDrainingQueue is the most acquires that get time to drain, and all that a node can have at
+	// its leader. Without a limit, stalls that keep coming would hide a peak of any size.
+	maxDrainingQueue = 4096
 )
 
 // stalls detects times in which acquires were in progress and none was answered, such as one long

@@ -43,3 +43,23 @@ func TestQueueAfterAStallGetsTimeToDrain(t *testing.T) {
 		})
 	}
 }
+
+func TestRepeatedStallsDoNotHideALargePeak(t *testing.T) {
+	for acquires, want := range map[int64]bool{maxDrainingQueue / 2: false, maxDrainingQueue: true} {
+		synctest.Test(t, func(t *testing.T) {
+			var load transport.Load
+			d := Detector{Load: func() transport.Load { load.Applied++; return load }}
+			client, got := &Client{}, false
+			d.Begin(client, plain(acquires))
+			for range backlogSamples {
+				d.Begin(client, plain(1))
+				time.Sleep(minStall)
+				d.End(client, plain(1))
+				got = d.Overloaded()
+			}
+			if got != want {
+				t.Errorf("%d standing acquires: got %t, want %t", acquires, got, want)
+			}
+		})
+	}
+}
