@@ -229,7 +229,10 @@ func (m *membership) work(ctx context.Context) {
 	inARow := max(1, m.actor.Pool.Count()/DefaultPartitions) // so that each gets its turn
 	over := time.NewTimer(m.actor.span(membershipSpan * longer))
 	defer over.Stop()
-	for turn, last := 0, 0; ; turn++ {
+	// On a slow machine a membership ends after a few writes. If each began at the first partition,
+	// the last ones would get none, and would be reported as orphans.
+	last := m.actor.Random.IntN(m.actor.Pool.Count())
+	for turn := 0; ; turn++ {
 		select {
 		case <-over.C:
 			return
