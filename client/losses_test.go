@@ -21,7 +21,7 @@ func TestS05_AForcedUnlockIsAcknowledgedAfterTheWork(t *testing.T) {
 		go func() {
 			worked <- session.Do(t.Context(), "job", func(ctx context.Context, token uint64) error {
 				<-ctx.Done()
-				time.Sleep(time.Second) // the work takes its time to stop
+				time.Sleep(5 * time.Second) // a keepalive is sent while the work stops
 				stopped = time.Now()
 				return context.Cause(ctx)
 			})

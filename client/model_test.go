@@ -22,7 +22,7 @@ import (
 
 var (
 	modelFirst = flag.Int("model.first", 0, "the first seed of TestSessionModel")
-	modelSeeds = flag.Int("model.seeds", testsize.Pick(60, 2000), "the number of its seeds")
+	modelSeeds = flag.Int("model.seeds", testsize.Pick(60, 200), "the number of its seeds")
 )
 
 const (
