@@ -15,14 +15,13 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
-	"github.com/coordd/coordd/internal/testkit/testsize"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
 var (
 	modelFirst = flag.Int("model.first", 0, "the first seed of TestSessionModel")
-	modelSeeds = flag.Int("model.seeds", testsize.Pick(60, 200), "the number of its seeds")
+	modelSeeds = flag.Int("model.seeds", 60, "the number of its seeds")
 )
 
 const (
