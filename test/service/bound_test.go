@@ -17,7 +17,7 @@ func TestServiceBoundsItsRequestsInProgress(t *testing.T) {
 	if !*faults {
 		t.Skip("it needs -faults")
 	}
-	const bound = 256
+	const bound = 64
 	c := newCluster(t)
 	_, storeAddress := startStore(t)
 	c.start(hosts...)
