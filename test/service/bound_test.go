@@ -4,7 +4,7 @@ package service
 
 import (
 	"context"
-	"strings"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -33,7 +33,7 @@ func TestServiceBoundsItsRequestsInProgress(t *testing.T) {
 		var requests sync.WaitGroup
 		for range bound + excess {
 			requests.Go(func() {
-				if err := s.order(0, 0); err == nil || !strings.Contains(err.Error(), "too many") {
+				if !errors.Is(s.order(0, 0), errAboveBound) {
 					return
 				}
 				refused.Add(1)

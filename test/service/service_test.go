@@ -158,6 +158,9 @@ func startServices(c *cluster, store string) *services {
 
 var errRefused = errors.New("the service answered with an error")
 
+// errAboveBound is the only refusal without a body.
+var errAboveBound = fmt.Errorf("%w: too many requests in progress", errRefused)
+
 func (s *services) request(service int, method, path string) (string, error) {
 	url := "http://" + s.addresses[service] + path
 	request, err := http.NewRequestWithContext(s.t.Context(), method, url, nil)
@@ -170,6 +173,9 @@ func (s *services) request(service int, method, path string) (string, error) {
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
+	if response.StatusCode == http.StatusServiceUnavailable && len(body) == 0 {
+		return "", errAboveBound
+	}
 	if response.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("%w: %s", errRefused, body)
 	}
