@@ -32,6 +32,11 @@ func TestPeakKeepsUsefulWorkAndEnds(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, span := startCluster(t, test.setup), 3*test.deadline
 				c.offerJobs(2*test.capacity, span)
+				if test.clients == 1 {
+					// A single connection is signaled only once the node reads its callers' cancels,
+					// about three deadlines into the peak. Its window adapts after that.
+					span *= 3
+				}
 				peak := c.offerJobs(2*test.capacity, span)
 				c.offerJobs(test.capacity/4, 2*test.deadline)
 				after := c.offerJobs(test.capacity/4, test.deadline)
