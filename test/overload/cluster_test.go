@@ -143,10 +143,10 @@ func (c *cluster) wantNoOverload(t *testing.T, offered *jobs) {
 	}
 }
 
-func (c *cluster) runJob(session *client.Session, results *jobs) {
-	ctx, cancel := context.WithTimeout(context.Background(), c.deadline)
+func (c *cluster) runJob(session *client.Session, size int, timeout time.Duration, results *jobs) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	names := make([]string, c.names)
+	names := make([]string, size)
 	for i := range names {
 		names[i] = strconv.FormatInt(1e8+c.serial.Add(1), 10)
 	}
@@ -167,7 +167,7 @@ func (c *cluster) offerJobs(perSecond float64, span time.Duration) *jobs {
 	results, random := &jobs{}, rand.New(rand.NewPCG(1, uint64(c.serial.Load())))
 	for end := time.Now().Add(span); time.Now().Before(end); {
 		session := c.sessions[random.IntN(len(c.sessions))]
-		results.Go(func() { c.runJob(session, results) })
+		results.Go(func() { c.runJob(session, c.names, c.deadline, results) })
 		gap := 0.0
 		for range c.names {
 			gap += random.ExpFloat64() / float64(c.names)

@@ -49,6 +49,7 @@ func (c *connection) beginLoad(slots []slot, ops []command.Op) (load batchLoad) 
 		c.server.overload.AddOthers(load.others)
 		return load
 	}
+	now := time.Now()
 	for i := range slots {
 		op := slots[i].source
 		if op == nil {
@@ -63,6 +64,7 @@ func (c *connection) beginLoad(slots []slot, ops []command.Op) (load batchLoad) 
 		acquire, ok := op.(command.HoldAcquire)
 		if ok {
 			load.own.Acquires++
+			c.overload.client.ObserveAcquire(len(acquire.Names), now)
 		}
 		load.own.Work += int64(max(1, len(acquire.Names)))
 		kind := unguardedKind(op)
@@ -95,7 +97,7 @@ func (c *connection) endLoad(load batchLoad) {
 // signalOverload appends the push if the node or the connection is overloaded. It is called before
 // the first reply of a batch, so it costs no write of its own.
 func (c *connection) signalOverload() {
-	if c.server.overload.Overloaded() || c.overload.client.Backlogged() {
+	if c.server.overload.ShouldSignal(&c.overload.client) {
 		c.server.counters.overloadSignals.Add(1)
 		_ = c.output.Append(appendOverloadPush) // the reply that follows gets the same error
 	}

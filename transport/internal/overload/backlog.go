@@ -54,6 +54,7 @@ func (s *streak) observe(queued bool, now time.Time) bool {
 // Its methods are for the goroutine that reads from the connection.
 type Client struct {
 	acquires   atomic.Int64
+	mix        mix
 	queue      streak
 	cancels    int       // since the queue began
 	backlogged time.Time // when it last had a backlog
@@ -74,8 +75,14 @@ func (c *Client) ObserveRequest(bytes int, lock bool) {
 	}
 }
 
+// ObserveAcquire records an acquire of so many names.
+func (c *Client) ObserveAcquire(names int, now time.Time) { c.mix.observeAcquire(names, now) }
+
 // ObserveCancel records that a caller has given up an acquire.
-func (c *Client) ObserveCancel() { c.cancels++ }
+func (c *Client) ObserveCancel() {
+	c.cancels++
+	c.mix.observeCancel(time.Now())
+}
 
 // ObserveRead records how many bytes of requests a read from c has found, and when it began and
 // ended. It must be called by the goroutine that reads.

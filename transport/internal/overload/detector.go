@@ -42,6 +42,7 @@ type Detector struct {
 	queue      streak    // of decisions with more than maxWork
 	backlogged time.Time // when the node or its leader last had a backlog
 	overloaded bool
+	severe     atomic.Bool // an overload is a lack of CPU, or exceeds maxDrainingQueue
 }
 
 // Batch describes commands of one Client that run together.
@@ -100,6 +101,16 @@ func (d *Detector) Overloaded() bool {
 	return d.overloaded
 }
 
+// ShouldSignal reports whether a heavy batch of c gets the signal. It must be called by the
+// goroutine that reads.
+func (d *Detector) ShouldSignal(c *Client) bool {
+	overloaded := d.Overloaded()
+	if !overloaded && !c.Backlogged() {
+		return false
+	}
+	return c.mix.allowSignal(time.Now()) || (overloaded && d.severe.Load())
+}
+
 func (d *Detector) decide(now time.Time) bool {
 	acquires, others, work := d.acquires.takePeak(), d.others.takePeak(), d.work.takePeak()
 	if acquires < minQueue/2 { // measuring costs CPU, so it begins shortly before it could matter
@@ -117,6 +128,7 @@ func (d *Detector) decide(now time.Time) bool {
 	if queued && (now.Sub(d.backlogged) < peakMemory || !mayDrain) {
 		d.backlogged = now
 	}
+	d.severe.Store(load.ShortOfCPU || acquires > maxDrainingQueue)
 	enough := int64(float64(applied) * minQueueTime.Seconds() / elapsed.Seconds())
 	return (load.ShortOfCPU || now.Sub(d.backlogged) < backlogMemory) &&
 		acquires >= max(minQueue, enough, others)
