@@ -24,7 +24,7 @@ const (
 //   - The acquires of clients that follow the signal are a queue worth shortening, and at least as
 //     many as the commands of all other clients.
 //
-// A single connection can also have a backlog; see Client. All methods may be called concurrently.
+// A single connection can also have a backlog; see Client. Clients may use it concurrently.
 type Detector struct {
 	// Load reports the node's state. It must be set before Overloaded is called.
 	Load func() transport.Load
@@ -55,9 +55,10 @@ type Batch struct {
 
 // Begin counts a batch, until End is called with the same arguments. It reports whether the batch
 // has acquires, and its client at least its lightShare of the average. A lighter client gets no
-// signal, because it would lose its calls without shortening the queue.
+// signal, because it would lose its calls without shortening the queue. It must be called by the
+// goroutine that reads.
 func (d *Detector) Begin(c *Client, b Batch) (heavy bool) {
-	d.work.add(b.Work)
+	ownWork, work := c.work.Add(b.Work), d.work.add(b.Work)
 	if b.Acquires == 0 {
 		return false
 	}
@@ -65,11 +66,13 @@ func (d *Detector) Begin(c *Client, b Batch) (heavy bool) {
 	if own == b.Acquires && d.clients.Add(1) == 1 {
 		d.stalls.observeFirstRequest(time.Now())
 	}
+	c.littleWork = lightShare*ownWork*d.clients.Load() < work
 	return lightShare*own*d.clients.Load() >= d.acquires.add(b.Acquires)
 }
 
 // End undoes Begin.
 func (d *Detector) End(c *Client, b Batch) {
+	c.work.Add(-b.Work)
 	if d.work.add(-b.Work) < drainedWork {
 		d.drained.Store(true)
 	}
@@ -105,10 +108,8 @@ func (d *Detector) Overloaded() bool {
 // goroutine that reads.
 func (d *Detector) ShouldSignal(c *Client) bool {
 	overloaded := d.Overloaded()
-	if !overloaded && !c.Backlogged() {
-		return false
-	}
-	return c.mix.allowSignal(time.Now()) || (overloaded && d.severe.Load())
+	addsToBacklog := (overloaded && !c.littleWork) || c.Backlogged()
+	return (addsToBacklog && c.mix.allowSignal(time.Now())) || (overloaded && d.severe.Load())
 }
 
 func (d *Detector) decide(now time.Time) bool {

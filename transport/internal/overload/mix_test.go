@@ -45,6 +45,21 @@ func TestBacklogIsNotSignaledToSmallAcquiresBesideLargeOnes(t *testing.T) {
 	}
 }
 
+func TestBacklogOfMultiLocksIsNotSignaledToClientWithLittleWork(t *testing.T) {
+	for acquires, want := range map[int64]bool{99: false, 100: true} {
+		synctest.Test(t, func(t *testing.T) {
+			load := transport.Load{Backlogged: true, Applied: 1}
+			d, client := Detector{Load: func() transport.Load { return load }}, &Client{}
+			d.Begin(&Client{}, Batch{Acquires: 7, Work: 700})
+			d.Begin(client, plain(1000))
+			d.End(client, plain(1000))
+			if got := d.Begin(client, plain(acquires)) && d.ShouldSignal(client); got != want {
+				t.Errorf("%d acquires: got %t, want %t", acquires, got, want)
+			}
+		})
+	}
+}
+
 func TestMixedConnectionIsSignaledFromItsCollapseToTheEndOfThePeak(t *testing.T) {
 	var m mix
 	now := time.Unix(1000, 0)
