@@ -64,6 +64,7 @@ func (c *connection) beginLoad(slots []slot, ops []command.Op) (load batchLoad) 
 		acquire, ok := op.(command.HoldAcquire)
 		if ok {
 			load.own.Acquires++
+			load.own.Names += int64(len(acquire.Names))
 			c.overload.client.ObserveAcquire(len(acquire.Names), now)
 		}
 		load.own.Work += int64(max(1, len(acquire.Names)))

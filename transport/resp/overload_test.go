@@ -26,7 +26,7 @@ func withLoad(load transport.Load) func(*Config) {
 // queueAcquires counts one acquire in progress for each of 1,000 other clients.
 func queueAcquires(s *Server) {
 	for range 1000 {
-		s.overload.Begin(&overload.Client{}, overload.Batch{Acquires: 1, Work: 1})
+		s.overload.Begin(&overload.Client{}, overload.Batch{Acquires: 1, Names: 1, Work: 1})
 	}
 }
 
@@ -68,6 +68,26 @@ func TestOverloadIsSignaledOnlyBeforeAcquiresOfClientsThatAsk(t *testing.T) {
 			if got := d.server.Stats().OverloadSignals; got != signals {
 				t.Errorf("%d signals were counted, want %d", got, signals)
 			}
+		}
+	}
+}
+
+func TestBacklogIsNotSignaledToAcquiresOfLessThanHalfTheAverageSize(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]bool{"LOCK.ACQUIRE a": false, "LOCK.MACQUIRE 2 a b": true} {
+		load := transport.Load{Backlogged: true, Applied: 1}
+		d := openAtVersion(t, fsm.NewestVersion, withLoad(load))
+		for range 1000 {
+			d.server.overload.Begin(&overload.Client{}, overload.Batch{Acquires: 1, Names: 3, Work: 3})
+		}
+		if !d.server.overload.Overloaded() { // before the first reply can look like a stall's end
+			t.Fatal("the node is not overloaded")
+		}
+		g := d.dial().hello3()
+		g.want("CLIENT CAPA OVERLOAD", "+OK")
+		g.send(request(line + " PX 1000"))
+		if got := g.next(); (got.Type == wire.Push) != want || strings.HasPrefix(show(got), "-") {
+			t.Errorf("%s: got %s, want a signal: %t", line, show(got), want)
 		}
 	}
 }

@@ -54,8 +54,8 @@ func (s *streak) observe(queued bool, now time.Time) bool {
 // Its methods are for the goroutine that reads from the connection.
 type Client struct {
 	acquires   atomic.Int64
-	work       atomic.Int64
-	littleWork bool // it had less than its lightShare of the work when its last acquires began
+	names      atomic.Int64
+	small      bool // at its last Begin, its acquires were far smaller than the node's average
 	mix        mix
 	queue      streak
 	cancels    int       // since the queue began

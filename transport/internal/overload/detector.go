@@ -31,6 +31,7 @@ type Detector struct {
 
 	acquires, others gauge
 	work             gauge        // the sum of Batch.Work
+	names            atomic.Int64 // the sum of Batch.Names
 	drained          atomic.Bool  // work was low since the last decision
 	clients          atomic.Int64 // those with acquires in progress
 	stalls           stalls
@@ -49,6 +50,8 @@ type Detector struct {
 type Batch struct {
 	// Acquires counts the acquires among the commands.
 	Acquires int64
+	// Names counts the names of those acquires.
+	Names int64
 	// Work counts all commands, and an acquire once for each of its names.
 	Work int64
 }
@@ -58,7 +61,7 @@ type Batch struct {
 // signal, because it would lose its calls without shortening the queue. It must be called by the
 // goroutine that reads.
 func (d *Detector) Begin(c *Client, b Batch) (heavy bool) {
-	ownWork, work := c.work.Add(b.Work), d.work.add(b.Work)
+	d.work.add(b.Work)
 	if b.Acquires == 0 {
 		return false
 	}
@@ -66,13 +69,14 @@ func (d *Detector) Begin(c *Client, b Batch) (heavy bool) {
 	if own == b.Acquires && d.clients.Add(1) == 1 {
 		d.stalls.observeFirstRequest(time.Now())
 	}
-	c.littleWork = lightShare*ownWork*d.clients.Load() < work
-	return lightShare*own*d.clients.Load() >= d.acquires.add(b.Acquires)
+	acquires := d.acquires.add(b.Acquires)
+	ownNames, names := c.names.Add(b.Names), d.names.Add(b.Names)
+	c.small = largeFactor*ownNames*acquires < names*own
+	return lightShare*own*d.clients.Load() >= acquires
 }
 
 // End undoes Begin.
 func (d *Detector) End(c *Client, b Batch) {
-	c.work.Add(-b.Work)
 	if d.work.add(-b.Work) < drainedWork {
 		d.drained.Store(true)
 	}
@@ -80,6 +84,8 @@ func (d *Detector) End(c *Client, b Batch) {
 		return
 	}
 	d.stalls.observeReply(time.Now())
+	c.names.Add(-b.Names)
+	d.names.Add(-b.Names)
 	d.acquires.add(-b.Acquires)
 	if c.acquires.Add(-b.Acquires) == 0 {
 		d.clients.Add(-1)
@@ -108,7 +114,7 @@ func (d *Detector) Overloaded() bool {
 // goroutine that reads.
 func (d *Detector) ShouldSignal(c *Client) bool {
 	overloaded := d.Overloaded()
-	addsToBacklog := (overloaded && !c.littleWork) || c.Backlogged()
+	addsToBacklog := (overloaded && !c.small) || c.Backlogged()
 	return (addsToBacklog && c.mix.allowSignal(time.Now())) || (overloaded && d.severe.Load())
 }
 

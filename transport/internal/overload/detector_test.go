@@ -54,7 +54,7 @@ func TestOverloaded(t *testing.T) {
 	}
 }
 
-func plain(acquires int64) Batch { return Batch{Acquires: acquires, Work: acquires} }
+func plain(n int64) Batch { return Batch{Acquires: n, Names: n, Work: n} }
 
 func TestBacklogIsAQueueThatLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -3,7 +3,7 @@ package overload
 import "time"
 
 const (
-	// largeFactor is the ratio of a large acquire's names to those of the connection's smallest.
+	// largeFactor is the ratio of a large acquire's names to those of a small one.
 	largeFactor = 2
 	// rareShare is the ratio of large to small acquires above which the client's turns are enough.
 	rareShare = 10

@@ -45,18 +45,23 @@ func TestBacklogIsNotSignaledToSmallAcquiresBesideLargeOnes(t *testing.T) {
 	}
 }
 
-func TestBacklogOfMultiLocksIsNotSignaledToClientWithLittleWork(t *testing.T) {
-	for acquires, want := range map[int64]bool{99: false, 100: true} {
-		synctest.Test(t, func(t *testing.T) {
-			load := transport.Load{Backlogged: true, Applied: 1}
-			d, client := Detector{Load: func() transport.Load { return load }}, &Client{}
-			d.Begin(&Client{}, Batch{Acquires: 7, Work: 700})
-			d.Begin(client, plain(1000))
-			d.End(client, plain(1000))
-			if got := d.Begin(client, plain(acquires)) && d.ShouldSignal(client); got != want {
-				t.Errorf("%d acquires: got %t, want %t", acquires, got, want)
-			}
-		})
+func TestBacklogOfMultiLocksIsNotSignaledToClientWithSmallAcquires(t *testing.T) {
+	for _, multiLocks := range []int64{1, 4, 40} {
+		threshold := 98 * multiLocks // plain locks that make the average two names
+		for acquires, want := range map[int64]bool{threshold - 1: false, threshold: true} {
+			synctest.Test(t, func(t *testing.T) {
+				load := transport.Load{Backlogged: true, Applied: 1}
+				d, client := Detector{Load: func() transport.Load { return load }}, &Client{}
+				batch := Batch{Acquires: multiLocks, Names: 100 * multiLocks, Work: 100 * multiLocks}
+				d.Begin(client, batch) // finished acquires must not count
+				d.End(client, batch)
+				d.Begin(&Client{}, batch)
+				if got := d.Begin(client, plain(acquires)) && d.ShouldSignal(client); got != want {
+					t.Errorf("%d acquires beside %d multi-locks: got %t, want %t",
+						acquires, multiLocks, got, want)
+				}
+			})
+		}
 	}
 }
 
