@@ -104,6 +104,8 @@ func startCluster(t *testing.T, s setup) *cluster {
 		}
 	}
 	c.offerJobs(20, 2*time.Second).Wait() // opens the connections that the delays make necessary
+	// Those jobs can take as long as a stall, after which a node gives any queue time to drain.
+	time.Sleep(3 * time.Second)
 	return c
 }
 
