@@ -3,6 +3,8 @@ package raftnode_test
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +14,7 @@ import (
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/peer"
 )
 
 func TestS34_OlderCopyStopsWithVoters(t *testing.T) {
@@ -94,6 +97,70 @@ func TestS34_OlderCopyStopsAtNewAddress(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The DNS record or the firewall rule of a restored machine may come long after its start.
+func TestS34_OlderCopyStopsWhenItsNewAddressIsReachedLate(t *testing.T) {
+	t.Parallel()
+	skipAddressChangeUnderRace(t)
+	for _, delay := range []time.Duration{time.Second, 8 * time.Second, time.Minute} {
+		for _, older := range []bool{true, false} {
+			t.Run(fmt.Sprintf("after %v, older=%t", delay, older), func(t *testing.T) {
+				t.Parallel()
+				holdingLock(t, clustertest.Options{Founded: true}, func(t *testing.T, c *clustertest.Cluster) {
+					node := c.Follower()
+					path := filepath.Join(c.Config(node).DataDir, "identity.json")
+					identity, err := os.ReadFile(path)
+					if err != nil {
+						t.Fatal(err)
+					}
+					c.Disk(node).SetCareless(older)
+					rollBackTo(t, c, node, path, identity)
+					c.Config(node).PeerAddress, c.Config(node).PeerAdvertise = "n9:7580", "name:7580"
+					c.Restart(node)
+					time.Sleep(delay)
+					defer forward(t, c.Network.Host("name"), "name:7580", "n9:7580")()
+					if !older {
+						c.AwaitReady(node)
+						return
+					}
+					time.Sleep(10 * time.Second)
+					if _, stopped := errors.AsType[*store.ForgottenError](c.Node(node).Err()); !stopped {
+						t.Errorf("the error of the older copy is %v", c.Node(node).Err())
+					}
+				})
+			})
+		}
+	}
+}
+
+// forward passes the connections to one address on to another, until stop is called.
+func forward(t *testing.T, host peer.Network, from, to string) (stop func()) {
+	t.Helper()
+	listener, err := host.Listen(from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pipe := func(a, b net.Conn) {
+		_, _ = io.Copy(a, b)
+		_, _ = a.Close(), b.Close()
+	}
+	go func() {
+		for {
+			in, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			out, err := host.Dial(t.Context(), to)
+			if err != nil {
+				_ = in.Close()
+				continue
+			}
+			go pipe(in, out)
+			go pipe(out, in)
+		}
+	}()
+	return func() { _ = listener.Close() }
 }
 
 // rollBackTo kills a node whose disk has been careless since its identity file had this content.

@@ -124,8 +124,9 @@ type Witnesses struct {
 // LearnPast asks the other voters for their record of this node, until each has responded. It calls
 // cleared after each round that shows no loss. Raft must contact no peer before that: a rolled-back
 // node could vote twice in a term, or elect a leader that lacks entries which it acknowledged.
-// Voters that are down are not waited for. One that refuses this node's new address is, for up to
-// SightingTimeout, because the leader would refill the log as soon as it has accepted the address.
+// Voters that are down are not waited for. One that refuses this node's new address is, because the
+// leader would refill the log as soon as it has accepted the address. That wait ends after
+// SightingTimeout once another witness has answered. Until then, no voter accepts the node anyway.
 //
 // With Config.Voters, the voters in an older copy may all have been replaced. The node then also
 // asks the nodes that it discovers, until it has caught up.
@@ -143,7 +144,10 @@ func (c *Cluster) LearnPast(ctx context.Context, own Log, witnesses Witnesses, c
 			c.config.OnFatal(errors.Join(lost, c.config.Dir.SetRolledBack(sign)))
 			return
 		}
-		if moved && time.Since(start) < c.config.SightingTimeout && ctx.Err() == nil {
+		if ctx.Err() != nil {
+			return
+		}
+		if moved && (len(asked) == 0 || time.Since(start) < c.config.SightingTimeout) {
 			syncutil.Sleep(ctx, discoverInterval)
 			continue
 		}
