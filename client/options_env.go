@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -129,12 +130,16 @@ func checkAddresses(addresses []string) error {
 	return nil
 }
 
+// certificatePath matches the paths that an error may show. Any other value may be a password, or a
+// path followed by one.
+var certificatePath = regexp.MustCompile(`^([A-Za-z]:)?[\w./\\~-]+\.(pem|crt|cer|key)$`)
+
 // fileError adds the name of the setting to an error of dial.ClientTLS.
 func (n settingNames) fileError(settings dial.Settings, err error) error {
 	if unread, ok := errors.AsType[*fs.PathError](err); ok {
 		byPath := map[string]string{settings.Key: n.key, settings.Cert: n.cert, settings.CA: n.ca}
 		var reason error = unread
-		if pathcheck.Password.MayBeSecret(unread.Path) {
+		if !certificatePath.MatchString(unread.Path) {
 			reason = unread.Err
 		}
 		return fmt.Errorf("%s must be the path of a readable file: %w", byPath[unread.Path], reason)

@@ -111,6 +111,23 @@ func TestBadVariableIsNamedWithoutThePassword(t *testing.T) {
 	}
 }
 
+func TestPasswordInAPathIsHidden(t *testing.T) {
+	ca := t.TempDir() + "/ca.pem"
+	for _, variable := range [][2]string{
+		{"ENDPOINTS", "rediss://app:x@a?tls-ca=" + ca + " rediss://app:hunter2@b"},
+		{"ENDPOINTS", "rediss://a?tls-ca=" + ca + "?password=hunter2"},
+		{"TLS_CA", ca + " COORDD_PASSWORD=hunter2"},
+		{"TLS_CA", ca + " COORDD_PASSWORD=hunter2 COORDD_CLIENT_CERT=app.pem"},
+		{"TLS_CA", "hunter2.time"}, {"TLS_CA", "correct/hunter2"},
+	} {
+		setVariables(t, "")
+		t.Setenv("COORDD_"+variable[0], variable[1])
+		if _, err := client.OptionsFromEnv(); err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: got %v", variable, err)
+		}
+	}
+}
+
 func TestMistypedPathIsShown(t *testing.T) {
 	setVariables(t, "TLS_CA=missing/ca.pem")
 	if _, err := client.OptionsFromEnv(); !strings.Contains(fmt.Sprint(err), "missing/ca.pem") {
