@@ -168,7 +168,10 @@ func TestNoArgumentPrintsContentsGivenForAPath(t *testing.T) {
 func TestNoArgumentPrintsABundle(t *testing.T) {
 	t.Chdir(t.TempDir())
 	value := bundle.Bundle{Settings: strings.Join(misplacedContents(), "")}.Encode()
-	for _, line := range []string{"", "init", "init --voters 3", "debug", "backup", "inspect log"} {
+	for _, line := range []string{
+		"", "init", "init --voters 3", "debug", "backup", "inspect log", "status --endpoints",
+		"serve --redis-addr",
+	} {
 		out := requireHidden(t, value, nil, append(strings.Fields(line), value)...)
 		if strings.Contains(strings.ToLower(out), strings.ToLower(value[30:50])) {
 			t.Errorf("coordd %s: %s", line, out)

@@ -79,10 +79,15 @@ func (a *Address) Set(text string) error {
 // Kind is the placeholder in help.
 func (a *Address) Kind() string { return "HOST:PORT" }
 
+// maxQuotedPort is the length of a port with one mistyped character.
+const maxQuotedPort = 6
+
 // CheckAddress refuses what is not HOST:PORT with a port from 0 to 65535.
 func CheckAddress(text string) error {
 	_, port, err := net.SplitHostPort(text)
-	if err != nil || strings.Contains(port, "@") {
+	// What follows the colon is quoted below. A long text there may be a password or a bundle.
+	isLongText := len(port) > maxQuotedPort && strings.Trim(port, "0123456789") != ""
+	if err != nil || strings.Contains(port, "@") || isLongText {
 		return fmt.Errorf("this is not an address of the form HOST:PORT, such as 127.0.0.1:7379 or [::1]:7379")
 	}
 	if number, err := strconv.ParseUint(port, 10, 16); err != nil || port == "" {
