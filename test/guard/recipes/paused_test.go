@@ -80,7 +80,9 @@ func runPaused(
 		awaitZombie(t.Context(), last)
 	}
 	continueAll()
-	err = <-exited
+	if err = <-exited; err != nil {
+		t.Logf("%s: %v", command, err)
+	}
 	return printed.String(), err == nil
 }
 
