@@ -118,6 +118,11 @@ func (e *endpoints) attempts(ctx context.Context, except ...string) iter.Seq[dia
 			}
 		}
 	}
+	// A Dialer may hold a mutex, behind which overlapping attempts lose their time. Reconnects are
+	// repeated until each address has come first, but Dial fails after one round.
+	if e.options.Dialer != nil && !e.connected.Load() {
+		return dial.OneByOne(ctx, round, e.dialTimeout(), e.dial)
+	}
 	return dial.Attempts(ctx, round, e.dialTimeout(), e.dial)
 }
 

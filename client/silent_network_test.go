@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -77,6 +78,7 @@ func TestShortDeadlinesPassSilentAddresses(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer finish(t, cluster, c)
+		c.endpoints.connected.Store(true) // a Dialer's first attempts do not overlap
 		for range 3 {
 			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 			opened, err := c.endpoints.connect(ctx, c.pushed)
@@ -102,6 +104,7 @@ func TestShortDeadlinesReachLastAddress(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer finish(t, cluster, c)
+			c.endpoints.connected.Store(true) // a Dialer's first attempts do not overlap
 			for range endpoints {
 				ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 				opened, err := c.endpoints.connect(ctx, c.pushed)
@@ -116,24 +119,51 @@ func TestShortDeadlinesReachLastAddress(t *testing.T) {
 	}
 }
 
+// dialOneAtATime returns a dialer with a mutex, whose connections take the given time.
+func (f *fakeCluster) dialOneAtATime(
+	connect time.Duration,
+) func(context.Context, string) (net.Conn, error) {
+	busy := make(chan struct{}, 1)
+	return func(ctx context.Context, endpoint string) (net.Conn, error) {
+		busy <- struct{}{}
+		defer func() { <-busy }()
+		if err := wait(ctx, connect); err != nil {
+			return nil, err
+		}
+		return f.dialUnlessDead(ctx, endpoint)
+	}
+}
+
 // Behind a Dialer's mutex, a dead address uses up the timeouts of the overlapping attempts.
-func TestDialerWithMutexPassesDeadAddress(t *testing.T) {
+func TestDialerWithMutexPassesDeadAddresses(t *testing.T) {
 	t.Parallel()
-	for _, connect := range []time.Duration{0, 400 * time.Millisecond, 900 * time.Millisecond} {
-		synctest.Test(t, func(t *testing.T) {
-			cluster, busy := newFakeCluster(), make(chan struct{}, 1)
-			c := dialFake(t, cluster, func(options *Options) {
-				options.Endpoints = []string{"dead", "b", "c"}
-				options.Dialer = func(ctx context.Context, endpoint string) (net.Conn, error) {
-					busy <- struct{}{}
-					defer func() { <-busy }()
-					if err := wait(ctx, connect); err != nil {
-						return nil, err
-					}
-					return cluster.dialUnlessDead(ctx, endpoint)
-				}
+	for _, endpoints := range [][]string{
+		{"dead", "b", "c"}, {"dead1", "dead2", "c"}, {"dead1", "dead2", "dead3", "dead4", "e"},
+	} {
+		for _, connect := range []time.Duration{0, 400 * time.Millisecond, 900 * time.Millisecond} {
+			t.Run(fmt.Sprint("Dial ", endpoints, connect), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					cluster := newFakeCluster()
+					finish(t, cluster, dialFake(t, cluster, func(options *Options) {
+						options.Endpoints, options.Dialer = endpoints, cluster.dialOneAtATime(connect)
+					}))
+				})
 			})
-			finish(t, cluster, c)
-		})
+			t.Run(fmt.Sprint("reconnect ", endpoints, connect), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					cluster := newFakeCluster()
+					c := dialFake(t, cluster, func(options *Options) {
+						options.Endpoints = append([]string{"old"}, endpoints...)
+						options.Dialer = cluster.dialOneAtATime(connect)
+					})
+					defer finish(t, cluster, c)
+					cluster.cut("old")
+					synctest.Wait()
+					if _, err := c.Do(t.Context(), "PING"); err != nil {
+						t.Error(err)
+					}
+				})
+			})
+		}
 	}
 }

@@ -3,6 +3,7 @@ package dial
 import (
 	"context"
 	"iter"
+	"math"
 	"net"
 	"slices"
 	"time"
@@ -38,6 +39,21 @@ func Attempts(
 	ctx context.Context, round func(context.Context) iter.Seq2[Target, error],
 	timeout time.Duration, open func(context.Context, Target) (net.Conn, error),
 ) iter.Seq[Attempt] {
+	return staggered(ctx, round, timeout, fallbackDelay, open)
+}
+
+// OneByOne is like Attempts, but starts each attempt only when the one before it has ended.
+func OneByOne(
+	ctx context.Context, round func(context.Context) iter.Seq2[Target, error],
+	timeout time.Duration, open func(context.Context, Target) (net.Conn, error),
+) iter.Seq[Attempt] {
+	return staggered(ctx, round, timeout, math.MaxInt64, open)
+}
+
+func staggered(
+	ctx context.Context, round func(context.Context) iter.Seq2[Target, error],
+	timeout, firstDelay time.Duration, open func(context.Context, Target) (net.Conn, error),
+) iter.Seq[Attempt] {
 	return func(yield func(Attempt) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -70,7 +86,7 @@ func Attempts(
 				more <- struct{}{}
 			}
 		}
-		for running, delay := 0, fallbackDelay; targets != nil || running > 0; {
+		for running, delay := 0, firstDelay; targets != nil || running > 0; {
 			select {
 			case a, ok := <-targets:
 				if !ok {
