@@ -119,6 +119,9 @@ func TestS34_OlderCopyStopsWhenItsNewAddressIsReachedLate(t *testing.T) {
 					c.Config(node).PeerAddress, c.Config(node).PeerAdvertise = "n9:7580", "name:7580"
 					c.Restart(node)
 					time.Sleep(delay)
+					c.Isolate(node) // no witness refuses the address in these rounds
+					time.Sleep(2 * time.Second)
+					c.Rejoin(node)
 					defer forward(t, c.Network.Host("name"), "name:7580", "n9:7580")()
 					if !older {
 						c.AwaitReady(node)

@@ -125,8 +125,8 @@ type Witnesses struct {
 // cleared after each round that shows no loss. Raft must contact no peer before that: a rolled-back
 // node could vote twice in a term, or elect a leader that lacks entries which it acknowledged.
 // Voters that are down are not waited for. One that refuses this node's new address is, because the
-// leader would refill the log as soon as it has accepted the address. That wait ends after
-// SightingTimeout once another witness has answered. Until then, no voter accepts the node anyway.
+// leader would refill the log as soon as it has accepted the address. That wait ends
+// SightingTimeout after the first answer. Before it, no witness works with this node anyway.
 //
 // With Config.Voters, the voters in an older copy may all have been replaced. The node then also
 // asks the nodes that it discovers, until it has caught up.
@@ -135,7 +135,7 @@ func (c *Cluster) LearnPast(ctx context.Context, own Log, witnesses Witnesses, c
 	if c.config.Voters > 0 {
 		c.awaitDiscovery(ctx)
 	}
-	for start := time.Now(); ; {
+	for start, refused := time.Now(), false; ; {
 		others := c.listWitnesses(ctx, witnesses)
 		sign, moved := c.askPast(ctx, own, witnesses, others, asked)
 		if sign != "" {
@@ -147,7 +147,12 @@ func (c *Cluster) LearnPast(ctx context.Context, own Log, witnesses Witnesses, c
 		if ctx.Err() != nil {
 			return
 		}
-		if moved && (len(asked) == 0 || time.Since(start) < c.config.SightingTimeout) {
+		unanswered := len(asked) == 0 && len(others) > 0
+		if unanswered {
+			start = time.Now()
+		}
+		refused = moved || (refused && unanswered) // a round of timeouts does not end the wait
+		if refused && time.Since(start) < c.config.SightingTimeout {
 			syncutil.Sleep(ctx, discoverInterval)
 			continue
 		}
