@@ -12,13 +12,13 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// lockWithNewValues is the loop of docs/reference/libraries.md.
+// lockWithNewValues is the loop that docs/reference/libraries.md requires.
 func lockWithNewValues(ctx context.Context, mutex *redsync.Mutex) error {
 	for mutex.TryLockContext(ctx) != nil {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(50*time.Millisecond + rand.N(200*time.Millisecond)): // math/rand/v2
+		case <-time.After(50*time.Millisecond + rand.N(200*time.Millisecond)):
 		}
 	}
 	return nil
