@@ -20,6 +20,10 @@ const (
 	// These allow 4,000 questions or plain connections per second, and 500 TLS handshakes.
 	delayPerConnection    = 250 * time.Microsecond
 	delayPerTLSConnection = 2 * time.Millisecond
+	// A larger fleet can use all the CPU of the nodes when it follows a new leader. Questions about
+	// that delay would prolong it, so their rate falls in proportion to the fleet's size.
+	largeFleet = 250
+	maxSpread  = 3 * time.Minute // a running alarm does not notice that the fleet has shrunk
 	// The pause between questions on one connection grows by half.
 	firstQuestionPause = 100 * time.Millisecond
 	maxQuestionPause   = 400 * time.Millisecond
@@ -38,6 +42,10 @@ type silenceWatcher struct {
 	cancel  atomic.Pointer[context.CancelFunc] // of the current question
 	backOff atomic.Pointer[silenceBackOff]
 	resumed atomic.Bool // a silent connection has received something since the last question began
+
+	// fleet is the number of connections that nodes have reported lately. It falls slowly, because
+	// a new leader has few connections when the first clients arrive.
+	fleet atomic.Int64
 
 	// The client's mutex guards the rest.
 	running       bool
@@ -73,7 +81,8 @@ func (w *silenceWatcher) limit(node nodeInfo, jitter float64) time.Duration {
 	if w.client.options.TLS != nil {
 		each = delayPerTLSConnection
 	}
-	spread := silenceJitter + time.Duration(node.connections)*each
+	fleet := time.Duration(max(int64(node.connections), w.fleet.Load()))
+	spread := min(silenceJitter+fleet*each*max(fleet, largeFleet)/largeFleet, maxSpread)
 	return minSilence<<w.doublings() + time.Duration(jitter*float64(spread))
 }
 
@@ -97,6 +106,7 @@ func (w *silenceWatcher) record(probed *connection, node nodeInfo) {
 		return
 	}
 	probed.setReport(node)
+	w.fleet.Store(max(int64(node.connections), w.fleet.Load()*3/4))
 	w.client.mu.Lock()
 	defer w.client.mu.Unlock()
 	for subscription := range w.subscriptions {

@@ -392,18 +392,22 @@ func TestManyClientsSpreadTheirQuestions(t *testing.T) {
 	t.Parallel()
 	const sample, stall = 60, time.Second
 	for _, test := range []struct {
+		before       int // the node's connections one probe earlier
 		clients      int
 		tls          bool
 		fewest, most int // of the sample; the margins are for chance
 	}{
-		{450, false, sample, sample},
-		{4500, false, 5, 50}, // 27 are expected
-		{4500, true, 0, 20},  // 4
-		{45000, false, 0, 20},
+		{450, 450, false, sample, sample},
+		{100, 100, true, sample, sample},
+		{1000, 1000, false, 10, 50}, // 30 are expected
+		{4500, 4500, false, 0, 12},  // 2
+		{4500, 4500, true, 0, 5},
+		{45000, 45000, false, 0, 5},
+		{4500, 10, true, 0, 6}, // as at a new leader, to which the others are about to move
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNodes()
-			n.report(fmt.Sprintf("connections:%d\r\n", test.clients), "a")
+			n.report(fmt.Sprintf("connections:%d\r\n", test.before), "a")
 			var change func(*Options)
 			if test.tls {
 				change = n.withTLS(t)
@@ -412,14 +416,16 @@ func TestManyClientsSpreadTheirQuestions(t *testing.T) {
 			for range sample {
 				callers.Go(func() {
 					n.run(t, change, func(c *Client) {
-						time.Sleep(time.Second)
+						time.Sleep(2*followPause + 2*time.Second)
 						if _, err := c.Do(t.Context(), "PING"); err != nil {
 							t.Error(err)
 						}
 					})
 				})
 			}
-			synctest.Wait()
+			time.Sleep(followPause + time.Second)
+			n.report(fmt.Sprintf("connections:%d\r\n", test.clients), "a")
+			time.Sleep(followPause)
 			n.hold(time.Second+stall, "a")
 			callers.Wait()
 			if dials, _, _ := n.counts(); dials-sample < test.fewest || dials-sample > test.most {
