@@ -60,7 +60,7 @@ func staggered(
 		returned := make(chan struct{})
 		defer close(returned)
 		results := make(chan Attempt)
-		connect := func(a Attempt) {
+		connect := func(ctx context.Context, a Attempt) {
 			if a.Err == nil {
 				ctx, cancel := context.WithTimeout(ctx, timeout)
 				began := time.Now()
@@ -79,6 +79,7 @@ func staggered(
 		}
 		more, targets := pull(round(ctx), returned)
 		var started []string
+		var latest *progress
 		var due <-chan time.Time // nil while a target is being pulled, and after the last one
 		next := func() {
 			if due != nil {
@@ -96,9 +97,14 @@ func staggered(
 				a.Earlier, started = slices.Clip(started), append(started, a.Name)
 				a.Overlaps = running > 0
 				running++
-				go connect(a)
+				latest = new(progress)
+				go connect(latest.observe(ctx), a)
 				due = time.After(delay)
 			case <-due:
+				if latest.accepted() { // its result is about to arrive
+					due = time.After(delay)
+					continue
+				}
 				delay = max(delay/2, minAttemptDelay)
 				next()
 			case a := <-results:

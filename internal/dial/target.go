@@ -67,7 +67,7 @@ func (t Target) split() []Target {
 // Dial opens a TCP connection to the target, with TLS unless config is nil.
 func (t Target) Dial(ctx context.Context, config *tls.Config) (net.Conn, error) {
 	conn, err := t.Connect(ctx, func(ctx context.Context, address string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
+		return (&net.Dialer{ControlContext: noteSocket}).DialContext(ctx, "tcp", address)
 	})
 	if err != nil {
 		return nil, err
