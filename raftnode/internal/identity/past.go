@@ -132,12 +132,13 @@ type Witnesses struct {
 // asks the nodes that it discovers, until it has caught up.
 func (c *Cluster) LearnPast(ctx context.Context, own Log, witnesses Witnesses, cleared func()) {
 	asked := make(map[peer.NodeID]bool)
+	refusing := make(map[peer.NodeID]bool) // until they answer, so timeouts do not end the wait
 	if c.config.Voters > 0 {
 		c.awaitDiscovery(ctx)
 	}
-	for start, refused := time.Now(), false; ; {
+	for start := time.Now(); ; {
 		others := c.listWitnesses(ctx, witnesses)
-		sign, moved := c.askPast(ctx, own, witnesses, others, asked)
+		sign := c.askPast(ctx, own, witnesses, others, asked, refusing)
 		if sign != "" {
 			lost := &store.ForgottenError{Part: c.config.Path, Sign: sign}
 			// The witness may be down at the next start.
@@ -147,12 +148,13 @@ func (c *Cluster) LearnPast(ctx context.Context, own Log, witnesses Witnesses, c
 		if ctx.Err() != nil {
 			return
 		}
-		unanswered := len(asked) == 0 && len(others) > 0
-		if unanswered {
+		if len(asked) == 0 {
 			start = time.Now()
 		}
-		refused = moved || (refused && unanswered) // a round of timeouts does not end the wait
-		if refused && time.Since(start) < c.config.SightingTimeout {
+		maps.DeleteFunc(refusing, func(id peer.NodeID, _ bool) bool {
+			return asked[id] || !hasNode(others, id)
+		})
+		if len(refusing) > 0 && time.Since(start) < c.config.SightingTimeout {
 			syncutil.Sleep(ctx, discoverInterval)
 			continue
 		}
@@ -204,17 +206,20 @@ func hasNode(nodes []peer.Target, id peer.NodeID) bool {
 }
 
 // askPast asks the voters that have not responded yet, and returns the first result of checkPast.
-// moved means that one of them knows this node at another address.
+// It adds those that know this node at another address to refusing.
 func (c *Cluster) askPast(
-	ctx context.Context, own Log, witnesses Witnesses, all []peer.Target, asked map[peer.NodeID]bool,
-) (sign string, moved bool) {
+	ctx context.Context, own Log, witnesses Witnesses, all []peer.Target,
+	asked, refusing map[peer.NodeID]bool,
+) (sign string) {
 	others := slices.DeleteFunc(slices.Clone(all), func(t peer.Target) bool {
 		return asked[t.NodeID]
 	})
 	for reply := range peers.Ask(ctx, witnesses.Timeout, others, witnesses.Ask) {
 		if reply.Err != nil {
 			refusal, refused := peer.AsRefusal(reply.Err)
-			moved = moved || (refused && refusal.ByPeer && refusal.Code == peer.RefusedAddress)
+			if refused && refusal.ByPeer && refusal.Code == peer.RefusedAddress {
+				refusing[reply.From.NodeID] = true
+			}
 			continue
 		}
 		asked[reply.From.NodeID] = true
@@ -225,10 +230,10 @@ func (c *Cluster) askPast(
 		term, last := own.End()
 		has := past{term: term, commit: last, commitTerm: own.EntryTerm(known.commit)}
 		if sign := checkPast(reply.From.NodeID, has, known); sign != "" {
-			return sign, moved
+			return sign
 		}
 	}
-	return "", moved
+	return ""
 }
 
 // checkPast says what this node lacks of what a witness has seen it have, or returns "". own has
