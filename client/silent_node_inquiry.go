@@ -29,7 +29,7 @@ func (q *inquiry) ask(ctx context.Context, stuck []*connection) time.Duration {
 		// An interrupted question has cost a handshake too. After a reconnect, the next needs none.
 		if report = q.askStandby(ctx, shared); report.id == "" && shared.alive() {
 			q.failedDials++
-			return c.silence.limit(ours, 1) << min(q.failedDials-1, maxSilenceDoublings)
+			return min(c.silence.limit(ours, 1)<<min(q.failedDials-1, maxSilenceDoublings), maxSpread)
 		}
 	default:
 		report = c.askNode(ctx, shared)

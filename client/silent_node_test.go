@@ -392,22 +392,20 @@ func TestManyClientsSpreadTheirQuestions(t *testing.T) {
 	t.Parallel()
 	const sample, stall = 60, time.Second
 	for _, test := range []struct {
-		before       int // the node's connections one probe earlier
 		clients      int
 		tls          bool
 		fewest, most int // of the sample; the margins are for chance
 	}{
-		{450, 450, false, sample, sample},
-		{100, 100, true, sample, sample},
-		{1000, 1000, false, 10, 50}, // 30 are expected
-		{4500, 4500, false, 0, 12},  // 2
-		{4500, 4500, true, 0, 5},
-		{45000, 45000, false, 0, 5},
-		{4500, 10, true, 0, 6}, // as at a new leader, to which the others are about to move
+		{450, false, sample, sample},
+		{100, true, sample, sample},
+		{1000, false, 10, 50}, // 30 are expected
+		{4500, false, 0, 12},  // 2
+		{4500, true, 0, 5},
+		{45000, false, 0, 5},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNodes()
-			n.report(fmt.Sprintf("connections:%d\r\n", test.before), "a")
+			n.report(fmt.Sprintf("connections:%d\r\n", test.clients), "a")
 			var change func(*Options)
 			if test.tls {
 				change = n.withTLS(t)
@@ -416,22 +414,39 @@ func TestManyClientsSpreadTheirQuestions(t *testing.T) {
 			for range sample {
 				callers.Go(func() {
 					n.run(t, change, func(c *Client) {
-						time.Sleep(2*followPause + 2*time.Second)
+						time.Sleep(time.Second)
 						if _, err := c.Do(t.Context(), "PING"); err != nil {
 							t.Error(err)
 						}
 					})
 				})
 			}
-			time.Sleep(followPause + time.Second)
-			n.report(fmt.Sprintf("connections:%d\r\n", test.clients), "a")
-			time.Sleep(followPause)
+			synctest.Wait()
 			n.hold(time.Second+stall, "a")
 			callers.Wait()
 			if dials, _, _ := n.counts(); dials-sample < test.fewest || dials-sample > test.most {
 				t.Errorf("%d clients asked: %+v", dials-sample, test)
 			}
 		})
+	}
+}
+
+// The first clients that reach a new leader find few connections there, but the others follow.
+func TestFleetIsRememberedAtANewLeader(t *testing.T) {
+	t.Parallel()
+	watcher := &silenceWatcher{client: new(Client)}
+	crowded, empty := nodeInfo{id: "a", connections: 4500}, nodeInfo{id: "b", connections: 10}
+	alone := watcher.limit(empty, 1)
+	watcher.record(new(connection), crowded)
+	watcher.record(new(connection), empty)
+	if got, full := watcher.limit(empty, 1), watcher.limit(crowded, 1); got < full/2 {
+		t.Errorf("the limit has fallen from %v to %v after one probe", full, got)
+	}
+	for range 30 {
+		watcher.record(new(connection), empty)
+	}
+	if got := watcher.limit(empty, 1); got != alone {
+		t.Errorf("the limit stays at %v, want %v", got, alone)
 	}
 }
 

@@ -31,16 +31,17 @@ func listenOnLoopback(t *testing.T, full bool) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	filler, err := new(net.Dialer).DialContext(t.Context(), "tcp", address)
-	if err != nil {
-		t.Fatal(err)
+	// Without SYN cookies, the backlog may be full already.
+	filler, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(t.Context(), "tcp", address)
+	if err == nil {
+		t.Cleanup(func() { _ = filler.Close() })
 	}
-	t.Cleanup(func() { _ = filler.Close() })
 	return address
 }
 
 func TestOnlyASilentAddressStartsTheNextAttempt(t *testing.T) {
 	t.Parallel()
+	const delay = time.Second // enough to begin a connection on a busy machine
 	for _, silent := range []bool{false, true} {
 		addresses := []string{listenOnLoopback(t, silent), listenOnLoopback(t, false)}
 		round := func(context.Context) iter.Seq2[Target, error] {
@@ -53,7 +54,7 @@ func TestOnlyASilentAddressStartsTheNextAttempt(t *testing.T) {
 		open := func(ctx context.Context, to Target) (net.Conn, error) {
 			conn, err := to.Dial(ctx, nil)
 			if to.Name == addresses[0] {
-				time.Sleep(4 * fallbackDelay) // the goroutine waits for the CPU
+				time.Sleep(2 * delay) // the goroutine waits for the CPU
 			}
 			return conn, err
 		}
@@ -61,7 +62,7 @@ func TestOnlyASilentAddressStartsTheNextAttempt(t *testing.T) {
 		if silent {
 			want = addresses[1]
 		}
-		for first := range Attempts(t.Context(), round, time.Minute, open) {
+		for first := range staggered(t.Context(), round, time.Minute, delay, open) {
 			if first.Err != nil {
 				t.Fatal(first.Err)
 			}
