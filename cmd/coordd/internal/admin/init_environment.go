@@ -35,10 +35,9 @@ const (
 	exportLine = "_COORDD_SHELL=1 export COORDD_ENDPOINTS COORDD_TLS_CA COORDD_USER COORDD_PASSWORD"
 
 	redisURLVariable = "COORDD_REDIS_URL"
-	// redisExportLine is a line of its own, so that a file that gains the URL keeps all its lines.
-	// It stays when a script deletes the last line for a reader that rejects exportLine. Such
-	// readers take "#" for the start of a comment, whereas a shell takes it for the value.
-	redisExportLine = "_COORDD_REDIS_SHELL=# export " + redisURLVariable
+	// exportLineWithURL replaces exportLine in a file that has the URL. A second export line would
+	// break scripts that delete the last line and expect only assignments to remain.
+	exportLineWithURL = exportLine + " " + redisURLVariable
 	// exportLineComment precedes exportLine in envCommented.
 	exportLineComment = "# If a program rejects the next line, run coordd init with --env-syntax " +
 		"plain or export."
@@ -83,17 +82,21 @@ func (e environment) text(syntax envSyntax) string {
 			fmt.Fprintln(&text, strings.ReplaceAll(assignment, escapedApostrophe, quotedApostrophe))
 		}
 	}
-	hasExportLines := syntax == envDefault || syntax == envCommented
-	if hasExportLines && e.hasRedisURL() {
-		fmt.Fprintln(&text, redisExportLine)
-	}
 	if syntax == envCommented {
 		fmt.Fprintln(&text, exportLineComment)
 	}
-	if hasExportLines {
-		fmt.Fprintln(&text, exportLine)
+	if syntax == envDefault || syntax == envCommented {
+		fmt.Fprintln(&text, e.lastLine())
 	}
 	return text.String()
+}
+
+// lastLine returns the line that exports the variables in a shell.
+func (e environment) lastLine() string {
+	if e.hasRedisURL() {
+		return exportLineWithURL
+	}
+	return exportLine
 }
 
 // texts returns the content of a file in every syntax.
@@ -116,7 +119,7 @@ func parseEnvironment(text string) (e environment, syntax envSyntax) {
 		case line == exportLineComment:
 			hasComment = true
 		case line == "", strings.TrimLeft(line, "# ") == exportLine,
-			strings.TrimLeft(line, "# ") == redisExportLine:
+			strings.TrimLeft(line, "# ") == exportLineWithURL:
 		default:
 			e = append(e, strings.ReplaceAll(assignment, quotedApostrophe, escapedApostrophe))
 			exported = exported || isExported

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestAlsoAddsTheRedisURLAndKeepsEveryLine(t *testing.T) {
+func TestAlsoAddsTheRedisURLAndKeepsEveryAssignment(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip(err)
 	}
@@ -28,6 +28,7 @@ func TestAlsoAddsTheRedisURLAndKeepsEveryLine(t *testing.T) {
 		mustInit(t, dir, "--also lb.test --also second.test")
 		after := readTree(t, dir)
 		for line := range strings.Lines(before[appFile]) {
+			line = strings.Replace(line, exportLine, exportLineWithURL, 1)
 			if !strings.Contains(after[appFile], line) {
 				t.Errorf("%s: the line %q has changed", syntax, line)
 			}
@@ -86,16 +87,17 @@ func TestEnvironmentWithoutTheRedisURLStillWorks(t *testing.T) {
 	}
 }
 
-// Scripts delete the last line for readers that reject a space in a value, such as Laravel's.
-func TestEnvironmentWithoutItsLastLineSuitsDotenvReaders(t *testing.T) {
-	assignment := regexp.MustCompile(`^\w+=([^\s#=]*|#[^=]*)\n$`) // a value or a comment
+// Scripts delete the last line for readers that accept only assignments, such as Laravel's and
+// "env $(xargs <app.env) COMMAND".
+func TestEnvironmentWithoutItsLastLineHasOnlyAssignments(t *testing.T) {
+	assignment := regexp.MustCompile(`^\w+=[^\s#=]*\n$`)
 	dir := t.TempDir()
 	mustInit(t, dir, "a --also lb.test")
 	lines := slices.Collect(strings.Lines(readTree(t, dir)[appFile]))
 	lines = lines[:len(lines)-1]
 	for _, line := range lines {
 		if !assignment.MatchString(line) {
-			t.Errorf("a dotenv reader rejects %q", line)
+			t.Errorf("%q is not a plain assignment", line)
 		}
 	}
 	writeFile(t, dir, appFile, strings.Join(lines, ""))
