@@ -62,11 +62,14 @@ func (e environment) withRedisURL(url string) environment {
 	return append(slices.Clone(e), redisURLVariable+"="+shellWord(url))
 }
 
-func (e environment) hasRedisURL() bool {
-	return slices.ContainsFunc(e, func(assignment string) bool {
-		return strings.HasPrefix(assignment, redisURLVariable+"=")
+// redisURL returns only the assignment of the variable for Redis libraries, if there is one.
+func (e environment) redisURL() environment {
+	return slices.DeleteFunc(slices.Clone(e), func(assignment string) bool {
+		return !strings.HasPrefix(assignment, redisURLVariable+"=")
 	})
 }
+
+func (e environment) hasRedisURL() bool { return len(e.redisURL()) > 0 }
 
 // The two ways to write an apostrophe within single quotes. systemd does not recognize an opening
 // quote after the first.

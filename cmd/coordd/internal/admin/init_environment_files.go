@@ -39,9 +39,18 @@ func (f *folder) generateEnvironment(name string, current environment, former []
 	}
 	// Another syntax is not an edit that writing the file could lose.
 	isWritten := func(text string) bool { return digest(text) == f.record.Written[name] }
-	if slices.ContainsFunc(existing.texts(), isWritten) || slices.Equal(existing, current) ||
-		slices.Equal(existing, former[0]) {
+	onlyURLChanges := wanted == syntax && existing.hasRedisURL() &&
+		!slices.Equal(existing.redisURL(), current.redisURL()) &&
+		slices.ContainsFunc(slices.Concat(former[0], existing.redisURL()).texts(), isWritten)
+	switch {
+	case slices.ContainsFunc(existing.texts(), isWritten), slices.Equal(existing, current),
+		slices.Equal(existing, former[0]):
 		f.put(name, o.content)
+	case onlyURLChanges: // release 0.10 wrote no URL, and so kept this edited file
+		f.warnf("%s was edited, and is kept, so its %s is out of date; correct that line, or "+
+			"delete the file and run this command again", f.path(name), redisURLVariable)
+		f.record.Written[name] = digest(o.content)
+		return
 	}
 	f.generate(o)
 }

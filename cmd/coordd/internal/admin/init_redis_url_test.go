@@ -108,3 +108,29 @@ func TestEnvironmentWithoutItsLastLineHasOnlyAssignments(t *testing.T) {
 		t.Errorf("after a password change, the file is\n%s", got)
 	}
 }
+
+// Release 0.10 kept an edited file when these names changed, because the file did not have them.
+func TestEditedEnvironmentIsKeptWhenOnlyItsRedisURLChanges(t *testing.T) {
+	for _, flags := range []string{"--remove lb.test --also new.test", "--remove lb.test"} {
+		for _, syntax := range envSyntaxChoices {
+			dir := t.TempDir()
+			mustInit(t, dir, "a --also lb.test --env-syntax "+string(syntax))
+			edited := strings.Replace(readTree(t, dir)[appFile], "_TLS_CA=", "_TLS_CA=/etc", 1)
+			writeFile(t, dir, appFile, edited)
+			env, warnings := quietEnv(), &strings.Builder{}
+			env.Stderr = warnings
+			err := RunInit(t.Context(), env, append(strings.Fields(flags), "--dir", dir))
+			if err != nil || !strings.Contains(warnings.String(), redisURLVariable) {
+				t.Fatalf("%s, %q: got %v, and the warnings %q", syntax, flags, err, warnings)
+			}
+			mustInit(t, dir, "")
+			if got := readTree(t, dir)[appFile]; got != edited {
+				t.Errorf("%s, %q: the file is\n%s", syntax, flags, got)
+			}
+			writeFile(t, dir, appFile, strings.Replace(edited, "lb.test", "new.test", 1))
+			mustInit(t, dir, "")
+			setPasswords(t, dir, "second")
+			mustRefuse(t, dir, "")
+		}
+	}
+}
