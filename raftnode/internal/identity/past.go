@@ -125,15 +125,15 @@ type Witnesses struct {
 // cleared after each round that shows no loss. Raft must contact no peer before that: a rolled-back
 // node could vote twice in a term, or elect a leader that lacks entries which it acknowledged.
 // Voters that are down are not waited for. One that refuses this node's new address is, because the
-// leader would refill the log as soon as it has accepted the address. That wait ends when the
-// voter's process ends, which loses its record, or SightingTimeout after the first answer.
-// Until that answer, each refusal extends the wait, because no witness works with this node anyway.
+// leader would refill the log as soon as it has accepted the address. That wait ends
+// SightingTimeout after the first answer. Before it, no witness works with this node anyway. The
+// wait also ends when that voter's process does, because its record is only in memory.
 //
 // With Config.Voters, the voters in an older copy may all have been replaced. The node then also
 // asks the nodes that it discovers, until it has caught up.
 func (c *Cluster) LearnPast(ctx context.Context, own Log, witnesses Witnesses, cleared func()) {
 	asked := make(map[peer.NodeID]bool)
-	refusing := make(map[peer.NodeID]time.Time) // the last refusals; a timeout removes no entry
+	refusing := make(map[peer.NodeID]bool) // until they answer, so timeouts do not end the wait
 	if c.config.Voters > 0 {
 		c.awaitDiscovery(ctx)
 	}
@@ -150,13 +150,9 @@ func (c *Cluster) LearnPast(ctx context.Context, own Log, witnesses Witnesses, c
 			return
 		}
 		if len(asked) == 0 {
-			for _, refusedAt := range refusing {
-				if refusedAt.After(start) {
-					start = refusedAt
-				}
-			}
+			start = time.Now()
 		}
-		maps.DeleteFunc(refusing, func(id peer.NodeID, _ time.Time) bool {
+		maps.DeleteFunc(refusing, func(id peer.NodeID, _ bool) bool {
 			return asked[id] || !hasNode(others, id)
 		})
 		if len(refusing) > 0 && time.Since(start) < c.config.SightingTimeout {
@@ -215,7 +211,7 @@ func hasNode(nodes []peer.Target, id peer.NodeID) bool {
 // process has ended.
 func (c *Cluster) askPast(
 	ctx context.Context, own Log, witnesses Witnesses, all []peer.Target,
-	asked map[peer.NodeID]bool, refusing map[peer.NodeID]time.Time,
+	asked, refusing map[peer.NodeID]bool,
 ) (sign string) {
 	others := slices.DeleteFunc(slices.Clone(all), func(t peer.Target) bool {
 		return asked[t.NodeID]
@@ -224,7 +220,7 @@ func (c *Cluster) askPast(
 		if reply.Err != nil {
 			refusal, refused := peer.AsRefusal(reply.Err)
 			if refused && refusal.ByPeer && refusal.Code == peer.RefusedAddress {
-				refusing[reply.From.NodeID] = time.Now()
+				refusing[reply.From.NodeID] = true
 			} else if peer.IsRefused(reply.Err) {
 				delete(refusing, reply.From.NodeID)
 			}

@@ -17,14 +17,12 @@ func TestWaitForWitnessThatRefusedTheAddress(t *testing.T) {
 		later, other error // the refusing witness's reply after the change, and the other's reply
 		want         time.Duration
 	}{
-		"it accepts":                       {nil, nil, change},
-		"its process ends":                 {syscall.ECONNREFUSED, nil, change},
-		"it keeps refusing":                {refusal, nil, limit},
-		"it goes silent":                   {context.DeadlineExceeded, nil, limit},
-		"its process ends, and none helps": {syscall.ECONNREFUSED, syscall.ECONNREFUSED, change},
-		"it goes silent, and none helps": {
-			context.DeadlineExceeded, syscall.ECONNREFUSED, change + limit,
-		},
+		"it accepts":        {nil, nil, change},
+		"its process ends":  {syscall.ECONNREFUSED, nil, change},
+		"it keeps refusing": {refusal, nil, limit},
+		"it goes silent":    {context.DeadlineExceeded, nil, limit},
+		"all processes end": {syscall.ECONNREFUSED, syscall.ECONNREFUSED, change},
+		"all go silent":     {context.DeadlineExceeded, context.DeadlineExceeded, time.Minute},
 		"all keep refusing": {refusal, refusal, time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
