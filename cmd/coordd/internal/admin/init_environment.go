@@ -64,12 +64,16 @@ func (e environment) withRedisURL(url string) environment {
 
 // redisURL returns only the assignment of the variable for Redis libraries, if there is one.
 func (e environment) redisURL() environment {
-	return slices.DeleteFunc(slices.Clone(e), func(assignment string) bool {
-		return !strings.HasPrefix(assignment, redisURLVariable+"=")
-	})
+	return slices.DeleteFunc(slices.Clone(e), func(line string) bool { return !setsRedisURL(line) })
 }
 
-func (e environment) hasRedisURL() bool { return len(e.redisURL()) > 0 }
+func (e environment) withoutRedisURL() environment {
+	return slices.DeleteFunc(slices.Clone(e), setsRedisURL)
+}
+
+func (e environment) hasRedisURL() bool { return slices.ContainsFunc(e, setsRedisURL) }
+
+func setsRedisURL(line string) bool { return strings.HasPrefix(line, redisURLVariable+"=") }
 
 // The two ways to write an apostrophe within single quotes. systemd does not recognize an opening
 // quote after the first.

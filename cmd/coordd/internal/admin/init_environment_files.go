@@ -24,6 +24,8 @@ func (f *folder) generateEnvironment(name string, current environment, former []
 	existing, syntax := f.existingEnvironment(name)
 	wanted := cmp.Or(f.envSyntax, syntax, f.record.EnvSyntax, envDefault)
 	o := output{name: name, content: current.text(wanted), source: usersFile}
+	onlyURLChanges := f.recordWithoutURL(name, current, former[0]) ||
+		slices.Equal(existing.withoutRedisURL(), former[0])
 	if wanted == syntax {
 		if slices.Equal(existing, current) {
 			f.record.Written[name] = digest(o.content)
@@ -39,20 +41,30 @@ func (f *folder) generateEnvironment(name string, current environment, former []
 	}
 	// Another syntax is not an edit that writing the file could lose.
 	isWritten := func(text string) bool { return digest(text) == f.record.Written[name] }
-	onlyURLChanges := wanted == syntax && existing.hasRedisURL() &&
-		!slices.Equal(existing.redisURL(), current.redisURL()) &&
-		slices.ContainsFunc(slices.Concat(former[0], existing.redisURL()).texts(), isWritten)
 	switch {
 	case slices.ContainsFunc(existing.texts(), isWritten), slices.Equal(existing, current),
 		slices.Equal(existing, former[0]):
 		f.put(name, o.content)
-	case onlyURLChanges: // release 0.10 wrote no URL, and so kept this edited file
-		f.warnf("%s was edited, and is kept, so its %s is out of date; correct that line, or "+
-			"delete the file and run this command again", f.path(name), redisURLVariable)
+	case onlyURLChanges && wanted == syntax:
+		// Release 0.10 wrote no URL, so it kept this edited file. The digest makes generate keep it.
 		f.record.Written[name] = digest(o.content)
-		return
+		if !slices.Equal(existing.redisURL(), current.redisURL()) {
+			f.warnf("%s in %s is missing or differs from the cluster's settings; correct it, or "+
+				"delete the file and run this command again", redisURLVariable, f.path(name))
+		}
 	}
 	f.generate(o)
+}
+
+// recordWithoutURL records the other variables of a file that has or had the Redis URL. It reports
+// whether they are those of the previous run.
+func (f *folder) recordWithoutURL(name string, current, others environment) (unchanged bool) {
+	key, value := name+" without "+redisURLVariable, digest(others.text(envPlain))
+	previous, recorded := f.record.Written[key]
+	if recorded || current.hasRedisURL() {
+		f.record.Written[key] = value
+	}
+	return previous == value
 }
 
 // loadOperatorCommand returns the shell command that exports the variables of operator.env.

@@ -48,6 +48,7 @@ type clusterRecord struct {
 	// Rotations has the last step of each secret that is being replaced, and 0 after its last.
 	Rotations map[string]int `json:"rotations,omitempty"`
 	// Written has the SHA-256 of each generated file, which tells an edit from an outdated file.
+	// It also has that of app.env without its Redis URL.
 	Written map[string]string `json:"written,omitempty"`
 }
 

@@ -111,24 +111,29 @@ func TestEnvironmentWithoutItsLastLineHasOnlyAssignments(t *testing.T) {
 
 // Release 0.10 kept an edited file when these names changed, because the file did not have them.
 func TestEditedEnvironmentIsKeptWhenOnlyItsRedisURLChanges(t *testing.T) {
-	for _, flags := range []string{"--remove lb.test --also new.test", "--remove lb.test"} {
+	for name, edits := range map[string][]string{
+		"authority":         {"_TLS_CA=", "_TLS_CA=/etc"},
+		"URL":               {"lb.test:7379", "lb.test:443"},
+		"authority and URL": {"_TLS_CA=", "_TLS_CA=/etc", "lb.test:7379", "lb.test:443"},
+	} {
 		for _, syntax := range envSyntaxChoices {
 			dir := t.TempDir()
 			mustInit(t, dir, "a --also lb.test --env-syntax "+string(syntax))
-			edited := strings.Replace(readTree(t, dir)[appFile], "_TLS_CA=", "_TLS_CA=/etc", 1)
+			edited := strings.NewReplacer(edits...).Replace(readTree(t, dir)[appFile])
 			writeFile(t, dir, appFile, edited)
-			env, warnings := quietEnv(), &strings.Builder{}
-			env.Stderr = warnings
-			err := RunInit(t.Context(), env, append(strings.Fields(flags), "--dir", dir))
-			if err != nil || !strings.Contains(warnings.String(), redisURLVariable) {
-				t.Fatalf("%s, %q: got %v, and the warnings %q", syntax, flags, err, warnings)
+			for _, flags := range []string{
+				"--remove lb.test --also second.test", "", "--remove second.test", "--also third.test",
+			} {
+				env, warnings := quietEnv(), &strings.Builder{}
+				env.Stderr = warnings
+				err := RunInit(t.Context(), env, append(strings.Fields(flags), "--dir", dir))
+				if err != nil || !strings.Contains(warnings.String(), redisURLVariable) {
+					t.Fatalf("%s, %s, %q: got %v, and the warnings %q", name, syntax, flags, err, warnings)
+				}
 			}
-			mustInit(t, dir, "")
 			if got := readTree(t, dir)[appFile]; got != edited {
-				t.Errorf("%s, %q: the file is\n%s", syntax, flags, got)
+				t.Errorf("%s, %s: the file is\n%s", name, syntax, got)
 			}
-			writeFile(t, dir, appFile, strings.Replace(edited, "lb.test", "new.test", 1))
-			mustInit(t, dir, "")
 			setPasswords(t, dir, "second")
 			mustRefuse(t, dir, "")
 		}
