@@ -74,3 +74,16 @@ func TestSetupGetsNoTemporaryErrorWhileRedisIsDown(t *testing.T) {
 		}
 	}
 }
+
+// A subscriber that stayed connected to the stand-in would miss messages.
+func TestWaitingSubscriberIsClosedWhenRedisIsBack(t *testing.T) {
+	f := newFixtureWith(t, time.Hour)
+	f.client().roundTrip("GET cache:a", f.redis)
+	f.silenceRedis()
+	c := f.client()
+	// A pipeline is forwarded as a whole, so the first reply shows that the stand-in got both.
+	c.send("GET cache:a", "SUBSCRIBE news")
+	c.expect("-LOADING")
+	f.control.down.Store(false)
+	c.expectEnd()
+}
