@@ -36,6 +36,7 @@ type service struct {
 	requests chan exchange
 	ended    chan net.Conn // on which the proxy has stopped sending
 	stop     context.CancelFunc
+	accepted atomic.Int64 // connections
 }
 
 func check(t *testing.T, err error) {
@@ -54,13 +55,17 @@ func listen(t *testing.T) net.Listener {
 
 func newService(t *testing.T) *service {
 	ctx, stop := context.WithCancel(t.Context())
-	s := &service{listen(t), t, make(chan exchange, 100), make(chan net.Conn, 100), stop}
+	s := &service{
+		Listener: listen(t), t: t, stop: stop,
+		requests: make(chan exchange, 100), ended: make(chan net.Conn, 100),
+	}
 	go func() {
 		for {
 			conn, err := s.Accept()
 			if err != nil {
 				return
 			}
+			s.accepted.Add(1)
 			context.AfterFunc(ctx, func() { _ = conn.Close() })
 			go s.serve(conn)
 		}

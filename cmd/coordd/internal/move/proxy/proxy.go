@@ -64,6 +64,7 @@ type Proxy struct {
 	draining atomic.Bool
 	gate     gate
 	control  *control
+	probe    redisProbe
 	scripts  scriptCache
 	observed *observations
 	metrics  *metrics

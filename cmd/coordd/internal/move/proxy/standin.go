@@ -2,13 +2,11 @@ package proxy
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"net"
 	"strings"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
-	"github.com/coordd/coordd/internal/syncutil"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -55,25 +53,6 @@ func (c *connection) openStandIn() net.Conn {
 		}
 	})
 	return near
-}
-
-// awaitRedis returns after PermitWait, or as soon as a new connection would reach Redis, so that a
-// subscriber misses no more messages than it must.
-func (c *connection) awaitRedis() {
-	p := c.proxy
-	ctx, cancel := context.WithTimeout(c.ctx, p.PermitWait)
-	defer cancel()
-	for ctx.Err() == nil {
-		syncutil.Sleep(ctx, retryInterval)
-		if p.control.down.Load() {
-			continue
-		}
-		// The proxy may not notice a short outage, so the flag alone does not show that it is over.
-		if conn, err := p.ClientRedis.Open(ctx); err == nil {
-			_ = conn.Close()
-			return
-		}
-	}
 }
 
 // answer returns nil if the client must be disconnected. That makes it repeat a setup that it would

@@ -80,10 +80,46 @@ func TestWaitingSubscriberIsClosedWhenRedisIsBack(t *testing.T) {
 	f := newFixtureWith(t, time.Hour)
 	f.client().roundTrip("GET cache:a", f.redis)
 	f.silenceRedis()
+	c := f.waitingSubscriber()
+	f.control.down.Store(false)
+	c.expectEnd()
+}
+
+func TestShutdownDoesNotWaitForWaitingSubscriber(t *testing.T) {
+	f := newFixtureWith(t, time.Hour)
+	f.client().roundTrip("GET cache:a", f.redis)
+	f.silenceRedis()
+	c := f.waitingSubscriber()
+	f.stop()
+	// Without this deadline, the shutdown timeout would close the connection in time.
+	check(t, c.SetDeadline(time.Now().Add(f.ShutdownTimeout/2)))
+	c.expectEnd()
+}
+
+func TestWaitingSubscribersShareTheirProbesOfRedis(t *testing.T) {
+	f := newFixtureWith(t, time.Hour)
+	f.client().roundTrip("GET cache:a", f.redis)
+	f.silenceRedis()
+	var subscribers []*peer
+	for range 80 {
+		subscribers = append(subscribers, f.waitingSubscriber())
+	}
+	began, before := time.Now(), f.redis.accepted.Load()
+	f.control.down.Store(false)
+	for _, c := range subscribers {
+		c.expectEnd()
+	}
+	probes := f.redis.accepted.Load() - before
+	if limit := 1 + int64(time.Since(began)/retryInterval); probes > limit {
+		t.Errorf("Redis got %d connections, want at most %d", probes, limit)
+	}
+}
+
+// waitingSubscriber returns a client whose subscription has reached the stand-in for Redis.
+func (f *fixture) waitingSubscriber() *peer {
 	c := f.client()
 	// A pipeline is forwarded as a whole, so the first reply shows that the stand-in got both.
 	c.send("GET cache:a", "SUBSCRIBE news")
 	c.expect("-LOADING")
-	f.control.down.Store(false)
-	c.expectEnd()
+	return c
 }
