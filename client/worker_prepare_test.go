@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/testkit"
 )
 
 // warmer is a watcher that needs time to load a partition, and checks the order of its calls.
@@ -95,12 +96,7 @@ func withPolicy(t *testing.T, settings client.PoolSettings, test func(*testing.T
 
 func awaitCondition(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for waited := 0; !holds(); waited++ {
-		if waited == 3000 {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	testkit.Eventually(t, 30*time.Second, what, holds)
 }
 
 // longestGap returns the longest time for which a partition was not served during a change.

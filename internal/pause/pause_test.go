@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/coordd/coordd/internal/testkit"
 )
 
 // fixture has real sockets, and a clock that only the test moves.
@@ -47,11 +49,7 @@ func (f *fixture) skipTime(d time.Duration) time.Duration {
 
 func (f *fixture) await(condition func() bool) {
 	f.t.Helper()
-	for began := time.Now(); !condition(); time.Sleep(time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			f.t.Fatal("the condition did not come true")
-		}
-	}
+	testkit.Eventually(f.t, time.Minute, "the condition", condition)
 }
 
 func (f *fixture) dial() net.Conn {

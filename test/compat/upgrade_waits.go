@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -202,17 +203,15 @@ func (u *upgradeWaits) checkQueue(ctx context.Context, w *httpWorkers, phase str
 
 // awaitCondition polls until holds returns true without an error, or conditionTimeout has passed.
 func awaitCondition(ctx context.Context, what string, holds func() (bool, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, conditionTimeout)
-	defer cancel()
-	for {
-		done, err := holds()
-		if done && err == nil {
-			return nil
-		}
-		if ended := testkit.Sleep(ctx, 50*time.Millisecond); ended != nil {
-			return fmt.Errorf("wait until %s: %w", what, errors.Join(ended, err))
-		}
+	var err error
+	if !testkit.Holds(ctx, conditionTimeout, func() (done bool) {
+		done, err = holds()
+		return done && err == nil
+	}) {
+		ended := cmp.Or(ctx.Err(), context.DeadlineExceeded)
+		return fmt.Errorf("wait until %s: %w", what, errors.Join(ended, err))
 	}
+	return nil
 }
 
 // releasedProgram returns release if it is the path of a program, and builds it otherwise.

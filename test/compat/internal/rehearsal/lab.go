@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
 	"github.com/coordd/coordd/internal/testkit/process"
 	"github.com/coordd/coordd/test/jepsen-lite/network"
@@ -120,13 +121,7 @@ func (l *lab) healthy(ctx context.Context) (leader *machine, err error) {
 
 // eventually repeats try until it succeeds.
 func eventually(ctx context.Context, try func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	for {
-		if err := try(); err == nil || !sleep(ctx, retryInterval) {
-			return err
-		}
-	}
+	return testkit.Await(ctx, stepTimeout, try)
 }
 
 // nft applies rules, all at once, in the network namespace of the calling thread.

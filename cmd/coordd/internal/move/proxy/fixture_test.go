@@ -16,6 +16,7 @@ import (
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/internal/pause"
+	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -239,11 +240,7 @@ func (f *fixture) loseRedis() {
 
 func (f *fixture) await(condition func() bool) {
 	f.t.Helper()
-	for began := time.Now(); !condition(); time.Sleep(time.Millisecond) {
-		if time.Since(began) > testTimeout {
-			f.t.Fatal("the condition did not come true")
-		}
-	}
+	testkit.Eventually(f.t, testTimeout, "the condition", condition)
 }
 
 // count returns the number of client connections that have a property.
