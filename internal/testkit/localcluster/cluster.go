@@ -87,8 +87,12 @@ func Prepare(ctx context.Context, group *process.Group, plan Plan) (_ *Cluster, 
 		c.Gossip = append(c.Gossip, places[i].Gossip)
 	}
 	if plan.Secure {
-		arguments := append(InitArguments(places, plan.Also...), "--cluster-name", ClusterName)
+		first := FirstHosts(places)
+		arguments := append(InitArguments(first, plan.Also...), "--cluster-name", ClusterName)
 		c.Files, err = Init(ctx, plan.Binary, filepath.Join(plan.Folder, "init"), arguments...)
+		if err == nil && len(first) < len(places) {
+			err = c.Files.Update(ctx, InitArguments(places[len(first):])...)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -67,3 +67,24 @@ func TestSecureClusterRequiresTLSAndUsers(t *testing.T) {
 	}))
 	must(newcomer.WaitReady(t.Context()))
 }
+
+// coordd init creates only clusters with an odd number of nodes.
+func TestSecureClusterWithEvenNumberOfNodes(t *testing.T) {
+	binary, err := Build(t.Context(), t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, count := range []int{2, 4} {
+		dir := t.TempDir()
+		group := process.NewGroup(dir)
+		defer group.Close(0)
+		plan := Plan{Binary: binary, Folder: dir, Nodes: count, Secure: true}
+		c, err := Found(t.Context(), group, plan)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, status, err := c.Leader(t.Context()); err != nil || len(status.Members) != count {
+			t.Errorf("the members of %d nodes are %v (%v)", count, status.Members, err)
+		}
+	}
+}

@@ -48,6 +48,15 @@ func Init(ctx context.Context, binary, dir string, arguments ...string) (*Files,
 	return f, err
 }
 
+// FirstHosts returns the hosts for [Init], which needs an odd number. Of an even number it leaves
+// out the last, which [Files.Update] can add.
+func FirstHosts[H any](hosts []H) []H {
+	if len(hosts) > 0 && len(hosts)%2 == 0 {
+		return hosts[:len(hosts)-1]
+	}
+	return hosts
+}
+
 // Update runs coordd init again, for example to add a host. It does not change App and Operator.
 func (f *Files) Update(ctx context.Context, arguments ...string) error {
 	arguments = slices.Concat([]string{"init", "--dir", f.Dir}, arguments)

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -48,10 +49,17 @@ type Access struct {
 	passwords []string // the clients' passwords, oldest first
 }
 
+// CanUse reports whether a build can be [Config.Binary]. Its command init must update and rotate
+// the files, which it does since release 0.6.
+func CanUse(ctx context.Context, binary string) bool {
+	output, err := exec.CommandContext(ctx, binary, "init", "--help").CombinedOutput()
+	return err == nil && bytes.Contains(output, []byte("--rotate"))
+}
+
 // New runs coordd init.
 func New(ctx context.Context, config Config) (*Access, error) {
 	files, err := localcluster.Init(ctx, config.Binary, config.Folder,
-		append([]string{"--cluster-name", config.Cluster}, config.Nodes...)...)
+		append([]string{"--cluster-name", config.Cluster}, localcluster.FirstHosts(config.Nodes)...)...)
 	if err != nil {
 		return nil, err
 	}

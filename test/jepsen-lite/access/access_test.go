@@ -57,6 +57,25 @@ func TestNodesTrustEachOtherDuringRotation(t *testing.T) {
 	}
 }
 
+func TestAnyNumberOfNodesGetsCertificates(t *testing.T) {
+	config := newAccess(t).config
+	for count := 1; count <= 4; count++ {
+		config.Folder, config.Nodes = t.TempDir(), []string{"n1", "n2", "n3", "n4"}[:count]
+		a, err := New(t.Context(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, node := range config.Nodes {
+			if _, err := a.Enrol(node, "127.0.0.1:7379"); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := a.Certificate(node); err != nil {
+				t.Errorf("with %d nodes: %v", count, err)
+			}
+		}
+	}
+}
+
 func TestOldPasswordIsValidUntilDropped(t *testing.T) {
 	a := newAccess(t)
 	valid := func(password string) bool {

@@ -40,7 +40,8 @@ func recoverTooEarly(ctx context.Context, env *Env) error {
 
 func (e *Env) recoverBeside(ctx context.Context, group *process.Group, folder string) error {
 	side, err := localcluster.Found(ctx, group, localcluster.Plan{
-		Binary: e.Cluster.Binary(), Folder: folder, Nodes: 3, Secure: e.Access != nil,
+		Binary: e.Cluster.Binary(), Folder: folder, Nodes: 3,
+		Secure: e.Access.WrittenBy(e.Cluster.Binary()), // an old release has no init
 	})
 	if err != nil {
 		return err

@@ -32,15 +32,15 @@ func (r *run) guard(ctx context.Context) (*access.Access, error) {
 		return nil, nil
 	}
 	program := r.place.Binary
-	if !localcluster.HasInit(ctx, program) {
+	if !access.CanUse(ctx, program) {
 		if !r.plan.isGuarded() {
-			r.say("plain nodes, without TLS and users, because this coordd has no command init")
+			r.say("plain nodes, without TLS and users, because this coordd is older than 0.6")
 			r.verdict.Plan.Secure = false
 			return nil, nil
 		}
 		var err error
 		if program, err = localcluster.Build(ctx, filepath.Join(r.place.Out, DataFolder)); err != nil {
-			return nil, fmt.Errorf("this run needs the files of coordd init, which %s lacks: %w",
+			return nil, fmt.Errorf("this run needs coordd init of 0.6 or later, and %s is older: %w",
 				r.place.Binary, err)
 		}
 	}
