@@ -50,8 +50,9 @@ func Run(ctx context.Context, plan Plan, out io.Writer) (verdict check.Verdict, 
 			fmt.Fprintln(out, "logs:", folder)
 		}
 	}()
-	servers, err := localcluster.Found(ctx, group,
-		localcluster.Plan{Binary: plan.Coordd, Folder: folder, Nodes: 3})
+	nodes := localcluster.Plan{Binary: plan.Coordd, Folder: folder, Nodes: 3}
+	fmt.Fprintln(out, nodes.Kind())
+	servers, err := localcluster.Found(ctx, group, nodes)
 	if err != nil {
 		return "", err
 	}

@@ -28,6 +28,7 @@ type Plan struct {
 // Run starts three nodes, and prints each round to out. After an error, it returns the results of
 // the rounds that it has completed.
 func Run(ctx context.Context, plan Plan, out io.Writer) (Results, error) {
+	fmt.Fprintln(out, "plain nodes, without TLS and users")
 	links := network.New(plan.Seed)
 	defer links.Close()
 	group := process.NewGroup(plan.Folder)
