@@ -60,9 +60,12 @@ race_tests() {
   return "$status"
 }
 
+# check_format checks the working tree, which may have new files and lack deleted ones.
 check_format() {
-  local unformatted
-  unformatted=$(git ls-files '*.go' | xargs gofmt -l)
+  local unformatted file
+  unformatted=$(git ls-files -z --cached --others --exclude-standard '*.go' |
+    while IFS= read -rd '' file; do [ ! -e "$file" ] || printf '%s\0' "$file"; done |
+    xargs -0 gofmt -l)
   [ -z "$unformatted" ] || { printf 'not formatted:\n%s\n' "$unformatted"; return 1; }
 }
 

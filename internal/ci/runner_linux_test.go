@@ -184,6 +184,18 @@ func TestWrongNamesAreRefused(t *testing.T) {
 	start(t, "", "changed", "no-such-commit").expect(2, `".ci/run changed HEAD"`)
 }
 
+func TestFormatChecksTheWorkingTree(t *testing.T) {
+	const repository = `source .ci/checks.sh; cd "$DIR"; git init -q
+for name in deleted.go 'with space.go'; do echo 'package a' >"$name"; done
+git add .; rm deleted.go
+echo ignored.go >.gitignore; echo 'package  a' >ignored.go
+`
+	start(t, repository+"check_format; echo fine; exit").expect(0, "fine")
+	for _, name := range []string{"untracked.go", "with space.go"} {
+		start(t, repository+"echo 'package  a' >'"+name+"'; check_format; exit").expect(1, name)
+	}
+}
+
 func TestCampaignsFollowTheChangedPaths(t *testing.T) {
 	start(t, `
 for name in one two three four; do campaign $name 1 - true; done

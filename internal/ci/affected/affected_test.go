@@ -53,7 +53,8 @@ func TestChangedFilesSelectTheirPackagesAndImporters(t *testing.T) {
 		"deleted/deleted.go":   "lint . ./broken\n" + onlyRules,
 
 		"Makefile\nnested/nested_test.go": onlyRules + "lint nested .\ntest nested .\n",
-		"nested/go.mod":                   "lint nested .\ntest nested .\n",
+		"nested/go.mod":                   onlyRules + "lint nested .\ntest nested .\n",
+		"nested/README.md":                onlyRules,
 	} {
 		var got strings.Builder
 		if err := run(strings.NewReader(files), &got); err != nil || got.String() != want {

@@ -43,6 +43,9 @@ func run(input io.Reader, output io.Writer) error {
 	if err := lines.Err(); err != nil {
 		return err
 	}
+	if len(byModule) > 0 && byModule["."] == nil {
+		byModule["."] = []string{} // its rules check the links and imports of all modules
+	}
 	for _, dir := range slices.Sorted(maps.Keys(byModule)) {
 		m, err := loadModule(dir)
 		if err != nil {
