@@ -285,10 +285,20 @@ func (r *record) madeRoom(release, grant command) bool {
 	for i, h := range slices.Backward(r.holds) {
 		if h.begin < grant.answered {
 			return h.worker == release.worker && release.after == "end" && release.succeeded() &&
-				release.sent < grant.answered && r.grants(i) != nil && !r.hasExpired(i, grant.answered)
+				release.sent < grant.answered && r.grants(i) != nil && !r.hasExpired(i, grant.answered) &&
+				!r.rivalMayHaveDeleted(r.grants(i)[0], grant.answered)
 		}
 	}
 	return false
+}
+
+// rivalMayHaveDeleted reports whether another worker can have deleted the key of a grant.
+func (r *record) rivalMayHaveDeleted(grant command, until int64) bool {
+	return slices.ContainsFunc(r.commandsBetween(grant.earliest-int64(r.ttl), until),
+		func(c command) bool {
+			return c.worker != grant.worker && c.isDelete() && c.key == grant.key && c.class != "0" &&
+				(c.answered == 0 || c.answered >= grant.earliest)
+		})
 }
 
 // rounded rounds nanoseconds to about two digits.

@@ -75,6 +75,27 @@ func TestReportNamesOnlyProvenCausesAndShowsCommands(t *testing.T) {
 	}
 }
 
+// A release that waits for a new leader runs before or after the next grant. Only if it ran before
+// have the servers lost that grant.
+func TestDelayedReleaseMayHaveDeletedTheNextLock(t *testing.T) {
+	for name, c := range map[string]struct{ rivalsReply, cause string }{
+		"the lock was still there":     {":0", "lost-lock"},
+		"a rival had deleted the lock": {":1", "unexplained"},
+		"a rival may have deleted it":  {"", "unexplained"},
+	} {
+		s := newScript(true).fault("partition", 9_000, 11_000).locked("p", 9_400, 9_600, 99).
+			send("c", 9_500, "DEL job", c.rivalsReply).send("p", 9_605, "DEL job", ":1")
+		release := &s.commands[len(s.commands)-1]
+		release.after, release.answered = "end", 10_050*ms
+		got := s.locked("a", 10_000, 10_500, 100).locked("b", 10_100, 10_200, 101).judge()
+		text := reportText(t, got)
+		if got.Verdict != check.Invalid || len(got.Cases) != 1 || got.Cases[0].Cause != c.cause ||
+			!regexp.MustCompile("p +DEL").MatchString(text) {
+			t.Errorf("%s: want the cause %s and the DEL of p:%s", name, c.cause, text)
+		}
+	}
+}
+
 func TestGrantWithLostReplyMayExpire(t *testing.T) {
 	got := newScript(true).locked("b", 9_800, 9_900, 99).
 		send("a", 9_950, "SET job v NX PX 2000", "").send("a", 10_950, "SET job v NX PX 2000", "_").

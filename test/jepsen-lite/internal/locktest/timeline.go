@@ -56,10 +56,13 @@ func (r *record) timeline(o overlap) *report.LockTimeline {
 }
 
 // otherWrites returns the commands of all workers that can have changed the lock before an overlap,
-// except those that are already shown.
+// except those that are already shown. That includes commands that were sent before from and
+// answered after it.
 func (r *record) otherWrites(o overlap, from int64, shown []command) []report.LockEvent {
-	return r.mergedEvents(slices.DeleteFunc(slices.Clone(r.commandsBetween(from, o.at)),
-		func(c command) bool { return !r.lock.mayChange(c) || slices.Contains(shown, c) }))
+	commands := slices.Clone(r.commandsBetween(from-int64(r.ttl), o.at))
+	return r.mergedEvents(slices.DeleteFunc(commands, func(c command) bool {
+		return max(c.sent, c.answered) < from || !r.lock.mayChange(c) || slices.Contains(shown, c)
+	}))
 }
 
 // commandsOfHold returns the commands that acquired and renewed the lock of hold i.
