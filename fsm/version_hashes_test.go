@@ -16,6 +16,7 @@ var poolHistoryHashes = map[uint32]uint64{
 	12: 0x24b6fe2f6ff1c3ec,
 	13: 0xc134c90766d7dbeb,
 	14: 0xa327468fe3ec72ab,
+	15: 0x41d9982b5e2396bd,
 }
 
 // Builds share a cluster during an upgrade, so a rule must neither apply before its version nor be

@@ -10,6 +10,10 @@ const VersionCapacity = versions.Capacity
 // only once. A repetition gets the first reply, or CodeUnknownOutcome if that was too large.
 const VersionStoredReads = versions.Continuity
 
+// VersionLateCommands is machine version 15, from which a late command does not change what came
+// after it.
+const VersionLateCommands = versions.LateCommands
+
 // introduce registers a kind that a later machine version added. Older machines would stop at an
 // entry that contains it, so nodes do not propose it until the cluster has that version.
 func introduce[T Op, P fields[T]](
