@@ -7,7 +7,6 @@ import (
 )
 
 const (
-	diskMetrics   = "a node reports its free space and its failed snapshots"
 	raisedLimit   = "it is a limit, and all that was accepted still is"
 	exactSQL      = "it compares the text of the guard's own statements, which no program sees"
 	olderDriver   = "its fake driver cannot answer the query that detects an ended transaction"
@@ -46,16 +45,7 @@ var project = policy{
 		"transport/resp/wire", "transport/socket", "transport/transporttest",
 	},
 	// A release empties this list.
-	added: map[string]string{
-		"raftnode/metrics.Disk":                     diskMetrics,
-		"raftnode/metrics.Metrics.Disk":             diskMetrics,
-		"raftnode/store.(*Stores).SnapshotFailures": diskMetrics,
-
-		"transport/resp/wire.(*Requests).Unparsed": "the proxy looks at pipelined requests",
-
-		"transport/peer.RaftConfig.Handling": "a follower measures the silence of its leader",
-		"transport/peer.RaftConfig.Handled":  "a follower measures the silence of its leader",
-	},
+	added: map[string]string{},
 	rising: map[string]string{
 		"fsm.NewestVersion": "each build names the newest machine version that it knows",
 

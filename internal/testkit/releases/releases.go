@@ -32,6 +32,7 @@ var All = []Release{
 	{"0.10", "4e8c09c3", 14},
 	{"0.11", "f4ed23f3", 14},
 	{"0.12", "d662c664", 14},
+	{"0.13", "9cac87bb", 14},
 }
 
 // Last returns the newest release.

@@ -1,0 +1,172 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/transport/resp/wire"
+)
+
+// day is the longest TTL of a native lock. Cluster time stops with the node, so nothing expires in
+// an archive.
+const day = " PX 86400000"
+
+// workload writes every kind of data that a release has. When a release stores a new kind, add it
+// here under the condition of its machine version.
+type workload struct {
+	ctx     context.Context
+	node    *localcluster.Node
+	version uint32
+
+	// prefix replaces "$" in commands.
+	prefix string
+	result recording
+	// err is the first failure, after which no command is sent.
+	err error
+}
+
+// write writes one set of data, whose names begin with prefix.
+func (w *workload) write(prefix string) error {
+	w.prefix = prefix
+	w.keys()
+	if w.version > 1 {
+		w.collections()
+		w.user()
+	}
+	holder, waiter := w.session("holder"), w.session("waiter")
+	w.locks(holder, waiter)
+	w.pool(holder)
+	return w.err
+}
+
+// finish records the replies to the queries, and the state hash.
+func (w *workload) finish() (recording, error) {
+	for i, q := range w.result.Queries {
+		reply, err := send(w.ctx, w.node, q.User, q.Command)
+		if err == nil && q.User == operator {
+			err = reply.Err()
+		}
+		if err != nil {
+			return recording{}, fmt.Errorf("%s: %w", q.Command, err)
+		}
+		w.result.Queries[i].Reply = plain(reply)
+	}
+	status, err := w.node.Status(w.ctx)
+	w.result.Time, w.result.Index, w.result.Hash = time.Now(), status.AppliedIndex, status.StateHash
+	return w.result, err
+}
+
+func (w *workload) keys() {
+	w.do("SET $lock owner-1 NX" + day)
+	w.do("SET $permanent wert-ä")
+	w.do("INCRBY $counter 41")
+	w.do("SET $deleted x")
+	w.do("DEL $deleted")
+	w.do("EVAL return(redis.call('set',KEYS[1],ARGV[1]..redis.call('incr',KEYS[2]))) " +
+		"2 $scripted $counter number-")
+	w.restored(operator, "MGET $lock $permanent $counter $deleted $scripted", "PTTL $permanent",
+		"EVAL return(redis.call('pttl',KEYS[1])>80000000) 1 $lock")
+	w.queries(operator, "FENCE $lock owner-1", "FENCE $scripted")
+}
+
+func (w *workload) collections() {
+	w.do("HSET $hash owner-1 2 mode write")
+	w.do("PEXPIRE $hash 86400000")
+	w.do("RPUSH $list c a b")
+	w.do("SADD $set b a")
+	w.do("ZADD $sorted 2.5 b 1 a")
+	w.restored(operator, "HGETALL $hash", "LRANGE $list 0 -1", "SMEMBERS $set",
+		"ZRANGE $sorted 0 -1 WITHSCORES")
+	w.queries(operator, "FENCE $hash")
+}
+
+// user creates a user with a list of commands. Release 0.2 writes it to the users file.
+func (w *workload) user() {
+	name := limitedUser + "-" + strings.TrimSuffix(w.prefix, ":")
+	w.do("ACL SETUSER " + name + " on >" + password + " ~$* +@connection +get +lock.info")
+	w.restored(name, "GET $permanent", "GET filler", "STRLEN $permanent", "DEL $absent")
+	w.queries(name, "LOCK.INFO $job", "LOCK.HISTORY $job")
+}
+
+// session opens a session, and returns the option that uses it.
+func (w *workload) session(name string) string {
+	reply := w.do("SESSION.OPEN NAME $" + name + " META host-1" + day)
+	id, secret := field(reply, "session"), field(reply, "secret")
+	w.queries(operator, "SESSION.INFO "+id)
+	return " SESSION " + id + " " + secret
+}
+
+func (w *workload) locks(holder, waiter string) {
+	former := w.do("LOCK.ACQUIRE $job OWNER former" + holder)
+	w.do("LOCK.RELEASE $job " + field(former, "token") + holder + " OWNER former")
+	acquire := "LOCK.ACQUIRE $job OWNER a META nightly REENTRANT REQUEST 1" + holder
+	token := field(w.do(acquire), "token")
+	place := w.do("LOCK.ACQUIRE $job OWNER b WAIT 86400000 ASYNC REQUEST 1" + waiter)
+	w.result.Queues = append(w.result.Queues, queue{
+		Release: w.expand("LOCK.RELEASE $job " + token + holder + " OWNER a REQUEST 2"),
+		Await:   w.expand("LOCK.AWAIT $job " + field(place, "waiter")),
+	})
+	w.do("LOCK.ACQUIRE $lease" + day)
+	if w.version > 1 {
+		w.do("LOCK.ACQUIRE $owned OWNER c" + day)
+		w.queries(operator, "LOCK.INFO $owned")
+	}
+	w.do("LOCK.ACQUIRE $shared SHARED OWNER a" + holder)
+	w.do("LOCK.ACQUIRE $shared SHARED" + day)
+	w.do("LOCK.MACQUIRE 2 $left $right OWNER a" + holder)
+	w.do("SEMAPHORE.ACQUIRE $gpu 5 PERMITS 2 OWNER a" + holder)
+	w.do("ELECTION.CAMPAIGN $boss VALUE address-1 OWNER a" + holder)
+
+	// The repeated acquire gets its stored reply. If that were lost, it would count a second time.
+	w.queries(operator, acquire, "LOCK.INFO $job", "LOCK.HISTORY $job", "FENCE.CHECK $job "+token,
+		"LOCK.INFO $lease", "LOCK.INFO $shared", "LOCK.INFO $left", "LOCK.INFO $right",
+		"LOCK.INFO $gpu", "ELECTION.LEADER $boss")
+}
+
+func (w *workload) pool(session string) {
+	w.do("POOL.CREATE $orders PARTITIONS 8 DEBOUNCE 0")
+	w.do("POOL.JOIN $orders w1" + session + " ADDRESS address-1 ZONE east WEIGHT 2")
+	w.do("POOL.PIN $orders 3 w1")
+	w.queries(operator, "POOL.ASSIGNMENT $orders w1"+session, "POOL.INFO $orders")
+}
+
+func (w *workload) expand(line string) string { return strings.ReplaceAll(line, "$", w.prefix) }
+
+// do sends a command that must succeed.
+func (w *workload) do(line string) (reply wire.Value) {
+	if w.err != nil {
+		return reply
+	}
+	reply, err := send(w.ctx, w.node, operator, w.expand(line))
+	if err == nil {
+		err = reply.Err()
+	}
+	if err != nil {
+		w.err = fmt.Errorf("%s: %w", w.expand(line), err)
+	}
+	return reply
+}
+
+// queries adds commands whose replies a data directory must keep.
+func (w *workload) queries(user string, lines ...string) {
+	for _, line := range lines {
+		w.result.Queries = append(w.result.Queries, query{User: user, Command: w.expand(line)})
+	}
+}
+
+// restored adds commands whose replies a restore must keep too.
+func (w *workload) restored(user string, lines ...string) {
+	for _, line := range lines {
+		q := query{User: user, Command: w.expand(line), Restored: true}
+		w.result.Queries = append(w.result.Queries, q)
+	}
+}
+
+// field returns a field of a reply as text.
+func field(reply wire.Value, name string) string {
+	value, _ := reply.Lookup(name)
+	return fmt.Sprint(plain(value))
+}
