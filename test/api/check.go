@@ -1,108 +1,80 @@
 package main
 
 import (
-	"fmt"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
 )
 
-// policy says which packages may be public, and which constants may change.
-type policy struct {
-	// supported lists the directories of the packages meant for users.
-	supported []string
-	// details lists implementation packages that are public only because they were released so.
-	details []string
-	// added gives the reason for each name that a package of details has gained since the last
-	// release. A type's entry covers its fields and methods.
-	added map[string]string
-	// rising gives the reason why a constant may have a higher value than in a release.
-	rising map[string]string
-	// accepted maps an apidiff message to the reason why that change breaks no program.
-	accepted map[string]string
-
-	// tested lists the directories whose released tests must pass, and examples those whose released
-	// programs must succeed.
-	tested, examples []string
-	// corrected gives, for a release and one of its tests, why the test cannot pass: it expects a
-	// wrong result that was corrected, or something that is no result at all.
-	corrected map[string]map[string]string
+// promise says which names must stay compatible. Packages are named by their directories.
+type promise struct {
+	// packages are the packages for users.
+	packages []string
+	// types lists the types of other packages that the manual uses through those packages.
+	types map[string][]string
 }
 
-// detailNotice must appear in the first doc paragraph of each package in policy.details.
-const detailNotice = "implementation detail"
+// change is an incompatible change of a name such as client.Locker.Do.
+type change struct{ name, what string }
 
-// checkPackages returns the problems with the set of public packages.
-func (p policy) checkPackages(current *module) (problems []string) {
-	for _, folder := range slices.Sorted(maps.Keys(current.summaries)) {
-		switch {
-		case slices.Contains(p.supported, folder):
-		case !slices.Contains(p.details, folder):
+// check returns the incompatible changes whose names match no pattern in intended, the patterns
+// that match no change, and the new public packages that are not for users.
+func (p promise) check(released, current module, intended []string) (problems []string) {
+	changes := p.changes(released, current)
+	unlisted := slices.Clone(changes)
+	for _, pattern := range intended {
+		matches := func(c change) bool {
+			matched, _ := path.Match(pattern, c.name) // a malformed pattern matches nothing
+			return matched
+		}
+		if !slices.ContainsFunc(changes, matches) {
+			problems = append(problems, pattern+" is listed as a break, but is compatible")
+		}
+		unlisted = slices.DeleteFunc(unlisted, matches)
+	}
+	for _, c := range unlisted {
+		problems = append(problems, c.name+": "+c.what)
+	}
+	for dir := range current {
+		if released[dir] == nil && !slices.Contains(p.packages, dir) {
 			problems = append(problems,
-				folder+" is public: move it below a folder named internal, or list it if users need it")
-		case !strings.Contains(current.summaries[folder], detailNotice):
-			problems = append(problems, fmt.Sprintf(
-				"%s/doc.go does not say %q in its first paragraph", folder, detailNotice))
-		}
-	}
-	for _, folder := range slices.Concat(p.supported, p.details) {
-		if _, exists := current.summaries[folder]; !exists {
-			problems = append(problems, folder+" is listed, but is not a public package")
-		}
-	}
-	return problems
-}
-
-// checkChanges returns the incompatible changes that the policy does not allow.
-func (p policy) checkChanges(released, current *module) (problems []string) {
-	for _, change := range apidiff.ModuleChanges(&released.Module, &current.Module).Changes {
-		message := strings.TrimPrefix(change.Message, "./")
-		if !change.Compatible && !p.allows(message) {
-			problems = append(problems, message)
+				dir+" is a new public package: make it internal, or list it if users need it")
 		}
 	}
 	slices.Sort(problems)
-	return problems
+	return slices.Compact(problems)
 }
 
-// checkAdditions returns the exported names that implementation packages have gained without a
-// reason, and the reasons that belong to no new name. A released name can never be removed.
-func (p policy) checkAdditions(last, current *module) (problems []string) {
-	unused := maps.Clone(p.added)
-	for _, change := range apidiff.ModuleChanges(&last.Module, &current.Module).Changes {
-		name, added := strings.CutSuffix(strings.TrimPrefix(change.Message, "./"), ": added")
-		folder, _, _ := strings.Cut(name, ".")
-		if !added || !slices.Contains(p.details, folder) {
+func (p promise) changes(released, current module) (changes []change) {
+	for _, dir := range slices.Concat(p.packages, slices.Collect(maps.Keys(p.types))) {
+		if released[dir] == nil {
 			continue
 		}
-		delete(unused, name)
-		if p.added[name] == "" {
-			problems = append(problems, name+" is a new exported name in an implementation package: "+
-				"unexport it, move it to an internal package, or list it with a reason")
+		if current[dir] == nil {
+			changes = append(changes, change{dir, "removed"})
+			continue
+		}
+		for _, c := range apidiff.Changes(released[dir], current[dir]).Changes {
+			subject, what, _ := strings.Cut(c.Message, ": ")
+			name := plainName(subject)
+			first, _, _ := strings.Cut(name, ".")
+			if !c.Compatible && (p.types[dir] == nil || slices.Contains(p.types[dir], first)) {
+				changes = append(changes, change{dir + "." + name, what})
+			}
 		}
 	}
-	for name := range unused {
-		problems = append(problems, name+" is listed as added, but is not new since the last release")
-	}
-	slices.Sort(problems)
-	return problems
+	return changes
 }
 
-var valueChanged = regexp.MustCompile(`^(\S+): value changed from (\d+) to (\d+)$`)
+// promotedMethod matches apidiff's name for a method that a type has from an embedded field.
+var promotedMethod = regexp.MustCompile(`^.*\.(\w+), method set of (\S+)$`)
 
-func (p policy) allows(message string) bool {
-	if p.accepted[message] != "" {
-		return true
-	}
-	found := valueChanged.FindStringSubmatch(message)
-	if found == nil || p.rising[found[1]] == "" {
-		return false
-	}
-	before, errBefore := strconv.ParseUint(found[2], 10, 64)
-	after, errAfter := strconv.ParseUint(found[3], 10, 64)
-	return errBefore == nil && errAfter == nil && after > before
+// plainName converts apidiff's name for a method to the form Type.Method.
+func plainName(subject string) string {
+	subject = promotedMethod.ReplaceAllString(subject, "$2.$1")
+	return strings.NewReplacer("(", "", ")", "", "*", "").Replace(subject)
 }

@@ -14,19 +14,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"golang.org/x/exp/apidiff"
 )
 
-// module holds the public packages of a module.
-type module struct {
-	apidiff.Module
-	// summaries has the first paragraph of each package's documentation, by folder.
-	summaries map[string]string
-}
+// module holds the public packages of a module, by directory.
+type module map[string]*types.Package
 
 // loader reads declarations from source files. That takes a few seconds, where go/packages would
-// compile each release or check the bodies of all functions of all dependencies.
+// compile the release or check the bodies of all functions of all dependencies.
 type loader struct {
 	files    *token.FileSet
 	standard map[string]*types.Package // shared by all modules
@@ -68,12 +62,12 @@ type importer func(path string) (*types.Package, error)
 func (i importer) Import(path string) (*types.Package, error) { return i(path) }
 
 // load reads the module in a folder.
-func (l *loader) load(folder string) (*module, error) {
+func (l *loader) load(folder string) (module, error) {
 	packages, err := list(folder)
 	if err != nil {
 		return nil, err
 	}
-	result := &module{summaries: map[string]string{}}
+	result := module{}
 	others := map[string]*types.Package{}
 	var check importer
 	check = func(path string) (*types.Package, error) {
@@ -87,7 +81,7 @@ func (l *loader) load(folder string) (*module, error) {
 		if checked[path] != nil {
 			return checked[path], nil
 		}
-		files, summary, err := l.parse(p)
+		files, err := l.parse(p)
 		if err != nil {
 			return nil, err
 		}
@@ -101,8 +95,7 @@ func (l *loader) load(folder string) (*module, error) {
 			return nil, err
 		}
 		if p.public() {
-			result.Path, result.Packages = p.Module.Path, append(result.Packages, checked[path])
-			result.summaries[p.folder()] = summary
+			result[p.folder()] = checked[path]
 		}
 		return checked[path], nil
 	}
@@ -117,22 +110,16 @@ func (l *loader) load(folder string) (*module, error) {
 	return result, nil
 }
 
-func (l *loader) parse(p *listed) (files []*ast.File, summary string, err error) {
-	mode := parser.SkipObjectResolution
-	if p.public() {
-		mode |= parser.ParseComments
-	}
+func (l *loader) parse(p *listed) (files []*ast.File, err error) {
 	for _, name := range p.GoFiles {
-		file, err := parser.ParseFile(l.files, filepath.Join(p.Dir, name), nil, mode)
+		path := filepath.Join(p.Dir, name)
+		file, err := parser.ParseFile(l.files, path, nil, parser.SkipObjectResolution)
 		if err != nil {
-			return nil, "", err
+			return nil, err
 		}
 		files = append(files, file)
-		if name == "doc.go" {
-			summary, _, _ = strings.Cut(file.Doc.Text(), "\n\n")
-		}
 	}
-	return files, strings.Join(strings.Fields(summary), " "), nil
+	return files, nil
 }
 
 // list returns the packages of the module in a folder and all that they import, by import path.

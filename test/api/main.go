@@ -11,61 +11,57 @@ import (
 )
 
 func main() {
-	programs := flag.Bool("programs", false, "run the examples and public tests of a release")
-	release := flag.String("release", releases.Last().Name, "the release or `commit` for -programs")
+	programs := flag.Bool("programs", false, "run the Examples and sample programs")
 	flag.Parse()
-	repository := filepath.Join("..", "..")
-	var problems []string
-	var err error
-	if *programs {
-		err = runPrograms(repository, releases.Commit(*release))
-	} else {
-		problems, err = run(repository)
-	}
-	for _, problem := range problems {
-		fmt.Println(problem)
-	}
-	if err == nil && len(problems) > 0 {
-		err = fmt.Errorf("%d problems; test/api/policy.go says what is allowed", len(problems))
-	}
-	if err != nil {
+	if err := run(*programs); err != nil {
 		fmt.Fprintln(os.Stderr, "api:", err)
 		os.Exit(1)
 	}
 }
 
-func run(repository string) ([]string, error) {
-	loader := newLoader()
-	current, err := loader.load(repository)
+func run(programs bool) error {
+	breaks, err := parseBreaks(breaksFile)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	problems := project.checkPackages(current)
-	for _, release := range releases.All {
-		commit := release.Commit
-		released, err := loadCommit(loader, repository, commit)
-		if err != nil {
-			return problems, err
-		}
-		fmt.Printf("comparing %d packages of %s\n", len(released.Packages), commit)
-		for _, problem := range project.checkChanges(released, current) {
-			problems = append(problems, "since "+commit+": "+problem)
-		}
-		if release == releases.Last() {
-			problems = append(problems, project.checkAdditions(released, current)...)
-		}
+	repository, err := filepath.Abs(filepath.Join("..", ".."))
+	if err != nil {
+		return err
 	}
-	return problems, nil
+	released, err := os.MkdirTemp("", "coordd-api-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(released)
+	err = releases.Extract(context.Background(), repository, releases.Last().Name, released)
+	if err != nil {
+		return err
+	}
+	if programs {
+		return runPrograms(released, repository, breaks)
+	}
+	return compareNames(released, repository, breaks["go"])
 }
 
-func loadCommit(loader *loader, repository, commit string) (*module, error) {
-	folder, err := os.MkdirTemp("", "coordd-api-")
+func compareNames(releasedDir, currentDir string, intended []string) error {
+	loader := newLoader()
+	released, err := loader.load(releasedDir)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer os.RemoveAll(folder)
-	if err := releases.Extract(context.Background(), repository, commit, folder); err != nil {
-		return nil, err
+	current, err := loader.load(currentDir)
+	if err != nil {
+		return err
 	}
-	return loader.load(folder)
+	problems := project.check(released, current, intended)
+	for _, problem := range problems {
+		fmt.Println(problem)
+	}
+	if len(problems) > 0 {
+		return fmt.Errorf("%d problems; if users gain by a break, list it in test/api/breaks.txt",
+			len(problems))
+	}
+	fmt.Printf("%d packages are compatible with release %s, except for %d intended breaks\n",
+		len(project.packages), releases.Last().Name, len(intended))
+	return nil
 }

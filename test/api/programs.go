@@ -1,122 +1,90 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/coordd/coordd/internal/testkit/releases"
 )
 
-// runPrograms runs the examples and the public tests of a release against the working tree. An
-// overlay puts their files in the place of today's, so the build cache serves all other packages.
-func runPrograms(repository, commit string) error {
-	repository, err := filepath.Abs(repository)
-	if err != nil {
-		return err
-	}
-	released, err := os.MkdirTemp("", "coordd-api-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(released)
-	if err := releases.Extract(context.Background(), repository, commit, released); err != nil {
-		return err
-	}
-	o := overlay{today: repository, Replace: map[string]string{}}
-	var packages, unchanged, different []string
-	for _, folder := range project.tested {
-		tests, err := publicTests(filepath.Join(released, folder))
-		if err != nil {
-			return err
-		}
-		same, other, err := splitTests(tests, filepath.Join(repository, folder))
-		if err != nil {
-			return err
-		}
-		unchanged, different = append(unchanged, same...), append(different, other...)
-		fmt.Printf("%s: %d tests of %s, and %d that \"go test ./...\" has unchanged\n",
-			folder, len(other), commit, len(same))
-		if len(other) > 0 {
-			o.swap(folder, "*_test.go", tests)
-			packages = append(packages, "./"+folder)
-		}
-	}
-	if len(unchanged)+len(different) == 0 {
-		return fmt.Errorf("%s has no public tests", commit)
-	}
-	var examples []string
-	for _, folder := range project.examples {
-		files := glob(released, folder, "*.go")
-		if len(files) == 0 {
-			fmt.Printf("skipping %s: %s does not have it\n", folder, commit)
+// selfContained lists the sample programs that start their own cluster and check their results. The
+// others need a database or a cloud, and are only compiled.
+var selfContained = []string{
+	"examples/opentelemetry", "examples/sharded-counter", "examples/sticky-proxy",
+}
+
+// runPrograms points the module examples of an extracted release at the working tree. It runs the
+// sample programs there, and also the Examples, which it first moves into that module.
+func runPrograms(released, repository string, breaks map[string][]string) error {
+	var skipped []string
+	for _, name := range slices.Concat(breaks["example"], breaks["program"]) {
+		fmt.Println("skipping", name)
+		if strings.HasPrefix(name, "Example") {
+			skipped = append(skipped, name)
 			continue
 		}
-		o.swap(folder, "*.go", files)
-		examples = append(examples, folder)
+		path := filepath.Join(released, name)
+		if _, err := os.Stat(path); err != nil {
+			return fmt.Errorf("breaks.txt lists %s, which the release does not have", name)
+		}
+		if err := os.RemoveAll(path); err != nil {
+			return err
+		}
 	}
-	file := filepath.Join(released, "overlay.json")
-	text, err := json.Marshal(o)
-	if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {
+	module := filepath.Join(released, "examples")
+	for _, dir := range project.packages {
+		err := moveExamples(filepath.Join(released, dir), filepath.Join(module, "released", dir))
+		if err != nil {
+			return err
+		}
+	}
+	err := goCommand(module, "mod", "edit", "-replace", "github.com/coordd/coordd="+repository)
+	if err != nil {
 		return err
 	}
-	skipped := slices.Sorted(maps.Keys(project.corrected[commit]))
-	for _, test := range skipped {
-		fmt.Printf("skipping %s: %s\n", test, project.corrected[commit][test])
+	// With -mod=mod, the go command follows the working tree's dependencies, as it does for a user.
+	failures := []error{
+		goCommand(module, "build", "-mod=mod", "./..."),
+		goCommand(module, "test", "-mod=mod", "-vet=off", "-count=1", "-run", "^Example",
+			"-skip", "^("+strings.Join(skipped, "|")+")$", "./released/..."),
 	}
-	var failures []error
-	if len(packages) > 0 {
-		failures = append(failures, goCommand(repository, append([]string{
-			"test", "-overlay", file, "-vet=off", "-count=1", "-short",
-			"-run", anyOf(different), "-skip", anyOf(skipped),
-		}, packages...)...))
-	}
-	for _, folder := range examples {
-		failures = append(failures,
-			goCommand(filepath.Join(repository, folder), "run", "-overlay", file, "."))
+	for _, dir := range selfContained {
+		if !slices.Contains(breaks["program"], dir) {
+			failures = append(failures, goCommand(filepath.Join(released, dir), "run", "-mod=mod", "."))
+		}
 	}
 	return errors.Join(failures...)
 }
 
-// anyOf returns a pattern that matches exactly the names.
-func anyOf(names []string) string { return "^(" + strings.Join(names, "|") + ")$" }
-
-// overlay is the file of the go command's -overlay flag.
-type overlay struct {
-	today   string
-	Replace map[string]string
-}
-
-// swap hides today's files of a folder that match a pattern, and adds files of the release.
-func (o overlay) swap(folder, pattern string, files []string) {
-	for _, file := range glob(o.today, folder, pattern) {
-		// These files add methods for tests, whose use publicTests cannot see without types.
-		if !strings.HasPrefix(filepath.Base(file), "export_") {
-			o.Replace[file] = ""
+// moveExamples moves the files with the Examples of a package, and with the functions they share.
+func moveExamples(from, to string) error {
+	files, _ := filepath.Glob(filepath.Join(from, "example*_test.go")) // the pattern is well formed
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		if strings.Contains(string(text), "\nfunc Test") {
+			continue // it tests a sample program, with internal tools
+		}
+		if err := os.MkdirAll(to, 0o755); err != nil {
+			return err
+		}
+		if err := os.Rename(file, filepath.Join(to, filepath.Base(file))); err != nil {
+			return err
 		}
 	}
-	for _, file := range files {
-		o.Replace[filepath.Join(o.today, folder, filepath.Base(file))] = file
-	}
+	return nil
 }
 
-func glob(elements ...string) []string {
-	files, _ := filepath.Glob(filepath.Join(elements...)) // the patterns are well formed
-	return files
-}
-
-func goCommand(folder string, arguments ...string) error {
+func goCommand(dir string, arguments ...string) error {
 	command := exec.Command("go", arguments...)
-	command.Dir, command.Stdout, command.Stderr = folder, os.Stdout, os.Stderr
+	command.Dir, command.Stdout, command.Stderr = dir, os.Stdout, os.Stderr
 	if err := command.Run(); err != nil {
-		return fmt.Errorf("go %s in %s: %w", arguments[0], folder, err)
+		return fmt.Errorf("go %s in %s: %w", arguments[0], filepath.Base(dir), err)
 	}
 	return nil
 }
