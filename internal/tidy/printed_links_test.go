@@ -23,11 +23,11 @@ var shippedFiles = []string{
 	".", ":!*.md", ":!*_test.go", ":!test", ":!bench", ":!spec", ":!.ci", ":!internal/tidy",
 }
 
-// Installed programs and alert rules keep printing their links, so no page or heading that one of
-// them names may be removed.
+// The programs and alert rules of the last release keep printing their links, so no page or heading
+// that one of them names may be removed.
 func TestPrintedLinksResolve(t *testing.T) {
 	root := filepath.Join("..", "..")
-	for _, release := range append(slices.Clone(releases.All), releases.Release{Name: "current"}) {
+	for _, release := range []releases.Release{releases.Last(), {Name: "current"}} {
 		t.Run(release.Name, func(t *testing.T) {
 			for _, link := range printedLinks(t, root, release.Commit) {
 				page, anchor, _ := strings.Cut(link, "#")

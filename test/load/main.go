@@ -98,7 +98,6 @@ func parse(arguments []string, out io.Writer) (options, error) {
 		"start nodes without TLS and users, instead of from the files of coordd init")
 	flags.BoolVar(&o.keep, "keep", false,
 		"keep the nodes' data and logs, and the probes' samples")
-	flags.Bool("judge-p99", true, "deprecated, has no effect: latency ratios are only printed")
 	flags.BoolVar(&o.sharedMachine, "shared-machine", false,
 		"other programs use this machine: excuse the times when the control server stalled too")
 	flags.BoolVar(&o.sharedConnection, "shared-connection", false,

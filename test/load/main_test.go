@@ -20,7 +20,6 @@ func TestParse(t *testing.T) {
 	}{
 		"all":               {arguments: "", loads: len(loads.All)},
 		"two":               {arguments: "--loads incr,keys --duration 2m --kill-leader", loads: 2},
-		"deprecated flag":   {arguments: "--judge-p99=false --loads incr", loads: 1},
 		"two modes":         {arguments: "--shared-connection --loads incr", problem: "excludes"},
 		"list":              {arguments: "--list"},
 		"an unknown load":   {arguments: "--loads incr,none", problem: `no load "none"`},

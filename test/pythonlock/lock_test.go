@@ -153,33 +153,22 @@ func TestPythonLock(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { f.runCase(t, strings.Fields(name)...) })
 	}
-	tested := map[string]bool{}
-	for _, release := range releases.All[1:] { // the first release had no worker
-		t.Run("worker of "+release.Name, func(t *testing.T) {
-			if program := releasedWorker(t, release.Commit); !tested[program] {
-				tested[program] = true
-				f.runCase(t, "released_worker", program)
-			}
-		})
-	}
+	t.Run("released_worker", func(t *testing.T) {
+		f.runCase(t, "released_worker", releasedWorker(t))
+	})
 }
 
-// releasedWorker returns the program that users have copied from a release. Its argument lists the
-// URLs. Releases before 0.10 print it in the manual, and later ones have a module.
-func releasedWorker(t *testing.T, commit string) string {
+// releasedWorker returns a program with the module that users have copied from the last release.
+// Its argument lists the URLs.
+func releasedWorker(t *testing.T) string {
 	const caller = `
 with Coordd(sys.argv[1].split(",")).lock("export", wait=60) as held:
     print("token", held.token)
 `
-	module, err := exec.Command("git", "show", commit+":examples/python-lock/coordd_lock.py").Output()
-	if err == nil {
-		return string(module) + caller
-	}
-	page, err := exec.Command("git", "show", commit+":docs/http.md").Output()
+	path := releases.Last().Commit + ":examples/python-lock/coordd_lock.py"
+	module, err := exec.Command("git", "show", path).Output()
 	if err != nil {
 		t.Skipf("the Git history is missing: %v", err)
 	}
-	_, program, _ := strings.Cut(string(page), "```python\n")
-	program, _, _ = strings.Cut(program, "```")
-	return program
+	return string(module) + caller
 }

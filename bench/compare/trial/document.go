@@ -28,18 +28,10 @@ type Stamp struct {
 	Processors      int
 	Versions        []string // of the servers, each with its name
 	TTL             time.Duration
-
-	// RedisServer is the version of Redis, which is shown if Versions is empty.
-	//
-	// Deprecated: Use Versions.
-	RedisServer string
 }
 
 // String implements fmt.Stringer.
 func (s Stamp) String() string {
-	if len(s.Versions) == 0 && s.RedisServer != "" {
-		s.Versions = []string{"redis-server " + s.RedisServer}
-	}
 	return fmt.Sprintf("`%s`\n(%s, commit %s, %d processors, TTL %v)\n\n%s", s.Command,
 		s.Date.UTC().Format("2 January 2006"), s.Commit, s.Processors, s.TTL,
 		version.Line(s.Versions)+peertls.Note)

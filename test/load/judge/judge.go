@@ -21,10 +21,6 @@ type Term struct {
 
 // Measured holds all measurements of one load.
 type Measured struct {
-	// Deprecated: These have no effect.
-	SlowerAtMost float64
-	GapAtMost    time.Duration
-
 	// Shared reports that other programs use the machine. A stall of the control server then counts
 	// as the cause of a leader change, and its duration is subtracted from the clients' gaps.
 	Shared bool

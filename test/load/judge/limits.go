@@ -16,14 +16,3 @@ const (
 	// MemoryMiB is the memory limit of a node, as documented in docs/operations/deploy.md.
 	MemoryMiB = 2048
 )
-
-// Limits of earlier releases.
-//
-// Deprecated: These have no effect. Latency ratios are only printed, and [LongestGap] applies to
-// every load.
-const (
-	SlowerAtMost      = 5.0
-	WorstSlowerAtMost = 3.0
-	LongestStall      = 3 * time.Second
-	BudgetTime        = 500 * time.Millisecond
-)

@@ -309,7 +309,7 @@ def exclusion(rounds: str = "1") -> None:
 def released_worker(program: str) -> None:
     """The worker waits behind a rival, also while its node is killed, and then does its job."""
     release = start_rival("export")
-    command = [sys.executable, "-c", program.replace("/report/", "/export/"), ",".join(URLS[0])]
+    command = [sys.executable, "-c", program, ",".join(URLS[0])]
     worker = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
     wait_for(lambda: call_lock(name="export")["queued"])
     inject("kill", 0)
