@@ -133,7 +133,7 @@ guarantees: ## check the guarantees: the tests, every kind of fault, and guards 
 reference: ## generate the reference pages of settings, commands, metrics, errors, routes and limits
 	go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/coordd/internal/serve ./transport/resp \
 		./cmd/coordd/internal/movecmd ./cmd/coordd/internal/move/proxy \
-		./transport/httpapi/rest ./test/pages -rewrite-pages
+		./transport/httpapi/internal/rest ./test/pages -rewrite-pages
 	go test -vet=off -count=1 ./test/limits -update
 
 .PHONY: workers

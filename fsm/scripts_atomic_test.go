@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/coordd/coordd/internal/lua"
 )
 
 // luaScript compiles a script as the Redis server does.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/coordd/coordd/internal/lua"
 )
 
 // goldenExtendedScript returns the bits of results that could differ between processors.

@@ -7,8 +7,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/internal/versions"
 	"github.com/coordd/coordd/fsm/redissyntax"
+	"github.com/coordd/coordd/internal/lua"
 	"github.com/coordd/coordd/internal/testkit/swarm"
-	"github.com/coordd/coordd/transport/resp/lua"
 )
 
 // swarmWorkload does what nodes and their leader do: it turns generated Redis requests into

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/lua"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/raftnode/internal/replica"
-	"github.com/coordd/coordd/transport/resp/lua"
 	"github.com/hashicorp/raft"
 )
 

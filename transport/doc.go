@@ -4,6 +4,6 @@
 // single in-memory machine behind them; and it holds the one error table ([Outcomes]): for each code of package fsm/command whether the outcome is
 // definite, the HTTP status, and how to retry. The doors, the client's retry loop, the documentation and the test harness all read that table.
 //
-// Below it: peer (the port between nodes), native (native commands, for both ports), resp (the
-// Redis port) with resp/wire (the codec) and resp/lua (scripts), httpapi (health, metrics, JSON).
+// Below it: peer (the port between nodes), resp (the Redis port) with resp/wire (the codec), and
+// httpapi (health, metrics, JSON). Both client ports run native commands through internal/native.
 package transport

@@ -1,7 +1,7 @@
 // Package script holds the compiled form of a Redis script and runs it inside the replicated machine.
 // It is an implementation detail of coordd, and is public only for compatibility.
 //
-// The Redis port parses an EVAL once and compiles it to a [Program] (package transport/resp/lua
+// The Redis port parses an EVAL once and compiles it to a [Program] (package internal/lua
 // does that). The program's bytes travel in the log with KEYS and ARGV, and every machine runs it
 // with [Run], an evaluator of Lua 5.1 without metatables, coroutines or ways to load code. A
 // program is a tree of bounded size and depth.

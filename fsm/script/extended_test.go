@@ -10,7 +10,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/script"
-	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/coordd/coordd/internal/lua"
 )
 
 // extendedBudget is that of machine version 8, with a limit on steps in place of the meter.

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/internal/options"
-	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp"
 )
 

@@ -23,7 +23,7 @@ const root = "../.."
 var directories = map[string]string{
 	"command": "fsm/command", "fsm": "fsm", "script": "fsm/script", "raftnode": "raftnode",
 	"resp": "transport/resp", "wire": "transport/resp/wire", "peer": "transport/peer",
-	"native": "transport/native", "rest": "transport/httpapi/rest", "access": "internal/access",
+	"native": "internal/native", "rest": "transport/httpapi/internal/rest", "access": "internal/access",
 	"transport": "transport", "guard": "client/guard",
 }
 

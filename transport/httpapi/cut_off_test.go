@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/internal/eviction"
-	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/peer/memnet"
 	"github.com/prometheus/client_golang/prometheus"
 )

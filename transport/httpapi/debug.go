@@ -11,7 +11,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/httpapi/rest"
+	"github.com/coordd/coordd/transport/httpapi/internal/rest"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport/peer/memnet"
 	"github.com/coordd/coordd/transport/transporttest"
 )

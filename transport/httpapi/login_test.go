@@ -7,9 +7,9 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/httpapi"
-	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // withRestrictedUsers adds an unrestricted user, one limited to the prefix a:, and one limited to

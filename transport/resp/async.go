@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 

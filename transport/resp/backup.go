@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/native"
 )
 
 // backupChunkBytes is the size of each reply of a backup, except the last two.

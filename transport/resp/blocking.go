@@ -7,7 +7,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/redissyntax"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // blockingRows are the commands that wait for an element. Inside a transaction they do not wait.

@@ -2,7 +2,7 @@ package resp
 
 import (
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 

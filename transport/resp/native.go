@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // insteadOfWaiting suggests, for each blocking option, an alternative on a connection that carries

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/native"
 )
 
 // operatorPatience is how long a change of the cluster may take before the operator is told that its fate is unknown.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/internal/syncutil"
-	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 

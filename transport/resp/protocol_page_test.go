@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/cmdinfo"
 	doc "github.com/coordd/coordd/internal/testkit/pages"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/internal/cmdinfo"
 )
 
 var rewritePages = flag.Bool("rewrite-pages", false,

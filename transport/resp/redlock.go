@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // A Redlock client requests one lock from several servers and holds it if a majority grants it.

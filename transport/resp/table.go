@@ -9,7 +9,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/redissyntax"
 	"github.com/coordd/coordd/internal/access"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // row is one command, or one subcommand of a container such as CLIENT.

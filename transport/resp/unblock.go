@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/coordd/coordd/raftnode/metrics"
+	"github.com/coordd/coordd/raftnode/internal/metrics"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/datadir"
+	"github.com/coordd/coordd/raftnode/internal/bootstrap"
 	"github.com/coordd/coordd/raftnode/store"
 )
 

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/coordd/coordd/internal/syncutil"
-	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/gossip"
+	"github.com/coordd/coordd/raftnode/internal/bootstrap"
 	"github.com/coordd/coordd/transport/peer"
 )
 

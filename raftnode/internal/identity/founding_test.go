@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/raftnode/bootstrap"
 	"github.com/coordd/coordd/raftnode/datadir"
+	"github.com/coordd/coordd/raftnode/internal/bootstrap"
 )
 
 // An empty node must name the remedy that fits its settings, and no other.

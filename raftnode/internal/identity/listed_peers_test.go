@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/coordd/coordd/raftnode/bootstrap"
+	"github.com/coordd/coordd/raftnode/internal/bootstrap"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/coordd/coordd/transport/peer/memnet"
 )

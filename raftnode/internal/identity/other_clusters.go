@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/raftnode/bootstrap"
+	"github.com/coordd/coordd/raftnode/internal/bootstrap"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/coordd/coordd/internal/advice"
 	"github.com/coordd/coordd/internal/syncutil"
 	"github.com/coordd/coordd/internal/tokenscale"
-	"github.com/coordd/coordd/raftnode/bootstrap"
+	"github.com/coordd/coordd/raftnode/internal/bootstrap"
 	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/hashicorp/raft"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/internal/syncutil"
-	"github.com/coordd/coordd/raftnode/bootstrap"
+	"github.com/coordd/coordd/raftnode/internal/bootstrap"
 )
 
 // maxSightings bounds the nodes of other clusters that are remembered.

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/lua"
 	"github.com/coordd/coordd/raftnode/internal/optest"
 	"github.com/coordd/coordd/raftnode/internal/request"
-	"github.com/coordd/coordd/transport/resp/lua"
 )
 
 // proposeTogether submits requests while an entry is in flight, so that they fill the next ones.

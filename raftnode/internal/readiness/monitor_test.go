@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/raftnode/internal/metrics"
 	"github.com/coordd/coordd/raftnode/internal/replica"
-	"github.com/coordd/coordd/raftnode/metrics"
 	"github.com/coordd/coordd/transport/peer"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/inspection"
-	"github.com/coordd/coordd/raftnode/metrics"
+	"github.com/coordd/coordd/raftnode/internal/metrics"
 	"github.com/coordd/coordd/raftnode/recovery"
 	"github.com/coordd/coordd/transport"
 	"github.com/hashicorp/raft"

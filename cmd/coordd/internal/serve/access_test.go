@@ -16,7 +16,6 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/internal/testkit/respclient"
 	"github.com/coordd/coordd/transport/httpapi"
-	"github.com/coordd/coordd/transport/httpapi/rest"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -287,9 +286,13 @@ func TestAccessTableIsComplete(t *testing.T) {
 	for _, path := range httpapi.Routes {
 		missing["GET "+path.Path] = true
 	}
-	missing["GET "+rest.DocumentPath] = true
+	missing["GET /openapi.json"] = true
+	openAPI, err := os.ReadFile("../../../../docs/openapi.json")
+	if err != nil {
+		t.Fatal(err)
+	}
 	var document struct{ Paths map[string]map[string]any }
-	if err := json.Unmarshal(rest.Document(), &document); err != nil {
+	if err := json.Unmarshal(openAPI, &document); err != nil {
 		t.Fatal(err)
 	}
 	for path, operations := range document.Paths {

@@ -18,7 +18,7 @@ type Bug struct {
 // Bugs lists the planted bugs.
 var Bugs = []Bug{
 	{"node-cancel-ends-holds", []string{"http-owner", "http-number"}, plant.Edit{
-		Package: "transport/native", In: "Service.chooseCancel",
+		Package: "internal/native", In: "Service.chooseCancel",
 		Old: `a.Op.Owner == "" && a.Number.Number == 0`, New: "true",
 	}},
 	{"held-up-unlocks-run", []string{"redis-string", "redis-hash", sameOwnerKind}, plant.Edit{
@@ -26,7 +26,7 @@ var Bugs = []Bug{
 		Old: "slices.ContainsFunc(", New: "false && slices.ContainsFunc(",
 	}},
 	{"previous-process-not-stale", []string{"resumed-cancel", "resumed-close"}, plant.Edit{
-		Package: "transport/native", In: "request.callUnlessStale",
+		Package: "internal/native", In: "request.callUnlessStale",
 		Old: "Call{Op: op}", New: "Call{Op: op.Op}",
 	}},
 }

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // Required is the error text for a request without valid credentials.

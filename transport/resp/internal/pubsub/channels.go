@@ -7,7 +7,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // Kind is a kind of subscription. Each kind has its own namespace.

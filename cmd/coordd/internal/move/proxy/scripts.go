@@ -11,7 +11,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/coordd/coordd/internal/lua"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 

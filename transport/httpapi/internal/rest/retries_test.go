@@ -13,8 +13,8 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 

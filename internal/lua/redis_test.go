@@ -115,7 +115,7 @@ func (r *redisConnection) read() command.Reply {
 // The recording of package redissyntax must be what Redis answers.
 func TestWordingAgainstRedis(t *testing.T) {
 	redis := realRedis(t)
-	recording, err := os.ReadFile("../../../fsm/redissyntax/testdata/redis-7.0.15.txt")
+	recording, err := os.ReadFile("../../fsm/redissyntax/testdata/redis-7.0.15.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,9 +6,9 @@ import (
 	"net/http"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/httpapi/internal/login"
-	"github.com/coordd/coordd/transport/native"
 )
 
 // executor executes native commands for one request.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // From machine version 14 on, the state machine recognizes a repeated acquire by its owner, and

@@ -1,6 +1,6 @@
 package native
 
-import "github.com/coordd/coordd/transport/internal/cmdinfo"
+import "github.com/coordd/coordd/internal/cmdinfo"
 
 // lockCommands are the commands for locks, semaphores and elections.
 var lockCommands = map[string]spec{

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/native"
 	"github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/transporttest"
 )

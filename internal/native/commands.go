@@ -4,7 +4,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/coordd/coordd/transport/internal/cmdinfo"
+	"github.com/coordd/coordd/internal/cmdinfo"
 )
 
 // spec declares one native command for every port. The rows of the tables are unkeyed, so that the

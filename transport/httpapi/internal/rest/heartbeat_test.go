@@ -14,8 +14,8 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/native"
 )
 
 // streamFixture is a node that has only events, and the client of one stream from it.

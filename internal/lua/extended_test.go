@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/script"
-	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/coordd/coordd/internal/lua"
 )
 
 // Each recorded script that older versions refuse either runs as in Redis or is still refused.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport/httpapi/internal/login"
-	"github.com/coordd/coordd/transport/native"
 )
 
 // Limits of requests that are under way.

@@ -3,7 +3,7 @@ package rest
 import (
 	"net/http"
 
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 var fOrigins = field{

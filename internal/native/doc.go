@@ -1,6 +1,5 @@
 // Package native runs the native commands: SESSION.*, LOCK.*, SEMAPHORE.*, ELECTION.*, FENCE.CHECK,
 // POOL.* and EVENTS.*. The Redis and HTTP listeners of a node share one [Service].
-// It is an implementation detail of coordd, and is public only for compatibility.
 //
 // [Service.Read] checks the arguments of a command and the rights of its caller, and returns a
 // [Call]: an op for the node, or something to wait for. A listener that batches the ops of a

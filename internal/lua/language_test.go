@@ -11,7 +11,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/script"
-	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/coordd/coordd/internal/lua"
 )
 
 var record = flag.Bool("record", false, "write the replies of a real Redis to testdata")

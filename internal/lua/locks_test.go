@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/script"
-	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/coordd/coordd/internal/lua"
 )
 
 // operation is one thing that lock clients do with a script, in several spellings that mean the same.

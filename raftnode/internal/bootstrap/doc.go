@@ -1,5 +1,4 @@
 // Package bootstrap founds a cluster, once.
-// It is an implementation detail of coordd, and is public only for compatibility.
 //
 // Exactly N nodes with empty data directories, started under one cluster name, find each other. The one with the lowest id asks all of
 // them whether they see the same N; when all agree, it asks each to promise, on disk and once per data directory, to found a cluster

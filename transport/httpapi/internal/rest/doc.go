@@ -1,5 +1,4 @@
 // Package rest is the lock service as JSON over HTTP, under /v1: sessions, locks, semaphores, sets of locks, elections, checks, lists, and events as a stream.
-// It is an implementation detail of coordd, and is public only for compatibility.
 //
 // It translates, and decides nothing. A request becomes one native command ([docs/protocol]), which
 // package native runs ([Config.Native]); the answer becomes JSON. So every check, limit, permission

@@ -9,7 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/fsm/script"
-	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/coordd/coordd/internal/lua"
 )
 
 // TestRefusals: whatever machine versions 1 to 7 lack is refused with the construct and its line.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 var nativeWord = regexp.MustCompile(`[A-Z]{4,}`)

@@ -1,5 +1,4 @@
 // Package lua compiles the Lua text of a Redis script to a script.Program.
-// It is an implementation detail of coordd, and is public only for compatibility.
 //
 // The text is parsed once, at the door. What comes out has no comments, white space, quotes, local names or letter case of commands any more, so that all
 // spellings of one script mean the same bytes. Whatever is outside the small language that the machine evaluates is refused here, before anything is

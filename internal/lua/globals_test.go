@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/script"
-	"github.com/coordd/coordd/transport/resp/lua"
+	"github.com/coordd/coordd/internal/lua"
 )
 
 func runSource(t *testing.T, source string) string {

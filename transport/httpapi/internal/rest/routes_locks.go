@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/native"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // Fields of every acquire.
