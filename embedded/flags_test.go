@@ -44,7 +44,7 @@ func TestAddFlagsDeclaresAFixedList(t *testing.T) {
 		advertise-gossip-addr advertise-http-addr advertise-peer-addr advertise-redis-addr
 		allow-flush auto-replace bootstrap-expect cluster-name data-dir election-timeout
 		finalize-after gossip-addr gossip-key http-addr http-allowed-hosts insecure join
-		log-store machine-version max-state-bytes max-state-memory no-bulk-backoff node-id
+		log-store machine-version max-state-bytes max-state-memory node-id
 		operator peer-addr peer-tls-ca peer-tls-cert peer-tls-key redis-addr redis-replica-role
 		redlock-endpoints same-owner sentinel-auth shutdown-delay snapshot-entries tls-cert
 		tls-client-ca tls-key token-floor tokens-from-clock trailing-entries user users-file

@@ -1,11 +1,13 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"time"
 
+	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode/internal/forward"
 	"github.com/coordd/coordd/raftnode/internal/membership"
@@ -30,6 +32,8 @@ type adminRequest struct {
 	NodeID  string      `json:"node_id"`
 	Address string      `json:"address,omitempty"`
 	Voter   bool        `json:"voter,omitempty"`
+	// AtMost limits a finalization to a machine version; 0 means the newest.
+	AtMost uint32 `json:"at_most,omitempty"`
 }
 
 // adminAnswer is what became of it; an empty Text means that it was done.
@@ -191,7 +195,7 @@ func (n *Node) administerHere(ctx context.Context, request adminRequest) error {
 	case actionTransfer:
 		return n.transferHere(ctx, request.NodeID)
 	case actionFinalize:
-		return n.versions.Finalize(ctx)
+		return n.versions.Finalize(ctx, cmp.Or(request.AtMost, fsm.NewestVersion))
 	}
 	return transport.Errorf(command.CodeGeneric,
 		"the action %q is unknown to this version of coordd", string(request.Action))

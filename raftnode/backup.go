@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/raftnode/internal/request"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/peer"
 )
@@ -44,7 +45,9 @@ func (n *Node) acknowledged(ctx context.Context) (index uint64, err error) {
 	// Only a leader with a quorum answers a read. If that is still the node that reported the index,
 	// it was the leader throughout. Without a leader, the read waits for one.
 	read := command.Get{Name: command.Name{Key: command.ReservedPrefix + "fence:"}}
-	if _, err := n.Execute(ctx, n.OpenLane(), []command.Op{read}); err != nil {
+	// Unlike Execute, stream also works while the machine version is too old for clients.
+	r := request.New(request.Reads, n.OpenLane(), read)
+	if err := n.stream(ctx, r, func([]command.Reply) {}); err != nil {
 		return 0, err
 	}
 	if now, _ := n.leadership.route(); now.leader != route.leader || n.raft.CurrentTerm() != term {

@@ -8,6 +8,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/syncutil"
 	"github.com/coordd/coordd/raftnode/internal/replica"
+	"github.com/coordd/coordd/raftnode/internal/request"
+	"github.com/coordd/coordd/raftnode/internal/upgrade"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -103,3 +105,15 @@ func (n *Node) BelieveRemoved(other string) {
 func (n *Node) DelayCPU(delay func() time.Duration) {
 	n.load.cpu.Sleep = func(d time.Duration) { syncutil.Sleep(n.running, d+delay()) }
 }
+
+// PlayOlderBuild makes the node agree to a version that a user cannot configure; 0 undoes that.
+func (c *Config) PlayOlderBuild(version uint32) { c.olderBuild = version }
+
+// ExecuteBelowFloor runs ops at any machine version, as an older release does.
+func (n *Node) ExecuteBelowFloor(ops ...command.Op) error {
+	r := request.New(request.Commands, n.OpenLane(), ops...)
+	return n.stream(n.running, r, func([]command.Reply) {})
+}
+
+// AskForFloor sends the request of a node that waits for upgrade.Floor.
+func (n *Node) AskForFloor(ctx context.Context) error { return n.askToRaise(ctx, upgrade.Floor) }

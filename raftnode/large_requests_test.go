@@ -65,26 +65,6 @@ func TestLargeRequestIsResentOnceAfterFailover(t *testing.T) {
 	})
 }
 
-func TestNoLargeEntryBeforeVersion8(t *testing.T) {
-	t.Parallel()
-	options := clustertest.Options{Configure: func(_ int, config *raftnode.Config) {
-		config.MachineVersion = 7
-	}}
-	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
-		leader := c.AwaitLeader(-1)
-		time.Sleep(time.Second)
-		for _, node := range []int{leader, c.Follower()} {
-			_, err := c.Try(node, largeTransaction(300_000))
-			if err == nil || !strings.Contains(err.Error(), "256 KiB before machine version 8") {
-				t.Errorf("node %d: %v", node, err)
-			}
-		}
-		if runs := c.Do(leader, get("runs"))[0]; !runs.IsNil() {
-			t.Errorf("it ran %s times", runs.Text)
-		}
-	})
-}
-
 // slowScripts makes every entry with a long command take 400 ms of virtual time.
 type slowScripts struct{ raft.BatchingFSM }
 

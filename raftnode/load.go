@@ -13,8 +13,7 @@ import (
 // overloaded leader can take seconds to answer.
 const leaderLoadLife = 5 * time.Second
 
-// The bits of the leader's answer, which is empty if none is set. Release 0.9 sends only the first,
-// and takes any answer that is not empty for it.
+// The bits of the leader's answer, which is empty if none is set.
 const (
 	loadShortOfCPU byte = 1 << iota
 	loadBacklogged

@@ -13,7 +13,7 @@ import (
 // Compaction does not remove this knowledge.
 type termStart struct{ term, index uint64 }
 
-// askLog implements peer.RaftConfig.AskLog. Older builds report only their last index.
+// askLog implements peer.RaftConfig.AskLog.
 func (n *Node) askLog(leader peer.Target, index uint64) (last, term uint64, otherContent bool) {
 	ctx, cancel := context.WithTimeout(n.running, n.config.RaftTimeout)
 	defer cancel()

@@ -10,6 +10,7 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
+	"github.com/coordd/coordd/raftnode/internal/upgrade"
 	"github.com/coordd/coordd/transport/peer"
 	"github.com/hashicorp/raft"
 )
@@ -182,7 +183,7 @@ func TestOlderBuildIsNotAdded(t *testing.T) {
 	t.Parallel()
 	options := clustertest.Options{Nodes: 1, Configure: func(i int, config *raftnode.Config) {
 		if i == 1 {
-			config.MachineVersion = fsm.OldestVersion
+			config.MachineVersion = upgrade.Floor
 		}
 	}}
 	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {

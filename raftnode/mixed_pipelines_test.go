@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport"
 )
@@ -118,27 +117,21 @@ func tryWithLostResponse(c *clustertest.Cluster, ops []command.Op) ([]command.Re
 
 func TestPipelineWithLostResponse(t *testing.T) {
 	t.Parallel()
-	const stored = command.VersionStoredReads
 	reads := slices.Repeat([]command.Op{get("value")}, 10)
 	writeFirst := append([]command.Op{increment("n")}, reads...)
 	readFirst := slices.Concat(reads, writeFirst)
 	for name, test := range map[string]struct {
-		version uint32
 		bytes   int
 		ops     []command.Op
 		unknown bool
 	}{
-		"small read":               {stored, 10, readFirst, false},
-		"room before the write":    {stored, 40 << 10, readFirst, false},
-		"no room":                  {stored, 60 << 10, readFirst, true},
-		"no room after last write": {stored, 60 << 10, writeFirst, false},
-		"older version":            {stored - 1, 10, readFirst, true},
-		"older version, read last": {stored - 1, 10, writeFirst, false},
+		"small read":               {10, readFirst, false},
+		"room before the write":    {40 << 10, readFirst, false},
+		"no room":                  {60 << 10, readFirst, true},
+		"no room after last write": {60 << 10, writeFirst, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			options := clustertest.Options{Founded: true, Configure: func(_ int, c *raftnode.Config) {
-				c.MachineVersion = test.version
-			}}
+			options := clustertest.Options{Founded: true}
 			inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
 				follower := c.Follower()
 				c.Do(follower, set("value", strings.Repeat("v", test.bytes)))

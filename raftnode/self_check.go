@@ -49,7 +49,7 @@ type selfCheck struct {
 	Unresolved map[string]string `json:"unresolved,omitempty"`
 }
 
-// checkedStatus is the response to classStatus. Older builds send no Check.
+// checkedStatus is the response to classStatus.
 type checkedStatus struct {
 	*transport.Status
 	Check *selfCheck `json:"check,omitempty"`

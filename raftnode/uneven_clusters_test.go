@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
+	"github.com/coordd/coordd/raftnode/internal/upgrade"
 	"github.com/coordd/coordd/raftnode/recovery"
 )
 
@@ -83,13 +83,13 @@ func TestS10_AbsentMemberHoldsMachineVersionBack(t *testing.T) {
 	t.Parallel()
 	options := clustertest.Options{Founded: true, Configure: func(i int, config *raftnode.Config) {
 		if i == 2 {
-			config.MachineVersion = fsm.OldestVersion
+			config.MachineVersion = upgrade.Floor
 		}
 	}}
 	inBubble(t, options, func(t *testing.T, c *clustertest.Cluster) {
 		c.StopNode(2)
 		time.Sleep(10 * time.Second)
-		if version := c.Node(0).Status().MachineVersion; version != fsm.OldestVersion {
+		if version := c.Node(0).Status().MachineVersion; version != upgrade.Floor {
 			t.Errorf("the machine version rose to %d", version)
 		}
 	})

@@ -8,7 +8,7 @@ type Asker interface {
 	// goroutine and must not block.
 	Answer(answer func(question []byte) []byte)
 	// Ask sends a query to every member, including this node, and returns the responses. Members that
-	// run older builds contribute none, nor do members that are cut off (see Connector). It returns an
+	// are cut off (see Connector) contribute none. It returns an
 	// *Error if another member does not respond within several seconds.
 	Ask(ctx context.Context, question []byte) (answers [][]byte, err error)
 }

@@ -2,7 +2,6 @@
 scrape_configs:
   - job_name: coordd
     scrape_interval: 15s # the dashboard's rates need several samples per minute
-    params: {deprecated: ["false"]} # leaves out old names of metrics
     # A cluster with users wants one, such as a reader, and one with certificates https:
     # basic_auth: {username: metrics, password_file: /etc/prometheus/coordd.password}
     # scheme: https

@@ -34,7 +34,7 @@ func (p *Permissions) Covers(other *Permissions) bool {
 
 // Scope is a set of names or channels. The zero value is empty.
 type Scope struct {
-	// Prefixes are cheaper to check than patterns, and also work before machine version 8.
+	// Prefixes are cheaper to check than patterns.
 	Prefixes []string
 	// Patterns are the glob patterns that do not have the form PREFIX*.
 	Patterns []string

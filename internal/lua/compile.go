@@ -25,15 +25,9 @@ func Compile(source []byte) (*script.Program, error) {
 }
 
 // CompileFlags is Compile for callers that heed the flags of the first line. The program is
-// extended (see script.Program) only if it has to be, so that older clusters run all that they can.
+// extended (see script.Program) only if it has to be, which keeps its effort in the log stable.
 func CompileFlags(source []byte) (program *script.Program, flags Flags, err error) {
 	return withServerIfPossible(source, (*globals).compileAny)
-}
-
-// CompileBasic is CompileFlags for machine versions before 8. It refuses a script that needs an
-// extended program.
-func CompileBasic(source []byte) (*script.Program, Flags, error) {
-	return withServerIfPossible(source, (*globals).compileBasic)
 }
 
 func (g *globals) compileBasic(source []byte) (*script.Program, Flags, error) {

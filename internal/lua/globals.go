@@ -17,8 +17,7 @@ const serverGlobal = "server"
 
 // globals resolves the global names of one script, and records how the script uses them.
 type globals struct {
-	hasServer  bool // whether server is another name for redis, or an unknown global
-	usesServer bool
+	hasServer bool // whether server is another name for redis, or an unknown global
 	// failures has the uses that raise an error when a run reaches them. It is a set, because a
 	// script may be compiled twice, and nil if they are not recorded.
 	failures map[failure]bool
@@ -38,7 +37,6 @@ func (g *globals) resolve(name string) string {
 	if name != serverGlobal || !g.hasServer {
 		return name
 	}
-	g.usesServer = true
 	return "redis"
 }
 
@@ -67,8 +65,8 @@ func (g *globals) err() error {
 }
 
 // withServerIfPossible compiles a script with server as another name for redis. If that is refused,
-// as for server.setresp, it compiles server as an unknown global. Releases up to 0.8 load such a
-// script, and it works as long as no run reaches that name.
+// as for server.setresp, it compiles server as an unknown global. Such a script works
+// as long as no run reaches that name.
 func withServerIfPossible(
 	source []byte, compile func(*globals, []byte) (*script.Program, Flags, error),
 ) (*script.Program, Flags, error) {
@@ -80,17 +78,15 @@ func withServerIfPossible(
 }
 
 // CheckGlobals examines a script that Compile accepts. It returns an error if a use of a global
-// would fail when a run reaches it, which does not prevent compilation. usesServer reports
-// whether the script runs with the global server, which releases up to 0.8 lack. It can be true
-// together with an error.
-func CheckGlobals(source []byte) (usesServer bool, err error) {
+// would fail when a run reaches it, which does not prevent compilation.
+func CheckGlobals(source []byte) error {
 	g := &globals{hasServer: true, failures: map[failure]bool{}}
 	if _, _, err := g.compileAny(source); err != nil {
 		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Line > 0 {
-			return false, fmt.Errorf("line %d makes every use of 'server' fail: %s",
+			return fmt.Errorf("line %d makes every use of 'server' fail: %s",
 				refusal.Line, refusal.Text)
 		}
-		return false, err
+		return err
 	}
-	return g.usesServer, g.err()
+	return g.err()
 }

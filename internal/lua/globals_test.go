@@ -45,8 +45,8 @@ func TestServerCompilesLikeRedis(t *testing.T) {
 		if got.Trace.SHA1 = want.Trace.SHA1; !bytes.Equal(got.Encode(), want.Encode()) {
 			t.Errorf("%s differs from its spelling with redis", source)
 		}
-		if usesServer, err := lua.CheckGlobals([]byte(source)); !usesServer || err != nil {
-			t.Errorf("CheckGlobals(%s) = %t, %v", source, usesServer, err)
+		if err := lua.CheckGlobals([]byte(source)); err != nil {
+			t.Errorf("CheckGlobals(%s) = %v", source, err)
 		}
 	}
 }
@@ -66,8 +66,8 @@ func TestVariableNamedServerKeepsItsMeaning(t *testing.T) {
 		if got := runSource(t, source); got != ":7" {
 			t.Errorf("%s returns %s, want 7", source, got)
 		}
-		if usesServer, err := lua.CheckGlobals([]byte(source)); usesServer || err != nil {
-			t.Errorf("CheckGlobals(%s) = %t, %v", source, usesServer, err)
+		if err := lua.CheckGlobals([]byte(source)); err != nil {
+			t.Errorf("CheckGlobals(%s) = %v", source, err)
 		}
 	}
 	const both = "do local server = 1 end local server = server.call('incrby', 'n', 7) return server"
@@ -97,7 +97,7 @@ func TestUnsupportedUseOfServerStillLoads(t *testing.T) {
 		if got := runSource(t, reached); !strings.Contains(got, "global variable 'server'") {
 			t.Errorf("%s returns %s, want an error", reached, got)
 		}
-		_, err := lua.CheckGlobals([]byte(skipped))
+		err := lua.CheckGlobals([]byte(skipped))
 		if text := fmt.Sprint(err); !strings.HasPrefix(text, "line 2") ||
 			!strings.Contains(text, problem) {
 			t.Errorf("CheckGlobals(%s) = %v, want %s in line 2", use, err, problem)
@@ -124,7 +124,7 @@ func TestCheckGlobalsFindsWhatWouldFailAtRunTime(t *testing.T) {
 		if got := runSource(t, source); got[0] != '-' {
 			t.Errorf("%s returns %s, want an error", use, got)
 		}
-		_, err := lua.CheckGlobals([]byte(source))
+		err := lua.CheckGlobals([]byte(source))
 		if text := fmt.Sprint(err); !strings.HasPrefix(text, "line 2") || !strings.Contains(text, name) {
 			t.Errorf("CheckGlobals(%s) = %v, want %s in line 2", use, err, name)
 		}
@@ -142,7 +142,7 @@ func TestCheckGlobalsNamesEveryFailingUse(t *testing.T) {
 			"'server.setresp'", "every use of 'server'",
 		},
 	} {
-		_, err := lua.CheckGlobals([]byte(source))
+		err := lua.CheckGlobals([]byte(source))
 		for _, part := range want {
 			if text := fmt.Sprint(err); !strings.Contains(text, part) || len(text) > 1000 {
 				t.Errorf("CheckGlobals(%.80q) = %.1100s, want %s", source, text, part)

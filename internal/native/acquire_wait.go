@@ -6,7 +6,6 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/internal/syncutil"
 )
 
 // Option implements Wait.
@@ -162,48 +161,20 @@ func (s *Service) abandon(lane uint64, a *Acquisition, waiter command.WaiterID) 
 }
 
 // cancelWait cancels a waiter, and retries until that is committed. The result is that of
-// [command.HoldAbandon]. It is an error if the waiter must stay, if ctx ends, or once the wait and
-// its grant would have expired anyway.
+// [command.HoldAbandon]. It is an error if ctx ends, or once the wait and its grant would have
+// expired anyway.
 func (s *Service) cancelWait(
 	ctx context.Context, lane uint64, a *Acquisition, waiter command.WaiterID,
 ) command.Reply {
 	timeout := milliseconds(a.Op.WaitMilliseconds+a.Op.TTLMilliseconds) + time.Minute
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if op := s.chooseCancel(ctx, a, waiter); op != nil {
-		if result, committed := s.commit(ctx, lane, op); committed {
-			return result
-		}
+	var op command.Op = command.HoldAbandon{Name: a.Op.Names[0], Waiter: waiter}
+	if a.Op.Owner == "" && a.Number.Number == 0 { // no retry can have received the grant
+		op = command.HoldCancel{Name: a.Op.Names[0], Waiter: waiter, By: a.Op.By}
+	}
+	if result, committed := s.commit(ctx, lane, op); committed {
+		return result
 	}
 	return errNotCancelled(a.Op.Names[0])
-}
-
-// chooseCancel returns the op with which this node may cancel a waiter, or nil if there is none.
-func (s *Service) chooseCancel(
-	ctx context.Context, a *Acquisition, waiter command.WaiterID,
-) command.Op {
-	withGrant := command.HoldCancel{Name: a.Op.Names[0], Waiter: waiter, By: a.Op.By}
-	if a.Op.Owner == "" && a.Number.Number == 0 {
-		return withGrant // no retry can have received the grant
-	}
-	byOwner := a.isRetriedByOwner() && a.Op.By.Session.IsZero()
-	for {
-		mayBeShared := byOwner && !s.ProtectsRetries() && s.node.Status().MemberMayShareWaits
-		supported, err := s.confirmRetriesVersion(ctx, nil)
-		if byOwner && !supported && !mayBeShared && err == nil {
-			// Retries join this waiter after a finalization, which this node may not have applied.
-			err = s.catchUp(ctx, nil)
-			supported = s.ProtectsRetries()
-		}
-		switch {
-		case supported:
-			return command.HoldAbandon{Name: a.Op.Names[0], Waiter: waiter}
-		case a.Number.Number != 0 || mayBeShared:
-			return nil // the older op would free the hold of a retry without a reservation
-		case err == nil:
-			return withGrant
-		case !syncutil.Sleep(ctx, maxCancelBackoff):
-			return nil
-		}
-	}
 }

@@ -154,7 +154,7 @@ func acquire(parse func(uint8, [][]byte) (*Acquisition, *command.Reply)) parser 
 			return Call{}, refusal
 		}
 		a.caller = r.who
-		a.owned = a.isRetriedByOwner() && a.Op.By.Session.IsZero() && r.service.ProtectsRetries()
+		a.owned = a.isRetriedByOwner() && a.Op.By.Session.IsZero()
 		switch {
 		case a.Op.WaitMilliseconds == 0:
 			service := r.service

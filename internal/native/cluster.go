@@ -97,7 +97,6 @@ func healthReply(health transport.Health, withSettings bool) command.Reply {
 		text("users_differ_from"), command.Array(differing...),
 		text("problems"), command.Array(problems...),
 		text("warnings"), command.Array(warnings...),
-		text("older_build"), command.Bool(health.OlderBuild),
 	}
 	if status.WantedVoters > 0 {
 		fields = append(fields, text("wanted_voters"), command.Integer(int64(status.WantedVoters)),

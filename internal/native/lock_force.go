@@ -7,25 +7,11 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Force parses LOCK.FORCE for the given operator. It refuses FINGERPRINT, which its result cannot
-// express; [Service.Read] accepts that option.
-func Force(database uint8, argv [][]byte, actor string) (command.ForceUnlock, *command.Reply) {
-	op, fingerprint, refusal := parseForceOptions(database, argv, actor)
-	if refusal == nil && fingerprint != nil {
-		refusal = new(errOption("LOCK.FORCE", []byte("FINGERPRINT")))
-	}
-	return op, refusal
-}
-
 func parseForce(r request) (Call, *command.Reply) {
 	unlock, fingerprint, refusal := parseForceOptions(r.database, r.argv, r.who.actor())
 	var op command.Op = unlock
 	if fingerprint != nil {
 		op = command.ForceUnlockIf{Unlock: unlock, Fingerprint: *fingerprint}
-		if r.service.node.Status().MachineVersion < command.SinceOf(op) {
-			refusal = refuse("the cluster cannot check a fingerprint until its upgrade is finalized, " +
-				"so nothing was unlocked; end one hold by its ID, or unlock without a condition")
-		}
 	}
 	call := r.logged(op, "ended a hold",
 		"lock", unlock.Name, "reason", unlock.Reason, "now", unlock.Now)

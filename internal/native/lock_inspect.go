@@ -30,13 +30,7 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 	// The type is not known yet. Asking for all of them keeps the content consistent with the token.
 	name := command.Name{Key: key}
 	ops := []command.Op{command.LockInfo{Name: key}, command.Get{Name: name}}
-	// Below their machine version there are no collections, and their ops would wait for it.
-	version := s.node.Status().MachineVersion
-	hasCollections := version >= command.SinceOf(command.MemberScan{})
 	for _, of := range collectionTypes {
-		if !hasCollections {
-			break
-		}
 		ops = append(ops, command.CollectionSize{Name: name, Type: of})
 		if of != command.List {
 			ops = append(ops, command.MemberScan{Name: name, Type: of, Count: command.MaxListed})
@@ -46,20 +40,14 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 	for database := uint8(1); database < command.MaxDatabases; database++ {
 		ops = append(ops, command.Exists{Names: []command.Name{{Database: database, Key: key}}})
 	}
-	hasFingerprint := version >= command.SinceOf(command.LockFingerprint{})
-	if hasFingerprint {
-		// Large replies split the read. A fingerprint that is read first is never newer than the
-		// holders that are shown with it.
-		ops = append([]command.Op{command.LockFingerprint{Name: key}}, ops...)
-	}
+	// Large replies split the read. A fingerprint that is read first is never newer than the
+	// holders that are shown with it.
+	ops = append([]command.Op{command.LockFingerprint{Name: key}}, ops...)
 	replies, read, refusal := s.readWithMoment(ctx, ops...)
 	if refusal != nil {
 		return *refusal
 	}
-	fingerprint := text("")
-	if hasFingerprint {
-		fingerprint, replies = replies[0], replies[1:]
-	}
+	fingerprint, replies := replies[0], replies[1:]
 	info := replies[0]
 	if info.IsError() {
 		return info

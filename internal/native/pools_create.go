@@ -18,12 +18,6 @@ type poolCreation struct {
 	policyGiven     command.PolicyField
 }
 
-// CreatePool reads POOL.CREATE. The op has the defaults in place of omitted settings.
-func CreatePool(argv [][]byte) (command.Op, *command.Reply) {
-	creation, refusal := readPoolCreation(argv)
-	return creation.op(), refusal
-}
-
 func parseCreatePool(r request) (Call, *command.Reply) {
 	creation, refusal := readPoolCreation(r.argv)
 	return Call{Wait: creation}, refusal

@@ -52,14 +52,8 @@ func JoinPool(argv [][]byte) (command.Op, *command.Reply) {
 	return op, o.problem()
 }
 
-// parseJoinPool ignores STARTING until the cluster supports it, so that workers can join during an
-// upgrade. The reply then has no start_ms.
 func parseJoinPool(r request) (Call, *command.Reply) {
 	op, refusal := JoinPool(r.argv)
-	join, starting := op.(command.PoolJoinStarting)
-	if starting && r.service.node.Status().MachineVersion < command.SinceOf(op) {
-		op = command.PoolJoin(join)
-	}
 	return Call{Op: op}, refusal
 }
 

@@ -5,12 +5,10 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport"
 )
 
-// Pop blocks until one of several keys has an element, like BLPOP. From machine version 8 on, the
-// log holds the queue, and all clients are served in the order of their arrival. Before that, only
-// the clients of one node are.
+// Pop blocks until one of several keys has an element, like BLPOP. The log holds the queue, so all
+// clients are served in the order of their arrival.
 type Pop struct {
 	Op      command.Op // removes an element, or replies nil if there is none
 	Names   []command.Name
@@ -40,31 +38,7 @@ func (p *Pop) wait(ctx context.Context, s *Service, lane uint64, client Client) 
 		}()
 	}
 	w := popWait{Pop: p, service: s, lane: lane, client: client, standing: ctx, waiting: waiting}
-	if !s.ordersPops() {
-		s.CatchUp(ctx) // a node that has just started has not yet applied the raise of the version
-	}
-	if !s.ordersPops() {
-		if reply, finished := w.atNode(); finished {
-			return reply
-		}
-	}
 	return w.inLog()
-}
-
-// CatchUp waits until the node has applied all committed entries, so that its status has the
-// cluster's machine version. It returns early if there is no leader or ctx ends.
-func (s *Service) CatchUp(ctx context.Context) {
-	if node, ok := s.node.(transport.Syncer); ok {
-		_ = node.Sync(ctx) // the caller's next request reports the problem
-	}
-}
-
-// ordersPops caches a positive result, because the machine version never decreases.
-func (s *Service) ordersPops() bool {
-	if !s.popsOrdered.Load() && s.node.Status().MachineVersion >= command.SinceOf(command.PopWait{}) {
-		s.popsOrdered.Store(true)
-	}
-	return s.popsOrdered.Load()
 }
 
 // popWait is one call of a Pop.
@@ -139,41 +113,4 @@ func (w *popWait) discard(waiter command.WaiterID) {
 	w.service.inBackground(func(ctx context.Context, lane uint64) {
 		w.service.commit(ctx, lane, command.PopFinish{Waiter: waiter, Discard: true})
 	})
-}
-
-// atNode retries the pop whenever one of its keys gets an element. It returns unfinished when the
-// machine version has been raised, because the waiters in the log would then get every element.
-func (w *popWait) atNode() (reply command.Reply, finished bool) {
-	waiter := w.service.popQueue.join(w.Names)
-	defer w.service.popQueue.leave(waiter)
-	reply, finished = w.execute(w.Op), true
-	if reply.IsNil() && !w.block(func() { reply, finished = w.retry(waiter) }) {
-		return errGone(), true
-	}
-	return reply, finished
-}
-
-func (w *popWait) retry(waiter *popWaiter) (reply command.Reply, finished bool) {
-	_, moves := w.Op.(command.ListMove)
-	for {
-		select {
-		case <-waiter.woken:
-		case <-w.waiting.Done():
-			if w.standing.Err() != nil {
-				return w.interrupted(), true
-			}
-			return command.NilArray(), true
-		}
-		if w.service.ordersPops() {
-			waiter.passOn = true // the node's other waiters follow
-			return command.Reply{}, false
-		}
-		// Keep waiting if a source has meanwhile changed its type or become a lock.
-		reply := w.execute(w.Op)
-		unusable := reply.Code == command.CodeWrongType || reply.Code == command.CodeLocked
-		if !reply.IsNil() && (moves || !unusable) {
-			waiter.passOn = reply.IsError() || len(w.Names) > 1
-			return reply, true
-		}
-	}
 }

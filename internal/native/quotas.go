@@ -99,11 +99,6 @@ func (t *Ticket) End() {
 // a release slightly later than the client that sent it.
 const QuotaTimeout = 250 * time.Millisecond
 
-// QuotaPatience is the former name of QuotaTimeout.
-//
-// Deprecated: Use QuotaTimeout.
-const QuotaPatience = QuotaTimeout
-
 // quotaPollInterval is how often such a request retries.
 const quotaPollInterval = 5 * time.Millisecond
 

@@ -1,6 +1,8 @@
 package native
 
 import (
+	"context"
+
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 )
@@ -43,4 +45,15 @@ func canBeResent(op command.Op) bool {
 		return op.Owner != ""
 	}
 	return false
+}
+
+// catchUp waits until the node has applied what is committed, once per pipeline, which may be nil.
+func (s *Service) catchUp(ctx context.Context, pipeline *Pipeline) error {
+	if pipeline == nil {
+		pipeline = new(Pipeline)
+	}
+	if syncer, ok := s.node.(transport.Syncer); ok && !pipeline.synced {
+		pipeline.synced, pipeline.err = true, syncer.Sync(ctx)
+	}
+	return pipeline.err
 }

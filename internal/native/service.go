@@ -28,10 +28,6 @@ type Service struct {
 	waiting      atomic.Int64
 	authFailures authFailures
 	stateLimit   stateLimit
-	popQueue     popQueue
-	popsOrdered  atomic.Bool // see ordersPops
-	briefInfo    atomic.Bool // see hasBriefInfo
-	retries      retriesVersion
 	ledger       *ledger
 	changes      changeListeners
 	tableReads   tableReads
@@ -78,7 +74,6 @@ func New(node transport.Node, users []User, logger *slog.Logger) *Service {
 	if syncer, ok := node.(transport.Syncer); ok {
 		s.ledger.sync = syncer.Sync
 	}
-	s.popQueue.service = s
 	s.pollFeed = s.newPollFeed()
 	s.SetUsers(users)
 	s.inspect()

@@ -65,14 +65,6 @@ func CloseSession(argv [][]byte) (command.SessionClose, *command.Reply) {
 	return command.SessionClose{Session: by.Session, SecretHash: by.Secret}, refusal
 }
 
-// ListSessions reads SESSION.LIST.
-//
-// Deprecated: It ignores ORIGINS and the permissions of users. Use a [Service].
-func ListSessions(argv [][]byte) (command.Op, *command.Reply) {
-	op, _, refusal := listSessions(argv)
-	return op, refusal
-}
-
 func listSessions(argv [][]byte) (op command.SessionList, origins bool, refusal *command.Reply) {
 	count := uint64(DefaultCount)
 	o := &options{command: "SESSION.LIST", left: argv[1:]}

@@ -100,9 +100,3 @@ func (s *Service) Users() (users []User) {
 func (s *Service) SetUsers(users []User) (gone map[string]bool) {
 	return s.setAccounts(accountsOf(users), false)
 }
-
-// CorrectUsers is SetUsers for users that replace outdated ones. A user that loses a password is
-// also gone, because its clients may have authenticated after the password was removed.
-func (s *Service) CorrectUsers(users []User) (gone map[string]bool) {
-	return s.setAccounts(accountsOf(users), true)
-}

@@ -1,6 +1,7 @@
 package options
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -64,7 +65,8 @@ func tomlReason(err error) string {
 func (s *Set) ApplyValue(name string, value any) error {
 	declared := s.Lookup(name)
 	if declared == nil || s.fileForbid[name] {
-		return fmt.Errorf("there is no setting %q%s", name, suggestion(name, "", s.fileNames()))
+		return fmt.Errorf("there is no setting %q%s", name,
+			cmp.Or(suggestion(name, "", s.fileNames()), "; remove it"))
 	}
 	texts, err := fileTexts(value)
 	if err != nil {

@@ -106,7 +106,7 @@ func TestRefusalsAreSentences(t *testing.T) {
 		want      string
 	}{
 		{[]string{"--redis-adr", "x"}, nil, "there is no flag --redis-adr; did you mean --redis-addr?; see coordd try --help"},
-		{[]string{"--zzzzzzzz"}, nil, "there is no flag --zzzzzzzz; see coordd try --help"},
+		{[]string{"--zzzzzzzz"}, nil, "there is no flag --zzzzzzzz; remove it; see coordd try --help"},
 		{[]string{"--nodes"}, nil, "--nodes needs a value: --nodes N"},
 		{[]string{"--nodes", "0"}, nil, "--nodes 0: it must be between 1 and 9"},
 		{[]string{"--nodes", "many"}, nil, "--nodes many: this is not a whole number"},

@@ -1,6 +1,7 @@
 package options
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -89,7 +90,7 @@ func (s *Set) parseFlag(arguments []string) (rest []string, err error) {
 			advice = "; if " + word + " is a name, put -- before it"
 		}
 		return nil, Usagef("there is no flag --%s%s; see coordd %s --help%s",
-			name, suggestion(name, "--", s.names()), s.Command.Name, advice)
+			name, cmp.Or(suggestion(name, "--", s.names()), "; remove it"), s.Command.Name, advice)
 	case hasValue:
 	case isSwitch(declared):
 		value = "true"

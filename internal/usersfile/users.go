@@ -78,3 +78,6 @@ func joinPasswords(given []resp.User) (users []resp.User, err error) {
 	}
 	return users, nil
 }
+
+// ErrNoUserLeft rejects a change that would turn authentication off.
+var ErrNoUserLeft = errors.New("no user is left, which would disable authentication")

@@ -39,6 +39,8 @@ type Options struct {
 	Log *slog.Logger
 	// Unchecked turns off the checks of Raft that Start describes.
 	Unchecked bool
+	// Unready makes Start return without waiting until the nodes are ready.
+	Unready bool
 }
 
 // Cluster is a running cluster. Its methods are for one goroutine, except Node and those of the nodes; Kill, StopNode and Restart of different nodes may run
@@ -95,6 +97,9 @@ func Start(t testing.TB, options Options) *Cluster {
 		c.Restart(i)
 	}
 	t.Cleanup(c.Stop)
+	if options.Unready {
+		return c
+	}
 	for i := range c.places {
 		c.AwaitReady(i)
 	}

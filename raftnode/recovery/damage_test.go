@@ -135,7 +135,7 @@ func TestReadNodeGetsPastDamage(t *testing.T) {
 			for _, damage := range test.damage {
 				damage(t, dir)
 			}
-			survivor, err := recovery.ReadNode(dir)
+			survivor, err := new(recovery.Replay).ReadNode(dir)
 			if text := fmt.Sprint(err, survivor.Damage); strings.Contains(text, "coordd recover") {
 				t.Errorf("recover advises itself: %s", text)
 			}
@@ -167,7 +167,7 @@ func TestReadNodeNeedsNoSegmentThatASnapshotCovers(t *testing.T) {
 	writeSnapshot(t, stores, 6, 1)
 	must(t, stores.Close())
 	lose("wal/*01-*.wal")(t, dir)
-	survivor, err := recovery.ReadNode(dir)
+	survivor, err := new(recovery.Replay).ReadNode(dir)
 	if err != nil || survivor.Index != 10 || survivor.Damage != nil {
 		t.Errorf("recovered up to entry %d: %v, %v", survivor.Index, err, survivor.Damage)
 	}
@@ -192,7 +192,7 @@ func TestReadNodeIgnoresSupersededEntries(t *testing.T) {
 			must(t, stores.Close())
 			for _, damage := range []damage{func(*testing.T, string) {}, lose("wal/*.db")} {
 				damage(t, dir)
-				survivor, err := recovery.ReadNode(dir)
+				survivor, err := new(recovery.Replay).ReadNode(dir)
 				must(t, err)
 				if survivor.Index != test.index || survivor.Term != test.term {
 					t.Errorf("the log ends with entry %d of term %d", survivor.Index, survivor.Term)
@@ -209,7 +209,7 @@ func TestReadNodeRefusesRunningNode(t *testing.T) {
 			dir := t.TempDir()
 			stores := openStores(t, dir, kind)
 			write(t, stores, 1, 2, 1)
-			if _, err := recovery.ReadNode(dir); err == nil || !strings.Contains(err.Error(), "in use") {
+			if _, err := new(recovery.Replay).ReadNode(dir); err == nil || !strings.Contains(err.Error(), "in use") {
 				t.Errorf("ReadNode() = %v, want an error that the files are in use", err)
 			}
 			must(t, stores.Close())
@@ -220,7 +220,7 @@ func TestReadNodeRefusesRunningNode(t *testing.T) {
 func TestReadingNeedsNoTemporaryDirectory(t *testing.T) {
 	dir := stoppedNode(t, 0, 0)
 	t.Setenv("TMPDIR", filepath.Join(dir, "missing"))
-	_, err := recovery.ReadNode(dir)
+	_, err := new(recovery.Replay).ReadNode(dir)
 	must(t, err)
 	found, err := store.Verify(filepath.Join(dir, "raft"), store.Mark{})
 	must(t, errors.Join(append(found, err)...))
@@ -241,7 +241,7 @@ func TestTokensStartAboveDroppedEntries(t *testing.T) {
 
 // The first snapshot of a log that starts at the clock has no keys, users or cluster ID.
 func TestReadNodeRefusesInitialStateAfterLossOfLog(t *testing.T) {
-	initial, err := recovery.Above(22_000_000_000_000)
+	initial, err := fsm.New().Successor(22_000_000_000_000, 0)
 	must(t, err)
 	dir, start := t.TempDir(), initial.AppliedIndex()
 	stores := openStores(t, dir, store.WAL)
@@ -250,11 +250,11 @@ func TestReadNodeRefusesInitialStateAfterLossOfLog(t *testing.T) {
 	must(t, errors.Join(stores.RaiseBound(1, start+7), stores.Close()))
 
 	corrupt("wal/*.wal", fmt.Sprint("key", start+2))(t, dir)
-	if survivor, err := recovery.ReadNode(dir); err != nil || survivor.Index != start+1 {
+	if survivor, err := new(recovery.Replay).ReadNode(dir); err != nil || survivor.Index != start+1 {
 		t.Errorf("with one intact entry: recovered up to entry %d: %v", survivor.Index, err)
 	}
 	lose("wal/*.wal")(t, dir)
-	if _, err := recovery.ReadNode(dir); !strings.Contains(fmt.Sprint(err), "use another node") {
+	if _, err := new(recovery.Replay).ReadNode(dir); !strings.Contains(fmt.Sprint(err), "use another node") {
 		t.Errorf("without entries: got %v, want a refusal", err)
 	}
 }

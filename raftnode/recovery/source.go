@@ -38,19 +38,6 @@ type Survivor struct {
 	Damage error
 }
 
-// ReadNode reads the data directory of a stopped node, or a copy of it, without modifying it. It
-// also applies entries that are not known to be committed, because a client may have seen their
-// results. If files are damaged, it takes the newest usable snapshot and the intact entries that
-// directly follow it.
-func ReadNode(dir string) (survivor Survivor, err error) { return Replay{}.ReadNode(dir) }
-
-// ReadNodeUntil is like ReadNode, but applies no entry after the given index. Use it to recover
-// from an entry that cannot be applied. Index and Term still describe the end of the log. It fails
-// if the log ends before that index, or if the entries up to it have been compacted.
-func ReadNodeUntil(dir string, until uint64) (Survivor, error) {
-	return Replay{}.ReadNodeUntil(dir, until)
-}
-
 // Replay holds the options for applying a stopped node's log.
 type Replay struct {
 	// IgnoreHashes skips the comparison with the state hashes that leaders wrote into the log. A log
@@ -58,10 +45,15 @@ type Replay struct {
 	IgnoreHashes bool
 }
 
-// ReadNode is the function [ReadNode] with options.
+// ReadNode reads the data directory of a stopped node, or a copy of it, without modifying it. It
+// also applies entries that are not known to be committed, because a client may have seen their
+// results. If files are damaged, it takes the newest usable snapshot and the intact entries that
+// directly follow it.
 func (r Replay) ReadNode(dir string) (Survivor, error) { return r.readNode(dir, wholeLog) }
 
-// ReadNodeUntil is the function [ReadNodeUntil] with options.
+// ReadNodeUntil is like ReadNode, but applies no entry after the given index. Use it to recover
+// from an entry that cannot be applied. Index and Term still describe the end of the log. It fails
+// if the log ends before that index, or if the entries up to it have been compacted.
 func (r Replay) ReadNodeUntil(dir string, until uint64) (Survivor, error) {
 	survivor, err := r.readNode(dir, until)
 	if err == nil && until > survivor.Index {

@@ -73,7 +73,7 @@ func TestReadNodeUntil(t *testing.T) {
 		{"beyond the end", whole, 11, "ends with log entry 10"},
 		{"lost snapshot", stoppedNode(t, 0, 3), 8, "entries are missing"},
 	} {
-		survivor, err := recovery.ReadNodeUntil(test.dir, test.until)
+		survivor, err := new(recovery.Replay).ReadNodeUntil(test.dir, test.until)
 		if test.failure != "" || err != nil {
 			if test.failure == "" || err == nil || !strings.Contains(err.Error(), test.failure) {
 				t.Errorf("%s: error %v, want %q", test.name, err, test.failure)
@@ -89,10 +89,10 @@ func TestReadNodeUntil(t *testing.T) {
 
 func TestEntryThatCannotBeAppliedCanBeDropped(t *testing.T) {
 	dir := stoppedNode(t, 6, 0)
-	if _, err := recovery.ReadNode(dir); err == nil || !strings.Contains(err.Error(), "--until 5") {
+	if _, err := new(recovery.Replay).ReadNode(dir); err == nil || !strings.Contains(err.Error(), "--until 5") {
 		t.Errorf("ReadNode() = %v, want the advice --until 5", err)
 	}
-	survivor, err := recovery.ReadNodeUntil(dir, 5)
+	survivor, err := new(recovery.Replay).ReadNodeUntil(dir, 5)
 	must(t, err)
 	if index := survivor.State.AppliedIndex(); index != 5 {
 		t.Errorf("the state is at entry %d, want 5", index)
@@ -104,7 +104,7 @@ func TestIgnoreHashesKeepsAllEntries(t *testing.T) {
 		6: encode(1, command.Tick{HashIndex: 5, Hash: 1}, set("key6", "value", 0)),
 		9: encode(1, command.Tick{HashIndex: 8, Hash: 1}, set("key9", "value", 0)),
 	}, 2, 3)
-	_, err := recovery.ReadNode(dir)
+	_, err := new(recovery.Replay).ReadNode(dir)
 	if err == nil || !strings.Contains(err.Error(), "--ignore-hashes") {
 		t.Errorf("ReadNode() = %v, want the advice --ignore-hashes", err)
 	}

@@ -75,11 +75,6 @@ func WriteSeed(dir string, former *fsm.Machine, options Options) (Plan, error) {
 	})
 }
 
-// Above returns an empty state whose tokens start above floor.
-func Above(floor uint64) (*fsm.Machine, error) {
-	return fsm.New().Successor(floor+tokenscale.Margin, 0)
-}
-
 // IsInitialState reports whether a state is that of a new, empty cluster before its first entry.
 // A cluster that starts at the clock or above a token floor has a snapshot of such a state.
 func IsInitialState(state *fsm.Machine) bool {

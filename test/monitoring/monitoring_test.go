@@ -147,18 +147,14 @@ func startWorld(t *testing.T) *world {
 	return w
 }
 
-// knownProblem is promtool's complaint about a deprecated metric that must stay.
-const knownProblem = "coordd_clock_surplus_dropped_ms_total metric names should not contain " +
-	"abbreviated units"
-
-// checkMetrics lints the metrics with promtool, with and without the deprecated ones.
+// checkMetrics lints the metrics with promtool. Scrape configurations from release 0.13 have a
+// query, which must not fail the request.
 func checkMetrics(t *testing.T, address string) {
 	t.Helper()
-	if output, err := lintMetrics(t, address, "?deprecated=false"); err != nil || output != "" {
-		t.Errorf("promtool rejects the metrics: %v\n%s", err, output)
-	}
-	if output, _ := lintMetrics(t, address, ""); output != knownProblem {
-		t.Errorf("unexpected promtool output for the deprecated metrics:\n%s", output)
+	for _, query := range []string{"", "?deprecated=false"} {
+		if output, err := lintMetrics(t, address, query); err != nil || output != "" {
+			t.Errorf("promtool rejects /metrics%s: %v\n%s", query, err, output)
+		}
 	}
 }
 

@@ -4,23 +4,11 @@ import (
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/coordd/coordd/transport"
 )
 
-// RegisterMetrics adds to a node's registry what this door knows: gauges from the node's status, the build, the Go runtime and the process.
-// It panics, as prometheus.Registerer.MustRegister does, when a name is taken.
-func RegisterMetrics(registry prometheus.Registerer, node StatusSource, build Build) {
-	registry.MustRegister(
-		NewCollector(node, build),
-		collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-	)
-}
-
-// NewCollector returns the metrics of RegisterMetrics without those of the runtime and the process,
-// which a program's own registry usually has.
+// NewCollector returns gauges from a node's status, and the build.
 func NewCollector(node StatusSource, build Build) prometheus.Collector {
 	return &statusCollector{node: node, build: build}
 }

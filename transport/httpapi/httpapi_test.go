@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/coordd/coordd/transport"
 )
@@ -32,8 +33,10 @@ func readyNode() fixedNode {
 func handlerFor(node fixedNode, authorize func(*http.Request) bool) http.Handler {
 	registry := prometheus.NewRegistry()
 	build := Build{Version: "v1.2.3", GoVersion: "go1.26"}
-	RegisterMetrics(registry, node, build)
-	return NewHandler(Config{Node: node, Metrics: registry, Build: build, Authorize: authorize})
+	registry.MustRegister(NewCollector(node, build), collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	config := Config{Node: node, Metrics: registry, Build: build, Authorize: authorize}
+	return NewServer(config).Handler()
 }
 
 func get(t *testing.T, handler http.Handler, method, path string, prepare func(*http.Request)) *httptest.ResponseRecorder {

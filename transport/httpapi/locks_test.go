@@ -114,10 +114,10 @@ func TestLocksBesideTheOtherPaths(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	handler := NewHandler(Config{
+	handler := NewServer(Config{
 		Node: readyNode(), Metrics: prometheus.NewRegistry(), Native: door.Native(),
 		Authorize: func(r *http.Request) bool { return r.Header.Get("X-Certificate") != "" },
-	})
+	}).Handler()
 	with := func(r *http.Request) { r.Header.Set("X-Certificate", "yes") }
 	for path, want := range map[string][2]int{"/livez": {200, 200}, "/status": {401, 200}, "/v1/locks": {401, 200}, "/v1/locks/a%2Fb": {401, 200}, "/openapi.json": {401, 200}, "/v1/x": {401, 404}, "/v2": {404, 404}} {
 		if without := get(t, handler, http.MethodGet, path, nil); without.Code != want[0] {

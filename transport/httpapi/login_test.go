@@ -24,10 +24,10 @@ func (n *loadingNode) AwaitUsers(context.Context) error { return n.err }
 
 func TestUnknownUserIsRetryableWhileUsersLoad(t *testing.T) {
 	node := &loadingNode{Node: transporttest.NewFrozenNode()}
-	handler := httpapi.NewHandler(httpapi.Config{
+	handler := httpapi.NewServer(httpapi.Config{
 		Node: node, Native: native.New(node, nil, slog.New(slog.DiscardHandler)),
 		Authorize: func(*http.Request) bool { return false },
-	})
+	}).Handler()
 	for want, err := range map[int]error{
 		http.StatusServiceUnavailable: context.DeadlineExceeded, http.StatusUnauthorized: nil,
 	} {

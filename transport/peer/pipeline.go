@@ -55,14 +55,14 @@ func (f *appendFuture) Request() *raft.AppendEntriesRequest   { return &f.reques
 func (f *appendFuture) Response() *raft.AppendEntriesResponse { return f.response }
 
 // AppendEntriesPipeline starts a pipeline on the connection of an earlier request. It returns
-// raft.ErrPipelineReplicationNotSupported if there is none, or if the follower runs a release that
-// syncs once for every request. Raft asks again after each successful request.
+// raft.ErrPipelineReplicationNotSupported if there is none. Raft asks again after each successful
+// request.
 //
 // Results are available only through the pipeline's Consumer, which is all that Raft uses.
 func (t *RaftTransport) AppendEntriesPipeline(
 	id raft.ServerID, address raft.ServerAddress,
 ) (raft.AppendPipeline, error) {
-	conn := t.streams.getMerging(Target{NodeID: NodeID(id), Address: string(address)})
+	conn := t.streams.getIdle(targetOf(id, address))
 	if conn == nil {
 		return nil, raft.ErrPipelineReplicationNotSupported
 	}

@@ -21,7 +21,7 @@ type raftCoder struct {
 // minEntryBytes is the encoded size of an entry whose six fields are zero.
 const minEntryBytes = 6
 
-// maxFrameEntries limits the memory that a frame can allocate. Older releases enforce it too.
+// maxFrameEntries limits the memory that a frame can allocate.
 const maxFrameEntries = 4096
 
 var errRaftMessage = errors.New("a Raft message is truncated or has trailing bytes")

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/internal/native"
 )
 
@@ -26,7 +25,6 @@ func withRestrictedUsers(config *Config) {
 func dialRestrictedUsers(t *testing.T) (all, few, locks *guest) {
 	t.Helper()
 	d := openDoor(t, withRestrictedUsers)
-	d.raiseVersion(fsm.NewestVersion)
 	all, few, locks = d.dial(), d.dial(), d.dial()
 	all.want("AUTH all x", "+OK")
 	few.want("AUTH few x", "+OK")

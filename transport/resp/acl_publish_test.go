@@ -3,8 +3,6 @@ package resp
 import (
 	"strings"
 	"testing"
-
-	"github.com/coordd/coordd/fsm"
 )
 
 // Direct commands are judged as in Redis 7. Scripts and transactions may also publish wherever
@@ -28,7 +26,6 @@ func TestWriteAllowsPublishOnlyInScriptsAndTransactions(t *testing.T) {
 		d := openDoor(t, func(config *Config) {
 			config.Users = []User{{Name: "u", Passwords: []string{"x"}, Commands: rules}}
 		})
-		d.raiseVersion(fsm.NewestVersion)
 		client := d.dial()
 		client.want("AUTH u x", "+OK")
 		check := func(line string, allowed bool) {

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/internal/testkit/testversion"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -31,7 +29,7 @@ type door struct {
 // openDoor starts a door; change may be nil. The node's clock stands still unless the test moves it.
 func openDoor(t *testing.T, change func(*Config)) *door {
 	t.Helper()
-	return openAtVersion(t, testversion.Or(fsm.NewestVersion), change)
+	return openAtVersion(t, fsm.NewestVersion, change)
 }
 
 // openAtVersion starts a server for a test of the rules of one machine version.
@@ -81,17 +79,6 @@ func (d *door) shutDown() {
 	defer cancel()
 	if err := d.server.Shutdown(ctx); err != nil {
 		d.t.Errorf("shutdown: %v", err)
-	}
-}
-
-func (d *door) raiseVersion(version uint32) {
-	d.t.Helper()
-	if current := d.node.Machine().Version(); version < current {
-		d.t.Fatalf("the node has version %d; start with openAtVersion(t, %d, …)", current, version)
-	}
-	raise := []command.Op{command.RaiseVersion{Version: version}}
-	if _, err := d.node.Execute(d.t.Context(), d.node.OpenLane(), raise); err != nil {
-		d.t.Fatal(err)
 	}
 }
 

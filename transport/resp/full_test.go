@@ -4,8 +4,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/coordd/coordd/fsm"
 )
 
 const oom = "-OOM command not allowed when used memory > 'maxmemory'."
@@ -14,7 +12,6 @@ const oom = "-OOM command not allowed when used memory > 'maxmemory'."
 func TestFullStateOnlyShrinks(t *testing.T) {
 	t.Parallel()
 	d := openDoor(t, func(config *Config) { config.MaxStateBytes = 20_000 })
-	d.raiseVersion(fsm.NewestVersion)
 	client := d.dial()
 	client.want("SET held me PX 60000", "+OK")
 	client.want("SET other me PX 60000", "+OK")

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
-	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
@@ -255,15 +254,6 @@ func TestInputAfterResumeIsNotHeldUp(t *testing.T) {
 		c.sendAfterPause(g, request(lockJob), 2*time.Second, c.Follower())
 		g.wantNext("+OK")
 		g.want(unlockJob, ":1")
-	})
-}
-
-func TestNothingIsHeldUpBeforeFinalization(t *testing.T) {
-	withDelayCluster(t, 3, command.SinceOf(command.HeldUp{})-1, func(c delayCluster) {
-		g := c.connect(c.Follower())
-		c.sendAfterPause(g, request(lockJob)+request(unlockJob), 2*time.Second, c.Follower())
-		g.wantNext("+OK")
-		g.wantNext(":1")
 	})
 }
 

@@ -5,14 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 )
 
 func TestMemoryUsageGrowsWithEveryType(t *testing.T) {
 	t.Parallel()
 	d := openDoor(t, nil)
-	d.raiseVersion(fsm.NewestVersion)
 	client := d.dial()
 	const size = 1000 // of an element
 	for add, rows := range map[string]int{

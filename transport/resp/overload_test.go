@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/internal/overload"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -34,7 +33,7 @@ func TestOverloadIsSignaledOnlyBeforeAcquiresOfClientsThatAsk(t *testing.T) {
 	t.Parallel()
 	for _, capabilities := range []string{"OVERLOAD", "CONCURRENT OVERLOAD", "CONCURRENT"} {
 		for _, short := range []bool{true, false} {
-			d := openAtVersion(t, fsm.NewestVersion, withLoad(transport.Load{ShortOfCPU: short}))
+			d := openDoor(t, withLoad(transport.Load{ShortOfCPU: short}))
 			queueAcquires(d.server)
 			g := d.dial().hello3()
 			session := " SESSION " + g.session("PX 60000")
@@ -76,7 +75,7 @@ func TestBacklogIsNotSignaledToAcquiresOfLessThanHalfTheAverageSize(t *testing.T
 	t.Parallel()
 	for line, want := range map[string]bool{"LOCK.ACQUIRE a": false, "LOCK.MACQUIRE 2 a b": true} {
 		load := transport.Load{Backlogged: true, Applied: 1}
-		d := openAtVersion(t, fsm.NewestVersion, withLoad(load))
+		d := openDoor(t, withLoad(load))
 		for range 1000 {
 			d.server.overload.Begin(&overload.Client{}, overload.Batch{Acquires: 1, Names: 3, Work: 3})
 		}
@@ -94,7 +93,7 @@ func TestBacklogIsNotSignaledToAcquiresOfLessThanHalfTheAverageSize(t *testing.T
 
 func TestOverloadIsNotSignaledInRESP2(t *testing.T) {
 	t.Parallel()
-	d := openAtVersion(t, fsm.NewestVersion, withLoad(transport.Load{ShortOfCPU: true}))
+	d := openDoor(t, withLoad(transport.Load{ShortOfCPU: true}))
 	queueAcquires(d.server)
 	g := d.dial()
 	g.want("CLIENT CAPA OVERLOAD", "+OK")
@@ -107,7 +106,7 @@ func TestOverloadIsNotSignaledInRESP2(t *testing.T) {
 func TestFinishedCommandsAreNotCounted(t *testing.T) {
 	t.Parallel()
 	for _, capabilities := range []string{"OVERLOAD", "OVERLOAD CONCURRENT", "CONCURRENT"} {
-		d := openAtVersion(t, fsm.NewestVersion, withLoad(transport.Load{}))
+		d := openDoor(t, withLoad(transport.Load{}))
 		queueAcquires(d.server)
 		g := d.dial().hello3()
 		session := g.session("PX 60000")

@@ -1,15 +1,10 @@
 package resp
 
-import (
-	"testing"
-
-	"github.com/coordd/coordd/fsm"
-)
+import "testing"
 
 func TestPoolCreateComparesOnlyGivenSettings(t *testing.T) {
 	t.Parallel()
 	d := openDoor(t, nil)
-	d.raiseVersion(fsm.NewestVersion)
 	client := d.dial()
 	created := client.do("POOL.CREATE p PARTITIONS 8")
 	for _, setting := range []struct{ altered, standard string }{

@@ -3,15 +3,12 @@ package resp
 import (
 	"strings"
 	"testing"
-
-	"github.com/coordd/coordd/fsm"
 )
 
 // Messages from commands, transactions and scripts arrive in log order, channels before patterns.
 func TestPublishReachesSubscribers(t *testing.T) {
 	t.Parallel()
 	d := openDoor(t, nil)
-	d.raiseVersion(fsm.NewestVersion) // for the script
 	publisher := d.dial()
 	for _, protocol := range []string{"2", "3"} {
 		subscriber := d.dial()

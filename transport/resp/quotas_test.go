@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -26,7 +25,6 @@ func withQuota(quota Quota) func(*Config) {
 func openQuota(t *testing.T, quota Quota) (d *door, few, all *guest) {
 	t.Helper()
 	d = openInProcess(t, transporttest.NewFrozenNode(), withQuota(quota))
-	d.raiseVersion(fsm.NewestVersion)
 	few, all = d.dial(), d.dial()
 	few.want("AUTH few x", "+OK")
 	all.want("AUTH all x", "+OK")

@@ -6,8 +6,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-
-	"github.com/coordd/coordd/fsm"
 )
 
 // endpoints starts Redlock endpoints on the server and returns a client of each.
@@ -115,7 +113,6 @@ func TestRedlockEndpointsTrackOwnKeys(t *testing.T) {
 func TestRedlockScriptPublishesToChannelInKeys(t *testing.T) {
 	t.Parallel()
 	d := openDoor(t, nil)
-	d.raiseVersion(fsm.NewestVersion)
 	clients := d.endpoints("n1:7", "n2:7")
 	clients[0].want("SUBSCRIBE unlocked", `["subscribe" "unlocked" :1]`)
 	clients[0].want("PING", `["pong" ""]`)

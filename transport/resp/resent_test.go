@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -37,7 +36,6 @@ func TestResentAcquireGetsItsGrantAtLimit(t *testing.T) {
 					withQuota(limit)(config)
 					config.Node, config.MaxStateBytes = node, 20_000
 				})
-				d.raiseVersion(fsm.NewestVersion)
 				client := d.dial()
 				client.want("AUTH few x", "+OK")
 				session := client.do("SESSION.OPEN PX 60000")

@@ -12,7 +12,6 @@ import (
 // openSameOwner starts a server with Config.SameOwner for the prefix "job:".
 func openSameOwner(t *testing.T) *door {
 	d := openDoor(t, func(c *Config) { c.SameOwner = []string{"job:"} })
-	d.raiseVersion(fsm.NewestVersion)
 	return d
 }
 
@@ -72,10 +71,6 @@ func TestSameOwnerAppliesOnlyToConfiguredKeys(t *testing.T) {
 			t.Errorf("a script's SET NX = %s, want %s", got, want)
 		}
 	}
-
-	old := openAtVersion(t, fsm.OldestVersion, func(c *Config) { c.SameOwner = []string{""} }).dial()
-	old.want("SET job:1 "+randomValue+" NX", "+OK")
-	old.want("SET job:1 "+randomValue+" NX", "nil")
 }
 
 func TestSetOwnedHasKeyspaceEventsOfSet(t *testing.T) {

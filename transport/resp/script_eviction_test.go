@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 )
 
 func TestEvalDoesNotEvictLoadedScripts(t *testing.T) {
 	t.Parallel()
 	d := openDoor(t, nil)
-	d.raiseVersion(fsm.NewestVersion)
 	client := d.dial()
 	source := func(n int) string { return fmt.Sprintf("return(%d)", n) }
 	wantStored := func(n, stored int) {

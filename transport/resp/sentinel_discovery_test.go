@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -25,7 +24,6 @@ func openSentinel(t *testing.T) (d *door, leader *atomic.Int32) {
 			{Name: "few", Passwords: []string{"x"}, Names: []string{"a:"}},
 		}
 	})
-	d.raiseVersion(fsm.NewestVersion)
 	return d, leader
 }
 

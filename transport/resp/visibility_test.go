@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 )
 
@@ -22,7 +21,6 @@ func openWithTenants(t *testing.T) (d *door, login func(user string) *guest) {
 			{Name: "b", Passwords: []string{"x"}, Names: []string{"b:"}},
 		}
 	})
-	d.raiseVersion(fsm.NewestVersion)
 	return d, func(user string) *guest {
 		client := d.dial()
 		client.want("AUTH "+user+" x", "+OK")

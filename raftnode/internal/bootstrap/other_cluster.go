@@ -47,15 +47,6 @@ func (f *Founding) Inspect(ctx context.Context, seen Sighting) (other OtherClust
 	return other, true
 }
 
-// HasOtherVoters asks a node of another cluster whether that cluster has a voter besides the node
-// itself. It returns false if the node does not reply.
-//
-// Deprecated: Use Inspect.
-func (f *Founding) HasOtherVoters(ctx context.Context, seen Sighting) bool {
-	other, _ := f.Inspect(ctx, seen)
-	return other.HasOtherVoters
-}
-
 // askMembers returns the answers of those nodes that belong to the given cluster.
 func (f *Founding) askMembers(
 	ctx context.Context, clusterID string, nodes []datadir.Member,

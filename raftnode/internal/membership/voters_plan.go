@@ -16,7 +16,7 @@ type Health struct {
 	AwaitsSpare bool
 	// Wanted is the node's setting voters, or 0 without it.
 	Wanted int
-	// VotersDigest is Servers.VotersDigest of its newest configuration. Release 0.10 sends 0.
+	// VotersDigest is Servers.VotersDigest of its newest configuration.
 	VotersDigest uint64
 	// PastChecked means that the node has compared its data directory with the asker's record of it.
 	PastChecked bool

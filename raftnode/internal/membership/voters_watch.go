@@ -74,7 +74,7 @@ func (w *watch) survey(ctx context.Context) []memberState {
 		states[i] = memberState{
 			Target: target, Health: r.health,
 			voter: server.Suffrage == raft.Voter, leader: target.NodeID == m.self().NodeID,
-			current: r.health.VotersDigest == digest || (r.health.VotersDigest == 0 && r.health.Ready),
+			current: r.health.VotersDigest == digest,
 			silent:  lasted(r.silentSince), lost: lasted(r.unreadySince),
 			passedOver: time.Now().Before(r.passedOverUntil),
 		}

@@ -20,7 +20,6 @@ type Metrics struct {
 	LeaderChanges    counter // new leaders this node saw
 	SurplusDroppedMs counter // ms of leader time that were dropped because nothing had committed
 	Busy             counter // requests refused because too much was under way
-	BulkSlowed       counter // always 0; kept for compatibility
 	LongCommands     counter // commands that kept this node's machine long
 	UnknownOutcomes  counter // requests whose fate could not be told
 	HeldUp           counter // Redis commands that were undone because they came late
@@ -146,12 +145,6 @@ var rows = []row{
 		func(m *Metrics) *counter { return &m.Resent }),
 	newRow("coordd_leader_changes_total",
 		"Leader changes that this node has seen.", func(m *Metrics) *counter { return &m.LeaderChanges }),
-	newRow("coordd_clock_surplus_dropped_ms_total",
-		"Deprecated: coordd_clock_surplus_dropped_seconds_total in milliseconds.",
-		func(m *Metrics) *counter { return &m.SurplusDroppedMs }),
-	newRow("coordd_bulk_slowed_total",
-		"Deprecated: always 0, because bulk work is not throttled.",
-		func(m *Metrics) *counter { return &m.BulkSlowed }),
 	newRow("coordd_slow_commits_total", "Log entries that took over 250 ms to commit on this leader.",
 		func(m *Metrics) *counter { return &m.slowCommits }),
 	newRow("coordd_slow_log_writes_total", "Writes to this node's log that took over 100 ms.",

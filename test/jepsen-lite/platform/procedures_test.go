@@ -64,7 +64,7 @@ func (s *service) foundWithOlderRelease() {
 // machineVersion upgrades a cluster that is held at the previous machine version, goes back before
 // the finalization, and upgrades again.
 func (s *service) machineVersion() {
-	const previous = 13
+	const previous = 14
 	settings := s.path("cluster/settings.toml")
 	lifted := readFile(s.t, settings)
 	held := fmt.Sprintf("machine-version = %d\n%s", previous, lifted)

@@ -153,10 +153,10 @@ func TestDebugReadsStacksWithoutStatus(t *testing.T) {
 	redis, err := resp.NewServer(resp.Config{Node: transporttest.NewFrozenNode()})
 	succeed(t, err)
 	t.Cleanup(func() { _ = redis.Shutdown(context.Background()) })
-	server := httptest.NewServer(httpapi.NewHandler(httpapi.Config{
+	server := httptest.NewServer(httpapi.NewServer(httpapi.Config{
 		Node: statusless{}, Metrics: prometheus.NewRegistry(), Native: redis.Native(),
 		Settings: map[string]string{},
-	}))
+	}).Handler())
 	defer server.Close()
 	files, err := debugArchive(t, "--cpu=0", "--endpoints=127.0.0.1:1",
 		"--http", server.Listener.Addr().String())

@@ -13,7 +13,6 @@ const prometheusTemplate = `# Written by coordd init. Put the three files that i
 scrape_configs:
   - job_name: coordd # the alerts need a name that begins with coordd
     scrape_interval: 15s # the dashboard's rates need several samples per minute
-    params: {deprecated: ["false"]} # leaves out old names of metrics
     scheme: https
     tls_config: {ca_file: %s}
     basic_auth: {username: %s, password_file: %s}

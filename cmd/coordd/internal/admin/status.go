@@ -242,7 +242,7 @@ func versionLine(answers []nodeAnswer) string {
 		return fmt.Sprintf("machine version %d\n", best.MachineVersion)
 	}
 	return fmt.Sprintf("machine version %[1]d; it does not rise because %[2]s; until it rises, the "+
-		"cluster has only the features and the lower limits of version %[1]d\n",
+		"cluster has only the features of version %[1]d\n",
 		best.MachineVersion, best.VersionHeldBack)
 }
 

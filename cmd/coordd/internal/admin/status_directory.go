@@ -103,8 +103,8 @@ func (e *expectation) compare(members []memberHealth) error {
 		if len(m.settings) > 0 {
 			e.compareNode(m, node)
 		} else if m.State != memberDown {
-			m.problemf("it cannot be compared with %s; that needs an operator who may change users, "+
-				"and nodes of release 0.7 or later", e.dir)
+			m.problemf("it cannot be compared with %s; that needs an operator who may change users",
+				e.dir)
 		}
 	}
 	if len(absent) > 0 {

@@ -15,8 +15,8 @@ var UpgradeCommand = options.Command{
 	Summary: "finalize a rolling upgrade",
 	Usage:   []string{"finalize [flags]"},
 	Details: `After all nodes have been upgraded, the cluster keeps its machine version, so that
-you can go back to the previous build. It also keeps the features and the lower limits
-of that version. coordd status shows the version, and why it does not rise.
+you can go back to the previous build. It also keeps the features of that version.
+coordd status shows the version, and why it does not rise.
 
 finalize raises the version now. This cannot be undone. It is refused while a member is
 down or runs an older build. Without this command, the version rises when every node

@@ -25,7 +25,7 @@ type Report struct {
 	Revision int64 `json:"revision,string,omitempty"`
 	// Revised is when they began to use it.
 	Revised time.Time `json:"revised,omitzero"`
-	// ChecksGlobals is set by proxies that examine the globals of scripts, from release 0.9 on.
+	// ChecksGlobals is always set, because the command of release 0.13 warns of a report without it.
 	ChecksGlobals bool `json:"checks_globals,omitempty"`
 	// Commands counts requests by command, and Scripts by script hash.
 	Commands map[string]int64 `json:"commands"`
@@ -45,8 +45,8 @@ const (
 	UnknownScript FindingKind = "unknown_script"
 	// UnreadScript is the same for a script that declares no moved name. It prevents no switch.
 	UnreadScript FindingKind = "unread_script"
-	// ServerGlobal is a script that uses Valkey's global server. It prevents a switch to coordd while
-	// a node may be older than release 0.9.
+	// ServerGlobal is a script that uses Valkey's global server. Proxies of release 0.13 report it,
+	// and it prevents nothing.
 	ServerGlobal FindingKind = "server_global"
 	// Warning is a use that may change at a switch, but need not concern moved names.
 	Warning FindingKind = "warning"

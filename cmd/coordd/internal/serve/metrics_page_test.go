@@ -41,8 +41,6 @@ var metricSections = []struct {
 	{"Worker pools", "", regexp.MustCompile(`^coordd_pool`)},
 	{"Clients and users", "", regexp.MustCompile(
 		`^coordd_(redis|http|quota|wrong_passwords|lease_refusals)_`)},
-	{"Deprecated", "`/metrics?deprecated=false` omits these metrics.\n\n",
-		regexp.MustCompile(`^\S+ Deprecated:`)},
 }
 
 type metric struct {

@@ -96,5 +96,4 @@ func groupServeFlags(set *options.Set) {
 	set.Group("Raft and storage",
 		"election-timeout", "log-store", "snapshot-entries", "trailing-entries")
 	set.Group("Logging and output", "log-level", "log-format", "json")
-	set.Group("Deprecated", "no-bulk-backoff")
 }

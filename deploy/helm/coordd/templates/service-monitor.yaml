@@ -13,7 +13,6 @@ spec:
     - port: http
       scheme: https
       interval: {{ quote .Values.serviceMonitor.interval }}
-      params: {deprecated: ["false"]}
       basicAuth:
         username: {name: {{ .Values.serviceMonitor.credentialsSecret }}, key: username}
         password: {name: {{ .Values.serviceMonitor.credentialsSecret }}, key: password}

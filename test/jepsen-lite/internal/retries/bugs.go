@@ -18,16 +18,19 @@ type Bug struct {
 // Bugs lists the planted bugs.
 var Bugs = []Bug{
 	{"node-cancel-ends-holds", []string{"http-owner", "http-number"}, plant.Edit{
-		Package: "internal/native", In: "Service.chooseCancel",
+		Package: "internal/native", In: "Service.cancelWait",
 		Old: `a.Op.Owner == "" && a.Number.Number == 0`, New: "true",
 	}},
 	{"held-up-unlocks-run", []string{"redis-string", "redis-hash", sameOwnerKind}, plant.Edit{
 		Package: "raftnode", In: "Node.setArrival",
 		Old: "slices.ContainsFunc(", New: "false && slices.ContainsFunc(",
 	}},
-	{"previous-process-not-stale", []string{"resumed-cancel", "resumed-close"}, plant.Edit{
-		Package: "internal/native", In: "request.callUnlessStale",
-		Old: "Call{Op: op}", New: "Call{Op: op.Op}",
+	{"previous-process-cancels", []string{"resumed-cancel"}, plant.Edit{
+		Package: "internal/native", In: "parseCancel", Old: "return Call{Op: op}",
+		New: "if stale, is := op.(command.UnlessStale); is {\nop = stale.Op\n}\nreturn Call{Op: op}",
+	}},
+	{"previous-process-closes", []string{"resumed-close"}, plant.Edit{
+		Package: "internal/native", In: "parseClose", Old: "number == 0 ||", New: "true ||",
 	}},
 }
 

@@ -10,8 +10,7 @@ import (
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
-// BenchmarkAcquireAndRelease measures two requests without the network, once through the native
-// service and once through in-process connections to the Redis server.
+// BenchmarkAcquireAndRelease measures two requests without the network.
 func BenchmarkAcquireAndRelease(b *testing.B) {
 	server, err := resp.NewServer(resp.Config{Node: transporttest.NewNode()})
 	if err != nil {
@@ -22,26 +21,20 @@ func BenchmarkAcquireAndRelease(b *testing.B) {
 			b.Error(err)
 		}
 	}()
-	for name, config := range map[string]Config{
-		"native": {Native: server.Native()}, "dialled": {Dial: server.Dial},
-	} {
-		b.Run(name, func(b *testing.B) {
-			api := New(config)
-			post := func(path, body string) string {
-				request := httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
-				request.Header.Set("Content-Type", "application/json")
-				recorder := httptest.NewRecorder()
-				api.ServeHTTP(recorder, request)
-				if recorder.Code != http.StatusOK {
-					b.Fatal(recorder.Body)
-				}
-				return recorder.Body.String()
-			}
-			for b.Loop() {
-				_, after, _ := strings.Cut(post("/v1/locks/job/acquire", `{"ttl_ms":60000}`), `"token":"`)
-				token, _, _ := strings.Cut(after, `"`)
-				post("/v1/locks/job/release", `{"hold":"`+token+`"}`)
-			}
-		})
+	api := New(Config{Native: server.Native()})
+	post := func(path, body string) string {
+		request := httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
+		request.Header.Set("Content-Type", "application/json")
+		recorder := httptest.NewRecorder()
+		api.ServeHTTP(recorder, request)
+		if recorder.Code != http.StatusOK {
+			b.Fatal(recorder.Body)
+		}
+		return recorder.Body.String()
+	}
+	for b.Loop() {
+		_, after, _ := strings.Cut(post("/v1/locks/job/acquire", `{"ttl_ms":60000}`), `"token":"`)
+		token, _, _ := strings.Cut(after, `"`)
+		post("/v1/locks/job/release", `{"hold":"`+token+`"}`)
 	}
 }

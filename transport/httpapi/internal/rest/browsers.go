@@ -69,7 +69,7 @@ func safe(method string) bool {
 
 // requiresAuth reports whether requests need credentials.
 func (a *API) requiresAuth() bool {
-	return a.config.Native == nil || a.config.Native.Anonymous() == nil
+	return a.config.Native.Anonymous() == nil
 }
 
 // hostName returns the host of HOST or HOST:PORT, in lower case and without a final dot.

@@ -12,7 +12,6 @@
 //	arguments.go a request's path, query, body and headers into the words of a command
 //	shape.go     the shapes of answers; render.go: a native answer into JSON
 //	service.go   whom a request acts for, and who carries its command out
-//	legacy_dialled.go  the same over connections to a Redis port, for Config.Dial
 //	problem.go   errors as application/problem+json, by the one error table
 //	stream.go    events as server-sent events
 //

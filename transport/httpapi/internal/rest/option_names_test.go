@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"bufio"
 	"fmt"
 	"regexp"
 	"strings"
@@ -49,19 +50,15 @@ func TestStateMachineErrorsHaveAdviceForEachPort(t *testing.T) {
 	s := open(t, nil)
 	checkRedisPort := func(request, want string) {
 		t.Helper()
-		conn, refusal := dialExecutor{
-			dial: s.door.Dial, request: s.request(t.Context(), "GET", "/", ""),
-		}.connect(t.Context())
-		if refusal != nil {
-			t.Fatal(refusal)
+		conn, err := s.door.Dial(t.Context(), address("test"))
+		if err != nil {
+			t.Fatal(err)
 		}
-		defer conn.Close()
-		value, err := conn.exchange(strings.Fields(request))
-		if err != nil || !strings.Contains(string(value.Text), want) {
-			t.Errorf("%s: got %q and %v, want %q", request, value.Text, err, want)
-		}
-		if message := problemOf(replyOf(value)).Message; strings.Contains(message, want) {
-			t.Errorf("HTTP through a Redis port has that port's advice: %s", message)
+		defer func() { _ = conn.Close() }()
+		go func() { _, _ = fmt.Fprintf(conn, "%s\r\n", request) }()
+		reply, err := bufio.NewReader(conn).ReadString('\n')
+		if err != nil || !strings.HasPrefix(reply, "-") || !strings.Contains(reply, want) {
+			t.Errorf("%s: got %q and %v, want an error with %q", request, reply, err, want)
 		}
 	}
 	const acquire, reader = "/v1/locks/a/acquire", `{"ttl_ms":60000,"mode":"shared"}`

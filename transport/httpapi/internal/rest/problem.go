@@ -21,22 +21,13 @@ type problem struct {
 	Message  string          `json:"message"`
 	Details  json.RawMessage `json:"details,omitempty"`
 
-	// Error repeats code and message for readers of an older shape, on the paths that had it.
-	Error *olderShape `json:"error,omitempty"`
-
 	allow     string // for the header Allow
 	challenge string // for the header WWW-Authenticate
-}
-
-type olderShape struct {
-	Code    string `json:"code"`
-	Message string `json:"message"`
 }
 
 // WriteProblem answers a request about the node itself with an error in the shape of this API.
 func WriteProblem(w http.ResponseWriter, outcome transport.Outcome, message string) {
 	p := ofRow(outcome, "%s", message)
-	p.Error = &olderShape{Code: p.Code, Message: p.Message}
 	p.allow, p.challenge = w.Header().Get("Allow"), w.Header().Get("WWW-Authenticate")
 	p.write(w)
 }

@@ -1,9 +1,7 @@
 package rest
 
 import (
-	"context"
 	"errors"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -27,13 +25,8 @@ const (
 
 // Config is what the API needs.
 type Config struct {
-	// Native carries the commands out. Required, unless Dial is there.
+	// Native carries the commands out. It is required.
 	Native *native.Service
-	// Dial connects to a Redis port, which carries the commands out when Native is nil. client is the
-	// address for which the connection acts.
-	//
-	// Deprecated: give Native, which needs no connections.
-	Dial func(ctx context.Context, client net.Addr) (net.Conn, error)
 	// Authorize, when set, is asked about every request, as that of package httpapi is.
 	Authorize func(*http.Request) bool
 	// AllowedHosts is as in package httpapi; see [API.CheckHost].
@@ -62,9 +55,7 @@ func New(config Config) *API {
 		waiting:  make(chan struct{}, config.MaxWaiting),
 		document: Document(),
 	}
-	if config.Native != nil {
-		a.feed = config.Native.NewFeed(eventCacheBytes, appendEvent)
-	}
+	a.feed = config.Native.NewFeed(eventCacheBytes, appendEvent)
 	return a
 }
 
@@ -72,9 +63,6 @@ func New(config Config) *API {
 func Serves(path string) bool {
 	return path == DocumentPath || path == "/v1" || strings.HasPrefix(path, "/v1/")
 }
-
-// Close is there for programs that call it. Nothing is left open between requests.
-func (a *API) Close() {}
 
 // ServeHTTP implements http.Handler.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -128,7 +116,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *problem {
 	if streams {
 		return a.stream(w, r, g, executor)
 	}
-	answer := executeIdempotent(r.Context(), executor, route, g, words)
+	answer := executor.execute(r.Context(), words)
 	if answer.IsError() {
 		return route.explainError(answer)
 	}

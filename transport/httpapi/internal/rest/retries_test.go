@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
@@ -19,11 +19,10 @@ import (
 )
 
 const (
-	beforeRetries = 13 // the last machine version without HoldAbandon
-	acquireJob    = "locks/job/acquire"
-	byOwner       = `"ttl_ms":600000,"owner":"a"`
-	bySession     = `"session":"$session","owner":"a"`
-	byNumber      = `"session":"$session","request":1`
+	acquireJob = "locks/job/acquire"
+	byOwner    = `"ttl_ms":600000,"owner":"a"`
+	bySession  = `"session":"$session","owner":"a"`
+	byNumber   = `"session":"$session","request":1`
 )
 
 // laggingNode never learns the outcome of a wait.
@@ -32,15 +31,6 @@ type laggingNode struct{ *transporttest.Node }
 func (laggingNode) Await(ctx context.Context, _ string, _ command.WaiterID) (command.Reply, error) {
 	<-ctx.Done()
 	return command.Reply{}, ctx.Err()
-}
-
-// upgradedNode reports that all members run the new build.
-type upgradedNode struct{ *transporttest.Node }
-
-func (n upgradedNode) Status() transport.Status {
-	status := n.Node.Status()
-	status.FinalizesInMs = 1000
-	return status
 }
 
 // retryTest has two services on one state machine, a session, and a rival that holds "job".
@@ -53,12 +43,12 @@ type retryTest struct {
 	user             string // of later requests, and also its password
 }
 
-func runRetryTest(t *testing.T, name string, version uint32, test func(*retryTest)) {
-	t.Run(fmt.Sprint(name, "/version ", version), func(t *testing.T) {
+func runRetryTest(t *testing.T, name string, test func(*retryTest)) {
+	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			logger := slog.New(slog.DiscardHandler)
-			r := &retryTest{t: t, node: transporttest.NewFrozenNodeAt(version)}
-			r.healthy = native.New(upgradedNode{r.node}, nil, logger)
+			r := &retryTest{t: t, node: transporttest.NewFrozenNode()}
+			r.healthy = native.New(r.node, nil, logger)
 			r.lagging = native.New(laggingNode{r.node}, nil, logger)
 			defer r.healthy.Stop()
 			defer r.lagging.Stop()
@@ -150,24 +140,17 @@ func (r *retryTest) expectJob(state string, queued int) []command.Reply {
 }
 
 func TestS23_NodeDoesNotCancelTheGrantOfARetry(t *testing.T) {
-	for _, c := range []struct {
-		identity string
-		version  uint32
-		atStop   int
-	}{
-		{byOwner, fsm.NewestVersion, 200}, {bySession, fsm.NewestVersion, 200},
-		{byNumber, fsm.NewestVersion, 200}, {byNumber, beforeRetries, 504},
-	} {
+	for _, identity := range []string{byOwner, bySession, byNumber} {
 		for _, end := range []string{"disconnect", "stop"} {
-			runRetryTest(t, end+"/"+c.identity, c.version, func(r *retryTest) {
-				first := r.send(r.lagging, acquireJob, c.identity+`,"wait_ms":9000`)
-				retry := r.send(r.healthy, acquireJob, c.identity+`,"wait_ms":9000`)
+			runRetryTest(t, end+"/"+identity, func(r *retryTest) {
+				first := r.send(r.lagging, acquireJob, identity+`,"wait_ms":9000`)
+				retry := r.send(r.healthy, acquireJob, identity+`,"wait_ms":9000`)
 				r.expectJob("held", 1)
 				r.releaseRival()
 				r.expectStatus(retry, 200)
 				if end == "stop" {
 					r.lagging.Stop()
-					r.expectStatus(first, c.atStop)
+					r.expectStatus(first, 200)
 				}
 				first.disconnect()
 				r.expectJob("held", 0)
@@ -176,39 +159,22 @@ func TestS23_NodeDoesNotCancelTheGrantOfARetry(t *testing.T) {
 	}
 }
 
-func TestS23_OlderNodeDoesNotCancelTheGrantOfARetry(t *testing.T) {
-	for _, version := range []uint32{beforeRetries, beforeRetries - 1} {
-		runRetryTest(t, "owner", version, func(r *retryTest) {
-			r.send(r.lagging, acquireJob, byOwner+`,"wait_ms":9000`)
-			first := fieldText(r.expectJob("held", 1)[0], "waiter")
-			retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
-			r.releaseRival()
-			synctest.Wait()
-			r.post(204, "locks/job/cancel", fmt.Sprintf(`"waiter":%q`, first)) // as the older node does
-			r.expectStatus(retry, 200)
-			r.expectJob("held", 0)
-		})
-	}
-}
-
 func TestWaitsOfOneOwnerForDifferentNamesAreSeparate(t *testing.T) {
-	for _, version := range []uint32{beforeRetries, fsm.NewestVersion} {
-		runRetryTest(t, "owner", version, func(r *retryTest) {
-			const path, fields = "multilocks/acquire", byOwner + `,"wait_ms":9000,"names":`
-			first := r.send(r.healthy, path, fields+`["job","a"]`)
-			second := r.send(r.healthy, path, fields+`["job","b"]`)
-			r.releaseRival()
-			hold := r.expectStatus(first, 200).text("waiter")
-			r.expectStatus(second, 0)
-			r.post(200, "locks/job/release", fmt.Sprintf(`"hold":%q`, hold))
-			r.expectStatus(second, 200)
-		})
-	}
+	runRetryTest(t, "owner", func(r *retryTest) {
+		const path, fields = "multilocks/acquire", byOwner + `,"wait_ms":9000,"names":`
+		first := r.send(r.healthy, path, fields+`["job","a"]`)
+		second := r.send(r.healthy, path, fields+`["job","b"]`)
+		r.releaseRival()
+		hold := r.expectStatus(first, 200).text("waiter")
+		r.expectStatus(second, 0)
+		r.post(200, "locks/job/release", fmt.Sprintf(`"hold":%q`, hold))
+		r.expectStatus(second, 200)
+	})
 }
 
 func TestNodeStillCancelsWaitsAndAnonymousGrants(t *testing.T) {
 	for _, identity := range []string{`"ttl_ms":9000`, byOwner, bySession, byNumber} {
-		runRetryTest(t, identity, fsm.NewestVersion, func(r *retryTest) {
+		runRetryTest(t, identity, func(r *retryTest) {
 			r.send(r.lagging, acquireJob, identity+`,"wait_ms":9000`).disconnect()
 			r.expectJob("held", map[string]int{byNumber: 1}[identity])
 			second := r.send(r.lagging, acquireJob, identity+`,"wait_ms":9000`)
@@ -217,13 +183,13 @@ func TestNodeStillCancelsWaitsAndAnonymousGrants(t *testing.T) {
 			r.expectJob("held", 0)
 		})
 	}
-	runRetryTest(t, "anonymous grant", fsm.NewestVersion, func(r *retryTest) {
+	runRetryTest(t, "anonymous grant", func(r *retryTest) {
 		first := r.send(r.lagging, acquireJob, `"ttl_ms":9000,"wait_ms":9000`)
 		r.releaseRival()
 		first.disconnect()
 		r.expectJob("free", 0)
 	})
-	runRetryTest(t, "ended grant", fsm.NewestVersion, func(r *retryTest) {
+	runRetryTest(t, "ended grant", func(r *retryTest) {
 		first := r.send(r.lagging, acquireJob, `"ttl_ms":500,"owner":"a","wait_ms":9000`)
 		r.releaseRival()
 		r.advanceTime(1)
@@ -235,7 +201,7 @@ func TestNodeStillCancelsWaitsAndAnonymousGrants(t *testing.T) {
 func TestAttemptQueuesAgainWhenTheOtherDisconnects(t *testing.T) {
 	for _, identity := range []string{byOwner, bySession} {
 		for leaving := range 2 {
-			runRetryTest(t, identity, fsm.NewestVersion, func(r *retryTest) {
+			runRetryTest(t, identity, func(r *retryTest) {
 				attempts := []sentRequest{
 					r.send(r.healthy, acquireJob, identity+`,"wait_ms":9000`),
 					r.send(r.healthy, acquireJob, identity+`,"wait_ms":9000`),
@@ -250,7 +216,7 @@ func TestAttemptQueuesAgainWhenTheOtherDisconnects(t *testing.T) {
 }
 
 func TestRetryThatQueuesAgainCountsTowardTheQuota(t *testing.T) {
-	runRetryTest(t, "owner", fsm.NewestVersion, func(r *retryTest) {
+	runRetryTest(t, "owner", func(r *retryTest) {
 		r.user = "few"
 		r.healthy.SetUsers([]native.User{
 			{Name: r.user, Passwords: []string{r.user}, Quota: native.Quota{Waiters: 1}},
@@ -283,7 +249,7 @@ func (n sessionEndNode) Await(
 }
 
 func TestOnlyTheRetryQueuesAgainWhenTheFirstNodeIsGone(t *testing.T) {
-	runRetryTest(t, "owner", fsm.NewestVersion, func(r *retryTest) {
+	runRetryTest(t, "owner", func(r *retryTest) {
 		service := native.New(sessionEndNode{r.node}, nil, slog.New(slog.DiscardHandler))
 		defer service.Stop()
 		r.apis[service] = New(Config{Native: service})
@@ -299,7 +265,7 @@ func TestOnlyTheRetryQueuesAgainWhenTheFirstNodeIsGone(t *testing.T) {
 
 func TestAttemptOfADisconnectedClientTakesNoLock(t *testing.T) {
 	for _, wait := range []string{``, `,"wait_ms":9000`} {
-		runRetryTest(t, "owner"+wait, fsm.NewestVersion, func(r *retryTest) {
+		runRetryTest(t, "owner"+wait, func(r *retryTest) {
 			r.releaseRival()
 			leaderAnswers := make(chan struct{})
 			r.node.Intercept = func(context.Context, []command.Op) error {
@@ -319,12 +285,11 @@ func TestRetryWaitsForItsOwnTime(t *testing.T) {
 	for _, c := range []struct {
 		firstMs     int
 		disconnects bool
-		version     uint32
 	}{
-		{3000, false, fsm.NewestVersion}, {6000, false, fsm.NewestVersion},
-		{60000, false, fsm.NewestVersion}, {60000, true, fsm.NewestVersion}, {3000, true, beforeRetries},
+		{3000, false}, {6000, false},
+		{60000, false}, {60000, true},
 	} {
-		runRetryTest(t, fmt.Sprint(c.firstMs, c.disconnects), c.version, func(r *retryTest) {
+		runRetryTest(t, fmt.Sprint(c.firstMs, c.disconnects), func(r *retryTest) {
 			first := r.send(r.lagging, acquireJob, fmt.Sprint(byOwner, `,"wait_ms":`, c.firstMs))
 			r.advanceTime(1)
 			retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":5000`)
@@ -342,58 +307,60 @@ func TestRetryWaitsForItsOwnTime(t *testing.T) {
 }
 
 func TestExplicitCancelEndsAllAttempts(t *testing.T) {
-	for _, version := range []uint32{beforeRetries, fsm.NewestVersion} {
-		runRetryTest(t, "owner", version, func(r *retryTest) {
-			first := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
-			retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
-			queued := map[uint32]int{beforeRetries: 2, fsm.NewestVersion: 1}[version]
-			waiter := fieldText(r.expectJob("held", queued)[0], "waiter")
-			r.post(204, "locks/job/cancel", fmt.Sprintf(`"waiter":%q`, waiter))
-			r.expectStatus(first, 409)
-			if version == beforeRetries { // the retry has a waiter of its own
-				r.expectJob("held", 1)
-				return
-			}
-			r.expectStatus(retry, 409)
-			r.expectJob("held", 0)
-		})
-	}
+	runRetryTest(t, "owner", func(r *retryTest) {
+		first := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
+		retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
+		waiter := fieldText(r.expectJob("held", 1)[0], "waiter")
+		r.post(204, "locks/job/cancel", fmt.Sprintf(`"waiter":%q`, waiter))
+		r.expectStatus(first, 409)
+		r.expectStatus(retry, 409)
+		r.expectJob("held", 0)
+	})
 }
 
 func TestSuccessBelongsToTheRequest(t *testing.T) {
 	const multi, permits = "multilocks/acquire", "semaphores/a/acquire"
-	for _, version := range []uint32{beforeRetries, fsm.NewestVersion} {
-		for reused, identity := range map[string]string{"owner": byOwner, "request": byNumber} {
-			for name, c := range map[string][4]string{
-				"more names":  {"locks/a/acquire", ``, multi, `,"names":["a","job"]`},
-				"fewer names": {multi, `,"names":["a","b"]`, "locks/b/acquire", ``},
-				"mode":        {"locks/a/acquire", `,"mode":"shared"`, "locks/a/acquire", ``},
-				"permits":     {permits, `,"limit":3`, permits, `,"limit":3,"permits":2`},
-			} {
-				runRetryTest(t, reused+"/"+name, version, func(r *retryTest) {
-					before := r.node.Entries()
-					first := r.post(200, c[0], identity+c[1])
-					if commits := r.node.Entries() - before; commits != 1 {
-						r.t.Errorf("the first attempt took %d commits", commits)
-					}
-					details, _ := r.post(409, c[2], identity+c[3]).body["details"].(map[string]any)
-					again := r.post(200, c[0], identity+strings.Replace(c[1], `"a","b"`, `"b","a"`, 1))
-					if details["reused"] != reused || again.text("waiter") != first.text("waiter") {
-						r.t.Errorf("got the details %v, and then %v", details, again.body)
-					}
-				})
-			}
+	for reused, identity := range map[string]string{"owner": byOwner, "request": byNumber} {
+		for name, c := range map[string][4]string{
+			"more names":  {"locks/a/acquire", ``, multi, `,"names":["a","job"]`},
+			"fewer names": {multi, `,"names":["a","b"]`, "locks/b/acquire", ``},
+			"mode":        {"locks/a/acquire", `,"mode":"shared"`, "locks/a/acquire", ``},
+			"permits":     {permits, `,"limit":3`, permits, `,"limit":3,"permits":2`},
+		} {
+			runRetryTest(t, reused+"/"+name, func(r *retryTest) {
+				before := r.node.Entries()
+				first := r.post(200, c[0], identity+c[1])
+				if commits := r.node.Entries() - before; commits != 1 {
+					r.t.Errorf("the first attempt took %d commits", commits)
+				}
+				details, _ := r.post(409, c[2], identity+c[3]).body["details"].(map[string]any)
+				again := r.post(200, c[0], identity+strings.Replace(c[1], `"a","b"`, `"b","a"`, 1))
+				if details["reused"] != reused || again.text("waiter") != first.text("waiter") {
+					r.t.Errorf("got the details %v, and then %v", details, again.body)
+				}
+			})
 		}
-		runRetryTest(t, "release", version, func(r *retryTest) {
-			hold := fmt.Sprintf(`,"hold":%q`, r.post(200, "locks/a/acquire", byNumber).text("waiter"))
-			r.post(409, "locks/a/release", byNumber+hold)
-			r.post(409, "elections/a/resign", byNumber+hold)
-		})
-		runRetryTest(t, "full state", version, func(r *retryTest) {
-			r.post(200, "locks/a/acquire", byOwner)
-			r.healthy.MaxStateBytes = 1
-			r.post(200, "locks/a/acquire", byOwner)
-			r.post(507, "locks/b/acquire", byOwner)
-		})
 	}
+	runRetryTest(t, "release", func(r *retryTest) {
+		hold := fmt.Sprintf(`,"hold":%q`, r.post(200, "locks/a/acquire", byNumber).text("waiter"))
+		r.post(409, "locks/a/release", byNumber+hold)
+		r.post(409, "elections/a/resign", byNumber+hold)
+	})
+	runRetryTest(t, "full state", func(r *retryTest) {
+		r.post(200, "locks/a/acquire", byOwner)
+		r.healthy.MaxStateBytes = 1
+		r.post(200, "locks/a/acquire", byOwner)
+		r.post(507, "locks/b/acquire", byOwner)
+	})
+}
+
+func fieldText(reply command.Reply, name string) string {
+	value, _ := reply.Lookup(name)
+	return string(value.Text)
+}
+
+func basic(name, password string) string {
+	request := http.Request{Header: http.Header{}}
+	request.SetBasicAuth(name, password)
+	return request.Header.Get("Authorization")
 }

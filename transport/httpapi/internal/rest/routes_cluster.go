@@ -70,8 +70,6 @@ var (
 		{name: "users_differ_from", is: manyTexts, about: "members that have other users in their files"},
 		{name: "problems", is: manyTexts, about: "faults in its files, certificates or gossip"},
 		{name: "warnings", is: manyTexts, about: "certificates that expire within 30 days"},
-		{name: "older_build", is: aFlag, rare: true,
-			about: "whether it runs, but is too old to report a status"},
 		{name: "wanted_voters", is: aNumber, rare: true, about: "its setting voters; absent without it"},
 		{name: "may_found", is: aFlag, rare: true,
 			about: "whether it has the setting bootstrap-expect; absent without voters"},

@@ -11,20 +11,11 @@ import (
 	"github.com/coordd/coordd/transport/httpapi/internal/login"
 )
 
-// executor executes native commands for one request.
-type executor interface {
-	// execute returns the reply to a command, which may be an error.
-	execute(ctx context.Context, words []string) command.Reply
-	// follow writes a subscription's events to stream until ctx is done or the subscription ends. It
-	// returns an error reply only if nothing has been written yet.
-	follow(ctx context.Context, words []string, stream *eventStream) (refusal *command.Reply)
-}
-
 // eventCacheBytes is the size of the cache of encoded events that streams share.
 const eventCacheBytes = 8 << 20
 
-// direct executes commands on this node's native service.
-type direct struct {
+// executor executes commands on this node's native service.
+type executor struct {
 	service *native.Service
 	feed    *native.Feed
 	caller  native.Caller
@@ -32,10 +23,7 @@ type direct struct {
 
 // admit authenticates a request and checks the user's quota. The caller must call leave after the
 // response.
-func (a *API) admit(r *http.Request, words []string) (exec executor, leave func(), p *problem) {
-	if a.config.Native == nil {
-		return dialExecutor{dial: a.config.Dial, request: r}, func() {}, nil
-	}
+func (a *API) admit(r *http.Request, words []string) (exec *executor, leave func(), p *problem) {
 	account := a.config.Native.Anonymous()
 	if name, password, given := r.BasicAuth(); given {
 		var failure *command.Reply
@@ -61,7 +49,7 @@ func (a *API) admit(r *http.Request, words []string) (exec executor, leave func(
 	if refusal != nil {
 		return nil, nil, problemOf(*refusal)
 	}
-	return direct{service: a.config.Native, feed: a.feed, caller: caller}, leave, nil
+	return &executor{service: a.config.Native, feed: a.feed, caller: caller}, leave, nil
 }
 
 // address is the address of an HTTP client, for the audit records of operator actions.
@@ -75,7 +63,7 @@ func (address) Network() string { return "http" }
 // String implements net.Addr.
 func (a address) String() string { return string(a) }
 
-func (d direct) execute(ctx context.Context, words []string) command.Reply {
+func (d *executor) execute(ctx context.Context, words []string) command.Reply {
 	return d.service.Do(ctx, d.caller, argumentsOf(words))
 }
 
@@ -87,7 +75,7 @@ func argumentsOf(words []string) [][]byte {
 	return argv
 }
 
-func (d direct) follow(
+func (d *executor) follow(
 	ctx context.Context,
 	words []string,
 	stream *eventStream,

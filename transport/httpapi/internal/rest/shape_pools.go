@@ -18,7 +18,7 @@ var (
 		about: "draining: the owner is to hand it over"}
 )
 
-// Properties that a cluster has from machine version 8 on.
+// Properties of warm-ups and load balancing.
 var (
 	pWarmup = property{name: "warmup_ms", is: aNumber, rare: true,
 		about: "how long the next owner may prepare, 0 without warm hand-overs"}

@@ -40,7 +40,7 @@ func subscription(r *http.Request, g *given) ([]string, *problem) {
 
 // stream tells events for as long as the client listens. It gives a problem only while nothing has
 // been answered.
-func (a *API) stream(w http.ResponseWriter, r *http.Request, g *given, executor executor) *problem {
+func (a *API) stream(w http.ResponseWriter, r *http.Request, g *given, executor *executor) *problem {
 	words, p := subscription(r, g)
 	if p != nil {
 		return p
@@ -124,9 +124,7 @@ func (s *eventStream) sendHeartbeat(delivered command.Position) error {
 	if delivered.Compare(position) > 0 {
 		position = delivered
 	}
-	if s.advance != nil {
-		position = s.advance(position)
-	}
+	position = s.advance(position)
 	return s.writeLocked(fmt.Appendf(nil, ": nothing new\nid: %s\n\n", position))
 }
 

@@ -194,7 +194,7 @@ func (w *watcher) compile(source []byte) (hash string) {
 	if _, known := w.verdicts[hash]; !known && len(w.verdicts) < maxGroups {
 		verdict := move.CheckScript(source)
 		if verdict == nil {
-			_, verdict = lua.CheckGlobals(source)
+			verdict = lua.CheckGlobals(source)
 		}
 		w.verdicts[hash] = verdict
 	}

@@ -58,6 +58,6 @@ func (c *connection) reportDelay(to *upstream, permit *permit) error {
 	argv := words("MOVE.DELAYED", strconv.FormatInt(milliseconds, 10))
 	return c.send(to, argv, expectation{stateless: true, optional: true, own: &ownReply{
 		accepted: func([]byte) {},
-		refused:  func(refusal) {}, // an older node runs the request without the check
+		refused:  func(refusal) {}, // the request then runs without the check
 	}})
 }

@@ -111,7 +111,7 @@ func (p *Proxy) record(f move.Finding) {
 		notify(o.urgent)
 	}
 	o.report.Findings[key] = f
-	if f.Kind != move.TokensUsed && f.Kind != move.UnreadScript && f.Kind != move.ServerGlobal &&
+	if f.Kind != move.TokensUsed && f.Kind != move.UnreadScript &&
 		f.Last.Sub(o.logged[key]) > findingLogInterval {
 		o.logged[key] = f.Last
 		p.Logger.Warn(f.Text, "finding", f.Kind, "count", f.Count)

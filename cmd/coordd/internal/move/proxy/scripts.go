@@ -30,7 +30,7 @@ type script struct {
 	size     int             // of the text, which also bounds the analysis
 	shared   *atomic.Bool    // it has been queued for coordd's script cache
 	// globals is lua.CheckGlobals of source. It is nil if source is.
-	globals func() (usesServer bool, err error)
+	globals func() error
 }
 
 // scriptCache remembers the texts of scripts, which Redis does not return.
@@ -53,7 +53,7 @@ func (s *scriptCache) learn(source []byte) (learned script, isNew bool) {
 		text := slices.Clone(source)
 		learned.source, learned.shared = text, new(atomic.Bool)
 		learned.check = sync.OnceValue(func() error { return move.CheckScript(text) })
-		learned.globals = sync.OnceValues(func() (bool, error) { return lua.CheckGlobals(text) })
+		learned.globals = sync.OnceValue(func() error { return lua.CheckGlobals(text) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -221,14 +221,9 @@ func (p *Proxy) checkScript(s script) *routing.Problem {
 // reportGlobals records the globals of a script that could fail on coordd. They are no reason to
 // refuse a request, because its run may not reach them.
 func (p *Proxy) reportGlobals(s script) {
-	usesServer, err := s.globals()
-	if err != nil {
+	if err := s.globals(); err != nil {
 		p.found(move.Unsupported, "global in script "+s.hash[:8],
 			fmt.Sprintf("script %.8s can fail on coordd: %v", s.hash, err))
-	}
-	if usesServer {
-		p.found(move.ServerGlobal, "", "script "+s.hash[:8]+
-			" uses Valkey's global 'server', which needs coordd 0.9 or later on every node")
 	}
 }
 

@@ -8,15 +8,13 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 )
 
-// An operator who accepts the finding about another global must still learn that old nodes lack
-// server.
-func TestGlobalsOfScriptAreSeparateFindings(t *testing.T) {
+func TestOnlyUnknownGlobalsAreFindings(t *testing.T) {
 	const renew, rare = "server.call('pexpire', KEYS[1], 9) ", "if ARGV[1] then return os end"
 	for source, want := range map[string][]move.FindingKind{
 		"return 1":   nil,
-		renew:        {move.ServerGlobal},
+		renew:        nil,
 		rare:         {move.Unsupported},
-		renew + rare: {move.ServerGlobal, move.Unsupported},
+		renew + rare: {move.Unsupported},
 	} {
 		p := &Proxy{Config: Config{Logger: slog.New(slog.DiscardHandler)}, observed: newObservations()}
 		if problem := p.checkScript(p.learnScript([]byte(source))); problem != nil {
