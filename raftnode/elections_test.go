@@ -51,8 +51,8 @@ func TestFailoverWithQueuedAppendsNeedsOneElection(t *testing.T) {
 	failover := func(t *testing.T, c *clustertest.Cluster) {
 		leader, follower := c.Leader(), c.Follower()
 		setDelays(c, time.Millisecond, write)
-		// The follower with the lower ID is the candidate. The other one writes faster.
-		c.Disk(max((leader+1)%3, (leader+2)%3)).SetSyncDelay(write / 10)
+		// The follower after the leader is the candidate. The other one writes faster.
+		c.Disk((leader + 2) % 3).SetSyncDelay(write / 10)
 		term := c.Node(leader).Status().Term
 		var writers sync.WaitGroup
 		for _, key := range []string{"a", "b", "c"} {
@@ -67,7 +67,7 @@ func TestFailoverWithQueuedAppendsNeedsOneElection(t *testing.T) {
 		}
 	}
 	for range 10 { // the order of the appends and the election varies
-		inBubble(t, clustertest.Options{}, failover)
+		inBubble(t, withOrderedIDs(3), failover)
 	}
 }
 

@@ -168,16 +168,55 @@ func TestDisableEarlyElectionLeavesFailoverToRaft(t *testing.T) {
 	}
 }
 
-// After each silence the same node wins, and is then killed. The other two nodes therefore never
-// restart, and would keep doubling their backoff for crashes.
+// Nodes 0 and 1 fall silent whenever they lead. Raft's random timer decides a few elections,
+// so the test judges most trials and not all.
+func TestTwoWeakNodesDoNotKeepReplacingEachOther(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{3, 5} {
+		var slow int
+		for range 9 {
+			inBubble(t, withOrderedIDs(nodes), func(_ *testing.T, c *clustertest.Cluster) {
+				for c.Leader() > 1 {
+					silenceLeader(c)
+				}
+				for elections := 0; elections < 2 && c.Leader() <= 1; elections++ {
+					silenceLeader(c)
+				}
+				if c.Leader() <= 1 {
+					slow++
+				}
+			})
+		}
+		if slow > 4 {
+			t.Errorf("%d nodes: in %d of 9 trials, a weak node leads after two elections", nodes, slow)
+		}
+	}
+}
+
+// withOrderedIDs returns a cluster whose node IDs are in the order of the nodes' numbers.
+func withOrderedIDs(nodes int) clustertest.Options {
+	return clustertest.Options{Nodes: nodes, Configure: func(i int, config *raftnode.Config) {
+		config.NodeID = fmt.Sprint("n", i)
+	}}
+}
+
+// silenceLeader cuts the leader off until it is replaced, and waits until all know it as ready.
+func silenceLeader(c *clustertest.Cluster) {
+	old, _ := replaceLeader(c, c.Isolate)
+	c.Rejoin(old)
+	c.AwaitReady(old)
+	time.Sleep(3 * time.Second)
+}
+
+// Only node 0 is killed, whenever silences have made it the leader. The other two nodes therefore
+// never restart, and would keep doubling their backoff for crashes.
 func TestCrashesBetweenSilencesAreHandledAtOnce(t *testing.T) {
 	t.Parallel()
 	inBubble(t, clustertest.Options{}, func(t *testing.T, c *clustertest.Cluster) {
 		for round := range 20 {
-			old, _ := replaceLeader(c, c.Isolate)
-			c.Rejoin(old)
-			c.AwaitReady(old)
-			time.Sleep(time.Second)
+			for silenceLeader(c); c.Leader() != 0; {
+				silenceLeader(c)
+			}
 			old, took := crashLeader(c)
 			if took > 100*time.Millisecond {
 				t.Errorf("round %d: the failover after a crash took %s", round, took)

@@ -183,14 +183,14 @@ func (f *Failover) RefusesDials(ctx context.Context, target peer.Target) bool {
 	return true
 }
 
-// rank returns how many voters other than except campaign before this node.
+// rank returns how many voters campaign before this node to replace the voter except.
 func (f *Failover) rank(except peer.NodeID) (rank int, voter bool) {
 	count, others := f.config.Voters()
 	known := func(id peer.NodeID) Candidate {
 		return Candidate{Target: peer.Target{NodeID: id}, Ready: f.config.Ready(id)}
 	}
 	for _, other := range others {
-		if other.NodeID != except && precedes(known(other.NodeID), known(f.self)) {
+		if other.NodeID != except && precedes(known(other.NodeID), known(f.self), except) {
 			rank++
 		}
 	}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -49,6 +50,26 @@ func TestVoteIsExpectedOnlyForUpToDateLog(t *testing.T) {
 	} {
 		if got := deservesVote(request, c.term, c.lastIndex, c.lastTerm); got != c.want {
 			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
+
+func TestReadyVotersCampaignFirstBeginningAfterTheLostLeader(t *testing.T) {
+	for _, c := range []struct{ lost, unready, want peer.NodeID }{
+		{"a", "", "bcde"}, {"c", "", "deab"}, {"e", "", "abcd"}, {"c", "d", "eabd"}, {"e", "a", "bcda"},
+	} {
+		var voters []Candidate
+		for _, id := range []peer.NodeID{"e", "b", "d", "a", "c"} {
+			if id != c.lost {
+				voters = append(voters, Candidate{Target: peer.Target{NodeID: id}, Ready: id != c.unready})
+			}
+		}
+		for rank, id := range c.want {
+			at := slices.IndexFunc(voters, func(v Candidate) bool { return v.NodeID == peer.NodeID(id) })
+			later := func(other Candidate) bool { return !precedes(other, voters[at], c.lost) }
+			if before := slices.DeleteFunc(slices.Clone(voters), later); len(before) != rank {
+				t.Errorf("%+v: %v campaign before %c", c, before, id)
+			}
 		}
 	}
 }

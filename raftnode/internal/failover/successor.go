@@ -34,8 +34,13 @@ func compareElectable(a, b Candidate) int {
 	return cmp.Or(cmp.Compare(a.Stored, b.Stored), CompareCaughtUp(a, b))
 }
 
-// precedes reports whether a campaigns before b after the death of a leader. Each follower decides
+// precedes reports whether a campaigns before b after the loss of a leader. Each follower decides
 // alone, so the order uses only what the leader has told all of them.
-func precedes(a, b Candidate) bool {
-	return cmp.Or(CompareCaughtUp(a, b), cmp.Compare(b.NodeID, a.NodeID)) > 0
+//
+// Among equals, the order begins after the lost leader's ID and wraps around. With a fixed order,
+// its first two nodes would keep replacing each other if both were weak. Followers that disagree
+// about the order still produce one candidate, because their polls decide; see suspicion.
+func precedes(a, b Candidate, lost peer.NodeID) bool {
+	follows := cmp.Compare(cmp.Compare(a.NodeID, lost), cmp.Compare(b.NodeID, lost))
+	return cmp.Or(CompareCaughtUp(a, b), follows, cmp.Compare(b.NodeID, a.NodeID)) > 0
 }
