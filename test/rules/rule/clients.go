@@ -111,7 +111,7 @@ return known.Sent + certain - d.Margin`,
 		"cmd/coordd/internal/underlock", "TestS31_FamilyIsGoneBeforeTheDeadline",
 		in("cmd/coordd/internal/underlock", "family.members",
 			`related := one.group == f.group && f.group != 0 || descends(pid) &&
-	one.session == session`,
+	(f.allSessions || one.session == session)`,
 			`related := one.group == f.group && f.group != 0 || descends(pid) &&
 	one.session == session && f.group == 0`)),
 	red("S31", "keeper-killed", "When the process that keeps the lock is killed, the other one ends what runs.",

@@ -76,9 +76,12 @@ func (l *heldLock) environment(outer []string) []string {
 		return slices.Contains([]string{variableToken, variableName, variableNames, variableHold, variableDeadline}, name)
 	})
 	deadline := underlock.BootClock() + l.held.Remaining()
+	// A script that fenced only one of several names would leave the others unprotected.
+	if len(l.held.Names()) == 1 {
+		inner = append(inner, variableName+"="+l.held.Name())
+	}
 	return append(inner,
 		variableToken+"="+tokenText(l.held.Token()),
-		variableName+"="+l.held.Name(),
 		variableNames+"="+strings.Join(l.held.Names(), "\n"),
 		variableHold+"="+l.held.ID(),
 		variableDeadline+"="+strconv.FormatInt(deadline.Milliseconds(), 10),

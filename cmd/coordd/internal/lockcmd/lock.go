@@ -27,15 +27,16 @@ the command exits. Several names are acquired atomically. While it waits for one
 queued for all, so later clients cannot get the free ones either. The command gets these
 environment variables:
   COORDD_FENCING_TOKEN    token of this grant; send it with each write and reject older tokens
-  COORDD_LOCK_NAME        the first NAME; COORDD_LOCK_NAMES has all of them, one per line
+  COORDD_LOCK_NAME        the NAME; unset if there are several, because each must be fenced
+  COORDD_LOCK_NAMES       all names, one per line
   COORDD_LOCK_HOLD        ID of this grant, for coordd check
   COORDD_LOCK_DEADLINE_MS the lock's deadline at the start, in ms on the clock of /proc/uptime
 
 If the lock is lost, because the cluster is unreachable or an operator revoked it, the command
 and its descendants get SIGTERM, and SIGKILL after the grace period. All have exited before
-another client can get the lock, even if coordd itself is killed. Only processes that start their
-own session, as daemons do, are exempt. Processes that outlive the command are stopped before the
-lock is released.
+another client can get the lock, even if coordd itself is killed. Processes that outlive the
+command are stopped before the lock is released; only a command that ends by itself may leave a
+daemon. A set-user-ID command such as sudo is refused: write sudo coordd lock instead.
 
 If nodes accept connections but answer late, coordd keeps trying to connect for 30s. With both
 --skip-if-held and --at-least it does not, because a late start could repeat a job that another

@@ -87,3 +87,10 @@ func exitStatus(status syscall.WaitStatus) int {
 	}
 	return status.ExitStatus()
 }
+
+// endedBySignal reports whether a process died of a signal. A shell or su reports that of its child
+// as an exit code, which counts for the signals that stop a job.
+func endedBySignal(status syscall.WaitStatus) bool {
+	reported := syscall.Signal(status.ExitStatus() - 128)
+	return status.Signaled() || endsWaiting(reported) || reported == syscall.SIGKILL
+}

@@ -8,8 +8,9 @@
 // keeper ([Keeper]) takes the lock, keeps it, starts the command in a process group of its own, and ends it in time. DESIGN.md tells why there are two, who
 // notices which death, and what is left uncovered.
 //
-// What has to be gone is the family ([family]): the command's process group and, on Linux, all that descends from the command and has not left its terminal
-// session. A process that makes a session of its own, as a daemon does, has left.
+// What has to be gone is the family ([family]): the command's process group and, on Linux, all its
+// descendants. Only a command that ends by itself may leave those in other sessions, such as
+// daemons.
 //
 // The package knows no cluster. A [Lock] is whatever can say how long it is certainly held.
 package underlock

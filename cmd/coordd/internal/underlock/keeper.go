@@ -74,6 +74,9 @@ func release(lock Lock) error {
 // there is an error: what Take said, an *InterruptedError, a *LostError or the failure to start the command.
 func (k *Keeper) Keep(job Job, take Take) (code int, err error) {
 	k.job = job
+	if err := checkStoppable(job, os.Geteuid()); err != nil {
+		return 0, err
+	}
 	lock, environment, err := k.await(take)
 	if err != nil {
 		return 0, err
@@ -83,6 +86,7 @@ func (k *Keeper) Keep(job Job, take Take) (code int, err error) {
 		code, err = watch.tend()
 		k.board.write(never)
 	}
+	say(k.link, toldGone, 0)
 	lost := lock.Lost().Err() != nil || lock.Left() <= 0
 	if failed := release(lock); failed != nil && !lost {
 		fmt.Fprintf(k.stderr,

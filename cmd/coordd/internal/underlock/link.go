@@ -21,6 +21,7 @@ const (
 	toldGroup    = "group"   // keeper: the command runs in this process group
 	toldStopped  = "stopped" // keeper: the command was stopped by this signal
 	toldSignaled = "ended"   // keeper: the command was ended by this signal
+	toldGone     = "gone"    // keeper: the family is gone, and what remains may stay
 )
 
 // newLink makes the two ends of a link.
