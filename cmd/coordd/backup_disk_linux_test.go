@@ -34,7 +34,8 @@ func TestBackupAndRestoreOnFullDisk(t *testing.T) {
 		t.Errorf("a backup on a full disk ends with %v: %s", err, output)
 	}
 	node.stop()
-	command := exec.Command("coordd", "restore", good, "--data-dir", filepath.Join(disk, "d"))
+	command := exec.Command("coordd", "restore", good, "--grant-after=0s",
+		"--data-dir", filepath.Join(disk, "d"))
 	if output, err := command.CombinedOutput(); err == nil ||
 		!strings.Contains(string(output), "the disk is full") {
 		t.Errorf("a restore on a full disk ends with %v: %s", err, output)

@@ -13,8 +13,7 @@ import (
 	"github.com/coordd/coordd/raftnode/recovery"
 )
 
-// defaults are the options of coordd restore without flags.
-func defaults() recovery.Options { return recovery.Options{Quiet: -1, Now: time.Now()} }
+func oneMinute() recovery.Options { return recovery.Options{Quiet: time.Minute, Now: time.Now()} }
 
 func wantRefusal(t *testing.T, n node, when string) {
 	t.Helper()
@@ -24,10 +23,10 @@ func wantRefusal(t *testing.T, n node, when string) {
 	}
 }
 
-func TestRestoredNodeWithDefaultsGrantsNothingForAMinute(t *testing.T) {
+func TestRestoredNodeGrantsNothingDuringItsQuietTime(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		plan, err := recovery.WriteSeed(dir, formerState(set("config", "kept", 0)), defaults())
+		plan, err := recovery.WriteSeed(dir, formerState(set("config", "kept", 0)), oneMinute())
 		must(t, err)
 		time.Sleep(time.Hour) // the minute counts from the start of the node
 		n, err := start(dir, "")
@@ -57,7 +56,7 @@ func TestRestoredNodeWithDefaultsGrantsNothingForAMinute(t *testing.T) {
 func TestRestoredKeyKeepsItsRemainingTime(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		_, err := recovery.WriteSeed(dir, formerState(set("job", "former", 20*time.Second)), defaults())
+		_, err := recovery.WriteSeed(dir, formerState(set("job", "former", 20*time.Second)), oneMinute())
 		must(t, err)
 		time.Sleep(24 * time.Hour)
 		n, err := start(dir, "")
@@ -91,14 +90,6 @@ func TestRestoredNodeUsesCurrentUnixTime(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		must(t, n.holds("job", ""))
 	})
-}
-
-func TestDefaultQuietTimeCoversLongestSession(t *testing.T) {
-	former := formerState(command.SessionOpen{SecretHash: [32]byte{1}, TTLMilliseconds: 300_000})
-	plan, err := recovery.WriteSeed(t.TempDir(), former, defaults())
-	if err != nil || plan.Quiet != 5*time.Minute {
-		t.Errorf("WriteSeed() = quiet for %v, %v; want 5m", plan.Quiet, err)
-	}
 }
 
 func TestRefusedRestoreWritesNothing(t *testing.T) {

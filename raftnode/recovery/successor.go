@@ -9,28 +9,24 @@ import (
 	"github.com/coordd/coordd/raftnode/datadir"
 )
 
-const (
-	// MaxTokenFloor leaves room for 2^52 more tokens below 2^53, above which programs that store
-	// numbers as floating point lose precision.
-	MaxTokenFloor = tokenscale.MaxFloor
-	// minQuiet must exceed the TTL of typical Redis locks, because the state does not contain the
-	// locks that were acquired after it was saved.
-	minQuiet = time.Minute
-)
+// MaxTokenFloor leaves room for 2^52 more tokens below 2^53, above which programs that store
+// numbers as floating point lose precision.
+const MaxTokenFloor = tokenscale.MaxFloor
 
 // Options configure how a new cluster replaces the former one.
 type Options struct {
-	// TokenFloor is the highest token known to have been granted, or 0 if that is unknown. In that
-	// case tokens are derived from the clock, and exceed those of any cluster that wrote fewer than
-	// 100,000 log entries per second on average.
+	// TokenFloor is the highest token known to have been granted, or 0 if that is unknown. Tokens
+	// start above it. Unless a floor and the state's tokens both have fewer than 14 digits, they are
+	// also derived from the clock, and exceed those of any cluster that wrote fewer than 100,000 log
+	// entries per second on average.
 	TokenFloor uint64
 	// Reached is the highest log index that the former cluster is known to have had, if the state
 	// lacks its last entries. Those entries may have granted tokens, so new tokens start above it.
 	Reached uint64
 	// Raised is the highest token to which those entries are known to have raised the tokens, or 0.
 	Raised uint64
-	// Quiet is how long the new cluster grants nothing after it starts. A negative value selects the
-	// longest lease in the state, but at least a minute.
+	// Quiet is how long the new cluster grants nothing after it starts. It must cover the locks that
+	// former clients may still hold, including those that were granted after the state was saved.
 	Quiet time.Duration
 	// Now is the current time on this machine.
 	Now time.Time
@@ -56,10 +52,6 @@ func WriteSeed(dir string, former *fsm.Machine, options Options) (Plan, error) {
 	var err error
 	if plan.LastToken, err = lastToken(former, options); err != nil {
 		return plan, err
-	}
-	if plan.Quiet < 0 {
-		lease := time.Duration(former.LongestLease()) * time.Millisecond
-		plan.Quiet = max(minQuiet, lease)
 	}
 	next, err := former.SuccessorWith(fsm.Succession{
 		Index: plan.LastToken, QuietMs: plan.Quiet.Milliseconds(),

@@ -20,6 +20,8 @@ const (
 	elapsedTokenVersion = 14
 	// firstMicrosecondToken is the first token with as many digits as Unix time in microseconds.
 	firstMicrosecondToken = 1e15
+	// firstClockToken is the lowest token that can have come from the clock.
+	firstClockToken = tokenscale.FirstLong / 10
 	// clockTolerance is how far this machine's clock may be behind the cluster's.
 	clockTolerance = time.Minute
 )
@@ -35,10 +37,24 @@ func lastToken(former *fsm.Machine, options Options) (uint64, error) {
 	if options.Reached > 0 {
 		dropped = last + options.Reached - former.AppliedIndex()
 	}
-	if options.TokenFloor > 0 {
-		return max(options.TokenFloor, dropped) + tokenscale.Margin, nil
+	token, err := tokenFromClock(former, last, dropped, options.Now)
+	if options.TokenFloor == 0 {
+		return token, err
 	}
-	then, now := time.UnixMilli(int64(former.Now())+former.ClockOffset()), options.Now
+	floor := max(options.TokenFloor, dropped) + tokenscale.Margin
+	switch {
+	case max(last, options.TokenFloor) < firstClockToken:
+		return floor, nil // the guards may have no room for longer tokens
+	case err != nil: // the state's time may be the wrong one, and a floor is the only way past it
+		return max(floor, tokenscale.At(options.Now)), nil
+	}
+	return max(floor, token), nil
+}
+
+// tokenFromClock returns a token above those that the former cluster can have granted by now. last
+// is its newest known token, and dropped bounds those of dropped entries.
+func tokenFromClock(former *fsm.Machine, last, dropped uint64, now time.Time) (uint64, error) {
+	then := time.UnixMilli(int64(former.Now()) + former.ClockOffset())
 	if now.Before(then.Add(-clockTolerance)) {
 		return 0, fmt.Errorf("this machine's clock (%s) is behind the time of the state (%s): set the "+
 			"clock, which determines the first token, or give a token floor",

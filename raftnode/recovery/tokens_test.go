@@ -75,6 +75,11 @@ func TestRestoreStartsAtClockOrAddsElapsedSteps(t *testing.T) {
 		"above microseconds":   {MaxTokenFloor, Options{}, MaxTokenFloor + hour},
 		"dropped entries":      {clock, Options{Reached: 500}, clock + hour},
 		"dropped raise":        {4711, Options{Reached: 500, Raised: 3e13}, 3e13 + hour},
+		"outdated floor":       {clock, Options{TokenFloor: clock + 5}, clock + hour},
+		"small outdated floor": {clock + 1, Options{TokenFloor: 7}, clock + 1 + hour},
+		"floor from the clock": {4711, Options{TokenFloor: 1e13}, clock + hour},
+		"largest small floor":  {4711, Options{TokenFloor: 1e13 - 1}, 1e13 - 1 + 1e6},
+		"floor above clock":    {clock, Options{TokenFloor: 3e13}, 3e13 + 1e6},
 		"floor, dropped":       {5e9, Options{TokenFloor: 7, Reached: 511}, 5e9 + 500 + 1e6},
 		"floor, dropped raise": {11, Options{TokenFloor: 7, Reached: 12, Raised: 5e9}, 5e9 + 1 + 1e6},
 	} {
@@ -114,6 +119,17 @@ func TestRecoveryOfRestoredStateWithoutLogStaysAtClock(t *testing.T) {
 		}
 		if want := tokenscale.At(now); err != nil || got != want {
 			t.Fatalf("after %v: tokens begin after %d, want %d (error %v)", pause, got, want, err)
+		}
+	}
+}
+
+func TestFloorAllowsRestoreOfStateFromTheFuture(t *testing.T) {
+	const clock = 22_000_000_000_000
+	now := tokenscale.Time(clock)
+	state := raisedState(t, clock-5e6, now.AddDate(10, 0, 0))
+	for floor, want := range map[uint64]uint64{clock - 4e6: clock, clock + 1: clock + 1 + 1e6} {
+		if got, err := lastToken(state, Options{Now: now, TokenFloor: floor}); got != want || err != nil {
+			t.Errorf("floor %d: tokens begin after %d, want %d (error %v)", floor, got, want, err)
 		}
 	}
 }

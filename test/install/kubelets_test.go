@@ -198,9 +198,10 @@ func TestKubelets(t *testing.T) {
 		kubectl logs job/now --container upload | base64 -d >all.backup`)
 	// rebuild checks that a procedure of the page leaves a value, and that tokens keep rising.
 	rebuild := func(name, damage, want string) {
+		procedure := strings.Replace(pageScript(t, "coordd-0 "+name), " TTL", " 1m", 1)
 		step(name, `token() { coordd lock probe -- printenv COORDD_FENCING_TOKEN; }
 			coordd cli SET saved later; before=$(token)
-			`+damage+"\n"+pageScript(t, "coordd-0 "+name)+pageScript(t, "delete pvc")+`
+			`+damage+"\n"+procedure+pageScript(t, "delete pvc")+`
 			retry add_members 3; settle
 			coordd cli GET saved | grep `+want+`; [ "$(token)" -gt "$before" ]`)
 	}

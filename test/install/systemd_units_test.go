@@ -40,7 +40,7 @@ func (s *site) recoverMajority() {
 			sums() { find /var/lib/coordd* -type f -exec cksum {} + | sort; }; sums >before
 			` + steps[0] + "sums | cmp before; ! systemctl is-enabled coordd")
 	}
-	best.run(strings.Replace(steps[1], "coordd recover", "coordd recover --grant-after 0s", 1))
+	best.run(strings.Replace(steps[1], "--grant-after TTL", "--grant-after 0s", 1))
 	s.awaitReady(best)
 	stale.run(steps[2])
 	s.operator.until(asOperator + "members 2>&1 | grep -o 'coordd members add .*' | sh; " +

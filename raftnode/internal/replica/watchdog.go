@@ -39,5 +39,5 @@ func (w *watchdog) stop(logger *slog.Logger) {
 // remedyFor tells an operator how to get past an entry that cannot be applied.
 func remedyFor(index uint64) string {
 	return fmt.Sprintf("start a build that fixes this bug, or start a new cluster with "+
-		"coordd recover DIR --data-dir NEW --until %d", index-1)
+		"coordd recover DIR --data-dir NEW --grant-after TTL --until %d", index-1)
 }

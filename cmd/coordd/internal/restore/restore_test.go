@@ -10,6 +10,8 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/cmd/coordd/internal/restore"
+	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/raftnode/store"
 	"github.com/hashicorp/raft"
 )
@@ -47,6 +49,34 @@ func TestRecoverReportsDroppedEntriesAndSkipsTheirTokens(t *testing.T) {
 	for _, want := range []string{segments[0], "entries 3 to 4 are dropped", "above 1000004"} {
 		if err != nil || !strings.Contains(out.String(), want) {
 			t.Errorf("error %v, and want %q in:\n%s", err, want, &out)
+		}
+	}
+}
+
+func TestRestoreWithoutGrantAfterShowsLongestTTLAndWritesNothing(t *testing.T) {
+	session := command.Command{Op: command.SessionOpen{SecretHash: [32]byte{1}, TTLMilliseconds: 3e5}}
+	key := func(milliseconds int64) command.Command {
+		return command.Command{Op: command.Set{
+			Name:   command.Name{Key: "export"},
+			Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: milliseconds},
+		}}
+	}
+	for want, commands := range map[string][]command.Command{
+		"no TTL":                     nil,
+		"5m0s, of a session":         {session, key(299_000)},
+		`10m0s, of the key "export"`: {session, key(599_001)},
+	} {
+		state, backup := fsm.New(), new(bytes.Buffer)
+		state.Apply(1, 1, command.AppendEntry(nil, command.Entry{Term: 1, Commands: commands}))
+		if _, err := state.Snapshot().WriteTo(backup); err != nil {
+			t.Fatal(err)
+		}
+		var out bytes.Buffer
+		env, parent := &cli.Env{Stdin: backup, Stdout: &out, Stderr: &out}, t.TempDir()
+		err := restore.Run(t.Context(), env, []string{"-", "--data-dir", filepath.Join(parent, "new")})
+		written, _ := os.ReadDir(parent)
+		if err == nil || !strings.Contains(err.Error(), want) || len(written) > 0 {
+			t.Errorf("got the error %v and the files %v, want %q", err, written, want)
 		}
 	}
 }

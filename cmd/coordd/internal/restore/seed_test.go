@@ -31,7 +31,7 @@ func TestRenameExistingChangesNothingUnlessRestoreSucceeds(t *testing.T) {
 	}
 	run := func(input, dir string, flags ...string) error {
 		env := &cli.Env{Stdin: strings.NewReader(input), Stdout: io.Discard, Stderr: io.Discard}
-		return restore.Run(t.Context(), env, append([]string{"-", "--data-dir", dir}, flags...))
+		return restore.Run(t.Context(), env, append(flags, "-", "--data-dir", dir, "--grant-after=1m"))
 	}
 	node := open(path)
 	refused := func(want string, err error) {

@@ -37,7 +37,7 @@ func TestUnretireNamesTheDataThatRenameExistingKept(t *testing.T) {
 	check(err)
 	startNode()
 	check(restore.Run(t.Context(), &cli.Env{Stdin: &backup, Stdout: io.Discard, Stderr: io.Discard},
-		[]string{"-", "--data-dir", path, "--replace", "--rename-existing"}))
+		[]string{"-", "--data-dir", path, "--replace", "--rename-existing", "--grant-after=0s"}))
 	entries, err := os.ReadDir(filepath.Dir(path))
 	check(err)
 	beside := filepath.Join(filepath.Dir(path), entries[1].Name())
