@@ -98,7 +98,7 @@ func TestHelmUpgradeKeepsReleasedValues(t *testing.T) {
 			}
 		}
 		const record = `--set-literal=record={"move": "shop"}`
-		install("remote", chart+"-proxy", record)
+		install("remote", chart+"-proxy", record, "--set=listenTLS=true")
 		expect("deployment/remote", "coordd-2.coordd-nodes.default.svc")
 
 		install("coordd", old, "--values", allValues,
@@ -114,10 +114,10 @@ func TestHelmUpgradeKeepsReleasedValues(t *testing.T) {
 			install("coordd", chart, flag)
 			expect("statefulset/coordd", "value: 7s", "memory: 4Gi", `cpu: "2"`)
 			expect("cronjob/coordd-backup")
-			install("shop", chart+"-proxy", flag)
+			install("shop", chart+"-proxy", flag, "--set=insecure=true")
 			expect("deployment/shop", endpoints)
 		}
-		install("local", chart+"-proxy", record)
+		install("local", chart+"-proxy", record, "--set=listenTLS=true")
 		expect("deployment/local", "coordd-2.coordd-nodes.n"+commit+".svc")
 	}
 }

@@ -17,7 +17,7 @@ func TestProxyChart(t *testing.T) {
 		chart, "--set-literal", `record={"move": "shop", "prefixes": ["lock:"]}`,
 		"--set", "serviceMonitor.enabled=true,clients[0].podSelector.matchLabels.role=client",
 		"--set", "podLabels.team=shop,podAnnotations.owner=shop,service.type=NodePort",
-		"--set", "preStopSeconds=120",
+		"--set", "preStopSeconds=120,insecure=true",
 	}
 	run(t, helm(t, append([]string{"lint", "--strict"}, values...)...))
 	m := decodeManifest(t, run(t, helm(t, append([]string{"template", "shop"}, values...)...)))
@@ -36,9 +36,29 @@ func TestProxyChart(t *testing.T) {
 		t.Errorf("the proxy has %d s to stop, with the hooks %v", grace, hooks)
 	}
 	// The program accepts the flags, and gets as far as the Secret, which is not mounted here.
-	output, _ := exec.Command(build(t), pod.Spec.Containers[0].Args...).CombinedOutput()
+	command := exec.Command(build(t), pod.Spec.Containers[0].Args...)
+	for _, variable := range pod.Spec.Containers[0].Env {
+		command.Env = append(command.Env, variable.Name+"="+variable.Value)
+	}
+	output, _ := command.CombinedOutput()
 	if !strings.Contains(string(output), "open /etc/coordd-proxy/password") {
 		t.Errorf("the proxy's arguments: %s", output)
+	}
+}
+
+func TestProxyChartNeedsTLSOrInsecure(t *testing.T) {
+	for value, want := range map[string]string{
+		"replicas=2":                         "or set insecure=true",
+		"insecure=true":                      "COORDD_INSECURE",
+		"listenTLS=true":                     "--listen-tls-key=/etc/coordd-proxy/tls.key",
+		"extraArgs={--listen-tls-cert=/own}": "--listen-tls-cert=/own",
+	} {
+		output, _ := helm(t, "template", "shop", "../../deploy/helm/coordd-proxy",
+			"--set-literal", `record={"move": "shop"}`, "--set", value).CombinedOutput()
+		// The flag would keep an image of release 0.13 from starting.
+		if !strings.Contains(string(output), want) || strings.Contains(string(output), "--insecure") {
+			t.Errorf("with %s, want %q in:\n%s", value, want, output)
+		}
 	}
 }
 

@@ -23,6 +23,10 @@ tls: true # to coordd, with the Secret's key "ca.pem"
 user: proxy # at coordd, with the key "password"; empty for a cluster without users
 redisUser: default # with the key "redis-password"; empty for a Redis without AUTH
 
+# One of these is required, because clients send their Redis passwords to the proxies.
+listenTLS: false # for clients, with the Secret's keys "tls.crt" and "tls.key"
+insecure: false # accept clients without TLS or a password, in a trusted network
+
 # Further flags of "coordd proxy", such as --coordd-user=app.
 extraArgs: []
 

@@ -15,4 +15,5 @@ coordd:
 coordd-proxy:
   <<: *platform
   fullnameOverride: redis
+  listenTLS: true
   record: '{"move": "shop"}'

@@ -134,7 +134,7 @@ func (r Record) State() string {
 	return "served by " + r.Side.Title()
 }
 
-// CopyKey returns the Redis key in which proxies keep the record once prefixes have been added.
+// CopyKey returns the Redis key in which proxies keep a copy of the record.
 func (r Record) CopyKey() string { return command.MoveKeyPrefix + r.Name + ":record" }
 
 // ControlRole stands between the label and the proxy's ID in the name of its own Redis connection.

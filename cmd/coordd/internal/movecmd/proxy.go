@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -30,7 +31,11 @@ var ProxyCommand = options.Command{
 	Usage:   []string{"NAME [--listen HOST:PORT] [flags]"},
 	Details: `The proxy sends requests on the names of the move NAME to the service that serves them,
 and everything else to Redis. Run one beside each program, or several behind a load balancer.
-Requests on other names do not depend on coordd. With --record-file, neither does a restart.
+Requests on other names do not depend on coordd. With --record-file, neither does a restart, as long
+as Redis has the proxies' copy of the move's record.
+
+Beyond loopback, --listen needs TLS, and Redis's passwords or client certificates. --insecure waives
+both. --listen-http is exempt.
 
 Clients authenticate with their Redis credentials, which the proxy also presents to coordd unless
 --coordd-user is given. --user and --redis-user are the proxy's own users. Password files and
@@ -56,7 +61,7 @@ type proxyFlags struct {
 	shutdownDelay, shutdownTimeout                      options.Duration
 	clientAuthority                                     string
 	passwordFile, redisPasswordFile, coorddPasswordFile string
-	shareRedisCert, ignoreRedisACL, redisOnly           bool
+	shareRedisCert, ignoreRedisACL, redisOnly, insecure bool
 }
 
 func (f *proxyFlags) declare(set *options.Set) {
@@ -75,6 +80,8 @@ func (f *proxyFlags) declare(set *options.Set) {
 	set.StringVar(&f.cert, "listen-tls-cert", "",
 		"file with the certificate that clients see (PEM); it is read again when it changes")
 	set.StringVar(&f.key, "listen-tls-key", "", "file with the key of that certificate")
+	set.BoolVar(&f.insecure, "insecure", false,
+		"listen beyond loopback without TLS or authentication, in a trusted network")
 	set.StringVar(&f.recordFile, "record-file", "",
 		"file in which to keep the move's prefixes, so that the proxy can start without coordd; "+
 			"it may be a read-only copy of coordd move status NAME --json")
@@ -110,8 +117,8 @@ func (f *proxyFlags) declare(set *options.Set) {
 	set.BoolVar(&f.redisOnly, "redis-only", false, "send all requests to Redis, after coordd is "+
 		"lost; unsafe until all other proxies have stopped and their locks have expired")
 	set.Group("Clients", "listen", "listen-tls-cert FILE", "listen-tls-key FILE",
-		"listen-tls-client-ca FILE", "share-redis-cert", "ignore-redis-acl", "coordd-user",
-		"coordd-password", "coordd-password-file FILE")
+		"listen-tls-client-ca FILE", "insecure", "share-redis-cert", "ignore-redis-acl",
+		"coordd-user", "coordd-password", "coordd-password-file FILE")
 	set.Group("Password files of the proxy", "password-file FILE", "redis-password-file FILE")
 	set.Group("Outages and restarts", "record-file FILE", "permit-ttl", "permit-wait", "redis-only",
 		"shutdown-delay", "shutdown-timeout")
@@ -134,11 +141,14 @@ func RunProxy(ctx context.Context, env *cli.Env, arguments []string) error {
 	if err != nil {
 		return err
 	}
-	config, err := flags.config(ctx, env, words[0])
-	if err != nil {
-		return err
+	p, err := flags.newProxy(ctx, env, words[0], true)
+	if errors.Is(err, proxy.ErrNoCopy) { // the cluster may only have been slow
+		noCopy := err
+		if p, err = flags.newProxy(ctx, env, words[0], false); err != nil {
+			err = fmt.Errorf("%w; --record-file may be outdated, and %w. Start coordd, or see "+
+				"--redis-only if it is lost", err, noCopy)
+		}
 	}
-	p, err := proxy.New(ctx, config)
 	if err != nil {
 		return err
 	}
@@ -157,15 +167,29 @@ func RunProxy(ctx context.Context, env *cli.Env, arguments []string) error {
 		defer func() { _ = server.Close() }()
 		go func() { _ = server.Serve(web) }()
 	}
-	fmt.Fprintf(env.Stdout, "proxy for %s is listening on %s\n", config.Record.Name, listener.Addr())
+	fmt.Fprintf(env.Stdout, "proxy for %s is listening on %s\n", p.Record.Name, listener.Addr())
 	defer context.AfterFunc(ctx, func() {
-		cli.ExtendStopTimeout(config.ShutdownDelay + config.ShutdownTimeout)
+		cli.ExtendStopTimeout(p.ShutdownDelay + p.ShutdownTimeout)
 	})()
 	return p.Serve(ctx, listener)
 }
 
+// newProxy returns a proxy that does not listen yet. Without useFile, it needs coordd.
+func (f *proxyFlags) newProxy(
+	ctx context.Context, env *cli.Env, name string, useFile bool,
+) (*proxy.Proxy, error) {
+	config, err := f.config(ctx, env, name, useFile)
+	if err == nil {
+		err = f.checkAuthentication(ctx, config.ClientRedis)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return proxy.New(ctx, config)
+}
+
 func (f *proxyFlags) config(
-	ctx context.Context, env *cli.Env, name string,
+	ctx context.Context, env *cli.Env, name string, useFile bool,
 ) (config proxy.Config, err error) {
 	password, err := proxy.NewSecret(f.where.Password.Value, f.passwordFile)
 	redisPassword, redisErr := proxy.NewSecret("", f.redisPasswordFile)
@@ -200,7 +224,8 @@ func (f *proxyFlags) config(
 		return config, err
 	}
 	config.Logger = config.Logger.With("move", name, "proxy", config.ID)
-	if config.Record, err = f.record(ctx, name, config.Cluster); err != nil {
+	config.Record, config.RecordFromFile, err = f.record(ctx, name, config.Cluster, useFile)
+	if err != nil {
 		return config, err
 	}
 	logger := config.Logger
@@ -245,15 +270,15 @@ func (f *proxyFlags) clientRedis(ctx context.Context, own move.Server) (move.Ser
 
 // record reads the move from the cluster, or from --record-file if the cluster is unreachable.
 func (f *proxyFlags) record(
-	ctx context.Context, name string, settings client.Options,
-) (move.Record, error) {
+	ctx context.Context, name string, settings client.Options, useFile bool,
+) (record move.Record, fromFile bool, err error) {
 	record, fileErr := proxy.LoadRecord(f.recordFile, name)
 	switch {
 	case f.redisOnly && fileErr != nil && f.redis.url.Value == "":
-		return record, options.Configf("--redis-only needs --redis or a valid --record-file")
+		return record, false, options.Configf("--redis-only needs --redis or a valid --record-file")
 	case f.redisOnly:
-		return move.Record{Name: name, Redis: record.Redis}, nil
-	case fileErr == nil:
+		return move.Record{Name: name, Redis: record.Redis}, false, nil
+	case fileErr == nil && useFile:
 		return proxy.StartRecord(ctx, settings, record)
 	}
 	cluster, err := f.where.Connect(ctx, "coordd-proxy")
@@ -262,16 +287,16 @@ func (f *proxyFlags) record(
 		record, err = move.Read(ctx, cluster, name)
 		err = remote.ClusterFailure(err)
 	}
-	if f.recordFile == "" {
-		return record, err
+	if f.recordFile == "" || fileErr == nil {
+		return record, false, err
 	}
 	if err != nil {
-		return record, fmt.Errorf("%w; --record-file cannot be used either: %w", err, fileErr)
+		return record, false, fmt.Errorf("%w; --record-file cannot be used either: %w", err, fileErr)
 	}
 	if err := proxy.SaveRecord(f.recordFile, record); err != nil {
-		return record, cli.Fail(cli.ExitCannotCreate, fmt.Errorf("--record-file: %w", err))
+		return record, false, cli.Fail(cli.ExitCannotCreate, fmt.Errorf("--record-file: %w", err))
 	}
-	return record, nil
+	return record, false, nil
 }
 
 // serverTLS returns nil if clients connect without TLS.
@@ -286,5 +311,38 @@ func (f *proxyFlags) serverTLS() (*tls.Config, error) {
 			return nil, options.Configf("--listen-tls-cert and --listen-tls-key: %v", err)
 		}
 	}
+	if config == nil && f.needsProtection() {
+		return nil, options.Configf("--listen %s is reachable beyond loopback, so the clients' "+
+			"passwords and data would travel unencrypted; give --listen-tls-cert and --listen-tls-key, "+
+			"or --insecure (COORDD_INSECURE=true) in a trusted network", f.listen)
+	}
 	return config, nil
+}
+
+// needsProtection reports whether other machines can reach the proxy, and are not trusted.
+func (f *proxyFlags) needsProtection() bool {
+	host, _, _ := net.SplitHostPort(string(f.listen)) // an invalid address has no loopback host
+	return !f.insecure && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
+}
+
+// checkAuthentication refuses to admit every client from the network. The proxy leaves logins to
+// Redis, and would carry clients past the firewall that protects a Redis without a password.
+func (f *proxyFlags) checkAuthentication(ctx context.Context, redis move.Server) error {
+	if !f.needsProtection() || f.clientAuthority != "" || f.shareRedisCert {
+		return nil
+	}
+	conn, err := redis.Dial(ctx, wire.RESP2)
+	if err == nil {
+		_, err = conn.Do(ctx, "PING")
+		_ = conn.Close()
+	}
+	switch {
+	case move.Refused(err):
+		return nil
+	case err != nil:
+		return fmt.Errorf("check whether Redis requires a password: %w", err)
+	}
+	return options.Configf("--listen %s is reachable beyond loopback, and Redis needs no password, "+
+		"so the proxy would admit every client; give Redis a password, or the proxy "+
+		"--listen-tls-client-ca, or --insecure (COORDD_INSECURE=true) in a trusted network", f.listen)
 }

@@ -1,6 +1,11 @@
 {{- $name := include "coordd-proxy.name" . -}}
 {{- $help := "give --set-file record=FILE with the output of coordd move status NAME --json" -}}
 {{- $move := required $help (fromJson .Values.record).move -}}
+{{- $ownCertificate := contains "--listen-tls-cert" (join " " .Values.extraArgs) -}}
+{{- if not (or .Values.listenTLS $ownCertificate .Values.insecure) -}}
+  {{- fail (print "clients would send their Redis passwords unencrypted: add tls.crt and tls.key "
+    "to the Secret and set listenTLS=true, or set insecure=true in a trusted network") -}}
+{{- end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: {{ $name }}}
@@ -67,6 +72,10 @@ spec:
             {{- if .Values.tls }}
             - --tls-ca=/etc/coordd-proxy/ca.pem
             {{- end }}
+            {{- if .Values.listenTLS }}
+            - --listen-tls-cert=/etc/coordd-proxy/tls.crt
+            - --listen-tls-key=/etc/coordd-proxy/tls.key
+            {{- end }}
             {{- with .Values.user }}
             - {{ printf "--user=%s" . | quote }}
             - --password-file=/etc/coordd-proxy/password
@@ -78,6 +87,10 @@ spec:
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}
+          {{- if .Values.insecure }}
+          # An image of release 0.13 ignores this variable, but would refuse the flag.
+          env: [{name: COORDD_INSECURE, value: "true"}]
+          {{- end }}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: http, containerPort: 7481}

@@ -108,9 +108,7 @@ func (m *Mover) Finish(ctx context.Context) error {
 		return err
 	}
 	m.printf("%s is finished; its names stay in %s.", record.Name, record.Side.Title())
-	if record.Revision != 0 {
-		m.deleteCopy(ctx)
-	}
+	m.deleteCopy(ctx)
 	_, err = m.Cluster.Do(ctx, "DEL", record.ReportsKey())
 	return err
 }

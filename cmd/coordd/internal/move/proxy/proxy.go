@@ -24,6 +24,8 @@ import (
 type Config struct {
 	// Record is the move at the start. Its prefixes and its side may be outdated.
 	Record move.Record
+	// RecordFromFile says that coordd has not confirmed Record. New clears it once Redis has.
+	RecordFromFile bool
 	// SaveRecord, if set, is called when the record has changed.
 	SaveRecord func(move.Record)
 	// ID names this process to operators. It must be unique and have no spaces.
@@ -82,7 +84,8 @@ type Proxy struct {
 	connections map[*connection]bool
 }
 
-// New checks that Redis is reachable and supported. It does not need coordd.
+// New checks that Redis is reachable and supported. It does not need coordd. With RecordFromFile,
+// it returns ErrNoCopy unless Redis has a copy of the record that is at least as new.
 func New(ctx context.Context, config Config) (*Proxy, error) {
 	p := &Proxy{
 		Config: config, label: config.Record.Label(),
@@ -111,7 +114,12 @@ func New(ctx context.Context, config Config) (*Proxy, error) {
 		syncutil.Sleep(ctx, retryInterval)
 		err = cmp.Or(ctx.Err(), p.control.use(ctx, p.readSettings))
 	}
-	return p, err
+	if err != nil {
+		p.control.close()
+		return nil, err
+	}
+	p.RecordFromFile = false
+	return p, nil
 }
 
 func (p *Proxy) servedByCoordd() bool {

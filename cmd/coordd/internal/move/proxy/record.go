@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -16,13 +17,14 @@ import (
 // recordTimeout is how long a proxy that has a record file waits for the cluster at its start.
 const recordTimeout = 500 * time.Millisecond
 
-// StartRecord returns the move from the first node that answers, or saved if none does in time. An
-// outdated record is safe, because the proxy learns added prefixes from Redis before it serves, and
-// reads the cluster's record under each permit. It fails if the cluster has no such move, or
-// refuses the credentials.
+// ErrNoCopy means that a proxy cannot tell whether its record file lacks added prefixes.
+var ErrNoCopy = errors.New("no current copy of the move's record was found in Redis")
+
+// StartRecord returns the move from the first node that answers, or saved if none does in time; see
+// Config.RecordFromFile. It fails if the cluster has no such move, or refuses the credentials.
 func StartRecord(
 	ctx context.Context, cluster client.Options, saved move.Record,
-) (move.Record, error) {
+) (record move.Record, fromFile bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
 	type result struct {
@@ -46,14 +48,14 @@ func StartRecord(
 	for range cluster.Endpoints {
 		switch r := <-results; {
 		case move.Refused(r.err):
-			return saved, r.err
+			return saved, false, r.err
 		case r.err == nil && r.reply.Type == wire.Map:
-			return move.ParseRecord(r.reply), nil
+			return move.ParseRecord(r.reply), false, nil
 		case r.err == nil:
-			return saved, fmt.Errorf("%w as %q", move.ErrNoMove, saved.Name)
+			return saved, false, fmt.Errorf("%w as %q", move.ErrNoMove, saved.Name)
 		}
 	}
-	return saved, nil
+	return saved, true, nil
 }
 
 // LoadRecord reads the named move from a record file.

@@ -43,7 +43,7 @@ func (c *connection) renew(parts []routing.Part) error {
 		case locks >= watchdogBatch &&
 			(bytes.HasPrefix(reply, []byte("-LOADING")) || bytes.Equal(reply, replyUnknown)):
 			// After an error, Redisson would skip its further batches, and with them the locks of
-			// the service that is up.
+			// the service that is up. It would not stop the holders of this part either way.
 		case failure == nil || bytes.HasPrefix(reply, []byte("-NOSCRIPT")):
 			failure = reply
 		}

@@ -32,43 +32,64 @@ func (p *Proxy) storeRecord(record move.Record) {
 	}
 }
 
-// syncRecord keeps a copy of the record in Redis once prefixes have been added. A proxy that cannot
-// reach coordd learns them from it; otherwise it would pass names that coordd serves to Redis.
+// syncRecord keeps a copy of the record in Redis. A proxy that cannot reach coordd learns added
+// prefixes from it; otherwise it would pass names that coordd serves to Redis.
 func (p *Proxy) syncRecord(ctx context.Context, conn *move.Conn) error {
-	own := p.table.Load().Record
-	_, waiting := p.gate.state()
-	if p.RedisOnly || waiting == "" && own.Revision == 0 {
+	if p.RedisOnly {
 		return nil
 	}
-	reply, err := conn.Do(ctx, "GET", own.CopyKey())
-	stored, invalid := move.DecodeRecord(reply.Text, own.Name)
-	if invalid != nil || stored.Created != own.Created {
-		stored = move.Record{}
-	}
+	own := p.table.Load().Record
+	err := p.exchangeRecord(ctx, conn, own)
+	refusal, refused := errors.AsType[wire.ReplyError](err)
 	switch {
-	case err != nil:
-	case stored.Revision > own.Revision:
+	case err == nil:
+		p.observed.resolved(move.Unsupported, "record")
+		p.observed.resolved(move.Warning, "record")
+	case !refused || busy(err):
+	case p.RecordFromFile:
+		return fmt.Errorf("%w: GET %s: %w", ErrNoCopy, own.CopyKey(), err)
+	default:
+		kind := move.Unsupported
+		if own.Revision == 0 { // no proxy has an outdated record, so a switch is safe
+			kind = move.Warning
+		}
+		p.found(kind, "record", fmt.Sprintf(
+			"the proxy needs GET and SET on %s in Redis: %s", own.CopyKey(), refusal.Code()))
+		return nil
+	}
+	return err
+}
+
+// exchangeRecord replaces the older of the proxy's record and the copy in Redis with the newer.
+func (p *Proxy) exchangeRecord(ctx context.Context, conn *move.Conn, own move.Record) error {
+	reply, err := conn.Do(ctx, "GET", own.CopyKey())
+	if err != nil {
+		return err
+	}
+	stored, invalid := move.DecodeRecord(reply.Text, own.Name)
+	sameMove := invalid == nil && stored.Created == own.Created
+	_, waiting := p.gate.state()
+	switch {
+	case sameMove && stored.Revision > own.Revision:
 		p.recordMu.Lock()
 		defer p.recordMu.Unlock()
 		if _, waiting := p.gate.state(); waiting != "" &&
 			stored.Revision > p.table.Load().Record.Revision {
 			p.storeRecord(stored)
 		}
-	case stored.Revision < own.Revision:
+	case sameMove && stored.Revision == own.Revision:
+	case p.RecordFromFile:
+		return ErrNoCopy
+	case invalid == nil && !sameMove && waiting != "":
+		return nil // only a permit shows that this proxy's move is the current one of that name
+	default:
 		var encoded []byte
 		if encoded, err = json.Marshal(own); err == nil {
 			_, err = conn.Do(ctx, "SET", own.CopyKey(), string(encoded))
 		}
 	}
-	if refusal, refused := errors.AsType[wire.ReplyError](err); refused && !busy(err) {
-		if own.Revision != 0 {
-			p.found(move.Unsupported, "record", fmt.Sprintf(
-				"the proxy needs GET and SET on %s in Redis: %s", own.CopyKey(), refusal.Code()))
-		}
-		return nil
-	} else if err == nil {
+	if err == nil {
 		p.copied.Store(own.Revision)
-		p.observed.resolved(move.Unsupported, "record")
 	}
 	return err
 }
