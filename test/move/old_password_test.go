@@ -71,5 +71,6 @@ func TestTakeTestsEveryUserThatCanWriteMovedNames(t *testing.T) {
 	setUsers("default off", "shop -acl|list >old")
 	refuses("user shop")
 	setUsers("shop <old")
-	takes("--old-user")
+	f.fails(75, "cannot be tested", "take", "--old-password-file", file)
+	takes("are unverified", "--old-user", "shop")
 }

@@ -30,12 +30,12 @@ type OldAccess struct {
 // checkOldAccess fails unless Redis refuses the old password, and prints the tested users.
 func (m *Mover) checkOldAccess(ctx context.Context, old OldAccess) (err error) {
 	var users []string
-	hint := ""
+	hint, unlisted := "", false
 	if len(splitNames(old.Users...)) > 0 {
 		users, err = m.namedUsers(ctx, old.Users)
 	} else {
 		hint = ". If your programs logged in as another user, name that one with --old-user"
-		users, err = m.usersToTest(ctx)
+		users, unlisted, err = m.usersToTest(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot list the users of Redis: %w", err)
@@ -58,6 +58,10 @@ func (m *Mover) checkOldAccess(ctx context.Context, old OldAccess) (err error) {
 			"later could bypass the proxies; retire it first%s", nameUsers(open), hint)
 	}
 	m.printf("Redis refuses the old password for %s", nameUsers(users))
+	if unlisted {
+		return errors.New("the other users cannot be tested, because Redis refuses ACL LIST or ACL " +
+			"CAT; allow both for --redis-user, or name the users that your programs had with --old-user")
+	}
 	return nil
 }
 
@@ -112,10 +116,11 @@ func splitNames(values ...string) []string {
 }
 
 // usersToTest returns the default user, the mover's own, and those that can write a moved name.
-func (m *Mover) usersToTest(ctx context.Context) ([]string, error) {
+// unlisted reports that Redis does not tell the last group.
+func (m *Mover) usersToTest(ctx context.Context) (tested []string, unlisted bool, err error) {
 	conn, err := m.dial(ctx, move.Redis)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer func() { _ = conn.Close() }()
 	var users map[string]*redisacl.User
@@ -124,17 +129,14 @@ func (m *Mover) usersToTest(ctx context.Context) ([]string, error) {
 	if err == nil {
 		users, writers, err = m.findWriters(ctx, conn, list)
 	}
-	if forbidden(err) {
-		m.printf("warn  Redis refuses ACL LIST or ACL CAT, so its other users are not tested; " +
-			"if your programs logged in as one of them, name it with --old-user")
-	} else if err != nil {
-		return nil, err
+	if unlisted = forbidden(err); err != nil && !unlisted {
+		return nil, false, err
 	}
-	tested := []string{cmp.Or(m.Redis.User, defaultUser)}
+	tested = []string{cmp.Or(m.Redis.User, defaultUser)}
 	if !users[defaultUser].AcceptsAnyPassword() { // monitoring may use it, unless it is a writer
 		tested = append(tested, defaultUser)
 	}
-	return append(tested, m.withoutAllowed(writers, tested)...), nil
+	return append(tested, m.withoutAllowed(writers, tested)...), unlisted, nil
 }
 
 // forbidden reports whether Redis has refused a command for good. ERR means that the command is

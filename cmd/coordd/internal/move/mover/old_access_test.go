@@ -53,6 +53,17 @@ func TestS39_TakeTestsDefaultAndOwnUserWithoutAList(t *testing.T) {
 	f.refusesFor("users default, mover")
 }
 
+func TestS39_TakeNeedsNamedUsersWithoutAList(t *testing.T) {
+	f := newPasswordFixture(t, "shop on >old ~* +@all")
+	for _, rule := range []string{"mover -acl|cat", "mover +acl|cat -acl|list"} {
+		f.setUsers(rule)
+		f.refuses("the other users cannot be tested")
+	}
+	f.setUsers("shop <old")
+	f.old.Users = []string{"shop"}
+	f.takes()
+}
+
 func TestS39_AllowDoesNotExemptTheDefaultUser(t *testing.T) {
 	f := newPasswordFixture(t, "default nopass")
 	f.Allow = []string{"user=default"}
