@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 )
 
 // selfContained lists the sample programs that start their own cluster and check their results. The
@@ -17,15 +16,9 @@ var selfContained = []string{
 }
 
 // runPrograms points the module examples of an extracted release at the working tree. It runs the
-// sample programs there, and also the Examples, which it first moves into that module.
+// sample programs there, and also the Examples, which it first copies into that module.
 func runPrograms(released, repository string, breaks map[string][]string) error {
-	var skipped []string
-	for _, name := range slices.Concat(breaks["example"], breaks["program"]) {
-		fmt.Println("skipping", name)
-		if strings.HasPrefix(name, "Example") {
-			skipped = append(skipped, name)
-			continue
-		}
+	for _, name := range breaks["program"] {
 		path := filepath.Join(released, name)
 		if _, err := os.Stat(path); err != nil {
 			return fmt.Errorf("breaks.txt lists %s, which the release does not have", name)
@@ -36,8 +29,8 @@ func runPrograms(released, repository string, breaks map[string][]string) error 
 	}
 	module := filepath.Join(released, "examples")
 	for _, dir := range project.packages {
-		err := moveExamples(filepath.Join(released, dir), filepath.Join(module, "released", dir))
-		if err != nil {
+		from, to := filepath.Join(released, dir), filepath.Join(module, "released", dir)
+		if err := copyExamples(from, to, breaks["example"]); err != nil {
 			return err
 		}
 	}
@@ -48,8 +41,7 @@ func runPrograms(released, repository string, breaks map[string][]string) error 
 	// With -mod=mod, the go command follows the working tree's dependencies, as it does for a user.
 	failures := []error{
 		goCommand(module, "build", "-mod=mod", "./..."),
-		goCommand(module, "test", "-mod=mod", "-vet=off", "-count=1", "-run", "^Example",
-			"-skip", "^("+strings.Join(skipped, "|")+")$", "./released/..."),
+		goCommand(module, "test", "-mod=mod", "-vet=off", "-count=1", "./released/..."),
 	}
 	for _, dir := range selfContained {
 		if !slices.Contains(breaks["program"], dir) {
@@ -57,27 +49,6 @@ func runPrograms(released, repository string, breaks map[string][]string) error 
 		}
 	}
 	return errors.Join(failures...)
-}
-
-// moveExamples moves the files with the Examples of a package, and with the functions they share.
-func moveExamples(from, to string) error {
-	files, _ := filepath.Glob(filepath.Join(from, "example*_test.go")) // the pattern is well formed
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		if strings.Contains(string(text), "\nfunc Test") {
-			continue // it tests a sample program, with internal tools
-		}
-		if err := os.MkdirAll(to, 0o755); err != nil {
-			return err
-		}
-		if err := os.Rename(file, filepath.Join(to, filepath.Base(file))); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func goCommand(dir string, arguments ...string) error {
