@@ -5,7 +5,7 @@ source .ci/execute.sh
 source .ci/changed.sh
 
 declare -a steps=() default_steps=()
-declare -A limits=() needs=() commands=() aliases=()
+declare -A limits=() needs=() commands=()
 
 # define NAME SECONDS NEEDS COMMAND... defines a step that is in no list.
 define() {
@@ -29,9 +29,6 @@ run() {
   campaign "$@"
   default_steps+=("$1")
 }
-
-# alias_step OLD NEW keeps the former name of a step working.
-alias_step() { aliases[$1]=$2; }
 
 # explain NAME repeats the part of a failed step's output that is likely to show the cause.
 explain() {
@@ -152,7 +149,7 @@ main() {
     tests) list_tests; return ;;
     changed | changed\ *) choose_changed "${@:2}" ;;
     *)
-      for name; do chosen+=("${aliases[${name:-none}]:-$name}"); done
+      chosen=("$@")
       require_steps "${chosen[@]}"
       ;;
   esac

@@ -95,9 +95,8 @@ func TestSerialAndNamedStepsDoNotOverlap(t *testing.T) {
 	const steps = `
 step a 'mkdir busy; sleep 0.5; rmdir busy; echo -n a >>order'
 step b 'mkdir busy; sleep 0.5; rmdir busy; echo -n b >>order'
-overlap a b
-alias_step old b`
-	for arguments, order := range map[string]string{"serial": "ab", "old a": "ba"} {
+overlap a b`
+	for arguments, order := range map[string]string{"serial": "ab", "b a": "ba"} {
 		r := start(t, steps, strings.Fields(arguments)...)
 		if r.expect(0, "3 passed, 0 failed"); r.read("order") != order {
 			t.Errorf("%s: the order was %q", arguments, r.read("order"))

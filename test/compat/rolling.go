@@ -11,6 +11,7 @@ import (
 
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/releases"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/foreign"
 	"github.com/coordd/coordd/test/compat/lines"
@@ -59,8 +60,9 @@ func rollingCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 	set.BoolVar(&r.transfer, "transfer", false, "also transfer leadership before each restart")
 	selection := set.String("client", "",
 		"the clients to run instead of the recommended ones, such as sentinel-goredis")
-	control := set.String("control", "last", "the release that runs first for comparison and is "+
-		"not judged: last, a name, a commit, the path of its program, or empty for none")
+	control := set.String("control", releases.Last().Name,
+		"the release that runs first for comparison and is not judged: "+
+			"a name, a commit, the path of its program, or empty for none")
 	return func(ctx context.Context, s *setup) error {
 		if r.rounds < 1 || r.loops < 1 {
 			return errNothingChecked
@@ -73,7 +75,7 @@ func rollingCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 			return err
 		}
 		if *control != "" {
-			if err := r.runControl(ctx, s, expandReleases(*control)[0]); err != nil {
+			if err := r.runControl(ctx, s, *control); err != nil {
 				return fmt.Errorf("the control: %w", err)
 			}
 		}
@@ -106,13 +108,10 @@ func (r *rolling) prepare(ctx context.Context, s *setup, selection string) (err 
 
 func (r *rolling) runControl(ctx context.Context, s *setup, release string) error {
 	s.printf("\nControl: %s\n", release)
-	binary := release
-	if _, err := os.Stat(release); err != nil {
-		if binary, err = localcluster.BuildCommit(ctx, release, s.work); err != nil {
-			return err
-		}
+	binary, err := releasedProgram(ctx, s, release)
+	if err == nil {
+		_, err = r.run(ctx, s, binary)
 	}
-	_, err := r.run(ctx, s, binary)
 	return err
 }
 

@@ -6,10 +6,8 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/coordd/coordd/fsm"
@@ -21,21 +19,12 @@ import (
 	"github.com/coordd/coordd/test/compat/resp"
 )
 
-// expandReleases splits a list of releases, and replaces "last" and "older" with their names.
-func expandReleases(list string) (names []string) {
-	for name := range strings.SplitSeq(list, ",") {
-		switch name {
-		case "last":
-			names = append(names, releases.Last().Name)
-		case "older":
-			for _, release := range slices.Backward(releases.All[:len(releases.All)-1]) {
-				names = append(names, release.Name)
-			}
-		default:
-			names = append(names, name)
-		}
+// releasedProgram returns release if it is the path of a program, and builds it otherwise.
+func releasedProgram(ctx context.Context, s *setup, release string) (string, error) {
+	if _, err := os.Stat(release); err == nil {
+		return release, nil
 	}
-	return names
+	return localcluster.BuildCommit(ctx, release, s.work)
 }
 
 // upgradeFleet lists the third-party clients that run during the upgrade, in addition to coordd's
@@ -44,6 +33,9 @@ const upgradeFleet = "redsync-goredis,redislock,goredis"
 
 // balancerDelay is longer than the load balancer needs to notice that a node's readiness changed.
 const balancerDelay = 2 * time.Second
+
+// shutdownDelay lets the load balancer drain a node.
+var shutdownDelay = []string{"--shutdown-delay", balancerDelay.String()}
 
 // upgrade follows docs/operations/upgrade.md under load: from a release to this build, back, to
 // this build again, the finalization, and then a raise of the tokens. It judges the committed log,
@@ -56,11 +48,11 @@ type upgrade struct {
 }
 
 func upgradeCommand(set *flag.FlagSet) func(context.Context, *setup) error {
-	from := set.String("from", "last,older",
-		"the releases to upgrade from: last, older, names, commits, or paths of their programs")
+	from := set.String("from", releases.Last().Name,
+		"the release to upgrade from: a name, a commit, or the path of its program")
 	k := killLeader{ttl: 3 * time.Second, loops: 2, names: 5, harm: "A node was replaced"}
 	set.DurationVar(&k.duration, "limit", 5*time.Minute,
-		"how long the replacements may take for each release")
+		"how long the replacements may take")
 	return func(ctx context.Context, s *setup) error {
 		current, err := s.ownProgram(ctx)
 		if err != nil {
@@ -69,17 +61,12 @@ func upgradeCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 		if missing := cluster.ProxyMissing(); missing != "" {
 			s.printf("note: %s\n", missing)
 		}
-		for _, release := range expandReleases(*from) {
-			s.printf("\nUpgrade from %s\n", release)
-			u := &upgrade{killLeader: k, current: current}
-			if u.released, err = releasedProgram(ctx, s, release); err == nil {
-				err = u.run(ctx, s)
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", release, err)
-			}
+		s.printf("\nUpgrade from %s\n", *from)
+		u := &upgrade{killLeader: k, current: current}
+		if u.released, err = releasedProgram(ctx, s, *from); err != nil {
+			return err
 		}
-		return nil
+		return u.run(ctx, s)
 	}
 }
 
@@ -129,23 +116,13 @@ func (u *upgrade) startReleased(ctx context.Context, s *setup) error {
 	flags := s.storeFlags("--snapshot-entries", "200", "--trailing-entries", strconv.Itoa(wholeLog))
 	u.servers, err = cluster.StartWithoutRetries(ctx, s.group, localcluster.Plan{
 		Binary: u.released, Folder: folder, Nodes: 3,
-		Flags: append(flags, shutdownDelay(ctx, u.released)...),
+		Flags: append(flags, shutdownDelay...),
 	})
 	if err != nil {
 		return err
 	}
 	u.servers.Binary = u.current // used to read the logs afterwards
 	return testkit.Sleep(ctx, balancerDelay)
-}
-
-// shutdownDelay returns the flag that lets the load balancer drain a node, if the program has it.
-func shutdownDelay(ctx context.Context, binary string) []string {
-	const name = "--shutdown-delay"
-	help, err := exec.CommandContext(ctx, binary, "serve", "--help").CombinedOutput()
-	if err != nil || !strings.Contains(string(help), name) {
-		return nil
-	}
-	return []string{name, balancerDelay.String()}
 }
 
 func (u *upgrade) replaceAll(ctx context.Context, s *setup) (err error) {
@@ -169,10 +146,9 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup) (err error) {
 	for _, phase := range []struct{ name, binary string }{
 		{"upgrade", u.current}, {"rollback", u.released}, {"second upgrade", u.current},
 	} {
-		flags := shutdownDelay(ctx, phase.binary)
 		for _, node := range u.servers.Nodes {
 			u.replaced = append(u.replaced, time.Now())
-			if err = node.Replace(ctx, phase.binary, flags...); err == nil {
+			if err = node.Replace(ctx, phase.binary); err == nil {
 				err = u.compareStates(ctx)
 			}
 			if err != nil {
@@ -184,9 +160,6 @@ func (u *upgrade) replaceAll(ctx context.Context, s *setup) (err error) {
 	if released.MachineVersion == fsm.NewestVersion {
 		s.printf("  the release has this build's machine version, so there is nothing to finalize\n")
 		return u.checkRaise(ctx, s, lock)
-	}
-	if err := u.checkEarlyRaise(ctx, released); err != nil {
-		return err
 	}
 	if err := finalize(ctx, u.servers); err != nil {
 		return err

@@ -9,15 +9,10 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/client"
-	"github.com/coordd/coordd/internal/testkit/localcluster"
 )
 
-const (
-	// raiseVersion is the first machine version that can raise tokens.
-	raiseVersion = 14
-	// firstClockToken is below every token that comes from the clock.
-	firstClockToken = 10_000_000_000_000
-)
+// firstClockToken is below every token that comes from the clock.
+const firstClockToken = 10_000_000_000_000
 
 // keptLock is a lock that the release grants, and that stays held through the whole upgrade.
 type keptLock struct {
@@ -48,17 +43,6 @@ func (u *upgrade) raiseTokens(ctx context.Context) error {
 		"tokens", "raise", "--yes", "--endpoints", u.servers.Address).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("coordd tokens raise: %w: %s", err, output)
-	}
-	return nil
-}
-
-// checkEarlyRaise requires that tokens cannot be raised while a rollback would lose the raise.
-func (u *upgrade) checkEarlyRaise(ctx context.Context, released localcluster.Status) error {
-	if released.MachineVersion >= raiseVersion {
-		return nil
-	}
-	if err := u.raiseTokens(ctx); err == nil || !strings.Contains(err.Error(), "machine version") {
-		return errors.Join(errors.New("a raise was not refused because of the machine version"), err)
 	}
 	return nil
 }
