@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
-	"github.com/coordd/coordd/raftnode"
-	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
 // withholdingConn passes the writes that contain a command to a channel instead of the node.
@@ -88,38 +86,4 @@ func TestS31_LateCommandDoesNotAffectAnAdoptedSession(t *testing.T) {
 			})
 		})
 	}
-}
-
-// startServedAt is startServed for a cluster whose upgrade is not finalized.
-func startServedAt(t *testing.T, version uint32) *served {
-	cluster := clustertest.Start(t, clustertest.Options{
-		Configure: func(_ int, config *raftnode.Config) { config.MachineVersion = version },
-	})
-	s := &served{t: t, cluster: cluster, doors: map[string]*door{}, user: lockUser}
-	for i := range cluster.Size() {
-		s.openDoor(i)
-	}
-	return s
-}
-
-func TestCancelAndCloseWorkBeforeFinalization(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := startServedAt(t, 13)
-		defer s.stop()
-		c := s.client()
-		defer closeClient(t, c)
-		holder, waiter := s.session(c, time.Minute), s.session(c, time.Minute)
-		mustAcquire(t, holder, "job")
-		waiting, giveUp := context.WithCancel(t.Context())
-		time.AfterFunc(time.Second, giveUp)
-		if _, err := waiter.Lock(waiting, "job"); err == nil {
-			t.Fatal("Lock succeeded")
-		}
-		time.Sleep(time.Second)
-		must(holder.Close(t.Context()))
-		if _, err := waiter.TryLock(t.Context(), "job"); err != nil {
-			t.Error(err)
-		}
-	})
 }

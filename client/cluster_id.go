@@ -30,7 +30,6 @@ type nodeInfo struct {
 	id, leader string // node IDs
 	term       uint64
 
-	// Nodes before release 0.11 report none of these.
 	hasPeers    bool // the cluster has other members, which can be asked about this node
 	ready       bool
 	notReady    string // the IDs of the other members that are not ready, separated by commas

@@ -46,7 +46,7 @@ type LockDetails struct {
 }
 
 // Inspect is [Client.Info] with details for operators. It asks every node, and takes about a second
-// if one does not respond. Nodes of older builds refuse it with a *ServerError.
+// if one does not respond.
 func (c *Client) Inspect(ctx context.Context, name string) (LockDetails, error) {
 	answer, err := c.query(ctx, "LOCK.INSPECT", name)
 	if err != nil {

@@ -62,6 +62,7 @@ func TestS04_LeaseStartsAtSendTime(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cluster := newFakeCluster()
+				cluster.answer("SESSION.MARK", func([]string) []byte { return []byte("+OK\r\n") })
 				cluster.answer("SESSION.INFO", func([]string) []byte { return appendPairs() })
 				near, far := dialFake(t, cluster, nil), dialFar(t, cluster, delay)
 				defer finish(t, cluster, near)

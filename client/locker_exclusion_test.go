@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,8 +20,7 @@ func TestLostSessionIsNotClosedUnderItsAdopter(t *testing.T) {
 	} {
 		for _, holder := range []string{"lock", "election"} {
 			t.Run(holder+"/"+name, func(t *testing.T) {
-				// Later machine versions would refuse the close even if the client sent it.
-				withLockerAt(t, 13, func(t *testing.T, l *lockerTest) {
+				withLocker(t, func(t *testing.T, l *lockerTest) {
 					l.start(electionUser)
 					var adopted []*client.Held
 					ctx, cancel := context.WithCancel(t.Context())
@@ -29,6 +29,14 @@ func TestLostSessionIsNotClosedUnderItsAdopter(t *testing.T) {
 						var err error
 						_, adopted, err = l.operator.AdoptSession(ctx, held.Session().Credentials())
 						must(err)
+						// The cluster would refuse the close too, but the client must not rely on that.
+						l.links.delay(func(_ string, request []byte) time.Duration {
+							id := held.Session().ID()
+							if bytes.Contains(request, fmt.Appendf(nil, "CLOSE\r\n$%d\r\n%s\r\n", len(id), id)) {
+								t.Error("the client tried to close the adopted session")
+							}
+							return 0
+						})
 						lose(l)
 						<-held.Context().Done()
 						cancel()

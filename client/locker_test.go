@@ -32,14 +32,8 @@ type lockerTest struct {
 
 func withLocker(t *testing.T, test func(t *testing.T, l *lockerTest)) {
 	t.Helper()
-	withLockerAt(t, 0, test)
-}
-
-// withLockerAt is withLocker at a machine version; 0 means the newest.
-func withLockerAt(t *testing.T, version uint32, test func(t *testing.T, l *lockerTest)) {
-	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := &lockerTest{served: startServedAt(t, version)}
+		l := &lockerTest{served: startServed(t)}
 		defer l.stop()
 		l.operator = l.clientWith(as(operator))
 		defer closeClient(t, l.operator)
@@ -487,7 +481,7 @@ func TestNewLockerChecksItsOptions(t *testing.T) {
 	if _, err := client.NewLocker(client.Options{}, client.SessionOptions{}); err == nil {
 		t.Error("options without endpoints were accepted")
 	}
-	options := client.Options{Endpoints: []string{"pipe"}, Dialer: client.NewPipe().Dial}
+	options := client.Options{Endpoints: []string{"127.0.0.1:0"}}
 	if _, err := client.NewLocker(options, client.SessionOptions{TTL: 1}); err == nil {
 		t.Error("a TTL of a nanosecond was accepted")
 	}

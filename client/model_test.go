@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
-	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
 
@@ -74,11 +73,7 @@ type model struct {
 type modelFault struct{ from, until time.Duration }
 
 func newModel(t *testing.T, seed int) *model {
-	options := clustertest.Options{Nodes: 1}
-	if seed%2 == 1 { // before version 14, only the client protects an adopted session from a close
-		options.Configure = func(_ int, config *raftnode.Config) { config.MachineVersion = 13 }
-	}
-	cluster := clustertest.Start(t, options)
+	cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 	m := &model{
 		served: &served{t: t, cluster: cluster, doors: map[string]*door{}, user: operator},
 		random: rand.New(rand.NewPCG(uint64(seed), 0)), started: time.Now(),

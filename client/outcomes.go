@@ -105,8 +105,8 @@ func cannotServe(answer wire.Value) bool {
 	return answer.Type == wire.Error && outcomeOf(wire.ReplyError(answer.Text)).again
 }
 
-// isLoggedOut reports whether a node has revoked the login of a connection. Nodes up to release 0.6
-// reply so just after any change of the user's permissions, so a new login may succeed.
+// isLoggedOut reports whether a node has revoked the login of a connection. A new login may
+// succeed.
 func isLoggedOut(answer wire.Value) bool {
 	return answer.Type == wire.Error && wire.ReplyError(answer.Text).Code() == "NOAUTH"
 }

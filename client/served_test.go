@@ -26,7 +26,7 @@ type served struct {
 
 type door struct {
 	server   *resp.Server
-	listener *client.Pipe
+	listener *pipeListener
 	done     chan struct{}
 }
 
@@ -54,7 +54,7 @@ func (s *served) openDoor(i int) {
 }
 
 func (s *served) serve(i int, server *resp.Server) {
-	opened := &door{server: server, listener: client.NewPipe(), done: make(chan struct{})}
+	opened := &door{server: server, listener: newPipeListener(), done: make(chan struct{})}
 	go func() {
 		defer close(opened.done)
 		if err := server.Serve(opened.listener); !errors.Is(err, resp.ErrServerClosed) {
@@ -114,7 +114,7 @@ func (s *served) dial(ctx context.Context, endpoint string) (net.Conn, error) {
 	if opened == nil {
 		return nil, errors.New("connection refused")
 	}
-	return opened.listener.Dial(ctx, endpoint)
+	return opened.listener.dial(ctx)
 }
 
 func (s *served) client() *client.Client {

@@ -95,7 +95,7 @@ func TestAWatchTellsOfAGap(t *testing.T) {
 		}
 		cluster.answer("EVENTS.SUBSCRIBE", func([]string) []byte {
 			push := wire.AppendPushHeader(appendPairs("position", "7-0"), wire.RESP3, 3)
-			return appendRest(push, "events-lost", "7-0", `TOOOLD gone {"oldest":"20-0"}`)
+			return appendRest(push, "events-lost", "20-0", `TOOOLD gone {"oldest":"20-0"}`)
 		})
 		gap = nil
 		for event, err := range c.Watch(t.Context(), WatchOptions{Prefixes: []string{"jobs/"}, Sessions: []string{"1-0"}}) {

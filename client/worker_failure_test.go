@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -136,22 +135,5 @@ func TestDuplicateWorkerIDIsLogged(t *testing.T) {
 			t.Error("Join succeeded")
 		}
 		w.wantLogged(t, "worker ID", 1)
-	})
-}
-
-func TestJoinOnNodeWithoutStarting(t *testing.T) {
-	t.Parallel()
-	tryWorker(t, func(t *testing.T, w *workerTrial) {
-		w.cluster.answer("POOL.JOIN", func(words []string) []byte {
-			if slices.Contains(words, "STARTING") {
-				return wire.AppendError(nil, `ERR POOL.JOIN does not know "STARTING" here`)
-			}
-			return appendPairs("incarnation", "7-0", "partitions", int64(4), "epoch", "9-0")
-		})
-		worker := w.join(t, nil)
-		time.Sleep(time.Minute)
-		if joins := w.cluster.commands("POOL.JOIN"); joins != 2 || len(worker.Owned()) != 1 {
-			t.Errorf("the worker serves %v after %d joins", worker.Owned(), joins)
-		}
 	})
 }

@@ -2,6 +2,7 @@ package lockcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -38,13 +39,12 @@ type originView struct {
 	Renewed bool   `json:"renewed,omitempty"`
 }
 
-// inspectLock falls back to LOCK.INFO for nodes of older builds, and for users whose list of
-// commands lacks LOCK.INSPECT.
+// inspectLock falls back to LOCK.INFO for users whose list of commands lacks LOCK.INSPECT.
 func inspectLock(
 	ctx context.Context, cluster *client.Client, name string,
 ) (client.LockDetails, error) {
 	details, err := cluster.Inspect(ctx, name)
-	if isUnsupported(err) {
+	if refused, ok := errors.AsType[*client.ServerError](err); ok && refused.Code == "NOPERM" {
 		details.LockInfo, err = cluster.Info(ctx, name)
 	}
 	return details, err

@@ -2,7 +2,6 @@ package lockcmd
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"time"
 
@@ -35,12 +34,6 @@ func (f fields) origin() *originView {
 		Name: o.text("name"), Library: o.text("library"), User: o.text("user"),
 		Address: o.text("address"), NodeID: o.text("node_id"),
 	})
-}
-
-// isUnsupported reports that the node's build or the user's list of commands lacks a request.
-func isUnsupported(err error) bool {
-	refused, is := errors.AsType[*client.ServerError](err)
-	return is && (refused.Code == "ERR" || refused.Code == "NOPERM")
 }
 
 type overrunView struct {
@@ -133,20 +126,11 @@ func (o *overrunView) sentences() string {
 	if o.Action == "delete" {
 		did = "deleted its successor's lock"
 	}
-	when := span(o.AgoMs) + " ago"
-	if o.Time != 0 {
-		when = "at " + o.Time.String()
-	}
-	return fmt.Sprintf("Overrun %s: %s %s %s after the expiry.\n  Meanwhile %s held it.\n",
-		when, o.Holder, did, span(o.LateMs), cmp.Or(o.successors(), "no other client"))
+	return fmt.Sprintf("Overrun at %s: %s %s %s after the expiry.\n  Meanwhile %s held it.\n",
+		o.Time, o.Holder, did, span(o.LateMs), cmp.Or(o.successors(), "no other client"))
 }
 
 func span(ms int64) string { return table.Span(time.Duration(ms) * time.Millisecond) }
-
-// timeCell shows the age if the node gave no time.
-func timeCell(at moment, agoMs int64) table.Cell {
-	return table.Plain(cmp.Or(at.String(), span(agoMs)+" ago"))
-}
 
 // ttlCell shows no TTL as a dash.
 func ttlCell(ms int64) table.Cell { return table.SpanCell(time.Duration(ms) * time.Millisecond) }

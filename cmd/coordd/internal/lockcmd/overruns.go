@@ -127,12 +127,7 @@ func (l *listing) viewOfClass(reply, c fields) classView {
 		TTLMs: c.number("ttl_ms"), TTLUsedPercent: c.number("ttl_used_percent"),
 		WithoutTTL: c.number("without_ttl"), LastCause: moment(c.number("last_cause_unix_ms")),
 	}
-	if c.number("known_since_unix_ms") != 0 {
-		view.KnownSince, view.KnownForMs, _ = l.period(reply, c, "known_since")
-	} else { // an older node counts only the holds that it still has
-		view.Sampled = view.Holds
-		_, view.KnownForMs = reply.timeOf(c, "since")
-	}
+	view.KnownSince, view.KnownForMs, _ = l.period(reply, c, "known_since")
 	if oldest := c.field("oldest_without_ttl"); len(oldest.Elements) > 0 {
 		_, heldMs := reply.timeOf(oldest, "since")
 		view.OldestWithoutTTL = &unendingView{oldest.text("name"), oldest.number("database"), heldMs}
@@ -158,7 +153,7 @@ func (v *overrunsView) overrunsText(env *cli.Env) string {
 	}
 	rows := table.New(env.Color(), "TIME", "NAME", "HOLDER", "TTL", "LATE", "REQUEST", "MEANWHILE")
 	for _, o := range v.Overruns {
-		rows.Row(timeCell(o.Time, o.AgoMs), table.Plain(nameText(o.Name, o.Database)),
+		rows.Row(table.Plain(o.Time.String()), table.Plain(nameText(o.Name, o.Database)),
 			table.Plain(o.Holder.String()), ttlCell(o.Holder.TTLMs), table.Plain(span(o.LateMs)),
 			table.Text(o.Action), table.Bad(o.successors()))
 	}

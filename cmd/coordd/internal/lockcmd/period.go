@@ -125,13 +125,10 @@ func (m moment) String() string {
 
 func (m moment) zoned() string { return time.UnixMilli(int64(m)).Format(zonedLayout) }
 
-// timeOf returns a time of a reply, given the name of its field without "_ms", and its age. An
-// older node gives only an age in cluster time, which stops during an outage.
+// timeOf returns a time of a reply, given the name of its field without "_ms", and its age.
 func (f fields) timeOf(row fields, name string) (at moment, agoMs int64) {
-	if unix := row.number(name + "_unix_ms"); unix != 0 {
-		return moment(unix), max(f.number("now_unix_ms")-unix, 0)
-	}
-	return 0, max(f.number("now_ms")-row.number(name+"_ms"), 0)
+	unix := row.number(name + "_unix_ms")
+	return moment(unix), max(f.number("now_unix_ms")-unix, 0)
 }
 
 // coverageView says what an answer covers, and what it leaves out.
@@ -159,18 +156,15 @@ func (l *listing) coverage(pages []fields) coverageView {
 // period is timeOf for the start of a period, which --since may shorten.
 func (l *listing) period(reply, row fields, name string) (since moment, forMs int64, asked bool) {
 	since, forMs = reply.timeOf(row, name)
-	if from := moment(l.since.unixMs()); since != 0 && from > since {
+	if from := moment(l.since.unixMs()); from > since {
 		return from, max(forMs-int64(from-since), 0), true
 	}
 	return since, forMs, false
 }
 
 func (c coverageView) text() string {
-	text := fmt.Sprintf("The records go back at most %s, and may be incomplete.\n", span(c.KnownForMs))
-	if c.KnownSince != 0 {
-		text = fmt.Sprintf("This covers the time since %s (%s).\n", c.KnownSince.zoned(),
-			span(c.KnownForMs))
-	}
+	text := fmt.Sprintf("This covers the time since %s (%s).\n", c.KnownSince.zoned(),
+		span(c.KnownForMs))
 	if !c.asked {
 		text += "Earlier records may be missing. A lock that was acquired earlier appears only " +
 			"after its next renewal or release.\n"

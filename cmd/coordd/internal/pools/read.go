@@ -27,7 +27,6 @@ type Pool struct {
 	// Workers are there only when one pool was asked for.
 	Workers []Worker `json:"workers,omitempty"`
 
-	// A cluster has the following from machine version 8 on.
 	WarmupMs  int64          `json:"warmup_ms"`
 	Balance   string         `json:"balance,omitempty"`
 	ReportMs  int64          `json:"report_ms"`

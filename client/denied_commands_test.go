@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -11,8 +10,6 @@ import (
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
-
-// The fake cluster behaves like a node of release 0.5 in these tests.
 
 func denyCommand([]string) []byte { return wire.AppendError(nil, "NOPERM no permissions") }
 
@@ -38,50 +35,17 @@ func TestDeniedCancelIsLoggedWithoutLogger(t *testing.T) {
 	}
 }
 
-func TestUnlistedLossesAreFoundWithoutFenceCheck(t *testing.T) {
-	t.Parallel()
-	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
-		kept, lost := mustTry(t, session, "kept"), mustTry(t, session, "lost")
-		cluster.answer("FENCE.CHECK", denyCommand)
-		cluster.answer("SESSION.INFO", func([]string) []byte {
-			return fmt.Appendf(nil, "%%1\r\n+holds\r\n*1\r\n%s", appendPairs("waiter", kept.ID()))
-		})
-		cluster.answer("SESSION.RENEW", func([]string) []byte {
-			now := cluster.now()
-			return appendPairs("now_ms", now, "deadline_ms", now+10_000, "losses_total", int64(1))
-		})
-		time.Sleep(15 * time.Second)
-		if kept.State() != StateHeld || lost.State() != StateLost {
-			t.Errorf("the listed lock is %v, and the other is %v", kept.State(), lost.State())
-		}
-	})
-}
-
 func TestRequestNumbersAreCheckedWithoutSessionMark(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
 		session.Credentials()
+		cluster.answer("SESSION.MARK", denyCommand)
 		cluster.answer("LOCK.RELEASE", func([]string) []byte {
 			return wire.AppendError(nil, "STALE the low-water mark has passed it")
 		})
 		time.Sleep(5 * time.Second)
 		if session.State() != StateLost {
 			t.Errorf("an adopted session is %v", session.State())
-		}
-	})
-}
-
-func TestCloseIsRepeatedWithoutItsNumber(t *testing.T) {
-	t.Parallel()
-	inBubble(t, func(t *testing.T, cluster *fakeCluster, _ *Client, session *Session) {
-		cluster.answer("SESSION.CLOSE", func(words []string) []byte {
-			if len(words) != 3 {
-				return wire.AppendError(nil, "ERR wrong number of arguments for 'session.close' command")
-			}
-			return wire.AppendStatus(nil, "OK")
-		})
-		if err := session.Close(t.Context()); err != nil {
-			t.Error(err)
 		}
 	})
 }
