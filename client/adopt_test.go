@@ -123,7 +123,7 @@ func TestAdoptSessionDisplacesRunningProcess(t *testing.T) {
 			lost.Reason != client.LossAdopted {
 			t.Errorf("the first process can still lock: %v", err)
 		}
-		if err := job.Release(t.Context()); err != nil {
+		if err := job.Release(t.Context()); !errors.Is(err, client.ErrLost) {
 			t.Errorf("releasing a lost lock: %v", err)
 		}
 		if held[0].Check(t.Context()) != nil || held[1].Check(t.Context()) != nil {

@@ -59,7 +59,7 @@ func (h *Held) releaseAfterWork(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	_ = h.Release(ctx) // it continues in the background
+	_ = h.free(ctx) // it continues in the background
 }
 
 // ended returns why no work may start under the lock, or nil.

@@ -102,11 +102,12 @@ var operations = map[string]func(*trial){
 	},
 	"forced unlock": func(k *trial) {
 		held, err := k.session.Lock(k.ctx, k.name)
-		if err == nil {
+		if k.ok(err) {
+			k.got(held.Token())
 			result(k.other.ForceUnlock(k.ctx, k.name, client.Force{Reason: "test"}))
 			k.eventually("the loss is known", func() bool { return held.Context().Err() != nil })
+			releaseLost(k.ctx, held)
 		}
-		k.release(held, err)
 	},
 
 	"TryLease": func(k *trial) { k.useLease(k.subject.TryLease(k.ctx, k.name, time.Hour)) },
@@ -154,7 +155,9 @@ var operations = map[string]func(*trial){
 		k.got(held.Token())
 		_, err := k.subject.ForceUnlock(k.ctx, k.name, client.Force{Reason: "test", Now: true})
 		k.wantEffect(err, func() bool { return held.Check(k.ctx) != nil })
-		must(held.Release(k.ctx))
+		if err := held.Release(k.ctx); !errors.Is(err, client.ErrLost) {
+			must(err)
+		}
 	},
 	"KillSession": func(k *trial) {
 		victim := k.served.session(k.other, time.Hour)

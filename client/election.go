@@ -162,7 +162,7 @@ func (l *Leadership) Transfer(ctx context.Context, candidate string) error {
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
 	defer cancel()
 	err = l.sendTransfer(ctx, candidate)
-	released := l.Release(ctx) // of what is over by now, or could not be handed over
+	released := l.free(ctx) // of what is over by now, or could not be handed over
 	switch {
 	case hasCode(err, "NOCANDIDATE"):
 		return ErrNoCandidate

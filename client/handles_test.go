@@ -83,7 +83,7 @@ func TestS05_AReentrantHoldIsLostAsAWhole(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-inner.Context().Done()
-		mustRelease(t, inner)
+		mustReleaseLost(t, inner)
 		blocked := func() int {
 			cluster.mu.Lock()
 			defer cluster.mu.Unlock()
@@ -92,7 +92,7 @@ func TestS05_AReentrantHoldIsLostAsAWhole(t *testing.T) {
 		if outer.State() != StateLost || blocked() != 1 {
 			t.Errorf("%v; %d unacknowledged", outer.State(), blocked())
 		}
-		mustRelease(t, outer)
+		mustReleaseLost(t, outer)
 		if blocked() != 0 {
 			t.Error("not acknowledged after the last release")
 		}
@@ -290,7 +290,7 @@ func TestLeases(t *testing.T) {
 		if err := lease.Renew(t.Context(), time.Minute); !errors.Is(err, ErrLost) {
 			t.Errorf("a lease that is over was renewed: %v", err)
 		}
-		if err := lease.Release(t.Context()); err != nil {
+		if err := lease.Release(t.Context()); !errors.Is(err, ErrLost) {
 			t.Error(err)
 		}
 		time.Sleep(time.Second)

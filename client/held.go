@@ -95,12 +95,22 @@ func (h *Held) watchState() (State, <-chan struct{}) {
 	return StateReleased, changed
 }
 
-// Release frees the lock. The context ends before the cluster is asked. A release of a lock that was lost is no error: it is free, or
-// another's, either way not held here; the cluster is told that the work under it has stopped, so that the next one need not wait any longer. When the context ends before
-// the cluster has answered, the release goes on in the background, and Release may be called again to wait for it.
-// It then continues like [Held.ReleaseLater]: the session's next acquire counts the lock as
-// released, and [Client.Close] waits for it.
+// Release frees the lock. Its context ends before the cluster is asked.
+//
+// If the lock was lost before the first call, the error wraps the [*LostError], because the work
+// may have overlapped with that of another holder. The release still takes place: it tells the
+// cluster that the work has stopped, so that the next holder need not wait any longer.
+//
+// If ctx ends before the cluster has answered, the release continues like [Held.ReleaseLater]: the
+// session's next acquire counts the lock as released, and [Client.Close] waits for it. Release may
+// be called again to wait for the result.
 func (h *Held) Release(ctx context.Context) error {
+	err := h.free(ctx)
+	return withLoss(err, h.release.lost)
+}
+
+// free is Release without the report of a loss.
+func (h *Held) free(ctx context.Context) error {
 	h.releasing.Do(func() { h.beginRelease(false).start() })
 	return h.release.wait(ctx)
 }

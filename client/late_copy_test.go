@@ -291,7 +291,7 @@ var harmlessWrites = map[string]func(*lateCopy){
 		k.links.delay(nil)
 		time.Sleep(2 * time.Minute) // the client is at the leader again
 		k.freezeAt("ALL")           // only this release has that option
-		must(held.Release(k.ctx))
+		releaseLost(k.ctx, held)
 		time.Sleep(4 * time.Second)
 		k.lock()
 	},

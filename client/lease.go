@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"sync"
@@ -241,13 +242,22 @@ func (l *Lease) Renew(ctx context.Context, ttl time.Duration) error {
 	return nil
 }
 
-// Release frees the lock. The context ends before the cluster is asked. A release of what was lost
-// is no error. If the cluster did not answer or cannot serve, the release continues in the
-// background. After any error, Release may be called again, and the lock is free at the latest when
-// its TTL has passed. It treats its context as [Session.Close] does.
+// Release frees the lock. Its context ends before the cluster is asked. If the lease was lost or
+// had expired before the first call, it is still released, and the error wraps the [*LostError].
+//
+// If the cluster did not answer or cannot serve, the release continues in the background. After any
+// error, Release may be called again, and the lock is free at the latest when its TTL has passed.
+// It treats ctx as [Session.Close] does.
 func (l *Lease) Release(ctx context.Context) error {
+	l.checkDeadlines() // just after a pause, the timer may not have fired yet
 	l.end(ErrReleased)
 	l.checkDeadlines()
+	lost, _ := errors.AsType[*LostError](context.Cause(l.ctx))
+	return withLoss(l.free(ctx), lost)
+}
+
+// free asks the cluster to end the lease.
+func (l *Lease) free(ctx context.Context) error {
 	cluster := l.client.clusterContext()
 	if !l.client.endpoints.pin.is(l.cluster) {
 		return nil // in the new cluster, the ID may belong to another hold

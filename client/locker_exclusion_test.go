@@ -44,7 +44,7 @@ func TestLostSessionIsNotClosedUnderItsAdopter(t *testing.T) {
 					if holder == "lock" {
 						held := result(l.locker.Mutex("job").Lock(ctx))
 						handOver(held)
-						must(held.Release(t.Context()))
+						releaseLost(t.Context(), held)
 					} else {
 						must(l.locker.Client().Election("job").Run(ctx, client.SessionOptions{}, "",
 							func(_ context.Context, own *client.Leadership) error {
@@ -109,7 +109,7 @@ func TestLockDelayOfAReleasedLockDoesNotSlowRecovery(t *testing.T) {
 		must(l.locker.Do(t.Context(), "job:delayed", noWork, client.LockDelay(time.Minute)))
 		held := result(l.locker.Mutex("job").Lock(t.Context()))
 		l.suspend()
-		must(held.Release(t.Context()))
+		releaseLost(t.Context(), held)
 		time.Sleep(time.Second)
 		l.wantTaken("job", false)
 	})
@@ -125,7 +125,7 @@ func TestLockDelayCoversEveryHandleOfAReentrantLock(t *testing.T) {
 		first, second := lock(time.Minute), lock(0)
 		must(first.Release(t.Context()))
 		l.suspend()
-		must(second.Release(t.Context()))
+		releaseLost(t.Context(), second)
 		time.Sleep(2 * client.DefaultSessionTTL)
 		l.wantTaken("job", true)
 	})
@@ -142,7 +142,7 @@ func TestLateReleaseOfADelayedLockIsReportedAfterTheExpiry(t *testing.T) {
 			releases.Add(int64(bytes.Count(request, []byte("LOCK.RELEASE"))))
 			return 0
 		})
-		must(held.Release(t.Context()))
+		releaseLost(t.Context(), held)
 		time.Sleep(time.Second)
 		if releases.Load() != 1 {
 			t.Errorf("%d releases were sent, want one for the report of overruns", releases.Load())

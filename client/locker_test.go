@@ -342,7 +342,7 @@ func TestLockerKeepsALostLockUntilItIsReleased(t *testing.T) {
 		}
 		l.want(err, client.ErrLost)
 		l.wantTaken("job", false)
-		must(outer.Release(t.Context()))
+		releaseLost(t.Context(), outer)
 		must(result(mutex.Lock(t.Context())).Release(t.Context()))
 	})
 }

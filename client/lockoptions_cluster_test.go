@@ -98,7 +98,8 @@ func TestShortMaxHoldIsUsable(t *testing.T) {
 				if held.Context().Err() == nil {
 					t.Errorf("owner %q, queued %t: the context outlived the hold", owner, queued)
 				}
-				must(errors.Join(held.Release(t.Context()), next.Release(t.Context())))
+				releaseLost(t.Context(), held)
+				must(next.Release(t.Context()))
 			}
 		}
 	})

@@ -128,7 +128,7 @@ func TestALossIsPushed(t *testing.T) {
 		if time.Since(begin) != 0 || held.State() != StateLost || held.Remaining() != 0 {
 			t.Errorf("after %v: %v", time.Since(begin), held.State())
 		}
-		mustRelease(t, held)
+		mustReleaseLost(t, held)
 		cluster.mu.Lock()
 		defer cluster.mu.Unlock()
 		if len(cluster.locks.blocked) != 0 {
@@ -154,7 +154,7 @@ func TestS05_AnAcknowledgementIsRepeated(t *testing.T) {
 			}
 			return answered
 		})
-		mustRelease(t, held)
+		mustReleaseLost(t, held)
 		cluster.mu.Lock()
 		defer cluster.mu.Unlock()
 		if len(cluster.locks.blocked) != 0 || refusals != 3 {
@@ -196,7 +196,7 @@ func TestS04_MaxHoldEndsHereFirst(t *testing.T) {
 					t.Errorf("cause %v", context.Cause(held.Context()))
 				}
 				time.Sleep(10 * time.Second) // the cluster ends it, and tells the session
-				mustRelease(t, held)
+				mustReleaseLost(t, held)
 				stillHeld(t, cluster)
 				if again := mustTry(t, session, "job"); again != nil {
 					mustRelease(t, again)

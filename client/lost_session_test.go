@@ -27,11 +27,11 @@ func TestLockDelayDoesNotDelayOtherLocksOfALostSession(t *testing.T) {
 				}
 				lose(l)
 				<-delayed.Context().Done()
-				must(delayed.Release(t.Context()))
+				releaseLost(t.Context(), delayed)
 				for _, held := range others {
 					time.Sleep(100 * time.Millisecond)
 					l.wantTaken("job", true)
-					must(held.Release(t.Context()))
+					releaseLost(t.Context(), held)
 				}
 				time.Sleep(100 * time.Millisecond)
 				if state := result(l.operator.Info(t.Context(), "job")).State; state != "free" {
@@ -64,12 +64,12 @@ func TestLostSessionThatWasNotAdoptedHandsOverAtOnce(t *testing.T) {
 				case "lock":
 					held := result(l.locker.Mutex("job").Lock(ctx))
 					lose(held)
-					must(held.Release(ctx))
+					releaseLost(ctx, held)
 				case "session":
 					session := result(l.locker.Client().OpenSession(ctx, client.SessionOptions{}))
 					held := result(session.Lock(ctx, "job"))
 					lose(held)
-					must(held.Release(ctx))
+					releaseLost(ctx, held)
 				default:
 					must(l.locker.Client().Election("job").Run(ctx, client.SessionOptions{}, "",
 						func(_ context.Context, own *client.Leadership) error {

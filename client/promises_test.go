@@ -182,17 +182,13 @@ func TestAKilledSessionGivesItsLocksBackWhenItsHoldersHaveStopped(t *testing.T) 
 			t.Fatal(err)
 		}
 		<-first.Context().Done()
-		if err := first.Release(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		releaseLost(t.Context(), first)
 		time.Sleep(time.Second)
 		if len(granted) > 0 {
 			t.Error("the next one began while another lock of the killed session was worked under")
 		}
 		stopped := time.Now()
-		if err := second.Release(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		releaseLost(t.Context(), second)
 		if waited := (<-granted).Sub(stopped); waited > time.Second {
 			t.Errorf("after all work had stopped the next one waited %v", waited)
 		}
@@ -222,9 +218,7 @@ func TestAKilledSessionWithAnEarlyEndGivesItsLocksBack(t *testing.T) {
 		<-held.Context().Done()
 		time.Sleep(5 * time.Second) // the work takes longer to stop than the session agreed to
 		stopped := time.Now()
-		if err := held.Release(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		releaseLost(t.Context(), held)
 		next, err := s.session(other, 10*time.Second).Lock(t.Context(), "job")
 		if err != nil || next.Token() <= held.Token() {
 			t.Fatalf("the next one got %v, %v", next, err)

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -15,10 +16,11 @@ import (
 // calls attempted. Anything that must wait, such as a retry, continues in the background.
 type release struct {
 	held    *Held
-	later   bool // begun by ReleaseLater
-	awaited bool // Client.Close waits for it
-	hasSlot bool // it has an element in the releaseSlots of its session
-	ended   bool // it is no longer pending; guarded by the mutex of the session's owners
+	lost    *LostError // how the lock was lost before the release began, or nil
+	later   bool       // begun by ReleaseLater
+	awaited bool       // Client.Close waits for it
+	hasSlot bool       // it has an element in the releaseSlots of its session
+	ended   bool       // it is no longer pending; guarded by the mutex of the session's owners
 	request numbered
 	first   call
 	sentOn  atomic.Pointer[connection] // where first was submitted; nil until then
@@ -31,6 +33,7 @@ type release struct {
 
 // beginRelease ends the handle's context and creates its release.
 func (h *Held) beginRelease(later bool) *release {
+	lost := h.loss()
 	h.life.end(ErrReleased)
 	if s := h.hold.session; h.state.HasLockDelay() {
 		s.withState(func(state *sessionState) { state.WaiveLockDelay(s.client.clock.now()) })
@@ -38,8 +41,17 @@ func (h *Held) beginRelease(later bool) *release {
 	if h.locker != nil {
 		h.locker.released(h)
 	}
-	h.release = &release{held: h, later: later, done: make(chan struct{})}
+	h.release = &release{held: h, lost: lost, later: later, done: make(chan struct{})}
 	return h.release
+}
+
+// withLoss adds a loss, which may be nil, to the result of a release. The error is not definite,
+// because the release has taken place all the same.
+func withLoss(err error, lost *LostError) error {
+	if lost == nil {
+		return err
+	}
+	return indefiniteError{errors.Join(lost, err)}
 }
 
 // start tells the cluster until it has answered or the session has ended, which frees the lock too.

@@ -20,9 +20,7 @@ func TestOnlyLateReleaseOfExpiredSessionIsSent(t *testing.T) {
 		cluster.answer("SESSION.RENEW", func([]string) []byte { return []byte("-BUSY later\r\n") })
 		<-session.Context().Done()
 		for want, held := range locks {
-			if err := held.Release(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			mustReleaseLost(t, held)
 			time.Sleep(session.TTL())
 			synctest.Wait()
 			if got := cluster.commands("LOCK.RELEASE"); got != want {

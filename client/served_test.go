@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"strconv"
 	"sync"
@@ -153,5 +154,13 @@ func closeClient(t *testing.T, c *client.Client) {
 	t.Helper()
 	if err := c.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+// releaseLost releases a lock that was lost, and panics unless the loss is its only error.
+func releaseLost(ctx context.Context, held *client.Held) {
+	err, lost := held.Release(ctx), context.Cause(held.Context())
+	if !errors.Is(err, client.ErrLost) || err.Error() != lost.Error() {
+		panic(fmt.Sprintf("the release returned %v, want %v", err, lost))
 	}
 }

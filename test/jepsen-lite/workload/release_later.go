@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/coordd/coordd/client"
@@ -28,7 +29,8 @@ func (a *Actor) confirmReleases() {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	a.pending = slices.DeleteFunc(a.pending, func(held *client.Held) bool {
-		finished := held.Release(ended) == nil
+		err := held.Release(ended)
+		finished := err == nil || errors.Is(err, client.ErrLost) && !errors.Is(err, context.Canceled)
 		if held.Session().Context().Err() != nil {
 			return true // the lock ends with its session
 		}

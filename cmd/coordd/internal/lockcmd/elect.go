@@ -212,7 +212,7 @@ func (r *electRequest) open(
 	for _, one := range held {
 		if one.Name() == r.name {
 			leadership = &client.Leadership{Held: one}
-		} else if err := one.Release(ctx); err != nil { // the file was used for another election before
+		} else if err := ignoreLoss(one.Release(ctx)); err != nil { // from an earlier election
 			return nil, nil, errors.Join(remote.ClusterFailure(err), lock.abandon())
 		}
 	}

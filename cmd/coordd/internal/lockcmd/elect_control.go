@@ -101,7 +101,7 @@ func (l *leading) Release(ctx context.Context) error {
 		if wish.candidate != "" {
 			handed = l.leadership.Transfer(ctx, wish.candidate)
 		} else {
-			handed = l.leadership.Resign(ctx)
+			handed = ignoreLoss(l.leadership.Resign(ctx))
 		}
 		wish.done <- handed
 	default:

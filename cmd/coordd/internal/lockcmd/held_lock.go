@@ -46,7 +46,15 @@ func (l *heldLock) Lost() context.Context { return l.held.Context() }
 
 // Release implements underlock.Lock.
 func (l *heldLock) Release(ctx context.Context) error {
-	return errors.Join(l.held.Release(ctx), l.session.Close(ctx), l.cluster.Close())
+	return errors.Join(ignoreLoss(l.held.Release(ctx)), l.session.Close(ctx), l.cluster.Close())
+}
+
+// ignoreLoss keeps the loss of a lock from being reported as a failed release.
+func ignoreLoss(err error) error {
+	if errors.Is(err, client.ErrLost) {
+		return nil
+	}
+	return err
 }
 
 // abandonTimeout bounds how long the session's end may be waited for when it holds nothing.
