@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/coordd/coordd/client/internal/conn"
 	"github.com/coordd/coordd/client/internal/throttle"
 )
 
@@ -17,7 +18,7 @@ var ErrOverloaded = errors.New("the cluster is overloaded")
 
 var errManyUnanswered = errors.New("the cluster is slow to answer earlier acquires")
 
-// admission holds back the acquires that exceed maxInFlight, their session's requestWindow, or the
+// admission holds back the acquires that exceed conn.MaxInFlight, their session's requestWindow, or the
 // window that a node's overload signal has started. A caller that gives up here costs the cluster
 // nothing. Sessions take turns.
 //
@@ -126,14 +127,14 @@ func (a *admission) abandon(
 		if p.numbers != nil {
 			p.request.done()
 		}
-		p.slot.free()
+		p.slot.Free()
 	default:
 	}
 	return limited
 }
 
 func (a *admission) hasRoomLocked(now time.Time) bool {
-	return !a.paused && a.unanswered < maxInFlight && a.window.Allows(a.unanswered, now)
+	return !a.paused && a.unanswered < conn.MaxInFlight && a.window.Allows(a.unanswered, now)
 }
 
 func (a *admission) useLocked(s *slot) {

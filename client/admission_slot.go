@@ -25,8 +25,8 @@ func (s *slot) take() slot {
 	return taken
 }
 
-// submitted records that the request has its place in a connection's queue.
-func (s *slot) submitted() {
+// Submitted records that the request has its place in a connection's queue.
+func (s *slot) Submitted() {
 	if s.of != nil {
 		s.sent = time.Now()
 		s.wakeNext()
@@ -45,8 +45,8 @@ func (s *slot) wakeNext() {
 	s.woken = nil
 }
 
-// free gives the slot back without a measurement. It may be called more than once.
-func (s *slot) free() {
+// Free gives the slot back without a measurement. It may be called more than once.
+func (s *slot) Free() {
 	if s.of == nil {
 		return
 	}
@@ -56,8 +56,8 @@ func (s *slot) free() {
 	s.freeLocked()
 }
 
-// answered measures the delay of the reply, and frees the slot.
-func (s *slot) answered() {
+// Answered measures the delay of the reply, and frees the slot.
+func (s *slot) Answered() {
 	if s.of == nil {
 		return
 	}

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/conn"
 )
 
 var (
@@ -201,7 +203,7 @@ func TestOwnAcquiresDoNotStarveKeepalivesOrReleases(t *testing.T) {
 
 func TestBatchFinishesBesideAnotherSession(t *testing.T) {
 	t.Parallel()
-	for _, callers := range []int{maxInFlight, maxInFlight + 1, 5000, 50_000} {
+	for _, callers := range []int{conn.MaxInFlight, conn.MaxInFlight + 1, 5000, 50_000} {
 		if testing.Short() && callers > 5000 {
 			continue // too many goroutines for the race detector
 		}
@@ -291,7 +293,7 @@ func TestLateKeepaliveStopsAcquiresUntilItIsAnswered(t *testing.T) {
 		c.setTiming(clusterTiming{sync: 3 * time.Second})
 		c.offer(200, 20*time.Millisecond, 0)
 		c.setTiming(clusterTiming{})
-		jobs := c.burst(maxInFlight+100, 0)
+		jobs := c.burst(conn.MaxInFlight+100, 0)
 		time.Sleep(time.Second)
 		before := len(c.requests)
 		time.Sleep(1900 * time.Millisecond)
@@ -365,19 +367,19 @@ func TestHeldBackCallerCostsNothing(t *testing.T) {
 func TestAcquiresAtHungNodeDoNotHoldBackOthers(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, cluster *fakeCluster, c *Client, session *Session) {
-		first := c.established()
+		first := c.conns.Current()
 		cluster.script(func(endpoint string, _ []string) requestOutcome {
-			if endpoint == first.endpoint {
+			if endpoint == first.Endpoint() {
 				return ignored
 			}
 			return answered
 		})
 		var stuck, next offeredJobs
-		for i := range maxInFlight {
+		for i := range conn.MaxInFlight {
 			stuck.start(session, fmt.Sprint("job", i), 0)
 		}
 		time.Sleep(time.Second)
-		c.leave(first) // as a late keepalive does
+		c.conns.Leave(first) // as a late keepalive does
 		next.start(session, "next", time.Second)
 		next.wantAll(t, 0)
 		stuck.wantAll(t, time.Minute)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/client/internal/conn"
 	"github.com/coordd/coordd/internal/dial"
 )
 
@@ -17,6 +18,7 @@ type balancer struct {
 	addresses int
 	misses    int64 // new connections that reach the silent node
 	accepts   bool  // it accepts those connections itself, as a proxy does
+	named     bool  // the addresses are those of one host name
 }
 
 // run opens a session whose node then goes silent. test also gets the number of new connections.
@@ -27,6 +29,13 @@ func (b balancer) run(t *testing.T, options SessionOptions, test func(*Session, 
 		redials.Store(-1)
 		c := dialFake(t, cluster, func(options *Options) {
 			options.Endpoints = []string{"a", "b", "c"}[:b.addresses]
+			if b.named {
+				lookup := func(context.Context, string) ([]string, error) {
+					return []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}[:b.addresses], nil
+				}
+				options.Endpoints = []string{"nodes.test:7379"}
+				options.resolver = &dial.Resolver{Lookup: lookup}
+			}
 			options.Dialer = func(ctx context.Context, _ string) (net.Conn, error) {
 				switch n := redials.Add(1); {
 				case n > b.misses:
@@ -55,10 +64,10 @@ func (b balancer) run(t *testing.T, options SessionOptions, test func(*Session, 
 
 func TestSessionOutlastsSilentNodeBehindBalancer(t *testing.T) {
 	var balancers []balancer
-	for addresses := 1; addresses < nodeListSize; addresses++ {
+	for addresses := 1; addresses < conn.NodeListSize; addresses++ {
 		for misses := range int64(8) {
 			balancers = append(balancers,
-				balancer{addresses, misses, false}, balancer{addresses, misses, true})
+				balancer{addresses, misses, false, false}, balancer{addresses, misses, true, false})
 		}
 	}
 	for options, reserve := range map[SessionOptions]time.Duration{
@@ -107,7 +116,7 @@ func TestReconnectIsSequentialWhileSessionHasTime(t *testing.T) {
 }
 
 func TestReconnectToListedNodesIsAlwaysSequential(t *testing.T) {
-	paused := balancer{addresses: nodeListSize, misses: 1000, accepts: true}
+	paused := balancer{addresses: conn.NodeListSize, misses: 1000, accepts: true}
 	paused.run(t, SessionOptions{}, func(session *Session, redials *atomic.Int64) {
 		<-session.Context().Done()
 		if got := redials.Load(); got > 4 { // one a second, from half of the TTL on
@@ -118,22 +127,13 @@ func TestReconnectToListedNodesIsAlwaysSequential(t *testing.T) {
 
 // Such a name is common in Kubernetes, where a headless service has an address for each node.
 func TestReconnectCountsAddressesOfName(t *testing.T) {
-	ips := []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}
-	for _, count := range []int{nodeListSize - 1, nodeListSize} {
-		paused := balancer{addresses: 1, misses: 1000, accepts: true}
+	for _, count := range []int{conn.NodeListSize - 1, conn.NodeListSize} {
+		paused := balancer{addresses: count, misses: 1000, accepts: true, named: true}
 		paused.run(t, SessionOptions{}, func(session *Session, redials *atomic.Int64) {
-			lookup := func(context.Context, string) ([]string, error) { return ips[:count], nil }
-			list := dial.NewList(&dial.Resolver{Lookup: lookup}, []string{"nodes.test:7379"})
-			for _, err := range list.Round(session.Context(), true) {
-				if err != nil {
-					t.Error(err)
-				}
-			}
 			synctest.Wait()
-			session.client.endpoints.targets = list // a client with a Dialer resolves no names
 			session.hurry <- struct{}{}
 			<-session.Context().Done()
-			if got := redials.Load(); (got > maxExtraDials) != (count < nodeListSize) {
+			if got := redials.Load(); (got > conn.MaxExtraDials) != (count < conn.NodeListSize) {
 				t.Errorf("%d addresses: %d dials while the session lived", count, got)
 			}
 		})
@@ -146,10 +146,10 @@ func TestOutageBehindBalancerCausesFewDials(t *testing.T) {
 		options := SessionOptions{RenewInterval: DefaultSessionTTL / 4}
 		b.run(t, options, func(_ *Session, redials *atomic.Int64) {
 			time.Sleep(DefaultSessionTTL)
-			if got := redials.Swap(0); got > maxExtraDials+6 {
+			if got := redials.Swap(0); got > conn.MaxExtraDials+6 {
 				t.Errorf("%d addresses: %d dials while the session lived", addresses, got)
 			}
-			time.Sleep(10 * followPause)
+			time.Sleep(10 * conn.ProbeInterval)
 			if got := redials.Load(); got > int64(10*addresses) {
 				t.Errorf("%d addresses: %d dials for 10 probes", addresses, got)
 			}

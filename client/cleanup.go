@@ -140,9 +140,7 @@ var errReleasesPending = errors.New("the cluster did not confirm all releases in
 func (c *Client) flushReleases() error {
 	c.mu.Lock()
 	c.closing = true
-	if c.shared != nil {
-		c.shared.flush()
-	}
 	c.mu.Unlock()
+	c.conns.Flush()
 	return c.await(&c.releasing, errReleasesPending)
 }

@@ -8,6 +8,8 @@ import (
 	"sort"
 	"sync"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/conn"
 )
 
 // cleanupQueue schedules the releases, cancels and acknowledgements that a client repeats in the
@@ -92,7 +94,7 @@ func (q *cleanupQueue) finish(err error, cancelled bool) {
 	switch {
 	case cancelled || q.window == 0:
 	case isAnswer(err):
-		q.window, q.failures = min(q.window+1, maxInFlight), 0
+		q.window, q.failures = min(q.window+1, conn.MaxInFlight), 0
 	default:
 		q.window, q.failures = 0, q.failures+1
 		time.AfterFunc(backOff(q.failures), func() {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,15 +65,23 @@ func TestDialWaitsForSlowNodes(t *testing.T) {
 			cluster := newFakeCluster()
 			ctx, cancel := context.WithTimeout(t.Context(), 14*time.Second)
 			defer cancel()
-			c, err := Dial(ctx, Options{Endpoints: endpoints, Dialer: cluster.dialByName})
+			var hung atomic.Bool
+			dialer := func(ctx context.Context, endpoint string) (net.Conn, error) {
+				if hung.Load() {
+					endpoint = "hung"
+				}
+				return cluster.dialByName(ctx, endpoint)
+			}
+			c, err := Dial(ctx, Options{Endpoints: endpoints, Dialer: dialer})
 			if err != nil {
 				t.Fatal(endpoints, err)
 			}
 			defer finish(t, cluster, c)
 			began := time.Now()
-			_, err = c.endpoints.open(t.Context(), dial.Target{Endpoint: "hung"}, false, c.pushed)
-			if took := time.Since(began); took != DefaultDialTimeout {
-				t.Errorf("a later handshake took %v: %v", took, err)
+			hung.Store(true)
+			_, err = c.conns.Open(t.Context(), c.pushed)
+			if took := time.Since(began); took != time.Duration(len(endpoints))*DefaultDialTimeout {
+				t.Errorf("%d later handshakes took %v: %v", len(endpoints), took, err)
 			}
 		})
 	}

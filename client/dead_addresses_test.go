@@ -44,7 +44,7 @@ func TestSessionOutlastsDeadAddresses(t *testing.T) {
 			if took := time.Since(began); took > limit {
 				t.Errorf("%d dead addresses took %v", dead, took)
 			}
-			if got := c.endpoints.list().Current(); got != "new" {
+			if got := c.conns.Address(); got != "new" {
 				t.Errorf("the next connection would begin with %s", got)
 			}
 			time.Sleep(2 * DefaultSessionTTL)

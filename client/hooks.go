@@ -159,10 +159,11 @@ func (c *Client) reportRefusal(event ReleaseEvent) {
 		"names", event.Names, "token", event.Token, "session", event.Session, "error", event.Err)
 }
 
-func (o *observer) reconnected(event ReconnectEvent) {
+func (o *observer) reconnected(from, to string, err error) {
 	if o == nil {
 		return
 	}
+	event := ReconnectEvent{From: from, To: to, Err: err}
 	if event.To == "" {
 		o.logger.Warn("no node could be reached", "left", event.From, "error", event.Err)
 	} else {
@@ -171,5 +172,15 @@ func (o *observer) reconnected(event ReconnectEvent) {
 	}
 	if o.hooks.Reconnected != nil {
 		o.hooks.Reconnected(event)
+	}
+}
+
+func (o *observer) clusterChanged(from, to string) {
+	if o == nil {
+		return
+	}
+	o.logger.Warn("the endpoints belong to a new cluster", "from", from, "to", to)
+	if o.hooks.ClusterChanged != nil {
+		o.hooks.ClusterChanged(from, to)
 	}
 }

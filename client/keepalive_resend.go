@@ -3,11 +3,14 @@ package client
 import (
 	"context"
 	"errors"
+	"time"
+
+	"github.com/coordd/coordd/client/internal/conn"
 )
 
 // resentKeepalive is a keepalive that was sent first on a new connection.
 type resentKeepalive struct {
-	on     *connection
+	on     *conn.Conn
 	result chan error // has room for the result
 }
 
@@ -15,7 +18,7 @@ type resentKeepalive struct {
 // The cluster runs keepalives before other commands, but replies come in the order of the requests.
 // Behind a single acquire or cancel, a keepalive would wait for the whole queue of an overloaded
 // cluster, at every node that the client tries.
-func (c *Client) resendKeepalives(to *connection) {
+func (c *Client) resendKeepalives(to *conn.Conn) {
 	for _, one := range c.living.all() {
 		s, ok := one.(*Session)
 		if !ok || !s.needsResend() {
@@ -55,7 +58,7 @@ func (s *Session) regularKeepalive() error {
 
 // keepaliveUnlessResent is the keepaliveSender of regular keepalives. A resent keepalive takes the
 // place of the next attempt, which would be late again and make the client change nodes.
-func (s *Session) keepaliveUnlessResent(to *connection) func(context.Context) error {
+func (s *Session) keepaliveUnlessResent(to *conn.Conn) func(context.Context) error {
 	resent := s.resent.Swap(nil)
 	if resent == nil {
 		return s.sendKeepalive(to)
@@ -73,4 +76,25 @@ func (s *Session) keepaliveUnlessResent(to *connection) func(context.Context) er
 	default:
 	}
 	return s.sendKeepalive(to)
+}
+
+// extraDialWindow is the remaining time of a session at which parallel handshakes start.
+const extraDialWindow = 1200 * time.Millisecond
+
+// scheduleExtraDials allows parallel handshakes once the session is about to be lost. It is called
+// for the first failed keepalive in a row. The returned function cancels the schedule.
+func (s *Session) scheduleExtraDials() (cancel func()) {
+	delay := s.Remaining() - extraDialWindow
+	if s.timing.RenewInterval != 0 {
+		delay = 0 // a program that sets RenewInterval stops its work at an unknown, earlier time
+	}
+	timer := time.AfterFunc(delay, func() {
+		if s.ctx.Err() == nil {
+			s.client.conns.AllowExtraDials()
+		}
+	})
+	return func() {
+		timer.Stop()
+		s.client.conns.CancelExtraDials()
+	}
 }

@@ -45,7 +45,7 @@ func TestReconnectResendsOnlyUnansweredKeepalives(t *testing.T) {
 			c.setTiming(clusterTiming{link: link})
 			time.Sleep(time.Duration(at) * time.Second)
 			one := c.clients[0]
-			one.leave(one.established())
+			one.conns.Leave(one.conns.Current())
 			c.burst(1, 0)
 			time.Sleep(6500*time.Millisecond - c.elapsed())
 			if sent := c.keepalives.Load(); sent != want {
@@ -92,7 +92,7 @@ func TestReconnectDoesNotRenewALostSession(t *testing.T) {
 		time.Sleep(3400 * time.Millisecond) // the first keepalive is unanswered
 		cluster.script(nil)
 		suspended.Store(int64(time.Minute))
-		c.leave(c.established())
+		c.conns.Leave(c.conns.Current())
 		if _, err := c.Do(t.Context(), "PING"); err != nil {
 			t.Fatal(err)
 		}

@@ -126,7 +126,7 @@ func (c *Client) newLease(request *leaseRequest, answer wire.Value) (*Lease, err
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
 	l := &Lease{client: c, request: request, name: name, token: granted.token, id: granted.waiter}
-	l.cluster = c.endpoints.pin.id()
+	l.cluster = c.conns.ClusterID()
 	l.ctx, l.end = context.WithCancelCause(c.ctx)
 	return l, nil
 }
@@ -258,8 +258,8 @@ func (l *Lease) Release(ctx context.Context) error {
 
 // free asks the cluster to end the lease.
 func (l *Lease) free(ctx context.Context) error {
-	cluster := l.client.clusterContext()
-	if !l.client.endpoints.pin.is(l.cluster) {
+	cluster := l.client.conns.ClusterContext()
+	if !l.client.conns.IsCluster(l.cluster) {
 		return nil // in the new cluster, the ID may belong to another hold
 	}
 	err := l.client.requestAtShutdown(ctx, "LOCK.RELEASE", l.name, l.id)

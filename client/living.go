@@ -95,3 +95,18 @@ func (l *living) rest() bool {
 	l.watching = false
 	return true
 }
+
+// leaveCluster ends the sessions and leases of a cluster that was replaced, because the new one may
+// grant the same locks.
+func (c *Client) leaveCluster() {
+	const why = "the client has moved to another cluster"
+	for _, one := range c.living.all() {
+		switch one := one.(type) {
+		case *Session:
+			one.end(&LostError{Session: one.id, Reason: LossSessionEnded, Why: why})
+		case *Lease:
+			one.end(&LostError{Name: one.name, Token: one.token, Reason: "not_held", Why: why})
+			one.checkDeadlines()
+		}
+	}
+}

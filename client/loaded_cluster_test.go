@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/client/internal/conn"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -99,7 +100,7 @@ func (c *loadedCluster) setTiming(timing clusterTiming) {
 func (c *loadedCluster) dial(context.Context, string) (net.Conn, error) {
 	c.dials.Add(1)
 	ours, theirs := net.Pipe()
-	replies := make(chan loadedReply, 2*maxInFlight)
+	replies := make(chan loadedReply, 2*conn.MaxInFlight)
 	c.running.Go(func() { c.read(ours, replies) })
 	c.running.Go(func() {
 		for {

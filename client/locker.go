@@ -67,7 +67,7 @@ func NewLocker(options Options, session SessionOptions) (*Locker, error) {
 	c.work(l.maintain)
 	c.work(func() {
 		_ = l.Ready(c.ctx) // waits for the first handshake, which names the leader
-		c.superviseConnection()
+		c.conns.Supervise()
 	})
 	return l, nil
 }
@@ -229,7 +229,7 @@ func (l *Locker) shutDown() {
 	for len(l.unreleased()) > 0 {
 		<-l.wake
 	}
-	if l.client.established() != nil {
+	if l.client.conns.Current() != nil {
 		_ = l.closeLostSessions() // otherwise they expire
 	}
 	if s := l.liveSession(); s != nil {

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/coordd/coordd/internal/syncutil"
 )
 
 // acquirer takes the locks of a handle such as Mutex. It is a *Session or a *Locker.
@@ -140,7 +142,7 @@ func (l *Locker) released(held *Held) {
 	locks, ended := l.sessions[held.Session()], held.Session().err()
 	delete(locks, held)
 	if len(locks) == 0 && (ended != nil || l.ctx.Err() != nil) {
-		notify(l.wake)
+		syncutil.Signal(l.wake)
 	}
 }
 

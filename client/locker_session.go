@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client/internal/lifecycle"
+	"github.com/coordd/coordd/internal/syncutil"
 )
 
 // lockerAttempts describes a Locker's attempts to get a connection and a session.
@@ -51,12 +52,12 @@ func (l *Locker) maintain() {
 // establish makes one attempt to connect, to close lost sessions, and to have a live one.
 func (l *Locker) establish() (*Session, error) {
 	c := l.client
-	if _, err := c.connection(l.ctx); err != nil {
+	if _, err := c.conns.Shared(l.ctx); err != nil {
 		if isFinalRefusal(err) {
 			return nil, err
 		}
 		if l.slowStart && isSlow(err) {
-			c.endpoints.allowSlowerStart()
+			c.conns.AllowSlowerStart()
 		}
 		return nil, &UnreachableError{Attempts: 1, Cause: err}
 	}
@@ -145,7 +146,7 @@ func (l *Locker) session(ctx context.Context, limit giveUp) (*Session, error) {
 		}
 		succeeded := now.finished > first.finished && now.err == nil
 		s := l.liveSession()
-		if s != nil && (succeeded || l.client.established() != nil) {
+		if s != nil && (succeeded || l.client.conns.Current() != nil) {
 			return s, nil
 		}
 		// An attempt that began before the call may have missed the cluster's return.
@@ -153,7 +154,7 @@ func (l *Locker) session(ctx context.Context, limit giveUp) (*Session, error) {
 		exhausted := limit == untilMaxAttempts && now.failures >= l.client.options.MaxAttempts
 		switch {
 		case now.err == nil:
-			notify(l.wake)
+			syncutil.Signal(l.wake)
 		case limit == untilFirstFailure, fresh && (exhausted || !isTemporary(now.err)):
 			return nil, now.failure(nil)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/coordd/coordd/client/internal/conn"
 	"github.com/coordd/coordd/client/internal/lifecycle"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -30,7 +31,7 @@ func (s *Session) refreshReading(ctx context.Context, a *acquisition, grant wire
 	if s.client.work(func() {
 		defer cancel()
 		// If this fails, the old reading remains safe.
-		_ = s.exchange(new(atomic.Pointer[connection]), s.sendKeepalive)
+		_ = s.exchange(new(atomic.Pointer[conn.Conn]), s.sendKeepalive)
 	}) {
 		<-ctx.Done()
 	}

@@ -8,12 +8,13 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/coordd/coordd/client/internal/conn"
 	"github.com/coordd/coordd/client/internal/lifecycle"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // release is the release of one Held. Its first attempt needs no goroutine, because the connection
-// calls attempted. Anything that must wait, such as a retry, continues in the background.
+// calls Finished. Anything that must wait, such as a retry, continues in the background.
 type release struct {
 	held    *Held
 	lost    *LostError // how the lock was lost before the release began, or nil
@@ -22,8 +23,8 @@ type release struct {
 	hasSlot bool       // it has an element in the releaseSlots of its session
 	ended   bool       // it is no longer pending; guarded by the mutex of the session's owners
 	request numbered
-	first   call
-	sentOn  atomic.Pointer[connection] // where first was submitted; nil until then
+	first   conn.Call
+	sentOn  atomic.Pointer[conn.Conn] // where first was submitted; nil until then
 
 	abandoned sync.Once // a caller has stopped waiting for it
 
@@ -91,31 +92,31 @@ func (r *release) send() {
 	one := r.held.hold
 	s := one.session
 	r.request = s.numbers.begin()
-	r.first = call{
-		request: one.encodeRelease(r.request), timeout: s.client.options.AttemptTimeout,
-		delayed: r.later && !r.held.named, repeatable: true, harmlessLate: true, release: r,
+	r.first = conn.Call{
+		Request: one.encodeRelease(r.request), Timeout: s.client.options.AttemptTimeout,
+		Delayed: r.later && !r.held.named, Repeatable: true, HarmlessLate: true, Finisher: r,
 	}
-	if established := s.client.established(); established != nil && established.submit(&r.first) {
+	if established := s.client.conns.Current(); established != nil && established.Submit(&r.first) {
 		r.sentOn.Store(established)
 		return
 	}
 	r.inBackground(func() { r.finish(s.free(one, r.request)) })
 }
 
-// attempted is called when the first attempt has finished. It must not block, because the caller
+// Finished is called when the first attempt has finished. It must not block, because the caller
 // may be the connection's reader.
-func (r *release) attempted() {
+func (r *release) Finished() {
 	one, first := r.held.hold, &r.first
 	s := one.session
-	refusal := serverError(first.answer)
-	if first.err == nil && isAnswer(refusal) {
+	refusal := serverError(first.Answer)
+	if first.Err == nil && isAnswer(refusal) {
 		r.request.done()
-		r.finish(s.released(one, first.answer, refusal))
+		r.finish(s.released(one, first.Answer, refusal))
 		return
 	}
-	if (first.err != nil && s.ctx.Err() == nil) || cannotServe(first.answer) ||
-		isLoggedOut(first.answer) {
-		s.client.leave(first.on)
+	if (first.Err != nil && s.ctx.Err() == nil) || cannotServe(first.Answer) ||
+		isLoggedOut(first.Answer) {
+		s.client.conns.Leave(first.On)
 	}
 	r.inBackground(func() { r.finish(s.free(one, r.request)) })
 }
@@ -124,13 +125,13 @@ func (r *release) attempted() {
 // left of it. Every attempt has the request's number, so at most one has an effect.
 func (s *Session) free(one *hold, request numbered) (over bool, err error) {
 	defer request.done()
-	var last reply
+	var last conn.Reply
 	err = s.client.cleanups.run(s.ctx, cleanup{rank: request.number}, func() (err error) {
 		attempt := call{request: one.encodeRelease(request.refreshed())}
 		last, _, err = s.client.send(s.ctx, oneAttempt.harmlessIfLate(), attempt)
 		return err
 	})
-	return s.released(one, last.answer, err)
+	return s.released(one, last.Answer, err)
 }
 
 func (h *hold) encodeRelease(request numbered) []byte {
@@ -197,7 +198,7 @@ func (r *release) wait(ctx context.Context) error {
 			return r.failure
 		case <-sessionEnded: // the lock goes with its session, so a silent node is not waited for
 			if on := r.sentOn.Load(); on != nil {
-				on.finish(&r.first, reply{}, context.Cause(session))
+				on.Abandon(&r.first, context.Cause(session))
 			}
 		case <-ctx.Done():
 			r.abandoned.Do(r.continueInBackground)

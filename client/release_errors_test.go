@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/client/internal/conn"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 )
@@ -87,7 +88,7 @@ func TestFailingCleanupsDoNotBlockOthers(t *testing.T) {
 	for _, failingRank := range []uint64{0, 500, lastRank} {
 		t.Run(fmt.Sprint(failingRank), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				queue := cleanupQueue{window: maxInFlight}
+				queue := cleanupQueue{window: conn.MaxInFlight}
 				start := func(rank uint64, attempt func() error) {
 					go func() { _ = queue.run(t.Context(), cleanup{rank: rank}, attempt) }()
 				}

@@ -89,7 +89,7 @@ func (r *release) removePending() {
 // flush writes the release now, if it still waits for another request.
 func (r *release) flush() {
 	if on := r.sentOn.Load(); on != nil && r.later {
-		on.flush()
+		on.Flush()
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/client/internal/conn"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -49,7 +50,7 @@ func TestReleaseLaterIsSentWithTheNextRequestOrAfterTheDelay(t *testing.T) {
 		want(1, "after the next request")
 		second.ReleaseLater()
 		second.ReleaseLater()
-		time.Sleep(maxWriteDelay)
+		time.Sleep(conn.MaxWriteDelay)
 		want(2, "after the delay")
 		mustRelease(t, second)
 		want(2, "after Release of the same handle")

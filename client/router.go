@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/coordd/coordd/internal/syncutil"
 	"github.com/coordd/coordd/ring"
 )
 
@@ -106,7 +107,7 @@ func (r *Router) change() <-chan struct{} {
 }
 
 // nudge asks for the table now, in case that news is late.
-func (r *Router) nudge() { notify(r.nudged) }
+func (r *Router) nudge() { syncutil.Signal(r.nudged) }
 
 // Await waits until the table is of a version or a later one, as a worker's refusal tells it.
 func (r *Router) Await(ctx context.Context, version int64) error {

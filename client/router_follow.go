@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/coordd/coordd/client/internal/conn"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -28,10 +29,7 @@ func (r *Router) run() {
 	}
 }
 
-var (
-	errGap          = errors.New("a change of the table does not continue it")
-	errOtherCluster = errors.New("the node belongs to another cluster")
-)
+var errGap = errors.New("a change of the table does not continue it")
 
 // isFinal reports whether no other connection would do better. A worker outlasts a missing
 // permission, so its router must too.
@@ -55,7 +53,7 @@ func (r *Router) follow(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	established, err := c.endpoints.connect(ctx, func(_ *connection, push wire.Value) error {
+	established, err := c.conns.Open(ctx, func(_ *conn.Conn, push wire.Value) error {
 		if len(push.Elements) == 3 && string(push.Elements[0].Text) == "pool" && string(push.Elements[1].Text) == r.pool.name {
 			hand(push.Elements[2])
 		}
@@ -66,31 +64,30 @@ func (r *Router) follow(ctx context.Context) error {
 	}
 	defer func() {
 		cancel()
-		established.close(errRetired)
-		established.serving.Wait()
+		established.Close()
 	}()
 	failed := make(chan error, 2)
-	established.serving.Go(func() { failed <- r.subscribe(ctx, established, hand) })
-	c.monitor(ctx, established, func() { _, _, _ = established.do(ctx, pingRequest) })
+	established.Go(func() { failed <- r.subscribe(ctx, established, hand) })
+	c.conns.Monitor(ctx, established, func() { _, _, _ = established.Do(ctx, pingRequest) })
 	for {
 		select {
 		case table := <-tables:
 			err = r.take(table)
 		case err = <-failed:
-		case <-established.broken:
-			err = established.failure()
+		case <-established.Broken():
+			err = established.Failure()
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		}
 		if err != nil {
-			c.endpoints.pass(established.endpoint)
+			c.conns.Skip(established)
 			return err
 		}
 	}
 }
 
 // subscribe checks whose node it is, asks for the table, and then again whenever somebody wants it at once.
-func (r *Router) subscribe(ctx context.Context, to *connection, hand func(wire.Value)) error {
+func (r *Router) subscribe(ctx context.Context, to *conn.Conn, hand func(wire.Value)) error {
 	if err := r.recognise(ctx, to); err != nil {
 		return err
 	}
@@ -117,25 +114,25 @@ func (r *Router) subscribe(ctx context.Context, to *connection, hand func(wire.V
 }
 
 // request asks for a table, which is handed on before anything that comes behind it.
-func (r *Router) request(ctx context.Context, to *connection, words []string, hand func(wire.Value)) error {
+func (r *Router) request(ctx context.Context, to *conn.Conn, words []string, hand func(wire.Value)) error {
 	limited, cancel := context.WithTimeout(ctx, r.pool.client.options.AttemptTimeout)
 	defer cancel()
-	table := &call{request: wire.AppendRequest(nil, words...), arrived: func(answer wire.Value) {
+	table := &conn.Call{Request: wire.AppendRequest(nil, words...), Arrived: func(answer wire.Value) {
 		if answer.Type != wire.Error {
 			hand(answer)
 		}
 	}}
-	if to.carry(limited, nil, table); table.err != nil {
-		return table.err
+	if to.Carry(limited, table); table.Err != nil {
+		return table.Err
 	}
-	return serverError(table.answer)
+	return serverError(table.Answer)
 }
 
 // recognise refuses a node of another cluster: there a pool may have the same name and even the same incarnation.
-func (r *Router) recognise(ctx context.Context, to *connection) error {
+func (r *Router) recognise(ctx context.Context, to *conn.Conn) error {
 	limited, cancel := context.WithTimeout(ctx, r.pool.client.options.AttemptTimeout)
 	defer cancel()
-	answer, _, err := to.do(limited, wire.AppendRequest(nil, "COORDD.STATUS"))
+	answer, _, err := to.Do(limited, wire.AppendRequest(nil, "COORDD.STATUS"))
 	if err == nil {
 		err = serverError(answer)
 	}
@@ -146,7 +143,7 @@ func (r *Router) recognise(ctx context.Context, to *connection) error {
 		ClusterID string `json:"cluster_id"`
 	}
 	if err := json.Unmarshal(answer.Text, &status); err != nil {
-		return fmt.Errorf("%s answered COORDD.STATUS with something else than JSON: %w", to.endpoint, err)
+		return fmt.Errorf("%s answered COORDD.STATUS with something else than JSON: %w", to.Endpoint(), err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -154,11 +151,11 @@ func (r *Router) recognise(ctx context.Context, to *connection) error {
 		r.cluster = status.ClusterID
 	}
 	if r.cluster != status.ClusterID {
-		if status.ClusterID != "" && status.ClusterID == r.pool.client.endpoints.pin.id() {
+		if status.ClusterID != "" && status.ClusterID == r.pool.client.conns.ClusterID() {
 			return fmt.Errorf("cluster %s has replaced cluster %s: %w",
 				status.ClusterID, r.cluster, r.gone(""))
 		}
-		return fmt.Errorf("%s: %w: its id is %s, the pool's is %s", to.endpoint, errOtherCluster, status.ClusterID, r.cluster)
+		return fmt.Errorf("%s: %w: its id is %s, the pool's is %s", to.Endpoint(), conn.ErrOtherCluster, status.ClusterID, r.cluster)
 	}
 	return nil
 }
@@ -207,3 +204,5 @@ func (r *Router) take(told wire.Value) error {
 	}
 	return nil
 }
+
+var pingRequest = wire.AppendRequest(nil, "PING")

@@ -66,26 +66,42 @@ func TestCallOutlastsSilentNetwork(t *testing.T) {
 	})
 }
 
+// connectedOnce returns a client that has had a connection, because a Dialer's first attempts do
+// not overlap. Its later connections use dialUnlessDead.
+func (f *fakeCluster) connectedOnce(t *testing.T, endpoints []string) *Client {
+	t.Helper()
+	dial := f.dial
+	c, err := newClient(Options{
+		Endpoints: endpoints,
+		Dialer: func(ctx context.Context, endpoint string) (net.Conn, error) {
+			return dial(ctx, endpoint)
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	opened, err := c.conns.Open(t.Context(), c.pushed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	opened.Close()
+	dial = f.dialUnlessDead
+	return c
+}
+
 // Leases and watches connect under their callers' contexts.
 func TestShortDeadlinesPassSilentAddresses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newFakeCluster()
-		c, err := newClient(Options{
-			Endpoints: []string{"unreachable", "hung", "c"}, Dialer: cluster.dialByName,
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := cluster.connectedOnce(t, []string{"unreachable", "hung", "c"})
 		defer finish(t, cluster, c)
-		c.endpoints.connected.Store(true) // a Dialer's first attempts do not overlap
 		for range 3 {
 			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
-			opened, err := c.endpoints.connect(ctx, c.pushed)
+			opened, err := c.conns.Open(ctx, c.pushed)
 			cancel()
 			if err == nil {
-				opened.close(errRetired)
-				opened.serving.Wait()
+				opened.Close()
 				return
 			}
 		}
@@ -99,18 +115,14 @@ func TestShortDeadlinesReachLastAddress(t *testing.T) {
 	for _, endpoints := range [][]string{{"dead1", "200ms"}, {"dead1", "dead2", "200ms"}} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := newFakeCluster()
-			c, err := newClient(Options{Endpoints: endpoints, Dialer: cluster.dialUnlessDead})
-			if err != nil {
-				t.Fatal(err)
-			}
+			c := cluster.connectedOnce(t, endpoints)
 			defer finish(t, cluster, c)
-			c.endpoints.connected.Store(true) // a Dialer's first attempts do not overlap
 			for range endpoints {
 				ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
-				opened, err := c.endpoints.connect(ctx, c.pushed)
+				opened, err := c.conns.Open(ctx, c.pushed)
 				cancel()
 				if err == nil {
-					opened.closeAndWait()
+					opened.Close()
 					return
 				}
 			}

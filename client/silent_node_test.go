@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/client/internal/conn"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -210,7 +211,7 @@ func TestWhichReportsMoveClient(t *testing.T) {
 				took := timeLock(t, session, "job")
 				time.Sleep(5 * time.Second)
 				dials, open, _ := n.counts()
-				at := c.established().endpoint
+				at := c.conns.Current().Endpoint()
 				if (took < time.Second) != test.moves || (at != "a") != test.moves ||
 					dials-1 > test.dials || open != 1 {
 					t.Errorf("%s: at %s after %v, with %d dials, and %d connections open",
@@ -310,7 +311,7 @@ func TestHealthyClientAsksNoOtherNode(t *testing.T) {
 			session := openSession(t, c, DefaultSessionTTL)
 			began := time.Now()
 			for range 100 {
-				n.hold(minSilence-time.Millisecond, "a")
+				n.hold(conn.MinSilence-time.Millisecond, "a")
 				timeLock(t, session, "job")
 				time.Sleep(time.Millisecond)
 			}
@@ -322,7 +323,7 @@ func TestHealthyClientAsksNoOtherNode(t *testing.T) {
 			if _, err := openSession(t, c, DefaultSessionTTL).Lock(ctx, "busy"); err == nil {
 				t.Error("the second session did not wait")
 			}
-			probes := int(time.Since(began) / followPause)
+			probes := int(time.Since(began) / conn.ProbeInterval)
 			if dials, _, questions := n.counts(); dials != 1 || questions > probes+1 {
 				t.Errorf("%d dials, and %d INFO for %d probes", dials, questions, probes)
 			}
@@ -340,12 +341,12 @@ func TestSlowNodeCausesFewQuestions(t *testing.T) {
 				n.hold(1200*time.Millisecond, "a")
 				timeLock(t, session, "job")
 			}
-			if dials, _, _ := n.counts(); dials > 10 || c.established().endpoint != "a" {
+			if dials, _, _ := n.counts(); dials > 10 || c.conns.Current().Endpoint() != "a" {
 				t.Errorf("100 slow requests caused these connections: %v", n.connections())
 			}
-			time.Sleep(backOffMemory)
+			time.Sleep(conn.BackOffMemory)
 			n.replaceLeader(0)
-			if took := timeLock(t, session, "job"); took > minSilence+silenceJitter {
+			if took := timeLock(t, session, "job"); took > conn.MinSilence+conn.SilenceJitter {
 				t.Errorf("the back-off has not ended: a move took %v", took)
 			}
 		})
@@ -431,25 +432,6 @@ func TestManyClientsSpreadTheirQuestions(t *testing.T) {
 	}
 }
 
-// The first clients that reach a new leader find few connections there, but the others follow.
-func TestFleetIsRememberedAtANewLeader(t *testing.T) {
-	t.Parallel()
-	watcher := &silenceWatcher{client: new(Client)}
-	crowded, empty := nodeInfo{id: "a", connections: 4500}, nodeInfo{id: "b", connections: 10}
-	alone := watcher.limit(empty, 1)
-	watcher.record(new(connection), crowded)
-	watcher.record(new(connection), empty)
-	if got, full := watcher.limit(empty, 1), watcher.limit(crowded, 1); got < full/2 {
-		t.Errorf("the limit has fallen from %v to %v after one probe", full, got)
-	}
-	for range 30 {
-		watcher.record(new(connection), empty)
-	}
-	if got := watcher.limit(empty, 1); got != alone {
-		t.Errorf("the limit stays at %v, want %v", got, alone)
-	}
-}
-
 func TestQuestionPassesUselessAddresses(t *testing.T) {
 	t.Parallel()
 	for second, limit := range map[string]time.Duration{
@@ -501,18 +483,18 @@ func TestSubscriptionLeavesReplacedLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNodes()
 		n.run(t, nil, func(c *Client) {
-			subscription, err := c.endpoints.connect(t.Context(), c.pushed)
+			subscription, err := c.conns.Open(t.Context(), c.pushed)
 			if err != nil {
 				t.Fatal(err)
 			}
 			ctx, cancel := context.WithCancel(t.Context())
-			defer subscription.closeAndWait()
+			defer subscription.Close()
 			defer cancel()
-			c.monitor(ctx, subscription, func() { _, _, _ = subscription.do(ctx, pingRequest) })
+			c.conns.Monitor(ctx, subscription, func() { _, _, _ = subscription.Do(ctx, pingRequest) })
 			n.replaceLeader(0)
-			time.Sleep(heartbeatInterval + minSilence + silenceJitter)
+			time.Sleep(conn.HeartbeatInterval + conn.MinSilence + conn.SilenceJitter)
 			synctest.Wait()
-			if !subscription.isBroken() || c.endpoints.list().Current() != "b" {
+			if subscription.Alive() || c.conns.Address() != "b" {
 				t.Errorf("the subscription has not moved; connections: %v", n.connections())
 			}
 		})

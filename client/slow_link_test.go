@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coordd/coordd/client/internal/conn"
 )
 
 // delayReplies returns a connection that receives everything from node after a delay.
@@ -69,7 +71,7 @@ func TestSlowSubscriptionsCauseFewQuestions(t *testing.T) {
 					defer cancel()
 					var subscribers sync.WaitGroup
 					for range subscriptions {
-						time.Sleep((heartbeatInterval + roundTrip) / time.Duration(subscriptions))
+						time.Sleep((conn.HeartbeatInterval + roundTrip) / time.Duration(subscriptions))
 						subscribers.Go(func() { keepSubscription(ctx, t, c) })
 					}
 					subscribers.Wait()
@@ -87,16 +89,16 @@ func TestSlowSubscriptionsCauseFewQuestions(t *testing.T) {
 
 func keepSubscription(ctx context.Context, t *testing.T, c *Client) {
 	t.Helper()
-	subscription, err := c.endpoints.connect(ctx, c.pushed)
+	subscription, err := c.conns.Open(ctx, c.pushed)
 	if err != nil {
 		t.Error(err)
 		return
 	}
-	defer subscription.closeAndWait()
-	c.monitor(ctx, subscription, func() { _, _, _ = subscription.do(ctx, pingRequest) })
+	defer subscription.Close()
+	c.conns.Monitor(ctx, subscription, func() { _, _, _ = subscription.Do(ctx, pingRequest) })
 	select {
 	case <-ctx.Done():
-	case <-subscription.broken:
-		t.Errorf("the subscription has moved: %v", subscription.failure())
+	case <-subscription.Broken():
+		t.Errorf("the subscription has moved: %v", subscription.Failure())
 	}
 }

@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"strings"
+
+	"github.com/coordd/coordd/client/internal/conn"
 )
 
 // requestWindow is how far the number of an acquire may be above the low-water mark. The cluster
@@ -42,7 +44,7 @@ func (n *numbers) isFull() bool {
 // with long names or a burst of releases, it repeats the request with the current low-water mark.
 func (s *Session) sendNumbered(
 	ctx context.Context, how patience, request numbered, encode func(numbered) call,
-) (last reply, unsure bool, err error) {
+) (last conn.Reply, unsure bool, err error) {
 	for attempt := 1; ; attempt++ {
 		var unanswered bool
 		last, unanswered, err = s.client.send(ctx, how.harmlessIfLate(), encode(request))
@@ -54,7 +56,7 @@ func (s *Session) sendNumbered(
 			return last, unsure, err
 		}
 		if cause := how.in(s).pause(ctx, attempt); cause != nil {
-			return reply{}, unsure, &UnreachableError{Attempts: attempt, Sent: unsure, Cause: cause}
+			return conn.Reply{}, unsure, &UnreachableError{Attempts: attempt, Sent: unsure, Cause: cause}
 		}
 		request = request.refreshed()
 	}

@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"time"
+
+	"github.com/coordd/coordd/internal/syncutil"
 )
 
 // maxLoad is the largest load per minute that the cluster accepts for a partition.
@@ -31,7 +33,7 @@ func (w *Worker) setReportInterval(interval time.Duration) {
 		return
 	}
 	w.reportInterval = interval
-	notify(w.reportChanged)
+	syncutil.Signal(w.reportChanged)
 }
 
 // reportLoads sends a report in every interval, until ctx ends. It has its own goroutine so that a

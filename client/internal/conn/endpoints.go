@@ -1,4 +1,4 @@
-package client
+package conn
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 
 	"github.com/coordd/coordd/internal/dial"
@@ -19,36 +18,24 @@ import (
 // endpoints opens connections. It knows each address of an endpoint as a target of its own, and
 // identifies a target by its name.
 type endpoints struct {
-	options Options
-	pin     clusterPin
+	config *Config
+	pin    clusterPin
 
-	once      sync.Once
 	targets   *dial.List
 	connected atomic.Bool // a connection has been established
 
-	slowTimeout atomic.Int64 // see allowSlowerStart; in nanoseconds
-}
-
-func (e *endpoints) list() *dial.List {
-	e.once.Do(func() {
-		resolver := cmp.Or(e.options.resolver, dial.Default)
-		if e.options.Dialer != nil {
-			resolver = nil // the endpoints need not be host names
-		}
-		e.targets = dial.NewList(resolver, e.options.Endpoints)
-	})
-	return e.targets
+	slowTimeout atomic.Int64 // see AllowSlowerStart; in nanoseconds
 }
 
 // pass goes on to the next target, if from is the current target.
-func (e *endpoints) pass(from string) { e.list().Pass(from) }
+func (e *endpoints) pass(from string) { e.targets.Pass(from) }
 
 // connect tries each endpoint once, beginning with the one whose turn it is, and skips nodes of
 // other clusters. Only if every endpoint answers for another cluster does the client move there: an
 // endpoint that is silent may still belong to the client's own.
 func (e *endpoints) connect(
-	ctx context.Context, pushed func(*connection, wire.Value) error,
-) (*connection, error) {
+	ctx context.Context, pushed PushHandler,
+) (*Conn, error) {
 	established, foreign, err := e.tryEach(ctx, false, pushed)
 	if foreign {
 		established, _, err = e.tryEach(ctx, true, pushed)
@@ -58,15 +45,15 @@ func (e *endpoints) connect(
 
 // connectNext advances to the next target and tries only that one.
 func (e *endpoints) connectNext(
-	ctx context.Context, pushed func(*connection, wire.Value) error,
-) (*connection, error) {
-	return e.open(ctx, e.list().Next(), false, pushed)
+	ctx context.Context, pushed PushHandler,
+) (*Conn, error) {
+	return e.open(ctx, e.targets.Next(), false, pushed)
 }
 
 // tryEach is one round of connect. foreign reports that all targets belong to another cluster.
 func (e *endpoints) tryEach(
-	ctx context.Context, unrelated bool, pushed func(*connection, wire.Value) error,
-) (established *connection, foreign bool, err error) {
+	ctx context.Context, unrelated bool, pushed PushHandler,
+) (established *Conn, foreign bool, err error) {
 	var failures []error
 	foreign = true
 	round := func(ctx context.Context) iter.Seq[dial.Attempt] { return e.attempts(ctx) }
@@ -81,8 +68,8 @@ func (e *endpoints) tryEach(
 			e.connected.Store(true)
 			return established, false, nil
 		}
-		foreign = foreign && errors.Is(err, errOtherCluster)
-		if isTemporaryRefusal(err) {
+		foreign = foreign && errors.Is(err, ErrOtherCluster)
+		if e.config.Refusals.IsTemporary(err) {
 			// The first refusal classifies the round, and this node may accept the client later.
 			failures = slices.Insert(failures, 0, err)
 		} else {
@@ -107,7 +94,7 @@ func (e *endpoints) tryEach(
 func (e *endpoints) attempts(ctx context.Context, except ...string) iter.Seq[dial.Attempt] {
 	round := func(ctx context.Context) iter.Seq2[dial.Target, error] {
 		return func(yield func(dial.Target, error) bool) {
-			for target, err := range e.list().Round(ctx, !e.connected.Load()) {
+			for target, err := range e.targets.Round(ctx, !e.connected.Load()) {
 				if !slices.Contains(except, target.Name) && !yield(target, err) {
 					return
 				}
@@ -116,7 +103,7 @@ func (e *endpoints) attempts(ctx context.Context, except ...string) iter.Seq[dia
 	}
 	// A Dialer may hold a mutex, behind which overlapping attempts lose their time. Reconnects are
 	// repeated until each address has come first, but Dial fails after one round.
-	if e.options.Dialer != nil && !e.connected.Load() {
+	if e.config.Dialer != nil && !e.connected.Load() {
 		return dial.OneByOne(ctx, round, e.dialTimeout(), e.dial)
 	}
 	return dial.Attempts(ctx, round, e.dialTimeout(), e.dial)
@@ -125,8 +112,8 @@ func (e *endpoints) attempts(ctx context.Context, except ...string) iter.Seq[dia
 // open connects to one target.
 func (e *endpoints) open(
 	ctx context.Context, target dial.Target, unrelated bool,
-	pushed func(*connection, wire.Value) error,
-) (*connection, error) {
+	pushed PushHandler,
+) (*Conn, error) {
 	attempt := dial.Attempt{Target: target, Left: e.dialTimeout()}
 	ctx, cancel := context.WithTimeout(ctx, attempt.Left)
 	defer cancel()
@@ -142,19 +129,19 @@ func (e *endpoints) admits(unrelated bool) func(clusterIdentity) error {
 // handshake secures and greets the connection of an attempt, or returns the attempt's error.
 func (e *endpoints) handshake(
 	ctx context.Context, attempt dial.Attempt, admit func(clusterIdentity) error,
-	pushed func(*connection, wire.Value) error,
-) (*connection, error) {
+	pushed PushHandler,
+) (*Conn, error) {
 	target, endpoint := attempt.Target, attempt.Name
 	if attempt.Err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", endpoint, attempt.Err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, attempt.Left)
 	defer cancel()
-	socket, err := target.Secure(ctx, attempt.Conn, e.options.TLS)
+	socket, err := target.Secure(ctx, attempt.Conn, e.config.TLS)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", endpoint, markTimeout(err))
 	}
-	opened := openConnection(endpoint, socket, pushed)
+	opened := openConnection(endpoint, socket, pushed, e.config.Refusals.CannotServe)
 	opened.target = target
 	if err := e.greet(ctx, opened, admit); err != nil {
 		opened.close(err)
@@ -167,26 +154,27 @@ func (e *endpoints) handshake(
 
 // greet authenticates and checks the node's cluster, in one round trip.
 func (e *endpoints) greet(
-	ctx context.Context, opened *connection, admit func(clusterIdentity) error,
+	ctx context.Context, opened *Conn, admit func(clusterIdentity) error,
 ) error {
-	hello := &call{request: e.greeting(), done: make(chan struct{}, 1)}
-	opened.submit(hello) // if the connection is closed, do fails too
-	info, _, err := opened.do(ctx, clusterIDRequest)
+	refusals := &e.config.Refusals
+	hello := &Call{Request: e.greeting(), done: make(chan struct{}, 1)}
+	opened.Submit(hello) // if the connection is closed, Do fails too
+	info, _, err := opened.Do(ctx, clusterIDRequest)
 	select {
 	case <-hello.done: // answers come in order, so it is here unless err is set
-		err = cmp.Or(serverError(hello.answer), err)
+		err = cmp.Or(refusals.Error(hello.Answer), err)
 	default:
 	}
 	if err != nil {
 		return err
 	}
 	// A node accepts HELLO without a password, for the sake of Sentinel clients.
-	refusal := serverError(info)
-	if hasCode(refusal, "NOAUTH") || cannotServe(info) && e.pin.id() != "" {
+	refusal := refusals.Error(info)
+	if refusals.IsLoggedOut(info) || refusals.CannotServe(info) && e.pin.id() != "" {
 		return refusal
 	}
 	// A quota must not keep keepalives out, so the next probe checks the cluster instead.
-	opened.refusesInfo = isFinalRefusal(refusal)
+	opened.refusesInfo = refusals.IsFinal(refusal)
 	opened.node = parseNodeInfo(info)
 	opened.setReport(opened.node)
 	return admit(opened.node.cluster)
@@ -203,22 +191,21 @@ var (
 
 // dial opens a connection without TLS.
 func (e *endpoints) dial(ctx context.Context, target dial.Target) (net.Conn, error) {
-	if e.options.Dialer == nil {
+	if e.config.Dialer == nil {
 		return target.Dial(ctx, nil)
 	}
-	return e.options.Dialer(ctx, target.Endpoint)
+	return e.config.Dialer(ctx, target.Endpoint)
 }
 
 // greeting asks for RESP3, authenticates and says who is calling.
 func (e *endpoints) greeting() []byte {
 	arguments := []string{"HELLO", strconv.Itoa(int(wire.RESP3))}
-	if e.options.Password != "" {
-		user := e.options.Username
-		setDefault(&user, "default")
-		arguments = append(arguments, "AUTH", user, e.options.Password)
+	if e.config.Password != "" {
+		user := cmp.Or(e.config.Username, "default")
+		arguments = append(arguments, "AUTH", user, e.config.Password)
 	}
-	if e.options.Name != "" {
-		arguments = append(arguments, "SETNAME", e.options.Name)
+	if e.config.Name != "" {
+		arguments = append(arguments, "SETNAME", e.config.Name)
 	}
 	return wire.AppendRequest(nil, arguments...)
 }

@@ -1,7 +1,8 @@
-package client
+package conn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,6 +11,9 @@ import (
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
+
+// ErrOtherCluster is the failure of a connection to a node of another cluster than the one in use.
+var ErrOtherCluster = errors.New("the node belongs to another cluster")
 
 // clusterIDRequest is sent in the handshake of every connection.
 var clusterIDRequest = wire.AppendRequest(nil, "INFO", "coordd")
@@ -71,8 +75,7 @@ func parseNodeInfo(info wire.Value) (node nodeInfo) {
 
 // clusterPin pins a client to one cluster, because two clusters would grant the same locks.
 type clusterPin struct {
-	observer *observer
-	moved    func() // if set, it is called before the new cluster is used
+	moved func(from, to string) // called before the new cluster is used
 
 	mu      sync.Mutex
 	current clusterIdentity
@@ -92,13 +95,10 @@ func (p *clusterPin) admit(node clusterIdentity, unrelated bool) error {
 	}
 	p.mu.Unlock()
 	if moves {
-		if p.moved != nil {
-			p.moved()
-		}
-		p.observer.clusterChanged(former.id, node.id)
+		p.moved(former.id, node.id)
 	} else if !same {
 		return fmt.Errorf("%w: its ID is %s, and this client uses cluster %s",
-			errOtherCluster, node.id, former.id)
+			ErrOtherCluster, node.id, former.id)
 	}
 	return nil
 }
@@ -113,44 +113,31 @@ func (p *clusterPin) id() string {
 // is reports whether an ID is that of the pinned cluster, or is not known.
 func (p *clusterPin) is(id string) bool { return id == "" || id == p.id() }
 
-// leaveCluster ends the sessions and leases of a cluster that was replaced, because the new one may
-// grant the same locks.
-func (c *Client) leaveCluster() {
-	const why = "the client has moved to another cluster"
-	for _, one := range c.living.all() {
-		switch one := one.(type) {
-		case *Session:
-			one.end(&LostError{Session: one.id, Reason: LossSessionEnded, Why: why})
-		case *Lease:
-			one.end(&LostError{Name: one.name, Token: one.token, Reason: "not_held", Why: why})
-			one.checkDeadlines()
+// leaveCluster closes the shared connections to a cluster that was replaced.
+func (m *Manager) leaveCluster(from, to string) {
+	m.config.LeavingCluster()
+	m.mu.Lock()
+	m.endCluster()
+	m.cluster, m.endCluster = context.WithCancel(m.ctx)
+	for _, old := range append(slices.Clip(m.past), m.shared) {
+		if old != nil && !m.endpoints.pin.is(old.node.cluster.id) {
+			old.close(ErrOtherCluster)
 		}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.endCluster()
-	c.cluster, c.endCluster = context.WithCancel(c.ctx)
-	for _, old := range append(slices.Clip(c.past), c.shared) {
-		if old != nil && !c.endpoints.pin.is(old.node.cluster.id) {
-			old.close(errOtherCluster)
-		}
-	}
+	m.mu.Unlock()
+	m.config.ClusterChanged(from, to)
 }
 
-// clusterContext returns a context that ends when the client is closed or moves to another cluster,
-// where the ID of a hold may name another one.
-func (c *Client) clusterContext() context.Context {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.cluster
-}
+// ClusterID returns the ID of the cluster in use, which is empty if it is not known.
+func (m *Manager) ClusterID() string { return m.endpoints.pin.id() }
 
-func (o *observer) clusterChanged(from, to string) {
-	if o == nil {
-		return
-	}
-	o.logger.Warn("the endpoints belong to a new cluster", "from", from, "to", to)
-	if o.hooks.ClusterChanged != nil {
-		o.hooks.ClusterChanged(from, to)
-	}
+// IsCluster reports whether an ID is empty or that of the cluster in use.
+func (m *Manager) IsCluster(id string) bool { return m.endpoints.pin.is(id) }
+
+// ClusterContext returns a context that ends when the client is closed or moves to another cluster,
+// where the same IDs may name other things.
+func (m *Manager) ClusterContext() context.Context {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.cluster
 }

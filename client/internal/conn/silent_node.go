@@ -1,4 +1,4 @@
-package client
+package conn
 
 import (
 	"context"
@@ -8,15 +8,18 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/coordd/coordd/internal/syncutil"
 )
 
 // Silence does not tell a dead node from a slow cluster, so it is only a reason to ask another
 // node. All clients notice a stall together. The delays therefore grow with the number of the
 // node's connections, which bounds the rate of handshakes and questions for any number of clients.
 const (
-	// minSilence and silenceJitter place the first question before the end of a usual election.
-	minSilence    = 400 * time.Millisecond
-	silenceJitter = 200 * time.Millisecond
+	// MinSilence places the first question before the end of a usual election.
+	MinSilence = 400 * time.Millisecond
+	// SilenceJitter is the longest random addition to MinSilence, for a node with few connections.
+	SilenceJitter = 200 * time.Millisecond
 	// These allow 4,000 questions or plain connections per second, and 500 TLS handshakes.
 	delayPerConnection    = 250 * time.Microsecond
 	delayPerTLSConnection = 2 * time.Millisecond
@@ -27,18 +30,19 @@ const (
 	// The pause between questions on one connection grows by half.
 	firstQuestionPause = 100 * time.Millisecond
 	maxQuestionPause   = 400 * time.Millisecond
-	// Each silence that ends without a move doubles minSilence, until none has for backOffMemory.
+	// Each silence that ends without a move doubles MinSilence.
 	maxSilenceDoublings = 4
-	backOffMemory       = 30 * time.Second
+	// BackOffMemory is the time without such a silence after which the doubling is forgotten.
+	BackOffMemory = 30 * time.Second
 )
 
-// errNodeLeft ends the attempts at a node that another node has told the client to leave.
-var errNodeLeft = errors.New("another node reports that this one was replaced or is not ready")
+// ErrNodeLeft ends the attempts at a node that another node has told the client to leave.
+var ErrNodeLeft = errors.New("another node reports that this one was replaced or is not ready")
 
 // silenceWatcher asks another node about the nodes of silent connections. It has a goroutine only
 // while there are such connections.
 type silenceWatcher struct {
-	client  *Client
+	manager *Manager
 	cancel  atomic.Pointer[context.CancelFunc] // of the current question
 	backOff atomic.Pointer[silenceBackOff]
 	resumed atomic.Bool // a silent connection has received something since the last question began
@@ -47,10 +51,10 @@ type silenceWatcher struct {
 	// a new leader has few connections when the first clients arrive.
 	fleet atomic.Int64
 
-	// The client's mutex guards the rest.
+	// The Manager's mutex guards the rest.
 	running       bool
-	subscriptions map[*connection]bool
-	standby       *connection // to the node that is being asked; only set between two questions
+	subscriptions map[*Conn]bool
+	standby       *Conn // to the node that is being asked; only set between two questions
 }
 
 type silenceBackOff struct {
@@ -78,37 +82,37 @@ func (w *silenceWatcher) doublings() int {
 // limit returns how long a connection to a node may be silent before another node is asked.
 func (w *silenceWatcher) limit(node nodeInfo, jitter float64) time.Duration {
 	each := delayPerConnection
-	if w.client.options.TLS != nil {
+	if w.manager.config.TLS != nil {
 		each = delayPerTLSConnection
 	}
 	fleet := time.Duration(max(int64(node.connections), w.fleet.Load()))
-	spread := min(silenceJitter+fleet*each*max(fleet, largeFleet)/largeFleet, maxSpread)
-	return minSilence<<w.doublings() + time.Duration(jitter*float64(spread))
+	spread := min(SilenceJitter+fleet*each*max(fleet, largeFleet)/largeFleet, maxSpread)
+	return MinSilence<<w.doublings() + time.Duration(jitter*float64(spread))
 }
 
 // subscribe watches the connection of a subscription until it ends.
-func (w *silenceWatcher) subscribe(to *connection) {
+func (w *silenceWatcher) subscribe(to *Conn) {
 	to.watchSilence(w)
-	w.client.mu.Lock()
-	defer w.client.mu.Unlock()
+	w.manager.mu.Lock()
+	defer w.manager.mu.Unlock()
 	w.subscriptions[to] = true
 }
 
-func (w *silenceWatcher) unsubscribe(to *connection) {
-	w.client.mu.Lock()
-	defer w.client.mu.Unlock()
+func (w *silenceWatcher) unsubscribe(to *Conn) {
+	w.manager.mu.Lock()
+	defer w.manager.mu.Unlock()
 	delete(w.subscriptions, to)
 }
 
 // record passes the result of a probe to the connections to that node.
-func (w *silenceWatcher) record(probed *connection, node nodeInfo) {
+func (w *silenceWatcher) record(probed *Conn, node nodeInfo) {
 	if node.id == "" {
 		return
 	}
 	probed.setReport(node)
 	w.fleet.Store(max(int64(node.connections), w.fleet.Load()*3/4))
-	w.client.mu.Lock()
-	defer w.client.mu.Unlock()
+	w.manager.mu.Lock()
+	defer w.manager.mu.Unlock()
 	for subscription := range w.subscriptions {
 		if subscription.node.id == node.id {
 			subscription.setReport(node)
@@ -116,23 +120,22 @@ func (w *silenceWatcher) record(probed *connection, node nodeInfo) {
 	}
 }
 
-// watchedLocked returns all watched connections. The client's mutex must be held.
-func (w *silenceWatcher) watchedLocked() []*connection {
-	all := slices.AppendSeq(slices.Clone(w.client.past), maps.Keys(w.subscriptions))
-	if w.client.shared != nil {
-		all = append(all, w.client.shared)
+// watchedLocked returns all watched connections. The Manager's mutex must be held.
+func (w *silenceWatcher) watchedLocked() []*Conn {
+	all := slices.AppendSeq(slices.Clone(w.manager.past), maps.Keys(w.subscriptions))
+	if w.manager.shared != nil {
+		all = append(all, w.manager.shared)
 	}
 	return all
 }
 
 // start makes sure that the goroutine runs.
 func (w *silenceWatcher) start() {
-	c := w.client
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !w.running && c.ctx.Err() == nil {
-		w.running = true
-		c.working.Go(w.run)
+	m := w.manager
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !w.running {
+		w.running = m.config.Go(w.run)
 	}
 }
 
@@ -144,29 +147,29 @@ func (w *silenceWatcher) interrupt() {
 }
 
 // takeStandby returns the connection to the node that is being asked, or nil. The caller owns it.
-func (w *silenceWatcher) takeStandby() *connection {
-	w.client.mu.Lock()
+func (w *silenceWatcher) takeStandby() *Conn {
+	w.manager.mu.Lock()
 	standby := w.standby
 	w.standby = nil
-	w.client.mu.Unlock()
-	if standby == nil || (standby.alive() && w.client.endpoints.pin.is(standby.node.cluster.id)) {
+	w.manager.mu.Unlock()
+	if standby == nil || (standby.Alive() && w.manager.endpoints.pin.is(standby.node.cluster.id)) {
 		return standby
 	}
-	standby.closeAndWait()
+	standby.Close()
 	return nil
 }
 
-func (w *silenceWatcher) setStandby(standby *connection) {
-	w.client.mu.Lock()
-	defer w.client.mu.Unlock()
+func (w *silenceWatcher) setStandby(standby *Conn) {
+	w.manager.mu.Lock()
+	defer w.manager.mu.Unlock()
 	w.standby = standby
 }
 
 // run asks until no connection is stuck.
 func (w *silenceWatcher) run() {
-	round := inquiry{client: w.client, pause: firstQuestionPause}
+	round := inquiry{manager: w.manager, pause: firstQuestionPause}
 	for {
-		ctx, cancel := context.WithCancel(w.client.ctx)
+		ctx, cancel := context.WithCancel(w.manager.ctx)
 		w.cancel.Store(&cancel) // before the connections are looked at, so no interrupt is missed
 		stuck := w.stuckOrStop(&round)
 		if len(stuck) == 0 {
@@ -175,34 +178,34 @@ func (w *silenceWatcher) run() {
 		}
 		pause := round.ask(ctx, stuck)
 		cancel()
-		_ = wait(w.client.ctx, pause) // a closed client has no stuck connections
+		syncutil.Sleep(w.manager.ctx, pause) // a closed client has no stuck connections
 	}
 }
 
 // stuckOrStop returns the stuck connections. If there are none, it records the end of run. It backs
 // off if a silence has ended after needless questions, also while others last: of many slow
 // connections, one is always silent.
-func (w *silenceWatcher) stuckOrStop(round *inquiry) []*connection {
-	c := w.client
-	c.mu.Lock()
-	stuck := slices.DeleteFunc(w.watchedLocked(), func(one *connection) bool {
-		return c.ctx.Err() != nil || !one.isStuck()
+func (w *silenceWatcher) stuckOrStop(round *inquiry) []*Conn {
+	m := w.manager
+	m.mu.Lock()
+	stuck := slices.DeleteFunc(w.watchedLocked(), func(one *Conn) bool {
+		return m.ctx.Err() != nil || !one.isStuck()
 	})
 	if ended := w.resumed.Swap(false) || len(stuck) == 0; ended && round.needless {
 		round.needless = false
 		w.backOff.Store(&silenceBackOff{
-			doublings: min(w.doublings()+1, maxSilenceDoublings), until: time.Now().Add(backOffMemory),
+			doublings: min(w.doublings()+1, maxSilenceDoublings), until: time.Now().Add(BackOffMemory),
 		})
 	}
 	if len(stuck) > 0 {
-		c.mu.Unlock()
+		m.mu.Unlock()
 		return stuck
 	}
 	standby := w.standby
 	w.running, w.standby = false, nil
-	c.mu.Unlock()
+	m.mu.Unlock()
 	if standby != nil {
-		standby.closeAndWait()
+		standby.Close()
 	}
 	return nil
 }
@@ -210,22 +213,22 @@ func (w *silenceWatcher) stuckOrStop(round *inquiry) []*connection {
 // leave moves away from a node. Subscriptions begin again elsewhere, and the calls whose late copy
 // is harmless are repeated now. The others keep their connection and their timeout.
 func (w *silenceWatcher) leave(node string) {
-	c := w.client
-	if shared := c.established(); shared != nil && shared.lastReport().id == node {
-		c.leave(shared)
-		_, _ = c.connection(c.ctx) // it takes the standby; after a failure, the calls connect again
+	m := w.manager
+	if shared := m.Current(); shared != nil && shared.lastReport().id == node {
+		m.Leave(shared)
+		_, _ = m.Shared(m.ctx) // it takes the standby; after a failure, the calls connect again
 	}
-	c.mu.Lock()
+	m.mu.Lock()
 	watched, subscriptions := w.watchedLocked(), maps.Clone(w.subscriptions)
-	c.mu.Unlock()
+	m.mu.Unlock()
 	for _, one := range watched {
 		switch {
 		case one.lastReport().id != node:
 		case subscriptions[one]:
-			one.close(errNodeLeft)
+			one.close(ErrNodeLeft)
 		case one.retired.Load():
 			for _, movable := range one.movableCalls() {
-				one.finish(movable, reply{}, errNodeLeft)
+				one.finish(movable, Reply{}, ErrNodeLeft)
 			}
 		}
 	}

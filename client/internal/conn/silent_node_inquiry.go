@@ -1,4 +1,4 @@
-package client
+package conn
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 
 // inquiry is the state of the questions about one period of silence.
 type inquiry struct {
-	client      *Client
+	manager     *Manager
 	pause       time.Duration // after the next answer
 	failed      []string      // the targets that were of no use
 	failedDials int
@@ -17,26 +17,26 @@ type inquiry struct {
 
 // ask puts one question to another node, and leaves the nodes of the stuck connections if it says
 // so. It returns the pause before the next question.
-func (q *inquiry) ask(ctx context.Context, stuck []*connection) time.Duration {
-	c, ours := q.client, stuck[0].lastReport()
+func (q *inquiry) ask(ctx context.Context, stuck []*Conn) time.Duration {
+	m, ours := q.manager, stuck[0].lastReport()
 	var report nodeInfo
-	switch shared := c.established(); {
+	switch shared := m.Current(); {
 	case shared == nil: // the node of the next connection will be asked
-	case slices.ContainsFunc(stuck, func(one *connection) bool {
+	case slices.ContainsFunc(stuck, func(one *Conn) bool {
 		return !one.retired.Load() && one.lastReport().id == shared.lastReport().id
 	}):
 		q.needless = true
 		// An interrupted question has cost a handshake too. After a reconnect, the next needs none.
-		if report = q.askStandby(ctx, shared); report.id == "" && shared.alive() {
+		if report = q.askStandby(ctx, shared); report.id == "" && shared.Alive() {
 			q.failedDials++
-			return min(c.silence.limit(ours, 1)<<min(q.failedDials-1, maxSilenceDoublings), maxSpread)
+			return min(m.silence.limit(ours, 1)<<min(q.failedDials-1, maxSilenceDoublings), maxSpread)
 		}
 	default:
-		report = c.askNode(ctx, shared)
+		report = m.askNode(ctx, shared)
 	}
 	for _, one := range stuck {
 		if node := one.lastReport(); one.isStuck() && report.advisesLeaving(node) {
-			c.silence.leave(node.id)
+			m.silence.leave(node.id)
 			q.needless = false
 		}
 	}
@@ -47,11 +47,11 @@ func (q *inquiry) ask(ctx context.Context, stuck []*connection) time.Duration {
 
 // askStandby asks another node than that of the shared connection, and keeps the connection for the
 // next question or a move. The report is zero if that fails.
-func (q *inquiry) askStandby(ctx context.Context, shared *connection) (report nodeInfo) {
-	c := q.client
-	standby := c.silence.takeStandby()
+func (q *inquiry) askStandby(ctx context.Context, shared *Conn) (report nodeInfo) {
+	m := q.manager
+	standby := m.silence.takeStandby()
 	if standby != nil {
-		report = c.askNode(ctx, standby)
+		report = m.askNode(ctx, standby)
 	} else if standby = q.connect(ctx, shared); standby != nil {
 		report = standby.node
 	} else {
@@ -59,20 +59,20 @@ func (q *inquiry) askStandby(ctx context.Context, shared *connection) (report no
 	}
 	if report.id == "" || report.id == shared.lastReport().id {
 		q.failed = append(q.failed, standby.endpoint)
-		standby.closeAndWait()
+		standby.Close()
 		return nodeInfo{}
 	}
 	standby.setReport(report)
-	c.silence.setStandby(standby)
+	m.silence.setStandby(standby)
 	return report
 }
 
 // connect does at most one handshake, with the next address that accepts a connection. The address
 // of the shared connection counts only if it is the only one, which may be that of a balancer.
-func (q *inquiry) connect(ctx context.Context, shared *connection) *connection {
-	c := q.client
+func (q *inquiry) connect(ctx context.Context, shared *Conn) *Conn {
+	m := q.manager
 	var except []string
-	if targets := c.endpoints.list().Len(); targets > 1 {
+	if targets := m.endpoints.targets.Len(); targets > 1 {
 		if len(q.failed) >= targets-1 {
 			q.failed = nil
 		}
@@ -80,12 +80,12 @@ func (q *inquiry) connect(ctx context.Context, shared *connection) *connection {
 	}
 	sameCluster := func(cluster clusterIdentity) error { // a question must not move the pin
 		if cluster.id != shared.lastReport().cluster.id {
-			return errOtherCluster
+			return ErrOtherCluster
 		}
 		return nil
 	}
-	for attempt := range c.endpoints.attempts(ctx, except...) {
-		opened, err := c.endpoints.handshake(ctx, attempt, sameCluster, c.pushed)
+	for attempt := range m.endpoints.attempts(ctx, except...) {
+		opened, err := m.endpoints.handshake(ctx, attempt, sameCluster, m.config.Pushed)
 		if err != nil {
 			q.failed = append(q.failed, attempt.Name)
 		}
@@ -97,12 +97,12 @@ func (q *inquiry) connect(ctx context.Context, shared *connection) *connection {
 }
 
 // askNode returns the report of a connection's node, which is zero if it gives none in time.
-func (c *Client) askNode(ctx context.Context, to *connection) nodeInfo {
+func (m *Manager) askNode(ctx context.Context, to *Conn) nodeInfo {
 	if to.refusesInfo {
 		return nodeInfo{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.options.DialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, m.config.DialTimeout)
 	defer cancel()
-	info, _, _ := to.do(ctx, clusterIDRequest)
+	info, _, _ := to.Do(ctx, clusterIDRequest)
 	return parseNodeInfo(info)
 }

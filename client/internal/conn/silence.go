@@ -1,4 +1,4 @@
-package client
+package conn
 
 import (
 	"math/rand/v2"
@@ -22,7 +22,7 @@ type silence struct {
 }
 
 // watchSilence makes the connection report silence to the watcher.
-func (c *connection) watchSilence(watcher *silenceWatcher) {
+func (c *Conn) watchSilence(watcher *silenceWatcher) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.silence.watcher, c.silence.jitter = watcher, rand.Float64()
@@ -30,13 +30,13 @@ func (c *connection) watchSilence(watcher *silenceWatcher) {
 }
 
 // lastReport returns what the connection's node has last reported.
-func (c *connection) lastReport() nodeInfo {
+func (c *Conn) lastReport() nodeInfo {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.silence.node
 }
 
-func (c *connection) setReport(node nodeInfo) {
+func (c *Conn) setReport(node nodeInfo) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.silence.node = node
@@ -44,7 +44,7 @@ func (c *connection) setReport(node nodeInfo) {
 
 // expectAnswerLocked is called before a request is queued. While answers arrive, the alarm rings
 // once per limit, however many requests there are.
-func (c *connection) expectAnswerLocked(now time.Duration) {
+func (c *Conn) expectAnswerLocked(now time.Duration) {
 	s := &c.silence
 	if c.inFlight.length+c.queued.length == 0 {
 		s.waitingSince = now
@@ -54,14 +54,14 @@ func (c *connection) expectAnswerLocked(now time.Duration) {
 	}
 }
 
-func (c *connection) checkSilence() {
+func (c *Conn) checkSilence() {
 	if watcher := c.markSilent(); watcher != nil {
 		watcher.start()
 	}
 }
 
 // markSilent sets the alarm again. It returns the watcher if the connection is silent.
-func (c *connection) markSilent() *silenceWatcher {
+func (c *Conn) markSilent() *silenceWatcher {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s, now := &c.silence, time.Since(c.opened)
@@ -87,7 +87,7 @@ func (c *connection) markSilent() *silenceWatcher {
 }
 
 // endSilence is called by the reader after each read.
-func (c *connection) endSilence() {
+func (c *Conn) endSilence() {
 	if c.silence.reported.Load() && c.silence.reported.Swap(false) {
 		c.silence.watcher.resumed.Store(true)
 		c.silence.watcher.interrupt()
@@ -95,7 +95,7 @@ func (c *connection) endSilence() {
 }
 
 // isStuck reports whether the connection is silent, and leaving its node would help a request.
-func (c *connection) isStuck() bool {
+func (c *Conn) isStuck() bool {
 	if !c.silence.reported.Load() || c.isBroken() {
 		return false
 	}
@@ -103,8 +103,21 @@ func (c *connection) isStuck() bool {
 }
 
 // movableCalls returns the unfinished calls that may go to another node before their timeout.
-func (c *connection) movableCalls() []*call {
+func (c *Conn) movableCalls() []*Call {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.DeleteFunc(c.unfinished(), func(one *call) bool { return !one.harmlessLate })
+	return slices.DeleteFunc(c.unfinished(), func(one *Call) bool { return !one.HarmlessLate })
+}
+
+// countingReader increments Conn.reads before and after each read. A count that stays odd
+// means a silent node, and one that stays even means a slow consumer of pushes.
+type countingReader struct{ c *Conn }
+
+// Read implements io.Reader.
+func (r countingReader) Read(buffer []byte) (int, error) {
+	r.c.silence.readingSince.Store(int64(time.Since(r.c.opened)))
+	r.c.reads.Add(1)
+	defer r.c.endSilence()
+	defer r.c.reads.Add(1)
+	return r.c.socket.Read(buffer)
 }

@@ -1,32 +1,34 @@
-package client
+package conn
 
 import (
 	"context"
 	"math"
 	"time"
+
+	"github.com/coordd/coordd/internal/syncutil"
 )
 
-// maxWriteDelay is how long a delayed call waits for another request to be written with.
-const maxWriteDelay = time.Millisecond
+// MaxWriteDelay is how long a delayed call waits for another request to be written with.
+const MaxWriteDelay = time.Millisecond
 
-// submit queues a call. It returns false if the connection has ended or is retired; the call then
+// Submit queues a call. It returns false if the connection has ended or is retired; the call then
 // never finishes.
-func (c *connection) submit(one *call) bool {
+func (c *Conn) Submit(one *Call) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.drained || c.retired.Load() {
 		return false
 	}
-	one.on = c
+	one.On = c
 	c.open++
 	now := time.Since(c.opened)
 	c.expectAnswerLocked(now)
 	switch {
-	case one.fullGrant:
-		c.queued.push(&call{request: fullGrants, finished: true})
+	case one.FullGrant:
+		c.queued.push(&Call{Request: fullGrants, finished: true})
 		c.queued.push(one)
-		c.queued.push(&call{request: capabilities, finished: true})
-	case one.urgent:
+		c.queued.push(&Call{Request: capabilities, finished: true})
+	case one.Urgent:
 		first := c.queued.first
 		c.queued.pushFront(one)
 		if first != nil && first.finished { // the capabilities decide how a keepalive is run
@@ -36,69 +38,71 @@ func (c *connection) submit(one *call) bool {
 	default:
 		c.queued.push(one)
 	}
-	if one.timeout != 0 {
-		one.deadline = now + min(one.timeout, math.MaxInt64-now)
+	if one.Timeout != 0 {
+		one.deadline = now + min(one.Timeout, math.MaxInt64-now)
 		c.watchdog.setBy(one.deadline, now)
 	}
-	if !one.delayed {
+	if !one.Delayed {
 		c.flushLocked()
 	} else if !c.due {
-		c.flusher.setBy(now+maxWriteDelay, now)
+		c.flusher.setBy(now+MaxWriteDelay, now)
 	}
-	one.slot.submitted()
+	if one.Slot != nil {
+		one.Slot.Submitted()
+	}
 	return true
 }
 
 // post queues a request whose answer is discarded.
-func (c *connection) post(request []byte) {
+func (c *Conn) post(request []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queued.push(&call{request: request, finished: true})
+	c.queued.push(&Call{Request: request, finished: true})
 	c.flushLocked()
 }
 
-// flush has the queue written now, including its delayed calls.
-func (c *connection) flush() {
+// Flush has the queue written now, including its delayed calls.
+func (c *Conn) Flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.flushLocked()
 }
 
-func (c *connection) flushLocked() {
+func (c *Conn) flushLocked() {
 	c.flusher.stop()
 	if !c.due && c.queued.length > 0 {
 		c.due = true
-		notify(c.wake)
+		syncutil.Signal(c.wake)
 	}
 }
 
 // gather appends the next batch of requests to the buffer, and queues them for their answers. The
 // mutex decides the race with a caller that gives up: a call that is not marked as sent when it
 // finishes is never written.
-func (c *connection) gather(buffer []byte) []byte {
+func (c *Conn) gather(buffer []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.due || c.isBroken() {
 		return buffer
 	}
-	room := min(maxBatch, maxInFlight-c.inFlight.length, c.queued.length)
+	room := min(maxBatch, MaxInFlight-c.inFlight.length, c.queued.length)
 	for ; room > 0 && len(buffer) < maxBatchBytes; room-- {
 		next := c.queued.first
 		c.queued.remove(next)
 		c.inFlight.push(next)
-		next.sent = true
-		buffer = append(buffer, next.request...)
+		next.Sent = true
+		buffer = append(buffer, next.Request...)
 	}
 	c.due = c.queued.length > 0
 	return buffer
 }
 
 // nextAnswered removes the call that the next answer belongs to. It returns nil if there is none.
-func (c *connection) nextAnswered() *call {
+func (c *Conn) nextAnswered() *Call {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.inFlight.length == maxInFlight {
-		notify(c.wake)
+	if c.inFlight.length == MaxInFlight {
+		syncutil.Signal(c.wake)
 	}
 	one := c.inFlight.first
 	if one != nil {
@@ -109,29 +113,29 @@ func (c *connection) nextAnswered() *call {
 
 // finish gives a submitted call its result and notifies the caller. It returns false if the call
 // has finished before.
-func (c *connection) finish(one *call, result reply, err error) bool {
+func (c *Conn) finish(one *Call, result Reply, err error) bool {
 	c.mu.Lock()
 	if one.finished {
 		c.mu.Unlock()
 		return false
 	}
-	one.finished, one.reply, one.err = true, result, err
-	if !one.sent {
+	one.finished, one.Reply, one.Err = true, result, err
+	if !one.Sent {
 		c.queued.remove(one)
-		one.slot.free()
+		one.freeSlot()
 	}
 	c.open--
 	unused := c.open == 0 && c.retired.Load() // until it is retired, it may get another call
 	c.mu.Unlock()
 	one.notify()
 	if unused {
-		c.close(errRetired)
+		c.close(ErrRetired)
 	}
 	return true
 }
 
 // unfinished returns the calls that have not finished. The mutex must be held.
-func (c *connection) unfinished() (calls []*call) {
+func (c *Conn) unfinished() (calls []*Call) {
 	for _, list := range []callList{c.inFlight, c.queued} {
 		for one := list.first; one != nil; one = one.next {
 			if !one.finished {
@@ -146,15 +150,15 @@ func (c *connection) unfinished() (calls []*call) {
 // answers come in time, it runs once per timeout, however many calls there are. An overdue request
 // retires the connection even if its caller has stopped waiting, or callers with short deadlines
 // would stay with a hung node.
-func (c *connection) expire() {
-	var expired []*call
+func (c *Conn) expire() {
+	var expired []*Call
 	c.mu.Lock()
 	now := time.Since(c.opened)
 	c.watchdog.stop()
 	for _, list := range []callList{c.inFlight, c.queued} {
 		for one := list.first; one != nil; one = one.next {
 			switch {
-			case one.timeout == 0:
+			case one.Timeout == 0:
 			case one.deadline <= now:
 				expired = append(expired, one)
 			case !c.drained:
@@ -164,7 +168,7 @@ func (c *connection) expire() {
 	}
 	if len(expired) > 0 {
 		for _, one := range c.unfinished() {
-			if one.repeatable { // its answer would come after the overdue one
+			if one.Repeatable { // its answer would come after the overdue one
 				expired = append(expired, one)
 			}
 		}
@@ -174,12 +178,12 @@ func (c *connection) expire() {
 		c.retire()
 	}
 	for _, one := range expired {
-		c.finish(one, reply{}, context.DeadlineExceeded)
+		c.finish(one, Reply{}, context.DeadlineExceeded)
 	}
 }
 
 // drain fails the open calls of a connection that has ended.
-func (c *connection) drain() {
+func (c *Conn) drain() {
 	c.mu.Lock()
 	c.drained = true
 	c.watchdog.stop()
@@ -189,15 +193,15 @@ func (c *connection) drain() {
 	open := c.unfinished()
 	c.mu.Unlock()
 	for _, one := range open {
-		c.finish(one, reply{}, c.failure())
+		c.finish(one, Reply{}, c.Failure())
 	}
 }
 
-// freeSlotsLocked keeps the acquires at a failed node from holding back those for the next one.
-func (c *connection) freeSlotsLocked() {
+// freeSlotsLocked keeps the calls at a failed node from holding back those for the next one.
+func (c *Conn) freeSlotsLocked() {
 	for _, list := range []callList{c.inFlight, c.queued} {
 		for one := list.first; one != nil; one = one.next {
-			one.slot.free()
+			one.freeSlot()
 		}
 	}
 }

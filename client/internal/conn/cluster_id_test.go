@@ -1,4 +1,4 @@
-package client
+package conn
 
 import (
 	"context"
@@ -31,25 +31,17 @@ func serveIdentity(socket net.Conn, cluster string) {
 func TestClientStaysWithItsCluster(t *testing.T) {
 	var clusters map[string]string // by endpoint; an endpoint without one is down
 	var changes []string
-	e := &endpoints{}
-	e.pin.observer = observe(nil, &Hooks{ClusterChanged: func(from, to string) {
-		changes = append(changes, from+" to "+to)
-	}})
-	options, err := Options{
-		Endpoints: []string{"a", "b"},
-		Dialer: func(_ context.Context, endpoint string) (net.Conn, error) {
-			if clusters[endpoint] == "" {
-				return nil, errors.New("connection refused")
-			}
-			ours, theirs := net.Pipe()
-			go serveIdentity(theirs, clusters[endpoint])
-			return ours, nil
-		},
-	}.withDefaults()
-	if err != nil {
-		t.Fatal(err)
+	config := testConfig("a", "b")
+	config.ClusterChanged = func(from, to string) { changes = append(changes, from+" to "+to) }
+	config.Dialer = func(_ context.Context, endpoint string) (net.Conn, error) {
+		if clusters[endpoint] == "" {
+			return nil, errors.New("connection refused")
+		}
+		ours, theirs := net.Pipe()
+		go serveIdentity(theirs, clusters[endpoint])
+		return ours, nil
 	}
-	e.options = options
+	m := NewManager(t.Context(), config)
 	for _, step := range []struct{ name, a, b, want string }{
 		{"the first cluster is accepted", "one", "one", "a"},
 		{"a second cluster is skipped", "two", "one", "b"},
@@ -59,13 +51,13 @@ func TestClientStaysWithItsCluster(t *testing.T) {
 		{"a new cluster at every endpoint is accepted", "new", "new", "a"},
 	} {
 		clusters = map[string]string{"a": step.a, "b": step.b}
-		e.list().Choose("a")
+		m.endpoints.targets.Choose("a")
 		got := ""
-		opened, err := e.connect(t.Context(), nil)
+		opened, err := m.Open(t.Context(), nil)
 		if err == nil {
 			got = opened.endpoint
-			opened.close(ErrClosed)
-		} else if !errors.Is(err, errOtherCluster) {
+			opened.Close()
+		} else if !errors.Is(err, ErrOtherCluster) {
 			t.Errorf("%s: %v", step.name, err)
 		}
 		if got != step.want {

@@ -1,4 +1,4 @@
-package client
+package conn
 
 import (
 	"context"
@@ -16,13 +16,10 @@ import (
 var ping = wire.AppendRequest(nil, "PING")
 
 // connectionToPipe returns a connection and the node's end of it.
-func connectionToPipe(t *testing.T) (*connection, net.Conn) {
+func connectionToPipe(t *testing.T) (*Conn, net.Conn) {
 	ours, theirs := net.Pipe()
-	c := openConnection("a", ours, func(*connection, wire.Value) error { return nil })
-	t.Cleanup(func() {
-		c.close(ErrClosed)
-		c.serving.Wait()
-	})
+	c := openConnection("a", ours, nil, nil)
+	t.Cleanup(c.Close)
 	return c, theirs
 }
 
@@ -34,11 +31,11 @@ func TestEachCallHasItsOwnTimeout(t *testing.T) {
 		var calling sync.WaitGroup
 		for i, timeout := range []time.Duration{5 * time.Second, 5 * time.Second, time.Second} {
 			calling.Go(func() {
-				one, began := &call{request: ping, timeout: timeout}, time.Now()
-				c.carry(t.Context(), nil, one)
-				if took := time.Since(began); took != timeout || one.sent != (i == 0) ||
-					!errors.Is(one.err, context.DeadlineExceeded) {
-					t.Errorf("call %d ended after %v, sent %v: %v", i, took, one.sent, one.err)
+				one, began := &Call{Request: ping, Timeout: timeout}, time.Now()
+				c.Carry(t.Context(), one)
+				if took := time.Since(began); took != timeout || one.Sent != (i == 0) ||
+					!errors.Is(one.Err, context.DeadlineExceeded) {
+					t.Errorf("call %d ended after %v, sent %v: %v", i, took, one.Sent, one.Err)
 				}
 			})
 			time.Sleep(time.Second)
@@ -53,7 +50,7 @@ func TestAbandonedCallIsNotWrittenAndKeepsRepliesInOrder(t *testing.T) {
 		c, node := connectionToPipe(t)
 		for i, request := range []string{"written\r\n", "withdrawn\r\n"} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			if _, sent, err := c.do(ctx, []byte(request)); err == nil || sent != (i == 0) {
+			if _, sent, err := c.Do(ctx, []byte(request)); err == nil || sent != (i == 0) {
 				t.Errorf("%q: sent %v, %v", request, sent, err)
 			}
 			cancel()
@@ -66,7 +63,7 @@ func TestAbandonedCallIsNotWrittenAndKeepsRepliesInOrder(t *testing.T) {
 			}
 			_, _ = io.WriteString(node, ":1\r\n:2\r\n")
 		}()
-		if answer, _, err := c.do(t.Context(), []byte("last\r\n")); err != nil || answer.Integer != 2 {
+		if answer, _, err := c.Do(t.Context(), []byte("last\r\n")); err != nil || answer.Integer != 2 {
 			t.Errorf("got reply %d, want 2: %v", answer.Integer, err)
 		}
 	})
@@ -75,24 +72,24 @@ func TestAbandonedCallIsNotWrittenAndKeepsRepliesInOrder(t *testing.T) {
 func TestCallsBeyondMaxInFlightWaitForReplies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const calls = maxInFlight + 10
+		const calls = MaxInFlight + 10
 		c, node := connectionToPipe(t)
 		var calling sync.WaitGroup
 		for range calls {
 			calling.Go(func() {
-				if _, _, err := c.do(t.Context(), ping); err != nil {
+				if _, _, err := c.Do(t.Context(), ping); err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		_ = node.SetReadDeadline(time.Now().Add(time.Second))
-		if read, _ := io.Copy(io.Discard, node); read != int64(maxInFlight*len(ping)) {
+		if read, _ := io.Copy(io.Discard, node); read != int64(MaxInFlight*len(ping)) {
 			t.Errorf("%d requests were written without a reply", read/int64(len(ping)))
 		}
 		_ = node.SetReadDeadline(time.Time{})
 		for i := range calls {
 			_, _ = io.WriteString(node, "+PONG\r\n")
-			if i < calls-maxInFlight {
+			if i < calls-MaxInFlight {
 				_, _ = io.ReadFull(node, make([]byte, len(ping)))
 			}
 		}

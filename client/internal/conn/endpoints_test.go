@@ -1,4 +1,4 @@
-package client
+package conn
 
 import (
 	"context"
@@ -30,30 +30,26 @@ func TestEachAddressOfANameIsAnEndpoint(t *testing.T) {
 			}
 		}()
 	}
+	config := testConfig("locks.test:" + port)
 	var answered atomic.Bool
 	lookup := func(_ context.Context, host string) ([]string, error) {
 		if answered.Swap(true) {
 			return nil, &net.DNSError{Name: host, Err: "server misbehaving"}
 		}
-		time.Sleep(DefaultDialTimeout + 100*time.Millisecond)
+		time.Sleep(config.DialTimeout + 100*time.Millisecond)
 		return ips, nil
 	}
-	options, err := Options{
-		Endpoints: []string{"locks.test:" + port}, resolver: &dial.Resolver{Lookup: lookup},
-	}.withDefaults()
-	if err != nil {
-		t.Fatal(err)
-	}
-	e := &endpoints{options: options}
+	config.Resolver = &dial.Resolver{Lookup: lookup}
+	m := NewManager(t.Context(), config)
 	for _, want := range []string{ips[1], ips[2]} {
-		opened, err := e.connect(t.Context(), nil)
+		opened, err := m.Open(t.Context(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := opened.socket.RemoteAddr().String(); got != net.JoinHostPort(want, port) {
 			t.Errorf("connected to %s, want %s", got, want)
 		}
-		opened.close(ErrClosed)
-		e.pass(opened.endpoint)
+		opened.Close()
+		m.Skip(opened)
 	}
 }
