@@ -21,14 +21,12 @@ func TestReadTextEncodings(t *testing.T) {
 	const text = "# größer\nname = \"wert\"\n"
 	path := filepath.Join(t.TempDir(), "file")
 	for name, content := range map[string]string{
-		"UTF-8":                       text,
-		"UTF-8 with a BOM":            "\uFEFF" + text,
-		"Windows":                     strings.ReplaceAll(text, "\n", "\r\n"),
-		"old Macintosh":               strings.ReplaceAll(text, "\n", "\r"),
-		"UTF-16 little with a BOM":    encodeUTF16("\uFEFF"+text, binary.LittleEndian),
-		"UTF-16 big with a BOM":       encodeUTF16("\uFEFF"+text, binary.BigEndian),
-		"UTF-16 little without a BOM": encodeUTF16(text, binary.LittleEndian),
-		"UTF-16 big without a BOM":    encodeUTF16(text, binary.BigEndian),
+		"UTF-8":                    text,
+		"UTF-8 with a BOM":         "\uFEFF" + text,
+		"Windows":                  strings.ReplaceAll(text, "\n", "\r\n"),
+		"old Macintosh":            strings.ReplaceAll(text, "\n", "\r"),
+		"UTF-16 little with a BOM": encodeUTF16("\uFEFF"+text, binary.LittleEndian),
+		"UTF-16 big with a BOM":    encodeUTF16("\uFEFF"+text, binary.BigEndian),
 	} {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -39,6 +37,9 @@ func TestReadTextEncodings(t *testing.T) {
 	}
 	for content, want := range map[string]string{
 		"a = 1\nb = \"gr\xF6\xDFer\"":                   "line 2 is not valid UTF-8",
+		encodeUTF16("a = 1", binary.LittleEndian):       "line 1 has a zero byte; save the file as",
+		encodeUTF16("a = 1", binary.BigEndian):          "line 1 has a zero byte; save the file as",
+		"\uFEFFa = \xF6":                                "line 1 is not valid UTF-8",
 		"a = 1\nb\x00":                                  "line 2 has a zero byte",
 		encodeUTF16("\uFEFFab", binary.BigEndian) + "x": "is truncated UTF-16",
 		strings.Repeat("x", 1001):                       "is larger than 1000 bytes",
