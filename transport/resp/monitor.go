@@ -63,38 +63,11 @@ func (m *monitors) show(c *connection, r *row, argv [][]byte) {
 		now.Unix(), now.Nanosecond()/1000, c.database, c.net.RemoteAddr())
 	for _, argument := range r.withoutSecrets(argv) {
 		line.WriteByte(' ')
-		quote(&line, argument)
+		line.WriteString(wire.Quote(argument))
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for to := range m.list {
 		to.pushRaw(func(raw []byte) []byte { return wire.AppendStatus(raw, line.String()) })
 	}
-}
-
-// quote writes an argument as Redis does.
-func quote(to *strings.Builder, argument []byte) {
-	to.WriteByte('"')
-	for _, b := range argument {
-		switch {
-		case b == '"' || b == '\\':
-			to.WriteByte('\\')
-			to.WriteByte(b)
-		case b == '\n':
-			to.WriteString(`\n`)
-		case b == '\r':
-			to.WriteString(`\r`)
-		case b == '\t':
-			to.WriteString(`\t`)
-		case b == '\a':
-			to.WriteString(`\a`)
-		case b == '\b':
-			to.WriteString(`\b`)
-		case b < ' ' || b > '~':
-			fmt.Fprintf(to, `\x%02x`, b)
-		default:
-			to.WriteByte(b)
-		}
-	}
-	to.WriteByte('"')
 }

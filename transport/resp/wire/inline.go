@@ -1,5 +1,7 @@
 package wire
 
+import "encoding/hex"
+
 // splitInline splits an inline command into arguments by Redis' rules: blanks separate; "double quotes" know \n \r \t \b \a \xHH and a backslash
 // before any other byte; 'single quotes' know \' alone; a closing quote must be followed by a blank or the end. Arguments without quotes point into
 // line, the others are copies.
@@ -45,10 +47,11 @@ func takeDoubleQuoted(argument, line []byte) (_, rest []byte, ok bool) {
 			argument = append(argument, b)
 			continue
 		}
-		if i+3 < len(line) && line[i+1] == 'x' && isHex(line[i+2]) && isHex(line[i+3]) {
-			argument = append(argument, hexValue(line[i+2])<<4|hexValue(line[i+3]))
-			i += 3
-			continue
+		if i+3 < len(line) && line[i+1] == 'x' {
+			if longer, err := hex.AppendDecode(argument, line[i+2:i+4]); err == nil {
+				argument, i = longer, i+3
+				continue
+			}
 		}
 		i++
 		argument = append(argument, unescape(line[i]))
@@ -88,12 +91,3 @@ func unescape(b byte) byte {
 }
 
 func isBlank(b byte) bool { return b == ' ' || b >= '\t' && b <= '\r' }
-
-func isHex(b byte) bool { return b >= '0' && b <= '9' || b|0x20 >= 'a' && b|0x20 <= 'f' }
-
-func hexValue(b byte) byte {
-	if b <= '9' {
-		return b - '0'
-	}
-	return b | 0x20 - 'a' + 10
-}

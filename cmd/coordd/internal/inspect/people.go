@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/coordd/coordd/cmd/coordd/internal/replyformat"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // WriteRecord writes an entry for people: a line for the entry, one for each command with its reply, one for each ownership that began or ended.
@@ -73,7 +73,7 @@ func words(fields Fields) string {
 func word(value any) string {
 	switch v := value.(type) {
 	case Text:
-		return replyformat.Quote(v)
+		return wire.Quote(v)
 	case string:
 		return v
 	}
@@ -97,6 +97,7 @@ func WriteName(out io.Writer, row NameRow) error {
 	if row.RemainingMs != nil {
 		left = fmt.Sprintf("%d ms left", *row.RemainingMs)
 	}
-	_, err := fmt.Fprintf(out, "%d  %s = %s  token %d  %s\n", row.Database, replyformat.Quote(row.Name), replyformat.Quote(row.Value), row.Token, left)
+	_, err := fmt.Fprintf(out, "%d  %s = %s  token %d  %s\n", row.Database, wire.Quote(row.Name),
+		wire.Quote(row.Value), row.Token, left)
 	return err
 }

@@ -24,7 +24,7 @@ func text(value wire.Value, indent string) string {
 	case wire.Integer:
 		return fmt.Sprintf("(integer) %d\n", value.Integer)
 	case wire.Bulk:
-		return Quote(value.Text) + "\n"
+		return wire.Quote(value.Text) + "\n"
 	case wire.Boolean:
 		return fmt.Sprintf("(%t)\n", value.Integer != 0)
 	case wire.Double:
@@ -74,37 +74,6 @@ func pairs(elements []wire.Value, indent string) string {
 		key := strings.TrimSuffix(text(elements[2*i], deeper), "\n")
 		fmt.Fprintf(&out, "%*d# %s => %s", width, i+1, key, text(elements[2*i+1], deeper))
 	}
-	return out.String()
-}
-
-// Quote writes bytes between double quotes, with escapes for what would not print. A line typed at the prompt may use the same escapes.
-func Quote(bytes []byte) string {
-	var out strings.Builder
-	out.WriteByte('"')
-	for _, b := range bytes {
-		switch b {
-		case '\\', '"':
-			out.WriteByte('\\')
-			out.WriteByte(b)
-		case '\n':
-			out.WriteString(`\n`)
-		case '\r':
-			out.WriteString(`\r`)
-		case '\t':
-			out.WriteString(`\t`)
-		case '\a':
-			out.WriteString(`\a`)
-		case '\b':
-			out.WriteString(`\b`)
-		default:
-			if b >= ' ' && b <= '~' {
-				out.WriteByte(b)
-			} else {
-				fmt.Fprintf(&out, `\x%02x`, b)
-			}
-		}
-	}
-	out.WriteByte('"')
 	return out.String()
 }
 
