@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // MaxChecks is how many holds one Check may ask about.
@@ -48,9 +50,12 @@ func (c *Client) Check(ctx context.Context, holds ...Hold) (checked []Checked, e
 	if err != nil {
 		return nil, err
 	}
-	for _, element := range elementsOf(answer) {
-		f := mapOf(element)
-		checked = append(checked, Checked{Name: f.text("name"), Valid: f.flag("valid"), State: f.text("state"), Mode: Mode(f.text("mode")), Token: f.token("token"), Remaining: f.span("remaining_ms")})
+	for _, element := range answer.Elements {
+		f := wire.FieldsOf(element)
+		checked = append(checked, Checked{
+			Name: f.Text("name"), Valid: f.Flag("valid"), State: f.Text("state"),
+			Mode: Mode(f.Text("mode")), Token: f.Token("token"), Remaining: f.Duration("remaining_ms"),
+		})
 	}
 	if len(checked) != len(holds) {
 		return nil, fmt.Errorf(

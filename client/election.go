@@ -6,6 +6,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // Election is a lock whose holder leads and says something of itself that others read. It shares its name with the lock of that name.
@@ -50,9 +52,10 @@ func (e *Election) Leader(ctx context.Context) (Leader, error) {
 	if err != nil {
 		return Leader{}, refusal(e.name, err)
 	}
-	f := mapOf(answer)
-	return Leader{Candidate: f.text("leader"), Value: f.text("value"), Token: f.token("token"), ID: f.text("waiter"), Session: f.text("session"), Client: f.text("client"),
-		Candidates: int(f.number("candidates")), Reserved: f.distance("until_ms", f.number("now_ms"))}, nil
+	f := wire.FieldsOf(answer)
+	return Leader{Candidate: f.Text("leader"), Value: f.Text("value"), Token: f.Token("token"),
+		ID: f.Text("waiter"), Session: f.Text("session"), Client: f.Text("client"),
+		Candidates: f.Count("candidates"), Reserved: f.Until("until_ms", f.Number("now_ms"))}, nil
 }
 
 // Candidates tells who waits to lead, in order.
@@ -61,7 +64,7 @@ func (e *Election) Candidates(ctx context.Context) ([]Waiter, error) {
 	if err != nil {
 		return nil, refusal(e.name, err)
 	}
-	return waitersOf(elementsOf(answer), 0), nil
+	return waitersOf(answer.Elements, 0), nil
 }
 
 // Observe yields who leads, or that nobody does, at once and then after each change, until the context ends. Each is read from the cluster after the change, so it is never older than the one

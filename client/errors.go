@@ -265,9 +265,9 @@ func serverError(value wire.Value) error {
 	if value.Type != wire.Error {
 		return nil
 	}
-	answered := wire.ReplyError(value.Text)
-	sentence, details := sentenceOf(string(answered))
-	return &ServerError{Code: answered.Code(), Text: sentence, details: details}
+	message, details := wire.SplitDetails(value.Text)
+	text := string(message)
+	return &ServerError{Code: wire.ReplyError(text).Code(), Text: text, details: details}
 }
 
 // hasCode reports whether an error is the cluster's answer with that code word.

@@ -61,9 +61,6 @@ func TestDetailsThatCannotBeRead(t *testing.T) {
 			t.Errorf("%q: %+v", line, err)
 		}
 	}
-	if sentence, details := sentenceOf(`ERR a {b} c`); sentence != "ERR a {b} c" || details != nil {
-		t.Errorf("%q, %q", sentence, details)
-	}
 }
 
 func TestLossesSayHow(t *testing.T) {

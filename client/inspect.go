@@ -74,7 +74,7 @@ func (c *Client) Info(ctx context.Context, name string) (LockInfo, error) {
 	if err != nil {
 		return LockInfo{}, refusal(name, err)
 	}
-	return lockInfoOf(answer, mapOf(answer).number("now_ms")), nil
+	return lockInfoOf(answer, wire.FieldsOf(answer).Number("now_ms")), nil
 }
 
 // History tells the past holders of a lock, newest first: at most count of them, 0 means as many as the cluster keeps.
@@ -87,11 +87,15 @@ func (c *Client) History(ctx context.Context, name string, count int) (past []Pa
 	if err != nil {
 		return nil, refusal(name, err)
 	}
-	for _, element := range elementsOf(answer) {
-		f := mapOf(element)
-		past = append(past, PastHolder{Token: f.token("token"), ID: f.text("waiter"), Mode: Mode(f.text("mode")), Permits: int(f.number("permits")),
-			Session: f.text("session"), Owner: f.text("owner"), Client: f.text("client"), Metadata: f.text("meta"), Waited: f.span("waited_ms"),
-			Held: f.span("held_ms"), Reason: f.text("reason"), Actor: f.text("actor"), Why: f.text("why")})
+	for _, element := range answer.Elements {
+		f := wire.FieldsOf(element)
+		past = append(past, PastHolder{
+			Token: f.Token("token"), ID: f.Text("waiter"), Mode: Mode(f.Text("mode")),
+			Permits: f.Count("permits"), Session: f.Text("session"), Owner: f.Text("owner"),
+			Client: f.Text("client"), Metadata: f.Text("meta"), Waited: f.Duration("waited_ms"),
+			Held: f.Duration("held_ms"), Reason: f.Text("reason"), Actor: f.Text("actor"),
+			Why: f.Text("why"),
+		})
 	}
 	return past, nil
 }
@@ -134,10 +138,10 @@ func (c *Client) LocksPage(ctx context.Context, options ListOptions) (page LockP
 	if err != nil {
 		return page, err
 	}
-	f := mapOf(answer)
-	page.Cursor, page.Position = f.text("cursor"), f.text("position")
-	for _, element := range f.list("locks") {
-		page.Locks = append(page.Locks, lockInfoOf(element, f.number("now_ms")))
+	f := wire.FieldsOf(answer)
+	page.Cursor, page.Position = f.Text("cursor"), f.Text("position")
+	for _, element := range f.List("locks") {
+		page.Locks = append(page.Locks, lockInfoOf(element, f.Number("now_ms")))
 	}
 	return page, nil
 }
@@ -175,26 +179,36 @@ func pages[T any](options ListOptions, read func(ListOptions) ([]T, string, erro
 
 // lockInfoOf reads a name map, or a short one of a list whose instants count from nowMs.
 func lockInfoOf(answer wire.Value, nowMs int64) LockInfo {
-	f := mapOf(answer)
-	info := LockInfo{Name: f.text("name"), State: f.text("state"), Mode: Mode(f.text("mode")), Token: f.token("token"), Limit: int(f.number("limit")), Used: int(f.number("used")),
-		Queued: int(f.number("queued")), Remaining: f.span("remaining_ms"), Reserved: f.text("reserved"), ReservedFor: f.distance("until_ms", nowMs),
-		WaitsFor: f.text("waits_for"), Holder: f.text("holder"),
-		HoldersAll: int(f.number("holders_total"))}
-	for _, element := range f.list("holders") {
-		h := mapOf(element)
-		info.Holders = append(info.Holders, Holder{Session: h.text("session"), Owner: h.text("owner"), Client: h.text("client"), ID: h.text("waiter"), Token: h.token("token"),
-			Mode: Mode(h.text("mode")), Permits: int(h.number("permits")), Count: int(h.number("count")), Held: h.span("held_ms"), Waited: h.span("waited_ms"),
-			Remaining: h.span("remaining_ms"), MaxHold: h.distance("until_ms", nowMs), Metadata: h.text("meta"), Kept: h.text("kept")})
+	f := wire.FieldsOf(answer)
+	info := LockInfo{
+		Name: f.Text("name"), State: f.Text("state"), Mode: Mode(f.Text("mode")),
+		Token: f.Token("token"), Limit: f.Count("limit"), Used: f.Count("used"),
+		Queued: f.Count("queued"), Remaining: f.Duration("remaining_ms"),
+		Reserved: f.Text("reserved"), ReservedFor: f.Until("until_ms", nowMs),
+		WaitsFor: f.Text("waits_for"), Holder: f.Text("holder"), HoldersAll: f.Count("holders_total"),
 	}
-	info.Waiters = waitersOf(f.list("waiters"), nowMs)
+	for _, element := range f.List("holders") {
+		h := wire.FieldsOf(element)
+		info.Holders = append(info.Holders, Holder{
+			Session: h.Text("session"), Owner: h.Text("owner"), Client: h.Text("client"),
+			ID: h.Text("waiter"), Token: h.Token("token"), Mode: Mode(h.Text("mode")),
+			Permits: h.Count("permits"), Count: h.Count("count"), Held: h.Duration("held_ms"),
+			Waited: h.Duration("waited_ms"), Remaining: h.Duration("remaining_ms"),
+			MaxHold: h.Until("until_ms", nowMs), Metadata: h.Text("meta"), Kept: h.Text("kept"),
+		})
+	}
+	info.Waiters = waitersOf(f.List("waiters"), nowMs)
 	return info
 }
 
 func waitersOf(elements []wire.Value, nowMs int64) (waiters []Waiter) {
 	for _, element := range elements {
-		w := mapOf(element)
-		waiters = append(waiters, Waiter{Session: w.text("session"), Owner: w.text("owner"), Client: w.text("client"), ID: w.text("waiter"), Mode: Mode(w.text("mode")),
-			Permits: int(w.number("permits")), Place: int(w.number("queued")), Waiting: w.age("since_ms", nowMs), Metadata: w.text("meta")})
+		w := wire.FieldsOf(element)
+		waiters = append(waiters, Waiter{
+			Session: w.Text("session"), Owner: w.Text("owner"), Client: w.Text("client"),
+			ID: w.Text("waiter"), Mode: Mode(w.Text("mode")), Permits: w.Count("permits"),
+			Place: w.Count("queued"), Waiting: w.Since("since_ms", nowMs), Metadata: w.Text("meta"),
+		})
 	}
 	return waiters
 }

@@ -52,36 +52,36 @@ func (c *Client) Inspect(ctx context.Context, name string) (LockDetails, error) 
 	if err != nil {
 		return LockDetails{}, refusal(name, err)
 	}
-	f := mapOf(answer)
+	f := wire.FieldsOf(answer)
 	details := LockDetails{
-		LockInfo: lockInfoOf(answer, f.number("now_ms")), Origins: map[string]Origin{},
-		Type: f.text("type"), Value: f.text("value"), Origin: originIn(answer),
-		MembersAll: int(f.number("members_total")), MissingNodes: f.texts("missing_nodes"),
-		Fingerprint: f.text("fingerprint"),
+		LockInfo: lockInfoOf(answer, f.Number("now_ms")), Origins: map[string]Origin{},
+		Type: f.Text("type"), Value: f.Text("value"), Origin: originIn(answer),
+		MembersAll: f.Count("members_total"), MissingNodes: f.Texts("missing_nodes"),
+		Fingerprint: f.Text("fingerprint"),
 	}
-	if f.number("since_ms") != 0 {
-		details.Held = max(f.age("since_ms", f.number("now_ms")), time.Millisecond)
+	if f.Number("since_ms") != 0 {
+		details.Held = max(f.Since("since_ms", f.Number("now_ms")), time.Millisecond)
 	}
 	for _, field := range []string{"holders", "waiters"} {
-		for _, row := range f.list(field) {
+		for _, row := range f.List(field) {
 			if origin := originIn(row); origin != (Origin{}) {
-				details.Origins[mapOf(row).text("waiter")] = origin
+				details.Origins[wire.FieldsOf(row).Text("waiter")] = origin
 			}
 		}
 	}
-	for _, row := range f.list("members") {
-		m := mapOf(row)
+	for _, row := range f.List("members") {
+		m := wire.FieldsOf(row)
 		details.Members = append(details.Members,
-			KeyMember{Member: m.text("member"), Value: m.text("value"), Origin: originIn(row)})
+			KeyMember{Member: m.Text("member"), Value: m.Text("value"), Origin: originIn(row)})
 	}
 	return details, nil
 }
 
 func originIn(row wire.Value) Origin {
 	value, _ := row.Lookup("origin")
-	f := mapOf(value)
+	f := wire.FieldsOf(value)
 	return Origin{
-		Name: f.text("name"), Library: f.text("library"), User: f.text("user"),
-		Address: f.text("address"), NodeID: f.text("node_id"), Renewed: f.flag("renewed"),
+		Name: f.Text("name"), Library: f.Text("library"), User: f.Text("user"),
+		Address: f.Text("address"), NodeID: f.Text("node_id"), Renewed: f.Flag("renewed"),
 	}
 }

@@ -146,9 +146,9 @@ func (l *Lease) begin(answer wire.Value, sent time.Duration) (*Lease, error) {
 }
 
 func (l *Lease) extend(answer wire.Value, sent time.Duration) {
-	f := mapOf(answer)
-	known := lifecycle.Reading{Sent: sent, CommittedMs: f.number("now_ms")}
-	deadline := l.client.clock.Deadline(known, f.number("deadline_ms"))
+	f := wire.FieldsOf(answer)
+	known := lifecycle.Reading{Sent: sent, CommittedMs: f.Number("now_ms")}
+	deadline := l.client.clock.Deadline(known, f.Number("deadline_ms"))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.deadline = deadline // a renew with a smaller TTL brings the end nearer

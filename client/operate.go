@@ -57,8 +57,8 @@ func (c *Client) forceUnlock(
 	if err != nil {
 		return Forced{}, refusal(name, err)
 	}
-	f := mapOf(answer)
-	return Forced{Ended: int(f.number("ended")), FreesIn: f.distance("until_ms", f.number("now_ms"))}, nil
+	f := wire.FieldsOf(answer)
+	return Forced{Ended: f.Count("ended"), FreesIn: f.Until("until_ms", f.Number("now_ms"))}, nil
 }
 
 var errNoReason = errors.New(
@@ -101,11 +101,11 @@ func (c *Client) Sessions(ctx context.Context, options ListOptions) iter.Seq2[Se
 		if err != nil {
 			return nil, "", err
 		}
-		f := mapOf(answer)
-		for _, element := range f.list("sessions") {
-			page = append(page, sessionInfoOf(element, f.number("now_ms")))
+		f := wire.FieldsOf(answer)
+		for _, element := range f.List("sessions") {
+			page = append(page, sessionInfoOf(element, f.Number("now_ms")))
 		}
-		return page, f.text("cursor"), nil
+		return page, f.Text("cursor"), nil
 	})
 }
 
@@ -115,7 +115,7 @@ func (c *Client) SessionInfo(ctx context.Context, id string) (SessionInfo, error
 	if err != nil {
 		return SessionInfo{}, err
 	}
-	return sessionInfoOf(answer, mapOf(answer).number("now_ms")), nil
+	return sessionInfoOf(answer, wire.FieldsOf(answer).Number("now_ms")), nil
 }
 
 // KillSession ends a session, for operators. It can be renewed no more and ends when its deadline comes; with now, at once, and then only the tokens protect. freesIn is how long its locks
@@ -132,22 +132,32 @@ func (c *Client) KillSession(ctx context.Context, id, reason string, now bool) (
 	if err != nil {
 		return 0, err
 	}
-	f := mapOf(answer)
-	return f.distance("at_ms", f.number("now_ms")), nil
+	f := wire.FieldsOf(answer)
+	return f.Until("at_ms", f.Number("now_ms")), nil
 }
 
 func sessionInfoOf(answer wire.Value, nowMs int64) SessionInfo {
-	f := mapOf(answer)
-	info := SessionInfo{ID: f.text("session"), Client: f.text("client"), TTL: f.span("ttl_ms"), Remaining: f.span("remaining_ms"), EarlyEnd: f.span("early_ms"), Holds: int(f.number("holds_total")),
-		Waits: int(f.number("waits_total")), Losses: int(f.number("losses_total")), Node: f.flag("node"), Killed: f.text("killed"), Metadata: f.text("meta")}
-	for _, element := range f.list("holds") {
-		h := mapOf(element)
-		info.Held = append(info.Held, SessionHold{Name: h.text("name"), ID: h.text("waiter"), Owner: h.text("owner"), Mode: Mode(h.text("mode")), Token: h.token("token"),
-			Count: int(h.number("count")), Permits: int(h.number("permits")), Held: h.age("since_ms", nowMs), Metadata: h.text("meta")})
+	f := wire.FieldsOf(answer)
+	info := SessionInfo{
+		ID: f.Text("session"), Client: f.Text("client"), TTL: f.Duration("ttl_ms"),
+		Remaining: f.Duration("remaining_ms"), EarlyEnd: f.Duration("early_ms"),
+		Holds: f.Count("holds_total"), Waits: f.Count("waits_total"), Losses: f.Count("losses_total"),
+		Node: f.Flag("node"), Killed: f.Text("killed"), Metadata: f.Text("meta"),
 	}
-	for _, element := range f.list("waits") {
-		w := mapOf(element)
-		info.Waiting = append(info.Waiting, SessionWait{Name: w.text("name"), ID: w.text("waiter"), Owner: w.text("owner"), Mode: Mode(w.text("mode")), Place: int(w.number("queued"))})
+	for _, element := range f.List("holds") {
+		h := wire.FieldsOf(element)
+		info.Held = append(info.Held, SessionHold{
+			Name: h.Text("name"), ID: h.Text("waiter"), Owner: h.Text("owner"),
+			Mode: Mode(h.Text("mode")), Token: h.Token("token"), Count: h.Count("count"),
+			Permits: h.Count("permits"), Held: h.Since("since_ms", nowMs), Metadata: h.Text("meta"),
+		})
+	}
+	for _, element := range f.List("waits") {
+		w := wire.FieldsOf(element)
+		info.Waiting = append(info.Waiting, SessionWait{
+			Name: w.Text("name"), ID: w.Text("waiter"), Owner: w.Text("owner"),
+			Mode: Mode(w.Text("mode")), Place: w.Count("queued"),
+		})
 	}
 	return info
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -23,37 +24,40 @@ func refusal(name string, err error) error {
 	case refused.Code == "DEADLOCK":
 		return deadlockError(name, details)
 	case refused.Code == "CONFLICT":
-		return &ConflictError{Name: cmp.Or(details.text("name"), name), Mode: Mode(details.text("mode")), Limit: int(details.number("limit")),
-			Used: int(details.number("used")), Permits: int(details.number("permits")), Text: refused.Text}
+		return &ConflictError{
+			Name: cmp.Or(details.Name, name), Mode: Mode(details.Mode), Limit: details.Limit,
+			Used: details.Used, Permits: details.Permits, Text: refused.Text,
+		}
 	case refused.Code == "NOTHELD":
-		return &LostError{Name: name, Reason: LossReason(cmp.Or(details.text("reason"), "not_held")), cause: err}
+		return &LostError{Name: name, Reason: LossReason(cmp.Or(details.Reason, "not_held")),
+			cause: err}
 	}
 	return fmt.Errorf("lock %q: %w", name, err)
 }
 
-func heldError(name string, details fields) *HeldError {
+func heldError(name string, d errorDetails) *HeldError {
 	return &HeldError{
-		Name: cmp.Or(details.text("name"), name), Mode: Mode(details.text("mode")), Holder: cmp.Or(details.text("holder"), "another"), Session: details.text("session"),
-		Owner: details.text("owner"), Client: details.text("client"), Metadata: details.text("meta"), ID: details.text("waiter"), Token: details.token("token"),
-		Remaining: details.span("remaining_ms"), Queued: int(details.number("queued")), Holders: int(details.number("holders")), Used: int(details.number("used")),
-		Limit: int(details.number("limit")), Reserved: details.text("reserved"), Until: details.distance("until_ms", details.number("now_ms")),
-		WaitsFor: details.text("waits_for"),
+		Name: cmp.Or(d.Name, name), Mode: Mode(d.Mode), Holder: cmp.Or(d.Holder, "another"),
+		Session: d.Session, Owner: d.Owner, Client: d.Client, Metadata: d.Meta, ID: d.Waiter,
+		Token: d.Token, Remaining: time.Duration(d.RemainingMs) * time.Millisecond,
+		Queued: d.Queued, Holders: d.Holders, Used: d.Used, Limit: d.Limit, Reserved: d.Reserved,
+		Until: time.Duration(max(0, d.UntilMs-d.NowMs)) * time.Millisecond, WaitsFor: d.WaitsFor,
 	}
 }
 
-func deadlockError(name string, details fields) *DeadlockError {
-	deadlock := &DeadlockError{Name: cmp.Or(details.text("name"), name)}
-	for _, step := range details.list("cycle") {
-		f := mapOf(step)
-		deadlock.Cycle = append(deadlock.Cycle, DeadlockStep{Session: f.text("session"), Owner: f.text("owner"), WaitsFor: f.text("waits_for"),
-			HeldBySession: f.text("held_by_session"), HeldByOwner: f.text("held_by_owner")})
+func deadlockError(name string, details errorDetails) *DeadlockError {
+	deadlock := &DeadlockError{Name: cmp.Or(details.Name, name)}
+	for _, step := range details.Cycle {
+		deadlock.Cycle = append(deadlock.Cycle, DeadlockStep(step))
 	}
 	return deadlock
 }
 
 // lossOf reads what the cluster says of a hold that ended although its holder did not ask for it.
 func lossOf(told wire.Value) *LostError {
-	f := mapOf(told)
-	return &LostError{Name: f.text("name"), Token: f.token("token"), Reason: LossReason(f.text("reason")), Actor: f.text("actor"), Why: f.text("why"),
-		Reserved: f.number("until_ms") != 0}
+	f := wire.FieldsOf(told)
+	return &LostError{
+		Name: f.Text("name"), Token: f.Token("token"), Reason: LossReason(f.Text("reason")),
+		Actor: f.Text("actor"), Why: f.Text("why"), Reserved: f.Number("until_ms") != 0,
+	}
 }

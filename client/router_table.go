@@ -88,8 +88,11 @@ type tableUpdate struct {
 
 // tableUpdateOf reads a table map, and refuses one that no cluster of this protocol sends.
 func tableUpdateOf(answer wire.Value) (tableUpdate, error) {
-	f := mapOf(answer)
-	u := tableUpdate{incarnation: f.text("incarnation"), partitions: int(f.number("partitions")), from: f.number("from"), version: f.number("version"), whole: !f.flag("delta")}
+	f := wire.FieldsOf(answer)
+	u := tableUpdate{
+		incarnation: f.Text("incarnation"), partitions: f.Count("partitions"), from: f.Number("from"),
+		version: f.Number("version"), whole: !f.Flag("delta"),
+	}
 	if u.incarnation == "" || u.partitions < 1 || u.partitions > ring.MaxPartitions || u.version < 1 {
 		return u, fmt.Errorf("a pool's table of incarnation %q, %d partitions and version %d makes no sense", u.incarnation, u.partitions, u.version)
 	}
@@ -99,11 +102,11 @@ func tableUpdateOf(answer wire.Value) (tableUpdate, error) {
 			u.members = append(u.members, Member{ID: string(workers.Elements[at].Text), Zone: string(workers.Elements[at+1].Text), Address: string(workers.Elements[at+2].Text)})
 		}
 	}
-	u.reportInterval = f.span("report_ms")
-	for pairs := f.list("preparing"); len(pairs) >= 2; pairs = pairs[2:] {
+	u.reportInterval = f.Duration("report_ms")
+	for pairs := f.List("preparing"); len(pairs) >= 2; pairs = pairs[2:] {
 		u.nextOwners = append(u.nextOwners, string(pairs[1].Text))
 	}
-	rows := f.list("changes")
+	rows := f.List("changes")
 	for at := 0; at+3 < len(rows); at += 4 {
 		partition, _ := rows[at].Int()
 		token, _ := rows[at+2].Int()

@@ -109,8 +109,8 @@ func (s *Session) live() {
 }
 
 func (s *Session) opened(answer wire.Value, sent time.Duration) error {
-	fields := mapOf(answer)
-	s.id, s.secret = fields.text("session"), fields.text("secret")
+	fields := wire.FieldsOf(answer)
+	s.id, s.secret = fields.Text("session"), fields.Text("secret")
 	s.setTiming(answer)
 	if s.id == "" || s.secret == "" || s.timing.TTL <= 0 {
 		return errors.New("the reply has no session, secret or ttl_ms; is this a coordd cluster?")
@@ -120,17 +120,18 @@ func (s *Session) opened(answer wire.Value, sent time.Duration) error {
 
 // setTiming reads the times that the cluster has granted, before other goroutines use the session.
 func (s *Session) setTiming(answer wire.Value) {
-	s.timing.TTL, s.timing.EarlyEnd = mapOf(answer).span("ttl_ms"), mapOf(answer).span("early_ms")
+	fields := wire.FieldsOf(answer)
+	s.timing.TTL, s.timing.EarlyEnd = fields.Duration("ttl_ms"), fields.Duration("early_ms")
 	s.withState(func(state *sessionState) { state.SetTiming(s.timing) })
 }
 
 // extend moves the deadline by an answer of the cluster to a request that was sent then.
 func (s *Session) extend(answer wire.Value, sent time.Duration) (err error) {
-	committed, hasNow := number(answer, "now_ms")
-	end, hasEnd := number(answer, "deadline_ms")
-	if !hasNow || !hasEnd {
+	fields := wire.FieldsOf(answer)
+	if !fields.Has("now_ms") || !fields.Has("deadline_ms") {
 		return errors.New("the reply has no now_ms or deadline_ms")
 	}
+	committed, end := fields.Number("now_ms"), fields.Number("deadline_ms")
 	known := lifecycle.Reading{Sent: sent, CommittedMs: committed}
 	s.withState(func(state *sessionState) {
 		if !state.Renew(known, end, s.client.clock.now()) {
@@ -173,7 +174,7 @@ func (s *Session) lostInTime() error { return &LostError{Session: s.id, Reason: 
 // lostByAnswer is the cause of the end of a session that the cluster does not know any more.
 func (s *Session) lostByAnswer(err error) error {
 	lost := &LostError{Session: s.id, Reason: LossSessionEnded, cause: err}
-	lost.Why = detailsOf(err).text("killed")
+	lost.Why = detailsOf(err).Killed
 	if lost.Why != "" {
 		lost.Reason = LossKilled
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client/internal/lifecycle"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // panicTimeout is how long a panic waits for the other functions and for the cluster.
@@ -76,7 +77,7 @@ func (w *Worker) releaseAllBut(kept int) error {
 		return err
 	}
 	var released []string
-	for pairs := mapOf(answer).list("owned"); len(pairs) >= 2; pairs = pairs[2:] {
+	for pairs := wire.FieldsOf(answer).List("owned"); len(pairs) >= 2; pairs = pairs[2:] {
 		partition, _ := pairs[0].Int()
 		token, _ := pairs[1].Int()
 		if partition != int64(kept) {

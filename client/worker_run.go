@@ -285,13 +285,16 @@ func (w *Worker) sendLeave(options ...string) error {
 
 // obey makes the worker serve what an assignment says.
 func (w *Worker) obey(answer wire.Value) error {
-	f := mapOf(answer)
-	pairs := f.list("owned")
+	f := wire.FieldsOf(answer)
+	pairs := f.List("owned")
 	owned := make(map[int]uint64, len(pairs)/2)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if f.text("epoch") != w.epoch || int(f.number("partitions")) != w.partitions || w.partitions > ring.MaxPartitions {
-		return fmt.Errorf("pool %q: the assignment is of membership %s with %d partitions; this is %s with %d", w.pool.name, f.text("epoch"), f.number("partitions"), w.epoch, w.partitions)
+	if f.Text("epoch") != w.epoch || f.Count("partitions") != w.partitions ||
+		w.partitions > ring.MaxPartitions {
+		return fmt.Errorf("pool %q: the assignment is of membership %s with %d partitions; "+
+			"this is %s with %d",
+			w.pool.name, f.Text("epoch"), f.Number("partitions"), w.epoch, w.partitions)
 	}
 	for at := 0; at+1 < len(pairs); at += 2 {
 		partition, _ := pairs[at].Int()
@@ -311,13 +314,13 @@ func (w *Worker) obey(answer wire.Value) error {
 			w.assign(partition, token)
 		}
 	}
-	for _, told := range f.list("draining") {
+	for _, told := range f.List("draining") {
 		if partition, _ := told.Int(); w.held[int(partition)] != nil {
 			w.revoke(w.held[int(partition)])
 		}
 	}
-	w.setReportInterval(f.span("report_ms"))
-	return w.obeyPreparations(f.list("preparing"))
+	w.setReportInterval(f.Duration("report_ms"))
+	return w.obeyPreparations(f.List("preparing"))
 }
 
 // membershipEnded tells why the session is no worker any more.

@@ -16,7 +16,7 @@ func (w *Worker) scheduleStart(ctx context.Context, membership wire.Value) {
 	if _, expected := membership.Lookup("start_ms"); !expected {
 		return
 	}
-	delay := mapOf(membership).span("start_ms")
+	delay := wire.FieldsOf(membership).Duration("start_ms")
 	w.startAt = time.Now().Add(delay)
 	if delay == 0 && w.config.Started == nil {
 		// Without a debounce, the rebalance has begun when Join returns.

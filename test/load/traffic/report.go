@@ -5,6 +5,8 @@ import (
 	"maps"
 	"strings"
 	"sync"
+
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // Report summarizes the replies that a load received.
@@ -91,9 +93,8 @@ func count(reasons map[string]int, reason string, n int) {
 // shorten truncates a message and removes addresses and numbers, so that similar messages are
 // equal.
 func shorten(text string) string {
-	if i := strings.Index(text, ` {"`); i > 0 {
-		text = text[:i]
-	}
+	message, _ := wire.SplitDetails([]byte(text))
+	text = string(message)
 	if i := strings.LastIndex(text, "->127.0.0.1:"); i > 0 {
 		if _, after, found := strings.Cut(text[i:], ": "); found {
 			text = after

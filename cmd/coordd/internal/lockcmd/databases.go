@@ -14,7 +14,7 @@ var otherKeyspace = regexp.MustCompile(`(?m)^db([1-9]\d*):keys=(\d+)`)
 
 // keysElsewhere returns a line for each database above 0 that has keys.
 func keysElsewhere(ctx context.Context, cluster *client.Client) string {
-	reply, err := read(ctx, cluster, "INFO", "keyspace")
+	reply, err := readValue(ctx, cluster, "INFO", "keyspace")
 	if err != nil { // listing locks does not need the permission for INFO
 		return "databases other than 0 were not checked, because INFO failed\n"
 	}
@@ -30,13 +30,13 @@ func keysElsewhere(ctx context.Context, cluster *client.Client) string {
 // Redis command for that key.
 func heldElsewhere(ctx context.Context, cluster *client.Client, name, command string) string {
 	reply, err := read(ctx, cluster, "LOCK.INSPECT", name)
-	if _, reported := reply.Lookup("other_databases"); err != nil || !reported {
+	if err != nil || !reply.Has("other_databases") {
 		return keysElsewhere(ctx, cluster)
 	}
 	var text strings.Builder
-	for _, database := range reply.list("other_databases") {
+	for _, database := range reply.Texts("other_databases") {
 		fmt.Fprintf(&text, "%[1]q is held in database %[2]s; use coordd cli -n %[2]s %[3]s NAME\n",
-			name, table.Printable(string(database.Text)), command)
+			name, table.Printable(database), command)
 	}
 	return text.String()
 }

@@ -150,7 +150,7 @@ func countRedisKeys(
 			top, err := read(ctx, cluster,
 				"LOCK.TOP", "KIND", "redis", "COUNT", "1", "MATCH", cmp.Or(list.Match, "*"))
 			if err == nil {
-				return int(top.number("total")), nil
+				return top.Count("total"), nil
 			}
 		}
 	}

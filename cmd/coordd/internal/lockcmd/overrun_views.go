@@ -10,29 +10,10 @@ import (
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
-// fields reads a map of a reply. Missing fields are zero.
-type fields struct{ wire.Value }
-
-func (f fields) field(name string) fields {
-	value, _ := f.Lookup(name)
-	return fields{value}
-}
-
-func (f fields) text(name string) string  { return string(f.field(name).Text) }
-func (f fields) number(name string) int64 { return f.field(name).Integer }
-
-func (f fields) list(name string) (list []fields) {
-	for _, element := range f.field(name).Elements {
-		list = append(list, fields{element})
-	}
-	return list
-}
-
-func (f fields) origin() *originView {
-	o := f.field("origin")
+func originOf(o wire.Fields) *originView {
 	return viewOfOrigin(client.Origin{
-		Name: o.text("name"), Library: o.text("library"), User: o.text("user"),
-		Address: o.text("address"), NodeID: o.text("node_id"),
+		Name: o.Text("name"), Library: o.Text("library"), User: o.Text("user"),
+		Address: o.Text("address"), NodeID: o.Text("node_id"),
 	})
 }
 
@@ -64,17 +45,17 @@ type recordedView struct {
 	BeganEarlier bool   `json:"began_earlier,omitempty"`
 }
 
-func viewsOfOverruns(reply fields) []overrunView {
+func viewsOfOverruns(reply wire.Fields) []overrunView {
 	views := []overrunView{}
-	for _, o := range reply.list("overruns") {
+	for _, o := range reply.Maps("overruns") {
 		view := overrunView{
-			Name: o.text("name"), Database: o.number("database"), Class: o.text("class"),
-			Action: o.text("action"),
-			LateMs: o.number("late_ms"), Holder: viewOfRecorded(o.field("holder")),
-			SuccessorsTotal: o.number("successors_total"), Successors: []recordedView{},
+			Name: o.Text("name"), Database: o.Number("database"), Class: o.Text("class"),
+			Action: o.Text("action"),
+			LateMs: o.Number("late_ms"), Holder: viewOfRecorded(o.Map("holder")),
+			SuccessorsTotal: o.Number("successors_total"), Successors: []recordedView{},
 		}
-		view.Time, view.AgoMs = reply.timeOf(o, "at")
-		for _, successor := range o.list("successors") {
+		view.Time, view.AgoMs = timeOf(reply, o, "at")
+		for _, successor := range o.Maps("successors") {
 			view.Successors = append(view.Successors, viewOfRecorded(successor))
 		}
 		views = append(views, view)
@@ -82,13 +63,14 @@ func viewsOfOverruns(reply fields) []overrunView {
 	return views
 }
 
-func viewOfRecorded(hold fields) recordedView {
+func viewOfRecorded(hold wire.Fields) recordedView {
 	return recordedView{
-		Token: tokenText(uint64(hold.number("token"))), Hold: hold.text("waiter"),
-		Session: hold.text("session"), Client: hold.text("client"), Value: hold.text("value"),
-		TTLMs: hold.number("ttl_ms"), Origin: hold.origin(),
-		BeganEarlier: hold.number("began_earlier") != 0,
-		BeganAt:      moment(hold.number("since_unix_ms")), EndedAt: moment(hold.number("ended_unix_ms")),
+		Token: tokenText(uint64(hold.Number("token"))), Hold: hold.Text("waiter"),
+		Session: hold.Text("session"), Client: hold.Text("client"), Value: hold.Text("value"),
+		TTLMs: hold.Number("ttl_ms"), Origin: originOf(hold.Map("origin")),
+		BeganEarlier: hold.Number("began_earlier") != 0,
+		BeganAt:      moment(hold.Number("since_unix_ms")),
+		EndedAt:      moment(hold.Number("ended_unix_ms")),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // OverrunsCommand describes coordd overruns.
@@ -93,7 +94,7 @@ func RunOverruns(ctx context.Context, env *cli.Env, arguments []string) error {
 		for _, page := range pages {
 			view.Overruns = append(view.Overruns, viewsOfOverruns(page)...)
 		}
-		for _, class := range pages[0].list("classes") {
+		for _, class := range pages[0].Maps("classes") {
 			view.Classes = append(view.Classes, list.viewOfClass(pages[0], class))
 		}
 		return q.Show(view, func() string {
@@ -107,30 +108,36 @@ func RunOverruns(ctx context.Context, env *cli.Env, arguments []string) error {
 	})
 }
 
-// read sends a read-only request. Client.Do does not repeat one whose connection has failed.
-func read(ctx context.Context, cluster *client.Client, request ...string) (fields, error) {
+// read is readValue for a reply that is a map.
+func read(ctx context.Context, cluster *client.Client, request ...string) (wire.Fields, error) {
+	reply, err := readValue(ctx, cluster, request...)
+	return wire.FieldsOf(reply), err
+}
+
+// readValue sends a read-only request. Client.Do does not repeat one whose connection has failed.
+func readValue(ctx context.Context, cluster *client.Client, request ...string) (wire.Value, error) {
 	reply, err := cluster.Do(ctx, request...)
 	if err != nil && !client.Definite(err) {
 		reply, err = cluster.Do(ctx, request...)
 	}
-	return fields{reply}, err
+	return reply, err
 }
 
-func (l *listing) viewOfClass(reply, c fields) classView {
+func (l *listing) viewOfClass(reply, c wire.Fields) classView {
 	view := classView{
-		Class: c.text("class"), Level: c.text("level"), Advice: c.text("advice"),
-		Overruns: c.number("overruns"), Overlaps: c.number("overlaps"), Holds: c.number("holds"),
-		Expired: c.number("expired"), Deleted: c.number("deleted"), Forced: c.number("forced"),
-		Unchecked: c.number("unchecked"), Unfollowed: c.number("unfollowed"),
-		Sampled: c.number("sampled"), HeldP50Ms: c.number("held_p50_ms"),
-		HeldP99Ms: c.number("held_p99_ms"), HeldMaxMs: c.number("held_max_ms"),
-		TTLMs: c.number("ttl_ms"), TTLUsedPercent: c.number("ttl_used_percent"),
-		WithoutTTL: c.number("without_ttl"), LastCause: moment(c.number("last_cause_unix_ms")),
+		Class: c.Text("class"), Level: c.Text("level"), Advice: c.Text("advice"),
+		Overruns: c.Number("overruns"), Overlaps: c.Number("overlaps"), Holds: c.Number("holds"),
+		Expired: c.Number("expired"), Deleted: c.Number("deleted"), Forced: c.Number("forced"),
+		Unchecked: c.Number("unchecked"), Unfollowed: c.Number("unfollowed"),
+		Sampled: c.Number("sampled"), HeldP50Ms: c.Number("held_p50_ms"),
+		HeldP99Ms: c.Number("held_p99_ms"), HeldMaxMs: c.Number("held_max_ms"),
+		TTLMs: c.Number("ttl_ms"), TTLUsedPercent: c.Number("ttl_used_percent"),
+		WithoutTTL: c.Number("without_ttl"), LastCause: moment(c.Number("last_cause_unix_ms")),
 	}
 	view.KnownSince, view.KnownForMs, _ = l.period(reply, c, "known_since")
-	if oldest := c.field("oldest_without_ttl"); len(oldest.Elements) > 0 {
-		_, heldMs := reply.timeOf(oldest, "since")
-		view.OldestWithoutTTL = &unendingView{oldest.text("name"), oldest.number("database"), heldMs}
+	if oldest := c.Map("oldest_without_ttl"); oldest.Has("name") {
+		_, heldMs := timeOf(reply, oldest, "since")
+		view.OldestWithoutTTL = &unendingView{oldest.Text("name"), oldest.Number("database"), heldMs}
 	}
 	return view
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // sinceFlag is a time, or a duration before now. The zero value selects everything.
@@ -79,7 +80,7 @@ func newListing(q *remote.Query, count int, of string) *listing {
 // readPages requests pages until they have enough rows in the given field, or there are no more.
 func (l *listing) readPages(
 	ctx context.Context, q *remote.Query, cluster *client.Client, field string, request ...string,
-) (pages []fields, _ error) {
+) (pages []wire.Fields, _ error) {
 	left := cmp.Or(l.count.Value, math.MaxInt)
 	if l.since.text != "" {
 		request = append(request, "SINCE", strconv.FormatInt(l.since.unixMs(), 10))
@@ -97,8 +98,8 @@ func (l *listing) readPages(
 		if err != nil {
 			return nil, err
 		}
-		pages, cursor = append(pages, page), page.text("cursor")
-		left -= len(page.field(field).Elements)
+		pages, cursor = append(pages, page), page.Text("cursor")
+		left -= len(page.List(field))
 		if left <= 0 || cursor == "" {
 			return pages, nil
 		}
@@ -126,9 +127,9 @@ func (m moment) String() string {
 func (m moment) zoned() string { return time.UnixMilli(int64(m)).Format(zonedLayout) }
 
 // timeOf returns a time of a reply, given the name of its field without "_ms", and its age.
-func (f fields) timeOf(row fields, name string) (at moment, agoMs int64) {
-	unix := row.number(name + "_unix_ms")
-	return moment(unix), max(f.number("now_unix_ms")-unix, 0)
+func timeOf(reply, row wire.Fields, name string) (at moment, agoMs int64) {
+	unix := row.Number(name + "_unix_ms")
+	return moment(unix), max(reply.Number("now_unix_ms")-unix, 0)
 }
 
 // coverageView says what an answer covers, and what it leaves out.
@@ -143,19 +144,18 @@ type coverageView struct {
 }
 
 // coverage uses the last page, because records may have been evicted since the first.
-func (l *listing) coverage(pages []fields) coverageView {
+func (l *listing) coverage(pages []wire.Fields) coverageView {
 	last := pages[len(pages)-1]
-	view := coverageView{More: last.text("cursor") != ""}
+	view := coverageView{More: last.Text("cursor") != ""}
 	view.KnownSince, view.KnownForMs, view.asked = l.period(last, last, "known_since")
-	for _, id := range last.list("missing_nodes") {
-		view.MissingNodes = append(view.MissingNodes, string(id.Text))
-	}
+	view.MissingNodes = last.Texts("missing_nodes")
 	return view
 }
 
 // period is timeOf for the start of a period, which --since may shorten.
-func (l *listing) period(reply, row fields, name string) (since moment, forMs int64, asked bool) {
-	since, forMs = reply.timeOf(row, name)
+func (l *listing) period(reply, row wire.Fields, name string) (since moment, forMs int64,
+	asked bool) {
+	since, forMs = timeOf(reply, row, name)
 	if from := moment(l.since.unixMs()); from > since {
 		return from, max(forMs-int64(from-since), 0), true
 	}

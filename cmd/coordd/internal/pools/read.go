@@ -119,26 +119,31 @@ func stateOf(n int64) string {
 
 // ReadPool reads a pool map.
 func ReadPool(value wire.Value) Pool {
-	f := fields{value}
-	now := f.number("now_ms")
+	f := wire.FieldsOf(value)
+	now := f.Number("now_ms")
 	pool := Pool{
-		Name: f.text("name"), Incarnation: f.text("incarnation"), Partitions: f.count("partitions"), Zones: f.text("zones"), DebounceMs: f.number("debounce_ms"),
-		DrainMs: f.number("drain_ms"), Moves: f.number("moves"), Version: f.number("version"), RebalanceInMs: f.distance("rebalance_ms", now), WorkersTotal: f.count("workers_total"),
-		Owned: f.count("owned"), Draining: f.count("draining"), Free: f.count("free"), Waiting: f.count("waiting"), Overdue: f.count("overdue"),
-		WarmupMs: f.number("warmup_ms"), Balance: f.text("balance"), ReportMs: f.number("report_ms"),
-		Tolerance: f.count("tolerance"), Preparing: f.count("preparing"),
+		Name: f.Text("name"), Incarnation: f.Text("incarnation"), Partitions: f.Count("partitions"),
+		Zones: f.Text("zones"), DebounceMs: f.Number("debounce_ms"), DrainMs: f.Number("drain_ms"),
+		Moves: f.Number("moves"), Version: f.Number("version"),
+		RebalanceInMs: f.Until("rebalance_ms", now).Milliseconds(),
+		WorkersTotal:  f.Count("workers_total"), Owned: f.Count("owned"),
+		Draining: f.Count("draining"), Free: f.Count("free"), Waiting: f.Count("waiting"),
+		Overdue: f.Count("overdue"), WarmupMs: f.Number("warmup_ms"), Balance: f.Text("balance"),
+		ReportMs: f.Number("report_ms"), Tolerance: f.Count("tolerance"),
+		Preparing: f.Count("preparing"),
 	}
-	for _, element := range f.list("hottest") {
-		hot := fields{element}
+	for _, hot := range f.Maps("hottest") {
 		pool.Hottest = append(pool.Hottest,
-			HotPartition{hot.count("partition"), hot.text("worker"), hot.number("load")})
+			HotPartition{hot.Count("partition"), hot.Text("worker"), hot.Number("load")})
 	}
-	for _, element := range f.list("workers") {
-		w := fields{element}
+	for _, w := range f.Maps("workers") {
 		pool.Workers = append(pool.Workers, Worker{
-			ID: w.text("worker"), Epoch: w.text("epoch"), Session: w.text("session"), Zone: w.text("zone"), Weight: w.number("weight"), Address: w.text("address"), State: w.text("state"),
-			ReservedForMs: w.distance("until_ms", now), Owned: w.count("owned"), Draining: w.count("draining"), Target: w.count("target"), MemberMs: max(0, now-w.number("since_ms")),
-			Preparing: w.count("preparing"), Load: w.number("load"), Starting: w.number("starting") != 0,
+			ID: w.Text("worker"), Epoch: w.Text("epoch"), Session: w.Text("session"),
+			Zone: w.Text("zone"), Weight: w.Number("weight"), Address: w.Text("address"),
+			State: w.Text("state"), ReservedForMs: w.Until("until_ms", now).Milliseconds(),
+			Owned: w.Count("owned"), Draining: w.Count("draining"), Target: w.Count("target"),
+			MemberMs: max(0, now-w.Number("since_ms")), Preparing: w.Count("preparing"),
+			Load: w.Number("load"), Starting: w.Number("starting") != 0,
 		})
 	}
 	return pool
@@ -146,12 +151,12 @@ func ReadPool(value wire.Value) Pool {
 
 // ReadPartitions reads a whole table map. It has a row for every partition, those that were never granted too.
 func ReadPartitions(value wire.Value) []Partition {
-	f := fields{value}
-	table := make([]Partition, max(0, f.count("partitions")))
+	f := wire.FieldsOf(value)
+	table := make([]Partition, max(0, f.Count("partitions")))
 	for i := range table {
 		table[i] = Partition{Partition: i, Token: "0", State: states[0]}
 	}
-	rows := f.list("changes")
+	rows := f.List("changes")
 	for ; len(rows) >= 4; rows = rows[4:] {
 		number, _ := rows[0].Int()
 		token, _ := rows[2].Int()
@@ -165,14 +170,14 @@ func ReadPartitions(value wire.Value) []Partition {
 
 // ReadExplanation reads what the cluster explains about a key.
 func ReadExplanation(key string, value wire.Value) Explanation {
-	f := fields{value}
+	f := wire.FieldsOf(value)
 	e := Explanation{
-		Pool: f.text("pool"), Key: key, Incarnation: f.text("incarnation"), Version: f.number("version"), Partition: f.count("partition"), Owner: f.text("owner"), Address: f.text("address"),
-		Token: strconv.FormatInt(f.number("token"), 10), State: stateOf(f.number("state")), Target: f.text("target"), Text: f.text("text"),
+		Pool: f.Text("pool"), Key: key, Incarnation: f.Text("incarnation"),
+		Version: f.Number("version"), Partition: f.Count("partition"), Owner: f.Text("owner"),
+		Address: f.Text("address"), Token: strconv.FormatInt(f.Number("token"), 10),
+		State: stateOf(f.Number("state")), Target: f.Text("target"), Text: f.Text("text"),
 	}
-	for _, id := range f.list("standbys") {
-		e.Standbys = append(e.Standbys, string(id.Text))
-	}
+	e.Standbys = f.Texts("standbys")
 	return e
 }
 
@@ -184,36 +189,6 @@ type Evicted struct {
 
 // ReadEvicted reads the answer to an eviction.
 func ReadEvicted(value wire.Value) Evicted {
-	f := fields{value}
-	return Evicted{f.count("partitions"), f.number("version")}
-}
-
-// fields reads a map that the cluster answered. What is missing or of another kind is zero.
-type fields struct{ value wire.Value }
-
-func (f fields) text(key string) string {
-	value, _ := f.value.Lookup(key)
-	return string(value.Text)
-}
-
-func (f fields) number(key string) int64 {
-	value, _ := f.value.Lookup(key)
-	n, _ := value.Int()
-	return n
-}
-
-func (f fields) count(key string) int { return int(f.number(key)) }
-
-func (f fields) list(key string) []wire.Value {
-	value, _ := f.value.Lookup(key)
-	return value.Elements
-}
-
-// distance is how long it is from an instant until one of the map; 0 when that is absent or has passed.
-func (f fields) distance(key string, now int64) int64 {
-	instant := f.number(key)
-	if instant == 0 {
-		return 0
-	}
-	return max(0, instant-now)
+	f := wire.FieldsOf(value)
+	return Evicted{f.Count("partitions"), f.Number("version")}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/internal/errorhelp"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // problem is an error as it is answered, in the form of RFC 9457 with members of our own.
@@ -51,23 +52,14 @@ func problemOf(reply command.Reply) *problem {
 		return ofCode(reply.Code, "the command may have run or may still run; resend it with the "+
 			"same session and request number, or check its effect before you retry")
 	}
-	sentence, details := splitDetails(string(errorhelp.ForHTTP(reply)))
-	_, rest, _ := strings.Cut(sentence, " ") // behind the first word, which stands for the code
+	sentence, details := wire.SplitDetails(errorhelp.ForHTTP(reply))
+	_, rest, _ := strings.Cut(string(sentence), " ") // the first word stands for the code
 	p := ofCode(reply.Code, "%s", rest)
 	p.Details = details
 	if errorhelp.IsOversized(reply) {
 		p.Retry = transport.RetryNever
 	}
 	return p
-}
-
-// splitDetails parts an error line into its sentence and the object at its end; nil when there is none.
-func splitDetails(line string) (sentence string, details json.RawMessage) {
-	at := strings.Index(line, ` {"`)
-	if at < 0 || !json.Valid([]byte(line[at+1:])) {
-		return line, nil
-	}
-	return line[:at], json.RawMessage(line[at+1:])
 }
 
 // write answers with the problem.
