@@ -3,6 +3,8 @@ package conn
 import (
 	"context"
 	"time"
+
+	"github.com/coordd/coordd/internal/syncutil"
 )
 
 // A reconnect does one handshake at a time, unless the caller is about to run out of time.
@@ -21,11 +23,18 @@ const (
 	minExtraDialDelay   = 100 * time.Millisecond
 )
 
-// AllowExtraDials lets reconnects start up to [MaxExtraDials] parallel handshakes in all.
-func (m *Manager) AllowExtraDials() { m.extraDials.Store(MaxExtraDials) }
+// AllowExtraDials lets reconnects start up to [MaxExtraDials] parallel handshakes in all, and as
+// many to get past a node without a leader.
+func (m *Manager) AllowExtraDials() {
+	m.extraDials.Store(MaxExtraDials)
+	m.searchDials.Store(MaxExtraDials)
+}
 
 // CancelExtraDials undoes AllowExtraDials.
-func (m *Manager) CancelExtraDials() { m.extraDials.Store(0) }
+func (m *Manager) CancelExtraDials() {
+	m.extraDials.Store(0)
+	m.searchDials.Store(0)
+}
 
 // dialShared takes the standby connection, or tries each address in turn. While no handshake has
 // succeeded, it starts up to extraDials more. If all fail, it returns the error of the sequential
@@ -85,5 +94,30 @@ func (m *Manager) dialShared(ctx context.Context) (*Conn, error) {
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
+	}
+}
+
+// mayBeCutOff reports whether a new connection has led back to the node that the client has just
+// left, and that node has no leader. Another node without one suggests an election, in which more
+// handshakes would only add load.
+func (m *Manager) mayBeCutOff(left, established *Conn) bool {
+	node := established.node
+	return left != nil && left.node.id == node.id && node.hasPeers && node.leader == "" &&
+		m.endpoints.targets.Len() < NodeListSize
+}
+
+// seekNodeWithLeader moves to another node if that has a leader, because a node that is cut off
+// completes handshakes for some seconds. The shared connection stays in use meanwhile: if its node
+// only waits for an election, the search must not delay a request.
+func (m *Manager) seekNodeWithLeader(from *Conn) {
+	for syncutil.Sleep(m.ctx, minExtraDialDelay) && from.Alive() && m.searchDials.Add(-1) >= 0 {
+		to, err := m.endpoints.connectNext(m.ctx, m.config.Pushed)
+		if err != nil {
+			continue
+		}
+		if to.node.ready && to.node.leader != "" && to.node.id != from.node.id && m.move(from, to) {
+			return
+		}
+		to.Close()
 	}
 }

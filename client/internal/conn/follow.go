@@ -68,17 +68,24 @@ func (m *Manager) moveToLeader(from *Conn, leader string) {
 		if err != nil {
 			continue
 		}
-		isLeader := to.node.id == leader && to.node.leader == leader
-		to.watchSilence(&m.silence)
-		if isLeader && from.Alive() {
-			m.config.Prepare(to)
-		}
-		if isLeader && m.replace(from, to) {
-			m.tellReconnected(to, nil)
+		if to.node.id == leader && to.node.leader == leader && m.move(from, to) {
 			return
 		}
 		to.Close()
 	}
+}
+
+// move prepares a connection and makes it the shared one, if from still is.
+func (m *Manager) move(from, to *Conn) bool {
+	to.watchSilence(&m.silence)
+	if from.Alive() {
+		m.config.Prepare(to)
+	}
+	if !m.replace(from, to) {
+		return false
+	}
+	m.tellReconnected(to, nil)
+	return true
 }
 
 // replace makes to the shared connection, if from still is. Requests in flight are answered on the

@@ -17,8 +17,9 @@ type Manager struct {
 	endpoints endpoints
 	silence   silenceWatcher
 
-	extraDials atomic.Int64  // parallel handshakes that dialShared may still start, if positive
-	dialing    chan struct{} // has an element while no goroutine opens the shared connection
+	extraDials  atomic.Int64  // parallel handshakes that dialShared may still start, if positive
+	searchDials atomic.Int64  // likewise for seekNodeWithLeader, which must not use up the others
+	dialing     chan struct{} // has an element while no goroutine opens the shared connection
 
 	mu         sync.Mutex
 	shared     *Conn           // nil until the first, and after it was given up
@@ -133,6 +134,9 @@ func (m *Manager) Connect(ctx context.Context) (*Conn, error) {
 		return nil, context.Cause(m.ctx)
 	}
 	m.shared = established
+	if m.mayBeCutOff(m.left, established) {
+		m.config.Go(func() { m.seekNodeWithLeader(established) })
+	}
 	return established, nil
 }
 
