@@ -63,6 +63,7 @@ func (b balancer) run(t *testing.T, options SessionOptions, test func(*Session, 
 }
 
 func TestSessionOutlastsSilentNodeBehindBalancer(t *testing.T) {
+	t.Parallel()
 	var balancers []balancer
 	for addresses := 1; addresses < conn.NodeListSize; addresses++ {
 		for misses := range int64(8) {

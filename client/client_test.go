@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +15,13 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// The simulated clusters make much garbage beside a small heap, which the default setting would
+	// collect thousands of times.
+	debug.SetGCPercent(400)
+	debug.SetMemoryLimit(1 << 30)
+	goleak.VerifyTestMain(m)
+}
 
 func TestManyCallersShareOneConnection(t *testing.T) {
 	t.Parallel()

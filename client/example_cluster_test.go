@@ -18,6 +18,7 @@ func startExampleNode() (endpoint string, stop func()) {
 	// On a new port the node need not wait to hear from an earlier cluster, so it starts sooner.
 	newPort := func(_ int, config *raftnode.Config) {
 		config.Network, config.PeerAddress, config.Join = nil, "127.0.0.1:0", nil
+		config.RaftTimeout = 50 * time.Millisecond // a single node waits this long to elect itself
 	}
 	cluster, err := embedded.Start(ctx, embedded.Options{Nodes: 1, Configure: newPort})
 	must(err)
@@ -34,7 +35,9 @@ func must(err error) {
 func exampleLocker() (locker *client.Locker, stop func()) {
 	endpoint, stopNode := startExampleNode()
 	options := client.Options{Endpoints: []string{endpoint}}
-	locker, err := client.NewLocker(options, client.SessionOptions{})
+	// A forced unlock is pushed to a session only after its first keepalive.
+	session := client.SessionOptions{RenewInterval: 100 * time.Millisecond}
+	locker, err := client.NewLocker(options, session)
 	must(err)
 	return locker, func() {
 		must(locker.Close(context.Background()))

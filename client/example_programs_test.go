@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"sync/atomic"
+	"time"
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/embedded"
@@ -82,8 +83,9 @@ func ExampleLocker_Do_lost() {
 		log.Fatal(err)
 	}
 	defer func() { _ = cluster.Stop(ctx) }()
-	options := client.Options{Endpoints: cluster.Endpoints()} // or client.OptionsFromEnv()
-	locker, err := client.NewLocker(options, client.SessionOptions{})
+	options := client.Options{Endpoints: cluster.Endpoints()}               // or client.OptionsFromEnv()
+	session := client.SessionOptions{RenewInterval: 100 * time.Millisecond} // to end this sooner
+	locker, err := client.NewLocker(options, session)
 	if err != nil {
 		log.Fatal(err)
 	}
