@@ -17,8 +17,9 @@
 // [Marks] let in requests of one token at a time for each lock. A request with a newer token shuts out older ones at once, and waits until those that were let in have been answered.
 // So the work that handlers do is ordered by token, if it is over when the handler returns.
 //
-// A proxy sees only its upstream's answers. When one does not come - the upstream died, or took longer than [ProxyOptions.Timeout] - the upstream may still be at work after
-// the proxy has gone on, and nothing at the proxy can order that. Where this matters, wrap the handler itself, or have the upstream keep the mark in its database.
+// A proxy waits until its upstream has finished the response or closed the connection. It cannot
+// see work that continues after that, or after the proxy itself has died. To order such work too,
+// wrap the handler itself, or have the upstream keep the mark in its database.
 //
 // # Where marks are kept
 //
