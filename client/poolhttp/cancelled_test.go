@@ -73,6 +73,16 @@ func guarded(
 	t *testing.T, cluster *client.Client, handler func(http.ResponseWriter, func()),
 ) *httptest.Server {
 	t.Helper()
+	return guardedRequest(t, cluster, func(w http.ResponseWriter, _ *http.Request, cancel func()) {
+		handler(w, cancel)
+	})
+}
+
+// guardedRequest is guarded for a handler that needs its request.
+func guardedRequest(
+	t *testing.T, cluster *client.Client, handler func(http.ResponseWriter, *http.Request, func()),
+) *httptest.Server {
+	t.Helper()
 	pool := cluster.Pool("users")
 	settings := client.PoolSettings{Partitions: 1, Debounce: -1}
 	if _, err := pool.Create(t.Context(), settings); err != nil {
@@ -85,7 +95,7 @@ func guarded(
 	t.Cleanup(func() { _ = worker.Close(context.Background()) })
 	guard := poolhttp.Guard(worker, byUser,
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			handler(w, func() {
+			handler(w, r, func() {
 				_ = worker.Session().Close(t.Context())
 				<-r.Context().Done()
 			})
@@ -130,8 +140,11 @@ func TestCancelledRequestDoesNotLookComplete(t *testing.T) {
 		"cancel 201":                 "201",
 		"cancel 204":                 "204",
 		"cancel 500 write":           "500 ab",
-		"write flush cancel string":  "200 abab",
-		"write cancel copy":          "200 abab",
+		"write flush cancel string":  "aborted",
+		"write cancel copy":          "aborted",
+		"200 cancel write":           "aborted",
+		"length write cancel write":  "200 abab",
+		"cancel length write":        "aborted",
 		"write flush cancel trailer": "200 ab",
 	} {
 		for _, protocol := range []int{1, 2} {
@@ -152,6 +165,59 @@ func TestCancelledRequestDoesNotLookComplete(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// The buffer holds about 40 rows, so a short stream has sent nothing when it is cancelled.
+func TestBufferedStreamIsCompleteOrAborted(t *testing.T) {
+	t.Parallel()
+	cluster := clienttest.Start(t).Client()
+	const rows, never = 500, -1
+	line := strings.Repeat("x", 99) + "\n"
+	for last, want := range map[int]string{
+		never: strings.TrimSpace("200 " + strings.Repeat(line, rows)),
+		4:     "aborted", 39: "aborted", 40: "aborted", 400: "aborted",
+	} {
+		t.Run(fmt.Sprint("cancelled after row ", last), func(t *testing.T) {
+			export := func(w http.ResponseWriter, r *http.Request, cancel func()) {
+				out := bufio.NewWriter(w)
+				defer func() { _ = out.Flush() }()
+				for row := 0; row < rows && r.Context().Err() == nil; row++ {
+					fmt.Fprint(out, line)
+					if row == last {
+						cancel()
+					}
+				}
+			}
+			server := guardedRequest(t, cluster, export)
+			server.Start()
+			if got := outcome(server.Client().Get(server.URL + "?user=x")); got != want {
+				t.Errorf("got %d bytes, %.20q, want %.20q", len(got), got, want)
+			}
+		})
+	}
+}
+
+func TestHandlerAnswersCancellationThatItHasSeen(t *testing.T) {
+	t.Parallel()
+	cluster := clienttest.Start(t).Client()
+	for steps, want := range map[string]string{
+		"500 write": "500 ab", "202": "202", "length write write": "200 abab",
+		"write trailer": "200 ab", "201 write": "aborted",
+	} {
+		t.Run(steps, func(t *testing.T) {
+			answer := func(w http.ResponseWriter, r *http.Request, cancel func()) {
+				cancel()
+				if r.Context().Err() != nil {
+					runSteps(w, steps, nil)
+				}
+			}
+			server := guardedRequest(t, cluster, answer)
+			server.Start()
+			if got := outcome(server.Client().Get(server.URL + "?user=x")); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
 	}
 }
 
@@ -184,7 +250,7 @@ func TestLateStatusStandsIfMiddlewareCancelled(t *testing.T) {
 	}
 }
 
-// ginWriter has the two methods of Gin's writer that Guard uses. test/routers runs the real one.
+// ginWriter has the methods of Gin's writer that Guard uses. test/routers runs the real one.
 type ginWriter struct {
 	*httptest.ResponseRecorder
 	status  int
@@ -193,6 +259,8 @@ type ginWriter struct {
 
 func (w *ginWriter) WriteHeader(status int) { w.status = status }
 func (w *ginWriter) Written() bool          { return w.written }
+func (w *ginWriter) Status() int            { return w.status }
+func (w *ginWriter) Size() int              { return w.Body.Len() }
 
 func (w *ginWriter) WriteHeaderNow() {
 	w.written = true

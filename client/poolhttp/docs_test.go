@@ -15,7 +15,7 @@ import (
 // export is the streaming handler of docs/reference/workers.md.
 func export(w http.ResponseWriter, r *http.Request) {
 	for row, err := range readRows(r.Context()) {
-		if err != nil { // such as the cancellation
+		if err != nil { // also for a query that has failed
 			controller := http.NewResponseController(w)
 			_ = controller.Flush()                           // so that the caller does not resend
 			_ = controller.SetWriteDeadline(time.Unix(1, 0)) // in case a middleware recovers

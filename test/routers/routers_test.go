@@ -163,12 +163,12 @@ func TestResponses(t *testing.T) {
 			"cancel 500 write":               "500 ab",
 			"length 201 write cancel":        "201 ab",
 			"write flush cancel":             "aborted",
-			"write flush cancel write":       "200 abab",
+			"write flush cancel write":       "aborted",
 			"write flush cancel write abort": "aborted",
 			"cancel write abort":             "aborted",
 		} {
-			if setup == ginMiddleware && steps == "write flush cancel" {
-				want = "200 ab" // Guard has not seen the write
+			if setup == ginMiddleware && steps == "cancel 200 write" {
+				want = "aborted" // Guard has not seen that the write came after the cancellation
 			}
 			t.Run(setup+"/"+steps, func(t *testing.T) {
 				url := serve(t, cluster, setup, func(w http.ResponseWriter, _ *http.Request, cancel func()) {
