@@ -15,6 +15,18 @@ import (
 // does not replace the guard's mark.
 type Verify func(ctx context.Context, fence Fence) error
 
+// Each calls v for each name of a fence, up to the first error. A nil v accepts every fence.
+func (v Verify) Each(ctx context.Context, fence Fence) error {
+	if v == nil {
+		return nil
+	}
+	fences, err := fence.Split()
+	for i := 0; err == nil && i < len(fences); i++ {
+		err = v(ctx, fences[i])
+	}
+	return err
+}
+
 // Explain finds out whether a refusal comes from a new cluster before old data: its tokens begin
 // anew, and the marks have greater ones. If err is a *[StaleError] because a newer token was
 // seen, and the cluster says that the refused token is the lock's current one, the result is a
@@ -27,7 +39,7 @@ func (v Verify) Explain(ctx context.Context, err error) error {
 	}
 	// The question comes after the newer token was seen. In one cluster a newer grant would make
 	// this one stale.
-	if v(ctx, stale.Fence) != nil {
+	if v.Each(ctx, stale.Fence) != nil {
 		return err
 	}
 	return &StaleError{Fence: stale.Fence, Newest: stale.Newest, Younger: true}
@@ -40,10 +52,7 @@ type Asker interface {
 
 // Cluster verifies fences by asking the cluster. The answer is linearizable: it was true at some moment between question and answer.
 func Cluster(cluster Asker) Verify {
-	return func(ctx context.Context, fence Fence) error {
-		if err := fence.Validate(); err != nil {
-			return err
-		}
+	return Verify(func(ctx context.Context, fence Fence) error {
 		answer, err := cluster.Do(ctx, "FENCE", fence.lock)
 		if err != nil {
 			return fmt.Errorf("querying the cluster for the token of lock %q: %w", fence.lock, err)
@@ -59,5 +68,5 @@ func Cluster(cluster Asker) Verify {
 			return &StaleError{Fence: fence, Newest: uint64(current)}
 		}
 		return nil
-	}
+	}).Each
 }

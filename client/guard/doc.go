@@ -21,6 +21,12 @@
 // from then on exactly its token passes. Where the cluster is asked ([Cluster]), the predecessor is refused from the moment of the grant. Asking alone protects nothing, since the
 // holder may be stopped between the answer and the write. So each guard asks in addition to its mark.
 //
+// # Multi-locks
+//
+// The fence of a multi-lock covers all its names. sqlguard checks the mark of each, and a token in
+// a row or an item does not depend on the name. Guards that keep the mark of one name refuse such a
+// fence with [ErrInvalid]; give them the name that protects their resource, with [New].
+//
 // # Exclusive locks only
 //
 // A newest token seen means something only if holders follow each other. The permits of a semaphore are held at the same time: after permit 9 has written, a guard

@@ -23,18 +23,18 @@ type StaleError struct {
 // Error implements error.
 func (e *StaleError) Error() string {
 	if e.Younger {
-		return fmt.Sprintf("token %d of lock %q comes from a new cluster: the guard has stored token "+
+		return fmt.Sprintf("token %d of lock %s comes from a new cluster: the guard has stored token "+
 			"%d from an earlier cluster; "+wayOut,
-			e.Fence.token, e.Fence.lock, e.Newest, e.Newest, e.Newest)
+			e.Fence.token, e.Fence.label(), e.Newest, e.Newest, e.Newest)
 	}
 	if e.Newest == 0 {
-		return fmt.Sprintf("token %d of lock %q is stale: the lock is not held; stop this work and "+
-			"acquire the lock again", e.Fence.token, e.Fence.lock)
+		return fmt.Sprintf("token %d of lock %s is stale: the lock is not held; stop this work and "+
+			"acquire the lock again", e.Fence.token, e.Fence.label())
 	}
-	return fmt.Sprintf("token %d of lock %q is stale: token %d was seen, so the lock has a newer "+
+	return fmt.Sprintf("token %d of lock %s is stale: token %d was seen, so the lock has a newer "+
 		"holder; stop this work and acquire the lock again. If new holders are refused too, see "+
 		"coordd's docs/operations/troubleshoot.md",
-		e.Fence.token, e.Fence.lock, e.Newest)
+		e.Fence.token, e.Fence.label(), e.Newest)
 }
 
 // wayOut is what to do about a younger cluster, with the floor that its tokens need. The
@@ -54,8 +54,8 @@ type NotEnteredError struct {
 
 // Error implements error.
 func (e *NotEnteredError) Error() string {
-	return fmt.Sprintf("token %d of lock %q is not the stored token, which is %d; call Enter once "+
-		"after the lock was granted", e.Fence.token, e.Fence.lock, e.Newest)
+	return fmt.Sprintf("token %d of lock %s is not the stored token, which is %d; call Enter once "+
+		"after the lock was granted", e.Fence.token, e.Fence.label(), e.Newest)
 }
 
 // UnknownError says that a write may have taken effect, usually because it was sent and not

@@ -26,7 +26,11 @@ type Expression struct {
 type Value struct{ N, S string }
 
 // Enter is an UpdateItem of a lock's mark, by the rule "not older than seen". The item comes into being with the lock's first holder.
+// A mark has one name, so Enter and [Entered] refuse the fence of a multi-lock.
 func Enter(fence guard.Fence) (Expression, error) {
+	if err := fence.Validate(); err != nil {
+		return Expression{}, err
+	}
 	expression, err := NotOlder(fence, TokenAttribute)
 	if err != nil {
 		return Expression{}, err
@@ -38,7 +42,12 @@ func Enter(fence guard.Fence) (Expression, error) {
 }
 
 // Entered is a ConditionCheck of a lock's mark, by the rule "equals current": the fence's holder has entered, and nobody after it.
-func Entered(fence guard.Fence) (Expression, error) { return Equals(fence, TokenAttribute) }
+func Entered(fence guard.Fence) (Expression, error) {
+	if err := fence.Validate(); err != nil {
+		return Expression{}, err
+	}
+	return Equals(fence, TokenAttribute)
+}
 
 // NotOlder is the condition for an item that keeps the newest token in an attribute of its own: no newer token has written it. An item that is not there, or was never guarded, passes. The request must
 // also set the attribute to ":fence_token".
@@ -52,7 +61,7 @@ func Equals(fence guard.Fence, attribute string) (Expression, error) {
 }
 
 func condition(fence guard.Fence, attribute, text string) (Expression, error) {
-	if err := fence.Validate(); err != nil {
+	if _, err := fence.Split(); err != nil { // an item's own token serves any number of names
 		return Expression{}, err
 	}
 	if attribute == "" || len(attribute) > 255 {
@@ -97,16 +106,14 @@ func Refused(fence guard.Fence, found string) error {
 	if found == "" {
 		return &guard.NotEnteredError{Fence: fence}
 	}
-	seen, err := guard.Parse(fence.Lock(), found)
+	seen, err := guard.Parse("item", found) // only the token matters
 	switch {
 	case err != nil:
 		return fmt.Errorf("the item's token %.40q: %w", found, err)
 	case seen.Token() > fence.Token():
 		return &guard.StaleError{Fence: fence, Newest: seen.Token()}
 	case seen.Token() == fence.Token():
-		return fmt.Errorf(
-			"a condition other than the token check failed: the item has token %d of lock %q",
-			seen.Token(), fence.Lock())
+		return fmt.Errorf("a condition other than the token check failed: the item has %v", fence)
 	}
 	return &guard.NotEnteredError{Fence: fence, Newest: seen.Token()}
 }

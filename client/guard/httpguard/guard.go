@@ -55,7 +55,7 @@ func Fixed(lock string) func(*http.Request) (string, error) {
 func FromHeader(request *http.Request) (string, error) {
 	value, err := single(request, LockHeader)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("%w; under a multi-lock, send the name that protects this resource", err)
 	}
 	lock, err := url.PathUnescape(value)
 	if err != nil {
@@ -64,9 +64,13 @@ func FromHeader(request *http.Request) (string, error) {
 	return lock, nil
 }
 
-// SetHeaders sets both headers of a request that is to be sent.
+// SetHeaders sets both headers of a request that is to be sent. For a multi-lock it sets only the
+// token, which suits a server that knows its lock. A server that uses [FromHeader] answers 400.
 func SetHeaders(header http.Header, fence guard.Fence) {
-	header.Set(LockHeader, url.PathEscape(fence.Lock()))
+	header.Del(LockHeader)
+	if lock := fence.Lock(); lock != "" {
+		header.Set(LockHeader, url.PathEscape(lock))
+	}
 	header.Set(TokenHeader, fence.TokenText())
 }
 

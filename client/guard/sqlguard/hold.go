@@ -51,7 +51,7 @@ type Holding struct {
 // resumes or exits. If the transaction ends anyway, because the connection broke or an operator
 // killed it, the Holding's context is canceled.
 func (g *Guard) Keep(ctx context.Context, db DB, fence guard.Fence) (*Holding, error) {
-	if err := fence.Validate(); err != nil {
+	if _, err := fence.Split(); err != nil {
 		return nil, err
 	}
 	var held *Holding

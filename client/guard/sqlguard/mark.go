@@ -102,14 +102,24 @@ var errOvertaken = errors.New("another transaction advanced it first")
 // [Guard.Prepare]. Prefer [Guard.Run], which cannot be called too late. A transaction that was begun here is not retried, and a trigger of [Guard.RequireMark] recognises it
 // in PostgreSQL only. Advance cannot notice if the transaction ends early; see [Work].
 func (g *Guard) Advance(ctx context.Context, tx *sql.Tx, fence guard.Fence) error {
-	if err := fence.Validate(); err != nil {
+	return g.options.Verify.Explain(ctx, eachName(fence, func(one guard.Fence) error {
+		err := g.advanceWith(ctx, tx, one, g.mark.outside)
+		if errors.Is(err, errNoMark) {
+			return fmt.Errorf("lock %q had no mark in table %s; call Prepare for it before the "+
+				"transaction begins", one.Lock(), g.options.Table)
+		}
 		return err
+	}))
+}
+
+// eachName calls do for each name of a fence in the order of guard.Fence.Split, up to the first
+// error.
+func eachName(fence guard.Fence, do func(guard.Fence) error) error {
+	fences, err := fence.Split()
+	for i := 0; err == nil && i < len(fences); i++ {
+		err = do(fences[i])
 	}
-	err := g.advanceWith(ctx, tx, fence, g.mark.outside)
-	if errors.Is(err, errNoMark) {
-		return fmt.Errorf("lock %q had no mark in table %s; call Prepare for it before the transaction begins", fence.Lock(), g.options.Table)
-	}
-	return g.options.Verify.Explain(ctx, err)
+	return err
 }
 
 // Prepare makes sure that a lock has a mark. Any number of processes may do so at any time. Only those who use [Guard.Advance] need it.
@@ -219,6 +229,16 @@ func (g *Guard) hold(ctx context.Context, tx *sql.Tx, fence guard.Fence) (newest
 		// The same holder has entered since the update looked.
 	}
 	return 0, fmt.Errorf("the mark of %v changed while it was being read; try again", fence)
+}
+
+// leave clears the column inside of a fence's marks.
+func (g *Guard) leave(ctx context.Context, db Execer, fence guard.Fence) error {
+	return eachName(fence, func(one guard.Fence) error {
+		if _, err := db.ExecContext(ctx, g.mark.leave, one.Lock()); err != nil {
+			return fmt.Errorf("leaving the mark of %v: %w", one, err)
+		}
+		return nil
+	})
 }
 
 // entersAlone reports whether the transaction has to write into the mark, which a trigger will look for.

@@ -62,10 +62,16 @@ func (g *Guard) commitAndConfirm(ctx context.Context, db DB, tx *sql.Tx, fence g
 	if err != nil {
 		return err
 	}
-	same, err := changed(db.ExecContext(ctx, g.mark.confirmLater, fence.Lock(), int64(fence.Token())))
-	if err == nil && !same {
-		err = errors.New("the mark is not this holder's")
-	}
+	confirmErr := eachName(fence, func(one guard.Fence) error {
+		// Every mark is visited, because the statement also clears the column inside.
+		token := int64(one.Token())
+		same, failure := changed(db.ExecContext(ctx, g.mark.confirmLater, one.Lock(), token))
+		if failure == nil && !same {
+			err = errors.New("the mark is not this holder's")
+		}
+		return failure
+	})
+	err = errors.Join(err, confirmErr)
 	if err != nil {
 		return &UnknownError{Fence: fence, Cause: fmt.Errorf(
 			"%v, so it may have continued unguarded; after the commit: %w", errOpenRows, err)}

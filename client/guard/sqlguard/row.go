@@ -44,7 +44,8 @@ type Querier interface {
 // Nothing was written then. After any other error the row may have been written, and outside of a
 // transaction the statement may still be on its way: take the lock anew before writing again.
 func (g *Guard) UpdateRow(ctx context.Context, db Querier, fence guard.Fence, row Row) error {
-	if err := errors.Join(fence.Validate(), row.validate()); err != nil {
+	_, invalid := fence.Split() // a row's own token serves any number of names
+	if err := errors.Join(invalid, row.validate()); err != nil {
 		return err
 	}
 	token := int64(fence.Token())

@@ -81,9 +81,14 @@ type UnknownError = guard.UnknownError
 // admission is the first statement of a guarded transaction.
 type admission func(context.Context, *sql.Tx, guard.Fence) error
 
+// each admits a transaction for every name of a fence.
+func (a admission) each(ctx context.Context, tx *sql.Tx, fence guard.Fence) error {
+	return eachName(fence, func(one guard.Fence) error { return a(ctx, tx, one) })
+}
+
 // guarded runs work in an admitted transaction, with retries. work is nil for Enter.
 func (g *Guard) guarded(ctx context.Context, db DB, fence guard.Fence, admit admission, work Work) error {
-	if err := fence.Validate(); err != nil {
+	if _, err := fence.Split(); err != nil {
 		return err
 	}
 	return g.retry(ctx, func() error {
@@ -100,7 +105,8 @@ func (g *Guard) guarded(ctx context.Context, db DB, fence guard.Fence, admit adm
 			return err
 		}
 		// The first use of this lock. The row is added outside, so that the transaction still begins with the statement that takes the row's lock.
-		if err := g.prepare(ctx, db, fence.Lock()); err != nil {
+		err = eachName(fence, func(one guard.Fence) error { return g.prepare(ctx, db, one.Lock()) })
+		if err != nil {
 			return err
 		}
 		return g.attempt(ctx, db, fence, admit, work)
@@ -132,15 +138,14 @@ func (g *Guard) finish(ctx context.Context, db DB, tx *sql.Tx, fence guard.Fence
 	if errors.Is(err, ErrTransactionEnded) && g.options.Triggers && g.dialect.leaves {
 		// The column inside may have been committed, which would let unguarded writes pass.
 		_ = tx.Rollback()
-		_, leaveErr := db.ExecContext(ctx, g.mark.leave, fence.Lock())
-		return errors.Join(err, leaveErr)
+		return errors.Join(err, g.leave(ctx, db, fence))
 	}
 	if err != nil {
 		return err
 	}
 	if g.options.Triggers && g.dialect.leaves {
-		if _, err := tx.ExecContext(ctx, g.mark.leave, fence.Lock()); err != nil {
-			return fmt.Errorf("leaving the mark of %v: %w", fence, err)
+		if err := g.leave(ctx, tx, fence); err != nil {
+			return err
 		}
 	}
 	return g.commit(tx, fence)
@@ -152,9 +157,9 @@ func (g *Guard) begin(ctx context.Context, db DB, fence guard.Fence, admit admis
 	if err != nil {
 		return nil, fmt.Errorf("beginning a transaction under %v: %w", fence, err)
 	}
-	err = admit(ctx, tx, fence)
-	if err == nil && g.options.Verify != nil {
-		err = g.options.Verify(ctx, fence)
+	err = admit.each(ctx, tx, fence)
+	if err == nil {
+		err = g.options.Verify.Each(ctx, fence)
 	}
 	if err != nil {
 		err = errors.Join(err, ignoreEnded(tx.Rollback()))

@@ -39,11 +39,11 @@ var Omissions = []Omission{
 	without("a mark never decreases", "postgresql", sqlPackage, "markStatements",
 		`" AND token <= " + d.placeholder(3)`, `" AND (1 = 1 OR token <= " + d.placeholder(3) + ")"`),
 	without("the mark comes before anything is read", "mariadb", sqlPackage, "Guard.begin",
-		`err = admit(ctx, tx, fence)`, `var read int
+		`err = admit.each(ctx, tx, fence)`, `var read int
 	_ = tx.QueryRowContext(ctx, "SELECT count(*) FROM single").Scan(&read)
-	err = admit(ctx, tx, fence)`),
+	err = admit.each(ctx, tx, fence)`),
 	without("the mark stays locked until the end", "postgresql", sqlPackage, "Guard.begin",
-		`err = admit(ctx, tx, fence)`, `err = admit(ctx, tx, fence)
+		`err = admit.each(ctx, tx, fence)`, `err = admit.each(ctx, tx, fence)
 	if err == nil {
 		_ = tx.Commit()
 		next, failed := db.BeginTx(ctx, &sql.TxOptions{Isolation: g.options.Isolation})
