@@ -47,7 +47,8 @@ func TestFenceOfMultiLockHasAllNamesInOrder(t *testing.T) {
 	if err := verify(t.Context(), fence); !errors.Is(err, guard.ErrStale) {
 		t.Errorf("after the release: got %v", err)
 	}
-	if single := guard.Of(multiLock(t, locker, "d")); single.Validate() != nil || single.Lock() != "d" {
+	single := guard.Of(multiLock(t, locker, "d"))
+	if single.Validate() != nil || single.Lock() != "d" {
 		t.Errorf("a multi-lock of one name has the fence %v", single)
 	}
 	for _, invalid := range []string{"f\x00g", "\xff"} {

@@ -99,7 +99,8 @@ func TestProxyAdmitsSuccessorAfterClosedConnection(t *testing.T) {
 	}))
 	defer upstream.Close()
 	address := &url.URL{Scheme: "http", Host: upstream.Listener.Addr().String()}
-	proxy, err := httpguard.NewProxy(address, guarded(t, httpguard.Options{}), httpguard.ProxyOptions{})
+	g := guarded(t, httpguard.Options{})
+	proxy, err := httpguard.NewProxy(address, g, httpguard.ProxyOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,11 +1,27 @@
 package sqlguard
 
-import "time"
-
-const (
-	adviseReplace = "; migrate once with --replace and --snapshot-check (in Go: ReplaceFunction)"
-	otherTimeout  = "the installed function has another idle timeout" + adviseReplace
+import (
+	"cmp"
+	"time"
 )
+
+const otherTimeout = "the installed function has another idle timeout"
+
+// replaceIfMySQL returns a statement that fails if a condition holds. Its error has the problem and
+// the command that replaces the function.
+func (g *Guard) replaceIfMySQL(condition, problem string) string {
+	command := "coordd guard-sql " + string(cmp.Or(g.options.Server, ServerMySQL)) + " --replace"
+	if g.options.SnapshotCheck == SnapshotCheckOff {
+		command += " --snapshot-check off"
+	}
+	if g.options.CallIdleTimeout != 0 {
+		command += " --idle-timeout " + max(g.options.CallIdleTimeout, 0).String()
+	}
+	if g.options.Table != DefaultTable {
+		command += " --table " + g.options.Table
+	}
+	return failIfMySQL(condition, problem+"; run: "+command+" (in Go: ReplaceFunction)")
+}
 
 // failIfMySQL returns a statement that fails with error 1231 if a condition holds. Outside of a
 // stored program MySQL has no conditional SIGNAL, but it quotes an invalid sql_mode up to its first
@@ -15,13 +31,10 @@ func failIfMySQL(condition, message string) string {
 }
 
 // checksMySQL returns the templates of statements that fail if the installed function is not what
-// the options ask for. There are none without SnapshotCheck and Server, because programs that
-// predate these options migrate when they start.
+// the options ask for. Without SnapshotCheck and Server, another idle timeout is accepted, because
+// such programs migrate when they start.
 func (g *Guard) checksMySQL() []string {
-	var statements []string
-	if g.options.SnapshotCheck != "" {
-		statements = append(statements, g.checkSnapshotMySQL())
-	}
+	statements := []string{g.checkSnapshotMySQL()}
 	if g.options.CallIdleTimeout != 0 && (g.options.SnapshotCheck != "" || g.options.Server != "") {
 		statements = append(statements, g.checkTimeoutMySQL())
 	}
@@ -31,19 +44,29 @@ func (g *Guard) checksMySQL() []string {
 	return statements
 }
 
-// checkSnapshotMySQL returns a statement that fails unless the function's text has the chosen
-// snapshot check. Only its definer and administrators can read the text, which is otherwise null.
+// checkSnapshotMySQL returns a statement that fails unless the function has the chosen snapshot
+// check. Only its definer and administrators can read its text; for other accounts that is null,
+// and the comment must name the check. Without a choice, SnapshotCheckOff passes too, but not the
+// function of 0.5, which has no check although none was chosen.
 func (g *Guard) checkSnapshotMySQL() string {
 	contains := func(text string) string { return "locate('" + text + "', routine_definition)" }
-	matches := "(" + contains(refusedLevel) + " OR " + contains(enableServerCheck) + ")"
-	switch g.options.SnapshotCheck {
-	case SnapshotCheckRead:
-		matches = "NOT " + matches + "\n    AND " + contains(snapshotIsCurrent)
-	case SnapshotCheckOff:
-		matches = "NOT " + matches + "\n    AND NOT " + contains(snapshotIsCurrent)
+	named := func(check SnapshotCheck) string {
+		return "locate('" + checkComment + string(check) + "', routine_comment)"
 	}
-	return failIfMySQL("NOT "+g.installedMySQL(matches),
-		"the installed function has another snapshot check or another definer"+adviseReplace)
+	isolates := "(" + contains(refusedLevel) + " OR " + contains(enableServerCheck) + ")"
+	off := "NOT " + isolates + "\n    AND NOT " + contains(snapshotIsCurrent)
+	problem := "the installed function has another snapshot check or another definer"
+	var text, comment string
+	switch g.options.SnapshotCheck {
+	case SnapshotCheckIsolation:
+		text, comment = isolates, named("")+" AND NOT "+named(SnapshotCheckOff)
+	case SnapshotCheckOff:
+		text, comment = off, named(SnapshotCheckOff)
+	default:
+		text, comment = isolates+"\n    OR "+off+" AND "+contains(lockVariable), named("")
+		problem = "the installed function is unsafe or has another definer; use READ COMMITTED"
+	}
+	return g.replaceIfMySQL(g.installedMySQL("NOT coalesce("+text+",\n    "+comment+")"), problem)
 }
 
 // checkTimeoutMySQL returns a statement that fails if the function's text is readable and has
@@ -56,7 +79,7 @@ func (g *Guard) checkTimeoutMySQL() string {
 	if g.options.CallIdleTimeout > 0 {
 		differs = "NOT " + sets + g.idleTimeout(time.Second) + ";'), routine_definition)"
 	}
-	return failIfMySQL(g.installedMySQL(differs), otherTimeout)
+	return g.replaceIfMySQL(g.installedMySQL(differs), otherTimeout)
 }
 
 // checkCallMySQL returns the templates of statements that fail if a trial call is denied or sets
@@ -64,9 +87,8 @@ func (g *Guard) checkTimeoutMySQL() string {
 // another account.
 func (g *Guard) checkCallMySQL() []string {
 	statements := append(g.trialCallMySQL(), g.options.Server.onlyMariaDB(trialCallMariaDB))
-	statements = append(statements, failIfMySQL("@coordd_denied",
-		"the function cannot be called because its definer is missing or lacks privileges"+
-			adviseReplace))
+	statements = append(statements, g.replaceIfMySQL("@coordd_denied",
+		"the function cannot be called because its definer is missing or lacks privileges"))
 	if g.options.CallIdleTimeout == 0 {
 		return statements
 	}
@@ -74,7 +96,7 @@ func (g *Guard) checkCallMySQL() []string {
 	if g.options.CallIdleTimeout > 0 {
 		seconds = g.idleTimeout(time.Second)
 	}
-	return append(statements, failIfMySQL("@coordd_timeout <> "+seconds, otherTimeout))
+	return append(statements, g.replaceIfMySQL("@coordd_timeout <> "+seconds, otherTimeout))
 }
 
 // longWait is a wait_timeout above maxCallIdleTimeout, and the maximum on Windows.
@@ -113,7 +135,8 @@ func (g *Guard) trialCallMySQL() []string {
 
 // trialCallMariaDB is the template of a block's body that calls the function, rolls back, and
 // restores the session's settings. It sets @coordd_denied if the definer is missing or lacks a
-// privilege, and @coordd_timeout to the seconds that a successful call has set, or 0.
+// privilege, and @coordd_timeout to the seconds that a successful call has set, or 0. Every
+// function and every binary log accepts SERIALIZABLE.
 //
 // Other errors prove nothing about the application's calls. That includes a migrating account
 // without EXECUTE, which already fails at the call that is not evaluated.
@@ -121,7 +144,9 @@ const trialCallMariaDB = `  DECLARE result bigint;
   DECLARE old_wait bigint DEFAULT @@wait_timeout;
   DECLARE old_write bigint DEFAULT @@idle_write_transaction_timeout;
   DECLARE old_idle bigint DEFAULT @@idle_transaction_timeout;
-  SET SESSION idle_write_transaction_timeout = 0, idle_transaction_timeout = 0;
+  DECLARE old_level text DEFAULT @@tx_isolation;
+  SET SESSION idle_write_transaction_timeout = 0, idle_transaction_timeout = 0,
+    tx_isolation = 'SERIALIZABLE';
   SET @coordd_denied = false, @coordd_timeout = NULL, SESSION wait_timeout = ` + longWait + `;
   START TRANSACTION;
   BEGIN
@@ -134,15 +159,15 @@ const trialCallMariaDB = `  DECLARE result bigint;
     END;
   END;
   ROLLBACK AND NO CHAIN NO RELEASE;
-  SET SESSION wait_timeout = old_wait,
+  SET SESSION wait_timeout = old_wait, tx_isolation = old_level,
     idle_write_transaction_timeout = old_write, idle_transaction_timeout = old_idle;`
 
 // checkNamesLockMySQL returns a statement that fails if the triggers of RequireAnyMark would refuse
 // the callers of the installed function. If its text is not readable, it must have the comment,
 // which that of 0.6 lacks, or such triggers must exist.
 func (g *Guard) checkNamesLockMySQL() string {
-	return failIfMySQL(g.installedMySQL("NOT coalesce(locate('"+lockVariable+
-		"', routine_definition),\n  routine_comment = "+functionComment+" OR "+
+	return g.replaceIfMySQL(g.installedMySQL("NOT coalesce(locate('"+lockVariable+
+		"', routine_definition),\n  locate('"+functionComment+"', routine_comment) OR "+
 		g.triggerContainsMySQL(lockVariable)+")"),
-		"the installed function is too old for these triggers or has another definer"+adviseReplace)
+		"the installed function is too old for these triggers or has another definer")
 }

@@ -92,13 +92,16 @@ func (g *Guard) refuseLevelMySQL(server Server) string {
   END IF;`
 }
 
-// functionComment identifies the function to accounts that cannot read its text.
-const functionComment = "'coordd: sets " + lockVariable + "'"
+// The function's comment describes it to accounts that cannot read its text.
+const (
+	functionComment = "coordd: sets " + lockVariable
+	checkComment    = "; snapshot check "
+)
 
 // functionMySQL returns the template of the function, from its name on. A server with a binary log
 // accepts a function that writes only if it is declared DETERMINISTIC.
 //
-// The insert locks the mark without changing it. For SnapshotCheckRead, a plain SELECT then shows
+// The insert locks the mark without changing it. For SnapshotCheckIsolation, a plain SELECT shows
 // the mark in the caller's snapshot, or takes that snapshot, whereas the UPDATE sees the newest
 // mark. Otherwise the SELECT is a locking one, which takes no snapshot. Error 1020, "record has
 // changed since last read", is what MariaDB's own check raises. No handler can catch that, so only
@@ -106,15 +109,14 @@ const functionComment = "'coordd: sets " + lockVariable + "'"
 // calls of an account that has only EXECUTE.
 func (g *Guard) functionMySQL(server Server, check SnapshotCheck) string {
 	readLock, update, condition := g.dialect.shareLock, "UPDATE", ""
+	refuseLevel := ""
 	switch check {
-	case SnapshotCheckRead, SnapshotCheckIsolation:
+	case SnapshotCheckIsolation:
+		// The session's level is not that of a transaction that has chosen its own.
+		refuseLevel = g.refuseLevelMySQL(server)
 		readLock, condition = "", " AND "+snapshotIsCurrent
 	case snapshotCheckServer:
 		update = "SET STATEMENT " + enableServerCheck + " FOR\n    UPDATE"
-	}
-	refuseLevel := ""
-	if check == SnapshotCheckIsolation {
-		refuseLevel = g.refuseLevelMySQL(server)
 	}
 	identify := transactionMariaDB
 	if server == ServerMySQL {
@@ -122,14 +124,16 @@ func (g *Guard) functionMySQL(server Server, check SnapshotCheck) string {
 			";\n    SET @coordd_transaction = transaction_id"
 	}
 	return `{table}(lock_name longblob, lock_token bigint)
-RETURNS bigint DETERMINISTIC MODIFIES SQL DATA COMMENT ` + functionComment + `
+RETURNS bigint DETERMINISTIC MODIFIES SQL DATA
+COMMENT '` + functionComment + checkComment + string(check) + `'
 BEGIN
   DECLARE seen_token, seen_advances, newest, identity bigint;
   DECLARE transaction_id varchar(40);
   DECLARE message varchar(128);
+  DECLARE lone bool;
   DECLARE CONTINUE HANDLER FOR NOT FOUND SET seen_advances = NULL;
   IF coalesce(length(lock_name), 0) NOT BETWEEN 1 AND {max} THEN
-    SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'the name of a lock must have 1 to {max} bytes';
+    SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = '` + invalidName + `';
   END IF;
   IF coalesce(lock_token, 0) < 1 THEN
     SIGNAL SQLSTATE '{state}' SET MYSQL_ERRNO = {number},
@@ -144,7 +148,7 @@ BEGIN
     SET @coordd_session = coalesce(@coordd_session, uuid());
     SET identity = ` + insideMySQL + `;
   END IF;
-  IF seen_token <= lock_token THEN
+  IF seen_token <= lock_token THEN` + g.refuseLoneCallMySQL(server) + `
     ` + update + ` {table} SET token = lock_token, advances = advances + 1, inside = identity
       WHERE name = lock_name AND token <= lock_token` + condition + `;
     IF row_count() = 1 THEN

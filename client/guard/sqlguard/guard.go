@@ -25,25 +25,20 @@ const maxCallIdleTimeout = 24 * 24 * time.Hour
 // SnapshotCheck selects what the function of [Guard.Migration] does in MySQL and MariaDB about a
 // transaction that has read before the call. It matters only at REPEATABLE READ.
 //
-// With the zero value, a MariaDB that has the variable innodb_snapshot_isolation refuses an old
-// snapshot and takes no new one. Other servers cannot do both. They keep an installed function,
-// and otherwise get SnapshotCheckRead.
+// With the zero value, a new function gets SnapshotCheckIsolation, and an installed one may also
+// have SnapshotCheckOff.
 type SnapshotCheck string
 
 const (
-	// SnapshotCheckIsolation is recommended for new installations. A MariaDB that has
-	// innodb_snapshot_isolation uses its own check, as with the zero value. On other servers the call
-	// raises SQLSTATE 25000 if the session's isolation level is REPEATABLE READ. They need a binary
-	// log in the format ROW or MIXED, if they have one.
+	// SnapshotCheckIsolation is the default. A MariaDB that has innodb_snapshot_isolation refuses an
+	// old snapshot, and takes no new one. Other servers cannot do both, so the call raises SQLSTATE
+	// 25000 if the session's isolation level is REPEATABLE READ. They need a binary log in the format
+	// ROW or MIXED, if they have one.
 	//
-	// The function cannot see a level that was chosen for one transaction, as with [sql.TxOptions].
-	// If only the transaction is at REPEATABLE READ, it behaves like SnapshotCheckRead.
+	// Their function cannot see a level that was chosen for one transaction, as with [sql.TxOptions].
+	// If only the transaction is at REPEATABLE READ, the call refuses an old snapshot, and otherwise
+	// takes the transaction's snapshot.
 	SnapshotCheckIsolation SnapshotCheck = "isolation"
-
-	// SnapshotCheckRead refuses an old snapshot, unless the server writes a binary log whose format is
-	// not ROW. The call takes the transaction's snapshot, so later plain reads miss what other
-	// transactions commit, even after a SELECT FOR UPDATE has waited for them.
-	SnapshotCheckRead SnapshotCheck = "read"
 
 	// SnapshotCheckOff takes no snapshot. Any plain read before the call can cause a lost update.
 	SnapshotCheckOff SnapshotCheck = "off"
@@ -84,10 +79,10 @@ type Options struct {
 	// SnapshotCheck applies to the function of [Guard.Migration] in MySQL and MariaDB.
 	SnapshotCheck SnapshotCheck
 
-	// ReplaceFunction makes [Guard.Migration] replace a function that it would keep, and requires a
-	// SnapshotCheck. Run that migration once, on one connection. In MySQL, calls fail for a moment
-	// with error 1305 or 1370, and grants on the function are lost unless the migrating account may
-	// read mysql.procs_priv. Grants on the database stay.
+	// ReplaceFunction makes [Guard.Migration] replace a function that it would keep. Run that
+	// migration once, on one connection. In MySQL, calls fail for a moment with error 1305 or 1370,
+	// and grants on the function are lost unless the migrating account may read mysql.procs_priv.
+	// Grants on the database stay.
 	ReplaceFunction bool
 
 	// Server makes [Guard.Migration] and the methods for triggers return what coordd guard-sql prints
@@ -130,19 +125,16 @@ func New(dialect Dialect, options Options) (*Guard, error) {
 		return nil, errors.New("MaxAttempts must not be negative")
 	case options.CallIdleTimeout > maxCallIdleTimeout:
 		return nil, fmt.Errorf("the idle timeout must be at most %v", maxCallIdleTimeout)
-	case options.SnapshotCheck != "" && options.SnapshotCheck != SnapshotCheckRead &&
+	case options.SnapshotCheck != "" &&
 		options.SnapshotCheck != SnapshotCheckOff && options.SnapshotCheck != SnapshotCheckIsolation:
-		return nil, fmt.Errorf(
-			"the snapshot check must be isolation, read or off, not %q", options.SnapshotCheck)
+		return nil, fmt.Errorf("the snapshot check must be isolation or off, not %q; use the default, "+
+			"isolation, with sessions at READ COMMITTED", options.SnapshotCheck)
 	case options.Server != "" &&
 		(dialect != MySQL || options.Server != ServerMySQL && options.Server != ServerMariaDB):
 		return nil, fmt.Errorf("the dialect %v has no server %q", dialect, options.Server)
 	case dialect != MySQL && (options.SnapshotCheck != "" || options.ReplaceFunction):
 		return nil, fmt.Errorf(
 			"%v has no choice of snapshot check, and always replaces the function", dialect)
-	case options.ReplaceFunction && options.SnapshotCheck == "":
-		return nil, errors.New(
-			"to replace the function, choose its snapshot check: isolation, read or off")
 	case options.Isolation == sql.LevelReadUncommitted:
 		return nil, errors.New(
 			"READ UNCOMMITTED is refused: the transaction could read data that is later rolled back")

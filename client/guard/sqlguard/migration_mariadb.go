@@ -14,7 +14,7 @@ func (g *Guard) installMariaDB() string {
 	if check == "" || check == SnapshotCheckIsolation {
 		definition = "if(server_checks,\n" + text(snapshotCheckServer) + ",\n" + definition + ")"
 	}
-	if check == "" {
+	if check == "" && !g.options.ReplaceFunction {
 		otherwise = "ELSEIF server_checks THEN"
 	}
 	return `DECLARE server_checks bool DEFAULT EXISTS (

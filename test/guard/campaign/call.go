@@ -22,8 +22,8 @@ type habits struct {
 	mistake    mistake
 }
 
-// mistake is a way to write without a valid call, which only triggers can refuse. A holder makes it
-// in the first attempt of each write.
+// mistake is a way to write without a valid call. The function refuses a call in autocommit mode,
+// and only triggers refuse the others. A holder makes it in the first attempt of each write.
 type mistake int
 
 const (
@@ -57,6 +57,8 @@ func (d *database) arrive(ctx context.Context, h *holder, random *rand.Rand) {
 	}}
 	if d.method == methodCallRequired {
 		c.mistake = mistake(random.IntN(int(mistakes)))
+	} else if random.IntN(4) == 0 {
+		c.mistake = callsInAutocommit
 	}
 	d.callers[h.token] = c
 	if !c.readsEarly {

@@ -80,10 +80,16 @@ func TestOwnersMigrationKeepsGrants(t *testing.T) {
 		b.as(owner).install(release)
 		execute(b.T, b.db, "GRANT EXECUTE ON FUNCTION coordd_fence TO "+web, "GRANT SELECT ON * TO "+web)
 		running := b.as(web)
-		b.as(owner).migrate(b.marks.Migration(), func(string) {
+		migrating := b.as(owner)
+		for _, statement := range b.marks.Migration() {
+			if err := migrating.try([]string{statement}); !advisesReplacement(err) {
+				b.must(err)
+			}
+			tx := running.begin(running.db)
 			const call = "SELECT coordd_fence('accounts', 34)" // 0.5 refuses this account a prepared one
-			b.must(running.db.QueryRowContext(b.Context(), call).Scan(new(int)))
-		})
+			b.must(tx.QueryRowContext(b.Context(), call).Scan(new(int)))
+			b.must(tx.Commit())
+		}
 	})
 }
 
@@ -139,7 +145,7 @@ func TestFunctionNeedsNoPerformanceSchema(t *testing.T) {
 		if b.engine.mariaDB() {
 			return // it is off by default
 		}
-		e := b.startAnother(servers.StartMySQL, "--performance-schema=OFF")
+		e := b.startAnother(servers.StartMySQL, "--performance-schema=OFF", servers.ReadCommitted)
 		onEngine(b.T, e, sqlguard.Options{}, (*bench).wantGuardWithoutPerformanceSchema)
 	})
 }
@@ -160,6 +166,6 @@ func (b *bench) wantGuardWithoutPerformanceSchema() {
 		if !sqlguard.IsTriggerRefusal(err) {
 			b.Errorf("a write without the last call: got %v", err)
 		}
-		b.must(b.call(conn, "accounts", 34))
+		b.must(b.callAlone(conn, "accounts", 34))
 	}
 }

@@ -24,6 +24,18 @@ func eachFunction(t *testing.T, options sqlguard.Options, test func(b *bench)) {
 	})
 }
 
+// callAlone commits a transaction that contains only the call.
+func (b *bench) callAlone(db sqlguard.DB, name, token any) error {
+	tx, err := db.BeginTx(b.Context(), nil)
+	if err != nil {
+		return err
+	}
+	if err := b.call(tx, name, token); err != nil {
+		return errors.Join(err, tx.Rollback())
+	}
+	return tx.Commit()
+}
+
 // call calls the guard in the database.
 func (b *bench) call(db sqlguard.Querier, name, token any) error {
 	if b.engine.dialect == sqlguard.SQLite {
@@ -100,20 +112,20 @@ func TestFunctionSharesMarksWithGo(t *testing.T) {
 func TestFunctionChecksItsArguments(t *testing.T) {
 	eachFunction(t, sqlguard.Options{}, func(b *bench) {
 		for _, token := range []any{nil, 0, -1} {
-			b.wantStaleCode(b.call(b.db, "accounts", token))
+			b.wantStaleCode(b.callAlone(b.db, "accounts", token))
 		}
 		longest := strings.Repeat("ö", guard.MaxLockBytes/2)
 		for _, name := range []any{nil, "", longest + "x"} {
-			if err := b.call(b.db, name, 34); err == nil || hasStaleCode(err) {
+			if err := b.callAlone(b.db, name, 34); err == nil || hasStaleCode(err) {
 				b.Errorf("the name %q: got %v", name, err)
 			}
 		}
 		for i, name := range []string{"job", "Job", "job ", `jo'b"\`, "%", "作業", longest} {
 			token := uint64(20 - i)
-			b.must(b.call(b.db, name, fmt.Sprint(token))) // as text, as from a shell
+			b.must(b.callAlone(b.db, name, fmt.Sprint(token))) // as text, as from a shell
 			b.wantStale(b.marks.Enter(b.Context(), b.db, fence(b, name, token-1)), token)
 		}
-		b.wantStaleCode(b.call(b.db, []byte("job"), "9"))
+		b.wantStaleCode(b.callAlone(b.db, []byte("job"), "9"))
 	})
 }
 
@@ -162,7 +174,7 @@ func TestFunctionWaitsAndSeesEarlierWrites(t *testing.T) {
 func TestFormerHolderQueuesBehindFunction(t *testing.T) {
 	eachEngineOf(t, overANetwork, sqlguard.Options{}, func(b *bench) {
 		execute(b.T, b.db, b.marks.Migration()...)
-		b.wantNoOvertaking(func() error { return b.call(b.db, "accounts", 34) })
+		b.wantNoOvertaking(func() error { return b.callAlone(b.db, "accounts", 34) })
 	})
 }
 

@@ -112,7 +112,7 @@ func startMariaDB(ctx context.Context, group *process.Group, folder string) erro
 }
 
 func startMySQL(ctx context.Context, group *process.Group, folder string) error {
-	server, err := servers.StartMySQL(ctx, group, folder)
+	server, err := servers.StartMySQL(ctx, group, folder, servers.ReadCommitted)
 	skip, err := skipped(err)
 	for _, level := range []sql.IsolationLevel{
 		sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable,

@@ -35,8 +35,7 @@ func withoutServerCheck(statements []string) (renamed []string) {
 
 func TestIsolationCheckJudgesSessionLevel(t *testing.T) {
 	eachMySQL(t, func(b *bench, server sqlguard.Server) {
-		// A later migration without the option keeps the check.
-		for _, check := range []sqlguard.SnapshotCheck{"isolation", "isolation", ""} {
+		for _, check := range []sqlguard.SnapshotCheck{"", "isolation", ""} {
 			options := sqlguard.Options{Server: server, SnapshotCheck: check}
 			b.must(b.try(withoutServerCheck(b.migration(options))))
 		}
@@ -58,11 +57,9 @@ func TestIsolationCheckJudgesSessionLevel(t *testing.T) {
 			b.Errorf("a transaction with its own level and an old snapshot: got %v", err)
 		}
 		b.must(tx.Rollback())
-		for _, check := range []sqlguard.SnapshotCheck{"read", "off"} {
-			err := b.try(b.migration(sqlguard.Options{SnapshotCheck: check}))
-			if (err == nil) != b.engine.mariaDB() {
-				b.Errorf("%s without ReplaceFunction: got %v", check, err)
-			}
+		err := b.try(b.migration(sqlguard.Options{SnapshotCheck: "off"}))
+		if (err == nil) != b.engine.mariaDB() {
+			b.Errorf("off without ReplaceFunction: got %v", err)
 		}
 	})
 }
@@ -102,7 +99,7 @@ func TestConcurrentCheckedMigrationsKeepSessions(t *testing.T) {
 			"GRANT CREATE, CREATE ROUTINE, EXECUTE, SELECT, INSERT, UPDATE ON * TO "+user)
 		statements := b.migration(sqlguard.Options{Server: server, CallIdleTimeout: time.Hour})
 		settings := "SELECT concat(@@wait_timeout, @@sql_mode, " +
-			"/*M! @@idle_write_transaction_timeout */ /*!80016 @@transaction_isolation */)"
+			"/*M! @@idle_write_transaction_timeout, @@tx_isolation */ /*!80016 @@transaction_isolation */)"
 		b.must(b.as(user).try(statements))
 		results := make(chan error, 4)
 		for range cap(results) {
@@ -133,7 +130,7 @@ func TestMigrationForOtherServerInstallsGuard(t *testing.T) {
 	eachMySQL(t, func(b *bench, server sqlguard.Server) {
 		for i, mode := range []string{"ANSI", "TRADITIONAL", "NO_BACKSLASH_ESCAPES"} {
 			marks, err := sqlguard.New(sqlguard.MySQL, sqlguard.Options{
-				Server: otherServer[server], SnapshotCheck: "read", ReplaceFunction: i == 1,
+				Server: otherServer[server], ReplaceFunction: i == 1,
 			})
 			b.must(err)
 			triggers, err := marks.RequireAnyMark("accounts")
@@ -186,9 +183,16 @@ func TestStrippedMigrationForOtherServerChangesNothing(t *testing.T) {
 	})
 }
 
-func TestGoMigrationWithoutCommentsInstallsFunction(t *testing.T) {
-	eachMySQL(t, func(b *bench, _ sqlguard.Server) {
-		b.must(b.try(withoutComments(b.marks.Migration())))
+func TestGoMigrationWithoutCommentsNeedsServerOnMariaDB(t *testing.T) {
+	eachMySQL(t, func(b *bench, server sqlguard.Server) {
+		err := b.try(withoutComments(b.marks.Migration()))
+		if b.engine.mariaDB() {
+			if err == nil || !strings.Contains(err.Error(), "ServerMariaDB") {
+				b.Fatalf("got %v, want the option for this server", err)
+			}
+			err = b.try(withoutComments(b.migration(sqlguard.Options{Server: server})))
+		}
+		b.must(err)
 		b.must(b.depositByCall("accounts", 34))
 		b.wantStaleCode(b.depositByCall("accounts", 33))
 	})

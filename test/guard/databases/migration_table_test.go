@@ -49,9 +49,9 @@ var migrationOptions = map[string]sqlguard.Options{
 	"default":   {},
 	"timeout":   {CallIdleTimeout: 500 * time.Second},
 	"unlimited": {CallIdleTimeout: -1},
-	"read":      {SnapshotCheck: "read"},
+	"off":       {SnapshotCheck: "off"},
 	"isolation": {SnapshotCheck: "isolation", CallIdleTimeout: 50 * time.Second},
-	"replace":   {SnapshotCheck: "off", CallIdleTimeout: time.Hour, ReplaceFunction: true},
+	"replace":   {CallIdleTimeout: time.Hour, ReplaceFunction: true},
 }
 
 // functionState is what an application observes. The zero value means that its calls fail.
@@ -73,7 +73,7 @@ func TestMigrationTable(t *testing.T) {
 		if b.engine.mariaDB() {
 			logged = b.startAnother(servers.StartMariaDB, "--log-bin=log", "--binlog-format=ROW")
 		} else {
-			unlogged = b.startAnother(servers.StartMySQL, "--skip-log-bin")
+			unlogged = b.startAnother(servers.StartMySQL, "--skip-log-bin", servers.ReadCommitted)
 		}
 		defer execute(b.T, b.db, "SET GLOBAL log_bin_trust_function_creators = 0")
 		for _, row := range migrationRows(b.engine.mariaDB()) {
@@ -185,8 +185,9 @@ func (r migrationRow) run(b *bench, printer *migrationPrinter) {
 // expect returns the function that the row must leave, and whether its statements must succeed.
 func (r migrationRow) expect(before functionState) (after functionState, accepted bool) {
 	options := migrationOptions[r.options]
-	asked := functionState{cmp.Or(options.SnapshotCheck, "read"), max(options.CallIdleTimeout, 0)}
-	if r.mariaDB && (options.SnapshotCheck == "" || options.SnapshotCheck == "isolation") {
+	check := cmp.Or(options.SnapshotCheck, "isolation")
+	asked := functionState{check, max(options.CallIdleTimeout, 0)}
+	if r.mariaDB && check == "isolation" {
 		asked.check = "server"
 	}
 	if r.mariaDB && options.CallIdleTimeout == 0 {
@@ -195,7 +196,7 @@ func (r migrationRow) expect(before functionState) (after functionState, accepte
 	creates := r.release == "none" || r.mariaDB || options.ReplaceFunction
 	switch {
 	case !r.mayCreate() && creates:
-		return before, r.release != "none" && r.form == "go" && r.options == "default"
+		return before, r.release != "none" && r.form == "go" && r.options == "default" && r.mayKeep()
 	case creates && r.account != "no-update":
 		return asked, true
 	case r.release == "none":
@@ -205,16 +206,28 @@ func (r migrationRow) expect(before functionState) (after functionState, accepte
 		return before, false
 	}
 	// The function is kept.
-	readsText := r.account == "owner" || r.account == "admin"
 	switch {
-	case options.SnapshotCheck != "":
-		return before, readsText && before == asked
+	case !r.mayKeep():
+		return before, false
+	case options.SnapshotCheck != "" && r.readsText():
+		return before, before == asked
 	case r.form == "go" || r.account == "no-execute": // the latter can neither read nor call it
 		return before, true
 	}
 	sameTimeout := options.CallIdleTimeout == 0 || before.timeout == asked.timeout
 	return before, before != functionState{} && sameTimeout
 }
+
+// mayKeep reports whether the migration can see that the installed function has the snapshot check
+// that it asks for.
+func (r migrationRow) mayKeep() bool {
+	if migrationOptions[r.options].SnapshotCheck == "off" {
+		return r.release == "0.5" && r.readsText()
+	}
+	return r.release == "current" || r.release == "0.7" && r.mariaDB && r.readsText()
+}
+
+func (r migrationRow) readsText() bool { return r.account == "owner" || r.account == "admin" }
 
 // mayCreate reports whether the migrating account may create functions and triggers.
 func (r migrationRow) mayCreate() bool { return r.log != "untrusted" || r.account == "admin" }
@@ -264,7 +277,7 @@ func (r migrationRow) observe(admin, b *bench) (state functionState) {
 		execute(b.T, conn, "SET innodb_snapshot_isolation = OFF")
 	}
 	execute(b.T, conn, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
-	if b.call(conn, "other", 1) != nil {
+	if b.callAlone(conn, "other", 1) != nil {
 		return state
 	}
 	state.timeout = time.Duration(number(timeout)) * time.Second
@@ -280,7 +293,7 @@ func (r migrationRow) observe(admin, b *bench) (state functionState) {
 	b.must(err)
 	execute(b.T, admin.db, "INSERT INTO payments VALUES (100)")
 	tookSnapshot := number("SELECT count(*) FROM payments") == 0
-	b.must(b.call(admin.db, "other", 1))
+	b.must(b.callAlone(admin.db, "other", 1))
 	switch {
 	case isConflict(b.call(conn, "other", 1)) && !tookSnapshot:
 		state.check = "server"

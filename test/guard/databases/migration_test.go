@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -17,9 +18,18 @@ import (
 // runScript runs a script with the database's command-line client, or SQLite's driver.
 func (b *bench) runScript(script string) string {
 	b.Helper()
+	output, err := b.tryScript(script)
+	if err != nil {
+		b.Fatalf("%v\n%s", err, output)
+	}
+	return output
+}
+
+// tryScript is runScript for a script that may fail.
+func (b *bench) tryScript(script string) (string, error) {
+	b.Helper()
 	if b.engine.dialect == sqlguard.SQLite {
-		execute(b.T, b.db, script)
-		return ""
+		return "", b.try([]string{script})
 	}
 	words := []string{"psql", "-v", "ON_ERROR_STOP=1", b.dsn(b.engine.address)}
 	if b.engine.dialect == sqlguard.MySQL {
@@ -35,10 +45,7 @@ func (b *bench) runScript(script string) string {
 	client := exec.CommandContext(b.Context(), words[0], words[1:]...)
 	client.Stdin = strings.NewReader(script)
 	output, err := client.CombinedOutput()
-	if err != nil {
-		b.Fatalf("%v\n%s", err, output)
-	}
-	return string(output)
+	return string(output), err
 }
 
 func TestPrintedMigrationRuns(t *testing.T) {
@@ -68,29 +75,41 @@ func TestPrintedMigrationRuns(t *testing.T) {
 	})
 	eachInstallation(t, func(b *bench, release string) {
 		b.install(release)
-		run := func(flags ...string) string {
+		printed := func(flags ...string) string {
 			words := append([]string{"guard-sql", "mysql"}, flags...)
 			script, err := exec.CommandContext(b.Context(), coordd, words...).Output()
 			b.must(err)
-			return b.runScript(string(script))
+			return string(script)
 		}
-		output, mySQL := run(), !b.engine.mariaDB()
-		if strings.Contains(output, "--snapshot-check") != mySQL ||
-			strings.Contains(output, "0.5 was kept") != (mySQL && release == "0.5") {
-			b.Errorf("wrong warnings:\n%s", output)
+		output, err := b.tryScript(printed("--idle-timeout=9s"))
+		advice := advisedFlags.FindStringSubmatch(output)
+		if (err == nil) != b.engine.mariaDB() || (err == nil) != (advice == nil) {
+			b.Fatalf("got %v:\n%s", err, output)
 		}
+		if advice != nil {
+			output = b.runScript(printed(strings.Fields(advice[1])...))
+		}
+		if output += b.runScript(printed("--idle-timeout=9s")); output != "" {
+			b.Errorf("the replacement has warnings:\n%s", output)
+		}
+		b.must(b.depositByCall("accounts", 34))
 		execute(b.T, b.db, "DROP FUNCTION coordd_fence")
-		output = run("--idle-timeout=9s")
-		refused := b.depositByCall("accounts", 34) != nil
-		if strings.Contains(output, "--require-mark") != refused {
+		b.runScript(printed("--idle-timeout=9s"))
+		b.must(b.depositByCall("accounts", 34))
+	})
+	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
+		b.installRelease("0.5")
+		execute(b.T, b.db, "DROP FUNCTION coordd_fence")
+		script, err := exec.CommandContext(b.Context(), coordd, "guard-sql", "mysql").Output()
+		b.must(err)
+		output := b.runScript(string(script))
+		if strings.Contains(output, "--require-mark") != (b.depositByCall("accounts", 34) != nil) {
 			b.Errorf("wrong warnings after a dump without routines:\n%s", output)
-		}
-		output = run("--replace", "--snapshot-check=isolation", "--idle-timeout=9s")
-		if output != "" || refusesLevel(b.depositByCall("accounts", 34)) != mySQL {
-			b.Errorf("the replacement has warnings or no effect:\n%s", output)
 		}
 	})
 }
+
+var advisedFlags = regexp.MustCompile(`ERROR 1231 .*run: coordd guard-sql mysql (.*) \(in Go`)
 
 func TestFunctionTakesTheTableName(t *testing.T) {
 	eachEngine(t, sqlguard.Options{}, func(b *bench) {
@@ -102,7 +121,11 @@ func TestFunctionTakesTheTableName(t *testing.T) {
 		}
 		marks, err := sqlguard.New(b.engine.dialect, sqlguard.Options{Table: schema + ".marks"})
 		b.must(err)
-		execute(b.T, b.db, append(marks.Migration(), call)...)
+		execute(b.T, b.db, marks.Migration()...)
+		if err := b.try([]string{call}); isLoneCall(err) == (b.engine.dialect == sqlguard.SQLite) {
+			b.Errorf("the call in autocommit mode: got %v", err)
+		}
+		b.migrate([]string{"BEGIN", call, "COMMIT"}, func(string) {})
 		b.wantStale(marks.Enter(b.Context(), b.db, fence(b, "accounts", 33)), 34)
 	})
 }
@@ -145,8 +168,8 @@ func TestConcurrentMigrations(t *testing.T) {
 	})
 }
 
-// MySQL keeps its function, which is an error only with a SnapshotCheck, or if new triggers would
-// refuse its callers. MariaDB replaces it.
+// MySQL keeps its function, which is an error if it has another snapshot check, or if new triggers
+// would refuse its callers. MariaDB replaces it.
 func TestMigrationDoesNotIgnoreOptions(t *testing.T) {
 	eachInstallation(t, func(b *bench, release string) {
 		b.install(release)
@@ -158,12 +181,13 @@ func TestMigrationDoesNotIgnoreOptions(t *testing.T) {
 			}
 		}
 		old := release == "0.5"
-		check("read", b.migration(sqlguard.Options{SnapshotCheck: "read"}), old)
+		unsafe := release != "current"
+		check("isolation", b.migration(sqlguard.Options{SnapshotCheck: "isolation"}), unsafe)
 		check("off", b.migration(sqlguard.Options{SnapshotCheck: "off"}), !old)
-		check("a timeout", b.migration(sqlguard.Options{CallIdleTimeout: time.Minute}), false)
+		check("a timeout", b.migration(sqlguard.Options{CallIdleTimeout: time.Minute}), unsafe)
 		check("a timeout and a check",
-			b.migration(sqlguard.Options{CallIdleTimeout: time.Minute, SnapshotCheck: "read"}), true)
-		check("no timeout", b.migration(sqlguard.Options{CallIdleTimeout: -1}), false)
+			b.migration(sqlguard.Options{CallIdleTimeout: time.Minute, SnapshotCheck: "isolation"}), true)
+		check("no timeout", b.migration(sqlguard.Options{CallIdleTimeout: -1}), unsafe)
 		triggers, err := b.marks.RequireAnyMark("accounts")
 		b.must(err)
 		check("any mark", triggers, old)

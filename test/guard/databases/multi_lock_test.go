@@ -7,16 +7,37 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
-	"github.com/coordd/coordd/client/clienttest"
+	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/client/guard"
 	"github.com/coordd/coordd/client/guard/sqlguard"
+	"github.com/coordd/coordd/internal/testkit/localcluster"
+	"github.com/coordd/coordd/internal/testkit/process"
+	"github.com/coordd/coordd/test/compat/cluster"
 )
 
 // multiFences returns the fences of multi-locks that were granted and released in this order.
 func multiFences(t *testing.T, locks ...[]string) (fences []guard.Fence) {
 	t.Helper()
-	locker := clienttest.Start(t).Locker()
+	folder := t.TempDir()
+	group := process.NewGroup(folder)
+	defer group.Close(5 * time.Second)
+	binary, err := localcluster.Build(t.Context(), folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan := localcluster.Plan{Binary: binary, Folder: folder, Nodes: 1}
+	node, err := cluster.StartCoordd(t.Context(), group, plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	options := client.Options{Endpoints: []string{node.Address}}
+	locker, err := client.NewLocker(options, client.SessionOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = locker.Close(t.Context()) }()
 	for _, names := range locks {
 		held, err := locker.MultiLock(names).Lock(t.Context())
 		if err != nil {
@@ -94,7 +115,11 @@ func TestMultiLockPassesTriggersOnlyInItsTransaction(t *testing.T) {
 	eachServer(t, allDialects, sqlguard.Options{Triggers: true}, func(b *bench) {
 		b.db.SetMaxOpenConns(1)
 		b.requireMark("accounts")
-		for _, work := range []sqlguard.Work{add(1), leavesRowsOpen} {
+		works := []sqlguard.Work{add(1)}
+		if b.engine.dialect == sqlguard.MySQL { // where the guard confirms the marks after the commit
+			works = append(works, leavesRowsOpen)
+		}
+		for _, work := range works {
 			b.must(b.marks.Run(b.Context(), b.db, held, work))
 			if !b.refusedByTrigger("UPDATE accounts SET balance = 99") {
 				b.Error("a write passed after the transaction")

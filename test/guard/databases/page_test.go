@@ -229,7 +229,7 @@ func TestThePagesStatementsRun(t *testing.T) {
 			block = 1
 		}
 		statement := page(b.T, "sql")[block]
-		execute(b.T, b.db, statement)
+		b.migrate([]string{"BEGIN", statement, "COMMIT"}, func(string) {})
 		_, err := b.db.ExecContext(b.Context(), strings.ReplaceAll(statement, "34", "33"))
 		b.wantStaleCode(err)
 	})

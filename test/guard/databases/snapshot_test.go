@@ -61,9 +61,8 @@ func TestEarlierReadPassesIfItsSnapshotIsCurrent(t *testing.T) {
 
 // MySQL lets a transaction continue after an error. That must not make its snapshot acceptable.
 func TestRepeatedCallRefusesOldSnapshotAgain(t *testing.T) {
-	options := sqlguard.Options{SnapshotCheck: sqlguard.SnapshotCheckRead}
-	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, options, func(b *bench) {
-		execute(b.T, b.db, b.marks.Migration()...)
+	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
+		b.installWithoutServerCheck()
 		b.must(b.depositByCall("accounts", 32))
 		tx := b.begin(b.db)
 		b.must(tx.QueryRowContext(b.Context(), "SELECT count(*) FROM accounts").Scan(new(int)))
@@ -113,7 +112,7 @@ func (b *bench) wantSnapshots(refuses, takes bool) {
 	if took := payments == 0; took != takes {
 		b.Errorf("the call took a snapshot: %v, want %v", took, takes)
 	}
-	b.must(b.call(b.db, "other", 34))
+	b.must(b.callAlone(b.db, "other", 34))
 	b.wantStaleCode(b.call(tx, "other", 33))
 	if err := b.call(tx, "other", 34); refuses && !isConflict(err) || !refuses && err != nil {
 		b.Errorf("a call with an old snapshot: got %v, want a conflict: %v", err, refuses)
@@ -128,15 +127,33 @@ func (b *bench) wantSnapshots(refuses, takes bool) {
 	b.must(tx.Rollback())
 }
 
+// installWithoutServerCheck installs the function of a server that has no check of its own, and
+// gives the bench sessions at the level which that function needs.
+func (b *bench) installWithoutServerCheck() {
+	b.Helper()
+	statements := b.migration(sqlguard.Options{ReplaceFunction: true})
+	b.migrate(withoutServerCheck(statements), func(string) {})
+	if b.engine.mariaDB() {
+		b.db = b.reopen("&tx_isolation=%27READ-COMMITTED%27&innodb_snapshot_isolation=OFF")
+	}
+}
+
+func advisesReplacement(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "run: coordd guard-sql mysql --replace") &&
+		strings.Contains(err.Error(), "ReplaceFunction")
+}
+
 func TestDefaultSnapshotCheck(t *testing.T) {
 	eachInstallation(t, func(b *bench, release string) {
 		b.install(release)
-		b.install("current")
-		if b.engine.mariaDB() {
-			b.wantSnapshots(true, false)
-		} else {
-			b.wantSnapshots(release != "0.5", release != "0.5")
+		keepsUnsafe := !b.engine.mariaDB() && release != "current"
+		if err := b.try(b.marks.Migration()); advisesReplacement(err) != keepsUnsafe {
+			b.Fatalf("got %v, want the command that replaces the function: %v", err, keepsUnsafe)
 		}
+		b.must(b.depositByCall("accounts", 33))
+		b.migrate(b.replacement(), func(string) {})
+		b.install("current")
+		b.wantSnapshots(true, !b.engine.mariaDB())
 		b.engine.isolation = sql.LevelReadCommitted
 		b.wantSnapshots(false, false)
 	})
@@ -147,21 +164,72 @@ func TestMariaDBWithoutSnapshotIsolation(t *testing.T) {
 		if release != "current" {
 			b.install(release)
 		}
-		execute(b.T, b.db, withoutServerCheck(b.marks.Migration())...)
-		keptServerCheck := release == "0.7" && b.engine.mariaDB()
-		b.wantSnapshots(release != "0.5", release != "0.5" && !keptServerCheck)
+		safe := release == "current" || release == "0.7" && b.engine.mariaDB()
+		if err := b.try(withoutServerCheck(b.marks.Migration())); advisesReplacement(err) == safe {
+			b.Fatalf("got %v, want success: %v", err, safe)
+		}
+		b.installWithoutServerCheck()
+		b.wantSnapshots(true, true)
 	})
 }
 
-func TestChosenSnapshotCheck(t *testing.T) {
+func TestSnapshotCheckOffIsKept(t *testing.T) {
 	eachInstallation(t, func(b *bench, release string) {
 		b.install(release)
-		for _, check := range []sqlguard.SnapshotCheck{"off", "read"} {
-			options := sqlguard.Options{SnapshotCheck: check}
-			again := b.migration(options)
-			options.ReplaceFunction = true
-			b.migrate(append(b.migration(options), again...), func(string) {})
-			b.wantSnapshots(check == "read", check == "read")
+		options := sqlguard.Options{SnapshotCheck: sqlguard.SnapshotCheckOff}
+		again := b.migration(options)
+		options.ReplaceFunction = true
+		b.migrate(append(b.migration(options), again...), func(string) {})
+		b.must(b.try(withoutServerCheck(b.marks.Migration())))
+		b.wantSnapshots(false, false)
+	})
+}
+
+func TestIsolationCheckOfEarlierReleaseIsKept(t *testing.T) {
+	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
+		b.db.SetMaxOpenConns(1)
+		b.installRelease("0.13-isolation")
+		b.must(b.try(b.marks.Migration()))
+		b.must(b.try(b.migration(sqlguard.Options{SnapshotCheck: sqlguard.SnapshotCheckIsolation})))
+		b.must(b.depositByCall("accounts", 34))
+		b.wantStaleCode(b.depositByCall("accounts", 33))
+	})
+}
+
+// Two orders with their own locks pay from one account, unless it has paid already. The program is
+// correct without the guard, so the call must not make it read old payments.
+func TestCallDoesNotMakeCorrectProgramPayTwice(t *testing.T) {
+	eachServer(t, []sqlguard.Dialect{sqlguard.MySQL}, sqlguard.Options{}, func(b *bench) {
+		execute(b.T, b.db, append(b.marks.Migration(), "CREATE TABLE payments (amount int)")...)
+		for _, level := range []string{"REPEATABLE READ", "READ COMMITTED"} {
+			execute(b.T, b.db, "DELETE FROM payments")
+			var orders []*sql.Tx
+			for _, lock := range []string{"order:1", "order:2"} {
+				session := b.withoutTimeouts().db
+				execute(b.T, session, "SET SESSION TRANSACTION ISOLATION LEVEL "+level)
+				tx, err := session.BeginTx(b.Context(), nil)
+				b.must(err)
+				err = b.call(tx, lock, 34)
+				if level == "REPEATABLE READ" && !b.engine.mariaDB() {
+					if !refusesLevel(err) {
+						b.Errorf("got %v, want a refusal of the session's level", err)
+					}
+					b.must(tx.Rollback())
+					continue
+				}
+				b.must(err)
+				orders = append(orders, tx)
+			}
+			for i, tx := range orders {
+				var paid int
+				execute(b.T, tx, "SELECT id FROM accounts WHERE id = 1 FOR UPDATE")
+				b.must(tx.QueryRowContext(b.Context(), "SELECT count(*) FROM payments").Scan(&paid))
+				if paid != i {
+					b.Errorf("%s: order %d saw %d payments", level, i+1, paid)
+				}
+				execute(b.T, tx, "INSERT INTO payments VALUES (100)")
+				b.must(tx.Commit())
+			}
 		}
 	})
 }

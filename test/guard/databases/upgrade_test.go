@@ -49,8 +49,7 @@ func (b *bench) replacement() []string {
 	if b.engine.dialect != sqlguard.MySQL || b.engine.mariaDB() {
 		return b.marks.Migration()
 	}
-	return b.migration(
-		sqlguard.Options{ReplaceFunction: true, SnapshotCheck: sqlguard.SnapshotCheckRead})
+	return b.migration(sqlguard.Options{ReplaceFunction: true})
 }
 
 // try runs statements up to the first error.
@@ -89,7 +88,7 @@ func TestUpgradeKeepsGuardAtEveryStep(t *testing.T) {
 				triggers, err := b.marks.RequireMark("accounts", "accounts")
 				b.must(err)
 				byCall := b.engine.dialect != sqlguard.SQLite
-				statements := slices.Concat(b.marks.Migration(), b.replacement(), triggers)
+				statements := slices.Concat(b.replacement(), b.marks.Migration(), triggers)
 				b.migrate(statements, func(statement string) {
 					b.must(b.deposit(1, 34))
 					b.wantStale(b.deposit(1, 33), 34)
@@ -157,7 +156,8 @@ func TestUpgradeWhileHoldersWrite(t *testing.T) {
 	})
 }
 
-// PostgreSQL replaces a function without waiting for the transactions that have called it.
+// PostgreSQL replaces a function without waiting for the transactions that have called it. Only
+// the trigger on the marks, which is the migration's last statement, waits for them.
 func TestUpgradeBetweenCallAndWrite(t *testing.T) {
 	eachServer(t, []sqlguard.Dialect{sqlguard.PostgreSQL}, sqlguard.Options{}, func(b *bench) {
 		b.installRelease("0.5")
@@ -167,12 +167,21 @@ func TestUpgradeBetweenCallAndWrite(t *testing.T) {
 		b.must(b.call(tx, "accounts", 1))
 		triggers, err := b.marks.RequireAnyMark("accounts")
 		b.must(err)
-		execute(b.T, b.db, append(b.marks.Migration(), triggers...)...)
+		migration := b.marks.Migration()
+		execute(b.T, b.db, slices.Concat(migration[:len(migration)-1], triggers)...)
 		if !b.refusedByTrigger("UPDATE accounts SET balance = 99") {
 			b.Error("a write passed with the call of another transaction")
 		}
+		migrated := b.blocked(func() error { return b.try(migration) })
 		b.must(add(1)(b.Context(), tx))
 		b.must(tx.Commit())
+		b.must(<-migrated)
+
+		b.must(b.call(b.begin(b.db), "accounts", 1))
+		for _, statement := range migration { // a later migration does not wait
+			_, err := b.db.ExecContext(b.timeLimit(), statement)
+			b.must(err)
+		}
 	})
 }
 

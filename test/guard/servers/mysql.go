@@ -11,6 +11,10 @@ import (
 	"github.com/coordd/coordd/internal/testkit/process"
 )
 
+// ReadCommitted is the flag that gives MySQL's sessions the level which the guard's function needs.
+// A transaction can still choose another.
+const ReadCommitted = "--transaction-isolation=READ-COMMITTED"
+
 // StartMySQL starts MySQL below folder, with its default binary log and Performance Schema. The
 // program is the first mysqld in the path that is not MariaDB's.
 func StartMySQL(

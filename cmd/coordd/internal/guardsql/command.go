@@ -28,7 +28,8 @@ Begin each transaction under a lock with
 
 That raises SQLSTATE ZF001 (error 50001 in MySQL and MariaDB) if the token is stale or null.
 After SQLSTATE 40001 or error 1020, retry the transaction. In MySQL, use READ COMMITTED.
-SQLite has no stored functions, so use this statement there:
+A call that autocommit mode would commit by itself raises SQLSTATE 25P01. SQLite has no stored
+functions and cannot detect that mode, so use this statement there, after BEGIN:
 
   INSERT INTO coordd_fence_call (name, token) VALUES ('NAME', TOKEN);
 
@@ -37,7 +38,7 @@ single statements, use --json, and run them on one connection. This command conn
 	Examples: []options.Example{
 		{Line: `coordd guard-sql postgresql | psql "$DATABASE_URL"`, Says: "install the guard"},
 		{
-			Line: "coordd guard-sql mysql --snapshot-check isolation --idle-timeout 30s",
+			Line: "coordd guard-sql mysql --idle-timeout 30s",
 			Says: "print a first installation for MySQL",
 		},
 		{
@@ -83,16 +84,14 @@ func Run(_ context.Context, env *cli.Env, arguments []string) error {
 		"unless its session has a timeout; 0 sets none. In MySQL it applies only if given, and "+
 		"also closes idle connections that have made the call")
 	check := set.String("snapshot-check", "", "what the call does at REPEATABLE READ in MySQL: "+
-		"isolation refuses sessions at that level, and is recommended for new installations; read "+
-		"refuses a transaction whose earlier reads may have missed the previous holder's writes, but "+
-		"plain reads then miss what is committed after the call; off checks nothing. By default, an "+
-		"installed function stays and a new one gets read. Current MariaDB uses its own check, by "+
-		"default and with isolation")
+		"isolation, the default, refuses sessions at that level; off checks nothing, so a read before "+
+		"the call can lose an update. Current MariaDB accepts that level, and refuses only a "+
+		"transaction whose snapshot is too old")
 	replace := set.Bool("replace", false, "replace the installed function in MySQL, which "+
-		"interrupts calls and can drop grants on it; needs --snapshot-check")
+		"interrupts calls and can drop grants on it")
 	asJSON := set.Bool("json", false, "print the statements as a JSON array")
 	set.Group("Migration", "table NAME", "require-mark TABLE[=LOCK]", "idle-timeout",
-		"snapshot-check isolation|read|off", "replace", "json")
+		"snapshot-check isolation|off", "replace", "json")
 	set.WithoutVariables("table", "require-mark", "idle-timeout", "snapshot-check", "replace")
 	operands, done, err := env.Parse(set, arguments)
 	if done || err != nil {
@@ -137,7 +136,7 @@ func migration(
 	}
 	marks, err := sqlguard.New(dialect, settings)
 	if err != nil {
-		return nil, fmt.Errorf("--snapshot-check: %w", err)
+		return nil, fmt.Errorf("--snapshot-check or --replace: %w", err)
 	}
 	statements, seen := marks.Migration(), map[string]bool{}
 	for _, requirement := range required {

@@ -18,15 +18,10 @@ func warningsMySQL(settings sqlguard.Options, triggers bool) string {
   FROM information_schema.routines WHERE routine_type = 'FUNCTION'
     AND routine_schema = ` + schema + ` AND routine_name = '` + name + `'
     AND `
-	const reads = `locate('advances = seen_advances', routine_definition)
-    AND NOT locate('REPEATABLE-READ', routine_definition)`
 	queries := []string{
-		`SELECT 'The binary log is not in the format ROW, so the call cannot detect '
-  'a transaction that has read before it. Use ROW or READ COMMITTED, or updates can be lost.'
-  AS warning` + ifFunction + reads + ` AND @@log_bin AND @@global.binlog_format <> 'ROW'`,
-		`SELECT 'The function of release 0.5 was kept. At REPEATABLE READ, a read before the call '
-  'can lose an update. To upgrade it, use --replace and --snapshot-check.'` +
-			ifFunction + `NOT locate('@coordd_lock', routine_definition)`,
+		`SELECT 'The function of an earlier release was kept, and accepts a call in autocommit mode. '
+  'To upgrade it, use --replace.' AS warning` +
+			ifFunction + `NOT locate('` + sqlguard.LoneCallSQLState + `', routine_definition)`,
 		`SELECT 'The function of another account was kept, and works only while that account exists. '
   'To change its account or its settings, use --replace.'` +
 			ifFunction + `hex(definer) <> hex(current_user())`,
@@ -36,11 +31,6 @@ func warningsMySQL(settings sqlguard.Options, triggers bool) string {
       AND table_name = '` + name + `' AND column_name = 'inside' AND column_default IS NULL)
     AND EXISTS (SELECT 1 FROM information_schema.triggers WHERE trigger_schema = database()
       AND action_statement LIKE '%stored_id = (SELECT inside FROM %` + name + `_ WHERE%')`,
-	}
-	if settings.SnapshotCheck == "" {
-		queries = append(queries, `SELECT 'At REPEATABLE READ, the call takes the snapshot, so plain '
-  'reads miss later commits even after FOR UPDATE. Use READ COMMITTED, or see --snapshot-check.'`+
-			ifFunction+reads)
 	}
 	queries = append(queries, warningsOnlyMySQL(settings, triggers)...)
 	return strings.Join(queries, "\nUNION ALL ")
@@ -62,7 +52,7 @@ func warningsOnlyMySQL(settings sqlguard.Options, triggers bool) []string {
 	if settings.CallIdleTimeout == 0 {
 		queries = append(queries, `SELECT 'A stopped holder blocks its successor until wait_timeout, '
   'which is 8 hours or more. Lower it for the connections of holders, or use --idle-timeout '
-  'with --replace and --snapshot-check.'
+  'with --replace.'
   FROM dual WHERE `+isMySQL+` AND (@@global.wait_timeout >= 28800)`)
 	}
 	if triggers {
