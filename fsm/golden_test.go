@@ -277,6 +277,7 @@ func goldenOps(t *testing.T) []command.Op {
 		command.Restricted{Op: setNX("golden:refused", "v", 9000), Full: true, Overfull: true},
 		command.Restricted{Op: command.Delete{Names: []command.Name{owned.Name}}, ReleasesOnly: true},
 		owned, command.HeldUp{Op: command.Delete{Names: []command.Name{owned.Name}}, Index: 1},
+		command.Late{Op: command.Delete{Names: []command.Name{owned.Name}}, GrantsFrom: 9, WritesFrom: 1},
 		command.LockInfoBrief{Name: "golden:x"})
 }
 

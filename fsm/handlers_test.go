@@ -17,7 +17,7 @@ func TestEveryKindHasAHandler(t *testing.T) {
 				t.Errorf("%s lacks a handler: writes %t, reads %t", op.Kind().Word(), writes, reads)
 			}
 		case command.Restricted: // executeRestricted unwraps it
-		case command.HeldUp: // runCommand unwraps it
+		case command.HeldUp, command.Late: // runCommand unwraps them
 		default:
 			if reads != op.ReadOnly() || writes == op.ReadOnly() {
 				t.Errorf("%s is read-only: %t; its handler writes %t, reads %t",
@@ -43,7 +43,7 @@ func TestMeteredKinds(t *testing.T) {
 		}
 		switch op.(type) {
 		case command.PoolJoinStarting, command.PoolStarted, command.ForceUnlockIf, command.HeldUp,
-			command.HoldAcquireOwned, command.HoldAbandon, command.UnlessStale:
+			command.Late, command.HoldAcquireOwned, command.HoldAbandon, command.UnlessStale:
 			want = 0
 		}
 		if got := handlerOf(op).meteredFrom; got != want {

@@ -119,6 +119,8 @@ func (c *consistency) name(s *state, key nameKey, r nameRecord, queued uint32) (
 		c.expect(r.waiter.IsZero() || s.atLeast(command.SinceOf(command.HeldUp{})),
 			"%q records a repeated grant before its machine version", key.key)
 	}
+	c.expect(r.stamp == stamp{} || r.isRedis() && r.stamp.written >= max(r.token, r.stamp.other) &&
+		s.atLeast(versions.LateCommands), "%q has the stamp %v", key.key, r.stamp)
 	if r.deadline != 0 {
 		c.deadlines[deadlineKey{at: r.deadline, class: deadlineName, name: key}] = none{}
 	}

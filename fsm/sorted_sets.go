@@ -20,6 +20,7 @@ func (e *effects) putScore(record *nameRecord, member []byte, score float64) (ad
 	old, exists := s.members.Get(key)
 	switch {
 	case exists && scoreOf(old) == score:
+		e.restampMember(record, key, old)
 		return false, false
 	case exists:
 		s.scores.Remove(scoreKey{key.collection, scoreOf(old), key.member})

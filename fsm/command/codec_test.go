@@ -38,6 +38,7 @@ func samples() []Op {
 		}}, []string{"old"}},
 		Restricted{Transaction{nil, []Op{Get{name}}}, true, true, true},
 		HeldUp{Restricted{Delete{[]Name{name}}, true, true, true}, 812},
+		Late{Delete{[]Name{name}}, 812, 790},
 		PopWait{ListPop{[]Name{name}, Tail, 2, PopNamed}}, PopFinish{position, true},
 		MoveCreate{"shop", "redis://r:6379", 3, []string{"a:", "b:"}}, MoveInfo{"shop"},
 		MoveBegin{"shop"}, MovePut{"shop", 7, 5000, Delete{[]Name{name}}},

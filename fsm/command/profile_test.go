@@ -32,6 +32,8 @@ func (g opGenerator) inner(outer Kind) Op {
 			return op.Kind() != KindListPop && op.Kind() != KindListMove && op.Kind() != KindSortedPop
 		case KindMovePut:
 			return !Puttable(op.Kind())
+		case kindLate:
+			return !fitsLate(op.Kind())
 		case kindHeldUp:
 			return !fitsHeldUp(op.Kind())
 		case KindRestricted:

@@ -22,6 +22,10 @@ func Describe(op command.Op) Fields {
 	if heldUp, is := op.(command.HeldUp); is && heldUp.Op != nil {
 		return append(Describe(heldUp.Op), Field{"held_up_since", heldUp.Index})
 	}
+	if late, is := op.(command.Late); is && late.Op != nil {
+		return append(Describe(late.Op),
+			Field{"held_up_grants_from", late.GrantsFrom}, Field{"held_up_writes_from", late.WritesFrom})
+	}
 	fields := Fields{{"kind", kindName(op.Kind())}}
 	if _, malformed := op.(command.Malformed); malformed {
 		return append(fields, Field{"malformed", true})
