@@ -5,7 +5,11 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/syncutil"
 )
+
+// closeDelay is how long the close of a connection may take to be noticed after its last command.
+const closeDelay = 50 * time.Millisecond
 
 // Pop blocks until one of several keys has an element, like BLPOP. The log holds the queue, so all
 // clients are served in the order of their arrival.
@@ -15,6 +19,9 @@ type Pop struct {
 	Timeout time.Duration // 0 for none
 	// Unblocked ends the wait like the timeout when it is closed. It may be nil.
 	Unblocked <-chan struct{}
+	// WithArrival adds to the context of each attempt the time since which the client has been
+	// waiting for it, so that the node can tell whether the attempt was held up. It may be nil.
+	WithArrival func(context.Context) context.Context
 }
 
 // Option implements Wait.
@@ -56,6 +63,23 @@ func (w *popWait) execute(op command.Op) command.Reply {
 	return w.service.execute(w.service.killed, w.lane, op)
 }
 
+// queue runs command.PopWait. An attempt that was held up does nothing, and is repeated only if the
+// client is still connected.
+func (w *popWait) queue() command.Reply {
+	for {
+		ctx := w.service.killed // as in execute
+		if w.WithArrival != nil {
+			ctx = w.WithArrival(ctx)
+		}
+		if reply := w.service.execute(ctx, w.lane, command.PopWait{Op: w.Op}); !reply.IsNil() {
+			return reply
+		}
+		if !w.block(func() { syncutil.Sleep(w.standing, closeDelay) }) {
+			return errGone()
+		}
+	}
+}
+
 // block runs await while the client counts as blocked. It returns false if the client has gone.
 func (w *popWait) block(await func()) bool {
 	if w.client.Listen() != nil {
@@ -79,7 +103,7 @@ func (w *popWait) interrupted() command.Reply {
 // were not fetched in time, it queues again.
 func (w *popWait) inLog() command.Reply {
 	for {
-		reply := w.execute(command.PopWait{Op: w.Op})
+		reply := w.queue()
 		waiter, waits := WaiterOf(reply)
 		if !waits {
 			return reply

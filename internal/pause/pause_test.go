@@ -26,6 +26,8 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t}
 	f.Monitor = NewMonitor(func() time.Duration { return time.Duration(f.clock.Load()) })
+	// The kernel's times do not follow that clock.
+	f.packetAges = func(net.Conn) (packetAges, bool) { return packetAges{}, false }
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	f.check(err)
 	t.Cleanup(func() { _ = inner.Close() })
@@ -45,6 +47,13 @@ func (f *fixture) skipTime(d time.Duration) time.Duration {
 	before := f.Now()
 	f.clock.Add(int64(d))
 	return before
+}
+
+// runFor moves the clock in steps that are no pauses.
+func (f *fixture) runFor(d time.Duration) {
+	for range d / Interval {
+		f.skipTime(Interval)
+	}
 }
 
 func (f *fixture) await(condition func() bool) {
@@ -192,7 +201,7 @@ func TestOnlyWaitingConnectionsDateFromPause(t *testing.T) {
 		f.wantArrival(reader, 1, arrival)
 	}
 	f.skipTime(time.Minute)
-	f.skipTime(acceptTime)
+	f.runFor(acceptTime)
 	f.write(f.dial(), 1)
 	wantNext(f.Now())
 
@@ -208,7 +217,7 @@ func TestOnlyWaitingConnectionsDateFromPause(t *testing.T) {
 	}
 	for range 3 {
 		wantNext(start)
-		f.skipTime(acceptTime)
+		f.runFor(acceptTime)
 	}
 }
 

@@ -37,7 +37,7 @@ func (c *connection) waitForPop(pop *native.Pop) {
 	b := &blockedPop{
 		listening: listening{c}, user: c.user, unblock: make(chan struct{}), ended: make(chan struct{}),
 	}
-	pop.Unblocked = b.unblock
+	pop.Unblocked, pop.WithArrival = b.unblock, c.popArrivals()
 	c.blocked.Store(b)
 	reply := c.server.native.Await(c.ctx, c.lane, pop, b)
 	c.blocked.Store(nil)

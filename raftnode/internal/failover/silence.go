@@ -35,6 +35,18 @@ func (f *Failover) LeaderRequestEnded() { f.silence.end() }
 // leader, because no request arrives while this node leads, which would look like silence.
 func (f *Failover) TakeSilentLeader() peer.NodeID { return f.silence.takeLeader() }
 
+// LeaderSilence returns how long ago the last request of a leader was answered, which is 0 while
+// one is being handled. heard is false until the first request.
+func (f *Failover) LeaderSilence() (length time.Duration, heard bool) {
+	s := f.silence
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.handling > 0 {
+		return 0, true
+	}
+	return time.Since(s.since), !s.since.IsZero()
+}
+
 func (s *silence) begin(leader peer.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,8 +11,8 @@ const (
 	// maxSamples covers ten minutes in which the process runs.
 	maxSamples = int(10 * time.Minute / pause.Interval)
 	// maxGap is the longest time between two samples that counts as running. It is well below
-	// pause.Threshold, so the leader never counts a pause that it has shared with a sender.
-	maxGap = pause.Threshold / 2
+	// pause.LongThreshold, so the leader never counts a pause that it has shared with a sender.
+	maxGap = pause.LongThreshold / 2
 )
 
 // sample is the position of this node's log at one time.

@@ -11,6 +11,8 @@ import (
 // pair is a follower and its leader, whose log index is the time in milliseconds.
 type pair struct {
 	now, probeInterval time.Duration
+	electionTimeout    time.Duration
+	unfinalized        bool
 	follower, leader   *Tracker
 }
 
@@ -21,17 +23,26 @@ const (
 	followerPaused
 	allPaused
 	cut
+	election     // no leader serves
+	leaderPaused // the follower is a paused leader, and the leader is being elected
 )
 
 func newPair(probeInterval time.Duration) *pair {
-	p := &pair{probeInterval: probeInterval}
+	return startPair(&pair{probeInterval: probeInterval, electionTimeout: pause.Threshold})
+}
+
+func startPair(p *pair) *pair {
 	p.follower, p.leader = p.newTracker(), p.newTracker()
 	p.passTime(6*time.Second, healthy)
 	return p
 }
 
 func (p *pair) newTracker() *Tracker {
-	return NewTracker(pause.NewMonitor(func() time.Duration { return p.now }), p.probeInterval)
+	return NewTracker(Config{
+		Pauses:        pause.NewMonitor(func() time.Duration { return p.now }),
+		ProbeInterval: p.probeInterval, ElectionTimeout: p.electionTimeout,
+		HasLate: func() bool { return !p.unfinalized },
+	})
 }
 
 func (p *pair) passTime(d time.Duration, f fault) {
@@ -41,8 +52,14 @@ func (p *pair) passTime(d time.Duration, f fault) {
 		if f != allPaused {
 			p.leader.RecordPosition(index, index)
 		}
-		if f == healthy || f == cut {
+		if f == healthy || f == cut || f == election {
 			p.follower.RecordPosition(index, index)
+		}
+		if f == healthy || f == cut || f == followerPaused {
+			p.leader.RecordContact(0)
+		}
+		if f == healthy {
+			p.follower.RecordContact(0)
 		}
 		if f == healthy && p.now%p.probeInterval == 0 {
 			p.follower.RecordProbe(p.now, p.leader.ReadClock(), true)

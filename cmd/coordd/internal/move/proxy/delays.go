@@ -17,7 +17,7 @@ import (
 type delays struct {
 	reader      *pause.Reader
 	arrival     time.Duration
-	slowDialEnd time.Duration // of the last dial that took longer than pause.Threshold
+	slowDialEnd time.Duration // of the last dial that took longer than pause.LongThreshold
 	// reportedTo is the upstream at which the delay of a request is in effect, or nil. That request
 	// arrived at reportedArrival.
 	reportedTo      *upstream
@@ -32,9 +32,10 @@ func newDelays(pauses *pause.Monitor, client net.Conn) delays {
 	return delays{reader: pauses.NewReader(client, accepted), slowDialEnd: pause.Never}
 }
 
-// recordDial takes the start of a dial that has just ended.
+// recordDial takes the start of a dial that has just ended. A dial of up to a second is not
+// reported, because it may only have waited for a distant or busy node.
 func (c *connection) recordDial(began time.Duration) {
-	if now := c.proxy.pauses.Now(); now-began > pause.Threshold {
+	if now := c.proxy.pauses.Now(); now-began > pause.LongThreshold {
 		c.delays.slowDialEnd = now
 	}
 }
