@@ -25,6 +25,10 @@ var Bugs = []Bug{
 		Package: "raftnode", In: "Node.setArrival",
 		Old: "slices.ContainsFunc(", New: "false && slices.ContainsFunc(",
 	}},
+	{"held-up-unlocks-harm-writes", []string{"redis-extends", "redis-shortens"}, plant.Edit{
+		Package: "fsm", In: "effects.harmsNewerWrite",
+		Old: "if from == 0 {", New: "if true {",
+	}},
 	{"previous-process-cancels", []string{"resumed-cancel"}, plant.Edit{
 		Package: "internal/native", In: "parseCancel", Old: "return Call{Op: op}",
 		New: "if stale, is := op.(command.UnlessStale); is {\nop = stale.Op\n}\nreturn Call{Op: op}",

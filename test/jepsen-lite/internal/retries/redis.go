@@ -14,8 +14,8 @@ import (
 )
 
 // relockDelay is the least time between an unanswered unlock and the next lock. coordd protects a
-// grant that follows the unlock's arrival by 0.2 s, if the unlock is held up for a second. The rest
-// allows for a busy machine, because a node does not notice that it was paused for under a second.
+// write that follows the unlock's arrival by 0.1 s, but a cut-off leader takes a second to notice
+// that it is holding the unlock up. The rest allows for a busy machine.
 const relockDelay = 2 * time.Second
 
 const (
@@ -26,6 +26,11 @@ const (
 
 	unlockString = `if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
 return redis.call('DEL', KEYS[1])`
+	shortenString = `if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
+return redis.call('PEXPIRE', KEYS[1], 1)`
+	lockOrExtend = `local owner = redis.call('GET', KEYS[1])
+if owner == ARGV[1] then redis.call('PEXPIRE', KEYS[1], ARGV[2]) return 'OK' end
+return redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])`
 	lockHash = `redis.call('HINCRBY', KEYS[1], ARGV[1], 1)
 redis.call('PEXPIRE', KEYS[1], ARGV[2])
 return 'OK'`
@@ -43,6 +48,10 @@ type redisKind struct {
 	locksLate bool
 	// skipsUnlock locks again without repeating the unlock.
 	skipsUnlock bool
+	// extends locks with a script that extends the client's own hold, as Spring does.
+	extends bool
+	// shortens unlocks by lowering the TTL, as ShedLock does.
+	shortens bool
 }
 
 var redisKinds = []redisKind{
@@ -50,6 +59,8 @@ var redisKinds = []redisKind{
 	{name: "redis-hash", usesHash: true},
 	{name: "redis-failed-try", locksLate: true},
 	{name: sameOwnerKind, skipsUnlock: true},
+	{name: "redis-extends", skipsUnlock: true, extends: true},
+	{name: "redis-shortens", shortens: true},
 }
 
 func (r *round) addRedisClients() {
@@ -78,6 +89,12 @@ func newRedisClient(t *trial, kind redisKind) *redisClient {
 	if kind.usesHash {
 		c.lock = []string{"EVAL", lockHash, "1", t.Lock, redisOwner, millis}
 		c.unlock = []string{"EVAL", unlockHash, "1", t.Lock, redisOwner}
+	}
+	if kind.extends {
+		c.lock = []string{"EVAL", lockOrExtend, "1", t.Lock, redisOwner, millis}
+	}
+	if kind.shortens {
+		c.unlock[1] = shortenString
 	}
 	return c
 }
@@ -128,6 +145,12 @@ func (c *redisClient) lockAtHealthyNode(ctx context.Context) error {
 	return repeatUntilSuccess(ctx, relockDelay, func() error {
 		if !c.kind.skipsUnlock {
 			if _, err := c.sendCommand(c.unlock...); err != nil {
+				return err
+			}
+		}
+		if c.kind.shortens {
+			// The shortened hold must have expired, or the lock is refused.
+			if err := cluster.Pause(ctx, 10*time.Millisecond); err != nil {
 				return err
 			}
 		}
