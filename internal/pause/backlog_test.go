@@ -38,7 +38,7 @@ func TestLastRequestInSocketDatesFromItsPacket(t *testing.T) {
 		if c.datesFromPause {
 			want = start
 		}
-		earlier, last := reader.LastArrival(1), reader.LastArrival(0)
+		earlier, last := reader.Date(1).Best(), reader.Date(0).Best()
 		if earlier != start || last != want {
 			t.Errorf("%s: the input dates from %s and %s, want %s and %s",
 				c.what, earlier, last, start, want)

@@ -33,7 +33,7 @@ func (t *Tracker) RecordContact(age time.Duration) {
 
 // measureStall returns the stall of an attempt that starts now. t.mu is held.
 func (t *Tracker) measureStall(arrival pause.Arrival, now time.Duration) request.Stall {
-	arrival.At -= arrival.Doubt
+	arrival.At = arrival.Best()
 	s := request.Stall{
 		Paused: arrival.Upstream + t.runs.between(arrival.At, now, pause.Threshold),
 		Away:   arrival.Upstream + t.contacts.between(arrival.At, now, t.maxStall),

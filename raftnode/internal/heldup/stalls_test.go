@@ -204,3 +204,31 @@ func TestRetransmissionIsStalledOnlyIfLeaderServedDuringGap(t *testing.T) {
 		}
 	}
 }
+
+func TestPacketAtEndOfLongPauseKeepsRuleForGrants(t *testing.T) {
+	for _, c := range []struct {
+		unfinalized bool
+		later       time.Duration
+		want        command.Op
+	}{
+		{false, time.Second, command.Late{GrantsFrom: 7201, WritesFrom: 7101}},
+		{false, 2750 * ms, command.Late{GrantsFrom: 8951}},
+		{true, 2750 * ms, command.HeldUp{Index: 6200}},
+	} {
+		p := startPair(&pair{probeInterval: 300 * ms, unfinalized: c.unfinalized})
+		arrival := pause.Arrival{At: p.now, Later: c.later}
+		p.passTime(3*time.Second, followerPaused)
+		got := p.deliver(t, p.follower.MeasureDelay(arrival), unlock)
+		switch op := got.(type) {
+		case command.Late:
+			op.Op = nil
+			got = op
+		case command.HeldUp:
+			op.Op = nil
+			got = op
+		}
+		if got != c.want {
+			t.Errorf("with a packet after %s: got %+v, want %+v", c.later, got, c.want)
+		}
+	}
+}

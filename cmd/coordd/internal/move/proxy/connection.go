@@ -173,7 +173,8 @@ func (c *connection) readRequests() error {
 		argv, err := c.requests.Next()
 		switch {
 		case err == nil:
-			c.delays.arrival = c.delays.reader.LastArrival(c.requests.Buffered())
+			arrival := c.delays.reader.Date(c.requests.Buffered())
+			c.delays.arrival = reportedArrival(arrival, c.proxy.pauses.ResumedFromLongAt())
 			err = c.handle(argv)
 		case errors.Is(err, wire.ErrIncomplete):
 			err = c.fill()

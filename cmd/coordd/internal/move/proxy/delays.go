@@ -32,6 +32,18 @@ func newDelays(pauses *pause.Monitor, client net.Conn) delays {
 	return delays{reader: pauses.NewReader(client, accepted), slowDialEnd: pause.Never}
 }
 
+// minLongDelay exceeds pause.LongThreshold by more than a node's errors of measurement.
+const minLongDelay = pause.LongThreshold + 200*time.Millisecond
+
+// reportedArrival dates a request from its packet. MOVE.DELAYED has only one number, so the age of
+// a request from the end of a long pause is raised until it also protects keys without a TTL.
+func reportedArrival(a pause.Arrival, longPauseEnd time.Duration) time.Duration {
+	if a.At < longPauseEnd {
+		return max(a.At, min(a.Best(), longPauseEnd-minLongDelay))
+	}
+	return a.Best()
+}
+
 // recordDial takes the start of a dial that has just ended. A dial of up to a second is not
 // reported, because it may only have waited for a distant or busy node.
 func (c *connection) recordDial(began time.Duration) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
+	"github.com/coordd/coordd/internal/pause"
 )
 
 // holdUnlock makes the proxy read an unlock and then pause for three seconds before it may send it.
@@ -47,4 +48,20 @@ func TestDelayBeforeSwitchIsNotReported(t *testing.T) {
 	f.holdUnlock(client, true)
 	f.node.receive("DEL lock:a").send(":1")
 	client.expect(":1")
+}
+
+func TestRequestDatesFromItsPacketButLongPauseStaysLong(t *testing.T) {
+	const start, ms = time.Minute, time.Millisecond
+	for _, c := range []struct{ longPauseEnd, later, want time.Duration }{
+		{pause.Never, 400 * ms, 400 * ms},
+		{start - time.Second, 400 * ms, 400 * ms},
+		{start + 5000*ms, 3000 * ms, 3000 * ms},
+		{start + 5000*ms, 4500 * ms, 3800 * ms},
+		{start + 1100*ms, 500 * ms, 0},
+	} {
+		got := reportedArrival(pause.Arrival{At: start, Later: c.later}, c.longPauseEnd)
+		if got != start+c.want {
+			t.Errorf("%+v: the request dates from %s", c, got-start)
+		}
+	}
 }
