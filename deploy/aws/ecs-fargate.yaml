@@ -18,6 +18,13 @@ Parameters:
       The VersionId of that secret which the tasks read. If it is empty, each task reads the newest
       bundle when it starts, so a rollback does not bring back the previous one
     AllowedPattern: "([0-9A-Za-z-]{32,64})?"
+  FoundingVersion:
+    Type: String
+    Default: none
+    Description: >-
+      The BundleVersion that creates the cluster. Only its tasks run before their nodes are ready,
+      so that they find each other in DNS
+    AllowedPattern: "none|[0-9A-Za-z-]{32,64}"
   Vpc:
     Type: AWS::EC2::VPC::Id
     Description: A VPC with DNS resolution and DNS host names enabled
@@ -48,6 +55,7 @@ Parameters:
 
 Conditions:
   ReadsNewestBundle: {Fn::Equals: [{Ref: BundleVersion}, ""]}
+  CreatesCluster: {Fn::Equals: [{Ref: BundleVersion}, {Ref: FoundingVersion}]}
 
 Resources:
   Cluster:
@@ -88,18 +96,23 @@ Resources:
                   - ReadsNewestBundle
                   - {Ref: Bundle}
                   - {Fn::Sub: "${Bundle}:::${BundleVersion}"}
-          # A stopping voter waits this long for a task that takes its vote, and then needs up to
-          # 10 s more. Fargate allows no longer StopTimeout.
           Environment:
+            # A stopping voter waits this long for a task that takes its vote, and then needs up to
+            # 10 s more. Fargate allows no longer StopTimeout.
             - {Name: COORDD_HANDOVER_TIMEOUT, Value: 100s}
+            # The health check fails until the node has been ready once. It is a variable, because
+            # an image of release 0.13 would refuse the flag.
+            - {Name: COORDD_READY_FILE, Value: /var/lib/coordd/was-ready}
           StopTimeout: 120
+          # ECS ends a task whose gate has waited this long. Fargate allows no more.
+          StartTimeout: 120
           # Never add --ready, which fails on every node while there is no quorum.
           HealthCheck:
             Command: [CMD, /coordd, health]
             Interval: 10
             Timeout: 5
             Retries: 3
-            StartPeriod: 60
+            StartPeriod: 300 # a new cluster is not ready in its first minute
           # A node that crashes after running for this period starts again with its disk. An earlier
           # crash ends the task. ECS allows no shorter period.
           RestartPolicy: {Enabled: true, RestartAttemptPeriod: 60}
@@ -110,6 +123,17 @@ Resources:
               awslogs-region: {Ref: AWS::Region}
               awslogs-stream-prefix: node
               mode: non-blocking
+        # ECS may ignore health during the grace period, but it stops an old task only for a new
+        # one that runs. This container keeps its task pending until the node is healthy, and then
+        # exits. A pending task is not in DNS, so the tasks of a new cluster must not wait.
+        - Name: gate
+          Image: {Ref: Image}
+          Essential: false
+          Command: [version]
+          ReadonlyRootFilesystem: true
+          DependsOn:
+            - ContainerName: coordd
+              Condition: {Fn::If: [CreatesCluster, START, HEALTHY]}
 
   Service:
     Type: AWS::ECS::Service

@@ -15,9 +15,9 @@
 // An instance has its own address, host name and volume on the machine's disk. It runs as the
 // image's user in a read-only root that has only the program, and gets the bundle of coordd init in
 // one variable. The address of an ended instance is silent. The variables, the version of the
-// bundle, the stop timeout, both health checks and the TTL of the records come from the template in
-// deploy/aws. HAProxy stands in for the load balancer. The model follows the documentation of AWS,
-// and has not been compared with AWS itself.
+// bundle, the timeouts, both health checks, the gate that keeps a new task pending, and the TTL of
+// the records come from the template in deploy/aws. HAProxy stands in for the load balancer. The
+// model follows the documentation of AWS, and has not been compared with AWS itself.
 //
 // Throughout a case, coordd lock, a Redis client behind the balancer, a Locker, an election and two
 // gossiping workers hold locks, and a rival tries to take them. A case fails if a lock is lost, a

@@ -178,7 +178,7 @@ func (s *service) staleRecords() {
 // frozen stops the leader's process until its health check fails, and then replaces it.
 func (s *service) frozen() {
 	leader, _ := s.leader(s.running)
-	s.eventually("the health check passes", func() error { return s.checkHealth(s.ctx, leader) })
+	s.awaitHealthy(leader)
 	leader.frozen.Store(true)
 	must(s.t, syscall.Kill(leader.node.PID(), syscall.SIGSTOP))
 	check := s.template.container.HealthCheck

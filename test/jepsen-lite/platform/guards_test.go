@@ -73,7 +73,7 @@ func (s *service) allDie() {
 // grant must follow the end of all old locks, and have a higher token.
 func (s *service) requireSafeNewCluster() {
 	s.t.Helper()
-	s.launchReady(s.tasks())
+	s.awaitReady(s.launchTasks(s.tasks())...)
 	token := s.awaitGrant("first")
 	s.app.requireLossReported()
 	s.stopApplication()
@@ -87,6 +87,7 @@ func (s *service) requireSafeNewCluster() {
 
 // twoDie loses the quorum. The platform replaces both instances, and then a deploy begins.
 func (s *service) twoDie() {
+	s.awaitHealthy(s.running...)
 	s.app.mayLose.Store(true)
 	s.mayExit.Store(true)
 	s.kill(s.running[:2]...)

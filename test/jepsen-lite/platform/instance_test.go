@@ -28,6 +28,7 @@ type instance struct {
 	node      *process.Process
 	unwatch   context.CancelFunc // ends the health checks, and expects the node's exit
 	frozen    atomic.Bool        // its health check must fail
+	healthy   atomic.Bool        // its health check has passed once
 	unhealthy atomic.Bool        // the platform would replace it
 }
 
@@ -157,6 +158,7 @@ func (s *service) watchHealth(ctx context.Context, i *instance, node *process.Pr
 			return
 		case err == nil:
 			countFrom, failures = time.Time{}, 0
+			i.healthy.Store(true)
 		case time.Now().After(countFrom):
 			failures++
 		}

@@ -86,6 +86,10 @@ var scenarios = []scenario{
 	{set: "procedures", name: "gossip-key", run: (*service).replaceGossipKey},
 	{set: "procedures", name: "lost-majority", run: (*service).lostMajority},
 	{set: "procedures", name: "rollback", run: (*service).rollback},
+	{
+		set: "procedures", name: "failed-deploy", run: (*service).failedDeploy,
+		recordsOnly: true, endsBroken: true, short: true,
+	},
 	{set: "procedures", name: "five-voters", run: (*service).fiveVoters},
 
 	{set: "endurance", name: "replace-all", run: (*service).replaceAll},

@@ -204,6 +204,7 @@ func (s *service) lostMajority() {
 	s.stop(s.running...)
 
 	s.init("--allow-founding")
+	s.allowFounding()
 	s.requireSafeNewCluster()
 	s.forbidFounding()
 }
@@ -232,14 +233,7 @@ func (s *service) rollback() {
 	s.forbidFounding()
 	formed := s.stack.parameters[versionParameter]
 
-	// The bundle of another directory has other keys.
-	for _, arguments := range [][]string{
-		{"--voters", fmt.Sprint(voters), "--cluster-name", clusterName, clusterHost}, {"--formed"},
-	} {
-		_, err := s.coordd(nil, append([]string{"init", "--dir", "other"}, arguments...)...)
-		must(s.t, err)
-	}
-	s.setParameter(versionParameter, s.storeBundle("other"))
+	s.setParameter(versionParameter, s.storeForeignBundle())
 	old := slices.Clone(s.running)
 	foreign := s.launch(s.tasks())
 	s.throughout(absence, func() error {

@@ -89,6 +89,7 @@ func newService(t *testing.T, dir string, short bool) *service {
 	s.startBalancer()
 	s.init("--voters", fmt.Sprint(voters), "--cluster-name", clusterName, "--also", balancerHost,
 		clusterHost)
+	s.allowFounding()
 	return s
 }
 
@@ -164,13 +165,17 @@ func (s *service) throughout(duration time.Duration, condition func() error) {
 func (s *service) create(n int) (created []*instance) {
 	for range n {
 		i := s.newInstance()
-		s.zone.add(targetsHost, i.address)
-		if !s.balanced {
-			s.zone.add(clusterHost, i.address)
-		}
+		s.publish(i)
 		created = append(created, i)
 	}
 	return created
+}
+
+func (s *service) publish(i *instance) {
+	s.zone.add(targetsHost, i.address)
+	if !s.balanced {
+		s.zone.add(clusterHost, i.address)
+	}
 }
 
 func (s *service) start(instances ...*instance) []*instance {
@@ -247,7 +252,11 @@ func (s *service) deploy() {
 	most, least := tasks*percent.MaximumPercent/100, (tasks*percent.MinimumPercent+99)/100
 	for old := slices.Clone(s.running); len(old) > 0; {
 		missing := tasks - (len(s.running) - len(old))
-		started := s.launchReady(min(missing, most-len(s.running)))
+		wanted := min(missing, most-len(s.running))
+		started := s.awaitReady(s.launchTasks(wanted)...)
+		if len(started) < wanted {
+			s.t.Fatalf("only %v of %d new tasks run", started, wanted)
+		}
 		s.awaitTargets(len(started), started)
 		surplus := min(len(old), len(s.running)-least)
 		if surplus <= 0 {
@@ -262,7 +271,9 @@ func (s *service) deploy() {
 // found starts the first instances and the application.
 func (s *service) found() {
 	s.t.Helper()
-	s.launch(s.tasks())
+	if len(s.launchTasks(s.tasks())) < s.tasks() {
+		s.t.Fatal("the tasks of the first deploy do not run")
+	}
 	s.awaitFounding()
 }
 

@@ -15,6 +15,7 @@ const (
 	secretARN = "arn:aws:secretsmanager:us-east-1:123456789012:secret:coordd-AbCdEf"
 
 	versionParameter, tasksParameter = "BundleVersion", "Tasks"
+	foundingParameter                = "FoundingVersion"
 )
 
 // stack is the state of CloudFormation and Secrets Manager.
@@ -51,6 +52,11 @@ func (s *service) setParameter(name, value string) {
 	s.t.Helper()
 	must(s.t, s.checkParameter(name, value))
 	s.stack.parameters[name] = value
+}
+
+// allowFounding lets the tasks of the current bundle run before they are ready.
+func (s *service) allowFounding() {
+	s.setParameter(foundingParameter, s.stack.parameters[versionParameter])
 }
 
 // tasks returns the number of instances that the platform keeps running.

@@ -29,6 +29,8 @@ type template struct {
 	recordTTL   time.Duration
 	user        string // UID:GID
 	volume      string
+	// dependencies are those of the other containers.
+	dependencies []dependency
 	// Both have the form NAME=value. environment adds the template's variables, except the bundle.
 	imageEnvironment, environment []string
 }
@@ -40,8 +42,10 @@ type parameter struct {
 }
 
 type containerDefinition struct {
-	StopTimeout int `yaml:"StopTimeout"`
-	Secrets     []struct {
+	Name         string `yaml:"Name"`
+	StartTimeout int    `yaml:"StartTimeout"`
+	StopTimeout  int    `yaml:"StopTimeout"`
+	Secrets      []struct {
 		Name      string `yaml:"Name"`
 		ValueFrom any    `yaml:"ValueFrom"`
 	} `yaml:"Secrets"`
@@ -56,6 +60,11 @@ type containerDefinition struct {
 		Retries     int      `yaml:"Retries"`
 		StartPeriod int      `yaml:"StartPeriod"`
 	} `yaml:"HealthCheck"`
+}
+
+type dependency struct {
+	ContainerName string `yaml:"ContainerName"`
+	Condition     any    `yaml:"Condition"`
 }
 
 type targetGroup struct {
@@ -78,7 +87,7 @@ func readTemplate(t *testing.T) (read template) {
 	var document yaml.Node
 	must(t, yaml.Unmarshal([]byte(readFile(t, filepath.Join(deploy, "aws/ecs-fargate.yaml"))),
 		&document))
-	var containers []containerDefinition
+	var containers []yaml.Node
 	var addressRecords []struct {
 		TTL int `yaml:"TTL"`
 	}
@@ -97,9 +106,12 @@ func readTemplate(t *testing.T) (read template) {
 			node = new(fields[key])
 		}
 		must(t, node.Decode(target))
-		requireComplete(t, path, reflect.ValueOf(target).Elem())
+		if target != any(&containers) {
+			requireComplete(t, path, reflect.ValueOf(target).Elem())
+		}
 	}
-	read.container, read.recordTTL = containers[0], seconds(addressRecords[0].TTL)
+	read.readContainers(t, containers)
+	read.recordTTL = seconds(addressRecords[0].TTL)
 
 	dockerfile := readFile(t, filepath.Join(deploy, "container/Dockerfile"))
 	instruction := func(name string) string {
@@ -116,6 +128,19 @@ func readTemplate(t *testing.T) (read template) {
 		read.environment = append(read.environment, variable.Name+"="+variable.Value)
 	}
 	return read
+}
+
+// readContainers takes the first container for that of the node.
+func (read *template) readContainers(t *testing.T, containers []yaml.Node) {
+	must(t, containers[0].Decode(&read.container))
+	requireComplete(t, "ContainerDefinitions", reflect.ValueOf(read.container))
+	for _, node := range containers[1:] {
+		var other struct {
+			DependsOn []dependency `yaml:"DependsOn"`
+		}
+		must(t, node.Decode(&other))
+		read.dependencies = append(read.dependencies, other.DependsOn...)
+	}
 }
 
 // requireComplete fails if the template lacks a value, for which AWS would use a default that the

@@ -34,7 +34,10 @@ It finds the HTTP port as coordd serve does, in the environment and in --config.
 it reads ` + packageConfig + ` if that exists.
 
 With --ready, the node must also be able to serve clients. Never let a platform replace nodes
-that fail that check: all of them fail it while the cluster has no quorum.`,
+that fail that check: all of them fail it while the cluster has no quorum.
+
+With --ready-file, the check fails until it has found the node ready once. It then creates that
+file, and passes without a quorum while the file exists. Keep the file on the node's volume.`,
 	Examples: []options.Example{
 		{Line: "coordd health", Says: "is the node alive?"},
 		{Line: "coordd health --ready", Says: "can it serve?"},
@@ -55,6 +58,8 @@ const (
 func RunHealth(ctx context.Context, env *cli.Env, arguments []string) error {
 	set := options.New(HealthCommand)
 	ready := set.Bool("ready", false, "also fail unless the node can serve clients")
+	readyFile := set.String("ready-file", "", "fail until the node has been ready once, and record "+
+		"that in this file")
 	config := set.String("config", "", "config file of the node")
 	address := set.String("http-addr", "", "address of the node's HTTP port; the default is that of "+
 		"its settings")
@@ -63,6 +68,7 @@ func RunHealth(ctx context.Context, env *cli.Env, arguments []string) error {
 	set.Environment = true
 	set.WithoutVariables("ready", "timeout")
 	set.Path("config", pathcheck.Credential)
+	set.Path("ready-file", pathcheck.Output)
 	if err := refuseMisplacedBundle(set, env, arguments); err != nil {
 		return err
 	}
@@ -79,8 +85,13 @@ func RunHealth(ctx context.Context, env *cli.Env, arguments []string) error {
 	if err != nil {
 		return err
 	}
+	awaitsFirstReady := false
+	if *readyFile != "" {
+		_, err := os.Stat(*readyFile)
+		awaitsFirstReady = err != nil
+	}
 	path := "/livez"
-	if *ready {
+	if *ready || awaitsFirstReady {
 		path = "/readyz"
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout.Value)
@@ -89,6 +100,11 @@ func RunHealth(ctx context.Context, env *cli.Env, arguments []string) error {
 		return fmt.Errorf("the node at %s did not answer within %s", target, timeout.Value)
 	} else if err != nil {
 		return fmt.Errorf("the node at %s: %w", target, err)
+	}
+	if awaitsFirstReady {
+		if err := os.WriteFile(*readyFile, nil, 0o600); err != nil {
+			return fmt.Errorf("the node is ready, but --ready-file cannot be written: %w", err)
+		}
 	}
 	_, err = fmt.Fprintln(env.Stdout, "ok")
 	return err

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/coordd/coordd/cmd/coordd/internal/bundle"
@@ -70,4 +71,34 @@ func TestHealthFailsIfThePortOnlyAccepts(t *testing.T) {
 	if cli.ExitCode(err) != cli.ExitFailure {
 		t.Errorf("got %v", err)
 	}
+}
+
+func TestReadyFileFailsOnlyUntilTheNodeHasBeenReady(t *testing.T) {
+	var ready atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !ready.Load() {
+			withoutQuorum(w, r)
+		}
+	}))
+	defer server.Close()
+	dir := t.TempDir()
+	want := func(passes bool, file, when string) {
+		t.Helper()
+		err := runHealth(t, map[string]string{
+			"COORDD_HTTP_ADDR":  server.Listener.Addr().String(),
+			"COORDD_READY_FILE": filepath.Join(dir, file),
+		}, "--timeout", "1m")
+		if (err == nil) != passes {
+			t.Errorf("%s: %v", when, err)
+		}
+	}
+	want(false, "was-ready", "before the node has joined")
+	want(false, "was-ready", "at the second check")
+	ready.Store(true)
+	want(false, "missing/was-ready", "if the file cannot be written")
+	want(true, "was-ready", "while the node is ready")
+	ready.Store(false)
+	want(true, "was-ready", "without a quorum")
+	server.Close()
+	want(false, "was-ready", "after the node has ended")
 }
