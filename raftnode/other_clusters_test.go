@@ -71,7 +71,7 @@ func TestFounderWaitsForListedNodes(t *testing.T) {
 		c.Kill(1)
 		c.Kill(2)
 		loseDisk(t, c, 0)
-		time.Sleep(5 * time.Second)
+		time.Sleep(time.Minute)
 		c.Restart(1)
 		c.Restart(2)
 		awaitReason(t, c, 0, "waits to replace member")
@@ -80,19 +80,24 @@ func TestFounderWaitsForListedNodes(t *testing.T) {
 
 func TestLoneFounderStopsWhenItsFormerClusterReturns(t *testing.T) {
 	t.Parallel()
-	withGrownCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-		c.Kill(1)
-		c.Kill(2)
-		loseDisk(t, c, 0)
-		c.AwaitReady(0)
-		c.Restart(1)
-		c.Restart(2)
-		c.AwaitReady(1)
-		wantRetired(t, c, 0, "bootstrapped cluster")
-		if got := c.Do(1, get("job"))[0]; string(got.Text) != "A" {
-			t.Errorf("job holds %q", got.Text)
-		}
-	})
+	for _, fromClock := range []bool{false, true} {
+		withGrownCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+			c.Kill(1)
+			c.Kill(2)
+			if fromClock {
+				useClockTokens(c.Config(0), testClockToken)
+			}
+			loseDisk(t, c, 0)
+			c.AwaitReady(0)
+			c.Restart(1)
+			c.Restart(2)
+			c.AwaitReady(1)
+			wantRetired(t, c, 0, "bootstrapped cluster")
+			if got := c.Do(1, get("job"))[0]; string(got.Text) != "A" {
+				t.Errorf("job holds %q", got.Text)
+			}
+		})
+	}
 }
 
 func TestLoneFounderIgnoresNodesThatWaitToJoin(t *testing.T) {

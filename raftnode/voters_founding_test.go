@@ -15,6 +15,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/advice"
+	"github.com/coordd/coordd/internal/freeport"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/gossip"
 	"github.com/coordd/coordd/raftnode/store"
@@ -135,16 +136,8 @@ func TestSixEmptyNodesSplitThreeAndThree(t *testing.T) {
 			change(host, g.hosts[3:]...)
 		}
 	}
-	t.Run("without voters, each side founds a cluster", func(t *testing.T) {
-		withInstances(t, "abcdef", 0, func(_ *testing.T, g *instances) {
-			split(g, g.network.Isolate)
-			g.start("abcdef")
-			time.Sleep(10 * time.Second)
-			g.wantClusters(2)
-		})
-	})
-	t.Run("with voters, none does", func(t *testing.T) {
-		withInstances(t, "abcdef", 3, func(t *testing.T, g *instances) {
+	for _, voters := range []int{0, 3} {
+		withInstances(t, "abcdef", voters, func(t *testing.T, g *instances) {
 			split(g, g.network.Isolate)
 			g.start("abcdef")
 			time.Sleep(time.Minute)
@@ -155,24 +148,27 @@ func TestSixEmptyNodesSplitThreeAndThree(t *testing.T) {
 			g.wantClusters(0)
 			for host, node := range g.nodes {
 				if err := node.Err(); !strings.Contains(fmt.Sprint(err), "6 nodes want to bootstrap") {
-					t.Errorf("node %s ended with %v", host, err)
+					t.Errorf("with %d voters, node %s ended with %v", voters, host, err)
 				}
 			}
 		})
-	})
+	}
 }
 
 // The new nodes see the last member for less time than a refusal needs to last.
 func TestNodeThatHasSeenAClusterFoundsNone(t *testing.T) {
 	t.Parallel()
-	withInstances(t, "abcdef", 0, func(_ *testing.T, g *instances) {
+	withInstances(t, "abc", 0, func(_ *testing.T, g *instances) {
+		defer g.kill("def")
 		g.start("abc")
 		time.Sleep(5 * time.Second)
 		g.wantClusters(1)
 		g.kill("ab")
+		g.hosts = []string{"c", "d", "e", "f"}
 		g.start("de")
 		time.Sleep(time.Second)
 		g.kill("c")
+		g.hosts = g.hosts[1:]
 		g.start("f") // it has not seen the cluster, and needs the agreement of the others
 		time.Sleep(time.Minute)
 		g.wantClusters(0)
@@ -185,15 +181,41 @@ func TestNodeThatHasSeenAClusterFoundsNone(t *testing.T) {
 	})
 }
 
-func TestSingleFounderWithVotersWaitsForSilentAddress(t *testing.T) {
+func TestFoundersWaitForSilentAddress(t *testing.T) {
 	t.Parallel()
-	withInstances(t, "ab", 3, func(_ *testing.T, g *instances) {
-		g.expect = 1
-		g.start("a")
-		time.Sleep(time.Minute)
-		g.wantClusters(0)
-		g.wantReason("a", "no answer from b:7580")
-	})
+	for _, voters := range []int{0, 3} {
+		for _, founders := range []string{"a", "abc"} {
+			withInstances(t, founders+"z", voters, func(_ *testing.T, g *instances) {
+				g.expect = len(founders)
+				g.start(founders)
+				time.Sleep(time.Minute)
+				g.wantClusters(0)
+				g.wantReason(founders, "no answer from z:7580")
+				g.expect = 0 // it only joins
+				g.start("z")
+				time.Sleep(20 * time.Second)
+				g.wantClusters(1)
+			})
+		}
+	}
+}
+
+// localhost may also resolve to ::1, where the node does not listen.
+func TestFounderMayListItsOwnName(t *testing.T) {
+	t.Parallel()
+	address, err := freeport.Address()
+	must(t, err)
+	config := raftnode.DefaultConfig()
+	config.DataDir, config.OpenStores = t.TempDir(), store.NewMemory().Open
+	config.PeerAddress, config.GossipAddress = "127.0.0.1:0", address
+	config.Join = []string{strings.Replace(address, "127.0.0.1", "localhost", 1)}
+	config.BootstrapExpect, config.Logger = 1, slog.New(slog.DiscardHandler)
+	node, err := raftnode.Open(config)
+	must(t, err)
+	defer func() { _ = node.Stop(context.Background()) }()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	must(t, node.WaitReady(ctx))
 }
 
 // The member leaves while the new node still waits for a silent address.

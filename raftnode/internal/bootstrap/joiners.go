@@ -5,12 +5,11 @@ import (
 	"slices"
 )
 
-// learnJoiners asks the other empty nodes whether they only want to join. A node that bootstraps a
-// single-node cluster first waits to discover an existing cluster, and such nodes may start in the
-// meantime.
+// learnJoiners asks the other empty nodes whether they only want to join, if there are too many. The
+// founders wait for every node in their list, which may include such nodes.
 func (f *Founding) learnJoiners(ctx context.Context) {
 	view := f.view()
-	if view.Expect != 1 || view.Notes.Promise != nil {
+	if len(candidates(view)) <= view.Expect || view.Notes.Promise != nil {
 		return
 	}
 	for _, reply := range f.callAll(ctx, askCluster, candidates(view)) {

@@ -35,8 +35,6 @@ type Static struct {
 	mu    sync.Mutex
 	seen  map[string]Sighting
 	until map[string]time.Time
-	// answered holds the addresses at which a peer port has answered, if only with a refusal.
-	answered sync.Map
 }
 
 // NewStatic makes it. own is this node's peer address; it is not asked when it stands in the list.
@@ -55,14 +53,6 @@ func NewStatic(identifier Identifier, own string, addresses []string) *Static {
 // AwaitFirst waits until every address was asked once, while Run runs.
 func (s *Static) AwaitFirst() { s.asked.Wait() }
 
-// AllAnswered reports whether a peer port has answered at every address.
-func (s *Static) AllAnswered() bool {
-	return !slices.ContainsFunc(s.addresses, func(address string) bool {
-		_, answered := s.answered.Load(address)
-		return !answered
-	})
-}
-
 // Run asks until ctx ends.
 func (s *Static) Run(ctx context.Context) {
 	var asking sync.WaitGroup
@@ -80,12 +70,8 @@ func (s *Static) watch(ctx context.Context, address string) {
 		var asking sync.WaitGroup
 		for _, one := range s.expand(asked, address) {
 			asking.Go(func() {
-				identity, err := s.identifier.Identify(asked, one)
-				if err == nil {
+				if identity, err := s.identifier.Identify(asked, one); err == nil {
 					s.note(one, identity)
-				}
-				if _, refused := peer.AsRefusal(err); err == nil || refused {
-					s.answered.Store(address, true)
 				}
 			})
 		}

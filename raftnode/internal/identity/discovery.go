@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/coordd/coordd/internal/syncutil"
 	"github.com/coordd/coordd/raftnode/gossip"
@@ -29,10 +28,7 @@ func (c *Cluster) Attach(ctx context.Context, port *peer.Port, members *gossip.G
 	case c.ID() == "":
 		static := bootstrap.NewStatic(loggingPeers{c.listed}, c.config.Self().Address, c.config.Join)
 		listed, config.Changed = static.Seen, static.Changed()
-		c.lookAround = func() bool {
-			static.AwaitFirst()
-			return static.AllAnswered()
-		}
+		c.lookAround = static.AwaitFirst
 		c.config.Tasks.Go(func() { c.runStatic(ctx, static) })
 	}
 	config.Discover = func() []bootstrap.Sighting { return append(listed(), c.met.list()...) }
@@ -68,19 +64,13 @@ func sightingOf(member gossip.Member) bootstrap.Sighting {
 	}
 }
 
-// joinListed contacts the gossip addresses in the list to join, and reports whether all answered.
-func (c *Cluster) joinListed() bool {
-	var silent atomic.Bool
+// joinListed contacts the gossip addresses in the list to join.
+func (c *Cluster) joinListed() {
 	var calls sync.WaitGroup
 	for _, address := range c.config.Join {
-		calls.Go(func() {
-			if _, err := c.gossip.Join([]string{address}); err != nil {
-				silent.Store(true)
-			}
-		})
+		calls.Go(func() { _, _ = c.gossip.Join([]string{address}) }) // watchListed reports silence
 	}
 	calls.Wait()
-	return !silent.Load()
 }
 
 // awaitDiscovery returns when gossip shows another node of this cluster, or when each address in

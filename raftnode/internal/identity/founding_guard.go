@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,9 +13,8 @@ import (
 	"github.com/coordd/coordd/transport/peer"
 )
 
-// With Config.Voters, every instance may found a cluster, and a platform starts empty ones at any
-// time. A silent address in the list to join may be that of a member, so a node neither founds a
-// cluster nor agrees to one unless every address has answered in the latest round.
+// A silent address in the list to join may be that of a member, so a node neither founds a cluster
+// nor agrees to one unless every address has answered in the latest round.
 
 // foundingQuiet is how long a cluster that is founded with Config.Voters grants nothing. It may
 // follow a lost one, whose clients still hold their locks.
@@ -25,7 +25,7 @@ const foundingQuiet = time.Minute
 func (c *Cluster) discoverGuarded() []bootstrap.Sighting {
 	// The order matters: what the answers of a round have shown is discovered before its result.
 	discover := c.discover
-	if c.config.Voters > 0 && !c.allListedAnswer() {
+	if c.config.BootstrapExpect > 0 && !c.allListedAnswer() {
 		discover = foundedOnly(discover)
 	}
 	return append(discover(), c.goneMembers()...)
@@ -56,16 +56,17 @@ func (c *Cluster) awaitListed(ctx context.Context) {
 	founded := foundedOnly(c.discoverGuarded)
 	for ctx.Err() == nil && !c.allListedAnswer() && len(founded()) == 0 &&
 		c.config.Dir.Identity().Promise == nil {
-		syncutil.Sleep(ctx, discoverInterval)
+		syncutil.Sleep(ctx, discoverInterval/10)
 	}
 }
 
-// watchListed contacts every address in the list to join, again and again until ctx ends. Rounds
-// count only after SightingTimeout, because a load balancer shows one node per connection.
+// watchListed contacts every address in the list to join, again and again until ctx ends. With
+// Config.Voters, rounds count only after SightingTimeout, because the address may be that of a load
+// balancer, which shows one node per connection.
 func (c *Cluster) watchListed(ctx context.Context) {
 	for start := time.Now(); ctx.Err() == nil; syncutil.Sleep(ctx, discoverInterval) {
 		silent := c.findSilent(ctx)
-		if len(silent) > 0 || time.Since(start) >= c.config.SightingTimeout {
+		if len(silent) > 0 || c.config.Voters == 0 || time.Since(start) >= c.config.SightingTimeout {
 			c.silent.Store(&silent)
 		}
 	}
@@ -77,29 +78,56 @@ func (c *Cluster) findSilent(ctx context.Context) (silent []string) {
 	defer cancel()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	note := func(address string) {
-		mu.Lock()
-		defer mu.Unlock()
-		silent = append(silent, address)
-	}
 	for _, entry := range c.config.Join {
 		calls.Go(func() {
-			addresses := c.resolveListed(ctx, entry)
-			if len(addresses) == 0 {
-				note(entry)
-			}
-			for _, address := range addresses {
-				calls.Go(func() {
-					if !c.answers(ctx, address) {
-						note(address)
-					}
-				})
-			}
+			found := c.findSilentOf(ctx, entry)
+			mu.Lock()
+			defer mu.Unlock()
+			silent = append(silent, found...)
 		})
 	}
 	calls.Wait()
 	slices.Sort(silent)
 	return silent
+}
+
+// findSilentOf is findSilent for one entry of the list.
+func (c *Cluster) findSilentOf(ctx context.Context, entry string) (silent []string) {
+	addresses := c.resolveListed(ctx, entry)
+	if len(addresses) == 0 {
+		return []string{entry}
+	}
+	answered := make([]bool, len(addresses))
+	var calls sync.WaitGroup
+	for i, address := range addresses {
+		calls.Go(func() { answered[i] = c.answers(ctx, address) })
+	}
+	calls.Wait()
+	// A fixed member may listen in only one of the IP families of its name, as with localhost.
+	if c.config.Voters == 0 && oneFamilyAnswers(addresses, answered) {
+		return nil
+	}
+	for i, address := range addresses {
+		if answered[i] {
+			continue
+		}
+		if address != entry {
+			address += " (" + entry + ")"
+		}
+		silent = append(silent, address)
+	}
+	return silent
+}
+
+// oneFamilyAnswers reports whether all IPv4 addresses or all IPv6 addresses have answered.
+func oneFamilyAnswers(addresses []string, answered []bool) bool {
+	complete := map[bool]bool{} // by whether the family is IPv6
+	for i, address := range addresses {
+		isIPv6 := strings.HasPrefix(address, "[")
+		soFar, seen := complete[isIPv6]
+		complete[isIPv6] = answered[i] && (soFar || !seen)
+	}
+	return complete[false] || complete[true]
 }
 
 func (c *Cluster) resolveListed(ctx context.Context, entry string) (addresses []string) {
@@ -117,6 +145,9 @@ func (c *Cluster) resolveListed(ctx context.Context, entry string) (addresses []
 // answers reports whether a node answers at an address of the list to join.
 func (c *Cluster) answers(ctx context.Context, address string) bool {
 	if c.gossip == nil {
+		if address == c.config.Self().Address {
+			return true
+		}
 		there, err := c.listed.Identify(ctx, address)
 		if refusal, refused := peer.AsRefusal(err); refused {
 			return refusal.Code == peer.RefusedDuplicateID // it is this node
@@ -125,6 +156,9 @@ func (c *Cluster) answers(ctx context.Context, address string) bool {
 		return err == nil && slices.ContainsFunc(c.discover(), func(seen bootstrap.Sighting) bool {
 			return seen.NodeID == there.NodeID && seen.ClusterID == there.ClusterID
 		})
+	}
+	if address == c.gossip.Address() { // behind NAT, a node may not reach its own address
+		return true
 	}
 	joined := make(chan error, 1)
 	go func() { // it ends when gossip closes

@@ -57,8 +57,8 @@ func (c *Cluster) firstState() (*fsm.Machine, error) {
 func (c *Cluster) createStateAtClock(quietMs int64) (*fsm.Machine, error) {
 	now := c.config.WallClock()
 	if err := tokenscale.CheckClock(now); err != nil {
-		return nil, fmt.Errorf("tokens-from-clock: %w; set this machine's clock, and start the node "+
-			"again", err)
+		return nil, fmt.Errorf("the tokens of a new cluster start at the clock, but %w; set this "+
+			"machine's clock, or set tokens-from-clock = false, and start the node again", err)
 	}
 	index := max(tokenscale.At(now), c.config.TokenFloor+tokenscale.Margin)
 	return fsm.New().Successor(index, quietMs)
@@ -67,7 +67,7 @@ func (c *Cluster) createStateAtClock(quietMs int64) (*fsm.Machine, error) {
 // foundFromSeed founds a cluster of this node alone, unless nodes of another one with its name run.
 // Others join it, with empty directories.
 func (c *Cluster) foundFromSeed(ctx context.Context) error {
-	c.listenForCluster(ctx, 0) // the listed nodes are expected to be gone
+	c.listenForCluster(ctx) // the listed nodes are expected to be gone
 	for c.founding.Load().AnotherRestoreGoesFirst(ctx, c.discover()) {
 		syncutil.Sleep(ctx, discoverInterval)
 	}
