@@ -163,7 +163,7 @@ func TestKubelets(t *testing.T) {
 		trap "kill $!" EXIT
 		retry curl --fail --cacert cluster/ca.pem https://localhost:7480/readyz
 		coordd cli --endpoints coordd.locks.svc.cluster.local:7379 PING
-		`+pageScript(t, "kubectl exec"))
+		`+pageScript(t, "status --dir"))
 	holding("silent-machine", `pod=$(coordd members | awk '/leader/ {print $(NF-1)}')
 		kubelet=$(cat "$K/$(kubectl get pod $pod -o jsonpath={.spec.nodeName})/kubelet.pid")
 		node=$(pgrep -f "^/coordd.*--advertise-redis-addr=$pod")
