@@ -28,6 +28,9 @@ type Options struct {
 	// Logger receives the nodes' logs. If it is nil, they are discarded.
 	Logger *slog.Logger
 
+	// Insecure lets [Node.Handler] serve more than health checks, although the nodes have no users.
+	Insecure bool
+
 	// Configure, if set, may change each node's configuration before it starts. node counts from 0.
 	Configure func(node int, config *raftnode.Config)
 }
@@ -39,7 +42,8 @@ type Cluster struct {
 }
 
 // Start starts a cluster in this process and returns when all nodes are ready. The nodes
-// communicate in memory and accept Redis clients on free loopback ports.
+// communicate in memory and accept Redis clients on free loopback ports. The tokens of a new
+// cluster start at the clock, unless Options.Configure sets only a TokenFloor.
 func Start(ctx context.Context, options Options) (*Cluster, error) {
 	if options.Nodes == 0 {
 		options.Nodes = 3
@@ -80,7 +84,7 @@ func (c *Cluster) start(ctx context.Context, options Options) (err error) {
 		if options.Configure != nil {
 			options.Configure(i, &config)
 		}
-		node, err := Open(config, "127.0.0.1:0")
+		node, err := open(config, "127.0.0.1:0", options.Insecure)
 		if err != nil {
 			return fmt.Errorf("node %d: %w", i+1, err)
 		}

@@ -214,19 +214,29 @@ func serveMounted(node *embedded.Node, ip string, r *http.Request) *httptest.Res
 	return recorder
 }
 
-func TestHandlerWithoutUsersIsLocal(t *testing.T) {
+// A request on loopback may come from a reverse proxy.
+func TestHandlerWithoutUsersAnswersOnlyHealthChecks(t *testing.T) {
 	t.Parallel()
-	insecure := portless(t)
-	insecure.Insecure = true
-	node, trusting := startNode(t, portless(t)), startNode(t, insecure)
-	for path, remote := range map[string]int{"/": 403, "/v1/locks": 403, "/readyz": 200} {
-		r := httptest.NewRequest(http.MethodGet, "/coordd"+path, nil)
-		got := [...]int{
-			serveMounted(node, "127.0.0.1", r).Code, serveMounted(node, "192.0.2.1", r).Code,
-			serveMounted(trusting, "192.0.2.1", r).Code,
-		}
-		if want := [...]int{200, remote, 200}; got != want {
-			t.Errorf("%s: got %v, want %v", path, got, want)
+	insecure, withUser := portless(t), portless(t)
+	insecure.Insecure, withUser.Operators = true, []string{"ops:secret"}
+	nodes := [...]*embedded.Node{
+		startNode(t, portless(t)), startNode(t, insecure), startNode(t, withUser),
+	}
+	for path, status := range map[string]int{
+		"/": 403, "/v1/locks": 403, "/status": 403, "/metrics": 403, "/readyz": 200, "/livez": 200,
+	} {
+		for _, ip := range []string{"127.0.0.1", "192.0.2.1"} {
+			var got [len(nodes)]int
+			for i, node := range nodes {
+				r := httptest.NewRequest(http.MethodGet, "/coordd"+path, nil)
+				if i == 2 {
+					r.SetBasicAuth("ops", "secret")
+				}
+				got[i] = serveMounted(node, ip, r).Code
+			}
+			if want := [...]int{status, 200, 200}; got != want {
+				t.Errorf("%s at %s: got %v, want %v", path, ip, got, want)
+			}
 		}
 	}
 }
@@ -236,7 +246,9 @@ func TestLocationIncludesMountPrefix(t *testing.T) {
 	body := strings.NewReader(`{"ttl_ms":9000}`)
 	r := httptest.NewRequest(http.MethodPost, "/coordd/v1/sessions", body)
 	r.Header.Set("Content-Type", "application/json")
-	reply := serveMounted(startNode(t, portless(t)), "127.0.0.1", r)
+	config := portless(t)
+	config.Insecure = true
+	reply := serveMounted(startNode(t, config), "127.0.0.1", r)
 	if got := reply.Header().Get("Location"); !strings.HasPrefix(got, "/coordd/v1/sessions/") {
 		t.Errorf("the location is %q: %s", got, reply.Body)
 	}
@@ -267,4 +279,23 @@ func TestHandlerTrustsOnlyNodeClientCA(t *testing.T) {
 			t.Errorf("a certificate from the %s's CA gets %d, want %d", name, got, want)
 		}
 	}
+}
+
+func TestReloadKeepsTheOnlyAuthentication(t *testing.T) {
+	t.Parallel()
+	dir, config := t.TempDir(), portless(t)
+	ca, _, err := authority.Open(dir, "ca", "test")
+	check(t, err)
+	server := filepath.Join(dir, "server")
+	check(t, ca.Issue(server, authority.Request{Hosts: []string{"127.0.0.1"}, Life: time.Hour}))
+	config.TLSCert, config.TLSKey = server+".pem", server+".key"
+	next := config
+	config.TLSClientCA = filepath.Join(dir, "ca.pem")
+	config.Reread = func() (embedded.Config, error) { return next, nil }
+	node := startNode(t, config)
+	if node.Reload() == nil {
+		t.Error("a reload has removed the client CA of a node without users")
+	}
+	next.Operators = []string{"ops:secret"}
+	check(t, node.Reload())
 }

@@ -31,7 +31,7 @@ func (n *Node) settingsInUse() map[string]string {
 	}
 	// A node needs the first three only to start, so a change needs no restart.
 	config.Join, config.BootstrapExpect = loaded.Join, loaded.BootstrapExpect
-	config.TokensFromClock = loaded.TokensFromClock
+	config.TokensFromClock, config.SmallTokens = loaded.TokensFromClock, loaded.SmallTokens
 	config.TLSClientCA = loaded.TLSClientCA
 	var overridden []string
 	stored, _ := n.Users()

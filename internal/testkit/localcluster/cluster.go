@@ -20,6 +20,11 @@ const key = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 // ClusterName is the name of every cluster that this package starts.
 const ClusterName = "local"
 
+// WholeLogVariable makes the log of a new cluster begin at entry 1. With tokens from the clock, it
+// begins after a snapshot that nodes soon delete, so checkers could not replay it. It is a variable
+// because that overrides a config file, and a build that lacks the setting ignores it.
+const WholeLogVariable = "COORDD_TOKENS_FROM_CLOCK=false"
+
 // GossipKey returns the gossip encryption key of these clusters.
 func GossipKey() []byte {
 	decoded, err := base64.StdEncoding.DecodeString(key)
@@ -42,6 +47,8 @@ type Plan struct {
 	// Secure starts the nodes from the files of coordd init, as in production: with users, and with
 	// TLS at every port. Otherwise they have neither.
 	Secure bool
+	// WholeLog sets [WholeLogVariable], for a test that replays the log.
+	WholeLog bool
 	// Also lists further hosts by which clients reach a secure cluster, such as a load balancer's.
 	Also []string
 	// Adjust, if set, is called once for each node in order. It may change the node's data directory
@@ -163,6 +170,9 @@ func (c *Cluster) prepare(place Place, flags ...string) (*Node, error) {
 	n.Spec = process.Spec{
 		Name: place.ID, Path: c.plan.Binary,
 		Args: slices.Concat(place.Serve(c.Gossip), flags, c.plan.Flags),
+	}
+	if c.plan.WholeLog {
+		n.Spec.Env = []string{WholeLogVariable}
 	}
 	return n, nil
 }

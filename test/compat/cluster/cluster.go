@@ -31,6 +31,7 @@ type Cluster struct {
 func StartCoordd(
 	ctx context.Context, group *process.Group, plan localcluster.Plan,
 ) (*Cluster, error) {
+	plan.WholeLog = !plan.Secure // secure nodes run as in production
 	nodes, err := localcluster.Found(ctx, group, plan)
 	if err != nil {
 		return nil, err
@@ -44,6 +45,7 @@ func StartCoordd(
 func StartWithoutRetries(
 	ctx context.Context, group *process.Group, plan localcluster.Plan,
 ) (*Cluster, error) {
+	plan.WholeLog = !plan.Secure // secure nodes run as in production
 	nodes, err := localcluster.Found(ctx, group, plan)
 	if err != nil {
 		return nil, err

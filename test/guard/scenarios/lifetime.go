@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// fromClock is the setting that coordd init writes for a production cluster.
-	fromClock = "--tokens-from-clock"
+	// smallTokens is the setting with which a reinstall makes the tokens go back.
+	smallTokens = "--tokens-from-clock=false"
 	// lifetimeName is the name of the scenario outliveClusters.
 	lifetimeName = "L1"
 )
@@ -38,7 +38,7 @@ var procedures = []struct {
 	actions []action
 }{
 	{"reinstall", []action{(*lifetime).reinstallCluster}},
-	{"reinstall without the setting", []action{
+	{"reinstall with small tokens", []action{
 		(*lifetime).reinstallWithSmallTokens, (*lifetime).expectRefusals, (*lifetime).raiseTokens,
 	}},
 	{"restore", []action{(*lifetime).restoreBackup}},
@@ -113,12 +113,12 @@ func (l *lifetime) reinstallCluster(ctx context.Context) error {
 	if l.serving != nil {
 		l.serving.killNodes()
 	}
-	return l.installCluster(ctx, fromClock)
+	return l.installCluster(ctx)
 }
 
 func (l *lifetime) reinstallWithSmallTokens(ctx context.Context) error {
 	l.serving.killNodes()
-	return l.installCluster(ctx)
+	return l.installCluster(ctx, smallTokens)
 }
 
 func (l *lifetime) startNodes(ctx context.Context) error { return l.serving.Start(ctx) }
@@ -156,7 +156,7 @@ func (l *lifetime) switchClusters(ctx context.Context) error {
 	l.serving.killNodes()
 	l.serving, l.standby = l.standby, l.serving
 	if l.serving == nil {
-		return l.installCluster(ctx, fromClock)
+		return l.installCluster(ctx)
 	}
 	return l.startNodes(ctx)
 }
@@ -164,7 +164,7 @@ func (l *lifetime) switchClusters(ctx context.Context) error {
 // useAccidentalCluster lets the holders of a second cluster write, and then stops that cluster.
 func (l *lifetime) useAccidentalCluster(ctx context.Context) error {
 	original := l.serving
-	if err := l.installCluster(ctx, fromClock); err != nil {
+	if err := l.installCluster(ctx); err != nil {
 		return err
 	}
 	err := l.checkHolders(ctx)

@@ -64,11 +64,6 @@ func New(ctx context.Context, config Config) (*Access, error) {
 		return nil, err
 	}
 	a := &Access{config: config, files: files, passwords: []string{files.App.Password}}
-	// With tokens-from-clock, the log begins after a snapshot that nodes soon delete. It could not be
-	// replayed then, and the checkers that read it would be skipped.
-	if err := os.WriteFile(a.path("settings.toml"), nil, 0o600); err != nil {
-		return nil, err
-	}
 	if !config.OpenGossip {
 		key, err := os.ReadFile(a.path("gossip-key"))
 		if err != nil {

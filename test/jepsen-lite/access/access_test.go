@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/internal/testkit/localcluster"
-	"github.com/coordd/coordd/internal/testkit/process"
 	"github.com/coordd/coordd/transport/peer"
 )
 
@@ -98,28 +97,5 @@ func TestOldPasswordIsValidUntilDropped(t *testing.T) {
 	}
 	if valid(old) || !valid(next) {
 		t.Errorf("old %v and new %v are valid, want only the new one", valid(old), valid(next))
-	}
-}
-
-// The checkers that read the log are skipped unless it can be replayed from its beginning.
-func TestLogBeginsAtTheFirstEntry(t *testing.T) {
-	a, dir := newAccess(t), t.TempDir()
-	group := process.NewGroup(dir)
-	defer group.Close(0)
-	nodes, err := localcluster.Prepare(t.Context(), group,
-		localcluster.Plan{Binary: a.config.Binary, Folder: dir, Nodes: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	node := nodes.Nodes[0]
-	node.Login = a.files.Operator
-	if node.Further, err = a.Enrol(node.Name, node.RedisAddr); err != nil {
-		t.Fatal(err)
-	}
-	if err := nodes.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if status, err := node.Status(t.Context()); err != nil || status.CommitIndex > 1000 {
-		t.Errorf("a new cluster is at entry %d (%v)", status.CommitIndex, err)
 	}
 }

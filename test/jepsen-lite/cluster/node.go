@@ -54,6 +54,7 @@ func (n *Node) StartBinary(binary string, flags ...string) error {
 		return fmt.Errorf("%s already runs", n.Name)
 	}
 	spec := process.Spec{Name: n.Name, Path: binary, Args: append(n.arguments(binary), flags...)}
+	spec.Env = []string{localcluster.WholeLogVariable}
 	if n.cluster.config.Failpoints {
 		spec.Env = append(spec.Env, failpointsVariable+"="+n.ordersFile())
 	}

@@ -77,7 +77,11 @@ func (f *folder) missing(names ...string) string {
 // cluster, because running nodes would refuse new ones.
 func (f *folder) createSources() error {
 	if f.missing(settingsFile) != "" && (f.isNew || f.record.Written[settingsFile] == "") {
-		f.put(settingsFile, f.composeFirstSettings())
+		template := settingsTemplate
+		if f.record.Voters > 0 { // all instances have the same settings
+			template, _, _ = strings.Cut(template, "\n# For one machine")
+		}
+		f.put(settingsFile, template)
 	}
 	if f.isNew && f.missing(usersFile) != "" {
 		f.put(usersFile, fmt.Sprintf("operator ops:%s\nuser app:%s\nreader metrics:%s\n",

@@ -491,7 +491,6 @@ func asRelease05(t *testing.T, dir, record string) {
 		case usersFile:
 			writeFile(t, dir, name, tree[usersFile])
 		case configFile:
-			content = strings.Replace(content, tomlLine("tokens-from-clock", true), "", 1)
 			writeFile(t, dir, name, strings.TrimPrefix(content, header(settingsFile)))
 		case settingsFile, valuesFile, ignoreFile:
 			if err := os.Remove(filepath.Join(dir, name)); err != nil {

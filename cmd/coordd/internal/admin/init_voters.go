@@ -60,9 +60,11 @@ func (f *folder) allowFounding() error {
 		return options.Configf("%s sets bootstrap-expect, so nothing was written; delete that line, "+
 			"and run this command again", f.path(settingsFile))
 	}
-	if own := settings.of(node.Host); own["tokens-from-clock"] != true && own["token-floor"] == nil {
-		f.warnf("%s has neither tokens-from-clock nor token-floor, so the new cluster will repeat "+
-			"fencing tokens", f.path(settingsFile))
+	own := settings.of(node.Host)
+	if clock := own["tokens-from-clock"]; clock == false || clock == nil && own["token-floor"] != nil {
+		f.warnf("%s keeps the tokens from starting at the clock, so the new cluster can repeat "+
+			"fencing tokens; set tokens-from-clock = true, or a current token-floor",
+			f.path(settingsFile))
 	}
 	node.Founder, f.founds = true, true
 	f.notef("These files create a new, empty cluster. Stop every node of the old one first, and\n" +

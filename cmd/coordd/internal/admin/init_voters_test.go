@@ -43,7 +43,7 @@ func TestInitVotersWritesOneBundle(t *testing.T) {
 	dir := t.TempDir()
 	mustInit(t, dir, "--voters 3 nodes.test")
 	_, config := loadBundle(t, dir)
-	if config.Voters != 3 || config.BootstrapExpect != 3 || !config.TokensFromClock ||
+	if config.Voters != 3 || config.BootstrapExpect != 3 || config.SmallTokens ||
 		!slices.Equal(config.Join, []string{"nodes.test:7680"}) ||
 		config.AdvertiseRedisAddr != "nodes.test:7379" ||
 		config.AdvertisePeerAddr+config.AdvertiseGossipAddr+config.AdvertiseHTTPAddr != "" {

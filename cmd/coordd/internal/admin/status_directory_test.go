@@ -104,3 +104,17 @@ func TestSettingsOfPodsMayHaveVariables(t *testing.T) {
 		t.Errorf("got %q, %v", pods[0].Problems, err)
 	}
 }
+
+// A node of release 0.13 reports false if the setting is absent.
+func TestDefaultOfTokensFromClockIsNoDifference(t *testing.T) {
+	for setting, problems := range map[string]int{"": 0, "tokens-from-clock = true": 1} {
+		dir := t.TempDir()
+		mustInit(t, dir, "a")
+		writeFile(t, dir, settingsFile, setting)
+		e := mustExpect(t, dir, "")
+		m := &memberHealth{settings: map[string]string{"tokens-from-clock": "false"}}
+		if e.compareSettings(m, &e.nodes[0]); len(m.Problems) != problems {
+			t.Errorf("with %q: %q", setting, m.Problems)
+		}
+	}
+}

@@ -67,7 +67,7 @@ func declareDev(set *options.Set) *devFlags {
 	set.StringVar(&f.dataDir, "data-dir", "",
 		"keep the data in this directory instead of a temporary one")
 	f.common.AddNamedFlags(set.FlagSet,
-		"log-store", "max-state-memory", "http-allowed-hosts", "redis-version")
+		"log-store", "max-state-memory", "http-allowed-hosts", "redis-version", "tokens-from-clock")
 	set.BoolVar(&f.asJSON, "json", false,
 		"print the endpoints as one JSON object once the cluster is ready, and log as JSON")
 	f.logs.Declare(set, "error")
