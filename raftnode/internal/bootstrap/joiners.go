@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// learnJoiners asks the other empty nodes whether they only want to join, if there are too many. The
-// founders wait for every node in their list, which may include such nodes.
+// learnJoiners asks the other empty nodes whether they only want to join, if there are too many.
+// The founders wait for every node in their list, which may include such nodes.
 func (f *Founding) learnJoiners(ctx context.Context) {
 	view := f.view()
 	if len(candidates(view)) <= view.Expect || view.Notes.Promise != nil {
