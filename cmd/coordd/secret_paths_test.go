@@ -92,7 +92,9 @@ func pathFlags(set *options.Set) (found []options.Flag) {
 
 // isForSecret reports whether a path flag is for a file that may hold a secret.
 func isForSecret(f options.Flag) bool {
-	others := []string{"dir", "data-dir", "install-dir", "control", "resume", "record-file"}
+	others := []string{
+		"dir", "data-dir", "install-dir", "control", "resume", "record-file", "ready-file",
+	}
 	return !slices.Contains(others, f.Name)
 }
 
