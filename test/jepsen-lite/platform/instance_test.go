@@ -23,7 +23,7 @@ type instance struct {
 	name, address string
 	root, volume  string
 	environment   []string
-	olderCommand  []string // if set, it runs an older release, which has no health check
+	olderCommand  []string // if set, it runs an older release, whose health is not checked
 
 	node      *process.Process
 	unwatch   context.CancelFunc // ends the health checks, and expects the node's exit

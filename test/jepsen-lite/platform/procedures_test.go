@@ -32,8 +32,8 @@ func (s *service) change(arguments ...string) {
 // forbidFounding is the last step of an installation.
 func (s *service) forbidFounding() { s.change("--formed") }
 
-// olderRelease is the last one whose newest machine version is 13.
-const olderRelease = "0.9"
+// olderRelease is the last one whose newest machine version is 14.
+const olderRelease = "0.13"
 
 // foundWithOlderRelease founds a cluster with fixed members, and adopts the bundle by restarts in
 // place. Only such a cluster waits for a finalization: if its founders could have run a newer
@@ -43,8 +43,8 @@ func (s *service) foundWithOlderRelease() {
 	config := s.path("image/etc/coordd/coordd.toml")
 	must(s.t, run("cp", "-a", s.path("cluster", clusterHost), filepath.Dir(config)))
 	must(s.t, run("chown", "-R", s.template.user, filepath.Dir(config)))
-	unknown := regexp.MustCompile(`(?m)^(voters|tokens-from-clock) = .*$`)
-	must(s.t, os.WriteFile(config, unknown.ReplaceAll([]byte(readFile(s.t, config)), nil), 0o600))
+	setting := regexp.MustCompile(`(?m)^voters = .*$`)
+	must(s.t, os.WriteFile(config, setting.ReplaceAll([]byte(readFile(s.t, config)), nil), 0o600))
 	for _, i := range s.create(voters) {
 		i.environment = slices.Clone(s.template.imageEnvironment)
 		i.olderCommand = []string{"/older", "serve", "--config", "/etc/coordd/coordd.toml"}

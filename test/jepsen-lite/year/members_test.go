@@ -5,7 +5,6 @@ package year
 import (
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -178,14 +177,9 @@ func (c *cluster) rollBack() {
 	h := pick(c.random, c.working())
 	c.stop(h)
 	h.image = c.previous
-	// Release 0.9 does not know this setting, and would exit before it reads the data.
-	config := readFile(c.t, h.path(configFile))
-	known := strings.Replace(config, "tokens-from-clock = true", "", 1)
-	must(c.t, os.WriteFile(h.path(configFile), []byte(known), 0o640))
 	c.require(c.inContainer(h, nil, "config", "check", "--config", configFile))
 	c.launch(h)
 	c.awaitExit(h, "its build is too old for the cluster")
-	must(c.t, os.WriteFile(h.path(configFile), []byte(config), 0o640))
 	h.image = c.current
 	c.start(h)
 }
