@@ -1,6 +1,5 @@
 // Package console is the web UI for operators. It shows a cluster's nodes, locks, sessions, pools,
 // events and resources, and offers administrative actions.
-// It is an implementation detail of coordd, and is public only for compatibility.
 //
 // The files in assets are served as they are, without a build step: HTML, CSS and JavaScript
 // modules. They use only the public HTTP API, so the page can do nothing that a program cannot.
