@@ -12,6 +12,7 @@ type errorDetails struct {
 	Waiter, Meta                          string
 	Queued, Holders, Used, Limit, Permits int
 	Oldest                                string // of TOOOLD
+	Current                               string // of CONFLICT: the value of a pool's condition
 	Killed                                string // of NOSESSION: the operator's reason
 
 	Token       uint64 `json:",string"`

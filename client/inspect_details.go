@@ -38,6 +38,11 @@ type LockDetails struct {
 	Members    []KeyMember // at most 100
 	MembersAll int         // size of a collection
 
+	// OtherNames are the other names of a multi-lock that is held, as far as the user may see them.
+	// OtherNamesAll counts all of them. Nodes of release 0.13 report neither.
+	OtherNames    []string
+	OtherNamesAll int
+
 	MissingNodes []string // IDs of the nodes that did not report their clients
 
 	// Fingerprint identifies these holders for [Client.ForceUnlockIf]. It is empty until the
@@ -57,7 +62,8 @@ func (c *Client) Inspect(ctx context.Context, name string) (LockDetails, error) 
 		LockInfo: lockInfoOf(answer, f.Number("now_ms")), Origins: map[string]Origin{},
 		Type: f.Text("type"), Value: f.Text("value"), Origin: originIn(answer),
 		MembersAll: f.Count("members_total"), MissingNodes: f.Texts("missing_nodes"),
-		Fingerprint: f.Text("fingerprint"),
+		Fingerprint: f.Text("fingerprint"), OtherNames: f.Texts("other_names"),
+		OtherNamesAll: f.Count("other_names_total"),
 	}
 	if f.Number("since_ms") != 0 {
 		details.Held = max(f.Since("since_ms", f.Number("now_ms")), time.Millisecond)

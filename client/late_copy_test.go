@@ -377,13 +377,26 @@ type slowToStop struct{}
 func (slowToStop) OnAssigned(context.Context, int, uint64) {}
 func (slowToStop) OnRevoked(context.Context, int, uint64)  { time.Sleep(4 * time.Second) }
 
-// harmfulWrites each send a request, and then do what its first copy undoes.
-var harmfulWrites = map[string]func(*lateCopy){
+// poolWrites each send a request, and then do what its first copy would most likely undo.
+var poolWrites = map[string]func(*lateCopy){
 	"Pool.Evict": func(k *lateCopy) {
 		k.join("w")
 		k.freezeAt("POOL.EVICT")
 		must(k.c.Pool("job").Evict(k.ctx, "w", "it hangs", true))
 		k.join("w")
+	},
+	"Pool.Evict with the worker's epoch": func(k *lateCopy) {
+		k.join("w")
+		pool := k.c.Pool("job")
+		k.freezeAt(result(pool.Info(k.ctx)).Workers[0].Epoch)
+		must(pool.Evict(k.ctx, "w", "it hangs", true))
+		k.join("w")
+	},
+	"Pool.Create after a deletion": func(k *lateCopy) {
+		pool := k.c.Pool("job")
+		must(pool.Delete(k.ctx, result(pool.Create(k.ctx, smallPool)).Incarnation))
+		k.freezeAt("DELETIONS\r\n$1\r\n1")
+		must(pool.Delete(k.ctx, result(pool.Create(k.ctx, smallPool)).Incarnation))
 	},
 	"Pool.Create": func(k *lateCopy) {
 		k.freezeAt("POOL.CREATE")
@@ -406,9 +419,9 @@ var harmfulWrites = map[string]func(*lateCopy){
 	},
 }
 
-func TestRequestWithHarmfulLateCopyKeepsItsTimeout(t *testing.T) {
+func TestLateCopyOfPoolCommandIsHarmless(t *testing.T) {
 	t.Parallel()
-	for name, operation := range harmfulWrites {
+	for name, operation := range poolWrites {
 		t.Run(name, func(t *testing.T) {
 			withLateCopy(t, func(k *lateCopy) {
 				operation(k)
@@ -416,8 +429,9 @@ func TestRequestWithHarmfulLateCopyKeepsItsTimeout(t *testing.T) {
 				if after := k.resentAfter(); after < client.DefaultAttemptTimeout {
 					k.t.Errorf("the request was resent after %v", after)
 				}
-				if k.runFirstCopy(); k.state() == before {
-					k.t.Errorf("the late copy changed nothing, so the request could be resent early")
+				k.runFirstCopy()
+				if after := k.state(); after != before {
+					k.t.Errorf("the late copy changed\n%sto\n%s", before, after)
 				}
 			})
 		})

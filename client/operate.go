@@ -15,6 +15,7 @@ type Force struct {
 	ID     string // only the hold with this id; empty: every hold of the name
 	// Now grants the lock to the next one at once. The holder may then believe for a while that it holds what another has, and only the token protects. Otherwise the next one
 	// waits until the holder has acknowledged the loss or its deadline has passed.
+	// A Redis key needs Now, because its holder cannot be told.
 	Now bool
 }
 
@@ -24,8 +25,9 @@ type Forced struct {
 	FreesIn time.Duration // until when the next one is granted at the latest; 0: at once
 }
 
-// ForceUnlock ends the holds of a lock, for operators. It is audited. If the lock is not held, it
-// returns a [*LostError].
+// ForceUnlock ends the holds of a lock, for operators. It is audited. All names of a multi-lock
+// end together. If the lock is not held, it returns a [*LostError]. For a Redis key without
+// [Force.Now], it returns a [*ServerError].
 func (c *Client) ForceUnlock(ctx context.Context, name string, force Force) (Forced, error) {
 	return c.forceUnlock(ctx, name, force)
 }

@@ -35,6 +35,11 @@ func (e *effects) forceHolders(op command.ForceUnlock, seen *command.Fingerprint
 		if !op.Waiter.IsZero() {
 			return s.noSuchHold(key, command.HoldRef{Waiter: op.Waiter})
 		}
+		if !op.Now && s.atLeast(versions.LateCommands) {
+			return command.Errorf(command.CodeGeneric, "%s is a Redis key, whose holder cannot be told "+
+				"to stop, so nothing was unlocked; stop the holder, and then force the unlock with the "+
+				`option "now"`, quote(op.Name))
+		}
 		e.end(key, record, ReasonForced)
 		change := e.changes.of(key, record)
 		change.actor, change.why = op.Actor, op.Reason

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
 // prepareUnlock returns an immediate forced unlock of the current holders of "k".
@@ -194,6 +195,22 @@ func TestForceUnlockIfSparesKeyThatIsSetMeanwhile(t *testing.T) {
 	l.checkUnlock(op, true)
 	if l.m.state.forcing.Len() > 0 {
 		t.Error("the progress of the refused unlock is still stored")
+	}
+}
+
+func TestForcingRedisKeyNeedsNow(t *testing.T) {
+	for _, line := range []string{"SET k a", "HSET k a 1"} {
+		l := newTestLog(t)
+		l.must(l.redisOp(line))
+		conditional := l.prepareUnlock()
+		conditional.Unlock.Now = false
+		l.expectCode(conditional, command.CodeGeneric)
+		l.expectCode(conditional.Unlock, command.CodeGeneric)
+		l.checkUnlock(l.prepareUnlock(), false)
+
+		older := atVersion(t, versions.Retries)
+		older.must(older.redisOp(line))
+		older.must(conditional.Unlock)
 	}
 }
 

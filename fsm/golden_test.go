@@ -266,6 +266,7 @@ func goldenOps(t *testing.T) []command.Op {
 		Expiry: command.Expiry{Mode: command.ExpiryRelative, Milliseconds: 90_000},
 	}
 	ops = append(ops, goldenForceOps()...)
+	ops = append(ops, goldenLatePoolOps(session)...)
 	again := owned
 	again.Reply = command.SetReplyOld
 	return append(ops, owned, again, goldenRecords(), command.Confined{

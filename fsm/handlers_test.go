@@ -43,7 +43,8 @@ func TestMeteredKinds(t *testing.T) {
 		}
 		switch op.(type) {
 		case command.PoolJoinStarting, command.PoolStarted, command.ForceUnlockIf, command.HeldUp,
-			command.Late, command.HoldAcquireOwned, command.HoldAbandon, command.UnlessStale:
+			command.Late, command.HoldAcquireOwned, command.HoldAbandon, command.UnlessStale,
+			command.PoolIf, command.PoolJoinNumbered:
 			want = 0
 		}
 		if got := handlerOf(op).meteredFrom; got != want {

@@ -298,7 +298,7 @@ func TestS11_EveryNativeCommandAgainstARedisValue(t *testing.T) {
 	}
 	l := newTestLog(t)
 	l.must(setNX("k", "me", 9000))
-	l.must(command.ForceUnlock{Name: "k", Reason: "test", Actor: "me"})
+	l.must(command.ForceUnlock{Name: "k", Reason: "test", Actor: "me", Now: true})
 	l.expect(command.Get{Name: name("k")}, "nil")
 }
 

@@ -142,6 +142,7 @@ func (e *effects) deletePool(op command.PoolDelete) command.Reply {
 	s.targets.Remove(op.Pool)
 	s.poolsWait.Remove(op.Pool)
 	s.pools.Remove(op.Pool)
+	s.countPoolDeletion()
 	e.event(Event{Type: EventPoolChanged, Name: command.Name{Key: op.Pool}, Reason: ReasonDeleted})
 	return command.OK()
 }

@@ -67,6 +67,8 @@ func poolSamples(position Position, secret [32]byte) []Op {
 		PoolJoin{member, 3, "north", "10.0.0.1:80", 5000, Position{7, 1}, secret}, PoolLeave{member, 9000}, PoolAcknowledge{member, []Release{{9, 812}, {10, 813}}},
 		PoolEvict{"pool", "w1", "why", "who", true}, PoolPin{"pool", 7, "w1"}, PoolList{}, PoolInfo{"pool"}, PoolTable{"pool", 9, position}, PoolAssignment{member},
 		PoolExplain{"pool", "key"},
+		PoolIf{PoolDelete{"pool", position}, 3, 9, position},
+		PoolJoinNumbered{PoolJoin{Member: member, Weight: 3}, true, 9, 4},
 		LockInfoBrief{"job"}, LockFingerprint{"job"},
 		ForceUnlockIf{ForceUnlock{"job", position, "why", "who", true}, Fingerprint{position, 1 << 63}},
 		PoolCreateWithPolicy{PoolCreate{"pool", 64, settings}, PoolPolicy{9000, BalanceLoad, 500, 15}},

@@ -346,6 +346,10 @@ func PoolOf(op Op) (pool string, ok bool) {
 		return op.Pool, true
 	case PoolPin:
 		return op.Pool, true
+	case PoolIf:
+		return PoolOf(op.Op)
+	case PoolJoinNumbered:
+		return op.Join.Member.Pool, true
 	case PoolCreateWithPolicy:
 		return op.Create.Pool, true
 	case PoolAlterWithPolicy:

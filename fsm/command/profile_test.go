@@ -24,6 +24,8 @@ func (g opGenerator) inner(outer Kind) Op {
 		switch outer {
 		case KindNumbered:
 			return !Numberable(op.Kind())
+		case kindPoolIf:
+			return !fitsPoolIf(op.Kind())
 		case kindUnlessStale:
 			return op.Kind() != KindHoldCancel && op.Kind() != KindSessionClose
 		case KindConfined, KindGlobConfined:

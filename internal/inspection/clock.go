@@ -71,3 +71,18 @@ func (c Clock) merge(other Clock) Clock {
 	slices.SortStableFunc(merged, func(a, b ClockChange) int { return cmp.Compare(a.From, b.From) })
 	return slices.Compact(merged)
 }
+
+// Clock returns the clock of the entries that this member has applied.
+func (h *Holds) Clock() Clock {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.clock
+}
+
+// MergeClocks returns the clock of all members, which may reach further back than that of one.
+func MergeClocks(reports []Report) (merged Clock) {
+	for i := range reports {
+		merged = merged.merge(reports[i].Clock)
+	}
+	return merged
+}

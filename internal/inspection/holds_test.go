@@ -512,7 +512,7 @@ func TestHistoryOfRedisLock(t *testing.T) {
 	c := newTestCluster(t)
 	c.run(handedOver + "C release k bb; A hlock k aa; 20ms; A hunlock k aa; A SETNX k a3; 1s; " +
 		"B DEL k; A lock k a4; 1ms; B SET k data; B DEL k; B lock k b5; 1ms")
-	c.apply("C", command.ForceUnlock{Name: "k", Actor: "ops", Reason: "stuck"})
+	c.apply("C", command.ForceUnlock{Name: "k", Actor: "ops", Reason: "stuck", Now: true})
 	got := ""
 	for _, h := range c.ask("k").Holds {
 		got += fmt.Sprintln(describe(h.Hold), h.Token, h.Ended-h.Since, h.TTLMs, h.Reason+h.Actor+h.Why)

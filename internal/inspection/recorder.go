@@ -19,6 +19,8 @@ type Query struct {
 	End  time.Time     `json:"end,omitzero"`
 	// Holds asks for past holds and overruns.
 	Holds *HoldQuery `json:"holds,omitempty"`
+	// Clock asks for the member's Clock.
+	Clock bool `json:"clock,omitempty"`
 }
 
 // Subject is something whose origin is wanted: a session or hold, a Redis key, or a member of one.
@@ -48,6 +50,7 @@ type Report struct {
 	Resources Resources   `json:"resources,omitzero"`
 	Series    []Point     `json:"series,omitempty"`
 	Holds     *HoldReport `json:"holds,omitempty"`
+	Clock     Clock       `json:"clock,omitempty"`
 }
 
 // Resources is a node's use of its machine. Sizes are in bytes, and 0 if they are unknown.
@@ -114,6 +117,9 @@ func (r *Recorder) Answer(query *Query) (report Report) {
 	}
 	if query.Holds != nil {
 		report.Holds = r.Holds.answer(query.Holds, query.Read.Index)
+	}
+	if query.Clock {
+		report.Clock = r.Holds.Clock()
 	}
 	if query.Step > 0 {
 		report.Resources, report.Series = r.resources(), r.History.series(query.End, query.Step)

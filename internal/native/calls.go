@@ -289,12 +289,6 @@ func parseKill(r request) (Call, *command.Reply) {
 		"session", op.Session.String(), "reason", op.Reason, "now", op.Now), refusal
 }
 
-func parseEvict(r request) (Call, *command.Reply) {
-	op, refusal := EvictWorker(r.argv, r.who.actor())
-	return r.logged(op, "evicted a worker",
-		"pool", op.Pool, "worker", op.Worker, "reason", op.Reason, "now", op.Now), refusal
-}
-
 var parsePin = onPool(PinPartition, "pinned a partition")
 
 // onPool parses an operator's command on a pool, which is logged as the given action.

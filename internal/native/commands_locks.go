@@ -89,8 +89,8 @@ var lockCommands = map[string]spec{
 		"name REASON text [WAITER waiter] [FINGERPRINT fingerprint] [NOW]",
 		"Revokes a lock from all its holders, or from one; for operators. The next grant waits " +
 			"until they acknowledge or their deadlines pass. With NOW it does not wait, and only " +
-			"fencing tokens protect the data. With the FINGERPRINT from LOCK.INSPECT, it fails if " +
-			"the holders have changed.",
+			"fencing tokens protect the data. A Redis key needs NOW. All names of a multi-lock end " +
+			"together. With the FINGERPRINT from LOCK.INSPECT, it fails if the holders have changed.",
 	},
 	"FENCE.CHECK": {
 		-3, roleReader, addsNothing, fastRead, pairedNames, onLock(Check),

@@ -5,9 +5,10 @@ var poolCommands = map[string]spec{
 	"POOL.CREATE": {
 		-2, roleUser, addsPoolState, fastWrite, poolName, parseCreatePool,
 		"name [PARTITIONS n] [ZONES ignored|apart|even] [DEBOUNCE ms] [DRAIN ms] [MOVES n] [WARMUP " +
-			"ms] [BALANCE count|load] [REPORT ms] [TOLERANCE percent]",
+			"ms] [BALANCE count|load] [REPORT ms] [TOLERANCE percent] [DELETIONS n]",
 		"Creates a pool of partitions for workers to share. The number of partitions cannot be " +
-			"changed later. Repeating the command with the same settings has no effect.",
+			"changed later. Repeating the command with the same settings has no effect. With " +
+			"DELETIONS, it creates the pool only if the cluster has deleted that many pools.",
 	},
 	"POOL.ALTER": {
 		-2, roleOperator, addsNothing, admin, poolName, onPool(AlterPool, "changed a pool"),
@@ -16,9 +17,10 @@ var poolCommands = map[string]spec{
 		"Changes the given settings of a pool; for operators.",
 	},
 	"POOL.DELETE": {
-		3, roleOperator, addsNothing, admin, poolName, onPool(DeletePool, "deleted a pool"),
-		"name incarnation",
-		"Deletes a pool that has no workers; for operators.",
+		-3, roleOperator, addsNothing, admin, poolName, parseDeletePool,
+		"name incarnation [VERSION version]",
+		"Deletes a pool that has no workers; for operators. With VERSION, it fails if the pool has " +
+			"changed.",
 	},
 	"POOL.LIST": {
 		1, roleReader, addsNothing, slowRead, noNames, parsePoolList,
@@ -48,14 +50,15 @@ var poolCommands = map[string]spec{
 	},
 	"POOL.EVICT": {
 		-3, roleOperator, addsNothing, admin, poolName, parseEvict,
-		"name worker REASON text [NOW]",
+		"name worker REASON text [EPOCH epoch] [NOW]",
 		"Tells a worker to hand over its partitions and leave; for operators. NOW reassigns them " +
-			"immediately, and only fencing tokens protect the data.",
+			"immediately, and only fencing tokens protect the data. With EPOCH, it fails if the " +
+			"worker has joined again.",
 	},
 	"POOL.JOIN": {
 		-6, roleUser, addsPoolState, fastWrite, poolName, parseJoinPool,
 		"name worker SESSION id secret [WEIGHT n] [ZONE zone] [ADDRESS address] [GRACE ms] " +
-			"[TAKEOVER session secret] [STARTING|STARTED]",
+			"[TAKEOVER session secret] [STARTING|STARTED] [REQUEST n [LOW m]]",
 		"Adds a worker to a pool for the life of a session. Repeating the command updates the " +
 			"worker's options.",
 	},

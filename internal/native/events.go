@@ -13,7 +13,8 @@ import (
 type EventFilter struct {
 	Names, Prefixes []string
 	Sessions        []command.SessionID
-	Lost            bool // of these, only holds that ended without a release
+	Lost            bool   // of these, only holds that ended without a release
+	Match           string // of these, only names that match this glob; empty for all
 
 	within *Account // whose names the follower may see; nil: all
 }
@@ -105,6 +106,7 @@ func (f *EventFilter) option(o *options) bool {
 	switch {
 	case o.flag("lost"):
 		f.Lost = true
+	case o.text("match", "a pattern", command.MaxPatternBytes, &f.Match):
 	case o.text("name", "a name", command.MaxNameBytes, &text):
 		f.Names = append(f.Names, text)
 	case o.text("prefix", "a prefix", command.MaxNameBytes, &text):
@@ -129,6 +131,9 @@ func (f *EventFilter) option(o *options) bool {
 func (f *EventFilter) Wants(event *fsm.Event) bool {
 	hidden := f.within != nil && event.Name.Key != "" && !f.within.Latest().Uses(event.Name.Key)
 	if hidden || !event.Type.OfOwners() || f.Lost && !transport.IsLoss(event) {
+		return false
+	}
+	if f.Match != "" && !fsm.Matches(f.Match, event.Name.Key) {
 		return false
 	}
 	if len(f.Names)+len(f.Prefixes)+len(f.Sessions) == 0 {

@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/coordd/coordd/fsm/command"
@@ -53,7 +54,7 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 		return info
 	}
 	var content keyContent
-	var lookup originLookup
+	lookup := originLookup{wantsClock: true}
 	if mode, _ := info.Lookup("mode"); string(mode.Text) == "redis" {
 		content = contentOf(replies[1], replies[2:own])
 		subject := inspection.Subject{Key: []byte(key), Token: command.Token(numberIn(info, "token"))}
@@ -83,7 +84,32 @@ func (s *Service) inspectLock(ctx context.Context, viewer *Account, key string) 
 	missing := lookup.complete(ctx, s, viewer, read)
 	setField(&info, "missing_nodes", missing)
 	setField(&info, "fingerprint", fingerprint)
+	setUnixTime(&info, "since_unix_ms", lookup.clock, command.Instant(numberIn(info, "since_ms")))
+	s.addOtherNames(ctx, viewer, key, &info)
 	return s.explainInfo(viewer, key, info)
+}
+
+// addOtherNames adds the other names of a multi-lock, unless its hold has ended.
+func (s *Service) addOtherNames(
+	ctx context.Context, viewer *Account, key string, info *command.Reply,
+) {
+	holders := rowsIn(*info, "holders")
+	if len(holders) != 1 {
+		return
+	}
+	if mode, _ := holders[0].Lookup("mode"); string(mode.Text) != "multi" {
+		return
+	}
+	outcome := command.HoldOutcome{Name: key, Waiter: positionIn(holders[0], "waiter")}
+	names := rowsIn(s.execute(ctx, s.node.OpenLane(), outcome), "names")
+	if len(names) == 0 {
+		return
+	}
+	setField(info, "other_names_total", command.Integer(int64(len(names)-1)))
+	others := slices.DeleteFunc(slices.Clone(names), func(name command.Reply) bool {
+		return string(name.Text) == key || !viewer.Uses(string(name.Text))
+	})
+	setField(info, "other_names", command.Array(others...))
 }
 
 // otherDatabases lists the databases above 0 for which a condition holds.

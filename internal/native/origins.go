@@ -25,6 +25,9 @@ func inspectionCall(run task) Call {
 type originLookup struct {
 	subjects []inspection.Subject
 	rows     []*command.Reply
+
+	wantsClock bool
+	clock      inspection.Clock // set by complete, if it is wanted and there are subjects
 }
 
 // add registers a map, which must not move before complete has been called.
@@ -50,7 +53,9 @@ func (l *originLookup) complete(
 	if len(l.subjects) == 0 {
 		return command.Array()
 	}
-	reports := s.inspector.Gather(ctx, &inspection.Query{Read: read, Subjects: l.subjects})
+	reports := s.inspector.Gather(ctx,
+		&inspection.Query{Read: read, Subjects: l.subjects, Clock: l.wantsClock})
+	l.clock = inspection.MergeClocks(reports)
 	for i, finding := range inspection.Merge(l.subjects, reports) {
 		row := l.rows[i]
 		if finding.Since != 0 && l.subjects[i].Member == 0 {
@@ -74,6 +79,13 @@ func (s *Service) addOrigin(
 			text("node_id"), text(nodeID),
 			text("renewed"), command.Bool(origin.Renewed),
 		))
+	}
+}
+
+// setUnixTime adds the Unix time of an instant to a map, if the clock can tell it.
+func setUnixTime(row *command.Reply, name string, clock inspection.Clock, at command.Instant) {
+	if len(clock) > 0 && at != 0 {
+		setField(row, name, command.Integer(clock.UnixMs(at)))
 	}
 }
 

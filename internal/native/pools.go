@@ -97,10 +97,19 @@ func AlterPool(argv [][]byte) (command.Op, *command.Reply) {
 	return op, o.problem()
 }
 
-// DeletePool reads POOL.DELETE.
-func DeletePool(argv [][]byte) (command.Op, *command.Reply) {
-	o := poolOptions("POOL.DELETE", argv, 3)
-	return command.PoolDelete{Pool: string(argv[1]), Incarnation: o.incarnation(argv[2])}, o.problem()
+// parseDeletePool parses POOL.DELETE.
+func parseDeletePool(r request) (Call, *command.Reply) {
+	o := poolOptions("POOL.DELETE", r.argv, 3)
+	remove := command.PoolDelete{Pool: string(r.argv[1]), Incarnation: o.incarnation(r.argv[2])}
+	var condition poolCondition
+	for o.more() {
+		condition.given = o.number("version", 0, math.MaxInt64, &condition.op.Version)
+		if !condition.given {
+			o.unknown()
+		}
+	}
+	op, refusal := condition.apply(r, o, remove)
+	return r.logged(op, "deleted a pool", "pool", remove.Pool), refusal
 }
 
 // PoolInfo reads POOL.INFO.
@@ -128,13 +137,24 @@ func PinPartition(argv [][]byte) (command.Op, *command.Reply) {
 	return command.PoolPin{Pool: string(argv[1]), Partition: o.partition(argv[2]), Worker: o.worker(argv[3], 0)}, o.problem()
 }
 
-// EvictWorker reads POOL.EVICT.
-func EvictWorker(argv [][]byte, actor string) (command.PoolEvict, *command.Reply) {
-	o := poolOptions("POOL.EVICT", argv, 3)
-	op := command.PoolEvict{Pool: string(argv[1]), Worker: o.worker(argv[2], 1), Actor: actor}
+// parseEvict parses POOL.EVICT.
+func parseEvict(r request) (Call, *command.Reply) {
+	o := poolOptions("POOL.EVICT", r.argv, 3)
+	op := command.PoolEvict{
+		Pool: string(r.argv[1]), Worker: o.worker(r.argv[2], 1), Actor: r.who.actor(),
+	}
+	var condition poolCondition
+	takeEpoch := func(values [][]byte) {
+		epoch, err := command.ParsePosition(clipped(values[0]))
+		if err != nil {
+			o.fail(errorf("%q is not a worker's epoch such as 812-3; see POOL.INFO", clipped(values[0])))
+		}
+		condition.given, condition.op.Epoch = true, epoch
+	}
 	for o.more() {
 		switch {
 		case o.text("reason", "a reason", command.MaxReasonBytes, &op.Reason):
+		case o.values("epoch", 1, takeEpoch):
 		case o.flag("now"):
 			op.Now = true
 		default:
@@ -144,7 +164,9 @@ func EvictWorker(argv [][]byte, actor string) (command.PoolEvict, *command.Reply
 	if op.Reason == "" {
 		o.fail(errorf("POOL.EVICT needs REASON text, for those who read the log later"))
 	}
-	return op, o.problem()
+	conditional, refusal := condition.apply(r, o, op)
+	return r.logged(conditional, "evicted a worker",
+		"pool", op.Pool, "worker", op.Worker, "reason", op.Reason, "now", op.Now), refusal
 }
 
 // FollowedPool is a table that is asked for, or followed.

@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"math"
 
 	"github.com/coordd/coordd/fsm/command"
 )
@@ -12,6 +13,7 @@ import (
 type poolCreation struct {
 	create command.PoolCreate
 	policy command.PoolPolicy
+	op     command.Op
 
 	partitionsGiven bool
 	settingsGiven   command.PoolField
@@ -19,36 +21,33 @@ type poolCreation struct {
 }
 
 func parseCreatePool(r request) (Call, *command.Reply) {
-	creation, refusal := readPoolCreation(r.argv)
-	return Call{Wait: creation}, refusal
-}
-
-func readPoolCreation(argv [][]byte) (*poolCreation, *command.Reply) {
-	o := poolOptions("POOL.CREATE", argv, 2)
+	o := poolOptions("POOL.CREATE", r.argv, 2)
 	c := &poolCreation{create: command.PoolCreate{
-		Pool:     string(argv[1]),
+		Pool:     string(r.argv[1]),
 		Settings: command.PoolSettings{Debounce: command.DefaultDebounce, Drain: command.DefaultDrain},
 	}}
 	partitions := uint64(command.DefaultPartitions)
+	var condition poolCondition
 	for o.more() {
 		switch {
 		case o.number("partitions", 1, command.MaxPoolPartitions, &partitions):
 			c.partitionsGiven = true
 		case o.poolSettings(&c.create.Settings, &c.settingsGiven):
 		case o.poolPolicy(&c.policy, &c.policyGiven):
+		case o.number("deletions", 0, math.MaxInt64, &condition.op.Deletions):
+			condition.given = true
 		default:
 			o.unknown()
 		}
 	}
 	c.create.Partitions = uint32(partitions)
-	return c, o.problem()
-}
-
-func (c *poolCreation) op() command.Op {
+	c.op = c.create
 	if c.policyGiven != 0 {
-		return command.PoolCreateWithPolicy{Create: c.create, Policy: c.policy}
+		c.op = command.PoolCreateWithPolicy{Create: c.create, Policy: c.policy}
 	}
-	return c.create
+	var refusal *command.Reply
+	c.op, refusal = condition.apply(r, o, c.op)
+	return Call{Wait: c}, refusal
 }
 
 // Option implements Wait.
@@ -56,7 +55,7 @@ func (*poolCreation) Option() string { return "" }
 
 func (c *poolCreation) wait(ctx context.Context, s *Service, lane uint64, _ Client) command.Reply {
 	for {
-		created := s.execute(ctx, lane, c.op())
+		created := s.execute(ctx, lane, c.op)
 		if !created.IsError() || created.Code != command.CodePoolExists {
 			return created
 		}

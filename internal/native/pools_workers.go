@@ -20,18 +20,20 @@ func poolMember(name string, argv [][]byte) (*options, command.PoolMember) {
 	return o, member
 }
 
-// JoinPool reads POOL.JOIN.
-func JoinPool(argv [][]byte) (command.Op, *command.Reply) {
-	o, member := poolMember("POOL.JOIN", argv)
+// parseJoinPool parses POOL.JOIN.
+func parseJoinPool(r request) (Call, *command.Reply) {
+	o, member := poolMember("POOL.JOIN", r.argv)
 	op := command.PoolJoin{Member: member}
 	if len(o.left) == 1 && o.flag("started") {
-		return command.PoolStarted{Member: member}, o.problem()
+		return Call{Op: command.PoolStarted{Member: member}}, o.problem()
 	}
 	weight, starting := uint64(1), false
+	var number Numbering
 	for o.more() {
 		switch {
 		case o.flag("starting"):
 			starting = true
+		case number.option(o):
 		case o.number("weight", 1, command.MaxWeight, &weight):
 		case o.text("zone", "a zone", command.MaxZoneBytes, &op.Zone):
 		case o.text("address", "an address", command.MaxAddressBytes, &op.Address):
@@ -46,15 +48,18 @@ func JoinPool(argv [][]byte) (command.Op, *command.Reply) {
 		}
 	}
 	op.Weight = uint32(weight)
+	number.check(o, command.Credentials{Session: member.Session})
+	var join command.Op = op
 	if starting {
-		return command.PoolJoinStarting(op), o.problem()
+		join = command.PoolJoinStarting(op)
 	}
-	return op, o.problem()
-}
-
-func parseJoinPool(r request) (Call, *command.Reply) {
-	op, refusal := JoinPool(r.argv)
-	return Call{Op: op}, refusal
+	refusal := o.problem()
+	if number.Number != 0 && refusal == nil {
+		join, refusal = r.ifSupported(command.PoolJoinNumbered{
+			Join: op, Starting: starting, Number: number.Number, LowWater: number.LowWater,
+		}, join)
+	}
+	return Call{Op: join}, refusal
 }
 
 // LeavePool reads POOL.LEAVE.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/transport"
 )
 
@@ -164,9 +165,14 @@ func (f *Following) wait(ctx context.Context, s *Service, _ uint64, client Clien
 	if now := Now(page.Applied); len(page.Events) == 0 && now.Compare(page.Next) > 0 {
 		page.Next = now
 	}
+	var clock inspection.Clock
+	if s.recorder != nil && len(page.Events) > 0 {
+		clock = s.recorder.Holds.Clock()
+	}
 	rows := make([]command.Reply, len(page.Events))
 	for i := range page.Events {
 		rows[i] = EventReply(cmp.Or(f.Filter.redact(&page.Events[i]), &page.Events[i]))
+		setUnixTime(&rows[i], "at_unix_ms", clock, page.Events[i].At)
 	}
 	return command.Map(text("position"), text(page.Next.String()),
 		text("events"), command.Array(rows...))

@@ -72,7 +72,7 @@ var rooms = []room{
 	{"client",
 		[]string{
 			"client", "transport/resp/wire", "ring", "internal/dial", "internal/pathcheck",
-			"internal/syncutil",
+			"internal/poolcondition", "internal/syncutil",
 		},
 		[]string{"golang.org/x/sys/unix"},
 		"programs that link the client must not link a server"},
@@ -143,6 +143,7 @@ var rooms = []room{
 	{"internal/access", []string{"fsm"}, only, "every port applies its rules, so it knows none"},
 	{"internal/dial", []string{"internal/pathcheck"}, only, "the client links it"},
 	{"internal/pathcheck", nil, only, "the client links it"},
+	{"internal/poolcondition", nil, only, "the client links it"},
 	{"internal/buildinfo", []string{"transport/httpapi"}, only, "it only fills an httpapi.Build"},
 	{"internal/fingerprint", []string{"transport/resp"}, only, "it digests the users of resp.Config"},
 	{"internal/usersfile",

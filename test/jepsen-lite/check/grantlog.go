@@ -121,6 +121,9 @@ func (a *logged) command() grants.Command {
 		requests = append(requests, fmt.Sprintf("%s #%d", a.Session, a.Number))
 		a = a.Command
 	}
+	if strings.HasPrefix(a.Kind, "pool_join") && a.Number != 0 {
+		requests = append(requests, fmt.Sprintf("%s #%d", a.Session, a.Number))
+	}
 	if a.Kind == "unless_stale" && a.Command != nil {
 		a = a.Command
 	}

@@ -18,7 +18,7 @@ func kindName(kind command.Kind) string {
 // Describe returns an op as an object whose first field is its kind. The "inspect" struct tags in
 // package command name the other fields, and omit secrets and fields that only affect the reply.
 func Describe(op command.Op) Fields {
-	// A search of the log for a kind or a name must also find the commands that were held up.
+	// A search of the log for a kind or a name must also find the commands within these wrappers.
 	if heldUp, is := op.(command.HeldUp); is && heldUp.Op != nil {
 		return append(Describe(heldUp.Op), Field{"held_up_since", heldUp.Index})
 	}
@@ -26,11 +26,29 @@ func Describe(op command.Op) Fields {
 		return append(Describe(late.Op),
 			Field{"held_up_grants_from", late.GrantsFrom}, Field{"held_up_writes_from", late.WritesFrom})
 	}
+	if conditional, is := op.(command.PoolIf); is && conditional.Op != nil {
+		return append(Describe(conditional.Op), poolCondition(conditional))
+	}
+	if numbered, is := op.(command.PoolJoinNumbered); is {
+		return append(Describe(numbered.Unwrap()),
+			Field{"number", numbered.Number}, Field{"low_water", numbered.LowWater})
+	}
 	fields := Fields{{"kind", kindName(op.Kind())}}
 	if _, malformed := op.(command.Malformed); malformed {
 		return append(fields, Field{"malformed", true})
 	}
 	return append(fields, fieldsOf(reflect.ValueOf(op))...)
+}
+
+// poolCondition returns the field of op that applies to its command.
+func poolCondition(op command.PoolIf) Field {
+	switch op.Op.(type) {
+	case command.PoolEvict:
+		return Field{"if_epoch", op.Epoch.String()}
+	case command.PoolDelete:
+		return Field{"if_version", op.Version}
+	}
+	return Field{"if_deletions", op.Deletions}
 }
 
 // fieldsOf tells the fields of an op, or of a struct in one.

@@ -21,8 +21,11 @@ var ForceUnlockCommand = options.Command{
 	Details: `The holder is notified. The next waiter gets the lock once the holder confirms that it
 has stopped, or at the holder's current deadline. With --now it gets the lock at once: the old
 holder may briefly believe that it still holds it, so only fencing tokens prevent conflicts.
-The user and the reason are recorded in the log and the history. A key that a Redis client uses
-as a lock is deleted. If the lock is free, the exit code is 1.
+The user and the reason are recorded in the log and the history. If the lock is free, the exit
+code is 1.
+
+A key that a Redis client uses as a lock needs --now, because its holder cannot be notified. If
+the name belongs to a multi-lock, all its names end; coordd lock-info lists them.
 
 The lock can pass to a healthy client while you type. To end only the holders that you saw, pass
 the fingerprint that coordd lock-info prints. If they have changed, the exit code is 1.`,
@@ -39,6 +42,10 @@ type forcedView struct {
 	Name      string `json:"name"`
 	Ended     int    `json:"ended"`
 	FreesInMs int64  `json:"frees_in_ms"`
+	// MultiLock means that the other names of the hold have ended too. OtherNames has those that
+	// the node reports to this user.
+	MultiLock  bool     `json:"multi_lock,omitempty"`
+	OtherNames []string `json:"other_names,omitempty"`
 }
 
 // RunForceUnlock runs coordd force-unlock.
@@ -71,7 +78,11 @@ func RunForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 			"812-3; copy it from the HOLD column of coordd lock-info", hold.Value))
 	}
 	force := client.Force{Reason: reason.Value, ID: hold.Value, Now: *now}
-	return q.Ask(ctx, func(cluster *client.Client) (err error) {
+	return q.Ask(ctx, func(cluster *client.Client) error {
+		seen, err := inspectBeforeForce(ctx, cluster, words[0], &force)
+		if err != nil {
+			return err
+		}
 		var forced client.Forced
 		if fingerprint.Value != "" {
 			forced, err = cluster.ForceUnlockIf(ctx, words[0], fingerprint.Value, force)
@@ -88,12 +99,57 @@ func RunForceUnlock(ctx context.Context, env *cli.Env, arguments []string) error
 		if err != nil {
 			return err
 		}
-		return q.Show(forcedView{words[0], forced.Ended, forced.FreesIn.Milliseconds()}, func() string {
+		view := forcedView{words[0], forced.Ended, forced.FreesIn.Milliseconds(),
+			isMultiLock(seen.LockInfo), seen.OtherNames}
+		return q.Show(view, func() string {
 			return fmt.Sprintf("%s of %s ended; %s\n", table.Counted(forced.Ended, "hold"),
 				table.Printable(words[0]),
-				freedIn("the next waiter gets the lock", forced.FreesIn))
+				freedIn("the next waiter gets the lock", forced.FreesIn)) +
+				otherNamesText(seen, "It was a multi-lock, so its other names ended too")
 		})
 	})
+}
+
+// inspectBeforeForce returns the lock as far as the user may see it. It restricts force to the
+// hold of a multi-lock, so that the names that it returns are those that end.
+func inspectBeforeForce(
+	ctx context.Context, cluster *client.Client, name string, force *client.Force,
+) (seen client.LockDetails, err error) {
+	seen.LockInfo, err = cluster.Info(ctx, name)
+	if err == nil && isMultiLock(seen.LockInfo) {
+		seen, err = inspectLock(ctx, cluster, name)
+	}
+	_, refused := errors.AsType[*client.ServerError](err)
+	switch {
+	case refused: // the forced unlock has its own permission and checks
+		return client.LockDetails{}, nil
+	case seen.Mode == "redis" && !force.Now && force.ID == "":
+		// The cluster checks this too, but not before its upgrade from 0.13 is finalized.
+		return seen, cli.Fail(cli.ExitFailure, fmt.Errorf("%q is a Redis key, whose holder cannot be "+
+			"told to stop: nothing was done; stop the holder, and then add --now", name))
+	case isMultiLock(seen.LockInfo) && force.ID == "":
+		force.ID = seen.Holders[0].ID
+	}
+	return seen, err
+}
+
+func isMultiLock(info client.LockInfo) bool {
+	return len(info.Holders) == 1 && info.Holders[0].Mode == "multi"
+}
+
+// otherNamesText lists the other names of a multi-lock after a lead. It is empty for other locks.
+func otherNamesText(details client.LockDetails, lead string) string {
+	switch {
+	case !isMultiLock(details.LockInfo):
+		return ""
+	case len(details.OtherNames) == 0:
+		return lead + ".\n"
+	}
+	text := lead + ":\n"
+	for _, name := range details.OtherNames {
+		text += "  " + table.Printable(name) + "\n"
+	}
+	return text + more(len(details.OtherNames), details.OtherNamesAll, "that you may not see")
 }
 
 // explainNotHeld returns the error of a forced unlock that found nothing to end. It prints the

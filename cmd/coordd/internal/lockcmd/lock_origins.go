@@ -22,6 +22,7 @@ type lockDetailsView struct {
 	Members      []keyMemberView `json:"members,omitempty"`
 	MissingNodes []string        `json:"missing_nodes,omitempty"`
 	Fingerprint  string          `json:"fingerprint,omitempty"`
+	OtherNames   []string        `json:"other_names,omitempty"`
 }
 
 type keyMemberView struct {
@@ -55,7 +56,7 @@ func viewOfDetails(details client.LockDetails) lockDetailsView {
 		lockView: viewOfLock(details.LockInfo), HeldMs: details.Held.Milliseconds(),
 		Type: details.Type, Value: details.Value, Origin: viewOfOrigin(details.Origin),
 		MembersTotal: details.MembersAll, MissingNodes: details.MissingNodes,
-		Fingerprint: details.Fingerprint,
+		Fingerprint: details.Fingerprint, OtherNames: details.OtherNames,
 	}
 	for i := range view.Holders {
 		view.Holders[i].Origin = viewOfOrigin(details.Origins[view.Holders[i].Hold])

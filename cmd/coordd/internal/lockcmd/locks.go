@@ -256,6 +256,8 @@ func lockText(env *cli.Env, details client.LockDetails) string {
 	}
 	text += more(len(info.Holders), info.HoldersAll, "holders") +
 		more(len(info.Waiters), info.Queued, "waiters") + keyText(env, details)
+	text += otherNamesText(details,
+		"\nThis is a multi-lock. A forced unlock also ends its other names")
 	if details.Fingerprint != "" && info.State != "free" {
 		text += "\nFingerprint for force-unlock: " + table.Printable(details.Fingerprint) + "\n"
 	}

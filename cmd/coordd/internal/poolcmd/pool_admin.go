@@ -2,6 +2,8 @@ package poolcmd
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -11,19 +13,41 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/pools"
 	"github.com/coordd/coordd/cmd/coordd/internal/table"
 	"github.com/coordd/coordd/internal/options"
+	"github.com/coordd/coordd/internal/poolcondition"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 func (r *poolRequest) create(ctx context.Context, words []string) error {
-	return r.settle(ctx, append([]string{"POOL.CREATE", words[0]}, r.settings.words(r.Set)...))
+	request := append([]string{"POOL.CREATE", words[0]}, r.settings.words(r.Set)...)
+	return r.showSettings(r.doUnlessOutdated(ctx, request...))
 }
 
 func (r *poolRequest) alter(ctx context.Context, words []string) error {
-	return r.settle(ctx, append([]string{"POOL.ALTER", words[0]}, r.settings.words(r.Set)...))
+	request := append([]string{"POOL.ALTER", words[0]}, r.settings.words(r.Set)...)
+	return r.showSettings(r.do(ctx, request...))
 }
 
-// settle makes or changes a pool and shows how it is set now.
-func (r *poolRequest) settle(ctx context.Context, request []string) error {
-	answer, err := r.do(ctx, request...)
+// doUnlessOutdated is do for a command whose late copy could undo later changes.
+func (r *poolRequest) doUnlessOutdated(
+	ctx context.Context, words ...string,
+) (answer wire.Value, err error) {
+	poolcondition.Send(words, func(words []string) (code, current string) {
+		answer, err = r.do(ctx, words...)
+		refusal, refused := errors.AsType[wire.ReplyError](err)
+		if !refused {
+			return "", ""
+		}
+		code, _, _ = strings.Cut(string(refusal), " ")
+		var details struct{ Current string }
+		_, object := wire.SplitDetails([]byte(refusal))
+		_ = json.Unmarshal(object, &details) // most refusals have none
+		return code, details.Current
+	})
+	return answer, err
+}
+
+// showSettings shows the reply to a command that creates or changes a pool.
+func (r *poolRequest) showSettings(answer wire.Value, err error) error {
 	if err != nil {
 		return err
 	}
@@ -62,7 +86,7 @@ func (r *poolRequest) delete(ctx context.Context, words []string) error {
 		}
 		incarnation = pools.ReadPool(answer).Incarnation
 	}
-	if _, err := r.do(ctx, "POOL.DELETE", words[0], incarnation); err != nil {
+	if _, err := r.doUnlessOutdated(ctx, "POOL.DELETE", words[0], incarnation); err != nil {
 		return err
 	}
 	return r.Show(deletedView{words[0], incarnation}, func() string {
@@ -132,7 +156,7 @@ func (r *poolRequest) makeLeave(ctx context.Context, pool, worker string, now bo
 	if now {
 		request = append(request, "NOW")
 	}
-	answer, err := r.do(ctx, request...)
+	answer, err := r.doUnlessOutdated(ctx, request...)
 	if err != nil {
 		return evictedView{}, err
 	}

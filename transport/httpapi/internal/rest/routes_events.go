@@ -19,6 +19,7 @@ var fFilters = []field{
 		name: "session", in: inQuery, kind: texts, option: "SESSION", pattern: idPattern,
 		most: maxFilters, about: "only events of this session; may be repeated",
 	},
+	{name: "match", in: inQuery, option: "MATCH", about: "only names that match this glob pattern"},
 	{
 		name: "lost", in: inQuery, kind: flag, option: "LOST",
 		about: "only holds that ended without a release",

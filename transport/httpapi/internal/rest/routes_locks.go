@@ -120,7 +120,8 @@ var lockRoutes = []*route{
 		answer: answer{kind: nothing, status: http.StatusNoContent, says: "the change was applied"}},
 	{method: http.MethodPost, pattern: "/v1/locks/{name}/force-unlock", id: "forceUnlock", command: "LOCK.FORCE", group: "locks", operators: true,
 		summary: "Revokes a lock from its holders; for operators. The next grant waits until they " +
-			"acknowledge the loss or their deadlines pass.",
+			"acknowledge the loss or their deadlines pass. A Redis key needs now. All names of a " +
+			"multi-lock end together.",
 		fields: []field{fName, fReason, {
 			name: "waiter", in: inBody, option: "WAITER", pattern: idPattern,
 			about: "only this hold",

@@ -56,6 +56,22 @@ var (
 		name: "incarnation", in: inQuery, pattern: idPattern,
 		about: "the pool's incarnation, from an earlier response",
 	}
+
+	// These conditions keep a late request from changing what came after it.
+	fDeletions = field{
+		name: "deletions", in: inBody, kind: number, option: "DELETIONS", most: maxSafe, notNull: true,
+		about: "create the pool only if the cluster has deleted this many pools; send 0, and after " +
+			"a conflict the number in details.current",
+	}
+	fPoolVersion = field{
+		name: "version", in: inQuery, kind: number, option: "VERSION", most: maxSafe,
+		about: "the pool's version; if it has changed, the request fails with the code conflict",
+	}
+	fEpoch = field{
+		name: "epoch", in: inBody, option: "EPOCH", pattern: `^[0-9]{1,19}-(0|[1-9][0-9]{0,8})$`,
+		notNull: true,
+		about:   "the worker's epoch; if it has joined again, the request fails with the code conflict",
+	}
 )
 
 // zoneWords are the words of each rule for zones.
@@ -76,7 +92,7 @@ var poolRoutes = []*route{
 	{method: http.MethodPut, pattern: "/v1/pools/{name}", id: "createPool", command: "POOL.CREATE", group: "pools",
 		summary: "Creates a pool. Repeating the request has no effect; it fails if the pool " +
 			"exists with other settings.",
-		fields: append([]field{fPool, fPartitions}, fPoolSettings...), answer: poolAnswer},
+		fields: append([]field{fPool, fPartitions, fDeletions}, fPoolSettings...), answer: poolAnswer},
 	{method: http.MethodGet, pattern: "/v1/pools/{name}", id: "getPool", command: "POOL.INFO", group: "pools",
 		summary: "Returns the settings of a pool, and its workers with their shares and loads.",
 		fields:  []field{fPool},
@@ -84,7 +100,7 @@ var poolRoutes = []*route{
 	{method: http.MethodDelete, pattern: "/v1/pools/{name}", id: "deletePool", command: "POOL.DELETE", group: "pools", operators: true,
 		summary: "Deletes a pool that has no workers; for operators. It also succeeds if that " +
 			"incarnation was already deleted.",
-		fields: []field{fPool, required(fIncarnation)},
+		fields: []field{fPool, required(fIncarnation), fPoolVersion},
 		answer: answer{kind: nothing, status: http.StatusNoContent, says: "the pool is deleted"}},
 	{method: http.MethodPost, pattern: "/v1/pools/{name}/alter", id: "alterPool", command: "POOL.ALTER", group: "pools", operators: true,
 		summary: "Changes the settings that are given; for operators.", fields: append([]field{fPool}, fPoolSettings...), answer: poolAnswer},
@@ -126,6 +142,6 @@ var poolRoutes = []*route{
 	{method: http.MethodPost, pattern: "/v1/pools/{name}/evict", id: "evictWorker", command: "POOL.EVICT", group: "pools", operators: true,
 		summary: "Tells a worker to hand over its partitions and leave; for operators. With now, " +
 			"they are reassigned immediately, and only fencing tokens protect the data.",
-		fields: []field{fPool, fWorker, fReason, fAtOnce},
+		fields: []field{fPool, fWorker, fReason, fEpoch, fAtOnce},
 		answer: answer{status: http.StatusOK, shape: evictedShape, says: "the result of the eviction"}},
 }

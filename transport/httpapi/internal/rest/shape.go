@@ -205,6 +205,7 @@ var (
 			about: "database of the name; native locks are in database 0"}, pToken, pWaiter, pMode,
 		pSession, pOwner,
 		{name: "holder", about: "human-readable description of the holder"}, pReason, pActor, pWhy,
-		pMeta, pUntil}}
+		pMeta, pUntil,
+		{name: "at_unix_ms", is: aNumber, rare: true, about: "at_ms in Unix time; absent in streams"}}}
 	eventPageShape = &shape{"EventPage", "Changes after a position.", []property{pPosition, {name: "events", is: objects, of: eventShape, about: "in log order"}}}
 )
