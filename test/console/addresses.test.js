@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { addressOf, hasOwnConsole } from '../../transport/httpapi/internal/console/assets/cluster.js';
+import {
+  addressOf, hasOwnConsole,
+} from '../../transport/httpapi/internal/console/assets/cluster.js';
 
 /**
  * @param {string} name the address that all nodes advertise, or '' if each has its own

@@ -68,12 +68,13 @@ export async function startDev() {
  * @param {string} redis
  * @param {string} [user]
  * @param {string} [password]
+ * @param {string} [ca] a file; the connection then uses TLS
  */
-export function commands(redis, user, password) {
+export function commands(redis, user, password, ca) {
   const who = user && password ? ['--user', user, '--password', password] : [];
   return async (/** @type {string[]} */ ...words) => {
     const { stdout } = await run(program,
-      ['cli', '--endpoints', redis, ...who, '--json', ...words]);
+      ['cli', '--endpoints', redis, ...who, ...(ca ? ['--tls-ca', ca] : []), '--json', ...words]);
     return JSON.parse(stdout);
   };
 }

@@ -1,15 +1,11 @@
 // Finding a stuck lock and unlocking it.
 
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 
 import { launch, onPage } from './browser.js';
-import { commands, startDev } from './coordd.js';
+import { startDev } from './coordd.js';
 import { hostile, open } from './seed.js';
-import { startServers } from './servers.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
@@ -33,8 +29,8 @@ after(async () => {
  * @param {string} name
  * @param {(page: Page) => Promise<void>} visit
  */
-const inDialog = (name, visit, url = dev.url) =>
-  onPage(browser, `${url}#/locks/${name}`, async (page) => {
+const inDialog = (name, visit) =>
+  onPage(browser, `${dev.url}#/locks/${name}`, async (page) => {
     await page.getByRole('button', { name: 'Force unlock…' }).click();
     await page.keyboard.type('stuck');
     await visit(page);
@@ -89,13 +85,15 @@ test('a new reader is shown before all readers and their reservations end', asyn
 test('a key whose value keeps changing needs the explicit choice', async () => {
   await dev.cli('SET', 'changing', 'value-1');
   await inDialog('changing', async (page) => {
-    assert.equal(await page.getByRole('dialog').getByRole('checkbox').count(), 0);
+    assert.equal(await page.getByLabel('regardless').count(), 0);
     for (const value of ['value-2', 'value-3']) {
       await dev.cli('SET', 'changing', value);
+      await page.getByLabel('Delete the key now').check();
       await confirm(page);
       await awaitHolder(page, value);
     }
     await dev.cli('SET', 'changing', 'value-4');
+    await page.getByLabel('Delete the key now').check();
     await page.getByLabel('regardless').check();
     await confirm(page);
     await page.getByText('This lock is free.').waitFor();
@@ -105,6 +103,7 @@ test('a key whose value keeps changing needs the explicit choice', async () => {
 test('only a definite error is said to have changed nothing', async () => {
   await dev.cli('SET', 'proxied', 'me');
   await inDialog('proxied', async (page) => {
+    await page.getByLabel('Delete the key now').check();
     const definite = { status: 503, json: { message: 'It is busy', definite: true } };
     const gateway = { status: 504, contentType: 'text/html', body: '<h1>Time-out</h1>' };
     for (const { response, want } of [
@@ -117,34 +116,6 @@ test('only a definite error is said to have changed nothing', async () => {
       await page.getByRole('alert').getByText(want).waitFor();
     }
   });
-});
-
-test('before finalization, a condition is never dropped silently', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'coordd-console-'));
-  const [server] = await startServers(folder, 1, ['--machine-version', '13']);
-  const cli = commands(server.redis);
-  try {
-    await cli('SET', 'key', 'me');
-    await inDialog('key', async (page) => {
-      await confirm(page);
-      assert.equal((await cli('LOCK.INFO', 'key')).state, 'held');
-      await page.getByLabel('regardless').check();
-      await confirm(page);
-      await page.getByText('This lock is free.').waitFor();
-    }, server.url);
-    const { waiter } = await cli('LOCK.ACQUIRE', 'job', 'PX', '600000');
-    await inDialog('job', async (page) => {
-      await cli('LOCK.RELEASE', 'job', waiter);
-      await cli('LOCK.ACQUIRE', 'job', ...await open(cli, 'successor'));
-      await confirm(page);
-      await awaitHolder(page, 'successor');
-      await confirm(page);
-      await page.getByText('Ended 1 hold of job.').waitFor();
-    }, server.url);
-  } finally {
-    await server.kill();
-    await rm(folder, { recursive: true, force: true });
-  }
 });
 
 test('two Tabs reach the button of an opened lock, and closing returns to its row', async () => {
@@ -176,7 +147,8 @@ const visibleTexts = (cells) => cells.map((cell) => {
       const range = new Range();
       range.setStart(node, i);
       range.setEnd(node, i + 1);
-      visible += range.getBoundingClientRect().right <= edge + 1 ? text[i] : '';
+      const { right, width } = range.getBoundingClientRect();
+      visible += width > 0 && right <= edge + 1 ? text[i] : '';
     }
   }
   return visible;

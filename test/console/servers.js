@@ -27,7 +27,7 @@ async function binds(socket) {
 }
 
 /** An address of loopback that is free for TCP and UDP, and was not given before. */
-async function freePort() {
+export async function freePort() {
   while (nextPort <= highestPort) {
     const port = nextPort++;
     if (await binds(createServer().listen(port, '127.0.0.1')) &&

@@ -224,11 +224,11 @@ test('events come as they happen, and resume after status 503', () =>
 
     await page.route('**/v1/events?*',
       (route) => route.fulfill({ status: 503, json: { code: 'no_leader' } }));
-    await page.getByText('the console is reconnecting').waitFor();
+    await page.getByText('Unavailable while the cluster has no leader.').waitFor();
     await dev.cli('SET', 'fresh:2', 'me', 'NX', 'PX', '300000');
     await page.unrouteAll({ behavior: 'wait' });
     await event('fresh:2').waitFor();
-    await page.getByText('the console is reconnecting').waitFor({ state: 'detached' });
+    await page.getByText('Unavailable while').waitFor({ state: 'detached' });
 
     await page.getByRole('checkbox', { name: 'Expired or lost only' }).check();
     await page.getByText('No lock has expired or been lost recently.').waitFor();
@@ -237,10 +237,9 @@ test('events come as they happen, and resume after status 503', () =>
 test('the last events are found after a burst and a quiet period', () =>
   visit('#/pools', async (page) => {
     // Entries 1 to 7,000 have an event each, and the later ones have none.
-    await page.route('**/status', async (route) =>
-      route.fulfill({ json: { ...await (await route.fetch()).json(), applied_index: 10_000 } }));
     await page.route('**/v1/events?*', (route) => {
-      const after = parseInt(new URL(route.request().url()).searchParams.get('after') ?? '');
+      const position = new URL(route.request().url()).searchParams.get('after') ?? '';
+      const after = position === '$' ? 10_000 : parseInt(position);
       const events = Array.from({ length: Math.min(1000, 7000 - after) }, (_, i) => ({
         position: `${after + i + 1}-0`, name: `job:${after + i + 1}`, type: 'began', at_ms: 1,
         token: '1', mode: '', holder: '', reason: '',

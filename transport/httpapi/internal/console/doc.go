@@ -9,6 +9,7 @@
 //	cluster.js   polls the nodes; verdict.js summarizes the cluster's health
 //	chart.js     draws charts and bars; table.js draws sortable tables
 //	api.js       sends requests; credentials.js holds the user's credentials
+//	freshness.js marks data that could not be refreshed; filters.js matches names
 //	dom.js       builds elements without parsing HTML; list.js renders a window of a long list
 //
 // Credentials are kept only in the page's memory: a reload discards them, and no other site or

@@ -1,6 +1,6 @@
 // Requests to the node that served the page.
 
-import { authorize } from './credentials.js';
+import { authorize, basic } from './credentials.js';
 import { sentence } from './format.js';
 
 /** A node that was asked and refused, with a sentence for people. */
@@ -11,7 +11,7 @@ export class Refusal extends Error {
    *   definite?: boolean}} problem
    */
   constructor(status, problem) {
-    super(problem.message || problem.title || `the node responded with status ${status}`);
+    super(problem.message || problem.title || `the response has the status ${status}`);
     this.status = status;
     this.code = problem.code ?? '';
     // A proxy's error has no such field, and its request may have reached the node.
@@ -22,6 +22,12 @@ export class Refusal extends Error {
 
 /** A node that did not answer, so the outcome of the request is unknown. */
 export class Silence extends Error {}
+
+/** @param {unknown} error */
+export const isForbidden = (error) => error instanceof Refusal && error.code === 'no_permission';
+
+/** @param {unknown} error */
+export const isUnauthorized = (error) => error instanceof Refusal && error.status === 401;
 
 /**
  * A path below /v1 in which each value is one segment.
@@ -37,6 +43,14 @@ export function path(texts, ...values) {
           `Run: coordd lock-info ${value}`,
       });
     }
+    // JSON has this character in place of invalid bytes, so the request would mean another name.
+    if (value.includes('\ufffd')) {
+      throw new Refusal(400, {
+        definite: true,
+        message: 'The console cannot open a name that is not valid UTF-8. Use the command ' +
+          'coordd, whose lists show such bytes as \\x escapes.',
+      });
+    }
     return all + encodeURIComponent(value) + texts[i + 1];
   }, `v1/${texts[0]}`);
 }
@@ -47,7 +61,7 @@ const defaultTimeout = 15_000;
  * @param {string} method
  * @param {string} where relative to the page
  * @param {{query?: Record<string, string | number | boolean>, body?: object, signal?: AbortSignal,
- *   timeout?: number}} [options]
+ *   timeout?: number, authorization?: string}} [options]
  * @returns {Promise<any>} the answer's JSON, or null without any
  */
 async function ask(method, where, options = {}) {
@@ -57,6 +71,9 @@ async function ask(method, where, options = {}) {
   }
   const headers = new Headers({ 'X-Requested-With': 'XMLHttpRequest' });
   authorize(headers);
+  if (options.authorization) {
+    headers.set('Authorization', options.authorization);
+  }
   if (options.body) {
     headers.set('Content-Type', 'application/json');
   }
@@ -76,13 +93,35 @@ async function ask(method, where, options = {}) {
     options.signal?.throwIfAborted();
     throw new Silence('The node did not respond.', { cause: error });
   }
-  const json = text.startsWith('{') ? JSON.parse(text) : null;
+  const json = parseObject(text);
+  if (answer.ok && answer.status !== 204 && !json) {
+    throw new Silence('The response did not come from a coordd node.');
+  }
   if (!answer.ok) {
     const isPage = answer.headers.get('Content-Type')?.startsWith('text/html');
     throw new Refusal(answer.status, json ?? { message: isPage ? '' : text.trim() });
   }
   return json;
 }
+
+/** @param {string} text */
+function parseObject(text) {
+  try {
+    return text.startsWith('{') ? JSON.parse(text) : null;
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * Fails unless the node accepts a password. A user without the permission for this request has
+ * been authenticated too.
+ * @param {string} name
+ * @param {string} password
+ */
+export const checkPassword = (name, password) =>
+  ask('GET', 'v1/user', { authorization: basic(name, password) })
+    .catch((error) => (isForbidden(error) ? null : Promise.reject(error)));
 
 /**
  * @param {string} where
@@ -104,7 +143,7 @@ export const post = (where, body) => ask('POST', where, { body, timeout: 40_000 
  * @param {unknown} error
  */
 export function explain(error) {
-  if (error instanceof Refusal && error.code === 'no_permission') {
+  if (isForbidden(error)) {
     return 'Your user does not have permission for this.';
   }
   if (error instanceof Refusal && error.code === 'no_leader') {

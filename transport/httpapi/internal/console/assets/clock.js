@@ -1,23 +1,22 @@
-// The cluster's own time. Instants in answers count by their distance to it.
+// The cluster's own time, which stops during an outage. It measures durations, and must not be
+// converted to a time of day.
 
 let offset = -Infinity;
-const lost = 5000; // an answer that is so late comes from another cluster
+let heardAt = -Infinity;
+const sampleLifetime = 5000;
 
 /**
- * Learns from an answer, which is always a little old.
+ * Learns from a response. Each is a little old, so the one that was least delayed counts, until it
+ * is so old that the clock may have stopped since.
  * @param {number} nowMs
- * @param {boolean} [exact] whether the leader's clock said it, and not the last entry of a log
  */
-export function heard(nowMs, exact = true) {
-  const seen = nowMs - performance.now();
-  offset = exact && seen < offset - lost ? seen : Math.max(offset, seen);
+export function heard(nowMs) {
+  const at = performance.now();
+  if (nowMs - at > offset || nowMs - at < offset - sampleLifetime ||
+    at - heardAt > sampleLifetime) {
+    [offset, heardAt] = [nowMs - at, at];
+  }
 }
 
 /** The replicated instant now, in milliseconds; NaN before anything was heard. */
 export const now = () => (offset === -Infinity ? NaN : performance.now() + offset);
-
-/**
- * The time of day of a replicated instant.
- * @param {number} instant
- */
-export const wallTime = (instant) => new Date(Date.now() - (now() - instant || 0));

@@ -1,7 +1,8 @@
 // Watches the nodes of the cluster through the one that served the page.
 
-import { get, Refusal, Silence } from './api.js';
-import { heard } from './clock.js';
+import { get, isForbidden, isUnauthorized, Silence } from './api.js';
+import { signedInAs, signIn, signOut } from './credentials.js';
+import { Freshness } from './freshness.js';
 import { repeat } from './repeat.js';
 
 /**
@@ -57,31 +58,61 @@ export const hasOwnConsole = (node, all) => node.http_address !== '' &&
 
 const interval = 2000;
 
-/** What is known of the cluster. It sends "change" after each look. */
+/**
+ * What is known of the cluster. It sends "change" after each look, and before that "signout" if
+ * the user has left, or "replaced" if another cluster has responded.
+ */
 export class Cluster extends EventTarget {
   /** @type {any} what the node says of itself: /status */
   status = null;
   /** @type {NodeHealth[]} */
   nodes = [];
-  /** @type {{name: string, operator: boolean, password: boolean} | null} */
+  /** @type {{name: string, operator: boolean, password: boolean} | null} null if unknown */
   user = null;
-  /** When the node answered last, as a Date's number; 0 for never. */
-  answeredAt = 0;
-  /** @type {unknown} why the last look failed; null when it did not */
-  trouble = null;
-
-  /** Whether the node wants to know who asks. */
-  get wantsUser() {
-    return this.trouble instanceof Refusal && this.trouble.status === 401;
-  }
+  freshness = new Freshness();
+  /** Whether the user may not read the status or the nodes. */
+  restricted = false;
+  /** Whether the node has asked for a password, and has not accepted one since. */
+  wantsUser = false;
+  /** Counts sign-ins and sign-outs, so that a response for one user never reaches the next. */
+  #logins = 0;
 
   get silent() {
-    return this.trouble instanceof Silence;
+    return this.freshness.error instanceof Silence;
   }
 
-  /** Whether the user may end what others hold. */
+  /** Whether to offer an operator's actions. If the role is unknown, the node decides. */
   get operator() {
-    return this.user?.operator === true;
+    return this.user?.operator ?? this.freshness.fetchedAt > 0;
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} password one that the node has accepted
+   */
+  signIn(name, password) {
+    signIn(name, password);
+    this.#reset(false);
+    this.dispatchEvent(new Event('change'));
+    this.look();
+  }
+
+  signOut() {
+    const hadUser = signedInAs() !== undefined;
+    signOut();
+    this.#reset(true);
+    if (hadUser) {
+      this.dispatchEvent(new Event('signout'));
+    }
+    this.dispatchEvent(new Event('change'));
+  }
+
+  /** @param {boolean} wantsUser */
+  #reset(wantsUser) {
+    this.#logins++;
+    Object.assign(this, {
+      status: null, nodes: [], user: null, freshness: new Freshness(), restricted: false, wantsUser,
+    });
   }
 
   /** @param {AbortSignal} signal */
@@ -91,22 +122,36 @@ export class Cluster extends EventTarget {
 
   /** @param {AbortSignal} [signal] */
   async look(signal) {
-    try {
-      const read = () => Promise.all(['status', 'v1/user', 'v1/nodes']
-        .map((where) => get(where, {}, signal, 5000)));
-      // A single timeout may be the fault of a busy browser or a laptop that has slept.
-      const [status, user, { nodes }] = await read().catch((error) =>
-        (error instanceof Silence && !this.silent ? read() : Promise.reject(error)));
-      heard(status.now_ms, false);
-      Object.assign(this, { status, user, nodes, trouble: null, answeredAt: Date.now() });
-    } catch (error) {
-      this.trouble = error;
-      if (this.wantsUser) {
-        this.user = null;
-      }
+    const logins = this.#logins;
+    const read = () => Promise.all(['status', 'v1/user', 'v1/nodes'].map((where) =>
+      get(where, {}, signal, 5000)
+        .catch((error) => (isForbidden(error) ? null : Promise.reject(error)))));
+    // A single timeout may be the fault of a busy browser or a laptop that has slept.
+    const result = await read()
+      .catch((error) => (error instanceof Silence && !this.silent ? read() : Promise.reject(error)))
+      .then((responses) => ({ responses }), (error) => ({ error }));
+    if (signal?.aborted || logins !== this.#logins) {
+      return;
     }
-    if (!signal?.aborted) {
-      this.dispatchEvent(new Event('change'));
+    if ('responses' in result) {
+      this.#accept(result.responses);
+    } else if (isUnauthorized(result.error)) {
+      this.signOut();
+      return;
+    } else {
+      this.freshness.fail(result.error);
+    }
+    this.dispatchEvent(new Event('change'));
+  }
+
+  /** @param {any[]} responses null for each that the user may not read */
+  #accept([status, user, list]) {
+    const [before, now] = [this.status?.cluster_id, status?.cluster_id];
+    Object.assign(this,
+      { status, user, nodes: list?.nodes ?? [], restricted: !status || !list, wantsUser: false });
+    this.freshness.succeed();
+    if (before && before !== now) {
+      this.dispatchEvent(new Event('replaced'));
     }
   }
 }

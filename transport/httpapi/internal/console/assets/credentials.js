@@ -1,26 +1,36 @@
 // Whom the page acts for. The password stays in this module, and is gone when the page is left.
 
-/** @type {string | null} */
-let header = null;
+/** @type {{name: string, header: string} | null} */
+let current = null;
+
+/**
+ * Returns the value of the header Authorization.
+ * @param {string} name
+ * @param {string} password
+ */
+export function basic(name, password) {
+  const bytes = new TextEncoder().encode(`${name}:${password}`);
+  return `Basic ${btoa(String.fromCharCode(...bytes))}`;
+}
 
 /**
  * @param {string} name
  * @param {string} password
  */
 export function signIn(name, password) {
-  const bytes = new TextEncoder().encode(`${name}:${password}`);
-  header = `Basic ${btoa(String.fromCharCode(...bytes))}`;
+  current = { name, header: basic(name, password) };
 }
 
 export function signOut() {
-  header = null;
+  current = null;
 }
 
-export const signedIn = () => header !== null;
+/** The name of the user who has signed in, if any. */
+export const signedInAs = () => current?.name;
 
 /** @param {Headers} headers */
 export function authorize(headers) {
-  if (header !== null) {
-    headers.set('Authorization', header);
+  if (current !== null) {
+    headers.set('Authorization', current.header);
   }
 }

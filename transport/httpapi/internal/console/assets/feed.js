@@ -1,14 +1,16 @@
 // The last events of the cluster, read in pages. If there are too many to read, some are
 // left out.
 
-import { explain, get, Refusal } from './api.js';
+import { get, Refusal } from './api.js';
+import { matcher, pattern } from './filters.js';
 import { plain } from './format.js';
+import { Freshness } from './freshness.js';
 import { repeat } from './repeat.js';
 
 /**
  * @typedef {object} Event a change, as /v1/events tells it
  * @property {string} position
- * @property {number} at_ms
+ * @property {number} [at_unix_ms] nodes of release 0.13 do not report it
  * @property {string} type
  * @property {string} name
  * @property {string} token
@@ -27,29 +29,32 @@ const enough = 300; // events to start with
 const maxProbes = 12;
 const pagesAtOnce = 4;
 
-/** It sends "change" when there are new events, and when reading fails or resumes. */
+/** It sends "change" when there are new events, while reading fails, and when it resumes. */
 export class Feed extends EventTarget {
   /** @type {Event[]} newest first */
   events = [];
-  /** Whether some were left out. */
-  gaps = false;
+  /** Why some were left out, or empty. */
+  gaps = '';
   after = '';
-  /** Why events cannot be read at the moment, or empty. */
-  trouble = '';
+  freshness = new Freshness();
 
   /**
-   * @param {Record<string, string | boolean>} filter of /v1/events
+   * @param {{search?: string, lost: boolean}} filter
    * @param {AbortSignal} signal
    */
-  constructor(filter, signal) {
+  constructor({ search = '', lost }, signal) {
     super();
-    this.filter = filter;
+    this.lost = lost;
+    /** The node's filter. It is less exact than matches, but leaves fewer events to read. */
+    this.match = search && pattern(search);
+    this.matches = matcher(search);
     this.signal = signal;
     repeat(pause, signal, () => this.read());
   }
 
   async read() {
-    let trouble = '';
+    const { failed } = this.freshness;
+    const { gaps } = this;
     try {
       if (this.after === '') {
         await this.begin();
@@ -57,19 +62,20 @@ export class Feed extends EventTarget {
       for (let i = 1; await this.readPage(); i++) {
         if (i === pagesAtOnce) {
           this.after = '$'; // the next page is empty, and says where to go on
-          this.gaps = true;
+          this.gaps = 'Some events were skipped because there are too many. Filter by name.';
         }
       }
+      this.freshness.succeed();
     } catch (error) {
       if (error instanceof Refusal && error.code === 'too_old') {
         this.after = error.details.oldest ?? '$';
-        this.gaps = this.events.length > 0;
+        this.gaps = this.events.length > 0
+          ? 'Some events may be missing, because the node does not have them.' : '';
       } else { // the next attempt continues at the same position
-        trouble = `Events are paused, and the console is reconnecting. ${explain(error)}`;
+        this.freshness.fail(error);
       }
     }
-    if (trouble !== this.trouble && !this.signal.aborted) {
-      this.trouble = trouble;
+    if ((failed || this.freshness.failed || gaps !== this.gaps) && !this.signal.aborted) {
       this.dispatchEvent(new CustomEvent('change'));
     }
   }
@@ -79,7 +85,7 @@ export class Feed extends EventTarget {
    * which there are enough events, but less than a page.
    */
   async begin() {
-    let { applied_index: late } = await get('status', {}, this.signal);
+    let late = parseInt((await this.ask('$')).position);
     let early = 0;
     let best = { position: '$', events: [] };
     for (let i = 0; i < maxProbes && best.events.length < enough; i++) {
@@ -107,17 +113,30 @@ export class Feed extends EventTarget {
     return this.take(await this.ask(this.after));
   }
 
-  /** @param {string} after */
-  ask(after) {
-    return get('v1/events', { ...this.filter, after, count: pageSize }, this.signal);
+  /**
+   * @param {string} after
+   * @returns {Promise<any>}
+   */
+  async ask(after) {
+    const { lost, match } = this;
+    try {
+      return await get('v1/events', { lost, ...(match && { match }), after, count: pageSize },
+        this.signal);
+    } catch (error) {
+      if (!match || !(error instanceof Refusal && error.status === 400)) {
+        throw error;
+      }
+      this.match = ''; // nodes of release 0.13 refuse it
+      return this.ask(after);
+    }
   }
 
   /** @param {{position: string, events: Event[]}} page */
   take(page) {
     this.after = page.position;
-    if (page.events.length > 0) {
-      page.events.reverse();
-      this.events = page.events.concat(this.events).slice(0, kept);
+    const matching = page.events.filter(({ name }) => this.matches(name));
+    if (matching.length > 0) {
+      this.events = matching.reverse().concat(this.events).slice(0, kept);
       this.dispatchEvent(new CustomEvent('change'));
     }
     return page.events.length === pageSize;

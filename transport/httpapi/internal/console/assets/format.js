@@ -95,14 +95,34 @@ export function timeOfDay(at) {
 
 /**
  * A name or another text of a user, with the characters shown that would hide something: control
- * characters, and those that turn the direction of what follows.
+ * characters, and those that turn the direction of what follows. Joiners stay between characters
+ * of other scripts, where they are part of the spelling.
  * @param {string} text
  */
 export function plain(text) {
   return text
     .replace(/[\u0000-\u001f]/g, (c) => String.fromCharCode(0x2400 + c.charCodeAt(0)))
-    .replace(/[\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g, (c) =>
-      `[U+${c.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}]`);
+    .replace(/[\u007f-\u009f\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g, codePoint)
+    .replace(/(?<![^\0-\u052f])[\u200c\u200d]|[\u200c\u200d](?![^\0-\u052f])/g, codePoint);
+}
+
+/** @param {string} c */
+const codePoint = (c) => `[U+${c.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}]`;
+
+/**
+ * Like plain, but never blank.
+ * @param {string} name
+ */
+export const nameText = (name) =>
+  (name === '' ? '(empty name)' : name.trim() === '' ? `“${plain(name)}”` : plain(name));
+
+/**
+ * A name for a title or a notice, without the middle of a long one.
+ * @param {string} name
+ */
+export function shortName(name) {
+  const all = [...nameText(name)];
+  return (all.length <= 100 ? all : [...all.slice(0, 60), '…', ...all.slice(-30)]).join('');
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { now } from './clock.js';
 import { el } from './dom.js';
-import { count, duration, plain, shortID } from './format.js';
+import { count, duration, nameText, plain, shortID } from './format.js';
 
 /** @typedef {import('./types.js').Lock} Lock */
 /** @typedef {import('./types.js').Origin} Origin */
@@ -77,7 +77,8 @@ export function heldFor(row) {
 export const lockPath = (name) => `#/locks/${encodeURIComponent(name)}`;
 
 /** @param {string} name */
-export const lockLink = (name) => el('a', { href: lockPath(name), class: 'name' }, plain(name));
+export const lockLink = (name) => (name === '' ? el('em', {}, nameText(name))
+  : el('a', { href: lockPath(name), class: 'name' }, nameText(name)));
 
 /**
  * @param {Origin | undefined} origin

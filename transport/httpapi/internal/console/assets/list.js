@@ -1,8 +1,8 @@
 // A list of any length, of which only the rows in sight are drawn.
 
-import { explain } from './api.js';
 import { el, show } from './dom.js';
-import { nameLink } from './names.js';
+import { Freshness } from './freshness.js';
+import { nameLink, roomIn } from './names.js';
 import { Pages } from './pages.js';
 import { repeat, repeatCostly } from './repeat.js';
 import { ariaSort, clickedOrder, sortButton } from './table.js';
@@ -24,7 +24,7 @@ import { ariaSort, clickedOrder, sortButton } from './table.js';
  * @property {import('./table.js').Order} order the initial one
  * @property {(order: import('./table.js').Order, cursor: string, signal: AbortSignal) =>
  *   Promise<import('./pages.js').Page<R>>} load
- * @property {(row: R) => (import('./dom.js').Child)[]} cells the first one is the link's text
+ * @property {(row: R) => (import('./dom.js').Child)[]} cells the first one is the name
  * @property {(row: R) => string} href
  * @property {(loaded: number, total: number) => string} sum says how much there is
  * @property {string} empty what to say when there is nothing
@@ -55,7 +55,7 @@ export class List {
     this.drawn = new Map();
     this.controller = new AbortController();
     this.pages = this.newPages();
-    this.trouble = '';
+    this.freshness = new Freshness();
     this.loading = false;
     this.scroller.addEventListener('scroll', () => this.later(), { passive: true });
     this.scroller.addEventListener('keydown', (event) => this.move(event));
@@ -91,6 +91,7 @@ export class List {
   /** Begins anew, as after another search. */
   restart() {
     this.pages = this.newPages();
+    this.freshness = new Freshness();
     this.scroller.scrollTop = 0;
     this.refresh();
   }
@@ -107,7 +108,8 @@ export class List {
 
   async more() {
     // After a failure, the next refresh decides when to try again.
-    if (!this.loading && !this.trouble && !this.pages.complete && this.pages.pages.length > 0) {
+    if (!this.loading && !this.freshness.failed && !this.pages.complete &&
+      this.pages.pages.length > 0) {
       this.loading = true;
       await this.attempt(() => this.pages.more());
       this.loading = false;
@@ -116,11 +118,12 @@ export class List {
 
   /** @param {() => Promise<void>} load */
   async attempt(load) {
+    const { freshness } = this;
     try {
       await load();
-      this.trouble = '';
+      freshness.succeed();
     } catch (error) {
-      this.trouble = explain(error);
+      freshness.fail(error);
     }
     if (!this.controller.signal.aborted) {
       this.draw();
@@ -158,9 +161,15 @@ export class List {
       }
     }
     const names = rows.slice(from, to).map((row) => String(this.options.cells(row)[0]));
+    const cell = this.space.querySelector('[role="cell"]');
+    const room = cell ? roomIn(cell) : Infinity;
     for (let i = from; i < to; i++) {
-      this.drawRow(i, rows[i], height, names);
+      this.drawRow(i, rows[i], height, names, room);
     }
+    if (!cell && from < to) {
+      this.later(); // the width of the names' column is known only now
+    }
+    this.scroller.classList.toggle('stale', this.freshness.stale);
     this.scroller.setAttribute('aria-rowcount',
       String(this.pages.complete ? rows.length + 1 : -1));
     this.drawSum();
@@ -173,9 +182,10 @@ export class List {
    * @param {number} i
    * @param {R} row
    * @param {number} height
-   * @param {string[]} names the link texts of all rows that are drawn
+   * @param {string[]} names those of all rows that are drawn
+   * @param {number} room the number of characters that fit into the first column
    */
-  drawRow(i, row, height, names) {
+  drawRow(i, row, height, names, room) {
     const { cells, href, columns } = this.options;
     let element = this.drawn.get(i);
     if (!element) {
@@ -189,7 +199,7 @@ export class List {
     element.classList.toggle('chosen', link === location.hash);
     show(element, cells(row).map((cell, column) => el('span',
       { role: 'cell', 'data-title': columns[column].title },
-      column === 0 ? nameLink(link, String(cell), names) : cell)));
+      column === 0 ? nameLink(link, String(cell), names, room) : cell)));
   }
 
   drawSum() {
@@ -198,8 +208,8 @@ export class List {
     const waiting = pages.length === 0 || !complete && rows.length < last - first;
     const text = rows.length === 0 && complete
       ? this.options.empty : this.options.sum(rows.length, total);
-    this.foot.classList.toggle('failure', this.trouble !== '');
-    show(this.foot, this.trouble || (waiting ? 'Loading…' : text));
+    this.foot.classList.toggle('failure', this.freshness.failed);
+    show(this.foot, this.freshness.text || (waiting ? 'Loading…' : text));
   }
 
   /**

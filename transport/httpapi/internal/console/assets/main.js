@@ -1,10 +1,13 @@
 // The frame of the page: which view is open, who looks at it, and what is wrong with the cluster.
 
+import { closeDialogs, discardResults } from './act.js';
 import { Cluster, hasOwnConsole } from './cluster.js';
-import { signOut } from './credentials.js';
 import { el, onAct, show } from './dom.js';
+import { forgetFilters } from './filters.js';
 import { plain } from './format.js';
+import { clearNotices } from './notices.js';
 import { signInPage, userOf } from './signin.js';
+import { forgetOrders } from './table.js';
 import { verdict } from './verdict.js';
 import { events } from './views/events.js';
 import { locks } from './views/locks.js';
@@ -26,7 +29,7 @@ import { sessions } from './views/sessions.js';
 const views = { '': overview, locks, overruns, sessions, pools, nodes, events };
 
 const cluster = new Cluster();
-/** @type {{name: string, view: View} | null} */
+/** @type {{name: string, query: string, view: View} | null} */
 let open = null;
 
 /** @param {string} id */
@@ -61,9 +64,9 @@ function navigate() {
     return;
   }
   const { name, chosen, query } = place();
-  if (open?.name !== name || query.size > 0) {
+  if (open?.name !== name || query.size > 0 && String(query) !== open.query) {
     open?.view.stop();
-    open = { name, view: views[name](cluster, query) };
+    open = { name, query: String(query), view: views[name](cluster, query) };
     main.replaceChildren(open.view.element);
   }
   open.view.go(chosen);
@@ -77,11 +80,27 @@ function navigate() {
   }
 }
 
+function closeView() {
+  closeDialogs();
+  open?.view.stop();
+  open = null;
+}
+
+/** Removes all that the next user of this tab could see of the previous one. */
+function forgetUser() {
+  discardResults();
+  closeView();
+  clearNotices();
+  forgetFilters();
+  forgetOrders();
+  history.replaceState(null, '', '#/');
+  document.title = 'coordd';
+}
+
 function heed() {
   if (cluster.wantsUser) {
     if (!main.querySelector('.signin')) {
-      open?.view.stop();
-      open = null;
+      closeView();
       main.replaceChildren(signInPage(cluster));
       main.querySelector('input')?.focus();
     }
@@ -91,35 +110,34 @@ function heed() {
   part('cluster').textContent = plain(cluster.status?.cluster_name ?? '');
   show(who, ...userOf(cluster));
   show(banner, ...warning());
-  main.classList.toggle('stale', cluster.silent);
+  main.classList.toggle('stale', cluster.freshness.failed && !cluster.wantsUser);
 }
 
 /** What is wrong with the cluster, above every view but the one that says it anyway. */
 function warning() {
-  if (cluster.wantsUser || !cluster.status && !cluster.trouble) {
+  const { failed } = cluster.freshness;
+  if (cluster.wantsUser || !failed && (!cluster.status || open?.name === '')) {
     return [];
   }
   const { level, title, text } = verdict(cluster);
-  if (level === 'good' || open?.name === '' && cluster.status && !cluster.silent) {
+  if (level === 'good' || level === 'unknown') {
     return [];
   }
   const known = cluster.nodes.filter((node) => !node.self && hasOwnConsole(node, cluster.nodes));
   const others = known.some((node) => node.answers) ? known.filter((node) => node.answers) : known;
   return [el('p', { class: `banner ${level}` }, el('strong', {}, `${title}.`), ` ${text}`,
-    cluster.trouble !== null && others.length > 0 && [' Open another node: ',
+    failed && others.length > 0 && [' Open another node: ',
       ...others.flatMap((node, i) => [i > 0 && ', ', nodeLink(node, cluster.nodes)]), '.'])];
 }
 
-onAct(who, {
-  leave() {
-    signOut();
-    cluster.look();
-  },
-});
+onAct(who, { leave: () => cluster.signOut() });
 part('skip').addEventListener('click', () => main.focus());
 addEventListener('hashchange', () => {
+  closeDialogs();
   navigate();
   show(banner, ...warning());
 });
+cluster.addEventListener('signout', forgetUser);
+cluster.addEventListener('replaced', closeView);
 cluster.addEventListener('change', heed);
 cluster.watch(new AbortController().signal);

@@ -1,7 +1,7 @@
 // Names that stay distinguishable when their column is too narrow for them.
 
 import { el } from './dom.js';
-import { plain } from './format.js';
+import { nameText } from './format.js';
 
 const context = 4; // characters of the same word that stay visible on each side of a difference
 const shortestGap = 4; // an ellipsis in place of fewer characters saves no room
@@ -38,23 +38,80 @@ function markDifferences(characters, others) {
 }
 
 /**
- * Returns a link whose text is shortened only in the parts that do not set it apart.
- * @param {string} href
- * @param {string} name
- * @param {string[]} names all names that are shown together
+ * The columns that a character takes in a monospace font.
+ * @param {string} character
  */
-export function nameLink(href, name, names) {
-  const text = plain(name);
-  const characters = [...text];
-  const marked = markDifferences(characters, names.filter((other) => other !== name).map(plain));
+const widthOf = (character) => (/\p{M}/u.test(character) ? 0 : character < '\u2e80' ? 1 : 2);
+
+/** @param {string[]} characters */
+const totalWidth = (characters) => characters.reduce((sum, one) => sum + widthOf(one), 0);
+
+/**
+ * Returns the ranges of characters to hide. They are the ends of the longest unmarked parts.
+ * @param {string[]} characters
+ * @param {boolean[]} marked
+ * @param {number} excess the width to save
+ */
+function chooseGaps(characters, marked, excess) {
   const parts = [];
   for (let from = 0, to = 1; to <= characters.length; to++) {
     if (marked[to] !== marked[from]) {
-      parts.push(el('div', { class: !marked[from] && to - from >= shortestGap && 'gap' },
-        characters.slice(from, to).join('')));
+      if (!marked[from] && to - from >= shortestGap) {
+        parts.push({ from, to });
+      }
       from = to;
     }
   }
-  // Without the label, screen readers would read each part as a word.
-  return el('a', { href, class: 'name parts', title: text, 'aria-label': text }, parts);
+  const gaps = [];
+  for (const { from, to } of parts.sort((a, b) => (b.to - b.from) - (a.to - a.from))) {
+    if (excess > 0) {
+      let start = to;
+      for (excess++; excess > 0 && start > from;) { // the ellipsis takes one column
+        excess -= widthOf(characters[--start]);
+      }
+      gaps.push({ from: start, to });
+    }
+  }
+  return gaps.sort((a, b) => a.from - b.from);
+}
+
+const canvas = document.createElement('canvas').getContext('2d');
+
+/**
+ * Returns how many characters of a name fit into a cell.
+ * @param {Element} cell
+ */
+export function roomIn(cell) {
+  if (!canvas || !cell.firstElementChild || cell.clientWidth === 0) {
+    return Infinity;
+  }
+  const { fontSize, fontFamily } = getComputedStyle(cell.firstElementChild);
+  canvas.font = `${fontSize} ${fontFamily}`;
+  return Math.floor(cell.clientWidth / canvas.measureText('0').width) - 1;
+}
+
+/**
+ * Returns a link whose text is shortened only in the parts that do not set it apart. The hidden
+ * parts stay in the same line of text, so that the whole name keeps its direction, and can be
+ * copied and searched.
+ * @param {string} href
+ * @param {string} name
+ * @param {string[]} names all names that are shown together
+ * @param {number} room the number of characters that fit
+ */
+export function nameLink(href, name, names, room) {
+  const text = nameText(name);
+  if (name === '') {
+    return el('em', { title: 'The console cannot open this key. Use coordd cli.' }, text);
+  }
+  const characters = [...text];
+  const excess = totalWidth(characters) - room;
+  const gaps = excess <= 0 ? [] : chooseGaps(characters,
+    markDifferences(characters, names.filter((other) => other !== name).map(nameText)), excess);
+  /** @type {(from?: number, to?: number) => string} */
+  const slice = (from, to) => characters.slice(from, to).join('');
+  return el('a', { href, class: 'name shortened', title: text, 'aria-label': text },
+    gaps.flatMap(({ from, to }, i) =>
+      [slice(gaps[i - 1]?.to, from), el('span', { class: 'gap' }, slice(from, to))]),
+    slice(gaps.at(-1)?.to));
 }

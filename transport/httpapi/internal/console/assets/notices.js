@@ -10,3 +10,5 @@ export function say(text) {
   document.getElementById('notices')?.append(notice);
   setTimeout(() => notice.remove(), shown);
 }
+
+export const clearNotices = () => document.getElementById('notices')?.replaceChildren();

@@ -1,14 +1,13 @@
 // A response that is fetched again and again. The last good one stays when a request fails.
 
-import { explain } from './api.js';
+import { Freshness } from './freshness.js';
 import { repeatCostly } from './repeat.js';
 
 /** @template T */
 export class Polled {
   /** @type {T | undefined} */
   value;
-  /** Why the last request failed, or empty. */
-  trouble = '';
+  freshness = new Freshness();
   #requests = 0;
 
   /**
@@ -24,12 +23,21 @@ export class Polled {
     repeatCostly(pause, signal, () => this.refresh());
   }
 
+  /** The response, unless it could not be refreshed. */
+  get current() {
+    return this.freshness.failed ? undefined : this.value;
+  }
+
   async refresh() {
     const request = ++this.#requests;
-    const result = await this.load().then((value) => ({ value, trouble: '' }),
-      (error) => ({ trouble: explain(error) }));
+    const result = await this.load().then((value) => ({ value }), (error) => ({ error }));
     if (request === this.#requests && !this.signal.aborted) {
-      Object.assign(this, result);
+      if ('value' in result) {
+        this.value = result.value;
+        this.freshness.succeed();
+      } else {
+        this.freshness.fail(result.error);
+      }
       this.changed();
     }
   }

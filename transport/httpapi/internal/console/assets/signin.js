@@ -1,8 +1,9 @@
 // Asks for a name and a password, if the cluster has users.
 
+import { checkPassword, explain, isUnauthorized } from './api.js';
 import { el, show } from './dom.js';
 import { plain } from './format.js';
-import { signedIn, signIn, signOut } from './credentials.js';
+import { signedInAs } from './credentials.js';
 
 /**
  * @param {import('./cluster.js').Cluster} cluster
@@ -22,14 +23,17 @@ export function signInPage(cluster) {
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
     const given = new FormData(form);
-    signIn(String(given.get('name')), String(given.get('password')));
+    const [name, password] = [String(given.get('name')), String(given.get('password'))];
     button.toggleAttribute('disabled', true);
-    await cluster.look();
-    button.toggleAttribute('disabled', false);
-    if (cluster.wantsUser) {
-      signOut();
-      show(failure, 'Wrong user name or password.');
+    show(failure);
+    try {
+      await checkPassword(name, password);
+      cluster.signIn(name, password);
+    } catch (error) {
+      show(failure, isUnauthorized(error) ? 'Wrong user name or password.'
+        : `The password may be wrong, or the node cannot check it now. ${explain(error)}`);
     }
+    button.toggleAttribute('disabled', false);
   });
   return form;
 }
@@ -39,9 +43,11 @@ export function signInPage(cluster) {
  * @param {import('./cluster.js').Cluster} cluster
  */
 export function userOf(cluster) {
-  if (!cluster.user?.password) {
+  const name = cluster.user?.password ? cluster.user.name : signedInAs();
+  if (name === undefined) {
     return [];
   }
-  return [el('span', {}, plain(cluster.user.name), cluster.operator ? ' (operator)' : ''),
-    signedIn() && el('button', { type: 'button', 'data-act': 'leave' }, 'Sign out')];
+  return [el('span', {}, plain(name), cluster.user?.operator && ' (operator)'),
+    signedInAs() !== undefined &&
+      el('button', { type: 'button', 'data-act': 'leave' }, 'Sign out')];
 }

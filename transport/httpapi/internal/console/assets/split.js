@@ -2,6 +2,7 @@
 // of the list.
 
 import { el } from './dom.js';
+import { restoreFilters } from './filters.js';
 import { List } from './list.js';
 
 const typing = 250; // a search begins so long after the last key, in milliseconds
@@ -26,9 +27,10 @@ export function split(options) {
     spellcheck: 'false', maxlength: 512,
   }));
   const detail = el('section', { class: 'detail', 'aria-label': 'Details', tabindex: -1 });
+  const filters = el('div', { class: 'filters' }, search, options.filters ?? []);
+  const saveFilters = restoreFilters(filters);
   const list = new List({ ...options.list,
     load: (order, cursor, signal) => options.load(search.value.trim(), order, cursor, signal) });
-  const filters = el('div', { class: 'filters' }, search, options.filters ?? []);
   const element = el('div', { class: 'split' },
     el('section', { class: 'pane' },
       el('div', { class: 'heading' }, el('h1', {}, options.title), filters), list.element), detail);
@@ -43,6 +45,7 @@ export function split(options) {
     element,
     /** @param {string} chosen */
     go(chosen) {
+      saveFilters();
       shown.abort();
       shown = new AbortController();
       const previous = list.element.querySelector('.chosen a');
@@ -64,15 +67,4 @@ export function split(options) {
       list.stop();
     },
   };
-}
-
-/**
- * The pattern of a search: a text stands anywhere in a name, and * and ? are wildcards.
- * @param {string} text
- */
-export function pattern(text) {
-  if (/[*?]/.test(text)) {
-    return text.replace(/[[\]\\]/g, '\\$&');
-  }
-  return text === '' ? '*' : `*${text.replace(/[[\]\\]/g, '\\$&')}*`;
 }

@@ -15,6 +15,7 @@ import { el } from './dom.js';
 
 /** @type {Map<string, Order>} the order that the user has chosen, by table label */
 const orders = new Map();
+export const forgetOrders = () => orders.clear();
 const collator = new Intl.Collator('en', { numeric: true });
 
 /** Dispatched on the window after the user has sorted a table. Views then draw themselves again. */

@@ -42,6 +42,7 @@
  * @property {string} client
  * @property {string} owner
  * @property {string} meta
+ * @property {string} mode
  * @property {number} since_ms
  * @property {number} deadline_ms
  * @property {number} queued
@@ -50,7 +51,7 @@
 
 /**
  * @typedef {object} Lock from /v1/locks/{name}/inspect
- * @property {string} [fingerprint] empty until an upgrade is finalized
+ * @property {string} fingerprint
  * @property {string[]} other_databases
  * @property {string} state
  * @property {string} mode
@@ -59,6 +60,9 @@
  * @property {string} value
  * @property {string} reserved
  * @property {string} [waits_for]
+ * @property {string[]} [other_names] of a multi-lock, as far as the user may see them
+ * @property {number} [other_names_total]
+ * @property {number} [since_unix_ms]
  * @property {number} now_ms
  * @property {number} since_ms
  * @property {number} deadline_ms
@@ -82,6 +86,7 @@
  * @property {number} deadline_ms
  * @property {number} holds_total
  * @property {number} waits_total
+ * @property {string} killed the operator's reason, or empty
  * @property {Origin} [origin]
  */
 
@@ -89,6 +94,7 @@
  * @typedef {object} Worker
  * @property {boolean} [starting]
  * @property {string} worker
+ * @property {string} epoch
  * @property {string} session
  * @property {string} zone
  * @property {string} address

@@ -1,14 +1,13 @@
 // Summarizes the cluster's health, and what it means for clients.
 
-import { explain } from './api.js';
 import { addressOf } from './cluster.js';
-import { counted, duration, plain, sentence, shortID } from './format.js';
+import { counted, plain, sentence, shortID } from './format.js';
 
 /** @typedef {import('./cluster.js').NodeHealth} NodeHealth */
 
 /**
  * @typedef {object} Verdict
- * @property {'good' | 'warn' | 'bad'} level
+ * @property {'good' | 'warn' | 'bad' | 'unknown'} level
  * @property {string} title
  * @property {string} text
  */
@@ -21,7 +20,7 @@ const and = new Intl.ListFormat('en');
  */
 export function verdict(cluster) {
   const { level, title, text } = availability(cluster);
-  const problems = cluster.trouble ? [] : cluster.nodes.flatMap((node) =>
+  const problems = cluster.freshness.failed ? [] : cluster.nodes.flatMap((node) =>
     node.problems.map((problem) => `Node ${shortID(node.node_id)}: ${plain(problem)}.`));
   return { level, title, text: [text, ...problems].join(' ') };
 }
@@ -32,11 +31,20 @@ export function verdict(cluster) {
  */
 function availability(cluster) {
   const { status, nodes } = cluster;
-  if (cluster.silent) {
-    return unreachable(cluster.answeredAt);
+  if (cluster.freshness.failed) {
+    return {
+      level: 'bad',
+      title: cluster.silent ? 'This node is not responding' : 'Cluster status unavailable',
+      text: `${cluster.freshness.text} The rest of the cluster may be healthy. The console keeps ` +
+        'trying to reconnect.',
+    };
   }
-  if (cluster.trouble && !cluster.wantsUser) {
-    return { level: 'bad', title: 'Cluster status unavailable', text: explain(cluster.trouble) };
+  if (cluster.restricted) {
+    return {
+      level: 'unknown', title: 'Overview',
+      text: 'Your user may not see the health of the cluster. That needs the commands ' +
+        'coordd.status and coordd.nodes.',
+    };
   }
   const name = plain(status?.cluster_name || 'The cluster');
   const voters = nodes.filter((node) => node.voter);
@@ -83,18 +91,6 @@ function availability(cluster) {
       ? 'It is the only node, so locks stop working if it fails.'
       : `All ${nodes.length} nodes are ready, and the cluster tolerates ` +
         `${counted(spare, 'failure')}.`),
-  };
-}
-
-/**
- * @param {number} answeredAt
- * @returns {Verdict}
- */
-function unreachable(answeredAt) {
-  const last = answeredAt ? `The data shown is ${duration(Date.now() - answeredAt)} old. ` : '';
-  return {
-    level: 'bad', title: 'This node is not responding',
-    text: `${last}The rest of the cluster may be healthy. The console keeps trying to reconnect.`,
   };
 }
 

@@ -1,7 +1,7 @@
 // Something that is looked at again and again, and drawn each second.
 
-import { explain } from './api.js';
 import { el, show } from './dom.js';
+import { Freshness } from './freshness.js';
 import { repeat } from './repeat.js';
 import { sorted } from './table.js';
 
@@ -18,16 +18,15 @@ const tick = 1000;
 export function watched(into, signal, look, page) {
   /** @type {T | undefined} */
   let known;
-  let trouble = '';
-  const draw = () => show(into,
-    el('p', { class: 'failure', role: 'status' }, trouble),
-    ...(known ? page(known) : [trouble === '' && el('p', { class: 'sum' }, 'Loading…')]));
+  const freshness = new Freshness();
+  const draw = () => show(into, freshness.note(),
+    ...(known ? page(known) : [!freshness.failed && el('p', { class: 'sum' }, 'Loading…')]));
   const again = async () => {
     try {
       known = await look();
-      trouble = '';
+      freshness.succeed();
     } catch (error) {
-      trouble = explain(error);
+      freshness.fail(error);
     }
     if (!signal.aborted) {
       draw();

@@ -1,9 +1,11 @@
 // What happens, as it happens.
 
-import { wallTime } from '../clock.js';
 import { el, show } from '../dom.js';
 import { eventHolder, eventWord, Feed, isLoss } from '../feed.js';
-import { count, plain, reasonText, timeOfDay } from '../format.js';
+import { restoreFilters } from '../filters.js';
+import { count, plain, reasonText } from '../format.js';
+import { timeText } from '../history.js';
+import { lockLink } from '../holders.js';
 import { note, table } from '../table.js';
 
 const most = 300; // events drawn
@@ -16,16 +18,18 @@ const typing = 250;
 export function events(_cluster, query) {
   const controller = new AbortController();
   const search = /** @type {HTMLInputElement} */ (el('input', {
-    type: 'search', placeholder: 'Filter by name prefix', 'aria-label': 'Filter by name prefix',
-    autocomplete: 'off', spellcheck: 'false', maxlength: 4096, value: query.get('prefix'),
+    type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter by name',
+    autocomplete: 'off', spellcheck: 'false', maxlength: 512, value: query.get('prefix'),
   }));
   const losses = /** @type {HTMLInputElement} */ (el('input', { type: 'checkbox' }));
   const paused = /** @type {HTMLInputElement} */ (el('input', { type: 'checkbox' }));
   const body = el('div', { class: 'stack' });
-  const element = el('div', { class: 'page events' }, el('div', { class: 'heading' },
-    el('h1', {}, 'Events'), el('div', { class: 'filters' }, search,
-      el('label', { class: 'choice' }, losses, 'Expired or lost only'),
-      el('label', { class: 'choice' }, paused, 'Pause'))), body);
+  const filters = el('div', { class: 'filters' }, search,
+    el('label', { class: 'choice' }, losses, 'Expired or lost only'));
+  const saveFilters = restoreFilters(filters);
+  filters.append(el('label', { class: 'choice' }, paused, 'Pause'));
+  const element = el('div', { class: 'page events' },
+    el('div', { class: 'heading' }, el('h1', {}, 'Events'), filters), body);
   /** @type {Feed} */
   let feed;
   let reading = new AbortController();
@@ -37,8 +41,7 @@ export function events(_cluster, query) {
   const begin = () => {
     reading.abort();
     reading = new AbortController();
-    feed = new Feed({ ...(search.value && { prefix: search.value }), lost: losses.checked },
-      reading.signal);
+    feed = new Feed({ search: search.value.trim(), lost: losses.checked }, reading.signal);
     feed.addEventListener('change', draw, { signal: reading.signal });
     draw();
   };
@@ -51,8 +54,11 @@ export function events(_cluster, query) {
   losses.addEventListener('change', begin);
   paused.addEventListener('change', draw);
   begin();
-  controller.signal.addEventListener('abort', () => reading.abort());
-  return { element, title: 'Events', go() {}, stop: () => controller.abort() };
+  controller.signal.addEventListener('abort', () => {
+    clearTimeout(timer);
+    reading.abort();
+  });
+  return { element, title: 'Events', go: saveFilters, stop: () => controller.abort() };
 }
 
 /**
@@ -62,9 +68,9 @@ export function events(_cluster, query) {
 function page(feed, losses) {
   const all = feed.events;
   return [
-    el('p', { class: 'failure', role: 'status' }, feed.trouble),
-    feed.gaps && note('Some events were skipped because there are too many. Filter by name.'),
-    all.length > 0 ? eventTable('Events', all.slice(0, most)) : !feed.trouble &&
+    feed.freshness.note(),
+    feed.gaps !== '' && note(feed.gaps),
+    all.length > 0 ? eventTable('Events', all.slice(0, most)) : !feed.freshness.failed &&
       note(losses ? 'No lock has expired or been lost recently.' : 'No recent events.'),
     all.length > most && note(`${count(all.length - most)} older events are not shown.`),
   ];
@@ -75,21 +81,27 @@ function page(feed, losses) {
  * @param {import('../feed.js').Event[]} list
  */
 export function eventTable(label, list) {
-  const rows = list.map((event) => {
-    const view = event.type.startsWith('pool_') ? 'pools' : 'locks';
-    const href = event.name ? `#/${view}/${encodeURIComponent(event.name)}`
-      : `#/sessions/${event.session}`;
-    return {
-      key: event.position,
-      cells: [
-        el('time', {}, timeOfDay(wallTime(event.at_ms))),
-        el('span', { class: isLoss(event) && 'state bad' }, eventWord(event)),
-        el('a', { href, class: 'name' }, plain(event.name || `session ${event.session}`)),
-        el('span', { class: 'long-text' }, details(event)),
-      ],
-    };
-  });
+  const rows = list.map((event) => ({
+    key: event.position,
+    cells: [
+      event.at_unix_ms ? el('time', {}, timeText(event.at_unix_ms))
+        : el('span', { title: 'This node does not report the time of day' }, '–'),
+      el('span', { class: isLoss(event) && 'state bad' }, eventWord(event)),
+      subject(event),
+      el('span', { class: 'long-text' }, details(event)),
+    ],
+  }));
   return el('div', { class: 'stream' }, table(label, ['Time', 'Event', 'Name', 'Details'], rows));
+}
+
+/** @param {import('../feed.js').Event} event */
+function subject({ type, name, session }) {
+  if (type.startsWith('pool_')) {
+    return el('a', { href: `#/pools/${encodeURIComponent(name)}`, class: 'name' }, plain(name));
+  }
+  return name === '' && session !== ''
+    ? el('a', { href: `#/sessions/${session}`, class: 'name' }, `session ${session}`)
+    : lockLink(name);
 }
 
 /** @param {import('../feed.js').Event} event */

@@ -3,7 +3,7 @@
 import { get, path, post, Refusal } from '../api.js';
 import { perform } from '../act.js';
 import { el } from '../dom.js';
-import { count, counted, duration, plain } from '../format.js';
+import { count, counted, duration, nameText, plain, shortName } from '../format.js';
 import { elapsed, partyName, redissonFields } from '../holders.js';
 
 /** @typedef {import('../act.js').Act} Act */
@@ -17,22 +17,6 @@ import { elapsed, partyName, redissonFields } from '../holders.js';
 export const forceUnlock = (name, info, waiter) => perform(unlockAct(name, info, waiter, false));
 
 /**
- * Returns the fields of the request that restrict it to these holders, or null if there are none.
- * @param {Lock} info
- * @param {string} [waiter]
- */
-function conditionOf(info, waiter) {
-  if (waiter) {
-    return { waiter };
-  }
-  if (info.fingerprint) {
-    return { fingerprint: info.fingerprint };
-  }
-  // A cluster whose upgrade is not finalized can still check the ID of one hold.
-  return info.holders_total === 1 ? { waiter: info.holders[0].waiter } : null;
-}
-
-/**
  * @param {string} name
  * @param {Lock} info
  * @param {string | undefined} waiter
@@ -40,20 +24,18 @@ function conditionOf(info, waiter) {
  * @returns {Act}
  */
 function unlockAct(name, info, waiter, changed) {
-  const condition = conditionOf(info, waiter);
+  const condition = waiter ? { waiter } : { fingerprint: info.fingerprint };
   return {
-    title: `Force unlock ${plain(name)}?`,
+    title: `Force unlock ${shortName(name)}?`,
     warning: changed ? 'The lock has changed since you looked, so it was not unlocked. ' +
       'Check who holds it now.' : undefined,
-    details: listHolders(info, waiter),
+    details: [listHolders(info, waiter), otherNames(info)],
     ...describeEffect(info),
     reason: true,
-    override: condition && !changed ? undefined : {
+    override: !changed ? undefined : {
       label: 'Unlock regardless of who holds it.',
-      text: condition ? 'This is needed if a library changes the value with each renewal. ' +
-        'It can end the hold of a healthy client.'
-        : 'The cluster cannot check the holders until its upgrade is finalized.',
-      required: !condition,
+      text: 'This is needed if a library changes the value with each renewal. ' +
+        'It can end the hold of a healthy client, and all names of its multi-lock.',
     },
     button: 'Force unlock',
     run: async ({ reason, now, override }) => {
@@ -61,14 +43,15 @@ function unlockAct(name, info, waiter, changed) {
         const answer = await post(path`locks/${name}/force-unlock`,
           { reason, now, ...(!override && condition) });
         const rest = answer.until_ms - answer.now_ms;
-        return `Ended ${counted(answer.ended, 'hold')} of ${plain(name)}.` + (answer.until_ms > 0
-          ? ` It can be acquired again within ${duration(rest)}.` : '');
+        return `Ended ${counted(answer.ended, 'hold')} of ${shortName(name)}.` +
+          (override ? '' : describeOthersEnded(info)) +
+          (answer.until_ms > 0 ? ` It can be acquired again within ${duration(rest)}.` : '');
       } catch (error) {
         const current = !waiter && await inspectAfterMismatch(name, info, error);
         if (!current) {
           throw error;
         }
-        return current.state === 'free' ? `${plain(name)} is already free.`
+        return current.state === 'free' ? `${shortName(name)} is already free.`
           : unlockAct(name, current, undefined, true);
       }
     },
@@ -86,7 +69,7 @@ async function inspectAfterMismatch(name, seen, error) {
   if (!(error instanceof Refusal) || !['conflict', 'not_held'].includes(error.code)) {
     return null;
   }
-  const identify = (/** @type {Lock} */ info) => JSON.stringify([info.state, conditionOf(info)]);
+  const identify = (/** @type {Lock} */ info) => JSON.stringify([info.state, info.fingerprint]);
   const current = await get(path`locks/${name}/inspect`).catch(() => null);
   return current && identify(current) !== identify(seen) ? current : null;
 }
@@ -98,8 +81,12 @@ async function inspectAfterMismatch(name, seen, error) {
 function describeEffect(info) {
   if (info.mode === 'redis') {
     return {
-      text: 'The key is deleted immediately. Its holder is not notified and may keep working, so ' +
-        'only fencing tokens protect your data.',
+      text: 'The holder of a Redis key cannot be told to stop. Stop it first if you can.',
+      now: {
+        label: 'Delete the key now.',
+        text: 'Its holder may keep working, so only fencing tokens protect your data.',
+        required: true,
+      },
     };
   }
   const risk = 'Two clients may then work at the same time, so only fencing tokens protect your ' +
@@ -131,6 +118,35 @@ function listHolders(info, waiter) {
     el('strong', {}, info.state === 'reserved' ? 'Last held by' : 'Held by'),
     el('ul', { 'aria-label': 'Holders', tabindex: 0 }, lines.map((line) => el('li', {}, line)),
       omitted > 0 && el('li', {}, `and ${count(omitted)} more`)));
+}
+
+/** @param {Lock} info */
+const isMultiLock = (info) =>
+  info.other_names_total !== 0 && info.holders.some(({ mode }) => mode === 'multi');
+
+/**
+ * Lists the names that end together with this one. Nodes of release 0.13 do not report them.
+ * @param {Lock} info
+ */
+export function otherNames(info) {
+  const { other_names: names = [], other_names_total: total = 0 } = info;
+  return isMultiLock(info) && el('div', { class: 'other-names' },
+    el('strong', {}, 'This is a multi-lock. A forced unlock also ends its other names',
+      total > 0 ? ':' : '.'),
+    total > 0 && el('ul', { 'aria-label': 'Other names', tabindex: 0 },
+      names.map((name) => el('li', { class: 'name' }, nameText(name))),
+      total > names.length &&
+        el('li', {}, `${counted(total - names.length, 'name')} that your user may not see`)));
+}
+
+/** @param {Lock} info */
+function describeOthersEnded(info) {
+  const { other_names: [first] = [], other_names_total: total = 0 } = info;
+  if (!isMultiLock(info)) {
+    return '';
+  }
+  return first === undefined ? ' The other names of its multi-lock ended too.'
+    : ` ${shortName(first)}${total > 1 ? ` and ${count(total - 1)} more` : ''} ended with it.`;
 }
 
 /** @param {Lock} info */

@@ -1,17 +1,17 @@
 // One lock: its holders, its queue and its history.
 
 import { get, path } from '../api.js';
-import { heard, wallTime } from '../clock.js';
+import { heard } from '../clock.js';
 import { el, onAct } from '../dom.js';
-import { count, counted, databases, plain, timeOfDay } from '../format.js';
-import { historySections } from '../history.js';
+import { count, counted, databases, nameText, plain } from '../format.js';
+import { historySections, timeText } from '../history.js';
 import {
   elapsed, kindText, lockLink, originCells, originFacts, partyName, redissonFields, remaining,
   unknownOrigin,
 } from '../holders.js';
 import { watched } from '../watched.js';
 import { facts, note, section, table } from '../table.js';
-import { forceUnlock } from './force.js';
+import { forceUnlock, otherNames } from './force.js';
 
 /** @typedef {import('../cluster.js').Cluster} Cluster */
 /** @typedef {import('../types.js').Lock} Lock */
@@ -54,8 +54,9 @@ export function lock(cluster, name, into, signal) {
 function page(cluster, name, info, history) {
   const free = info.state === 'free';
   return [
-    el('h2', { class: 'name' }, plain(name)),
+    el('h2', { class: 'name' }, nameText(name)),
     el('p', { class: 'lead' }, summary(info)),
+    otherNames(info),
     !free && el('p', { 'data-key': 'force' }, el('button',
       { type: 'button', class: 'danger', 'data-act': 'force', disabled: !cluster.operator },
       'Force unlock…'),
@@ -118,7 +119,8 @@ function factsOf(info) {
   return [
     ['Type', kindText(info.type || info.mode, redissonFields(info)[0]?.member)],
     ['Fencing token', info.token],
-    ['Acquired', info.since_ms ? timeOfDay(wallTime(info.since_ms)) : 'Before the nodes restarted'],
+    ['Acquired', info.since_unix_ms ? timeText(info.since_unix_ms)
+      : !info.since_ms && 'Before the nodes restarted'],
     ['Expires in', remaining(info.deadline_ms)],
     ['Permits in use', info.limit > 0 && `${count(info.used)} of ${count(info.limit)}`],
     ['Items', info.type === 'list' && count(info.members_total)],

@@ -3,9 +3,10 @@
 import { get } from '../api.js';
 import { heard } from '../clock.js';
 import { el } from '../dom.js';
-import { count, databases, plain } from '../format.js';
+import { pattern } from '../filters.js';
+import { count, databases } from '../format.js';
 import { heldFor, holderText, kindText, lockPath, originCells, remaining } from '../holders.js';
-import { pattern, split } from '../split.js';
+import { split } from '../split.js';
 import { lock } from './lock.js';
 
 const pageSize = 500;
@@ -82,7 +83,7 @@ export function locks(cluster, query) {
       order: { column: columns.findIndex(({ by }) => by === first), descending: true },
       href: (row) => lockPath(row.name),
       cells: (row) => [
-        plain(row.name), kindText(row.kind, row.holder), holderText(row),
+        row.name, kindText(row.kind, row.holder), holderText(row),
         ...originCells(row.origin), heldFor(row),
         row.kind === 'free' ? '–' : remaining(row.deadline_ms),
         row.queued > 0 ? count(row.queued) : '', row.conflicts > 0 ? count(row.conflicts) : '',

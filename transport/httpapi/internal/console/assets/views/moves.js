@@ -1,6 +1,5 @@
 // The moves from Redis, and which service serves each.
 
-import { el } from '../dom.js';
 import { count } from '../format.js';
 import { section, table } from '../table.js';
 
@@ -27,10 +26,10 @@ function summary(prefixes) {
  * Returns nothing for a cluster without moves.
  * @param {import('../polled.js').Polled<{moves: Move[]}>} source
  */
-export function moveList({ value, trouble }) {
+export function moveList({ value, freshness }) {
   const title = 'Moves from Redis';
   const rows = (value?.moves ?? []).map(({ move, side, redis, prefixes, pending = [] }) =>
     ({ key: move, cells: [move, sides[side], redis, summary(prefixes), summary(pending)] }));
-  return rows.length > 0 && section('h2', title, el('p', { class: 'failure' }, trouble),
+  return rows.length > 0 && section('h2', title, freshness.note(),
     table(title, ['Move', 'Served by', 'Redis', 'Prefixes', 'Added, still in Redis'], rows));
 }

@@ -26,12 +26,12 @@ export function nodes(cluster) {
   const draw = () => {
     const reports = metrics.value?.nodes;
     show(element, el('h1', {}, 'Nodes'), nodeTable(cluster, true),
-      el('p', { class: 'failure', role: 'status' }, metrics.trouble),
+      metrics.freshness.note(),
       ...(reports ? [
         section('h2', 'Memory and disk', resourceTable(reports)),
         section('h2', 'Certificates', certificateTable(reports)),
         section('h2', 'Quotas', quotaTable(reports)),
-      ] : [!metrics.trouble && note('Loading…')]));
+      ] : [!metrics.freshness.failed && note('Loading…')]));
   };
   /** @type {Polled<import('../types.js').Metrics>} */
   const metrics = new Polled(2000, signal, () => get('v1/metrics', {}, signal), draw);
@@ -47,13 +47,16 @@ export function nodes(cluster) {
  * @param {boolean} detailed adds the version and the operator's actions, and allows sorting
  */
 export function nodeTable(cluster, detailed) {
+  if (cluster.nodes.length === 0) {
+    return detailed && cluster.restricted && note('Your user may not see the nodes.');
+  }
   const newest = Math.max(...cluster.nodes.map((node) => node.commit_index));
   const columns = ['Node', 'Host', 'Zone', 'Address', 'Role', 'Status', 'Lag', 'RTT', 'Uptime',
     ...(detailed ? ['Version', ''] : [])];
   return table('Nodes', columns, cluster.nodes.map((node) => {
     const address = addressOf(node, cluster.nodes);
     const role = node.leader ? 'Leader' : node.voter ? 'Follower' : 'Non-voter';
-    const known = node.answers && !cluster.silent;
+    const known = node.answers && !cluster.freshness.failed;
     const measured = [
       count(newest - node.applied_index), node.self ? 'this node' : latency(node.round_trip_us),
       duration(node.uptime_ms), plain(node.version),
@@ -84,8 +87,9 @@ export function nodeTable(cluster, detailed) {
  * @param {NodeHealth} node
  */
 function statusOf(cluster, node) {
-  if (cluster.silent) {
-    return node.self ? el('span', { class: 'state bad' }, 'Not responding') : 'Unknown';
+  if (cluster.freshness.failed) {
+    return node.self && cluster.silent ? el('span', { class: 'state bad' }, 'Not responding')
+      : 'Unknown';
   }
   if (node.answers) {
     return node.ready ? el('span', { class: 'state good' }, 'Ready')

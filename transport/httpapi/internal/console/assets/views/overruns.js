@@ -3,7 +3,7 @@
 import { get } from '../api.js';
 import { heard } from '../clock.js';
 import { el, onAct, show } from '../dom.js';
-import { count, counted, plain, preciseDuration } from '../format.js';
+import { count, counted, plain, preciseDuration, shortName } from '../format.js';
 import { coverage, holdName, overrunCard, successorText, timeText } from '../history.js';
 import { elapsed, lockLink } from '../holders.js';
 import { Polled } from '../polled.js';
@@ -49,8 +49,8 @@ export function overruns() {
           }, label)))),
       note('An overrun is a holder that released or renewed a lock after it had expired. ',
         'Another client may have done the same work meanwhile.')),
-    el('p', { class: 'failure', role: 'status' }, report.trouble),
-    report.value ? page(report.value, chosen) : !report.trouble && note('Loading…'));
+    report.freshness.note(),
+    report.value ? page(report.value, chosen) : !report.freshness.failed && note('Loading…'));
   const report = new Polled(3000, signal, () => loadOverruns(rows, signal, period), draw);
   addEventListener(sorted, draw, { signal });
   onAct(element, {
@@ -79,7 +79,7 @@ export function overruns() {
 export function overrunWarning(report) {
   const last = report?.overruns.find(({ at_unix_ms: at }) => report.now_unix_ms - at < recentMs);
   return last && el('li', { class: 'warn long-text' },
-    `A holder outlived the lock ${plain(last.name)} at ${timeText(last.at_unix_ms)}. `,
+    `A holder outlived the lock ${shortName(last.name)} at ${timeText(last.at_unix_ms)}. `,
     el('a', { href: '#/overruns' }, 'See overruns'));
 }
 

@@ -30,16 +30,16 @@ export function overview(cluster) {
   const element = el('div', { class: 'page' });
   let period = windows['5 min'];
   const draw = () => {
-    if (!cluster.status) {
-      show(element, note('Loading…'));
+    if (cluster.freshness.fetchedAt === 0) {
+      show(element, !cluster.freshness.failed && note('Loading…'));
       return;
     }
     const { level, title, text } = verdict(cluster);
     show(element,
       el('section', { class: `verdict ${level}` }, el('h1', {}, title), el('p', {}, text)),
-      warningList(metrics.value, overrunWarning(overruns.value)),
-      numbers(metrics.value, oldest.trouble ? undefined : oldest.value),
-      omitted(oldest.value) !== '' && note(omitted(oldest.value)),
+      warningList(metrics.current, overrunWarning(overruns.value)),
+      numbers(metrics.current, oldest.current),
+      omitted(oldest.current) !== '' && note(omitted(oldest.current)),
       nodeTable(cluster, false),
       moveList(moves),
       el('div', { class: 'pair' }, contendedList(contended), oldestList(oldest)),
@@ -126,8 +126,9 @@ function lockList(title, href, source, empty, columns, cells) {
   return el('section', { class: 'top-locks' },
     el('div', { class: 'title' }, el('h2', {}, title),
       el('a', { href, 'aria-label': `Show all: ${title}` }, 'Show all')),
-    source.trouble ? el('p', { class: 'failure' }, source.trouble)
-      : rows?.length ? table(title, ['Name', ...columns], rows) : note(rows ? empty : 'Loading…'));
+    source.freshness.note(),
+    rows?.length ? table(title, ['Name', ...columns], rows)
+      : !source.freshness.failed && note(rows ? empty : 'Loading…'));
 }
 
 /** @param {Polled<TopPage>} source */
@@ -174,23 +175,23 @@ const charts = [
  * @param {Polled<Metrics>} metrics
  * @param {number} period in milliseconds
  */
-function activity({ value, trouble }, period) {
+function activity({ value, freshness }, period) {
   return el('section', {},
     el('div', { class: 'title' }, el('h2', {}, 'Activity'),
       el('div', { class: 'segments', role: 'group', 'aria-label': 'Period' },
         Object.entries(windows).map(([label, ms]) => el('button', {
           type: 'button', 'data-act': 'period', 'data-ms': ms, 'aria-pressed': `${ms === period}`,
         }, label)))),
-    el('p', { class: 'failure' }, trouble),
+    freshness.note(),
     value ? el('div', { class: 'charts' }, charts.map((spec) => chart(spec, value)))
-      : !trouble && note('Loading…'));
+      : !freshness.failed && note('Loading…'));
 }
 
 /** @param {Feed} feed */
 function losses(feed) {
   const title = 'Recently expired or force-unlocked';
-  return section('h2', title,
+  return section('h2', title, feed.freshness.note(),
     feed.events.length > 0 ? eventTable(title, feed.events.slice(0, rowsShown))
-      : note(feed.trouble || 'No lock has expired or been force-unlocked recently.'),
+      : !feed.freshness.failed && note('No lock has expired or been force-unlocked recently.'),
     el('p', {}, el('a', { href: '#/events' }, 'Show all events')));
 }

@@ -1,11 +1,12 @@
 // One pool: each worker's share, the partitions that are moving, and the owner of a key.
 
-import { explain, get, path, post } from '../api.js';
+import { explain, get, path, post, Refusal } from '../api.js';
 import { perform } from '../act.js';
 import { bar } from '../chart.js';
 import { heard } from '../clock.js';
 import { el, onAct, show } from '../dom.js';
-import { count, counted, duration, percent, plain, rate, sentence } from '../format.js';
+import { matcher } from '../filters.js';
+import { count, counted, duration, percent, plain, rate, sentence, shortName } from '../format.js';
 import { elapsed, remaining } from '../holders.js';
 import { facts, note, section, table } from '../table.js';
 import { watched } from '../watched.js';
@@ -42,12 +43,12 @@ export function pool(cluster, name, into, signal) {
     hottest(info),
   ]);
   body.addEventListener('input', (event) => {
-    filter = /** @type {HTMLInputElement} */ (event.target).value.toLowerCase();
+    filter = /** @type {HTMLInputElement} */ (event.target).value.trim();
     seen.draw();
   });
   onAct(body, {
-    evict: async ({ worker = '' }) => {
-      await evict(name, worker);
+    evict: async ({ worker = '', epoch = '', state = '' }) => {
+      await evict(name, { worker, epoch, state });
       seen.again();
     },
   });
@@ -70,13 +71,14 @@ function summary(info) {
 /**
  * @param {Cluster} cluster
  * @param {Pool} info
- * @param {string} filter in lower case
+ * @param {string} filter
  */
 function workers(cluster, info, filter) {
   const loads = info.workers.some((worker) => worker.load !== undefined);
   const scale = Math.max(1, ...info.workers.map(({ owned, target }) => Math.max(owned, target)));
+  const matches = matcher(filter);
   const rows = info.workers.filter(({ worker, zone, address }) =>
-    `${worker}\n${zone}\n${address}`.toLowerCase().includes(filter)).map((worker) => ({
+    [worker, zone, address].some(matches)).map((worker) => ({
     key: worker.worker,
     class: worker.state === 'active' && !worker.starting ? '' : 'warn',
     values: [worker.worker, worker.zone, worker.owned, worker.target,
@@ -89,6 +91,7 @@ function workers(cluster, info, filter) {
       stateOf(worker), elapsed(worker.since_ms),
       cluster.operator && el('button', {
         type: 'button', 'data-act': 'evict', 'data-worker': worker.worker,
+        'data-epoch': worker.epoch, 'data-state': worker.state,
         'aria-label': `Evict ${plain(worker.worker)}`,
       }, 'Evict…'),
     ],
@@ -187,7 +190,7 @@ function keyLookup(name, signal) {
         ['Owner', plain(found.owner || 'None')], ['Address', plain(found.address)],
         ['Fencing token', found.token],
         ['Moving to', found.target !== found.owner && plain(found.target)]]),
-      note(sentence(plain(found.text))));
+      String(found.text).trim().split('\n').map((line) => note(sentence(plain(line.trim())))));
     } catch (error) {
       show(result, el('p', { class: 'failure' }, explain(error)));
     }
@@ -197,21 +200,27 @@ function keyLookup(name, signal) {
 
 /**
  * @param {string} name of the pool
- * @param {string} worker
+ * @param {Pick<Worker, 'worker' | 'epoch' | 'state'>} member
  */
-function evict(name, worker) {
+function evict(name, { worker, epoch, state }) {
+  const offline = state === 'reserved';
   return perform({
-    title: `Evict ${plain(worker)} from ${plain(name)}?`,
-    text: 'The worker drains its partitions, hands them over to the others, and leaves the pool.',
+    title: `Evict ${shortName(worker)} from ${shortName(name)}?`,
+    text: offline ? 'The worker is offline. Its partitions go to the others immediately.'
+      : 'The worker drains its partitions, hands them over to the others, and leaves the pool.',
     reason: true,
-    now: {
+    now: offline ? undefined : {
       label: 'Do not wait for the worker to drain.',
       text: 'It may still be working, so only fencing tokens protect your data.',
     },
     button: 'Evict worker',
     run: async ({ reason, now }) => {
-      const answer = await post(path`pools/${name}/evict`, { worker, reason, now });
-      return `Evicting ${plain(worker)}, which had ${counted(answer.partitions, 'partition')}.`;
+      const [where, body] = [path`pools/${name}/evict`, { worker, reason, now }];
+      // Nodes of release 0.13 refuse the epoch.
+      const answer = await post(where, { ...body, epoch }).catch((error) =>
+        (error instanceof Refusal && error.status === 400 ? post(where, body)
+          : Promise.reject(error)));
+      return `Evicting ${shortName(worker)}, which had ${counted(answer.partitions, 'partition')}.`;
     },
   });
 }

@@ -4,7 +4,7 @@ import { get, path, post, Refusal } from '../api.js';
 import { perform } from '../act.js';
 import { heard } from '../clock.js';
 import { el, onAct } from '../dom.js';
-import { count, duration, plain } from '../format.js';
+import { count, counted, duration, plain, shortName } from '../format.js';
 import { elapsed, lockLink, originFacts, remaining } from '../holders.js';
 import { facts, note, section, table } from '../table.js';
 import { watched } from '../watched.js';
@@ -49,12 +49,19 @@ export function session(cluster, id, into, signal) {
       throw error;
     }
   };
-  const seen = watched(into, signal, load, ({ info, pools }) => (info ? page(cluster, info, pools)
-    : [el('h2', {}, `Session ${plain(id)}`),
-      el('p', { class: 'lead' }, 'This session has ended.')]));
+  /** @type {{info: any, pools: Membership[]} | undefined} the last state in which it existed */
+  let shown;
+  const seen = watched(into, signal, load, ({ info, pools }) => {
+    if (!info) {
+      return [el('h2', {}, `Session ${plain(id)}`), el('p', { class: 'lead' },
+        shown ? 'This session has ended.' : 'There is no such session. It may have ended.')];
+    }
+    shown = { info, pools };
+    return page(cluster, info, pools);
+  });
   onAct(into, {
-    end: async ({ name = '' }) => {
-      await end(id, name);
+    end: async () => {
+      await end(shown?.info, shown?.pools ?? []);
       seen.again();
     },
   });
@@ -66,10 +73,9 @@ export function session(cluster, id, into, signal) {
  * @param {Membership[]} pools
  */
 function page(cluster, info, pools) {
-  const name = plain(info.client || info.origin?.name || `Session ${info.session}`);
   const left = remaining(info.deadline_ms);
   return [
-    el('h2', { class: 'name' }, name),
+    el('h2', { class: 'name' }, plain(nameOf(info))),
     el('p', { class: 'lead' }, info.killed
       ? `An operator ended this session: “${plain(info.killed)}”. Its locks expire in ${left}.`
       : `Expires in ${left} unless its client renews it.`),
@@ -90,12 +96,15 @@ function page(cluster, info, pools) {
         cells: [el('a', { href: `#/pools/${encodeURIComponent(pool)}` }, plain(pool)),
           plain(worker), count(owned)],
       })))),
-    !info.killed && el('p', { 'data-key': 'end' }, el('button', {
-      type: 'button', class: 'danger', 'data-act': 'end', 'data-name': name,
-      disabled: !cluster.operator,
-    }, 'End session…'), !cluster.operator && el('small', {}, ' Only operators can do this.')),
+    el('p', { 'data-key': 'end' }, el('button',
+      { type: 'button', class: 'danger', 'data-act': 'end', disabled: !cluster.operator },
+      info.killed ? 'End session now…' : 'End session…'),
+    !cluster.operator && el('small', {}, ' Only operators can do this.')),
   ];
 }
+
+/** @param {any} info */
+const nameOf = (info) => info.client || info.origin?.name || `Session ${info.session}`;
 
 /** @param {any} info */
 function held(info) {
@@ -111,18 +120,26 @@ function held(info) {
 }
 
 /**
- * @param {string} id
- * @param {string} name
+ * @param {any} info
+ * @param {Membership[]} pools
  */
-function end(id, name) {
+function end(info, pools) {
+  const [id, name] = [info.session, shortName(nameOf(info))];
+  const left = remaining(info.deadline_ms);
   return perform({
     title: `End the session of ${name}?`,
-    text: 'The session can no longer be renewed. Its locks are released when its TTL expires, ' +
-      'which gives its client time to stop.',
+    details: el('p', {}, `It has ${counted(info.holds_total, 'lock')}`,
+      info.waits_total > 0 && `, waits for ${count(info.waits_total)}`,
+      pools.length > 0 && `, and works in ${counted(pools.length, 'pool')}`, '.'),
+    text: info.killed ? `It has been ended, and keeps its locks and partitions for ${left}.`
+      : 'The session cannot be renewed, and its waits end. It keeps its locks and partitions ' +
+        `until it expires, which takes up to ${duration(info.ttl_ms)} and gives its client time ` +
+        'to stop.',
     reason: true,
     now: {
-      label: 'Release its locks immediately.',
+      label: 'Release its locks and partitions immediately.',
       text: 'Its client may still be working, so only fencing tokens protect your data.',
+      required: info.killed !== '',
     },
     button: 'End session',
     run: async ({ reason, now: immediately }) => {

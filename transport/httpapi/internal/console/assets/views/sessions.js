@@ -2,9 +2,11 @@
 
 import { get } from '../api.js';
 import { heard } from '../clock.js';
-import { count, duration, plain } from '../format.js';
+import { el } from '../dom.js';
+import { matcher, pattern } from '../filters.js';
+import { count, duration } from '../format.js';
 import { originCells, remaining } from '../holders.js';
-import { pattern, split } from '../split.js';
+import { split } from '../split.js';
 import { compare } from '../table.js';
 import { memberships, session } from './session.js';
 
@@ -43,9 +45,11 @@ export function sessions(cluster) {
       columns: columns.map((column) => ({ ...column, sortable: true })),
       order: { column: 0, descending: false },
       href: (row) => `#/sessions/${row.session}`,
-      cells: (row) => [plain(nameOf(row)), row.session, ...originCells(row.origin),
+      cells: (row) => [nameOf(row), row.session, ...originCells(row.origin),
         count(row.holds_total), row.waits_total > 0 ? count(row.waits_total) : '',
-        row.partitions === undefined ? '' : count(row.partitions), remaining(row.deadline_ms),
+        row.partitions === undefined ? '' : count(row.partitions),
+        row.killed ? el('strong', { class: 'state bad', title: 'An operator has ended it' },
+          'Ending') : remaining(row.deadline_ms),
         duration(row.ttl_ms)],
       empty: 'No sessions found.',
       sum: (loaded, total) => `${count(loaded)} shown` +
@@ -64,11 +68,12 @@ export function sessions(cluster) {
  */
 async function load(search, order, cursor, signal) {
   let { rows, complete } = await read({}, signal);
-  if (search !== '' && (!complete || /[*?]/.test(search))) {
+  if (search !== '' && !complete) {
     ({ rows, complete } = await read({ match: pattern(search) }, signal));
   } else {
-    rows = rows.filter((row) => columns.slice(0, 4).some(({ value }) =>
-      String(value(row)).toLowerCase().includes(search.toLowerCase())));
+    const matches = matcher(search);
+    rows = rows.filter((row) =>
+      columns.slice(0, 4).some(({ value }) => matches(String(value(row)))));
   }
   const workers = Map.groupBy(await memberships(signal), (worker) => worker.session);
   for (const row of rows) {
