@@ -77,7 +77,7 @@ func (c *connection) queueDryRun(r *request) {
 		})
 	}
 	d.byKind[kind] = run
-	notify(d.added)
+	syncutil.Signal(d.added)
 }
 
 // queueBareDryRun is queueDryRun for a command without names.

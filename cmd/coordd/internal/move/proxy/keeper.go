@@ -100,7 +100,7 @@ func (k *keeper) watchQueue(ctx context.Context) {
 		}) {
 			k.noteOwnRequest("watch for a switch", err)
 			if err != nil || event.Mode == client.ModeExclusive {
-				notify(k.queueChanged)
+				syncutil.Signal(k.queueChanged)
 			}
 		}
 		syncutil.Sleep(ctx, retryInterval)
@@ -118,7 +118,7 @@ func (k *keeper) runSession(ctx, current context.Context) error {
 	current, cancel := context.WithCancel(current)
 	defer cancel()
 	defer context.AfterFunc(replaced, cancel)()
-	defer context.AfterFunc(current, func() { notify(k.queueChanged) })()
+	defer context.AfterFunc(current, func() { syncutil.Signal(k.queueChanged) })()
 	session, err := k.cluster.OpenSession(ctx, client.SessionOptions{
 		TTL: k.PermitTTL, Name: k.Record.Label() + k.ID, Metadata: runID,
 	})

@@ -91,7 +91,7 @@ func (m *mirror) add(subscriptions []subscription, movedOnly bool) map[subscript
 			m.wanted[s], added[s] = movedOnly, true
 		}
 	}
-	notify(m.wake)
+	syncutil.Signal(m.wake)
 	return added
 }
 
@@ -103,7 +103,7 @@ func (m *mirror) remove(matches func(subscription) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.wanted, func(s subscription, _ bool) bool { return matches(s) })
-	notify(m.wake)
+	syncutil.Signal(m.wake)
 }
 
 // removeNames is remove for a list.
@@ -113,7 +113,7 @@ func (m *mirror) removeNames(family string, names [][]byte) {
 	for _, name := range names {
 		delete(m.wanted, subscription{family, string(name)})
 	}
-	notify(m.wake)
+	syncutil.Signal(m.wake)
 }
 
 // progress reports whether coordd has answered the subscriptions, and its error if it has refused

@@ -53,7 +53,7 @@ func (o *observations) count(counts map[string]int64, key string) {
 	if counts[key] > 0 || len(counts) < maxCounted {
 		counts[key]++
 		if counts[key] == 1 {
-			notify(o.urgent)
+			syncutil.Signal(o.urgent)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func (o *observations) update(change func(*move.Report)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	change(&o.report)
-	notify(o.urgent)
+	syncutil.Signal(o.urgent)
 }
 
 // report records a problem that prevents a switch. problem may be nil.
@@ -108,7 +108,7 @@ func (p *Proxy) record(f move.Finding) {
 	f.Text = strings.ToValidUTF8(f.Text[:min(len(f.Text), maxFindingBytes)], "?")
 	f.Last, f.Count = time.Now(), old.Count+1
 	if f.Last.Sub(old.Last) > time.Second {
-		notify(o.urgent)
+		syncutil.Signal(o.urgent)
 	}
 	o.report.Findings[key] = f
 	if f.Kind != move.TokensUsed && f.Kind != move.UnreadScript &&
@@ -127,7 +127,7 @@ func (o *observations) resolved(kind move.FindingKind, subject string) bool {
 	if known {
 		delete(o.report.Findings, key)
 		delete(o.logged, key)
-		notify(o.urgent)
+		syncutil.Signal(o.urgent)
 	}
 	return known
 }
@@ -139,7 +139,7 @@ func (o *observations) share(source []byte) {
 	defer o.mu.Unlock()
 	if len(o.unshared) < maxCounted {
 		o.unshared = append(o.unshared, source)
-		notify(o.urgent)
+		syncutil.Signal(o.urgent)
 	}
 }
 

@@ -211,11 +211,3 @@ func (p *Proxy) eachConnection(do func(*connection)) {
 
 // retryInterval is the pause before a failed background task starts again.
 const retryInterval = 100 * time.Millisecond
-
-// notify wakes the receiver of a channel with capacity 1, unless it is already due to wake.
-func notify(wake chan<- struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/coordd/coordd/internal/syncutil"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -96,7 +97,7 @@ func (m *mirror) startProbe(s subscription) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.probe = &s
-	notify(m.wake)
+	syncutil.Signal(m.wake)
 }
 
 func (m *mirror) isProbing() bool {
@@ -116,7 +117,7 @@ func (m *mirror) probeIsDue() bool {
 func (m *mirror) endProbe() {
 	if m.probeIsDue() {
 		m.probe = nil
-		notify(m.wake) // to unsubscribe, because coordd counts the probe as a subscriber
+		syncutil.Signal(m.wake) // to unsubscribe, because coordd counts the probe as a subscriber
 		m.c.wake()
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/routing"
+	"github.com/coordd/coordd/internal/syncutil"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -103,7 +104,7 @@ func (u *upstream) enqueue(argv [][]byte, e expectation) error {
 	u.pending = append(u.pending, e)
 	u.count(e, 1)
 	if e.permit != nil {
-		notify(u.hurry)
+		syncutil.Signal(u.hurry)
 	}
 	u.buffer = wire.AppendRequest(u.buffer, argv...)
 	return nil
@@ -194,7 +195,7 @@ func (u *upstream) drained() <-chan struct{} {
 		u.idle = make(chan struct{})
 	}
 	idle := u.idle
-	notify(u.hurry)
+	syncutil.Signal(u.hurry)
 	if u.head == len(u.pending) {
 		close(idle)
 		u.idle = nil
