@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -17,9 +18,12 @@ import (
 
 func TestMain(m *testing.M) {
 	// The simulated clusters make much garbage beside a small heap, which the default setting would
-	// collect thousands of times.
-	debug.SetGCPercent(400)
-	debug.SetMemoryLimit(1 << 30)
+	// collect thousands of times. Benchmarks keep the setting that programs have.
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" {
+		debug.SetGCPercent(400)
+		debug.SetMemoryLimit(1 << 30)
+	}
 	goleak.VerifyTestMain(m)
 }
 
