@@ -18,9 +18,9 @@ var ErrOverloaded = errors.New("the cluster is overloaded")
 
 var errManyUnanswered = errors.New("the cluster is slow to answer earlier acquires")
 
-// admission holds back the acquires that exceed conn.MaxInFlight, their session's requestWindow, or the
-// window that a node's overload signal has started. A caller that gives up here costs the cluster
-// nothing. Sessions take turns.
+// admission holds back the acquires that exceed conn.MaxInFlight, their session's requestWindow, or
+// the window that a node's overload signal has started. A caller that gives up here costs the
+// cluster nothing. Sessions take turns.
 //
 // Its mutex is taken after a connection's, and before that of a session's numbers.
 type admission struct {

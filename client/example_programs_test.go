@@ -83,8 +83,9 @@ func ExampleLocker_Do_lost() {
 		log.Fatal(err)
 	}
 	defer func() { _ = cluster.Stop(ctx) }()
-	options := client.Options{Endpoints: cluster.Endpoints()}               // or client.OptionsFromEnv()
-	session := client.SessionOptions{RenewInterval: 100 * time.Millisecond} // to end this sooner
+	options := client.Options{Endpoints: cluster.Endpoints()} // or client.OptionsFromEnv()
+	// Frequent keepalives only make this example end sooner.
+	session := client.SessionOptions{RenewInterval: 100 * time.Millisecond}
 	locker, err := client.NewLocker(options, session)
 	if err != nil {
 		log.Fatal(err)

@@ -114,7 +114,9 @@ func (r *Router) subscribe(ctx context.Context, to *conn.Conn, hand func(wire.Va
 }
 
 // request asks for a table, which is handed on before anything that comes behind it.
-func (r *Router) request(ctx context.Context, to *conn.Conn, words []string, hand func(wire.Value)) error {
+func (r *Router) request(
+	ctx context.Context, to *conn.Conn, words []string, hand func(wire.Value),
+) error {
 	limited, cancel := context.WithTimeout(ctx, r.pool.client.options.AttemptTimeout)
 	defer cancel()
 	table := &conn.Call{Request: wire.AppendRequest(nil, words...), Arrived: func(answer wire.Value) {
@@ -143,7 +145,8 @@ func (r *Router) recognise(ctx context.Context, to *conn.Conn) error {
 		ClusterID string `json:"cluster_id"`
 	}
 	if err := json.Unmarshal(answer.Text, &status); err != nil {
-		return fmt.Errorf("%s answered COORDD.STATUS with something else than JSON: %w", to.Endpoint(), err)
+		return fmt.Errorf("%s answered COORDD.STATUS with something else than JSON: %w",
+			to.Endpoint(), err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -155,7 +158,8 @@ func (r *Router) recognise(ctx context.Context, to *conn.Conn) error {
 			return fmt.Errorf("cluster %s has replaced cluster %s: %w",
 				status.ClusterID, r.cluster, r.gone(""))
 		}
-		return fmt.Errorf("%s: %w: its id is %s, the pool's is %s", to.Endpoint(), conn.ErrOtherCluster, status.ClusterID, r.cluster)
+		return fmt.Errorf("%s: %w: its id is %s, the pool's is %s",
+			to.Endpoint(), conn.ErrOtherCluster, status.ClusterID, r.cluster)
 	}
 	return nil
 }
