@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport/resp"
 )
@@ -25,10 +27,10 @@ func startGuarded(t *testing.T) (s *served, certificates *x509.CertPool) {
 	t.Helper()
 	certificate, certificates := selfSigned(t)
 	s = &served{t: t, cluster: clustertest.Start(t, clustertest.Options{Nodes: 1}), doors: map[string]*door{}}
-	s.openDoorWith(0, resp.Config{
-		Users: []resp.User{{Name: "ann", Passwords: []string{"open sesame"}}, {Name: "default", Passwords: []string{"word"}}},
-		TLS:   &tls.Config{Certificates: []tls.Certificate{certificate}},
-	})
+	s.openDoorWith(0, []access.User{
+		{Name: "ann", Passwords: []string{"open sesame"}},
+		{Name: "default", Passwords: []string{"word"}},
+	}, &tls.Config{Certificates: []tls.Certificate{certificate}})
 	return s, certificates
 }
 
@@ -102,12 +104,18 @@ func selfSigned(t *testing.T) (tls.Certificate, *x509.CertPool) {
 }
 
 // openDoorWith opens a door on a node with more than the bare configuration.
-func (s *served) openDoorWith(i int, config resp.Config) {
+func (s *served) openDoorWith(i int, users []access.User, secure *tls.Config) {
 	s.t.Helper()
-	config.Node, config.Admin, config.Logger = s.cluster.Node(i), s.cluster.Node(i), slog.New(slog.DiscardHandler)
-	server, err := resp.NewServer(config)
+	node, logger := s.cluster.Node(i), slog.New(slog.DiscardHandler)
+	service, err := native.New(native.Config{
+		Node: node, Admin: node, Catalog: resp.Catalog(), Users: users, Logger: logger,
+	})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.serve(i, server)
+	server, err := resp.NewServer(resp.Config{Native: service, TLS: secure, Logger: logger})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.serve(i, service, server)
 }

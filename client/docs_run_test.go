@@ -13,6 +13,8 @@ import (
 
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/client/clienttest"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport/resp"
 )
@@ -24,10 +26,13 @@ func TestDocsConnectWithTLS(t *testing.T) {
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw})
 	must(os.WriteFile(caFile, ca, 0o600))
 	node := clustertest.Start(t, clustertest.Options{Nodes: 1, Founded: true}).Node(0)
-	server, err := resp.NewServer(resp.Config{
-		Node: node, Admin: node, Logger: slog.New(slog.DiscardHandler), TLS: web.TLS,
-		Users: []resp.User{{Name: "app", Passwords: []string{"secret"}}},
+	logger := slog.New(slog.DiscardHandler)
+	service, err := native.New(native.Config{
+		Node: node, Admin: node, Catalog: resp.Catalog(), Logger: logger,
+		Users: []access.User{{Name: "app", Passwords: []string{"secret"}}},
 	})
+	must(err)
+	server, err := resp.NewServer(resp.Config{Native: service, Logger: logger, TLS: web.TLS})
 	must(err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(err)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // SESSION.INFO lists only 1,000 holds, so it could not confirm all that are kept here.
@@ -38,7 +38,7 @@ func TestAdoptionNeedsOnlySessionCommands(t *testing.T) {
 		session := f.session(previous, time.Minute)
 		token := result(session.Lock(t.Context(), "job", client.MaxHold(30*time.Second))).Token()
 		closeClient(t, previous)
-		f.changeUser("next", &resp.User{Name: "next", Passwords: []string{testPassword},
+		f.changeUser("next", &access.User{Name: "next", Passwords: []string{testPassword},
 			Names: []string{testPrefix}, Commands: []string{"@connection", "@session"}})
 		next := f.clientWith(func(options *client.Options) { options.Username = "next" })
 		defer closeClient(t, next)

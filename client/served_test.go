@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport/resp"
 )
@@ -21,11 +23,12 @@ type served struct {
 	cluster *clustertest.Cluster
 	mu      sync.Mutex
 	doors   map[string]*door
-	added   map[string]resp.User // see setUser
-	user    string               // of new clients
+	added   map[string]access.User // see setUser
+	user    string                 // of new clients
 }
 
 type door struct {
+	service  *native.Service
 	server   *resp.Server
 	listener *pipeListener
 	done     chan struct{}
@@ -51,11 +54,13 @@ func (s *served) openDoor(i int) {
 	s.mu.Lock()
 	users := s.allUsers()
 	s.mu.Unlock()
-	s.openDoorWith(i, resp.Config{Users: users})
+	s.openDoorWith(i, users, nil)
 }
 
-func (s *served) serve(i int, server *resp.Server) {
-	opened := &door{server: server, listener: newPipeListener(), done: make(chan struct{})}
+func (s *served) serve(i int, service *native.Service, server *resp.Server) {
+	opened := &door{
+		service: service, server: server, listener: newPipeListener(), done: make(chan struct{}),
+	}
 	go func() {
 		defer close(opened.done)
 		if err := server.Serve(opened.listener); !errors.Is(err, resp.ErrServerClosed) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/client"
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // The users of a served cluster. All but the operator may use only the names with testPrefix, and
@@ -28,8 +28,8 @@ const (
 
 func userName(user string) string { return "app" + strings.ReplaceAll(user, " ", "") }
 
-func limitedUser(name, extraCommands string, prefixes ...string) resp.User {
-	return resp.User{
+func limitedUser(name, extraCommands string, prefixes ...string) access.User {
+	return access.User{
 		Name: name, Passwords: []string{testPassword}, Names: prefixes,
 		Commands: strings.Fields("@connection @session @lock " + extraCommands),
 	}
@@ -43,7 +43,7 @@ func as(user string) func(*client.Options) {
 }
 
 // allUsers must be called with the mutex held.
-func (s *served) allUsers() []resp.User {
+func (s *served) allUsers() []access.User {
 	users := slices.Collect(maps.Values(s.added))
 	for _, user := range []string{
 		lockUser, semaphoreUser, checkUser, electionUser, watchUser, poolUser, infoUser, featureUser,
@@ -51,7 +51,7 @@ func (s *served) allUsers() []resp.User {
 		users = append(users, limitedUser(userName(user), user, testPrefix))
 	}
 	return append(users,
-		resp.User{Name: userName(operator), Passwords: []string{testPassword}, Operator: true})
+		access.User{Name: userName(operator), Passwords: []string{testPassword}, Operator: true})
 }
 
 // setUser adds or replaces a user with the commands of lockUser. Without prefixes, it removes it.
@@ -63,17 +63,17 @@ func (s *served) setUser(name string, prefixes ...string) {
 	}
 }
 
-func (s *served) changeUser(name string, user *resp.User) {
+func (s *served) changeUser(name string, user *access.User) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.added == nil {
-		s.added = map[string]resp.User{}
+		s.added = map[string]access.User{}
 	}
 	delete(s.added, name)
 	if user != nil {
 		s.added[name] = *user
 	}
 	for _, open := range s.doors {
-		must(open.server.SetUsers(s.allUsers()))
+		must(open.service.SetUsers(s.allUsers()))
 	}
 }

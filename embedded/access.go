@@ -6,16 +6,17 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/authority"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/pathcheck"
 	"github.com/coordd/coordd/transport/resp"
 )
 
-// access holds the users and TLS settings of the Redis and HTTP ports.
-type access struct {
+// accessSettings holds the users and TLS settings of the Redis and HTTP ports.
+type accessSettings struct {
 	source   *Config // from which it was read
-	users    []resp.User
+	users    []access.User
 	redisTLS *tls.Config
 	httpTLS  *tls.Config
 
@@ -23,18 +24,20 @@ type access struct {
 }
 
 // requiresAuth reports whether clients must authenticate.
-func (a access) requiresAuth() bool { return len(a.users) > 0 || a.requiresCertificate() }
+func (a accessSettings) requiresAuth() bool { return len(a.users) > 0 || a.requiresCertificate() }
 
 // requiresCertificate reports whether clients must present a certificate.
-func (a access) requiresCertificate() bool { return a.httpTLS != nil && a.httpTLS.ClientCAs != nil }
+func (a accessSettings) requiresCertificate() bool {
+	return a.httpTLS != nil && a.httpTLS.ClientCAs != nil
+}
 
 // access reads the files that the settings name.
-func (c *Config) access() (a access, err error) {
+func (c *Config) access() (a accessSettings, err error) {
 	a.source = c
 	if err := checkPaths(pathcheck.Credential, c.accessFiles()); err != nil {
 		return a, err
 	}
-	if a.users, err = c.userSources().Read(); err != nil {
+	if a.users, err = c.userSources().Read(resp.Catalog()); err != nil {
 		return a, err
 	}
 	if c.TLSCert == "" {

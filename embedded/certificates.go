@@ -20,7 +20,7 @@ const (
 )
 
 // expiries returns the earliest expiry among the loaded certificates of each flag.
-func expiries(auth access, node peer.Certificates) (all []inspection.Certificate) {
+func expiries(auth accessSettings, node peer.Certificates) (all []inspection.Certificate) {
 	add := func(flag string, certificates []*x509.Certificate) {
 		if len(certificates) > 0 {
 			first := slices.MinFunc(certificates,
@@ -38,7 +38,7 @@ func expiries(auth access, node peer.Certificates) (all []inspection.Certificate
 // expiries describes the certificates in use, which are not those in the files after a failed
 // reload.
 func (n *Node) expiries() []inspection.Certificate {
-	return expiries(n.access.load(), n.PeerCertificates())
+	return expiries(n.access.load(), n.raft.PeerCertificates())
 }
 
 // expiryWarner logs certificates that expire soon. It is not safe for concurrent use.

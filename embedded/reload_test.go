@@ -10,16 +10,16 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/inspection"
-	"github.com/coordd/coordd/transport/resp"
 )
 
 // fakeNode passes reloaded users to a function.
-type fakeNode func(users []resp.User)
+type fakeNode func(users []access.User)
 
-func (r fakeNode) setUsers(users []resp.User) error { r(users); return nil }
-func (fakeNode) SetGossipKeys([][]byte) error       { return nil }
-func (fakeNode) expiries() []inspection.Certificate { return nil }
+func (r fakeNode) setUsers(users []access.User) error { r(users); return nil }
+func (fakeNode) setGossipKeys([][]byte) error         { return nil }
+func (fakeNode) expiries() []inspection.Certificate   { return nil }
 
 // Without a signal, a change is applied within a minute, and an invalid file is logged once.
 func TestChangedFilesAreReloadedEveryMinute(t *testing.T) {
@@ -40,8 +40,8 @@ func TestChangedFilesAreReloadedEveryMinute(t *testing.T) {
 		live := &liveAccess{}
 		live.current.Store(&first)
 		var log strings.Builder
-		var atRedis []resp.User
-		node := fakeNode(func(users []resp.User) { atRedis = users })
+		var atRedis []access.User
+		node := fakeNode(func(users []access.User) { atRedis = users })
 		ctx, cancel := context.WithCancel(t.Context())
 		config.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		go newReloader(config, live, node).run(ctx)

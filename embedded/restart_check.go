@@ -59,7 +59,7 @@ func (r *restartCheck) run() (peer.Certificates, []string) {
 }
 
 func (r *restartCheck) readFiles() (certificates peer.Certificates, problems []string) {
-	var auth access
+	var auth accessSettings
 	next, err := r.settings()
 	if err == nil && next.DataDir != "" { // a node from Open has only the Raft node's settings
 		auth, certificates, err = next.loadAll()

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/fingerprint"
-	"github.com/coordd/coordd/transport/resp"
 )
 
 // selfReport implements raftnode.SelfReport.
@@ -24,7 +24,7 @@ func (n *Node) selfReport() (settings map[string]string, warnings []string) {
 
 // settingsInUse returns the value of transport.Status.Settings.
 func (n *Node) settingsInUse() map[string]string {
-	auth, peer, config := n.access.load(), n.PeerCertificates(), *n.config
+	auth, peer, config := n.access.load(), n.raft.PeerCertificates(), *n.config
 	loaded := auth.source
 	if loaded == nil { // the node is from Open
 		return nil
@@ -34,9 +34,9 @@ func (n *Node) settingsInUse() map[string]string {
 	config.TokensFromClock, config.SmallTokens = loaded.TokensFromClock, loaded.SmallTokens
 	config.TLSClientCA = loaded.TLSClientCA
 	var overridden []string
-	stored, _ := n.Users()
+	stored, _ := n.raft.Users()
 	for _, user := range stored {
-		if slices.ContainsFunc(auth.users, func(u resp.User) bool { return u.Name == user.Name }) {
+		if slices.ContainsFunc(auth.users, func(u access.User) bool { return u.Name == user.Name }) {
 			overridden = append(overridden, user.Name)
 		}
 	}

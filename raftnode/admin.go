@@ -201,7 +201,7 @@ func (n *Node) administerHere(ctx context.Context, request adminRequest) error {
 		"the action %q is unknown to this version of coordd", string(request.Action))
 }
 
-// MoveMember implements transport.Mover.
+// MoveMember implements transport.Admin.
 func (n *Node) MoveMember(ctx context.Context, nodeID, peerAddress string) error {
 	if err := checkAddress("the peer address", peerAddress, true); err != nil {
 		return transport.Errorf(command.CodeGeneric, "%v", err)

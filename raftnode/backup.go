@@ -11,7 +11,7 @@ import (
 	"github.com/coordd/coordd/transport/peer"
 )
 
-// Backup implements transport.Backer. Any node can take one, with its own copy of the state.
+// Backup implements transport.Admin. Any node can take one, with its own copy of the state.
 func (n *Node) Backup(ctx context.Context) (io.WriterTo, error) {
 	for {
 		index, err := n.acknowledged(ctx)

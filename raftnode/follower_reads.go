@@ -31,7 +31,7 @@ func (n *Node) prefersLocalRead(r *request.Request, continued bool) bool {
 	return route.known() && route.term == nil
 }
 
-// Sync implements transport.Syncer.
+// Sync implements transport.Node.
 func (n *Node) Sync(ctx context.Context) error {
 	if err := n.refusal(); err != nil {
 		return err

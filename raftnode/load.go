@@ -31,7 +31,7 @@ type leaderLoad struct {
 	received time.Time
 }
 
-// Load implements transport.LoadReporter.
+// Load implements transport.Node.
 func (n *Node) Load() transport.Load {
 	route, _ := n.leadership.route()
 	bits := n.measureLoad()

@@ -24,7 +24,7 @@ const (
 	warnPercent, calmPercent = 80, 75
 )
 
-// StateMemory implements transport.MemoryLimited. The node's own limit counts even before the
+// StateMemory implements transport.Node. The node's own limit counts even before the
 // cluster has committed one.
 func (n *Node) StateMemory() fsm.Usage {
 	usage := n.machine.Memory()

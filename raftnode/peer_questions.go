@@ -15,7 +15,7 @@ import (
 // askInterval is the pause before a member that has not responded is asked again.
 const askInterval = 50 * time.Millisecond
 
-// Answer implements transport.Asker.
+// Answer implements transport.Node.
 func (n *Node) Answer(answer func(question []byte) []byte) { n.questionHandler.Store(&answer) }
 
 func (n *Node) answerQuestion(question []byte) []byte {
@@ -25,7 +25,7 @@ func (n *Node) answerQuestion(question []byte) []byte {
 	return nil
 }
 
-// Ask implements transport.Asker.
+// Ask implements transport.Node.
 func (n *Node) Ask(ctx context.Context, question []byte) ([][]byte, error) {
 	ask := func(ctx context.Context, to peer.Target) ([]byte, error) {
 		if to.NodeID == n.self().NodeID {

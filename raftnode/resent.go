@@ -2,5 +2,5 @@ package raftnode
 
 import "github.com/coordd/coordd/fsm/command"
 
-// IsResent implements transport.ResendDetector.
+// IsResent implements transport.Node.
 func (n *Node) IsResent(op command.Op) bool { return n.machine.IsResent(op) }

@@ -60,16 +60,16 @@ func (w *userWatch) addTo(status *transport.Status) {
 	}
 }
 
-// Users implements transport.UserKeeper.
+// Users implements transport.Node.
 func (n *Node) Users() ([]command.User, uint64) { return n.machine.Users() }
 
-// WatchUsers implements transport.UserKeeper.
+// WatchUsers implements transport.Node.
 func (n *Node) WatchUsers(changed func(starting bool)) { n.users.callback.Store(&changed) }
 
-// ReportUsers implements transport.UserKeeper.
+// ReportUsers implements transport.Node.
 func (n *Node) ReportUsers(report transport.UsersReport) { n.users.report.Store(&report) }
 
-// AwaitUsers implements transport.UserKeeper.
+// AwaitUsers implements transport.Node.
 func (n *Node) AwaitUsers(ctx context.Context) error {
 	if n.users.current.Load() {
 		return nil
@@ -98,7 +98,7 @@ func (n *Node) usersAnswer() []byte {
 	return answer
 }
 
-// AskUsers implements transport.UserKeeper.
+// AskUsers implements transport.Node.
 func (n *Node) AskUsers(ctx context.Context) (map[string]transport.UsersReport, bool) {
 	if n.engine() == nil {
 		return nil, false

@@ -21,12 +21,6 @@ type Second struct {
 	Timeouts int             // waits that timed out
 }
 
-// Active is a Node that keeps counts of recent activity.
-type Active interface {
-	// Activity returns the non-idle seconds among the last ActivitySeconds, oldest first.
-	Activity() []Second
-}
-
 // Activity counts commands and events per second of replicated time, so every node reports the same
 // counts, even after it replays its log. It is safe for concurrent use.
 type Activity struct {

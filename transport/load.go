@@ -1,12 +1,6 @@
 package transport
 
-// LoadReporter is a Node that measures its load. A port signals overload only if its node is one.
-type LoadReporter interface {
-	// Load does not block. The node measures only while Load is called several times a second.
-	Load() Load
-}
-
-// Load is the result of [LoadReporter.Load].
+// Load is the result of [Node.Load].
 type Load struct {
 	// Applied counts the commands that the node has applied, from the clients of all nodes.
 	Applied uint64

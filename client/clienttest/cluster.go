@@ -12,6 +12,7 @@ import (
 	"github.com/coordd/coordd/client"
 	"github.com/coordd/coordd/client/internal/steer"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport/resp"
@@ -97,7 +98,14 @@ func endpoint(i int) string { return host(i) + ":7379" }
 func (c *Cluster) open(i int) {
 	c.t.Helper()
 	node := c.nodes.Node(i)
-	server, err := resp.NewServer(resp.Config{Node: node, Admin: node, Logger: slog.New(slog.DiscardHandler)})
+	logger := slog.New(slog.DiscardHandler)
+	service, err := native.New(native.Config{
+		Node: node, Admin: node, Catalog: resp.Catalog(), Logger: logger,
+	})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	server, err := resp.NewServer(resp.Config{Native: service, Logger: logger})
 	if err != nil {
 		c.t.Fatal(err)
 	}

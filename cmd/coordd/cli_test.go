@@ -7,8 +7,8 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
@@ -18,14 +18,14 @@ type electingNode struct {
 	refusals int
 }
 
-func (n *electingNode) Execute(
-	ctx context.Context, lane uint64, ops []command.Op,
-) ([]command.Reply, error) {
+func (n *electingNode) Stream(
+	ctx context.Context, lane uint64, ops []command.Op, deliver func([]command.Reply),
+) error {
 	if n.refusals > 0 {
 		n.refusals--
-		return nil, transport.Errorf(command.CodeNoLeader, "an election")
+		return transport.Errorf(command.CodeNoLeader, "an election")
 	}
-	return n.Node.Execute(ctx, lane, ops)
+	return n.Node.Stream(ctx, lane, ops, deliver)
 }
 
 // A command on the command line is retried during an election. Other errors are shown at once.
@@ -36,7 +36,7 @@ func TestCLIWaitsForLeader(t *testing.T) {
 		"INCR text":     "(error) ERR value is not an integer or out of range\n",
 	} {
 		node := &electingNode{Node: transporttest.NewFrozenNode()}
-		_, address := startServer(t, resp.Config{Node: node})
+		_, address := startServer(t, native.Config{Node: node})
 		ask := func(line string) (text string, code int) {
 			var out, stderr strings.Builder
 			arguments := append([]string{"cli", "--endpoints", address}, strings.Fields(line)...)

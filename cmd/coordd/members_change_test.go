@@ -10,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/cmd/coordd/internal/cli"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/transporttest"
@@ -57,7 +58,7 @@ func TestRemovalSurvivesLostReply(t *testing.T) {
 			Node: transporttest.NewFrozenNode(), applies: applies,
 			members: []transport.Member{{NodeID: staying}, {NodeID: leaving}},
 		}
-		_, address := startServer(t, resp.Config{Node: leader, Admin: leader})
+		_, address := startServer(t, native.Config{Node: leader, Admin: leader})
 		var out, stderr strings.Builder
 		code := run(t.Context(), []string{
 			"members", "remove", leaving[:8], "--endpoints", address,
@@ -81,14 +82,14 @@ func (lingeringNode) Status() transport.Status {
 // Once a removal is reported, the removed node cannot list itself as a member any more.
 func TestRemovalWaitsForNodeToStop(t *testing.T) {
 	t.Parallel()
-	removed, removedAt := startServer(t, resp.Config{
+	removed, removedAt := startServer(t, native.Config{
 		Node: lingeringNode{transporttest.NewFrozenNode()},
 	})
 	leader := &lossyLeader{
 		Node: transporttest.NewFrozenNode(), requests: 1,
 		members: []transport.Member{{NodeID: staying}, {NodeID: leaving, RedisAddress: removedAt}},
 	}
-	_, leaderAt := startServer(t, resp.Config{Node: leader, Admin: leader})
+	_, leaderAt := startServer(t, native.Config{Node: leader, Admin: leader})
 	var stopped atomic.Bool
 	time.AfterFunc(2*200*time.Millisecond, func() {
 		stopped.Store(true)
@@ -103,9 +104,13 @@ func TestRemovalWaitsForNodeToStop(t *testing.T) {
 }
 
 // startServer runs a Redis server on a free port until the test ends.
-func startServer(t *testing.T, config resp.Config) (server *resp.Server, address string) {
+func startServer(t *testing.T, config native.Config) (server *resp.Server, address string) {
 	t.Helper()
-	server, err := resp.NewServer(config)
+	service, err := native.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, err = resp.NewServer(resp.Config{Native: service})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,13 +4,15 @@ import (
 	"bytes"
 	"reflect"
 	"testing"
+
+	"github.com/coordd/coordd/fsm/command"
 )
 
 var testCatalog = Catalog{{"get", []string{"@read"}}, {"publish", nil}, {"client|id", nil}}
 
 func TestEmptyValuesAllowNothing(t *testing.T) {
 	none := []string{}
-	users := []User{
+	users := []command.User{
 		{}, NewUser("new"), {Names: none, Channels: none, OwnChannels: true, Commands: none},
 		{Commands: []string{"-get"}}, {Commands: []string{"+of-a-newer-build"}},
 	}
@@ -22,7 +24,8 @@ func TestEmptyValuesAllowNothing(t *testing.T) {
 			}
 		}
 	}
-	if p := testCatalog.Compile([]User{Unrestricted("all")})[0]; !p.Covers(new(Everything())) {
+	p := testCatalog.Compile([]command.User{Unrestricted("all")})[0]
+	if !p.Covers(new(Everything())) {
 		t.Errorf("an unrestricted user has %+v", p)
 	}
 }
@@ -35,7 +38,9 @@ func TestPrefixesStayLiteralAsGlobs(t *testing.T) {
 }
 
 func TestApplyDoesNotModifyItsInput(t *testing.T) {
-	user := User{Hashes: Hashes(nil, []string{"a", "b"}), Commands: []string{"-get", "+client"}}
+	user := command.User{
+		Hashes: Hashes(nil, []string{"a", "b"}), Commands: []string{"-get", "+client"},
+	}
 	before := Digest(user)
 	changed, err := testCatalog.Apply(user, bytes.Fields([]byte("<a +get")))
 	if err != nil || Digest(user) != before || Digest(changed) == before {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/coordd/coordd/fsm/command"
 )
 
 // Commands is a set of commands, named in lower case. A subcommand is named as in client|list. The
@@ -95,7 +97,7 @@ func (c Command) allowedBy(rules []string) bool {
 }
 
 // Compile returns the permissions of each user.
-func (c Catalog) Compile(users []User) []Permissions {
+func (c Catalog) Compile(users []command.User) []Permissions {
 	compiled := make([]Permissions, len(users))
 	byRules := map[string]Commands{} // most users have the same few
 	for i, user := range users {
@@ -113,7 +115,7 @@ func (c Catalog) Compile(users []User) []Permissions {
 }
 
 // CanChangeUsers reports whether a user can log in and give itself any permission.
-func (c Catalog) CanChangeUsers(u *User) bool {
+func (c Catalog) CanChangeUsers(u *command.User) bool {
 	allowed := c.Allowed(u.Commands)
 	return u.Operator && !u.Disabled && len(u.Hashes) > 0 &&
 		(allowed.Has("acl|setuser") || allowed.Has("coordd.users|set"))

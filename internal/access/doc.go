@@ -1,7 +1,7 @@
 // Package access defines users and decides what they may do.
 //
-// A [User] is what operators edit with ACL rules and what the log stores. [Catalog.Compile] turns
-// it into the [Permissions] that every port checks. In this package, a zero value or an empty list
-// always allows nothing. The public types resp.User and native.User, in which an omitted list
-// allows everything, are converted where they enter.
+// A [User] comes from a node's users file or flags, and an omitted list there allows everything.
+// [User.Explicit] turns it into a command.User, which is what the log stores and what operators
+// edit with ACL rules. [Catalog.Compile] turns that into the [Permissions] that every port checks.
+// In these two, a zero value or an empty list allows nothing.
 package access

@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/coordd/coordd/fsm/command"
 )
 
 // edit is the state of one ACL SETUSER.
 type edit struct {
-	User
+	command.User
 	anyPassword bool // nopass
 }
 
@@ -44,12 +46,12 @@ var ruleWords = map[string]func(*edit){
 }
 
 // quotaRules are the rules of the form NAME=COUNT.
-var quotaRules = map[string]func(*User) *uint32{
-	"connections": func(u *User) *uint32 { return &u.MaxConnections },
-	"sessions":    func(u *User) *uint32 { return &u.MaxSessions },
-	"locks":       func(u *User) *uint32 { return &u.MaxLocks },
-	"waiters":     func(u *User) *uint32 { return &u.MaxWaiters },
-	"requests":    func(u *User) *uint32 { return &u.MaxRequests },
+var quotaRules = map[string]func(*command.User) *uint32{
+	"connections": func(u *command.User) *uint32 { return &u.MaxConnections },
+	"sessions":    func(u *command.User) *uint32 { return &u.MaxSessions },
+	"locks":       func(u *command.User) *uint32 { return &u.MaxLocks },
+	"waiters":     func(u *command.User) *uint32 { return &u.MaxWaiters },
+	"requests":    func(u *command.User) *uint32 { return &u.MaxRequests },
 }
 
 // MayBeSecret reports whether a rule is a password, or is unknown and so may be a mistyped one.
@@ -68,15 +70,16 @@ func (d *edit) reset() {
 
 // Apply returns a copy of user with the rules of ACL SETUSER applied in order. Its errors never
 // quote a password.
-func (c Catalog) Apply(user User, rules [][]byte) (User, error) {
+func (c Catalog) Apply(user command.User, rules [][]byte) (command.User, error) {
 	d := &edit{User: clone(user)}
 	for i, rule := range rules {
 		if err := d.apply(string(rule), c); err != nil {
-			return User{}, fmt.Errorf("rule %d of ACL SETUSER: %w", i+1, err)
+			return command.User{}, fmt.Errorf("rule %d of ACL SETUSER: %w", i+1, err)
 		}
 	}
 	if d.anyPassword {
-		return User{}, errors.New("a user needs a password, as in >PASSWORD; coordd has no nopass users")
+		return command.User{}, errors.New(
+			"a user needs a password, as in >PASSWORD; coordd has no nopass users")
 	}
 	return d.User, nil
 }
@@ -153,7 +156,7 @@ func (d *edit) setHash(hash [sha256.Size]byte, valid bool) error {
 }
 
 // AddCommandRule appends a rule and drops those that it supersedes, so repeating it adds nothing.
-func AddCommandRule(u *User, rule string) {
+func AddCommandRule(u *command.User, rule string) {
 	rule = strings.ToLower(rule)
 	what := strings.TrimLeft(rule, "+-")
 	u.Commands = append(slices.DeleteFunc(u.Commands, func(earlier string) bool {

@@ -12,10 +12,6 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// User is a user with its passwords, role, permissions and quotas. The zero value cannot log in and
-// may do nothing. It is declared with the log's format, so storing it needs no conversion.
-type User = command.User
-
 // Limits of one user.
 const (
 	MaxPatterns = 256 // of names and channels together; they are logged with each of its scripts
@@ -26,14 +22,14 @@ const (
 )
 
 // NewUser returns a disabled user that may do nothing, as a new one in Redis.
-func NewUser(name string) User {
-	return User{Name: name, Disabled: true, Commands: []string{"-@all"}}
+func NewUser(name string) command.User {
+	return command.User{Name: name, Disabled: true, Commands: []string{"-@all"}}
 }
 
 // Unrestricted returns a user that may use every name and every command of its role. It has no
 // password yet.
-func Unrestricted(name string) User {
-	return User{Name: name, Names: []string{anyName}, Commands: []string{"+@all"}}
+func Unrestricted(name string) command.User {
+	return command.User{Name: name, Names: []string{anyName}, Commands: []string{"+@all"}}
 }
 
 // Hashes returns the given hashes followed by those of the passwords.
@@ -46,7 +42,7 @@ func Hashes(hashes [][sha256.Size]byte, passwords []string) [][sha256.Size]byte 
 }
 
 // Quotas returns the limits that a user has, by the names of their rules.
-func Quotas(user *User) map[string]uint32 {
+func Quotas(user *command.User) map[string]uint32 {
 	limits := map[string]uint32{}
 	for name, field := range quotaRules {
 		if limit := *field(user); limit > 0 {
@@ -57,7 +53,7 @@ func Quotas(user *User) map[string]uint32 {
 }
 
 // clone returns a copy that shares no memory with user.
-func clone(user User) User {
+func clone(user command.User) command.User {
 	user.Hashes, user.Withdrawn = slices.Clone(user.Hashes), slices.Clone(user.Withdrawn)
 	user.Names, user.Channels = slices.Clone(user.Names), slices.Clone(user.Channels)
 	user.Commands = slices.Clone(user.Commands)
@@ -66,7 +62,7 @@ func clone(user User) User {
 
 // Digest is equal for users that differ only in the order of passwords and patterns. Nodes of
 // different releases compare digests, so the result must not change.
-func Digest(user User) string {
+func Digest(user command.User) string {
 	u := clone(user)
 	slices.SortFunc(u.Hashes, func(a, b [sha256.Size]byte) int { return slices.Compare(a[:], b[:]) })
 	slices.Sort(u.Names)
@@ -76,7 +72,7 @@ func Digest(user User) string {
 }
 
 // CheckStorable returns an error if a user must not be stored in the log.
-func CheckStorable(u *User) error {
+func CheckStorable(u *command.User) error {
 	patterns := slices.Concat(u.Names, u.Channels)
 	globs := ScopeOf(patterns).Patterns
 	switch {

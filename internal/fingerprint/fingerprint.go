@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // Users returns one digest of all users with their passwords and limits. It is the same for a
 // password and its hash, and for any order of the users.
-func Users(users []resp.User) string {
+func Users(users []access.User) string {
 	var lines []string
 	for _, u := range users {
 		lines = append(lines, fmt.Sprintf("%q %t %t %#v %#v %q %v", u.Name, u.Operator, u.Reader,

@@ -7,11 +7,6 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Inspectable is a transport.Node that supports inspection.
-type Inspectable interface {
-	Inspection() Node
-}
-
 // Node is the part of a node that inspection needs. It is safe for concurrent use.
 type Node interface {
 	// Recorder returns the node's own recorder.

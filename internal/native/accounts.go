@@ -21,7 +21,7 @@ type Account struct {
 
 	disabled    bool
 	permissions access.Permissions
-	quota       Quota
+	quota       tally // 0 means no limit
 	hashes      [][sha256.Size]byte
 	usage       *usage // nil for the anonymous account
 	validity    *validity
@@ -42,7 +42,7 @@ type validity struct {
 // Disabled reports whether the user is kept from authenticating.
 func (a *Account) Disabled() bool { return a.disabled }
 
-// Gone reports whether SetUsers has removed the user or taken a right from it.
+// Gone reports whether the user has been removed or has lost a right.
 func (a *Account) Gone() bool {
 	return a != nil && a.validity != nil && a.validity.ctx.Err() != nil
 }
@@ -186,12 +186,12 @@ func (s *Service) Accounts() (sorted []*Account) {
 	return sorted
 }
 
-// Enforce is SetUsers, or CorrectUsers if the previous users were outdated, for coordd's own
-// servers. A deleted user has no account, but keeps authentication on.
-func (s *Service) Enforce(
-	users []access.User, catalog access.Catalog, outdated bool,
-) (gone map[string]bool) {
-	a, permissions := newAccounts(len(users) == 0), catalog.Compile(users)
+// enforce replaces the accounts, and returns the names of those that were removed or lost a right.
+// If the previous users were outdated, that includes a user that loses a password, because its
+// clients may have authenticated after its removal.
+// A deleted user has no account, but keeps authentication on.
+func (s *Service) enforce(users []command.User, outdated bool) (gone map[string]bool) {
+	a, permissions := newAccounts(len(users) == 0), s.catalog.Compile(users)
 	for i, u := range users {
 		if u.Deleted {
 			continue
@@ -199,9 +199,9 @@ func (s *Service) Enforce(
 		a.byName[u.Name] = &Account{
 			Name: u.Name, Operator: u.Operator, Reader: u.Reader, disabled: u.Disabled,
 			hashes: u.Hashes, permissions: permissions[i],
-			quota: Quota{
-				Connections: int(u.MaxConnections), Sessions: int(u.MaxSessions), Locks: int(u.MaxLocks),
-				Waiters: int(u.MaxWaiters), Requests: int(u.MaxRequests),
+			quota: tally{
+				connections: int(u.MaxConnections), sessions: int(u.MaxSessions), locks: int(u.MaxLocks),
+				waiters: int(u.MaxWaiters), requests: int(u.MaxRequests),
 			},
 		}
 	}
@@ -212,10 +212,7 @@ func (s *Service) Enforce(
 // accepts users that have been removed meanwhile, so that operators can inspect it without a
 // leader. It returns an error reply if the account must not use the cluster.
 func (s *Service) AwaitUsers(ctx context.Context, who *Account) *command.Reply {
-	if s.userKeeper == nil {
-		return nil
-	}
-	if err := s.userKeeper.AwaitUsers(ctx); err != nil {
+	if err := s.node.AwaitUsers(ctx); err != nil {
 		refusal := Refusal(err)
 		return &refusal
 	}
@@ -227,8 +224,6 @@ func (s *Service) AwaitUsers(ctx context.Context, who *Account) *command.Reply {
 }
 
 func (s *Service) setAccounts(now *accounts, outdated bool) (gone map[string]bool) {
-	s.setting.Lock()
-	defer s.setting.Unlock()
 	previous := cmp.Or(s.accounts.Load(), &accounts{})
 	now.inherit(previous, s.ledger, outdated)
 	s.setQuotas(now)
@@ -242,11 +237,11 @@ func (s *Service) setQuotas(a *accounts) {
 	for _, account := range a.byName {
 		var limits *tally
 		q := account.quota
-		if q != (Quota{}) {
-			limits = new(q.tally())
+		if q != (tally{}) {
+			limits = &q
 		}
 		account.usage.quota.Store(limits)
-		needsLedger = needsLedger || q.Sessions+q.Locks+q.Waiters > 0
+		needsLedger = needsLedger || q[sessions]+q[locks]+q[waiters] > 0
 	}
 	s.keepLedger(needsLedger)
 }

@@ -13,8 +13,8 @@ func TestMissingDefaultUserIsLoggedDespiteOtherFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for user, want := range map[string]int{"app": 1, DefaultUser: 0} {
 			var log strings.Builder
-			s := New(transporttest.NewFrozenNode(), []User{{Name: user, Passwords: []string{"x"}}},
-				slog.New(slog.NewTextHandler(&log, nil)))
+			s := newService(t, transporttest.NewFrozenNode(), userWith(user))
+			s.logger = slog.New(slog.NewTextHandler(&log, nil))
 			for _, name := range []string{"other", DefaultUser, DefaultUser} {
 				s.Refused(name, "client")
 			}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport"
 )
 
 // No request overtakes a queue, so a free lock is not granted while its first waiter, a multi-lock,
@@ -21,11 +20,10 @@ const waitsForField = "waits_for"
 // findBlocker returns the lock that the queue of a free lock waits for. blocker is empty if the
 // viewer may read none of these locks.
 func (s *Service) findBlocker(viewer *Account, name string) (blocker string, blocked bool) {
-	queues, ok := s.node.(transport.QueueInspector)
-	if !ok || viewer == nil { // a Wait that Service.Read did not return has no viewer
+	if viewer == nil { // a Wait that Service.Read did not return has no viewer
 		return "", false
 	}
-	blockers := queues.QueueBlockers(name)
+	blockers := s.node.QueueBlockers(name)
 	if i := slices.IndexFunc(blockers, viewer.Uses); i >= 0 {
 		blocker = blockers[i]
 	}

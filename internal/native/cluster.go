@@ -32,11 +32,8 @@ func parseNodes(r request) (Call, *command.Reply) {
 		return Call{}, &refusal
 	}
 	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
-		if s.surveyor == nil {
-			return command.Errorf(command.CodeGeneric, "this node cannot query the other members")
-		}
 		var rows []command.Reply
-		for _, health := range s.surveyor.Survey(ctx) {
+		for _, health := range s.node.Survey(ctx) {
 			if status := health.Status; status != nil && len(status.Problems) > 0 &&
 				!r.who.Account.Operator { // the details may quote the node's files
 				status.Problems = []string{"it has a fault; ask as an operator for the details"}
@@ -114,11 +111,8 @@ func healthReply(health transport.Health, withSettings bool) command.Reply {
 // parseRates parses COORDD.RATES.
 func parseRates(request) (Call, *command.Reply) {
 	return Call{Wait: task(func(_ context.Context, s *Service) command.Reply {
-		if s.activity == nil {
-			return command.Errorf(command.CodeGeneric, "this node does not record activity counts")
-		}
 		var rows []command.Reply
-		for _, second := range s.activity.Activity() {
+		for _, second := range s.node.Activity() {
 			count := func(n int) command.Reply { return command.Integer(int64(n)) }
 			rows = append(rows, command.Map(
 				text("at_ms"), command.Integer(int64(second.At)),
@@ -169,13 +163,9 @@ func parseTransfer(r request) (Call, *command.Reply) {
 // TransferLeadership transfers leadership to the voter to, or to one of the leader's choice if to
 // is empty. The caller must be an operator. Its errors are those of transport.Admin.
 func (s *Service) TransferLeadership(ctx context.Context, who Caller, to string) error {
-	if s.Admin == nil {
-		return transport.Errorf(command.CodeGeneric,
-			"this node does not support cluster administration")
-	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
-	err := s.Admin.TransferLeadership(ctx, to)
+	err := s.admin.TransferLeadership(ctx, to)
 	if err == nil || CodeOf(err) == command.CodeUnknownOutcome {
 		s.logger.Warn("an operator transferred leadership", "to", to, "by", who.actor(), "error", err)
 	}

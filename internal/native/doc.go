@@ -1,5 +1,6 @@
 // Package native runs the native commands: SESSION.*, LOCK.*, SEMAPHORE.*, ELECTION.*, FENCE.CHECK,
-// POOL.* and EVENTS.*. The Redis and HTTP listeners of a node share one [Service].
+// POOL.* and EVENTS.*. The Redis and HTTP listeners of a node share one [Service], which
+// package embedded creates.
 //
 // [Service.Read] checks the arguments of a command and the rights of its caller, and returns a
 // [Call]: an op for the node, or something to wait for. A listener that batches the ops of a
@@ -9,7 +10,7 @@
 //	calls.go     requests into calls
 //	acquire.go, holds.go, inquiries.go, sessions.go, pools*.go, events.go: arguments into ops
 //	service.go   running a command
-//	accounts.go, rights.go, quotas.go, ledger.go: users, their rights and their usage
+//	users.go, accounts.go, rights.go, quotas.go, ledger.go: users, their rights and their usage
 //	waits.go, acquire_wait.go: blocking commands, and clients that disconnect meanwhile
 //	cluster.go   node health, log activity, leadership transfer
 //	observe.go, origins.go, lock_inspect.go, lock_top.go, metrics.go: inspection for operators

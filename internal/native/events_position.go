@@ -19,10 +19,6 @@ const positionSyncTimeout = time.Second
 // A position may also be ahead because this node lags, so only a successful linearizable read
 // proves anything. A failed read is repeated until retries ends, and the result is then nil.
 func (s *Service) checkPosition(ctx, retries context.Context, after command.Position) error {
-	syncer, ok := s.node.(transport.Syncer)
-	if !ok {
-		return nil
-	}
 	// An empty page settles the usual case. Status costs more than the rest of an idle watch's probe.
 	page, err := s.node.Events(ctx, after, 0, isOwnerEvent, false)
 	if err != nil || after.Index <= page.Applied {
@@ -30,7 +26,7 @@ func (s *Service) checkPosition(ctx, retries context.Context, after command.Posi
 	}
 	for after.Index > s.node.Status().AppliedIndex {
 		attempt, cancel := context.WithTimeout(ctx, positionSyncTimeout)
-		err := syncer.Sync(attempt)
+		err := s.node.Sync(attempt)
 		cancel()
 		applied := s.node.Status().AppliedIndex
 		if after.Index <= applied {

@@ -3,7 +3,6 @@ package native
 import (
 	"bytes"
 	"context"
-	"log/slog"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/transporttest"
 )
 
 // laggingNode catches up with its leader in Sync. Every entry has one event.
@@ -39,9 +39,10 @@ func withLaggingNode(
 ) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &laggingNode{leaderIndex: 5, electedAt: time.Now().Add(leaderless)}
+		node.Node = transporttest.NewFrozenNode()
 		node.log = transport.NewEventLog()
 		node.apply()
-		service := New(node, nil, slog.New(slog.DiscardHandler))
+		service := newService(t, node)
 		defer service.Stop()
 		test(t, service, node)
 	})

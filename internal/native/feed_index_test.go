@@ -3,7 +3,6 @@ package native
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/transporttest"
 )
 
 // eventNode is a node that has only events. It counts those that its readers examine.
@@ -37,6 +37,11 @@ func (n *eventNode) Events(
 	}, wait)
 }
 
+// Sync fails, so a position that is ahead of the node may belong to the cluster.
+func (n *eventNode) Sync(context.Context) error {
+	return transport.Errorf(command.CodeNoLeader, "no leader")
+}
+
 func (n *eventNode) apply(events ...fsm.Event) {
 	n.log.Add(n.applied.Load()+1, 0, events)
 	n.applied.Add(1)
@@ -49,9 +54,8 @@ func appendPosition(to []byte, event *transport.Event) []byte {
 // withFeed runs a test in a synctest bubble. The user "tenant" may use the prefix "a".
 func withFeed(t *testing.T, maxBytes int, test func(*testing.T, *Feed, *eventNode)) {
 	synctest.Test(t, func(t *testing.T) {
-		node := &eventNode{log: transport.NewEventLog()}
-		tenant := User{Name: "tenant", Rights: Rights{Names: []string{"a"}}}
-		service := New(node, []User{tenant}, slog.New(slog.DiscardHandler))
+		node := &eventNode{Node: transporttest.NewFrozenNode(), log: transport.NewEventLog()}
+		service := newService(t, node, userWith("tenant", "a*"))
 		defer service.Stop()
 		test(t, service.NewFeed(maxBytes, appendPosition), node)
 	})
@@ -207,6 +211,7 @@ func TestFeedIndexAgreesWithScan(t *testing.T) {
 					w.stoppedEarly = true
 				}
 			}
+			time.Sleep(retryDelay) // a watcher that began ahead of the node checks its position again
 			synctest.Wait()
 			for _, w := range watchers {
 				w.stop()

@@ -50,21 +50,15 @@ func (s *Service) Overfull() bool {
 func (s *Service) StateUsage() fsm.Usage {
 	size, memory := s.sizes()
 	share := func(usage fsm.Usage) float64 { return float64(usage.Used) / float64(usage.Limit) }
-	if s.memoryLimited == nil || size.Limit > 0 && (memory.Limit == 0 || share(size) > share(memory)) {
+	if size.Limit > 0 && (memory.Limit == 0 || share(size) > share(memory)) {
 		return size
 	}
 	return memory
 }
 
-// sizes returns the size of the state in a snapshot and in memory, if the node reports them.
+// sizes returns the size of the state in a snapshot and in memory.
 func (s *Service) sizes() (size, memory fsm.Usage) {
-	if s.sized != nil {
-		size = fsm.Usage{Used: s.sized.StateBytes(), Limit: s.MaxStateBytes}
-	}
-	if s.memoryLimited != nil {
-		memory = s.memoryLimited.StateMemory()
-	}
-	return size, memory
+	return fsm.Usage{Used: s.node.StateBytes(), Limit: s.maxStateBytes}, s.node.StateMemory()
 }
 
 // RefuseFull counts a command that is refused because the state is full, and returns its error.

@@ -18,7 +18,7 @@ type ledger struct {
 	// claims are sessions, native holds and waits by ID. IDs are unique across all three.
 	claims map[command.Position]claim
 
-	// sync waits until the node has applied what it has answered; nil if it does so before it answers.
+	// sync waits until the node has applied what it has answered.
 	sync     func(context.Context) error
 	answered map[uint64]answeredLane // see unapplied.go
 
@@ -268,7 +268,7 @@ type changeListeners struct {
 }
 
 // TellChanges registers the one listener callback for the events of applied entries, as
-// [transport.Changer] does. nil removes it.
+// [transport.Node] does. nil removes it.
 func (s *Service) TellChanges(notify func(node command.SessionID, events []fsm.Event)) {
 	s.changes.mu.Lock()
 	defer s.changes.mu.Unlock()
@@ -295,18 +295,14 @@ func (s *Service) keepLedger(wanted bool) {
 }
 
 func (s *Service) registerListeners() {
-	node := s.changer
-	if node == nil {
-		return
-	}
 	listener, ledger := s.changes.listener, s.changes.ledger
 	switch {
 	case ledger == nil:
-		node.TellChanges(listener)
+		s.node.TellChanges(listener)
 	case listener == nil:
-		node.TellChanges(ledger)
+		s.node.TellChanges(ledger)
 	default:
-		node.TellChanges(func(session command.SessionID, events []fsm.Event) {
+		s.node.TellChanges(func(session command.SessionID, events []fsm.Event) {
 			ledger(session, events)
 			listener(session, events)
 		})

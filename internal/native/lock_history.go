@@ -106,9 +106,6 @@ func (s *Service) history(
 func (s *Service) gatherHolds(
 	ctx context.Context, read inspection.Moment, query *inspection.HoldQuery,
 ) []inspection.Report {
-	if s.inspector == nil {
-		return nil
-	}
 	return s.inspector.Gather(ctx, &inspection.Query{Read: read, Holds: query})
 }
 

@@ -20,9 +20,9 @@ func parseInspect(r request) (Call, *command.Reply) {
 		return Call{}, refusal
 	}
 	name := string(r.argv[1])
-	return inspectionCall(func(ctx context.Context, s *Service) command.Reply {
+	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
 		return s.inspectLock(ctx, r.who.Account, name)
-	}), nil
+	})}, nil
 }
 
 // inspectLock returns LOCK.INFO, with the content of a Redis key and the origin of every holder and

@@ -24,9 +24,9 @@ func parseOverruns(r request) (Call, *command.Reply) {
 	}
 	query := page.query(o)
 	query.Match = []byte(match)
-	return inspectionCall(func(ctx context.Context, s *Service) command.Reply {
+	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
 		return s.overruns(ctx, r.who.Account, query)
-	}), o.problem()
+	})}, o.problem()
 }
 
 func (s *Service) overruns(

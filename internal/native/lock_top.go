@@ -11,7 +11,6 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/inspection"
-	"github.com/coordd/coordd/transport"
 )
 
 // TopOrders are the values of LOCK.TOP's option BY.
@@ -75,7 +74,7 @@ func parseTop(r request) (Call, *command.Reply) {
 		}
 		q.after.name = name
 	}
-	return inspectionCall(q.run), o.problem()
+	return Call{Wait: task(q.run)}, o.problem()
 }
 
 // word takes an option whose value is one of some lower-case words.
@@ -129,10 +128,7 @@ func (q *topQuery) run(ctx context.Context, s *Service) command.Reply {
 		}
 	}
 	lookup.complete(ctx, s, q.viewer, read)
-	var counts [command.MaxDatabases]fsm.Keyspace
-	if counter, ok := s.node.(transport.Counter); ok {
-		counts = counter.Keyspaces()
-	}
+	counts := s.node.Keyspaces()
 	return command.Map(
 		text("cursor"), text(cursor),
 		text("now_ms"), command.Integer(int64(read.Now)),

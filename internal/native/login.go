@@ -19,12 +19,9 @@ func (s *Service) CheckUsersLoaded(ctx context.Context) *command.Reply {
 }
 
 func (s *Service) awaitUsersLoaded(ctx context.Context, timeout time.Duration) *command.Reply {
-	if s.userKeeper == nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if s.userKeeper.AwaitUsers(ctx) == nil {
+	if s.node.AwaitUsers(ctx) == nil {
 		return nil
 	}
 	return new(command.Errorf(command.CodeNoLeader, "this node has not loaded the cluster's users "+

@@ -23,7 +23,7 @@ func parseMetrics(r request) (Call, *command.Reply) {
 			o.unknown()
 		}
 	}
-	return inspectionCall(func(ctx context.Context, s *Service) command.Reply {
+	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
 		const interval = inspection.SampleInterval
 		step := (milliseconds(window) / inspection.Points).Round(interval)
 		// The last point contains the newest sample, and may be incomplete.
@@ -43,7 +43,7 @@ func parseMetrics(r request) (Call, *command.Reply) {
 			text("nodes"), command.Array(nodes...),
 			text("points"), seriesReply(reports, end, step),
 		)
-	}), o.problem()
+	})}, o.problem()
 }
 
 func (s *Service) resourcesReply(viewer *Account, report *inspection.Report) command.Reply {
@@ -129,13 +129,9 @@ func seriesReply(reports []inspection.Report, end time.Time, step time.Duration)
 	return command.Array(rows...)
 }
 
-// inspect connects the service to the node's inspection, if it has one.
+// inspect connects the service to the node's inspection.
 func (s *Service) inspect() {
-	node, inspectable := s.node.(inspection.Inspectable)
-	if !inspectable {
-		return
-	}
-	s.inspector, s.scanning = node.Inspection(), make(chan struct{}, 1)
+	s.inspector, s.scanning = s.node.Inspection(), make(chan struct{}, 1)
 	s.recorder = s.inspector.Recorder()
 	s.recorder.SetQuotas(func() (quotas []inspection.Quota) {
 		for _, used := range s.Usage() {

@@ -2,7 +2,6 @@ package native
 
 import (
 	"bytes"
-	"log/slog"
 	"net"
 	"strings"
 	"testing"
@@ -14,8 +13,8 @@ import (
 func words(line string) [][]byte { return bytes.Fields([]byte(line)) }
 
 // reads gives what reads a line as an operator sends it.
-func reads() func(argv [][]byte) (Call, *command.Reply) {
-	service := New(transporttest.NewFrozenNode(), nil, slog.New(slog.DiscardHandler))
+func reads(t testing.TB) func(argv [][]byte) (Call, *command.Reply) {
+	service := newService(t, transporttest.NewFrozenNode())
 	who := Caller{Account: service.Anonymous(), Address: &net.TCPAddr{}}
 	return func(argv [][]byte) (Call, *command.Reply) {
 		return service.Read(string(argv[0]), who, 0, argv)
@@ -63,7 +62,7 @@ var fixed = map[string]bool{
 }
 
 func TestEveryOptionIsRead(t *testing.T) {
-	covered, read := map[string]bool{}, reads()
+	covered, read := map[string]bool{}, reads(t)
 	for _, line := range good {
 		argv := words(line)
 		name := string(argv[0])
@@ -94,7 +93,7 @@ func FuzzParsers(f *testing.F) {
 	for _, line := range good {
 		f.Add([]byte(strings.ReplaceAll(line, " ", "\x00")))
 	}
-	read := reads()
+	read := reads(f)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		argv := bytes.Split(data, []byte{0})
 		argv[0] = bytes.ToUpper(argv[0])

@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/internal/inspection"
 )
 
-// Recorder returns what the node records about its clients, or nil if it records nothing.
+// Recorder returns what the node records about its clients.
 func (s *Service) Recorder() *inspection.Recorder { return s.recorder }
 
 // client returns the identity that is recorded for the caller's sessions and holds.
@@ -24,9 +24,6 @@ func (c Caller) client() *inspection.Client {
 // Observe notes what the reply to an op says about its caller: that it owns a session or a hold, or
 // that it found a lock held. Holds of a session need no record, since the session has one.
 func (s *Service) Observe(who Caller, op command.Op, reply *command.Reply) {
-	if s.recorder == nil {
-		return
-	}
 	switch op := op.(type) {
 	case command.Numbered:
 		s.Observe(who, op.Op, reply)
@@ -59,7 +56,7 @@ func (s *Service) Observe(who Caller, op command.Op, reply *command.Reply) {
 
 // Conflict counts an attempt to take a lock that found it held. Only database 0 is counted.
 func (s *Service) Conflict(name command.Name) {
-	if s.recorder != nil && name.Database == 0 {
+	if name.Database == 0 {
 		s.recorder.Conflicts.Add(name.Key, time.Now())
 	}
 }
@@ -90,9 +87,6 @@ func isRedissonConflict(op *command.Script, reply *command.Reply) bool {
 }
 
 func (s *Service) observeAcquire(who Caller, op *command.HoldAcquire, reply *command.Reply) {
-	if s.recorder == nil {
-		return
-	}
 	queued := false
 	if op.WaitMilliseconds > 0 {
 		_, queued = reply.Lookup("queued")

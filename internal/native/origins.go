@@ -11,16 +11,6 @@ import (
 // maxShownBytes is how much of a Redis value or member is shown as its holder.
 const maxShownBytes = 256
 
-// inspectionCall returns a call that runs an inspection, if the node supports that.
-func inspectionCall(run task) Call {
-	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
-		if s.inspector == nil {
-			return command.Errorf(command.CodeGeneric, "this node does not support inspection")
-		}
-		return run(ctx, s)
-	})}
-}
-
 // originLookup collects the rows of a reply, and then adds each one's origin.
 type originLookup struct {
 	subjects []inspection.Subject
@@ -187,7 +177,7 @@ func sessionsCall(viewer *Account, op command.Op, origins bool) Call {
 }
 
 func sessionsWithOrigins(viewer *Account, op command.Op) Call {
-	return inspectionCall(func(ctx context.Context, s *Service) command.Reply {
+	return Call{Wait: task(func(ctx context.Context, s *Service) command.Reply {
 		reply, read := s.readSessions(ctx, viewer, op)
 		if reply.IsError() {
 			return reply
@@ -200,5 +190,5 @@ func sessionsWithOrigins(viewer *Account, op command.Op) Call {
 		}
 		lookup.complete(ctx, s, viewer, read)
 		return reply
-	})
+	})}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/transporttest"
 )
 
 // poolNode has one pool, whose version is the applied index. It counts reads.
@@ -21,7 +22,7 @@ type poolNode struct {
 }
 
 func newPoolService() (*Service, *poolNode) {
-	n := &poolNode{events: transport.NewEventLog()}
+	n := &poolNode{Node: transporttest.NewFrozenNode(), events: transport.NewEventLog()}
 	n.change()
 	return &Service{node: n}, n
 }

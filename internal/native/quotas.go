@@ -7,35 +7,11 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/syncutil"
 )
 
-// Quota limits a user's resources on one node. 0 means no limit.
-type Quota struct {
-	Connections int // Redis connections plus HTTP requests in progress
-	Sessions    int // opened through this node
-	Locks       int // acquired through this node; a key created by a Redis command counts
-	Waiters     int // queued acquires and blocked pops
-	Requests    int // per second, not counting releases and renewals
-}
-
 // Demand is what a request may add to its user's usage.
 type Demand struct{ Connections, Sessions, Locks, Waiters, Requests int }
-
-// Check returns an error if a limit is outside 0 to MaxQuota.
-func (q Quota) Check() error {
-	for kind, limit := range q.tally() {
-		if limit < 0 || limit > MaxQuota {
-			return fmt.Errorf("a quota of %d %s does not lie between 0 and %d", limit, quotaNames[kind],
-				MaxQuota)
-		}
-	}
-	return nil
-}
-
-// MaxQuota is the largest allowed limit.
-const MaxQuota = access.MaxQuota
 
 // tally holds one count per resource.
 type tally [5]int
@@ -54,10 +30,6 @@ const RequestsQuota = "requests"
 
 // quotaNames are the resource names in users files, metrics and errors.
 var quotaNames = [...]string{"connections", "sessions", "locks", "waiters", RequestsQuota}
-
-func (q Quota) tally() tally {
-	return tally{q.Connections, q.Sessions, q.Locks, q.Waiters, q.Requests}
-}
 
 func (d Demand) tally() tally {
 	return tally{d.Connections, d.Sessions, d.Locks, d.Waiters, d.Requests}

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport"
 )
 
 // Pipeline is shared by requests that were read from a connection together, so that they wait only
@@ -19,9 +18,8 @@ type Pipeline struct {
 // those of Read. The first attempt may have gone through another node, so IsResent can wait a few
 // seconds for this node to catch up. It returns an error if there is no leader.
 func (s *Service) IsResent(name string, who Caller, database uint8, argv [][]byte) (bool, error) {
-	node, ok := s.node.(transport.ResendDetector)
 	row := commands[name]
-	if !ok || !row.effect.grows() || len(argv) < row.minArgs() {
+	if !row.effect.grows() || len(argv) < row.minArgs() {
 		return false, nil
 	}
 	call, refusal := row.parse(request{service: s, who: who, database: database, argv: argv})
@@ -34,7 +32,7 @@ func (s *Service) IsResent(name string, who Caller, database uint8, argv [][]byt
 	if err := s.catchUp(s.killed, who.Pipeline); err != nil {
 		return false, err
 	}
-	return node.IsResent(call.Op), nil
+	return s.node.IsResent(call.Op), nil
 }
 
 func canBeResent(op command.Op) bool {
@@ -52,8 +50,8 @@ func (s *Service) catchUp(ctx context.Context, pipeline *Pipeline) error {
 	if pipeline == nil {
 		pipeline = new(Pipeline)
 	}
-	if syncer, ok := s.node.(transport.Syncer); ok && !pipeline.synced {
-		pipeline.synced, pipeline.err = true, syncer.Sync(ctx)
+	if !pipeline.synced {
+		pipeline.synced, pipeline.err = true, s.node.Sync(ctx)
 	}
 	return pipeline.err
 }

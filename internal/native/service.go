@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -9,39 +10,43 @@ import (
 	"sync/atomic"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/inspection"
 	"github.com/coordd/coordd/transport"
 )
 
+// Config configures a Service.
+type Config struct {
+	Node  transport.Node
+	Admin transport.Admin
+	// Catalog lists the commands that the rules of users can name.
+	Catalog access.Catalog
+	// Users are the node's own users. For a name that the log also defines, the log counts. Without
+	// any user, every client is an operator.
+	Users []access.User
+	// MaxStateBytes is the size of a snapshot at which commands that add to the state are refused; 0
+	// means no limit.
+	MaxStateBytes int64
+	Logger        *slog.Logger // nil means slog.Default()
+}
+
 // Service runs native commands on a node for all of its listeners. It is safe for concurrent use.
 type Service struct {
-	// Admin changes the cluster; if it is nil, such commands fail. Set it before the first call.
-	Admin transport.Admin
-	// MaxStateBytes is the state size at which commands that add to it are refused; 0 means no limit.
-	// Set it before the first call.
-	MaxStateBytes int64
-
-	node         transport.Node
-	logger       *slog.Logger
-	accounts     atomic.Pointer[accounts]
-	setting      sync.Mutex // held while users are replaced
-	waiting      atomic.Int64
-	authFailures authFailures
-	stateLimit   stateLimit
-	ledger       *ledger
-	changes      changeListeners
-	tableReads   tableReads
-	feeds        sync.Map // the keys are the results of NewFeed
-	pollFeed     *Feed
-
-	// Optional interfaces of node; nil where it lacks them.
-	sized         transport.Sized
-	memoryLimited transport.MemoryLimited
-	surveyor      transport.Surveyor
-	activity      transport.Active
-	changer       transport.Changer
-	userKeeper    transport.UserKeeper
-	connector     transport.Connector
+	node          transport.Node
+	admin         transport.Admin
+	catalog       access.Catalog
+	maxStateBytes int64
+	logger        *slog.Logger
+	accounts      atomic.Pointer[accounts]
+	users         serviceUsers
+	waiting       atomic.Int64
+	authFailures  authFailures
+	stateLimit    stateLimit
+	ledger        *ledger
+	changes       changeListeners
+	tableReads    tableReads
+	feeds         sync.Map // the keys are the results of NewFeed
+	pollFeed      *Feed
 	inspector     inspection.Node
 	recorder      *inspection.Recorder
 
@@ -61,26 +66,33 @@ type Service struct {
 	running sync.WaitGroup
 }
 
-// New returns the service of a node. Without users, every client is an operator.
-func New(node transport.Node, users []User, logger *slog.Logger) *Service {
-	s := &Service{node: node, logger: logger, ledger: newLedger()}
-	s.sized, _ = node.(transport.Sized)
-	s.memoryLimited, _ = node.(transport.MemoryLimited)
-	s.surveyor, _ = node.(transport.Surveyor)
-	s.activity, _ = node.(transport.Active)
-	s.changer, _ = node.(transport.Changer)
-	s.connector, _ = node.(transport.Connector)
-	s.userKeeper, _ = node.(transport.UserKeeper)
-	if syncer, ok := node.(transport.Syncer); ok {
-		s.ledger.sync = syncer.Sync
+// New returns the service of a node. It fails if a user is invalid, and then names every fault.
+func New(config Config) (*Service, error) {
+	if err := config.Catalog.CheckUsers(config.Users); err != nil {
+		return nil, err
 	}
-	s.pollFeed = s.newPollFeed()
-	s.SetUsers(users)
-	s.inspect()
+	s := &Service{
+		node: config.Node, admin: config.Admin, catalog: config.Catalog,
+		maxStateBytes: config.MaxStateBytes, logger: cmp.Or(config.Logger, slog.Default()),
+		ledger: newLedger(),
+	}
+	s.ledger.sync = s.node.Sync
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.killed, s.kill = context.WithCancel(context.Background())
-	return s
+	s.pollFeed = s.newPollFeed()
+	s.watchUsers(config.Users)
+	s.inspect()
+	return s, nil
 }
+
+// Node returns Config.Node.
+func (s *Service) Node() transport.Node { return s.node }
+
+// Admin returns Config.Admin.
+func (s *Service) Admin() transport.Admin { return s.admin }
+
+// MaxStateBytes returns Config.MaxStateBytes.
+func (s *Service) MaxStateBytes() int64 { return s.maxStateBytes }
 
 // Stop refuses new calls and ends blocking ones.
 func (s *Service) Stop() {

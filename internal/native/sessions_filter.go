@@ -35,9 +35,6 @@ func (s *Service) accessToSessions(
 			access[i] = sessionVisible
 		}
 	}
-	if s.inspector == nil {
-		return access
-	}
 	local := func(_ context.Context, query *inspection.Query) []inspection.Report {
 		return []inspection.Report{s.recorder.Answer(query)}
 	}

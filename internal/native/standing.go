@@ -13,20 +13,16 @@ import (
 
 // Connected returns a context that is canceled while the node is cut off from its cluster.
 func (s *Service) Connected() context.Context {
-	if s.connector == nil {
-		return context.Background()
-	}
-	return s.connector.Connected()
+	return s.node.Connected()
 }
 
 // cutOffInterval is how often WatchCutOff repeats its call.
 const cutOffInterval = 250 * time.Millisecond
 
 // WatchCutOff calls notify with true four times a second while the node is cut off, and once with
-// false when it has recovered. It returns when ctx ends, or at once if the node is not a
-// transport.Connector.
+// false when it has recovered. It returns when ctx ends.
 func (s *Service) WatchCutOff(ctx context.Context, notify func(cutOff bool)) {
-	for s.connector != nil {
+	for {
 		select {
 		case <-s.Connected().Done():
 		case <-ctx.Done():

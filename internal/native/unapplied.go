@@ -30,7 +30,7 @@ func (t *Ticket) EndAnswered(lane uint64) {
 	u, l := t.owner, t.owner.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if quota := u.quota.Load(); l.sync != nil && t.demand[locks] > 0 && quota != nil &&
+	if quota := u.quota.Load(); t.demand[locks] > 0 && quota != nil &&
 		quota[locks] > 0 {
 		u.answered += int64(t.demand[locks])
 		l.answered[lane] = answeredLane{u, u.answered}

@@ -2,21 +2,18 @@ package native
 
 import (
 	"context"
-	"log/slog"
 	"testing"
 
+	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
 func TestMaySeeComparesPatternsToo(t *testing.T) {
-	user := func(name string, patterns ...string) User {
-		return User{Name: name, Rights: Rights{Names: []string{"a:"}, NamePatterns: patterns}}
-	}
-	s := New(transporttest.NewFrozenNode(), []User{
-		user("viewer", "*{a:*}*"), user("same", "*{a:*}*"), user("narrower", "a:?"),
-		user("wider", "*{b:*}*"),
-	}, slog.New(slog.DiscardHandler))
+	s := newService(t, transporttest.NewFrozenNode(),
+		userWith("viewer", "a:*", "*{a:*}*"), userWith("same", "a:*", "*{a:*}*"),
+		userWith("narrower", "a:*", "a:?"), userWith("wider", "a:*", "*{b:*}*"))
 	for name, want := range map[string]bool{
 		"viewer": true, "same": true, "narrower": true, "wider": false, "removed": false,
 	} {
@@ -34,19 +31,21 @@ func TestNodesReportDifferingUsers(t *testing.T) {
 	}
 }
 
-type settingsSurveyor struct{}
+type settingsSurveyor struct{ transport.Node }
 
 func (settingsSurveyor) Survey(context.Context) []transport.Health {
 	return []transport.Health{{Status: &transport.Status{Settings: map[string]string{"a": "b"}}}}
 }
 
 func TestSettingsNeedPermissionToChangeUsers(t *testing.T) {
-	users := []User{
+	var users []command.User
+	for _, user := range []access.User{
 		{Name: "ops", Operator: true}, {Name: "app"}, {Name: "metrics", Reader: true},
-		{Name: "limited", Operator: true, Rights: Rights{Commands: []string{"coordd.nodes"}}},
+		{Name: "limited", Operator: true, Commands: []string{"coordd.nodes"}},
+	} {
+		users = append(users, user.Explicit())
 	}
-	s := New(transporttest.NewFrozenNode(), users, slog.New(slog.DiscardHandler))
-	s.surveyor = settingsSurveyor{}
+	s := newService(t, settingsSurveyor{transporttest.NewFrozenNode()}, users...)
 	for _, user := range users {
 		call, refusal := s.Read("COORDD.NODES", Caller{Account: s.Account(user.Name)}, 0,
 			words("COORDD.NODES SETTINGS"))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport/resp"
 )
 
@@ -18,24 +19,24 @@ func TestReadFile(t *testing.T) {
 	long := "it is not \"user NAME:PASSWORD\""
 	for _, c := range []struct {
 		line string
-		want resp.User
+		want access.User
 		err  string
 	}{
-		{"user app:a b:c ", resp.User{Name: "app", Passwords: []string{"a b:c"}}, ""},
-		{"operator ops:x", resp.User{Name: "ops", Passwords: []string{"x"}, Operator: true}, ""},
-		{"reader prom:x", resp.User{Name: "prom", Passwords: []string{"x"}, Reader: true}, ""},
+		{"user app:a b:c ", access.User{Name: "app", Passwords: []string{"a b:c"}}, ""},
+		{"operator ops:x", access.User{Name: "ops", Passwords: []string{"x"}, Operator: true}, ""},
+		{"reader prom:x", access.User{Name: "prom", Passwords: []string{"x"}, Reader: true}, ""},
 		{"hashed reader prom:" + digits,
-			resp.User{Name: "prom", Reader: true, Hashes: [][sha256.Size]byte{hash}}, ""},
+			access.User{Name: "prom", Reader: true, Hashes: [][sha256.Size]byte{hash}}, ""},
 		{"hashed user app:" + strings.ToUpper(digits),
-			resp.User{Name: "app", Hashes: [][sha256.Size]byte{hash}}, ""},
-		{"user hashed:" + digits, resp.User{Name: "hashed", Passwords: []string{digits}}, ""},
-		{"hashed user app:" + digits[1:], resp.User{}, "sha256sum"},
-		{"hashed user app:" + digits + "0", resp.User{}, "sha256sum"},
-		{"hashed user app:secret", resp.User{}, "sha256sum"},
-		{"hashed app:" + digits, resp.User{}, long[10:]},
-		{"reader prom", resp.User{}, long[10:]},
-		{"\x1b[32muser app:secret", resp.User{}, "invisible character"},
-		{"admin app:secret", resp.User{}, long[10:]},
+			access.User{Name: "app", Hashes: [][sha256.Size]byte{hash}}, ""},
+		{"user hashed:" + digits, access.User{Name: "hashed", Passwords: []string{digits}}, ""},
+		{"hashed user app:" + digits[1:], access.User{}, "sha256sum"},
+		{"hashed user app:" + digits + "0", access.User{}, "sha256sum"},
+		{"hashed user app:secret", access.User{}, "sha256sum"},
+		{"hashed app:" + digits, access.User{}, long[10:]},
+		{"reader prom", access.User{}, long[10:]},
+		{"\x1b[32muser app:secret", access.User{}, "invisible character"},
+		{"admin app:secret", access.User{}, long[10:]},
 	} {
 		path := filepath.Join(t.TempDir(), "users")
 		if err := os.WriteFile(path, []byte("# comment\n\n"+c.line+"\r\n"), 0o600); err != nil {
@@ -56,20 +57,20 @@ func TestReadFile(t *testing.T) {
 
 // Limits may precede their user, and may span several lines.
 func TestLimits(t *testing.T) {
-	read := func(lines string) ([]resp.User, error) {
+	read := func(lines string) ([]access.User, error) {
 		path := filepath.Join(t.TempDir(), "users")
 		if err := os.WriteFile(path, []byte(lines), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return Sources{File: path}.Read()
+		return Sources{File: path}.Read(resp.Catalog())
 	}
 	users, err := read("limit app names a:\nuser app:x\nlimit app names b: c\nuser other:x\n" +
 		"limit app channels news\nlimit app commands @lock -lock.renew\n" +
 		"limit other locks 7\nlimit other requests 100\nlimit other locks 8\n")
-	want := []resp.User{{
+	want := []access.User{{
 		Name: "app", Passwords: []string{"x"}, Names: []string{"a:", "b:", "c"},
 		Channels: []string{"news"}, Commands: []string{"@lock", "-lock.renew"},
-	}, {Name: "other", Passwords: []string{"x"}, Quota: resp.Quota{Locks: 8, Requests: 100}}}
+	}, {Name: "other", Passwords: []string{"x"}, Quota: access.Quota{Locks: 8, Requests: 100}}}
 	if err != nil || !reflect.DeepEqual(users, want) {
 		t.Errorf("read %+v, %v", users, err)
 	}

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // HashPasswords converts the text of a valid users file into an equivalent one without passwords.
 // It omits comments, which may hold former passwords. It also returns a user for each line that
 // defines one, in the order of the file.
-func HashPasswords(content string) (hashed string, users []resp.User) {
+func HashPasswords(content string) (hashed string, users []access.User) {
 	var text strings.Builder
 	for line := range strings.Lines(content) {
 		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {

@@ -8,9 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/coordd/coordd/internal/native"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/options"
-	"github.com/coordd/coordd/transport/resp"
 )
 
 // userLimit is a line "limit NAME KIND VALUE …" of the users file.
@@ -20,25 +19,25 @@ type userLimit struct {
 }
 
 // listLimits are the kinds of limit that take a list. Further lines extend the list.
-var listLimits = map[string]func(user *resp.User, values []string){
-	"names": func(user *resp.User, prefixes []string) {
+var listLimits = map[string]func(user *access.User, values []string){
+	"names": func(user *access.User, prefixes []string) {
 		user.Names = append(user.Names, prefixes...)
 	},
-	"channels": func(user *resp.User, prefixes []string) {
+	"channels": func(user *access.User, prefixes []string) {
 		user.Channels = append(user.Channels, prefixes...)
 	},
-	"commands": func(user *resp.User, rules []string) {
+	"commands": func(user *access.User, rules []string) {
 		user.Commands = append(user.Commands, rules...)
 	},
 }
 
 // quotas are the kinds of limit that take a number. A later line replaces the number.
-var quotas = map[string]func(quota *resp.Quota) *int{
-	"connections": func(quota *resp.Quota) *int { return &quota.Connections },
-	"sessions":    func(quota *resp.Quota) *int { return &quota.Sessions },
-	"locks":       func(quota *resp.Quota) *int { return &quota.Locks },
-	"waiters":     func(quota *resp.Quota) *int { return &quota.Waiters },
-	"requests":    func(quota *resp.Quota) *int { return &quota.Requests },
+var quotas = map[string]func(quota *access.Quota) *int{
+	"connections": func(quota *access.Quota) *int { return &quota.Connections },
+	"sessions":    func(quota *access.Quota) *int { return &quota.Sessions },
+	"locks":       func(quota *access.Quota) *int { return &quota.Locks },
+	"waiters":     func(quota *access.Quota) *int { return &quota.Waiters },
+	"requests":    func(quota *access.Quota) *int { return &quota.Requests },
 }
 
 // allChannels is a limit without a value, because the empty prefix cannot be written.
@@ -82,7 +81,7 @@ func parseLimit(text string) (userLimit, error) {
 			return userLimit{words[0], words[1], words[2:]}, nil
 		}
 		return userLimit{}, fmt.Errorf(`"limit NAME %s COUNT", with a number from 1 to %d`, words[1],
-			native.MaxQuota)
+			access.MaxQuota)
 	}
 	return userLimit{}, errors.New(`"limit NAME names PREFIX …", or the same with "channels", ` +
 		`"limit NAME commands COMMAND …", or "limit NAME locks COUNT", or the same with ` +
@@ -92,7 +91,7 @@ func parseLimit(text string) (userLimit, error) {
 // parseQuota returns 0 unless text is a number in the valid range.
 func parseQuota(text string) int {
 	count, err := strconv.Atoi(text)
-	if err != nil || count < 1 || count > native.MaxQuota {
+	if err != nil || count < 1 || count > access.MaxQuota {
 		return 0
 	}
 	return count
@@ -100,9 +99,9 @@ func parseQuota(text string) int {
 
 // applyLimits applies limits to users. A limit for an unknown user is an error, because a typo
 // would leave the intended user unrestricted.
-func applyLimits(users []resp.User, limits []userLimit) error {
+func applyLimits(users []access.User, limits []userLimit) error {
 	for _, limit := range limits {
-		at := slices.IndexFunc(users, func(user resp.User) bool { return user.Name == limit.user })
+		at := slices.IndexFunc(users, func(user access.User) bool { return user.Name == limit.user })
 		if at < 0 {
 			return options.Configf("--users-file has a limit for the unknown user %q", limit.user)
 		}

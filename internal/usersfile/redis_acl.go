@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
 )
 
 const redisRuleAdvice = "it has the rules of a Redis ACL file, which belong into coordd users or " +
@@ -27,7 +27,7 @@ func isRedisRule(line string) bool {
 // unusableUser stands for a line of users.acl that has a colon, and so passes as NAME:PASSWORD.
 // That name would show the password in every list of users. Leaving the line out could leave no
 // user at all, and then clients would need no password.
-func unusableUser(line string) resp.User {
+func unusableUser(line string) access.User {
 	name := strings.Fields(line)[1] + " (unusable Redis ACL rule)"
-	return resp.User{Name: name, Hashes: [][sha256.Size]byte{{}}}
+	return access.User{Name: name, Hashes: [][sha256.Size]byte{{}}}
 }

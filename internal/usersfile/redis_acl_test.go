@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/coordd/coordd/transport/resp"
 )
 
 func TestRedisACLLinesNeverShowTheirPasswords(t *testing.T) {
@@ -20,7 +22,7 @@ func TestRedisACLLinesNeverShowTheirPasswords(t *testing.T) {
 			t.Fatal(err)
 		}
 		var shown strings.Builder
-		users, err := sources.Read()
+		users, err := sources.Read(resp.Catalog())
 		sources.Warn(slog.New(slog.NewTextHandler(&shown, nil)))
 		if err != nil {
 			shown.WriteString(err.Error())

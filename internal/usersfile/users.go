@@ -4,8 +4,8 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/options"
-	"github.com/coordd/coordd/transport/resp"
 )
 
 // Sources are the places in which a node's users are configured.
@@ -28,8 +28,19 @@ const maxPasswords = 2
 
 // Read returns the users of the flags and the file. A user that is listed twice with the same role
 // has two passwords. Errors are of type *options.ConfigError.
-func (s Sources) Read() ([]resp.User, error) {
-	var users []resp.User
+func (s Sources) Read(catalog access.Catalog) ([]access.User, error) {
+	users, err := s.parse()
+	if err != nil {
+		return nil, err
+	}
+	if err := catalog.CheckUsers(users); err != nil {
+		return nil, options.Configf("%v", err)
+	}
+	return users, nil
+}
+
+func (s Sources) parse() ([]access.User, error) {
+	var users []access.User
 	var limits []userLimit
 	for _, text := range s.Users {
 		users = append(users, userOf(text, "user"))
@@ -51,13 +62,10 @@ func (s Sources) Read() ([]resp.User, error) {
 	if err := applyLimits(users, limits); err != nil {
 		return nil, err
 	}
-	if err := resp.CheckUsers(users); err != nil {
-		return nil, options.Configf("%v", err)
-	}
 	return users, nil
 }
 
-func joinPasswords(given []resp.User) (users []resp.User, err error) {
+func joinPasswords(given []access.User) (users []access.User, err error) {
 	at := map[string]int{}
 	for _, user := range given {
 		i, known := at[user.Name]

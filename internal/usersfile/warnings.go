@@ -19,7 +19,7 @@ func (s Sources) Warn(logger *slog.Logger) {
 	if err != nil {
 		return // readFile reports it
 	}
-	if users, err := s.Read(); err == nil && len(users) == 0 {
+	if users, err := s.parse(); err == nil && len(users) == 0 {
 		logger.Warn("the users file names no user, so clients need no password", "file", s.File)
 	}
 	for i, line := range strings.Split(content, "\n") {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/coordd/coordd/transport/resp"
 )
 
 func TestAmbiguousLinesAreReportedAndReadLiterally(t *testing.T) {
@@ -39,7 +41,7 @@ func TestAmbiguousLinesAreReportedAndReadLiterally(t *testing.T) {
 		if err := os.WriteFile(sources.File, []byte("user app:x\n"+c.line), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		users, err := sources.Read()
+		users, err := sources.Read(resp.Catalog())
 		if err != nil || !slices.Equal(users[0].Names, c.names) {
 			t.Errorf("%q is read as %+v, %v", c.line, users, err)
 		}

@@ -14,6 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/coordd/coordd/client"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 	"github.com/coordd/coordd/transport/resp"
@@ -112,10 +114,14 @@ func startCluster(t *testing.T, s setup) *cluster {
 func (s setup) serveNode(
 	t *testing.T, node *raftnode.Node, network *clientNetwork, host string,
 ) *resp.Server {
-	user := resp.User{Name: "default", Passwords: []string{password}}
+	user := access.User{Name: "default", Passwords: []string{password}}
 	user.Quota.Connections = s.maxConnections
-	server, err := resp.NewServer(
-		resp.Config{Node: node, Users: []resp.User{user}, Logger: slog.New(slog.DiscardHandler)})
+	logger := slog.New(slog.DiscardHandler)
+	service, err := native.New(native.Config{
+		Node: node, Admin: node, Catalog: resp.Catalog(), Users: []access.User{user}, Logger: logger,
+	})
+	check(t, err)
+	server, err := resp.NewServer(resp.Config{Native: service, Logger: logger})
 	check(t, err)
 	listener, err := network.Host(host).Listen(host + ":7379")
 	check(t, err)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -15,6 +14,7 @@ import (
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/internal/eviction"
 	"github.com/coordd/coordd/transport/peer/memnet"
+	"github.com/coordd/coordd/transport/transporttest"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -35,10 +35,11 @@ func TestCutOffNodeClosesIdleConnectionsGradually(t *testing.T) {
 		}
 		connected, cutOff := context.WithCancel(t.Context())
 		defer cutOff()
-		node, network := connectorNode{connected: connected}, memnet.New()
+		node := connectorNode{Node: transporttest.NewFrozenNode(), connected: connected}
+		network := memnet.New()
 		server := NewServer(Config{
 			Node: node, Metrics: prometheus.NewRegistry(),
-			Native: native.New(node, nil, slog.New(slog.DiscardHandler)),
+			Native: newService(t, native.Config{Node: node}),
 		})
 		listener, err := network.Host("node").Listen("node:80")
 		check(err)

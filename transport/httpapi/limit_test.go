@@ -37,7 +37,7 @@ func withLimitedPort(t *testing.T, test func(*limitedPort)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &limitedPort{T: t, network: memnet.New(), release: make(chan struct{})}
 		node := connectorNode{Node: transporttest.NewNode(), connected: t.Context()}
-		service := native.New(node, nil, slog.New(slog.DiscardHandler))
+		service := newService(t, native.Config{Node: node})
 		defer service.Stop()
 		p.server = NewServer(Config{
 			Node: node, Metrics: prometheus.NewRegistry(), MaxConnections: testLimit,

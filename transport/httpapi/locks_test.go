@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -18,20 +20,12 @@ import (
 func lockServer(t *testing.T, change func(*http.Server)) (url string, node *transporttest.Node) {
 	t.Helper()
 	node = transporttest.NewNode()
-	door, err := resp.NewServer(resp.Config{Node: node})
-	if err != nil {
-		t.Fatal(err)
-	}
+	service := newService(t, native.Config{Node: node})
 	server := NewServer(Config{
-		Node: readyNode(), Metrics: prometheus.NewRegistry(), Native: door.Native(),
+		Node: readyNode(), Metrics: prometheus.NewRegistry(), Native: service,
 	})
 	change(server.http)
 	address := startServer(t, server)
-	t.Cleanup(func() {
-		if err := door.Shutdown(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
 	return "http://" + address, node
 }
 
@@ -105,17 +99,9 @@ func TestStreamsOutlastTheLimitsOfTheServer(t *testing.T) {
 
 // Existing paths are as they were, and the lock service asks for what the other paths ask for.
 func TestLocksBesideTheOtherPaths(t *testing.T) {
-	door, err := resp.NewServer(resp.Config{Node: transporttest.NewFrozenNode()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := door.Shutdown(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
+	service := newService(t, native.Config{Node: transporttest.NewFrozenNode()})
 	handler := NewServer(Config{
-		Node: readyNode(), Metrics: prometheus.NewRegistry(), Native: door.Native(),
+		Node: readyNode(), Metrics: prometheus.NewRegistry(), Native: service,
 		Authorize: func(r *http.Request) bool { return r.Header.Get("X-Certificate") != "" },
 	}).Handler()
 	with := func(r *http.Request) { r.Header.Set("X-Certificate", "yes") }
@@ -130,4 +116,20 @@ func TestLocksBesideTheOtherPaths(t *testing.T) {
 	if lost := get(t, handler, http.MethodGet, "/locks", nil); !strings.Contains(lost.Body.String(), "/v1") {
 		t.Errorf("an unknown path is answered with %s", lost.Body)
 	}
+}
+
+// newService returns a silent service, which stops with the test.
+func newService(t testing.TB, config native.Config) *native.Service {
+	t.Helper()
+	config.Catalog, config.Logger = resp.Catalog(), slog.New(slog.DiscardHandler)
+	service, err := native.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		service.Stop()
+		service.Kill()
+		service.Wait()
+	})
+	return service
 }

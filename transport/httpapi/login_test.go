@@ -2,7 +2,6 @@ package httpapi_test
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -16,7 +15,6 @@ import (
 // loadingNode fails to load its users while err is set.
 type loadingNode struct {
 	transport.Node
-	transport.UserKeeper
 	err error
 }
 
@@ -24,8 +22,12 @@ func (n *loadingNode) AwaitUsers(context.Context) error { return n.err }
 
 func TestUnknownUserIsRetryableWhileUsersLoad(t *testing.T) {
 	node := &loadingNode{Node: transporttest.NewFrozenNode()}
+	service, err := native.New(native.Config{Node: node})
+	if err != nil {
+		t.Fatal(err)
+	}
 	handler := httpapi.NewServer(httpapi.Config{
-		Node: node, Native: native.New(node, nil, slog.New(slog.DiscardHandler)),
+		Node: node, Native: service,
 		Authorize: func(*http.Request) bool { return false },
 	}).Handler()
 	for want, err := range map[int]error{

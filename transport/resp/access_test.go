@@ -5,13 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/native"
 )
 
 // withRestrictedUsers adds an unrestricted user, one limited to the prefix a:, and one limited to
 // some commands.
-func withRestrictedUsers(config *Config) {
-	config.Users = []User{
+func withRestrictedUsers(config *setup) {
+	config.Users = []access.User{
 		{Name: "all", Passwords: []string{"x"}},
 		{Name: "few", Passwords: []string{"x"}, Names: []string{"a:"}},
 		{

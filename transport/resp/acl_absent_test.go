@@ -10,8 +10,8 @@ import (
 
 // allowedCommands returns the commands that a configured user with these rules may run.
 func allowedCommands(rules []string) ([]string, error) {
-	user := User{Name: "app", Passwords: []string{"p"}, Commands: rules}
-	return catalog.Allowed(user.internal().Commands).Listed, CheckUsers([]User{user})
+	user := access.User{Name: "app", Passwords: []string{"p"}, Commands: rules}
+	return catalog.Allowed(user.Explicit().Commands).Listed, catalog.CheckUsers([]access.User{user})
 }
 
 func TestRulesAboutAbsentCommandsHaveNoEffect(t *testing.T) {

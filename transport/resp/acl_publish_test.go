@@ -3,6 +3,8 @@ package resp
 import (
 	"strings"
 	"testing"
+
+	"github.com/coordd/coordd/internal/access"
 )
 
 // Direct commands are judged as in Redis 7. Scripts and transactions may also publish wherever
@@ -23,8 +25,8 @@ func TestWriteAllowsPublishOnlyInScriptsAndTransactions(t *testing.T) {
 		{"-@all +@write -@write", false, false},
 	} {
 		rules := strings.Fields(c.rules + " +@scripting +@transaction")
-		d := openDoor(t, func(config *Config) {
-			config.Users = []User{{Name: "u", Passwords: []string{"x"}, Commands: rules}}
+		d := openDoor(t, func(config *setup) {
+			config.Users = []access.User{{Name: "u", Passwords: []string{"x"}, Commands: rules}}
 		})
 		client := d.dial()
 		client.want("AUTH u x", "+OK")

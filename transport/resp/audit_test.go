@@ -22,7 +22,7 @@ func (l *logBuffer) linesWith(word string) (found []string) {
 func TestOperatorCommandsAreAudited(t *testing.T) {
 	t.Parallel()
 	var log logBuffer
-	d := openDoor(t, func(config *Config) {
+	d := openDoor(t, func(config *setup) {
 		guarded(config)
 		config.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	})

@@ -3,10 +3,12 @@ package resp
 import (
 	"strings"
 	"testing"
+
+	"github.com/coordd/coordd/internal/access"
 )
 
-func guarded(config *Config) {
-	config.Users = []User{
+func guarded(config *setup) {
+	config.Users = []access.User{
 		{Name: "default", Passwords: []string{"old-token", "new-token"}},
 		{Name: "team-a", Passwords: []string{"a-pw"}, Operator: true},
 	}
@@ -15,7 +17,7 @@ func guarded(config *Config) {
 // With SentinelAuth and without a password every command but four is refused, and refused first.
 func TestEveryCommandNeedsAuthentication(t *testing.T) {
 	t.Parallel()
-	client := openDoor(t, func(config *Config) {
+	client := openDoor(t, func(config *setup) {
 		guarded(config)
 		config.SentinelAuth = true
 	}).dial()
@@ -95,7 +97,7 @@ func TestAuthenticationLasts(t *testing.T) {
 // A stranger gets no memory: few and small arguments until it has given a password.
 func TestStrangersMaySendLittle(t *testing.T) {
 	t.Parallel()
-	d := openDoor(t, func(config *Config) {
+	d := openDoor(t, func(config *setup) {
 		guarded(config)
 		config.SentinelAuth = true
 	})
@@ -124,23 +126,23 @@ func TestSetUsers(t *testing.T) {
 	stays.want("AUTH old-token", "+OK")
 	changes.want("AUTH team-a a-pw", "+OK")
 	goes.want("AUTH team-b b-pw", "-WRONGPASS invalid username-password pair or user is disabled.")
-	set := func(users ...User) {
+	set := func(users ...access.User) {
 		t.Helper()
-		if err := door.server.SetUsers(users); err != nil {
+		if err := door.server.native.SetUsers(users); err != nil {
 			t.Fatal(err)
 		}
 	}
-	teamA := User{Name: "team-a", Passwords: []string{"a-pw"}}
-	teamB := User{Name: "team-b", Passwords: []string{"b-pw"}}
-	set(User{Name: "default", Passwords: []string{"next-token"}}, teamA, teamB)
+	teamA := access.User{Name: "team-a", Passwords: []string{"a-pw"}}
+	teamB := access.User{Name: "team-b", Passwords: []string{"b-pw"}}
+	set(access.User{Name: "default", Passwords: []string{"next-token"}}, teamA, teamB)
 	changes.wantClosed()
 	stays.want("GET a", "nil")
 	goes.want("AUTH team-b b-pw", "+OK")
-	if err := door.server.SetUsers([]User{{Name: "team-a"}}); err == nil {
+	if err := door.server.native.SetUsers([]access.User{{Name: "team-a"}}); err == nil {
 		t.Error("a user without a password was taken")
 	}
 	stays.want("AUTH next-token", "+OK")
-	set(User{Name: "default", Passwords: []string{"next-token"}}, teamA)
+	set(access.User{Name: "default", Passwords: []string{"next-token"}}, teamA)
 	goes.wantClosed()
 	stays.want("GET a", "nil")
 }
@@ -151,8 +153,8 @@ func TestSetUsersTurnsAuthenticationOn(t *testing.T) {
 	door := openDoor(t, nil)
 	client := door.dial()
 	client.want("GET a", "nil")
-	token := []User{{Name: "default", Passwords: []string{"token"}}}
-	if err := door.server.SetUsers(token); err != nil {
+	token := []access.User{{Name: "default", Passwords: []string{"token"}}}
+	if err := door.server.native.SetUsers(token); err != nil {
 		t.Fatal(err)
 	}
 	client.wantClosed()
@@ -167,9 +169,11 @@ func TestRequestOfChangedUserGetsNoReply(t *testing.T) {
 	port := openDoor(t, guarded)
 	client := port.dial()
 	client.want("AUTH team-a a-pw", "+OK")
-	var changed userSet
-	changed.configure([]User{{Name: "team-a", Passwords: []string{"a-pw"}}})
-	port.server.native.Enforce(changed.all(), catalog, false)
+	port.server.native.OnRevoked(func(map[string]bool) {})
+	changed := []access.User{{Name: "team-a", Passwords: []string{"a-pw"}}}
+	if err := port.server.native.SetUsers(changed); err != nil {
+		t.Fatal(err)
+	}
 	client.send("LOCK.RELEASE job 1\r\n")
 	client.wantClosed()
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/native"
-	"github.com/coordd/coordd/transport"
 )
 
 // backupChunkBytes is the size of each reply of a backup, except the last two.
@@ -40,13 +39,9 @@ func (c *connection) backUp([][]byte) {
 
 // beginBackup starts writing the state into a pipe, which is closed when the connection ends.
 func (c *connection) beginBackup() error {
-	node := c.server.optional.backer
-	if node == nil {
-		return transport.Errorf(command.CodeGeneric, "this node does not support backups")
-	}
 	ctx, cancel := context.WithTimeout(c.ctx, operatorPatience)
 	defer cancel()
-	state, err := node.Backup(ctx)
+	state, err := c.server.native.Admin().Backup(ctx)
 	if err != nil {
 		return err
 	}

@@ -6,12 +6,13 @@ import (
 	"io"
 	"testing"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport"
 )
 
 // backupNode returns a fixed backup.
 type backupNode struct {
-	transport.Node
+	transport.Admin
 	state []byte
 }
 
@@ -22,9 +23,9 @@ func (n backupNode) Backup(context.Context) (io.WriterTo, error) {
 func TestBackupIsChunkedAndRequiresOperator(t *testing.T) {
 	t.Parallel()
 	state := bytes.Repeat([]byte("0123456789abcdef"), 40_000)
-	d := openDoor(t, func(config *Config) {
-		config.Node = backupNode{config.Node, state}
-		config.Users = []User{
+	d := openDoor(t, func(config *setup) {
+		config.Admin = backupNode{config.Admin, state}
+		config.Users = []access.User{
 			{Name: "op", Passwords: []string{"p"}, Operator: true},
 			{Name: "team", Passwords: []string{"p"}},
 		}

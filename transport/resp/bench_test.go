@@ -26,7 +26,7 @@ func (n *echoNode) Execute(_ context.Context, _ uint64, ops []command.Op) ([]com
 var okReply = command.OK()
 
 func benchmarkDoor(b *testing.B, pipeline int) {
-	server, err := NewServer(Config{Node: &echoNode{Node: transporttest.NewFrozenNode()}})
+	server, err := newServer(setup{Node: &echoNode{Node: transporttest.NewFrozenNode()}})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -169,8 +169,7 @@ func (c *connection) changesCache(ops []command.Op) bool {
 // sendOwnInvalidations must precede the reply to such a change. A follower gets that reply from the
 // leader before it applies the change, and the client would meanwhile read its old value.
 func (c *connection) sendOwnInvalidations() {
-	syncer := c.server.optional.syncer
-	c.tracker.Sync(syncer == nil || syncer.Sync(c.ctx) == nil)
+	c.tracker.Sync(c.server.node.Sync(c.ctx) == nil)
 }
 
 // trackingFlags returns the tracking flags of CLIENT LIST, and the ID of the client that receives

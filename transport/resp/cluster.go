@@ -58,7 +58,7 @@ func clusterRows() []*row {
 				c.reply(bulk(c.nodes()[0].id))
 			}),
 			unlessProbing("myshardid", 2, "", "Returns the shard's ID.", func(c *connection, _ [][]byte) {
-				c.reply(bulk(redisID(c.server.config.Node.Status().ClusterID)))
+				c.reply(bulk(redisID(c.server.node.Status().ClusterID)))
 			}),
 			unlessProbing("links", 2, "", "Returns an empty list: there is no cluster bus.",
 				func(c *connection, _ [][]byte) { c.reply(command.Array()) }),
@@ -110,7 +110,7 @@ func (c *connection) slots([][]byte) {
 }
 
 func (c *connection) shards([][]byte) {
-	offset := command.Integer(int64(c.server.config.Node.Status().CommitIndex))
+	offset := command.Integer(int64(c.server.node.Status().CommitIndex))
 	var nodes []command.Reply
 	for i, node := range c.shard() {
 		port := command.Integer(int64(node.port))
@@ -181,7 +181,7 @@ func (c *connection) replicas(argv [][]byte) {
 }
 
 func (c *connection) clusterInfo([][]byte) {
-	status := c.server.config.Node.Status()
+	status := c.server.node.Status()
 	state := "ok"
 	if !status.Ready {
 		state = "fail"

@@ -112,7 +112,7 @@ func TestConnectionCommands(t *testing.T) {
 		{"RESET a", "-ERR wrong number of arguments for 'reset' command"},
 		{"RESET", "+RESET"},
 		{"CLIENT GETNAME", "nil"},
-		{"COORDD.TRANSFER", "-ERR this node does not support cluster administration"},
+		{"COORDD.TRANSFER", "-ERR the cluster of a test node cannot be changed"},
 	} {
 		client.want(each.request, each.reply)
 	}

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
+	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -26,19 +29,39 @@ type door struct {
 	address string
 }
 
+// setup configures a server and its service.
+type setup struct {
+	Config
+	Node          transport.Node
+	Admin         transport.Admin
+	Users         []access.User
+	MaxStateBytes int64
+}
+
+func newServer(s setup) (_ *Server, err error) {
+	s.Native, err = native.New(native.Config{
+		Node: s.Node, Admin: s.Admin, Catalog: Catalog(), Users: s.Users,
+		MaxStateBytes: s.MaxStateBytes, Logger: s.Logger,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return NewServer(s.Config)
+}
+
 // openDoor starts a door; change may be nil. The node's clock stands still unless the test moves it.
-func openDoor(t *testing.T, change func(*Config)) *door {
+func openDoor(t *testing.T, change func(*setup)) *door {
 	t.Helper()
 	return openAtVersion(t, fsm.NewestVersion, change)
 }
 
 // openAtVersion starts a server for a test of the rules of one machine version.
-func openAtVersion(t *testing.T, version uint32, change func(*Config)) *door {
+func openAtVersion(t *testing.T, version uint32, change func(*setup)) *door {
 	t.Helper()
 	return openDoorOver(t, transporttest.NewFrozenNodeAt(version), change)
 }
 
-func openDoorOver(t *testing.T, node *transporttest.Node, change func(*Config)) *door {
+func openDoorOver(t *testing.T, node *transporttest.Node, change func(*setup)) *door {
 	t.Helper()
 	d := openInProcess(t, node, change)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -59,13 +82,13 @@ func openDoorOver(t *testing.T, node *transporttest.Node, change func(*Config)) 
 
 // openInProcess starts a server without a listener. Its clients use unbuffered pipes, so it works
 // in a synctest bubble.
-func openInProcess(t *testing.T, node *transporttest.Node, change func(*Config)) *door {
+func openInProcess(t *testing.T, node *transporttest.Node, change func(*setup)) *door {
 	t.Helper()
-	config := Config{Node: node, Version: "test"}
+	config := setup{Node: node, Admin: node, Config: Config{Version: "test"}}
 	if change != nil {
 		change(&config)
 	}
-	server, err := NewServer(config)
+	server, err := newServer(config)
 	if err != nil {
 		t.Fatal(err)
 	}

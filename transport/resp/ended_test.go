@@ -31,12 +31,12 @@ func TestAnEndedNodeIsNotAskedAgainAndAgain(t *testing.T) {
 		"events": func(client *guest) { client.do("EVENTS.SUBSCRIBE $") },
 	} {
 		node := &ended{Node: transporttest.NewFrozenNode()}
-		client := openDoorOver(t, node.Node, func(config *Config) { config.Node = node }).dial()
+		client := openDoorOver(t, node.Node, func(config *setup) { config.Node = node }).dial()
 		client.do("HELLO 3")
 		request(client)
 		eventually(t, what+" are followed", func() bool { return node.asked.Load() > 0 })
 		time.Sleep(50 * time.Millisecond)
-		if asked := node.asked.Load(); asked > 1 {
+		if asked := node.asked.Load(); asked > 2 { // a subscription checks its position first
 			t.Errorf("it was asked for %s %d times", what, asked)
 		}
 	}
@@ -65,7 +65,7 @@ func (r *restored) Events(ctx context.Context, after command.Position, most int,
 func TestARestoredNodeIsNotAskedAgainAndAgain(t *testing.T) {
 	t.Parallel()
 	node := &restored{Node: transporttest.NewFrozenNode(), log: transport.NewEventLog()}
-	client := openDoorOver(t, node.Node, func(config *Config) { config.Node = node }).dial()
+	client := openDoorOver(t, node.Node, func(config *setup) { config.Node = node }).dial()
 	client.do("HELLO 3")
 	client.do("SESSION.RENEW " + client.session("PX 10000"))
 	eventually(t, "losses are followed", func() bool { return node.asked.Load() == 1 })

@@ -102,7 +102,7 @@ func (r *renewers) renewed(session command.SessionID, c *connection) {
 	if !r.following {
 		r.following = true
 		r.server.connections.Add(1) // this connection is counted, so nobody has waited for zero yet
-		go r.follow(native.Now(r.server.config.Node.Status().AppliedIndex))
+		go r.follow(native.Now(r.server.node.Status().AppliedIndex))
 	}
 }
 
@@ -126,9 +126,9 @@ func (r *renewers) follow(now command.Position) {
 	defer r.server.connections.Done()
 	lost := func(event *fsm.Event) bool { return event.Type == fsm.EventLost || event.Type == fsm.EventSessionEnded }
 	for r.server.stopping.Err() == nil {
-		page, err := r.server.config.Node.Events(r.server.stopping, now, lossesPage, lost, true)
+		page, err := r.server.node.Events(r.server.stopping, now, lossesPage, lost, true)
 		if err != nil { // it fell behind, and keepalives tell what it missed
-			now = native.Now(r.server.config.Node.Status().AppliedIndex)
+			now = native.Now(r.server.node.Status().AppliedIndex)
 			continue
 		}
 		if len(page.Events) == 0 {

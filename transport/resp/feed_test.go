@@ -56,7 +56,7 @@ func nextEvent(client *guest) string {
 func TestSubscribersShareOneEventReader(t *testing.T) {
 	const subscribers, locks = 60, 2000
 	node := &countingNode{Node: transporttest.NewFrozenNode()}
-	d := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
+	d := openDoorOver(t, node.Node, func(config *setup) { config.Node = node })
 	readers := make([]*guest, 0, subscribers/2)
 	for i := range subscribers {
 		client := d.dial()

@@ -13,7 +13,7 @@ import (
 func TestLargeRepliesAreStreamed(t *testing.T) {
 	t.Parallel()
 	const bytes, count = 60_000, 30
-	change := func(config *Config) { config.OutputBytes = 100_000 }
+	change := func(config *setup) { config.OutputBytes = 100_000 }
 	client := openDoor(t, change).dial()
 	value := strings.Repeat("v", bytes)
 	client.doArguments("SET", "k", value)
@@ -62,7 +62,7 @@ func TestPushesWaitForStreamedReply(t *testing.T) {
 
 func TestWriteTimeoutClosesAndCountsConnection(t *testing.T) {
 	// Not parallel: the write timeout is short.
-	d := openDoor(t, func(config *Config) { config.WriteTimeout = 200 * time.Millisecond })
+	d := openDoor(t, func(config *setup) { config.WriteTimeout = 200 * time.Millisecond })
 	client, other := d.dial(), d.dial()
 	client.doArguments("SET", "k", strings.Repeat("v", 60_000))
 	client.send(strings.Repeat(request("GET k"), 500))

@@ -3,11 +3,13 @@ package resp
 import (
 	"fmt"
 	"testing"
+
+	"github.com/coordd/coordd/internal/access"
 )
 
 func TestFlushDeletesKeysButNotNativeLocks(t *testing.T) {
 	t.Parallel()
-	g := openDoor(t, func(c *Config) { c.AllowFlush = true }).dial()
+	g := openDoor(t, func(c *setup) { c.AllowFlush = true }).dial()
 	keys := []string{"MSET"}
 	for i := range maxBatchOps + 10 {
 		keys = append(keys, fmt.Sprint("key", i), "v")
@@ -33,8 +35,8 @@ func TestFlushDeletesKeysButNotNativeLocks(t *testing.T) {
 
 func TestFlushIsForOperators(t *testing.T) {
 	t.Parallel()
-	g := openDoor(t, func(c *Config) {
-		c.AllowFlush, c.Users = true, []User{{Name: "app", Passwords: []string{"secret"}}}
+	g := openDoor(t, func(c *setup) {
+		c.AllowFlush, c.Users = true, []access.User{{Name: "app", Passwords: []string{"secret"}}}
 	}).dial()
 	g.want("AUTH app secret", "+OK")
 	g.want("SET job me", "+OK")

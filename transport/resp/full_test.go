@@ -11,7 +11,7 @@ const oom = "-OOM command not allowed when used memory > 'maxmemory'."
 // In a full state, locks can be released, renewed and deleted, but not acquired by any command.
 func TestFullStateOnlyShrinks(t *testing.T) {
 	t.Parallel()
-	d := openDoor(t, func(config *Config) { config.MaxStateBytes = 20_000 })
+	d := openDoor(t, func(config *setup) { config.MaxStateBytes = 20_000 })
 	client := d.dial()
 	client.want("SET held me PX 60000", "+OK")
 	client.want("SET other me PX 60000", "+OK")

@@ -29,7 +29,9 @@ func FuzzDoor(f *testing.F) {
 			return // it would wait as long as it says
 		}
 		faults := &faultLog{}
-		server, err := NewServer(Config{Node: transporttest.NewFrozenNode(), Logger: slog.New(slog.NewTextHandler(faults, nil))})
+		node := transporttest.NewFrozenNode()
+		config := Config{Logger: slog.New(slog.NewTextHandler(faults, nil))}
+		server, err := newServer(setup{Node: node, Admin: node, Config: config})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -76,7 +76,7 @@ func (l *slowReplyNode) Execute(
 func TestDisconnectBeforeAcquireReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &slowReplyNode{Node: transporttest.NewFrozenNode()}
-		d := openInProcess(t, node.Node, func(config *Config) { config.Node = node })
+		d := openInProcess(t, node.Node, func(config *setup) { config.Node = node })
 		holder, gone := d.dial(), d.dial()
 		holder.do("LOCK.ACQUIRE job PX 50000")
 		node.queued = make(chan struct{})
@@ -157,7 +157,7 @@ func TestDisconnectDuringShutdown(t *testing.T) {
 func TestRequestTimeoutIsPerRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 400 * time.Millisecond
-		change := func(config *Config) { config.RequestTimeout = limit }
+		change := func(config *setup) { config.RequestTimeout = limit }
 		d := openInProcess(t, transporttest.NewFrozenNode(), change)
 		client := d.dial()
 		ping := request("PING")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/raftnode"
 	"github.com/coordd/coordd/raftnode/clustertest"
 )
@@ -78,7 +79,7 @@ func withDelayCluster(t *testing.T, nodes int, version uint32, test func(delayCl
 }
 
 func (c delayCluster) connect(node int) *guest {
-	d := openInProcess(c.t, nil, func(config *Config) {
+	d := openInProcess(c.t, nil, func(config *setup) {
 		config.Node, config.TLS, config.AllowFlush = c.Node(node), c.tls, true
 	})
 	listener := &pipeListener{conns: make(chan net.Conn)}
@@ -278,8 +279,8 @@ func TestDelayAtProxyCounts(t *testing.T) {
 }
 
 func TestPermissionOfProxyClientIncludesDelay(t *testing.T) {
-	g := openDoor(t, func(config *Config) {
-		config.Users = []User{
+	g := openDoor(t, func(config *setup) {
+		config.Users = []access.User{
 			{Name: "proxied", Passwords: []string{"x"}, Commands: []string{"move.confine"}},
 		}
 	}).dial()

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -177,8 +178,11 @@ func TestAsyncWaitersOutliveTheirConnection(t *testing.T) {
 
 func TestLossesReachTheClient(t *testing.T) {
 	t.Parallel()
-	d := openDoor(t, func(config *Config) {
-		config.Users = []User{{Name: "op", Passwords: []string{"p"}, Operator: true}, {Name: "team", Passwords: []string{"p"}}}
+	d := openDoor(t, func(config *setup) {
+		config.Users = []access.User{
+			{Name: "op", Passwords: []string{"p"}, Operator: true},
+			{Name: "team", Passwords: []string{"p"}},
+		}
 	})
 	operator, client := d.dial(), d.dial()
 	operator.want("AUTH op p", "+OK")

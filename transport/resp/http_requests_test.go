@@ -9,7 +9,7 @@ func TestBodyOfHTTPRequestIsNotRun(t *testing.T) {
 	t.Parallel()
 	var log logBuffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))
-	d := openDoor(t, func(config *Config) { config.Logger = logger })
+	d := openDoor(t, func(config *setup) { config.Logger = logger })
 	holder := d.dial()
 	holder.want("SET job me", "+OK")
 	const rest = "Content-Length: 9\r\n\r\nDEL job\r\n"

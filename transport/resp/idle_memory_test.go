@@ -55,7 +55,7 @@ func TestIdleConnectionKeepsNoLargeRequest(t *testing.T) {
 }
 
 func dialMany(t *testing.T, count int, secure bool) (guests []*guest) {
-	d := openDoor(t, func(config *Config) {
+	d := openDoor(t, func(config *setup) {
 		if secure {
 			config.TLS = &tls.Config{Certificates: []tls.Certificate{selfSigned(t)}}
 		}

@@ -4,22 +4,12 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/transport/resp/internal/stats"
 )
 
-// keyspaces returns the key counts of each database, or nil if the node does not provide them.
-func (s *Server) keyspaces() []fsm.Keyspace {
-	if s.optional.counter == nil {
-		return nil
-	}
-	all := s.optional.counter.Keyspaces()
-	return all[:]
-}
-
 func keyspaceInfo(s *Server) (lines []string) {
-	for database, has := range s.keyspaces() {
+	for database, has := range s.node.Keyspaces() {
 		if has.Names > 0 {
 			lines = append(lines, fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=%d",
 				database, has.Names, has.Expiring, has.AverageTTL))

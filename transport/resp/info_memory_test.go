@@ -24,7 +24,7 @@ func TestInfoShowsClosestStateLimit(t *testing.T) {
 		{500, 900, 300, 900}, {200, 900, 100, 200},
 	} {
 		node := fixedSizeNode{transporttest.NewFrozenNode(), test.memoryLimit}
-		client := openDoorOver(t, node.Node, func(config *Config) {
+		client := openDoorOver(t, node.Node, func(config *setup) {
 			config.Node, config.MaxStateBytes = node, test.bytesLimit
 		}).dial()
 		client.want("CONFIG GET maxmemory", fmt.Sprintf(`["maxmemory" "%d"]`, test.wantLimit))

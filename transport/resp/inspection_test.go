@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport/resp/internal/stats"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -98,14 +99,14 @@ func TestSecretsAreRedacted(t *testing.T) {
 	}
 }
 
-var userAndOperator = []User{
+var userAndOperator = []access.User{
 	{Name: "app", Passwords: []string{"pa55"}},
 	{Name: "root", Passwords: []string{"r00t"}, Operator: true},
 }
 
 func TestMonitorShowsRequestsToOperators(t *testing.T) {
 	t.Parallel()
-	d := openDoor(t, func(config *Config) { config.Users = userAndOperator })
+	d := openDoor(t, func(config *setup) { config.Users = userAndOperator })
 	operator, client := d.dial(), d.dial()
 	operator.want("AUTH root r00t", "+OK")
 	operator.want("MONITOR", "+OK")
@@ -134,7 +135,7 @@ func TestMonitorShowsRequestsToOperators(t *testing.T) {
 
 // A monitor that does not read is disconnected, so it cannot exhaust the node's memory.
 func TestMonitorsThatDoNotReadAreClosed(t *testing.T) {
-	d := openDoor(t, func(config *Config) { config.OutputBytes = 64 << 10 })
+	d := openDoor(t, func(config *setup) { config.OutputBytes = 64 << 10 })
 	operator, client := d.dial(), d.dial()
 	operator.want("MONITOR", "+OK")
 	big := strings.Repeat("x", 60_000)
@@ -146,7 +147,7 @@ func TestMonitorsThatDoNotReadAreClosed(t *testing.T) {
 
 func TestUsersAreShownWithoutPasswords(t *testing.T) {
 	t.Parallel()
-	d := openDoor(t, func(config *Config) { config.Users = userAndOperator })
+	d := openDoor(t, func(config *setup) { config.Users = userAndOperator })
 	operator, client := d.dial(), d.dial()
 	operator.want("AUTH root r00t", "+OK")
 	client.want("AUTH app pa55", "+OK")

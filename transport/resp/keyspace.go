@@ -18,7 +18,7 @@ const (
 func (c *connection) configSet(argv [][]byte) {
 	value := eventClasses("")
 	for i := 2; i < len(argv); i += 2 {
-		if !is(argv[i], "notify-keyspace-events") || c.server.optional.changer == nil {
+		if !is(argv[i], "notify-keyspace-events") {
 			c.reply(errorf("CONFIG SET is refused: coordd is configured by its flags, environment " +
 				"and config file; only notify-keyspace-events can be set"))
 			return
@@ -48,8 +48,5 @@ func (c *connection) configSet(argv [][]byte) {
 
 // keyspaceClasses returns this node's value of notify-keyspace-events.
 func (s *Server) keyspaceClasses() eventClasses {
-	if s.optional.changer == nil {
-		return ""
-	}
-	return eventClasses(s.optional.changer.Setting(classesSetting))
+	return eventClasses(s.node.Setting(classesSetting))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
@@ -21,10 +22,10 @@ type refusalTest struct {
 	log    *logBuffer
 }
 
-func newRefusalTest(t *testing.T, change func(*Config)) refusalTest {
+func newRefusalTest(t *testing.T, change func(*setup)) refusalTest {
 	t.Helper()
 	log := &logBuffer{}
-	d := openDoor(t, func(config *Config) {
+	d := openDoor(t, func(config *setup) {
 		config.Logger = slog.New(slog.NewTextHandler(log, nil))
 		config.Requests = wire.RequestLimits{Arguments: 200_000, RequestBytes: 2 << 20}
 		if change != nil {
@@ -51,7 +52,7 @@ func newRefusalTest(t *testing.T, change func(*Config)) refusalTest {
 // wantCounts waits for all lookups and checks the refusal count of each kind of limit.
 func (r refusalTest) wantCounts(want map[string]int64) {
 	r.t.Helper()
-	service := r.server.Native()
+	service := r.server.native
 	// Lookups run in order, so all are done once this sentinel has been counted.
 	last := command.Errorf(command.CodeLimit, "last")
 	service.ReportRefusal(native.Caller{Account: &native.Account{}}, "last", last,
@@ -143,7 +144,7 @@ func TestOversizedRequestsAreCounted(t *testing.T) {
 
 func TestRefusalsAtAFullStateAreCounted(t *testing.T) {
 	t.Parallel()
-	r := newRefusalTest(t, func(config *Config) { config.MaxStateBytes = 20_000 })
+	r := newRefusalTest(t, func(config *setup) { config.MaxStateBytes = 20_000 })
 	r.client.doArguments("SET", "filler", strings.Repeat("x", 19_900))
 	r.client.wantPrefix("MSET leased me new 1", "-OOM")
 	r.client.want("MULTI", "+OK")
@@ -151,9 +152,9 @@ func TestRefusalsAtAFullStateAreCounted(t *testing.T) {
 	r.client.do("SET new 1")
 	r.client.wantPrefix("EXEC", "-EXECABORT")
 	// The HTTP port calls the service directly.
-	who := native.Caller{Account: r.server.Native().Anonymous(), Address: r.client.conn.LocalAddr()}
+	who := native.Caller{Account: r.server.native.Anonymous(), Address: r.client.conn.LocalAddr()}
 	argv := [][]byte{[]byte("LOCK.ACQUIRE"), []byte("native"), []byte("PX"), []byte("9000")}
-	if got := r.server.Native().Do(t.Context(), who, argv); got.Code != command.CodeOutOfMemory {
+	if got := r.server.native.Do(t.Context(), who, argv); got.Code != command.CodeOutOfMemory {
 		t.Errorf("got %s, want OOM", got.Text)
 	}
 	r.wantCounts(map[string]int64{"memory": 3})
@@ -161,7 +162,7 @@ func TestRefusalsAtAFullStateAreCounted(t *testing.T) {
 
 func TestRefusalsAtAQuotaAreCounted(t *testing.T) {
 	t.Parallel()
-	r := newRefusalTest(t, withQuota(Quota{Locks: 1}))
+	r := newRefusalTest(t, withQuota(access.Quota{Locks: 1}))
 	few := r.dial()
 	few.want("AUTH few x", "+OK")
 	few.want("SET own me PX 60000", "+OK")

@@ -60,7 +60,7 @@ func withAndWithoutTLS(t *testing.T, test func(*testing.T, stoppingServer)) {
 					time.Sleep(commitTime)
 					return nil
 				}
-				test(t, stoppingServer{openInProcess(t, node, func(config *Config) {
+				test(t, stoppingServer{openInProcess(t, node, func(config *setup) {
 					if secure {
 						config.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
 					}
@@ -218,8 +218,8 @@ func TestShutdownClosesServerWhoseServiceWasKilled(t *testing.T) {
 	withAndWithoutTLS(t, func(t *testing.T, s stoppingServer) {
 		g, socket, _ := s.connect()
 		synctest.Wait()
-		s.server.Native().Stop()
-		s.server.Native().Kill()
+		s.server.native.Stop()
+		s.server.native.Kill()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		took := s.shutDownAsync(ctx)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -274,6 +275,7 @@ func TestShutdownCancelsWaits(t *testing.T) {
 
 // fakeAdmin notes what it is asked.
 type fakeAdmin struct {
+	transport.Admin
 	asked []string
 	err   error
 }
@@ -301,9 +303,12 @@ func (a *fakeAdmin) TransferLeadership(_ context.Context, id string) error {
 func TestOperatorCommands(t *testing.T) {
 	t.Parallel()
 	admin := &fakeAdmin{}
-	d := openDoor(t, func(config *Config) {
+	d := openDoor(t, func(config *setup) {
 		config.Admin = admin
-		config.Users = []User{{Name: "op", Passwords: []string{"p"}, Operator: true}, {Name: "team", Passwords: []string{"p"}}}
+		config.Users = []access.User{
+			{Name: "op", Passwords: []string{"p"}, Operator: true},
+			{Name: "team", Passwords: []string{"p"}},
+		}
 	})
 	operator, team := d.dial(), d.dial()
 	operator.want("AUTH op p", "+OK")

@@ -117,7 +117,7 @@ func encodingOfKey(c *connection, reply command.Reply) answer {
 func (c *connection) memoryStats([][]byte) {
 	memory := stats.ReadMemory()
 	names := 0
-	for _, database := range c.server.keyspaces() {
+	for _, database := range c.server.node.Keyspaces() {
 		names += database.Names
 	}
 	clients := c.server.Stats()

@@ -8,7 +8,6 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/native"
-	"github.com/coordd/coordd/transport"
 )
 
 // operatorPatience is how long a change of the cluster may take before the operator is told that its fate is unknown.
@@ -52,7 +51,7 @@ func operatorRows() []*row {
 }
 
 func (c *connection) status([][]byte) {
-	status := c.server.config.Node.Status()
+	status := c.server.node.Status()
 	for _, notice := range c.server.redlockDetector.notices(time.Now()) {
 		if !c.user.UsesAll() { // the lock may be another user's
 			notice, _, _ = strings.Cut(notice, " (client ")
@@ -74,32 +73,28 @@ func (c *connection) addMember(argv [][]byte) {
 		return
 	}
 	nodeID, address := string(argv[2]), string(argv[3])
-	c.operate("coordd.members|add", func(ctx context.Context) error { return c.server.config.Admin.AddMember(ctx, nodeID, address, voter) })
+	c.operate("coordd.members|add", func(ctx context.Context) error {
+		return c.server.native.Admin().AddMember(ctx, nodeID, address, voter)
+	})
 }
 
 func (c *connection) removeMember(argv [][]byte) {
 	nodeID := string(argv[2])
-	c.operate("coordd.members|remove", func(ctx context.Context) error { return c.server.config.Admin.RemoveMember(ctx, nodeID) })
+	c.operate("coordd.members|remove", func(ctx context.Context) error {
+		return c.server.native.Admin().RemoveMember(ctx, nodeID)
+	})
 }
 
 func (c *connection) moveMember(argv [][]byte) {
 	nodeID, address := string(argv[2]), string(argv[3])
 	c.operate("coordd.members|move", func(ctx context.Context) error {
-		mover := c.server.optional.mover
-		if mover == nil {
-			return transport.Errorf(command.CodeGeneric, "this node cannot move members")
-		}
-		return mover.MoveMember(ctx, nodeID, address)
+		return c.server.native.Admin().MoveMember(ctx, nodeID, address)
 	})
 }
 
 func (c *connection) finalize([][]byte) {
 	c.operate("coordd.finalize", func(ctx context.Context) error {
-		finalizer := c.server.optional.finalizer
-		if finalizer == nil {
-			return transport.Errorf(command.CodeGeneric, "this node cannot finalize upgrades")
-		}
-		return finalizer.FinalizeUpgrade(ctx)
+		return c.server.native.Admin().FinalizeUpgrade(ctx)
 	})
 }
 
@@ -121,10 +116,6 @@ func (c *connection) transfer(argv [][]byte) {
 // operate makes one change of the cluster, after all that the connection has sent before it. Unlike other commands it is answered when its fate is
 // unknown: an operator looks, and no client resends it.
 func (c *connection) operate(name string, change func(ctx context.Context) error) {
-	if c.server.config.Admin == nil && c.user.Operator {
-		c.reply(errorf("this node does not support cluster administration"))
-		return
-	}
 	if !c.mayOperate(name) {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 // until the connection has a lane.
 func (c *connection) publishClient() {
 	recorder := c.server.native.Recorder()
-	if recorder == nil || c.lane == 0 {
+	if c.lane == 0 {
 		return
 	}
 	c.about.mu.Lock()

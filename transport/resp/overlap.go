@@ -38,7 +38,7 @@ func (c *connection) clientCapa(argv [][]byte) {
 	c.overlap.allowed = c.overlap.allowed || hasOption(argv[2:], "concurrent")
 	c.overlap.checks = c.overlap.checks || hasOption(argv[2:], "concurrent-checks")
 	c.overload.wanted = c.overload.wanted ||
-		c.server.overload.Load != nil && hasOption(argv[2:], "overload")
+		hasOption(argv[2:], "overload")
 	c.chooseGrants(argv[2:])
 	c.reply(command.OK())
 }
@@ -84,7 +84,7 @@ func (c *connection) advance() {
 
 // startConcurrent starts the batch on its own goroutine and lane.
 func (c *connection) startConcurrent() {
-	b, node := c.batch, c.server.config.Node
+	b, node := c.batch, c.server.node
 	c.batch, c.overlap.spare = batch{slots: c.overlap.spare}, nil
 	requests := make([]byte, 0, b.bytes) // for the slow log: the next read overwrites the buffer
 	for i := range b.slots {

@@ -18,8 +18,8 @@ type nodeWithLoad struct {
 func (n nodeWithLoad) Load() transport.Load { return n.load }
 
 // withLoad makes a server's node report a fixed load.
-func withLoad(load transport.Load) func(*Config) {
-	return func(c *Config) { c.Node = nodeWithLoad{c.Node, load} }
+func withLoad(load transport.Load) func(*setup) {
+	return func(c *setup) { c.Node = nodeWithLoad{c.Node, load} }
 }
 
 // queueAcquires counts one acquire in progress for each of 1,000 other clients.

@@ -3,6 +3,8 @@ package resp
 import (
 	"fmt"
 	"testing"
+
+	"github.com/coordd/coordd/internal/access"
 )
 
 func sessionOption(t *testing.T, g *guest) string {
@@ -13,7 +15,9 @@ func sessionOption(t *testing.T, g *guest) string {
 
 func TestSecretAuthorizesReleaseAndCancel(t *testing.T) {
 	t.Parallel()
-	for _, revoked := range []User{{Names: []string{"other:"}}, {Commands: []string{"@session"}}} {
+	for _, revoked := range []access.User{
+		{Names: []string{"other:"}}, {Commands: []string{"@session"}},
+	} {
 		d, login := openWithTenants(t)
 		a := login("a")
 		session := sessionOption(t, a)
@@ -23,8 +27,8 @@ func TestSecretAuthorizesReleaseAndCancel(t *testing.T) {
 			holds = append(holds, fmt.Sprintf("a:%d %s ", i, textField(t, grant, "waiter")))
 		}
 		revoked.Name, revoked.Passwords = "a", []string{"x"}
-		users := []User{revoked, {Name: "ops", Passwords: []string{"x"}}}
-		if err := d.server.SetUsers(users); err != nil {
+		users := []access.User{revoked, {Name: "ops", Passwords: []string{"x"}}}
+		if err := d.server.native.SetUsers(users); err != nil {
 			t.Fatal(err)
 		}
 		a = login("a")

@@ -51,13 +51,10 @@ func pubsubRows() []*row {
 func (c *connection) queryPubSub(argv [][]byte) {
 	query := command.AppendReply(nil, bulks(argv[1:]))
 	c.carryOut()
-	replies := [][]byte{c.server.answerPubSub(query)}
-	if asker := c.server.optional.asker; asker != nil {
-		var err error
-		if replies, err = asker.Ask(c.ctx, query); err != nil {
-			c.reply(native.Refusal(err))
-			return
-		}
+	replies, err := c.server.node.Ask(c.ctx, query)
+	if err != nil {
+		c.reply(native.Refusal(err))
+		return
 	}
 	var merged command.Reply
 	for _, encoded := range replies {

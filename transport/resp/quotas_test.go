@@ -7,14 +7,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
 // withQuota adds the user "few" with a quota, and the user "all" without one.
-func withQuota(quota Quota) func(*Config) {
-	return func(config *Config) {
-		config.Users = []User{
+func withQuota(quota access.Quota) func(*setup) {
+	return func(config *setup) {
+		config.Users = []access.User{
 			{Name: "few", Passwords: []string{"x"}, Quota: quota},
 			{Name: "all", Passwords: []string{"x"}, Operator: true},
 		}
@@ -22,7 +23,7 @@ func withQuota(quota Quota) func(*Config) {
 }
 
 // openQuota starts a server for a synctest bubble and returns a client of each of those users.
-func openQuota(t *testing.T, quota Quota) (d *door, few, all *guest) {
+func openQuota(t *testing.T, quota access.Quota) (d *door, few, all *guest) {
 	t.Helper()
 	d = openInProcess(t, transporttest.NewFrozenNode(), withQuota(quota))
 	few, all = d.dial(), d.dial()
@@ -41,7 +42,7 @@ const (
 // Every way to acquire a lock counts against the quota, and every way to release one frees it.
 func TestLockQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, few, all := openQuota(t, Quota{Locks: 2})
+		d, few, all := openQuota(t, access.Quota{Locks: 2})
 		token := func(grant wire.Value) string {
 			t.Helper()
 			token, found := grant.Lookup("token")
@@ -95,7 +96,7 @@ func TestLockQuota(t *testing.T) {
 // Pipelined requests cannot exceed the quota together.
 func TestLockQuotaInPipeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, few, _ := openQuota(t, Quota{Locks: 2})
+		_, few, _ := openQuota(t, access.Quota{Locks: 2})
 		few.want("SET a me", "+OK")
 		few.send(request("SET a you NX") + request("SET b me") + request("SET c me") + request("DEL a") +
 			request("LOCK.ACQUIRE d PX 60000") + request("LOCK.ACQUIRE e PX 60000"))
@@ -110,7 +111,7 @@ func TestLockQuotaInPipeline(t *testing.T) {
 // A waiter counts until it times out or is granted the lock.
 func TestWaiterQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, few, all := openQuota(t, Quota{Waiters: 1})
+		d, few, all := openQuota(t, access.Quota{Waiters: 1})
 		other := d.dial()
 		other.want("AUTH few x", "+OK")
 		all.wantPrefix("LOCK.ACQUIRE a PX 60000", "[")
@@ -118,7 +119,7 @@ func TestWaiterQuota(t *testing.T) {
 		waits := func(count int) {
 			t.Helper()
 			eventually(t, "the count of waiters", func() bool {
-				used := d.server.Native().Account("few").Usage()
+				used := d.server.native.Account("few").Usage()
 				return len(used) == 1 && used[0].Have == count
 			})
 		}
@@ -143,7 +144,7 @@ func TestWaiterQuota(t *testing.T) {
 
 func TestSessionQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, few, _ := openQuota(t, Quota{Sessions: 1})
+		d, few, _ := openQuota(t, access.Quota{Sessions: 1})
 		opened := few.do("SESSION.OPEN PX 5000")
 		id, _ := opened.Lookup("session")
 		secret, _ := opened.Lookup("secret")
@@ -159,7 +160,7 @@ func TestSessionQuota(t *testing.T) {
 // A connection beyond the quota gets an error. Closing one frees its share.
 func TestConnectionQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, few, all := openQuota(t, Quota{Connections: 2})
+		d, few, all := openQuota(t, access.Quota{Connections: 2})
 		second, third := d.dial(), d.dial()
 		second.want("AUTH few x", "+OK")
 		second.want("AUTH few x", "+OK")
@@ -177,7 +178,7 @@ func TestConnectionQuota(t *testing.T) {
 // Requests beyond the rate are delayed or refused, except renewals and releases.
 func TestRequestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, few, all := openQuota(t, Quota{Requests: 50})
+		_, few, all := openQuota(t, access.Quota{Requests: 50})
 		few.want("SET a me", "+OK")
 		const sent = 200
 		pipeline := strings.Repeat(request("GET a"), sent) + request("PEXPIRE a 60000") + request("DEL a")
@@ -204,24 +205,24 @@ func TestRequestQuota(t *testing.T) {
 // A reload applies new quotas to open connections and keeps the current usage.
 func TestQuotaReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, few, _ := openQuota(t, Quota{Locks: 1})
+		d, few, _ := openQuota(t, access.Quota{Locks: 1})
 		few.want("SET a me", "+OK")
-		set := func(quota Quota) {
+		set := func(quota access.Quota) {
 			t.Helper()
-			config := Config{}
+			config := setup{}
 			withQuota(quota)(&config)
-			if err := d.server.SetUsers(config.Users); err != nil {
+			if err := d.server.native.SetUsers(config.Users); err != nil {
 				t.Fatal(err)
 			}
 		}
 		few.wantPrefix("SET b me", "-QUOTA")
-		set(Quota{Locks: 2})
+		set(access.Quota{Locks: 2})
 		few.want("SET b me", "+OK")
 		few.wantPrefix("SET c me", quotaOfLocks)
-		set(Quota{})
+		set(access.Quota{})
 		few.want("SET c me", "+OK")
-		wrong := User{Name: "few", Passwords: []string{"x"}, Quota: Quota{Locks: -1}}
-		if err := d.server.SetUsers([]User{wrong}); err == nil {
+		wrong := access.User{Name: "few", Passwords: []string{"x"}, Quota: access.Quota{Locks: -1}}
+		if err := d.server.native.SetUsers([]access.User{wrong}); err == nil {
 			t.Error("a negative quota was accepted")
 		}
 	})

@@ -18,11 +18,11 @@ type replicated struct {
 }
 
 // withCluster runs a test in virtual time. change may be nil.
-func withCluster(t *testing.T, change func(*Config), test func(*testing.T, replicated)) {
+func withCluster(t *testing.T, change func(*setup), test func(*testing.T, replicated)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := replicated{Cluster: clustertest.Start(t, clustertest.Options{})}
 		for i := range c.Size() {
-			c.servers = append(c.servers, openInProcess(t, nil, func(config *Config) {
+			c.servers = append(c.servers, openInProcess(t, nil, func(config *setup) {
 				config.Node = c.Node(i)
 				if change != nil {
 					change(config)
@@ -162,7 +162,7 @@ func TestInvalidationPrecedesReplyToOwnWrite(t *testing.T) {
 }
 
 func TestOnlyLeaderIsMasterWithReplicaRole(t *testing.T) {
-	withCluster(t, func(c *Config) { c.ReplicaRole = true }, func(t *testing.T, c replicated) {
+	withCluster(t, func(c *setup) { c.ReplicaRole = true }, func(t *testing.T, c replicated) {
 		for i, d := range c.servers {
 			want, g := "slave", d.dial()
 			if i == c.Leader() {

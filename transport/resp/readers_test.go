@@ -5,11 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/native"
 )
 
-func withReader(config *Config) {
-	config.Users = []User{
+func withReader(config *setup) {
+	config.Users = []access.User{
 		{Name: "metrics", Passwords: []string{"m"}, Reader: true},
 		{Name: "app", Passwords: []string{"a"}},
 	}

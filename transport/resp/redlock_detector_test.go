@@ -37,7 +37,7 @@ func countWarnings(t *testing.T, rounds int, requests func(round int) (first, se
 	log := &logBuffer{}
 	synctest.Test(t, func(t *testing.T) {
 		node := transporttest.NewNode()
-		change := func(config *Config) { config.Logger = slog.New(slog.NewTextHandler(log, nil)) }
+		change := func(config *setup) { config.Logger = slog.New(slog.NewTextHandler(log, nil)) }
 		one, two := openInProcess(t, node, change).dial(), openInProcess(t, node, change).dial()
 		for round := range rounds {
 			first, second := requests(round)

@@ -41,7 +41,7 @@ func (p *steppedNode) Stream(
 
 func dialSteppedNode(t *testing.T, err error) (*steppedNode, *guest) {
 	node := &steppedNode{Node: transporttest.NewFrozenNode(), next: make(chan struct{}), err: err}
-	d := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
+	d := openDoorOver(t, node.Node, func(config *setup) { config.Node = node })
 	return node, d.dial()
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
@@ -29,10 +30,10 @@ func (n *syncFirstNode) IsResent(op command.Op) bool {
 
 func TestResentAcquireGetsItsGrantAtLimit(t *testing.T) {
 	for _, options := range []string{"REQUEST %d", "WAIT 100 REQUEST %d", "OWNER worker%d"} {
-		for refusal, limit := range map[string]Quota{"-OOM": {}, "-QUOTA": {Locks: 1}} {
+		for refusal, limit := range map[string]access.Quota{"-OOM": {}, "-QUOTA": {Locks: 1}} {
 			synctest.Test(t, func(t *testing.T) {
 				node := &syncFirstNode{Node: transporttest.NewFrozenNode()}
-				d := openInProcess(t, node.Node, func(config *Config) {
+				d := openInProcess(t, node.Node, func(config *setup) {
 					withQuota(limit)(config)
 					config.Node, config.MaxStateBytes = node, 20_000
 				})
@@ -44,7 +45,7 @@ func TestResentAcquireGetsItsGrantAtLimit(t *testing.T) {
 						n, textField(t, session, "session"), textField(t, session, "secret"), n)
 				}
 				token := field(t, client.do(acquire(1)), "token")
-				if limit == (Quota{}) {
+				if limit == (access.Quota{}) {
 					client.want("SET filler "+strings.Repeat("x", 20_000), "+OK")
 				}
 				client.wantPrefix(acquire(2), refusal)

@@ -17,14 +17,14 @@ func (s *Server) isReplica(status transport.Status) bool {
 }
 
 func (s *Server) helloRole() string {
-	if s.config.ReplicaRole && s.isReplica(s.config.Node.Status()) {
+	if s.config.ReplicaRole && s.isReplica(s.node.Status()) {
 		return "replica"
 	}
 	return "master"
 }
 
 func (c *connection) role([][]byte) {
-	status := c.server.config.Node.Status()
+	status := c.server.node.Status()
 	offset := command.Integer(int64(status.CommitIndex))
 	if !c.server.isReplica(status) {
 		c.reply(command.Array(bulk("master"), offset, command.Array()))
@@ -39,7 +39,7 @@ func (c *connection) role([][]byte) {
 }
 
 func replicationInfo(s *Server) []string {
-	status := s.config.Node.Status()
+	status := s.node.Status()
 	lines := []string{"role:master"}
 	if s.isReplica(status) {
 		leader, link := leaderOf(status), "up"

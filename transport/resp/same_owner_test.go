@@ -11,7 +11,7 @@ import (
 
 // openSameOwner starts a server with Config.SameOwner for the prefix "job:".
 func openSameOwner(t *testing.T) *door {
-	d := openDoor(t, func(c *Config) { c.SameOwner = []string{"job:"} })
+	d := openDoor(t, func(c *setup) { c.SameOwner = []string{"job:"} })
 	return d
 }
 

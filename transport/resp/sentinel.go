@@ -79,7 +79,7 @@ func (c *connection) masterAddress(argv [][]byte) {
 
 func (c *connection) sentinelMasters([][]byte) {
 	var masters []command.Reply
-	for _, name := range masterNames(c.server.config.Node.Status()) {
+	for _, name := range masterNames(c.server.node.Status()) {
 		masters = append(masters, c.sentinelMaster(name))
 	}
 	c.reply(command.Array(masters...))
@@ -105,13 +105,13 @@ func (c *connection) sentinelMaster(name string) command.Reply {
 	return nodes[0].instance(name, flags,
 		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0",
 		"config-epoch", "1", "num-slaves", others, "num-other-sentinels", others,
-		"quorum", strconv.Itoa(c.server.config.Node.Status().Voters()/2+1),
+		"quorum", strconv.Itoa(c.server.node.Status().Voters()/2+1),
 		"failover-timeout", "1000", "parallel-syncs", "1",
 	)
 }
 
 func (c *connection) sentinelReplicas([][]byte) {
-	offset := strconv.FormatUint(c.server.config.Node.Status().CommitIndex, 10)
+	offset := strconv.FormatUint(c.server.node.Status().CommitIndex, 10)
 	nodes := c.shard()
 	var replicas []command.Reply
 	for _, node := range nodes[1:] {
@@ -135,7 +135,7 @@ func (c *connection) otherSentinels([][]byte) {
 }
 
 func (c *connection) checkQuorum([][]byte) {
-	status := c.server.config.Node.Status()
+	status := c.server.node.Status()
 	if !status.Ready {
 		c.replyRaw(wire.AppendError(nil, []byte("NOQUORUM "+status.ReadyReason)))
 		return

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
 )
@@ -17,9 +18,9 @@ func openSentinel(t *testing.T) (d *door, leader *atomic.Int32) {
 	t.Helper()
 	leader = new(atomic.Int32)
 	leader.Store(2)
-	d = openDoor(t, func(config *Config) {
+	d = openDoor(t, func(config *setup) {
 		config.Node = firstOfThree{config.Node.(*transporttest.Node), leader}
-		config.Users = []User{
+		config.Users = []access.User{
 			{Name: "all", Passwords: []string{"x"}},
 			{Name: "few", Passwords: []string{"x"}, Names: []string{"a:"}},
 		}

@@ -31,7 +31,7 @@ func (s *Server) updateAnnouncer() {
 	case needed && a.stop == nil:
 		ctx, cancel := context.WithCancel(s.stopping)
 		a.stop = cancel
-		leader := leaderOf(s.config.Node.Status())
+		leader := leaderOf(s.node.Status())
 		s.connections.Go(func() { s.announceLeaders(ctx, leader) })
 	case !needed && a.stop != nil:
 		a.stop()
@@ -58,7 +58,7 @@ func (s *Server) announceLeaders(ctx context.Context, previous topologyNode) {
 		case <-ctx.Done():
 			return
 		}
-		status := s.config.Node.Status()
+		status := s.node.Status()
 		leader := leaderOf(status)
 		if leader.port == 0 || leader == previous {
 			continue

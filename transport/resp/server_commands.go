@@ -71,7 +71,7 @@ func serverRows() []*row {
 }
 
 // otherVoters is how many voters, the answering leader aside, hold an entry that was answered at least: the rest of a majority.
-func (c *connection) otherVoters() int64 { return int64(c.server.config.Node.Status().Voters() / 2) }
+func (c *connection) otherVoters() int64 { return int64(c.server.node.Status().Voters() / 2) }
 
 func (c *connection) wait(argv [][]byte) {
 	if _, ok := wire.ParseInteger(argv[1]); !ok {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/authority"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp/wire"
@@ -63,9 +64,9 @@ func TestPipelinesAreAnsweredInOrderAndRunAsBatches(t *testing.T) {
 	}
 }
 
-// failing answers as many ops as it is told, then fails. It does not stream.
+// failing answers as many ops as it is told, then fails.
 type failing struct {
-	plainNode
+	*transporttest.Node
 	after int
 	err   error
 }
@@ -81,15 +82,17 @@ func (f *failing) Execute(ctx context.Context, lane uint64, ops []command.Op) ([
 	return replies, f.err
 }
 
-// plainNode is a node that does not stream.
-type plainNode struct{ *transporttest.Node }
-
-// Stream hides that of the node.
-func (plainNode) Stream() {}
+func (f *failing) Stream(
+	ctx context.Context, lane uint64, ops []command.Op, deliver func([]command.Reply),
+) error {
+	replies, err := f.Execute(ctx, lane, ops)
+	deliver(replies)
+	return err
+}
 
 func openFailingDoor(t *testing.T, after int, err error) (*failing, *guest) {
-	node := &failing{plainNode{transporttest.NewFrozenNode()}, after, err}
-	d := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
+	node := &failing{transporttest.NewFrozenNode(), after, err}
+	d := openDoorOver(t, node.Node, func(config *setup) { config.Node = node })
 	return node, d.dial()
 }
 
@@ -187,7 +190,7 @@ func TestOversizedValuesAreRefusedByTheirLimit(t *testing.T) {
 
 func TestHalfSentRequestsRunOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		change := func(config *Config) { config.RequestTimeout = 50 * time.Millisecond }
+		change := func(config *setup) { config.RequestTimeout = 50 * time.Millisecond }
 		client := openInProcess(t, transporttest.NewFrozenNode(), change).dial()
 		client.want("PING", "+PONG")
 		time.Sleep(100 * time.Millisecond) // an idle connection has all the time it wants
@@ -199,7 +202,7 @@ func TestHalfSentRequestsRunOut(t *testing.T) {
 
 func TestIdleConnectionsRunOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		change := func(config *Config) { config.IdleTimeout = 50 * time.Millisecond }
+		change := func(config *setup) { config.IdleTimeout = 50 * time.Millisecond }
 		client := openInProcess(t, transporttest.NewFrozenNode(), change).dial()
 		client.want("PING", "+PONG")
 		client.wantClosed()
@@ -208,7 +211,7 @@ func TestIdleConnectionsRunOut(t *testing.T) {
 
 func TestTooManyClientsAreTurnedAway(t *testing.T) {
 	t.Parallel()
-	d := openDoor(t, func(config *Config) { config.MaxClients = 1 })
+	d := openDoor(t, func(config *setup) { config.MaxClients = 1 })
 	first := d.dial()
 	first.want("PING", "+PONG")
 	second := d.dial()
@@ -228,7 +231,7 @@ func TestTooManyClientsAreTurnedAway(t *testing.T) {
 // A client that asks and does not read holds up nobody but itself, and not for ever.
 func TestClientsThatDoNotReadAreClosed(t *testing.T) {
 	// Not parallel: the write timeout is short.
-	d := openDoor(t, func(config *Config) { config.WriteTimeout = 100 * time.Millisecond })
+	d := openDoor(t, func(config *setup) { config.WriteTimeout = 100 * time.Millisecond })
 	slow := d.dial()
 	if tcp, ok := slow.conn.(*net.TCPConn); ok {
 		_ = tcp.SetReadBuffer(4096)
@@ -353,11 +356,16 @@ func TestRequestsBehindASlowCommand(t *testing.T) {
 }
 
 func TestConfigFaultsAreNamedTogether(t *testing.T) {
-	_, err := NewServer(Config{Users: []User{{Name: "a"}, {Name: "b", Passwords: []string{""}}, {Passwords: []string{"x"}}}, IdleTimeout: -1})
+	_, err := NewServer(Config{IdleTimeout: -1})
+	err = errors.Join(err, Catalog().CheckUsers([]access.User{
+		{Name: "a"}, {Name: "b", Passwords: []string{""}}, {Passwords: []string{"x"}},
+	}))
 	if err == nil {
 		t.Fatal("accepted")
 	}
-	for _, want := range []string{"needs a node", `"a" has no password`, `"b" is empty`, "has no name", "is negative"} {
+	for _, want := range []string{
+		"of a node", `"a" has no password`, `"b" is empty`, "has no name", "is negative",
+	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q does not say %q", err, want)
 		}
@@ -367,7 +375,9 @@ func TestConfigFaultsAreNamedTogether(t *testing.T) {
 func TestTLS(t *testing.T) {
 	t.Parallel()
 	certificate := selfSigned(t)
-	d := openDoor(t, func(config *Config) { config.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}} })
+	d := openDoor(t, func(config *setup) {
+		config.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
+	})
 	conn, err := tls.Dial("tcp", d.address, &tls.Config{InsecureSkipVerify: true})
 	if err != nil {
 		t.Fatal(err)

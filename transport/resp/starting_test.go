@@ -15,7 +15,7 @@ func TestStartingNodeServesSubscriptionOrClosesConnection(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			node := &startingNode{Node: transporttest.NewFrozenNode()}
 			node.noLeader.Store(true)
-			d := openInProcess(t, node.Node, func(config *Config) { config.Node = node })
+			d := openInProcess(t, node.Node, func(config *setup) { config.Node = node })
 
 			early, start := d.dial(), time.Now()
 			early.send(request("SELECT 1") + request(name+" news"))

@@ -8,14 +8,12 @@ import (
 
 func (s *Server) newPubSub() *pubsub.Service {
 	config := pubsub.Config{
-		Node: s.config.Node, KeyEvents: redisEvents,
+		Node: s.node, KeyEvents: redisEvents,
 		Connected: s.native.Connected, Channel: s.withoutEndpoint,
 		EventClasses: func() string { return string(s.keyspaceClasses()) },
 		// A connection starts each goroutine and is counted itself, so Shutdown cannot miss one.
 		Stopping: s.stopping, Go: s.connections.Go, Logger: s.config.Logger,
-	}
-	if s.optional.changer != nil {
-		config.WatchChanges = s.native.TellChanges
+		WatchChanges: s.native.TellChanges,
 	}
 	return pubsub.New(config)
 }

@@ -75,6 +75,9 @@ var (
 	catalog        access.Catalog // allRows, for ACL rules
 )
 
+// Catalog returns the commands that the rules of users can name. It must not be modified.
+func Catalog() access.Catalog { return catalog }
+
 // The table is put together at start because the handlers of COMMAND and HELP read it.
 func init() {
 	families := [][]*row{

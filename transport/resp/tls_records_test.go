@@ -127,7 +127,7 @@ func (s tlsSetup) connect(t *testing.T) *recordClient {
 	if s.ownListener {
 		listener, serverTLS = tls.NewListener(listener, serverTLS), nil
 	}
-	d := openInProcess(t, node.Node, func(config *Config) {
+	d := openInProcess(t, node.Node, func(config *setup) {
 		config.Node, config.TLS = node, serverTLS
 	})
 	go func() { _ = d.server.Serve(listener) }()

@@ -28,7 +28,7 @@ func (p topologyNode) address() string { return net.JoinHostPort(p.host, strconv
 // nodes returns this node, followed by the others that are ready and advertise an address. Nodes
 // that share an address, such as that of a load balancer, appear once.
 func (c *connection) nodes() []topologyNode {
-	status := c.server.config.Node.Status()
+	status := c.server.node.Status()
 	self := topologyNode{id: redisID(status.ClusterID, status.NodeID), self: true}
 	self.host, self.port = splitAddress(c.net.LocalAddr().String())
 	var others []topologyNode

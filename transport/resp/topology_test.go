@@ -25,7 +25,7 @@ func (n nodeWithMembers) Status() transport.Status {
 // openWithMembers starts a server whose node advertises 10.0.0.1:7379. Only one of the five other
 // members is up and has a distinct address.
 func openWithMembers(t *testing.T) *door {
-	return openDoor(t, func(config *Config) {
+	return openDoor(t, func(config *setup) {
 		config.Node = nodeWithMembers{config.Node.(*transporttest.Node), []transport.Member{
 			{NodeID: "one", Self: true, Gossip: "alive", RedisAddress: "10.0.0.1:7379", Voter: true},
 			{NodeID: "two", Gossip: "alive", RedisAddress: "two.example:7380", Voter: true},
@@ -64,7 +64,7 @@ func TestClusterOfOneShard(t *testing.T) {
 // replies.
 func TestLeaderIsReportedAsPrimary(t *testing.T) {
 	t.Parallel()
-	client := openDoor(t, func(config *Config) {
+	client := openDoor(t, func(config *setup) {
 		config.Node = nodeWithMembers{config.Node.(*transporttest.Node), []transport.Member{
 			{NodeID: "one", Self: true, Gossip: "alive", RedisAddress: "10.0.0.1:7379"},
 			{NodeID: "two", Leader: true, Gossip: "alive", RedisAddress: "10.0.0.2:7379"},
@@ -162,7 +162,7 @@ func TestSentinelAnnouncesLeaderChange(t *testing.T) {
 	t.Parallel()
 	var leader atomic.Int32
 	leader.Store(2)
-	d := openDoor(t, func(config *Config) {
+	d := openDoor(t, func(config *setup) {
 		config.Node = firstOfThree{config.Node.(*transporttest.Node), &leader}
 	})
 	named, unnamed := d.dial(), d.dial()

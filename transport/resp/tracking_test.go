@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp/internal/pubsub"
 	"github.com/coordd/coordd/transport/resp/wire"
 	"github.com/coordd/coordd/transport/transporttest"
@@ -154,14 +153,12 @@ func (n *delayedReadNode) Stream(
 	return err
 }
 
-var _ transport.Streamer = (*delayedReadNode)(nil)
-
 // If a key changes between a read and its reply, the invalidation must follow the reply.
 func TestChangeBetweenReadAndReply(t *testing.T) {
 	t.Parallel()
 	for what, options := range map[string]string{"reads": "", "prefixes": "BCAST"} {
 		node := &delayedReadNode{Node: transporttest.NewFrozenNode()}
-		d := openDoorOver(t, node.Node, func(config *Config) { config.Node = node })
+		d := openDoorOver(t, node.Node, func(config *setup) { config.Node = node })
 		reader, writer, witness := d.dial(), d.dial(), d.track("BCAST")
 		reader.do("HELLO 3")
 		reader.do("CLIENT TRACKING ON " + options)

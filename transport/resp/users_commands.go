@@ -42,22 +42,22 @@ func usersRow() *row {
 }
 
 func (c *connection) listUsers([][]byte) {
-	set := c.server.users.load()
-	names := slices.AppendSeq(slices.Collect(maps.Keys(set.stored)), maps.Keys(set.digests))
+	set := c.server.native.Users()
+	names := slices.AppendSeq(slices.Collect(maps.Keys(set.Stored)), maps.Keys(set.Digests))
 	slices.Sort(names)
 	var rows []command.Reply
 	for _, name := range slices.Compact(names) {
-		user, stored := set.stored[name]
+		user, stored := set.Stored[name]
 		if !stored {
-			user = set.configured[name]
+			user = set.Configured[name]
 		}
-		rows = append(rows, userRow(&user, stored, set.digests[name] != ""))
+		rows = append(rows, userRow(&user, stored, set.Digests[name] != ""))
 	}
 	c.reply(command.Array(rows...))
 }
 
 // userRow describes a user, without the hashes of its passwords.
-func userRow(u *access.User, stored, configured bool) command.Reply {
+func userRow(u *command.User, stored, configured bool) command.Reply {
 	state, role, channels := "on", "user", u.Names
 	switch {
 	case u.Deleted:

@@ -1,16 +1,20 @@
 package resp
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/coordd/coordd/internal/access"
+)
 
 // setApp replaces the user app, whose default password is x. The other user is the operator ops.
-func setApp(t *testing.T, server *Server, user User) {
+func setApp(t *testing.T, server *Server, user access.User) {
 	t.Helper()
 	user.Name = "app"
 	if user.Passwords == nil {
 		user.Passwords = []string{"x"}
 	}
-	ops := User{Name: "ops", Passwords: []string{"x"}, Operator: true}
-	if err := server.SetUsers([]User{user, ops}); err != nil {
+	ops := access.User{Name: "ops", Passwords: []string{"x"}, Operator: true}
+	if err := server.native.SetUsers([]access.User{user, ops}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -20,23 +24,32 @@ func TestWideningKeepsConnectionsAndNarrowingClosesThem(t *testing.T) {
 	a, ab := []string{"a:"}, []string{"b:", "a:"}
 	get := []string{"GET", "b:1"}
 	for name, change := range map[string]struct {
-		narrow, wide User
+		narrow, wide access.User
 		request      []string // allowed only for wide
 	}{
-		"another prefix":   {User{Names: a}, User{Names: ab}, get},
-		"a shorter prefix": {User{Names: []string{"b:2"}}, User{Names: []string{"b"}}, get},
-		"all names":        {User{Names: a}, User{}, get},
+		"another prefix": {access.User{Names: a}, access.User{Names: ab}, get},
+		"a shorter prefix": {
+			access.User{Names: []string{"b:2"}}, access.User{Names: []string{"b"}}, get,
+		},
+		"all names": {access.User{Names: a}, access.User{}, get},
 		"a prefix and a password": {
-			User{Names: a}, User{Names: ab, Passwords: []string{"y", "x"}}, get,
+			access.User{Names: a}, access.User{Names: ab, Passwords: []string{"y", "x"}}, get,
 		},
 		"in a script": {
-			User{Names: a}, User{Names: ab}, []string{"EVAL", "return redis.call('get','b:1')", "0"},
+			access.User{Names: a}, access.User{Names: ab},
+			[]string{"EVAL", "return redis.call('get','b:1')", "0"},
 		},
-		"a channel":    {User{Channels: a}, User{Channels: ab}, []string{"PUBLISH", "b:1", "m"}},
-		"a command":    {User{Commands: []string{"set"}}, User{Commands: []string{"set", "get"}}, get},
-		"all commands": {User{Commands: []string{"set"}}, User{}, get},
-		"a writer":     {User{Reader: true}, User{}, []string{"DEL", "b:1"}},
-		"an operator":  {User{}, User{Operator: true}, []string{"ACL", "GETUSER", "ops"}},
+		"a channel": {
+			access.User{Channels: a}, access.User{Channels: ab}, []string{"PUBLISH", "b:1", "m"},
+		},
+		"a command": {
+			access.User{Commands: []string{"set"}}, access.User{Commands: []string{"set", "get"}}, get,
+		},
+		"all commands": {access.User{Commands: []string{"set"}}, access.User{}, get},
+		"a writer":     {access.User{Reader: true}, access.User{}, []string{"DEL", "b:1"}},
+		"an operator": {
+			access.User{}, access.User{Operator: true}, []string{"ACL", "GETUSER", "ops"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := openDoor(t, nil)
@@ -60,7 +73,7 @@ func TestWideningKeepsConnectionsAndNarrowingClosesThem(t *testing.T) {
 
 func TestChangeThatAddsAndRemovesClosesConnections(t *testing.T) {
 	t.Parallel()
-	for _, changed := range []User{
+	for _, changed := range []access.User{
 		{Names: []string{"b:"}},
 		{Reader: true},
 		{Channels: []string{}},
@@ -68,7 +81,7 @@ func TestChangeThatAddsAndRemovesClosesConnections(t *testing.T) {
 		{Passwords: []string{"y"}},
 	} {
 		d := openDoor(t, nil)
-		setApp(t, d.server, User{Names: []string{"a:"}})
+		setApp(t, d.server, access.User{Names: []string{"a:"}})
 		client := d.dial()
 		client.want("AUTH app x", "+OK")
 		setApp(t, d.server, changed)
@@ -79,7 +92,7 @@ func TestChangeThatAddsAndRemovesClosesConnections(t *testing.T) {
 func TestSubscriptionsGetAddedNames(t *testing.T) {
 	t.Parallel()
 	d := openDoor(t, nil)
-	setApp(t, d.server, User{Names: []string{"a:"}, Channels: []string{""}})
+	setApp(t, d.server, access.User{Names: []string{"a:"}, Channels: []string{""}})
 	ops, watcher, subscriber := d.dial(), d.dial(), d.dial()
 	ops.want("AUTH ops x", "+OK")
 	ops.want("CONFIG SET notify-keyspace-events E$", "+OK")
@@ -99,19 +112,19 @@ func TestSubscriptionsGetAddedNames(t *testing.T) {
 		}
 	}
 	wantOnly("a:1", "b:1")
-	setApp(t, d.server, User{Names: []string{"a:", "b:"}, Channels: []string{""}})
+	setApp(t, d.server, access.User{Names: []string{"a:", "b:"}, Channels: []string{""}})
 	wantOnly("b:2", "c:2")
 }
 
 func TestRemovedPasswordGainsNoRights(t *testing.T) {
 	t.Parallel()
 	d, names := openDoor(t, nil), []string{"a:"}
-	setApp(t, d.server, User{Names: names, Passwords: []string{"old", "new"}})
+	setApp(t, d.server, access.User{Names: names, Passwords: []string{"old", "new"}})
 	removed, current := d.dial(), d.dial()
 	removed.want("AUTH app old", "+OK")
 	current.want("AUTH app new", "+OK")
-	setApp(t, d.server, User{Names: names, Passwords: []string{"new"}})
-	setApp(t, d.server, User{Operator: true, Passwords: []string{"new"}})
+	setApp(t, d.server, access.User{Names: names, Passwords: []string{"new"}})
+	setApp(t, d.server, access.User{Operator: true, Passwords: []string{"new"}})
 	for _, request := range []string{"SET b:1 v", "ACL GETUSER ops"} {
 		if removed.do(request).Err() == nil {
 			t.Errorf("%s was allowed with the removed password", request)
@@ -121,7 +134,7 @@ func TestRemovedPasswordGainsNoRights(t *testing.T) {
 		}
 	}
 	removed.want("SET a:1 v", "+OK")
-	setApp(t, d.server, User{Names: []string{"c:"}, Passwords: []string{"new"}})
+	setApp(t, d.server, access.User{Names: []string{"c:"}, Passwords: []string{"new"}})
 	removed.wantClosed()
 	current.wantClosed()
 }

@@ -7,15 +7,15 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // openWithTenants starts a server with an operator, and the users a and b, who are limited to the
 // names a: and b:. The user a may use every channel. login returns a new client of a user.
 func openWithTenants(t *testing.T) (d *door, login func(user string) *guest) {
 	t.Helper()
-	d = openDoor(t, func(config *Config) {
-		config.ReplicateUsers = true
-		config.Users = []User{
+	d = openDoor(t, func(config *setup) {
+		config.Users = []access.User{
 			{Name: "ops", Passwords: []string{"x"}, Operator: true},
 			{Name: "a", Passwords: []string{"x"}, Names: []string{"a:"}, Channels: []string{""}},
 			{Name: "b", Passwords: []string{"x"}, Names: []string{"b:"}},

@@ -68,7 +68,7 @@ func TestTLSOverWrappedSocketsGetsReplies(t *testing.T) {
 				}
 				node := newRecordingNode()
 				close(node.proceed)
-				d := openInProcess(t, node.Node, func(config *Config) {
+				d := openInProcess(t, node.Node, func(config *setup) {
 					config.Node, config.TLS = node, serverTLS
 				})
 				go func() { _ = d.server.Serve(listener) }()

@@ -8,7 +8,7 @@ import (
 	"github.com/coordd/coordd/internal/inspection"
 )
 
-// Inspection implements inspection.Inspectable.
+// Inspection implements transport.Node.
 func (n *Node) Inspection() inspection.Node { return inspector{n} }
 
 type inspector struct{ *Node }

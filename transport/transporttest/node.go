@@ -10,6 +10,7 @@ import (
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/inspection"
+	"github.com/coordd/coordd/internal/pause"
 	"github.com/coordd/coordd/transport"
 )
 
@@ -22,6 +23,7 @@ type Node struct {
 	events   *transport.EventLog
 	activity transport.Activity
 	recorder *inspection.Recorder
+	pauses   *pause.Monitor
 	started  time.Time
 	frozen   bool
 	added    atomic.Int64 // ms, by Advance
@@ -29,7 +31,8 @@ type Node struct {
 	busy     sync.Map // lanes that run something
 	entries  atomic.Uint64
 
-	tell atomic.Pointer[func(command.SessionID, []fsm.Event)] // by TellChanges
+	tell   atomic.Pointer[func(command.SessionID, []fsm.Event)] // by TellChanges
+	answer atomic.Pointer[func([]byte) []byte]                  // by Answer
 
 	mu      sync.Mutex // one entry at a time
 	lane    uint64     // whose ops run
@@ -39,8 +42,8 @@ type Node struct {
 }
 
 var (
-	_ transport.Node    = (*Node)(nil)
-	_ transport.Changer = (*Node)(nil)
+	_ transport.Node  = (*Node)(nil)
+	_ transport.Admin = (*Node)(nil)
 )
 
 // term is the only term of such a node.
@@ -59,6 +62,7 @@ func NewFrozenNodeAt(version uint32) *Node { return newNode(true, version) }
 func newNode(frozen bool, version uint32) *Node {
 	n := &Node{machine: fsm.New(), events: transport.NewEventLog(), started: time.Now(), frozen: frozen, applied: make(chan struct{}), gone: map[command.WaiterID]string{}}
 	n.recorder = n.newRecorder()
+	n.pauses = pause.NewMonitor(func() time.Duration { return 0 }) // so it never finds a pause
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.apply(
@@ -137,7 +141,7 @@ func (n *Node) Events(ctx context.Context, after command.Position, most int, wan
 	return n.events.Read(ctx, after, most, wanted, wait)
 }
 
-// TellChanges implements transport.Changer.
+// TellChanges implements transport.Node.
 func (n *Node) TellChanges(tell func(node command.SessionID, events []fsm.Event)) {
 	if tell == nil {
 		n.tell.Store(nil)
@@ -146,7 +150,7 @@ func (n *Node) TellChanges(tell func(node command.SessionID, events []fsm.Event)
 	n.tell.Store(&tell)
 }
 
-// Setting implements transport.Changer.
+// Setting implements transport.Node.
 func (n *Node) Setting(key string) string { return n.machine.Setting(key) }
 
 // Replace behaves as if a snapshot had replaced the state.
@@ -173,7 +177,7 @@ func (n *Node) expire() {
 // OpenLane implements transport.Node.
 func (n *Node) OpenLane() uint64 { return n.lanes.Add(1) }
 
-// Stream implements transport.Streamer. It hands over one reply at a time.
+// Stream implements transport.Node. It hands over one reply at a time.
 func (n *Node) Stream(
 	ctx context.Context,
 	lane uint64,
@@ -305,13 +309,13 @@ func (n *Node) untilDeadline() <-chan time.Time {
 	return time.After(time.Duration(deadline-n.now()+1) * time.Millisecond)
 }
 
-// StateBytes implements transport.Sized.
+// StateBytes implements transport.Node.
 func (n *Node) StateBytes() int64 { return n.machine.StateBytes() }
 
-// QueueBlockers implements transport.QueueInspector.
+// QueueBlockers implements transport.Node.
 func (n *Node) QueueBlockers(name string) []string { return n.machine.QueueBlockers(name) }
 
-// Keyspaces implements transport.Counter.
+// Keyspaces implements transport.Node.
 func (n *Node) Keyspaces() [command.MaxDatabases]fsm.Keyspace { return n.machine.Keyspaces() }
 
 // Status implements transport.Node: a leader among three voters, of which the others exist on paper only.
@@ -333,5 +337,17 @@ func (n *Node) Status() transport.Status {
 	}
 }
 
-// IsResent implements transport.ResendDetector.
+// IsResent implements transport.Node.
 func (n *Node) IsResent(op command.Op) bool { return n.machine.IsResent(op) }
+
+// StateMemory implements transport.Node.
+func (n *Node) StateMemory() fsm.Usage { return n.machine.Memory() }
+
+// Sync implements transport.Node. The node applies each write before it answers.
+func (n *Node) Sync(context.Context) error { return nil }
+
+// Load implements transport.Node. The node is never busy.
+func (n *Node) Load() transport.Load { return transport.Load{} }
+
+// Pauses implements transport.Node.
+func (n *Node) Pauses() *pause.Monitor { return n.pauses }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/internal/testkit/process"
 	"github.com/coordd/coordd/test/compat/cluster"
 	"github.com/coordd/coordd/test/compat/resp"
@@ -58,7 +59,11 @@ func inProcessCoordd(t *testing.T) *resp.Conn {
 	if _, err := node.Execute(t.Context(), 0, raise); err != nil {
 		t.Fatal(err)
 	}
-	server, err := respserver.NewServer(respserver.Config{Node: node})
+	service, err := native.New(native.Config{Node: node, Admin: node, Catalog: respserver.Catalog()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, err := respserver.NewServer(respserver.Config{Native: service})
 	if err != nil {
 		t.Fatal(err)
 	}

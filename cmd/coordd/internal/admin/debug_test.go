@@ -27,9 +27,9 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/embedded"
 	"github.com/coordd/coordd/internal/authority"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/httpapi"
-	"github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
@@ -150,11 +150,11 @@ type statusless struct{}
 func (statusless) Status() transport.Status { panic(http.ErrAbortHandler) }
 
 func TestDebugReadsStacksWithoutStatus(t *testing.T) {
-	redis, err := resp.NewServer(resp.Config{Node: transporttest.NewFrozenNode()})
+	service, err := native.New(native.Config{Node: transporttest.NewFrozenNode()})
 	succeed(t, err)
-	t.Cleanup(func() { _ = redis.Shutdown(context.Background()) })
+	t.Cleanup(service.Stop)
 	server := httptest.NewServer(httpapi.NewServer(httpapi.Config{
-		Node: statusless{}, Metrics: prometheus.NewRegistry(), Native: redis.Native(),
+		Node: statusless{}, Metrics: prometheus.NewRegistry(), Native: service,
 		Settings: map[string]string{},
 	}).Handler())
 	defer server.Close()

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // envSyntax is a syntax of operator.env and app.env. No syntax suits all readers.
@@ -48,7 +48,7 @@ type environment []string
 
 // newEnvironment returns the variables with which a user reaches the cluster. The password is empty
 // if only its hash is known.
-func newEnvironment(endpoints []string, authority string, user resp.User) environment {
+func newEnvironment(endpoints []string, authority string, user access.User) environment {
 	return environment{
 		"COORDD_ENDPOINTS=" + shellWord(strings.Join(endpoints, ",")),
 		"COORDD_TLS_CA=" + shellWord(authority),

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // Some dotenv libraries, such as godotenv, reject a file that has any other line.
 func TestEachLineOfEnvironmentIsAnAssignment(t *testing.T) {
 	accepted := regexp.MustCompile(`^\w+=`)
-	text := newEnvironment([]string{"a:7379"}, "/ca.pem", resp.User{Name: "app"}).text(envDefault)
+	text := newEnvironment([]string{"a:7379"}, "/ca.pem", access.User{Name: "app"}).text(envDefault)
 	for line := range strings.Lines(text) {
 		if !accepted.MatchString(line) {
 			t.Errorf("%q is not an assignment", line)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/usersfile"
 	"github.com/coordd/coordd/transport/resp"
@@ -82,7 +83,7 @@ func (f *folder) generateAll() error {
 	return f.generateClientFiles(settings, users)
 }
 
-func (f *folder) generateClientFiles(s settings, users []resp.User) error {
+func (f *folder) generateClientFiles(s settings, users []access.User) error {
 	c := f.record
 	endpoints := s.addresses(c.hosts(), "redis")
 	former := endpoints
@@ -120,7 +121,7 @@ func (f *folder) generateClientFiles(s settings, users []resp.User) error {
 	}
 	// Nodes do not use the optional files, so a comparison with the nodes does not need them.
 	if !c.Kubernetes && c.Voters == 0 && !f.keepFormer {
-		f.generateOptionalFiles(s, users, func(user resp.User) environment {
+		f.generateOptionalFiles(s, users, func(user access.User) environment {
 			variables := newEnvironment(endpoints, authority, user)
 			if host := c.redisHost(); host != "" {
 				return variables.withRedisURL(redisURL(s.address(host, "redis"), user))
@@ -132,13 +133,13 @@ func (f *folder) generateClientFiles(s settings, users []resp.User) error {
 }
 
 // redisURL returns the URL with which a Redis library reaches an address as a user.
-func redisURL(address string, user resp.User) string {
+func redisURL(address string, user access.User) string {
 	login := url.UserPassword(user.Name, strings.Join(user.Passwords, ""))
 	return (&url.URL{Scheme: "rediss", User: login, Host: address}).String()
 }
 
 // generateAppSecret writes a file for each key of the applications' Secret.
-func (f *folder) generateAppSecret(service string, endpoints []string, user resp.User) {
+func (f *folder) generateAppSecret(service string, endpoints []string, user access.User) {
 	password := strings.Join(user.Passwords, "")
 	for _, key := range [][2]string{
 		{"COORDD_ENDPOINTS", strings.Join(endpoints, ",")}, {redisURLVariable, redisURL(service, user)},
@@ -153,7 +154,7 @@ func (f *folder) generateAppSecret(service string, endpoints []string, user resp
 func (f *folder) readUsers() (string, error) {
 	if f.changeOf(usersFile) == nil {
 		source := usersfile.Sources{File: f.path(usersFile)}
-		if users, err := source.Read(); err != nil {
+		if users, err := source.Read(resp.Catalog()); err != nil {
 			return "", err
 		} else if len(users) == 0 {
 			return "", options.Configf("%s: %v", source.File, usersfile.ErrNoUserLeft)
@@ -166,7 +167,7 @@ func (f *folder) readUsers() (string, error) {
 
 // userOfFile returns the user for operator.env or app.env: ops or app, or else the first user of
 // that role. Its last line counts, which has the new password during a rotation.
-func userOfFile(name string, lines []resp.User) (chosen resp.User) {
+func userOfFile(name string, lines []access.User) (chosen access.User) {
 	usual := map[string]string{operatorFile: "ops", appFile: "app"}[name]
 	for _, user := range lines {
 		if user.Operator == (name == operatorFile) && !user.Reader &&

@@ -182,7 +182,10 @@ func TestInitWritesWorkingCluster(t *testing.T) {
 	}
 	c.awaitCheck("")
 
-	if err := node.SetGossipKeys([][]byte{make([]byte, 32)}); err != nil {
+	otherKey := tomlLine("gossip-key", strings.Repeat("A", 43)+"=")
+	writeFile(t, machine, configFile, regexp.MustCompile(`(?m)^gossip-key.*\n`).
+		ReplaceAllString(readTree(t, machine)[configFile], otherKey))
+	if err := node.Reload(); err != nil {
 		t.Fatal(err)
 	}
 	c.awaitCheck(about + ".*not alive in the gossip")

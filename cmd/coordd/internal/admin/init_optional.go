@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // The optional files are for machines that run no node. Directories of earlier releases may have
@@ -38,7 +38,7 @@ func isOptionalFile(name string) bool {
 // generateOptionalFiles brings the optional files up to date, and deletes those that are no longer
 // needed. environmentOf returns the variables of a user.
 func (f *folder) generateOptionalFiles(
-	s settings, users []resp.User, environmentOf func(resp.User) environment,
+	s settings, users []access.User, environmentOf func(access.User) environment,
 ) {
 	wanted := f.userEnvironments(users, environmentOf)
 	scraper, caveat := metricsUser(users), ""
@@ -67,8 +67,8 @@ func (f *folder) generateOptionalFiles(
 }
 
 // withPasswords returns, for each user, the last line that has a password instead of a hash.
-func withPasswords(lines []resp.User) map[string]resp.User {
-	users := map[string]resp.User{}
+func withPasswords(lines []access.User) map[string]access.User {
+	users := map[string]access.User{}
 	for _, user := range lines {
 		if len(user.Passwords) > 0 {
 			users[user.Name] = user
@@ -79,7 +79,7 @@ func withPasswords(lines []resp.User) map[string]resp.User {
 
 // userEnvironments returns the names and contents of the files in userEnvDir.
 func (f *folder) userEnvironments(
-	lines []resp.User, environmentOf func(resp.User) environment,
+	lines []access.User, environmentOf func(access.User) environment,
 ) map[string]string {
 	users := withPasswords(lines)
 	delete(users, userOfFile(operatorFile, lines).Name)

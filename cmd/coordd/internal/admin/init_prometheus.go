@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
 )
 
 // prometheusTemplate follows deploy/monitoring/prometheus.yml.
@@ -25,14 +25,14 @@ rule_files:
 
 // metricsUser returns the user that Prometheus logs in as: metrics, or else the first reader. It
 // has no password if that is unknown.
-func metricsUser(lines []resp.User) resp.User {
+func metricsUser(lines []access.User) access.User {
 	name := "metrics"
-	if !slices.ContainsFunc(lines, func(user resp.User) bool { return user.Name == name }) {
-		if i := slices.IndexFunc(lines, func(user resp.User) bool { return user.Reader }); i >= 0 {
+	if !slices.ContainsFunc(lines, func(user access.User) bool { return user.Name == name }) {
+		if i := slices.IndexFunc(lines, func(user access.User) bool { return user.Reader }); i >= 0 {
 			name = lines[i].Name
 		}
 	}
-	return resp.User{Name: name, Passwords: withPasswords(lines)[name].Passwords}
+	return access.User{Name: name, Passwords: withPasswords(lines)[name].Passwords}
 }
 
 // prometheusConfig returns the content of prometheus.yml, or "" if no node has an HTTP port.

@@ -17,6 +17,7 @@ import (
 	"github.com/coordd/coordd/internal/fingerprint"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/usersfile"
+	"github.com/coordd/coordd/transport/resp"
 )
 
 // expectation is what a directory of coordd init says that the nodes run.
@@ -63,7 +64,7 @@ func readExpectation(dir string) (*expectation, error) {
 			return nil, f.outOfDate(c.name)
 		}
 	}
-	users, usersErr := usersfile.Sources{File: f.path(usersFile)}.Read()
+	users, usersErr := usersfile.Sources{File: f.path(usersFile)}.Read(resp.Catalog())
 	shared, settingsErr := f.readSettings()
 	keys, keysErr := f.gossipKeys()
 	if err := cmp.Or(usersErr, settingsErr, keysErr); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/coordd/coordd/embedded"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/usersfile"
+	"github.com/coordd/coordd/transport/resp"
 )
 
 // ConfigCommand describes coordd config.
@@ -50,7 +51,7 @@ func RunConfig(_ context.Context, env *cli.Env, arguments []string) error {
 	}
 	flags.warnOfUnreadableFiles()
 	sources := usersfile.Sources{Users: flags.Users, Operators: flags.Operators, File: flags.UsersFile}
-	users, err := sources.Read()
+	users, err := sources.Read(resp.Catalog())
 	if err != nil {
 		return err
 	}

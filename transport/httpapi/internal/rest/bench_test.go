@@ -6,22 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
 // BenchmarkAcquireAndRelease measures two requests without the network.
 func BenchmarkAcquireAndRelease(b *testing.B) {
-	server, err := resp.NewServer(resp.Config{Node: transporttest.NewNode()})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer func() {
-		if err := server.Shutdown(b.Context()); err != nil {
-			b.Error(err)
-		}
-	}()
-	api := New(Config{Native: server.Native()})
+	api := New(Config{Native: newService(b, native.Config{Node: transporttest.NewNode()})})
 	post := func(path, body string) string {
 		request := httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
 		request.Header.Set("Content-Type", "application/json")

@@ -3,7 +3,8 @@ package rest
 import (
 	"testing"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // Cross-origin browser requests cannot change state.
@@ -45,8 +46,8 @@ func TestDNSRebindingIsRejectedWithoutUsers(t *testing.T) {
 			t.Errorf("Host %s: got status %d, want %d", host, got, want)
 		}
 	}
-	withUsers := open(t, func(config *resp.Config) {
-		config.Users = []resp.User{{Name: "ops", Passwords: []string{"two"}, Operator: true}}
+	withUsers := open(t, func(config *native.Config) {
+		config.Users = []access.User{{Name: "ops", Passwords: []string{"two"}, Operator: true}}
 	})
 	if got := status(withUsers, "coordd.example", withUsers.as("ops", "two")...); got != 200 {
 		t.Errorf("a host name with users configured: got status %d, want 200", got)
@@ -55,8 +56,8 @@ func TestDNSRebindingIsRejectedWithoutUsers(t *testing.T) {
 
 // A browser that receives a Basic challenge prompts for a password and caches it.
 func TestScriptsGetNoBasicChallenge(t *testing.T) {
-	s := open(t, func(config *resp.Config) {
-		config.Users = []resp.User{{Name: "ops", Passwords: []string{"two"}, Operator: true}}
+	s := open(t, func(config *native.Config) {
+		config.Users = []access.User{{Name: "ops", Passwords: []string{"two"}, Operator: true}}
 	})
 	for requestedWith, want := range map[string]string{
 		"": `Basic realm="coordd"`, "XMLHttpRequest": `X-Basic realm="coordd"`,

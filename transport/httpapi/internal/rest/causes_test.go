@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/resp"
 )
 
 // queueMultiLock lets a new session wait for the names.
@@ -36,8 +37,8 @@ func waitsFor(a answered) any {
 }
 
 func TestFreeLockNamesTheLockThatItsQueueWaitsFor(t *testing.T) {
-	s := open(t, func(config *resp.Config) {
-		config.Users = []resp.User{
+	s := open(t, func(config *native.Config) {
+		config.Users = []access.User{
 			{Name: "ops", Passwords: []string{"o"}, Operator: true},
 			{Name: "app", Passwords: []string{"a"}, Names: []string{"app:"}},
 		}

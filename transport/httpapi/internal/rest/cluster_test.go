@@ -7,8 +7,9 @@ import (
 	"testing"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/resp"
 )
 
 // transfers is a transport.Admin that records the targets of leadership transfers.
@@ -65,9 +66,9 @@ func (s *service) cluster() {
 
 func TestLeadershipTransferRequiresOperator(t *testing.T) {
 	admin := &transfers{}
-	s := open(t, func(config *resp.Config) {
+	s := open(t, func(config *native.Config) {
 		config.Admin = admin
-		config.Users = []resp.User{
+		config.Users = []access.User{
 			{Name: "app", Passwords: []string{"one"}},
 			{Name: "ops", Passwords: []string{"two"}, Operator: true},
 		}
@@ -114,8 +115,8 @@ func TestEventsFilteredByLost(t *testing.T) {
 
 // A read-only user can list locks but cannot acquire one.
 func TestReaderCannotWrite(t *testing.T) {
-	s := open(t, func(config *resp.Config) {
-		config.Users = []resp.User{{Name: "metrics", Passwords: []string{"m"}, Reader: true}}
+	s := open(t, func(config *native.Config) {
+		config.Users = []access.User{{Name: "metrics", Passwords: []string{"m"}, Reader: true}}
 	})
 	reader := s.as("metrics", "m")
 	s.want(200, "GET", "/v1/locks", "", reader...)
@@ -126,11 +127,11 @@ func TestReaderCannotWrite(t *testing.T) {
 
 // Quotas also apply over HTTP. Renewals and releases still succeed at the limit.
 func TestQuotasApplyOverHTTP(t *testing.T) {
-	s := open(t, func(config *resp.Config) {
-		config.Users = []resp.User{
+	s := open(t, func(config *native.Config) {
+		config.Users = []access.User{
 			{
 				Name: "few", Passwords: []string{"f"},
-				Quota: resp.Quota{Locks: 1, Sessions: 1, Connections: 2},
+				Quota: access.Quota{Locks: 1, Sessions: 1, Connections: 2},
 			},
 			{Name: "all", Passwords: []string{"a"}},
 		}

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"context"
-	"log/slog"
 	"net/http/httptest"
 	"regexp"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
+	"github.com/coordd/coordd/transport/transporttest"
 )
 
 // streamFixture is a node that has only events, and the client of one stream from it.
@@ -49,9 +49,9 @@ func (f *streamFixture) Write(text []byte) (int, error) {
 func startStream(t *testing.T, query string) *streamFixture {
 	f := &streamFixture{
 		ResponseRecorder: httptest.NewRecorder(), log: transport.NewEventLog(),
-		resumed: make(chan struct{}),
+		Node: transporttest.NewFrozenNode(), resumed: make(chan struct{}),
 	}
-	f.service = native.New(f, nil, slog.New(slog.DiscardHandler))
+	f.service = newService(t, native.Config{Node: f})
 	t.Cleanup(f.service.Stop)
 	request := httptest.NewRequestWithContext(t.Context(), "GET", "/v1/events?"+query, nil)
 	request.Header.Set("Accept", "text/event-stream")

@@ -11,8 +11,9 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/internal/testkit/respclient"
-	"github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/resp/wire"
 )
 
@@ -23,7 +24,7 @@ type redisClient struct {
 }
 
 // openNewest is open with the newest machine version, which has collections.
-func openNewest(t *testing.T, change func(*resp.Config)) *service {
+func openNewest(t *testing.T, change func(*native.Config)) *service {
 	t.Helper()
 	s := open(t, change)
 	raise := []command.Op{command.RaiseVersion{Version: fsm.NewestVersion}}
@@ -203,13 +204,13 @@ func TestTopSortsFiltersAndPages(t *testing.T) {
 }
 
 func TestInspectionHidesOtherTenants(t *testing.T) {
-	user := func(name string, prefixes ...string) resp.User {
-		return resp.User{
-			Name: name, Passwords: []string{"pw"}, Names: prefixes, Quota: resp.Quota{Locks: 9},
+	user := func(name string, prefixes ...string) access.User {
+		return access.User{
+			Name: name, Passwords: []string{"pw"}, Names: prefixes, Quota: access.Quota{Locks: 9},
 		}
 	}
-	s := openNewest(t, func(config *resp.Config) {
-		config.Users = []resp.User{
+	s := openNewest(t, func(config *native.Config) {
+		config.Users = []access.User{
 			user("ours", "a:", "shared:"), user("theirs", "b:", "shared:"), user("ourjob", "a:job:"),
 			user("admin"),
 		}

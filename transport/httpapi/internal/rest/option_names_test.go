@@ -77,7 +77,7 @@ func TestStateMachineErrorsHaveAdviceForEachPort(t *testing.T) {
 	checkNamesFields(t, s.refuse(409, "not_held", "POST", acquire, wait, with...), "request")
 	checkRedisPort("LOCK.ACQUIRE a WAIT 1000 REQUEST 1"+session, "REQUEST")
 
-	service := s.door.Native()
+	service := s.shared
 	caller := native.Caller{Account: service.Anonymous(), Address: address("test")}
 	for number := 2; number <= command.MaxRememberedResults; number++ {
 		mark := []string{"SESSION.MARK", id, with[1], "REQUEST", fmt.Sprint(number)}

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // join makes a session a worker of a pool. There is no route for it.
@@ -128,8 +129,11 @@ func TestPoolPolicyAndLoad(t *testing.T) {
 
 // What changes a pool is for operators; making one and looking is not.
 func TestPoolsAndOperators(t *testing.T) {
-	s := open(t, func(config *resp.Config) {
-		config.Users = []resp.User{{Name: "app", Passwords: []string{"one"}}, {Name: "ops", Passwords: []string{"two"}, Operator: true}}
+	s := open(t, func(config *native.Config) {
+		config.Users = []access.User{
+			{Name: "app", Passwords: []string{"one"}},
+			{Name: "ops", Passwords: []string{"two"}, Operator: true},
+		}
 	})
 	basic := func(name, password string) []string {
 		r := s.request(t.Context(), "GET", "/", "")

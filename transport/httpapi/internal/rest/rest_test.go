@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
-	"github.com/coordd/coordd/transport/resp"
+	"github.com/coordd/coordd/internal/access"
+	"github.com/coordd/coordd/internal/native"
 )
 
 // Every operation is asked for every answer that the document promises, so that none is described and never seen.
@@ -193,8 +194,11 @@ func TestAWaitEndsWithTheGrant(t *testing.T) {
 
 // Users are those of the Redis door, and connections of one never serve another.
 func TestUsers(t *testing.T) {
-	s := open(t, func(config *resp.Config) {
-		config.Users = []resp.User{{Name: "app", Passwords: []string{"one"}}, {Name: "ops", Passwords: []string{"two"}, Operator: true}}
+	s := open(t, func(config *native.Config) {
+		config.Users = []access.User{
+			{Name: "app", Passwords: []string{"one"}},
+			{Name: "ops", Passwords: []string{"two"}, Operator: true},
+		}
 	})
 	basic := s.as
 	app, ops := basic("app", "one"), basic("ops", "two")

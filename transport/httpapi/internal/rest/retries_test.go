@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/transporttest"
@@ -46,10 +46,9 @@ type retryTest struct {
 func runRetryTest(t *testing.T, name string, test func(*retryTest)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			logger := slog.New(slog.DiscardHandler)
 			r := &retryTest{t: t, node: transporttest.NewFrozenNode()}
-			r.healthy = native.New(r.node, nil, logger)
-			r.lagging = native.New(laggingNode{r.node}, nil, logger)
+			r.healthy = newService(t, native.Config{Node: r.node})
+			r.lagging = newService(t, native.Config{Node: laggingNode{r.node}})
 			defer r.healthy.Stop()
 			defer r.lagging.Stop()
 			r.apis = map[*native.Service]*API{
@@ -218,9 +217,12 @@ func TestAttemptQueuesAgainWhenTheOtherDisconnects(t *testing.T) {
 func TestRetryThatQueuesAgainCountsTowardTheQuota(t *testing.T) {
 	runRetryTest(t, "owner", func(r *retryTest) {
 		r.user = "few"
-		r.healthy.SetUsers([]native.User{
-			{Name: r.user, Passwords: []string{r.user}, Quota: native.Quota{Waiters: 1}},
+		err := r.healthy.SetUsers([]access.User{
+			{Name: r.user, Passwords: []string{r.user}, Quota: access.Quota{Waiters: 1}},
 		})
+		if err != nil {
+			r.t.Fatal(err)
+		}
 		first := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
 		retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
 		r.advanceTime(1) // a request at the quota is delayed
@@ -250,7 +252,7 @@ func (n sessionEndNode) Await(
 
 func TestOnlyTheRetryQueuesAgainWhenTheFirstNodeIsGone(t *testing.T) {
 	runRetryTest(t, "owner", func(r *retryTest) {
-		service := native.New(sessionEndNode{r.node}, nil, slog.New(slog.DiscardHandler))
+		service := newService(r.t, native.Config{Node: sessionEndNode{r.node}})
 		defer service.Stop()
 		r.apis[service] = New(Config{Native: service})
 		first := r.send(service, acquireJob, byOwner+`,"wait_ms":9000`)
@@ -348,7 +350,8 @@ func TestSuccessBelongsToTheRequest(t *testing.T) {
 	})
 	runRetryTest(t, "full state", func(r *retryTest) {
 		r.post(200, "locks/a/acquire", byOwner)
-		r.healthy.MaxStateBytes = 1
+		r.healthy = newService(r.t, native.Config{Node: r.node, MaxStateBytes: 1})
+		r.apis[r.healthy] = New(Config{Native: r.healthy})
 		r.post(200, "locks/a/acquire", byOwner)
 		r.post(507, "locks/b/acquire", byOwner)
 	})

@@ -3,27 +3,26 @@ package rest
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"github.com/coordd/coordd/internal/access"
 	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/resp"
 	"github.com/coordd/coordd/transport/transporttest"
 )
 
 func TestStreamsAndWaitsEndWhenPermissionsAreRevoked(t *testing.T) {
-	ops := resp.User{Name: "ops", Passwords: []string{"o"}, Operator: true}
-	app := resp.User{Name: "app", Passwords: []string{"a"}, Names: []string{"job", "payroll"}}
+	ops := access.User{Name: "ops", Passwords: []string{"o"}, Operator: true}
+	app := access.User{Name: "app", Passwords: []string{"a"}, Names: []string{"job", "payroll"}}
 	narrowed := app
 	narrowed.Names = []string{"other:"}
-	for name, users := range map[string][]resp.User{"removed": {ops}, "narrowed": {ops, narrowed}} {
+	for name, users := range map[string][]access.User{"removed": {ops}, "narrowed": {ops, narrowed}} {
 		t.Run(name, func(t *testing.T) {
-			s := open(t, func(config *resp.Config) { config.Users = []resp.User{ops, app} })
+			s := open(t, func(config *native.Config) { config.Users = []access.User{ops, app} })
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
 			asOps, asApp := s.as("ops", "o"), s.as("app", "a")
@@ -40,13 +39,13 @@ func TestStreamsAndWaitsEndWhenPermissionsAreRevoked(t *testing.T) {
 			// A reload that takes nothing away must end nothing, and must not mask the next reload.
 			widened := app
 			widened.Names = nil
-			if err := s.door.SetUsers([]resp.User{ops, widened}); err != nil {
+			if err := s.shared.SetUsers([]access.User{ops, widened}); err != nil {
 				t.Fatal(err)
 			}
 			grant := s.want(200, "POST", "/v1/locks/payroll/acquire", `{"ttl_ms":60000}`, asOps...)
 			stream.event()
 
-			if err := s.door.SetUsers(users); err != nil {
+			if err := s.shared.SetUsers(users); err != nil {
 				t.Fatal(err)
 			}
 			release := fmt.Sprintf(`{"hold":%q}`, grant.text("token"))
@@ -67,7 +66,6 @@ func TestStreamsAndWaitsEndWhenPermissionsAreRevoked(t *testing.T) {
 // changingNode calls change between the login of a request and its admission.
 type changingNode struct {
 	transport.Node
-	transport.UserKeeper
 	change func()
 }
 
@@ -77,14 +75,18 @@ func (n *changingNode) AwaitUsers(context.Context) error {
 }
 
 func TestRequestLogsInAgainWhenItsUserChanges(t *testing.T) {
-	app := native.User{Name: "app", Passwords: []string{"a"}, Reader: true}
-	for want, changed := range map[int]native.User{
+	app := access.User{Name: "app", Passwords: []string{"a"}, Reader: true}
+	for want, changed := range map[int]access.User{
 		http.StatusOK:           {Name: "app", Passwords: []string{"a"}},
 		http.StatusUnauthorized: {Name: "other", Passwords: []string{"a"}},
 	} {
 		node := &changingNode{Node: transporttest.NewFrozenNode()}
-		service := native.New(node, []native.User{app}, slog.New(slog.DiscardHandler))
-		node.change = func() { service.SetUsers([]native.User{changed}) }
+		service := newService(t, native.Config{Node: node, Users: []access.User{app}})
+		node.change = func() {
+			if err := service.SetUsers([]access.User{changed}); err != nil {
+				t.Error(err)
+			}
+		}
 		request := httptest.NewRequestWithContext(t.Context(), "POST",
 			"http://localhost/v1/locks/job/acquire", strings.NewReader(`{"ttl_ms":1000}`))
 		request.Header.Set("Content-Type", "application/json")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -18,6 +19,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/transport"
 	"github.com/coordd/coordd/transport/resp"
@@ -35,32 +37,25 @@ type service struct {
 	node   *transporttest.Node
 	door   *resp.Server
 	server *httptest.Server
+	shared *native.Service
 	api    *API
 	rules  *rules
 }
 
 // open starts a service; change may be nil.
-func open(t *testing.T, change func(*resp.Config)) *service {
-	t.Helper()
-	return openAs(t, change, func(door *resp.Server) Config { return Config{Native: door.Native()} })
-}
-
-func openAs(
-	t *testing.T,
-	change func(*resp.Config),
-	configure func(*resp.Server) Config,
-) *service {
+func open(t *testing.T, change func(*native.Config)) *service {
 	t.Helper()
 	s := &service{t: t, node: transporttest.NewFrozenNode(), rules: readRules(t)}
-	config := resp.Config{Node: s.node, Admin: &transfers{}, Version: "test"}
+	config := native.Config{Node: s.node, Admin: &transfers{}}
 	if change != nil {
 		change(&config)
 	}
+	s.shared = newService(t, config)
 	var err error
-	if s.door, err = resp.NewServer(config); err != nil {
+	if s.door, err = resp.NewServer(resp.Config{Native: s.shared}); err != nil {
 		t.Fatal(err)
 	}
-	s.api = New(configure(s.door))
+	s.api = New(Config{Native: s.shared})
 	s.server = httptest.NewServer(s.api)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -367,4 +362,20 @@ func (r *rules) fitsObject(schema map[string]any, value any) error {
 		}
 	}
 	return nil
+}
+
+// newService returns a silent service, which stops with the test.
+func newService(t testing.TB, config native.Config) *native.Service {
+	t.Helper()
+	config.Catalog, config.Logger = resp.Catalog(), slog.New(slog.DiscardHandler)
+	service, err := native.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		service.Stop()
+		service.Kill()
+		service.Wait()
+	})
+	return service
 }

@@ -11,9 +11,9 @@ import (
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/internal/native"
 	"github.com/coordd/coordd/internal/testkit"
 	"github.com/coordd/coordd/transport"
-	"github.com/coordd/coordd/transport/resp"
 )
 
 // message is one server-sent event.
@@ -115,7 +115,7 @@ func (f forgetful) Events(ctx context.Context, after command.Position, most int,
 }
 
 func TestEventsThatAreGone(t *testing.T) {
-	s := open(t, func(config *resp.Config) { config.Node = forgetful{config.Node} })
+	s := open(t, func(config *native.Config) { config.Node = forgetful{config.Node} })
 	page := s.refuse(410, "too_old", "GET", "/v1/events?after=1-0", "")
 	if details, _ := page.body["details"].(map[string]any); details["oldest"] != "2-0" {
 		t.Errorf("%v", page.body)

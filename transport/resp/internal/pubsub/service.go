@@ -28,7 +28,7 @@ type Subscriber interface {
 // Config connects a Service to its node and its server.
 type Config struct {
 	Node transport.Node
-	// WatchChanges works like [transport.Changer.TellChanges]. It is nil if the node does not report
+	// WatchChanges works like [transport.Node.TellChanges]. It is nil if the node does not report
 	// changes, which disables tracking and keyspace events.
 	WatchChanges func(func(node command.SessionID, events []fsm.Event))
 	// KeyEvents returns the Redis events of a change, separated by spaces. The first letter of each
@@ -36,7 +36,7 @@ type Config struct {
 	KeyEvents func(*fsm.Event) string
 	// EventClasses returns the letters that notify-keyspace-events enables.
 	EventClasses func() string
-	// Connected works like [transport.Connector.Connected].
+	// Connected works like [transport.Node.Connected].
 	Connected func() context.Context
 	// Channel returns the name that subscribers know for the channel of a published message.
 	Channel func(published string) string
