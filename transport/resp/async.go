@@ -13,7 +13,7 @@ const maxAsyncWaits = command.MaxWaitersPerSession
 
 // runAsync answers the place of a waiter at once, and pushes how its wait ended. So one connection
 // can carry keepalives and any number of waits (safety case S29). The waiter belongs to its
-// session: it stays when the connection ends.
+// session: it stays when the connection ends, unless withdrawWaits removes it.
 func (c *connection) runAsync(call native.Call, argumentBytes int) {
 	if c.asyncWaits.Load() >= maxAsyncWaits {
 		c.reply(command.Errorf(command.CodeLimit,
@@ -23,7 +23,9 @@ func (c *connection) runAsync(call native.Call, argumentBytes int) {
 	var waiter command.WaiterID
 	waits := false
 	c.run(call.Op, argumentBytes, func(_ *connection, reply command.Reply) answer {
-		waiter, waits = native.WaiterOf(reply)
+		if waiter, waits = native.WaiterOf(reply); waits {
+			c.openWaits.add(waiter, call.Beside)
+		}
 		return answer{reply: call.Answered(reply)}
 	})
 	// The push comes behind the answer, so it is not waited for before that is on its way.
@@ -43,6 +45,7 @@ func (c *connection) pushWhenOver(name string, waiter command.WaiterID) {
 		if err != nil {
 			return // the connection or the node ends, and the waiter stays
 		}
+		c.openWaits.remove(waiter)
 		kind := "granted"
 		if reply.IsError() {
 			kind, reply = "refused", command.Bulk(reply.Text)

@@ -35,7 +35,8 @@ func clientRows() []*row {
 			"Declares capabilities. CONCURRENT lets numbered acquires and releases run in any order. "+
 				"CONCURRENT-CHECKS extends that to FENCE.CHECK and SESSION.RENEW. "+
 				"SHORT-GRANTS shortens the replies of numbered acquires, and FULL-GRANTS undoes that. "+
-				"OVERLOAD asks for a push while the node is overloaded.",
+				"OVERLOAD asks for a push while the node is overloaded. "+
+				"WITHDRAW-WAITS ends the ASYNC waits if the client disconnects without QUIT.",
 			(*connection).clientCapa),
 		sub("getname", 2, "", "Returns the connection's name.", (*connection).clientGetName),
 		sub("getredir", 2, "",

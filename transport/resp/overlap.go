@@ -40,6 +40,7 @@ func (c *connection) clientCapa(argv [][]byte) {
 	c.overload.wanted = c.overload.wanted ||
 		hasOption(argv[2:], "overload")
 	c.chooseGrants(argv[2:])
+	c.chooseWithdrawal(argv[2:])
 	c.reply(command.OK())
 }
 
