@@ -18,17 +18,9 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- A fixed time makes the jars reproducible. -->
     <project.build.outputTimestamp>2020-01-01T00:00:00Z</project.build.outputTimestamp>
-    <!-- An application may use any version of Jedis from the oldest on. Both are tested. -->
-    <jedis.version>8.0.2</jedis.version>
-    <jedis.oldest.version>4.0.0</jedis.oldest.version>
   </properties>
 
   <dependencies>
-    <dependency>
-      <groupId>redis.clients</groupId>
-      <artifactId>jedis</artifactId>
-      <version>${jedis.version}</version>
-    </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
@@ -117,13 +109,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <profile>
-      <id>oldest-jedis</id>
-      <properties>
-        <jedis.version>${jedis.oldest.version}</jedis.version>
-      </properties>
-    </profile>
-  </profiles>
 </project>

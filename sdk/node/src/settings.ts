@@ -4,14 +4,16 @@ import { resolve } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 
 import { checkOptions } from "./arguments.js";
-import { type Endpoint, parseEndpoints } from "./endpoints.js";
 import { MisconfiguredError } from "./errors.js";
 import type { LockerOptions } from "./types.js";
+import { type Address, parseEndpoints } from "./urls.js";
 
 export interface Settings {
-  endpoints: Endpoint[];
-  /** The arguments of AUTH, or none. */
-  login: string[];
+  endpoints: Address[];
+  /** Returns the arguments of AUTH, or none. A function shows no password when it is inspected. */
+  login: () => string[];
+  /** A note for the error of a refused login. */
+  loginAdvice: string;
   /** Returns the TLS context for a new connection. It is undefined without TLS. */
   tls: (() => SecureContext) | undefined;
 }
@@ -20,7 +22,6 @@ const DEV_ENDPOINTS = "127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381";
 const CA = "tlsCa (COORDD_TLS_CA)";
 const CERT = "clientCert (COORDD_CLIENT_CERT)";
 const KEY = "clientKey (COORDD_CLIENT_KEY)";
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const TYPES = {
   endpoints: "string or object (an array)",
   user: "string",
@@ -51,7 +52,8 @@ export function readSettings(options: LockerOptions, environment: NodeJS.Process
   const usesTls = (options.tls ?? parseTls(env.COORDD_TLS)) || url.tls || ca || cert;
   return {
     endpoints: url.endpoints,
-    login: [user, password].filter(Boolean),
+    login: () => [user, password].filter(Boolean),
+    loginAdvice: noteWhiteSpace("the user or the password", user, password),
     tls: usesTls ? tlsContexts(ca, cert, key) : undefined,
   };
 }
@@ -91,16 +93,14 @@ function tlsContexts(caPath?: string, certPath?: string, keyPath?: string): () =
   };
 }
 
-function readAuthorities(path: string): string[] {
-  const authorities = (readPem(CA, path).match(CERTIFICATE) ?? []).flatMap((pem) => {
-    try {
-      return [new X509Certificate(pem).toString()];
-    } catch {
-      return []; // Go skips it too, whereas OpenSSL would ignore all that follow.
-    }
-  });
-  if (authorities.length === 0) throw new MisconfiguredError(`${CA} contains no PEM certificate`);
-  return authorities;
+function readAuthorities(path: string): string {
+  const text = readPem(CA, path);
+  try {
+    new X509Certificate(text); // createSecureContext would accept any text
+  } catch {
+    throw new MisconfiguredError(`${CA} contains no PEM certificate, or a damaged one`);
+  }
+  return text;
 }
 
 function readPem(setting: string, path: string): string {
@@ -110,6 +110,12 @@ function readPem(setting: string, path: string): string {
     // The value may be a pasted key or password, and the error of node:fs would quote it.
     const shown = /^[^\s=?@]{1,250}\.(pem|crt|key)$/.test(path) ? path : "the value is hidden";
     const { code = "error" } = error as NodeJS.ErrnoException;
-    throw new MisconfiguredError(`${setting} must be a readable file's path: ${code} (${shown})`);
+    const problem = `${code} (${shown})${noteWhiteSpace("the path", path)}`;
+    throw new MisconfiguredError(`${setting} must be a readable file's path: ${problem}`);
   }
+}
+
+function noteWhiteSpace(what: string, ...values: string[]): string {
+  const isPadded = values.some((value) => value !== value.trim());
+  return isPadded ? ` (${what} begins or ends with white space, such as a line end)` : "";
 }

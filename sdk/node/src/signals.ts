@@ -16,13 +16,6 @@ export function onAbort(signal: AbortSignal | undefined, listener: (reason: unkn
   return () => all.delete(listener);
 }
 
-/** Settles as `promise` does, or rejects with the signal's reason if that aborts first. */
-export function unlessAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    void promise.then(resolve, reject).finally(onAbort(signal, reject));
-  });
-}
-
 /** Makes each look at `signal` call `update` first, so that the answer does not await a timer. */
 export function updateOnRead(signal: AbortSignal, update: () => unknown): void {
   const read = (name: string): unknown => {

@@ -36,6 +36,12 @@ export class FakeNode {
     return this.commands.filter(([first]) => first === name).map((command) => command.slice(1));
   }
 
+  /** Pushes the grant for a waiter to every connection. */
+  grant(waiter) {
+    const items = ["granted", "a", waiter, { token: 7n }].map(encode).join("");
+    for (const socket of this.sockets) socket.write(`>4\r\n${items}`);
+  }
+
   disconnect() {
     for (const socket of this.sockets) socket.destroy();
   }
@@ -45,19 +51,22 @@ export class FakeNode {
     let replies = Promise.resolve();
     this.sockets.add(socket);
     socket.on("error", () => {}).on("close", () => this.sockets.delete(socket));
-    socket.setEncoding("utf8").on("data", (data) => {
-      input += data;
-      for (;;) {
-        const count = Number(/^\*(\d+)\r\n/.exec(input)?.[1]);
-        const lines = input.split("\r\n", 2 * count + 2);
-        if (!(lines.length === 2 * count + 2)) return;
-        input = input.slice(lines.slice(0, -1).join("\r\n").length + 2);
-        const [name, ...args] = lines.slice(1, -1).filter((_, i) => i % 2 === 1);
-        this.commands.push([name.toUpperCase(), ...args]);
-        const reply = this.#answer(name.toUpperCase(), args, socket);
-        replies = replies.then(async () => socket.write(encode(await reply)));
-      }
-    });
+    socket
+      .setNoDelay()
+      .setEncoding("utf8")
+      .on("data", (data) => {
+        input += data;
+        for (;;) {
+          const count = Number(/^\*(\d+)\r\n/.exec(input)?.[1]);
+          const lines = input.split("\r\n", 2 * count + 2);
+          if (!(lines.length === 2 * count + 2)) return;
+          input = input.slice(lines.slice(0, -1).join("\r\n").length + 2);
+          const [name, ...args] = lines.slice(1, -1).filter((_, i) => i % 2 === 1);
+          this.commands.push([name.toUpperCase(), ...args]);
+          const reply = this.#answer(name.toUpperCase(), args, socket);
+          replies = replies.then(async () => socket.write(encode(await reply)));
+        }
+      });
   }
 
   async #answer(name, args, socket) {
@@ -78,6 +87,8 @@ export class FakeNode {
       case "LOCK.AWAIT":
         return { token: 7n, waiter: "7-0" };
       case "AUTH":
+      case "HELLO":
+      case "CLIENT":
       case "SESSION.CLOSE":
         return "OK";
       default:
@@ -92,7 +103,7 @@ function encode(value) {
   if (typeof value === "bigint") return `:${value}\r\n`;
   if (typeof value === "string") return `$${Buffer.byteLength(value)}\r\n${value}\r\n`;
   const items = Object.entries(value).flat();
-  return `*${items.length}\r\n${items.map(encode).join("")}`;
+  return `%${items.length / 2}\r\n${items.map(encode).join("")}`;
 }
 
 /** Resolves when `condition` holds. The test's timeout bounds it. */

@@ -1,17 +1,25 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { createRequire } from "node:module";
+import os from "node:os";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 
 import * as imported from "coordd";
 
+import { Hold } from "../dist/hold.js";
 import { FakeNode, inTurn, SILENCE, until } from "./fake-node.mjs";
 
 const { Locker, LockBusyError, LockLostError, MisconfiguredError, UnavailableError } = imported;
 const QUEUED = { queued: 1n, waiter: "5-0" };
 const nothing = () => {};
+
+/** Each acquire gets a place of its own, whose ID is that of its session. */
+const ownPlaces = {
+  "LOCK.ACQUIRE": ([, , waiter]) => ({ queued: 1n, waiter }),
+  "LOCK.AWAIT": ([, waiter]) => ({ queued: 1n, waiter }),
+};
 
 async function start(t, answers, options) {
   const node = await FakeNode.start(t, answers);
@@ -30,18 +38,15 @@ test("a cycle sends only its own commands", async (t) => {
   assert.equal(await locker.withLock("a", options, () => "result"), "result");
   const [[, , , name]] = node.received("SESSION.OPEN");
   assert.match(name, new RegExp(`^\\S+\\[${process.pid}\\] locker.test.mjs$`));
-  assert.deepEqual(
-    node.commands.map((command) => command.join(" ")),
-    [
-      "AUTH app pw",
-      "INFO coordd",
-      `SESSION.OPEN PX 9001 NAME ${name}`,
-      "LOCK.ACQUIRE a SHARED ATLEAST 1 SESSION 0 secret OWNER hold",
-      "AUTH app pw",
-      "INFO coordd",
-      "SESSION.CLOSE 0 secret",
-    ],
-  );
+  const sent = node.commands.map((command) => command.join(" "));
+  const greeting = ["AUTH app pw", "HELLO 3", "INFO coordd"];
+  const cycle = [
+    `SESSION.OPEN PX 9001 NAME ${name}`,
+    "LOCK.ACQUIRE a SHARED ATLEAST 1 SESSION 0 secret OWNER hold",
+    "SESSION.CLOSE 0 secret",
+  ];
+  const expected = [...greeting, ...greeting, "CLIENT CAPA WITHDRAW-WAITS", ...cycle];
+  assert.deepEqual(sent.sort(), expected.sort());
 });
 
 test("tokens keep all 64 bits", async (t) => {
@@ -111,14 +116,14 @@ test("a quota does not end a wait", async (t) => {
   const quota = new Error("QUOTA too many requests");
   const [node, locker] = await start(t, {
     "LOCK.ACQUIRE": () => QUEUED,
-    "LOCK.AWAIT": inTurn(quota, quota, quota),
+    "LOCK.AWAIT": inTurn(quota, quota),
   });
   await locker.withLock("a", { waitMs: Infinity }, nothing);
   assert.equal(node.received("LOCK.ACQUIRE").length, 1);
 });
 
 test("the work's own error is thrown, and carries the loss", async (t) => {
-  const [, locker] = await start(t, { "SESSION.RENEW": () => ({ losses_total: 1n }) });
+  const [, locker] = await start(t, { "SESSION.RENEW": () => new Error("NOSESSION ended") });
   const own = new Error("own");
   for (const thrown of [own, Object.freeze(new Error("frozen")), "text", undefined]) {
     const held = locker.withLock("a", { waitMs: 0, ttlMs: 1000 }, async ({ signal }) => {
@@ -169,19 +174,76 @@ test("a session that opens after its cancel is closed", async (t) => {
   assert.deepEqual(node.received("LOCK.ACQUIRE"), []);
 });
 
-test("many waits share one listener on a signal, and 18 connections", async (t) => {
-  const [node, locker] = await start(t, {
-    "LOCK.ACQUIRE": () => QUEUED,
-    "LOCK.AWAIT": (args) => (args.at(-1) === "0" ? QUEUED : sleep(500, QUEUED)),
-  });
+test("many waits share one listener on a signal, and two connections", async (t) => {
+  const [node, locker] = await start(t, ownPlaces);
   const shared = new AbortController();
   const options = { waitMs: Infinity, signal: shared.signal };
   const waits = Array.from({ length: 300 }, () => locker.withLock("a", options, assert.fail));
-  await until(() => node.received("LOCK.ACQUIRE").length >= 300 && node.sockets.size >= 17);
+  await until(() => node.received("LOCK.ACQUIRE").length >= 300);
   assert.equal(getEventListeners(shared.signal, "abort").length, 1);
   shared.abort("stop");
   for (const { reason } of await Promise.allSettled(waits)) assert.equal(reason, "stop");
-  assert.ok(node.sockets.size <= 18);
+  assert.equal(node.sockets.size, 2);
+});
+
+test("a wait asks for its push again after a reconnect", async (t) => {
+  const [node, locker] = await start(t, ownPlaces);
+  const held = locker.withLock("a", { waitMs: Infinity }, nothing);
+  await until(() => node.received("LOCK.AWAIT").length > 0);
+  node.disconnect();
+  await until(() => node.received("LOCK.AWAIT").some((args) => args.join() === "a,0,ASYNC"));
+  node.grant("0");
+  await held;
+  assert.equal(node.received("LOCK.ACQUIRE").length, 1);
+});
+
+test("a waiter that leaves a silent node keeps its place", async (t) => {
+  const [node, locker] = await start(t, { ...ownPlaces, "LOCK.AWAIT": inTurn(SILENCE) });
+  await locker.withLock("a", { waitMs: Infinity }, nothing);
+  await until(() => node.received("QUIT").length > 0);
+});
+
+test("renewals have a connection before and during the work", async (t) => {
+  const [node, locker] = await start(t, { INFO: inTurn(undefined, sleep(200)) });
+  await locker.withLock("a", { waitMs: Infinity, ttlMs: 3_600_000 }, async () => {
+    assert.equal(node.received("INFO").length, 2);
+    node.disconnect();
+    await until(() => node.received("INFO").length === 3);
+  });
+});
+
+test("the clock is read in proportion to the holds", async (t) => {
+  const [, locker] = await start(t);
+  const uptime = t.mock.method(os, "uptime");
+  for (const count of [100, 1000]) {
+    uptime.mock.resetCalls();
+    const cycle = () => locker.withLock("a", { waitMs: Infinity }, nothing);
+    await Promise.all(Array.from({ length: count }, cycle));
+    assert.ok(uptime.mock.callCount() < 8 * count, `${uptime.mock.callCount()} for ${count}`);
+  }
+});
+
+test("a loss is reported as a warning of the process", async (t) => {
+  const [, locker] = await start(t, { "SESSION.RENEW": () => new Error("NOSESSION ended") });
+  const warn = t.mock.method(process, "emitWarning", nothing);
+  const work = ({ signal }) => until(() => signal.aborted);
+  const loss = await locker.withLock("a", { waitMs: 0, ttlMs: 3000 }, work).catch((error) => error);
+  const messages = warn.mock.calls.map((call) => call.arguments[0]);
+  assert.deepEqual(messages, [loss.message]);
+});
+
+test("an unexpected error reaches the caller, and costs no lock", async (t) => {
+  const [node, locker] = await start(t);
+  const cause = new TypeError("a fault of the package");
+  await locker.withLock("held", { waitMs: 0, ttlMs: 9000 }, async ({ check }) => {
+    const fault = t.mock.method(Hold.prototype, "handleOutcome", () => assert.fail(cause));
+    const failed = locker.withLock("a", { waitMs: Infinity }, assert.fail);
+    await assert.rejects(failed, { name: "CoorddError", cause });
+    fault.mock.restore();
+    await locker.withLock("a", { waitMs: Infinity }, nothing);
+    await until(() => node.received("SESSION.RENEW").length > 0);
+    check();
+  });
 });
 
 test("a locker and its errors do not show the password", async (t) => {

@@ -3,9 +3,11 @@ import { execFile } from "node:child_process";
 import dns from "node:dns/promises";
 import net from "node:net";
 import { describe, test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 import { Locker, LockLostError, MisconfiguredError, UnavailableError } from "coordd";
+import { build } from "esbuild";
 
 import { FakeNode, inTurn, SILENCE, until } from "./fake-node.mjs";
 
@@ -116,7 +118,10 @@ describe("nodes", { concurrency: 3 }, () => {
     await cycle(locker);
     own.answers["SESSION.OPEN"] = inTurn(new Error("LOADING no leader"));
     await cycle(locker);
-    assert.deepEqual([...new Set(other.commands.flat())], ["INFO", "coordd"]);
+    assert.deepEqual(
+      [...new Set(other.commands.map(([name]) => name))],
+      ["HELLO", "CLIENT", "INFO"],
+    );
   });
 
   for (const info of ["cluster_id:two\r\n", "cluster_id:two\r\npredecessors:zero,one\r\n"]) {
@@ -144,11 +149,15 @@ describe("nodes", { concurrency: 3 }, () => {
   });
 
   test("a quota on INFO leaves only the renewals unchecked", async (t) => {
-    const quota = new Error("QUOTA too many requests");
-    const node = await FakeNode.start(t, { INFO: inTurn(quota, undefined, quota) });
+    const checks = [];
+    const node = await FakeNode.start(t, {
+      CLIENT: (_, socket) => void checks.push(socket),
+      INFO: (_, socket) => (socket === checks[1] ? undefined : new Error("QUOTA too many")),
+      "SESSION.OPEN": (_, socket) =>
+        socket === checks[1] ? undefined : new Error("ERR unchecked"),
+    });
     await cycle(lockerOf(node));
-    const names = node.commands.map(([name]) => name).join(" ");
-    assert.equal(names, "INFO INFO SESSION.OPEN LOCK.ACQUIRE INFO SESSION.CLOSE");
+    assert.equal(node.received("SESSION.CLOSE").length, 1);
   });
 
   test("a failed release is no error, and is repeated", async (t) => {
@@ -179,10 +188,11 @@ describe("nodes", { concurrency: 3 }, () => {
   test("a reply that arrives while the event loop is blocked is in time", async (t) => {
     const node = await FakeNode.start(t);
     const program = `
-      const write = net.Socket.prototype.uncork;
-      net.Socket.prototype.uncork = function () {
-        write.call(this);
-        if (globalThis.block) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6000);
+      const write = net.Socket.prototype.write;
+      net.Socket.prototype.write = function (data) {
+        write.call(this, data);
+        const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6000);
+        if (globalThis.block) setImmediate(block);
         globalThis.block = false;
       };
       const cycle = () => locker.withLock("a", { waitMs: Infinity }, () => {});
@@ -197,11 +207,49 @@ test("each address of a host name is tried, and one that has failed is tried las
   // The first address is the same server, which is made to refuse it.
   const addresses = [{ address: "::ffff:127.0.0.1" }, { address: "127.0.0.1" }];
   t.mock.method(dns, "lookup", async () => addresses);
-  node.answers.INFO = inTurn(new Error("LOADING starting"));
+  const starting = new Error("LOADING starting");
+  node.answers.INFO = inTurn(starting, starting);
   const connect = t.mock.method(net.Socket.prototype, "connect");
-  await cycle(new Locker({ endpoints: `nodes.test:${node.port}` }));
-  const hosts = connect.mock.calls.map((call) => call.arguments.flat()[0].host);
-  assert.deepEqual(hosts, ["::ffff:127.0.0.1", "127.0.0.1", "127.0.0.1"]);
+  const locker = new Locker({ endpoints: `nodes.test:${node.port}` });
+  await cycle(locker);
+  const hosts = () => connect.mock.calls.map((call) => call.arguments.flat()[0].host);
+  assert.deepEqual([...new Set(hosts())], ["::ffff:127.0.0.1", "127.0.0.1"]);
+  connect.mock.resetCalls();
+  node.disconnect();
+  await cycle(locker);
+  assert.deepEqual([...new Set(hosts())], ["127.0.0.1"]);
+});
+
+test("a lookup that hangs delays no known address", async (t) => {
+  const node = await FakeNode.start(t);
+  const hosts = [];
+  t.mock.method(dns, "lookup", async (host) => {
+    const hangs = host === "silent.test" || hosts.includes(host);
+    hosts.push(host);
+    return hangs ? SILENCE : [{ address: "127.0.0.1" }];
+  });
+  const endpoints = ["silent", "a", "b"].map((name) => `${name}.test:${node.port}`);
+  const locker = new Locker({ endpoints });
+  await cycle(locker);
+  assert.deepEqual(hosts, ["silent.test", "a.test", "b.test"]);
+  node.answers["LOCK.ACQUIRE"] = inTurn(...Array(3).fill(new Error("LOADING no leader")));
+  await cycle(locker);
+  assert.equal(hosts.length, 5);
+});
+
+test("a minified bundle tells refusals from failures, also under fake timers", async (t) => {
+  const node = await FakeNode.start(t, { "LOCK.ACQUIRE": () => new Error("HELD a") });
+  const contents = `
+    for (const name of ["setTimeout", "setImmediate", "setInterval"]) globalThis[name] = () => {};
+    const { Locker, LockBusyError } = require("./dist");
+    new Locker({ endpoints: "${node.address}" })
+      .withLock("a", { waitMs: 0 }, () => {})
+      .catch((error) => console.log(error instanceof LockBusyError, error.name));`;
+  const stdin = { contents, resolveDir: fileURLToPath(new URL("..", import.meta.url)) };
+  const options = { bundle: true, minify: true, platform: "node", write: false };
+  const [{ text }] = (await build({ stdin, ...options })).outputFiles;
+  const { stdout } = await promisify(execFile)(process.execPath, ["-e", text]);
+  assert.equal(stdout, "true LockBusyError\n");
 });
 
 test("a host name is looked up again only after a failure, and may then fail", async (t) => {

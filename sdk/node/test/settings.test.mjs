@@ -31,7 +31,7 @@ const cycle = (locker) => locker.withLock("a", { waitMs: Infinity }, () => {});
 function summary(options, env = {}) {
   const { endpoints, login, tls } = readSettings(options, env);
   const addresses = endpoints.map(({ host, port }) => `${host} ${port}`);
-  return [addresses.join(","), ...login, ...(tls ? ["TLS"] : [])].join("|");
+  return [addresses.join(","), ...login(), ...(tls ? ["TLS"] : [])].join("|");
 }
 
 test("endpoints have the syntax of the Go client", () => {
@@ -100,18 +100,24 @@ test("a file of authorities may have a byte order mark, CRLF and several of them
   t.mock.method(dns, "lookup", async () => [{ address: "127.0.0.1" }]);
   await cycle(new Locker({ endpoints: byAddress.address, tlsCa }));
   await cycle(new Locker({ endpoints: `localhost:${byName.port}`, tlsCa }));
+  byName.answers.INFO = (_, { servername }) => (servername === "localhost" ? undefined : "");
+  await cycle(new Locker({ endpoints: `localhost.:${byName.port}`, tlsCa }));
 });
 
-test("unparsable authorities are skipped", async (t) => {
+test("a file of authorities may have a key, but no damaged certificate", async (t) => {
   const tlsCa = join(directory, "damaged.pem");
-  const bad = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
   const { address: endpoints } = await FakeNode.start(t, {}, server);
-  for (const before of [bad, named.cert + bad, "-----BEGIN CERTIFICATE-----\nAAAA\n"]) {
-    writeFileSync(tlsCa, before + server.cert);
-    await cycle(new Locker({ endpoints, tlsCa }));
-  }
-  writeFileSync(tlsCa, bad);
+  writeFileSync(tlsCa, `${named.key}${named.cert}${server.cert}`);
+  await cycle(new Locker({ endpoints, tlsCa }));
+  writeFileSync(tlsCa, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
   assert.throws(() => new Locker({ endpoints, tlsCa }), MisconfiguredError);
+});
+
+test("white space around a value is named", async (t) => {
+  const expected = { name: "MisconfiguredError", message: /white space/ };
+  assert.throws(() => new Locker({ endpoints: "a:1", tlsCa: `${server.certPath}\r` }), expected);
+  const node = await FakeNode.start(t, { AUTH: () => new Error("WRONGPASS invalid") });
+  await assert.rejects(cycle(new Locker({ endpoints: node.address, password: "pw\n" })), expected);
 });
 
 test("certificates are verified", { concurrency: true }, async (t) => {
@@ -146,6 +152,9 @@ test("new connections use a renewed client certificate, once its key matches", a
     clientKey,
   });
   copyFileSync(named.certPath, clientCert);
-  await locker.withLock("a", { waitMs: 0 }, () => copyFileSync(named.keyPath, clientKey));
-  assert.deepEqual(subjects, ["server", "named"]);
+  await cycle(locker);
+  copyFileSync(named.keyPath, clientKey);
+  node.disconnect();
+  await cycle(locker);
+  assert.deepEqual([...new Set(subjects)], ["server", "named"]);
 });

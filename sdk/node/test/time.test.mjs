@@ -5,9 +5,8 @@ import { test } from "node:test";
 
 import { Locker, LockLostError } from "coordd";
 
-import { backoffMs, now } from "../dist/time.js";
-import { Timeout, TimeoutError } from "../dist/timeout.js";
-import { FakeNode, SILENCE, until } from "./fake-node.mjs";
+import { now, pauseAfter, Timeout } from "../dist/time.js";
+import { FakeNode, until } from "./fake-node.mjs";
 import { onLinux, suspend } from "./suspend.mjs";
 
 const HOUR = 3_600_000;
@@ -103,34 +102,28 @@ test("an unlimited wait queues again after a day", async (t) => {
   assert.deepEqual(waits, ["WAIT 86400000 ASYNC", "WAIT 86400000 ASYNC"]);
 });
 
-test("the timeout doubles up to 8 s, and halves every 5 s down to 1 s", async (t) => {
+test("the timeout doubles up to 8 s, and halves every 5 s down to 1 s", (t) => {
   let clock = os.uptime() * 1000; // ahead of the uptime, so that only the test moves the clock
   t.mock.method(performance, "now", () => clock);
-  const advance = (ms) => (clock += ms);
   const timeout = new Timeout();
-  const afterWaitOf = async (ms) => {
-    await timeout.measure(Promise.resolve().then(() => advance(ms)));
-    return Math.round(timeout.ms);
-  };
-  assert.equal(await afterWaitOf(400), 1000);
-  assert.equal(await afterWaitOf(600), 1200);
-  assert.equal(await afterWaitOf(60_000), 2400); // a blocked process counts as one timeout
-  assert.equal(await afterWaitOf(2400), 4800);
-  assert.equal(await afterWaitOf(4800), 8000);
-  advance(5000);
+  for (const [waitedMs, expected] of [
+    [400, 1000],
+    [600, 1200],
+    [2400, 4800],
+    [4800, 8000],
+  ]) {
+    timeout.observe(waitedMs);
+    assert.equal(Math.round(timeout.ms), expected);
+  }
+  clock += 5000;
   assert.equal(Math.round(timeout.ms), 4000);
-  advance(50_000);
+  clock += 50_000;
   assert.equal(timeout.ms, 1000);
 });
 
-test("a step without a reply times out", async (t) => {
-  await FakeNode.start(t); // keeps the process alive
-  await assert.rejects(new Timeout().measure(SILENCE, 10), TimeoutError);
-});
-
 test("pauses are a random half to whole of 50 ms, doubling up to 1 s", () => {
-  for (const [retries, most] of Object.entries({ 0: 50, 4: 800, 5: 1000, 5000: 1000 })) {
-    const pauses = Array.from({ length: 100 }, () => backoffMs(Number(retries)));
+  for (const [failures, most] of Object.entries({ 1: 50, 5: 800, 6: 1000, 5000: 1000 })) {
+    const pauses = Array.from({ length: 100 }, () => pauseAfter(Number(failures)));
     assert.ok(pauses.every((ms) => ms >= most / 2 && ms <= most));
     assert.ok(new Set(pauses).size > 1);
   }

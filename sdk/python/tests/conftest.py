@@ -5,22 +5,33 @@ The conformance suite in test/compat runs the package against real clusters.
 
 import itertools
 import os
+import socket
 import socketserver
 import ssl
+import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
+from contextlib import suppress
+from pathlib import Path
 
 import pytest
 
+from coordd import _time
+
 TOKEN = 2**63 - 1
+Suspend = Callable[[float], None]
 
 
 def encode_map(**values: str | int) -> bytes:
     items = [item for pair in values.items() for item in pair]
     encoded = (f":{i}\r\n" if isinstance(i, int) else f"${len(i)}\r\n{i}\r\n" for i in items)
-    return f"*{len(items)}\r\n{''.join(encoded)}".encode()
+    return f"%{len(values)}\r\n{''.join(encoded)}".encode()
+
+
+QUEUED = encode_map(queued=1, waiter="9-0", now_ms=0, deadline_ms=10**9)
+GRANTED = encode_map(token=TOKEN, waiter="9-0")
 
 
 def eventually(condition: Callable[[], object]) -> None:
@@ -42,6 +53,9 @@ class FakeNode(socketserver.ThreadingTCPServer):
         self.requests: list[list[str]] = []
         self.sessions: dict[str, int] = {}  # the TTLs of the open ones
         self.tls: ssl.SSLContext | None = None
+        self.queues = False  # each acquire gets a place of its own
+        self.connections: set[socket.socket] = set()
+        self.subscribers: dict[str, socket.socket] = {}  # by waiter
         self._ids = itertools.count(1)
 
     def handle_error(self, *arguments: object) -> None:
@@ -50,6 +64,17 @@ class FakeNode(socketserver.ThreadingTCPServer):
 
     def received(self, command: str) -> list[list[str]]:
         return [request for request in self.requests if request[0] == command]
+
+    def grant(self, waiter: str) -> None:
+        eventually(lambda: waiter in self.subscribers)
+        push = f">4\r\n+granted\r\n+a\r\n+{waiter}\r\n".encode() + GRANTED
+        self.subscribers.pop(waiter).sendall(push)
+
+    def disconnect(self) -> None:
+        self.subscribers.clear()
+        for connection in list(self.connections):
+            with suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
 
     def answer(self, request: list[str]) -> bytes:
         self.requests.append(request)
@@ -69,16 +94,24 @@ class FakeNode(socketserver.ThreadingTCPServer):
             case ["SESSION.CLOSE", session, _]:
                 self.sessions.pop(session, None)
                 return b"+OK\r\n"
+            case ["LOCK.ACQUIRE", _, _, waiter, *_] | ["LOCK.AWAIT", _, waiter, *_] if self.queues:
+                return encode_map(queued=1, waiter=waiter)
         return encode_map(token=TOKEN, waiter="9-0", now_ms=0, deadline_ms=10**9)
 
 
 class _Handler(socketserver.StreamRequestHandler):
     server: FakeNode
+    disable_nagle_algorithm = True
 
     def setup(self) -> None:
         if self.server.tls:
             self.request = self.server.tls.wrap_socket(self.request, server_side=True)
         super().setup()
+        self.server.connections.add(self.request)
+
+    def finish(self) -> None:
+        self.server.connections.discard(self.request)
+        super().finish()
 
     def handle(self) -> None:
         while header := self.rfile.readline():
@@ -87,6 +120,29 @@ class _Handler(socketserver.StreamRequestHandler):
                 length = int(self.rfile.readline()[1:])
                 request.append(self.rfile.read(length + 2)[:-2].decode())
             self.wfile.write(self.server.answer(request))
+            if request[-1] == "ASYNC":
+                waiter = request[2] if request[0] == "LOCK.AWAIT" else request[3]
+                self.server.subscribers[waiter] = self.request
+
+
+def write_certificate(directory: Path) -> tuple[Path, Path]:
+    """Writes a self-signed certificate for 127.0.0.1, and returns its path and that of its key."""
+    certificate, key = directory / "cert.pem", directory / "key.pem"
+    command = (
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test "
+        "-addext subjectAltName=IP:127.0.0.1"
+    )
+    arguments = [*command.split(), "-out", certificate, "-keyout", key]
+    subprocess.run(arguments, check=True, capture_output=True)
+    return certificate, key
+
+
+@pytest.fixture
+def suspend(monkeypatch: pytest.MonkeyPatch) -> Suspend:
+    """Advances the package's clock without firing a timer, as a suspended machine does."""
+    real, jumps = _time.now, []
+    monkeypatch.setattr(_time, "now", lambda: real() + sum(jumps))
+    return jumps.append
 
 
 @pytest.fixture

@@ -11,22 +11,10 @@ from concurrent.futures import ThreadPoolExecutor
 from types import FrameType
 
 import pytest
-from conftest import TOKEN, FakeNode, encode_map, eventually
+from conftest import GRANTED, QUEUED, TOKEN, FakeNode, Suspend, encode_map, eventually
 
 import coordd.asyncio
 from coordd import LockBusy, Locker, LockLost, Misconfigured, Unavailable, _time
-
-QUEUED = encode_map(queued=1, waiter="9-0", now_ms=0, deadline_ms=10**9)
-GRANTED = encode_map(token=TOKEN, waiter="9-0")
-Suspend = Callable[[float], None]
-
-
-@pytest.fixture
-def suspend(monkeypatch: pytest.MonkeyPatch) -> Suspend:
-    """Advances the package's clock without firing a timer, as a suspended machine does."""
-    real, jumps = _time.now, []
-    monkeypatch.setattr(_time, "now", lambda: real() + sum(jumps))
-    return jumps.append
 
 
 @pytest.mark.parametrize(("seconds", "is_lost"), [(2400, False), (2455, True)])
@@ -95,7 +83,7 @@ def test_wait_that_ends_during_a_pause_still_asks(node: FakeNode, suspend: Suspe
     def pause() -> None:
         eventually(lambda: node.received("LOCK.AWAIT"))
         suspend(100)
-        time.sleep(1.5 * _time.TICK_SECONDS)  # so that the caller wakes before the answer
+        time.sleep(3 * _time.TICK_SECONDS)  # so that the timer fires before the answer
         node.script["LOCK.ACQUIRE"] = [b"-HELD by another client\r\n"]
 
     threading.Thread(target=pause).start()
@@ -115,7 +103,7 @@ def test_waiting_thread_sleeps_until_its_grant(node: FakeNode) -> None:
     with ThreadPoolExecutor() as pool:
         result = pool.submit(wait)
         try:
-            eventually(lambda: len(node.received("LOCK.AWAIT")) >= 5)
+            eventually(lambda: len(node.received("LOCK.AWAIT")) >= 2)
             before = len(calls)
             time.sleep(2 * _time.TICK_SECONDS)
             assert len(calls) == before
@@ -312,7 +300,7 @@ def test_finished_holds_leave_no_renewals_in_memory(node: FakeNode) -> None:
         for _ in range(500):
             with locker.lock("a", wait=0, ttl=3600):
                 pass
-        assert len(locker._engine().renewals._heap) < 200
+        assert len(locker._engine().loop._timers) < 200
 
 
 def test_asyncio_turns_only_its_own_cancellation_into_a_loss(

@@ -1,3 +1,4 @@
+import pickle
 import socket
 import ssl
 import subprocess
@@ -5,7 +6,7 @@ import traceback
 from pathlib import Path
 
 import pytest
-from conftest import FakeNode
+from conftest import FakeNode, write_certificate
 
 from coordd import Locker, Misconfigured
 
@@ -67,14 +68,6 @@ def test_variables_apply_only_without_endpoints(monkeypatch: pytest.MonkeyPatch)
     assert Locker(["i:1"])._settings.login is None
 
 
-def write_certificate(directory: Path) -> tuple[Path, Path]:
-    certificate, key = directory / "cert.pem", directory / "key.pem"
-    command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test"
-    arguments = [*command.split(), "-out", certificate, "-keyout", key]
-    subprocess.run(arguments, check=True, capture_output=True)
-    return certificate, key
-
-
 def test_authority_file_replaces_those_of_the_system(tmp_path: Path) -> None:
     certificate, _ = write_certificate(tmp_path)
     saved_on_windows = ("\ufeff# Zertifikat für Tests\n" + certificate.read_text()).encode()
@@ -94,16 +87,33 @@ def test_renewed_certificate_is_used_once_it_is_valid(tmp_path: Path) -> None:
     assert settings.tls_context() is not first
 
 
-def test_unparsable_authorities_are_skipped(tmp_path: Path) -> None:
-    bad = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
-    cut_off = "-----BEGIN CERTIFICATE-----\nAAAA\n"
+def test_bundle_has_several_authorities_and_no_damaged_one(tmp_path: Path) -> None:
     first, second = (write_certificate(tmp_path)[0].read_text() for _ in range(2))
     bundle = tmp_path / "bundle.pem"
-    bundle.write_text(bad + first + bad + cut_off + second)
+    bundle.write_text(first + (tmp_path / "key.pem").read_text() + second)
     assert Locker("h:1", tls_ca=bundle)._settings.tls_context().cert_store_stats()["x509"] == 2
-    bundle.write_text(bad)
-    with pytest.raises(Misconfigured, match="no PEM certificate"):
+    bundle.write_text("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n" + first)
+    with pytest.raises(Misconfigured, match="damaged"):
         Locker("h:1", tls_ca=bundle)
+
+
+def test_white_space_around_a_value_is_named(node: FakeNode, tmp_path: Path) -> None:
+    with pytest.raises(Misconfigured, match="white space"):
+        Locker("h:1", tls_ca=f"{write_certificate(tmp_path)[0]}\r")
+    node.script["AUTH"] = [b"-WRONGPASS invalid\r\n"]
+    locker = Locker(node.address, password="hunter2\n")
+    with pytest.raises(Misconfigured, match="white space") as raised, locker.lock("a", wait=30):
+        pytest.fail("the block was entered")
+    assert "hunter2" not in str(raised.value)
+
+
+def test_used_locker_with_tls_can_be_pickled(node: FakeNode, tmp_path: Path) -> None:
+    certificate, key = write_certificate(tmp_path)
+    node.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    node.tls.load_cert_chain(certificate, key)
+    locker = Locker(node.address, tls_ca=certificate)
+    with locker.lock("a", wait=30), pickle.loads(pickle.dumps(locker)).lock("b", wait=30):
+        assert len(node.sessions) == 2
 
 
 @pytest.mark.parametrize(

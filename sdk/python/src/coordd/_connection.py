@@ -1,123 +1,194 @@
-"""One connection to a node, on top of redis-py. Only one thread may use it."""
+"""One connection to a node."""
 
+import math
+import os
 import socket
 import ssl
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from typing import Any
+from collections.abc import Sequence
+from contextlib import suppress
+from selectors import EVENT_READ, EVENT_WRITE
+from typing import Protocol
 
-import redis
-from redis.connection import DefaultParser
+from . import _resp, _time
+from ._endpoint import Endpoint
+from ._errors import NodeError, NodeRefused, NodeSilent
+from ._loop import Loop, Timer
+from ._resp import Command, Push, Reply
 
-from . import _time
-from ._errors import NodeError, NodeRefused, NodeSilent, ReplyError
-from ._settings import Endpoint
-
-Command = Sequence[str | int]
-Reply = Any  # a dict, another value of redis-py, or an exception
-
-_LEASE = {"now_ms": int, "deadline_ms": int}
-_GRANT_OR_PLACE: list[dict[str, type]] = [{"token": int}, {"queued": int, "waiter": str}]
-_REPLY_FORMS: dict[str | int, list[dict[str, type]]] = {
-    "SESSION.OPEN": [{"session": str, "secret": str, "ttl_ms": int, **_LEASE}],
-    "SESSION.RENEW": [{"losses_total": int, **_LEASE}],
-    "LOCK.ACQUIRE": _GRANT_OR_PLACE,
-    "LOCK.AWAIT": _GRANT_OR_PLACE,
-    "SEMAPHORE.ACQUIRE": _GRANT_OR_PLACE,
-}
+_READ_BYTES = 1 << 16
 
 
-def _decode(command: Command, reply: Reply) -> Reply:
-    """Converts a map of RESP2. One that lacks a field becomes an error, which handlers expect."""
-    if command[0] not in _REPLY_FORMS:
-        return reply
-    items = reply if isinstance(reply, list) else []
-    fields = dict(zip(map(str, items[::2]), items[1::2], strict=False))
-    for form in _REPLY_FORMS[command[0]]:
-        if all(isinstance(fields.get(name), kind) for name, kind in form.items()):
-            return fields
-    return ReplyError(f"ERR unexpected reply to {command[0]}")
+class Listener(Protocol):
+    timeout: _time.Timeout
 
-
-class _Parser(DefaultParser):  # type: ignore[misc, valid-type]
-    @classmethod
-    def parse_error(cls, response: str) -> redis.ResponseError:
-        return redis.ResponseError(response)  # redis-py would cut the code off some errors
-
-
-class _RedisConnection(redis.Connection):
-    """A connection of redis-py without its handshake and retries, and with our TLS context."""
-
-    def __init__(self, endpoint: Endpoint, address: str, tls: ssl.SSLContext | None) -> None:
-        super().__init__(  # type: ignore[no-untyped-call]
-            host=address,
-            port=endpoint[1],
-            protocol=2,
-            parser_class=_Parser,
-            decode_responses=True,
-            encoding_errors="surrogateescape",
-            redis_connect_func=lambda connection: connection._parser.on_connect(connection),
-        )
-        self._tls, self._server_name = tls, endpoint[0].removesuffix(".")
-
-    def _connect(self) -> socket.socket:
-        self.stream: socket.socket = super()._connect()  # type: ignore[no-untyped-call]
-        if self._tls:
-            self.stream = self._tls.wrap_socket(self.stream, server_hostname=self._server_name)
-        return self.stream
+    def on_reply(self, reply: Reply, waited: float) -> None: ...
+    def on_push(self, push: Push) -> None: ...
+    def on_failure(self, error: NodeError) -> None: ...
 
 
 class Connection:
-    """A connection whose methods raise NodeError. It cannot be used after that."""
+    """A socket that never blocks. It is not opened again, and is silent once it is closed.
+
+    TLS runs in memory, so a context that was made before gevent patched the module ssl still works.
+    """
 
     def __init__(
-        self, endpoint: Endpoint, address: str, tls: ssl.SSLContext | None, timeout: _time.Timeout
+        self,
+        loop: Loop,
+        endpoint: Endpoint,
+        address: str,
+        tls: ssl.SSLContext | None,
+        listener: Listener,
     ) -> None:
-        self.endpoint, self.address = endpoint, address
-        self.opened = _time.now()
-        self.cluster_moves = 0  # Nodes.moves when the cluster was checked
-        self._timeout = timeout
-        self._redis = _RedisConnection(endpoint, address, tls)
-        seconds = timeout.get()
-        self._redis.socket_connect_timeout = self._redis.socket_timeout = seconds
-        with self._translate_errors(seconds):
-            self._redis.connect()  # type: ignore[no-untyped-call]
-
-    def exchange(self, commands: Sequence[Command], blocks: float = 0) -> Iterator[Reply]:
-        """Sends commands together. blocks is how many seconds a node may delay the reply."""
-        seconds = self._timeout.get()
-        with self._translate_errors(seconds):
-            self._redis.stream.settimeout(seconds + blocks)
-            packed = self._redis.pack_commands(commands)  # type: ignore[no-untyped-call]
-            self._redis.send_packed_command(packed)  # type: ignore[no-untyped-call]
-            for command in commands:
-                began = _time.now()
-                try:
-                    reply = _decode(command, self._redis.read_response())
-                except redis.ResponseError as error:
-                    reply = ReplyError(str(error))
-                if not blocks:  # only a pause of this process makes a wait longer than its timeout
-                    self._timeout.observe(min(_time.now() - began, seconds))
-                yield reply
-
-    def close(self) -> None:
-        self._redis.disconnect()  # type: ignore[no-untyped-call]
-
-    @contextmanager
-    def _translate_errors(self, timeout: float) -> Iterator[None]:
+        """Raises OSError if the socket cannot be opened. Later failures go to the listener."""
+        self.endpoint, self.address, self.listener = endpoint, address, listener
+        self.node_id = ""
+        self.is_open = True
+        self._loop, self._reader = loop, _resp.Reader()
+        self._timer = Timer(loop, self._on_timeout)
+        self._unanswered = 0
+        self._step_began = self._step_limit = 0.0
+        self._early = self._unsent = b""  # commands before the handshake, and bytes for the socket
+        self._is_connected = self._is_established = False
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        name = endpoint.host.removesuffix(".")
+        self._tls = tls and tls.wrap_bio(self._incoming, self._outgoing, server_hostname=name)
+        self._socket = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
         try:
-            yield
-        except redis.TimeoutError:
-            self.close()
-            self._timeout.observe(timeout)
-            raise NodeSilent(f"no answer within {timeout:.1f} s") from None
-        except (redis.RedisError, OSError, ValueError) as error:
-            self.close()
-            if isinstance(error, (redis.InvalidResponse, ValueError)):
-                raise NodeRefused("this is not the Redis port of coordd") from error
-            cause = error.__context__ or error
-            # A node that starts or stops causes these errors too.
-            closed = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)
-            if isinstance(cause, ssl.SSLError) and not isinstance(cause, closed):
-                raise NodeRefused(f"TLS failed: {cause}") from error
-            raise NodeError(str(cause)) from error
+            self._socket.setblocking(False)
+            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            with suppress(BlockingIOError):
+                self._socket.connect((address, endpoint.port))
+        except OSError:
+            self._socket.close()
+            raise
+        self._events = EVENT_WRITE
+        loop.selector.register(self._socket, self._events, self._on_ready)
+
+    def send(self, commands: Sequence[Command]) -> None:
+        """Sends commands together. All earlier ones must have been answered."""
+        self._unanswered = len(commands)
+        try:
+            self._write(_resp.encode(commands))
+        except OSError as error:
+            self.fail(_node_error(error))
+        else:
+            self._begin_step()
+
+    def close(self, *, keep_waits: bool = False) -> None:
+        """keep_waits tells the node that the client lives, so that its waits stay in the queue."""
+        if self.is_open:
+            if keep_waits:
+                with suppress(OSError):
+                    self._write(_resp.encode([("QUIT",)]))
+            self.is_open = False
+            self._timer.stop()
+            self._loop.selector.unregister(self._socket)
+            self._socket.close()
+
+    def fail(self, error: NodeError) -> None:
+        """Reports a failure to the listener, which closes the connection."""
+        if self.is_open:
+            self.listener.on_failure(error)
+
+    def _begin_step(self) -> None:
+        self._step_began, self._step_limit = _time.now(), self.listener.timeout.get()
+        self._timer.set(self._step_began + self._step_limit if self._unanswered else math.inf)
+
+    def _on_timeout(self) -> None:
+        self.listener.timeout.observe(self._step_limit)
+        self.fail(NodeSilent(f"no answer within {self._step_limit:.1f} s"))
+
+    def _on_ready(self, events: int) -> None:
+        if not self.is_open:
+            return
+        try:
+            if not self._is_connected:
+                self._finish_connect()
+            elif events & EVENT_READ:
+                self._read()
+            else:
+                self._flush(b"")
+        except (OSError, NodeError) as error:
+            self.fail(_node_error(error))
+
+    def _finish_connect(self) -> None:
+        if code := self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+            raise OSError(code, os.strerror(code))
+        self._is_connected = True
+        self._handshake()
+
+    def _handshake(self) -> None:
+        if self._tls:
+            try:
+                self._tls.do_handshake()
+            except ssl.SSLWantReadError:
+                self._flush(self._outgoing.read())
+                self._begin_step()
+                return
+        self._is_established = True
+        self._begin_step()
+        self._write(self._early)
+
+    def _write(self, data: bytes) -> None:
+        if not self._is_established:
+            self._early += data
+        elif self._tls:
+            self._tls.write(data)
+            self._flush(self._outgoing.read())
+        else:
+            self._flush(data)
+
+    def _flush(self, data: bytes) -> None:
+        self._unsent += data
+        if self._unsent:
+            with suppress(BlockingIOError):
+                self._unsent = self._unsent[self._socket.send(self._unsent) :]
+        events = EVENT_READ | EVENT_WRITE if self._unsent else EVENT_READ
+        if events != self._events:
+            self._events = events
+            self._loop.selector.modify(self._socket, events, self._on_ready)
+
+    def _read(self) -> None:
+        try:
+            data = self._socket.recv(_READ_BYTES)
+        except BlockingIOError:
+            return
+        if not data:
+            raise NodeError("the node has closed the connection")
+        if not self._tls:
+            self._deliver(data)
+            return
+        self._incoming.write(data)
+        if not self._is_established:
+            self._handshake()
+        with suppress(ssl.SSLWantReadError):
+            while self.is_open and self._is_established:
+                if not (data := self._tls.read(_READ_BYTES)):
+                    raise NodeError("the node has closed the connection")
+                self._deliver(data)
+
+    def _deliver(self, data: bytes) -> None:
+        # Time beyond the limit was spent in this process, and says nothing about the node.
+        waited, before = min(_time.now() - self._step_began, self._step_limit), self._unanswered
+        for message in self._reader.feed(data):
+            if isinstance(message, Push):
+                self.listener.on_push(message)
+            elif self._unanswered:
+                self._unanswered -= 1
+                self.listener.on_reply(message, waited)
+                waited = 0
+            else:
+                raise NodeError(f"the node has ended the connection: {message!s:.200}")
+            if not self.is_open:
+                return
+        if self._unanswered != before:
+            self._begin_step()
+
+
+def _node_error(error: Exception) -> NodeError:
+    # A node that starts or stops causes these errors too.
+    closed = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)
+    if isinstance(error, ssl.SSLError) and not isinstance(error, closed):
+        return NodeRefused(f"TLS failed: {error}")
+    return error if isinstance(error, NodeError) else NodeError(str(error))

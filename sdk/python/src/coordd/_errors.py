@@ -2,7 +2,10 @@
 
 
 class CoorddError(Exception):
-    """The base class of all errors of this package, except for invalid arguments."""
+    """The base class of all errors of this package, except for invalid arguments.
+
+    It is raised itself only for an unexpected error inside the package, which is its cause.
+    """
 
 
 class LockBusy(CoorddError):
@@ -46,7 +49,3 @@ class NodeSilent(NodeError):
 
 class NodeRefused(NodeError):
     """The login or the certificate failed, or the port is not the Redis port of coordd."""
-
-
-class OtherCluster(NodeError):
-    """A node belongs to another cluster than the pinned one."""

@@ -1,14 +1,15 @@
 """What the Lockers for threads and for asyncio share."""
 
 import os
+import sys
 import weakref
 from collections.abc import Callable, Sequence
 
 from . import _process
-from ._connection import Command
 from ._engine import Engine
-from ._errors import LockLost
+from ._errors import LockLost, Unavailable
 from ._hold import DAY, Claim, Hold
+from ._resp import Command
 from ._settings import Settings
 
 _MIN_TTL = 0.5
@@ -27,7 +28,7 @@ class Held:
 
         Readers that hold a lock together share one token, and tokens do not order permits.
         """
-        return self._block.hold.token or 0
+        return self._block.hold.token
 
     def check(self, seconds: float = 0) -> None:
         """Raises LockLost unless the lock is safe for this many more seconds.
@@ -68,16 +69,28 @@ class BaseLocker:
         self._settings = Settings(endpoints, {**login, "tls": tls, **paths})
         self._engines: dict[_process.Identity, Engine] = {}
 
+    def __getstate__(self) -> dict[str, object]:
+        """A copy in another process has the same settings, and its own connections."""
+        return {**self.__dict__, "_engines": {}}
+
     def _engine(self) -> Engine:
         process = _process.identity()
         if process not in self._engines:
-            # The engine is published last, so that an interrupt cannot leave one without threads.
-            engine = Engine(self._settings)
-            weakref.finalize(self, engine.stop).atexit = False
+            try:
+                engine = Engine(self._settings)
+            except OSError as error:
+                raise Unavailable(f"cannot open a socket: {error}") from error
+            weakref.finalize(self, _stop, self._engines, process, engine).atexit = False
             engine.start()
+            # The engine is published last, so that an interrupt cannot leave one without a thread.
             if self._engines.setdefault(process, engine) is not engine:
                 engine.stop()
         return self._engines[process]
+
+
+def _stop(engines: dict[_process.Identity, Engine], key: _process.Identity, engine: Engine) -> None:
+    engines.pop(key, None)  # a generator that is collected with the Locker may still take a lock
+    engine.stop()
 
 
 def lock_claim(name: str, shared: bool, wait: float, ttl: float, at_least: float) -> Claim:
@@ -123,9 +136,23 @@ class Block:
         except IndexError:
             raise RuntimeError('call lock or permit again for each "with" statement') from None
         self.hold = Hold(self._locker._engine(), claim, wake)
-        # An exception from a signal handler can skip even the first line of __exit__.
-        weakref.finalize(self, self.hold.end).atexit = False
         return self.hold
+
+    def __del__(self) -> None:
+        # An exception from a signal handler can skip even the first line of __exit__. But the block
+        # may also be in a generator, whose cleanup runs later in this collection or in a task. An
+        # object that is created now is destroyed only after that.
+        if hasattr(self, "hold") and not self.hold.has_ended():
+            self._ender = _Ender(self.hold)
+
+
+class _Ender:
+    def __init__(self, hold: Hold) -> None:
+        self._hold = hold
+
+    def __del__(self) -> None:
+        if not sys.is_finalizing():
+            self._hold.end()
 
 
 def report(loss: LockLost | None, error: BaseException | None) -> None:

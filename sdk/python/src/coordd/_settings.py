@@ -13,12 +13,9 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 
 from ._errors import Misconfigured
 
-Endpoint = tuple[str, int]
-
 _DEV_ENDPOINTS = "127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381"
 _URL_OPTIONS = {"tls-ca": "tls_ca", "tls-cert": "client_cert", "tls-key": "client_key"}
 _ADDRESS = re.compile(r"""(?:\[([^\]\s]+)\]|([^\s:@="'\[\]]*)):([0-9]{1,5})""")
-_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
 _ADVICE = "; percent-encode special characters in the password"
 
 
@@ -49,12 +46,24 @@ class Settings:
         self._url_options: set[frozenset[tuple[str, str]]] = set()
         self.endpoints = [self._parse_endpoint(part) for part in parts]
         self.login = self._find_login()
+        self.login_advice = _note_white_space("the user or the password", *self.login or ())
 
-        self._authorities: list[str] | None = None
+        self._authorities: str | None = None
         self._context: ssl.SSLContext | None = None
         self._certificate_time = 0
-        if self._uses_tls or self._values.keys() & _URL_OPTIONS.values():
-            self._read_authorities()
+        self._uses_tls |= bool(self._values.keys() & _URL_OPTIONS.values())
+        if path := self._values.get("tls_ca"):
+            # A worker process may have lost the right to read the file when it needs it again.
+            self._authorities = self._read("tls_ca", path).decode("ascii", "ignore")
+        if self._uses_tls:
+            self._load_context()
+
+    def __getstate__(self) -> dict[str, object]:
+        return {**self.__dict__, "_context": None}  # a context cannot be pickled
+
+    def __setstate__(self, state: dict[str, object]) -> None:
+        self.__dict__.update(state)
+        if self._uses_tls:
             self._load_context()
 
     def tls_context(self) -> ssl.SSLContext | None:
@@ -69,7 +78,7 @@ class Settings:
         variable = f" (COORDD_{name.upper()})" if self._from_variables else ""
         return Misconfigured(f"{name}{variable}: {problem}")
 
-    def _parse_endpoint(self, text: str) -> Endpoint:
+    def _parse_endpoint(self, text: str) -> tuple[str, int]:
         address = _ADDRESS.fullmatch(self._parse_url(text) if "://" in text else text)
         if address and 0 < int(address[3]) < 65536:
             return address[1] or address[2] or "localhost", int(address[3])
@@ -124,30 +133,25 @@ class Settings:
             raise self._error("password", "a user needs a password")
         return (user or "default", password) if password else None
 
-    def _read_authorities(self) -> None:
-        if path := self._values.get("tls_ca"):
-            text = self._read("tls_ca", path).decode("ascii", "ignore")
-            self._authorities = _CERTIFICATE.findall(text)
-
     def _read(self, name: str, path: str) -> bytes:
         try:
             return Path(path).read_bytes()
         except (OSError, ValueError) as error:
             reason = getattr(error, "strerror", "invalid path")
-        raise self._error(name, f"the value must be the path of a readable file: {reason}")
+        note = _note_white_space("the path", path)
+        raise self._error(name, f"the value must be the path of a readable file: {reason}{note}")
 
     def _load_context(self) -> None:
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # verifies the chain and the host name
         if self._authorities is None:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # verifies the chain and the host
             context.load_default_certs()
         else:
-            # As in Go, the file may lack the root, and an unparsable certificate is skipped.
-            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-            for authority in self._authorities:
-                with suppress(ssl.SSLError):
-                    context.load_verify_locations(cadata=authority)
-            if not context.cert_store_stats()["x509"]:
-                raise self._error("tls_ca", "the file contains no PEM certificate")
+            context = _standard_context()
+            try:
+                context.load_verify_locations(cadata=self._authorities)
+            except (ssl.SSLError, ValueError):
+                problem = "the file contains no PEM certificate, or a damaged one"
+                raise self._error("tls_ca", problem) from None
         certificate, key = self._values.get("client_cert"), self._values.get("client_key")
         modified = 0
         if certificate and key:
@@ -162,3 +166,22 @@ class Settings:
         elif certificate or key:
             raise self._error("client_key", "a client certificate and its key must be set together")
         self._context, self._certificate_time = context, modified
+
+
+def _standard_context() -> ssl.SSLContext:
+    """Returns a context that trusts only what is loaded, even if that lacks its root, as in Go.
+
+    truststore replaces the class by one that also trusts the system's authorities, and gevent by a
+    subclass. The setters of the standard class then fail, so this uses that of its base class.
+    """
+    classes = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).__class__.__mro__
+    standard = next(one for one in classes if one.__module__ == "ssl")
+    context: ssl.SSLContext = standard(ssl.PROTOCOL_TLS_CLIENT)
+    flags = vars(standard.__bases__[0])["verify_flags"]
+    flags.__set__(context, flags.__get__(context) | ssl.VERIFY_X509_PARTIAL_CHAIN)
+    return context
+
+
+def _note_white_space(what: str, *values: str) -> str:
+    is_padded = any(value != value.strip() for value in values)
+    return f" ({what} begins or ends with white space, such as a line end)" if is_padded else ""

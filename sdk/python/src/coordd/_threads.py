@@ -53,10 +53,10 @@ class _ThreadBlock(Block):
         self._wakeups: queue.SimpleQueue[None] = queue.SimpleQueue()
 
     def __enter__(self) -> Held:
-        hold = self._prepare(partial(_wake, self._wakeups))
+        hold = self._prepare(partial(self._wakeups.put, None))
         try:
             hold.start()
-            self._sleep(hold.time_to_enter)
+            self._sleep_until(hold.can_enter)
             return Held(self)
         except BaseException:
             self._leave()
@@ -78,17 +78,12 @@ class _ThreadBlock(Block):
             self.hold.end()
             raise
         if not sys.is_finalizing():  # daemon threads have stopped by then
-            self._sleep(self.hold.time_to_leave)
+            self._sleep_until(self.hold.has_ended)
 
-    def _sleep(self, remaining: Callable[[], float | None]) -> None:
+    def _sleep_until(self, condition: Callable[[], bool]) -> None:
         # The main thread wakes for signals that did not interrupt it. If thousands of other threads
         # woke too, their competition for the GIL would starve the renewals.
         is_main = threading.get_ident() == threading.main_thread().ident
-        while (seconds := remaining()) is not None:
+        while not condition():
             with suppress(queue.Empty):
-                self._wakeups.get(timeout=min(seconds, TICK_SECONDS) if is_main else seconds)
-
-
-def _wake(wakeups: "queue.SimpleQueue[None]") -> None:
-    if wakeups.empty():  # nothing reads the queue while the block runs
-        wakeups.put(None)
+                self._wakeups.get(timeout=TICK_SECONDS if is_main else None)

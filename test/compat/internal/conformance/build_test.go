@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/coordd/coordd/internal/testkit/process"
@@ -41,9 +40,6 @@ func (p *program) spec(env ...string) process.Spec {
 }
 
 func buildPrograms(ctx context.Context, names []string) (programs []*program, err error) {
-	if *libraryFlag != "newest" && *libraryFlag != "oldest" {
-		return nil, fmt.Errorf("-library is %q, want newest or oldest", *libraryFlag)
-	}
 	for _, name := range names {
 		b := builder{ctx: ctx}
 		p := &program{name: name}
@@ -103,24 +99,6 @@ func (b *builder) read(path string) []byte {
 	return content
 }
 
-// declared is where a package gives a version of its Redis library.
-type declared struct{ file, pattern string }
-
-// version returns the version that -library selects.
-func (b *builder) version(library string, newest, oldest declared) string {
-	chosen := newest
-	if *libraryFlag == "oldest" {
-		chosen = oldest
-	}
-	match := regexp.MustCompile(chosen.pattern).FindSubmatch(b.read(sdk(chosen.file)))
-	if match == nil {
-		b.err = cmp.Or(b.err, fmt.Errorf("%s has no match for %s", chosen.file, chosen.pattern))
-		return ""
-	}
-	fmt.Printf("using %s %s\n", library, match[1])
-	return string(match[1])
-}
-
 // cached returns a folder for downloads that outlives the run. fill is called if it is new.
 func (b *builder) cached(name string, fill func(dir string)) string {
 	parent := filepath.Join(b.run("", "go", "env", "GOPATH"), "coordd-tools", "conformance")
@@ -141,25 +119,13 @@ func (b *builder) cached(name string, fill func(dir string)) string {
 }
 
 func (b *builder) python(worker string) (command, env []string) {
-	version := b.version("redis-py", declared{"python/check", `redis==([\d.]+)`},
-		declared{"python/pyproject.toml", `redis>=([\d.]+)`})
-	// The dependencies of redis-py differ between versions of Python.
-	python := b.run("", "python3", "-c", "import sys; print(sys.implementation.cache_tag)")
-	environment := b.cached("redis-py-"+version+"-"+python, func(dir string) {
-		b.run("", "python3", "-m", "venv", dir)
-		b.run("", dir+"/bin/python", "-m", "pip", "install", "-q", "redis=="+version)
-	})
-	return []string{environment + "/bin/python", "-B", workers("python", worker)},
+	// A launcher of a version manager would run between the suite and the worker.
+	python := b.run("", "python3", "-c", "import sys; print(sys.executable)")
+	return []string{python, "-B", workers("python", worker)},
 		[]string{"PYTHONPATH=" + sdk("python/src")}
 }
 
 func (b *builder) node() []string {
-	version := b.version("ioredis",
-		declared{"node/package-lock.json", `"node_modules/ioredis": {\s*"version": "([\d.]+)"`},
-		declared{"node/package.json", `"ioredis": "\^([\d.]+)`})
-	library := b.cached("ioredis-"+version, func(dir string) {
-		b.run(dir, "npm", "install", "--prefix", ".", "--no-audit", "--no-fund", "ioredis@"+version)
-	})
 	lock := sha256.Sum256(b.read(sdk("node/package-lock.json")))
 	tools := b.cached(fmt.Sprintf("node-tools-%x", lock[:6]), func(dir string) {
 		b.run(sdk("node"), "cp", "package.json", "package-lock.json", dir)
@@ -172,26 +138,16 @@ func (b *builder) node() []string {
 	b.run(installed, "ln", "-s", tools+"/node_modules", ".")
 	// The package's own step checks the types.
 	b.run(installed, "node", "node_modules/typescript/bin/tsc", "--noCheck", "--declaration", "false")
-	b.run(installed, "ln", "-sfn", library+"/node_modules", "node_modules")
 	b.run(dir, "cp", workers("node/worker.mjs"), ".")
 	return []string{"node", filepath.Join(dir, "worker.mjs")}
 }
 
 func (b *builder) java() []string {
-	version := b.version("Jedis", declared{"java/pom.xml", `<jedis.version>([\d.]+)<`},
-		declared{"java/pom.xml", `<jedis.oldest.version>([\d.]+)<`})
-	pom := sha256.Sum256(b.read(sdk("java/pom.xml")))
-	jars := b.cached(fmt.Sprintf("jedis-%s-%x", version, pom[:6]), func(dir string) {
-		b.run(dir, "cp", sdk("java/pom.xml"), ".")
-		b.run(dir, "mvn", "-B", "-q", "-Djedis.version="+version, "-DincludeScope=runtime",
-			"-DoutputDirectory=.",
-			"org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
-	})
 	classes := filepath.Join(suite.dir, "java")
 	// Short runs spend less CPU time without the optimizing compiler and the concurrent collector.
 	compile := []string{
 		"javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-encoding", "UTF-8",
-		"-cp", jars + "/*", "-d", classes, workers("java/Worker.java"),
+		"-d", classes, workers("java/Worker.java"),
 	}
 	b.err = cmp.Or(b.err, filepath.WalkDir(sdk("java/src/main/java"),
 		func(path string, _ fs.DirEntry, err error) error {
@@ -201,8 +157,5 @@ func (b *builder) java() []string {
 			return err
 		}))
 	b.run("", compile...)
-	return []string{
-		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classes + ":" + jars + "/*",
-		"Worker",
-	}
+	return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classes, "Worker"}
 }

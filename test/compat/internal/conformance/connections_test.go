@@ -227,11 +227,10 @@ func TestRestoredCluster(t *testing.T) {
 	})
 }
 
-func TestWaitsPollAboveAQuotaOfConnections(t *testing.T) {
+func TestTwoConnectionsSuffice(t *testing.T) {
 	each(t, func(r *run) {
 		l := r.lockerWithQuota("connections=2")
 		h := l.lock(r.name)
-		l.cycle(r.numbered(1)) // The release opens the second connection.
 		waiter := l.start(r.name)
 		r.awaitQueued(r.name, 1)
 		time.Sleep(2 * time.Second)

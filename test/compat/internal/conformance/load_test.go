@@ -14,11 +14,14 @@ import (
 	"github.com/coordd/coordd/internal/testkit/testsize"
 )
 
-// usage returns the numbers of the worker's sockets and threads.
+// usage returns the numbers of the worker's connections and threads.
 func (w *worker) usage() (sockets, threads int) {
 	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", w.PID())) // the pattern is valid
+	local, _ := os.ReadFile("/proc/net/unix")                        // a pair of these wakes the thread of Python
 	for _, file := range files {
-		if target, _ := os.Readlink(file); strings.HasPrefix(target, "socket:") {
+		target, _ := os.Readlink(file)
+		inode, isSocket := strings.CutPrefix(strings.TrimSuffix(target, "]"), "socket:[")
+		if isSocket && !strings.Contains(string(local), " "+inode+"\n") {
 			sockets++
 		}
 	}
@@ -27,7 +30,7 @@ func (w *worker) usage() (sockets, threads int) {
 }
 
 func TestThousandHoldsAndWaits(t *testing.T) {
-	const count, maxConnections, maxThreads = 1000, 20, 50
+	const count, maxConnections, maxThreads = 1000, 2, 20
 	body := func(r *run) {
 		w := r.ownWorker()
 		l := r.locker()
@@ -64,7 +67,6 @@ func TestThousandHoldsAndWaits(t *testing.T) {
 		if sockets == 0 || sockets > maxConnections || threads > maxThreads {
 			r.Errorf("want at most %d connections and %d threads", maxConnections, maxThreads)
 		}
-		// The newest waits come first, because they are those without a connection.
 		for i := count - 1; i >= 0; i-- {
 			waits[i].waiting()
 			holds[i].send("leave")

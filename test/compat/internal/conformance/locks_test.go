@@ -127,21 +127,16 @@ func TestServerWakesWaitersInOrder(t *testing.T) {
 			waiters = append(waiters, l.start(r.name))
 			r.awaitQueued(r.name, i+1)
 		}
-		// A wait may poll until it has a connection.
-		r.eventually("the waiters stop polling", func() bool {
-			before := len(tap.seen(acquire))
-			time.Sleep(1200 * time.Millisecond)
-			return len(tap.seen(acquire)) == before
-		})
-		blocking := map[string]bool{}
+		// One wait checks twice a second that the node still serves.
+		time.Sleep(2 * time.Second)
+		asking := map[string]bool{}
 		for _, c := range tap.seen(await) {
-			if ms, _ := strconv.Atoi(c.option("TIMEOUT")); ms >= 100 {
-				blocking[c.words[2]] = true
-			}
+			asking[c.words[2]] = true
 		}
-		if len(blocking) < len(waiters) {
-			r.Errorf("%d of %d waiters block at the server", len(blocking), len(waiters))
+		if acquires := len(tap.seen(acquire)); len(asking) > 1 || acquires != len(waiters) {
+			r.Errorf("%d waiters poll, and there were %d acquires", len(asking), acquires)
 		}
+		tap.set(refuse("QUOTA test", await)) // so only a push can report a grant
 		v.release()
 		for i, h := range waiters {
 			h.entered()
@@ -189,9 +184,11 @@ func TestTokenKeeps64Bits(t *testing.T) {
 		const token = math.MaxInt64 - 4000
 		l, tap := r.tapped()
 		field := regexp.MustCompile(`token\r\n:\d+`)
-		tap.set(afterReply(func(reply *respproxy.Message) {
-			reply.Raw = field.ReplaceAll(reply.Raw, fmt.Appendf(nil, "token\r\n:%d", token))
-		}))
+		replace := func(m *respproxy.Message) {
+			m.Raw = field.ReplaceAll(m.Raw, fmt.Appendf(nil, "token\r\n:%d", token))
+		}
+		tap.set(afterReply(replace))
+		tap.beforePushes(replace)
 		first, second := l.lock(r.name), l.start(r.name)
 		r.awaitQueued(r.name, 1)
 		first.leave(ok)

@@ -35,28 +35,33 @@ var mistakes = []mistake{
 	},
 	{
 		"python accepts another cluster", "python/src/coordd/_nodes.py",
-		`if self._cluster not in ("", cluster):`, "if False:",
+		`if pinned.id in ("", cluster.id):`, "if True:",
 		"asyncio", "TestNodeOfAnotherCluster", "the block was entered while another client",
 	},
 	{
-		"node rounds the token", "node/src/acquire.ts",
-		"BigInt(reply.fields.token)", "BigInt(Number(reply.fields.token))",
+		"node rounds the token", "node/src/hold.ts",
+		"BigInt(token)", "BigInt(Number(token))",
 		"node", "TestTokenKeeps64Bits", "the tokens are",
 	},
 	{
 		"node closes the session at a loss", "node/src/session.ts",
-		"#lose(why: string): void {", "#lose(why: string): void { void this.#sendClose();",
+		"this.owner.onLost();", "this.owner.onLost(); this.close();",
 		"node", "TestForcedUnlock", "during the block",
 	},
 	{
-		"node keeps the session of a failed acquire", "node/src/acquire.ts",
-		"await session.close();", "",
+		"node keeps the session of a failed acquire", "node/src/hold.ts",
+		"if (!this.#session) return this.#finish();", "if (this.error) return this.#finish();",
 		"node", "TestWaitThatTimesOutLeavesNothing", "the session is closed",
 	},
 	{
-		"java enters the block after the deadline", javaSources + "Session.java",
-		"return entered;", "return entered = true;",
-		"java", "TestExpiredGrantIsNotEntered", "the block was entered while the rival",
+		"java does not tell a node that it lives", javaSources + "Pipeline.java",
+		"close(!renews);", "close(false);",
+		"java", "TestWaiterKeepsItsPlaceAfterALateClose", "the block was entered while another",
+	},
+	{
+		"java forgets the deadline in the block", javaSources + "Session.java",
+		"isFinal = true;", "isFinal = true; deadline = Loop.NEVER;",
+		"java", "TestDeadlineCountsFromTheRequest", "a check beyond the deadline gave ok",
 	},
 	{
 		"java ignores the drift of clocks", javaSources + "Session.java",
@@ -65,7 +70,7 @@ var mistakes = []mistake{
 	},
 	{
 		"java does not repeat a release", javaSources + "Session.java",
-		"nodes.clock.now() - start < ttlMs", "start < 0",
+		"Replies.NODE_CODES.contains(code)) {\n      return false;", "true) {\n      finish();",
 		"java", "TestFailedReleaseIsRepeated", "the package sends SESSION.CLOSE",
 	},
 }

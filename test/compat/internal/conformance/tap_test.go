@@ -57,6 +57,7 @@ type tap struct {
 	mu          sync.Mutex
 	target      *cluster
 	rule        rule
+	onPush      func(*respproxy.Message)
 	calls       []call
 	connections int
 }
@@ -106,6 +107,15 @@ func (t *tap) routes() []respproxy.Route {
 		unanswered <- p
 	}
 	reply := func(m *respproxy.Message) {
+		if m.Type == wire.Push {
+			t.mu.Lock()
+			onPush := t.onPush
+			t.mu.Unlock()
+			if onPush != nil {
+				onPush(m)
+			}
+			return
+		}
 		p := <-unanswered
 		if p.onReply != nil {
 			p.onReply(m)
@@ -125,6 +135,13 @@ func (t *tap) set(rule rule) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.rule = rule
+}
+
+// beforePushes calls f with each push before it is passed on.
+func (t *tap) beforePushes(f func(*respproxy.Message)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.onPush = f
 }
 
 // leadTo closes the connections, and connects new ones to another cluster.
@@ -250,7 +267,7 @@ func (t *tap) checkConnections() {
 		renews[c.connection] = true
 	}
 	if slices.ContainsFunc(t.seen(await), func(c call) bool { return renews[c.connection] }) {
-		t.r.Error("renewals share a connection with a blocking wait")
+		t.r.Error("renewals share a connection with waits")
 	}
 }
 

@@ -1,6 +1,9 @@
 package io.github.coordd;
 
-/** The superclass of the failures of an acquire or a hold. */
+/**
+ * The superclass of the failures of an acquire or a hold. It is thrown itself only for an
+ * unexpected error inside the package, which is its cause.
+ */
 public class CoorddException extends RuntimeException {
   private static final long serialVersionUID = 1;
 

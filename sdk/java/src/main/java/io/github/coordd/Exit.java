@@ -3,6 +3,9 @@ package io.github.coordd;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /**
  * Delays the exit of the JVM for the closes of sessions that have begun.
@@ -12,7 +15,6 @@ import java.util.concurrent.CompletableFuture;
  * alive.
  */
 final class Exit {
-  private static final long CLOSE_WAIT_MS = 2000;
   private static final Set<CompletableFuture<?>> PENDING = new HashSet<>();
   private static final Thread HOOK = new Thread(null, Exit::awaitPending, "coordd-exit", 0, false);
 
@@ -50,22 +52,10 @@ final class Exit {
     synchronized (Exit.class) {
       all = CompletableFuture.allOf(PENDING.toArray(CompletableFuture<?>[]::new));
     }
-    awaitClose(all);
-  }
-
-  /** Waits for up to 2 s. An interrupt does not end the wait, and stays set. */
-  static void awaitClose(CompletableFuture<?> close) {
-    boolean interrupted = false;
-    long end = Clock.SYSTEM.now() + CLOSE_WAIT_MS;
-    while (!close.isDone() && Clock.SYSTEM.now() < end) {
-      try {
-        Acquire.await(close, end - Clock.SYSTEM.now());
-      } catch (InterruptedException e) {
-        interrupted = true;
-      }
-    }
-    if (interrupted) {
-      Thread.currentThread().interrupt();
+    try {
+      all.get(Hold.RELEASE_MS, TimeUnit.MILLISECONDS);
+    } catch (InterruptedException | ExecutionException | TimeoutException expected) {
+      // The remaining sessions expire.
     }
   }
 }

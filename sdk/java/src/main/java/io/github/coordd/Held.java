@@ -9,11 +9,11 @@ import java.time.Duration;
  * writes with the {@link #token}.
  */
 public final class Held implements AutoCloseable {
-  private final Session session;
+  private final Hold hold;
   private final long token;
 
-  Held(Session session, long token) {
-    this.session = session;
+  Held(Hold hold, long token) {
+    this.hold = hold;
     this.token = token;
   }
 
@@ -33,7 +33,7 @@ public final class Held implements AutoCloseable {
    * @throws LockLostException if the lock was lost or released
    */
   public void check() {
-    session.check(0);
+    hold.check(0);
   }
 
   /**
@@ -46,7 +46,7 @@ public final class Held implements AutoCloseable {
    * @throws IllegalArgumentException if the margin is negative
    */
   public void check(Duration margin) {
-    session.check(Clock.toMillis("margin", margin));
+    hold.check(Clock.toMillis("margin", margin));
   }
 
   /**
@@ -58,9 +58,6 @@ public final class Held implements AutoCloseable {
    */
   @Override
   public void close() {
-    String loss = session.closeAndWait();
-    if (loss != null) {
-      throw new LockLostException(loss);
-    }
+    hold.release();
   }
 }

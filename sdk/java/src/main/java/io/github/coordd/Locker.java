@@ -1,7 +1,9 @@
 package io.github.coordd;
 
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,12 +19,12 @@ import java.util.Map;
  * }</pre>
  *
  * <p>Share one {@code Locker} among all threads. It connects at the first acquire, and ends its
- * connections and daemon threads when it has been idle for 30 s, so it needs no closing.
+ * connections and its daemon thread after 30 s without a hold, so it needs no closing.
  *
  * <p>Locks are not reentrant. A deadlock between holds ends only when one of the waits does.
  */
 public final class Locker {
-  private final Channels channels;
+  private final Engine engine;
 
   /**
    * Uses the variables {@code COORDD_ENDPOINTS}, {@code COORDD_USER}, {@code COORDD_PASSWORD},
@@ -36,7 +38,7 @@ public final class Locker {
   }
 
   private Locker(Map<String, String> arguments) {
-    channels = new Channels(new Nodes(new Settings(arguments, System.getenv()), Clock.SYSTEM));
+    engine = new Engine(new Settings(arguments, System.getenv()), Clock.SYSTEM);
   }
 
   /**
@@ -76,7 +78,7 @@ public final class Locker {
    * @throws IllegalArgumentException if the name is empty or too long, or the wait is negative
    */
   public Held lock(String name, Duration wait, LockOptions options) throws InterruptedException {
-    return new Acquire(channels, name, wait, options).run("LOCK.ACQUIRE", List.of());
+    return acquire(name, List.of("LOCK.ACQUIRE", name), wait, options);
   }
 
   /**
@@ -110,7 +112,19 @@ public final class Locker {
       throw new IllegalArgumentException(
           options.shared ? "a permit cannot be shared" : "limit must be from 1 to 65535");
     }
-    return new Acquire(channels, name, wait, options).run("SEMAPHORE.ACQUIRE", List.of(limit));
+    return acquire(name, List.of("SEMAPHORE.ACQUIRE", name, limit), wait, options);
+  }
+
+  private Held acquire(String name, List<Object> words, Duration wait, LockOptions options)
+      throws InterruptedException {
+    if (name.isEmpty() || name.getBytes(StandardCharsets.UTF_8).length > 4096) {
+      throw new IllegalArgumentException("name must have 1 to 4096 bytes");
+    }
+    List<Object> command = new ArrayList<>(words);
+    command.addAll(options.shared ? List.of("SHARED") : List.of());
+    command.addAll(options.atLeastMs > 0 ? List.of("ATLEAST", options.atLeastMs) : List.of());
+    long waitMs = Clock.toMillis("wait", wait);
+    return new Hold(engine, new Hold.Claim(name, command, waitMs, options.ttlMs)).acquire();
   }
 
   /**

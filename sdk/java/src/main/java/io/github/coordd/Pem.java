@@ -2,6 +2,7 @@ package io.github.coordd;
 
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.KeyException;
 import java.security.KeyFactory;
@@ -12,18 +13,20 @@ import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.spec.PKCS8EncodedKeySpec;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
-import java.util.List;
+import java.util.Collection;
 import java.util.Map;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /** Reads certificates and keys in the PEM format, for which Java 17 has no API. */
 final class Pem {
   private static final String BODY = "-----([A-Za-z0-9+/\\s]+)[=\\s]*-----END";
-  private static final Pattern CERTIFICATE = Pattern.compile("-----BEGIN CERTIFICATE" + BODY);
+  private static final Pattern CERTIFICATE =
+      Pattern.compile("-----BEGIN CERTIFICATE" + BODY + " CERTIFICATE-----");
   private static final Pattern KEY = Pattern.compile("-----BEGIN (RSA |EC )?PRIVATE KEY" + BODY);
   private static final Map<String, String> SIGNATURES =
       Map.of("RSA", "SHA256withRSA", "EC", "SHA256withECDSA");
@@ -33,23 +36,15 @@ final class Pem {
   private Pem() {}
 
   /** Reads the certificates of a file, of which there must be at least one. */
-  static List<Certificate> certificates(String text, boolean skipUnparsable)
-      throws CertificateException {
-    List<Certificate> found = new ArrayList<>();
-    for (Matcher block = CERTIFICATE.matcher(text); block.find(); ) {
-      try {
-        var der = new ByteArrayInputStream(Base64.getMimeDecoder().decode(block.group(1)));
-        found.add(CertificateFactory.getInstance("X.509").generateCertificate(der));
-      } catch (CertificateException | IllegalArgumentException e) {
-        if (!skipUnparsable) {
-          throw e;
-        }
-      }
-    }
-    if (found.isEmpty()) {
+  static Collection<? extends Certificate> certificates(String text) throws CertificateException {
+    // The JDK would fail at a key in the same file, and at a byte-order mark.
+    String blocks = CERTIFICATE.matcher(text).results().map(MatchResult::group)
+        .collect(Collectors.joining("\n")).replaceAll("\\s*\n", "\n");
+    if (blocks.isEmpty()) {
       throw new CertificateException("the file has no PEM certificate");
     }
-    return found;
+    var input = new ByteArrayInputStream(blocks.getBytes(StandardCharsets.US_ASCII));
+    return CertificateFactory.getInstance("X.509").generateCertificates(input);
   }
 
   /** Reads a key as PKCS #8, PKCS #1 or SEC 1, and checks it against the public key. */

@@ -1,164 +1,169 @@
 package io.github.coordd;
 
-import io.github.coordd.Channel.Request;
-import java.lang.System.Logger.Level;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** The session of one hold: its renewals, its deadline and its close. */
-final class Session {
+/**
+ * The session of one hold: its deadline, its renewals and its close. Any thread may call
+ * {@link #isLost}, and read the volatile fields.
+ */
+final class Session implements Pipeline.Request {
+  /** See "Lease arithmetic" in docs/guarantees.md. */
   private static final long MARGIN_MS = 20 + Clock.RESOLUTION_MS;
+
+  private static final long REFUSED_CLOSE_PAUSE_MS = 1000;
 
   final String id;
   final String secret;
 
-  private final Nodes nodes;
-  private final Channel channel;
-  private final String name;
+  /** Why the session is lost, or null. */
+  volatile String loss;
+
+  volatile long deadline;
+
+  private final Engine engine;
+  private final Clock clock;
+  private final Hold owner;
   private final long ttlMs;
-  private final int epoch;
-  private long deadline;
-  private long renewals;
-  private Request renewal;
-  private String renewalError;
-  private String denial;
-  private String loss;
-  private boolean entered;
-  private boolean closed;
+  private final Loop.Timer timer;
+  private final CompletableFuture<Void> closed = new CompletableFuture<>();
 
-  /** Takes the session that a request has opened for the lock {@code name}. */
-  Session(Channels channels, String name, long ttlMs, Request open) {
-    nodes = channels.nodes;
-    channel = channels.renewals;
-    this.name = name;
+  /** A deadline that has passed is a loss. */
+  private volatile boolean isFinal;
+
+  private boolean isRenewed = true;
+  private long renewAt;
+  private long closeUntil = Loop.NEVER;
+
+  /** Takes the session in the reply to an open. */
+  Session(Engine engine, Hold owner, long ttlMs, Object reply, long sentAt) {
+    this.engine = engine;
+    this.owner = owner;
     this.ttlMs = ttlMs;
-    epoch = open.epoch;
-    id = open.join().fields().get("session");
-    secret = open.join().fields().get("secret");
+    id = Replies.text(reply, "session");
+    secret = Replies.text(reply, "secret");
+    clock = engine.loop.clock;
+    timer = engine.loop.new Timer(this::onTimer);
+    engine.sessions.add(this);
+    extend(reply, sentAt);
   }
 
-  /** Takes the deadline from the answer to an open or a renewal, and schedules the next renewal. */
-  synchronized void extend(Request answered) {
-    long leaseMs = answered.join().number("deadline_ms") - answered.join().number("now_ms");
-    deadline = answered.sentAt + leaseMs * 9 / 11 - MARGIN_MS;
-    renewalError = null;
-    renewAt(answered.sentAt + ttlMs / 3);
+  void beginWork() {
+    isFinal = true;
+    schedule();
   }
 
-  private void renewAt(long due) {
-    var request = new Request(due, List.of("SESSION.RENEW", id, secret), this::allows);
-    request.thenAccept(reply -> renewed(request, reply));
-    renewal = channel.send(request);
-  }
-
-  private synchronized void renewed(Request request, Reply reply) {
-    if (!isAlive()) {
-      return;
+  /** It compares the times, because the timer is late if the process has just been resumed. */
+  boolean isLost(long now) {
+    if (loss == null && isFinal && now >= deadline) {
+      String cause = engine.renewals.problem;
+      loss = "it was not renewed in time" + (cause.isEmpty() ? "" : ": " + cause);
     }
-    if (reply.is("NOSESSION")) {
+    return loss != null;
+  }
+
+  /** Stops the renewals, but releases nothing. */
+  void lose(String reason) {
+    if (isRenewed) {
+      isRenewed = false;
+      loss = loss == null ? reason : loss;
+      timer.set(Loop.NEVER);
+      engine.renewals.withdraw(this);
+      owner.onLost();
+    }
+  }
+
+  /** Releases the lock or leaves the queue. It keeps trying for one TTL. */
+  void close() {
+    isRenewed = false;
+    closeUntil = clock.now() + ttlMs;
+    timer.set(closeUntil);
+    Exit.delayFor(closed);
+    engine.renewals.submit(this, false);
+  }
+
+  @Override
+  public List<Object> command() {
+    if (isRenewed) {
+      return isLost(clock.now()) ? null : List.of("SESSION.RENEW", id, secret);
+    }
+    boolean isClosing = closeUntil != Loop.NEVER && !closed.isDone();
+    return isClosing ? List.of("SESSION.CLOSE", id, secret) : null;
+  }
+
+  @Override
+  public boolean handle(List<Object> command, Object reply, long sentAt) {
+    if (command.get(0).equals("SESSION.CLOSE")) {
+      return handleClose(Replies.code(reply));
+    } else if (!isRenewed || isLost(clock.now())) {
+      return true;
+    }
+    Long losses = Replies.integer(reply, "losses_total");
+    if (Replies.code(reply).equals("NOSESSION")) {
       lose("its session has ended");
-    } else if (!reply.is("OK")) {
-      renewalError = reply.text();
-      denial = reply.is("NOPERM") ? reply.text() : null;
-      renewAt(request.due);
-    } else if (reply.number("losses_total") != 0) {
+    } else if (losses == null || !Replies.hasLease(reply)) {
+      owner.onRenewalRefused(Replies.asError(reply));
+      return false;
+    } else if (losses != 0) {
       lose("it was revoked");
     } else {
-      renewals++;
-      extend(request);
+      extend(reply, sentAt);
+      owner.onRenewed();
+    }
+    return true;
+  }
+
+  @Override
+  public void repeat(List<Object> command) {
+    if (command() != null) {
+      engine.renewals.submit(this, false);
     }
   }
 
-  /** Returns how many renewals have succeeded. */
-  synchronized long renewals() {
-    return renewals;
+  private void extend(Object reply, long sentAt) {
+    long leaseMs = Replies.integer(reply, "deadline_ms") - Replies.integer(reply, "now_ms");
+    deadline = sentAt + leaseMs * 9 / 11 - MARGIN_MS;
+    renewAt = sentAt + ttlMs / 3;
+    schedule();
   }
 
-  /** Reports whether a request of this session may be sent on a connection. */
-  boolean allows(Link link) {
-    return link.epoch == epoch && isAlive();
+  private void schedule() {
+    timer.set(Math.min(renewAt, isFinal ? deadline : Loop.NEVER));
   }
 
-  /** Looks for a loss, so that none depends on a timer. */
-  synchronized boolean isAlive() {
-    if (closed || loss != null) {
+  private void onTimer() {
+    long now = clock.now();
+    if (closeUntil == Loop.NEVER && isLost(now)) {
+      lose(loss);
+    } else if (closeUntil == Loop.NEVER) {
+      renewAt = Loop.NEVER;
+      engine.renewals.submit(this, false);
+      schedule();
+    } else if (now < closeUntil) {
+      engine.renewals.submit(this, false);
+      timer.set(closeUntil);
+    } else {
+      engine.warn("session " + id + " could not be closed, and will expire");
+      finish();
+    }
+  }
+
+  private boolean handleClose(String code) {
+    if (code.isEmpty() || code.equals("NOSESSION")) {
+      finish();
+    } else if (Replies.NODE_CODES.contains(code)) {
       return false;
+    } else if (!closed.isDone()) { // Leaving the node would delay the renewals of other holds.
+      timer.set(clock.now() + Timeout.jitter(REFUSED_CLOSE_PAUSE_MS));
     }
-    if (nodes.epoch != epoch) {
-      lose("the client has moved to another cluster");
-    } else if (entered && nodes.clock.exactNow() >= deadline) {
-      lose("it was not renewed in time" + (renewalError == null ? "" : ": " + renewalError));
-    }
-    return loss == null;
+    return true;
   }
 
-  private void lose(String why) {
-    loss = "'" + name + "' was lost, because " + why;
-    if (entered) {
-      Nodes.LOG.log(Level.WARNING, loss);
-    }
-  }
-
-  /** Fails an acquire whose session could never be renewed. */
-  synchronized void checkPermission() {
-    if (denial != null) {
-      throw new MisconfiguredException(denial);
-    }
-  }
-
-  /** Begins the hold if a quarter of the TTL remains. From then on, the deadline is final. */
-  synchronized boolean enter() {
-    entered = isAlive() && deadline - nodes.clock.exactNow() >= ttlMs / 4;
-    return entered;
-  }
-
-  synchronized void check(long marginMs) {
-    if (!isAlive()) {
-      throw new LockLostException(loss == null ? "'" + name + "' has been released" : loss);
-    }
-    long leftMs = deadline - nodes.clock.now();
-    if (leftMs <= marginMs) {
-      throw new LockLostException("'" + name + "' is safe for only " + leftMs + " ms more");
-    }
-  }
-
-  /** Closes the session once. It returns the loss that preceded the first call, or else null. */
-  String closeAndWait() {
-    String earlierLoss;
-    synchronized (this) {
-      if (closed) {
-        return null;
-      }
-      earlierLoss = isAlive() ? null : loss;
-      closed = true;
-      channel.withdraw(renewal);
-    }
-    Exit.awaitClose(close());
-    return earlierLoss;
-  }
-
-  /** Closes a session that is not being renewed, in the background. */
-  CompletableFuture<Void> close() {
-    var done = new CompletableFuture<Void>();
-    Exit.delayFor(done);
-    sendClose(nodes.clock.now(), done);
-    return done;
-  }
-
-  /** A cluster that has replaced that of the session gets the close too, as it may have a copy. */
-  private void sendClose(long start, CompletableFuture<Void> done) {
-    var request = new Request(start, List.of("SESSION.CLOSE", id, secret), link -> true);
-    request.thenAccept(reply -> {
-      if (reply.is("OK", "NOSESSION")) {
-        done.complete(null);
-      } else if (nodes.clock.now() - start < ttlMs) {
-        sendClose(start, done);
-      } else {
-        done.complete(null);
-        Nodes.LOG.log(Level.WARNING,
-            "'" + name + "' was not released, and expires with its session: " + reply.text());
-      }
-    });
-    channel.send(request);
+  private void finish() {
+    timer.set(Loop.NEVER);
+    engine.renewals.withdraw(this);
+    engine.sessions.remove(this);
+    closed.complete(null);
+    owner.onClosed(this);
   }
 }

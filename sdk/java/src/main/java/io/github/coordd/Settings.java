@@ -69,6 +69,16 @@ final class Settings {
         : null;
   }
 
+  /** Returns a note for the error of a refused login. */
+  String loginAdvice() {
+    return noteWhiteSpace("the user or the password", login);
+  }
+
+  static String noteWhiteSpace(String what, List<String> values) {
+    boolean isPadded = values.stream().anyMatch(value -> !value.equals(value.strip()));
+    return isPadded ? " (" + what + " begins or ends with white space, such as a line end)" : "";
+  }
+
   private void addEndpoint(String text) {
     require(!text.contains("@"), "endpoints",
         "credentials need a URL of the form redis://USER:PASSWORD@HOST:PORT" + ADVICE);

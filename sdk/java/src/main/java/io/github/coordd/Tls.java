@@ -3,21 +3,25 @@ package io.github.coordd;
 import io.github.coordd.Settings.Setting;
 import java.io.FileInputStream;
 import java.io.IOException;
-import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
+import java.security.cert.CertificateParsingException;
+import java.security.cert.X509Certificate;
+import java.util.Collection;
 import java.util.List;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
-import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 
 /** Makes TLS connections with the authorities and the client certificate of the settings. */
 final class Tls {
   private static final char[] NO_PASSWORD = {};
+  private static final int DNS_NAME = 2;
 
   private final Setting certificate;
   private final Setting key;
@@ -36,7 +40,7 @@ final class Tls {
       KeyStore store = null; // the JVM's trust store
       if (!authorities.value().isEmpty()) {
         store = emptyStore();
-        for (Certificate authority : Pem.certificates(read(authorities), true)) {
+        for (Certificate authority : Pem.certificates(read(authorities))) {
           store.setCertificateEntry("authority" + store.size(), authority);
         }
       }
@@ -48,15 +52,40 @@ final class Tls {
     context();
   }
 
-  /** Does the handshake, and checks that the node's certificate is for the host. */
-  Socket secure(Socket socket, String host) throws IOException {
-    var secure =
-        (SSLSocket) context().getSocketFactory().createSocket(socket, host, socket.getPort(), true);
-    SSLParameters parameters = secure.getSSLParameters();
-    parameters.setEndpointIdentificationAlgorithm("HTTPS");
-    secure.setSSLParameters(parameters);
-    secure.startHandshake();
-    return secure;
+  /** Returns the TLS of a connection. {@link #checkHost} must follow its handshake. */
+  SSLEngine engine(String host, int port) {
+    SSLEngine engine = context().createSSLEngine(withoutFinalDot(host), port);
+    engine.setUseClientMode(true);
+    if (!host.contains("_")) {
+      SSLParameters parameters = engine.getSSLParameters();
+      parameters.setEndpointIdentificationAlgorithm("HTTPS");
+      engine.setSSLParameters(parameters);
+    }
+    return engine;
+  }
+
+  /** Compares a name with an underscore, which the JDK refuses, with the node's certificate. */
+  static void checkHost(SSLEngine engine, String host) throws SSLException {
+    if (!host.contains("_")) {
+      return;
+    }
+    String name = withoutFinalDot(host);
+    String wildcard = name.replaceFirst("^[^.]+\\.", "*.");
+    try {
+      var leaf = (X509Certificate) engine.getSession().getPeerCertificates()[0];
+      Collection<List<?>> names = leaf.getSubjectAlternativeNames();
+      if (names == null || names.stream().filter(entry -> entry.get(0).equals(DNS_NAME))
+          .map(entry -> entry.get(1).toString())
+          .noneMatch(one -> one.equalsIgnoreCase(name) || one.equalsIgnoreCase(wildcard))) {
+        throw new SSLException("the certificate of the node is not for " + name);
+      }
+    } catch (CertificateParsingException e) {
+      throw new SSLException(e);
+    }
+  }
+
+  private static String withoutFinalDot(String host) {
+    return host.replaceFirst("\\.$", "");
   }
 
   /** Reads the client's files again. While they are not a valid pair, the last one is used. */
@@ -79,7 +108,7 @@ final class Tls {
     try {
       KeyStore store = emptyStore();
       if (!pair.isEmpty()) {
-        Certificate[] chain = Pem.certificates(pair.get(0), false).toArray(Certificate[]::new);
+        Certificate[] chain = Pem.certificates(pair.get(0)).toArray(Certificate[]::new);
         var privateKey = Pem.privateKey(pair.get(1), chain[0].getPublicKey());
         store.setKeyEntry("client", privateKey, NO_PASSWORD, chain);
       }
@@ -107,7 +136,8 @@ final class Tls {
       // The exception quotes the value, which may be a key that was given in place of a path.
       boolean isPath = file.value().matches("[\\w./\\\\:-]{1,250}\\.(pem|crt|key)");
       throw new MisconfiguredException(file.source() + " must be the path of a readable file"
-          + (isPath ? ": " + e.getMessage() : " (the value is hidden because it may be a secret)"));
+          + (isPath ? ": " + e.getMessage() : " (the value is hidden because it may be a secret)")
+          + Settings.noteWhiteSpace("the path", List.of(file.value())));
     }
   }
 }

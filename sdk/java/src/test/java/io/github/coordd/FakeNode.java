@@ -6,13 +6,13 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
-import redis.clients.jedis.Connection;
 
 /** A scripted node, for events that a real cluster cannot produce at a chosen instant. */
 final class FakeNode implements AutoCloseable {
@@ -25,7 +25,8 @@ final class FakeNode implements AutoCloseable {
   final Map<String, Callable<String>> replies = new ConcurrentHashMap<>(Map.of(
       "INFO", () -> bulk("cluster_id:a\r\nnode_id:n" + address() + "\r\n"),
       "SESSION.OPEN", () -> SESSION, "SESSION.RENEW", () -> SESSION,
-      "LOCK.ACQUIRE", () -> GRANT, "SESSION.CLOSE", () -> "+OK\r\n"));
+      "LOCK.ACQUIRE", () -> GRANT, "SESSION.CLOSE", () -> "+OK\r\n",
+      "HELLO", () -> "+OK\r\n"));
 
   final List<String> requests = new CopyOnWriteArrayList<>();
   final List<Socket> connections = new CopyOnWriteArrayList<>();
@@ -59,7 +60,7 @@ final class FakeNode implements AutoCloseable {
   }
 
   static String map(Object... words) {
-    var reply = new StringBuilder("*" + words.length + "\r\n");
+    var reply = new StringBuilder("%" + words.length / 2 + "\r\n");
     for (Object word : words) {
       reply.append(word instanceof Number ? ":" + word + "\r\n" : bulk(word));
     }
@@ -68,14 +69,29 @@ final class FakeNode implements AutoCloseable {
 
   private Void serve(Socket socket) throws Exception {
     try (socket) {
-      var in = new Connection(() -> socket); // A request has the same form as a reply.
-      in.connect();
-      while (true) {
-        List<String> words = ((List<?>) in.getOne()).stream()
-            .map(word -> new String((byte[]) word, UTF_8)).toList();
-        var reply = replies.getOrDefault(words.get(0), () -> "-ERR unknown " + words + "\r\n");
-        requests.add(String.join(" ", words));
-        socket.getOutputStream().write(reply.call().getBytes(UTF_8));
+      socket.setTcpNoDelay(true);
+      var reader = new Resp(); // A request has the same form as a reply.
+      var buffer = new byte[4096];
+      for (int count; (count = socket.getInputStream().read(buffer)) > 0; ) {
+        reader.feed(ByteBuffer.wrap(buffer, 0, count));
+        while (reader.next() instanceof List<?> request) {
+          List<String> words = request.stream().map(Object::toString).toList();
+          var reply = replies.getOrDefault(words.get(0),
+              () -> "-ERR unknown command " + words + "\r\n");
+          requests.add(String.join(" ", words));
+          socket.getOutputStream().write(reply.call().getBytes(UTF_8));
+        }
+      }
+      return null;
+    }
+  }
+
+  /** Pushes the grant for the place in {@link #QUEUED} to every connection. */
+  void grant() throws IOException {
+    String push = ">4\r\n+granted\r\n+a\r\n+2-0\r\n" + GRANT;
+    for (Socket socket : connections) {
+      if (!socket.isClosed()) {
+        socket.getOutputStream().write(push.getBytes(UTF_8));
       }
     }
   }

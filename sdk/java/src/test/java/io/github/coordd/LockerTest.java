@@ -7,16 +7,20 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -31,13 +35,14 @@ class LockerTest {
 
   private final AtomicLong suspendedMs = new AtomicLong();
   private FakeNode node;
-  private Channels channels;
+  private Engine engine;
 
   @BeforeEach
   void startNode() throws IOException {
     node = new FakeNode();
     use(node.address());
-    channels.nodes.timeouts.observe(8000); // so that a busy machine causes no repeated request
+    engine.nodes.replyTimeout.observe(8000); // so that a busy machine causes no repeated request
+    engine.nodes.handshakeTimeout.observe(8000);
   }
 
   @AfterEach
@@ -47,12 +52,13 @@ class LockerTest {
 
   private void use(String endpoints) {
     var clock = new Clock(Clock.SYSTEM::now, () -> Clock.SYSTEM.now() + suspendedMs.get(), false);
-    channels =
-        new Channels(new Nodes(new Settings(Map.of("endpoints", endpoints), Map.of()), clock));
+    engine = new Engine(new Settings(Map.of("endpoints", endpoints), Map.of()), clock);
   }
 
   private Held lock(Duration wait) throws InterruptedException {
-    return new Acquire(channels, "a", wait, LockOptions.defaults()).run("LOCK.ACQUIRE", List.of());
+    long waitMs = Clock.toMillis("wait", wait);
+    var claim = new Hold.Claim("a", List.of("LOCK.ACQUIRE", "a"), waitMs, 30_000);
+    return new Hold(engine, claim).acquire();
   }
 
   @Test
@@ -62,8 +68,9 @@ class LockerTest {
     held.close();
     held.close();
     assertThrows(LockLostException.class, held::check);
-    assertEquals(List.of("INFO", "SESSION.OPEN", "LOCK.ACQUIRE", "INFO", "SESSION.CLOSE"),
-        node.requests.stream().map(request -> request.split(" ")[0]).toList());
+    assertEquals(List.of("CLIENT", "HELLO", "HELLO", "INFO", "INFO", "LOCK.ACQUIRE",
+        "SESSION.CLOSE", "SESSION.OPEN"),
+        node.requests.stream().map(request -> request.split(" ")[0]).sorted().toList());
   }
 
   @Test
@@ -205,36 +212,103 @@ class LockerTest {
   }
 
   @Test
-  void waitPollsWhileItsOwnConnectionIsRefused() throws Exception {
-    var info = node.replies.get("INFO");
-    node.replies.put("INFO", () -> node.count("INFO") == 1 ? info.call() : "-QUOTA too many\r\n");
+  void waitAsksForItsPushAgainAfterReconnect() throws Exception {
     node.replies.put("LOCK.ACQUIRE", () -> FakeNode.QUEUED);
-    node.replies.put("LOCK.AWAIT",
-        () -> node.count("LOCK.AWAIT") < 3 ? "-QUOTA too many\r\n" : FakeNode.GRANT);
-    lock(FOREVER).close();
-    assertEquals(3, node.count("LOCK.AWAIT"));
-    assertEquals(0, node.count("LOCK.AWAIT a 2-0 TIMEOUT"));
-    assertEquals(1, node.count("SESSION.CLOSE"));
+    node.replies.put("LOCK.AWAIT", () -> FakeNode.QUEUED);
+    final var wait = FakeNode.background(() -> lock(FOREVER));
+    node.await("LOCK.AWAIT", 1);
+    node.replies.put("LOCK.AWAIT", () -> node.count("LOCK.AWAIT a 2-0 ASYNC") < 2
+        ? "-QUOTA too many\r\n" : FakeNode.QUEUED);
+    node.disconnect();
+    node.await("LOCK.AWAIT a 2-0 ASYNC", 2);
+    node.await("LOCK.AWAIT", (int) node.count("LOCK.AWAIT") + 1);
+    node.grant();
+    wait.get().close();
+    assertEquals(1, node.count("LOCK.ACQUIRE"));
   }
 
   @Test
-  void pollsThatFillTheConnectionKeepNoAcquireOut() throws Exception {
+  void waiterThatLeavesSilentNodeKeepsItsPlace() throws Exception {
+    use(node.address());
     node.replies.put("LOCK.ACQUIRE", () -> FakeNode.QUEUED);
-    node.replies.put("LOCK.AWAIT", () -> {
-      Thread.sleep(5); // A pipeline of polls then takes longer than the pause between two polls.
-      return FakeNode.QUEUED;
-    });
-    var waits = Stream.generate(() -> FakeNode.background(() -> lock(FOREVER))).limit(300).toList();
+    node.replies.put("LOCK.AWAIT", () -> node.count("LOCK.AWAIT") == 1 ? "" : FakeNode.GRANT);
+    lock(FOREVER).close();
+    node.await("QUIT", 1);
+    assertTrue(node.requests.contains("CLIENT CAPA WITHDRAW-WAITS"));
+  }
+
+  @Test
+  void renewalsHaveConnectionBeforeAndDuringTheBlock() throws Exception {
+    try (Held held = lock(FOREVER)) {
+      assertEquals(2, node.count("INFO"));
+      node.disconnect();
+      node.await("INFO", 3);
+      held.check();
+      assertEquals(0, node.count("SESSION.RENEW"));
+    }
+  }
+
+  @Test
+  void lookupThatHangsDelaysNoKnownAddress() throws Exception {
+    use("silent.test:P,a.test:P,b.test:P".replace("P", node.address().split(":")[1]));
+    List<String> hosts = new CopyOnWriteArrayList<>();
+    var ended = new CompletableFuture<Void>();
+    engine.nodes.resolver = host -> {
+      hosts.add(host);
+      if (host.equals("silent.test") || Collections.frequency(hosts, host) > 1) {
+        ended.join();
+      }
+      return InetAddress.getAllByName("127.0.0.1");
+    };
     try {
-      node.await("LOCK.ACQUIRE", waits.size());
-      node.replies.put("LOCK.ACQUIRE", () -> FakeNode.GRANT);
-      lock(Duration.ofSeconds(20)).close();
+      lock(FOREVER).close();
+      node.replies.put("LOCK.ACQUIRE",
+          () -> node.count("LOCK.ACQUIRE") < 6 ? "-LOADING no leader\r\n" : FakeNode.GRANT);
+      lock(FOREVER).close();
+      assertEquals(5, hosts.size(), hosts.toString());
     } finally {
-      node.replies.put("LOCK.AWAIT", () -> FakeNode.GRANT);
+      ended.complete(null);
     }
-    for (var wait : waits) {
-      wait.get().close();
+  }
+
+  @Test
+  void unexpectedErrorReachesTheCallerAndCostsNoLock() throws Exception {
+    try (Held held = lock(FOREVER)) {
+      var cause = new AbstractMethodError();
+      node.replies.put("LOCK.ACQUIRE", () -> {
+        engine.loop.post(() -> {
+          throw cause;
+        });
+        return FakeNode.QUEUED;
+      });
+      var error = assertThrows(CoorddException.class, () -> lock(FOREVER));
+      assertEquals(CoorddException.class, error.getClass());
+      assertEquals(cause, error.getCause());
+      suspendedMs.addAndGet(10_000);
+      node.await("SESSION.RENEW", 1);
+      held.check();
     }
+  }
+
+  @Test
+  void idleThreadEndsAndStartsAgain() throws Exception {
+    var thread = new CompletableFuture<Thread>();
+    node.replies.put("LOCK.ACQUIRE", () -> {
+      engine.loop.post(() -> thread.complete(Thread.currentThread()));
+      return FakeNode.GRANT;
+    });
+    lock(FOREVER).close();
+    suspendedMs.addAndGet(31_000);
+    thread.get().join();
+    lock(FOREVER).close();
+    assertEquals(4, node.count("INFO"));
+  }
+
+  @Test
+  void whiteSpaceAroundThePasswordIsNamed() {
+    use("redis://app:hunter2%0A@" + node.address());
+    var error = assertThrows(MisconfiguredException.class, () -> lock(FOREVER));
+    assertTrue(error.getMessage().contains("white space"), error.getMessage());
   }
 
   @Test
@@ -246,12 +320,22 @@ class LockerTest {
   }
 
   @Test
+  void addressWithoutListenerIsSkipped() throws Exception {
+    try (var unused = new Socket()) {
+      unused.bind(new InetSocketAddress("127.0.0.1", 0));
+      use("127.0.0.1:" + unused.getLocalPort() + "," + node.address());
+      lock(Duration.ofSeconds(20)).close();
+    }
+    assertEquals(1, node.count("LOCK.ACQUIRE"));
+  }
+
+  @Test
   void silentNodeIsLeftAndTheTimeoutGrows() throws Exception {
     try (var second = new FakeNode()) {
       use(node.address() + "," + second.address());
       node.replies.put("LOCK.ACQUIRE", () -> "");
       lock(FOREVER).close();
-      assertTrue(channels.nodes.timeouts.currentMs() > 1000);
+      assertTrue(engine.nodes.replyTimeout.currentMs() > 1000);
       assertEquals(1, second.count("LOCK.ACQUIRE"));
       assertEquals(0, second.count("SESSION.OPEN"));
       assertEquals(0, node.count("SESSION.CLOSE"));
@@ -269,7 +353,8 @@ class LockerTest {
     current.close();
 
     node.replies.put("INFO", () -> FakeNode.bulk("cluster_id:a\r\n"));
-    assertThrows(Nodes.Failure.class, () -> channels.nodes.connect(false));
+    node.disconnect();
+    assertThrows(UnavailableException.class, () -> lock(Duration.ZERO));
   }
 
   @Test
@@ -277,17 +362,6 @@ class LockerTest {
     use("redis://app:hunter2@" + node.address());
     var error = assertThrows(MisconfiguredException.class, () -> lock(FOREVER));
     assertFalse(error.getMessage().contains("hunter2"), error.getMessage());
-  }
-
-  @Test
-  void blockingConnectionsGoToTheOldestWaits() {
-    List<CompletableFuture<Channel>> loans =
-        Stream.generate(channels::borrow).limit(19).toList();
-    assertEquals(16, loans.stream().filter(CompletableFuture::isDone).count());
-    channels.giveBack(loans.get(16));
-    channels.giveBack(loans.get(0));
-    assertTrue(loans.get(17).isDone());
-    assertFalse(loans.get(18).isDone());
   }
 
   @Test

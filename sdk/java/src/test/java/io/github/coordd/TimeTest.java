@@ -90,7 +90,7 @@ class TimeTest {
 
   @Test
   void timeoutDoublesToEightSecondsAndHalvesEveryFive() {
-    var timeouts = new Timeouts(clock(false));
+    var timeouts = new Timeout(clock(false));
     timeouts.observe(400);
     for (int expected : new int[] {1000, 2000, 4000, 8000, 8000}) {
       assertEquals(expected, timeouts.currentMs());
@@ -109,7 +109,7 @@ class TimeTest {
   @CsvSource({"0, 50", "1, 100", "4, 800", "5, 1000", "64, 1000"})
   void retriesBackOffWithJitter(int retry, long longest) {
     var pauses =
-        LongStream.generate(() -> Timeouts.backoffMs(retry)).limit(1000).summaryStatistics();
+        LongStream.generate(() -> Timeout.pauseAfter(retry + 1)).limit(1000).summaryStatistics();
     assertTrue(longest / 2 <= pauses.getMin() && pauses.getMin() < pauses.getMax()
         && pauses.getMax() <= longest, pauses.toString());
   }

@@ -9,10 +9,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.coordd.Settings.Setting;
 import java.net.InetAddress;
-import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import javax.net.ssl.SSLServerSocket;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,7 +38,7 @@ class TlsTest {
   private void makePair(String name, String keyCommand) throws Exception {
     openssl(keyCommand + " -out " + name + ".key");
     openssl("req -x509 -key " + name + ".key -out " + name + ".crt -subj /CN=" + name
-        + " -addext subjectAltName=IP:127.0.0.1,DNS:node.test");
+        + " -addext subjectAltName=IP:127.0.0.1,DNS:node.test,DNS:stack_coordd");
   }
 
   private Tls tls(String authority, String certificate, String key) {
@@ -126,24 +127,30 @@ class TlsTest {
   }
 
   @Test
-  void skipsUnparsableAuthorities() throws Exception {
-    makePair("client", PKCS8_EC);
-    String bad = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
-    try (var node = node()) {
-      Files.writeString(directory.resolve("bundle"), bad + bad.replace("AAAA", "A")
-          + Files.readString(directory.resolve("node.crt")) + bad);
-      lock(node.address(), "bundle");
-    }
-    Files.writeString(directory.resolve("bundle"), bad);
-    assertThrows(MisconfiguredException.class, () -> tls("bundle", "client.crt", "client.key"));
+  void refusesDamagedAuthority() throws Exception {
+    makePair("a", PKCS8_EC);
+    Files.writeString(directory.resolve("bundle"), Files.readString(directory.resolve("a.crt"))
+        + "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
+    assertThrows(MisconfiguredException.class, () -> tls("bundle", "a.crt", "a.key"));
   }
 
-  @Test
-  void hostNameMayEndWithDot() throws Exception {
+  @ParameterizedTest
+  @CsvSource({"node.test., true", "Stack_coordd, true", "stack_other, false", "a.node.test, false"})
+  void checksHostNamesWithDotOrUnderscore(String host, boolean matches) throws Throwable {
     makePair("client", PKCS8_EC);
-    try (var node = node();
-        var socket = new Socket("127.0.0.1", Integer.parseInt(node.address().split(":")[1]))) {
-      tls("node.crt", "client.crt", "client.key").secure(socket, "node.test.");
+    try (var node = node()) {
+      var settings = new Settings(Map.of("endpoints", node.address().replace("127.0.0.1", host),
+          "tlsCa", directory + "/node.crt", "clientCert", directory + "/client.crt",
+          "clientKey", directory + "/client.key"), Map.of());
+      var engine = new Engine(settings, Clock.SYSTEM);
+      engine.nodes.resolver = name -> InetAddress.getAllByName("127.0.0.1");
+      var hold = new Hold(engine, new Hold.Claim("a", List.of("LOCK.ACQUIRE"), 20_000, 30_000));
+      if (matches) {
+        hold.acquire().close();
+      } else {
+        assertThrows(MisconfiguredException.class, hold::acquire);
+      }
+      assertEquals(matches, !node.requests.isEmpty());
     }
   }
 

@@ -1,12 +1,8 @@
 import { MisconfiguredError } from "./errors.js";
 
-export interface Endpoint {
+export interface Address {
   host: string;
   port: number;
-  /** The addresses of the host, in the order in which to try them. */
-  addresses: string[];
-  /** Whether to use them without a new lookup, which is so until one of them fails. */
-  resolved: boolean;
 }
 
 // The class URL would accept and rewrite much that the Go client refuses.
@@ -66,13 +62,13 @@ function parseUrl(text: string) {
   return { address, tls, query, login: login?.split(/:(.*)/, 2).map(decode) };
 }
 
-function parseAddress(text: string, position: number): Endpoint {
+function parseAddress(text: string, position: number): Address {
   const [, ipv6, name, digits] = ADDRESS_FORM.exec(text) ?? [];
   const port = Number(digits ?? 0);
   if (port < 1 || port > 65535) {
     fail(`address ${position} is not HOST:PORT with a port from 1 to 65535`);
   }
-  return { host: ipv6 ?? (name || "localhost"), port, addresses: [], resolved: false };
+  return { host: ipv6 ?? (name || "localhost"), port };
 }
 
 function decode(text: string): string {

@@ -1,0 +1,62 @@
+package io.github.coordd;
+
+import io.github.coordd.Resp.ReplyError;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** What the replies to the package's commands mean. */
+final class Replies {
+  /** Errors that another node or a new login may not give. */
+  static final Set<String> NODE_CODES = Set.of("LOADING", "BUSY", "NOAUTH");
+
+  static final Set<String> LIMIT_CODES = Set.of("QUOTA", "LIMIT", "OOM");
+
+  private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\u(\\p{XDigit}{4})|\\\\(.)");
+
+  private Replies() {}
+
+  /** Returns a field of a map, or null. */
+  static String text(Object reply, String field) {
+    return reply instanceof Map<?, ?> map && map.get(field) instanceof String text ? text : null;
+  }
+
+  /** Returns a field of a map, or null. */
+  static Long integer(Object reply, String field) {
+    return reply instanceof Map<?, ?> map && map.get(field) instanceof Long number ? number : null;
+  }
+
+  static boolean hasLease(Object reply) {
+    return integer(reply, "now_ms") != null && integer(reply, "deadline_ms") != null;
+  }
+
+  /** Returns the first word of an error, or "" for any other reply. */
+  static String code(Object reply) {
+    return reply instanceof ReplyError error ? error.code() : "";
+  }
+
+  /** Returns the error for a reply that has none of the forms of its command. */
+  static ReplyError asError(Object reply) {
+    return reply instanceof ReplyError error ? error : new ReplyError("ERR unexpected reply");
+  }
+
+  static LockBusyException busyError(String name, String reply) {
+    // The name and the owner come before the details, and may look like their start. In JSON, a
+    // quote inside a string is escaped, so the last match is the right one.
+    int start = reply.lastIndexOf(" {\"name\":");
+    String details = start < 0 ? "" : reply.substring(start);
+    String client = detail(details, "client");
+    return new LockBusyException(name, client == null ? detail(details, "holder") : client);
+  }
+
+  /** Returns a string of a flat JSON object, or null if it is missing or empty. */
+  private static String detail(String json, String name) {
+    Matcher field = Pattern.compile("[{,]\"" + name + "\":\"((?:[^\"\\\\]|\\\\.)++)\"")
+        .matcher(json);
+    return !field.find() ? null : JSON_ESCAPE.matcher(field.group(1)).replaceAll(escape ->
+        Matcher.quoteReplacement(escape.group(1) != null
+            ? Character.toString(Integer.parseInt(escape.group(1), 16))
+            : escape.group().replace("\\/", "/").translateEscapes()));
+  }
+}

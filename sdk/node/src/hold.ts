@@ -1,0 +1,299 @@
+import type { Engine } from "./engine.js";
+import { LockLostError, MisconfiguredError, UnavailableError } from "./errors.js";
+import { Timer } from "./loop.js";
+import type { Pipeline, Wait } from "./pipeline.js";
+import { asError, busyError, integer, leaseMs, LIMIT_CODES, NODE_CODES, text } from "./replies.js";
+import { type Command, type Reply, ReplyError } from "./resp.js";
+import { Session } from "./session.js";
+import { DAY_MS, exactNow, jitter, now, pauseAfter } from "./time.js";
+
+/** How long the end of the work waits for the close. */
+const RELEASE_MS = 2000;
+/** The time for an answer after the wait has ended, which covers a failover. */
+const ANSWER_MS = 5000;
+const REFUSED_AWAIT_PAUSE_MS = 1000;
+const MAX_RENEWALS_BEFORE_WORK = 3;
+
+/** What to acquire. */
+export interface Claim {
+  name: string;
+  /** The acquire command, without its session and its wait. */
+  command: Command;
+  waitMs: number;
+  ttlMs: number;
+}
+
+/** A hold that loses its session before Entered returns to Opening. */
+export enum State {
+  /** It asks for a session. */
+  Opening,
+  /** It asks for the lock. */
+  Acquiring,
+  /** It has a place in the queue. */
+  Waiting,
+  /** It needs a renewal, or the connection for renewals. */
+  Granted,
+  /** The work runs, even if the lock is lost. */
+  Entered,
+  /** The caller waits for the close of the session. */
+  Closing,
+  Ended,
+}
+
+/** One acquire, and the hold that it leads to. */
+export class Hold implements Wait {
+  state = State.Opening;
+  /** It is valid from Granted. */
+  token = 0n;
+  /** What has ended the acquire. */
+  error: unknown;
+  /** Is called at Entered, at a loss and at Ended. */
+  wake: () => void = () => undefined;
+  #session: Session | undefined;
+  #loss: LockLostError | undefined;
+  #pipeline: Pipeline;
+  /** The command whose reply is expected. */
+  #command: Command | undefined;
+  #waiter = "";
+  /** The connection will get the push for the waiter. */
+  #isSubscribed = false;
+  readonly #waitUntil: number;
+  #answerUntil = Infinity;
+  #retryAt = Infinity;
+  #restarts = 0;
+  #lateRenewals = 0;
+  readonly #timer: Timer;
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly claim: Claim,
+  ) {
+    this.#pipeline = engine.opens;
+    this.#waitUntil = now() + claim.waitMs;
+    this.#timer = new Timer(engine.loop, () => this.#onTimer());
+  }
+
+  start(): void {
+    this.engine.holds.add(this);
+    this.#change(State.Opening);
+    this.#onTimer();
+  }
+
+  /** Returns the loss, if there is one by now or by the end of the work. */
+  loss(time?: number): LockLostError | undefined {
+    if (this.state === State.Entered && this.#session?.isLost(time)) {
+      this.#loss ??= new LockLostError(`"${this.claim.name}" was lost: ${this.#session.loss}`);
+    }
+    return this.#loss;
+  }
+
+  /** Returns why the lock is not held, or nothing if it is. */
+  whyNotHeld(time?: number): LockLostError | undefined {
+    if (this.state === State.Entered || this.#loss) return this.loss(time);
+    return new LockLostError(`"${this.claim.name}" was released, because its work has ended`);
+  }
+
+  /** Throws unless the lock is safe for `ms` more. */
+  check(ms: number): void {
+    const time = exactNow();
+    const error = this.whyNotHeld(time);
+    if (error) throw error;
+    const left = Math.floor((this.#session?.deadline ?? 0) - time);
+    if (ms > 0 && left <= ms) {
+      throw new LockLostError(`"${this.claim.name}" is safe for only ${left} ms more`);
+    }
+  }
+
+  /** Ends the acquire, unless the work has begun. */
+  fail(error: unknown): void {
+    if (this.state >= State.Entered) return;
+    this.error = error;
+    this.close();
+  }
+
+  close(): void {
+    if (this.state >= State.Closing) return;
+    if (this.#loss) this.#session?.lose(""); // logs a loss that only the work has noticed
+    this.#change(State.Closing);
+    if (!this.#session) return this.#finish();
+    this.#timer.set(now() + RELEASE_MS);
+    this.#session.close();
+  }
+
+  command(): Command | undefined {
+    const { claim } = this;
+    this.#command = undefined;
+    if (this.state === State.Opening && this.#retryAt === Infinity) {
+      this.#command = ["SESSION.OPEN", "PX", claim.ttlMs, "NAME", this.engine.clientName];
+    } else if (this.state === State.Acquiring && this.#session) {
+      this.#command = [...claim.command, "SESSION", ...this.#session.credentials, "OWNER", "hold"];
+      // Without WAIT, the command leaves the queue and learns who holds the lock.
+      const left = Math.ceil(this.#waitUntil - now());
+      if (left > 0) this.#command.push("WAIT", Math.min(left + ANSWER_MS, DAY_MS), "ASYNC");
+    } else if (this.state === State.Waiting) {
+      this.#command = ["LOCK.AWAIT", claim.name, this.#waiter];
+      if (!this.#isSubscribed) this.#command.push("ASYNC");
+    }
+    return this.#command;
+  }
+
+  handle(command: Command, reply: Reply, sentAt: number): boolean {
+    if (command[0] === "SESSION.OPEN" && this.#handleSession(reply, sentAt)) return true;
+    if (command !== this.#command) return true; // the state has changed meanwhile
+    if (reply instanceof ReplyError && NODE_CODES.includes(reply.code)) return false;
+    const waiter = integer(reply, "queued") === undefined ? undefined : text(reply, "waiter");
+    if (waiter && this.#session) this.#onQueued(waiter, command.at(-1) === "ASYNC");
+    else this.handleOutcome(reply);
+    return true;
+  }
+
+  repeat(command: Command): void {
+    if (command === this.#command) this.#pipeline.submit(this, this.state === State.Opening);
+  }
+
+  handleOutcome(outcome: Reply): void {
+    const token = integer(outcome, "token");
+    if (this.#session && token !== undefined) {
+      this.#change(State.Granted);
+      [this.token, this.#lateRenewals] = [BigInt(token), 0];
+      return this.tryToEnter();
+    }
+    const { code, text } = asError(outcome);
+    const isLimit = LIMIT_CODES.includes(code);
+    if (code === "HELD") {
+      this.fail(busyError(this.claim.name, text));
+    } else if (code === "TIMEOUT" && this.state === State.Waiting) {
+      this.#change(State.Acquiring);
+    } else if (["NOSESSION", "CANCELLED", "NOTHELD"].includes(code) && this.#session) {
+      // The session may keep a loss, which its next renewal would blame on the next grant.
+      this.#session.lose(text);
+    } else if ((isLimit || NODE_CODES.includes(code)) && this.state === State.Waiting) {
+      this.#isSubscribed &&= isLimit; // a push has used the subscription
+      this.#retryAfter(jitter(REFUSED_AWAIT_PAUSE_MS));
+    } else {
+      this.#failWith(isLimit ? UnavailableError : MisconfiguredError, text);
+    }
+  }
+
+  resubscribe(): void {
+    this.#isSubscribed = false;
+    this.#pipeline.submit(this);
+  }
+
+  tryToEnter(): void {
+    const session = this.#session;
+    // Opening the connection for renewals during the work could take longer than the lock lasts.
+    if (this.state !== State.Granted || !session || !this.engine.renewals.connection) return;
+    if (session.deadline - now() < this.claim.ttlMs / 4) return;
+    this.#timer.set(Infinity);
+    session.beginWork();
+    this.state = State.Entered;
+    this.wake();
+  }
+
+  onRenewed(): void {
+    this.tryToEnter();
+    // The lock would otherwise stay taken and unused.
+    if (this.state === State.Granted && ++this.#lateRenewals >= MAX_RENEWALS_BEFORE_WORK) {
+      this.#failWith(UnavailableError, `replies take too long for a TTL of ${this.claim.ttlMs} ms`);
+    }
+  }
+
+  onRenewalRefused({ code, text }: ReplyError): void {
+    if (code === "NOPERM") this.#failWith(MisconfiguredError, text);
+  }
+
+  onLost(): void {
+    const loss = this.loss();
+    if (loss) {
+      this.engine.warn(loss.message);
+      return this.wake();
+    }
+    // No work has started, so the acquire can begin again.
+    this.#session?.close();
+    this.#session = undefined;
+    this.#change(State.Opening);
+    this.#retryAfter(pauseAfter(++this.#restarts));
+  }
+
+  onClosed(session: Session): void {
+    if (session === this.#session) this.#finish();
+  }
+
+  /** Leaves the request of the former state, and submits that of the new one. */
+  #change(state: State): void {
+    this.#pipeline.withdraw(this);
+    this.#pipeline.waits.delete(this.#waiter);
+    [this.state, this.#command, this.#waiter, this.#retryAt] = [state, undefined, "", Infinity];
+    if (state > State.Acquiring) return;
+    this.#pipeline = state === State.Opening ? this.engine.opens : this.engine.pipelineForWait();
+    this.#pipeline.submit(this, state === State.Opening);
+  }
+
+  /** Returns false unless the reply has a session. */
+  #handleSession(reply: Reply, sentAt: number): boolean {
+    const [id, secret] = [text(reply, "session"), text(reply, "secret")];
+    if (!id || !secret || Number.isNaN(leaseMs(reply))) return false;
+    const session = new Session(this.engine, this, this.claim.ttlMs, [id, secret]);
+    if (this.state === State.Opening) {
+      session.extend(reply, sentAt);
+      this.#session = session;
+      this.#change(State.Acquiring);
+    } else {
+      session.close();
+    }
+    return true;
+  }
+
+  #onQueued(waiter: string, isSubscribed: boolean): void {
+    // The wait may have ended while the request was on its way.
+    if (this.#answerUntil < Infinity) return this.#change(State.Acquiring);
+    if (this.state === State.Acquiring) {
+      this.#change(State.Waiting);
+      this.#waiter = waiter;
+      this.#pipeline.waits.set(waiter, this);
+    }
+    this.#isSubscribed ||= isSubscribed;
+  }
+
+  #failWith(kind: new (message: string) => Error, problem: string): void {
+    this.fail(new kind(`cannot acquire "${this.claim.name}": ${problem}`));
+  }
+
+  #retryAfter(ms: number): void {
+    this.#retryAt = now() + ms;
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    const limit = this.#answerUntil === Infinity ? this.#waitUntil : this.#answerUntil;
+    this.#timer.set(Math.min(limit, this.#retryAt));
+  }
+
+  #onTimer(): void {
+    const time = now();
+    if (this.state === State.Closing) return this.#finish();
+    if (time >= this.#answerUntil) {
+      const problem = this.#pipeline.problem || this.engine.renewals.problem || "no reply in time";
+      return this.engine.loop.afterReads(() => this.#failWith(UnavailableError, problem));
+    }
+    if (time >= this.#retryAt) {
+      this.#retryAt = Infinity;
+      this.#pipeline.submit(this, this.state === State.Opening);
+    }
+    if (time >= this.#waitUntil && this.#answerUntil === Infinity) {
+      // This time starts when the end of the wait is noticed, so that a paused process still asks.
+      this.#answerUntil = time + ANSWER_MS;
+      if (this.state === State.Waiting) this.#change(State.Acquiring);
+    }
+    this.#schedule();
+  }
+
+  #finish(): void {
+    if (this.state !== State.Closing) return;
+    this.#timer.stop();
+    this.engine.holds.delete(this);
+    this.state = State.Ended;
+    this.wake();
+  }
+}

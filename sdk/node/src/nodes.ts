@@ -1,0 +1,98 @@
+import type { Connection } from "./connection.js";
+import { Endpoint } from "./endpoint.js";
+import { NodeError, NodeSilent } from "./failures.js";
+import type { Loop } from "./loop.js";
+import type { Settings } from "./settings.js";
+import { now, Timeout } from "./time.js";
+
+/** The first connection waits this long for the first name, to follow the order of the endpoints. */
+const FIRST_LOOKUP_MS = 100;
+
+export interface Cluster {
+  id: string;
+  predecessors: string[];
+}
+
+/** A node belongs to another cluster than the pinned one. */
+export class OtherCluster extends NodeError {
+  constructor(readonly cluster: Cluster) {
+    super(`the node belongs to another cluster, ${cluster.id}`);
+  }
+}
+
+/** The order in which the nodes are tried, and the cluster that they must be in. */
+export class Nodes {
+  /** Those that have failed most recently come last. */
+  readonly endpoints: Endpoint[];
+  /** The connections that have passed the check of the cluster. */
+  readonly connections = new Set<Connection>();
+  readonly replyTimeout = new Timeout();
+  /** Behind a load balancer, handshakes with a silent node must not prolong waits for others. */
+  readonly handshakeTimeout = new Timeout();
+  newAddressAt = 0;
+  #firstDialAt: number | undefined;
+  #cluster: Cluster = { id: "", predecessors: [] };
+
+  constructor(
+    readonly loop: Loop,
+    readonly settings: Settings,
+    private readonly warn: (message: string) => void,
+    private readonly onMove: () => void,
+  ) {
+    this.endpoints = settings.endpoints.map(({ host, port }) => new Endpoint(host, port));
+  }
+
+  /** Starts the lookups that are due, and returns the earliest time for a connection. */
+  resolve(): number {
+    for (const endpoint of this.endpoints) {
+      endpoint.resolve(this.loop, (hasNewAddress) => {
+        if (hasNewAddress) this.newAddressAt = now();
+        if (endpoint.lookupError && endpoint.addresses.length > 0) {
+          this.warn(`using the last addresses of ${endpoint.host}: ${endpoint.lookupError}`);
+        }
+      });
+    }
+    this.#firstDialAt ??= now() + FIRST_LOOKUP_MS;
+    return this.endpoints[0]?.addresses.length ? 0 : this.#firstDialAt;
+  }
+
+  recordFailure(endpoint: Endpoint, address: string): void {
+    this.endpoints.sort((a, b) => Number(a === endpoint) - Number(b === endpoint));
+    endpoint.recordFailure(address);
+  }
+
+  /** Makes new connections try a node last. A silent node also loses the other connections. */
+  leave(failed: Connection, error: NodeError): void {
+    this.recordFailure(failed.endpoint, failed.address);
+    for (const other of error instanceof NodeSilent ? this.connections : []) {
+      if (identify(other) === identify(failed)) other.fail(new NodeError(error.message));
+    }
+  }
+
+  /** Throws an OtherCluster unless a node is in the pinned cluster or in a successor. */
+  admit(cluster: Cluster): void {
+    const pinned = this.#cluster;
+    if (!pinned.id || pinned.id === cluster.id) {
+      if (cluster.predecessors.length >= pinned.predecessors.length) this.#cluster = cluster;
+    } else if (cluster.predecessors.includes(pinned.id)) {
+      this.moveTo(cluster);
+    } else {
+      throw new OtherCluster(cluster);
+    }
+  }
+
+  /** Pins another cluster, unless the pinned one has replaced it. */
+  moveTo(cluster: Cluster): void {
+    if (cluster.id === this.#cluster.id || this.#cluster.predecessors.includes(cluster.id)) return;
+    this.warn(`moving from cluster ${this.#cluster.id} to cluster ${cluster.id}`);
+    this.#cluster = cluster;
+    for (const connection of this.connections) {
+      connection.fail(new NodeError("the client has moved to another cluster"));
+    }
+    this.onMove();
+  }
+}
+
+function identify({ nodeId, address, endpoint }: Connection): string {
+  return nodeId || `${address} ${endpoint.port}`;
+}

@@ -1,0 +1,138 @@
+"""The thread of a Locker, with its sockets and timers.
+
+It does not use asyncio. Under gevent all threads share the running event loop, so the program and
+other Lockers would take it for their own.
+"""
+
+import heapq
+import itertools
+import math
+import selectors
+import socket
+import threading
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TypeVar
+
+from . import _time
+
+_T = TypeVar("_T")
+
+
+class Loop:
+    """Only its own thread may call the methods, except for post."""
+
+    def __init__(self) -> None:
+        # Unlike epoll, these keep no state in the kernel that the child of a fork would share.
+        self.selector: selectors.BaseSelector = getattr(
+            selectors, "PollSelector", selectors.SelectSelector
+        )()
+        self._inbox: deque[Callable[[], None]] = deque()
+        self._sleeping = False
+        self._wakeups, self._waker = socket.socketpair()
+        self._wakeups.setblocking(False)
+        self._waker.setblocking(False)
+        self.selector.register(self._wakeups, selectors.EVENT_READ, self._read_wakeups)
+        self._timers: list[tuple[float, int, Timer]] = []
+        self._order = itertools.count()
+        self._compact_at = 0
+
+    def post(self, call: Callable[[], None]) -> None:
+        """Calls a function on the thread. It is safe in signal handlers and finalizers."""
+        self._inbox.append(call)
+        if self._sleeping:
+            with suppress(OSError):  # a full socket wakes the thread too
+                self._waker.send(b"\0")
+
+    def run_apart(self, call: Callable[[], _T], then: Callable[[_T | Exception], None]) -> None:
+        """Runs a call that may block on a thread of its own, and passes its outcome to then."""
+
+        def run() -> None:
+            outcome: _T | Exception
+            try:
+                outcome = call()
+            except Exception as error:
+                outcome = error
+            self.post(lambda: then(outcome))
+
+        try:
+            threading.Thread(target=run, name="coordd-blocking", daemon=True).start()
+        except RuntimeError as error:
+            failure = error
+            self.post(lambda: then(failure))
+
+    def wait(self) -> tuple[float, list[tuple[selectors.SelectorKey, int]]]:
+        """Sleeps until there is something to do, and returns the arguments for dispatch."""
+        timers, began = self._timers, _time.now()
+        while timers and timers[0][2].due == math.inf:
+            self._pop_timer()
+        timeout = min(max(timers[0][0] - began, 0), _time.TICK_SECONDS) if timers else None
+        self._sleeping = True
+        ready = self.selector.select(0 if self._inbox else timeout)
+        self._sleeping = False
+        return began, ready
+
+    def dispatch(self, began: float, ready: list[tuple[selectors.SelectorKey, int]]) -> None:
+        for key, events in ready:
+            key.data(events)
+        for _ in range(len(self._inbox)):
+            self._inbox.popleft()()
+        # A timer fires only if the sockets were read after its time, so that a reply that has
+        # arrived while the process was paused is in time.
+        while self._timers and self._timers[0][0] <= began:
+            if timer := self._pop_timer():
+                due, timer.due = timer.due, math.inf
+                if due <= began:
+                    timer.call()
+                else:
+                    timer.set(due)
+
+    def close(self) -> None:
+        """Closes all sockets without sending anything."""
+        for key in list(self.selector.get_map().values()):
+            if not isinstance(key.fileobj, int):
+                key.fileobj.close()  # type: ignore[attr-defined]
+        self._waker.close()
+
+    def add_timer(self, timer: "Timer") -> None:
+        # Most timers are stopped long before they are due.
+        if len(self._timers) >= self._compact_at:
+            self._timers.sort()
+            self._timers[:] = [entry for entry in self._timers if entry[2].call is not _stopped]
+            self._compact_at = 2 * len(self._timers) + 128
+        heapq.heappush(self._timers, (timer.due, next(self._order), timer))
+
+    def _pop_timer(self) -> "Timer | None":
+        queued_for, _, timer = heapq.heappop(self._timers)
+        if queued_for != timer.queued_for:  # an entry for an earlier time has replaced this one
+            return None
+        timer.queued_for = math.inf
+        return timer
+
+    def _read_wakeups(self, events: int) -> None:
+        with suppress(BlockingIOError):
+            self._wakeups.recv(4096)
+
+
+class Timer:
+    """Calls a function at a time of _time.now. Setting a later time is cheap."""
+
+    def __init__(self, loop: Loop, call: Callable[[], None]) -> None:
+        self._loop, self.call = loop, call
+        self.due = self.queued_for = math.inf
+
+    def set(self, due: float) -> None:
+        """Replaces the time. math.inf means never."""
+        self.due = due
+        if due < self.queued_for:
+            self.queued_for = due
+            self._loop.add_timer(self)
+
+    def stop(self) -> None:
+        """Ends the timer for good, and lets go of its function."""
+        self.due, self.call = math.inf, _stopped
+
+
+def _stopped() -> None:
+    pass

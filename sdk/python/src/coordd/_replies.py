@@ -1,0 +1,41 @@
+"""What the replies to the package's commands mean."""
+
+import json
+from contextlib import suppress
+
+from ._errors import LockBusy, ReplyError
+from ._resp import Reply
+
+Form = dict[str, type]
+
+RENEWAL: Form = {"losses_total": int, "now_ms": int, "deadline_ms": int}
+SESSION: Form = {"session": str, "secret": str, "now_ms": int, "deadline_ms": int}
+GRANT: Form = {"token": int}
+PLACE: Form = {"queued": int, "waiter": str}
+
+NODE_CODES = ("LOADING", "BUSY", "NOAUTH")  # another node or a new login may not give these
+LIMIT_CODES = ("QUOTA", "LIMIT", "OOM")
+
+
+def has_form(reply: Reply, form: Form) -> bool:
+    if not isinstance(reply, dict):
+        return False
+    return all(isinstance(reply.get(name), kind) for name, kind in form.items())
+
+
+def as_error(reply: Reply) -> ReplyError:
+    """Returns the error for a reply that has none of the forms of its command."""
+    return reply if isinstance(reply, ReplyError) else ReplyError("ERR unexpected reply")
+
+
+def busy_error(name: str, reply: str) -> LockBusy:
+    # The name and the owner come before the details, and may look like their start. In JSON, a
+    # quote inside a string is escaped, so the last match is the right one.
+    start = reply.rfind(' {"name":')
+    details = {}
+    if start >= 0:
+        with suppress(ValueError):
+            details = json.loads(reply[start:])
+    if holder := details.get("client") or details.get("holder"):
+        return LockBusy(f"the lock {name!r} is held by {holder}", holder)
+    return LockBusy(f"the lock {name!r} is taken: {reply[:start] if details else reply}")

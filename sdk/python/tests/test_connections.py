@@ -1,0 +1,159 @@
+import asyncio
+import logging
+import math
+import socket
+import threading
+from concurrent.futures import Future, ThreadPoolExecutor
+
+import pytest
+from conftest import GRANTED, FakeNode, Suspend, eventually
+
+import coordd.asyncio
+from coordd import CoorddError, Locker, _connection, _engine, _hold
+
+
+def cycle(locker: Locker) -> None:
+    with locker.lock("a", wait=30, ttl=3600):
+        pass
+
+
+def start_cycle(locker: Locker) -> Future[None]:
+    return ThreadPoolExecutor(1).submit(cycle, locker)
+
+
+def test_wait_asks_for_its_push_again_after_a_reconnect(node: FakeNode) -> None:
+    node.queues = True
+    result = start_cycle(Locker(node.address))
+    eventually(lambda: node.subscribers)
+    node.disconnect()
+    node.grant("1-0")
+    result.result()
+    assert ["LOCK.AWAIT", "a", "1-0", "ASYNC"] in node.requests
+    assert len(node.received("LOCK.ACQUIRE")) == 1
+
+
+def test_waiter_that_leaves_a_silent_node_keeps_its_place(node: FakeNode) -> None:
+    node.queues, node.script["LOCK.AWAIT"] = True, [b"", GRANTED]
+    cycle(Locker(node.address))
+    assert ["CLIENT", "CAPA", "WITHDRAW-WAITS"] in node.requests
+    eventually(lambda: node.received("QUIT"))
+
+
+@pytest.mark.parametrize(("waits", "connections"), [(5, 2), (6, 3), (11, 4)])
+def test_further_connection_opens_beyond_the_limit_of_waits(
+    node: FakeNode, monkeypatch: pytest.MonkeyPatch, waits: int, connections: int
+) -> None:
+    monkeypatch.setattr(_engine, "MAX_WAITS", 5)
+    node.queues, locker, results = True, Locker(node.address), []
+    for _ in range(waits):
+        results.append(start_cycle(locker))
+        eventually(lambda: len(node.subscribers) == len(results))
+    eventually(lambda: len(node.connections) == connections)
+    for waiter, result in zip(list(node.subscribers), results, strict=True):
+        node.grant(waiter)
+        result.result()
+
+
+def test_renewals_have_a_connection_before_and_during_the_block(node: FakeNode) -> None:
+    with Locker(node.address).lock("a", wait=30, ttl=3600):
+        assert len(node.received("INFO")) == 2
+        node.disconnect()
+        eventually(lambda: len(node.received("INFO")) == 3)
+
+
+def test_answered_renewal_counts_although_the_next_is_not(node: FakeNode, suspend: Suspend) -> None:
+    locker = Locker(node.address)
+    renewed = b"%3\r\n+now_ms\r\n:0\r\n+deadline_ms\r\n:9000000\r\n+losses_total\r\n:0\r\n"
+    node.script["SESSION.RENEW"] = [renewed, b""]
+
+    def is_extended() -> bool:
+        return any(s.deadline - coordd._time.now() > 5000 for s in set(locker._engine().sessions))
+
+    with locker.lock("a", wait=30, ttl=3000), locker.lock("b", wait=30, ttl=3000):
+        suspend(1001)
+        eventually(is_extended)
+        node.script.clear()
+
+
+def test_lookup_that_hangs_delays_no_known_address(
+    node: FakeNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    resolve, hosts, ended = socket.getaddrinfo, [], threading.Event()
+
+    def look_up(host: str, *arguments: int, **options: int) -> object:
+        hosts.append(host)
+        if host == "silent.test" or hosts.count(host) > 1:
+            ended.wait()
+        return resolve("127.0.0.1", *arguments, **options)
+
+    monkeypatch.setattr(socket, "getaddrinfo", look_up)
+    port = node.server_address[1]
+    locker = Locker(f"silent.test:{port},a.test:{port},b.test:{port}")
+    try:
+        cycle(locker)
+        eventually(lambda: len(hosts) == 3)
+        node.script["LOCK.ACQUIRE"] = [b"-LOADING no leader\r\n"] * 3 + [GRANTED]
+        cycle(locker)
+        assert hosts.count("a.test") == 2
+    finally:
+        ended.set()
+
+
+@pytest.mark.parametrize(
+    ("owner", "name"), [(_connection.Connection, "_read"), (_hold.Hold, "handle_outcome")]
+)
+def test_unexpected_error_reaches_the_caller_and_costs_no_lock(
+    node: FakeNode, monkeypatch: pytest.MonkeyPatch, owner: type, name: str
+) -> None:
+    locker = Locker(node.address)
+    with locker.lock("held", wait=30, ttl=9) as held:
+        with monkeypatch.context() as patch, pytest.raises(CoorddError) as raised:
+            patch.setattr(owner, name, lambda *_: 1 / 0)
+            cycle(locker)
+        assert type(raised.value) is CoorddError
+        assert isinstance(raised.value.__cause__, ZeroDivisionError)
+        cycle(locker)
+        eventually(lambda: node.received("SESSION.RENEW"))
+        held.check()
+
+
+def test_blocked_log_handler_delays_no_request(node: FakeNode) -> None:
+    entered, ended = threading.Event(), threading.Event()
+    handler, logger = logging.Handler(), logging.getLogger("coordd")
+    handler.emit = lambda _: (entered.set(), ended.wait())
+    logger.addHandler(handler)
+    locker = Locker(node.address)
+    node.script["SESSION.RENEW"] = [b"-NOSESSION it has ended\r\n"]
+    try:
+        with pytest.raises(coordd.LockLost), locker.lock("a", wait=30, ttl=3):
+            assert entered.wait(20)
+            start_cycle(locker).result(timeout=20)
+    finally:
+        ended.set()
+        logger.removeHandler(handler)
+
+
+def test_renewals_wake_no_event_loop_and_grants_share_one_wake(
+    node: FakeNode, suspend: Suspend, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node.queues, locker, count = True, coordd.asyncio.Locker(node.address), 300
+
+    async def hold() -> None:
+        async with locker.lock("a", wait=math.inf, ttl=3000):
+            pass
+
+    async def run() -> None:
+        loop, wakes = asyncio.get_running_loop(), []
+        tasks = [asyncio.create_task(hold()) for _ in range(count)]
+        await asyncio.sleep(0)
+        wake = loop.call_soon_threadsafe
+        monkeypatch.setattr(loop, "call_soon_threadsafe", lambda call: wakes.append(wake(call)))
+        eventually(lambda: len(node.subscribers) == count)  # these waits block the event loop
+        for waiter in list(node.subscribers):
+            node.grant(waiter)
+        suspend(1001)
+        eventually(lambda: len(node.received("SESSION.RENEW")) >= count)
+        assert len(wakes) == 1
+        await asyncio.gather(*tasks)
+
+    asyncio.run(run())

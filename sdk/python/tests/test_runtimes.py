@@ -1,0 +1,152 @@
+"""The package in surroundings that change Python: patches, forks, generators and other tasks."""
+
+import asyncio
+import gc
+import ssl
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import AsyncIterator, Iterator
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+import pytest
+from conftest import FakeNode, eventually, write_certificate
+
+import coordd.asyncio
+from coordd import Locker, Unavailable
+
+PATCHES = {
+    "gevent": "import gevent.monkey; gevent.monkey.patch_all()",
+    "eventlet": "import eventlet; eventlet.monkey_patch()",
+    "truststore": "import truststore; truststore.inject_into_ssl()",
+    "no CLOCK_BOOTTIME": "import time; vars(time).pop('CLOCK_BOOTTIME', None)",
+}
+CYCLE = "with locker.lock('a', wait=30) as held: held.check()"
+
+
+def run(*lines: str, **environment: str) -> subprocess.CompletedProcess[str]:
+    environment["PYTHONPATH"] = str(Path(coordd.__file__).parents[1])
+    command = [sys.executable, "-B", "-W", "ignore", "-c", "\n".join(lines)]
+    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120)
+
+
+def serve_tls(node: FakeNode, directory: Path) -> Path:
+    certificate, key = write_certificate(directory)
+    node.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    node.tls.load_cert_chain(certificate, key)
+    return certificate
+
+
+@pytest.mark.parametrize("is_first", [True, False])
+@pytest.mark.parametrize("patch", PATCHES)
+def test_patch_before_or_after_the_locker(
+    node: FakeNode, tmp_path: Path, patch: str, is_first: bool
+) -> None:
+    authority = serve_tls(node, tmp_path)
+    make = f"import coordd; locker = coordd.Locker('{node.address}', tls_ca=r'{authority}')"
+    steps = [PATCHES[patch], make] if is_first else [make, PATCHES[patch]]
+    fork = "import os; child = os.fork()"
+    result = run(*steps, CYCLE, fork, CYCLE, "if child: assert os.waitpid(child, 0)[1] == 0")
+    assert result.returncode == 0, result.stderr
+    assert len(node.received("SESSION.CLOSE")) == 3
+
+
+def test_truststore_adds_no_authority(node: FakeNode, tmp_path: Path) -> None:
+    of_system = serve_tls(node, tmp_path)
+    (tmp_path / "other").mkdir()
+    other, _ = write_certificate(tmp_path / "other")
+    make = f"import coordd; locker = coordd.Locker('{node.address}', tls=True, tls_ca=%r)"
+    for authority, succeeds in (None, True), (str(other), False):
+        result = run(PATCHES["truststore"], make % authority, CYCLE, SSL_CERT_FILE=str(of_system))
+        assert succeeds == (result.returncode == 0), result.stderr
+        assert succeeds != ("CERTIFICATE_VERIFY_FAILED" in result.stderr)
+
+
+def test_child_of_a_fork_keeps_no_connection_open(node: FakeNode) -> None:
+    program = f"""
+import coordd, os, sys
+locker = coordd.Locker("{node.address}")
+{CYCLE}
+if not os.fork():
+    sys.stdin.read()
+"""
+    with subprocess.Popen([sys.executable, "-B", "-c", program], stdin=subprocess.PIPE) as parent:
+        assert parent.wait() == 0
+        eventually(lambda: not node.connections)
+
+
+def test_first_lock_without_a_thread_is_unavailable(
+    node: FakeNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(_: object) -> None:
+        raise RuntimeError("can't create new thread at interpreter shutdown")
+
+    monkeypatch.setattr(threading.Thread, "start", refuse)
+    with pytest.raises(Unavailable, match="shutdown"), Locker(node.address).lock("a", wait=30):
+        pytest.fail("the block was entered")
+
+
+def test_collected_generator_keeps_its_lock_during_its_cleanup(node: FakeNode) -> None:
+    locker, sessions = Locker(node.address), []
+
+    def generate(_: object) -> Iterator[None]:
+        with locker.lock("a", wait=30):
+            try:
+                yield
+            finally:
+                time.sleep(0.3)
+                sessions.extend(node.sessions)
+
+    cycle: list[Iterator[None]] = []
+    cycle.append(generate(cycle))
+    next(cycle[0])
+    del cycle
+    gc.collect()
+    assert sessions == ["1-0"]
+    eventually(lambda: not node.sessions)
+
+
+def test_abandoned_async_generator_releases_after_its_cleanup(node: FakeNode) -> None:
+    locker, sessions = coordd.asyncio.Locker(node.address), []
+
+    async def generate() -> AsyncIterator[None]:
+        async with locker.lock("a", wait=30):
+            try:
+                yield
+            finally:
+                await asyncio.sleep(0.3)
+                sessions.extend(node.sessions)
+
+    async def consume() -> None:
+        task = asyncio.current_task()  # the task, its exception and this frame form a cycle
+        generator = generate()
+        await anext(generator)
+        raise KeyError(task)
+
+    async def main() -> None:
+        await asyncio.gather(consume(), return_exceptions=True)
+        for _ in range(400):
+            if node.sessions:
+                await asyncio.sleep(0.05)
+                gc.collect()
+        assert sessions == ["1-0"] and not node.sessions
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("is_other_task", [False, True])
+def test_block_that_outlives_its_task_is_reported(
+    node: FakeNode, caplog: pytest.LogCaptureFixture, is_other_task: bool
+) -> None:
+    async def main() -> None:
+        async with AsyncExitStack() as stack:
+            entry = stack.enter_async_context(
+                coordd.asyncio.Locker(node.address).lock("a", wait=30)
+            )
+            await (asyncio.create_task(entry) if is_other_task else entry)
+            await asyncio.sleep(0)
+
+    asyncio.run(main())
+    assert ("held.check" in caplog.text) == is_other_task
