@@ -35,6 +35,7 @@ func FuzzDoor(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		defer server.native.Stop()
 		inside, outside := net.Pipe()
 		server.accept(inside, "")
 		answered := make(chan error, 1)

@@ -182,7 +182,7 @@ func TestInitWritesWorkingCluster(t *testing.T) {
 	}
 	c.awaitCheck("")
 
-	otherKey := tomlLine("gossip-key", strings.Repeat("A", 43)+"=")
+	otherKey := tomlLine("gossip-key", strings.Repeat("test", 10)+"key=")
 	writeFile(t, machine, configFile, regexp.MustCompile(`(?m)^gossip-key.*\n`).
 		ReplaceAllString(readTree(t, machine)[configFile], otherKey))
 	if err := node.Reload(); err != nil {
