@@ -1,5 +1,5 @@
 // Package fsm is the replicated state machine: keys, locks, sessions and queues, and the tokens that fence them.
-// It is an implementation detail of coordd, and is public only for compatibility.
+// It is an implementation detail of coordd, and may change in any release.
 //
 // It keeps seven promises, and everything else in coordd leans on them.
 //

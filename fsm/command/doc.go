@@ -1,6 +1,6 @@
 // Package command holds what travels: the typed commands that doors make out of requests, the replies they get, and the bytes in which both lie in
 // the log and in snapshots.
-// It is an implementation detail of coordd, and is public only for compatibility.
+// It is an implementation detail of coordd, and may change in any release.
 //
 // It is the contract between the rooms. A door turns a request into one [Op]; a node numbers it ([Request]) and hands it to the leader; the leader seals
 // many of them into one [Entry]; the machine of package fsm runs them in order and answers one [Reply] each. Nothing here acts: no clock, no

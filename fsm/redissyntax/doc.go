@@ -1,5 +1,5 @@
 // Package redissyntax turns Redis commands, as lists of arguments, into the typed ops of package command.
-// It is an implementation detail of coordd, and is public only for compatibility.
+// It is an implementation detail of coordd, and may change in any release.
 //
 // It knows the syntax of the key commands and nothing of their effect: arity, options, numbers and limits are judged here, with the wording of
 // Redis 7.0, so that clients which compare error texts keep working; what a name holds is judged by the machine. One table ([Commands]) says for each

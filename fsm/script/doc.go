@@ -1,5 +1,5 @@
 // Package script holds the compiled form of a Redis script and runs it inside the replicated machine.
-// It is an implementation detail of coordd, and is public only for compatibility.
+// It is an implementation detail of coordd, and may change in any release.
 //
 // The Redis port parses an EVAL once and compiles it to a [Program] (package internal/lua
 // does that). The program's bytes travel in the log with KEYS and ARGV, and every machine runs it

@@ -1,5 +1,5 @@
 // Package datadir owns the data directory of one node.
-// It is an implementation detail of coordd, and is public only for compatibility.
+// It is an implementation detail of coordd, and may change in any release.
 //
 // The directory is the node: its id is made when the directory is first opened and lives as long as the directory does. Beside Raft's
 // own files it holds identity.json, which remembers what must never be forgotten or given twice: the id, the cluster the node belongs to, and

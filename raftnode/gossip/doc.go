@@ -1,5 +1,5 @@
 // Package gossip lets the nodes of a cluster find each other and notice early when one falls silent.
-// It is an implementation detail of coordd, and is public only for compatibility.
+// It is an implementation detail of coordd, and may change in any release.
 //
 // It wraps memberlist, tuned for three to five nodes on one network. A node is known by its node id and tells its addresses, its cluster
 // name and, once it has one, its cluster's id. What gossip says is a hint and never a decision: whoever holds the gossip key, or without a

@@ -1,5 +1,5 @@
 // Package store opens what Raft keeps on disk: the log, the current term and the vote, and the snapshots.
-// It is an implementation detail of coordd, and is public only for compatibility.
+// It is an implementation detail of coordd, and may change in any release.
 //
 // The log lies in a write-ahead log of segment files (the default) or in a bolt database; term
 // and vote lie in bolt with either. Wrappers stand between Raft and the disk. The vote keeper

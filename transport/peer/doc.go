@@ -1,5 +1,5 @@
 // Package peer is the port over which the nodes of one cluster talk to each other, and to nobody else.
-// It is an implementation detail of coordd, and is public only for compatibility.
+// It is an implementation detail of coordd, and may change in any release.
 //
 // One listener carries everything: Raft's own streams, forwarded commands, the small questions of a read round or an early election
 // (probes), and the talk before a cluster exists (bootstrap). Every connection begins with a handshake in which both sides say which

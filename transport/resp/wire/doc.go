@@ -1,5 +1,5 @@
 // Package wire is the RESP codec alone: the bytes of versions 2 and 3, shared by the Redis door and the Go client. It imports nothing of ours.
-// It is an implementation detail of coordd, and is public only for compatibility.
+// It is an implementation detail of coordd, and may change in any release.
 //
 // Three parts, each usable without the others:
 //
