@@ -239,7 +239,7 @@ func (e *effects) own(id command.WaiterID, a *acquireRecord) {
 			s.belongings.Put(belongingKey{session: a.session, name: key, id: id}, none{})
 		}
 		if s.indexesOwner(a) {
-			s.owners.Put(ownerKey{a.session, a.owner, key, id}, none{})
+			s.owners.Put(ownerKey{a.session, a.retryOwner(), key, id}, none{})
 		}
 	}
 	e.count(a.session, len(a.names), 0)
@@ -253,7 +253,7 @@ func (e *effects) disown(id command.WaiterID, a *acquireRecord) {
 	}
 	for _, key := range e.keysOf(a) {
 		s.belongings.Remove(belongingKey{session: a.session, name: key, id: id})
-		s.owners.Remove(ownerKey{a.session, a.owner, key, id})
+		s.owners.Remove(ownerKey{a.session, a.retryOwner(), key, id})
 	}
 	e.count(a.session, -len(a.names), 0)
 }

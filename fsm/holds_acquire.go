@@ -10,6 +10,11 @@ import (
 
 // acquireHold takes a hold, or a place in the queues of its names.
 func (e *effects) acquireHold(op command.HoldAcquire) command.Reply {
+	return e.acquireWithKey(op, "")
+}
+
+// acquireWithKey is acquireHold for an acquire that may have a retry key.
+func (e *effects) acquireWithKey(op command.HoldAcquire, retryKey string) command.Reply {
 	if problem := firstProblem(e.m.state.checkShape(op), e.checkAsker(op)); problem != nil {
 		return *problem
 	}
@@ -18,6 +23,7 @@ func (e *effects) acquireHold(op command.HoldAcquire) command.Reply {
 		e.meet(name)
 	}
 	a := claim(op, s.now)
+	a.retryKey = retryKey
 	keys := e.keysOf(&a)
 	if a.named() {
 		if reply, answered := e.acquireAgain(op, keys); answered {

@@ -57,17 +57,27 @@ func (r *sharing) counter(role requestRole) *uint32 {
 	return &r.waiters
 }
 
-// codeStage codes the stage and the sharing of an acquire. An acquire with a single request has the
-// encoding of earlier machine versions.
+// codeStage codes the stage, the sharing and the retry key of an acquire. One with a single request
+// and no key has the encoding of earlier machine versions.
 func codeStage(c *canonical.Coder, r *acquireRecord) {
 	const stages = byte(stageGhost) + 1
 	coded := byte(r.stage)
 	if r.sharing.tracked {
 		coded += stages
 	}
-	c.Byte(&coded, 2*stages-1)
+	if r.retryKey != "" {
+		coded += 2 * stages
+	}
+	c.Byte(&coded, 4*stages-1)
 	if !c.Writing {
-		r.stage, r.sharing = holdStage(coded%stages), sharing{tracked: coded >= stages}
+		r.stage, r.sharing = holdStage(coded%stages), sharing{tracked: coded/stages%2 == 1}
+		r.retryKey = ""
+	}
+	if coded >= 2*stages {
+		c.Text(&r.retryKey)
+		if r.retryKey == "" {
+			c.Fail()
+		}
 	}
 	if r.sharing.tracked {
 		c.Bool(&r.sharing.ambiguous)

@@ -7,9 +7,9 @@ import (
 	"github.com/coordd/coordd/fsm/internal/versions"
 )
 
-// An acquire without a session has no request number, so only its owner can identify a retry. From
-// machine version 14 on, the owners table lists such acquires under the zero session, except for
-// exclusive holds.
+// An acquire without a session has no request number, so its owner, which may end in a retry key,
+// identifies a retry. From machine version 14 on, the owners table lists such acquires under the
+// zero session, except for exclusive holds.
 
 // acquireOwned continues the owner's earlier attempt at the same acquire, or else starts a new one.
 func (e *effects) acquireOwned(owned command.HoldAcquireOwned) command.Reply {
@@ -31,7 +31,11 @@ func (e *effects) acquireOwned(owned command.HoldAcquireOwned) command.Reply {
 			quote(op.Owner), quote(op.Names[0])).
 			With(new(command.Details).Text("name", op.Names[0]).Text("reused", "owner"))
 	}
-	return e.acquireHold(op)
+	var retryKey string
+	if s.atLeast(versions.LateCommands) {
+		op.Owner, retryKey = command.SplitRetryKey(op.Owner)
+	}
+	return e.acquireWithKey(op, retryKey)
 }
 
 // findAttempt returns the hold or wait that op repeats, or zero. An op that does not wait repeats
@@ -40,7 +44,7 @@ func (s *reader) findAttempt(op command.HoldAcquire) (attempt command.WaiterID, 
 	key := keyOf(command.Name{Key: op.Names[0]})
 	consider := func(id command.WaiterID) (more bool) {
 		a, _ := s.acquires.Get(id)
-		if !a.session.IsZero() || a.owner != op.Owner || a.stage == stageGhost {
+		if !a.session.IsZero() || a.retryOwner() != op.Owner || a.stage == stageGhost {
 			return true
 		}
 		switch {
@@ -103,5 +107,5 @@ func (s *state) listsHold(a *acquireRecord) bool {
 
 // indexesOwner reports whether a new wait, or a listed hold, gets rows in the owners table.
 func (s *state) indexesOwner(a *acquireRecord) bool {
-	return a.named() || (a.owner != "" && s.atLeast(versions.Retries))
+	return a.named() || ((a.owner != "" || a.retryKey != "") && s.atLeast(versions.Retries))
 }

@@ -16,7 +16,7 @@ func (e *effects) enqueue(id command.WaiterID, a acquireRecord, waiter waiterRec
 			s.putLock(key, lock)
 		}
 		if s.indexesOwner(&a) {
-			s.owners.Put(ownerKey{a.session, a.owner, key, id}, none{})
+			s.owners.Put(ownerKey{a.session, a.retryOwner(), key, id}, none{})
 		}
 	}
 	queued := Event{
@@ -47,7 +47,7 @@ func (e *effects) leaveQueues(id command.WaiterID, a acquireRecord) {
 		}
 		s.putLock(key, lock)
 		if s.indexesOwner(&a) {
-			s.owners.Remove(ownerKey{a.session, a.owner, key, id})
+			s.owners.Remove(ownerKey{a.session, a.retryOwner(), key, id})
 		}
 	}
 	s.acquires.Remove(id)

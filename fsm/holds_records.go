@@ -31,7 +31,8 @@ type acquireRecord struct {
 	names     []string // one, or the set of a multi-lock
 	session   command.SessionID
 	owner     string
-	ttl       int64 // of a hold without a session, in ms
+	retryKey  string // the suffix of [command.SplitRetryKey]
+	ttl       int64  // of a hold without a session, in ms
 	maxHold   int64
 	delay     int64
 	atLeast   int64
@@ -94,6 +95,9 @@ func (r *acquireRecord) modeName() string {
 
 // named reports whether the acquire has an owner that can be told from others: only then is asking again the same as having asked.
 func (r *acquireRecord) named() bool { return !r.session.IsZero() && r.owner != "" }
+
+// retryOwner returns the owner as a retry of the acquire names it.
+func (r *acquireRecord) retryOwner() string { return r.owner + r.retryKey }
 
 // holder is how the owner is named to people.
 func (r *acquireRecord) holder(id command.WaiterID) string {

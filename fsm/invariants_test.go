@@ -151,10 +151,10 @@ func (c *consistency) acquires(s *state) {
 		}
 		for _, key := range a.keys() {
 			lock := locks[key]
-			indexed := a.named() || s.owners.Has(ownerKey{a.session, a.owner, key, id}) ||
+			indexed := a.named() || s.owners.Has(ownerKey{a.session, a.retryOwner(), key, id}) ||
 				(s.indexesOwner(&a) && id.Index > s.raisedAt(versions.Retries))
 			if indexed && (a.stage == stageWaiting || (a.stage == stageHeld && s.listsHold(&a))) {
-				owners[ownerKey{a.session, a.owner, key, id}] = none{}
+				owners[ownerKey{a.session, a.retryOwner(), key, id}] = none{}
 			}
 			switch {
 			case a.stage == stageWaiting:

@@ -32,7 +32,7 @@ func (o *UnlessStale) code(c *coder) {
 // HoldAcquireOwned is a HoldAcquire without a session whose owner identifies the request. If that
 // owner has an acquire with the same names, mode and permits, the reply is its grant, or its queue
 // position with the additional field "joined". If the owner holds the first name in another way,
-// the reply is CONFLICT.
+// the reply is CONFLICT. See [JoinRetryKey] for acquires that share an owner.
 type HoldAcquireOwned HoldAcquire
 
 // Kind implements Op.

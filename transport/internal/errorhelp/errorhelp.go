@@ -20,6 +20,11 @@ type remedy struct {
 const splitRequest = "; effort counts the elements and bytes that a request processes, " +
 	"so split the request into smaller ones"
 
+const (
+	waiterForRedis = ": send the waiter field of your grant instead of the token"
+	waiterForHTTP  = `: put the "waiter" of your grant into "hold"`
+)
+
 var remedies = []remedy{
 	{
 		code: command.CodeLimit, ending: "move the low-water mark",
@@ -35,8 +40,11 @@ var remedies = []remedy{
 	},
 	{
 		code: command.CodeGeneric, ending: "name the acquire (its waiter id) or the owner",
-		redis: ": send the waiter field of your grant instead of the token",
-		http:  `: put the "waiter" of your grant into "hold"`,
+		redis: waiterForRedis, http: waiterForHTTP,
+	},
+	{
+		code: command.CodeGeneric, ending: "so it does not identify your hold",
+		redis: waiterForRedis, http: waiterForHTTP,
 	},
 	{
 		code: command.CodeLimit, ending: "the limit is an effort of 250000000; nothing was done",

@@ -23,6 +23,7 @@ var httpClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true
 // request is a call of the HTTP API. It is a POST if it has a body.
 type request struct {
 	path, secret string
+	key          string // identifies the attempts at an acquire
 	body         *requestBody
 }
 
@@ -75,6 +76,9 @@ func sendRequest(ctx context.Context, node *cluster.Node, r request) (response, 
 	}
 	call.Header.Set("Content-Type", "application/json")
 	call.Header.Set("Coordd-Session-Secret", r.secret)
+	if r.key != "" {
+		call.Header.Set("Idempotency-Key", r.key)
+	}
 	received, err := httpClient.Do(call)
 	if err != nil {
 		return response{}, err
@@ -124,6 +128,7 @@ func (t *trial) callAPI(ctx context.Context, r request) (response, error) {
 func (t *trial) buildAcquire(owner string) request {
 	return request{
 		path: "locks/" + t.Lock + "/acquire",
+		key:  owner,
 		body: &requestBody{Owner: owner, TTLMillis: ttl.Milliseconds()},
 	}
 }

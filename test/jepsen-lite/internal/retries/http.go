@@ -82,7 +82,7 @@ func (w *httpWaiter) prepareRequest(ctx context.Context) (err error) {
 		}
 		body.Session, w.acquire.secret = opened.Session, opened.Secret
 	} else {
-		body.TTLMillis = ttl.Milliseconds()
+		body.TTLMillis, w.acquire.key = ttl.Milliseconds(), "key"
 	}
 	if w.state == delayed {
 		return nil

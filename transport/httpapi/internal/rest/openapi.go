@@ -88,6 +88,9 @@ func (r *route) operation(schemas object) object {
 			"schema":      object{"type": "string"},
 		})
 	}
+	if r.takesRetryKey() {
+		parameters = append(parameters, retryKeyParameter)
+	}
 	operation := object{
 		"operationId": r.id, "tags": []any{r.group}, "summary": r.summary, "description": "Native command: " + r.command + ".",
 		"responses": r.responses(schemas),

@@ -17,6 +17,7 @@ var optionOrQuoted = regexp.MustCompile(
 // parser has refused its options, the message names the request's fields instead.
 func (r *route) explainError(reply command.Reply) *problem {
 	p := problemOf(reply)
+	explainReusedKey(p)
 	message, fromParser := strings.CutPrefix(p.Message, r.command)
 	if reply.Code != command.CodeGeneric || !fromParser {
 		return p

@@ -2,36 +2,8 @@ package rest
 
 import (
 	"encoding/json"
-	"strings"
 	"testing"
 )
-
-// A retried acquire without a session returns the hold of the first attempt. It neither takes a
-// second permit nor conflicts with its own lock.
-func TestAcquireWithoutSessionIsIdempotent(t *testing.T) {
-	s := open(t, nil)
-	for path, extra := range map[string]string{
-		"/v1/locks/job/acquire":       ``,
-		"/v1/locks/news/acquire":      `, "mode": "shared"`,
-		"/v1/semaphores/slot/acquire": `, "limit": 3`,
-		"/v1/multilocks/acquire":      `, "names": ["a", "b"]`,
-	} {
-		body := `{"ttl_ms": 10000, "owner": "request-1"` + extra + `}`
-		first := s.want(200, "POST", path, body)
-		again := s.want(200, "POST", path, strings.Replace(body, "}", `, "wait_ms": 5000}`, 1))
-		if first.text("waiter") != again.text("waiter") || first.text("token") != again.text("token") {
-			t.Errorf("%s: a repeated acquire got %v, want %v", path, again.body, first.body)
-		}
-	}
-	if slot := s.want(200, "GET", "/v1/locks/slot", ""); slot.number("used") != 1 {
-		t.Errorf("%d permits are taken", slot.number("used"))
-	}
-	s.refuse(409, "held", "POST", "/v1/locks/job/acquire", `{"ttl_ms": 10000, "owner": "request-2"}`)
-	s.refuse(409, "held", "POST", "/v1/locks/job/acquire", `{"ttl_ms": 10000}`)
-	held := s.want(200, "GET", "/v1/locks/job", "")
-	s.want(200, "POST", "/v1/locks/job/release", `{"hold": "`+held.text("token")+`"}`)
-	s.want(200, "POST", "/v1/locks/job/acquire", `{"ttl_ms": 10000, "owner": "request-1"}`)
-}
 
 // Generated clients treat an integer without a format as 32 bits, which replicated time overflows
 // after 25 days.

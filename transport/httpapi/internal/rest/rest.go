@@ -94,6 +94,9 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *problem {
 	if p != nil {
 		return p
 	}
+	if p := route.applyRetryKey(r.Header, g); p != nil {
+		return p
+	}
 	fitWait(w, r, g)
 	words, p := route.words(g)
 	if p != nil {
@@ -117,6 +120,11 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *problem {
 		return a.stream(w, r, g, executor)
 	}
 	answer := executor.execute(r.Context(), words)
+	if answer.Code == command.CodeNotHeld {
+		if words := executor.withStoredOwner(r.Context(), route, g); words != nil {
+			answer = executor.execute(r.Context(), words)
+		}
+	}
 	if answer.IsError() {
 		return route.explainError(answer)
 	}

@@ -20,8 +20,10 @@ import (
 
 const (
 	acquireJob = "locks/job/acquire"
-	byOwner    = `"ttl_ms":600000,"owner":"a"`
+	withKey    = "$key" // stands for the header
+	byKey      = `"ttl_ms":600000,"owner":"a"` + withKey
 	bySession  = `"session":"$session","owner":"a"`
+	sessionKey = `"session":"$session"` + withKey
 	byNumber   = `"session":"$session","request":1`
 )
 
@@ -69,12 +71,17 @@ type sentRequest struct {
 
 func (r *retryTest) send(to *native.Service, path, fields string) sentRequest {
 	ctx, cancel := context.WithCancel(r.t.Context())
+	hasKey := strings.Contains(fields, withKey)
+	fields = strings.ReplaceAll(fields, withKey, "")
 	body := "{" + strings.ReplaceAll(fields, "$session", r.session.text("session")) + "}"
 	request := httptest.NewRequestWithContext(ctx, "POST", "http://localhost/v1/"+path,
 		strings.NewReader(body))
 	request.Header.Set("Content-Type", "application/json")
 	if strings.Contains(fields, "$session") {
 		request.Header.Set(SecretHeader, r.session.text("secret"))
+	}
+	if hasKey {
+		request.Header.Set(retryKeyHeader, "key")
 	}
 	if r.user != "" {
 		request.SetBasicAuth(r.user, r.user)
@@ -139,7 +146,7 @@ func (r *retryTest) expectJob(state string, queued int) []command.Reply {
 }
 
 func TestS23_NodeDoesNotCancelTheGrantOfARetry(t *testing.T) {
-	for _, identity := range []string{byOwner, bySession, byNumber} {
+	for _, identity := range []string{byKey, bySession, sessionKey, byNumber} {
 		for _, end := range []string{"disconnect", "stop"} {
 			runRetryTest(t, end+"/"+identity, func(r *retryTest) {
 				first := r.send(r.lagging, acquireJob, identity+`,"wait_ms":9000`)
@@ -160,7 +167,7 @@ func TestS23_NodeDoesNotCancelTheGrantOfARetry(t *testing.T) {
 
 func TestWaitsOfOneOwnerForDifferentNamesAreSeparate(t *testing.T) {
 	runRetryTest(t, "owner", func(r *retryTest) {
-		const path, fields = "multilocks/acquire", byOwner + `,"wait_ms":9000,"names":`
+		const path, fields = "multilocks/acquire", byKey + `,"wait_ms":9000,"names":`
 		first := r.send(r.healthy, path, fields+`["job","a"]`)
 		second := r.send(r.healthy, path, fields+`["job","b"]`)
 		r.releaseRival()
@@ -172,7 +179,7 @@ func TestWaitsOfOneOwnerForDifferentNamesAreSeparate(t *testing.T) {
 }
 
 func TestNodeStillCancelsWaitsAndAnonymousGrants(t *testing.T) {
-	for _, identity := range []string{`"ttl_ms":9000`, byOwner, bySession, byNumber} {
+	for _, identity := range []string{`"ttl_ms":9000`, byKey, bySession, byNumber} {
 		runRetryTest(t, identity, func(r *retryTest) {
 			r.send(r.lagging, acquireJob, identity+`,"wait_ms":9000`).disconnect()
 			r.expectJob("held", map[string]int{byNumber: 1}[identity])
@@ -189,7 +196,7 @@ func TestNodeStillCancelsWaitsAndAnonymousGrants(t *testing.T) {
 		r.expectJob("free", 0)
 	})
 	runRetryTest(t, "ended grant", func(r *retryTest) {
-		first := r.send(r.lagging, acquireJob, `"ttl_ms":500,"owner":"a","wait_ms":9000`)
+		first := r.send(r.lagging, acquireJob, `"ttl_ms":500,"wait_ms":9000`+withKey)
 		r.releaseRival()
 		r.advanceTime(1)
 		r.lagging.Stop()
@@ -198,7 +205,7 @@ func TestNodeStillCancelsWaitsAndAnonymousGrants(t *testing.T) {
 }
 
 func TestAttemptQueuesAgainWhenTheOtherDisconnects(t *testing.T) {
-	for _, identity := range []string{byOwner, bySession} {
+	for _, identity := range []string{byKey, bySession, sessionKey} {
 		for leaving := range 2 {
 			runRetryTest(t, identity, func(r *retryTest) {
 				attempts := []sentRequest{
@@ -223,8 +230,8 @@ func TestRetryThatQueuesAgainCountsTowardTheQuota(t *testing.T) {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		first := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
-		retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
+		first := r.send(r.healthy, acquireJob, byKey+`,"wait_ms":9000`)
+		retry := r.send(r.healthy, acquireJob, byKey+`,"wait_ms":9000`)
 		r.advanceTime(1) // a request at the quota is delayed
 		first.disconnect()
 		other := r.send(r.healthy, acquireJob, `"ttl_ms":9000,"wait_ms":9000`)
@@ -255,8 +262,8 @@ func TestOnlyTheRetryQueuesAgainWhenTheFirstNodeIsGone(t *testing.T) {
 		service := newService(r.t, native.Config{Node: sessionEndNode{r.node}})
 		defer service.Stop()
 		r.apis[service] = New(Config{Native: service})
-		first := r.send(service, acquireJob, byOwner+`,"wait_ms":9000`)
-		retry := r.send(service, acquireJob, byOwner+`,"wait_ms":9000`)
+		first := r.send(service, acquireJob, byKey+`,"wait_ms":9000`)
+		retry := r.send(service, acquireJob, byKey+`,"wait_ms":9000`)
 		waiter := fieldText(r.expectJob("held", 1)[0], "waiter")
 		r.post(204, "locks/job/cancel", fmt.Sprintf(`"waiter":%q`, waiter))
 		r.expectStatus(first, transport.OutcomeOf(command.CodeNoSession).Status)
@@ -274,7 +281,7 @@ func TestAttemptOfADisconnectedClientTakesNoLock(t *testing.T) {
 				<-leaderAnswers
 				return nil
 			}
-			late := r.send(r.healthy, acquireJob, byOwner+wait)
+			late := r.send(r.healthy, acquireJob, byKey+wait)
 			late.disconnect()
 			close(leaderAnswers)
 			r.expectStatus(late, 504)
@@ -292,9 +299,9 @@ func TestRetryWaitsForItsOwnTime(t *testing.T) {
 		{60000, false}, {60000, true},
 	} {
 		runRetryTest(t, fmt.Sprint(c.firstMs, c.disconnects), func(r *retryTest) {
-			first := r.send(r.lagging, acquireJob, fmt.Sprint(byOwner, `,"wait_ms":`, c.firstMs))
+			first := r.send(r.lagging, acquireJob, fmt.Sprint(byKey, `,"wait_ms":`, c.firstMs))
 			r.advanceTime(1)
-			retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":5000`)
+			retry := r.send(r.healthy, acquireJob, byKey+`,"wait_ms":5000`)
 			r.advanceTime(1)
 			if c.disconnects {
 				first.disconnect()
@@ -310,8 +317,8 @@ func TestRetryWaitsForItsOwnTime(t *testing.T) {
 
 func TestExplicitCancelEndsAllAttempts(t *testing.T) {
 	runRetryTest(t, "owner", func(r *retryTest) {
-		first := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
-		retry := r.send(r.healthy, acquireJob, byOwner+`,"wait_ms":9000`)
+		first := r.send(r.healthy, acquireJob, byKey+`,"wait_ms":9000`)
+		retry := r.send(r.healthy, acquireJob, byKey+`,"wait_ms":9000`)
 		waiter := fieldText(r.expectJob("held", 1)[0], "waiter")
 		r.post(204, "locks/job/cancel", fmt.Sprintf(`"waiter":%q`, waiter))
 		r.expectStatus(first, 409)
@@ -322,7 +329,7 @@ func TestExplicitCancelEndsAllAttempts(t *testing.T) {
 
 func TestSuccessBelongsToTheRequest(t *testing.T) {
 	const multi, permits = "multilocks/acquire", "semaphores/a/acquire"
-	for reused, identity := range map[string]string{"owner": byOwner, "request": byNumber} {
+	for reused, identity := range map[string]string{"owner": byKey, "request": byNumber} {
 		for name, c := range map[string][4]string{
 			"more names":  {"locks/a/acquire", ``, multi, `,"names":["a","job"]`},
 			"fewer names": {multi, `,"names":["a","b"]`, "locks/b/acquire", ``},
@@ -349,11 +356,11 @@ func TestSuccessBelongsToTheRequest(t *testing.T) {
 		r.post(409, "elections/a/resign", byNumber+hold)
 	})
 	runRetryTest(t, "full state", func(r *retryTest) {
-		r.post(200, "locks/a/acquire", byOwner)
+		r.post(200, "locks/a/acquire", byKey)
 		r.healthy = newService(r.t, native.Config{Node: r.node, MaxStateBytes: 1})
 		r.apis[r.healthy] = New(Config{Native: r.healthy})
-		r.post(200, "locks/a/acquire", byOwner)
-		r.post(507, "locks/b/acquire", byOwner)
+		r.post(200, "locks/a/acquire", byKey)
+		r.post(507, "locks/b/acquire", byKey)
 	})
 }
 

@@ -26,8 +26,8 @@ var (
 		about: "id of your session; its secret goes into the header " + SecretHeader,
 	}
 	fOwner = field{name: "owner", in: inBody, option: "OWNER", most: command.MaxOwnerBytes,
-		about: "owner within the session; owners exclude each other. With ttl_ms, use a unique text " +
-			"for each acquire, so that a retry returns the lock that the first attempt acquired"}
+		about: "owner within the session; owners exclude each other. Without a session it is only " +
+			"a label, of which an acquire with an Idempotency-Key keeps 232 bytes"}
 	fRequest = field{name: "request", in: inBody, kind: number, option: "REQUEST", least: 1, most: maxSafe,
 		with: []string{"session"},
 		about: "number of this request in its session; a retry with the same number takes effect " +
@@ -39,7 +39,7 @@ var (
 	}
 	fHold = field{
 		name: "hold", in: inBody, required: true, pattern: holdPattern,
-		about: "the token or waiter ID of the grant, as a string",
+		about: "the waiter ID of the grant, or the token of an exclusive lock, as a string",
 	}
 	fReason = field{name: "reason", in: inBody, option: "REASON", required: true, least: 1,
 		most: command.MaxReasonBytes, about: "the reason, which is recorded in the history"}
