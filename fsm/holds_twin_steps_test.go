@@ -248,6 +248,9 @@ func (w *twinWorld) force(s holdStep) string {
 		if s.target != 0 {
 			return "NOTHELD"
 		}
+		if w.isolated && !s.atOnce {
+			return "ERR"
+		}
 		delete(w.values, s.name())
 		return "map"
 	}

@@ -56,7 +56,7 @@ type twinValue struct {
 }
 
 type twinWorld struct {
-	isolated   bool // the machine has version 9
+	isolated   bool // the machine has the newest version
 	now        command.Instant
 	sessions   []*twinSession
 	acquires   []*twinAcquire // in the order in which they asked
