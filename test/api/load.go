@@ -54,7 +54,8 @@ func (p *listed) folder() string {
 func (p *listed) public() bool {
 	elements := strings.Split(p.folder(), "/")
 	return p.Module.Main && p.Name != "main" && len(p.GoFiles) > 0 &&
-		!slices.Contains(elements, "internal") && elements[0] != "test" && elements[0] != "spec"
+		!slices.Contains(elements, "internal") && !slices.Contains(elements, "node_modules") &&
+		elements[0] != "test" && elements[0] != "spec"
 }
 
 type importer func(path string) (*types.Package, error)
