@@ -366,17 +366,30 @@ func (r *moveRequest) take(ctx context.Context, words []string) error {
 			"firewall or narrowed rights keep programs out")
 	}
 	if !r.lockedOut {
-		password, err := os.ReadFile(r.oldPasswordFile)
-		if err != nil {
+		var err error
+		if old.Passwords, err = readOldPasswords(r.oldPasswordFile); err != nil {
 			return options.Configf("--old-password-file: %v", err)
-		}
-		old.Passwords = []string{strings.TrimRight(string(password), "\r\n")}
-		// Redis would also refuse a valid password to which an editor has added a byte-order mark.
-		if text, err := options.DecodeText(password); err == nil {
-			old.Passwords = slices.Compact(append(old.Passwords, strings.TrimSpace(text)))
 		}
 	}
 	return r.withMover(ctx, words[0], func(m *mover.Mover) error { return m.Take(ctx, old) })
+}
+
+// readOldPasswords returns every password that the file can mean. Redis also refuses a misread one,
+// which would pass for proof that the real one is retired.
+func readOldPasswords(path string) ([]string, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	raw := strings.TrimRight(string(content), "\r\n")
+	text, err := options.DecodeText(content)
+	switch {
+	case err == nil:
+		return slices.Compact([]string{raw, strings.TrimSpace(text)}), nil
+	case strings.Contains(raw, "\x00"): // as in UTF-16 without a byte-order mark
+		return nil, fmt.Errorf("%s %w", path, err)
+	}
+	return []string{raw}, nil // a password need not be UTF-8
 }
 
 func (r *moveRequest) back(ctx context.Context, words []string) error {
