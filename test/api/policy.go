@@ -11,6 +11,7 @@ var project = promise{
 	},
 	types: map[string][]string{
 		"raftnode":            {"Config"},
+		"transport":           {"Status", "Role", "Member", "Gossiper", "GossipWorker"},
 		"transport/resp/wire": {"Value", "Type", "ReplyError"},
 	},
 }
