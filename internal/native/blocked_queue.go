@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/coordd/coordd/fsm/command"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // No request overtakes a queue, so a free lock is not granted while its first waiter, a multi-lock,
@@ -49,7 +50,8 @@ func (s *Service) explainHeld(viewer *Account, names []string, reply command.Rep
 		Name, Reserved string
 		Queued         int
 	}
-	encoded := reply.Text[len(reply.Sentence()):]
+	message, _ := wire.SplitDetails(reply.Text)
+	encoded := reply.Text[len(message):]
 	if json.Unmarshal(encoded, &details) != nil || details.Reserved != "handover" {
 		return reply
 	}
@@ -79,7 +81,7 @@ func (s *Service) explainFailure(
 	}
 	for _, name := range names {
 		if blocker, blocked := s.findBlocker(viewer, name); blocked {
-			sentence := reply.Sentence()
+			sentence, _ := wire.SplitDetails(reply.Text)
 			reply.Text = fmt.Appendf(nil, "%s; %s%s", sentence, describeBlocked(name, blocker),
 				addBlocker(reply.Text[len(sentence):], blocker))
 			break

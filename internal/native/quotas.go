@@ -8,6 +8,7 @@ import (
 
 	"github.com/coordd/coordd/fsm/command"
 	"github.com/coordd/coordd/internal/syncutil"
+	"github.com/coordd/coordd/transport/resp/wire"
 )
 
 // Demand is what a request may add to its user's usage.
@@ -172,7 +173,8 @@ func (s *Service) RefuseQuota(who *Account, refusal command.Reply) command.Reply
 	now := time.Now().Unix()
 	if logged := s.overQuotaLogged.Load(); now-logged >= 60 &&
 		s.overQuotaLogged.CompareAndSwap(logged, now) {
-		s.logger.Warn("a user is at a quota", "user", who.Name, "refusal", string(refusal.Sentence()))
+		message, _ := wire.SplitDetails(refusal.Text)
+		s.logger.Warn("a user is at a quota", "user", who.Name, "refusal", string(message))
 	}
 	return refusal
 }

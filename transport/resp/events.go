@@ -53,7 +53,8 @@ func (c *connection) follow(
 	if gone != nil {
 		refusal := native.Refusal(gone)
 		details := struct{ Oldest string }{after.String()}
-		_ = json.Unmarshal(refusal.Text[len(refusal.Sentence()):], &details) // only TOOOLD has any
+		_, encoded := wire.SplitDetails(refusal.Text)
+		_ = json.Unmarshal(encoded, &details) // only TOOOLD has any
 		c.push("events-lost", bulk(details.Oldest), command.Bulk(refusal.Text))
 	}
 }
