@@ -151,9 +151,7 @@ var guardRules = []Rule{
 	red("S20", "first", "A holder's transaction advances the mark before anything else.",
 		"client/guard/sqlguard", "TestS20_TheMarkIsAdvancedBeforeAnythingElse",
 		in("client/guard/sqlguard", "Guard.begin",
-			`err = admit(ctx, tx, fence)
-if err == nil && g.options.Verify != nil {`,
-			`if err = error(nil); admit != nil && g.options.Verify != nil {`)),
+			`err = admit.each(ctx, tx, fence)`, `err = nil`)),
 	red("S20", "durable", "A middleware's mark is on the disk before its request is let in.",
 		"client/guard/httpguard", "TestS20_AMarkInAFileSurvivesARestart",
 		in("client/guard/httpguard", "OpenFileWith",
