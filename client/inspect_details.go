@@ -45,8 +45,7 @@ type LockDetails struct {
 
 	MissingNodes []string // IDs of the nodes that did not report their clients
 
-	// Fingerprint identifies these holders for [Client.ForceUnlockIf]. It is empty until the
-	// cluster's upgrade from 0.9 or earlier is finalized.
+	// Fingerprint identifies these holders for [Client.ForceUnlockIf].
 	Fingerprint string
 }
 

@@ -34,8 +34,7 @@ func (c *Client) ForceUnlock(ctx context.Context, name string, force Force) (For
 
 // ForceUnlockIf is [Client.ForceUnlock] for the holders that [Client.Inspect] has reported with
 // this fingerprint. If a holder has come or gone since, it ends nothing and returns a
-// [*ConflictError]. It returns a [*ServerError] if the fingerprint is empty or malformed, or if the
-// cluster cannot check it because its upgrade from 0.9 or earlier is not finalized.
+// [*ConflictError]. It returns a [*ServerError] if the fingerprint is empty or malformed.
 func (c *Client) ForceUnlockIf(
 	ctx context.Context, name, fingerprint string, force Force,
 ) (Forced, error) {

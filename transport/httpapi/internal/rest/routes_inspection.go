@@ -124,8 +124,7 @@ var (
 			{name: "members", is: objects, of: keyMemberShape, about: "at most 100; none for a list"},
 			pOrigin, pMissingNodes,
 			{name: "other_databases", is: manyTexts, about: "databases above 0 with a key of this name"},
-			{name: "fingerprint", rare: true, about: "identifies the current holders, for force-unlock; " +
-				"empty or missing until the upgrade from 0.9 or earlier is finalized"},
+			{name: "fingerprint", rare: true, about: "identifies the current holders, for force-unlock"},
 		})}
 
 	topRowShape = &shape{"TopLock", "A name with its first holder.", []property{
