@@ -32,7 +32,9 @@ func (l *testLog) holdShop(mode command.Mode) command.Token {
 }
 
 func (l *testLog) releaseShop(hold command.Token) {
-	l.must(command.HoldRelease{Name: "move/shop", Hold: command.HoldRef{Token: hold}})
+	// A shared hold needs its waiter ID. Each of these holds is the first command of its entry.
+	waiter := command.WaiterID{Index: uint64(hold)}
+	l.must(command.HoldRelease{Name: "move/shop", Hold: command.HoldRef{Waiter: waiter}})
 }
 
 func (l *testLog) flipShop(side command.MoveSide) {

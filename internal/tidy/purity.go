@@ -14,8 +14,10 @@ var pureFolders = []string{"fsm", "ring"}
 // pureImports are the packages of the standard library that code in pureFolders may use: they compute, and nothing else. sync is for a lock around
 // the machine, which readers share with the one goroutine that applies; package maps is not here because its iterators have no order.
 var pureImports = []string{
-	"bufio", "bytes", "cmp", "crypto/sha1", "crypto/sha256", "crypto/subtle", "encoding/binary", "encoding/hex", "errors", "fmt", "hash", "hash/crc32",
-	"io", "iter", "math", "math/big", "math/bits", "slices", "sort", "strconv", "strings", "sync", "sync/atomic", "unicode", "unicode/utf8",
+	"bufio", "bytes", "cmp", "crypto/sha1", "crypto/sha256", "crypto/subtle", "encoding/base64",
+	"encoding/binary", "encoding/hex", "errors", "fmt", "hash", "hash/crc32", "io", "iter", "math",
+	"math/big", "math/bits", "slices", "sort", "strconv", "strings", "sync", "sync/atomic", "unicode",
+	"unicode/utf8",
 }
 
 // unsafeFolder may import unsafe, to read stored rows without copying them.

@@ -258,7 +258,7 @@ func TestEveryRequestChecksItsNames(t *testing.T) {
 func TestEveryRequestChecksItsCommand(t *testing.T) {
 	t.Parallel()
 	s := serveUsers(t, "operator ops:o\nlimit ops commands ping\n", io.Discard)
-	free := []string{"HELLO 3", "PING", "GET /version", "GET /openapi.json"}
+	free := []string{"HELLO 3", "CLIENT CAPA redirect", "PING", "GET /version", "GET /openapi.json"}
 	for _, row := range readAccessTable(t) {
 		want := forbidden
 		if row.minRole == 0 || slices.Contains(free, row.request) {
