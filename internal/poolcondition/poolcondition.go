@@ -6,7 +6,10 @@
 // permission for any other command.
 package poolcondition
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 type condition struct {
 	option, first string
@@ -14,7 +17,8 @@ type condition struct {
 }
 
 var conditions = map[string]condition{
-	"POOL.CREATE": {"DELETIONS", "0", 10},
+	// The deletion of any pool changes this value, so only the caller's deadline ends the attempts.
+	"POOL.CREATE": {"DELETIONS", "0", math.MaxInt},
 	"POOL.DELETE": {"VERSION", "0", 10},
 	// If the epoch changes again, the ID belongs to a replacement of the worker that was meant.
 	"POOL.EVICT": {"EPOCH", "0-0", 2},

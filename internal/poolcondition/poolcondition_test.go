@@ -2,6 +2,7 @@ package poolcondition
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -30,5 +31,22 @@ func TestSend(t *testing.T) {
 				t.Errorf("sent %q, want %q", sent, test.want)
 			}
 		})
+	}
+}
+
+// The number of deletions changes with every deleted pool, so a cleanup of other pools refuses a
+// creation many times in a row.
+func TestCreationOutlastsDeletionsOfOtherPools(t *testing.T) {
+	deletions, created := 0, false
+	Send([]string{"POOL.CREATE", "p"}, func(words []string) (code, current string) {
+		deletions = min(deletions+1, 1024)
+		if current = strconv.Itoa(deletions); words[len(words)-1] != current {
+			return "CONFLICT", current
+		}
+		created = true
+		return "", ""
+	})
+	if !created {
+		t.Errorf("Send gave up after %d deletions", deletions)
 	}
 }
