@@ -127,7 +127,7 @@ func (e *effects) deletePool(op command.PoolDelete) command.Reply {
 	}
 	for id, w := range p.workers() {
 		p.close()
-		return command.Errorf(command.CodePoolBusy, "pool %s has workers, such as %s (%s); let them leave, or evict them", quote(op.Pool), quote(id), w.state)
+		return poolBusy(op.Pool, id, w)
 	}
 	p.setDue(0)
 	p.setDrainTimeout(0)
@@ -145,6 +145,12 @@ func (e *effects) deletePool(op command.PoolDelete) command.Reply {
 	s.countPoolDeletion()
 	e.event(Event{Type: EventPoolChanged, Name: command.Name{Key: op.Pool}, Reason: ReasonDeleted})
 	return command.OK()
+}
+
+func poolBusy(pool, worker string, w workerRecord) command.Reply {
+	return command.Errorf(command.CodePoolBusy,
+		"pool %s has workers, such as %s (%s); let them leave, or evict them",
+		quote(pool), quote(worker), w.state)
 }
 
 func (s *state) pinsOf(pool string) (pins []pinKey) {

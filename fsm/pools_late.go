@@ -37,9 +37,8 @@ func (e *effects) runPoolIf(op command.PoolIf) command.Reply {
 		}
 	case command.PoolDelete:
 		if exists && record.incarnation == inner.Incarnation && record.version != op.Version {
-			for range s.workersOf(name) {
-				return command.Errorf(command.CodePoolBusy,
-					"pool %s has workers; let them leave, or evict them", quote(name))
+			for id, w := range s.workersOf(name) {
+				return poolBusy(name, id, w)
 			}
 			return withCurrent(strconv.FormatUint(record.version, 10), command.Errorf(
 				command.CodeConflict, "pool %s has changed since its version was read, and was not deleted",

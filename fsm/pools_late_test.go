@@ -45,6 +45,9 @@ func TestLateDeletionSparesPoolThatWasUsed(t *testing.T) {
 	}
 	l.must(l.joinOf())
 	l.expectCode(remove, command.CodePoolBusy)
+	if got, want := shown(l.do(remove)[0]), shown(l.do(remove.Op)[0]); got != want {
+		t.Errorf("the refusal is %s, but without a condition it is %s", got, want)
+	}
 	l.must(command.PoolEvict{Pool: "p", Worker: "w", Reason: "r", Now: true})
 	l.expectCode(remove, command.CodeConflict)
 	pool, _ = l.poolAndWorker()
