@@ -58,6 +58,9 @@ const (
 
 // refuseLoneCallPostgreSQL returns the template of the statement that installs the trigger. Only
 // the function assigns to the column name, so the updates of the Go guard do not run it.
+//
+// The guarded transactions of all locks queue behind a CREATE TRIGGER that waits for an open one,
+// which under Keep may never end. So the wait is limited.
 func (g *Guard) refuseLoneCallPostgreSQL() string {
 	check := g.helperName("_commit")
 	return serialized(`CREATE OR REPLACE FUNCTION ` + check + `() RETURNS trigger
@@ -74,8 +77,17 @@ END
 $$;
 IF NOT EXISTS (SELECT FROM pg_trigger
     WHERE tgrelid = '{table}'::regclass AND tgname = 'coordd_commit') THEN
-  CREATE CONSTRAINT TRIGGER coordd_commit AFTER INSERT OR UPDATE OF name ON {table}
-    DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION ` + check + `();
+  DECLARE
+    old_timeout text := current_setting('lock_timeout');
+  BEGIN
+    PERFORM set_config('lock_timeout', '2s', true);
+    CREATE CONSTRAINT TRIGGER coordd_commit AFTER INSERT OR UPDATE OF name ON {table}
+      DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION ` + check + `();
+    PERFORM set_config('lock_timeout', old_timeout, true);
+  EXCEPTION WHEN lock_not_available THEN
+    RAISE WARNING 'an open guarded transaction has kept the trigger coordd_commit from being '
+      'added, so a call in autocommit mode is not refused yet; run the migration again later';
+  END;
 END IF`)
 }
 

@@ -126,6 +126,34 @@ func TestCorrectCallsAreNotRefused(t *testing.T) {
 	})
 }
 
+// A program that migrates at its start must not wait for the instance that it is to replace.
+func TestMigrationDoesNotWaitForKeep(t *testing.T) {
+	options := sqlguard.Options{Triggers: true} // Keep then writes the mark
+	eachServer(t, []sqlguard.Dialect{sqlguard.PostgreSQL}, options, func(b *bench) {
+		execute(b.T, b.db, b.marks.Migration()...)
+		execute(b.T, b.db, "DROP TRIGGER coordd_commit ON coordd_fence") // as in release 0.13
+		b.must(b.deposit(1, 33))
+		held, err := b.marks.Keep(b.Context(), b.db, fence(b, "accounts", 33))
+		b.must(err)
+		defer func() { _ = held.Release() }()
+		limited := b.reopen("&statement_timeout=20s&lock_timeout=1min")
+		tx, err := limited.BeginTx(b.Context(), nil)
+		b.must(err)
+		defer func() { _ = tx.Rollback() }()
+		execute(b.T, tx, b.marks.Migration()...)
+		var timeout string
+		b.must(tx.QueryRowContext(b.Context(), "SHOW lock_timeout").Scan(&timeout))
+		if timeout != "1min" {
+			b.Errorf("the migration left lock_timeout at %s", timeout)
+		}
+		b.must(errors.Join(tx.Commit(), held.Release()))
+		execute(b.T, b.db, b.marks.Migration()...)
+		if err := b.call(b.db, "accounts", 34); !isLoneCall(err) {
+			b.Errorf("after the next migration: got %v", err)
+		}
+	})
+}
+
 // A batch of pgx is one transaction without BEGIN.
 func TestLoneCallInEachProtocolOfPostgreSQL(t *testing.T) {
 	eachServer(t, []sqlguard.Dialect{sqlguard.PostgreSQL}, sqlguard.Options{}, func(b *bench) {
