@@ -51,14 +51,14 @@ var sessionCommands = map[string]spec{
 	},
 	"EVENTS.READ": {
 		-2, roleReader, addsNothing, eventsRead, noNames, parseEventsRead,
-		"position|$ [NAME name | PREFIX prefix | SESSION id ...] [MATCH glob] [LOST] [COUNT n] " +
+		"position|$ [NAME name | PREFIX prefix | SESSION id ...] [CONTAINS text] [LOST] [COUNT n] " +
 			"[BLOCK ms]",
 		"Returns the lock and session events after a position, and the next position. LOST selects " +
 			"holds that ended without a release. BLOCK waits for the first event.",
 	},
 	"EVENTS.SUBSCRIBE": {
 		-2, roleReader, addsNothing, slowRead, noNames, nil,
-		"position|$ [NAME name | PREFIX prefix | SESSION id ...] [MATCH glob] [LOST]",
+		"position|$ [NAME name | PREFIX prefix | SESSION id ...] [CONTAINS text] [LOST]",
 		"Pushes the lock and session events after a position. It needs RESP3.",
 	},
 	"EVENTS.UNSUBSCRIBE": {

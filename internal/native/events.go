@@ -3,6 +3,7 @@ package native
 import (
 	"math"
 	"strings"
+	"unicode"
 
 	"github.com/coordd/coordd/fsm"
 	"github.com/coordd/coordd/fsm/command"
@@ -13,10 +14,10 @@ import (
 type EventFilter struct {
 	Names, Prefixes []string
 	Sessions        []command.SessionID
-	Lost            bool   // of these, only holds that ended without a release
-	Match           string // of these, only names that match this glob; empty for all
+	Lost            bool // of these, only holds that ended without a release
 
-	within *Account // whose names the follower may see; nil: all
+	contains string   // of these, only names that contain this result of foldCase
+	within   *Account // whose names the follower may see; nil: all
 }
 
 // Following is what EVENTS.READ and EVENTS.SUBSCRIBE ask for.
@@ -106,7 +107,8 @@ func (f *EventFilter) option(o *options) bool {
 	switch {
 	case o.flag("lost"):
 		f.Lost = true
-	case o.text("match", "a pattern", command.MaxPatternBytes, &f.Match):
+	case o.text("contains", "a text", command.MaxNameBytes, &text):
+		f.contains = foldCase(text)
 	case o.text("name", "a name", command.MaxNameBytes, &text):
 		f.Names = append(f.Names, text)
 	case o.text("prefix", "a prefix", command.MaxNameBytes, &text):
@@ -127,13 +129,18 @@ func (f *EventFilter) option(o *options) bool {
 	return true
 }
 
+// foldCase gives all cases of a letter the same form. Lower case alone has two forms of sigma.
+func foldCase(text string) string {
+	return strings.Map(func(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }, text)
+}
+
 // Wants reports whether the filter lets an event through.
 func (f *EventFilter) Wants(event *fsm.Event) bool {
 	hidden := f.within != nil && event.Name.Key != "" && !f.within.Latest().Uses(event.Name.Key)
 	if hidden || !event.Type.OfOwners() || f.Lost && !transport.IsLoss(event) {
 		return false
 	}
-	if f.Match != "" && !fsm.Matches(f.Match, event.Name.Key) {
+	if f.contains != "" && !strings.Contains(foldCase(event.Name.Key), f.contains) {
 		return false
 	}
 	if len(f.Names)+len(f.Prefixes)+len(f.Sessions) == 0 {

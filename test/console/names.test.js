@@ -130,10 +130,10 @@ test('a filter as long as a pattern may be finds its name', async () => {
   });
 });
 
-test('events are filtered at a node that refuses the pattern', async () => {
+test('events are filtered at a node that refuses the text', async () => {
   await hold('Older:Node', 'unwanted');
   await visit('#/events', async (page) => {
-    await page.route(/v1\/events.*match=/, (route) => route.fulfill({ status: 400, json: {} }));
+    await page.route(/v1\/events.*contains=/, (route) => route.fulfill({ status: 400, json: {} }));
     await page.getByRole('link', { name: 'unwanted' }).waitFor();
     await page.getByRole('searchbox').fill('node');
     await page.getByRole('link', { name: 'unwanted' }).waitFor({ state: 'detached' });

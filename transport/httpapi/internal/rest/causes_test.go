@@ -118,6 +118,7 @@ func TestOversizedRequestIsNeverRetried(t *testing.T) {
 		{"POST", "/v1/check", `{"checks":[{"name":"SIZE","hold":"1"}]}`, command.MaxNameBytes},
 		{"GET", "/v1/locks?match=SIZE", "", command.MaxPatternBytes},
 		{"GET", "/v1/events?after=1-0&prefix=SIZE", "", command.MaxNameBytes},
+		{"GET", "/v1/events?after=1-0&contains=SIZE", "", command.MaxNameBytes},
 		{"GET", "/v1/pools/SIZE", "", command.MaxShortNameBytes},
 	} {
 		for _, size := range []int{test.limit, test.limit + 1, 10 * test.limit} {

@@ -19,7 +19,10 @@ var fFilters = []field{
 		name: "session", in: inQuery, kind: texts, option: "SESSION", pattern: idPattern,
 		most: maxFilters, about: "only events of this session; may be repeated",
 	},
-	{name: "match", in: inQuery, option: "MATCH", about: "only names that match this glob pattern"},
+	{
+		name: "contains", in: inQuery, option: "CONTAINS",
+		about: "only names that contain this text, in any letter case",
+	},
 	{
 		name: "lost", in: inQuery, kind: flag, option: "LOST",
 		about: "only holds that ended without a release",

@@ -2,7 +2,7 @@
 // left out.
 
 import { get, Refusal } from './api.js';
-import { matcher, pattern } from './filters.js';
+import { literalPart, matcher } from './filters.js';
 import { plain } from './format.js';
 import { Freshness } from './freshness.js';
 import { repeat } from './repeat.js';
@@ -46,7 +46,7 @@ export class Feed extends EventTarget {
     super();
     this.lost = lost;
     /** The node's filter. It is less exact than matches, but leaves fewer events to read. */
-    this.match = search && pattern(search);
+    this.contains = literalPart(search);
     this.matches = matcher(search);
     this.signal = signal;
     repeat(pause, signal, () => this.read());
@@ -118,15 +118,15 @@ export class Feed extends EventTarget {
    * @returns {Promise<any>}
    */
   async ask(after) {
-    const { lost, match } = this;
+    const { lost, contains } = this;
     try {
-      return await get('v1/events', { lost, ...(match && { match }), after, count: pageSize },
-        this.signal);
+      return await get('v1/events',
+        { lost, ...(contains && { contains }), after, count: pageSize }, this.signal);
     } catch (error) {
-      if (!match || !(error instanceof Refusal && error.status === 400)) {
+      if (!contains || !(error instanceof Refusal && error.status === 400)) {
         throw error;
       }
-      this.match = ''; // nodes of release 0.13 refuse it
+      this.contains = ''; // nodes of release 0.13 refuse it
       return this.ask(after);
     }
   }

@@ -2,6 +2,7 @@
 // wildcards.
 
 const maxPatternBytes = 512; // the node's limit
+const maxLiteralLength = 256; // characters, which fit into a URL even if all are escaped
 const encoder = new TextEncoder();
 
 /** @param {string} text */
@@ -35,6 +36,15 @@ export function pattern(text) {
     room -= size(folded) - size(typed);
     return room >= 0 ? folded : typed;
   }).join('')}*`;
+}
+
+/**
+ * Returns a text that every name which passes a filter contains, in some letter case.
+ * @param {string} text
+ */
+export function literalPart(text) {
+  const longest = text.split(/[*?]/).reduce((a, b) => (b.length > a.length ? b : a));
+  return [...longest].slice(0, maxLiteralLength).join('');
 }
 
 /**
