@@ -44,6 +44,18 @@ test('a name that is not UTF-8 is not taken for another', async () => {
   await visit('#/locks', async (page) => {
     await page.getByRole('link', { name: 'caf\ufffd' }).click();
     await page.getByText('cannot open a name that is not valid UTF-8').waitFor();
+    assert.doesNotMatch(await page.locator('.detail .lead').innerText(), /free/);
+    assert.equal(await page.getByRole('button', { name: 'Force unlock…' }).count(), 0);
+  });
+});
+
+test('a name with U+FFFD opens, and its dialog says which name it unlocks', async () => {
+  const name = 'valid\ufffd';
+  await dev.cli('LOCK.ACQUIRE', name, ...await open(dev.cli, 'its-holder'));
+  await visit(`#/locks/${encodeURIComponent(name)}`, async (page) => {
+    await page.locator('.lead').getByText('its-holder').waitFor();
+    await page.getByRole('button', { name: 'Force unlock…' }).click();
+    await page.getByRole('dialog').getByText('concerns only the name that contains').waitFor();
   });
 });
 

@@ -43,14 +43,6 @@ export function path(texts, ...values) {
           `Run: coordd lock-info ${value}`,
       });
     }
-    // JSON has this character in place of invalid bytes, so the request would mean another name.
-    if (value.includes('\ufffd')) {
-      throw new Refusal(400, {
-        definite: true,
-        message: 'The console cannot open a name that is not valid UTF-8. Use the command ' +
-          'coordd, whose lists show such bytes as \\x escapes.',
-      });
-    }
     return all + encodeURIComponent(value) + texts[i + 1];
   }, `v1/${texts[0]}`);
 }

@@ -75,6 +75,21 @@ function chooseGaps(characters, marked, excess) {
   return gaps.sort((a, b) => a.from - b.from);
 }
 
+/**
+ * JSON has U+FFFD in place of invalid bytes, so a name with that character may stand for another.
+ * @param {string} name
+ */
+export const isAmbiguous = (name) => name.includes('\ufffd');
+
+/**
+ * Says which name a page or an action concerns, if that is ambiguous.
+ * @param {string} name
+ */
+export const ambiguityNote = (name) => (!isAmbiguous(name) ? '' : el('p', { class: 'failure' },
+  'This concerns only the name that contains the character \ufffd itself. Lists also show that ' +
+  'character for invalid bytes, but the console cannot open a name that is not valid UTF-8. ' +
+  'For such a name, use the command coordd, whose lists show these bytes as \\x escapes.'));
+
 const canvas = document.createElement('canvas').getContext('2d');
 
 /**

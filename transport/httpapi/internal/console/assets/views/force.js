@@ -5,6 +5,7 @@ import { perform } from '../act.js';
 import { el } from '../dom.js';
 import { count, counted, duration, nameText, plain, shortName } from '../format.js';
 import { elapsed, partyName, redissonFields } from '../holders.js';
+import { ambiguityNote } from '../names.js';
 
 /** @typedef {import('../act.js').Act} Act */
 /** @typedef {import('../types.js').Lock} Lock */
@@ -29,7 +30,7 @@ function unlockAct(name, info, waiter, changed) {
     title: `Force unlock ${shortName(name)}?`,
     warning: changed ? 'The lock has changed since you looked, so it was not unlocked. ' +
       'Check who holds it now.' : undefined,
-    details: [listHolders(info, waiter), otherNames(info)],
+    details: [ambiguityNote(name), listHolders(info, waiter), otherNames(info)],
     ...describeEffect(info),
     reason: true,
     override: !changed ? undefined : {

@@ -9,6 +9,7 @@ import {
   elapsed, kindText, lockLink, originCells, originFacts, partyName, redissonFields, remaining,
   unknownOrigin,
 } from '../holders.js';
+import { ambiguityNote, isAmbiguous } from '../names.js';
 import { watched } from '../watched.js';
 import { facts, note, section, table } from '../table.js';
 import { forceUnlock, otherNames } from './force.js';
@@ -55,7 +56,8 @@ function page(cluster, name, info, history) {
   const free = info.state === 'free';
   return [
     el('h2', { class: 'name' }, nameText(name)),
-    el('p', { class: 'lead' }, summary(info)),
+    el('p', { class: 'lead' }, summary(name, info)),
+    ambiguityNote(name),
     otherNames(info),
     !free && el('p', { 'data-key': 'force' }, el('button',
       { type: 'button', class: 'danger', 'data-act': 'force', disabled: !cluster.operator },
@@ -78,11 +80,15 @@ const reservations = {
   handover: 'the next waiter gets it, but may need another lock first',
 };
 
-/** @param {Lock} info */
-function summary(info) {
+/**
+ * @param {string} name
+ * @param {Lock} info
+ */
+function summary(name, info) {
   const queue = info.queued > 0 ? ` ${count(info.queued)} waiting.` : '';
   if (info.state === 'free') {
-    return info.other_databases.length === 0 ? 'This lock is free.'
+    const free = isAmbiguous(name) ? 'The state of this lock is unknown.' : 'This lock is free.';
+    return info.other_databases.length === 0 ? free
       : `This name is held in ${databases(info.other_databases)}, but not in database 0.`;
   }
   if (info.waits_for) {

@@ -8,6 +8,7 @@ import { el, onAct, show } from '../dom.js';
 import { matcher } from '../filters.js';
 import { count, counted, duration, percent, plain, rate, sentence, shortName } from '../format.js';
 import { elapsed, remaining } from '../holders.js';
+import { ambiguityNote } from '../names.js';
 import { facts, note, section, table } from '../table.js';
 import { watched } from '../watched.js';
 
@@ -26,7 +27,7 @@ const partitionsListed = 12;
  */
 export function pool(cluster, name, into, signal) {
   const body = el('div', { class: 'stack' });
-  into.append(body, keyLookup(name, signal));
+  into.append(ambiguityNote(name), body, keyLookup(name, signal));
   const load = async () => {
     /** @type {Pool} */
     const info = await get(path`pools/${name}`, {}, signal);
@@ -206,6 +207,7 @@ function evict(name, { worker, epoch, state }) {
   const offline = state === 'reserved';
   return perform({
     title: `Evict ${shortName(worker)} from ${shortName(name)}?`,
+    details: ambiguityNote(name),
     text: offline ? 'The worker is offline. Its partitions go to the others immediately.'
       : 'The worker drains its partitions, hands them over to the others, and leaves the pool.',
     reason: true,
