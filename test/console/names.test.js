@@ -142,6 +142,22 @@ test('a filter as long as a pattern may be finds its name', async () => {
   });
 });
 
+test('a long filter finds its session if the list is incomplete', async () => {
+  const names = [60, 64, 250].map((length) => `${length}:${'Cd'.repeat(length / 2)}`);
+  for (const name of names) {
+    await open(dev.cli, name);
+  }
+  await visit('#/sessions', async (page) => {
+    await page.route((url) => url.pathname === '/v1/sessions' && !url.searchParams.has('match'),
+      (route) => route.fulfill({ json: { sessions: [], cursor: '1-0', now_ms: 1 } }));
+    await page.reload();
+    for (const name of names) {
+      await page.getByRole('searchbox').fill(name);
+      await page.getByRole('link', { name, exact: true }).waitFor();
+    }
+  });
+});
+
 test('events are filtered at a node that refuses the text', async () => {
   await hold('Older:Node', 'unwanted');
   await visit('#/events', async (page) => {

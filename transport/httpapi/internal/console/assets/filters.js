@@ -1,7 +1,6 @@
 // The filters of the pages. A text matches any part of a name in any letter case, and * and ? are
 // wildcards.
 
-const maxPatternBytes = 512; // the node's limit
 const maxLiteralLength = 256; // characters, which fit into a URL even if all are escaped
 const encoder = new TextEncoder();
 
@@ -27,9 +26,10 @@ function inAnyCase(character) {
  * Returns the glob pattern of a filter. The end of a text that would exceed the node's limit is
  * matched as it was typed, or left out.
  * @param {string} text
+ * @param {number} maxBytes the limit of the request that gets the pattern
  */
-export function pattern(text) {
-  let room = maxPatternBytes - 2;
+export function pattern(text, maxBytes) {
+  let room = maxBytes - 2;
   const characters = [...text].filter((character) => (room -= size(escape(character))) >= 0);
   return `*${characters.map((character) => {
     const [typed, folded] = [escape(character), inAnyCase(character)];

@@ -10,6 +10,7 @@ import { split } from '../split.js';
 import { lock } from './lock.js';
 
 const pageSize = 500;
+const maxPatternBytes = 512; // the limit of LOCK.TOP
 
 /** by is the node's name for the order. A reversed one lists the longest time first. */
 const columns = [
@@ -70,7 +71,7 @@ export function locks(cluster, query) {
       const { by = 'name', reversed = false } = columns[order.column];
       const page = await top({
         by, desc: order.descending !== reversed, contended: contended.checked, cursor,
-        count: pageSize, ...(search && { match: pattern(search) }),
+        count: pageSize, ...(search && { match: pattern(search, maxPatternBytes) }),
         ...(kind.value && { kind: kind.value }),
       }, signal);
       elsewhere.textContent = omitted(page);

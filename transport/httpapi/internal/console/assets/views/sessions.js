@@ -14,6 +14,7 @@ import { memberships, session } from './session.js';
 
 const pageSize = 1000;
 const maxPages = 5;
+const maxPatternBytes = 256; // the limit of SESSION.LIST
 
 /** @param {Row} row */
 const nameOf = (row) => row.client || row.origin?.name || `Session ${row.session}`;
@@ -69,7 +70,7 @@ export function sessions(cluster) {
 async function load(search, order, cursor, signal) {
   let { rows, complete } = await read({}, signal);
   if (search !== '' && !complete) {
-    ({ rows, complete } = await read({ match: pattern(search) }, signal));
+    ({ rows, complete } = await read({ match: pattern(search, maxPatternBytes) }, signal));
   } else {
     const matches = matcher(search);
     rows = rows.filter((row) =>
