@@ -98,8 +98,8 @@ func (m *Manager) dialShared(ctx context.Context) (*Conn, error) {
 }
 
 // mayBeCutOff reports whether a new connection has led back to the node that the client has just
-// left, and that node has no leader. Another node without one suggests an election, in which more
-// handshakes would only add load.
+// left, and that node has no leader. Reaching a different node without one suggests an election, so
+// it starts no search. Neither does a list of nodes, whose next address is another node anyway.
 func (m *Manager) mayBeCutOff(left, established *Conn) bool {
 	node := established.node
 	return left != nil && left.node.id == node.id && node.hasPeers && node.leader == "" &&
@@ -108,7 +108,8 @@ func (m *Manager) mayBeCutOff(left, established *Conn) bool {
 
 // seekNodeWithLeader moves to another node if that has a leader, because a node that is cut off
 // completes handshakes for some seconds. The shared connection stays in use meanwhile: if its node
-// only waits for an election, the search must not delay a request.
+// only waits for an election, the search must not delay a request. It goes on past other
+// nodes without a leader, and ends when no handshake of [Manager.AllowExtraDials] is left.
 func (m *Manager) seekNodeWithLeader(from *Conn) {
 	for syncutil.Sleep(m.ctx, minExtraDialDelay) && from.Alive() && m.searchDials.Add(-1) >= 0 {
 		to, err := m.endpoints.connectNext(m.ctx, m.config.Pushed)
