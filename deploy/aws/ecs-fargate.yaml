@@ -23,8 +23,9 @@ Parameters:
     Default: none
     Description: >-
       The BundleVersion that creates the cluster. Only its tasks run before their nodes are ready,
-      so that they find each other in DNS
-    AllowedPattern: "none|[0-9A-Za-z-]{32,64}"
+      so that they find each other in DNS. If both are empty, set this to none once the cluster
+      exists, or a failed deploy can erase the state
+    AllowedPattern: "(none|[0-9A-Za-z-]{32,64})?"
   Vpc:
     Type: AWS::EC2::VPC::Id
     Description: A VPC with DNS resolution and DNS host names enabled

@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
+
+	"github.com/coordd/coordd/internal/testkit/checkout"
 )
 
 const (
@@ -57,6 +60,26 @@ func (s *service) setParameter(name, value string) {
 // allowFounding lets the tasks of the current bundle run before they are ready.
 func (s *service) allowFounding() {
 	s.setParameter(foundingParameter, s.stack.parameters[versionParameter])
+}
+
+func TestGateOpensOnlyForFounding(t *testing.T) {
+	t.Setenv(rootVariable, checkout.Root(t.Context()))
+	s := &service{t: t, template: readTemplate(t)}
+	for _, version := range []string{"", strings.Repeat("1", 32)} {
+		s.createStack()
+		s.setParameter(versionParameter, version)
+		if !s.isGated() {
+			t.Errorf("version %q: the gate is open by default", version)
+		}
+		s.allowFounding()
+		if s.isGated() {
+			t.Errorf("version %q: the first tasks cannot find each other", version)
+		}
+		s.setParameter(versionParameter, strings.Repeat("2", 32))
+		if !s.isGated() {
+			t.Errorf("version %q: the gate stays open for the next version", version)
+		}
+	}
 }
 
 // tasks returns the number of instances that the platform keeps running.
