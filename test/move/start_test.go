@@ -30,6 +30,29 @@ func (f *fixture) proxyFails(code int, text string, flags ...string) {
 	}
 }
 
+func TestProxyBeyondLoopbackAcceptsMonitoringWithoutPassword(t *testing.T) {
+	f := newFixture(t, localcluster.Plan{})
+	f.run("create", "--redis", f.redis.URL(), "--prefix", "lock:")
+	dir := t.TempDir()
+	must(exec.Command(*binary, "cert", "--dir", dir, "127.0.0.1").Output())(t)
+	flags := []string{
+		"--listen=192.0.2.1:6379", // no interface has it, so the proxy exits after its checks
+		"--listen-tls-cert=" + filepath.Join(dir, "127.0.0.1/server.pem"),
+		"--listen-tls-key=" + filepath.Join(dir, "127.0.0.1/server.key"),
+	}
+	const refused = "would admit every client"
+	f.Env = append(f.Env, "COORDD_REDIS_USER=app", "COORDD_REDIS_PASSWORD=secret")
+	admin := dial(t, f.redis.Address)
+	admin.expect("ACL SETUSER app on >secret ~* &* +@all", "OK", "AUTH app secret", "OK",
+		"ACL SETUSER default resetkeys", "OK")
+	f.proxyFails(78, refused, flags...)
+	admin.expect("ACL SETUSER default -@all +ping +info +hello +auth", "OK")
+	f.proxyFails(73, "--listen: listen tcp", flags...)
+	f.proxyFails(78, refused, append(flags, "--ignore-redis-acl")...)
+	admin.expect("ACL SETUSER app -acl", "OK")
+	f.proxyFails(78, refused, flags...)
+}
+
 func TestProxyKeepsRecordInRedisUntilTheMoveIsFinished(t *testing.T) {
 	f := newMove(t)
 	stored := func() string { return direct(t, f.redis.Address, getCopy) }

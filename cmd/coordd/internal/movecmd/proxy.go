@@ -18,6 +18,7 @@ import (
 	"github.com/coordd/coordd/cmd/coordd/internal/endpoint"
 	"github.com/coordd/coordd/cmd/coordd/internal/move"
 	"github.com/coordd/coordd/cmd/coordd/internal/move/proxy"
+	"github.com/coordd/coordd/cmd/coordd/internal/move/redisacl"
 	"github.com/coordd/coordd/cmd/coordd/internal/remote"
 	"github.com/coordd/coordd/internal/options"
 	"github.com/coordd/coordd/internal/pathcheck"
@@ -180,7 +181,7 @@ func (f *proxyFlags) newProxy(
 ) (*proxy.Proxy, error) {
 	config, err := f.config(ctx, env, name, useFile)
 	if err == nil {
-		err = f.checkAuthentication(ctx, config.ClientRedis)
+		err = f.checkAuthentication(ctx, config.ClientRedis, config.Redis)
 	}
 	if err != nil {
 		return nil, err
@@ -327,7 +328,7 @@ func (f *proxyFlags) needsProtection() bool {
 
 // checkAuthentication refuses to admit every client from the network. The proxy leaves logins to
 // Redis, and would carry clients past the firewall that protects a Redis without a password.
-func (f *proxyFlags) checkAuthentication(ctx context.Context, redis move.Server) error {
+func (f *proxyFlags) checkAuthentication(ctx context.Context, redis, own move.Server) error {
 	if !f.needsProtection() || f.clientAuthority != "" || f.shareRedisCert {
 		return nil
 	}
@@ -341,8 +342,29 @@ func (f *proxyFlags) checkAuthentication(ctx context.Context, redis move.Server)
 		return nil
 	case err != nil:
 		return fmt.Errorf("check whether Redis requires a password: %w", err)
+	case !f.ignoreRedisACL && defaultUserOnlyMonitors(ctx, own):
+		return nil // the proxy applies these permissions to the moved names too
 	}
 	return options.Configf("--listen %s is reachable beyond loopback, and Redis needs no password, "+
 		"so the proxy would admit every client; give Redis a password, or the proxy "+
 		"--listen-tls-client-ca, or --insecure (COORDD_INSECURE=true) in a trusted network", f.listen)
+}
+
+// defaultUserOnlyMonitors reports false if Redis does not show its users, because the proxy could
+// then not apply their permissions.
+func defaultUserOnlyMonitors(ctx context.Context, redis move.Server) bool {
+	conn, err := redis.Dial(ctx, wire.RESP2)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = conn.Close() }()
+	list, err := conn.Do(ctx, "ACL", "LIST")
+	if err != nil {
+		return false
+	}
+	users, err := redisacl.Parse(move.Texts(list), func(name string) ([]string, error) {
+		reply, err := conn.Do(ctx, "ACL", "CAT", name)
+		return move.Texts(reply), err
+	})
+	return err == nil && users["default"].OnlyMonitors()
 }
