@@ -108,6 +108,49 @@ def test_collected_generator_keeps_its_lock_during_its_cleanup(node: FakeNode) -
     eventually(lambda: not node.sessions)
 
 
+def test_collection_on_the_thread_of_the_package_does_not_stop_it(node: FakeNode) -> None:
+    program = f"""
+import coordd, gc, queue
+locker, outcomes = coordd.Locker("{node.address}"), queue.SimpleQueue()
+def generate(_):
+    try:
+        with locker.lock("a", wait=30):
+            yield
+    finally:
+        try:
+            {CYCLE}
+        except coordd.Unavailable as error:
+            outcomes.put(error)
+gc.disable()
+cycle = []
+cycle.append(generate(cycle))
+next(cycle[0])
+del cycle
+locker._engine().loop.post(gc.collect)
+assert "finalizer" in str(outcomes.get(timeout=20))
+{CYCLE}
+"""
+    result = run(program)
+    assert result.returncode == 0, result.stderr
+    assert not node.sessions
+
+
+def test_end_of_a_block_returns_while_the_engine_is_stalled(node: FakeNode) -> None:
+    locker, resumed, stalled = Locker(node.address), threading.Event(), threading.Event()
+
+    def stall() -> None:
+        stalled.set()
+        resumed.wait(20)
+        stalled.clear()
+
+    with locker.lock("a", wait=30):
+        locker._engine().loop.post(stall)
+        assert stalled.wait(20)
+    assert stalled.is_set()
+    resumed.set()
+    eventually(lambda: not node.sessions)
+
+
 def test_abandoned_async_generator_releases_after_its_cleanup(node: FakeNode) -> None:
     locker, sessions = coordd.asyncio.Locker(node.address), []
 

@@ -6,7 +6,7 @@ import weakref
 from collections.abc import Callable, Sequence
 
 from . import _process
-from ._engine import Engine
+from ._engine import Engine, is_engine_thread
 from ._errors import LockLost, Unavailable
 from ._hold import DAY, Claim, Hold
 from ._resp import Command
@@ -135,6 +135,8 @@ class Block:
             claim = self._unused.pop()
         except IndexError:
             raise RuntimeError('call lock or permit again for each "with" statement') from None
+        if is_engine_thread():
+            raise Unavailable("a finalizer cannot wait for a lock on the thread of the package")
         self.hold = Hold(self._locker._engine(), claim, wake)
         return self.hold
 

@@ -1,5 +1,6 @@
 """The Locker for threads."""
 
+import math
 import queue
 import sys
 import threading
@@ -8,9 +9,10 @@ from contextlib import AbstractContextManager, suppress
 from functools import partial
 from types import TracebackType
 
-from ._hold import Claim
+from . import _time
+from ._engine import is_engine_thread
+from ._hold import RELEASE_SECONDS, Claim
 from ._locker import BaseLocker, Block, Held, lock_claim, permit_claim, report
-from ._time import TICK_SECONDS
 
 
 class Locker(BaseLocker):
@@ -77,13 +79,15 @@ class _ThreadBlock(Block):
         except BaseException:  # from a signal handler
             self.hold.end()
             raise
-        if not sys.is_finalizing():  # daemon threads have stopped by then
-            self._sleep_until(self.hold.has_ended)
+        # Daemon threads have stopped during finalization, and an engine cannot wait for itself.
+        if not sys.is_finalizing() and not is_engine_thread():
+            self._sleep_until(self.hold.has_ended, _time.now() + RELEASE_SECONDS)
 
-    def _sleep_until(self, condition: Callable[[], bool]) -> None:
+    def _sleep_until(self, condition: Callable[[], bool], until: float = math.inf) -> None:
         # The main thread wakes for signals that did not interrupt it. If thousands of other threads
         # woke too, their competition for the GIL would starve the renewals.
         is_main = threading.get_ident() == threading.main_thread().ident
-        while not condition():
+        while not condition() and (left := until - _time.now()) > 0:
+            seconds = min(left, _time.TICK_SECONDS) if is_main else left
             with suppress(queue.Empty):
-                self._wakeups.get(timeout=TICK_SECONDS if is_main else None)
+                self._wakeups.get(timeout=seconds if seconds < math.inf else None)
