@@ -252,7 +252,7 @@ test("a minified bundle tells refusals from failures, also under fake timers", a
   assert.equal(stdout, "true LockBusyError\n");
 });
 
-test("a host name is looked up again only after a failure, and may then fail", async (t) => {
+test("a host name is looked up again after a failure, and may then fail", async (t) => {
   const node = await FakeNode.start(t);
   const lookup = t.mock.method(dns, "lookup", async () => [{ address: "127.0.0.1" }]);
   const locker = new Locker({ endpoints: `nodes.test:${node.port}` });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import dns from "node:dns/promises";
 import { once } from "node:events";
 import os from "node:os";
 import { test } from "node:test";
@@ -21,6 +22,19 @@ test("the clock ignores the wall clock, and never goes back", (t) => {
     last = next;
   }
   assert.ok(last - start < HOUR);
+});
+
+test("a new connection looks up the old names of unused endpoints", onLinux, async (t) => {
+  const node = await FakeNode.start(t);
+  const lookup = t.mock.method(dns, "lookup", async () => [{ address: "127.0.0.1" }]);
+  const locker = new Locker({ endpoints: [node.address, `spare.test:${node.port}`] });
+  const cycle = () => locker.withLock("a", { waitMs: Infinity }, () => {});
+  await cycle();
+  assert.equal(lookup.mock.callCount(), 1);
+  suspend(11_000);
+  node.disconnect();
+  await cycle();
+  assert.equal(lookup.mock.callCount(), 2);
 });
 
 const looks = {

@@ -99,6 +99,26 @@ def test_lookup_that_hangs_delays_no_known_address(
         ended.set()
 
 
+@pytest.mark.parametrize(("seconds", "lookups"), [(0, 1), (11, 2)])
+def test_new_connection_looks_up_old_names_of_unused_endpoints(
+    node: FakeNode, suspend: Suspend, monkeypatch: pytest.MonkeyPatch, seconds: int, lookups: int
+) -> None:
+    resolve, hosts = socket.getaddrinfo, []
+
+    def look_up(host: str, *arguments: int, **options: int) -> object:
+        hosts.append(host)
+        return resolve("127.0.0.1", *arguments, **options)
+
+    monkeypatch.setattr(socket, "getaddrinfo", look_up)
+    locker = Locker(f"{node.address},spare.test:{node.server_address[1]}")
+    cycle(locker)
+    eventually(lambda: all(endpoint.addresses for endpoint in locker._engine().nodes.endpoints))
+    suspend(seconds)
+    node.disconnect()
+    cycle(locker)
+    eventually(lambda: hosts.count("spare.test") == lookups)
+
+
 @pytest.mark.parametrize(
     ("owner", "name"), [(_connection.Connection, "_read"), (_hold.Hold, "handle_outcome")]
 )

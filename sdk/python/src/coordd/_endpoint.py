@@ -1,11 +1,15 @@
 """An endpoint of the settings, and the addresses of its host."""
 
 import ipaddress
+import math
 import socket
 from collections.abc import Callable
 from contextlib import suppress
 
+from . import _time
 from ._loop import Loop
+
+_FRESH_SECONDS = 10.0  # a node can get another address while the client uses the other nodes
 
 
 class Endpoint:
@@ -14,20 +18,21 @@ class Endpoint:
         self.addresses: list[str] = []  # those that have failed most recently come last
         with suppress(ValueError):
             self.addresses = [str(ipaddress.ip_address(host))]
-        self._has_name = self._is_outdated = not self.addresses
+        self._has_name = not self.addresses
+        self._fresh_until = -math.inf
         self.is_resolving = False
         self.lookup_error = ""
 
     def record_failure(self, address: str) -> None:
         self.addresses.sort(key=lambda known: known == address)
-        self._is_outdated = self._has_name
+        self._fresh_until = -math.inf
 
     def resolve(self, loop: Loop, then: Callable[["Endpoint", bool], None]) -> None:
-        """Looks the host up in the background, at first and after a failure.
+        """Looks the host up in the background, unless its addresses are fresh.
 
         then learns whether an address is new. The addresses outlast a lookup that fails.
         """
-        if not self._is_outdated or self.is_resolving:
+        if not self._has_name or self.is_resolving or _time.now() < self._fresh_until:
             return
 
         def look_up() -> list[str]:
@@ -39,7 +44,7 @@ class Endpoint:
             if isinstance(found, Exception):
                 self.lookup_error = str(found)
             else:
-                self.lookup_error, self._is_outdated = "", False
+                self.lookup_error, self._fresh_until = "", _time.now() + _FRESH_SECONDS
                 self.addresses = list(dict.fromkeys([a for a in known if a in found] + found))
             then(self, not set(self.addresses) <= set(known))
 

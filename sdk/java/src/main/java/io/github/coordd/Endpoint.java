@@ -8,6 +8,9 @@ import java.util.function.Consumer;
 
 /** An endpoint of the settings, and the addresses of its host. */
 final class Endpoint {
+  /** A node can get another address while the client uses the other nodes. */
+  private static final long FRESH_MS = 10_000;
+
   /** Looks a host up. It may block. */
   interface Resolver {
     InetAddress[] lookUp(String host) throws UnknownHostException;
@@ -20,7 +23,7 @@ final class Endpoint {
   final List<InetAddress> addresses = new ArrayList<>();
 
   String lookupError = "";
-  private boolean isOutdated = true;
+  private long freshUntil = Long.MIN_VALUE;
   private boolean isResolving;
 
   Endpoint(String host, int port) {
@@ -32,36 +35,40 @@ final class Endpoint {
     if (addresses.remove(address)) {
       addresses.add(address);
     }
-    isOutdated = true;
+    freshUntil = Long.MIN_VALUE;
   }
 
   /**
-   * Looks the host up in the background, at first and after a failure. {@code then} learns whether
-   * an address is new. The addresses outlast a lookup that fails.
+   * Looks the host up in the background, unless its addresses are fresh. {@code then} learns
+   * whether an address is new. The addresses outlast a lookup that fails.
    */
   void resolve(Loop loop, Resolver resolver, Consumer<Boolean> then) {
-    if (!isOutdated || isResolving) {
+    if (isResolving || loop.clock.now() < freshUntil) {
       return;
     }
     Runnable lookUp = () -> {
       try {
         List<InetAddress> found = List.of(resolver.lookUp(host));
-        loop.post(() -> then.accept(finish(found, "")));
+        loop.post(() -> then.accept(finish(loop, found, "")));
       } catch (UnknownHostException | RuntimeException e) {
-        loop.post(() -> then.accept(finish(List.copyOf(addresses), e.toString())));
+        loop.post(() -> then.accept(finish(loop, List.copyOf(addresses), e.toString())));
       }
     };
     if (host.matches("(\\d{1,3}\\.){3}\\d{1,3}|.*:.*")) { // An address needs no name server.
       lookUp.run();
     } else {
-      Loop.daemon(lookUp, "coordd-lookup").start();
+      try {
+        Loop.daemon(lookUp, "coordd-lookup").start();
+      } catch (OutOfMemoryError e) { // The known addresses need no thread.
+        loop.post(() -> then.accept(finish(loop, List.copyOf(addresses), e.toString())));
+      }
     }
     isResolving = true;
   }
 
-  private boolean finish(List<InetAddress> found, String error) {
+  private boolean finish(Loop loop, List<InetAddress> found, String error) {
     lookupError = error;
-    isOutdated = !error.isEmpty();
+    freshUntil = error.isEmpty() ? loop.clock.now() + FRESH_MS : Long.MIN_VALUE;
     isResolving = false;
     addresses.retainAll(found);
     return addresses.addAll(found.stream().filter(one -> !addresses.contains(one)).toList());

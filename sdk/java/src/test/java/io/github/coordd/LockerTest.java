@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -269,6 +270,25 @@ class LockerTest {
     } finally {
       ended.complete(null);
     }
+  }
+
+  @Test
+  void newConnectionLooksUpOldNamesOfUnusedEndpoints() throws Exception {
+    use(node.address() + ",spare.test:" + node.address().split(":")[1]);
+    var lookups = new CountDownLatch(2);
+    engine.nodes.resolver = host -> {
+      if (host.equals("spare.test")) {
+        lookups.countDown();
+      }
+      return InetAddress.getAllByName("127.0.0.1");
+    };
+    lock(FOREVER).close();
+    assertEquals(1, lookups.getCount());
+    do { // The first lookup may not have ended yet.
+      suspendedMs.addAndGet(11_000);
+      engine.loop.post(() -> engine.opens.reset(new NodeError("the connection has broken")));
+      lock(FOREVER).close();
+    } while (!lookups.await(1, TimeUnit.SECONDS));
   }
 
   @Test
