@@ -22,8 +22,10 @@ func (c *connection) runAsync(call native.Call, argumentBytes int) {
 	}
 	var waiter command.WaiterID
 	waits := false
+	// LOCK.AWAIT needs no secret, so it must not let a client end the wait of another.
+	_, onlyReads := call.Op.(command.HoldOutcome)
 	c.run(call.Op, argumentBytes, func(_ *connection, reply command.Reply) answer {
-		if waiter, waits = native.WaiterOf(reply); waits {
+		if waiter, waits = native.WaiterOf(reply); waits && !onlyReads {
 			c.openWaits.add(waiter, call.Beside)
 		}
 		return answer{reply: call.Answered(reply)}

@@ -198,6 +198,7 @@ func (c *connection) reset([][]byte) {
 	c.carriesKeepalives = false
 	c.shortGrants = false
 	c.overload.wanted = false
+	c.openWaits.disable()
 	c.become(c.server.native.Anonymous())
 	c.setName(nil)
 	c.tellAbout()

@@ -40,7 +40,9 @@ func (c *connection) clientCapa(argv [][]byte) {
 	c.overload.wanted = c.overload.wanted ||
 		hasOption(argv[2:], "overload")
 	c.chooseGrants(argv[2:])
-	c.chooseWithdrawal(argv[2:])
+	if hasOption(argv[2:], "withdraw-waits") {
+		c.openWaits.enable()
+	}
 	c.reply(command.OK())
 }
 

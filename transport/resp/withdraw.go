@@ -15,13 +15,8 @@ import (
 // drainTime is how long an ending connection looks for the end of its input.
 const drainTime = 100 * time.Millisecond
 
-// acquireCommands are those of which a user needs one for the capability WITHDRAW-WAITS. LOCK.AWAIT
-// needs no secret, so a user who may only read could otherwise end the waits of others.
-var acquireCommands = []string{
-	"lock.acquire", "lock.macquire", "semaphore.acquire", "election.campaign",
-}
-
-// openWaits are the ASYNC waits of a connection with the capability WITHDRAW-WAITS.
+// openWaits are the queued ASYNC acquires of a connection with
+// the capability WITHDRAW-WAITS.
 type openWaits struct {
 	mu    sync.Mutex
 	names map[command.WaiterID]string // nil without the capability
@@ -47,18 +42,19 @@ func (w *openWaits) list() map[command.WaiterID]string {
 	return maps.Clone(w.names)
 }
 
-// chooseWithdrawal handles the capability WITHDRAW-WAITS.
-func (c *connection) chooseWithdrawal(capabilities [][]byte) {
-	if !hasOption(capabilities, "withdraw-waits") {
-		return
+// enable turns the capability on. Its absence from a later CLIENT CAPA does not turn it off.
+func (w *openWaits) enable() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.names == nil {
+		w.names = map[command.WaiterID]string{}
 	}
-	c.openWaits.mu.Lock()
-	defer c.openWaits.mu.Unlock()
-	for _, name := range acquireCommands {
-		if c.openWaits.names == nil && c.user.Runs(name) {
-			c.openWaits.names = map[command.WaiterID]string{}
-		}
-	}
+}
+
+func (w *openWaits) disable() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.names = nil
 }
 
 // withdrawWaits removes the connection's waits from their queues if its client has died. It must

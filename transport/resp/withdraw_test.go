@@ -59,6 +59,10 @@ func TestWaitsAreWithdrawnOnlyIfTheClientHasDied(t *testing.T) {
 			g.send("*2\r\n$4\r\nECHO")
 			g.conn.Close()
 		}, 0},
+		"RESET": {withdrawCapability, func(g, _ *guest) {
+			g.want("RESET", "+RESET")
+			g.conn.Close()
+		}, waits},
 		"QUIT": {withdrawCapability, func(g, _ *guest) {
 			g.send(request("QUIT"))
 			g.conn.Close()
@@ -124,22 +128,27 @@ func TestWithdrawalEndsNoHold(t *testing.T) {
 	}
 }
 
-func TestResumedWaitIsWithdrawnOnlyForAUserWhoMayAcquire(t *testing.T) {
+func TestResumedWaitIsWithdrawnOnlyWithItsSecret(t *testing.T) {
 	t.Parallel()
-	for command, remaining := range map[string]int{"lock.acquire": 0, "lock.info": 1} {
+	for hasSecret, remaining := range map[bool]int{true: 0, false: 1} {
 		d := openDoor(t, func(config *setup) {
-			config.Users = []access.User{
-				{Name: "all", Passwords: []string{"p"}},
-				{Name: "least", Passwords: []string{"p"}, Commands: []string{"lock.await", command}},
-			}
+			config.Users = []access.User{{
+				Name: "least", Passwords: []string{"p"},
+				Commands: []string{"session.open", "lock.acquire", "lock.await"},
+			}}
 		})
 		holder, client := d.dial(), d.dial()
-		holder.want("AUTH all p", "+OK")
+		holder.want("AUTH least p", "+OK")
 		holder.grant("LOCK.ACQUIRE job PX 50000")
+		resume := "LOCK.ACQUIRE job SESSION " + holder.session("PX 60000") + " OWNER a WAIT 9000 ASYNC"
+		waiter := textField(t, holder.do(resume), "waiter")
+		if !hasSecret {
+			resume = "LOCK.AWAIT job " + waiter + " ASYNC"
+		}
 		client.do("HELLO 3 AUTH least p")
 		client.want(withdrawCapability, "+OK")
-		if place := client.do("LOCK.AWAIT job " + holder.queue() + " ASYNC"); place.Err() != nil {
-			t.Fatal(place.Err())
+		if place := client.do(resume); textField(t, place, "waiter") != waiter {
+			t.Fatalf("the wait was not resumed: %s", show(place))
 		}
 		client.conn.Close()
 		d.wantWaitersAfterClose(remaining)

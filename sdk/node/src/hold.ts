@@ -57,6 +57,8 @@ export class Hold implements Wait {
   #waiter = "";
   /** The connection will get the push for the waiter. */
   #isSubscribed = false;
+  /** A quota has refused to repeat the acquire. */
+  #isOverLimit = false;
   readonly #waitUntil: number;
   #answerUntil = Infinity;
   #retryAt = Infinity;
@@ -125,14 +127,15 @@ export class Hold implements Wait {
     this.#command = undefined;
     if (this.state === State.Opening && this.#retryAt === Infinity) {
       this.#command = ["SESSION.OPEN", "PX", claim.ttlMs, "NAME", this.engine.clientName];
-    } else if (this.state === State.Acquiring && this.#session) {
+    } else if (this.state === State.Waiting && (this.#isSubscribed || this.#isOverLimit)) {
+      this.#command = ["LOCK.AWAIT", claim.name, this.#waiter];
+      if (!this.#isSubscribed) this.#command.push("ASYNC");
+    } else if (this.state <= State.Waiting && this.#session) {
+      // Only the secret lets a new connection have the wait withdrawn if this process dies.
       this.#command = [...claim.command, "SESSION", ...this.#session.credentials, "OWNER", "hold"];
       // Without WAIT, the command leaves the queue and learns who holds the lock.
       const left = Math.ceil(this.#waitUntil - now());
       if (left > 0) this.#command.push("WAIT", Math.min(left + ANSWER_MS, DAY_MS), "ASYNC");
-    } else if (this.state === State.Waiting) {
-      this.#command = ["LOCK.AWAIT", claim.name, this.#waiter];
-      if (!this.#isSubscribed) this.#command.push("ASYNC");
     }
     return this.#command;
   }
@@ -168,6 +171,7 @@ export class Hold implements Wait {
       // The session may keep a loss, which its next renewal would blame on the next grant.
       this.#session.lose(text);
     } else if ((isLimit || NODE_CODES.includes(code)) && this.state === State.Waiting) {
+      this.#isOverLimit = isLimit;
       this.#isSubscribed &&= isLimit; // a push has used the subscription
       this.#retryAfter(jitter(REFUSED_AWAIT_PAUSE_MS));
     } else {
@@ -176,7 +180,7 @@ export class Hold implements Wait {
   }
 
   resubscribe(): void {
-    this.#isSubscribed = false;
+    this.#isSubscribed = this.#isOverLimit = false;
     this.#pipeline.submit(this);
   }
 
@@ -248,7 +252,7 @@ export class Hold implements Wait {
   #onQueued(waiter: string, isSubscribed: boolean): void {
     // The wait may have ended while the request was on its way.
     if (this.#answerUntil < Infinity) return this.#change(State.Acquiring);
-    if (this.state === State.Acquiring) {
+    if (waiter !== this.#waiter) {
       this.#change(State.Waiting);
       this.#waiter = waiter;
       this.#pipeline.waits.set(waiter, this);

@@ -186,19 +186,31 @@ test("many waits share one listener on a signal, and two connections", async (t)
   assert.equal(node.sockets.size, 2);
 });
 
-test("a wait asks for its push again after a reconnect", async (t) => {
-  const [node, locker] = await start(t, ownPlaces);
-  const held = locker.withLock("a", { waitMs: Infinity }, nothing);
-  await until(() => node.received("LOCK.AWAIT").length > 0);
-  node.disconnect();
-  await until(() => node.received("LOCK.AWAIT").some((args) => args.join() === "a,0,ASYNC"));
-  node.grant("0");
-  await held;
-  assert.equal(node.received("LOCK.ACQUIRE").length, 1);
-});
+for (const isOverQuota of [false, true]) {
+  test(`a wait asks for its push after a reconnect; over a quota: ${isOverQuota}`, async (t) => {
+    const [node, locker] = await start(t, { ...ownPlaces });
+    const held = locker.withLock("a", { waitMs: Infinity }, nothing);
+    await until(() => node.received("LOCK.AWAIT").length > 0);
+    if (isOverQuota) node.answers["LOCK.ACQUIRE"] = () => new Error("QUOTA too many waiters");
+    node.disconnect();
+    node.commands.length = 0;
+    const subscribes = (command) => command.at(-1) === "ASYNC";
+    await until(() => node.commands.filter(subscribes).length === (isOverQuota ? 2 : 1));
+    node.grant("0");
+    await held;
+    assert.equal(
+      node.commands.findLast(subscribes)[0],
+      isOverQuota ? "LOCK.AWAIT" : "LOCK.ACQUIRE",
+    );
+    assert.deepEqual(node.received("SESSION.OPEN"), []);
+  });
+}
 
 test("a waiter that leaves a silent node keeps its place", async (t) => {
-  const [node, locker] = await start(t, { ...ownPlaces, "LOCK.AWAIT": inTurn(SILENCE) });
+  const [node, locker] = await start(t, {
+    "LOCK.ACQUIRE": inTurn(QUEUED),
+    "LOCK.AWAIT": () => SILENCE,
+  });
   await locker.withLock("a", { waitMs: Infinity }, nothing);
   await until(() => node.received("QUIT").length > 0);
 });

@@ -119,8 +119,8 @@ class _Handler(socketserver.StreamRequestHandler):
             for _ in range(int(header[1:])):
                 length = int(self.rfile.readline()[1:])
                 request.append(self.rfile.read(length + 2)[:-2].decode())
-            self.wfile.write(self.server.answer(request))
-            if request[-1] == "ASYNC":
+            self.wfile.write(reply := self.server.answer(request))
+            if request[-1] == "ASYNC" and not reply.startswith(b"-"):
                 waiter = request[2] if request[0] == "LOCK.AWAIT" else request[3]
                 self.server.subscribers[waiter] = self.request
 

@@ -6,7 +6,7 @@ import threading
 from concurrent.futures import Future, ThreadPoolExecutor
 
 import pytest
-from conftest import GRANTED, FakeNode, Suspend, eventually
+from conftest import GRANTED, QUEUED, FakeNode, Suspend, eventually
 
 import coordd.asyncio
 from coordd import CoorddError, Locker, _connection, _engine, _hold
@@ -21,19 +21,24 @@ def start_cycle(locker: Locker) -> Future[None]:
     return ThreadPoolExecutor(1).submit(cycle, locker)
 
 
-def test_wait_asks_for_its_push_again_after_a_reconnect(node: FakeNode) -> None:
+@pytest.mark.parametrize("is_over_quota", [False, True])
+def test_wait_asks_for_its_push_again_after_a_reconnect(
+    node: FakeNode, is_over_quota: bool
+) -> None:
     node.queues = True
     result = start_cycle(Locker(node.address))
-    eventually(lambda: node.subscribers)
+    eventually(lambda: node.received("LOCK.AWAIT"))
+    if is_over_quota:
+        node.script["LOCK.ACQUIRE"] = [b"-QUOTA too many waiters\r\n"]
     node.disconnect()
     node.grant("1-0")
     result.result()
-    assert ["LOCK.AWAIT", "a", "1-0", "ASYNC"] in node.requests
-    assert len(node.received("LOCK.ACQUIRE")) == 1
+    assert (["LOCK.AWAIT", "a", "1-0", "ASYNC"] in node.requests) == is_over_quota
+    assert len(node.received("SESSION.OPEN")) == 1
 
 
 def test_waiter_that_leaves_a_silent_node_keeps_its_place(node: FakeNode) -> None:
-    node.queues, node.script["LOCK.AWAIT"] = True, [b"", GRANTED]
+    node.script = {"LOCK.ACQUIRE": [QUEUED, GRANTED], "LOCK.AWAIT": [b""]}
     cycle(Locker(node.address))
     assert ["CLIENT", "CAPA", "WITHDRAW-WAITS"] in node.requests
     eventually(lambda: node.received("QUIT"))

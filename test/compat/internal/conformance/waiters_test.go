@@ -27,8 +27,14 @@ func TestDeadWaiterCostsNothing(t *testing.T) {
 			func(h *hold) { r.must(syscall.Kill(h.worker.PID(), syscall.SIGKILL)) },
 		} {
 			name, w := r.numbered(i), r.ownWorker()
-			holder, dying := live.lock(name), r.locker().start(name)
+			l, tap := r.tapped()
+			holder, dying := live.lock(name), l.start(name)
 			r.awaitQueued(name, 1)
+			if i == 0 { // the wait must also be withdrawn at a later connection
+				tap.Disconnect()
+				time.Sleep(time.Second)
+				r.awaitQueued(name, 1)
+			}
 			next := live.start(name)
 			r.awaitQueued(name, 2)
 			end(dying)
@@ -78,7 +84,7 @@ func TestWaiterKeepsItsPlaceAfterALateClose(t *testing.T) {
 			return nil
 		})
 		r.eventually("the waiter asks on a new connection", func() bool {
-			asked := tap.seen(await)
+			asked := tap.seen(acquire)
 			return len(asked) > 0 && asked[len(asked)-1].connection > accepted
 		})
 		resume()

@@ -62,6 +62,9 @@ final class Hold implements Pipeline.Request {
   /** The connection will get the push for the waiter. */
   private boolean isSubscribed;
 
+  /** A quota has refused to repeat the acquire. */
+  private boolean isOverLimit;
+
   private long answerUntil = Loop.NEVER;
   private long retryAt = Loop.NEVER;
   private int restarts;
@@ -135,7 +138,11 @@ final class Hold implements Pipeline.Request {
     expected = null;
     if (state == State.OPENING && retryAt == Loop.NEVER) {
       expected = List.of("SESSION.OPEN", "PX", claim.ttlMs, "NAME", engine.clientName);
-    } else if (state == State.ACQUIRING) {
+    } else if (state == State.WAITING && (isSubscribed || isOverLimit)) {
+      expected = isSubscribed ? List.of("LOCK.AWAIT", claim.name, waiter)
+          : List.of("LOCK.AWAIT", claim.name, waiter, "ASYNC");
+    } else if (state == State.ACQUIRING || state == State.WAITING) {
+      // Only the secret lets a new connection have the wait withdrawn if this process dies.
       expected = new ArrayList<>(claim.command);
       expected.addAll(List.of("SESSION", session.id, session.secret, "OWNER", "hold"));
       // Without WAIT, the command leaves the queue and learns who holds the lock.
@@ -143,9 +150,6 @@ final class Hold implements Pipeline.Request {
       if (left > 0) {
         expected.addAll(List.of("WAIT", Math.min(left + ANSWER_MS, Clock.DAY_MS), "ASYNC"));
       }
-    } else if (state == State.WAITING) {
-      expected = isSubscribed ? List.of("LOCK.AWAIT", claim.name, waiter)
-          : List.of("LOCK.AWAIT", claim.name, waiter, "ASYNC");
     }
     return expected;
   }
@@ -196,6 +200,7 @@ final class Hold implements Pipeline.Request {
       // The session may keep a loss, which its next renewal would blame on the next grant.
       session.lose(text);
     } else if ((isLimit || Replies.NODE_CODES.contains(code)) && state == State.WAITING) {
+      isOverLimit = isLimit;
       isSubscribed &= isLimit; // A push has used the subscription.
       retryAfter(Timeout.jitter(REFUSED_AWAIT_PAUSE_MS));
     } else {
@@ -206,6 +211,7 @@ final class Hold implements Pipeline.Request {
   /** Submits a request that asks for the push again. */
   void resubscribe() {
     isSubscribed = false;
+    isOverLimit = false;
     pipeline.submit(this, false);
   }
 
@@ -293,7 +299,7 @@ final class Hold implements Pipeline.Request {
   private void onQueued(String place, boolean hasSubscribed) {
     if (answerUntil != Loop.NEVER) { // The wait has ended while the request was on its way.
       change(State.ACQUIRING);
-    } else if (state == State.ACQUIRING) {
+    } else if (!place.equals(waiter)) {
       change(State.WAITING);
       waiter = place;
       pipeline.waits.put(place, this);

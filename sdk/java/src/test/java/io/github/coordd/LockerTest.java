@@ -212,27 +212,29 @@ class LockerTest {
     assertEquals(1, node.count("SESSION.OPEN"));
   }
 
-  @Test
-  void waitAsksForItsPushAgainAfterReconnect() throws Exception {
-    node.replies.put("LOCK.ACQUIRE", () -> FakeNode.QUEUED);
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void waitAsksForItsPushAgainAfterReconnect(boolean isOverQuota) throws Exception {
+    node.replies.put("LOCK.ACQUIRE", () -> isOverQuota && node.count("LOCK.ACQUIRE") > 1
+        ? "-QUOTA too many waiters\r\n" : FakeNode.QUEUED);
     node.replies.put("LOCK.AWAIT", () -> FakeNode.QUEUED);
     final var wait = FakeNode.background(() -> lock(FOREVER));
     node.await("LOCK.AWAIT", 1);
-    node.replies.put("LOCK.AWAIT", () -> node.count("LOCK.AWAIT a 2-0 ASYNC") < 2
-        ? "-QUOTA too many\r\n" : FakeNode.QUEUED);
     node.disconnect();
-    node.await("LOCK.AWAIT a 2-0 ASYNC", 2);
-    node.await("LOCK.AWAIT", (int) node.count("LOCK.AWAIT") + 1);
+    node.await("LOCK.ACQUIRE", 2);
+    node.await("LOCK.AWAIT", (int) node.count("LOCK.AWAIT") + 2);
     node.grant();
     wait.get().close();
-    assertEquals(1, node.count("LOCK.ACQUIRE"));
+    assertEquals(isOverQuota ? 1 : 0, node.count("LOCK.AWAIT a 2-0 ASYNC"));
+    assertEquals(1, node.count("SESSION.OPEN"));
   }
 
   @Test
   void waiterThatLeavesSilentNodeKeepsItsPlace() throws Exception {
     use(node.address());
-    node.replies.put("LOCK.ACQUIRE", () -> FakeNode.QUEUED);
-    node.replies.put("LOCK.AWAIT", () -> node.count("LOCK.AWAIT") == 1 ? "" : FakeNode.GRANT);
+    node.replies.put("LOCK.ACQUIRE",
+        () -> node.count("LOCK.ACQUIRE") == 1 ? FakeNode.QUEUED : FakeNode.GRANT);
+    node.replies.put("LOCK.AWAIT", () -> "");
     lock(FOREVER).close();
     node.await("QUIT", 1);
     assertTrue(node.requests.contains("CLIENT CAPA WITHDRAW-WAITS"));
