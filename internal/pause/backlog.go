@@ -38,18 +38,13 @@ func tlsRecordSize(data []byte) int {
 // known.
 func (c *conn) lastPacket(p *period, unread int) time.Duration {
 	now := c.monitor.clock()
-	ages, known := c.monitor.packetAges(c.Conn)
+	age, known := c.monitor.packetAge(c.Conn)
 	if !known || countUnread(c.Conn) != unread {
 		return Never
 	}
 	// A virtual machine that resumes gets all the packets that its host has kept for it.
-	if at := now - ages.data; p.end != p.longEnd || at < p.end-Interval {
+	if at := now - age; p.end != p.longEnd || at < p.end-Interval {
 		return at
 	}
 	return Never
-}
-
-// packetAges says how long ago the kernel last received something for a TCP socket.
-type packetAges struct {
-	data, acknowledgment time.Duration
 }

@@ -25,7 +25,7 @@ func TestLastRequestInSocketDatesFromItsPacket(t *testing.T) {
 		{"packet before the pause", time.Minute, time.Hour, 20, true},
 	} {
 		f := newFixture(t)
-		f.packetAges = func(net.Conn) (packetAges, bool) { return packetAges{data: c.age}, true }
+		f.packetAge = func(net.Conn) (time.Duration, bool) { return c.age, true }
 		client := f.dial()
 		server, reader := f.accept()
 		f.write(client, c.size)
@@ -65,8 +65,8 @@ func TestKernelReportsAgeOfDataAndNotOfClose(t *testing.T) {
 	client := f.dial()
 	server, _ := f.accept()
 	ageOfData := func() time.Duration {
-		ages, _ := readPacketAges(Unwrap(server))
-		return ages.data
+		age, _ := readPacketAge(Unwrap(server))
+		return age
 	}
 	f.write(client, 1)
 	f.await(func() bool { return HasMoreInput(server) && ageOfData() >= Interval })

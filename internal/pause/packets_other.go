@@ -2,6 +2,9 @@
 
 package pause
 
-import "net"
+import (
+	"net"
+	"time"
+)
 
-func readPacketAges(net.Conn) (ages packetAges, known bool) { return packetAges{}, false }
+func readPacketAge(net.Conn) (age time.Duration, known bool) { return 0, false }

@@ -27,7 +27,7 @@ func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t}
 	f.Monitor = NewMonitor(func() time.Duration { return time.Duration(f.clock.Load()) })
 	// The kernel's times do not follow that clock.
-	f.packetAges = func(net.Conn) (packetAges, bool) { return packetAges{}, false }
+	f.packetAge = func(net.Conn) (time.Duration, bool) { return 0, false }
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	f.check(err)
 	t.Cleanup(func() { _ = inner.Close() })

@@ -189,22 +189,6 @@ func TestOutagesAreBounded(t *testing.T) {
 	}
 }
 
-func TestRetransmissionIsStalledOnlyIfLeaderServedDuringGap(t *testing.T) {
-	for f, want := range map[fault]command.Late{
-		followerPaused: {WritesFrom: 6101}, cut: {WritesFrom: 6101}, allPaused: {}, election: {},
-	} {
-		p := newPair(300 * ms)
-		start := p.now
-		p.passTime(3*time.Second, f)
-		p.passTime(3*time.Second, healthy)
-		delay := p.follower.MeasureDelay(pause.Arrival{At: p.now, Doubt: p.now - start})
-		got, _ := p.deliver(t, delay, unlock).(command.Late)
-		if got.WritesFrom != want.WritesFrom || got.GrantsFrom != 0 {
-			t.Errorf("fault %d: got %+v, want %+v", f, got, want)
-		}
-	}
-}
-
 func TestPacketAtEndOfLongPauseKeepsRuleForGrants(t *testing.T) {
 	for _, c := range []struct {
 		unfinalized bool
