@@ -64,9 +64,10 @@ func (w *popWait) execute(op command.Op) command.Reply {
 }
 
 // queue runs command.PopWait. An attempt that was held up does nothing, and is repeated only if the
-// client is still connected.
+// client is still connected. It is repeated once even after the timeout, because an element may
+// have been there all along.
 func (w *popWait) queue() command.Reply {
-	for {
+	for repeated := false; ; repeated = true {
 		ctx := w.service.killed // as in execute
 		if w.WithArrival != nil {
 			ctx = w.WithArrival(ctx)
@@ -76,6 +77,12 @@ func (w *popWait) queue() command.Reply {
 		}
 		if !w.block(func() { syncutil.Sleep(w.standing, closeDelay) }) {
 			return errGone()
+		}
+		if repeated && w.waiting.Err() != nil {
+			if w.standing.Err() != nil {
+				return w.interrupted()
+			}
+			return command.NilArray()
 		}
 	}
 }
