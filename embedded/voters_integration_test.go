@@ -69,7 +69,7 @@ func TestEmbeddedVotersHandOverToLaterSpares(t *testing.T) {
 	configs := equalNodes(t, 6)
 	former := slices.Clone(configs[:3])
 	for i := range former {
-		former[i].Voters = 0
+		former[i].Voters, former[i].Join = 0, former[i].Join[:3] // every listed node must answer
 	}
 	old := startAll(t, former)
 	for i := range old {
@@ -136,7 +136,7 @@ func TestFoundingWaitsForEveryGossipAddress(t *testing.T) {
 	for _, node := range nodes {
 		awaitStatus(t, node, func(s transport.Status) bool {
 			return len(s.Gossip) == 3 &&
-				strings.HasSuffix(s.ReadyReason, "no answer from "+configs[3].GossipAddr)
+				strings.Contains(s.ReadyReason, "no answer from "+configs[3].GossipAddr+";")
 		})
 	}
 	time.Sleep(7 * time.Second) // longer than the nodes listen before they found a cluster
