@@ -69,6 +69,16 @@ linters:
         - name: var-declaration
         - name: var-naming
           arguments: [[], [], [{ skip-package-name-checks: true }]]
+  exclusions:
+    rules:
+      # These files have long lines of the first release. They were moved, and have changed too much
+      # for Git to recognize them, so new-from-rev takes all their lines for new.
+      - linters: [lll]
+        path: ^internal/native/native_test\.go$
+      - linters: [lll]
+        path: ^raftnode/internal/(bootstrap/join|metrics/metrics)\.go$
+      - linters: [lll]
+        path: /rest/(openapi(_test)?|routes_(events|locks|pools|sessions)|shape(_pools)?|stream)\.go$
 
 issues:
   new-from-rev: 18a9a77

@@ -209,7 +209,8 @@ func TestReadNodeRefusesRunningNode(t *testing.T) {
 			dir := t.TempDir()
 			stores := openStores(t, dir, kind)
 			write(t, stores, 1, 2, 1)
-			if _, err := new(recovery.Replay).ReadNode(dir); err == nil || !strings.Contains(err.Error(), "in use") {
+			if _, err := new(recovery.Replay).ReadNode(dir); err == nil ||
+				!strings.Contains(err.Error(), "in use") {
 				t.Errorf("ReadNode() = %v, want an error that the files are in use", err)
 			}
 			must(t, stores.Close())
@@ -254,7 +255,8 @@ func TestReadNodeRefusesInitialStateAfterLossOfLog(t *testing.T) {
 		t.Errorf("with one intact entry: recovered up to entry %d: %v", survivor.Index, err)
 	}
 	lose("wal/*.wal")(t, dir)
-	if _, err := new(recovery.Replay).ReadNode(dir); !strings.Contains(fmt.Sprint(err), "use another node") {
+	if _, err := new(recovery.Replay).ReadNode(dir); err == nil ||
+		!strings.Contains(fmt.Sprint(err), "use another node") {
 		t.Errorf("without entries: got %v, want a refusal", err)
 	}
 }

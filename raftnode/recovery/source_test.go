@@ -89,7 +89,8 @@ func TestReadNodeUntil(t *testing.T) {
 
 func TestEntryThatCannotBeAppliedCanBeDropped(t *testing.T) {
 	dir := stoppedNode(t, 6, 0)
-	if _, err := new(recovery.Replay).ReadNode(dir); err == nil || !strings.Contains(err.Error(), "--until 5") {
+	if _, err := new(recovery.Replay).ReadNode(dir); err == nil ||
+		!strings.Contains(err.Error(), "--until 5") {
 		t.Errorf("ReadNode() = %v, want the advice --until 5", err)
 	}
 	survivor, err := new(recovery.Replay).ReadNodeUntil(dir, 5)

@@ -23,8 +23,8 @@ const root = "../.."
 var directories = map[string]string{
 	"command": "fsm/command", "fsm": "fsm", "script": "fsm/script", "raftnode": "raftnode",
 	"resp": "transport/resp", "wire": "transport/resp/wire", "peer": "transport/peer",
-	"native": "internal/native", "rest": "transport/httpapi/internal/rest", "access": "internal/access",
-	"transport": "transport", "guard": "client/guard",
+	"native": "internal/native", "rest": "transport/httpapi/internal/rest",
+	"access": "internal/access", "transport": "transport", "guard": "client/guard",
 }
 
 // row matches "| description | value<!--package.constant--> |".

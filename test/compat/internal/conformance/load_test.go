@@ -17,7 +17,8 @@ import (
 // usage returns the numbers of the worker's connections and threads.
 func (w *worker) usage() (sockets, threads int) {
 	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", w.PID())) // the pattern is valid
-	local, _ := os.ReadFile("/proc/net/unix")                        // a pair of these wakes the thread of Python
+	// A pair of Unix sockets wakes the thread of Python.
+	local, _ := os.ReadFile("/proc/net/unix")
 	for _, file := range files {
 		target, _ := os.Readlink(file)
 		inode, isSocket := strings.CutPrefix(strings.TrimSuffix(target, "]"), "socket:[")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -367,10 +366,4 @@ func TestSuccessBelongsToTheRequest(t *testing.T) {
 func fieldText(reply command.Reply, name string) string {
 	value, _ := reply.Lookup(name)
 	return string(value.Text)
-}
-
-func basic(name, password string) string {
-	request := http.Request{Header: http.Header{}}
-	request.SetBasicAuth(name, password)
-	return request.Header.Get("Authorization")
 }

@@ -40,7 +40,9 @@ func subscription(r *http.Request, g *given) ([]string, *problem) {
 
 // stream tells events for as long as the client listens. It gives a problem only while nothing has
 // been answered.
-func (a *API) stream(w http.ResponseWriter, r *http.Request, g *given, executor *executor) *problem {
+func (a *API) stream(
+	w http.ResponseWriter, r *http.Request, g *given, executor *executor,
+) *problem {
 	words, p := subscription(r, g)
 	if p != nil {
 		return p
