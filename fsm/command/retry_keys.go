@@ -13,7 +13,7 @@ import (
 const (
 	retryKeyMark   = " #"
 	retryKeyDigest = 16 // bytes, before their encoding
-	retryKeyBytes  = len(retryKeyMark) + (retryKeyDigest*8+5)/6
+	retryKeyBytes  = 24 // of the mark, and the digest in Base64
 )
 
 // MaxKeyedOwnerBytes is how much of an owner is kept beside a retry key.
