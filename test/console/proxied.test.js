@@ -141,9 +141,11 @@ test('every view marks its data as old if only its own requests fail', async () 
       const data = page.locator('main').getByText(text, { exact: text === 'old' }).first();
       await data.waitFor();
       await page.route(new RegExp(`/v1/${api}`), (route) => route.fulfill(failures[i % 2]));
-      await page.locator('main').getByText(/The data shown is .* old/).waitFor();
+      const note = page.locator('main').getByText(/The data shown is .* old/);
+      await note.waitFor();
       assert.ok(await data.evaluate((e) => e.closest('.stale, .before-stale ~ *') !== null), where);
       await page.unrouteAll({ behavior: 'wait' });
+      await note.waitFor({ state: 'detached' }); // the list stays beside a lock, with its note
     }
   });
 });
