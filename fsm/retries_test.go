@@ -37,6 +37,7 @@ func goldenRetryOps(session command.SessionID) []command.Op {
 	return []command.Op{
 		ownedAcquire("a", "golden:r", "golden:s"), ownedAcquire("a", "golden:s", "golden:r"),
 		ownedAcquire("a", "golden:r"), ownedAcquire("b", "golden:r"), ownedAcquire("b", "golden:r"),
+		ownedAcquire(command.JoinRetryKey("a", "key"), "golden:keyed"),
 		command.HoldAbandon{Name: "golden:r", Waiter: session},
 		command.Numbered{By: by, Number: 901, LowWater: 900, Op: hold(by, "golden:t")},
 		command.Numbered{By: by, Number: 901, Op: hold(by, "golden:u")},
