@@ -1,10 +1,13 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.github.coordd.Event;
+import io.github.coordd.FakeLocker;
 import io.github.coordd.Held;
 import io.github.coordd.LockBusyException;
 import io.github.coordd.LockLostException;
 import io.github.coordd.LockOptions;
 import io.github.coordd.Locker;
+import io.github.coordd.LockerClosedException;
 import io.github.coordd.MisconfiguredException;
 import io.github.coordd.UnavailableException;
 import java.io.BufferedReader;
@@ -18,10 +21,13 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /** The worker for the Java package. The package's doc.go describes the protocol. */
 final class Worker {
@@ -31,9 +37,12 @@ final class Worker {
           LockLostException.class, "lost",
           UnavailableException.class, "unavailable",
           MisconfiguredException.class, "misconfigured",
+          LockerClosedException.class, "closed",
           IllegalArgumentException.class, "argument",
+          IllegalStateException.class, "argument",
           InterruptedException.class, "cancelled",
           WorkException.class, "work");
+  private static final Duration FOREVER = ChronoUnit.FOREVER.getDuration();
   private static final Map<String, Locker> LOCKERS = new ConcurrentHashMap<>();
   private static final Map<String, Held> HOLDS = new ConcurrentHashMap<>();
   private static final Map<String, CompletableFuture<Command>> ORDERS = new ConcurrentHashMap<>();
@@ -47,6 +56,11 @@ final class Worker {
 
   private interface Call {
     void run() throws InterruptedException, WorkException;
+  }
+
+  /** A call that returns further fields of its event. */
+  private interface Question {
+    String ask() throws InterruptedException, WorkException;
   }
 
   private record Command(Map<String, String> fields) {
@@ -79,6 +93,15 @@ final class Worker {
       return Duration.ofMillis(number(key));
     }
 
+    /** Returns an unlimited time for -1. */
+    Duration timeout(String key) {
+      return number(key) == -1 ? FOREVER : duration(key);
+    }
+
+    Locker locker() {
+      return LOCKERS.get(get("locker"));
+    }
+
     void emit(String event, String query) {
       System.out.println("id=" + id() + "&event=" + event + "&at_us=" + nowMicros() + "&" + query);
     }
@@ -102,6 +125,11 @@ final class Worker {
               "checked", outcome(() -> HOLDS.get(id).check(command.duration("margin_ms"))));
       case "watch" -> watch(command, HOLDS.get(id));
       case "leave" -> ORDERS.get(id).complete(command);
+      case "done" -> command.emit("did", outcome(HOLDS.get(id)::done));
+      case "wait_lost" -> background(command, "waited", () -> waitLost(command));
+      case "holder" -> background(command, "holder", () -> holder(command));
+      case "close" -> command.emit("closed", outcome(command.locker()::close));
+      case "fake" -> command.emit("faked", outcome(() -> control(command)));
       case "exit" -> System.exit(0);
       default -> throw new IllegalStateException("unknown command " + command);
     }
@@ -111,10 +139,25 @@ final class Worker {
     return ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
   }
 
+  private static String encode(Object value) {
+    return URLEncoder.encode(value.toString(), UTF_8);
+  }
+
+  private static String word(Enum<?> value) {
+    return value.name().toLowerCase(Locale.ROOT).replace('_', '-');
+  }
+
   private static String outcome(Call call) {
+    return answer(
+        () -> {
+          call.run();
+          return "";
+        });
+  }
+
+  private static String answer(Question question) {
     try {
-      call.run();
-      return "kind=ok";
+      return "kind=ok" + question.ask();
     } catch (InterruptedException | WorkException | RuntimeException error) {
       String holder = error instanceof LockBusyException busy ? busy.holder().orElse("") : "";
       boolean loss =
@@ -122,17 +165,20 @@ final class Worker {
       return String.join(
           "&",
           "kind=" + KINDS.getOrDefault(error.getClass(), "other"),
-          "message=" + URLEncoder.encode(error.toString(), UTF_8),
-          "holder=" + URLEncoder.encode(holder, UTF_8),
+          "message=" + encode(error),
+          "holder=" + encode(holder),
           "carries_loss=" + (loss ? 1 : 0));
     }
   }
 
   private static Locker locker(Command command) {
-    if (!command.has("endpoints")) {
-      return new Locker();
+    Consumer<Event> hook = command.has("hook") ? event -> onEvent(command, event) : null;
+    if (command.has("fake")) {
+      return new FakeLocker(hook);
+    } else if (!command.has("endpoints")) {
+      return hook == null ? new Locker() : Locker.builder().onEvent(hook).build();
     }
-    var builder = Locker.builder().endpoints(command.get("endpoints"));
+    var builder = Locker.builder().endpoints(command.get("endpoints")).onEvent(hook);
     if (command.has("user")) {
       builder.user(command.get("user"));
     }
@@ -151,11 +197,55 @@ final class Worker {
     return builder.build();
   }
 
-  private static void start(Command command) {
-    ORDERS.put(command.id(), new CompletableFuture<>());
-    var thread = new Thread(() -> command.emit("left", outcome(() -> hold(command))));
+  private static void onEvent(Command command, Event event) {
+    String error =
+        event.error() == null ? "" : KINDS.getOrDefault(event.error().getClass(), "other");
+    command.emit(
+        "hook",
+        String.join(
+            "&",
+            "kind=" + word(event.kind()),
+            "names=" + encode(String.join("\n", event.names())),
+            "ms=" + event.duration().toMillis(),
+            "error=" + error));
+    outcome(() -> Thread.sleep(command.number("hook_ms")));
+    if (command.has("hook_fails")) {
+      throw new IllegalStateException("the hook has failed");
+    }
+  }
+
+  private static void control(Command command) {
+    var fake = (FakeLocker) command.locker();
+    switch (command.get("do")) {
+      case "take" -> fake.take(command.get("name"));
+      case "release" -> fake.release(command.get("name"));
+      case "lose" -> fake.lose(command.get("name"));
+      default -> fake.setAvailable(command.get("do").equals("up"));
+    }
+  }
+
+  private static String waitLost(Command command) throws InterruptedException {
+    Duration timeout = command.has("timeout_ms") ? command.timeout("timeout_ms") : FOREVER;
+    return "&lost=" + (HOLDS.get(command.id()).waitLost(timeout) ? 1 : 0);
+  }
+
+  private static String holder(Command command) throws InterruptedException {
+    return command.locker().holder(command.get("name"))
+        .map(one -> "&found=1&client=" + encode(one.client()) + "&token=" + one.token()
+            + "&meta=" + encode(one.meta()))
+        .orElse("&found=0");
+  }
+
+  private static Thread background(Command command, String event, Question question) {
+    var thread = new Thread(() -> command.emit(event, answer(question)));
     thread.setDaemon(true);
     thread.start();
+    return thread;
+  }
+
+  private static void start(Command command) {
+    ORDERS.put(command.id(), new CompletableFuture<>());
+    Thread thread = background(command, "left", () -> hold(command));
     if (command.has("cancel_after_us")) {
       long delay = command.number("cancel_after_us");
       CompletableFuture.delayedExecutor(delay, TimeUnit.MICROSECONDS, Runnable::run)
@@ -163,10 +253,7 @@ final class Worker {
     }
   }
 
-  private static Held acquire(Command command) throws InterruptedException {
-    Locker locker = LOCKERS.get(command.get("locker"));
-    boolean unlimited = command.number("wait_ms") == -1;
-    Duration wait = unlimited ? ChronoUnit.FOREVER.getDuration() : command.duration("wait_ms");
+  private static LockOptions options(Command command) {
     var options = LockOptions.defaults().withShared(command.has("shared"));
     if (command.has("ttl_ms")) {
       options = options.withTtl(command.duration("ttl_ms"));
@@ -174,24 +261,51 @@ final class Worker {
     if (command.has("at_least_ms")) {
       options = options.withAtLeast(command.duration("at_least_ms"));
     }
-    return command.has("limit")
-        ? locker.permit(command.get("name"), (int) command.number("limit"), wait, options)
-        : locker.lock(command.get("name"), wait, options);
+    if (command.has("max_hold_ms")) {
+      options = options.withMaxHold(command.duration("max_hold_ms"));
+    }
+    if (command.has("keep_ms")) {
+      options = options.withKeep(command.duration("keep_ms"));
+    }
+    return command.has("meta") ? options.withMeta(command.get("meta")) : options;
   }
 
-  private static void hold(Command command) throws InterruptedException, WorkException {
+  private static Held acquire(Command command) throws InterruptedException {
+    Duration wait = command.timeout("wait_ms");
+    if (command.has("names")) {
+      String names = command.get("names");
+      List<String> list = names.isEmpty() ? List.of() : List.of(names.split("\n", -1));
+      return command.locker().lock(list, wait, options(command));
+    }
+    String name = command.get("name");
+    return command.has("limit")
+        ? command.locker().permit(name, (int) command.number("limit"), wait, options(command))
+        : command.locker().lock(name, wait, options(command));
+  }
+
+  private static String hold(Command command) throws InterruptedException, WorkException {
+    if (command.has("tick")) {
+      return "&outcome=" + word(command.locker().once(command.get("name"), command.get("tick"),
+          command.timeout("wait_ms"), options(command), held -> work(command, held)));
+    }
     try (Held held = acquire(command)) {
-      HOLDS.put(command.id(), held);
-      command.emit("entered", "token=" + held.token());
-      if (command.has("work_ms")) {
-        Thread.sleep(command.number("work_ms"));
-        return;
-      }
-      Command order = ORDERS.get(command.id()).join();
-      Thread.sleep(order.number("block_ms"));
-      if (order.has("fail")) {
-        throw new WorkException();
-      }
+      work(command, held);
+    }
+    return "";
+  }
+
+  private static void work(Command command, Held held) throws InterruptedException, WorkException {
+    HOLDS.put(command.id(), held);
+    command.emit(
+        "entered", "token=" + held.token() + "&names=" + encode(String.join("\n", held.names())));
+    if (command.has("work_ms")) {
+      Thread.sleep(command.number("work_ms"));
+      return;
+    }
+    Command order = ORDERS.get(command.id()).join();
+    Thread.sleep(order.number("block_ms"));
+    if (order.has("fail")) {
+      throw new WorkException();
     }
   }
 

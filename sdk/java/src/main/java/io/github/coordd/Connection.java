@@ -12,7 +12,7 @@ import java.util.List;
 import javax.net.ssl.SSLException;
 
 /** One connection to a node. It is not opened again, and is silent once it is closed. */
-final class Connection {
+final class Connection implements Link {
   interface Listener {
     Timeout timeout();
 
@@ -70,8 +70,8 @@ final class Connection {
     }
   }
 
-  /** Sends commands together. All earlier ones must have been answered. */
-  void send(List<List<Object>> commands) {
+  @Override
+  public void send(List<List<Object>> commands) {
     unanswered = commands.size();
     try {
       write(commands);
@@ -81,8 +81,8 @@ final class Connection {
     }
   }
 
-  /** {@code keepWaits} tells the node that the client lives, so that its waits stay queued. */
-  void close(boolean keepWaits) {
+  @Override
+  public void close(boolean keepWaits) {
     isOpen = false;
     timer.set(Loop.NEVER);
     try (channel) {

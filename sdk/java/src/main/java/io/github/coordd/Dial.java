@@ -61,6 +61,8 @@ final class Dial implements Connection.Listener {
       case "HELLO" -> checkGreeting(reply, "");
       case "INFO" -> {
         checkCluster(reply);
+        connection.listener = owner;
+        nodes.connections.add(connection);
         owner.onConnected(connection);
       }
       default -> {

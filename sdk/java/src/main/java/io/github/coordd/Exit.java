@@ -8,11 +8,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Delays the exit of the JVM for the closes of sessions that have begun.
+ * Delays the exit of the JVM for the closes of sessions that have begun, and for queued events.
  *
- * <p>It never begins one: the work of a hold may run until the JVM halts, and a close hands the
- * lock on. The hook is registered only while a close is pending, because it keeps the class loader
- * alive.
+ * <p>It never begins a close: the work of a hold may run until the JVM halts, and a close hands the
+ * lock on. The hook is registered only while something is pending, because it keeps the class
+ * loader alive.
  */
 final class Exit {
   private static final Set<CompletableFuture<?>> PENDING = new HashSet<>();

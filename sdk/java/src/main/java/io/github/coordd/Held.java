@@ -1,6 +1,7 @@
 package io.github.coordd;
 
 import java.time.Duration;
+import java.util.List;
 
 /**
  * A lock or a permit, which is renewed until {@link #close}. Any thread may use it.
@@ -28,6 +29,16 @@ public final class Held implements AutoCloseable {
   }
 
   /**
+   * Returns the names, which all have the same token. Fence them in this order, so that two
+   * transactions cannot deadlock.
+   *
+   * @return each name once, sorted by its bytes in UTF-8. The list cannot be changed.
+   */
+  public List<String> names() {
+    return hold.claim.names();
+  }
+
+  /**
    * Checks that the lock is safe now. It sends no request.
    *
    * @throws LockLostException if the lock was lost or released
@@ -39,7 +50,8 @@ public final class Held implements AutoCloseable {
   /**
    * Checks that the lock is safe for some more time, even if no renewal succeeds. It sends no
    * request. While renewals are answered promptly, a hold is safe for at least a quarter of its
-   * TTL. If only the margin is too long, the hold continues.
+   * TTL, until its maximum hold time approaches. If only the margin is too long, the hold
+   * continues.
    *
    * @param margin how long the next step of the work can take
    * @throws LockLostException if the lock was lost or released, or may be lost within the margin
@@ -50,11 +62,34 @@ public final class Held implements AutoCloseable {
   }
 
   /**
+   * Says that the result of the work is durable, so that {@link #close} throws no loss, not even an
+   * earlier one. {@link #check} and {@link #waitLost} still report a loss. It releases nothing,
+   * does not lift the maximum hold time, and never fails.
+   */
+  public void done() {
+    hold.isDone = true;
+  }
+
+  /**
+   * Waits until the lock is lost or released. It sends no request, and any number of threads may
+   * wait.
+   *
+   * @param timeout from zero to {@code ChronoUnit.FOREVER.getDuration()}
+   * @return true if the lock is lost or released, and false at the timeout
+   * @throws InterruptedException if the thread is interrupted
+   * @throws IllegalArgumentException if the timeout is negative
+   */
+  public boolean waitLost(Duration timeout) throws InterruptedException {
+    return hold.waitLost(Clock.toMillis("timeout", timeout));
+  }
+
+  /**
    * Releases the lock, and waits up to 2 s for the answer, even if the thread is interrupted. A
    * failed release is no error, and is repeated in the background. Further calls do nothing.
    *
-   * @throws LockLostException if the lock was lost before this call. If the block of a {@code try}
-   *     statement has failed too, the loss is a suppressed exception of that failure.
+   * @throws LockLostException if the lock was lost before this call, and {@link #done} has not been
+   *     called. If the block of a {@code try} statement has failed too, the loss is a suppressed
+   *     exception of that failure.
    */
   @Override
   public void close() {

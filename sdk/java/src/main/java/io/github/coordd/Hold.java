@@ -4,13 +4,13 @@ import io.github.coordd.Resp.ReplyError;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /**
- * One acquire, and the hold that it leads to. Callers use {@link #acquire}, {@link #check} and
+ * One acquire, and the hold that it leads to. Callers use the methods from {@link #acquire} to
  * {@link #release}. The other methods run on the engine's thread.
  */
 final class Hold implements Pipeline.Request {
@@ -18,14 +18,11 @@ final class Hold implements Pipeline.Request {
   static final long RELEASE_MS = 2000;
 
   /** The time for an answer after the wait has ended, which covers a failover. */
-  private static final long ANSWER_MS = 5000;
+  static final long ANSWER_MS = 5000;
 
   private static final long REFUSED_AWAIT_PAUSE_MS = 1000;
   private static final int MAX_RENEWALS_BEFORE_WORK = 3;
   private static final Set<String> RESTART_CODES = Set.of("NOSESSION", "CANCELLED", "NOTHELD");
-
-  /** What to acquire. The command lacks the options for the session and the wait. */
-  record Claim(String name, List<Object> command, long waitMs, long ttlMs) {}
 
   /** A hold that loses its session before ENTERED returns to OPENING. */
   private enum State {
@@ -38,18 +35,27 @@ final class Hold implements Pipeline.Request {
     ENDED
   }
 
+  final Claim claim;
+  final CountDownLatch ended = new CountDownLatch(1);
+
+  /** The result of the work is durable. */
+  volatile boolean isDone;
+
   private final Engine engine;
   private final Clock clock;
-  private final Claim claim;
   private final long waitUntil;
   private final CountDownLatch enteredOrEnded = new CountDownLatch(1);
-  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final CountDownLatch lostOrReleased = new CountDownLatch(1);
   private final AtomicBoolean isReleased = new AtomicBoolean();
+  private volatile boolean wasLostAtRelease;
   private State state = State.OPENING;
   private Loop.Timer timer;
   private Pipeline pipeline;
   private Session session;
   private long token;
+
+  /** When the acquire began, and then when the block did. */
+  private long since;
 
   /** Makes the error that has ended the acquire, so that it has the caller's stack. */
   private Supplier<CoorddException> error;
@@ -74,7 +80,8 @@ final class Hold implements Pipeline.Request {
     this.engine = engine;
     this.claim = claim;
     clock = engine.loop.clock;
-    waitUntil = clock.now() + claim.waitMs;
+    since = clock.now();
+    waitUntil = since + claim.waitMs();
   }
 
   Held acquire() throws InterruptedException {
@@ -83,7 +90,10 @@ final class Hold implements Pipeline.Request {
     }
     engine.loop.post(this::start);
     try {
-      enteredOrEnded.await();
+      if (!Waits.forResult(enteredOrEnded, claim.waitMs())) {
+        closeAndWait();
+        throw Waits.noResult();
+      }
     } catch (InterruptedException e) {
       closeAndWait();
       throw e;
@@ -91,59 +101,80 @@ final class Hold implements Pipeline.Request {
     if (error != null) {
       throw error.get();
     }
-    if (session.isLost(clock.exactNow())) { // This thread has been paused since the grant.
-      closeAndWait();
-      throw new LockLostException(describeLoss());
-    }
+    endIfLost(); // This thread may have been paused since the grant.
     return new Held(this, token);
   }
 
   void check(long marginMs) {
     long now = clock.exactNow();
     if (isReleased.get()) {
-      throw new LockLostException("'" + claim.name + "' has been released");
+      throw new LockLostException(claim.label() + " has been released");
     } else if (session.isLost(now)) {
-      throw new LockLostException(describeLoss());
+      throw lossError();
     }
     long leftMs = session.deadline - now;
     if (leftMs <= marginMs) {
-      throw new LockLostException("'" + claim.name + "' is safe for only " + leftMs + " ms more");
+      throw new LockLostException(claim.label() + " is safe for only " + leftMs + " ms more");
+    }
+  }
+
+  boolean waitLost(long timeoutMs) throws InterruptedException {
+    long now = clock.exactNow();
+    long end = now + timeoutMs;
+    // It also wakes at the deadline, so that the loss does not depend on the engine's thread.
+    while (!session.isLost(now) && !lostOrReleased.await(
+        Math.min(end, session.deadline) - now, TimeUnit.MILLISECONDS)) {
+      now = clock.exactNow();
+      if (now >= end) {
+        return session.isLost(now);
+      }
+    }
+    return true;
+  }
+
+  /** Releases the hold and throws its loss, if the end of the block would. */
+  void endIfLost() {
+    if (!isDone && (isReleased.get() ? wasLostAtRelease : session.isLost(clock.exactNow()))) {
+      release();
+      throw lossError(); // The work may have closed the hold, and caught that loss.
     }
   }
 
   /** Closes the session once, and throws the loss that has preceded the first call. */
   void release() {
     if (!isReleased.getAndSet(true)) {
-      boolean isLost = session.isLost(clock.exactNow());
+      wasLostAtRelease = session.isLost(clock.exactNow());
+      lostOrReleased.countDown();
       closeAndWait();
-      if (isLost) {
-        throw new LockLostException(describeLoss());
+      if (wasLostAtRelease && !isDone) {
+        throw lossError();
       }
     }
   }
 
   private void closeAndWait() {
-    if (!ended.isDone()) {
+    if (ended.getCount() > 0) {
       engine.loop.post(this::close);
-      ended.join(); // An interrupt does not end this wait, and stays set.
+      Waits.uninterruptibly(ended, RELEASE_MS);
     }
   }
 
-  private String describeLoss() {
-    return "'" + claim.name + "' was lost, because " + session.loss;
+  private LockLostException lossError() {
+    return new LockLostException(claim.label() + " was lost, because " + session.loss);
   }
 
   @Override
   public List<Object> command() {
     expected = null;
     if (state == State.OPENING && retryAt == Loop.NEVER) {
-      expected = List.of("SESSION.OPEN", "PX", claim.ttlMs, "NAME", engine.clientName);
+      expected = List.of("SESSION.OPEN", "PX", claim.options().ttlMs, "NAME",
+          engine.clientName);
     } else if (state == State.WAITING && (isSubscribed || isOverLimit)) {
-      expected = isSubscribed ? List.of("LOCK.AWAIT", claim.name, waiter)
-          : List.of("LOCK.AWAIT", claim.name, waiter, "ASYNC");
-    } else if (state == State.ACQUIRING || state == State.WAITING) {
+      expected = isSubscribed ? List.of("LOCK.AWAIT", claim.names().get(0), waiter)
+          : List.of("LOCK.AWAIT", claim.names().get(0), waiter, "ASYNC");
+    } else if (isAcquiring()) {
       // Only the secret lets a new connection have the wait withdrawn if this process dies.
-      expected = new ArrayList<>(claim.command);
+      expected = new ArrayList<>(claim.command());
       expected.addAll(List.of("SESSION", session.id, session.secret, "OWNER", "hold"));
       // Without WAIT, the command leaves the queue and learns who holds the lock.
       long left = waitUntil - clock.now();
@@ -159,7 +190,7 @@ final class Hold implements Pipeline.Request {
     String place = Replies.integer(reply, "queued") == null ? null : Replies.text(reply, "waiter");
     if (command.get(0).equals("SESSION.OPEN") && Replies.hasLease(reply)
         && Replies.text(reply, "session") != null && Replies.text(reply, "secret") != null) {
-      onOpened(new Session(engine, this, claim.ttlMs, reply, sentAt));
+      onOpened(new Session(engine, this, claim.options().ttlMs, reply, sentAt));
     } else if (command != expected) {
       return true; // The state has changed meanwhile.
     } else if (Replies.NODE_CODES.contains(Replies.code(reply))) {
@@ -182,8 +213,11 @@ final class Hold implements Pipeline.Request {
   /** Takes a grant or an error, from a reply or from a push. */
   void handleOutcome(Object outcome) {
     Long granted = Replies.integer(outcome, "token");
-    if (session != null && granted != null) {
+    Long untilMs = claim.options().maxHoldMs == 0
+        ? Long.valueOf(Loop.NEVER) : Replies.integer(outcome, "until_ms");
+    if (session != null && granted != null && untilMs != null) {
       change(State.GRANTED);
+      session.limit(untilMs);
       token = granted;
       lateRenewals = 0;
       tryToEnter();
@@ -193,7 +227,7 @@ final class Hold implements Pipeline.Request {
     String code = Replies.code(outcome);
     boolean isLimit = Replies.LIMIT_CODES.contains(code);
     if (code.equals("HELD")) {
-      fail(() -> Replies.busyError(claim.name, text));
+      fail(() -> Replies.busyError(claim.label(), text));
     } else if (code.equals("TIMEOUT") && state == State.WAITING) {
       change(State.ACQUIRING);
     } else if (RESTART_CODES.contains(code) && session != null) {
@@ -204,7 +238,9 @@ final class Hold implements Pipeline.Request {
       isSubscribed &= isLimit; // A push has used the subscription.
       retryAfter(Timeout.jitter(REFUSED_AWAIT_PAUSE_MS));
     } else {
-      fail(() -> isLimit ? unavailable(text) : new MisconfiguredException(text));
+      List<Object> refused = expected == null ? claim.command() : expected;
+      fail(() -> isLimit ? unavailable(text)
+          : Replies.misconfigured(outcome, refused, claim.label()));
     }
   }
 
@@ -217,19 +253,29 @@ final class Hold implements Pipeline.Request {
 
   void tryToEnter() {
     // Opening the connection for renewals during the work could take longer than the lock lasts.
-    if (state == State.GRANTED && engine.renewals.connection != null
-        && session.deadline - clock.now() >= claim.ttlMs / 4) {
-      timer.set(Loop.NEVER);
-      session.beginWork();
-      state = State.ENTERED;
-      enteredOrEnded.countDown();
+    if (state != State.GRANTED || engine.renewals.connection == null) {
+      return;
+    } else if (session.deadline - clock.now() < claim.leaseMs() / 4) {
+      session.renewEarly();
+      return;
     }
+    timer.set(Loop.NEVER);
+    session.beginWork();
+    state = State.ENTERED;
+    engine.events.report(Event.Kind.GRANTED, claim, since, null);
+    since = clock.now();
+    enteredOrEnded.countDown();
+  }
+
+  boolean isInBlock() {
+    return state == State.ENTERED;
   }
 
   /** Ends the acquire, unless the block has been entered. */
   void fail(Supplier<CoorddException> failure) {
     if (state.compareTo(State.ENTERED) < 0) {
       error = failure;
+      engine.events.report(Event.Kind.REFUSED, claim, since, failure);
       close();
     }
   }
@@ -238,7 +284,9 @@ final class Hold implements Pipeline.Request {
     tryToEnter();
     // The lock would otherwise stay taken and unused.
     if (state == State.GRANTED && ++lateRenewals >= MAX_RENEWALS_BEFORE_WORK) {
-      fail(() -> unavailable("replies take too long for a TTL of " + claim.ttlMs + " ms"));
+      fail(() -> unavailable("replies take too long for a "
+          + (claim.leaseMs() < claim.options().ttlMs ? "maximum hold time" : "TTL") + " of "
+          + claim.leaseMs() + " ms"));
     }
   }
 
@@ -250,7 +298,9 @@ final class Hold implements Pipeline.Request {
 
   void onLost() {
     if (state == State.ENTERED) {
-      engine.warn(describeLoss());
+      lostOrReleased.countDown();
+      engine.warn(lossError().getMessage());
+      engine.events.report(Event.Kind.LOST, claim, since, this::lossError);
     } else { // No work has started, so the acquire can begin again.
       session.close();
       session = null;
@@ -265,18 +315,22 @@ final class Hold implements Pipeline.Request {
     }
   }
 
-  private void start() {
+  void start() {
     timer = engine.loop.new Timer(this::onTimer);
     pipeline = engine.opens;
     engine.holds.add(this);
     change(State.OPENING);
     onTimer();
+    if (engine.isClosed && !claim.isMark()) {
+      fail(LockerClosedException::new);
+    }
   }
 
   /** Leaves the request of the former state, and submits that of the new one. */
   private void change(State next) {
     pipeline.withdraw(this);
     pipeline.waits.remove(waiter);
+    pipeline.acquires -= isAcquiring() ? 1 : 0;
     state = next;
     expected = null;
     waiter = "";
@@ -285,6 +339,11 @@ final class Hold implements Pipeline.Request {
       pipeline = next == State.OPENING ? engine.opens : engine.pipelineForWait();
       pipeline.submit(this, next == State.OPENING);
     }
+    pipeline.acquires += isAcquiring() ? 1 : 0;
+  }
+
+  private boolean isAcquiring() {
+    return state == State.ACQUIRING || state == State.WAITING;
   }
 
   private void onOpened(Session opened) {
@@ -308,7 +367,7 @@ final class Hold implements Pipeline.Request {
   }
 
   private UnavailableException unavailable(String problem) {
-    return new UnavailableException("cannot acquire '" + claim.name + "': " + problem);
+    return new UnavailableException("cannot acquire " + claim.label() + ": " + problem);
   }
 
   private void retryAfter(long ms) {
@@ -326,8 +385,8 @@ final class Hold implements Pipeline.Request {
       finish();
       return;
     } else if (now >= answerUntil) {
-      String problem = pipeline.problem.isEmpty() ? engine.renewals.problem : pipeline.problem;
-      fail(() -> unavailable(problem.isEmpty() ? "no node has answered in time" : problem));
+      String problem = engine.problem(pipeline);
+      fail(() -> unavailable(problem));
       return;
     }
     if (now >= retryAt) {
@@ -350,6 +409,8 @@ final class Hold implements Pipeline.Request {
     }
     if (state == State.ENTERED && session.loss != null) {
       session.lose(session.loss); // This logs a loss that only the caller has noticed.
+    } else if (state == State.ENTERED) {
+      engine.events.report(Event.Kind.RELEASED, claim, since, null);
     }
     change(State.CLOSING);
     if (session == null) {
@@ -366,7 +427,7 @@ final class Hold implements Pipeline.Request {
       engine.holds.remove(this);
       state = State.ENDED;
       enteredOrEnded.countDown();
-      ended.complete(null);
+      ended.countDown();
     }
   }
 }

@@ -9,8 +9,8 @@ public final class LockBusyException extends CoorddException {
   /** The holder, or null. */
   private final String holder;
 
-  LockBusyException(String name, String holder) {
-    super("'" + name + "' is busy" + (holder == null ? "" : "; it is held by " + holder));
+  LockBusyException(String label, String holder) {
+    super(label + " is busy" + (holder == null ? "" : "; it is held by " + holder));
     this.holder = holder;
   }
 

@@ -1,5 +1,6 @@
 package io.github.coordd;
 
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 /** The options of an acquire. They are immutable, so each method returns a changed copy. */
@@ -7,11 +8,21 @@ public final class LockOptions {
   final long ttlMs;
   final boolean shared;
   final long atLeastMs;
+  final String meta;
 
-  private LockOptions(long ttlMs, boolean shared, long atLeastMs) {
+  /** These two are 0 unless they are set. */
+  final long maxHoldMs;
+
+  final long keepMs;
+
+  private LockOptions(
+      long ttlMs, boolean shared, long atLeastMs, long maxHoldMs, String meta, long keepMs) {
     this.ttlMs = ttlMs;
     this.shared = shared;
     this.atLeastMs = atLeastMs;
+    this.maxHoldMs = maxHoldMs;
+    this.meta = meta;
+    this.keepMs = keepMs;
   }
 
   /**
@@ -20,7 +31,7 @@ public final class LockOptions {
    * @return the options of an exclusive lock with a TTL of 30 s
    */
   public static LockOptions defaults() {
-    return new LockOptions(30_000, false, 0);
+    return new LockOptions(30_000, false, 0, 0, "", 0);
   }
 
   /**
@@ -32,29 +43,74 @@ public final class LockOptions {
    * @throws IllegalArgumentException if the TTL is out of range
    */
   public LockOptions withTtl(Duration ttl) {
-    return new LockOptions(upToOneDay("ttl", ttl, 500), shared, atLeastMs);
+    return new LockOptions(upToOneDay("ttl", ttl, 500), shared, atLeastMs, maxHoldMs, meta, keepMs);
   }
 
   /**
-   * Selects a shared lock, which many readers can hold together. A permit cannot be shared.
+   * Selects a shared lock, which many readers can hold together. A permit or a lock of several
+   * names cannot be shared.
    *
    * @param shared false for an exclusive lock
    * @return the changed options
    */
   public LockOptions withShared(boolean shared) {
-    return new LockOptions(ttlMs, shared, atLeastMs);
+    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, keepMs);
   }
 
   /**
-   * Keeps the lock taken for some time after the grant, even after a release or a crash. A job that
-   * several hosts schedule then runs on only one of them.
+   * Keeps the lock taken for some time after the grant, even after a release or a crash. That also
+   * blocks a retry of failed work, so use {@link Locker#once} for jobs that are retried.
    *
-   * @param atLeast from zero to one day
+   * @param atLeast from zero to one day, and no longer than {@link #withMaxHold}
    * @return the changed options
    * @throws IllegalArgumentException if the time is out of range
    */
   public LockOptions withAtLeast(Duration atLeast) {
-    return new LockOptions(ttlMs, shared, upToOneDay("atLeast", atLeast, 0));
+    long ms = upToOneDay("atLeast", atLeast, 0);
+    return new LockOptions(ttlMs, shared, ms, maxHoldMs, meta, keepMs);
+  }
+
+  /**
+   * Frees the lock this long after the grant, even if the work hangs. The holder loses the lock
+   * before that, to allow for the drift of clocks, so leave the work a generous margin.
+   *
+   * @param maxHold from 500 ms to one day. By default, there is no limit.
+   * @return the changed options
+   * @throws IllegalArgumentException if the time is out of range
+   */
+  public LockOptions withMaxHold(Duration maxHold) {
+    long ms = upToOneDay("maxHold", maxHold, 500);
+    return new LockOptions(ttlMs, shared, atLeastMs, ms, meta, keepMs);
+  }
+
+  /**
+   * Publishes a value with the hold, such as a leader's address, which {@link Locker#holder} reads.
+   *
+   * @param meta up to 1,024 bytes in UTF-8
+   * @return the changed options
+   * @throws IllegalArgumentException if the text is too long
+   */
+  public LockOptions withMeta(String meta) {
+    Claim.require(meta.getBytes(StandardCharsets.UTF_8).length <= 1024,
+        "meta must have at most 1024 bytes");
+    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, keepMs);
+  }
+
+  /**
+   * Sets how long {@link Locker#once} remembers a finished tick. Locks and permits refuse this
+   * option.
+   *
+   * @param keep from 500 ms to one day, which is the default
+   * @return the changed options
+   * @throws IllegalArgumentException if the time is out of range
+   */
+  public LockOptions withKeep(Duration keep) {
+    long ms = upToOneDay("keep", keep, 500);
+    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, ms);
+  }
+
+  LockOptions withoutKeep() {
+    return new LockOptions(ttlMs, shared, atLeastMs, maxHoldMs, meta, 0);
   }
 
   private static long upToOneDay(String what, Duration duration, long minMs) {

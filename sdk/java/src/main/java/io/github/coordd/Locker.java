@@ -1,12 +1,14 @@
 package io.github.coordd;
 
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * Takes locks from a coordd cluster.
@@ -22,9 +24,10 @@ import java.util.Map;
  * connections and its daemon thread after 30 s without a hold, so it needs no closing.
  *
  * <p>Locks are not reentrant. A deadlock between holds ends only when one of the waits does.
+ * Unit tests can use a {@link FakeLocker}.
  */
-public final class Locker {
-  private final Engine engine;
+public sealed class Locker implements AutoCloseable permits FakeLocker {
+  final Engine engine;
 
   /**
    * Uses the variables {@code COORDD_ENDPOINTS}, {@code COORDD_USER}, {@code COORDD_PASSWORD},
@@ -34,11 +37,11 @@ public final class Locker {
    * @throws MisconfiguredException if a variable is invalid, or names a file that cannot be used
    */
   public Locker() {
-    this(Map.of());
+    this(builder().engine());
   }
 
-  private Locker(Map<String, String> arguments) {
-    engine = new Engine(new Settings(arguments, System.getenv()), Clock.SYSTEM);
+  Locker(Engine engine) {
+    this.engine = engine;
   }
 
   /**
@@ -75,10 +78,40 @@ public final class Locker {
    * @throws LockBusyException if the lock is still taken when the wait ends
    * @throws UnavailableException if the cluster does not answer, or a quota or limit is reached
    * @throws MisconfiguredException if the login, a certificate, a permission or the name is refused
-   * @throws IllegalArgumentException if the name is empty or too long, or the wait is negative
+   * @throws LockerClosedException if the {@code Locker} is closed
+   * @throws IllegalArgumentException if the name is empty or too long, the wait is negative, or
+   *     the options do not fit together
    */
   public Held lock(String name, Duration wait, LockOptions options) throws InterruptedException {
-    return acquire(name, List.of("LOCK.ACQUIRE", name), wait, options);
+    return lock(List.of(name), wait, options);
+  }
+
+  /**
+   * Acquires several locks at once, as {@link #lock(Collection, Duration, LockOptions)} does.
+   *
+   * @param names the names of the locks
+   * @param wait how long to wait in the queues
+   * @return the hold, which the caller must close
+   * @throws InterruptedException if the thread is interrupted
+   */
+  public Held lock(Collection<String> names, Duration wait) throws InterruptedException {
+    return lock(names, wait, LockOptions.defaults());
+  }
+
+  /**
+   * Acquires all of several locks or none, with one token. It waits and fails as
+   * {@link #lock(String, Duration, LockOptions)} does. More than one name needs the permission
+   * {@code lock.macquire}.
+   *
+   * @param names 1 to 1,000 distinct names, in any order. A repeated name counts once.
+   * @param wait how long to wait in the queues
+   * @param options the options, which must not be shared if there is more than one name
+   * @return the hold, which the caller must close
+   * @throws InterruptedException if the thread is interrupted
+   */
+  public Held lock(Collection<String> names, Duration wait, LockOptions options)
+      throws InterruptedException {
+    return new Hold(engine, Claim.lock(names, wait, options)).acquire();
   }
 
   /**
@@ -108,23 +141,137 @@ public final class Locker {
    */
   public Held permit(String name, int limit, Duration wait, LockOptions options)
       throws InterruptedException {
-    if (limit < 1 || limit > 65_535 || options.shared) {
-      throw new IllegalArgumentException(
-          options.shared ? "a permit cannot be shared" : "limit must be from 1 to 65535");
-    }
-    return acquire(name, List.of("SEMAPHORE.ACQUIRE", name, limit), wait, options);
+    return new Hold(engine, Claim.permit(name, limit, wait, options)).acquire();
   }
 
-  private Held acquire(String name, List<Object> words, Duration wait, LockOptions options)
-      throws InterruptedException {
-    if (name.isEmpty() || name.getBytes(StandardCharsets.UTF_8).length > 4096) {
-      throw new IllegalArgumentException("name must have 1 to 4096 bytes");
-    }
-    List<Object> command = new ArrayList<>(words);
-    command.addAll(options.shared ? List.of("SHARED") : List.of());
-    command.addAll(options.atLeastMs > 0 ? List.of("ATLEAST", options.atLeastMs) : List.of());
-    long waitMs = Clock.toMillis("wait", wait);
-    return new Hold(engine, new Hold.Claim(name, command, waitMs, options.ttlMs)).acquire();
+  /**
+   * Runs a job once for a tick, without a wait, as
+   * {@link #once(String, String, Duration, LockOptions, Work)} does.
+   *
+   * @param <E> the checked exception of the work
+   * @param name the name of the job's lock
+   * @param tick the scheduled time, such as a date
+   * @param work the job
+   * @return whether the work has run, and otherwise why not
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted before the work has succeeded
+   */
+  public <E extends Exception> Outcome once(String name, String tick, Work<E> work)
+      throws E, InterruptedException {
+    return once(name, tick, Duration.ZERO, LockOptions.defaults(), work);
+  }
+
+  /**
+   * Calls {@link #once(String, String, Work)} with the decimal digits of a tick.
+   *
+   * @param <E> the checked exception of the work
+   * @param name the name of the job's lock
+   * @param tick the scheduled time, such as the number of a period
+   * @param work the job
+   * @return whether the work has run, and otherwise why not
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted before the work has succeeded
+   */
+  public <E extends Exception> Outcome once(String name, long tick, Work<E> work)
+      throws E, InterruptedException {
+    return once(name, Long.toString(tick), work);
+  }
+
+  /**
+   * Calls {@link #once(String, String, Duration, LockOptions, Work)} with the decimal digits of a
+   * tick.
+   *
+   * @param <E> the checked exception of the work
+   * @param name the name of the job's lock
+   * @param tick the scheduled time, such as the number of a period
+   * @param wait how long to wait for the job's lock
+   * @param options the options
+   * @param work the job
+   * @return whether the work has run, and otherwise why not
+   * @throws E if the work throws it
+   * @throws InterruptedException if the thread is interrupted before the work has succeeded
+   */
+  public <E extends Exception> Outcome once(String name, long tick, Duration wait,
+      LockOptions options, Work<E> work) throws E, InterruptedException {
+    return once(name, Long.toString(tick), wait, options, work);
+  }
+
+  /**
+   * Runs a scheduled job once for a tick, across all processes. The work runs on this thread, under
+   * the exclusive lock {@code name}. Only work that succeeds marks its tick, so a retry of failed
+   * work runs, and a late copy of finished work does not.
+   *
+   * <p>The mark is the lock {@code NAME#once:TICK}, which stays taken for the time of
+   * {@link LockOptions#withKeep}. A crash between the work and the mark repeats the work. So does
+   * an outage of more than one TTL at that point; the call then logs a warning, and still returns
+   * {@link Outcome#RAN}.
+   *
+   * <p>The call needs the permission {@code lock.info}, and access to both names. It fails as
+   * {@link #lock(String, Duration, LockOptions)} does, except that a busy lock is an outcome.
+   *
+   * @param <E> the checked exception of the work
+   * @param name the name of the job's lock
+   * @param tick the scheduled time, which all processes must derive alike. It is not empty, and
+   *     does not contain {@code #once:}. The mark may have up to 4,096 bytes in UTF-8.
+   * @param wait how long to wait for the job's lock
+   * @param options the options, except {@code withShared} and {@code withAtLeast}
+   * @param work the job
+   * @return whether the work has run, and otherwise why not
+   * @throws E if the work throws it. The tick is not marked then.
+   * @throws InterruptedException if the thread is interrupted before the work has succeeded. A
+   *     later interrupt stays set.
+   * @throws LockLostException if the lock was lost before the work returned, and the work has not
+   *     called {@link Held#done}. The tick is not marked then.
+   */
+  public <E extends Exception> Outcome once(String name, String tick, Duration wait,
+      LockOptions options, Work<E> work) throws E, InterruptedException {
+    Objects.requireNonNull(work, "work");
+    return new Once(engine, name, tick, wait, options).run(work);
+  }
+
+  /**
+   * Reads who holds a lock, such as the leader of an election. It needs the permission
+   * {@code lock.info}. The answer may be outdated when it arrives, so it protects no write.
+   *
+   * @param name the name of a lock, a semaphore or a Redis key
+   * @return the first holder, or nothing if the lock is free or only reserved
+   * @throws InterruptedException if the thread is interrupted
+   * @throws UnavailableException if the cluster does not answer within 5 s, or a quota is reached
+   * @throws MisconfiguredException if the login, a certificate, a permission or the name is refused
+   * @throws LockerClosedException if the {@code Locker} is closed
+   * @throws IllegalArgumentException if the name is empty or too long
+   */
+  public Optional<Holder> holder(String name) throws InterruptedException {
+    Claim.checkName("name", name);
+    return Query.holder(engine, name);
+  }
+
+  /**
+   * Ends all waits, and refuses new calls, with a {@link LockerClosedException}. It waits up to 2 s
+   * until the cluster has removed the waits, even if the thread is interrupted. Each {@link Held}
+   * keeps its lock until it is closed itself, and the connections end with the last one. The call
+   * may be repeated.
+   */
+  @Override
+  public void close() {
+    engine.close();
+  }
+
+  /**
+   * The job of {@link Locker#once(String, String, Work)}.
+   *
+   * @param <E> the checked exception that it may throw
+   */
+  @FunctionalInterface
+  public interface Work<E extends Exception> {
+    /**
+     * Does the work. It has succeeded if it returns.
+     *
+     * @param held the job's lock, which {@code once} closes
+     * @throws E if the work fails
+     * @throws InterruptedException if the thread is interrupted
+     */
+    void run(Held held) throws E, InterruptedException;
   }
 
   /**
@@ -133,6 +280,7 @@ public final class Locker {
    */
   public static final class Builder {
     private final Map<String, String> arguments = new HashMap<>();
+    private Consumer<Event> hook;
 
     private Builder() {}
 
@@ -208,13 +356,31 @@ public final class Locker {
     }
 
     /**
+     * Sets a hook for metrics or logs, which learns of grants, refusals, losses and releases. It is
+     * called in order on a daemon thread of its own, so it delays no lock. Its failures are logged.
+     * If 10,000 events are waiting for it, further ones are dropped. An exit of the JVM waits for
+     * it for up to 2 s.
+     *
+     * @param hook the function to call, or null for none
+     * @return this builder
+     */
+    public Builder onEvent(Consumer<Event> hook) {
+      this.hook = hook;
+      return this;
+    }
+
+    /**
      * Checks the settings. It opens no connection.
      *
      * @return a new {@code Locker}
      * @throws MisconfiguredException if a setting is invalid, or names a file that cannot be used
      */
     public Locker build() {
-      return new Locker(arguments);
+      return new Locker(engine());
+    }
+
+    private Engine engine() {
+      return new Engine(new Settings(arguments, System.getenv()), Clock.SYSTEM, hook);
     }
 
     private Builder set(String name, Object value) {

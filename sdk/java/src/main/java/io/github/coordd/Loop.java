@@ -8,6 +8,10 @@ import java.util.Comparator;
 import java.util.Queue;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -68,6 +72,12 @@ final class Loop {
     return thread;
   }
 
+  /** Returns an executor that runs tasks in order, on a daemon thread that ends when idle. */
+  static Executor serialExecutor(String name, int maxQueued) {
+    return new ThreadPoolExecutor(0, 1, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(maxQueued),
+        work -> daemon(work, name));
+  }
+
   private synchronized void start(Runnable change) {
     if (selector != null) {
       selector.wakeup();
@@ -88,16 +98,30 @@ final class Loop {
       selector = opened;
     }
     try (opened) {
+      Throwable failure = null;
       do {
         try {
           turn(opened);
         } catch (IOException | RuntimeException | Error e) {
-          owner.recover(e);
+          failure = e;
+        }
+        if (failure != null) {
+          failure = tryToRecover(failure);
           LockSupport.parkNanos(ERROR_PAUSE_NANOS);
         }
-      } while (!timers.isEmpty() || !opened.keys().isEmpty() || !tryToEnd());
+      } while (failure != null || !timers.isEmpty() || !opened.keys().isEmpty() || !tryToEnd());
     } catch (IOException expected) {
       // Only the close has failed.
+    }
+  }
+
+  /** Returns the error of a recovery that must be repeated, as it must while memory is short. */
+  private Throwable tryToRecover(Throwable failure) {
+    try {
+      owner.recover(failure);
+      return null;
+    } catch (RuntimeException | Error e) {
+      return e;
     }
   }
 

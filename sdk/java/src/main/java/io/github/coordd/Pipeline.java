@@ -17,8 +17,6 @@ final class Pipeline implements Connection.Listener {
   /** After this much silence, a connection with waits checks its node. */
   private static final long PROBE_MS = 500;
 
-  private static final long IDLE_MS = 30_000;
-
   /** This is long enough for a load balancer to choose another node. */
   private static final long REFUSAL_MS = 1000;
 
@@ -40,7 +38,10 @@ final class Pipeline implements Connection.Listener {
   /** The keys are waiter IDs. */
   final Map<String, Hold> waits = new LinkedHashMap<>();
 
-  Connection connection;
+  /** Counts the holds that wait here, or may do so once their acquire is answered. */
+  int acquires;
+
+  Link connection;
 
   /** Why the last attempt failed, or "" if it did not. */
   volatile String problem = "";
@@ -99,9 +100,13 @@ final class Pipeline implements Connection.Listener {
     } else if (!isNeeded()) {
       refusedSince = Loop.NEVER;
     } else {
-      long due = now < retryAt && discoveries == nodes.discoveries ? retryAt : nodes.resolve();
+      long due = now < retryAt && discoveries == nodes.discoveries ? retryAt
+          : engine.fake == null ? nodes.resolve() : now;
       if (now < due) {
         timer.set(due);
+      } else if (engine.fake != null) {
+        onConnected(engine.fake.connect(this));
+        send(now);
       } else {
         dial = new Dial(nodes, this);
         dial.tryNext();
@@ -109,10 +114,8 @@ final class Pipeline implements Connection.Listener {
     }
   }
 
-  void onConnected(Connection opened) {
+  void onConnected(Link opened) {
     connection = opened;
-    connection.listener = this;
-    nodes.connections.add(connection);
     dial = null;
     usedAt = clock.now();
     refusedSince = Loop.NEVER;
@@ -204,9 +207,10 @@ final class Pipeline implements Connection.Listener {
       timer.set(usedAt + PROBE_MS);
     } else if (isNeeded()) {
       timer.set(Loop.NEVER);
-    } else if (now < usedAt + IDLE_MS) {
-      timer.set(usedAt + IDLE_MS);
+    } else if (now < usedAt + engine.idleMs()) {
+      timer.set(usedAt + engine.idleMs());
     } else {
+      timer.set(Loop.NEVER);
       close(false);
     }
   }
@@ -220,7 +224,7 @@ final class Pipeline implements Connection.Listener {
   }
 
   private void disconnect(NodeError error, boolean leave) {
-    final Connection failed = connection;
+    final Link failed = connection;
     refusal = null;
     close(!renews);
     pause(error);
@@ -228,8 +232,8 @@ final class Pipeline implements Connection.Listener {
       sent.request.repeat(sent.command);
     }
     waits.values().forEach(Hold::resubscribe);
-    if (failed != null && leave) {
-      nodes.leave(failed, error);
+    if (leave && failed instanceof Connection toNode) {
+      nodes.leave(toNode, error);
     }
   }
 

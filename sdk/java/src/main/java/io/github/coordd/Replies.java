@@ -1,7 +1,11 @@
 package io.github.coordd;
 
 import io.github.coordd.Resp.ReplyError;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -41,13 +45,37 @@ final class Replies {
     return reply instanceof ReplyError error ? error : new ReplyError("ERR unexpected reply");
   }
 
-  static LockBusyException busyError(String name, String reply) {
+  /** Returns the error for a refused command. A node's NOPERM names no more than one cause. */
+  static MisconfiguredException misconfigured(Object reply, List<Object> command, String label) {
+    return new MisconfiguredException(asError(reply).text() + (!code(reply).equals("NOPERM") ? ""
+        : "; the call needs the permission " + command.get(0).toString().toLowerCase(Locale.ROOT)
+            + " for " + label));
+  }
+
+  /** Returns the first holder in a reply to LOCK.INFO whose hold has not ended. */
+  static Optional<Holder> holder(Object info) {
+    if (!"held".equals(text(info, "state"))) {
+      return Optional.empty();
+    }
+    // A Redis key has no list of holders, but a token.
+    List<?> holders = ((Map<?, ?>) info).get("holders") instanceof List<?> list && !list.isEmpty()
+        ? list : List.of(info);
+    return holders.stream().filter(one -> textOrEmpty(one, "kept").isEmpty()).findFirst()
+        .map(one -> new Holder(textOrEmpty(one, "client"),
+            Objects.requireNonNullElse(integer(one, "token"), 0L), textOrEmpty(one, "meta")));
+  }
+
+  private static String textOrEmpty(Object reply, String field) {
+    return Objects.requireNonNullElse(text(reply, field), "");
+  }
+
+  static LockBusyException busyError(String label, String reply) {
     // The name and the owner come before the details, and may look like their start. In JSON, a
     // quote inside a string is escaped, so the last match is the right one.
     int start = reply.lastIndexOf(" {\"name\":");
     String details = start < 0 ? "" : reply.substring(start);
     String client = detail(details, "client");
-    return new LockBusyException(name, client == null ? detail(details, "holder") : client);
+    return new LockBusyException(label, client == null ? detail(details, "holder") : client);
   }
 
   /** Returns a string of a flat JSON object, or null if it is missing or empty. */

@@ -31,8 +31,21 @@ final class Session implements Pipeline.Request {
   /** A deadline that has passed is a loss. */
   private volatile boolean isFinal;
 
+  /** The maximum hold time ends before the lease. */
+  private volatile boolean isCapped;
+
   private boolean isRenewed = true;
   private long renewAt;
+
+  /** When the last open or renewal was sent, and the cluster's times in its reply. */
+  private long sentAt;
+
+  private long clusterNowMs;
+  private long clusterDeadlineMs;
+
+  /** The cluster's time at which the maximum hold time ends. */
+  private long clusterUntilMs = Loop.NEVER;
+
   private long closeUntil = Loop.NEVER;
 
   /** Takes the session in the reply to an open. */
@@ -48,6 +61,20 @@ final class Session implements Pipeline.Request {
     extend(reply, sentAt);
   }
 
+  /** Takes the end of the maximum hold time from a grant. */
+  void limit(long untilMs) {
+    clusterUntilMs = untilMs;
+    computeDeadline();
+  }
+
+  /** Renews now, unless a renewal is on its way. */
+  void renewEarly() {
+    if (renewAt != Loop.NEVER) {
+      renewAt = clock.now();
+      schedule();
+    }
+  }
+
   void beginWork() {
     isFinal = true;
     schedule();
@@ -57,7 +84,8 @@ final class Session implements Pipeline.Request {
   boolean isLost(long now) {
     if (loss == null && isFinal && now >= deadline) {
       String cause = engine.renewals.problem;
-      loss = "it was not renewed in time" + (cause.isEmpty() ? "" : ": " + cause);
+      loss = isCapped ? "its maximum hold time (max_hold) is over"
+          : "it was not renewed in time" + (cause.isEmpty() ? "" : ": " + cause);
     }
     return loss != null;
   }
@@ -121,10 +149,20 @@ final class Session implements Pipeline.Request {
   }
 
   private void extend(Object reply, long sentAt) {
-    long leaseMs = Replies.integer(reply, "deadline_ms") - Replies.integer(reply, "now_ms");
-    deadline = sentAt + leaseMs * 9 / 11 - MARGIN_MS;
+    this.sentAt = sentAt;
+    clusterNowMs = Replies.integer(reply, "now_ms");
+    clusterDeadlineMs = Replies.integer(reply, "deadline_ms");
+    computeDeadline();
     renewAt = sentAt + ttlMs / 3;
     schedule();
+  }
+
+  private void computeDeadline() {
+    long leaseMs = Math.min(clusterDeadlineMs, clusterUntilMs) - clusterNowMs;
+    long safeUntil = sentAt + leaseMs * 9 / 11 - MARGIN_MS;
+    isCapped = clusterUntilMs <= clusterDeadlineMs;
+    // A slow renewal must not take back the time that a check has promised to the work.
+    deadline = isFinal ? Math.max(deadline, safeUntil) : safeUntil;
   }
 
   private void schedule() {

@@ -18,10 +18,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -53,13 +55,11 @@ class LockerTest {
 
   private void use(String endpoints) {
     var clock = new Clock(Clock.SYSTEM::now, () -> Clock.SYSTEM.now() + suspendedMs.get(), false);
-    engine = new Engine(new Settings(Map.of("endpoints", endpoints), Map.of()), clock);
+    engine = new Engine(new Settings(Map.of("endpoints", endpoints), Map.of()), clock, null);
   }
 
   private Held lock(Duration wait) throws InterruptedException {
-    long waitMs = Clock.toMillis("wait", wait);
-    var claim = new Hold.Claim("a", List.of("LOCK.ACQUIRE", "a"), waitMs, 30_000);
-    return new Hold(engine, claim).acquire();
+    return new Locker(engine).lock("a", wait);
   }
 
   @Test
@@ -77,11 +77,26 @@ class LockerTest {
   @Test
   void badArgumentsSendNothing() throws Exception {
     Locker locker = Locker.builder().endpoints(node.address()).build();
-    LockOptions shared = LockOptions.defaults().withShared(true);
+    LockOptions plain = LockOptions.defaults();
+    LockOptions shared = plain.withShared(true);
+    LockOptions keep = plain.withKeep(Duration.ofMillis(500));
+    LockOptions atLeast = plain.withAtLeast(Duration.ofMillis(501));
+    List<String> many = IntStream.range(0, 1001).mapToObj(Integer::toString).toList();
     for (Executable call : List.<Executable>of(
         () -> locker.lock("", FOREVER), () -> locker.lock("é".repeat(2048) + "x", FOREVER),
         () -> locker.lock("a", Duration.ofNanos(-1)), () -> locker.permit("a", 0, FOREVER),
-        () -> locker.permit("a", 65_536, FOREVER), () -> locker.permit("a", 1, FOREVER, shared))) {
+        () -> locker.permit("a", 65_536, FOREVER), () -> locker.permit("a", 1, FOREVER, shared),
+        () -> locker.lock(List.of(), FOREVER), () -> locker.lock(many, FOREVER),
+        () -> locker.lock(List.of("a", ""), FOREVER), () -> locker.holder(""),
+        () -> locker.lock(List.of("a", "b"), FOREVER, shared),
+        () -> locker.lock("a", FOREVER, keep), () -> locker.permit("a", 1, FOREVER, keep),
+        () -> locker.lock("a", FOREVER, atLeast.withMaxHold(Duration.ofMillis(500))),
+        () -> plain.withMaxHold(Duration.ofMillis(499)), () -> plain.withKeep(Duration.ofDays(2)),
+        () -> plain.withMeta("é".repeat(512) + "x"), () -> locker.once("", 1, held -> {}),
+        () -> locker.once("a", "", held -> {}), () -> locker.once("a", "1#once:2", held -> {}),
+        () -> locker.once("a".repeat(4090), 1, held -> {}),
+        () -> locker.once("a", 1, FOREVER, shared, held -> {}),
+        () -> locker.once("a", 1, FOREVER, atLeast, held -> {}))) {
       assertThrows(IllegalArgumentException.class, call);
     }
     assertEquals(List.of(), node.connections);
@@ -313,6 +328,166 @@ class LockerTest {
   }
 
   @Test
+  void failedRecoveryIsRepeated() throws Exception {
+    node.replies.put("LOCK.AWAIT", () -> FakeNode.QUEUED);
+    node.replies.put("LOCK.ACQUIRE", () -> {
+      engine.loop.post(() -> {
+        throw new IllegalStateException() {
+          private static final long serialVersionUID = 1;
+
+          @Override
+          public String toString() {
+            throw new OutOfMemoryError();
+          }
+        };
+      });
+      return FakeNode.QUEUED;
+    });
+    var error = assertThrows(CoorddException.class, () -> lock(FOREVER));
+    assertInstanceOf(OutOfMemoryError.class, error.getCause());
+    node.replies.put("LOCK.ACQUIRE", () -> FakeNode.GRANT);
+    lock(FOREVER).close();
+  }
+
+  @Test
+  void callersHaveDeadlinesWithoutTheEngine() throws Exception {
+    final Held held = lock(FOREVER);
+    var resumed = new CompletableFuture<Void>();
+    engine.loop.post(resumed::join);
+    final var read = FakeNode.background(
+        () -> assertThrows(CoorddException.class, () -> new Locker(engine).holder("a")));
+    final var acquire = FakeNode.background(
+        () -> assertThrows(CoorddException.class, () -> lock(Duration.ZERO)));
+    suspendedMs.addAndGet(24_000);
+    assertTrue(held.waitLost(FOREVER));
+    assertThrows(LockLostException.class, held::close);
+    read.get();
+    acquire.get();
+    resumed.complete(null);
+    lock(FOREVER).close();
+    assertEquals(2, node.count("LOCK.ACQUIRE"));
+  }
+
+  @Test
+  void burstOfWaitsOverfillsNoConnection() throws Exception {
+    engine.maxWaits = 4;
+    var places = new AtomicLong();
+    Map<Thread, Integer> waitsByConnection = new ConcurrentHashMap<>();
+    node.replies.put("LOCK.AWAIT", () -> FakeNode.QUEUED);
+    node.replies.put("LOCK.ACQUIRE", () -> {
+      waitsByConnection.merge(Thread.currentThread(), 1, Integer::sum);
+      return FakeNode.map("queued", 1, "waiter", places.incrementAndGet() + "-0");
+    });
+    Claim claim = Claim.lock(List.of("a"), FOREVER, LockOptions.defaults());
+    engine.loop.post(() -> IntStream.range(0, 13).forEach(i -> new Hold(engine, claim).start()));
+    while (places.get() < 13) {
+      Thread.sleep(10);
+    }
+    assertEquals(List.of(1, 4, 4, 4), waitsByConnection.values().stream().sorted().toList());
+    engine.close();
+  }
+
+  @Test
+  void maxHoldCountsFromTheOpenAndNotFromTheGrant() throws Exception {
+    node.replies.put("LOCK.ACQUIRE", () -> {
+      suspendedMs.addAndGet(2000);
+      return FakeNode.map("token", 1, "until_ms", 23_000);
+    });
+    var options = LockOptions.defaults().withMaxHold(Duration.ofSeconds(20));
+    Held held = new Locker(engine).lock("a", FOREVER, options);
+    assertThrows(LockLostException.class, () -> held.check(Duration.ofMillis(15_980)));
+    held.check(Duration.ofSeconds(10));
+    suspendedMs.addAndGet(16_000);
+    var loss = assertThrows(LockLostException.class, held::close);
+    assertTrue(loss.getMessage().contains("max_hold"), loss.getMessage());
+    assertEquals(1, node.count("LOCK.ACQUIRE a MAXHOLD 20000 SESSION"));
+  }
+
+  @Test
+  void shortMaxHoldAfterWaitIsEnteredAfterAnEarlyRenewal() throws Exception {
+    node.replies.put("SESSION.OPEN", () -> FakeNode.SESSION.replace("31000", "3601000"));
+    node.replies.put("LOCK.ACQUIRE", () -> {
+      suspendedMs.addAndGet(100_000);
+      return FakeNode.map("token", 1, "until_ms", 121_000);
+    });
+    node.replies.put("SESSION.RENEW",
+        () -> FakeNode.map("now_ms", 101_000, "deadline_ms", 3_701_000, "losses_total", 0));
+    var options =
+        LockOptions.defaults().withTtl(Duration.ofHours(1)).withMaxHold(Duration.ofSeconds(20));
+    try (Held held = new Locker(engine).lock("a", FOREVER, options)) {
+      assertEquals(1, node.count("SESSION.RENEW"));
+      held.check(Duration.ofSeconds(10));
+      assertThrows(LockLostException.class, () -> held.check(Duration.ofMillis(16_364)));
+    }
+  }
+
+  @Test
+  void slowRenewalTakesBackNoTimeOfMaxHold() throws Exception {
+    node.replies.put("LOCK.ACQUIRE", () -> FakeNode.map("token", 1, "until_ms", 30_000));
+    node.replies.put("SESSION.RENEW",
+        () -> FakeNode.map("now_ms", 29_000, "deadline_ms", 59_000, "losses_total", 0));
+    var options = LockOptions.defaults().withMaxHold(Duration.ofSeconds(29));
+    try (Held held = new Locker(engine).lock("a", FOREVER, options)) {
+      suspendedMs.addAndGet(10_000);
+      node.await("SESSION.RENEW", 1);
+      node.replies.put("LOCK.ACQUIRE", () -> FakeNode.GRANT);
+      lock(FOREVER).close(); // Its close follows the renewal on one connection.
+      held.check(Duration.ofSeconds(5));
+    }
+  }
+
+  @Test
+  void holderIsNeitherAnEndedHoldNorMissingForRedisKey() throws Exception {
+    String ended = FakeNode.map("client", "old", "token", 7, "kept", "floor");
+    String live = FakeNode.map("client", "new", "token", 7, "meta", "m", "kept", "");
+    String held = "%3\r\n+state\r\n+held\r\n+token\r\n:9\r\n+holders\r\n";
+    var replies = List.of("-LOADING no leader\r\n", held + "*1\r\n" + ended,
+        held + "*2\r\n" + ended + live, held + "*0\r\n",
+        held.replace("held", "reserved") + "*1\r\n" + ended, "-QUOTA slow down\r\n").iterator();
+    node.replies.put("LOCK.INFO", replies::next);
+    var locker = new Locker(engine);
+    assertEquals(Optional.of(new Holder("new", 7, "m")), locker.holder("a"));
+    assertEquals(Optional.of(new Holder("", 9, "")), locker.holder("a"));
+    assertEquals(Optional.empty(), locker.holder("a"));
+    assertThrows(UnavailableException.class, () -> locker.holder("a"));
+    assertEquals(0, node.count("SESSION"));
+  }
+
+  @Test
+  void missingPermissionIsNamed() {
+    node.replies.put("LOCK.INFO", () -> "-NOPERM No permissions to access a key\r\n");
+    node.replies.put("LOCK.MACQUIRE", node.replies.get("LOCK.INFO"));
+    var locker = new Locker(engine);
+    Map.<String, Executable>of("lock.info for 'a'", () -> locker.holder("a"),
+        "lock.info for 'a#once:7'", () -> locker.once("a", 7, held -> {}),
+        "lock.macquire", () -> locker.lock(List.of("a", "b"), FOREVER)).forEach((text, call) -> {
+          var error = assertThrows(MisconfiguredException.class, call);
+          assertTrue(error.getMessage().contains(text), error.getMessage());
+        });
+  }
+
+  @Test
+  void closeEndsTheConnectionsWithTheLastBlock() throws Exception {
+    var locker = new Locker(engine);
+    try (Held held = locker.lock("a", FOREVER)) {
+      node.replies.put("LOCK.INFO", () -> "");
+      var read = FakeNode.background(
+          () -> assertThrows(LockerClosedException.class, () -> locker.holder("a")));
+      node.await("LOCK.INFO", 1);
+      locker.close();
+      read.get();
+      suspendedMs.addAndGet(10_000);
+      node.await("SESSION.RENEW", 1);
+      held.check();
+    }
+    long began = System.nanoTime();
+    while (!node.connections.stream().allMatch(Socket::isClosed)) {
+      Thread.sleep(10);
+    }
+    assertTrue(System.nanoTime() - began < TimeUnit.SECONDS.toNanos(20));
+  }
+
+  @Test
   void idleThreadEndsAndStartsAgain() throws Exception {
     var thread = new CompletableFuture<Thread>();
     node.replies.put("LOCK.ACQUIRE", () -> {
@@ -404,6 +579,24 @@ class LockerTest {
     }
     assertTrue(node.count("SESSION.CLOSE 2-0") >= 5, node.requests.toString());
     assertEquals(0, node.count("SESSION.CLOSE 1-0"));
+  }
+
+  @Test
+  void exitWaitsForTheHook() throws Exception {
+    Process child = new ProcessBuilder(
+        Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-cp",
+        System.getProperty("java.class.path"), Reporting.class.getName()).start();
+    assertEquals("GRANTED RELEASED ", new String(child.getInputStream().readAllBytes()));
+  }
+
+  /** Returns from main while its slow hook has events to report. */
+  static final class Reporting {
+    public static void main(String[] arguments) throws Exception {
+      new FakeLocker(event -> {
+        Waits.uninterruptibly(new CountDownLatch(1), 200);
+        System.out.print(event.kind() + " ");
+      }).lock("a", FOREVER).close();
+    }
   }
 
   /** Returns from main when its input ends, with one running hold and one pending close. */

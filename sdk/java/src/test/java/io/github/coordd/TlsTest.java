@@ -142,9 +142,10 @@ class TlsTest {
       var settings = new Settings(Map.of("endpoints", node.address().replace("127.0.0.1", host),
           "tlsCa", directory + "/node.crt", "clientCert", directory + "/client.crt",
           "clientKey", directory + "/client.key"), Map.of());
-      var engine = new Engine(settings, Clock.SYSTEM);
+      var engine = new Engine(settings, Clock.SYSTEM, null);
       engine.nodes.resolver = name -> InetAddress.getAllByName("127.0.0.1");
-      var hold = new Hold(engine, new Hold.Claim("a", List.of("LOCK.ACQUIRE"), 20_000, 30_000));
+      var hold = new Hold(engine,
+          Claim.lock(List.of("a"), Duration.ofSeconds(20), LockOptions.defaults()));
       if (matches) {
         hold.acquire().close();
       } else {

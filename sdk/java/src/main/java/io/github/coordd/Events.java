@@ -1,0 +1,53 @@
+package io.github.coordd;
+
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** Calls the hook in order, on a thread of its own, so that it delays no renewal. */
+final class Events {
+  static final int MAX_QUEUED = 10_000;
+
+  private final Engine engine;
+  private final Consumer<Event> hook;
+  private final Executor thread = Loop.serialExecutor("coordd-events", MAX_QUEUED);
+  private boolean hasDropped;
+
+  /** The hook may be null. */
+  Events(Engine engine, Consumer<Event> hook) {
+    this.engine = engine;
+    this.hook = hook;
+  }
+
+  /** Reports what has ended now, and has begun at {@code since}. The error may be null. */
+  void report(Event.Kind kind, Claim claim, long since, Supplier<CoorddException> error) {
+    if (hook == null || claim.isMark()) {
+      return;
+    }
+    var duration = Duration.ofMillis(engine.loop.clock.now() - since);
+    var delivered = new CompletableFuture<Void>();
+    try {
+      thread.execute(() -> {
+        try {
+          hook.accept(new Event(kind, claim.names(), duration, error == null ? null : error.get()));
+        } catch (Throwable e) { // Other languages of the JVM also throw checked exceptions.
+          Engine.LOG.log(Level.WARNING, "the hook of the Locker has failed", e);
+        } finally {
+          delivered.complete(null);
+        }
+      });
+      Exit.delayFor(delivered);
+    } catch (RejectedExecutionException e) {
+      if (!hasDropped) {
+        engine.warn("the hook of the Locker is too slow, so events are dropped");
+      }
+      hasDropped = true;
+    } catch (OutOfMemoryError expected) {
+      // The event stays queued until a thread can be started.
+    }
+  }
+}

@@ -1,0 +1,85 @@
+package io.github.coordd;
+
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+
+/** One call of {@link Locker#once}. It runs on the caller's thread. */
+final class Once {
+  private static final String SEPARATOR = "#once:";
+
+  private final Engine engine;
+  private final Claim job;
+  private final String markName;
+  private final Claim mark;
+
+  Once(Engine engine, String name, String tick, Duration wait, LockOptions options) {
+    Claim.require(!tick.isEmpty() && !tick.contains(SEPARATOR),
+        "tick must not be empty or contain " + SEPARATOR);
+    Claim.require(!options.shared && options.atLeastMs == 0,
+        "once does not accept the options shared and atLeast");
+    this.engine = engine;
+    job = Claim.lock(List.of(name), wait, options.withoutKeep());
+    markName = name + SEPARATOR + tick;
+    Claim.checkName("NAME" + SEPARATOR + "TICK", markName);
+    mark = Claim.mark(markName, options.keepMs == 0 ? Clock.DAY_MS : options.keepMs, options);
+  }
+
+  <E extends Exception> Outcome run(Locker.Work<E> work) throws E, InterruptedException {
+    if (isMarked()) {
+      return Outcome.ALREADY_DONE;
+    }
+    var hold = new Hold(engine, job);
+    Held held;
+    try {
+      held = hold.acquire();
+    } catch (LockBusyException e) {
+      return isMarked() ? Outcome.ALREADY_DONE : Outcome.RUNNING_ELSEWHERE;
+    }
+    try (held) {
+      if (isMarked()) { // Another runner has finished since the first reading.
+        held.done();
+        return Outcome.ALREADY_DONE;
+      }
+      hold.endIfLost();
+      work.run(held);
+      hold.endIfLost();
+      held.done();
+      setMark();
+      return Outcome.RAN;
+    }
+  }
+
+  private boolean isMarked() throws InterruptedException {
+    return !Query.isFree(engine, markName);
+  }
+
+  /** It throws nothing, because an error would make the caller repeat finished work. */
+  private void setMark() {
+    Clock clock = engine.loop.clock;
+    long until = clock.now() + job.options().ttlMs;
+    boolean isInterrupted = Thread.interrupted();
+    for (int failures = 1; ; failures++) {
+      try {
+        new Hold(engine, mark).acquire().close();
+        break;
+      } catch (LockBusyException | LockLostException expected) {
+        break; // The mark has been granted, and it outlasts its hold.
+      } catch (InterruptedException e) {
+        isInterrupted = true;
+      } catch (CoorddException e) {
+        if (!(e instanceof UnavailableException) || clock.now() >= until) {
+          Engine.LOG.log(Level.WARNING, "the work has finished, but may run again, because the "
+              + "mark " + mark.label() + " could not be set: " + e.getMessage());
+          break;
+        }
+        Waits.uninterruptibly(new CountDownLatch(1), Timeout.pauseAfter(failures));
+        isInterrupted |= Thread.interrupted();
+      }
+    }
+    if (isInterrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

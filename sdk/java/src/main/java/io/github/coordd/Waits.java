@@ -1,0 +1,43 @@
+package io.github.coordd;
+
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+
+/** How callers wait for the engine. Each wait has a limit of its own, in case the engine fails. */
+final class Waits {
+  /** The engine needs up to 7 s after the end of a wait. */
+  private static final int GRACE_SECONDS = 10;
+
+  private Waits() {}
+
+  /** Reports whether the engine has delivered the result of a request with this wait. */
+  static boolean forResult(CountDownLatch result, long waitMs) throws InterruptedException {
+    boolean hasResult = result.await(waitMs, TimeUnit.MILLISECONDS);
+    // A pause of the process uses up only one step, so the engine keeps its time to ask.
+    for (int step = 0; step < GRACE_SECONDS && !hasResult; step++) {
+      hasResult = result.await(1, TimeUnit.SECONDS);
+    }
+    return hasResult;
+  }
+
+  static CoorddException noResult() {
+    return new CoorddException("the thread of the Locker does not respond");
+  }
+
+  /** An interrupt does not end this wait, and stays set. */
+  static void uninterruptibly(CountDownLatch latch, long ms) {
+    long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(ms);
+    boolean isInterrupted = false;
+    for (boolean isWaiting = true; isWaiting; ) {
+      try {
+        latch.await(end - System.nanoTime(), TimeUnit.NANOSECONDS);
+        isWaiting = false;
+      } catch (InterruptedException e) {
+        isInterrupted = true;
+      }
+    }
+    if (isInterrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}
