@@ -24,10 +24,20 @@ TOKEN = 2**63 - 1
 Suspend = Callable[[float], None]
 
 
+def encode(value: object) -> bytes:
+    if isinstance(value, dict):
+        return b"%%%d\r\n" % len(value) + b"".join(encode(k) + encode(v) for k, v in value.items())
+    if isinstance(value, list):
+        return b"*%d\r\n" % len(value) + b"".join(map(encode, value))
+    return (f":{value}\r\n" if isinstance(value, int) else f"${len(value)}\r\n{value}\r\n").encode()
+
+
 def encode_map(**values: str | int) -> bytes:
-    items = [item for pair in values.items() for item in pair]
-    encoded = (f":{i}\r\n" if isinstance(i, int) else f"${len(i)}\r\n{i}\r\n" for i in items)
-    return f"%{len(values)}\r\n{''.join(encoded)}".encode()
+    return encode(values)
+
+
+def info(state: str, *holders: dict[str, object]) -> dict[str, object]:
+    return {"state": state, "token": 7, "holders": list(holders)}
 
 
 QUEUED = encode_map(queued=1, waiter="9-0", now_ms=0, deadline_ms=10**9)
@@ -82,8 +92,7 @@ class FakeNode(socketserver.ThreadingTCPServer):
             return scripted.pop(0) if len(scripted) > 1 else scripted[0]
         match request:
             case ["INFO", _]:
-                info = b"node_id:n1\r\ncluster_id:c1\r\n"
-                return b"$%d\r\n%s\r\n" % (len(info), info)
+                return encode("node_id:n1\r\ncluster_id:c1\r\n")
             case ["SESSION.OPEN", _, ttl, *_]:
                 session = f"{next(self._ids)}-0"
                 self.sessions[session] = ms = int(ttl)
@@ -94,6 +103,8 @@ class FakeNode(socketserver.ThreadingTCPServer):
             case ["SESSION.CLOSE", session, _]:
                 self.sessions.pop(session, None)
                 return b"+OK\r\n"
+            case ["LOCK.INFO", *_]:
+                return encode(info("free"))
             case ["LOCK.ACQUIRE", _, _, waiter, *_] | ["LOCK.AWAIT", _, waiter, *_] if self.queues:
                 return encode_map(queued=1, waiter=waiter)
         return encode_map(token=TOKEN, waiter="9-0", now_ms=0, deadline_ms=10**9)

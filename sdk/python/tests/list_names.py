@@ -33,7 +33,7 @@ def class_names(path: str, cls: type) -> Iterator[str]:
         for name in {*vars(base), *inspect.get_annotations(base)}:
             member = getattr(cls, name, None)
             # Only the package creates a Held.
-            if name == "__init__" and cls is not coordd.Held:
+            if name == "__init__" and not issubclass(cls, coordd.Held):
                 yield from parameters(path, member)
             elif not name.startswith("_"):
                 yield f"{path}.{name}"

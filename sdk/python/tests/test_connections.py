@@ -2,7 +2,9 @@ import asyncio
 import logging
 import math
 import socket
+import sys
 import threading
+from collections import Counter
 from concurrent.futures import Future, ThreadPoolExecutor
 
 import pytest
@@ -57,6 +59,25 @@ def test_further_connection_opens_beyond_the_limit_of_waits(
     for waiter, result in zip(list(node.subscribers), results, strict=True):
         node.grant(waiter)
         result.result()
+
+
+def test_burst_of_waits_overfills_no_connection(
+    node: FakeNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_engine, "MAX_WAITS", 5)
+    node.queues, locker = True, coordd.asyncio.Locker(node.address)
+
+    async def wait() -> None:
+        async with locker.lock("a", wait=math.inf):
+            pass
+
+    async def run() -> None:
+        tasks = [asyncio.create_task(wait()) for _ in range(50)]
+        await asyncio.sleep(0)
+        eventually(lambda: len(node.subscribers) == len(tasks))
+        assert max(Counter(node.subscribers.values()).values()) == 5
+
+    asyncio.run(run())
 
 
 def test_renewals_have_a_connection_before_and_during_the_block(node: FakeNode) -> None:
@@ -140,6 +161,16 @@ def test_unexpected_error_reaches_the_caller_and_costs_no_lock(
         cycle(locker)
         eventually(lambda: node.received("SESSION.RENEW"))
         held.check()
+
+
+def test_engine_survives_an_exception_of_a_signal_handler(node: FakeNode) -> None:
+    node.queues, locker = True, Locker(node.address)
+    result = start_cycle(locker)
+    eventually(lambda: node.subscribers)
+    locker._engine().loop.post(sys.exit)
+    assert isinstance(result.exception(timeout=20).__cause__, SystemExit)
+    node.queues = False
+    cycle(locker)
 
 
 def test_blocked_log_handler_delays_no_request(node: FakeNode) -> None:

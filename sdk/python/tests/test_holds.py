@@ -241,6 +241,15 @@ def test_name_cannot_forge_the_holder(node: FakeNode) -> None:
         {"ttl": 0.49},
         {"ttl": 86_401},
         {"at_least": -1},
+        {"name": []},
+        {"name": ["a", ""]},
+        {"name": map(str, range(1001))},
+        {"name": ["a", "b"], "shared": True},
+        {"max_hold": 0},
+        {"max_hold": 0.49},
+        {"max_hold": 86_401},
+        {"max_hold": 1, "at_least": 1.1},
+        {"meta": "é" * 513},
     ],
 )
 def test_invalid_arguments(node: FakeNode, arguments: dict[str, object]) -> None:

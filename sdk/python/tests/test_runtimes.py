@@ -15,7 +15,7 @@ import pytest
 from conftest import FakeNode, eventually, write_certificate
 
 import coordd.asyncio
-from coordd import Locker, Unavailable
+from coordd import Locker, LockLost, Unavailable, _sleeper, _tasks
 
 PATCHES = {
     "gevent": "import gevent.monkey; gevent.monkey.patch_all()",
@@ -149,6 +149,58 @@ def test_end_of_a_block_returns_while_the_engine_is_stalled(node: FakeNode) -> N
     assert stalled.is_set()
     resumed.set()
     eventually(lambda: not node.sessions)
+
+
+def test_stalled_engine_hides_no_loss_and_prolongs_no_call(
+    node: FakeNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for module in _sleeper, _tasks:
+        monkeypatch.setattr(module, "STALL_SECONDS", 0.05)
+    threads, tasks = Locker(node.address), coordd.asyncio.Locker(node.address)
+    resumed = threading.Event()
+
+    async def main() -> None:
+        with pytest.raises(LockLost):
+            async with tasks.lock("a", wait=30, ttl=2):
+                tasks._engine().loop.post(resumed.wait)
+                await asyncio.sleep(20)
+                pytest.fail("the block was not cancelled")
+        with pytest.raises(Unavailable, match="finalizer"):
+            await tasks.holder("a")
+
+    try:
+        asyncio.run(main())
+        with pytest.raises(LockLost), threads.lock("a", wait=30, ttl=2) as held:
+            threads._engine().loop.post(resumed.wait)
+            assert held.wait_lost()
+        with pytest.raises(Unavailable, match="finalizer"), threads.lock("a", wait=0):
+            pytest.fail("the block was entered")
+    finally:
+        resumed.set()
+
+
+@pytest.mark.parametrize("patch", ["pass", PATCHES["gevent"], PATCHES["eventlet"]])
+def test_signal_handler_closes_the_locker_of_its_waiting_thread(node: FakeNode, patch: str) -> None:
+    node.queues = True
+    program = f"""
+import coordd, signal
+locker = coordd.Locker("{node.address}", on_event=lambda event: print(event.kind))
+signal.signal(signal.SIGALRM, lambda *_: locker.close())
+signal.setitimer(signal.ITIMER_REAL, 0.5)
+try:
+    {CYCLE}
+except coordd.LockerClosed:
+    pass
+"""
+    result = run(patch, program)
+    assert (result.returncode, result.stdout) == (0, "refused\n"), result.stderr
+    assert "Traceback" not in result.stderr
+
+
+def test_exit_waits_for_a_slow_hook(node: FakeNode) -> None:
+    hook = "lambda event: (time.sleep(0.2), print(event.kind))"
+    make = f"import coordd, time; locker = coordd.Locker('{node.address}', on_event={hook})"
+    assert run(make, CYCLE, "del locker, held").stdout == "granted\nreleased\n"
 
 
 def test_abandoned_async_generator_releases_after_its_cleanup(node: FakeNode) -> None:

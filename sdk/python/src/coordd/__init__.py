@@ -6,11 +6,26 @@
     with locker.lock("wallet:1", wait=60) as held:
         write(held.token)
 
-The module coordd.asyncio has the same Locker for "async with".
+coordd.asyncio has the same Locker for "async with", and coordd.testing has fakes of both.
 """
 
-from ._errors import CoorddError, LockBusy, LockLost, Misconfigured, Unavailable
+from ._errors import CoorddError, LockBusy, LockerClosed, LockLost, Misconfigured, Unavailable
+from ._events import Event
 from ._locker import Held
+from ._once import Outcome
+from ._query import Holder
 from ._threads import Locker
 
-__all__ = ["CoorddError", "Held", "LockBusy", "LockLost", "Locker", "Misconfigured", "Unavailable"]
+__all__ = [
+    "CoorddError",
+    "Event",
+    "Held",
+    "Holder",
+    "LockBusy",
+    "LockLost",
+    "Locker",
+    "LockerClosed",
+    "Misconfigured",
+    "Outcome",
+    "Unavailable",
+]

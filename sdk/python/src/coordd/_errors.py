@@ -31,6 +31,10 @@ class Misconfigured(CoorddError):
     """A setting, the login, a permission or the request is wrong, so a retry would fail again."""
 
 
+class LockerClosed(CoorddError):
+    """Locker.close has ended the call, or came before it. The block was not entered."""
+
+
 class ReplyError(Exception):
     """An error reply of a node."""
 

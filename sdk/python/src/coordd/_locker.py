@@ -1,19 +1,22 @@
 """What the Lockers for threads and for asyncio share."""
 
+import inspect
+import math
 import os
 import sys
 import weakref
 from collections.abc import Callable, Sequence
 
-from . import _process
+from . import _process, _time
+from ._claim import Claim
 from ._engine import Engine, is_engine_thread
 from ._errors import LockLost, Unavailable
-from ._hold import DAY, Claim, Hold
-from ._resp import Command
+from ._events import Hook
+from ._hold import RELEASE_SECONDS, Hold
 from ._settings import Settings
+from ._sleeper import Sleeper
 
-_MIN_TTL = 0.5
-_MAX_PERMITS = 65_535
+CLOSE_POLL_SECONDS = 0.005
 
 
 class Held:
@@ -30,18 +33,56 @@ class Held:
         """
         return self._block.hold.token
 
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The distinct names, sorted by their UTF-8 bytes. Call guards in this order."""
+        return self._block.hold.claim.names
+
     def check(self, seconds: float = 0) -> None:
         """Raises LockLost unless the lock is safe for this many more seconds.
 
         It sends no request. Ask for at most a quarter of the TTL; while renewals succeed, at least
-        that much remains. A check that fails only for its seconds does not end the hold.
+        that much remains until max_hold ends. A check that fails only for its seconds does not end
+        the hold.
         """
         if not seconds >= 0:
             raise ValueError("seconds must be 0 or more")
         self._block.hold.check(seconds)
 
+    def done(self) -> None:
+        """Says that the result of the work is durable, as after the commit of a fenced transaction.
+
+        The end of the block then raises no loss, even if the loss came first, and coordd.asyncio
+        cancels nothing. check and wait_lost still report a loss. The lock is held until the block
+        ends, and max_hold still applies. It never raises, and may be repeated.
+        """
+        self._block.hold.is_done = True
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Returns True once the lock is lost or its block has ended, or False at the timeout.
+
+        timeout is in seconds. It sends no request, and any number of threads may wait.
+        """
+        hold, sleeper, until = self._block.hold, Sleeper(), end_of_timeout(timeout)
+        try:
+            hold.watchers.add(sleeper.wake)
+            while not sleeper.sleep(hold.is_over, min(until - _time.now(), hold.safe_seconds())):
+                if _time.now() >= until:
+                    return False
+            return True
+        finally:
+            hold.watchers.discard(sleeper.wake)
+
+
+def end_of_timeout(timeout: float | None) -> float:
+    if timeout is not None and not timeout >= 0:
+        raise ValueError("timeout must be 0 or more seconds, or None")
+    return math.inf if timeout is None else _time.now() + timeout
+
 
 class BaseLocker:
+    _engine_class = Engine
+
     def __init__(
         self,
         endpoints: str | Sequence[str] | None = None,
@@ -52,6 +93,7 @@ class BaseLocker:
         tls_ca: str | os.PathLike[str] | None = None,
         client_cert: str | os.PathLike[str] | None = None,
         client_key: str | os.PathLike[str] | None = None,
+        on_event: Hook | None = None,
     ) -> None:
         """Checks the settings and reads their files, or raises Misconfigured. It does not connect.
 
@@ -62,7 +104,16 @@ class BaseLocker:
         URLs, in a list or separated by commas. tls_ca is a PEM file with the authorities to trust
         instead of the system's. client_cert and client_key are PEM files too, and are read again
         when they change. Each file turns TLS on.
+
+        on_event is called with an Event for each grant, refusal, loss and release, in order, on a
+        thread of its own. Its errors are logged. If it is 10,000 events behind, further ones are
+        dropped.
         """
+        if on_event is not None and (
+            not callable(on_event) or inspect.iscoroutinefunction(on_event)
+        ):
+            raise TypeError("on_event must be a function that is not async")
+        self._hook, self._is_closed = on_event, False
         login = {"user": user, "password": password}
         files = {"tls_ca": tls_ca, "client_cert": client_cert, "client_key": client_key}
         paths = {name: path and os.fspath(path) for name, path in files.items()}
@@ -74,10 +125,12 @@ class BaseLocker:
         return {**self.__dict__, "_engines": {}}
 
     def _engine(self) -> Engine:
+        if is_engine_thread():
+            raise Unavailable("a finalizer cannot wait for a lock on the thread of the package")
         process = _process.identity()
         if process not in self._engines:
             try:
-                engine = Engine(self._settings)
+                engine = self._engine_class(self._settings, self._hook)
             except OSError as error:
                 raise Unavailable(f"cannot open a socket: {error}") from error
             weakref.finalize(self, _stop, self._engines, process, engine).atexit = False
@@ -85,40 +138,28 @@ class BaseLocker:
             # The engine is published last, so that an interrupt cannot leave one without a thread.
             if self._engines.setdefault(process, engine) is not engine:
                 engine.stop()
+        if self._is_closed:  # close may have come before the engine
+            self._engines[process].close()
         return self._engines[process]
+
+    def _begin_close(self) -> Callable[[], bool]:
+        """Returns the condition that the caller of close waits for."""
+        self._is_closed = True
+        if not (engine := self._engines.get(_process.identity())):
+            return lambda: True
+        engine.close()
+        until = _time.now() + RELEASE_SECONDS if can_wait() else 0
+        return lambda: engine.has_closed() or _time.now() >= until
+
+
+def can_wait() -> bool:
+    """Daemon threads have stopped during finalization, and an engine cannot wait for itself."""
+    return not sys.is_finalizing() and not is_engine_thread()
 
 
 def _stop(engines: dict[_process.Identity, Engine], key: _process.Identity, engine: Engine) -> None:
     engines.pop(key, None)  # a generator that is collected with the Locker may still take a lock
     engine.stop()
-
-
-def lock_claim(name: str, shared: bool, wait: float, ttl: float, at_least: float) -> Claim:
-    mode = ("SHARED",) if shared else ()
-    return _claim(name, ("LOCK.ACQUIRE", name, *mode), wait, ttl, at_least)
-
-
-def permit_claim(name: str, limit: int, wait: float, ttl: float, at_least: float) -> Claim:
-    if not isinstance(limit, int) or not 1 <= limit <= _MAX_PERMITS:
-        raise ValueError(f"limit must be an integer from 1 to {_MAX_PERMITS}")
-    return _claim(name, ("SEMAPHORE.ACQUIRE", name, int(limit)), wait, ttl, at_least)
-
-
-def _claim(name: str, command: Command, wait: float, ttl: float, at_least: float) -> Claim:
-    if not isinstance(name, str):
-        raise TypeError("the name of a lock must be a str")
-    # A name that cannot be encoded, or that a node would not read, must not break the connection
-    # that other acquires share.
-    if not 1 <= len(name.encode()) <= 4096:
-        raise ValueError("the name of a lock must have 1 to 4096 bytes")
-    if not wait >= 0:
-        raise ValueError("wait must be 0 or more seconds, or math.inf")
-    if not _MIN_TTL <= ttl <= DAY:
-        raise ValueError(f"ttl must be from {_MIN_TTL} to {DAY} seconds")
-    if not 0 <= at_least <= DAY:
-        raise ValueError(f"at_least must be from 0 to {DAY} seconds")
-    reservation = ("ATLEAST", round(at_least * 1000)) if at_least else ()
-    return Claim(name, (*command, *reservation), float(wait), float(ttl))
 
 
 class Block:
@@ -135,8 +176,6 @@ class Block:
             claim = self._unused.pop()
         except IndexError:
             raise RuntimeError('call lock or permit again for each "with" statement') from None
-        if is_engine_thread():
-            raise Unavailable("a finalizer cannot wait for a lock on the thread of the package")
         self.hold = Hold(self._locker._engine(), claim, wake)
         return self.hold
 

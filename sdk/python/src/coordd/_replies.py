@@ -3,15 +3,18 @@
 import json
 from contextlib import suppress
 
-from ._errors import LockBusy, ReplyError
-from ._resp import Reply
+from ._errors import CoorddError, LockBusy, Misconfigured, ReplyError, Unavailable
+from ._resp import Command, Reply
 
 Form = dict[str, type]
 
 RENEWAL: Form = {"losses_total": int, "now_ms": int, "deadline_ms": int}
 SESSION: Form = {"session": str, "secret": str, "now_ms": int, "deadline_ms": int}
 GRANT: Form = {"token": int}
+LIMITED_GRANT: Form = {"token": int, "until_ms": int}
 PLACE: Form = {"queued": int, "waiter": str}
+INFO: Form = {"state": str, "token": int, "holders": list}
+HOLDER: Form = {"client": str, "token": int, "meta": str}
 
 NODE_CODES = ("LOADING", "BUSY", "NOAUTH")  # another node or a new login may not give these
 LIMIT_CODES = ("QUOTA", "LIMIT", "OOM")
@@ -28,7 +31,15 @@ def as_error(reply: Reply) -> ReplyError:
     return reply if isinstance(reply, ReplyError) else ReplyError("ERR unexpected reply")
 
 
-def busy_error(name: str, reply: str) -> LockBusy:
+def refusal(problem: str, error: ReplyError, command: Command) -> CoorddError:
+    """Returns the caller's error for a reply that a repetition would not change soon."""
+    message = f"{problem}: {error}"
+    if error.code == "NOPERM":
+        message += f" (the call needs the permission {str(command[0]).lower()})"
+    return (Unavailable if error.code in LIMIT_CODES else Misconfigured)(message)
+
+
+def busy_error(names: str, reply: str) -> LockBusy:
     # The name and the owner come before the details, and may look like their start. In JSON, a
     # quote inside a string is escaped, so the last match is the right one.
     start = reply.rfind(' {"name":')
@@ -36,6 +47,7 @@ def busy_error(name: str, reply: str) -> LockBusy:
     if start >= 0:
         with suppress(ValueError):
             details = json.loads(reply[start:])
+    name = repr(details["name"]) if details else names
     if holder := details.get("client") or details.get("holder"):
-        return LockBusy(f"the lock {name!r} is held by {holder}", holder)
-    return LockBusy(f"the lock {name!r} is taken: {reply[:start] if details else reply}")
+        return LockBusy(f"the lock {name} is held by {holder}", holder)
+    return LockBusy(f"the lock {name} is taken: {reply[:start] if details else reply}")

@@ -28,7 +28,8 @@ def encode(commands: Sequence[Command]) -> bytes:
     for command in commands:
         parts.append(b"*%d\r\n" % len(command))
         for word in command:
-            data = str(word).encode("utf-8", "surrogateescape")
+            text = word if isinstance(word, str) else str(word)  # str would rename an enum's member
+            data = text.encode("utf-8", "surrogateescape")
             parts.append(b"$%d\r\n%b\r\n" % (len(data), data))
     return b"".join(parts)
 

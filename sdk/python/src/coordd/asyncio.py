@@ -6,22 +6,48 @@
     async with locker.lock("wallet:1", wait=60) as held:
         await write(held.token)
 
-The errors and Held are those of the package coordd.
+The errors and the other classes are those of the package coordd.
 """
 
 import asyncio
-import sys
-import weakref
-from collections import deque
-from collections.abc import Callable
+import inspect
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import AbstractAsyncContextManager
 from types import TracebackType
+from typing import Any
 
-from ._engine import log
-from ._hold import Hold, State
-from ._locker import BaseLocker, Block, Held, lock_claim, permit_claim, report
+from . import _locker, _time
+from ._claim import check_name, lock_claim, permit_claim
+from ._errors import LockBusy
+from ._hold import RELEASE_SECONDS
+from ._locker import CLOSE_POLL_SECONDS, BaseLocker, Block, end_of_timeout, report
+from ._once import Once, Outcome
+from ._query import Holder, Query
+from ._sleeper import STALL_SECONDS
+from ._tasks import TaskSleeper, Watcher
 
-__all__ = ["Locker"]
+__all__ = ["Held", "Locker"]
+
+
+class Held(_locker.Held):
+    """A coordd.Held whose wait_lost is awaited."""
+
+    async def wait_lost(self, timeout: float | None = None) -> bool:  # type: ignore[override]
+        """Returns True once the lock is lost or its block has ended, or False at the timeout.
+
+        The task that has entered the block is cancelled at a loss instead, unless done was called.
+        """
+        hold, sleeper, until = self._block.hold, TaskSleeper(), end_of_timeout(timeout)
+        try:
+            hold.watchers.add(sleeper.wake)
+            while not await sleeper.sleep(
+                hold.is_over, min(until - _time.now(), hold.safe_seconds())
+            ):
+                if _time.now() >= until:
+                    return False
+            return True
+        finally:
+            hold.watchers.discard(sleeper.wake)
 
 
 class Locker(BaseLocker):
@@ -32,7 +58,15 @@ class Locker(BaseLocker):
     """
 
     def lock(
-        self, name: str, *, wait: float, ttl: float = 30, shared: bool = False, at_least: float = 0
+        self,
+        name: str | Iterable[str],
+        *,
+        wait: float,
+        ttl: float = 30,
+        shared: bool = False,
+        at_least: float = 0,
+        max_hold: float | None = None,
+        meta: str = "",
     ) -> AbstractAsyncContextManager[Held, None]:
         """Holds a lock during an "async with" block, with the arguments of coordd.Locker.lock.
 
@@ -40,17 +74,90 @@ class Locker(BaseLocker):
         another task continues the block, as with a generator or an exit stack, call Held.check.
         Cancelling does not stop a thread, such as that of asyncio.to_thread, and the lock is
         released as soon as the block has ended.
+
+        After Held.done, a loss cancels nothing. If the cancellation came first, it ends the block
+        without an error.
         """
-        return _TaskBlock(self, lock_claim(name, shared, wait, ttl, at_least))
+        return _TaskBlock(self, lock_claim(name, shared, wait, ttl, at_least, max_hold, meta))
 
     def permit(
-        self, name: str, limit: int, *, wait: float, ttl: float = 30, at_least: float = 0
+        self,
+        name: str,
+        limit: int,
+        *,
+        wait: float,
+        ttl: float = 30,
+        at_least: float = 0,
+        max_hold: float | None = None,
+        meta: str = "",
     ) -> AbstractAsyncContextManager[Held, None]:
         """Holds one of the limit permits of a semaphore, as lock holds a lock.
 
         All callers must give the same limit, from 1 to 65,535, or they get Misconfigured.
         """
-        return _TaskBlock(self, permit_claim(name, limit, wait, ttl, at_least))
+        return _TaskBlock(self, permit_claim(name, limit, wait, ttl, at_least, max_hold, meta))
+
+    async def once(
+        self,
+        name: str,
+        tick: str | int,
+        work: Callable[[Held], Awaitable[object]],
+        *,
+        wait: float = 0,
+        keep: float = 86_400,
+        ttl: float = 30,
+        max_hold: float | None = None,
+        meta: str = "",
+    ) -> Outcome:
+        """Awaits work unless it has succeeded for this tick, as coordd.Locker.once describes.
+
+        Work that has returned is marked even if the task is cancelled afterwards.
+        """
+        once = Once(name, tick, work, wait, keep, ttl, max_hold, meta)
+        if not (await self._query(once.mark)).is_free:
+            return Outcome.ALREADY_DONE
+        block, held = _TaskBlock(self, once.claim), None
+        try:
+            async with block as held:
+                if not (await self._query(once.mark)).is_free:
+                    held.done()
+                    return Outcome.ALREADY_DONE
+                held.check()
+                try:
+                    if inspect.isawaitable(result := work(held)):
+                        await result
+                except asyncio.CancelledError:
+                    if not (block.hold.is_done and block.watcher.stop_watching()):
+                        raise
+                sleeper = TaskSleeper()
+                marker = once.finish(block.hold, sleeper.wake)
+                await sleeper.sleep(marker.has_ended, once.claim.ttl + STALL_SECONDS)
+                return Outcome.RAN
+        except LockBusy:
+            if held:  # the work has raised it
+                raise
+        mark = await self._query(once.mark)
+        return Outcome.RUNNING_ELSEWHERE if mark.is_free else Outcome.ALREADY_DONE
+
+    async def holder(self, name: str) -> Holder | None:
+        """Returns the holder of a lock, as coordd.Locker.holder describes."""
+        return (await self._query(check_name(name))).holder
+
+    async def close(self) -> None:
+        """Ends all waits and refuses later calls, as coordd.Locker.close describes."""
+        has_closed = self._begin_close()
+        while not has_closed():
+            await asyncio.sleep(CLOSE_POLL_SECONDS)
+
+    async def _query(self, name: str) -> Query:
+        sleeper = TaskSleeper()
+        query = Query(self._engine(), name, sleeper.wake)
+        try:
+            query.start()
+            await sleeper.wait_for_engine(query.is_answered, 0)
+        finally:
+            query.end()
+        return query
 
 
 class _TaskBlock(Block):
@@ -58,114 +165,30 @@ class _TaskBlock(Block):
         task = asyncio.current_task()
         if task is None:
             raise RuntimeError("a lock must be taken inside a task")
-        watcher = self._watcher = _Watcher(task)
+        watcher = Watcher(task)
         hold = self._prepare(watcher.wake)
+        self.watcher = watcher
         try:
             hold.start()
-            await watcher.sleep_until(hold.can_enter)
+            await watcher.wait_for_engine(hold.can_enter, hold.claim.wait)
             watcher.watch(hold)
             return Held(self)
         except BaseException as error:
             hold.end()
             if not isinstance(error, GeneratorExit):  # a coroutine that is closed cannot wait
-                await watcher.sleep_until(hold.has_ended)
+                await watcher.sleep(hold.has_ended, RELEASE_SECONDS)
             raise
 
+    # Type checkers must not assume that every exception may end here.
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None
-    ) -> None:
+    ) -> Any:  # noqa: ANN401
         try:
-            loss = self.hold.loss()
+            loss = self.hold.loss_to_raise()
         finally:
             self.hold.end()
-        was_cancelled_by_loss = self._watcher.stop_watching()
+        is_ours = self.watcher.stop_watching() and isinstance(error, asyncio.CancelledError)
         if not isinstance(error, GeneratorExit):
-            await self._watcher.sleep_until(self.hold.has_ended)
-        if was_cancelled_by_loss and isinstance(error, asyncio.CancelledError):
-            error = None
-        report(loss, error)
-
-
-class _Watcher:
-    """Brings the changes of a hold to its task.
-
-    The engine refers to it. So it must not keep the task or the block alive, or Python would never
-    close an abandoned generator.
-    """
-
-    def __init__(self, task: "asyncio.Task[object]") -> None:
-        self._task, self._loop = weakref.ref(task), task.get_loop()
-        self._sleeper: asyncio.Future[None] | None = None
-        self._hold: Hold | None = None  # while the block runs
-        self._has_cancelled = False
-        if sys.version_info >= (3, 11):
-            self._earlier_cancels = task.cancelling()
-
-    def wake(self) -> None:
-        loop = self._loop
-        (_calls.get(loop) or _calls.setdefault(loop, _Calls())).add(loop, self._on_change)
-
-    async def sleep_until(self, condition: Callable[[], bool]) -> None:
-        self._loop = asyncio.get_running_loop()  # a block may end on another loop than it began on
-        while not condition():
-            self._sleeper = self._loop.create_future()
-            try:
-                await self._sleeper
-            finally:
-                self._sleeper = None
-
-    def watch(self, hold: Hold) -> None:
-        self._hold = hold
-        if task := self._task():
-            task.add_done_callback(self._on_task_done)
-
-    def stop_watching(self) -> bool:
-        """Returns whether only a loss has cancelled the task."""
-        self._hold = None
-        if not (task := self._task()):
-            return False
-        task.remove_done_callback(self._on_task_done)
-        if sys.version_info >= (3, 11):
-            return self._has_cancelled and task.uncancel() <= self._earlier_cancels
-        else:
-            return self._has_cancelled
-
-    def _on_change(self) -> None:
-        if self._sleeper and not self._sleeper.done():
-            self._sleeper.set_result(None)
-        elif self._hold and self._hold.loss() and not self._has_cancelled:
-            task = self._task()
-            self._has_cancelled = task is not None and task.cancel()
-
-    def _on_task_done(self, _: object) -> None:
-        if self._hold and self._hold.state is State.ENTERED:
-            log.warning(
-                "the task that took the lock with token %d has ended before its block, so a loss "
-                "cancels nothing; call held.check() in the block",
-                self._hold.token,
-            )
-
-
-class _Calls:
-    """Wakes an event loop once for many calls. Its socket also carries signals, and holds few."""
-
-    def __init__(self) -> None:
-        self._waiting: deque[Callable[[], None]] = deque()
-        self._is_scheduled = False
-
-    def add(self, loop: asyncio.AbstractEventLoop, call: Callable[[], None]) -> None:
-        self._waiting.append(call)
-        if not self._is_scheduled or loop.is_closed():
-            self._is_scheduled = True
-            try:
-                loop.call_soon_threadsafe(self._run)
-            except RuntimeError:  # the event loop is closed
-                self._waiting.clear()
-
-    def _run(self) -> None:
-        self._is_scheduled = False
-        while self._waiting:
-            self._waiting.popleft()()
-
-
-_calls: weakref.WeakKeyDictionary[asyncio.AbstractEventLoop, _Calls] = weakref.WeakKeyDictionary()
+            await self.watcher.sleep(self.hold.has_ended, RELEASE_SECONDS)
+        report(loss, None if is_ours else error)
+        return is_ours

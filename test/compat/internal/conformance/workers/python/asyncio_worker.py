@@ -8,21 +8,24 @@ import os
 import sys
 import threading
 import time
+from collections.abc import Coroutine
+from functools import partial
 
 import coordd
 import coordd.asyncio
+import coordd.testing
 import protocol
 from protocol import Command, emit, seconds
 
 lockers: dict[str, coordd.asyncio.Locker] = {}
-holds: dict[str, coordd.Held] = {}
+holds: dict[str, coordd.asyncio.Held] = {}
 inboxes: dict[str, asyncio.Queue[Command]] = {}
 tasks: set[asyncio.Task[None]] = set()
 
 
-async def work(command: Command, held: coordd.Held) -> None:
+async def work(command: Command, held: coordd.asyncio.Held) -> None:
     holds[command["id"]] = held
-    emit(command, "entered", token=held.token)
+    protocol.emit_entered(command, held)
     if "work_ms" in command:
         await asyncio.sleep(seconds(command, "work_ms"))
         return
@@ -40,9 +43,14 @@ async def work(command: Command, held: coordd.Held) -> None:
 
 
 async def hold(command: Command) -> None:
-    async def run() -> None:
-        async with protocol.request(lockers[command["locker"]], command) as held:
+    async def run() -> coordd.Outcome | None:
+        locker = lockers[command["locker"]]
+        if "tick" in command:
+            job, options = partial(work, command), protocol.options(command)
+            return await locker.once(command["name"], command["tick"], job, **options)
+        async with protocol.request(locker, command) as held:
             await work(command, held)
+        return None
 
     task = asyncio.create_task(run())
     if "cancel_after_us" in command:
@@ -52,20 +60,43 @@ async def hold(command: Command) -> None:
     emit(command, "left", **result)
 
 
+async def call(command: Command) -> None:
+    match command["op"]:
+        case "wait_lost":
+            is_lost = await holds[command["id"]].wait_lost(protocol.timeout(command))
+            emit(command, "waited", lost=int(is_lost))
+        case "holder":
+            task = asyncio.create_task(lockers[command["locker"]].holder(command["name"]))
+            await asyncio.wait([task])
+            emit(command, "holder", **{"found": 0, **protocol.outcome(task.result)})
+        case "close":
+            await lockers[command["locker"]].close()
+            emit(command, "closed")
+
+
+def start(coroutine: Coroutine[None, None, None]) -> None:
+    task = asyncio.create_task(coroutine)
+    tasks.add(task)
+    task.add_done_callback(tasks.discard)
+
+
 def dispatch(command: Command) -> None:
     key = command["id"]
     match command["op"]:
         case "locker":
-            settings = protocol.settings(command)
-            made = protocol.outcome(
-                lambda: lockers.setdefault(key, coordd.asyncio.Locker(**settings))
-            )
-            emit(command, "made", **made)
+            classes = coordd.asyncio.Locker, coordd.testing.AsyncFakeLocker
+            make = partial(protocol.make_locker, *classes, command)
+            emit(command, "made", **protocol.outcome(lambda: lockers.setdefault(key, make())))
         case "hold":
             inboxes[key] = asyncio.Queue()
-            task = asyncio.create_task(hold(command))
-            tasks.add(task)
-            task.add_done_callback(tasks.discard)
+            start(hold(command))
+        case "wait_lost" | "holder" | "close":
+            start(call(command))
+        case "done":
+            holds[key].done()
+            emit(command, "did")
+        case "fake":
+            protocol.control(lockers[command["locker"]], command)
         case "check":
             emit(command, "checked", **protocol.check(holds[key], command))
         case "watch":

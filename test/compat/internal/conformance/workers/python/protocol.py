@@ -2,6 +2,7 @@
 
 import math
 import os
+import threading
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -10,6 +11,8 @@ from urllib.parse import parse_qsl, urlencode
 import coordd
 
 Command = dict[str, str]
+
+_output: threading.RLock
 
 
 class WorkError(Exception):
@@ -25,6 +28,7 @@ KINDS: dict[type[BaseException], str] = {
     coordd.LockLost: "lost",
     coordd.Unavailable: "unavailable",
     coordd.Misconfigured: "misconfigured",
+    coordd.LockerClosed: "closed",
     ValueError: "argument",
     InterruptError: "cancelled",
     WorkError: "work",
@@ -46,9 +50,21 @@ def now_us() -> int:
     return time.time_ns() // 1000
 
 
+def _reset_output() -> None:
+    global _output
+    _output = threading.RLock()  # a pipe mixes the long lines of several threads
+
+
+_reset_output()
+os.register_at_fork(after_in_child=_reset_output)
+
+
 def emit(command: Command, event: str, **fields: object) -> None:
     line = urlencode({"id": command["id"], "event": event, "at_us": now_us(), **fields})
-    os.write(1, line.encode() + b"\n")
+    data = line.encode() + b"\n"
+    with _output:
+        while data:
+            data = data[os.write(1, data) :]
 
 
 def seconds(command: Command, key: str) -> float:
@@ -70,26 +86,65 @@ def describe(error: BaseException) -> dict[str, object]:
 
 def outcome(call: Callable[[], object]) -> dict[str, object]:
     try:
-        call()
+        result = call()
     except Exception as error:
         return describe(error)
+    if isinstance(result, coordd.Outcome):
+        return {"kind": "ok", "outcome": result.value}
+    if isinstance(result, coordd.Holder):
+        return {"kind": "ok", "found": 1, **vars(result)}
     return {"kind": "ok"}
 
 
-def settings(command: Command) -> dict[str, Any]:
-    return {key: value for key, value in command.items() if key not in ("op", "id")}
+def make_locker(real: type[Any], fake: type[Any], command: Command) -> Any:  # noqa: ANN401
+    def hook(event: coordd.Event) -> None:
+        error = describe(event.error)["kind"] if event.error else ""
+        names, ms = "\n".join(event.names), round(event.seconds * 1000)
+        emit(command, "hook", kind=event.kind, names=names, ms=ms, error=error)
+        time.sleep(seconds(command, "hook_ms"))
+        if "hook_fails" in command:
+            raise WorkError
+
+    own = ("op", "id", "fake", "hook", "hook_ms", "hook_fails")
+    settings = {key: value for key, value in command.items() if key not in own}
+    on_event = hook if "hook" in command else None
+    return fake(on_event=on_event) if "fake" in command else real(**settings, on_event=on_event)
+
+
+def control(fake: Any, command: Command) -> None:  # noqa: ANN401
+    if command["do"] in ("down", "up"):
+        result = outcome(lambda: fake.set_available(command["do"] == "up"))
+    else:
+        result = outcome(lambda: getattr(fake, command["do"])(command["name"]))
+    emit(command, "faked", **result)
+
+
+def options(command: Command) -> dict[str, Any]:
+    times = ("wait", "ttl", "at_least", "max_hold", "keep")
+    found: dict[str, Any] = {t: seconds(command, t + "_ms") for t in times if t + "_ms" in command}
+    if command.get("wait_ms") == "-1":
+        found["wait"] = math.inf
+    if "meta" in command:
+        found["meta"] = command["meta"]
+    return found
 
 
 def request(locker: Any, command: Command) -> Any:  # noqa: ANN401
     """Returns the context manager of a hold, for either kind of Locker."""
-    wait = math.inf if command["wait_ms"] == "-1" else seconds(command, "wait_ms")
-    options: dict[str, object] = {"wait": wait}
-    for option in ("ttl", "at_least"):
-        if option + "_ms" in command:
-            options[option] = seconds(command, option + "_ms")
     if "limit" in command:
-        return locker.permit(command["name"], int(command["limit"]), **options)
-    return locker.lock(command["name"], shared="shared" in command, **options)
+        return locker.permit(command["name"], int(command["limit"]), **options(command))
+    name: str | list[str] = command.get("name", "")
+    if "names" in command:
+        name = command["names"].split("\n") if command["names"] else []
+    return locker.lock(name, shared="shared" in command, **options(command))
+
+
+def emit_entered(command: Command, held: coordd.Held) -> None:
+    emit(command, "entered", token=held.token, names="\n".join(held.names))
+
+
+def timeout(command: Command) -> float | None:
+    return seconds(command, "timeout_ms") if "timeout_ms" in command else None
 
 
 def check(held: coordd.Held, command: Command) -> dict[str, object]:

@@ -5,9 +5,11 @@ import signal
 import sys
 import threading
 import time
+from functools import partial
 from queue import SimpleQueue
 
 import coordd
+import coordd.testing
 import protocol
 from protocol import Command, emit, seconds
 
@@ -32,7 +34,7 @@ def take(locker: coordd.Locker, name: str) -> None:
 
 def work(command: Command, held: coordd.Held) -> None:
     holds[command["id"]] = held
-    emit(command, "entered", token=held.token)
+    protocol.emit_entered(command, held)
     if "work_ms" in command:
         time.sleep(seconds(command, "work_ms"))
         return
@@ -49,13 +51,17 @@ def work(command: Command, held: coordd.Held) -> None:
 
 
 def hold(command: Command) -> None:
-    def run() -> None:
-        timed = "cancel_after_us" in command
+    def run() -> coordd.Outcome | None:
+        locker, timed = lockers[command["locker"]], "cancel_after_us" in command
         try:
             if timed:
                 signal.setitimer(signal.ITIMER_REAL, int(command["cancel_after_us"]) / 1e6)
-            with protocol.request(lockers[command["locker"]], command) as held:
+            if "tick" in command:
+                job, options = partial(work, command), protocol.options(command)
+                return locker.once(command["name"], command["tick"], job, **options)
+            with protocol.request(locker, command) as held:
                 work(command, held)
+            return None
         finally:
             if timed:
                 signal.setitimer(signal.ITIMER_REAL, 0)
@@ -68,13 +74,25 @@ def hold(command: Command) -> None:
     emit(command, "left", **result)
 
 
+def call(command: Command) -> None:
+    match command["op"]:
+        case "wait_lost":
+            is_lost = holds[command["id"]].wait_lost(protocol.timeout(command))
+            emit(command, "waited", lost=int(is_lost))
+        case "holder":
+            result = protocol.outcome(lambda: lockers[command["locker"]].holder(command["name"]))
+            emit(command, "holder", **{"found": 0, **result})
+        case "close":
+            lockers[command["locker"]].close()
+            emit(command, "closed")
+
+
 def dispatch(command: Command) -> None:
     key = command["id"]
     match command["op"]:
         case "locker":
-            settings = protocol.settings(command)
-            made = protocol.outcome(lambda: lockers.setdefault(key, coordd.Locker(**settings)))
-            emit(command, "made", **made)
+            make = partial(protocol.make_locker, coordd.Locker, coordd.testing.FakeLocker, command)
+            emit(command, "made", **protocol.outcome(lambda: lockers.setdefault(key, make())))
         case "hold":
             inboxes[key] = SimpleQueue()
             if "cancel_after_us" in command or "forks" in command:
@@ -83,6 +101,13 @@ def dispatch(command: Command) -> None:
                 emit(command, "left", kind="unavailable", message="no thread is free")
             else:
                 threading.Thread(target=hold, args=(command,), daemon=True).start()
+        case "wait_lost" | "holder" | "close":
+            threading.Thread(target=call, args=(command,), daemon=True).start()
+        case "done":
+            holds[key].done()
+            emit(command, "did")
+        case "fake":
+            protocol.control(lockers[command["locker"]], command)
         case "check":
             emit(command, "checked", **protocol.check(holds[key], command))
         case "watch":

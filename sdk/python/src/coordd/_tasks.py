@@ -1,0 +1,138 @@
+"""Brings the changes on the engine's thread to the tasks of asyncio."""
+
+import asyncio
+import math
+import sys
+import weakref
+from collections import deque
+from collections.abc import Callable
+
+from . import _time
+from ._events import log
+from ._hold import Hold, State
+from ._sleeper import STALL_SECONDS, stall_error
+
+_MIN_DELAY = 0.001  # an event loop may round a shorter one to zero
+
+
+class TaskSleeper:
+    """Lets a task sleep until the engine wakes it."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._future: asyncio.Future[None] | None = None
+
+    def wake(self) -> None:
+        loop = self._loop
+        (_calls.get(loop) or _calls.setdefault(loop, _Calls())).add(loop, self._on_change)
+
+    async def sleep(self, condition: Callable[[], bool], seconds: float) -> bool:
+        """Returns True once the condition holds, or False after the time."""
+        self._loop = asyncio.get_running_loop()  # a block may end on another loop than it began on
+        until = _time.now() + seconds
+        while not condition():
+            if (left := until - _time.now()) <= 0:
+                return False
+            self._future = self._loop.create_future()
+            timer = self._wake_after(left) if left < math.inf else None
+            try:
+                await self._future
+            finally:
+                self._future = None
+                if timer:
+                    timer.cancel()
+        return True
+
+    async def wait_for_engine(self, condition: Callable[[], bool], wait: float) -> None:
+        for seconds in wait + STALL_SECONDS, STALL_SECONDS:
+            if await self.sleep(condition, seconds):
+                return
+        raise stall_error()
+
+    def _wake_after(self, seconds: float) -> asyncio.TimerHandle:
+        return self._loop.call_later(max(seconds, _MIN_DELAY), self._on_change)
+
+    def _on_change(self) -> None:
+        if self._future and not self._future.done():
+            self._future.set_result(None)
+
+
+class Watcher(TaskSleeper):
+    """Also cancels the task of a block at a loss.
+
+    The engine refers to it. So it must not keep the task or the block alive, or Python would never
+    close an abandoned generator.
+    """
+
+    def __init__(self, task: "asyncio.Task[object]") -> None:
+        super().__init__()
+        self._task = weakref.ref(task)
+        self._hold: Hold | None = None  # while the block runs
+        self._deadline: asyncio.TimerHandle | None = None  # in case the engine is stalled
+        self._has_cancelled = False
+        if sys.version_info >= (3, 11):
+            self._earlier_cancels = task.cancelling()
+
+    def watch(self, hold: Hold) -> None:
+        self._hold, self._deadline = hold, self._wake_after(hold.safe_seconds())
+        if task := self._task():
+            task.add_done_callback(self._on_task_done)
+
+    def stop_watching(self) -> bool:
+        """Returns whether only a loss has cancelled the task. A repetition returns False."""
+        has_cancelled, self._has_cancelled, self._hold = self._has_cancelled, False, None
+        if self._deadline:
+            self._deadline.cancel()
+            self._deadline = None
+        if not (task := self._task()):
+            return False
+        task.remove_done_callback(self._on_task_done)
+        if sys.version_info >= (3, 11):
+            return has_cancelled and task.uncancel() <= self._earlier_cancels
+        else:
+            return has_cancelled
+
+    def _on_change(self) -> None:
+        super()._on_change()
+        hold = self._hold
+        if not hold or hold.is_left or hold.is_done or self._has_cancelled:
+            return
+        if hold.loss():
+            task = self._task()
+            self._has_cancelled = task is not None and task.cancel()
+        elif self._deadline:
+            self._deadline.cancel()
+            self._deadline = self._wake_after(hold.safe_seconds())
+
+    def _on_task_done(self, _: object) -> None:
+        if self._hold and self._hold.state is State.ENTERED:
+            log.warning(
+                "the task that took the lock with token %d has ended before its block, so a loss "
+                "cancels nothing; call held.check() in the block",
+                self._hold.token,
+            )
+
+
+class _Calls:
+    """Wakes an event loop once for many calls. Its socket also carries signals, and holds few."""
+
+    def __init__(self) -> None:
+        self._waiting: deque[Callable[[], None]] = deque()
+        self._is_scheduled = False
+
+    def add(self, loop: asyncio.AbstractEventLoop, call: Callable[[], None]) -> None:
+        self._waiting.append(call)
+        if not self._is_scheduled or loop.is_closed():
+            self._is_scheduled = True
+            try:
+                loop.call_soon_threadsafe(self._run)
+            except RuntimeError:  # the event loop is closed
+                self._waiting.clear()
+
+    def _run(self) -> None:
+        self._is_scheduled = False
+        while self._waiting:
+            self._waiting.popleft()()
+
+
+_calls: weakref.WeakKeyDictionary[asyncio.AbstractEventLoop, _Calls] = weakref.WeakKeyDictionary()

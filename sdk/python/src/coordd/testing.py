@@ -1,0 +1,77 @@
+"""Lockers for unit tests, which need no server.
+
+    locker = FakeLocker()
+    locker.take("wallet:1")
+    with pytest.raises(LockBusy):
+        pay(locker, "wallet:1")
+
+Each fake has a cluster of its own in memory, and reads no variable or file. It behaves as a real
+Locker does, in real time. The controls have taken effect when they return, and are never awaited.
+"""
+
+import math
+from collections.abc import Callable
+from typing import cast
+
+from . import _threads, asyncio
+from ._claim import check_name
+from ._events import Hook
+from ._fake import FakeCluster, FakeEngine
+from ._locker import BaseLocker
+from ._sleeper import Sleeper
+
+__all__ = ["AsyncFakeLocker", "FakeLocker"]
+
+
+class _Controls(BaseLocker):
+    _engine_class = FakeEngine
+
+    def __init__(self, *, on_event: Hook | None = None) -> None:
+        """on_event is the hook of a real Locker."""
+        super().__init__("unused.invalid:1", on_event=on_event)
+
+    def take(self, name: str) -> None:
+        """Lets another client, "other", hold a lock. Raises ValueError if the name is in use."""
+        self._control(lambda cluster: cluster.take(name), name)
+
+    def release(self, name: str) -> None:
+        """Ends the hold that take has begun. Raises ValueError if there is none."""
+        self._control(lambda cluster: cluster.release(name), name)
+
+    def lose(self, name: str) -> None:
+        """Takes a name from the blocks that hold it. Raises ValueError if there is none."""
+        self._control(lambda cluster: cluster.lose(name), name)
+
+    def set_available(self, available: bool) -> None:
+        """While the cluster is unavailable, new calls raise Unavailable at once.
+
+        Renewals get no answer, so running blocks lose their locks within a TTL.
+        """
+        self._control(lambda cluster: cluster.set_available(available))
+
+    def _control(self, change: Callable[[FakeCluster], None], *names: str) -> None:
+        for name in names:
+            check_name(name)
+        engine, sleeper = cast(FakeEngine, self._engine()), Sleeper()
+        outcomes: list[Exception | None] = []
+
+        def run() -> None:
+            try:
+                change(engine.cluster)
+                outcomes.append(None)
+            except Exception as error:
+                outcomes.append(error)
+            sleeper.wake()
+
+        engine.loop.post(run)
+        sleeper.sleep(lambda: bool(outcomes), math.inf)
+        if error := outcomes.pop():
+            raise error
+
+
+class FakeLocker(_Controls, _threads.Locker):
+    """A coordd.Locker on a cluster in memory."""
+
+
+class AsyncFakeLocker(_Controls, asyncio.Locker):
+    """A coordd.asyncio.Locker on a cluster in memory."""

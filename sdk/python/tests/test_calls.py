@@ -1,0 +1,157 @@
+"""Several names, max_hold, holder, close and the marks of once, as a node sees them."""
+
+import asyncio
+import enum
+import math
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from conftest import GRANTED, QUEUED, TOKEN, FakeNode, Suspend, encode, encode_map, eventually, info
+
+import coordd.asyncio
+from coordd import Holder, Locker, LockerClosed, LockLost, Misconfigured, Outcome, Unavailable
+
+QUOTA = b"-QUOTA too many\r\n"
+
+
+def test_names_are_distinct_and_in_the_order_of_their_bytes(node: FakeNode) -> None:
+    locker = Locker(node.address)
+    with locker.lock(["😀", "\uffff", "b", "b"], wait=0, meta="m") as held:
+        assert held.names == ("b", "\uffff", "😀")
+    assert node.received("LOCK.MACQUIRE")[0][1:7] == ["3", *held.names, "META", "m"]
+    with locker.lock(["a"] * 2000, wait=0, shared=True) as held:
+        assert held.names == ("a",)
+    assert node.received("LOCK.ACQUIRE")[0][1:3] == ["a", "SHARED"]
+
+
+def test_member_of_an_enum_is_sent_as_its_value(node: FakeNode) -> None:
+    class Name(str, enum.Enum):
+        JOB = "job"
+
+    Locker(node.address).once(Name.JOB, Name.JOB, lambda _: None)
+    assert [request[1] for request in node.received("LOCK.ACQUIRE")] == ["job", "job#once:job"]
+
+
+def test_refusal_names_the_permission_and_few_names(node: FakeNode) -> None:
+    node.script = dict.fromkeys(["LOCK.MACQUIRE", "LOCK.INFO"], (b"-NOPERM no access\r\n",))
+    locker = Locker(node.address)
+    with (
+        pytest.raises(Misconfigured, match=r"and 997 more.*lock\.macquire"),
+        locker.lock(map(str, range(1000)), wait=0),
+    ):
+        pytest.fail("the block was entered")
+    with pytest.raises(Misconfigured, match=r"job#once:1.*lock\.info"):
+        locker.once("job", 1, pytest.fail)
+
+
+@pytest.mark.parametrize(("seconds", "is_lost"), [(2400, False), (2455, True)])
+def test_max_hold_counts_from_the_request_of_the_session(
+    node: FakeNode, suspend: Suspend, seconds: float, is_lost: bool
+) -> None:
+    node.script["LOCK.ACQUIRE"] = [encode_map(token=TOKEN, now_ms=-(10**9), until_ms=3_000_000)]
+    with Locker(node.address).lock("a", wait=0, ttl=80_000, max_hold=3000) as held:
+        suspend(seconds)
+        assert held.wait_lost(0) == is_lost
+        if is_lost:
+            with pytest.raises(LockLost, match="max_hold"):
+                held.check()
+        held.done()
+
+
+def test_max_hold_after_a_wait_needs_a_renewal(node: FakeNode, suspend: Suspend) -> None:
+    node.script = {"LOCK.ACQUIRE": [QUEUED], "LOCK.AWAIT": [QUEUED]}
+    renewed = encode_map(now_ms=9_000_000, deadline_ms=89_000_000, losses_total=0)
+    node.script["SESSION.RENEW"] = [renewed]
+
+    def grant() -> None:
+        eventually(lambda: node.received("LOCK.AWAIT"))
+        suspend(9000)
+        node.script["LOCK.AWAIT"] = [encode_map(token=TOKEN, until_ms=10_000_000)]
+
+    threading.Thread(target=grant).start()
+    with Locker(node.address).lock("a", wait=math.inf, ttl=80_000, max_hold=1000) as held:
+        held.check(750)
+        with pytest.raises(LockLost, match="not safe"):
+            held.check(819)
+
+
+def test_holder_skips_former_holders_and_survives_a_failover(node: FakeNode) -> None:
+    former = {"client": "old", "token": 1, "meta": "", "kept": "floor"}
+    live = {"client": "new", "token": 2, "meta": "m", "kept": ""}
+    replies = [info("held", former), info("held", former, live), info("reserved", former)]
+    node.script["LOCK.INFO"] = [b"-LOADING no leader\r\n", *map(encode, [*replies, info("held")])]
+    locker = Locker(node.address)
+    assert locker.holder("a") == Holder("new", 2, "m")
+    assert locker.holder("a") is None
+    assert locker.holder("a") == Holder("", 7, "")
+    assert not node.received("SESSION.OPEN")
+
+
+def test_holder_gives_up(node: FakeNode, suspend: Suspend) -> None:
+    node.script["LOCK.INFO"] = [b"-LOADING no leader\r\n"]
+    with ThreadPoolExecutor() as pool:
+        result = pool.submit(Locker(node.address).holder, "a")
+        eventually(lambda: len(node.received("LOCK.INFO")) >= 2)
+        suspend(5)
+        with pytest.raises(Unavailable, match="no leader"):
+            result.result()
+
+
+def test_connections_of_a_closed_locker_end_with_its_last_block(node: FakeNode) -> None:
+    locker = Locker(node.address)
+    with locker.lock("a", wait=30, ttl=3) as held:
+        locker.close()
+        eventually(lambda: node.received("SESSION.RENEW"))
+        held.check()
+    eventually(lambda: not node.connections)
+
+
+def test_locker_that_is_closed_first_never_connects(node: FakeNode) -> None:
+    locker = Locker(node.address)
+    locker.close()
+    with pytest.raises(LockerClosed), locker.lock("a", wait=30):
+        pytest.fail("the block was entered")
+    assert not node.requests
+
+
+def test_mark_is_repeated_under_the_lock_of_a_cancelled_task(node: FakeNode) -> None:
+    node.script["LOCK.ACQUIRE"] = [GRANTED, QUOTA, QUOTA, GRANTED]
+
+    async def work(_: coordd.Held) -> None:
+        asyncio.current_task().cancel()
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(coordd.asyncio.Locker(node.address).once("job", 5, work, keep=60))
+    eventually(lambda: not node.sessions)
+    marks = node.received("LOCK.ACQUIRE")[1:]
+    assert [mark[1:4] for mark in marks] == [["job#once:5", "ATLEAST", "60000"]] * 3
+    assert node.requests.index(marks[-1]) < node.requests.index(["SESSION.CLOSE", "1-0", "s"])
+
+
+def test_finished_work_without_a_mark_has_still_run(
+    node: FakeNode, caplog: pytest.LogCaptureFixture
+) -> None:
+    node.script["LOCK.ACQUIRE"] = [GRANTED, QUOTA]
+    assert Locker(node.address).once("job", 1, coordd.Held.done, ttl=1) is Outcome.RAN
+    eventually(lambda: "may run again" in caplog.text)
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        {"tick": ""},
+        {"tick": "a#once:b"},
+        {"tick": "x" * 4088},
+        {"tick": 1.5},
+        {"tick": True},
+        {"name": ["a", "b"]},
+        {"keep": 0.49},
+        {"keep": 86_401},
+        {"work": None},
+    ],
+)
+def test_invalid_arguments_of_once(node: FakeNode, arguments: dict[str, object]) -> None:
+    with pytest.raises((TypeError, ValueError)):
+        Locker(node.address).once(**{"name": "job", "tick": 1, "work": id, **arguments})
+    assert not node.requests
