@@ -1,40 +1,49 @@
 import { hostname } from "node:os";
 import { basename, isAbsolute } from "node:path";
 
-import { CoorddError, MisconfiguredError } from "./errors.js";
+import { CoorddError, LockerClosedError, MisconfiguredError } from "./errors.js";
+import type { Events } from "./events.js";
 import { NodeError } from "./failures.js";
 import type { Hold } from "./hold.js";
 import { Loop } from "./loop.js";
 import { Nodes } from "./nodes.js";
-import { Pipeline } from "./pipeline.js";
+import { type Channel, Pipeline } from "./pipeline.js";
+import type { Query } from "./query.js";
 import type { Session } from "./session.js";
 import type { Settings } from "./settings.js";
-
-/** A node allows 10,000 waits on a connection, and learns of ended ones a little later. */
-const MAX_WAITS = 8000;
+import { warn } from "./warn.js";
 
 /** The connections, holds and sessions of a Locker. */
 export class Engine {
   readonly clientName = clientName();
   readonly loop = new Loop(this);
-  readonly nodes: Nodes;
-  readonly renewals: Pipeline;
-  /** The first pipeline for acquires, which also opens all sessions. */
-  readonly opens: Pipeline;
+  readonly renewals: Channel;
+  /** The first pipeline for acquires, which also carries all opens and queries. */
+  readonly opens: Channel;
   readonly holds = new Set<Hold>();
+  readonly queries = new Set<Query>();
   readonly sessions = new Set<Session>();
-  readonly #acquires: Pipeline[];
+  isClosed = false;
+  readonly #acquires: Channel[];
+  readonly #newPipeline: (renews: boolean) => Channel;
+  #closed: Promise<void> | undefined;
 
-  constructor(settings: Settings) {
-    this.nodes = new Nodes(this.loop, settings, this.warn, () => {
-      for (const session of this.sessions) session.lose("the client has moved to another cluster");
-    });
-    this.renewals = new Pipeline(this, true);
-    this.opens = new Pipeline(this, false);
+  constructor(
+    cluster: Settings | Channel,
+    readonly events: Events | undefined,
+  ) {
+    if ("submit" in cluster) {
+      this.#newPipeline = () => cluster;
+    } else {
+      const nodes = new Nodes(this.loop, cluster, () => {
+        for (const one of this.sessions) one.lose("the client has moved to another cluster");
+      });
+      this.#newPipeline = (renews) => new Pipeline(this, nodes, renews);
+    }
+    this.renewals = this.#newPipeline(true);
+    this.opens = this.#newPipeline(false);
     this.#acquires = [this.opens];
   }
-
-  readonly warn = (message: string): void => process.emitWarning(message, "CoorddWarning");
 
   isBusy(): boolean {
     return this.holds.size + this.sessions.size > 0;
@@ -42,12 +51,12 @@ export class Engine {
 
   /** A release that is still repeated ends with the process. */
   keepsProcessAlive(): boolean {
-    return this.holds.size > 0;
+    return this.holds.size + this.queries.size > 0;
   }
 
-  pipelineForWait(): Pipeline {
-    let pipeline = this.#acquires.find(({ waits }) => waits.size < MAX_WAITS);
-    if (!pipeline) this.#acquires.push((pipeline = new Pipeline(this, false)));
+  pipelineForWait(): Channel {
+    let pipeline = this.#acquires.find((one) => !one.isFull());
+    if (!pipeline) this.#acquires.push((pipeline = this.#newPipeline(false)));
     return pipeline;
   }
 
@@ -61,20 +70,43 @@ export class Engine {
   }
 
   onRefused({ message }: NodeError): void {
-    for (const hold of this.holds) {
-      hold.fail(new MisconfiguredError(`check the addresses, the login and TLS: ${message}`));
+    for (const call of [...this.holds, ...this.queries]) {
+      call.fail(new MisconfiguredError(`check the addresses, the login and TLS: ${message}`));
     }
   }
 
   /** Gives an unexpected error to the waiting callers. Running work keeps its locks. */
   recover(cause: unknown): void {
     const message = `unexpected error in the package coordd: ${String(cause)}`;
-    this.warn(message);
-    for (const hold of this.holds) hold.fail(new CoorddError(message, { cause }));
+    warn(message);
+    for (const call of [...this.holds, ...this.queries]) {
+      call.fail(new CoorddError(message, { cause }));
+    }
     for (const pipeline of [this.renewals, ...this.#acquires]) {
       pipeline.reset(new NodeError(message));
     }
   }
+
+  /** Ends the calls that wait, and resolves when their sessions are closed. */
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    this.isClosed = true;
+    const waiting = [...this.holds].filter((hold) => hold.endsAtClose());
+    const ended = Promise.all(waiting.map((hold) => hold.nextWake()));
+    this.loop.run(() => {
+      for (const call of [...waiting, ...this.queries]) call.fail(closedError());
+    });
+    await ended;
+    // The flush that closes the connections runs first.
+    await new Promise<void>((resolve) => this.loop.afterReads(resolve));
+  }
+}
+
+export function closedError(): LockerClosedError {
+  return new LockerClosedError("the Locker is closed");
 }
 
 function clientName(): string {

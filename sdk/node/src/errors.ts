@@ -47,3 +47,10 @@ export class MisconfiguredError extends CoorddError {
     this.prototype.name = "MisconfiguredError";
   }
 }
+
+/** `Locker.close` was called. The work was not started, and a retry would fail again. */
+export class LockerClosedError extends CoorddError {
+  static {
+    this.prototype.name = "LockerClosedError";
+  }
+}

@@ -1,27 +1,29 @@
-import type { Engine } from "./engine.js";
-import { LockLostError, MisconfiguredError, UnavailableError } from "./errors.js";
+import type { Claim } from "./claims.js";
+import { closedError, type Engine } from "./engine.js";
+import { type CoorddError, LockLostError, UnavailableError } from "./errors.js";
 import { Timer } from "./loop.js";
-import type { Pipeline, Wait } from "./pipeline.js";
-import { asError, busyError, integer, leaseMs, LIMIT_CODES, NODE_CODES, text } from "./replies.js";
+import type { Channel, Wait } from "./pipeline.js";
+import {
+  asError,
+  busyError,
+  describe,
+  integer,
+  leaseMs,
+  LIMIT_CODES,
+  NODE_CODES,
+  refusal,
+  text,
+} from "./replies.js";
 import { type Command, type Reply, ReplyError } from "./resp.js";
 import { Session } from "./session.js";
-import { DAY_MS, exactNow, jitter, now, pauseAfter } from "./time.js";
+import { ANSWER_MS, DAY_MS, exactNow, jitter, now, pauseAfter } from "./time.js";
+import type { LockEvent } from "./types.js";
+import { warn } from "./warn.js";
 
 /** How long the end of the work waits for the close. */
 const RELEASE_MS = 2000;
-/** The time for an answer after the wait has ended, which covers a failover. */
-const ANSWER_MS = 5000;
 const REFUSED_AWAIT_PAUSE_MS = 1000;
 const MAX_RENEWALS_BEFORE_WORK = 3;
-
-/** What to acquire. */
-export interface Claim {
-  name: string;
-  /** The acquire command, without its session and its wait. */
-  command: Command;
-  waitMs: number;
-  ttlMs: number;
-}
 
 /** A hold that loses its session before Entered returns to Opening. */
 export enum State {
@@ -51,7 +53,7 @@ export class Hold implements Wait {
   wake: () => void = () => undefined;
   #session: Session | undefined;
   #loss: LockLostError | undefined;
-  #pipeline: Pipeline;
+  #pipeline: Channel;
   /** The command whose reply is expected. */
   #command: Command | undefined;
   #waiter = "";
@@ -59,6 +61,8 @@ export class Hold implements Wait {
   #isSubscribed = false;
   /** A quota has refused to repeat the acquire. */
   #isOverLimit = false;
+  /** When the wait began, and then when the work did. */
+  #since = now();
   readonly #waitUntil: number;
   #answerUntil = Infinity;
   #retryAt = Infinity;
@@ -68,23 +72,34 @@ export class Hold implements Wait {
 
   constructor(
     private readonly engine: Engine,
-    private readonly claim: Claim,
+    readonly claim: Claim,
   ) {
     this.#pipeline = engine.opens;
-    this.#waitUntil = now() + claim.waitMs;
+    this.#waitUntil = this.#since + claim.waitMs;
     this.#timer = new Timer(engine.loop, () => this.#onTimer());
   }
 
   start(): void {
+    if (this.engine.isClosed && this.endsAtClose()) return this.fail(closedError());
     this.engine.holds.add(this);
     this.#change(State.Opening);
     this.#onTimer();
   }
 
+  endsAtClose(): boolean {
+    return this.state < State.Entered && !this.claim.isMark;
+  }
+
+  /** Resolves after the next call of {@link Hold.wake}. */
+  nextWake(): Promise<void> {
+    const { wake } = this;
+    return new Promise((resolve) => (this.wake = () => resolve(wake())));
+  }
+
   /** Returns the loss, if there is one by now or by the end of the work. */
   loss(time?: number): LockLostError | undefined {
     if (this.state === State.Entered && this.#session?.isLost(time)) {
-      this.#loss ??= new LockLostError(`"${this.claim.name}" was lost: ${this.#session.loss}`);
+      this.#loss ??= new LockLostError(`${this.#subject} was lost: ${this.#session.loss}`);
     }
     return this.#loss;
   }
@@ -92,7 +107,7 @@ export class Hold implements Wait {
   /** Returns why the lock is not held, or nothing if it is. */
   whyNotHeld(time?: number): LockLostError | undefined {
     if (this.state === State.Entered || this.#loss) return this.loss(time);
-    return new LockLostError(`"${this.claim.name}" was released, because its work has ended`);
+    return new LockLostError(`${this.#subject} was released, because its work has ended`);
   }
 
   /** Throws unless the lock is safe for `ms` more. */
@@ -102,20 +117,28 @@ export class Hold implements Wait {
     if (error) throw error;
     const left = Math.floor((this.#session?.deadline ?? 0) - time);
     if (ms > 0 && left <= ms) {
-      throw new LockLostError(`"${this.claim.name}" is safe for only ${left} ms more`);
+      throw new LockLostError(`${this.#subject} is safe for only ${left} ms more`);
     }
   }
 
   /** Ends the acquire, unless the work has begun. */
-  fail(error: unknown): void {
+  fail(error: CoorddError): void {
+    if (this.state < State.Entered) this.#report("refused", error);
+    this.cancel(error);
+  }
+
+  /** Ends the acquire for a reason of the caller, unless the work has begun. */
+  cancel(reason: unknown): void {
     if (this.state >= State.Entered) return;
-    this.error = error;
+    this.error = reason;
     this.close();
   }
 
   close(): void {
     if (this.state >= State.Closing) return;
-    if (this.#loss) this.#session?.lose(""); // logs a loss that only the work has noticed
+    if (this.#loss)
+      this.#session?.lose(""); // logs a loss that only the work has noticed
+    else if (this.state === State.Entered) this.#report("released");
     this.#change(State.Closing);
     if (!this.#session) return this.#finish();
     this.#timer.set(now() + RELEASE_MS);
@@ -128,7 +151,7 @@ export class Hold implements Wait {
     if (this.state === State.Opening && this.#retryAt === Infinity) {
       this.#command = ["SESSION.OPEN", "PX", claim.ttlMs, "NAME", this.engine.clientName];
     } else if (this.state === State.Waiting && (this.#isSubscribed || this.#isOverLimit)) {
-      this.#command = ["LOCK.AWAIT", claim.name, this.#waiter];
+      this.#command = ["LOCK.AWAIT", claim.names[0]!, this.#waiter];
       if (!this.#isSubscribed) this.#command.push("ASYNC");
     } else if (this.state <= State.Waiting && this.#session) {
       // Only the secret lets a new connection have the wait withdrawn if this process dies.
@@ -156,15 +179,19 @@ export class Hold implements Wait {
 
   handleOutcome(outcome: Reply): void {
     const token = integer(outcome, "token");
-    if (this.#session && token !== undefined) {
+    const { maxHoldMs } = this.claim;
+    const untilMs = maxHoldMs < Infinity ? Number(integer(outcome, "until_ms")) : Infinity;
+    if (this.#session && token !== undefined && untilMs > 0) {
       this.#change(State.Granted);
+      if (untilMs < Infinity) this.#session.limit(untilMs, maxHoldMs);
       [this.token, this.#lateRenewals] = [BigInt(token), 0];
       return this.tryToEnter();
     }
-    const { code, text } = asError(outcome);
+    const error = asError(outcome);
+    const { code, text } = error;
     const isLimit = LIMIT_CODES.includes(code);
     if (code === "HELD") {
-      this.fail(busyError(this.claim.name, text));
+      this.fail(busyError(this.claim.names, text));
     } else if (code === "TIMEOUT" && this.state === State.Waiting) {
       this.#change(State.Acquiring);
     } else if (["NOSESSION", "CANCELLED", "NOTHELD"].includes(code) && this.#session) {
@@ -175,7 +202,8 @@ export class Hold implements Wait {
       this.#isSubscribed &&= isLimit; // a push has used the subscription
       this.#retryAfter(jitter(REFUSED_AWAIT_PAUSE_MS));
     } else {
-      this.#failWith(isLimit ? UnavailableError : MisconfiguredError, text);
+      const [command] = this.#command ?? this.claim.command;
+      this.fail(refusal(`acquire ${this.#subject}`, command, error));
     }
   }
 
@@ -187,11 +215,12 @@ export class Hold implements Wait {
   tryToEnter(): void {
     const session = this.#session;
     // Opening the connection for renewals during the work could take longer than the lock lasts.
-    if (this.state !== State.Granted || !session || !this.engine.renewals.connection) return;
-    if (session.deadline - now() < this.claim.ttlMs / 4) return;
+    if (this.state !== State.Granted || !session || !this.engine.renewals.isConnected()) return;
+    if (session.deadline - now() < this.#leaseMs / 4) return session.renewNow();
     this.#timer.set(Infinity);
     session.beginWork();
     this.state = State.Entered;
+    this.#report("granted");
     this.wake();
   }
 
@@ -199,18 +228,21 @@ export class Hold implements Wait {
     this.tryToEnter();
     // The lock would otherwise stay taken and unused.
     if (this.state === State.Granted && ++this.#lateRenewals >= MAX_RENEWALS_BEFORE_WORK) {
-      this.#failWith(UnavailableError, `replies take too long for a TTL of ${this.claim.ttlMs} ms`);
+      const limit = this.#leaseMs < this.claim.ttlMs ? "maxHoldMs" : "TTL";
+      this.#giveUp(`replies take too long for a ${limit} of ${this.#leaseMs} ms`);
     }
   }
 
-  onRenewalRefused({ code, text }: ReplyError): void {
-    if (code === "NOPERM") this.#failWith(MisconfiguredError, text);
+  onRenewalRefused(error: ReplyError): void {
+    if (error.code === "NOPERM")
+      this.fail(refusal(`acquire ${this.#subject}`, "SESSION.RENEW", error));
   }
 
   onLost(): void {
     const loss = this.loss();
     if (loss) {
-      this.engine.warn(loss.message);
+      warn(loss.message);
+      this.#report("lost", loss);
       return this.wake();
     }
     // No work has started, so the acquire can begin again.
@@ -224,13 +256,31 @@ export class Hold implements Wait {
     if (session === this.#session) this.#finish();
   }
 
+  get #subject(): string {
+    return describe(this.claim.names);
+  }
+
+  get #leaseMs(): number {
+    return Math.min(this.claim.ttlMs, this.claim.maxHoldMs);
+  }
+
+  #report(kind: LockEvent["kind"], error?: CoorddError): void {
+    const { events } = this.engine;
+    if (!events || this.claim.isMark) return;
+    const time = now();
+    events.report({ kind, names: this.claim.names, ms: time - this.#since, error });
+    this.#since = time;
+  }
+
   /** Leaves the request of the former state, and submits that of the new one. */
   #change(state: State): void {
     this.#pipeline.withdraw(this);
     this.#pipeline.waits.delete(this.#waiter);
     [this.state, this.#command, this.#waiter, this.#retryAt] = [state, undefined, "", Infinity];
+    if (state !== State.Waiting) this.#pipeline.acquires.delete(this);
     if (state > State.Acquiring) return;
     this.#pipeline = state === State.Opening ? this.engine.opens : this.engine.pipelineForWait();
+    if (state === State.Acquiring) this.#pipeline.acquires.add(this);
     this.#pipeline.submit(this, state === State.Opening);
   }
 
@@ -260,8 +310,8 @@ export class Hold implements Wait {
     this.#isSubscribed ||= isSubscribed;
   }
 
-  #failWith(kind: new (message: string) => Error, problem: string): void {
-    this.fail(new kind(`cannot acquire "${this.claim.name}": ${problem}`));
+  #giveUp(problem: string): void {
+    this.fail(new UnavailableError(`cannot acquire ${this.#subject}: ${problem}`));
   }
 
   #retryAfter(ms: number): void {
@@ -279,7 +329,7 @@ export class Hold implements Wait {
     if (this.state === State.Closing) return this.#finish();
     if (time >= this.#answerUntil) {
       const problem = this.#pipeline.problem || this.engine.renewals.problem || "no reply in time";
-      return this.engine.loop.afterReads(() => this.#failWith(UnavailableError, problem));
+      return this.engine.loop.afterReads(() => this.#giveUp(problem));
     }
     if (time >= this.#retryAt) {
       this.#retryAt = Infinity;

@@ -1,7 +1,9 @@
-// Fake timers of a test replace the global functions, but not these.
-import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+import timers from "node:timers";
 
 import { exactNow, now } from "./time.js";
+
+// The fake timers of a test replace these functions, both globally and in their module.
+const { clearTimeout, setImmediate, setTimeout } = timers;
 
 /** Timers do not count suspended time, so longer ones are split and compared with the clock. */
 const TICK_MS = 500;
@@ -40,6 +42,13 @@ export class Loop {
   /** Runs a change after the sockets have been read, so that a reply that is there is in time. */
   afterReads(change: () => void): void {
     setImmediate(() => this.run(change));
+  }
+
+  /** Runs a change after `ms`, unless the timer is stopped. */
+  after(ms: number, change: () => void): Timer {
+    const timer = new Timer(this, change);
+    this.run(() => timer.set(now() + ms));
+    return timer;
   }
 
   addTimer(timer: Timer): void {

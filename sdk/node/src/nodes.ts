@@ -4,6 +4,7 @@ import { NodeError, NodeSilent } from "./failures.js";
 import type { Loop } from "./loop.js";
 import type { Settings } from "./settings.js";
 import { now, Timeout } from "./time.js";
+import { warn } from "./warn.js";
 
 /** The first connection waits this long for the first name, to follow the order of the endpoints. */
 const FIRST_LOOKUP_MS = 100;
@@ -36,7 +37,6 @@ export class Nodes {
   constructor(
     readonly loop: Loop,
     readonly settings: Settings,
-    private readonly warn: (message: string) => void,
     private readonly onMove: () => void,
   ) {
     this.endpoints = settings.endpoints.map(({ host, port }) => new Endpoint(host, port));
@@ -48,7 +48,7 @@ export class Nodes {
       endpoint.resolve(this.loop, (hasNewAddress) => {
         if (hasNewAddress) this.newAddressAt = now();
         if (endpoint.lookupError && endpoint.addresses.length > 0) {
-          this.warn(`using the last addresses of ${endpoint.host}: ${endpoint.lookupError}`);
+          warn(`using the last addresses of ${endpoint.host}: ${endpoint.lookupError}`);
         }
       });
     }
@@ -84,7 +84,7 @@ export class Nodes {
   /** Pins another cluster, unless the pinned one has replaced it. */
   moveTo(cluster: Cluster): void {
     if (cluster.id === this.#cluster.id || this.#cluster.predecessors.includes(cluster.id)) return;
-    this.warn(`moving from cluster ${this.#cluster.id} to cluster ${cluster.id}`);
+    warn(`moving from cluster ${this.#cluster.id} to cluster ${cluster.id}`);
     this.#cluster = cluster;
     for (const connection of this.connections) {
       connection.fail(new NodeError("the client has moved to another cluster"));

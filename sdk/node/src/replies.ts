@@ -1,4 +1,4 @@
-import { LockBusyError } from "./errors.js";
+import { type CoorddError, LockBusyError, MisconfiguredError, UnavailableError } from "./errors.js";
 import { type Reply, ReplyError } from "./resp.js";
 
 /** Errors that another node or a new login may not give. */
@@ -25,7 +25,21 @@ export function asError(reply: Reply): ReplyError {
   return reply instanceof ReplyError ? reply : new ReplyError("ERR unexpected reply");
 }
 
-export function busyError(name: string, reply: string): LockBusyError {
+/** Returns the error for a reply that ends a call. `action` is what the call could not do. */
+export function refusal(action: string, command: string, { code, text }: ReplyError): CoorddError {
+  const kind = LIMIT_CODES.includes(code) ? UnavailableError : MisconfiguredError;
+  const advice = code === "NOPERM" ? `; it needs the permission ${command.toLowerCase()}` : "";
+  return new kind(`cannot ${action}: ${text}${advice}`);
+}
+
+/** Describes a lock in a message. */
+export function describe(names: readonly string[]): string {
+  if (names.length === 1) return `"${names[0]}"`;
+  const more = names.length > 3 ? ` and ${names.length - 3} more` : "";
+  return `the lock on "${names.slice(0, 3).join('", "')}"${more}`;
+}
+
+export function busyError(names: readonly string[], reply: string): LockBusyError {
   let holder: string | undefined;
   try {
     // The name and the owner come before the details, and may look like their start. In JSON, a
@@ -33,8 +47,10 @@ export function busyError(name: string, reply: string): LockBusyError {
     const json = reply.slice(reply.lastIndexOf(' {"name":'));
     const details = JSON.parse(json) as Partial<Record<string, string>>;
     holder = details.client || details.holder || undefined;
+    if (names.length > 1 && details.name) names = [details.name];
   } catch {
     // The lock is busy even if the details are missing.
   }
-  return new LockBusyError(`"${name}" is ${holder ? `held by ${holder}` : "busy"}`, holder);
+  const state = holder ? `held by ${holder}` : "busy";
+  return new LockBusyError(`${describe(names)} is ${state}`, holder);
 }

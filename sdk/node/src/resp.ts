@@ -33,62 +33,94 @@ export function encode(commands: Command[]): string {
   return text;
 }
 
-/** Splits the bytes of one connection into the replies and pushes of RESP3. */
-export class Reader {
-  /** Each character is one byte. */
-  #input = "";
-  #position = 0;
+/** An array, a map or a push whose items are still being read. */
+class Aggregate {
+  readonly items: Reply[] = [];
 
-  /** Yields the messages that `data` completes. It throws a NodeRefused for any other protocol. */
-  *feed(data: Buffer): Generator<Reply> {
-    this.#input += data.toString("latin1");
-    let start = (this.#position = 0);
-    for (let message; (message = this.#parse(0)) !== undefined; start = this.#position) {
-      yield message;
-    }
-    this.#input = this.#input.slice(start);
-    if (this.#input.length > MAX_BYTES) {
-      throw new NodeRefused(`a reply has more than ${MAX_BYTES} bytes`);
-    }
-  }
+  constructor(
+    readonly kind: string,
+    readonly count: number,
+  ) {}
 
-  /** Returns undefined if the value is incomplete. */
-  #parse(depth: number): Reply | undefined {
-    const kind = this.#input[this.#position];
-    if (kind === undefined) return undefined;
-    if (!"$:%*~>=-_+,#(".includes(kind) || depth > MAX_DEPTH) refuse();
-    const end = this.#input.indexOf("\r\n", this.#position);
-    if (end < 0) return undefined;
-    const line = this.#input.slice(this.#position + 1, end);
-    this.#position = end + 2;
-    if (kind === "-") return new ReplyError(decode(line));
-    if (kind === "_") return null;
-    if ("+,#(".includes(kind)) return decode(line);
-    if (!/^-?\d{1,20}$/.test(line)) refuse();
-    if (kind === ":") return line.length < 16 ? Number(line) : BigInt(line);
-    const size = Number(line);
-    if (size === -1) return null;
-    if (size < 0 || size > MAX_BYTES) refuse();
-    if (kind === "$" || kind === "=") return this.#parseString(size, kind === "=" ? 4 : 0);
-    const items: Reply[] = [];
-    while (items.length < (kind === "%" ? 2 * size : size)) {
-      const item = this.#parse(depth + 1);
-      if (item === undefined) return undefined;
-      items.push(item);
-    }
+  finish(): Reply {
+    const { kind, items } = this;
     if (kind !== "%") return kind === ">" ? new Push(items) : items;
     const map = new Map<Reply, Reply>();
     for (let i = 0; i < items.length; i += 2) map.set(items[i] ?? null, items[i + 1] ?? null);
     return map;
   }
+}
 
-  /** A verbatim string begins with four bytes that name its format. */
-  #parseString(size: number, skipped: number): string | undefined {
-    const start = this.#position;
-    this.#position += size + 2;
-    if (this.#position > this.#input.length) return undefined;
-    return decode(this.#input.slice(start + skipped, start + size));
+/** Splits the bytes of one connection into the replies and pushes of RESP3. */
+export class Reader {
+  /** Each character is one byte. */
+  #input = "";
+  #position = 0;
+  /** Where the message began. It is negative once its first items have left the input. */
+  #start = 0;
+  /** They outlast a call, so that a long message is not parsed again for each of its packets. */
+  readonly #open: Aggregate[] = [];
+
+  /** Yields the messages that `data` completes. It throws a NodeRefused for any other protocol. */
+  *feed(data: Buffer): Generator<Reply> {
+    this.#input = this.#input.slice(this.#position) + data.toString("latin1");
+    [this.#start, this.#position] = [this.#start - this.#position, 0];
+    for (let message; (message = this.#message()) !== undefined; this.#start = this.#position) {
+      yield message;
+    }
+    if (this.#input.length - this.#start > MAX_BYTES) {
+      throw new NodeRefused(`a reply has more than ${MAX_BYTES} bytes`);
+    }
   }
+
+  /** Returns undefined if the message is incomplete. */
+  #message(): Reply | undefined {
+    for (;;) {
+      const open = this.#open;
+      const inner = open.at(-1);
+      const value =
+        inner && inner.items.length === inner.count ? open.pop()!.finish() : this.#next();
+      if (value instanceof Aggregate) open.push(value);
+      else if (value === undefined || open.length === 0) return value;
+      else open.at(-1)!.items.push(value);
+    }
+  }
+
+  /** Reads a plain value or the head of an aggregate. If it is incomplete, nothing is consumed. */
+  #next(): Reply | Aggregate | undefined {
+    const input = this.#input;
+    const kind = input[this.#position];
+    if (kind === undefined) return undefined;
+    if (!"$:%*~>=-_+,#(".includes(kind) || this.#open.length > MAX_DEPTH) refuse();
+    const end = input.indexOf("\r\n", this.#position);
+    if (end < 0) return undefined;
+    const line = input.slice(this.#position + 1, end);
+    if ((kind === "$" || kind === "=") && line !== "-1") {
+      const stop = end + 2 + size(line);
+      if (stop + 2 > input.length) return undefined;
+      this.#position = stop + 2;
+      // A verbatim string begins with four bytes that name its format.
+      return decode(input.slice(end + (kind === "=" ? 6 : 2), stop));
+    }
+    this.#position = end + 2;
+    if (kind === ":") {
+      if (!/^-?\d{1,20}$/.test(line)) refuse();
+      return line.length < 16 ? Number(line) : BigInt(line);
+    }
+    if (kind === "-") return new ReplyError(decode(line));
+    if ("+,#(".includes(kind)) return decode(line);
+    if (kind === "_" || line === "-1") return null;
+    return new Aggregate(kind, kind === "%" ? 2 * size(line) : size(line));
+  }
+}
+
+function size(digits: string): number {
+  let sum = digits ? 0 : NaN;
+  for (let i = 0; i < digits.length; i++) {
+    const digit = digits.charCodeAt(i) - 48;
+    sum = digit >= 0 && digit <= 9 ? 10 * sum + digit : NaN;
+  }
+  return sum <= MAX_BYTES ? sum : refuse();
 }
 
 function decode(bytes: string): string {

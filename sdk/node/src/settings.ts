@@ -30,6 +30,7 @@ const TYPES = {
   tlsCa: "string",
   clientCert: "string",
   clientKey: "string",
+  onEvent: "function",
 };
 
 /** Combines options and variables as client.OptionsFromEnv of the Go client does. */

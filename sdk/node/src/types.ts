@@ -1,3 +1,5 @@
+import type { CoorddError } from "./errors.js";
+
 /**
  * How a `Locker` connects. Each option overrides its environment variable. If `endpoints` is given,
  * no variable is read.
@@ -20,6 +22,26 @@ export interface LockerOptions {
   clientCert?: string | undefined;
   /** The path of its private key (`COORDD_CLIENT_KEY`). */
   clientKey?: string | undefined;
+  /**
+   * Is called for each grant, refusal, loss and release, in their order. Its result is not awaited,
+   * and its failure is only a warning of the process. It must not block the event loop.
+   */
+  onEvent?: ((event: LockEvent) => unknown) | undefined;
+}
+
+/** What {@link LockerOptions.onEvent} is told. */
+export interface LockEvent {
+  /**
+   * Each `granted` is followed by either `lost` or `released`. `refused` is an acquire that has
+   * failed with an error of this package. One that its caller has cancelled is not reported.
+   */
+  readonly kind: "granted" | "refused" | "lost" | "released";
+  /** The names of the lock, as in {@link Held.names}. */
+  readonly names: readonly string[];
+  /** The milliseconds of the wait for `granted` and `refused`, and of the hold otherwise. */
+  readonly ms: number;
+  /** The error of `refused` and `lost`. */
+  readonly error: CoorddError | undefined;
 }
 
 /** How to take a permit of a semaphore. */
@@ -32,10 +54,17 @@ export interface PermitOptions {
    */
   ttlMs?: number | undefined;
   /**
-   * Keeps the lock taken for this long after the grant, even if the work ends sooner, so that a
-   * scheduled job runs on only one host. The limit is one day.
+   * Keeps the lock taken for this long after the grant, even if the work fails or ends sooner. The
+   * limit is one day, or `maxHoldMs`. For a scheduled job, use `Locker.once`.
    */
   atLeastMs?: number | undefined;
+  /**
+   * Frees the lock this long after the grant, even if the work hangs, from 500 ms to one day. The
+   * work loses the lock earlier, from about 80% of this time on, to allow for clock drift.
+   */
+  maxHoldMs?: number | undefined;
+  /** Text of up to 1,024 bytes that others can read with `Locker.holder`. */
+  meta?: string | undefined;
   /**
    * Cancels the acquire, which then rejects with the signal's reason. Once the work has started, it
    * only aborts {@link Held.signal}: the lock stays held until the work ends.
@@ -49,6 +78,33 @@ export interface LockOptions extends PermitOptions {
   shared?: boolean | undefined;
 }
 
+/** How to run a scheduled job. */
+export interface OnceOptions extends Pick<
+  PermitOptions,
+  "ttlMs" | "maxHoldMs" | "meta" | "signal"
+> {
+  /** How long to wait for another instance that is running the job. The default is 0. */
+  waitMs?: number | undefined;
+  /** How long the mark of a finished tick lasts, from 500 ms to one day, which is the default. */
+  keepMs?: number | undefined;
+}
+
+/**
+ * The result of `Locker.once`. After `running-elsewhere` the tick is not known to be done, because
+ * the other instance may fail, or may be running another tick.
+ */
+export type Outcome = "ran" | "already-done" | "running-elsewhere";
+
+/** A client that held a lock when it was read. */
+export interface Holder {
+  /** Usually `HOST[PID] PROGRAM`. It is empty for a Redis key, and for a lock without a session. */
+  readonly client: string;
+  /** The fencing token of its hold. */
+  readonly token: bigint;
+  /** The option `meta` of its acquire, or "". */
+  readonly meta: string;
+}
+
 /** A lock or permit, as its work sees it. The properties can be destructured. */
 export interface Held {
   /**
@@ -56,6 +112,8 @@ export interface Held {
    * holders can have the same token, and tokens do not order permits.
    */
   readonly token: bigint;
+  /** The distinct names, sorted by their UTF-8 bytes. Call their guards in this order. */
+  readonly names: readonly string[];
   /**
    * Aborts with a `LockLostError` when the lock is lost or the work has ended, and with the reason
    * of the caller's signal. It stops no code by itself, and no worker thread or child process.
@@ -67,4 +125,15 @@ export interface Held {
    * for between about 45% and 80% of its TTL.
    */
   readonly check: (ms?: number) => void;
+  /**
+   * Says that the work's result is durable, as after a commit. An earlier or later loss is then not
+   * thrown when the work ends, and a later one does not abort `signal`. `check` and `waitLost` still
+   * report it. This releases nothing, does not lift `maxHoldMs`, and never throws.
+   */
+  readonly done: () => void;
+  /**
+   * Resolves to true once the lock is lost or the work has ended, and to false after `timeoutMs`,
+   * which has no limit by default. It sends no request.
+   */
+  readonly waitLost: (timeoutMs?: number) => Promise<boolean>;
 }

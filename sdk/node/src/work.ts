@@ -1,7 +1,39 @@
 import { inRange } from "./arguments.js";
-import type { Hold } from "./hold.js";
+import type { Claim } from "./claims.js";
+import type { Engine } from "./engine.js";
+import { Hold, State } from "./hold.js";
+import type { Loop } from "./loop.js";
 import { onAbort, updateOnRead } from "./signals.js";
 import type { Held } from "./types.js";
+
+/** Acquires a claim, calls `block`, and releases the claim when the block has settled. */
+export async function withHold<T>(
+  engine: Engine,
+  claim: Claim,
+  block: (context: WorkContext) => Promise<T> | T,
+): Promise<T> {
+  const { signal } = claim;
+  signal?.throwIfAborted();
+  const { loop } = engine;
+  const hold = new Hold(engine, claim);
+  const stopListening = onAbort(signal, (reason) => loop.run(() => hold.cancel(reason)));
+  await new Promise<void>((resolve) => {
+    hold.wake = resolve;
+    loop.run(() => hold.start());
+  });
+  stopListening();
+  if (hold.state !== State.Entered) throw hold.error;
+  const context = new WorkContext(loop, hold, signal);
+  try {
+    return await block(context);
+  } finally {
+    await new Promise<void>((resolve) => {
+      loop.run(() => hold.close());
+      hold.wake = resolve;
+      context.end();
+    });
+  }
+}
 
 /** Runs the work of a hold, and tells it of a loss. */
 export class WorkContext {
@@ -9,8 +41,12 @@ export class WorkContext {
   #stop: AbortController | undefined;
   #stopListening: (() => void) | undefined;
   #hasEnded = false;
+  #isDone = false;
+  /** Each ends one call of waitLost. */
+  #watchers: Set<() => void> | undefined;
 
   constructor(
+    private readonly loop: Loop,
     private readonly hold: Hold,
     private readonly callerSignal: AbortSignal | undefined,
   ) {
@@ -22,20 +58,30 @@ export class WorkContext {
     const getSignal = () => this.#signal();
     const held: Held = {
       token: hold.token,
+      names: hold.claim.names,
       get signal() {
         return getSignal();
       },
       check: (ms = 0) => hold.check(inRange("ms", ms, 0, Infinity)),
+      done: () => void (this.#isDone = true),
+      waitLost: (timeoutMs = Infinity) => this.#waitLost(timeoutMs),
     };
     try {
       hold.check(0);
       this.callerSignal?.throwIfAborted();
       const result = await work(held);
-      hold.check(0);
+      const loss = hold.loss();
+      if (loss && !this.#isDone) throw loss;
       return result;
     } catch (error) {
       const value = hold.loss();
-      if (value && typeof error === "object" && error !== null && error !== value) {
+      if (
+        value &&
+        !this.#isDone &&
+        typeof error === "object" &&
+        error !== null &&
+        error !== value
+      ) {
         const property = { value, enumerable: true, configurable: true, writable: true };
         Reflect.defineProperty(error, "lockLost", property);
       }
@@ -48,6 +94,21 @@ export class WorkContext {
     this.#hasEnded = true;
     this.#stopListening?.();
     this.#update();
+  }
+
+  async #waitLost(timeoutMs: number): Promise<boolean> {
+    inRange("timeoutMs", timeoutMs, 0, Infinity);
+    if (this.hold.whyNotHeld()) return true;
+    const watchers = (this.#watchers ??= new Set());
+    return new Promise((resolve) => {
+      const finish = () => {
+        timer.stop();
+        watchers.delete(finish);
+        resolve(this.hold.whyNotHeld() !== undefined);
+      };
+      const timer = this.loop.after(timeoutMs, finish);
+      watchers.add(finish);
+    });
   }
 
   #signal(): AbortSignal {
@@ -66,7 +127,9 @@ export class WorkContext {
   }
 
   #update(): void {
-    const reason = this.#stop && this.hold.whyNotHeld();
-    if (reason) this.#stop?.abort(reason);
+    const reason = (this.#stop ?? this.#watchers) && this.hold.whyNotHeld();
+    if (!reason) return;
+    if (this.#hasEnded || !this.#isDone) this.#stop?.abort(reason);
+    this.#watchers?.forEach((finish) => finish());
   }
 }

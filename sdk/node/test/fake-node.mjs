@@ -31,6 +31,11 @@ export class FakeNode {
     return node;
   }
 
+  /** How many sessions were opened. */
+  get sessions() {
+    return this.#ttls.length;
+  }
+
   /** Returns the arguments of each command of that name so far. */
   received(name) {
     return this.commands.filter(([first]) => first === name).map((command) => command.slice(1));
@@ -83,9 +88,12 @@ export class FakeNode {
       case "SESSION.RENEW":
         return { ...lease(args[0]), losses_total: 0n };
       case "LOCK.ACQUIRE":
+      case "LOCK.MACQUIRE":
       case "SEMAPHORE.ACQUIRE":
       case "LOCK.AWAIT":
         return { token: 7n, waiter: "7-0" };
+      case "LOCK.INFO":
+        return { state: "free" };
       case "AUTH":
       case "HELLO":
       case "CLIENT":
@@ -102,6 +110,7 @@ function encode(value) {
   if (value instanceof Error) return `-${value.message}\r\n`;
   if (typeof value === "bigint") return `:${value}\r\n`;
   if (typeof value === "string") return `$${Buffer.byteLength(value)}\r\n${value}\r\n`;
+  if (Array.isArray(value)) return `*${value.length}\r\n${value.map(encode).join("")}`;
   const items = Object.entries(value).flat();
   return `%${items.length / 2}\r\n${items.map(encode).join("")}`;
 }

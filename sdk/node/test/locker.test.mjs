@@ -9,6 +9,7 @@ import { inspect } from "node:util";
 import * as imported from "coordd";
 
 import { Hold } from "../dist/hold.js";
+import { Pipeline } from "../dist/pipeline.js";
 import { FakeNode, inTurn, SILENCE, until } from "./fake-node.mjs";
 
 const { Locker, LockBusyError, LockLostError, MisconfiguredError, UnavailableError } = imported;
@@ -75,6 +76,12 @@ test("bad arguments are refused before anything is sent", async (t) => {
     [{ waitMs: 0, ttlMs: day + 1 }, RangeError],
     [{ waitMs: 0, atLeastMs: -1 }, RangeError],
     [{ waitMs: 0, atLeastMs: day + 1 }, RangeError],
+    [{ waitMs: 0, maxHoldMs: 499 }, RangeError],
+    [{ waitMs: 0, maxHoldMs: day + 1 }, RangeError],
+    [{ waitMs: 0, maxHoldMs: 500, atLeastMs: 501 }, RangeError],
+    [{ waitMs: 0, meta: 1 }, TypeError],
+    [{ waitMs: 0, meta: "é".repeat(512) + "a" }, RangeError],
+    [{ waitMs: 0, keepMs: 1000 }, TypeError],
   ]) {
     await assert.rejects(locker.withLock("a", options, nothing), type, inspect(options));
   }
@@ -85,7 +92,26 @@ test("bad arguments are refused before anything is sent", async (t) => {
   await assert.rejects(locker.withPermit("a", 65_536, { waitMs: 0 }, nothing), RangeError);
   await assert.rejects(locker.withPermit("a", 1.5, { waitMs: 0 }, nothing), RangeError);
   await assert.rejects(locker.withPermit("a", 1, { waitMs: 0, shared: true }, nothing), TypeError);
+  for (const names of [[], [""], ["a", 1], new Set("a"), Array.from(Array(1001).keys(), String)]) {
+    await assert.rejects(locker.withLock(names, { waitMs: 0 }, nothing), /TypeError|RangeError/);
+  }
+  await assert.rejects(
+    locker.withLock(["a", "b"], { waitMs: 0, shared: true }, nothing),
+    TypeError,
+  );
+  for (const tick of ["", "a#once:b", 1.5, 2 ** 53, undefined, new Date()]) {
+    await assert.rejects(locker.once("a", tick, {}, nothing), TypeError);
+  }
+  for (const options of [{ keepMs: 499 }, { keepMs: day + 1 }, { waitMs: -1 }, { ttlMs: 1 }]) {
+    await assert.rejects(locker.once("a", 1, options, nothing), RangeError);
+  }
+  await assert.rejects(locker.once("a", 1, { atLeastMs: 1 }, nothing), TypeError);
+  await assert.rejects(locker.once(["a"], 1, {}, nothing), TypeError);
+  await assert.rejects(locker.once("a".repeat(4090), 1, {}, nothing), RangeError);
+  await assert.rejects(locker.holder(""), TypeError);
+  assert.throws(() => new Locker({ onEvent: "log" }), TypeError);
   assert.deepEqual(node.commands, []);
+  await locker.once("a".repeat(4089), 1, { keepMs: 500, meta: "é".repeat(512) }, nothing);
   await locker.withPermit("é".repeat(2048), 1, { waitMs: 0, ttlMs: day, atLeastMs: day }, nothing);
 });
 
@@ -184,6 +210,35 @@ test("many waits share one listener on a signal, and two connections", async (t)
   shared.abort("stop");
   for (const { reason } of await Promise.allSettled(waits)) assert.equal(reason, "stop");
   assert.equal(node.sockets.size, 2);
+});
+
+test("a burst of waits overfills no connection, also if a further one is slow", async (t) => {
+  // A hundredth of the real limit.
+  t.mock.method(Pipeline.prototype, "isFull", function () {
+    return this.acquires.size >= 80;
+  });
+  const waits = new Map();
+  let allOpened;
+  const opened = new Promise((resolve) => (allOpened = resolve));
+  const [node, locker] = await start(t, {
+    ...ownPlaces,
+    INFO: inTurn(undefined, undefined, opened),
+    "LOCK.ACQUIRE": ([, , waiter], socket) => {
+      waits.set(socket, (waits.get(socket) ?? new Set()).add(waiter));
+      return { queued: 1n, waiter };
+    },
+  });
+  const options = { waitMs: Infinity, ttlMs: 3_600_000 };
+  const all = Array.from({ length: 600 }, () => locker.withLock("a", options, assert.fail));
+  const settled = Promise.allSettled(all);
+  await until(() => node.sessions >= all.length);
+  allOpened();
+  const sizes = () => [...waits.values()].map(({ size }) => size);
+  await until(() => sizes().reduce((a, b) => a + b) >= all.length);
+  const most = Math.max(...sizes());
+  await Promise.all([locker.close(), settled]);
+  await until(() => node.sockets.size === 0);
+  assert.ok(most <= 80, `${most} waits on one connection`);
 });
 
 for (const isOverQuota of [false, true]) {

@@ -34,6 +34,16 @@ test("size and nesting are limited", () => {
   }
 });
 
+test("the items of a long message are parsed once, and count toward its size", (t) => {
+  const item = `$4096\r\n${"é".repeat(2048)}\r\n`;
+  const from = t.mock.method(Buffer, "from");
+  assert.equal(read("*200\r\n", ...Array(200).fill(item))[0].length, 200);
+  assert.ok(from.mock.callCount() < 3 * 200);
+  from.mock.restore();
+  assert.throws(() => read("*9999\r\n", ...Array(4100).fill(item)), NodeRefused);
+  assert.equal(read(...Array(4100).fill(item)).length, 4100);
+});
+
 test("damaged input is read alike in pieces, or refused", () => {
   const outcome = (...chunks) => {
     try {

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { Locker, LockLostError } from "coordd";
 
 import { now, pauseAfter, Timeout } from "../dist/time.js";
-import { FakeNode, until } from "./fake-node.mjs";
+import { FakeNode, inTurn, until } from "./fake-node.mjs";
 import { onLinux, suspend } from "./suspend.mjs";
 
 const HOUR = 3_600_000;
@@ -92,6 +92,41 @@ test("a grant is given up if every renewal is too slow for the TTL", onLinux, as
   const held = locker.withLock("a", { waitMs: Infinity, ttlMs: HOUR }, assert.fail);
   await assert.rejects(held, { name: "UnavailableError" });
   assert.equal(node.received("SESSION.CLOSE").length, 1);
+});
+
+test("the end of a limited hold counts from the open, not from the grant", onLinux, async (t) => {
+  const grant = () => (suspend(HOUR), { token: 7n, until_ms: BigInt(1000 + 11 * HOUR) });
+  const node = await FakeNode.start(t, { "LOCK.ACQUIRE": grant });
+  const options = { waitMs: 2 * HOUR, ttlMs: 24 * HOUR, maxHoldMs: 11 * HOUR };
+  const held = new Locker({ endpoints: node.address }).withLock("a", options, ({ check }) => {
+    assert.throws(() => check(8 * HOUR - 20), LockLostError);
+    check(8 * HOUR - 60_000);
+    suspend(8 * HOUR);
+  });
+  await assert.rejects(held, { name: "LockLostError", message: /maxHoldMs/ });
+});
+
+test("a limited hold is renewed first if the wait has used it up", onLinux, async (t) => {
+  const grantedAt = BigInt(1000 + 7 * HOUR);
+  const node = await FakeNode.start(t, {
+    "LOCK.ACQUIRE": () => (suspend(7 * HOUR), { token: 7n, until_ms: grantedAt + BigInt(HOUR) }),
+    "SESSION.RENEW": () => ({ now_ms: grantedAt, deadline_ms: 9n * grantedAt, losses_total: 0n }),
+  });
+  const options = { waitMs: Infinity, ttlMs: 24 * HOUR, maxHoldMs: HOUR };
+  await new Locker({ endpoints: node.address }).withLock("a", options, ({ check }) => {
+    check(0.8 * HOUR);
+    assert.throws(() => check(0.82 * HOUR), LockLostError);
+  });
+});
+
+test("a limited grant that is nearly over, or has no end, starts no work", async (t) => {
+  const grants = inTurn({ token: 7n, until_ms: 1001n }, { token: 7n, until_ms: 0n });
+  const node = await FakeNode.start(t, { "LOCK.ACQUIRE": grants });
+  const locker = new Locker({ endpoints: node.address });
+  const options = { waitMs: Infinity, ttlMs: 24 * HOUR, maxHoldMs: HOUR };
+  for (const name of ["UnavailableError", "MisconfiguredError"]) {
+    await assert.rejects(locker.withLock("a", options, assert.fail), { name });
+  }
 });
 
 test("a renewal that is answered after the deadline revives nothing", onLinux, async (t) => {

@@ -3,7 +3,15 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { LockBusyError, Locker, LockLostError, MisconfiguredError, UnavailableError } from "coordd";
+import {
+  FakeLocker,
+  LockBusyError,
+  Locker,
+  LockerClosedError,
+  LockLostError,
+  MisconfiguredError,
+  UnavailableError,
+} from "coordd";
 
 class WorkError extends Error {}
 class CancelError extends Error {}
@@ -13,6 +21,7 @@ const kinds = [
   [LockLostError, "lost"],
   [UnavailableError, "unavailable"],
   [MisconfiguredError, "misconfigured"],
+  [LockerClosedError, "closed"],
   [RangeError, "argument"],
   [TypeError, "argument"],
   [CancelError, "cancelled"],
@@ -56,7 +65,7 @@ async function work(command, held) {
   held.signal.addEventListener("abort", () => {
     if (held.signal.reason instanceof LockLostError) emit(command, "signalled");
   });
-  emit(command, "entered", { token: held.token });
+  emit(command, "entered", { token: held.token, names: held.names.join("\n") });
   if (command.work_ms) return sleep(Number(command.work_ms));
   const { block_ms: blockMs, fail } = await order;
   block(blockMs);
@@ -66,9 +75,12 @@ async function work(command, held) {
 async function hold(command) {
   const locker = lockers.get(command.locker);
   const options = {
-    waitMs: command.wait_ms === "-1" ? Infinity : Number(command.wait_ms),
+    waitMs: command.wait_ms === "-1" ? Infinity : optional(command.wait_ms),
     ttlMs: optional(command.ttl_ms),
     atLeastMs: optional(command.at_least_ms),
+    maxHoldMs: optional(command.max_hold_ms),
+    keepMs: optional(command.keep_ms),
+    meta: command.meta,
   };
   if (command.shared) options.shared = true;
   if (command.cancel_after_us) {
@@ -77,14 +89,23 @@ async function hold(command) {
     options.signal = controller.signal;
   }
   const run = (held) => work(command, held);
+  const names = command.names === "" ? [] : (command.names?.split("\n") ?? command.name);
   try {
-    await (command.limit
-      ? locker.withPermit(command.name, Number(command.limit), options, run)
-      : locker.withLock(command.name, options, run));
-    emit(command, "left", { kind: "ok" });
+    const left = { kind: "ok" };
+    if ("tick" in command) left.outcome = await locker.once(names, command.tick, options, run);
+    else if (command.limit) await locker.withPermit(names, Number(command.limit), options, run);
+    else await locker.withLock(names, options, run);
+    emit(command, "left", left);
   } catch (error) {
     emit(command, "left", describe(error));
   }
+}
+
+function hook(command, { kind, names, ms, error }) {
+  const fields = { kind, names: names.join("\n"), ms: Math.round(ms) };
+  emit(command, "hook", { ...fields, error: error ? describe(error).kind : "" });
+  if (command.hook_fails) throw new Error("the hook fails");
+  return command.hook_ms && sleep(Number(command.hook_ms), undefined, { ref: false });
 }
 
 const operations = {
@@ -92,9 +113,39 @@ const operations = {
   locker(command) {
     const { endpoints, user, password } = command;
     const { tls_ca: tlsCa, client_cert: clientCert, client_key: clientKey } = command;
-    const options = { endpoints, user, password, tlsCa, clientCert, clientKey };
-    const made = outcome(() => lockers.set(command.id, new Locker(options)));
+    const onEvent = command.hook ? (event) => hook(command, event) : undefined;
+    const options = { endpoints, user, password, tlsCa, clientCert, clientKey, onEvent };
+    const make = () => (command.fake ? new FakeLocker({ onEvent }) : new Locker(options));
+    const made = outcome(() => lockers.set(command.id, make()));
     emit(command, "made", made);
+  },
+  fake(command) {
+    const locker = lockers.get(command.locker);
+    const control = () =>
+      ["down", "up"].includes(command.do)
+        ? locker.setAvailable(command.do === "up")
+        : locker[command.do](command.name);
+    emit(command, "faked", outcome(control));
+  },
+  async holder(command) {
+    try {
+      const holder = await lockers.get(command.locker).holder(command.name);
+      emit(command, "holder", { kind: "ok", found: Number(holder !== undefined), ...holder });
+    } catch (error) {
+      emit(command, "holder", describe(error));
+    }
+  },
+  async close(command) {
+    await lockers.get(command.locker).close();
+    emit(command, "closed");
+  },
+  done(command) {
+    holds.get(command.id).held.done();
+    emit(command, "did");
+  },
+  async wait_lost(command) {
+    const lost = await holds.get(command.id).held.waitLost(optional(command.timeout_ms));
+    emit(command, "waited", { lost: Number(lost) });
   },
   check(command) {
     const { check } = holds.get(command.id).held;

@@ -1,0 +1,89 @@
+import { checkOptions, inRange } from "./arguments.js";
+import type { Command } from "./resp.js";
+import { DAY_MS } from "./time.js";
+import type { LockOptions, PermitOptions } from "./types.js";
+
+const DEFAULT_TTL_MS = 30_000;
+const MAX_NAME_BYTES = 4096;
+/** The longest names still fit into the 4 MiB of one request. */
+const MAX_NAMES = 1000;
+const MAX_META_BYTES = 1024;
+const MAX_PERMITS = 65_535;
+
+/** The options of every call that takes a lock. */
+export const COMMON_TYPES = {
+  waitMs: "number",
+  ttlMs: "number",
+  maxHoldMs: "number",
+  meta: "string",
+  signal: "object",
+};
+const PERMIT_TYPES = { ...COMMON_TYPES, atLeastMs: "number" };
+const LOCK_TYPES = { ...PERMIT_TYPES, shared: "boolean" };
+
+/** What to acquire. Its functions throw a TypeError or a RangeError for a bad argument. */
+export interface Claim {
+  names: readonly string[];
+  /** The acquire command, without its session and its wait. */
+  command: Command;
+  waitMs: number;
+  ttlMs: number;
+  /** It is Infinity without a limit. */
+  maxHoldMs: number;
+  signal: AbortSignal | undefined;
+  /** The mark of a finished tick is set even on a closed Locker, and is hidden from the hook. */
+  isMark: boolean;
+}
+
+export function lockClaim(given: string | readonly string[], options: LockOptions): Claim {
+  checkOptions(options, LOCK_TYPES);
+  const names = Array.isArray(given) ? distinct(given) : [checkName(given)];
+  if (names.length === 1) {
+    return claim(names, ["LOCK.ACQUIRE", ...names, ...(options.shared ? ["SHARED"] : [])], options);
+  }
+  inRange("the number of distinct names", names.length, 1, MAX_NAMES);
+  if (options.shared) throw new TypeError("a lock on several names cannot be shared");
+  return claim(names, ["LOCK.MACQUIRE", names.length, ...names], options);
+}
+
+export function permitClaim(name: string, limit: number, options: PermitOptions): Claim {
+  checkOptions(options, PERMIT_TYPES);
+  if (!Number.isInteger(inRange("limit", limit, 1, MAX_PERMITS))) {
+    throw new RangeError("limit must be an integer");
+  }
+  return claim([checkName(name)], ["SEMAPHORE.ACQUIRE", name, limit], options);
+}
+
+export function checkName(name: unknown, what = "name"): string {
+  if (typeof name !== "string" || !name) throw new TypeError(`${what} must be a non-empty string`);
+  inRange(`the length of ${what} in bytes`, Buffer.byteLength(name), 1, MAX_NAME_BYTES);
+  return name;
+}
+
+/** Compares the bytes that are sent, so that all languages call their guards in one order. */
+function distinct(names: readonly string[]): string[] {
+  const byBytes = new Map<string, string>();
+  for (const name of names) {
+    const isAscii = Buffer.byteLength(checkName(name)) === name.length;
+    byBytes.set(isAscii ? name : Buffer.from(name).toString("latin1"), name);
+  }
+  return [...byBytes.keys()].sort().map((bytes) => byBytes.get(bytes)!);
+}
+
+function claim(names: string[], command: Command, options: PermitOptions): Claim {
+  const { waitMs, atLeastMs = 0, meta = "", signal } = options;
+  inRange("waitMs", waitMs, 0, Infinity);
+  const ttlMs = Math.ceil(inRange("ttlMs", options.ttlMs ?? DEFAULT_TTL_MS, 500, DAY_MS));
+  let maxHoldMs = Infinity;
+  if (options.maxHoldMs !== undefined) {
+    maxHoldMs = Math.ceil(inRange("maxHoldMs", options.maxHoldMs, 500, DAY_MS));
+    command.push("MAXHOLD", maxHoldMs);
+  }
+  if (inRange("atLeastMs", atLeastMs, 0, DAY_MS)) command.push("ATLEAST", Math.ceil(atLeastMs));
+  if (atLeastMs > maxHoldMs) throw new RangeError("atLeastMs must not be above maxHoldMs");
+  if (meta) {
+    inRange("the length of meta in bytes", Buffer.byteLength(meta), 0, MAX_META_BYTES);
+    command.push("META", meta);
+  }
+  return { names: Object.freeze(names), command, waitMs, ttlMs, maxHoldMs, signal, isMark: false };
+}

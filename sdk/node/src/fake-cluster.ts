@@ -1,0 +1,257 @@
+import { Engine } from "./engine.js";
+import type { Events } from "./events.js";
+import type { Timer } from "./loop.js";
+import type { Channel, Request, Wait } from "./pipeline.js";
+import { type Command, type Reply, ReplyError } from "./resp.js";
+import { now } from "./time.js";
+
+/** A Locker whose options are a key here uses that engine. Its public types do not show this. */
+export const fakeEngines = new WeakMap<object, Engine>();
+
+const OUTAGE = "the fake cluster is unavailable";
+
+/** An acquire, from its place in the queue until its names are free. */
+interface Entry {
+  /** The ID of its session, which is also its waiter ID. It is empty for the other client. */
+  id: string;
+  client: string;
+  names: string[];
+  mode: "exclusive" | "shared" | "semaphore";
+  /** How many entries can hold a name together. */
+  limit: number;
+  /** META, MAXHOLD, ATLEAST and the other options that have a value. */
+  options: Map<unknown, string | number | undefined>;
+  grant?: Reply;
+  token?: number;
+  keptUntil?: number;
+  hasEnded?: boolean;
+  timer?: Timer;
+}
+
+interface FakeSession {
+  client: string;
+  ttlMs: number;
+  expiry?: Timer;
+  entry?: Entry;
+}
+
+const fields = (values: Record<string, Reply>) => new Map<Reply, Reply>(Object.entries(values));
+
+/** Answers the commands of one Locker from memory, in place of its connections. */
+export class FakeCluster implements Channel {
+  readonly acquires = new Set<Wait>();
+  readonly waits = new Map<string, Wait>();
+  readonly engine: Engine;
+  problem = "";
+  readonly #requests = new Set<Request>();
+  /** The renewals that an outage has left without an answer. */
+  readonly #unanswered = new Set<Request>();
+  readonly #sessions = new Map<string, FakeSession>();
+  readonly #locks = new Map<string, { holders: Set<Entry>; queue: Set<Entry> }>();
+  #lastId = 0;
+  #lastToken = 0;
+
+  constructor(events: Events | undefined) {
+    this.engine = new Engine(this, events);
+  }
+
+  isConnected = () => true;
+  isFull = () => false;
+  reset = () => undefined;
+
+  submit(request: Request): void {
+    this.#requests.add(request);
+  }
+
+  withdraw(request: Request): void {
+    this.#requests.delete(request);
+    this.#unanswered.delete(request);
+  }
+
+  flush(): void {
+    for (const request of this.#requests) {
+      this.#requests.delete(request);
+      const [command, sentAt] = [request.command(), now()];
+      if (this.problem && command?.[0] === "SESSION.RENEW") this.#unanswered.add(request);
+      else if (command) request.handle(command, this.#answer(command), sentAt);
+    }
+  }
+
+  take(name: string): void {
+    if (this.#locks.has(name)) throw new Error(`"${name}" is in use`);
+    const options = new Map<unknown, string>();
+    this.#grant({ id: "", client: "other", names: [name], mode: "exclusive", limit: 1, options });
+  }
+
+  release(name: string): void {
+    const [entry] = this.#locks.get(name)?.holders ?? [];
+    if (entry?.id !== "") throw new Error(`"${name}" was not taken with take`);
+    this.engine.loop.run(() => this.#remove(entry));
+  }
+
+  lose(name: string): void {
+    const entries = [...(this.#locks.get(name)?.holders ?? [])];
+    const ids = new Set(entries.filter((one) => one.id && !one.hasEnded).map(({ id }) => id));
+    if (ids.size === 0) throw new Error(`this locker does not hold "${name}"`);
+    this.engine.loop.run(() => {
+      for (const session of this.engine.sessions) {
+        if (ids.has(session.credentials[0])) session.lose("it was taken away by force");
+      }
+      for (const entry of entries) this.#remove(entry);
+    });
+  }
+
+  setAvailable(available: boolean): void {
+    this.problem = available ? "" : OUTAGE;
+    this.engine.loop.run(() => {
+      for (const request of this.#unanswered) this.submit(request);
+      this.#unanswered.clear();
+      this.#handOver([...this.#locks.keys()]);
+    });
+  }
+
+  #answer([command, ...args]: Command): Reply {
+    const first = String(args[0]);
+    if (command === "SESSION.CLOSE") return this.#close(first);
+    // Of all errors, only those for a limit make a call unavailable at once.
+    if (this.problem) return new ReplyError(`LIMIT ${OUTAGE}`);
+    if (command === "LOCK.INFO") return this.#info(first);
+    if (command === "SESSION.RENEW") return this.#renew(first);
+    if (command !== "SESSION.OPEN") return this.#acquire(command, args);
+    const id = String(++this.#lastId);
+    this.#sessions.set(id, { ttlMs: Number(args[1]), client: String(args[3]) });
+    return this.#renew(id);
+  }
+
+  #renew(id: string): Reply {
+    const session = this.#sessions.get(id);
+    if (!session) return new ReplyError("NOSESSION the session has ended");
+    session.expiry?.stop();
+    // No session expires during an outage, which stops the clock of a real cluster.
+    const expire = () => (this.problem ? this.#renew(id) : this.#close(id));
+    session.expiry = this.engine.loop.after(session.ttlMs, expire);
+    const time = now();
+    const lease = { now_ms: time, deadline_ms: time + session.ttlMs };
+    return fields({ session: id, secret: id, ...lease, losses_total: +!!session.entry?.hasEnded });
+  }
+
+  #close(id: string): Reply {
+    const session = this.#sessions.get(id);
+    this.#sessions.delete(id);
+    session?.expiry?.stop();
+    if (session?.entry) this.#end(session.entry);
+    return "OK";
+  }
+
+  #info(name: string): Reply {
+    const lock = this.#locks.get(name);
+    const entry = this.#holder(name);
+    if (!entry) return fields({ state: lock?.holders.size ? "reserved" : "free" });
+    const { client, token = 0, options } = entry;
+    const holder = fields({ client, token, meta: options.get("META") ?? "" });
+    return fields({ state: "held", holders: [holder] });
+  }
+
+  #holder(name: string): Entry | undefined {
+    for (const entry of this.#locks.get(name)?.holders ?? []) if (!entry.hasEnded) return entry;
+    return undefined;
+  }
+
+  #acquire(command: string, args: (string | number)[]): Reply {
+    const count = command === "LOCK.MACQUIRE" ? Number(args.shift()) : 1;
+    const names = args.splice(0, count).map(String);
+    let [mode, limit]: [Entry["mode"], number] = ["exclusive", 1];
+    if (command === "SEMAPHORE.ACQUIRE") [mode, limit] = ["semaphore", Number(args.shift())];
+    else if (args[0] === "SHARED" && args.shift()) [mode, limit] = ["shared", Infinity];
+    const options: Entry["options"] = new Map();
+    for (let i = 0; i < args.length; i += args[i] === "SESSION" ? 3 : 2) {
+      options.set(args[i], args[i + 1]);
+    }
+    const id = String(options.get("SESSION"));
+    const session = this.#sessions.get(id);
+    if (!session) return new ReplyError("NOSESSION the session has ended");
+    const entry = (session.entry ??= { id, client: session.client, names, mode, limit, options });
+    if (entry.hasEnded) return new ReplyError("NOTHELD the hold has ended");
+    if (names.some((name) => this.#conflicts(name, entry))) {
+      return new ReplyError("CONFLICT the name is in use with another mode or limit");
+    }
+    if (entry.grant) return entry.grant;
+    const name = this.#obstacle(entry);
+    if (name === undefined) return this.#grant(entry);
+    if (options.has("WAIT")) {
+      for (const name of names) this.#lock(name).queue.add(entry);
+      return fields({ queued: 1, waiter: id });
+    }
+    const details = JSON.stringify({ name, client: this.#holder(name)?.client });
+    this.#remove(entry);
+    return new ReplyError(`HELD ${details}`);
+  }
+
+  #lock(name: string) {
+    let lock = this.#locks.get(name);
+    if (!lock) this.#locks.set(name, (lock = { holders: new Set(), queue: new Set() }));
+    return lock;
+  }
+
+  #conflicts(name: string, { mode, limit }: Entry): boolean {
+    const [other] = this.#locks.get(name)?.holders ?? [];
+    if (!other || (other.mode !== "semaphore" && mode !== "semaphore")) return false;
+    return other.mode !== mode || other.limit !== limit;
+  }
+
+  /** Returns a name that the entry cannot have now. */
+  #obstacle(entry: Entry): string | undefined {
+    return entry.names.find((name) => {
+      const lock = this.#locks.get(name);
+      if (!lock) return false;
+      const [[holder = entry], [next = entry]] = [lock.holders, lock.queue];
+      return next !== entry || holder.mode !== entry.mode || lock.holders.size >= entry.limit;
+    });
+  }
+
+  #grant(entry: Entry): Reply {
+    const reader = entry.mode === "shared" ? this.#holder(entry.names[0]!) : undefined;
+    entry.token = reader?.token ?? ++this.#lastToken;
+    for (const name of entry.names) {
+      this.#lock(name).queue.delete(entry);
+      this.#lock(name).holders.add(entry);
+    }
+    const [time, maxHoldMs] = [now(), Number(entry.options.get("MAXHOLD") ?? 0)];
+    if (maxHoldMs) entry.timer = this.engine.loop.after(maxHoldMs, () => this.#end(entry));
+    entry.keptUntil = time + Number(entry.options.get("ATLEAST") ?? 0);
+    entry.grant = fields({ token: entry.token, until_ms: maxHoldMs && time + maxHoldMs });
+    return entry.grant;
+  }
+
+  /** Ends a wait or a hold. The names stay reserved for the rest of ATLEAST. */
+  #end(entry: Entry): void {
+    if (entry.hasEnded) return;
+    const keptMs = (entry.keptUntil ?? 0) - now();
+    if (keptMs <= 0) return this.#remove(entry);
+    entry.hasEnded = true;
+    entry.timer?.stop();
+    entry.timer = this.engine.loop.after(keptMs, () => this.#remove(entry));
+  }
+
+  #remove(entry: Entry): void {
+    entry.hasEnded = true;
+    entry.timer?.stop();
+    for (const name of entry.names) {
+      const { holders, queue } = this.#lock(name);
+      holders.delete(entry);
+      queue.delete(entry);
+      if (holders.size + queue.size === 0) this.#locks.delete(name);
+    }
+    this.#handOver(entry.names);
+  }
+
+  #handOver(names: string[]): void {
+    for (const name of this.problem ? [] : names) {
+      for (const entry of this.#locks.get(name)?.queue ?? []) {
+        if (this.#obstacle(entry) !== undefined) break;
+        const grant = this.#grant(entry);
+        this.waits.get(entry.id)?.handleOutcome(grant);
+      }
+    }
+  }
+}

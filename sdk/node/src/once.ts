@@ -1,0 +1,67 @@
+import { checkOptions, inRange } from "./arguments.js";
+import { checkName, type Claim, COMMON_TYPES, lockClaim } from "./claims.js";
+import type { Engine } from "./engine.js";
+import { LockBusyError, UnavailableError } from "./errors.js";
+import { readLock } from "./query.js";
+import { DAY_MS, now, pauseAfter } from "./time.js";
+import type { Held, OnceOptions, Outcome } from "./types.js";
+import { warn } from "./warn.js";
+import { withHold } from "./work.js";
+
+/** The clients of all languages use the same marks. */
+const SEPARATOR = "#once:";
+const TYPES = { ...COMMON_TYPES, keepMs: "number" };
+
+/** Runs the work under the job's lock unless its tick has a mark, and then sets the mark. */
+export async function once(
+  engine: Engine,
+  name: string,
+  tick: unknown,
+  options: OnceOptions,
+  work: (held: Held) => unknown,
+): Promise<Outcome> {
+  checkOptions(options, TYPES);
+  const { keepMs = DAY_MS, waitMs = 0, ttlMs, maxHoldMs, meta, signal } = options;
+  const job = lockClaim(checkName(name), { waitMs, ttlMs, maxHoldMs, meta, signal });
+  const markName = checkName(name + SEPARATOR + tickText(tick), `NAME${SEPARATOR}TICK`);
+  const atLeastMs = inRange("keepMs", keepMs, 500, DAY_MS);
+  const mark = { ...lockClaim(markName, { waitMs: 0, ttlMs, atLeastMs }), isMark: true };
+  const isMarked = async () => !(await readLock(engine, markName, signal)).isFree;
+
+  if (await isMarked()) return "already-done";
+  let hasLock = false;
+  try {
+    return await withHold(engine, job, async (context) => {
+      hasLock = true;
+      if (await isMarked()) return "already-done";
+      await context.run(work);
+      await setMark(engine, mark);
+      return "ran";
+    });
+  } catch (error) {
+    if (hasLock || !(error instanceof LockBusyError)) throw error;
+    return (await isMarked()) ? "already-done" : "running-elsewhere";
+  }
+}
+
+function tickText(tick: unknown): string {
+  if (typeof tick === "bigint" || Number.isSafeInteger(tick)) return String(tick);
+  if (typeof tick === "string" && tick && !tick.includes(SEPARATOR)) return tick;
+  throw new TypeError(`tick must be an integer, or a non-empty string without "${SEPARATOR}"`);
+}
+
+/** It does not fail, because an error would make the caller repeat finished work. */
+async function setMark(engine: Engine, mark: Claim): Promise<void> {
+  const giveUpAt = now() + mark.ttlMs;
+  for (let failures = 1; ; failures++) {
+    try {
+      return await withHold(engine, mark, () => undefined);
+    } catch (error) {
+      if (error instanceof LockBusyError) return;
+      if (!(error instanceof UnavailableError) || now() >= giveUpAt) {
+        return warn(`a finished job has no mark, and may run again: ${String(error)}`);
+      }
+    }
+    await new Promise<void>((resolve) => engine.loop.after(pauseAfter(failures), resolve));
+  }
+}

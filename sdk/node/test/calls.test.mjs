@@ -1,0 +1,151 @@
+// What several names, once, holder and close send, and how they take each reply.
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+
+import { Locker, LockerClosedError } from "coordd";
+
+import { FakeNode, inTurn, SILENCE, until } from "./fake-node.mjs";
+
+const nothing = () => {};
+const NOW = { waitMs: 0 };
+
+async function start(t, answers, options) {
+  const node = await FakeNode.start(t, answers);
+  return [node, new Locker({ endpoints: node.address, ...options })];
+}
+
+/** Answers only the acquires of marks with `answer`. */
+const forMarks = (answer) => ({
+  "LOCK.ACQUIRE": ([name]) => (name.includes("#once:") ? answer() : undefined),
+});
+
+test("names are sent once each, in the order of their bytes", async (t) => {
+  const [node, locker] = await start(t);
+  const sorted = ["B", "a", "é", "\uff21", "\u{1f512}"];
+  const given = [...sorted, "a"].reverse();
+  assert.deepEqual(await locker.withLock(given, NOW, ({ names }) => names), sorted);
+  assert.deepEqual(node.received("LOCK.MACQUIRE")[0].slice(0, 7), ["5", ...sorted, "SESSION"]);
+  assert.equal(given[0], "a");
+  await locker.withLock(["a", "a"], { waitMs: 0, shared: true, meta: "m" }, nothing);
+  assert.deepEqual(node.received("LOCK.ACQUIRE")[0].slice(0, 4), ["a", "SHARED", "META", "m"]);
+});
+
+test("an error abbreviates 1,000 names, and names the permission", async (t) => {
+  const refusal = () => new Error("NOPERM No permissions to access a key");
+  const [, locker] = await start(t, { "LOCK.MACQUIRE": refusal, "LOCK.INFO": refusal });
+  const names = Array.from({ length: 2000 }, (_, i) => `name${i % 1000}`);
+  const message = /^.{1,80} and 997 more: .* lock\.macquire$/;
+  await assert.rejects(locker.withLock(names, NOW, assert.fail), { message });
+  await assert.rejects(locker.holder("a"), { name: "MisconfiguredError", message: /lock\.info/ });
+  await assert.rejects(locker.once("a", 5, {}, assert.fail), { message: /a#once:5.*lock\.info/ });
+});
+
+test("holder reads each kind of lock, without a session", async (t) => {
+  const first = { client: "h[1] p", token: 2n ** 60n + 1n, meta: "é" };
+  const former = { ...first, meta: "former", kept: "at_least" };
+  const answers = inTurn(
+    new Error("LOADING no leader"),
+    { state: "held", token: 9n, holders: [first] },
+    { state: "held", token: 9n, holders: [former] },
+    { state: "held", token: 9n, holders: [former, first] },
+    { state: "held", token: 9n, holders: [] },
+    { state: "reserved", token: 0n, holders: [former] },
+    "OK",
+    new Error("QUOTA too many requests"),
+  );
+  const [node, locker] = await start(t, { "LOCK.INFO": answers });
+  assert.deepEqual(await locker.holder("a"), first);
+  assert.deepEqual(await locker.holder("a"), first);
+  assert.deepEqual(node.received("LOCK.INFO").at(-1), ["a"]);
+  assert.deepEqual(await locker.holder("a"), { client: "", token: 9n, meta: "" });
+  assert.equal(await locker.holder("a"), undefined);
+  await assert.rejects(locker.holder("a"), { name: "MisconfiguredError" });
+  await assert.rejects(locker.holder("a"), { name: "UnavailableError" });
+  assert.equal(node.sessions, 0);
+});
+
+test("once sets its mark before it releases the job", async (t) => {
+  const [node, locker] = await start(t);
+  assert.equal(await locker.once("job", 12n, { keepMs: 5000 }, nothing), "ran");
+  const sent = node.commands.filter(([name]) => /^LOCK|CLOSE$/.test(name));
+  assert.deepEqual(
+    sent.map((command) => command.join(" ").replace(/ (SESSION|secret).*/, "")),
+    [
+      "LOCK.INFO job#once:12 BRIEF",
+      "LOCK.ACQUIRE job",
+      "LOCK.INFO job#once:12 BRIEF",
+      "LOCK.ACQUIRE job#once:12 ATLEAST 5000",
+      "SESSION.CLOSE 1",
+      "SESSION.CLOSE 0",
+    ],
+  );
+});
+
+test("once finds a mark that was set while it asked for the lock", async (t) => {
+  for (const acquire of [undefined, new Error("HELD job")]) {
+    const info = inTurn(undefined, { state: "reserved" });
+    const [, locker] = await start(t, { "LOCK.INFO": info, "LOCK.ACQUIRE": () => acquire });
+    assert.equal(await locker.once("job", 1, {}, assert.fail), "already-done");
+  }
+});
+
+test("a mark is repeated while that can help, and its failure is a warning", async (t) => {
+  const warn = t.mock.method(process, "emitWarning", nothing);
+  const quota = new Error("QUOTA too many requests");
+  for (const [answer, ttlMs, warnings] of [
+    [inTurn(quota, quota), 30_000, 0],
+    [() => new Error("HELD mark"), 30_000, 0],
+    [() => new Error("NOPERM no"), 30_000, 1],
+    [() => quota, 2000, 1],
+  ]) {
+    warn.mock.resetCalls();
+    const [, locker] = await start(t, forMarks(answer));
+    assert.equal(await locker.once("job", 1, { ttlMs }, nothing), "ran");
+    const messages = warn.mock.calls.map((call) => call.arguments[0]);
+    assert.equal(messages.filter((text) => text.includes("job#once:1")).length, warnings);
+  }
+});
+
+test("neither a close nor a cancel skips the mark of finished work", async (t) => {
+  const [node, locker] = await start(t);
+  const caller = new AbortController();
+  const work = () => (caller.abort(), locker.close());
+  assert.equal(await locker.once("job", 1, { signal: caller.signal }, work), "ran");
+  assert.equal(node.received("LOCK.ACQUIRE")[1][0], "job#once:1");
+  await until(() => node.sockets.size === 0);
+});
+
+describe("a silent cluster", { concurrency: true }, () => {
+  test("makes holder unavailable", async (t) => {
+    const [, locker] = await start(t, { "LOCK.INFO": () => SILENCE });
+    await assert.rejects(locker.holder("a"), { name: "UnavailableError" });
+  });
+
+  test("delays neither the cancel nor the close of a read", async (t) => {
+    const [, locker] = await start(t, { "LOCK.INFO": () => SILENCE });
+    const signal = AbortSignal.timeout(50);
+    await assert.rejects(locker.once("a", 1, { signal }, assert.fail), { name: "TimeoutError" });
+    await Promise.all([assert.rejects(locker.holder("a"), LockerClosedError), locker.close()]);
+  });
+
+  test("does not make close hang", async (t) => {
+    const silence = () => SILENCE;
+    const [node, locker] = await start(t, { "LOCK.ACQUIRE": silence, "SESSION.CLOSE": silence });
+    const held = locker.withLock("a", { waitMs: Infinity, ttlMs: 3000 }, assert.fail);
+    await until(() => node.received("LOCK.ACQUIRE").length > 0);
+    await Promise.all([assert.rejects(held, LockerClosedError), locker.close()]);
+  });
+});
+
+test("the connections of a closed locker end with its last block", async (t) => {
+  const [node, locker] = await start(t);
+  await locker.withLock("a", { waitMs: 0, ttlMs: 3000 }, async () => {
+    await locker.close();
+    await until(() => node.received("SESSION.RENEW").length > 0);
+    assert.deepEqual(node.received("SESSION.CLOSE"), []);
+  });
+  const began = performance.now();
+  await until(() => node.sockets.size === 0);
+  assert.ok(performance.now() - began < 20_000); // an idle connection would last for 30 s
+  assert.equal(node.received("SESSION.CLOSE").length, 1);
+});

@@ -1,0 +1,216 @@
+// The fake runs the real holds and sessions, so these tests cover both.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+
+import {
+  FakeLocker,
+  LockBusyError,
+  Locker,
+  LockerClosedError,
+  LockLostError,
+  MisconfiguredError,
+  UnavailableError,
+} from "coordd";
+
+const nothing = () => {};
+const NOW = { waitMs: 0 };
+const FOREVER = { waitMs: Infinity };
+
+function start(t) {
+  const events = [];
+  const warn = t.mock.method(process, "emitWarning", nothing);
+  const onEvent = ({ kind, names, error }) =>
+    events.push([kind, names, error?.name].join(" ").trim());
+  return { locker: new FakeLocker({ onEvent }), events, warn };
+}
+
+test("a fake is a Locker that reads no variable, and works under fake timers", async (t) => {
+  process.env.COORDD_TLS_CA = "/missing.pem";
+  t.after(() => delete process.env.COORDD_TLS_CA);
+  t.mock.timers.enable();
+  const locker = new FakeLocker();
+  assert.ok(locker instanceof Locker);
+  assert.equal(await locker.withLock("a", NOW, (held) => held.waitLost(1)), false);
+  assert.throws(() => new FakeLocker({ endpoints: "a:1" }), TypeError);
+});
+
+test("waits are served in their order, with rising tokens", async (t) => {
+  const { locker, events } = start(t);
+  locker.take("b");
+  assert.throws(() => locker.take("b"), /in use/);
+  assert.throws(() => locker.lose("b"), /does not hold/);
+  assert.equal((await locker.holder("b")).client, "other");
+  const busy = { holder: "other", message: '"b" is held by other' };
+  await assert.rejects(locker.withLock(["a", "b"], { waitMs: 10 }, assert.fail), busy);
+  assert.deepEqual(events, ["refused a,b LockBusyError"]);
+  const claims = [["b", "a"], "a", "b", ["a", "b"]];
+  const waits = claims.map((names) => locker.withLock(names, FOREVER, ({ token }) => token));
+  await turn();
+  locker.release("b");
+  assert.deepEqual(await Promise.all(waits), [2n, 3n, 4n, 5n]);
+  assert.throws(() => locker.release("b"), /not taken/);
+  assert.equal(await locker.holder("b"), undefined);
+});
+
+test("shared locks and permits have their limits", async (t) => {
+  const { locker } = start(t);
+  const shared = { waitMs: 0, shared: true, meta: "first" };
+  await locker.withLock("a", shared, async ({ token }) => {
+    assert.equal(await locker.withLock("a", shared, (held) => held.token), token);
+    await assert.rejects(locker.withLock("a", NOW, assert.fail), LockBusyError);
+    await assert.rejects(locker.withPermit("a", 2, NOW, assert.fail), MisconfiguredError);
+    const holder = await locker.holder("a");
+    assert.deepEqual([holder.token, holder.meta], [token, "first"]);
+  });
+  const permit = (work) => locker.withPermit("a", 2, NOW, work);
+  await permit(() => permit(() => assert.rejects(permit(assert.fail), LockBusyError)));
+  assert.deepEqual(await permit(({ names }) => names), ["a"]);
+});
+
+test("a loss reaches the signal, the waits, the hook and the caller", async (t) => {
+  const { locker, events } = start(t);
+  const held = locker.withLock(["a", "b"], NOW, async ({ signal, waitLost }) => {
+    await assert.rejects(waitLost(-1), RangeError);
+    assert.equal(await waitLost(0), false);
+    const waits = [waitLost(), waitLost(3_600_000)];
+    locker.lose("a");
+    assert.ok(signal.aborted);
+    locker.take("b");
+    assert.deepEqual(await Promise.all([...waits, waitLost(0)]), [true, true, true]);
+  });
+  await assert.rejects(held, LockLostError);
+  assert.deepEqual(events, ["granted a,b", "lost a,b LockLostError"]);
+});
+
+test("the end of the work ends a wait for a loss", async (t) => {
+  const { locker, events } = start(t);
+  const [waited, held] = await locker.withLock("a", NOW, (held) => [held.waitLost(), held]);
+  held.done();
+  assert.deepEqual([await waited, await held.waitLost()], [true, true]);
+  assert.deepEqual(events, ["granted a", "released a"]);
+});
+
+for (const steps of [
+  ["done", "lose"],
+  ["lose", "done"],
+]) {
+  test(`after ${steps.join(" and ")}, a loss is reported but not thrown`, async (t) => {
+    const { locker, events, warn } = start(t);
+    const work = async ({ done, check, signal, waitLost }) => {
+      for (const step of steps) ({ done, lose: () => locker.lose("a") })[step]();
+      assert.throws(check, LockLostError);
+      assert.ok(await waitLost());
+      return signal.aborted;
+    };
+    assert.equal(await locker.withLock("a", NOW, work), steps[0] === "lose");
+    assert.deepEqual(events, ["granted a", "lost a LockLostError"]);
+    assert.equal(warn.mock.callCount(), 1);
+    const failing = (held) => work(held).then(() => assert.fail("own"));
+    const isOwn = (error) => error.message === "own" && !("lockLost" in error);
+    await assert.rejects(locker.withLock("a", NOW, failing), isOwn);
+  });
+}
+
+test("maxHoldMs frees the lock after its holder has lost it, also after done", async (t) => {
+  const { locker } = start(t);
+  await locker.withLock("a", { waitMs: 0, maxHoldMs: 500 }, async ({ done, check }) => {
+    done();
+    await locker.withLock("a", FOREVER, () => assert.throws(check, /maxHoldMs/));
+  });
+});
+
+test("atLeastMs keeps a lock without a holder", async (t) => {
+  const { locker } = start(t);
+  const began = performance.now();
+  await locker.withLock("a", { waitMs: 0, atLeastMs: 300 }, nothing);
+  assert.equal(await locker.holder("a"), undefined);
+  await locker.withLock("a", FOREVER, () => assert.ok(performance.now() - began > 280));
+});
+
+test("an outage fails new calls, and ends holds at their deadline", async (t) => {
+  const { locker } = start(t);
+  const held = locker.withLock("a", { waitMs: 0, ttlMs: 500 }, async ({ waitLost }) => {
+    locker.setAvailable(false);
+    await assert.rejects(locker.withLock("b", FOREVER, assert.fail), UnavailableError);
+    await assert.rejects(locker.once("b", 1, FOREVER, assert.fail), UnavailableError);
+    await assert.rejects(locker.holder("b"), UnavailableError);
+    await waitLost();
+  });
+  const next = locker.withLock("a", FOREVER, () => "granted");
+  await assert.rejects(held, { name: "LockLostError", message: /unavailable/ });
+  assert.equal(await Promise.race([next, turn("waiting")]), "waiting");
+  locker.setAvailable(true);
+  assert.equal(await next, "granted");
+});
+
+test("only work that succeeds marks its tick", async (t) => {
+  const { locker, events } = start(t);
+  const once = (work, tick = 7) => locker.once("job", tick, {}, work);
+  const own = new LockBusyError("own");
+  await assert.rejects(
+    once(() => Promise.reject(own)),
+    (error) => error === own,
+  );
+  await assert.rejects(
+    once(() => locker.lose("job")),
+    LockLostError,
+  );
+  events.length = 0;
+  const work = async () => assert.equal(await once(assert.fail), "running-elsewhere");
+  assert.equal(await once(work), "ran");
+  assert.deepEqual(events, ["granted job", "refused job LockBusyError", "released job"]);
+  assert.equal(await once(({ done }) => (locker.lose("job"), done()), 8), "ran");
+  locker.take("job");
+  for (const tick of ["7", 8n]) assert.equal(await once(assert.fail, tick), "already-done");
+});
+
+test("a mark ends after keepMs", async (t) => {
+  const { locker } = start(t);
+  await locker.once("job", 1, { keepMs: 500 }, nothing);
+  await locker.withLock("job#once:1", FOREVER, nothing);
+  assert.equal(await locker.once("job", 1, {}, nothing), "ran");
+});
+
+test("close ends waits and refuses new calls, but keeps a running block", async (t) => {
+  const { locker, events } = start(t);
+  await locker.withLock("a", NOW, async ({ check }) => {
+    const waiting = assert.rejects(locker.withLock("a", FOREVER, assert.fail), LockerClosedError);
+    await turn();
+    await Promise.all([locker.close(), locker.close(), waiting]);
+    await assert.rejects(locker.withPermit("b", 1, NOW, assert.fail), LockerClosedError);
+    await assert.rejects(locker.once("b", 1, {}, assert.fail), LockerClosedError);
+    await assert.rejects(locker.holder("b"), LockerClosedError);
+    check();
+  });
+  const refused = ["refused a LockerClosedError", "refused b LockerClosedError"];
+  assert.deepEqual(events, ["granted a", ...refused, "released a"]);
+});
+
+test("a cancelled acquire is no refusal", async (t) => {
+  const { locker, events } = start(t);
+  const caller = new AbortController();
+  const held = locker.withLock("a", { waitMs: 0, signal: caller.signal }, assert.fail);
+  caller.abort(new LockLostError("outer"));
+  await assert.rejects(held, LockLostError);
+  assert.deepEqual(events, []);
+});
+
+test("the hook gets the times of the wait and of the hold", async () => {
+  const times = [];
+  const locker = new FakeLocker({ onEvent: ({ ms }) => times.push(ms) });
+  const began = performance.now();
+  await locker.withLock("a", { waitMs: 0, atLeastMs: 200 }, nothing);
+  await locker.withLock("a", FOREVER, (held) => held.waitLost(50));
+  assert.ok(times[1] + times[2] >= 150 && times[3] >= 50, String(times));
+  assert.ok(times.reduce((a, b) => a + b) <= performance.now() - began + 20);
+});
+
+test("a hook that fails or hangs changes nothing", async (t) => {
+  const { warn } = start(t);
+  for (const onEvent of [assert.fail, () => Promise.reject(), () => new Promise(nothing)]) {
+    assert.equal(await new FakeLocker({ onEvent }).withLock("a", NOW, () => 1), 1);
+  }
+  await turn();
+  assert.equal(warn.mock.callCount(), 4);
+});
