@@ -37,7 +37,10 @@ func (s *Set) ApplyFile(path string) error {
 	slices.Sort(names)
 	for _, name := range names {
 		if err := s.ApplyValue(name, values[name]); err != nil {
-			return Configf("%s: %v", path, err)
+			if err := s.Refuse(Configf("%s: %v", path, err)); err != nil {
+				return err
+			}
+			continue
 		}
 		if !isSecret(s.Lookup(name)) {
 			continue

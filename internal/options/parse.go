@@ -89,8 +89,8 @@ func (s *Set) parseFlag(arguments []string) (rest []string, err error) {
 		if !strings.HasPrefix(word, "--") && !hasValue {
 			advice = "; if " + word + " is a name, put -- before it"
 		}
-		return nil, Usagef("there is no flag --%s%s; see coordd %s --help%s",
-			name, cmp.Or(suggestion(name, "--", s.names()), "; remove it"), s.Command.Name, advice)
+		return rest, s.Refuse(Usagef("there is no flag --%s%s; see coordd %s --help%s",
+			name, cmp.Or(suggestion(name, "--", s.names()), "; remove it"), s.Command.Name, advice))
 	case hasValue:
 	case isSwitch(declared):
 		value = "true"

@@ -36,6 +36,11 @@ type Set struct {
 	StopAtOperand bool
 	// Warnings lists the problems that ApplyFile found and that do not prevent a start.
 	Warnings []string
+	// KeepGoing makes Parse and ApplyFile skip an unknown flag or a bad setting of the file, and add
+	// its error to Skipped, so that one check can report all of them.
+	KeepGoing bool
+	// Skipped has an error for each flag or setting that KeepGoing has skipped.
+	Skipped []error
 
 	variables  map[string]string // flag name -> environment variable, where it is not the usual one
 	commanded  map[string]bool   // flags that the command line set
@@ -58,6 +63,16 @@ func New(command Command) *Set {
 		paths:     map[string]pathcheck.Kind{},
 		variables: map[string]string{}, commanded: map[string]bool{}, fromShell: map[string]bool{}, fileForbid: map[string]bool{},
 	}
+}
+
+// Refuse returns the error of one flag or setting. With KeepGoing, it adds the error to Skipped
+// instead, and returns nil.
+func (s *Set) Refuse(err error) error {
+	if !s.KeepGoing {
+		return err
+	}
+	s.Skipped = append(s.Skipped, err)
+	return nil
 }
 
 // Variable gives a flag another environment variable than the one its name makes; none when it is empty.

@@ -84,7 +84,9 @@ func (f *serveFlags) applyBundle(set *options.Set, getenv func(string) string) e
 			f.bundle.settingAt[path], value = name, path
 		}
 		if err := set.ApplyValue(name, value); err != nil {
-			return options.Configf("%s: %v", bundle.Variable, err)
+			if err := set.Refuse(options.Configf("%s: %v", bundle.Variable, err)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -1,7 +1,9 @@
 package serve
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -23,7 +25,8 @@ var ConfigCommand = options.Command{
 	Usage:   []string{"check --config FILE [flags of serve]"},
 	Details: `Reads the settings as coordd serve does, from flags, environment and file,
 and every file that they name: users, certificates and keys. It opens no port and
-changes no file. The exit code is 78 if a setting is invalid.`,
+changes no file. It names the settings that would stop the node, each on a line,
+and then exits with 78, or with 64 if a flag is invalid.`,
 	Examples: []options.Example{
 		{Line: "coordd config check --config /etc/coordd/coordd.toml", Says: "before a restart"},
 	},
@@ -36,18 +39,24 @@ func RunConfig(_ context.Context, env *cli.Env, arguments []string) error {
 	if err := refuseMisplacedBundle(set, env, arguments); err != nil {
 		return err
 	}
+	set.KeepGoing = true
 	operands, done, err := env.Parse(set, arguments)
-	if done || err != nil {
+	if done {
+		return nil
+	}
+	if err == nil && (len(operands) != 1 || operands[0] != "check") {
+		// A further operand may be the value of an unknown flag.
+		return cmp.Or(errors.Join(set.Skipped...),
+			options.Usagef("coordd config has one action: coordd config check --config FILE"))
+	}
+	if err == nil {
+		err = flags.complete(set, env)
+	}
+	if err == nil {
+		err = flags.bundle.explain(flags.Validate())
+	}
+	if err := errors.Join(append(set.Skipped, err)...); err != nil {
 		return err
-	}
-	if len(operands) != 1 || operands[0] != "check" {
-		return options.Usagef("coordd config has one action: coordd config check --config FILE")
-	}
-	if err := flags.complete(set, env); err != nil {
-		return err
-	}
-	if err := flags.Validate(); err != nil {
-		return flags.bundle.explain(err)
 	}
 	flags.warnOfUnreadableFiles()
 	sources := usersfile.Sources{Users: flags.Users, Operators: flags.Operators, File: flags.UsersFile}
