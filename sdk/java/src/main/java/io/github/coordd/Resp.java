@@ -32,6 +32,7 @@ final class Resp {
   private byte[] input = new byte[0];
   private int start;
   private int position;
+  private int limit;
 
   static byte[] encode(List<List<Object>> commands) {
     var text = new StringBuilder();
@@ -48,10 +49,15 @@ final class Resp {
 
   /** Takes the remaining bytes of a buffer. */
   void feed(ByteBuffer data) {
-    int kept = input.length - start;
-    input = Arrays.copyOfRange(input, start, input.length + data.remaining());
-    data.get(input, kept, data.remaining());
-    start = 0;
+    int kept = limit - start;
+    int count = data.remaining();
+    if (kept == 0 || limit + count > input.length) { // Doubling limits the copies of a large grant.
+      input = Arrays.copyOfRange(input, start, start + 2 * kept + count);
+      start = 0;
+      limit = kept;
+    }
+    data.get(input, limit, count);
+    limit += count;
   }
 
   /** Returns the next message, or null if it is incomplete. It refuses any other protocol. */
@@ -61,7 +67,7 @@ final class Resp {
       Object message = parse(0);
       if (message != null) {
         start = position;
-      } else if (input.length - start > MAX_BYTES) {
+      } else if (limit - start > MAX_BYTES) {
         throw new NodeError.Refused("a reply has more than " + MAX_BYTES + " bytes");
       }
       return message;
@@ -71,16 +77,16 @@ final class Resp {
   }
 
   private Object parse(int depth) {
-    if (position >= input.length) {
+    if (position >= limit) {
       return null;
     }
     char kind = (char) input[position];
     require("$:%*~>=-_+,#(".indexOf(kind) >= 0 && depth <= MAX_DEPTH);
     int end = position;
-    while (end + 1 < input.length && (input[end] != '\r' || input[end + 1] != '\n')) {
+    while (end + 1 < limit && (input[end] != '\r' || input[end + 1] != '\n')) {
       end++;
     }
-    if (end + 1 >= input.length) {
+    if (end + 1 >= limit) {
       return null;
     }
     String line = new String(input, position + 1, end - position - 1, UTF_8);
@@ -102,7 +108,7 @@ final class Resp {
     if (kind == '$' || kind == '=') {
       int skipped = kind == '=' ? Math.min(4, size) : 0; // the name of the format
       position += size + 2;
-      return position > input.length
+      return position > limit
           ? null : new String(input, position - size - 2 + skipped, size - skipped, UTF_8);
     }
     List<Object> items = new ArrayList<>();

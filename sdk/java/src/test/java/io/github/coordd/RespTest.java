@@ -52,6 +52,19 @@ class RespTest {
   }
 
   @Test
+  void messagesMayArriveByteByByte() throws Exception {
+    var reader = new Resp();
+    List<Object> messages = new ArrayList<>();
+    for (int i = 0; i < STREAM.length; i++) {
+      reader.feed(ByteBuffer.wrap(STREAM, i, 1));
+      for (Object message; (message = reader.next()) != null; ) {
+        messages.add(message);
+      }
+    }
+    assertEquals(read(STREAM, 0), messages);
+  }
+
+  @Test
   void sizeAndNestingAreLimited() {
     assertTrue(read("*1\r\n".repeat(Resp.MAX_DEPTH) + ":1\r\n").get(0) instanceof List);
     String large = "x".repeat(Resp.MAX_BYTES - 20);
