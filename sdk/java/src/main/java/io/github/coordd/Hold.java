@@ -216,8 +216,11 @@ final class Hold implements Pipeline.Request {
     Long untilMs = claim.options().maxHoldMs == 0
         ? Long.valueOf(Loop.NEVER) : Replies.integer(outcome, "until_ms");
     if (session != null && granted != null && untilMs != null) {
-      change(State.GRANTED);
       session.limit(untilMs);
+      if (state == State.WAITING && untilMs != Loop.NEVER) {
+        session.renewEarly(); // The allowance for drift during the wait would shorten the hold.
+      }
+      change(State.GRANTED);
       token = granted;
       lateRenewals = 0;
       tryToEnter();

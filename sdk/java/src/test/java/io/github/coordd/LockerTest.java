@@ -422,6 +422,25 @@ class LockerTest {
   }
 
   @Test
+  void waitDoesNotShortenMaxHold() throws Exception {
+    node.replies.put("SESSION.OPEN", () -> FakeNode.SESSION.replace("31000", "3601000"));
+    node.replies.put("LOCK.ACQUIRE", () -> FakeNode.QUEUED);
+    node.replies.put("LOCK.AWAIT", () -> {
+      suspendedMs.addAndGet(100_000);
+      return FakeNode.map("token", 1, "until_ms", 161_000);
+    });
+    node.replies.put("SESSION.RENEW",
+        () -> FakeNode.map("now_ms", 101_000, "deadline_ms", 3_701_000, "losses_total", 0));
+    var options =
+        LockOptions.defaults().withTtl(Duration.ofHours(1)).withMaxHold(Duration.ofMinutes(1));
+    try (Held held = new Locker(engine).lock("a", FOREVER, options)) {
+      node.replies.put("LOCK.ACQUIRE", () -> FakeNode.GRANT);
+      lock(FOREVER).close(); // Its close follows the renewal on one connection.
+      held.check(Duration.ofSeconds(35)); // The reply to the open allows only 31 s.
+    }
+  }
+
+  @Test
   void slowRenewalTakesBackNoTimeOfMaxHold() throws Exception {
     node.replies.put("LOCK.ACQUIRE", () -> FakeNode.map("token", 1, "until_ms", 30_000));
     node.replies.put("SESSION.RENEW",
