@@ -20,8 +20,9 @@ const maxLoneCallBytes = "4096"
 const ignoredText = `'[^']*'|[$][0-9]+|/[*][^*]*[*]/|[-][-][ -~]*|[^!-~]`
 
 // isLoneCall returns the SQL condition that a statement, which is given as an expression, does
-// nothing but call the function. It is false in case of doubt, because a call within a write or
-// within the user's own function is correct.
+// nothing but call the function and convert or compare its result. It is false in case of doubt,
+// because a call within a write or within the user's own function is correct. That excludes SET, DO
+// and SELECT INTO: MySQL shows those of a function or trigger as if the client had sent them.
 func (g *Guard) isLoneCall(statement string) string {
 	d, flags, matches := g.dialect, "", "RLIKE"
 	if d == PostgreSQL.dialect {
@@ -34,9 +35,14 @@ func (g *Guard) isLoneCall(statement string) string {
 	}
 	word := "[a-z0-9_" + d.quote + "]+"
 	name := d.quote + "?" + strings.ToLower(unqualified(g.options.Table)) + d.quote + "?"
-	call := "(" + word + "[.])?" + name + " *[(]" + inner + "*[)]( *:: *" + word + ")?" +
-		"( *(as +)?" + word + ")?"
-	pattern := "^ *select +([*] *from +)?" + call + "( *, *" + call + ")*" +
+	call := "(" + word + "[.])?" + name + " *[(]" + inner + "*[)]"
+	cast := "( *:: *" + word + ")?"
+	comparison := "( *[<>=!]+( *[0-9?]+)?" + cast + "| *is +(not +)?null)?"
+	closing := "(( *as +" + word + ")? *[)]" + cast + ")?"
+	// An alias that could also be read as a number would make the matching time exponential.
+	alias := "( *as +" + word + "| +[a-z_" + d.quote + "](" + word + ")?)?"
+	column := "((cast *)?[(] *)?" + call + cast + comparison + closing + alias
+	pattern := "^ *select +([*1] *from +|1 +where +)?" + column + "( *, *" + column + ")*" +
 		"( +from +dual)?( +limit +[0-9]*)?[ ;]*$"
 	return "regexp_replace(lower(" + statement + "), " + d.text(ignoredText) + ", ' '" + flags +
 		")\n        " + matches + " " + d.text(pattern)

@@ -50,10 +50,15 @@ func TestLoneCallFailsInAutocommitMode(t *testing.T) {
 			"SELECT coordd_fence('作業', 34), coordd_fence('accounts', 34)",
 			"SELECT coordd_fence('" + strings.Repeat("x", 512) + "', 34)",
 			plainCall + strings.Repeat(" ", 4095-len(plainCall)-1) + "x",
+			plainCall + " > 0", plainCall + "='34' AS ok", plainCall + " IS NOT NULL",
+			"SELECT (coordd_fence('accounts', 34) <> 0) AS ok, (coordd_fence('other', 34))",
+			"SELECT CAST(coordd_fence('accounts', 34) AS char) AS token",
 		}
 		if b.engine.dialect == sqlguard.PostgreSQL {
 			forms = append(forms, `SELECT * FROM public."coordd_fence"('accounts', 34) AS "result"`,
-				"SELECT coordd_fence(lock_name => ('a'::text), lock_token => ('34'::int8))::text")
+				"SELECT coordd_fence(lock_name => ('a'::text), lock_token => ('34'::int8))::text",
+				"SELECT 1 FROM coordd_fence('accounts', 34)", plainCall+" = '34'::int8",
+				"SELECT 1 WHERE coordd_fence('accounts', 34) > 0")
 		} else {
 			forms = append(forms, "SELECT `coordd_fence`(_utf8mb4'accounts', 34) AS `t` FROM dual")
 		}
@@ -93,6 +98,11 @@ func TestCorrectCallsAreNotRefused(t *testing.T) {
 			{plainWrite + " AND (" + plainCall + ") > 0"},
 			{"SELECT pay()"},
 			{plainCall + ", pay()"},
+			{"BEGIN", plainCall + " > 0", plainWrite, "COMMIT"},
+			{plainCall + " > 0 AND pay() IS NULL"},
+			{plainCall + " > length(concat(pay()))"},
+			{plainCall + " > 0 FROM accounts"},
+			{"SELECT " + strings.Repeat("coordd_fence('accounts', 34) > 10, ", 64) + "pay()"},
 			{"SELECT pay() /* " + plainCall + " */"},
 			{"SELECT balance FROM accounts WHERE coordd_fence('accounts', 34) > 0"},
 			{"CALL payment()"},
