@@ -2,6 +2,7 @@ package databases
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -56,7 +57,7 @@ func (b *bench) replacement() []string {
 func (b *bench) try(statements []string) error {
 	for _, statement := range statements {
 		if _, err := b.db.ExecContext(b.Context(), statement); err != nil {
-			return err
+			return fmt.Errorf("%.60q: %w", statement, err)
 		}
 	}
 	return nil
