@@ -130,12 +130,13 @@ func TestFunctionTakesTheTableName(t *testing.T) {
 	})
 }
 
-// tryTriggers is try, but repeats the statements after a conflict in MySQL, where the metadata
-// locks of concurrent statements for one trigger can deadlock.
+// tryTriggers is try, but repeats the statements after a deadlock in MySQL and MariaDB, as the
+// manual says. A statement for a trigger first blocks the table's writers and then waits for its
+// readers, so it deadlocks with a transaction that reads and then writes. Either may be the victim.
 func (b *bench) tryTriggers(statements []string) error {
 	for {
 		err := b.try(statements)
-		if !isConflict(err) || b.engine.dialect != sqlguard.MySQL || b.engine.mariaDB() {
+		if !isConflict(err) || b.engine.dialect != sqlguard.MySQL {
 			return err
 		}
 	}
