@@ -23,6 +23,9 @@ const (
 	prefix        = "suite:"
 	leastCommands = "session.open session.renew session.close lock.acquire lock.await " +
 		"semaphore.acquire info"
+	// fullUser may also lock several names, and call once and holder.
+	fullUser     = "full"
+	fullCommands = leastCommands + " lock.macquire lock.info"
 	// password is that of every user of the suite. A URL must encode it.
 	password = "s3cr3t/p@ss,%+word"
 )
@@ -51,10 +54,14 @@ func prepareCluster(
 	if err != nil {
 		return nil, err
 	}
-	for _, line := range []string{user, "no-open", "no-renew", "no-acquire", "no-await", "no-info"} {
+	for _, line := range []string{
+		user, fullUser, "no-open", "no-renew", "no-acquire", "no-await", "no-info",
+	} {
 		commands := leastCommands
 		if missing, ok := strings.CutPrefix(line, "no-"); ok {
 			commands = withoutCommand(missing)
+		} else if line == fullUser {
+			commands = fullCommands
 		}
 		users = fmt.Appendf(users, "user %[1]s:%[2]s\nlimit %[1]s names %[3]s\n"+
 			"limit %[1]s commands %[4]s\n", line, password, prefix, commands)

@@ -2,18 +2,35 @@
 // threads, asyncio, Node.js and Java. Each test is one case, with a subtest for each interface. The
 // tests have the build tag integration, and test/compat/README.md says how to run them.
 //
+// TestBehaviour is a table of cases that runs on each package's real Locker and on its fake. A case
+// belongs there unless it needs a node, a proxy or a process of its own.
+//
 // # Workers
 //
 // The folder workers has a program for each interface. It reads commands from its standard input,
 // and writes events to its standard output. Each line is a URL query, such as "op=leave&id=7". An
 // event has the id of its command, its name in "event", and its Unix time in "at_us". An outcome is
-// in "kind": ok, busy, lost, unavailable, misconfigured, argument, cancelled, work or other.
+// in "kind": ok, busy, lost, unavailable, misconfigured, closed, argument, cancelled, work or
+// other. A list has one element in each line of its value.
 //
-//   - locker makes a Locker from the other fields, and answers "made".
-//   - hold takes "name" at "locker", with wait_ms (-1 is unlimited), ttl_ms, shared, at_least_ms
-//     and, for a permit, limit. It reports "entered" with the token, "signalled" if the block is
-//     told of a loss, and "left" with the outcome. The block lasts for work_ms, or until leave.
-//     With cancel_after_us, the hold is interrupted or cancelled after that time.
+//   - locker makes a Locker from the other fields, and answers "made". With "fake", it makes the
+//     package's fake. With "hook", the Locker reports each event as "hook", with kind, names, ms
+//     and the kind of its error. The hook then sleeps for hook_ms, and fails with hook_fails.
+//   - hold takes "name" or the list "names" at "locker", with wait_ms (-1 is unlimited), ttl_ms,
+//     shared, at_least_ms, max_hold_ms, meta and, for a permit, limit. It reports "entered" with
+//     the token and the names, "signalled" if the block is told of a loss, and "left" with the
+//     outcome. The block lasts for work_ms, or until leave. With cancel_after_us, the hold is
+//     interrupted or cancelled after that time.
+//   - With "tick" and keep_ms, hold calls once. Its "left" has the result in "outcome": ran,
+//     already-done or running-elsewhere.
+//   - done calls the method of that name, and answers "did".
+//   - wait_lost waits for the loss, for timeout_ms or without a limit, while other commands are
+//     served. It answers "waited", with 0 or 1 in "lost".
+//   - holder asks "locker" for the holder of "name". It answers "holder", with 0 or 1 in "found",
+//     and with client, token and meta.
+//   - close closes "locker", and answers "closed".
+//   - fake calls the control "do" of the fake "locker", and answers "faked". The controls are take,
+//     release and lose for "name", and down and up for the cluster.
 //   - check asks whether the hold is safe for margin_ms, and answers "checked".
 //   - watch reports "watching", and checks the hold every millisecond without yielding to an event
 //     loop. At the first failure it reports "watched", with the start of the last successful check.

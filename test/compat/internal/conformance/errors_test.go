@@ -147,7 +147,6 @@ func TestQuotasAndLimitsAreNotBusy(t *testing.T) {
 func TestBadArguments(t *testing.T) {
 	each(t, func(r *run) {
 		l, tap := r.tapped()
-		const day = 24 * time.Hour
 		for _, options := range []fields{
 			{"name": ""}, {"wait_ms": -2}, {"ttl_ms": 499}, {"ttl_ms": day + time.Millisecond},
 			{"at_least_ms": -1}, {"at_least_ms": day + time.Millisecond}, {"limit": 0},

@@ -73,6 +73,26 @@ var mistakes = []mistake{
 		"Replies.NODE_CODES.contains(code)) {\n      return false;", "true) {\n      finish();",
 		"java", "TestFailedReleaseIsRepeated", "the package sends SESSION.CLOSE",
 	},
+	{
+		"node sorts names by UTF-16", "node/src/claims.ts",
+		".sort().map((bytes) => byBytes.get(bytes)!)", ".map((bytes) => byBytes.get(bytes)!).sort()",
+		"node", "TestBehaviour/names", "the hold has the names",
+	},
+	{
+		"java lets the deadline pass max_hold", javaSources + "Session.java",
+		"Math.min(clusterDeadlineMs, clusterUntilMs)", "clusterDeadlineMs",
+		"java", "TestMaxHoldCountsFromTheRequest", "a check beyond the deadline gave ok",
+	},
+	{
+		"python raises a loss after done", "python/src/coordd/_hold.py",
+		"None if self.is_done else loss", "loss",
+		"python", "TestBehaviour/done", "leaving the block gave lost",
+	},
+	{
+		"node marks the tick of failed work", "node/src/once.ts",
+		"await context.run(work);", "await context.run(work).finally(() => setMark(engine, mark));",
+		"node", "TestBehaviour/once", `once gave "already-done", and did not run its work`,
+	},
 }
 
 // apply returns the changed file.
@@ -114,7 +134,8 @@ func TestPlantedMistakesAreCaught(t *testing.T) {
 				t.Fatal(b.err)
 			}
 			cmd := exec.CommandContext(t.Context(), os.Args[0], "-sdk", copied,
-				"-binary", suite.binary, "-interfaces", m.iface, "-test.run", "^"+m.test+"$")
+				"-binary", suite.binary, "-interfaces", m.iface,
+				"-test.run", "^"+strings.ReplaceAll(m.test, "/", "$/^")+"$")
 			cmd.Env = append(os.Environ(), "TMPDIR="+copied) // The failed run leaves its logs.
 			output, err := cmd.CombinedOutput()
 			if err == nil || !strings.Contains(string(output), m.message) {

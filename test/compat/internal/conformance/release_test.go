@@ -132,12 +132,7 @@ func TestLostRepliesAreRepeated(t *testing.T) {
 	each(t, func(r *run) {
 		for i, kind := range []fields{{}, {"limit": 2}} {
 			l, tap := r.tapped()
-			tap.set(func(c call, _ *respproxy.Message) func(*respproxy.Message) {
-				if len(tap.seen(c.command)) == 1 {
-					return loseReply
-				}
-				return nil
-			})
+			tap.set(tap.loseFirstReplies)
 			h := l.lock(r.numbered(i), kind)
 			if holders := number(r.info(r.numbered(i)), "holders_total"); holders != 1 {
 				r.Errorf("the lock has %d holders", holders)

@@ -124,7 +124,9 @@ type run struct {
 	worker  *worker
 	cluster *cluster
 	// name is a lock name that no other run uses.
-	name  string
+	name string
+	// user is that of the run's Lockers.
+	user  string
 	admin *respclient.Conn
 }
 
@@ -154,10 +156,22 @@ func alone(t *testing.T, body func(*run), only ...string) {
 			continue
 		}
 		t.Run(p.name, func(t *testing.T) {
-			name := fmt.Sprintf("%s%d", prefix, counter.Add(1))
-			body(&run{T: t, program: p, worker: p.shared, cluster: suite.cluster, name: name})
+			body(newRun(t, p))
 		})
 	}
+}
+
+func newRun(t *testing.T, p *program) *run {
+	name := fmt.Sprintf("%s%d", prefix, counter.Add(1))
+	return &run{T: t, program: p, worker: p.shared, cluster: suite.cluster, name: name, user: user}
+}
+
+// eachAsFullUser is like each for a case that needs more than the least permissions.
+func eachAsFullUser(t *testing.T, body func(*run), only ...string) {
+	each(t, func(r *run) {
+		r.user = fullUser
+		body(r)
+	}, only...)
 }
 
 // onlyInFull leaves a case out of the short form.

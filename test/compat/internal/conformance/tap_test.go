@@ -21,6 +21,9 @@ const (
 	closing = "SESSION.CLOSE"
 	acquire = "LOCK.ACQUIRE"
 	await   = "LOCK.AWAIT"
+
+	acquireAll = "LOCK.MACQUIRE"
+	lockInfo   = "LOCK.INFO"
 )
 
 // call is a request that a tap has seen.
@@ -237,7 +240,7 @@ func (t *tap) sessions() (ids []string) {
 func (t *tap) awaitClosed() {
 	t.r.Helper()
 	used := map[string]bool{}
-	for _, c := range t.seen(acquire, "SEMAPHORE.ACQUIRE") {
+	for _, c := range t.seen(acquire, acquireAll, "SEMAPHORE.ACQUIRE") {
 		used[c.option("SESSION")] = true
 	}
 	for _, c := range t.seen(renew) {

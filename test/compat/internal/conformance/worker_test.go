@@ -26,9 +26,11 @@ const (
 	badArgument   = "argument"
 	cancelled     = "cancelled"
 	workFailed    = "work"
+	closed        = "closed"
 )
 
-// fields are those of a command. Durations are sent in milliseconds.
+// fields are those of a command. Durations are sent in milliseconds, and lists as lines. The value
+// nil removes an earlier field.
 type fields map[string]any
 
 // unlimited is the value of wait_ms for a wait without a limit.
@@ -43,6 +45,8 @@ func (e event) number(key string) int64 {
 	n, _ := strconv.ParseInt(e.Get(key), 10, 64)
 	return n
 }
+
+func (e event) names() []string { return strings.Split(e.Get("names"), "\n") }
 
 func (e event) at() time.Time { return time.UnixMicro(e.number("at_us")) }
 
@@ -84,7 +88,7 @@ func startWorker(group *process.Group, spec process.Spec) (_ *worker, err error)
 }
 
 func (w *worker) queue(id, name string) chan event {
-	queue, _ := w.queues.LoadOrStore(id+" "+name, make(chan event, 8))
+	queue, _ := w.queues.LoadOrStore(id+" "+name, make(chan event, 64))
 	return queue.(chan event)
 }
 
@@ -125,10 +129,16 @@ func (o object) send(op string, all ...fields) {
 	values := url.Values{"op": {op}, "id": {o.id}}
 	for _, some := range all {
 		for key, value := range some {
-			if d, isDuration := value.(time.Duration); isDuration {
-				value = d.Milliseconds()
+			switch value := value.(type) {
+			case nil:
+				values.Del(key)
+			case time.Duration:
+				values.Set(key, fmt.Sprint(value.Milliseconds()))
+			case []string:
+				values.Set(key, strings.Join(value, "\n"))
+			default:
+				values.Set(key, fmt.Sprint(value))
 			}
-			values.Set(key, fmt.Sprint(value))
 		}
 	}
 	if _, err := o.worker.input.WriteString(values.Encode() + "\n"); err != nil {
@@ -176,7 +186,7 @@ func (r *run) settings(endpoints ...string) fields {
 	}
 	return fields{
 		"endpoints": strings.Join(endpoints, ","), "tls_ca": r.cluster.App.CA,
-		"user": user, "password": password,
+		"user": r.user, "password": password,
 	}
 }
 
@@ -210,7 +220,10 @@ func (r *run) locker(endpoints ...string) locker {
 // hold is an acquire and its block.
 type hold struct {
 	object
+	// These are set when the block has been entered.
 	token int64
+	names []string
+	at    time.Time
 }
 
 // start begins an acquire. Its wait is 30 s unless the options have another.
@@ -237,10 +250,13 @@ func (l locker) cycle(name string, options ...fields) {
 func (h *hold) entered() *hold {
 	h.r.Helper()
 	e, entered := h.awaitEither("entered", "left")
+	if outcome := e.Get("outcome"); outcome != "" {
+		h.r.Fatalf("once gave %q, and did not run its work", outcome)
+	}
 	if !entered {
 		h.r.Fatalf("the acquire failed: %v", e)
 	}
-	h.token = e.number("token")
+	h.token, h.names, h.at = e.number("token"), e.names(), e.at()
 	return h
 }
 
@@ -295,13 +311,13 @@ func (h *hold) leave(want string, options ...fields) event {
 	return h.expect("leaving the block", h.await("left"), want)
 }
 
-func (h *hold) expect(what string, e event, want string) event {
-	h.r.Helper()
+func (o object) expect(what string, e event, want string) event {
+	o.r.Helper()
 	if e.kind() != want {
-		h.r.Fatalf("%s gave %v, want %s", what, e, want)
+		o.r.Fatalf("%s gave %v, want %s", what, e, want)
 	}
 	if strings.Contains(e.Get("message"), "s3cr3t") {
-		h.r.Errorf("the error has the password: %v", e)
+		o.r.Errorf("the error has the password: %v", e)
 	}
 	return e
 }
