@@ -11,16 +11,12 @@ Reply = Any  # a str, int, list, dict, Push, ReplyError or None
 MAX_BYTES = 16 << 20  # of one message; the largest grant has 4 MiB of names
 MAX_DEPTH = 8
 
-_STRING, _VERBATIM, _INTEGER, _MAP, _ARRAY, _SET, _PUSH, _ERROR, _NULL = b"$=:%*~>-_"
-_KINDS = b"$=:%*~>-_+,#("
+_KINDS = "$=:%*~>-_+,#("
+_SIZES = {f"${size}": size for size in range(256)}  # a lookup is faster than int
 
 
 class Push(list[Reply]):
     """A message that answers no request."""
-
-
-class _Incomplete(Exception):
-    pass
 
 
 def encode(commands: Sequence[Command]) -> bytes:
@@ -35,57 +31,93 @@ def encode(commands: Sequence[Command]) -> bytes:
 
 
 class Reader:
-    """Splits the bytes of one connection into messages."""
+    """Splits the bytes of one connection into messages.
+
+    It works on lines with one character for each byte, which is several times as fast as slicing.
+    """
 
     def __init__(self) -> None:
-        self._rest = b""
+        self._rest = ""  # the start of a line or of a string
+        self._size = 0  # of the incomplete message
+        # The kind, the length and the items of each incomplete aggregate.
+        self._open: list[tuple[str, int, list[Reply]]] = []
 
-    def feed(self, data: bytes) -> Iterator[Reply]:
-        """Yields the messages that data completes. Raises NodeRefused for any other protocol."""
-        data, start = self._rest + data, 0
-        while start < len(data):
-            try:
-                message, start = _parse(data, start, 0)
-            except _Incomplete:
-                break
-            except ValueError:
-                raise NodeRefused("this is not the Redis port of coordd") from None
-            yield message
-        self._rest = data[start:]
-        if len(self._rest) > MAX_BYTES:
+    def feed(self, data: bytes) -> list[Reply]:
+        """Returns the messages that data completes. Raises NodeRefused for any other protocol."""
+        lines = (self._rest + data.decode("latin-1")).split("\r\n")
+        self._rest = lines.pop()
+        try:
+            messages = self._parse(iter(lines))
+            if self._rest[:1] not in _KINDS:
+                raise ValueError
+        except ValueError:
+            raise NodeRefused("this is not the Redis port of coordd") from None
+        self._size = len(self._rest) if messages else self._size + len(data)
+        if self._size > MAX_BYTES:
             raise NodeRefused(f"a reply has more than {MAX_BYTES} bytes")
+        return messages
+
+    def _parse(self, lines: Iterator[str]) -> list[Reply]:
+        messages: list[Reply] = []
+        top = ("", -1, messages)
+        _, length, items = self._open[-1] if self._open else top
+        value: Reply
+        for line in lines:
+            if (size := _SIZES.get(line)) is not None:
+                value = next(lines, None)
+                if not (value and len(value) == size and value.isascii()):
+                    value = self._string(line, size, value, lines)
+                    if value is None:
+                        break
+            elif (kind := line[:1]) == ":":
+                value = int(line[1:])
+            elif not kind or kind not in _KINDS:
+                raise ValueError
+            elif kind in "-_+,#(":
+                value = _decode(line[1:])
+                value = ReplyError(value) if kind == "-" else None if kind == "_" else value
+            elif (size := int(line[1:])) == -1:
+                value = None
+            elif not 0 <= size <= MAX_BYTES:
+                raise ValueError
+            elif kind in "$=":
+                if (value := self._string(line, size, next(lines, None), lines)) is None:
+                    break
+            elif not size:
+                value = _aggregate(kind, [])
+            elif len(self._open) < MAX_DEPTH:
+                length, items = 2 * size if kind == "%" else size, []
+                self._open.append((kind, length, items))
+                continue
+            else:
+                raise ValueError
+            items.append(value)
+            while len(items) == length:
+                value = _aggregate(self._open.pop()[0], items)
+                _, length, items = self._open[-1] if self._open else top
+                items.append(value)
+        return messages
+
+    def _string(self, header: str, size: int, line: str | None, lines: Iterator[str]) -> str | None:
+        """Reads a string that begins with line. If it is incomplete, it is kept for later."""
+        parts, length = [], -2
+        while line is not None:
+            parts.append(line)
+            if (length := length + len(line) + 2) > size:
+                raise ValueError
+            if length == size:
+                text = _decode("\r\n".join(parts))
+                return text.partition(":")[2] if header[0] == "=" else text
+            line = next(lines, None)
+        self._rest = "\r\n".join([header, *parts, self._rest])
+        return None
 
 
-def _parse(data: bytes, start: int, depth: int) -> tuple[Reply, int]:
-    """Returns the value at start, and the position after it."""
-    if start >= len(data):
-        raise _Incomplete
-    kind, end = data[start], data.find(b"\r\n", start)
-    if kind not in _KINDS or depth > MAX_DEPTH:
-        raise ValueError
-    if end < 0:
-        raise _Incomplete
-    line, end = data[start + 1 : end], end + 2
-    if kind == _INTEGER:
-        return int(line), end
-    if kind in (_STRING, _VERBATIM, _MAP, _ARRAY, _SET, _PUSH):
-        size = int(line)
-        if size == -1:
-            return None, end
-        if not 0 <= size <= MAX_BYTES:
-            raise ValueError
-        if kind in (_STRING, _VERBATIM):
-            start, end = end, end + size
-            if end + 2 > len(data):
-                raise _Incomplete
-            text = data[start:end].decode("utf-8", "surrogateescape")
-            return (text if kind == _STRING else text.partition(":")[2]), end + 2
-        items = []
-        for _ in range(2 * size if kind == _MAP else size):
-            item, end = _parse(data, end, depth + 1)
-            items.append(item)
-        if kind == _MAP:
-            return dict(zip(map(str, items[::2]), items[1::2], strict=True)), end
-        return (Push(items) if kind == _PUSH else items), end
-    text = line.decode("utf-8", "surrogateescape")
-    return (ReplyError(text) if kind == _ERROR else None if kind == _NULL else text), end
+def _decode(text: str) -> str:
+    return text.encode("latin-1").decode("utf-8", "surrogateescape")
+
+
+def _aggregate(kind: str, items: list[Reply]) -> Reply:
+    if kind == "%":
+        return dict(zip(map(str, items[::2]), items[1::2], strict=True))
+    return Push(items) if kind == ">" else items
