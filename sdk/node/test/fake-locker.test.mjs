@@ -200,9 +200,13 @@ test("the hook gets the times of the wait and of the hold", async () => {
   const times = [];
   const locker = new FakeLocker({ onEvent: ({ ms }) => times.push(ms) });
   const began = performance.now();
-  await locker.withLock("a", { waitMs: 0, atLeastMs: 200 }, nothing);
-  await locker.withLock("a", FOREVER, (held) => held.waitLost(50));
-  assert.ok(times[1] + times[2] >= 150 && times[3] >= 50, String(times));
+  locker.take("a");
+  const held = locker.withLock("a", FOREVER, ({ waitLost }) => waitLost(50));
+  await locker.withLock("b", NOW, ({ waitLost }) => waitLost(200));
+  times.length = 0;
+  locker.release("a");
+  await held;
+  assert.ok(times[0] >= 200 && times[1] >= 50, String(times));
   assert.ok(times.reduce((a, b) => a + b) <= performance.now() - began + 20);
 });
 
