@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -86,18 +87,36 @@ func benchmarkCommand(set *flag.FlagSet) func(context.Context, *setup) error {
 	known := slices.Sorted(maps.Keys(rehearsal.Compared))
 	languages := choices(set, "languages", known, known)
 	rounds := set.Int("rounds", 3, "how often each library is measured")
-	length := set.Duration("duration", 8*time.Second, "how long eight callers compete in a round")
+	length := set.Duration("duration", 8*time.Second, "how long a round lasts")
+	both := []string{"fairness", "throughput"}
+	parts := choices(set, "parts", both, both)
+	callerList := set.String("callers", "256", "the numbers of callers for the throughput")
 	return func(ctx context.Context, s *setup) error {
 		if *rounds < 1 || *length < 100*time.Millisecond {
 			return errors.New("--rounds must be at least 1, and --duration at least 100ms")
 		}
+		var callers []int
+		for text := range strings.SplitSeq(*callerList, ",") {
+			count, err := strconv.Atoi(text)
+			if err != nil || count < 1 {
+				return fmt.Errorf("--callers needs positive numbers such as 16, not %q", text)
+			}
+			callers = append(callers, count)
+		}
 		var jobs []rehearsal.Job
-		for _, language := range *languages {
+		add := func(scenario, system string, libraries []string) {
 			jobs = append(jobs, rehearsal.Job{
-				Scenario: rehearsal.Benchmark, System: rehearsal.HAProxy,
-				Libraries: rehearsal.Compared[language],
-				Lengths:   []time.Duration{*length}, Rounds: *rounds,
+				Scenario: scenario, System: system, Libraries: libraries, Callers: callers,
+				Lengths: []time.Duration{*length}, Rounds: *rounds,
 			})
+		}
+		if slices.Contains(*parts, "fairness") {
+			for _, language := range *languages {
+				add(rehearsal.Benchmark, rehearsal.HAProxy, rehearsal.Compared[language])
+			}
+		}
+		if slices.Contains(*parts, "throughput") {
+			add(rehearsal.Throughput, rehearsal.NodeList, rehearsal.ThroughputOf(*languages))
 		}
 		return s.rehearse(ctx, jobs, 1, s.work)
 	}

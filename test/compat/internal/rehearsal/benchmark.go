@@ -31,6 +31,8 @@ const (
 type sample struct {
 	holds, commits       float64
 	elapsed, longestWait time.Duration
+	// cpu is the client's. Only the scenario Throughput measures it.
+	cpu time.Duration
 }
 
 // contender is a library in the benchmark, with one sample for each round.

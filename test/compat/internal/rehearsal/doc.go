@@ -22,6 +22,10 @@
 // The programs in testdata/packages do the same for the packages, without the order "token". Their
 // URL may list all nodes, and only an acquire that ends with an error other than "busy" has failed.
 //
+// The programs in testdata/throughput have the arguments LIBRARY CALLERS URL CA_FILE. Each caller
+// takes and releases a lock of its own without a pause. A program answers each line of its input
+// with the number of its cycles so far, and exits at the first error.
+//
 // All clients of a library share one process, so the order of its lines shows whether two of them
 // were inside at once, without any clock. PHP needs a process for each call, so Laravel takes no
 // part in the campaign.

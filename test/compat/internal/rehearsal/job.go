@@ -40,6 +40,7 @@ const (
 	SetUpChecks = "setups"
 	Remedy      = "remedy"
 	Benchmark   = "benchmark"
+	Throughput  = "throughput"
 )
 
 // JobCommand is the argument with which Run starts this program again, for [RunJob].
@@ -56,6 +57,8 @@ type Job struct {
 	Faults, Roles []string
 	Lengths       []time.Duration
 	Rounds        int
+	// Callers has the numbers of callers with which the throughput is measured.
+	Callers []int
 }
 
 func (j Job) String() string {
@@ -209,11 +212,13 @@ func (l *lab) run(ctx context.Context, job Job) (Result, error) {
 	if err := l.deploy(ctx, job); err != nil {
 		return Result{}, err
 	}
-	if job.Scenario == Campaign {
+	switch job.Scenario {
+	case Campaign:
 		return l.campaign(ctx, job)
-	}
-	if job.Scenario == Benchmark {
+	case Benchmark:
 		return l.benchmark(ctx, job)
+	case Throughput:
+		return l.throughput(ctx, job)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*stepTimeout)
 	defer cancel()

@@ -37,11 +37,11 @@ var Libraries = slices.Concat(renewingSetUps, []string{threadLocks}, Packages)
 
 func languageOf(library string) foreign.Language {
 	switch library {
-	case "redsync":
+	case "redsync", goClient:
 		return foreign.Go
 	case "redis-py", "python-redis-lock", "portalocker", pythonPackage, asyncioPackage:
 		return foreign.Python
-	case "node-redlock", "node-redis", nodePackage:
+	case "node-redlock", "node-redis", "redis-semaphore", nodePackage:
 		return foreign.Node
 	case laravel:
 		return foreign.PHP
@@ -81,18 +81,25 @@ var sources = map[foreign.Language]struct{ extension, manifest string }{
 
 // build installs the libraries of the jobs, and builds the set-ups with their programs.
 func (p Programs) build(ctx context.Context, jobs []Job) error {
-	libraries := map[string]bool{}
+	type program struct {
+		library      string
+		isThroughput bool
+	}
+	programs := map[program]bool{}
 	for _, job := range jobs {
 		for _, library := range job.Libraries {
-			libraries[library] = true
+			programs[program{library, job.Scenario == Throughput}] = true
 		}
 	}
-	for library := range libraries {
+	for one := range programs {
 		var err error
-		if isPackage(library) {
-			err = p.buildPackage(ctx, library)
-		} else {
-			err = p.buildLanguage(ctx, languageOf(library))
+		switch {
+		case one.isThroughput:
+			err = p.buildCycles(ctx, one.library)
+		case isPackage(one.library):
+			err = p.buildPackage(ctx, one.library)
+		default:
+			err = p.buildLanguage(ctx, languageOf(one.library))
 		}
 		if err != nil {
 			return err

@@ -53,19 +53,17 @@ func (p Programs) packageProgram(name string) string {
 	return filepath.Join(p.Module, testdata, "packages", name)
 }
 
-// buildPackage builds a package from the checkout. Python and Java use the set-ups' Redis library.
+// buildPackage builds a package from the checkout. The packages have no dependencies.
 func (p Programs) buildPackage(ctx context.Context, library string) error {
-	if library == nodePackage {
+	switch library {
+	case nodePackage:
 		return p.buildNodePackage(ctx)
+	case javaPackage:
+		return foreign.Run(ctx, p.Module, "javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC",
+			"-proc:none", "-encoding", "UTF-8", "-sourcepath", p.page("sdk/java/src/main/java"),
+			"-d", p.packageDir(library), p.packageProgram("App.java"))
 	}
-	err := (&foreign.Workshop{Module: p.Module}).Install(ctx, languageOf(library))
-	if err != nil || library != javaPackage {
-		return err
-	}
-	return foreign.Run(ctx, p.Module, "javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC",
-		"-proc:none", "-encoding", "UTF-8", "-cp", p.installed("java/target/lib/*"),
-		"-sourcepath", p.page("sdk/java/src/main/java"), "-Xprefer:source",
-		"-d", p.packageDir(library), p.packageProgram("App.java"))
+	return nil
 }
 
 // buildNodePackage puts the program into a copy of the package, which can import itself by name.
@@ -94,10 +92,11 @@ func (p Programs) packageCommand(library string) []string {
 	case nodePackage:
 		return []string{"node", filepath.Join(p.packageDir(library), "app.mjs")}
 	case javaPackage:
-		return javaCommand(p.packageDir(library) + ":" + p.installed("java/target/lib/*"))
+		return javaCommand(p.packageDir(library))
 	}
-	return []string{
-		"env", "PYTHONPATH=" + p.page("sdk/python/src"), p.installed("python/.venv/bin/python"), "-B",
-		p.packageProgram("app.py"),
-	}
+	return p.pythonCommand("python3", p.packageProgram("app.py"))
+}
+
+func (p Programs) pythonCommand(python, program string) []string {
+	return []string{"env", "PYTHONPATH=" + p.page("sdk/python/src"), python, "-B", program}
 }
