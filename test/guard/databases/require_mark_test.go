@@ -43,8 +43,8 @@ func (b *bench) wantOnlyOwnTransaction(anyLock bool) {
 		{"BEGIN", call, write, "COMMIT", "BEGIN"},
 		{"BEGIN", call, write, "ROLLBACK", "BEGIN"},
 		{"BEGIN", "SAVEPOINT s", call, write, "ROLLBACK TO SAVEPOINT s"},
-		{call + " > 0"}, // the function would refuse the plain form
-		{call + " > 0", "BEGIN"},
+		{call + " FROM accounts"}, // the function would refuse a lone call
+		{call + " FROM accounts", "BEGIN"},
 	}
 	if !anyLock {
 		sequences = append(sequences, []string{"BEGIN", "SELECT coordd_fence('other', 34)"})
