@@ -91,6 +91,7 @@ final class Hold implements Pipeline.Request {
     engine.loop.post(this::start);
     try {
       if (!Waits.forResult(enteredOrEnded, claim.waitMs())) {
+        engine.loop.post(() -> fail(Waits::noResult)); // for the hook
         closeAndWait();
         throw Waits.noResult();
       }

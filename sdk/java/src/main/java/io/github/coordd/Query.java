@@ -42,6 +42,7 @@ final class Query implements Pipeline.Request {
     engine.loop.post(this::start);
     try {
       if (!Waits.forResult(ended, 0)) {
+        engine.loop.post(this::finish);
         throw Waits.noResult();
       }
     } catch (InterruptedException e) {

@@ -20,8 +20,10 @@ final class Waits {
     return hasResult;
   }
 
-  static CoorddException noResult() {
-    return new CoorddException("the thread of the Locker does not respond");
+  /** The engine survives errors, so the likely cause is one that a later attempt may not have. */
+  static UnavailableException noResult() {
+    return new UnavailableException(
+        "the thread of the Locker has not answered in time; the process may be short of CPU");
   }
 
   /** An interrupt does not end this wait, and stays set. */

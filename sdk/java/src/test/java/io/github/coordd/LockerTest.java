@@ -355,9 +355,9 @@ class LockerTest {
     var resumed = new CompletableFuture<Void>();
     engine.loop.post(resumed::join);
     final var read = FakeNode.background(
-        () -> assertThrows(CoorddException.class, () -> new Locker(engine).holder("a")));
+        () -> assertThrows(UnavailableException.class, () -> new Locker(engine).holder("a")));
     final var acquire = FakeNode.background(
-        () -> assertThrows(CoorddException.class, () -> lock(Duration.ZERO)));
+        () -> assertThrows(UnavailableException.class, () -> lock(Duration.ZERO)));
     suspendedMs.addAndGet(24_000);
     assertTrue(held.waitLost(FOREVER));
     assertThrows(LockLostException.class, held::close);
