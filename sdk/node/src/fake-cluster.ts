@@ -160,6 +160,9 @@ export class FakeCluster implements Channel {
   #acquire(command: string, args: (string | number)[]): Reply {
     const count = command === "LOCK.MACQUIRE" ? Number(args.shift()) : 1;
     const names = args.splice(0, count).map(String);
+    if (names.some((name) => name.startsWith("coordd:"))) {
+      return new ReplyError("ERR names that begin with coordd: are reserved");
+    }
     let [mode, limit]: [Entry["mode"], number] = ["exclusive", 1];
     if (command === "SEMAPHORE.ACQUIRE") [mode, limit] = ["semaphore", Number(args.shift())];
     else if (args[0] === "SHARED" && args.shift()) [mode, limit] = ["shared", Infinity];

@@ -53,6 +53,12 @@ test("waits are served in their order, with rising tokens", async (t) => {
   assert.equal(await locker.holder("b"), undefined);
 });
 
+test("reserved names are refused, as by a node", async () => {
+  const locker = new FakeLocker();
+  await assert.rejects(locker.withLock(["a", "coordd:a"], NOW, nothing), MisconfiguredError);
+  await locker.withLock(["a", "coordd"], NOW, nothing);
+});
+
 test("shared locks and permits have their limits", async (t) => {
   const { locker } = start(t);
   const shared = { waitMs: 0, shared: true, meta: "first" };
