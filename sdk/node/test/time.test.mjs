@@ -119,6 +119,24 @@ test("a limited hold is renewed first if the wait has used it up", onLinux, asyn
   });
 });
 
+test("a slow renewal takes back no time of a limited hold", onLinux, async (t) => {
+  const at = (hours) => BigInt(1000 + hours * HOUR);
+  const node = await FakeNode.start(t, {
+    "LOCK.ACQUIRE": inTurn({ token: 7n, until_ms: at(2) }),
+    "SESSION.RENEW": () => ({ now_ms: at(1.5), deadline_ms: at(4.5), losses_total: 0n }),
+  });
+  const locker = new Locker({ endpoints: node.address });
+  const options = { waitMs: 0, ttlMs: 3 * HOUR, maxHoldMs: 2 * HOUR };
+  await locker.withLock("a", options, async ({ check }) => {
+    check(1.5 * HOUR);
+    suspend(HOUR);
+    await until(() => node.received("SESSION.RENEW").length > 0);
+    await locker.withLock("b", { waitMs: 0 }, () => {}); // its close follows the renewal
+    check(0.5 * HOUR);
+    assert.throws(() => check(0.64 * HOUR), LockLostError);
+  });
+});
+
 test("a limited grant that is nearly over, or has no end, starts no work", async (t) => {
   const grants = inTurn({ token: 7n, until_ms: 1001n }, { token: 7n, until_ms: 0n });
   const node = await FakeNode.start(t, { "LOCK.ACQUIRE": grants });

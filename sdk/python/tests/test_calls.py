@@ -76,6 +76,23 @@ def test_max_hold_after_a_wait_needs_a_renewal(node: FakeNode, suspend: Suspend)
             held.check(819)
 
 
+def test_slow_renewal_takes_back_no_time_of_max_hold(node: FakeNode, suspend: Suspend) -> None:
+    node.script["LOCK.ACQUIRE"] = [encode_map(token=TOKEN, until_ms=2_000_000)]
+    slow = encode_map(now_ms=1_500_000, deadline_ms=4_500_000, losses_total=0)
+    node.script["SESSION.RENEW"] = [slow]
+    locker = Locker(node.address)
+    with locker.lock("a", wait=0, ttl=3000, max_hold=2000) as held:
+        held.check(1500)
+        suspend(1000)
+        eventually(lambda: node.received("SESSION.RENEW"))
+        node.script["LOCK.ACQUIRE"] = []
+        with locker.lock("b", wait=0):  # its close follows the renewal
+            pass
+        held.check(500)
+        with pytest.raises(LockLost, match="not safe"):
+            held.check(637)
+
+
 def test_holder_skips_former_holders_and_survives_a_failover(node: FakeNode) -> None:
     former = {"client": "old", "token": 1, "meta": "", "kept": "floor"}
     live = {"client": "new", "token": 2, "meta": "m", "kept": ""}

@@ -25,7 +25,7 @@ const javaSources = "java/src/main/java/io/github/coordd/"
 var mistakes = []mistake{
 	{
 		"python counts the deadline from the reply", "python/src/coordd/_session.py",
-		"self.deadline = sent +", "self.deadline = _time.now() +",
+		"deadline = sent +", "deadline = _time.now() +",
 		"python", "TestDeadlineCountsFromTheRequest", "a check beyond the deadline gave ok",
 	},
 	{
