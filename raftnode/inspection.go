@@ -30,6 +30,7 @@ func (n *Node) newRecorder() *inspection.Recorder {
 	recorder := &inspection.Recorder{
 		GrantTimes: func() inspection.GrantTimes { return n.metrics.Locks.GrantTimes() },
 		Measure:    n.measureResources,
+		OnRefusal:  func(name string) { n.metrics.Locks.AddRefusal(name) },
 	}
 	recorder.Holds.Origins = &recorder.Origins
 	return recorder

@@ -88,6 +88,8 @@ type Recorder struct {
 	// about its resources. Both must be set before the first query.
 	GrantTimes func() GrantTimes
 	Measure    func() Resources
+	// OnRefusal, if set, gets the name of each acquire that found its lock taken and did not wait.
+	OnRefusal func(name string)
 
 	quotas       atomic.Pointer[func() []Quota]
 	certificates atomic.Pointer[func() []Certificate]

@@ -54,10 +54,18 @@ func (s *Service) Observe(who Caller, op command.Op, reply *command.Reply) {
 	}
 }
 
-// Conflict counts an attempt to take a lock that found it held. Only database 0 is counted.
+// Conflict counts an attempt to take a lock that found it held, and did not wait. The conflicts of
+// single names are counted only in database 0.
 func (s *Service) Conflict(name command.Name) {
+	s.countRefusedAcquire(name.Key)
 	if name.Database == 0 {
 		s.recorder.Conflicts.Add(name.Key, time.Now())
+	}
+}
+
+func (s *Service) countRefusedAcquire(name string) {
+	if s.recorder.OnRefusal != nil {
+		s.recorder.OnRefusal(name)
 	}
 }
 
@@ -93,7 +101,10 @@ func (s *Service) observeAcquire(who Caller, op *command.HoldAcquire, reply *com
 	}
 	// The reply does not say reliably which name of a multi-lock is held.
 	if (queued || reply.Code == command.CodeHeld) && len(op.Names) == 1 {
-		s.Conflict(command.Name{Key: op.Names[0]})
+		s.recorder.Conflicts.Add(op.Names[0], time.Now())
+	}
+	if reply.Code == command.CodeHeld {
+		s.countRefusedAcquire(op.Names[0])
 	}
 	if op.By.Session.IsZero() {
 		s.claim(who, "waiter", reply, op.TTLMilliseconds) // a waiter's TTL starts at its grant

@@ -9,8 +9,8 @@ import (
 	"github.com/coordd/coordd/fsm/command"
 )
 
-// Locks counts lock events by class of name. All nodes report the same counts, except for overruns
-// and events from before they started. It is safe for concurrent use.
+// Locks counts lock events by class of name. All nodes report the same counts, except for overruns,
+// refusals and events from before they started. It is safe for concurrent use.
 type Locks struct {
 	// Queues calls yield with the name of each queue, once per waiter. It must be set before the first
 	// entry is applied.
@@ -27,6 +27,7 @@ type Locks struct {
 type class struct {
 	grants    uint64
 	overruns  uint64
+	refusals  uint64
 	holding   durations
 	waiting   durations
 	ends      map[string]uint64 // ended holds, by reason
@@ -84,6 +85,14 @@ func (l *Locks) AddOverrun(name string) {
 	l.of(name).overruns++
 }
 
+// AddRefusal counts an acquire that found its lock taken and did not wait. Only the client's node
+// counts it.
+func (l *Locks) AddRefusal(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.of(name).refusals++
+}
+
 // Restored discards the start times of holds and waits. Call it when the node restores a snapshot,
 // which does not contain them.
 func (l *Locks) Restored() {
@@ -103,6 +112,9 @@ var (
 	lockOverruns = prometheus.NewDesc("coordd_lock_overruns_total",
 		"Holders that released or renewed a lock after it had expired. One node counts each, so "+
 			"sum over the nodes.", byClass, nil)
+	lockRefusals = prometheus.NewDesc("coordd_lock_refusals_total",
+		"Acquires that found the lock taken and did not wait, including those of Redis locks. The "+
+			"client's node counts each, so sum over the nodes.", byClass, nil)
 	lockHolding = prometheus.NewDesc("coordd_lock_hold_seconds",
 		"Time for which locks were held.", byClass, nil)
 	lockWaiting = prometheus.NewDesc("coordd_lock_wait_seconds",
@@ -115,7 +127,8 @@ var (
 
 func (l *Locks) describe(descriptions chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		lockGrants, lockEnds, lockOverruns, lockHolding, lockWaiting, lockWaitsAbandoned, lockWaiters,
+		lockGrants, lockEnds, lockOverruns, lockRefusals, lockHolding, lockWaiting, lockWaitsAbandoned,
+		lockWaiters,
 	} {
 		descriptions <- d
 	}
@@ -152,6 +165,7 @@ func (c *class) collect(name string, waiters int, to chan<- prometheus.Metric) {
 	}
 	counter(lockGrants, c.grants, name)
 	counter(lockOverruns, c.overruns, name)
+	counter(lockRefusals, c.refusals, name)
 	to <- prometheus.MustNewConstMetric(lockWaiters, prometheus.GaugeValue, float64(waiters), name)
 	to <- c.holding.metric(lockHolding, name)
 	to <- c.waiting.metric(lockWaiting, name)

@@ -35,8 +35,8 @@ var metricSections = []struct {
 	{"State and memory", "", regexp.MustCompile(
 		`^coordd_((max_)?state_|(names|locks|sessions|waiters) )`)},
 	{"Locks", "The label `class` is the lock's name up to its last colon or slash, with `*` for " +
-		"each ID. Except for\noverruns, every node counts the same events, so aggregate these " +
-		"metrics with `max`, not with `sum`.\n\n",
+		"each ID. Except for\noverruns and refusals, every node counts the same events, so aggregate " +
+		"these metrics with `max`, not\nwith `sum`.\n\n",
 		regexp.MustCompile(`^coordd_lock_`)},
 	{"Worker pools", "", regexp.MustCompile(`^coordd_pool`)},
 	{"Clients and users", "", regexp.MustCompile(
